@@ -145,6 +145,13 @@ export class WireWriter {
     return view;
   }
 
+  /** What was written from a place on, as memory that small ones share: that is much quicker to get. */
+  copy(start = 0): Uint8Array {
+    const bytes = Buffer.allocUnsafe(this.#at - start);
+    bytes.set(start === 0 ? this.view() : this.#bytes.subarray(start, this.#at));
+    return bytes;
+  }
+
   /** The bytes written so far, as memory of their own. Begins anew. */
   takeBytes(): Uint8Array<ArrayBuffer> {
     const taken = this.#bytes.slice(0, this.#at);

@@ -5,7 +5,7 @@ import {
   type SourceChange,
   type WorkloadSpec,
 } from "@ringwall/render";
-import { flush } from "@ringwall/render/testing";
+import { flush, workOff } from "@ringwall/render/testing";
 import {
   addressOf,
   changingEstate,
@@ -80,7 +80,7 @@ function measure(
     const changes = [change(step)];
     const startCpu = threadCpu();
     const start = performance.now();
-    const done = flush(engine, changes);
+    const done = workOff(engine, changes);
     taken = takeObjects(engine, done, stored);
     const duration = performance.now() - start;
     if (step >= warmUp) {

@@ -1,10 +1,9 @@
-import type { BodyChanges, BodyStep, ContentObject, SourceChange } from "../body-source.ts";
-import type { KnownHead } from "./bodies/known-head.ts";
-import type { PolicyClass } from "./bodies/policy-class.ts";
+import type { BodyChanges, ContentObject, SourceChange } from "../body-source.ts";
+import { Steps } from "./bodies/steps.ts";
 import { type EngineSizes, sizesOf } from "./engine-sizes.ts";
 import { Pending } from "./pending.ts";
 import { EngineState } from "./state.ts";
-import { Column } from "./store/column.ts";
+import { Marks } from "./store/marks.ts";
 import { Pause } from "./store/pause.ts";
 
 /** Units of work between two yields: a few milliseconds. */
@@ -12,14 +11,6 @@ const WORKLOADS_PER_STEP = 1_000;
 const CALLERS_PER_STEP = 500;
 const RULES_PER_STEP = 2_000;
 const MOVES_PER_STEP = 5_000;
-
-/** A step that more workloads may take. */
-interface Step extends BodyStep {
-  readonly workloads: string[];
-}
-
-/** What is said of a workload that is not there; of others the head's id + 1. */
-const NO_HEAD = 0;
 
 /**
  * The incremental engine: keeps everything that bodies follow from, interned, and renders again only
@@ -34,10 +25,10 @@ export class Engine {
   readonly #state = new EngineState();
   #pending = new Pending();
   #running: Generator<void, BodyChanges> | undefined;
-  /** The head that was said last of each workload: what it has again is not said again. */
-  readonly #said = new Column();
-  /** Place of each head among the steps of a flush. */
-  readonly #stepOf = new Column();
+  readonly #steps = new Steps(this.#state);
+  /** Label sets and workloads that the present flush has looked at. */
+  readonly #rescopedSets = new Marks();
+  readonly #placed = new Marks();
 
   /** Takes changes for the next flush. */
   apply(changes: Iterable<SourceChange>): void {
@@ -96,11 +87,11 @@ export class Engine {
       yield* state.followConfiguration(configuration, comparison);
     }
     const rerouted = yield* state.routes.followEdits(CALLERS_PER_STEP);
-    const moved = yield* this.#classify(rerouted);
+    yield* this.#classify(rerouted);
     for (const source of yield* state.peers.update()) state.classes.peersChanged(source);
     for (const list of state.decisions.update()) state.classes.routesChanged(list);
-    const rendered = yield* this.#render();
-    return yield* this.#gather(moved, rendered);
+    yield* this.#render();
+    return yield* this.#steps.gather(new Pause(MOVES_PER_STEP));
   }
 
   *#followWorkloads(workloads: Pending["workloads"]): Generator<void, void> {
@@ -108,28 +99,27 @@ export class Engine {
     for (let done = 0; done < workloads.length; done++) {
       if (done > 0 && done % WORKLOADS_PER_STEP === 0) yield;
       const change = workloads[done];
-      if (change?.kind === "removal") {
-        fleet.remove(change.id);
-      } else if (change !== undefined) {
-        fleet.put(change.workload);
-      }
+      if (typeof change === "string") fleet.remove(change);
+      else if (change !== undefined) fleet.put(change);
     }
   }
 
-  /** Puts workloads into their classes; gives those that are in another one now, or in none. */
-  *#classify(rerouted: readonly number[]): Generator<void, readonly number[]> {
+  /** Puts workloads into their classes. */
+  *#classify(rerouted: readonly number[]): Generator<void, void> {
     const { classes, lists, roles } = this.#state;
     for (const set of roles.takeVacated()) lists.invalidate(set);
     const rescoped = yield* this.#rescoped();
-    const moved: number[] = [];
+    this.#placed.clear();
     const pause = new Pause(MOVES_PER_STEP);
-    for (const some of [roles.takeTouched(), rerouted, rescoped]) {
+    // Classes that are made in the order of their rulesets find those side by side in memory.
+    for (const some of [rescoped, roles.takeTouched(), rerouted]) {
       for (const workload of some) {
         if (pause.isDue(1)) yield;
-        if (classes.place(workload)) moved.push(workload);
+        if (!this.#placed.add(workload)) continue;
+        const head = classes.of(workload)?.head;
+        if (classes.place(workload)) this.#steps.moved(workload, head);
       }
     }
-    return moved;
   }
 
   /** Workloads in the scope of a ruleset that came, went or changed. */
@@ -137,73 +127,29 @@ export class Engine {
     const { book, labels, lists, roles } = this.#state;
     const { sets } = roles;
     const found: number[] = [];
+    this.#rescopedSets.clear();
     const pause = new Pause(MOVES_PER_STEP);
     for (const scope of book.takeTouchedScopes()) {
       if (pause.isDue(1 + labels.setCount(scope))) yield;
       for (let index = labels.setCount(scope) - 1; index >= 0; index--) {
         const set = labels.setAt(scope, index);
-        if (lists.invalidate(set)) {
-          for (let at = sets.count(set) - 1; at >= 0; at--) found.push(sets.at(set, at));
-        }
+        if (!this.#rescopedSets.add(set)) continue;
+        lists.invalidate(set);
+        for (let at = sets.count(set) - 1; at >= 0; at--) found.push(sets.at(set, at));
       }
     }
     return found;
   }
 
-  /** Renders what is dirty; gives the classes whose head is another one now. */
-  *#render(): Generator<void, readonly PolicyClass[]> {
+  /** Renders what is dirty. */
+  *#render(): Generator<void, void> {
     const { bodies, classes } = this.#state;
-    const changed: PolicyClass[] = [];
     const pause = new Pause(RULES_PER_STEP);
     for (const index of classes.takeDirty()) {
       const policyClass = classes.get(index);
       if (policyClass === undefined || !classes.isInhabited(policyClass)) continue;
-      if (bodies.render(policyClass)) changed.push(policyClass);
+      if (bodies.render(policyClass)) this.#steps.rendered(policyClass);
       if (pause.isDue(1 + policyClass.list.rules.length)) yield;
-    }
-    return changed;
-  }
-
-  /** Gathers workloads by the head that they got. */
-  *#gather(
-    moved: readonly number[],
-    rendered: readonly PolicyClass[],
-  ): Generator<void, BodyChanges> {
-    const { buckets, classes, fleet } = this.#state;
-    const steps: Step[] = [];
-    const removed: string[] = [];
-    const pause = new Pause(MOVES_PER_STEP);
-    for (const workload of moved) {
-      if (pause.isDue(1)) yield;
-      const head = classes.of(workload)?.head;
-      if (head !== undefined) {
-        this.#say(workload, head, steps);
-      } else if (this.#said.at(workload) !== NO_HEAD) {
-        this.#said.put(workload, NO_HEAD);
-        removed.push(fleet.name(workload));
-      }
-    }
-    for (const policyClass of rendered) {
-      const { head } = policyClass;
-      if (pause.isDue(classes.count(policyClass))) yield;
-      for (let at = classes.count(policyClass) - 1; head !== undefined && at >= 0; at--) {
-        this.#say(classes.at(policyClass, at), head, steps);
-      }
-    }
-    return { steps, removed, skippedRows: buckets.skipped };
-  }
-
-  #say(workload: number, { id, head }: KnownHead, steps: Step[]): void {
-    if (this.#said.at(workload) === id + 1) return;
-    this.#said.put(workload, id + 1);
-    const name = this.#state.fleet.name(workload);
-    // What stands at this place may be a step of an earlier flush, or another head's.
-    const step = steps[this.#stepOf.at(id)];
-    if (step?.to === head) {
-      step.workloads.push(name);
-    } else {
-      this.#stepOf.put(id, steps.length);
-      steps.push({ to: head, workloads: [name] });
     }
   }
 }

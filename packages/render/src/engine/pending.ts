@@ -1,12 +1,10 @@
 import type { ConfigurationEdits, SourceChange } from "../body-source.ts";
-import type { Configuration } from "../model.ts";
-
-/** A change of one workload. */
-type WorkloadChange = Exclude<SourceChange, { kind: "configuration" }>;
+import type { Configuration, WorkloadSpec } from "../model.ts";
 
 /** Changes that wait for the next flush, in their order. Only the last configuration counts. */
 export class Pending {
-  readonly workloads: WorkloadChange[] = [];
+  /** Each as it is now, or the id of one that is removed. */
+  readonly workloads: (WorkloadSpec | string)[] = [];
   configuration: Configuration | undefined;
   /** What it edits in the one before; undefined where several followed each other. */
   edits: ConfigurationEdits | undefined;
@@ -16,7 +14,7 @@ export class Pending {
       this.edits = this.configuration === undefined ? change.edits : undefined;
       this.configuration = change.configuration;
     } else {
-      this.workloads.push(change);
+      this.workloads.push(change.kind === "removal" ? change.id : change.workload);
     }
   }
 }

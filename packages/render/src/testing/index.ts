@@ -1,3 +1,3 @@
 export { announcements, type Probe } from "./announced.ts";
 export { configurations, workloadLists } from "./estate-arbitrary.ts";
-export { flush, renderPolicies } from "./render-policies.ts";
+export { flush, renderPolicies, workOff } from "./render-policies.ts";

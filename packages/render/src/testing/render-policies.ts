@@ -4,26 +4,25 @@ import type { BodyChanges, Head, SourceChange } from "../body-source.ts";
 import { Engine } from "../engine/engine.ts";
 import type { Configuration, WorkloadSpec } from "../model.ts";
 
-/** What a flush changed, and the same by workload for who asks. */
+/** What a flush changed, and the same by workload. */
 interface Flushed extends BodyChanges {
   readonly heads: ReadonlyMap<string, Head>;
 }
 
 /** Applies changes and works off one flush. */
 export function flush(engine: Engine, changes: readonly SourceChange[] = []): Flushed {
+  const done = workOff(engine, changes);
+  const heads = done.steps.flatMap(({ to, workloads }) => workloads.map((id) => [id, to] as const));
+  return { ...done, heads: new Map(heads) };
+}
+
+/** The same, with nothing but what a renderer gets. */
+export function workOff(engine: Engine, changes: readonly SourceChange[]): BodyChanges {
   engine.apply(changes);
   engine.begin();
   for (;;) {
     const done = engine.work();
-    if (done === undefined) continue;
-    return {
-      ...done,
-      get heads() {
-        return new Map(
-          done.steps.flatMap(({ to, workloads }) => workloads.map((id) => [id, to] as const)),
-        );
-      },
-    };
+    if (done !== undefined) return done;
   }
 }
 

@@ -66,8 +66,9 @@ export class Bodies {
     const { policyClass, moment } = found;
     const { peers, endpoints } = this.#sets;
     const encode = () => {
+      this.#writer.reset();
       writeManifest(policyClass, moment, this.#sets, this.#writer);
-      return this.#writer.takeBytes();
+      return this.#writer.copy();
     };
     const objects: ContentObject[] = [{ digest, encode }];
     for (const { source } of policyClass.list.rules) objects.push(peers.object(source, moment));
@@ -106,15 +107,12 @@ export class Bodies {
   #headOf(policyClass: PolicyClass): KnownHead {
     const tooMany = countRefusal(policyClass, this.#sets);
     if (tooMany !== undefined) return this.#holdRefused(tooMany, policyClass);
+    this.#writer.reset();
     this.#writer.byte(BODY_TYPE);
     writeManifest(policyClass, "now", this.#sets, this.#writer);
     const tooLarge = sizeRefusal(policyClass, this.#sets, this.#writer.length);
-    if (tooLarge !== undefined) {
-      this.#writer.reset();
-      return this.#holdRefused(tooLarge, policyClass);
-    }
+    if (tooLarge !== undefined) return this.#holdRefused(tooLarge, policyClass);
     const digest = hash("sha256", this.#writer.view(), "hex");
-    this.#writer.reset();
     return this.#heads.hold(
       digest,
       (id) => new KnownHead(id, new BodyHead(digest, policyClass.mode)),

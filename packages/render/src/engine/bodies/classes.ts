@@ -5,6 +5,7 @@ import type { EngineState } from "../state.ts";
 import { Gathered } from "../store/gathered.ts";
 import { itemAt } from "../store/item-at.ts";
 import { Links } from "../store/links.ts";
+import type { Marks } from "../store/marks.ts";
 import { Membership, NO_LIST } from "../store/membership.ts";
 import { Sequences } from "../store/sequences.ts";
 import { MODES } from "./modes.ts";
@@ -52,8 +53,14 @@ export class Classes {
         : this.#intern(lists.of(set), roles.modeOf(workload), routes.listOf(workload));
     if (before === after) return false;
     this.#members.move(workload, after?.index ?? NO_LIST);
-    if (before !== undefined && !this.isInhabited(before)) this.#emptied.add(before.index);
-    if (after !== undefined && after.head === undefined) this.#dirty.add(after.index);
+    if (before !== undefined) {
+      before.names = undefined;
+      if (!this.isInhabited(before)) this.#emptied.add(before.index);
+    }
+    if (after !== undefined) {
+      after.names = undefined;
+      if (after.head === undefined) this.#dirty.add(after.index);
+    }
     return true;
   }
 
@@ -62,9 +69,18 @@ export class Classes {
     return this.#members.count(index);
   }
 
-  /** One of the workloads in a class. */
-  at({ index }: PolicyClass, place: number): number {
-    return this.#members.at(index, place);
+  /** Ids of the workloads in a class, but for some that have just come into it. */
+  names(policyClass: PolicyClass, except: Marks): readonly string[] {
+    if (policyClass.names !== undefined) return policyClass.names;
+    const names = new Array<string>(this.count(policyClass));
+    let found = 0;
+    for (let at = 0; at < names.length; at++) {
+      const workload = this.#members.at(policyClass.index, at);
+      if (!except.has(workload)) names[found++] = this.#state.fleet.name(workload);
+    }
+    if (found < names.length) return names.slice(0, found);
+    policyClass.names = names;
+    return names;
   }
 
   /** True if there is a workload in the class. */
@@ -114,7 +130,15 @@ export class Classes {
     const index = this.#keys.intern(this.#key);
     const known = this.#classes[index];
     if (!this.#keys.created && known !== undefined) return known;
-    const policyClass = { index, list, mode, routes, head: undefined, renderedIn: 0 };
+    const policyClass = {
+      index,
+      list,
+      mode,
+      routes,
+      head: undefined,
+      renderedIn: 0,
+      names: undefined,
+    };
     this.#classes[index] = policyClass;
     this.#state.lists.keep(list);
     this.#state.decisions.keepList(routes);

@@ -12,11 +12,7 @@ const BODY = { mode: 0x08, rule: 0x12, route: 0x1a };
 const RULE = { id: 0x0a, protocol: 0x10, port: 0x1a, peers: 0x22 };
 const ROUTE = { outbound: 0x0a, route: 0x12, addressV4: 0x1a, addressV6: 0x22, split: 0x2a };
 const SPLIT = { key: 0x0a, weight: 0x10, endpoints: 0x1a };
-/** Bytes of a field that holds a digest. */
-const DIGEST_FIELD_BYTES = 2 + 32;
 const PORT = { start: 0x08, end: 0x10 };
-
-const WRITTEN_ONCE = new Uint8Array();
 
 /** Writes the BodyManifest of a class as it is now or was before the present flush. */
 export function writeManifest(
@@ -40,11 +36,11 @@ function writePorts(tag: number, ports: readonly PortSpan[], writer: WireWriter)
   }
 }
 
-/** Most rules are written once: what is kept of one is kept when it is written for the second time. */
+/** Most rules are written once: the bytes of one are kept when it comes again with the same peers. */
 function writeRule(rule: PlannedRule, peers: string, writer: WireWriter): void {
-  if (rule.encoded !== undefined && rule.encoded.length > 0) {
+  const isRepeated = rule.writtenWith === peers;
+  if (isRepeated && rule.encoded !== undefined) {
     writer.fields(rule.encoded);
-    writer.hex(RULE.peers, peers);
     return;
   }
   const start = writer.length;
@@ -54,10 +50,8 @@ function writeRule(rule: PlannedRule, peers: string, writer: WireWriter): void {
   writePorts(RULE.port, rule.ports, writer);
   writer.hex(RULE.peers, peers);
   writer.end(begun);
-  rule.encoded =
-    rule.encoded === undefined
-      ? WRITTEN_ONCE
-      : copyOf(writer, start, writer.length - DIGEST_FIELD_BYTES);
+  rule.writtenWith = peers;
+  rule.encoded = isRepeated ? writer.copy(start) : undefined;
 }
 
 function writeRoute(decision: Decision, moment: Moment, sets: BodySets, writer: WireWriter): void {
@@ -66,7 +60,7 @@ function writeRoute(decision: Decision, moment: Moment, sets: BodySets, writer: 
   } else if (decision.encoded === undefined) {
     const start = writer.length;
     encodeRoute(decision, moment, sets, writer);
-    decision.encoded = copyOf(writer, start);
+    decision.encoded = writer.copy(start);
   } else {
     writer.fields(decision.encoded);
   }
@@ -88,11 +82,6 @@ function encodeRoute(decision: Decision, moment: Moment, sets: BodySets, writer:
     writer.end(inner);
   }
   writer.end(begun);
-}
-
-/** What was written from one place to another, as memory that small ones share. */
-function copyOf(writer: WireWriter, start: number, end = writer.length): Uint8Array {
-  return Buffer.from(writer.view().subarray(start, end));
 }
 
 /** An empty text adds no bytes. */

@@ -13,4 +13,6 @@ export interface PolicyClass {
   head: KnownHead | undefined;
   /** Number of the flush in which it was rendered last. */
   renderedIn: number;
+  /** Ids of its workloads, once they were asked for and until one comes or goes. */
+  names: readonly string[] | undefined;
 }

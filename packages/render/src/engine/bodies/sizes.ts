@@ -18,11 +18,9 @@ export function countRefusal(
   { list: { rulesets } }: PolicyClass,
   { peers }: BodySets,
 ): Refusal | undefined {
-  const tooMany = above(
-    "rulesPerPolicy",
-    rulesets.reduce((sum, { rules }) => sum + rules.length, 0),
-  );
-  if (tooMany !== undefined) return tooMany;
+  let count = 0;
+  for (const { rules } of rulesets) count += rules.length;
+  if (count > LIMITS.rulesPerPolicy) return above("rulesPerPolicy", count);
   let total = 0;
   for (const { rules } of rulesets) {
     for (const { source } of rules) {
@@ -31,7 +29,7 @@ export function countRefusal(
       total += size;
     }
   }
-  return above("peersPerPolicy", total);
+  return total > LIMITS.peersPerPolicy ? above("peersPerPolicy", total) : undefined;
 }
 
 /** Whether a body is too large; `manifestBytes` are those of its manifest. */

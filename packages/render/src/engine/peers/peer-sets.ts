@@ -4,7 +4,7 @@ import { IntLists } from "../store/int-lists.ts";
 import { Marks } from "../store/marks.ts";
 import { Pause } from "../store/pause.ts";
 import { Scratch } from "../store/scratch.ts";
-import { sortTexts } from "../store/sort-texts.ts";
+import { insertionSort, RUN_LENGTH, sortTexts } from "../store/sort-texts.ts";
 import { TextSets } from "../store/text-sets.ts";
 
 /** Byte that a PeerSet is hashed with. */
@@ -55,7 +55,7 @@ export class PeerSets {
   }
 
   /** Workloads of a label set, -1 for none, may have got these texts or lost them. */
-  moved(set: number, texts: Iterable<number> & ArrayLike<number>): void {
+  moved(set: number, texts: readonly number[]): void {
     if (set < 0 || texts.length === 0) return;
     const { labels, sources } = this.#state;
     for (let at = labels.selectorCount(set) - 1; at >= 0; at--) {
@@ -89,7 +89,13 @@ export class PeerSets {
   /** Collects every text of a source; true if the set changed. */
   *#collectAnew(source: number): Generator<void, boolean> {
     this.#isStale.put(source, 0);
-    return this.sets.fill(source, yield* sortTexts(this.#collect(source), this.#state.texts));
+    const { texts } = this.#state;
+    const { items, length } = this.#collect(source);
+    if (length > RUN_LENGTH) {
+      return this.sets.fill(source, yield* sortTexts(items.slice(0, length), texts));
+    }
+    insertionSort(items, 0, length, texts);
+    return this.sets.fill(source, items, length);
   }
 
   /** Looks at each touched text of a source; true if the set changed. */
@@ -123,7 +129,7 @@ export class PeerSets {
   }
 
   /** Every text of a source, in no order. */
-  #collect(source: number): Int32Array<ArrayBuffer> {
+  #collect(source: number): Scratch {
     const { fleet, labels, roles, sources } = this.#state;
     this.#seen.clear();
     this.#found.clear();
@@ -143,7 +149,7 @@ export class PeerSets {
         }
       }
     }
-    return this.#found.items.slice(0, this.#found.length);
+    return this.#found;
   }
 
   #see(text: number): void {

@@ -28,7 +28,7 @@ export function portsOfEntries(entries: readonly EntrySpec[]): readonly EntryPor
     if (protocol === undefined) continue;
     const everyPort = texts.length === 0 || !hasPorts(protocol);
     const ports = everyPort ? [] : parseAll(texts);
-    const known = find(found, protocol);
+    const known = found.find((each) => each.protocol === protocol);
     if (known !== undefined) {
       known.everyPort ||= everyPort;
       known.ports.push(...ports);
@@ -44,17 +44,13 @@ export function portsOfEntries(entries: readonly EntrySpec[]): readonly EntryPor
 
 /** Every range that parses. */
 function parseAll(texts: readonly string[]): PortSpan[] {
-  return texts.flatMap((text) => {
-    const span = parsePorts(text);
-    return typeof span === "string" ? [] : [span];
-  });
+  const spans = texts.map((text) => parsePorts(text));
+  // What `filter` gives has room for more, and these are kept.
+  return spans.every(isSpan) ? spans : spans.filter(isSpan);
 }
 
-function find(found: readonly Gathered[], protocol: Protocol): Gathered | undefined {
-  for (const each of found) {
-    if (each.protocol === protocol) return each;
-  }
-  return undefined;
+function isSpan(parsed: PortSpan | string): parsed is PortSpan {
+  return typeof parsed !== "string";
 }
 
 /** In order of start and end, each range once; nothing is merged. */

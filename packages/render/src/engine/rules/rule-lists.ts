@@ -56,13 +56,12 @@ export class RuleLists {
     this.#references.release(list.index);
   }
 
-  /** Forgets what the list of a label set is; true if that was known. */
-  invalidate(set: number): boolean {
+  /** Forgets what the list of a label set is. */
+  invalidate(set: number): void {
     const list = itemAt(this.#lists, this.#ofSet.at(set) - 1);
-    if (list === undefined) return false;
+    if (list === undefined) return;
     this.#ofSet.put(set, 0);
     this.release(list);
-    return true;
   }
 
   /** Forgets lists that nobody holds. */

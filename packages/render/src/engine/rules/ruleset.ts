@@ -16,7 +16,9 @@ export interface PlannedRule {
   readonly ports: readonly PortSpan[];
   /** Source of its peers, which bears the number of its peer set. */
   readonly source: number;
-  /** What of it does not change in a BodyManifest, once it was written twice; see `writeRule`. */
+  /** Digest of the peers that it had when it was last written into a BodyManifest. */
+  writtenWith: string;
+  /** Its bytes with those peers, once they were written twice. */
   encoded: Uint8Array | undefined;
 }
 
@@ -61,13 +63,16 @@ function planRule(
   if (!isRendered(rule)) return NO_RULES;
   const entries = entriesOf(rule, services);
   const key = keyOf(entries);
-  const byProtocol = known.get(key) ?? portsOfEntries(entries);
-  known.set(key, byProtocol);
+  let byProtocol = known.get(key);
+  if (byProtocol === undefined) {
+    byProtocol = portsOfEntries(entries);
+    known.set(key, byProtocol);
+  }
   if (byProtocol.length === 0) return NO_RULES;
   const authored = authoredRuleId(name, rule);
   return byProtocol.map(({ protocol, ports }) => {
     const source = sources.hold(rule.peers);
-    return { authored, protocol, ports, source, encoded: undefined };
+    return { authored, protocol, ports, source, writtenWith: "", encoded: undefined };
   });
 }
 
@@ -92,6 +97,9 @@ function entriesOf(
 
 /** Tells entries apart; several times faster than JSON. */
 function keyOf(entries: readonly EntrySpec[]): string {
+  // One port of TCP is the usual case, and needs no new text.
+  const only = entries.length === 1 ? entries[0] : undefined;
+  if (only?.protocol === "tcp" && only.ports?.length === 1 && only.ports[0]) return only.ports[0];
   let key = "";
   for (const { protocol, ports = [] } of entries) {
     key += `${protocol}\0`;

@@ -64,8 +64,14 @@ export class IntLists {
 
   /** Appends a value and returns its place. */
   push(list: number, value: number): number {
+    const head = list * HEAD;
+    if (this.#hasSingles && this.#heads[head + STATE] === NO_ROOM) {
+      this.#heads[head + START] = value;
+      this.#heads[head + STATE] = (1 << ROOM_BITS) | ROOM_FOR_ONE;
+      return 0;
+    }
     const length = this.length(list);
-    this.#reserve(list, length + 1);
+    if (length >= (1 << this.#room(list)) >>> 1) this.#reserve(list, length + 1);
     this.put(list, length, value);
     this.#putLength(list, length + 1);
     return length;
@@ -120,10 +126,10 @@ export class IntLists {
   }
 
   /** A copy of one list. */
-  toArray(list: number): Int32Array<ArrayBuffer> {
-    const start = this.start(list);
-    if (this.#isInHead(list)) return new Int32Array(this.length(list)).fill(start);
-    return this.#items.slice(start, start + this.length(list));
+  toArray(list: number): number[] {
+    const values = new Array<number>(this.length(list));
+    for (let index = 0; index < values.length; index++) values[index] = this.at(list, index);
+    return values;
   }
 
   #room(list: number): number {

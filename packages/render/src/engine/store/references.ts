@@ -25,6 +25,7 @@ export class References {
 
   /** Ids that lost their last reference since this was asked last, and got none. */
   takeUnused(): readonly number[] {
+    if (this.#released.length === 0) return [];
     // What was released twice is below 0 when it is seen again.
     const unused = this.#released.filter(
       (id) => this.#counts.at(id) === 0 && this.#counts.add(id, -1) < 0,

@@ -1,6 +1,7 @@
 import type { TextTable } from "./text-table.ts";
 
-const RUN_LENGTH = 8;
+/** So few texts are sorted in place. */
+export const RUN_LENGTH = 8;
 /** Texts merged between two yields. */
 const TEXTS_PER_STEP = 32_768;
 
@@ -32,12 +33,7 @@ export function* sortTexts(
 }
 
 /** Sorts a few texts in place. */
-function insertionSort(
-  ids: Int32Array | number[],
-  start: number,
-  end: number,
-  texts: TextTable,
-): void {
+export function insertionSort(ids: Int32Array, start: number, end: number, texts: TextTable): void {
   for (let index = start + 1; index < end; index++) {
     const id = ids[index] ?? 0;
     let at = index - 1;

@@ -44,11 +44,11 @@ describe("TextSets", () => {
           expect(sets.size(0)).toBe(now.length);
           expect(sets.bytes(0)).toBe(bytesOf(now).length);
           expect(sets.digest(0)).toBe(digestOf(now));
-          expect(sets.encode(0)).toEqual(bytesOf(now));
+          expect(Uint8Array.from(sets.encode(0))).toEqual(bytesOf(now));
           expect(sets.digest(0, "before")).toBe(digestOf(before));
-          expect(sets.encode(0, "before")).toEqual(bytesOf(before));
+          expect(Uint8Array.from(sets.encode(0, "before"))).toEqual(bytesOf(before));
           const digests = new Set([digestOf(now), digestOf(before)]);
-          const found = Array.from(sets.find(digests), ({ encode }) => encode());
+          const found = Array.from(sets.find(digests), ({ encode }) => Uint8Array.from(encode()));
           expect(found).toEqual((moved.length > 0 ? [before, now] : [now]).map(bytesOf));
           sets.settle();
           before = now;

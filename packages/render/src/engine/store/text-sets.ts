@@ -3,6 +3,7 @@ import type { WireWriter } from "@ringwall/rendered";
 import type { ContentObject } from "../../body-source.ts";
 import { Column } from "./column.ts";
 import { IntLists } from "./int-lists.ts";
+import { Scratch } from "./scratch.ts";
 import type { TextTable } from "./text-table.ts";
 
 /** Tag of the one field of PeerSet and EndpointSet. */
@@ -13,7 +14,7 @@ export type Moment = "before" | "now";
 
 /** What a set was before the present flush. */
 interface FormerSet {
-  readonly members: Int32Array;
+  readonly members: readonly number[];
   readonly digest: string;
 }
 
@@ -39,6 +40,7 @@ export class TextSets {
   /** Undefined until it is asked for. */
   readonly #digests: (string | undefined)[] = [];
   readonly #former = new Map<number, FormerSet>();
+  readonly #toggled = new Scratch();
 
   constructor({ type, texts, writer }: TextSetsOptions) {
     this.#type = type;
@@ -61,39 +63,30 @@ export class TextSets {
   }
 
   /** Gives a set other texts, in byte order; false if it has them already. */
-  fill(set: number, texts: ArrayLike<number>): boolean {
-    if (this.#consistsOf(set, texts)) return false;
+  fill(set: number, texts: ArrayLike<number>, length = texts.length): boolean {
+    if (this.#consistsOf(set, texts, length)) return false;
     let bytes = 0;
-    for (let index = 0; index < texts.length; index++) {
-      bytes += this.#texts.fieldBytes(texts[index] ?? 0);
-    }
-    this.#put(set, texts, bytes);
+    for (let index = 0; index < length; index++) bytes += this.#texts.fieldBytes(texts[index] ?? 0);
+    this.#put(set, texts, length, bytes);
     return true;
   }
 
   /** Takes those of some texts out of a set that are in it, and puts the others into it. */
   toggle(set: number, texts: number[]): void {
-    const before = this.#lists.toArray(set);
-    const after = new Int32Array(before.length + texts.length);
+    const after = this.#toggled;
+    after.clear();
     let bytes = this.bytes(set);
     let read = 0;
-    let length = 0;
     for (const text of texts.sort((a, b) => this.#texts.compare(a, b))) {
       const found = this.#find(set, text);
       const place = found < 0 ? -1 - found : found;
-      after.set(before.subarray(read, place), length);
-      length += place - read;
-      read = place;
-      if (found < 0) {
-        after[length++] = text;
-        bytes += this.#texts.fieldBytes(text);
-      } else {
-        read += 1;
-        bytes -= this.#texts.fieldBytes(text);
-      }
+      while (read < place) after.push(this.#lists.at(set, read++));
+      if (found < 0) after.push(text);
+      else read += 1;
+      bytes += (found < 0 ? 1 : -1) * this.#texts.fieldBytes(text);
     }
-    after.set(before.subarray(read), length);
-    this.#put(set, after.subarray(0, length + before.length - read), bytes);
+    while (read < this.size(set)) after.push(this.#lists.at(set, read++));
+    this.#put(set, after.items, after.length, bytes);
   }
 
   /** Digest of a set before or after the present flush, in hex. */
@@ -113,12 +106,12 @@ export class TextSets {
   }
 
   /** Bytes of a set before or after the present flush. */
-  encode(set: number, moment: Moment = "now"): Uint8Array<ArrayBuffer> {
+  encode(set: number, moment: Moment = "now"): Uint8Array {
     const former = moment === "before" ? this.#former.get(set) : undefined;
-    const members = former?.members ?? this.#lists.toArray(set);
     this.#writer.reset();
-    this.#write(members, 0, members.length);
-    return this.#writer.takeBytes();
+    if (former !== undefined) this.#write(former.members, 0, former.members.length);
+    else this.#write(this.#lists.items, this.#lists.start(set), this.#lists.length(set));
+    return this.#writer.copy();
   }
 
   /** A set before or after the present flush, as something to store. */
@@ -145,23 +138,25 @@ export class TextSets {
 
   /** Forgets what sets were before the flush that ended. */
   settle(): void {
-    this.#former.clear();
+    if (this.#former.size > 0) this.#former.clear();
   }
 
   /** Gives a set other texts; remembers what it was if somebody may ask for that. */
-  #put(set: number, texts: ArrayLike<number>, bytes: number): void {
+  #put(set: number, texts: ArrayLike<number>, length: number, bytes: number): void {
+    // An array that is first written far behind its end becomes a dictionary.
+    while (this.#digests.length <= set) this.#digests.push(undefined);
     const digest = this.#digests[set];
     if (digest !== undefined) {
       this.#former.set(set, { members: this.#lists.toArray(set), digest });
       this.#digests[set] = undefined;
     }
-    this.#lists.fill(set, texts);
+    this.#lists.fill(set, texts, length);
     this.#bytes.put(set, bytes);
   }
 
-  #consistsOf(set: number, texts: ArrayLike<number>): boolean {
-    let index = this.#lists.length(set) === texts.length ? 0 : -1;
-    while (index >= 0 && index < texts.length) {
+  #consistsOf(set: number, texts: ArrayLike<number>, length: number): boolean {
+    let index = this.#lists.length(set) === length ? 0 : -1;
+    while (index >= 0 && index < length) {
       index = this.#lists.at(set, index) === texts[index] ? index + 1 : -1;
     }
     return index >= 0;

@@ -63,7 +63,7 @@ export class Fleet {
   /** Adds or replaces a workload. */
   put(spec: WorkloadSpec): void {
     let workload = this.#byName.find(spec.id);
-    const isReturning = this.#departed.delete(workload);
+    const isReturning = workload >= 0 && this.#departed.delete(workload);
     const former = isReturning ? undefined : itemAt(this.#specs, workload);
     if (workload < 0) {
       workload = this.#ids.takeFree();
@@ -89,7 +89,7 @@ export class Fleet {
       this.#specs[workload] = undefined;
       this.#ids.give(workload);
     }
-    this.#departed = new Set();
+    if (this.#departed.size > 0) this.#departed = new Set();
   }
 
   /** Brings workloads in line with edits of the inventory. */

@@ -35,6 +35,7 @@ export class Inventory {
 
   /** The own unit of a workload; of several the lowest name speaks. */
   ownOf(workload: string): InventorySpec | undefined {
+    if (this.#own.size === 0) return undefined;
     const own = this.#own.of(workload);
     return own.size === 0 ? undefined : inOrder(own)[0];
   }

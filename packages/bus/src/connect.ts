@@ -6,11 +6,11 @@ import {
   PermissionViolationError,
   type TlsOptions,
 } from "@nats-io/nats-core";
-import { connect } from "@nats-io/transport-node";
 import { type Keys, type Login, logIn, SERVER_NAME, signRequest } from "@ringwall/keys";
 import { type Names, names } from "@ringwall/logs";
 import { Acknowledgements } from "./acknowledgements.ts";
 import { BusError } from "./errors.ts";
+import { connect } from "./transport.ts";
 
 /** Oldest server whose streams have all that the topology needs. */
 const OLDEST_SERVER = [2, 12] as const;

@@ -99,6 +99,8 @@ export class Slots {
    * begin anew.
    */
   takeChanges(): { gained: string[]; lost: string[] } {
+    // It is asked at every step.
+    if (this.#gained.size + this.#lost.size === 0) return { gained: [], lost: [] };
     const changes = { gained: [...this.#gained], lost: [...this.#lost] };
     this.#gained.clear();
     this.#lost.clear();

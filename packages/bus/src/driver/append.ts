@@ -6,7 +6,7 @@ import { ACKNOWLEDGED_MS } from "../acknowledgements.ts";
 import type { Bus } from "../connect.ts";
 import { isDenied } from "../errors.ts";
 import type { StoreWatch } from "../store-watch.ts";
-import { toWire } from "./headers.ts";
+import { headerLines, linesToWire } from "./headers.ts";
 import { readOne } from "./read.ts";
 
 /** How long attempts are repeated before the append fails with `unavailable`. */
@@ -56,7 +56,7 @@ export async function append(
 ): Promise<Outcome> {
   const messages = messagesOf(bus, effect);
   for (const { subject, payload, headers } of messages) {
-    const problem = tooLarge(bus, subject, payload.length + headerBytes(headers));
+    const problem = tooLarge(bus, subject, payload.length + headers.length + HEADER_MARGIN);
     if (problem !== undefined) return problem;
   }
   const until = monotonicMs() + RESOLVE_MS;
@@ -107,31 +107,24 @@ function tell(
 
 /** What is sent to store a record; its place in a batch is said when it is sent. */
 interface StoreMessage extends Pick<BatchedRecord, "subject" | "payload"> {
-  readonly headers: Readonly<Record<string, string | undefined>>;
-}
-
-/** About as many bytes as headers take in a message, their place in a batch included. */
-function headerBytes(headers: StoreMessage["headers"]): number {
-  let bytes = HEADER_MARGIN;
-  for (const [name, value = ""] of Object.entries(headers)) bytes += name.length + value.length + 4;
-  return bytes;
+  /** As lines. */
+  readonly headers: string;
 }
 
 /** The messages of an append, its own the last: the first has the fence, the last is known by its id. */
 function messagesOf(bus: Bus, effect: AppendEffect): readonly StoreMessage[] {
   const { stream, expect, write, before = [] } = effect;
+  const first = headerLines({
+    [HEADER.expectStream]: bus.names.stream(stream),
+    [HEADER.expectSequence]: expect?.sequence.toString(),
+    [HEADER.expectFilter]: expect?.filter,
+  });
   return [...before, effect].map(({ subject, payload, headers, trace }, place) => {
-    const isFirst = place === 0;
-    const fence = isFirst ? expect : undefined;
-    const all = {
-      ...headers,
-      [HEADER.expectStream]: isFirst ? bus.names.stream(stream) : undefined,
-      [HEADER.write]: place === before.length ? write : undefined,
-      [HEADER.trace]: trace,
-      [HEADER.expectSequence]: fence?.sequence.toString(),
-      [HEADER.expectFilter]: fence?.filter,
-    };
-    return { subject, payload, headers: all };
+    let lines = headerLines(headers);
+    if (place === 0) lines += first;
+    if (place === before.length) lines += headerLines({ [HEADER.write]: write });
+    if (trace !== undefined) lines += headerLines({ [HEADER.trace]: trace });
+    return { subject, payload, headers: lines };
   });
 }
 
@@ -148,20 +141,15 @@ function send(bus: Bus, messages: readonly StoreMessage[]): Promise<Msg> {
   const last = messages.at(-1);
   if (last === undefined) throw new TypeError("an append has at least one message");
   if (messages.length === 1) {
-    return bus.acknowledgements.store(last.subject, last.payload, toWire(last.headers));
+    return bus.acknowledgements.store(last.subject, last.payload, linesToWire(last.headers));
   }
-  const id = randomUUID();
-  const headersOf = ({ headers }: StoreMessage, place: number, commit?: string) =>
-    toWire({
-      ...headers,
-      [HEADER.batchId]: id,
-      [HEADER.batchSequence]: String(place),
-      [HEADER.batchCommit]: commit,
-    });
+  const batch = headerLines({ [HEADER.batchId]: randomUUID() });
+  const headersOf = ({ headers }: StoreMessage, place: number, more = "") =>
+    linesToWire(headers + batch + headerLines({ [HEADER.batchSequence]: String(place) }) + more);
   for (const [index, message] of messages.slice(0, -1).entries()) {
     bus.nc.publish(message.subject, message.payload, headersOf(message, index + 1));
   }
-  const headers = headersOf(last, messages.length, "1");
+  const headers = headersOf(last, messages.length, headerLines({ [HEADER.batchCommit]: "1" }));
   return bus.acknowledgements.store(last.subject, last.payload, headers);
 }
 

@@ -35,9 +35,11 @@ export interface Sides {
 
 /** The connection that a core subject belongs to. */
 export function busOf({ bus, agents }: Sides, subject: string): Bus {
-  const own = `${bus.names.prefix}.`;
-  const isAgents = subject.startsWith(`${own}agent.`) || subject.startsWith(`${own}enrol.`);
-  return isAgents ? (agents ?? bus) : bus;
+  if (agents === undefined || !subject.startsWith(bus.names.prefix)) return bus;
+  const { length } = bus.names.prefix;
+  return subject.startsWith(".agent.", length) || subject.startsWith(".enrol.", length)
+    ? agents
+    : bus;
 }
 
 /** The core subscriptions of one actor and the requests that wait for its answer. */
@@ -171,7 +173,10 @@ export class Listeners {
     const payload = message.data.slice();
     const delivery = {
       kind: "delivery",
-      ...{ listener, subject, payload, headers },
+      listener,
+      subject,
+      payload,
+      headers,
       ...(replyTo === "" ? {} : { replyTo }),
       ...(trace === undefined ? {} : { trace }),
     } as const;

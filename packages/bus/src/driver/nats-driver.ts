@@ -18,7 +18,7 @@ import type { Bus } from "../connect.ts";
 import type { Discovery } from "../discovery.ts";
 import { isDenied } from "../errors.ts";
 import { append, tooLarge, type WriteWitness } from "./append.ts";
-import { toWire } from "./headers.ts";
+import { headerLines, linesToWire, toWire } from "./headers.ts";
 import { busOf, Listeners } from "./listeners.ts";
 import { readOne, readStreamInfo } from "./read.ts";
 import { Readers } from "./readers.ts";
@@ -155,8 +155,12 @@ export class NatsDriver implements Driver {
       done(DONE);
       return;
     }
-    const headers = toWire({ ...effect.headers, [HEADER.trace]: effect.trace });
-    bus.nc.publish(effect.subject, effect.payload, headers);
+    const traced = effect.trace === undefined ? "" : headerLines({ [HEADER.trace]: effect.trace });
+    bus.nc.publish(
+      effect.subject,
+      effect.payload,
+      linesToWire(headerLines(effect.headers) + traced),
+    );
     this.#unflushedBytes += effect.payload.length + effect.subject.length;
     if (this.#unflushedBytes < UNFLUSHED_BYTES) {
       done(DONE);

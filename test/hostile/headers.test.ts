@@ -1,0 +1,52 @@
+import { MsgHdrsImpl } from "@nats-io/nats-core";
+import { type Bus, connectBus } from "@ringwall/bus";
+import { createUser, readRoot, signerOf } from "@ringwall/keys";
+import { eventually, type NatsServer, startNats, testKeys } from "@ringwall/testkit";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { ControlPlane } from "../chaos/lab/control-plane.ts";
+import { document } from "../chaos/lab/estate.ts";
+
+/** The server passes them on as they are. */
+const BROKEN = [{ "two words": ["a"] }, { ünknown: ["a"] }, { name: ["one\nand another"] }];
+
+let nats: NatsServer;
+let plane: ControlPlane;
+let host: Bus;
+let key = "";
+
+beforeAll(async () => {
+  nats = await startNats();
+  plane = await ControlPlane.start({ url: nats.url, instances: 1 });
+  const office = { kind: "AddressGroup", cidrs: ["10.0.0.0/8"] };
+  await plane.operator.commit([document("address-group", "office", office)], "the tree");
+  await plane.ready();
+  const root = await readRoot(await testKeys());
+  const account = root?.planes.get("rw")?.agents;
+  if (root === undefined || account === undefined) throw new Error("no root keys");
+  const parts = { name: "host-1", nowMs: Date.now() };
+  const user = createUser(account.key.publicKey, signerOf(account, "agent"), parts);
+  key = user.key.publicKey;
+  const login = { ...user, authority: root.authority.certificate };
+  host = await connectBus({ url: nats.url, keys: () => login, name: "host-1" });
+});
+
+afterAll(async () => {
+  await host?.close();
+  await plane?.stop();
+  await nats?.stop();
+});
+
+describe("a host that sends headers out of grammar", () => {
+  it("does not make a gateway deaf", async () => {
+    const gateway = plane.process("agent-gateway-1");
+    const heard = () => gateway.metric("ringwall_malformed_ups_total");
+
+    for (const record of BROKEN) {
+      const headers = MsgHdrsImpl.fromRecord(record);
+      host.nc.publish(`rw.agent.${key}.host-1.hello`, "no message", { headers });
+    }
+
+    const count = await eventually("all are heard", heard, (count) => count >= BROKEN.length);
+    expect(count).toBe(BROKEN.length);
+  });
+});

@@ -16,6 +16,8 @@ export function rememberDifference(
   after: readonly string[],
   difference: ListDifference,
 ): void {
+  // Else each list would hold the one before it, back to the first.
+  origins.delete(before);
   origins.set(after, { ...difference, before });
 }
 

@@ -95,6 +95,29 @@ kernelSuite("ports that a host publishes for a container", () => {
     await server.enforce(enforced([{ to: "tcp 80", from: [friend.cidr()] }]));
     expect(await friend.peer.try(to(8080, 4))).toBe("silent");
   });
+
+  /** A hundred ports, every second one. */
+  const spaced = (first: number) => Array.from({ length: 100 }, (_, at) => first + 2 * at).join();
+
+  it.each([
+    ["the last before a gap", "443,8000-8080,9000", "open"],
+    ["the first behind a gap", "443,8080-8090,9000", "open"],
+    ["the first of a gap", "443,8000-8079,9000", "silent"],
+    ["the last of a gap", "443,8081-8090,9000", "silent"],
+    ["one of a hundred", spaced(7900), "open"],
+    ["between two of a hundred", spaced(7901), "silent"],
+  ])("are told apart where the dialled one is %s", async (_, ports, outcome) => {
+    await server.enforce(enforced([{ to: `tcp ${ports}`, from: [friend.cidr()] }]));
+    expect(await friend.peer.try(to(8080, 4))).toBe(outcome);
+  });
+
+  it("lost their numbers when the rules were saved and loaded again", async () => {
+    await server.enforce(enforced([{ to: "tcp 443,8080", from: [friend.cidr()] }]));
+    const saved = await server.nft("list", "table", "inet", "ringwall");
+    await server.nft(`delete table inet ringwall\n${saved}`);
+    expect(await friend.peer.try(to(8080, 4))).toBe("open");
+  });
+
   it("let everybody in while the host only looks, and count who would be denied", async () => {
     await server.enforce(policyOf(EnforcementMode.SIMULATION, []));
     expect(await stranger.peer.try(to(8080, 4))).toBe("open");

@@ -4,7 +4,7 @@ import { inexpressible } from "./inexpressible.ts";
 import { L4 } from "./l4-protocol.ts";
 import { peerCover } from "./peer-cover.ts";
 import { portMatch } from "./port-cover.ts";
-import { dialledMatch } from "./published.ts";
+import { dialledMatches } from "./published.ts";
 import type { AddressSet, CompiledRule } from "./ruleset.ts";
 
 const KINDS = [
@@ -66,7 +66,7 @@ export function compileInbound(
       ip: protocolMatch(rule, "icmp"),
       ip6: protocolMatch(rule, "ipv6-icmp"),
     };
-    const published = publishedMatch(rule);
+    const published = publishedMatches(rule);
     for (const { key, family, type, interval } of KINDS) {
       const name = `r${number}_${key}`;
       const elements = cover[key];
@@ -75,7 +75,7 @@ export function compileInbound(
       const line = (match: string) =>
         `${family} saddr @${name} ${match} counter accept comment "${comment}"`;
       rules.push(line(matches[family]));
-      if (published !== undefined) publishedRules.push(line(published));
+      publishedRules.push(...published.map(line));
     }
   }
   return { rules, publishedRules, addressSets, allowed, ruleIds };
@@ -89,14 +89,14 @@ function isSame(before: readonly string[], after: readonly string[]): boolean {
 }
 
 /** Nobody publishes ICMP. */
-function publishedMatch({ protocol, ports, ruleId }: ResolvedRule): string | undefined {
+function publishedMatches({ protocol, ports, ruleId }: ResolvedRule): readonly string[] {
   switch (protocol) {
     case Protocol.TCP:
-      return dialledMatch("tcp", ports, ruleId);
+      return dialledMatches("tcp", ports, ruleId);
     case Protocol.UDP:
-      return dialledMatch("udp", ports, ruleId);
+      return dialledMatches("udp", ports, ruleId);
     default:
-      return undefined;
+      return [];
   }
 }
 

@@ -17,8 +17,13 @@ export function portMatch(
   if (only === undefined || (only.start === 0 && only.end === 65_535)) {
     return `meta l4proto ${L4[protocol]}`;
   }
-  const texts = ranges.map(({ start, end }) => (start === end ? `${start}` : `${start}-${end}`));
+  const texts = ranges.map(({ start, end }) => rangeText(start, end));
   return `${protocol} dport ${texts.length === 1 ? texts[0] : `{ ${texts.join(", ")} }`}`;
+}
+
+/** A range of ports as nft writes it. */
+export function rangeText(start: number, end: number): string {
+  return start === end ? `${start}` : `${start}-${end}`;
 }
 
 /** Disjoint ascending ranges that hold the same ports. */

@@ -1,25 +1,37 @@
 import type { PortRange } from "@ringwall/wire";
 import { L4 } from "./l4-protocol.ts";
-import { portCover } from "./port-cover.ts";
+import { portCover, rangeText } from "./port-cover.ts";
 
 /** The port that callers dial. nft has to know the protocol before. */
 export const DIALLED_PORT = "ct original proto-dst";
 
-/** The match of a rule's ports by what callers dial; all ports are none. */
-export function dialledMatch(
+/** Ranges of one match: each takes two of the 128 expressions that a kernel allows a rule. */
+const RANGES_PER_MATCH = 32;
+
+/**
+ * Matches of a rule's ports by what callers dial, of which one has to fit: from the first port to the last,
+ * but for the gaps. No set does that everywhere: nft 1.0 can't list these ports in one, and not every
+ * kernel takes ranges in a concatenation.
+ */
+export function dialledMatches(
   protocol: "tcp" | "udp",
   ports: readonly PortRange[],
   ruleId: string,
-): string {
-  const number = L4[protocol];
+): readonly string[] {
+  const ofProtocol = `meta l4proto ${L4[protocol]}`;
   const ranges = portCover(ports, ruleId);
   const [only] = ranges;
-  if (only === undefined || (only.start === 0 && only.end === 65_535)) {
-    return `meta l4proto ${number}`;
+  if (only === undefined || (only.start === 0 && only.end === 65_535)) return [ofProtocol];
+  const matches: string[] = [];
+  for (let at = 0; at < ranges.length; at += RANGES_PER_MATCH) {
+    const [first = only, ...more] = ranges.slice(at, at + RANGES_PER_MATCH);
+    let { end } = first;
+    let gaps = "";
+    for (const next of more) {
+      gaps += ` ${DIALLED_PORT} != ${rangeText(end + 1, next.start - 1)}`;
+      end = next.end;
+    }
+    matches.push(`${ofProtocol} ${DIALLED_PORT} ${rangeText(first.start, end)}${gaps}`);
   }
-  const texts = ranges.map(({ start, end }) => (start === end ? `${start}` : `${start}-${end}`));
-  if (texts.length === 1) return `meta l4proto ${number} ${DIALLED_PORT} ${texts[0]}`;
-  // nft 1.0 knows the type of these ports only beside another field.
-  const members = texts.map((text) => `${number} . ${text}`);
-  return `meta l4proto ${number} meta l4proto . ${DIALLED_PORT} { ${members.join(", ")} }`;
+  return matches;
 }

@@ -19,12 +19,8 @@ export function authoredRuleId(ruleset: string, rule: RuleSpec): string {
 function uuid8(parts: readonly string[]): string {
   const digest = hash("sha256", parts.join("\0"), "hex");
   const variant = ((Number.parseInt(digest.charAt(16), 16) & 3) | 8).toString(16);
-  const hex = `${digest.slice(0, 12)}8${digest.slice(13, 16)}${variant}${digest.slice(17, 32)}`;
-  const cuts = [0, 8, 12, 16, 20, 32];
-  return cuts
-    .slice(1)
-    .map((end, index) => hex.slice(cuts[index], end))
-    .join("-");
+  const stamped = `8${digest.slice(13, 16)}-${variant}${digest.slice(17, 20)}`;
+  return [digest.slice(0, 8), digest.slice(8, 12), stamped, digest.slice(20, 32)].join("-");
 }
 
 function contentOf(rule: RuleSpec): string {

@@ -42,6 +42,21 @@ describe("admit", () => {
     expect(found[0]?.message).toContain(`write ${host} for the host or ${network}`);
   });
 
+  it("finds what is taken away under a rule that it has admitted, and a fault every time", () => {
+    const rule = { peers: [{ addressGroup: "office" }], services: ["ssh"] };
+    const whole = {
+      rulesets: [{ name: "set", scope: { app: ["db"] }, rules: [rule] }],
+      addressGroups: [{ name: "office", cidrs: ["192.0.2.0/24"] }],
+      services: [{ name: "ssh", entries: [{ protocol: "tcp", ports: ["22"] }] }],
+    };
+    for (const gone of [{ services: [] }, { addressGroups: [] }]) {
+      expect(summary(whole)).toEqual([]);
+      expect(summary({ ...whole, ...gone })).toEqual([expect.stringMatching(/-unknown$/)]);
+    }
+    const faulty = { ...RULE, peers: [{ cidr: "nowhere" }] };
+    for (const _ of [1, 2]) expect(withRules(faulty)).toEqual(["rules[0].peers[0].cidr cidr"]);
+  });
+
   it("lets a tree with host bits stand that was written before they were refused", () => {
     const file = "core/policy/address-group/office/address-group.yaml";
     const found = admit({

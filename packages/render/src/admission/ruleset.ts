@@ -30,9 +30,26 @@ export function checkRuleset(
   }
   ruleset.rules.forEach((rule, index) => {
     const path = below(prefix, `rules[${index}]`);
-    checkRule(rule, path, known, note);
+    if (!isStillSound(rule, known)) {
+      sound.add(rule);
+      checkRule(rule, path, known, (...finding) => {
+        sound.delete(rule);
+        note(...finding);
+      });
+    }
     checkRuleId(ruleset.name, rule, path, seenIds, note);
   });
+}
+
+/** Rules in which nothing was found. A commit leaves most as they are, but may take away what they name. */
+const sound = new WeakSet<RuleSpec>();
+
+function isStillSound(rule: RuleSpec, known: KnownNames): boolean {
+  return (
+    sound.has(rule) &&
+    (rule.services ?? []).every(known.hasService) &&
+    rule.peers.every(({ addressGroup: name }) => name === undefined || known.hasAddressGroup(name))
+  );
 }
 
 function checkRule(rule: RuleSpec, path: string, known: KnownNames, note: Note): void {

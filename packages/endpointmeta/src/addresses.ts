@@ -11,8 +11,7 @@ interface Address {
   /** Canonical text, without zone or length. */
   readonly text: string;
   readonly family: 4 | 6;
-  /** Fixed-width hex digits: their text order is the order of the addresses. */
-  readonly hex: string;
+  readonly groups: IpGroups;
 }
 
 /**
@@ -28,12 +27,13 @@ export function workloadAddresses(interfaces: readonly InterfaceAddresses[]): st
 
 /** `workloadAddresses` for a flat list. */
 export function usableAddresses(addresses: Iterable<string>): string[] {
-  const found = new Map<string, Address>();
+  const found: Address[] = [];
   for (const text of addresses) {
     const address = parseAddress(text);
-    if (address !== undefined && isUsable(address)) found.set(address.text, address);
+    if (address !== undefined && isUsable(address)) found.push(address);
   }
-  return [...found.values()].sort(addressOrder).map(({ text }) => text);
+  const texts = found.sort(addressOrder).map(({ text }) => text);
+  return texts.length < 2 ? texts : [...new Set(texts)];
 }
 
 /** True if the text is an address at all, bare or with a prefix length, usable by a workload or not. */
@@ -71,17 +71,21 @@ function addressOf(groups: IpGroups | undefined): Address | undefined {
   return {
     text: formatIp(plain),
     family: plain.length === 2 ? 4 : 6,
-    hex: plain.map((group) => group.toString(16).padStart(4, "0")).join(""),
+    groups: plain,
   };
 }
 
 /** False for loopback, link-local, multicast and unspecified addresses. */
-function isUsable({ family, hex }: Address): boolean {
-  if (family === 4) return !(hex === "00000000" || /^(?:7f|a9fe|e)/.test(hex));
-  return !(/^0{31}[01]$/.test(hex) || /^(?:fe[89ab]|ff)/.test(hex));
+function isUsable({ family, groups }: Address): boolean {
+  const first = groups[0] ?? 0;
+  const isZero = groups.every((group, at) => group === 0 || (at === 7 && group === 1));
+  if (family === 4)
+    return !(isZero || first >> 8 === 127 || first === 0xa9fe || first >> 12 === 0xe);
+  return !(isZero || (first & 0xffc0) === 0xfe80 || first >> 8 === 0xff);
 }
 
 function addressOrder(a: Address, b: Address): number {
   if (a.family !== b.family) return a.family - b.family;
-  return a.hex < b.hex ? -1 : 1;
+  const at = a.groups.findIndex((group, index) => group !== b.groups[index]);
+  return (a.groups[at] ?? 0) - (b.groups[at] ?? 0);
 }

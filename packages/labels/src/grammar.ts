@@ -40,7 +40,8 @@ export interface LabelProblem {
  */
 export function labelProblems(labels: Readonly<Record<string, string>>): LabelProblem[] {
   const entries = Object.entries(labels);
-  const problems = entries.flatMap(([key, value]) => entryProblems(key, value));
+  const problems: LabelProblem[] = [];
+  for (const [key, value] of entries) problems.push(...entryProblems(key, value));
   if (entries.length > LABELS_PER_WORKLOAD_MAX) {
     problems.push({
       code: "labels-limit",

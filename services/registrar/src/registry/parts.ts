@@ -24,3 +24,15 @@ export class Parts<Part> {
     return part;
   }
 }
+
+/** Works something out once for each shared part. */
+export function once<Part extends object, Value>(make: (part: Part) => Value) {
+  const known = new WeakMap<Part, Value>();
+  return (part: Part): Value => {
+    const found = known.get(part);
+    if (found !== undefined) return found;
+    const value = make(part);
+    known.set(part, value);
+    return value;
+  };
+}

@@ -1,4 +1,5 @@
 import { Presence, type WorkloadRecord } from "@ringwall/wire";
+import { once } from "./parts.ts";
 import { Postings } from "./postings.ts";
 import { SortedIds } from "./sorted-ids.ts";
 import type { StoredWorkload } from "./stored-workload.ts";
@@ -91,8 +92,13 @@ function labelTerm(key: string, value: string): string {
   return `${key}=${value}`;
 }
 
+/** Replicas share their labels, and so the terms. */
+const termsOf = once((labels: WorkloadRecord["labels"]) =>
+  Object.entries(labels).map(([key, value]) => labelTerm(key, value)),
+);
+
 function labelTerms(record: WorkloadRecord | undefined): readonly string[] {
-  return Object.entries(record?.labels ?? {}).map(([key, value]) => labelTerm(key, value));
+  return record === undefined ? NONE : termsOf(record.labels);
 }
 
 function peerAddresses(record: WorkloadRecord | undefined): readonly string[] {

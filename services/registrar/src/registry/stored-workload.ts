@@ -10,6 +10,9 @@ import {
   RegistryPlaceSchema,
   type WorkloadRecord,
 } from "@ringwall/wire";
+import { once } from "./parts.ts";
+
+const problemOf = once<WorkloadRecord["rows"][number], string>(rowProblem);
 
 /** A workload as REGISTRY holds it, with what readers may use of it. */
 export interface StoredWorkload {
@@ -33,7 +36,7 @@ export function storedWorkload(
 ): StoredWorkload {
   const refused: RefusedRow[] = [];
   for (const row of record.rows) {
-    const reason = rowProblem(row);
+    const reason = problemOf(row);
     if (reason !== "") refused.push(create(RefusedRowSchema, { workload: record.id, row, reason }));
   }
   if (refused.length === 0) return { record, served: record, refused, sequence, bytes };

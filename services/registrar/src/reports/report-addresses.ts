@@ -21,7 +21,7 @@ export function readAddresses(
       scopes.allowsAddress(namespace, address) &&
       (subnets.length === 0 || subnets.some((subnet) => containsCidr(subnet, address))),
   );
-  if (values.length === reported.length) return { values, problems: [] };
+  if (values.length === reported.length) return { values: usable, problems: [] };
   const problems = usable
     .filter((address) => !values.includes(address))
     .map((address) => foreignAddress(address, namespace));

@@ -82,7 +82,7 @@ export function judgeReport(
   if (existing?.source === WorkloadSource.KUBERNETES && request.source !== existing.source) {
     return { kind: "record", record: existing, problems: [ownedBy("Kubernetes", request)] };
   }
-  const { record, problems } = make(request, existing, { ...context, namespace, services });
+  const { record, problems } = make(request, existing, { namespace, services, ...context });
   const refusedFirst = [...problems, ...strict].sort((a, b) => +b.refused - +a.refused);
   return { kind: "record", record, problems: refusedFirst };
 }
@@ -170,7 +170,7 @@ function takeInventory(
       leased && !fromAgent ? leaseOf(existing) : Presence.LIVE,
       request.draining,
     ),
-    ...enforcedMark(existing, context),
+    enforced: false,
     attributes: sortedMap(request.attributes),
     timeUnixMs: BigInt(context.wallMs),
     namespace,
@@ -180,6 +180,8 @@ function takeInventory(
     subnets: existing?.subnets ?? [],
     retiredKeys: existing?.retiredKeys ?? [],
   };
+  // Spread into the literal, it would have every field behind it added one by one.
+  Object.assign(record, enforcedMark(existing, context));
   return { record, problems: [...services.problems, ...addresses.problems] };
 }
 
@@ -243,7 +245,9 @@ export function keysAfter(
 
 /** A map whose keys are in byte order, so that equal maps have equal bytes. */
 export function sortedMap(map: Readonly<Record<string, string>>): Record<string, string> {
-  return Object.fromEntries(Object.entries(map).sort(([a], [b]) => (a < b ? -1 : 1)));
+  const keys = Object.keys(map);
+  if (keys.every((key, at) => at === 0 || (keys[at - 1] ?? "") < key)) return map;
+  return Object.fromEntries(keys.sort().map((key) => [key, map[key] ?? ""]));
 }
 
 /** True if an operator or inventory says where a workload is or what it serves. */

@@ -128,7 +128,7 @@ export class PartitionWriter {
   /** Takes a request in. */
   submit(request: Omit<Job, "sinceMs">): void {
     const { tasks, moment } = this.#host.context;
-    const job = { ...request, sinceMs: moment().monotonicMs };
+    const job = { sinceMs: moment().monotonicMs, ...request };
     if (!this.#isOwned || this.#isWaiting) {
       refuseJobs([job], "its partition has no writer here at the moment");
     } else if (this.#queue.add(job)) {

@@ -108,14 +108,16 @@ function reportAnswer(
   for (const { code } of problems.filter((problem) => problem.refused)) {
     outbox.count("ringwall_rejected_rows_total", { code });
   }
-  const isDone = settlement.kind === "done";
-  return create(ReportWorkloadResponseSchema, {
-    ...answer(settlement),
-    changed: isDone && settlement.changed,
-    problems: isDone
-      ? [...problems, ...contested(addresses, id, settlement.addresses)]
-      : [...problems],
-  });
+  if (settlement.kind !== "done") {
+    return create(ReportWorkloadResponseSchema, { ...answer(settlement), problems: [...problems] });
+  }
+  return {
+    $typeName: "ringwall.v1.ReportWorkloadResponse",
+    revision: BigInt(settlement.revision),
+    changed: settlement.changed,
+    problems: [...problems, ...contested(addresses, id, settlement.addresses)],
+    more: [],
+  };
 }
 
 /** Addresses of a workload that others have as well; both keep them. */

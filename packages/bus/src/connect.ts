@@ -1,3 +1,4 @@
+import { createSecureContext } from "node:tls";
 import { type JetStreamManager, jetstreamManager, type StreamInfo } from "@nats-io/jetstream";
 import {
   AuthorizationError,
@@ -243,7 +244,8 @@ function connectionOptions(
   user: User,
 ): ConnectionOptions {
   // The authority signs nothing but these servers, so that one name stands for all their addresses.
-  const tls = { ca: user.login.authority, servername: SERVER_NAME };
+  const { authority: ca } = user.login;
+  const tls = { ca, secureContext: createSecureContext({ ca }), servername: SERVER_NAME };
   return {
     servers: serversOf(options.url),
     name: options.name,

@@ -31,7 +31,13 @@ export function keysIn(folder: string, account: AccountName = "control"): Keys {
 
 /** The keys in a credentials file and a certificate file. */
 export function keysOf(credentials: string, authority: string): Keys {
-  return () => ({ ...parseCredentials(read(credentials)), authority: read(authority) });
+  // To make a key of a seed takes longer than the rest of a login.
+  let last: { readonly text: string; readonly parsed: Credentials } | undefined;
+  return () => {
+    const text = read(credentials);
+    if (last?.text !== text) last = { text, parsed: parseCredentials(text) };
+    return { ...last.parsed, authority: read(authority) };
+  };
 }
 
 function read(file: string): string {

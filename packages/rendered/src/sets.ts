@@ -54,11 +54,13 @@ export function union(
   const missing = more.length === 0 ? [] : difference(more, set);
   if (missing.length === 0) return set;
   if (missing.length > FEW_EDITS) return sealSet(merge(set, missing), kind);
-  const out = set.slice();
+  let out: string[] = set;
   let at = 0;
   for (const text of missing) {
     at = lowerBound(out, text, at);
-    out.splice(at, 0, text);
+    // A copy that grows afterwards is made twice.
+    if (out === set) out = set.toSpliced(at, 0, text);
+    else out.splice(at, 0, text);
   }
   return sealSet(out, kind);
 }

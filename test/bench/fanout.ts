@@ -12,6 +12,7 @@
 import { writeFile } from "node:fs/promises";
 import { loadavg } from "node:os";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { api, type Bus, connectBus } from "@ringwall/bus";
 import { accessTo, eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { ControlPlane, SERVICES } from "../chaos/lab/control-plane.ts";
@@ -28,6 +29,8 @@ const ROUNDS = Number(process.env.RINGWALL_BENCH_ROUNDS ?? 7);
 const PROFILES = process.env.RINGWALL_BENCH_PROFILE;
 const CONNECTIONS = Math.max(1, Math.min(200, Math.ceil(AGENTS / 50)));
 const POLL_MS = 100;
+/** After this a gateway has read what was written, and forgotten what it keeps of Hellos for a moment. */
+const REST_MS = 5000;
 const DEADLINE_MS = 120_000;
 
 interface Stage {
@@ -75,6 +78,7 @@ async function prepare({ plane, fleet, server }: Stage): Promise<void> {
 async function sessions(stage: Stage): Promise<void> {
   const { plane, fleet } = stage;
   const gateway = plane.process("agent-gateway-1");
+  await setTimeout(REST_MS);
   const before = await gateway.memory();
   const { times } = await fleet.expect({ kind: "expect-acks", count: AGENTS });
   const sinceMs = unixMs();
@@ -82,6 +86,7 @@ async function sessions(stage: Stage): Promise<void> {
   const first = spreadSince(sinceMs, await times);
   await allSynced(stage);
   print("first policies", first);
+  await setTimeout(REST_MS);
   const after = await gateway.memory();
   const grown = after.heapUsed + after.external - before.heapUsed - before.external;
   report({
@@ -171,8 +176,6 @@ async function revocations({ plane }: Stage): Promise<void> {
   print("an agent is revoked", spreadSince(0, times), { must: 1000 });
 }
 
-const pause = () => new Promise((resolve) => setTimeout(resolve, POLL_MS));
-
 /** Waits until the gateway says that everybody has acknowledged the head. */
 async function allSynced({ bus }: Stage): Promise<void> {
   // The question costs the gateway a look at every session: it is not asked all the time.
@@ -183,7 +186,7 @@ async function allSynced({ bus }: Stage): Promise<void> {
   await eventually(
     "everybody has acknowledged the head",
     () =>
-      pause()
+      setTimeout(POLL_MS)
         .then(ask)
         .catch(() => undefined),
     (answer) => answer?.converged === true && answer.agents === AGENTS,

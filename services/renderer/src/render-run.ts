@@ -28,8 +28,6 @@ import { RegistryFeed } from "./registry/registry-feed.ts";
 
 const WAKE = "wake";
 
-const NOBODY: ReadonlySet<string> = new Set();
-
 /** Age up to which content that somebody asks for is not stored again. */
 const WANTED_AGE_MS = 5_000;
 
@@ -303,14 +301,14 @@ export class RenderRun {
     // Writers look only when they know both what changed and what has to be marked before it.
     const touched = this.#heads.apply(changes, inputs);
     let changed = 0;
-    for (const [partition, ids] of touched) {
-      changed += ids.size;
+    for (const [partition, ids] of touched.entries()) {
+      changed += ids.length;
       for (const id of ids) this.#review(partition, id);
     }
     for (const id of weakened.keys()) this.#review(partitionOf(id), id);
     const trace = joined === undefined ? undefined : this.#span(joined, inputs, changed);
     for (const [partition, writer] of this.#writers.entries()) {
-      writer.changed(touched.get(partition) ?? NOBODY, isAccepted, trace);
+      writer.changed(touched[partition] ?? [], isAccepted, trace);
     }
     this.#unchanged.look();
     this.#say();

@@ -1,9 +1,8 @@
-import { isBelow } from "@ringwall/logs";
+import { isBelow, keptInputs } from "@ringwall/logs";
 import { apply, bodyDigest, type Canonical, canonical, RenderedError } from "@ringwall/rendered";
 import type { BodyDigest, Down, Inputs, PolicyDelta, WorkloadPolicy } from "@ringwall/wire";
 import { digestText } from "../digest.ts";
 import type { PolicyRecord } from "../record.ts";
-import { keptInputs } from "./kept-inputs.ts";
 
 /** What to do with a push: take it, or tell the gateway that it does not fit. */
 export type Verdict =
@@ -69,9 +68,10 @@ function textOf(inputs: Inputs | undefined): string {
     : `${inputs.generation}/${inputs.configSequence}/${inputs.registryRevision}`;
 }
 
-/** What a push made of the policy that `from` names; whoever has the result in force holds it. */
+/** What a push made of a policy; whoever has the result in force holds it. */
 interface Result {
-  readonly from: string;
+  readonly fromVersion: bigint | undefined;
+  readonly fromDigest: string | undefined;
   readonly policy: WeakRef<Canonical<WorkloadPolicy>>;
 }
 
@@ -83,12 +83,15 @@ function resultOf(
   body: PushBody,
 ): Canonical<WorkloadPolicy> | string {
   const push = body.kind === "snapshot" ? body.policy : body.delta;
-  const from = body.kind === "snapshot" ? "" : `${have?.policy.version} ${have?.digest}`;
+  const from = body.kind === "snapshot" ? undefined : have;
+  const [fromVersion, fromDigest] = [from?.policy.version, from?.digest];
   const known = results.get(push);
-  const shared = known?.from === from ? known.policy.deref() : undefined;
+  const fits = known?.fromVersion === fromVersion && known?.fromDigest === fromDigest;
+  const shared = fits ? known?.policy.deref() : undefined;
   if (shared !== undefined) return shared;
   const policy = body.kind === "snapshot" ? canonical(body.policy) : step(have, body.delta);
-  if (typeof policy !== "string") results.set(push, { from, policy: new WeakRef(policy) });
+  if (typeof policy === "string") return policy;
+  results.set(push, { fromVersion, fromDigest, policy: new WeakRef(policy) });
   return policy;
 }
 

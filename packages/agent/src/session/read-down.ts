@@ -35,7 +35,8 @@ export function readDown(payload: Uint8Array): Down {
   if (workloadId === "" || session === 0n || payload.length > SHARED_BYTES) {
     return fromBinary(DownSchema, payload);
   }
-  const own = { workloadId, session, seq: number(SEQ), epoch: number(EPOCH) };
+  const seq = number(SEQ);
+  const epoch = number(EPOCH);
   const start = payload.byteOffset + reader.pos;
   const key = Buffer.from(payload.buffer, start, payload.length - reader.pos).toString("latin1");
   let content = contents.get(key);
@@ -44,5 +45,5 @@ export function readDown(payload: Uint8Array): Down {
     content = fromBinary(DownSchema, payload.slice(reader.pos));
     contents.set(key, content);
   }
-  return { ...content, ...own };
+  return { ...content, workloadId, session, seq, epoch };
 }

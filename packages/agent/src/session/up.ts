@@ -73,8 +73,9 @@ export function encodeAck(
   detail: string,
 ): Uint8Array {
   const { epoch, headVersion: version, digest, seq } = down;
-  const ack = { epoch, version, digest, status, detail: cut(detail), seq };
-  return toBinary(UpSchema, create(UpSchema, { session, body: { case: "ack", value: ack } }));
+  const $typeName = "ringwall.v1.PolicyAck";
+  const value = { $typeName, epoch, version, digest, status, detail: cut(detail), seq } as const;
+  return toBinary(UpSchema, { $typeName: "ringwall.v1.Up", session, body: { case: "ack", value } });
 }
 
 /** The bytes of a sign of life. */

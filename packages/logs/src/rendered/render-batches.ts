@@ -1,7 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import {
   type BodyAssignment,
-  BodyAssignmentSchema,
   fromHex,
   type Inputs,
   RefusedWorkloadSchema,
@@ -47,14 +46,14 @@ export function encodeBatch(batch: BatchContent): Uint8Array[] {
     bytes += wanted;
     return isFull;
   };
-  for (const [hex, workloads] of [...set].sort(byText)) {
+  for (const hex of [...set.keys()].sort()) {
     const digest = fromHex(hex);
     let assignment: BodyAssignment | undefined;
-    for (const workload of [...workloads].sort()) {
+    for (const workload of set.get(hex)?.toSorted() ?? []) {
       const head = assignment === undefined ? ASSIGNMENT_BYTES : 0;
       const began = reserve(workload.length + TEXT_BYTES + head);
       if (assignment === undefined || began) {
-        assignment = create(BodyAssignmentSchema, { digest });
+        assignment = { $typeName: "ringwall.v1.BodyAssignment", digest, workloads: [] };
         part.set.push(assignment);
         bytes += began && head === 0 ? ASSIGNMENT_BYTES : 0;
       }
@@ -65,8 +64,8 @@ export function encodeBatch(batch: BatchContent): Uint8Array[] {
     reserve(workload.length + TEXT_BYTES);
     part.removed.push(workload);
   }
-  for (const [workload, reason] of [...refused].sort(byText)) {
-    const text = reason.slice(0, REASON_CHARS);
+  for (const workload of [...refused.keys()].sort()) {
+    const text = refused.get(workload)?.slice(0, REASON_CHARS) ?? "";
     reserve(workload.length + text.length * 3 + 2 * TEXT_BYTES);
     part.refused.push(create(RefusedWorkloadSchema, { workload, reason: text }));
   }
@@ -74,8 +73,4 @@ export function encodeBatch(batch: BatchContent): Uint8Array[] {
     each.count = parts.length;
     return toBinary(RenderBatchSchema, each);
   });
-}
-
-function byText([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -144,7 +144,7 @@ export class PartitionLog {
 
   #setHead(workload: string, head: HeadState): void {
     this.heads.set(workload, head);
-    this.refused.delete(workload);
+    if (this.refused.size > 0) this.refused.delete(workload);
   }
 
   #takeEpoch(begin: EpochBegin, sequence: number): VersionChange | undefined {

@@ -10,7 +10,6 @@ import {
   type VersionRecord,
   VersionRecordSchema,
   type VersionStep,
-  VersionStepSchema,
 } from "@ringwall/wire";
 import { PART_BYTES } from "../objects.ts";
 
@@ -62,11 +61,8 @@ export function batchRecords(
 ): VersionRecord[] {
   const timeUnixMs = BigInt(Math.trunc(frame.timeUnixMs));
   const batches: VersionBatch[] = [];
-  let steps = new Map<string, VersionStep>();
-  /** Neighbours often take the same step. */
-  let latest:
-    | { readonly from: string; readonly to: string; readonly step: VersionStep }
-    | undefined;
+  /** By the body that they lead to, and the one that they start from. */
+  let steps = new Map<string, Map<string, VersionStep>>();
   let bytes = 0;
   /** The record that has room for one entry more. */
   const draft = (textBytes: number): VersionBatch => {
@@ -76,24 +72,20 @@ export function batchRecords(
     const next = create(VersionBatchSchema, { epoch, inputs, timeUnixMs });
     batches.push(next);
     steps = new Map();
-    latest = undefined;
     bytes = ENTRY_BYTES + textBytes;
     return next;
   };
   for (const { workload, fromDigest, toDigest, fromVersion, toVersion } of said.advances) {
     const batch = draft(workload.length);
-    if (latest?.from !== fromDigest || latest.to !== toDigest) {
-      const key = `${fromDigest}>${toDigest}`;
-      let step = steps.get(key);
-      if (step === undefined) {
-        const digests = { fromDigest: fromHex(fromDigest), toDigest: fromHex(toDigest) };
-        step = create(VersionStepSchema, digests);
-        steps.set(key, step);
-        batch.steps.push(step);
-      }
-      latest = { from: fromDigest, to: toDigest, step };
+    const leading = steps.get(toDigest) ?? new Map<string, VersionStep>();
+    let step = leading.get(fromDigest);
+    if (step === undefined) {
+      const [from, to] = [fromHex(fromDigest), fromHex(toDigest)];
+      step = { $typeName: "ringwall.v1.VersionStep", fromDigest: from, toDigest: to, advances: [] };
+      steps.set(toDigest, leading.set(fromDigest, step));
+      batch.steps.push(step);
     }
-    latest.step.advances.push({
+    step.advances.push({
       $typeName: "ringwall.v1.WorkloadAdvance",
       workload,
       fromVersion: BigInt(fromVersion),

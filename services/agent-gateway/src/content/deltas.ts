@@ -13,7 +13,10 @@ const KEPT_BYTES = 64 * 1024 * 1024;
  */
 export class Deltas {
   readonly #bodies: Bodies;
-  readonly #kept = new Recent<Uint8Array>(KEPT_BYTES, ({ length }) => length + 500);
+  readonly #kept = new Recent<{ toDigest: string; bytes: Uint8Array }>(
+    KEPT_BYTES,
+    ({ bytes }) => bytes.length + 500,
+  );
 
   constructor(bodies: Bodies) {
     this.#bodies = bodies;
@@ -31,15 +34,18 @@ export class Deltas {
 
   /** The step, if both bodies are in memory; otherwise they are asked for. */
   between(fromDigest: string, toDigest: string): Uint8Array | undefined {
-    const key = `${fromDigest}>${toDigest}`;
+    // From most bodies there is one step, which is found without making a text for each agent.
+    const first = this.#kept.get(fromDigest);
+    if (first?.toDigest === toDigest) return first.bytes;
+    const key = first === undefined ? fromDigest : `${fromDigest}>${toDigest}`;
     const known = this.#kept.get(key);
-    if (known !== undefined) return known;
+    if (known !== undefined) return known.bytes;
     const from = this.#bodies.get(fromDigest);
     const to = this.#bodies.get(toDigest);
     if (from === undefined || to === undefined) return undefined;
     const { changes } = delta(from.policy, to.policy);
     const bytes = toBinary(PolicyDeltaSchema, create(PolicyDeltaSchema, { changes }));
-    this.#kept.set(key, bytes);
+    this.#kept.set(key, { toDigest, bytes });
     return bytes;
   }
 }

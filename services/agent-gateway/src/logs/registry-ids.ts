@@ -1,5 +1,5 @@
 import type { StoredRecord } from "@ringwall/actor";
-import { HEADER, isRemoval, type Names, registryKey, TakeOvers } from "@ringwall/logs";
+import { HEADER, isRemoval, keptText, type Names, registryKey, TakeOvers } from "@ringwall/logs";
 
 /** Which workloads the registry knows, and whose keys speak for them; records are read by headers. */
 export class RegistryIds {
@@ -22,13 +22,13 @@ export class RegistryIds {
     if (retired === undefined) {
       this.#retired.delete(id);
     } else {
-      this.#retired.set(id, retired);
+      this.#retired.set(keptText(id), keptText(retired));
     }
     if (isRemoval(record)) return this.#keys.delete(id) ? id : undefined;
     const keys = record.headers[HEADER.keys] ?? "";
-    const known = this.#keys.get(id) === keys;
-    this.#keys.set(id, keys);
-    return known ? undefined : id;
+    if (this.#keys.get(id) === keys) return undefined;
+    this.#keys.set(keptText(id), keptText(keys));
+    return id;
   }
 
   /** Keys that speak for a workload. */
@@ -42,7 +42,10 @@ export class RegistryIds {
    * does. It is the registry's own text: one cut out of a subject would keep the whole subject.
    */
   admitted(workload: string, key: string): string | undefined {
-    return this.#keys.has(workload) ? this.keysOf(workload).find((known) => known === key) : key;
+    const keys = this.#keys.get(workload);
+    if (keys === undefined) return key;
+    if (keys.includes(",")) return keys.split(",").find((known) => known === key);
+    return keys !== "" && keys === key ? keys : undefined;
   }
 
   /** True if the workload's host has replaced this key. */

@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import type { Delivery, Moment } from "@ringwall/actor";
-import { partitionOf } from "@ringwall/logs";
+import { keptInputs, keptText, partitionOf } from "@ringwall/logs";
 import {
   AgentState,
   EnforcementMode,
@@ -17,8 +17,8 @@ import type { OtherGateways } from "../gateways/other-gateways.ts";
 import { DEAD_INTERVALS, SESSION_LIMIT } from "../limits.ts";
 import { Shown } from "../status/shown.ts";
 import type { VersionEvents } from "../watch/version-events.ts";
-import { FactsTable } from "./facts.ts";
 import { Presence } from "./presence.ts";
+import { profileOf } from "./profile.ts";
 import { NO_REFUSALS, parked, parkedOf, toldByHello } from "./refusals.ts";
 import type { Session } from "./session.ts";
 import type { Sessions } from "./sessions.ts";
@@ -39,7 +39,6 @@ interface AgentInboxParts extends Sessions {
 /** Takes what agents say. */
 export class AgentInbox {
   readonly #parts: AgentInboxParts;
-  readonly #facts = new FactsTable();
 
   constructor(parts: AgentInboxParts) {
     this.#parts = parts;
@@ -132,13 +131,11 @@ export class AgentInbox {
     const { names, instance, outbox, moment } = context;
     const agent = {
       key,
-      workload,
+      workload: keptText(workload),
       partition: partitionOf(workload),
       session: number,
       nonce: hello.nonce,
-      schemaLevel: hello.schemaLevel,
-      version: hello.agentVersion.slice(0, 64),
-      facts: this.#facts.intern(hello.facts),
+      profile: profileOf(hello),
     };
     const sync = this.#sync(workload, hello, isLate);
     const session = { agent, sync, presence: new Presence(moment()), shown: new Shown() };
@@ -173,7 +170,7 @@ export class AgentInbox {
     const enforces = hello.mode === EnforcementMode.ENFORCED;
     return new Sync({
       has,
-      inputs: hello.inputs,
+      inputs: keptInputs(hello.inputs),
       enforces,
       isPlaceLost: enforces && (hello.unstoredInForce || hello.inputs === undefined),
       refusals: toldByHello(known, hello, has.digest),

@@ -96,10 +96,10 @@ function judgeHead({ agent, sync }: Session, head: Point): Decision {
       ? silent(AgentState.PENDING, "a refused body is tried once more")
       : silent(AgentState.DEGRADED, `parked: ${sync.lastError || "the host refused this body"}`);
   }
-  if (agent.schemaLevel < BODY_SCHEMA_LEVEL) {
+  if (agent.profile.schemaLevel < BODY_SCHEMA_LEVEL) {
     return silent(
       AgentState.DEGRADED,
-      `agent too old: it reads level ${agent.schemaLevel}, the policy needs ${BODY_SCHEMA_LEVEL}`,
+      `agent too old: it reads level ${agent.profile.schemaLevel}, the policy needs ${BODY_SCHEMA_LEVEL}`,
     );
   }
   if (isSame(sent, head) && pending.length > 0) {

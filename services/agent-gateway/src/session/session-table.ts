@@ -44,7 +44,8 @@ export class SessionTable {
 
   /** Opens a session; whatever was listed of the workload goes. */
   open(session: Session): void {
-    this.forget(session.agent.workload);
+    // Replaced in its place: a map from which every entry was taken once has twice the size.
+    this.#unlist(this.#listed.get(session.agent.workload));
     this.#listed.set(session.agent.workload, session);
     this.#pages.add(session);
   }
@@ -60,11 +61,14 @@ export class SessionTable {
   /** Ends the session of a workload, and lists nothing of it any more. */
   forget(workload: string): void {
     const session = this.#listed.get(workload);
-    if (session !== undefined) {
-      this.#listed.delete(workload);
-      this.#pages.remove(session);
-      this.depart(session);
-    }
+    this.#listed.delete(workload);
+    this.#unlist(session);
+  }
+
+  #unlist(session: Session | undefined): void {
+    if (session === undefined) return;
+    this.#pages.remove(session);
+    this.depart(session);
   }
 
   /** The next tenth of the open sessions, in turn. */

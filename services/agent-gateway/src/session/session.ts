@@ -1,6 +1,6 @@
 import type { Shown } from "../status/shown.ts";
-import type { Facts } from "./facts.ts";
 import type { Presence } from "./presence.ts";
+import type { Profile } from "./profile.ts";
 import type { Sync } from "./sync.ts";
 
 /** With whom a session is, by its Hello. */
@@ -11,9 +11,7 @@ interface Agent {
   readonly partition: number;
   readonly session: number;
   readonly nonce: bigint;
-  readonly schemaLevel: number;
-  readonly version: string;
-  readonly facts: Facts;
+  readonly profile: Profile;
 }
 
 /**

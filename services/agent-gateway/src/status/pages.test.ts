@@ -11,12 +11,12 @@ import { Shown } from "./shown.ts";
 const HEAD = { epoch: 1n, version: 1, mode: 1 } as const;
 
 function session(workload: string): Session {
-  const agent = { key: "", workload, partition: 0, session: 1, nonce: 1n, schemaLevel: 1 };
+  const agent = { key: "", workload, partition: 0, session: 1, nonce: 1n };
   const has = { epoch: 1n, version: 1, digest: "" };
   const start = { inputs: undefined, enforces: false, isPlaceLost: false, refusals: NO_REFUSALS };
   const presence = new Presence({ monotonicMs: 0, wallMs: 0, random: () => 0 });
   return {
-    agent: { ...agent, version: "test", facts: {} },
+    agent: { ...agent, profile: { schemaLevel: 1, version: "test", facts: {} } },
     sync: new Sync({ has, ...start, needsSnapshot: false, lastError: "" }),
     presence,
     shown: new Shown(),

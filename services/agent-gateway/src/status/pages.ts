@@ -169,7 +169,9 @@ export class Pages {
 /** A session as STATUS tells it. */
 export function statusOf(session: Session, gateway: string, head: HeadView): WorkloadStatus {
   const { agent, sync, presence, shown } = session;
-  const status = create(WorkloadStatusSchema, {
+  // Written out: `create` looks each field up by name, for every session after every change.
+  return {
+    $typeName: "ringwall.v1.WorkloadStatus",
     workload: agent.workload,
     state: shown.state,
     detail: shown.detail.slice(0, DETAIL_LIMIT),
@@ -181,16 +183,15 @@ export function statusOf(session: Session, gateway: string, head: HeadView): Wor
     seenUnixMs: BigInt(Math.trunc(presence.seenUnixMs)),
     gateway,
     session: BigInt(agent.session),
-    agentVersion: agent.version,
-    facts: { ...agent.facts },
+    agentVersion: agent.profile.version,
+    facts: agent.profile.facts,
     driftCount: shown.driftCount,
     mode: head.mode,
     ackedUnixMs: BigInt(Math.trunc(sync.ackedUnixMs)),
     flowsId: shown.flowsId,
     flowsUntilUnixS: shown.flowsUntilUnixS,
-  });
-  if (sync.inputs !== undefined) status.inputs = sync.inputs;
-  return status;
+    inputs: sync.inputs,
+  };
 }
 
 /** The status of a workload that no gateway has a session of. */

@@ -144,7 +144,8 @@ export class Queries {
   }
 
   #partition(workload: string): Partition {
-    return this.#parts.logs.partition(partitionOf(workload));
+    const { logs, table } = this.#parts;
+    return logs.partition(table.last(workload)?.agent.partition ?? partitionOf(workload));
   }
 
   #standing(workload: string): Standing {

@@ -2,12 +2,17 @@ import { PARTITIONS, partitionOf } from "@ringwall/logs";
 import type { BodyChanges, Head } from "@ringwall/render";
 import type { Inputs } from "@ringwall/wire";
 
+/** Workloads of a class from which on it pays to remember their partitions. */
+const MANY = 8;
+
 /** What the last flush left of every workload, by partition, and what it was computed from. */
 export class Heads {
   readonly #partitions: readonly Map<string, Head>[] = Array.from(
     { length: PARTITIONS },
     () => new Map(),
   );
+  /** Partitions of a class's workloads, each a SHA-256: the engine names them by the same list again. */
+  readonly #spread = new WeakMap<readonly string[], readonly number[]>();
   #inputs: Inputs | undefined;
 
   /** Inputs of the last flush; undefined before the first. */
@@ -19,17 +24,18 @@ export class Heads {
     return this.#partitions[partition] ?? new Map();
   }
 
-  /** Takes a flush and returns the partitions in which something changed, with the workloads. */
-  apply(changes: BodyChanges, inputs: Inputs): ReadonlyMap<number, ReadonlySet<string>> {
+  /** Takes a flush and returns the workloads that changed, by partition. */
+  apply(changes: BodyChanges, inputs: Inputs): readonly (readonly string[])[] {
     this.#inputs = inputs;
-    const touched = new Map<number, Set<string>>();
-    const touch = (id: string) => {
-      const partition = partitionOf(id);
-      touched.set(partition, (touched.get(partition) ?? new Set()).add(id));
+    const touched = this.#partitions.map((): string[] => []);
+    const touch = (id: string, partition = partitionOf(id)) => {
+      touched[partition]?.push(id);
       return this.#partitions[partition];
     };
     for (const { to, workloads } of changes.steps) {
-      for (const id of workloads) touch(id)?.set(id, to);
+      const spread = this.#spread.get(workloads) ?? workloads.map(partitionOf);
+      if (workloads.length >= MANY) this.#spread.set(workloads, spread);
+      for (const [at, id] of workloads.entries()) touch(id, spread[at])?.set(id, to);
     }
     for (const id of changes.removed) touch(id)?.delete(id);
     return touched;

@@ -101,10 +101,10 @@ export class PartitionWriter {
   }
 
   /** Takes what a flush changed; `moveInputs` asks for a batch even if that is nothing. */
-  changed(workloads: ReadonlySet<string>, moveInputs: boolean, trace?: string): void {
+  changed(workloads: readonly string[], moveInputs: boolean, trace?: string): void {
     if (this.#task === undefined) return;
     for (const id of workloads) this.#dirty.add(id);
-    if (moveInputs || workloads.size > 0) {
+    if (moveInputs || workloads.length > 0) {
       this.#traces.add(trace, this.#host.context.moment().wallMs);
     }
     this.#moveInputs ||= moveInputs;

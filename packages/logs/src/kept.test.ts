@@ -1,7 +1,7 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { type Inputs, InputsSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { keptInputs } from "./kept-inputs.ts";
+import { keptInputs } from "./kept.ts";
 
 const INPUTS = {
   generation: 1n,

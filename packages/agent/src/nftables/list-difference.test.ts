@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { listDifference, rememberDifference } from "./list-difference.ts";
 
@@ -13,6 +14,20 @@ function withOneMore(before: readonly string[]): readonly string[] {
   rememberDifference(before, after, { removed: [], added });
   return after;
 }
+
+describe("the difference of two lists", () => {
+  it("is what only one of them has, sorted or not", () => {
+    const texts = [..."abcdefgh"];
+    const list = fc.oneof(fc.subarray(texts), fc.shuffledSubarray(texts));
+    const law = fc.property(list, list, (before, after) => {
+      expect(listDifference(before, after)).toEqual({
+        removed: before.filter((text) => !after.includes(text)),
+        added: after.filter((text) => !before.includes(text)),
+      });
+    });
+    fc.assert(law, { numRuns: 2000 });
+  });
+});
 
 describe("a list that was changed again and again", () => {
   it("does not hold every list that it has been", async () => {

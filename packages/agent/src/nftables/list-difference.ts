@@ -21,7 +21,7 @@ export function rememberDifference(
   origins.set(after, { ...difference, before });
 }
 
-/** The difference of two lists; where they begin and end alike, nothing is looked up. */
+/** The difference of two lists in any order; of those in the order of their texts only what differs is looked up. */
 export function listDifference(
   before: readonly string[],
   after: readonly string[],
@@ -29,18 +29,23 @@ export function listDifference(
   if (before === after) return { removed: [], added: [] };
   const known = origins.get(after);
   if (known?.before === before) return known;
-  const limit = Math.min(before.length, after.length);
-  let head = 0;
-  while (head < limit && before[head] === after[head]) head += 1;
-  let tail = 0;
-  let last = before.length - 1;
-  const shift = after.length - before.length;
-  while (tail < limit - head && before[last] === after[last + shift]) {
-    tail += 1;
-    last -= 1;
+  let [oldEnd, freshEnd] = [before.length, after.length];
+  while (oldEnd > 0 && freshEnd > 0 && before[oldEnd - 1] === after[freshEnd - 1]) {
+    oldEnd -= 1;
+    freshEnd -= 1;
   }
-  const old = new Set(before.slice(head, before.length - tail));
-  const fresh = new Set(after.slice(head, after.length - tail));
+  const old = new Set<string>();
+  const fresh = new Set<string>();
+  let next = 0;
+  for (let at = 0; at < oldEnd; at += 1) {
+    const text = before[at] ?? "";
+    while (next < freshEnd && after[next] !== text && (after[next] ?? "") < text) {
+      fresh.add(after[next++] ?? "");
+    }
+    if (after[next] === text) next += 1;
+    else old.add(text);
+  }
+  for (const text of after.slice(next, freshEnd)) fresh.add(text);
   return {
     removed: [...old].filter((text) => !fresh.has(text)),
     added: [...fresh].filter((text) => !old.has(text)),

@@ -26,7 +26,7 @@ function isEqual(a: Inputs, b: Inputs): boolean {
   );
 }
 
-/** A copy of a text that was cut out of a subject or of headers, all of which it would hold. */
+/** A copy of a text that was cut out of a longer one, all of which it would hold. */
 export function keptText(text: string): string {
   return Buffer.from(text).toString();
 }

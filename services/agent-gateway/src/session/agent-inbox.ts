@@ -59,7 +59,8 @@ export class AgentInbox {
     const speaker = speakers.listenTo(delivery);
     if (speaker === undefined) return;
     const up = readMessage(UpSchema, delivery.payload);
-    if (up?.body.case !== "hello") {
+    // Its inputs are shown on a page of STATUS, which has to hold those of others, too.
+    if (up?.body.case !== "hello" || (up.body.value.inputs?.commitId.length ?? 0) > 32) {
       context.outbox.count("ringwall_malformed_ups_total");
       return;
     }

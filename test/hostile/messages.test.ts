@@ -1,7 +1,9 @@
+import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { MsgHdrsImpl } from "@nats-io/nats-core";
 import { type Bus, connectBus } from "@ringwall/bus";
 import { createUser, readRoot, signerOf } from "@ringwall/keys";
 import { eventually, type NatsServer, startNats, testKeys } from "@ringwall/testkit";
+import { type HelloSchema, StatusPageSchema, UpSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ControlPlane } from "../chaos/lab/control-plane.ts";
 import { document } from "../chaos/lab/estate.ts";
@@ -12,6 +14,7 @@ const BROKEN = [{ "two words": ["a"] }, { ünknown: ["a"] }, { name: ["one\nand 
 let nats: NatsServer;
 let plane: ControlPlane;
 let host: Bus;
+let bus: Bus;
 let key = "";
 
 beforeAll(async () => {
@@ -20,6 +23,7 @@ beforeAll(async () => {
   const office = { kind: "AddressGroup", cidrs: ["10.0.0.0/8"] };
   await plane.operator.commit([document("address-group", "office", office)], "the tree");
   await plane.ready();
+  bus = await connectBus({ ...nats.access, name: "witness" });
   const root = await readRoot(await testKeys());
   const account = root?.planes.get("rw")?.agents;
   if (root === undefined || account === undefined) throw new Error("no root keys");
@@ -32,6 +36,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await host?.close();
+  await bus?.close();
   await plane?.stop();
   await nats?.stop();
 });
@@ -48,5 +53,36 @@ describe("a host that sends headers out of grammar", () => {
 
     const count = await eventually("all are heard", heard, (count) => count >= BROKEN.length);
     expect(count).toBe(BROKEN.length);
+  });
+});
+
+describe("a host whose Hello says the most that its fields can hold", () => {
+  function sayHello(workload: string, value: MessageInitShape<typeof HelloSchema>): void {
+    const up = create(UpSchema, { body: { case: "hello", value } });
+    host.nc.publish(`rw.agent.${key}.${workload}.hello`, toBinary(UpSchema, up));
+  }
+
+  /** Waits until a page of STATUS that lists the workload is stored. */
+  async function listed(workload: string): Promise<void> {
+    const { statusAll, stream } = bus.names;
+    const ids = async () => {
+      const page = await bus.jsm.streams.getMessage(stream("STATUS"), { last_by_subj: statusAll });
+      const { workloads } = fromBinary(StatusPageSchema, page?.data ?? new Uint8Array());
+      return workloads.map((status) => status.workload);
+    };
+    expect(await eventually("its page", ids, (all) => all.includes(workload))).toContain(workload);
+  }
+
+  it("does not keep others out of STATUS with the id of a commit", async () => {
+    const inputs = { commitId: new Uint8Array(200_000) };
+    for (let index = 0; index < 8; index += 1) sayHello(`long-${index}`, { inputs });
+    sayHello("honest", {});
+    await listed("honest");
+  });
+
+  it("does not end a gateway with a version", async () => {
+    const most = 2n ** 64n - 1n;
+    sayHello("highest", { nonce: most, epoch: most, appliedVersion: most });
+    await listed("highest");
   });
 });

@@ -121,21 +121,7 @@ function isWindowed(effect: Effect | undefined): effect is AppendEffect {
 }
 
 function tagOf(effect: OutsideEffect): string {
-  switch (effect.kind) {
-    case "append":
-    case "request":
-    case "read-last":
-    case "read-at":
-    case "stream-info":
-    case "trim":
-      return effect.tag;
-    case "follow":
-    case "unfollow":
-      return effect.reader;
-    case "listen":
-    case "unlisten":
-      return effect.listener;
-    default:
-      return "";
-  }
+  if ("tag" in effect) return effect.tag;
+  if ("reader" in effect) return effect.reader;
+  return "listener" in effect ? effect.listener : "";
 }

@@ -9,8 +9,8 @@ import { NodeTransport, nodeResolveHost } from "@nats-io/transport-node/lib/node
 import { decodeHeaders } from "./driver/headers.ts";
 
 /**
- * Connects as the client library does, with two parts of it replaced. Nothing else reaches inside the
- * library: docs/adr/0012-two-parts-of-the-nats-client.md.
+ * Connects as the client library does, with two parts of it replaced:
+ * docs/adr/0012-two-parts-of-the-nats-client.md.
  */
 export function connect(options: ConnectionOptions): Promise<NatsConnection> {
   MsgHdrsImpl.decode = decodeHeaders;

@@ -40,7 +40,7 @@ export function headerLines(plain: Readonly<Record<string, string | undefined>> 
   return lines;
 }
 
-/** Headers that are only sent. */
+/** Headers that are only sent: nothing can be looked up in them, or added. */
 class WrittenHeaders extends MsgHdrsImpl {
   readonly #lines: string;
 

@@ -31,11 +31,10 @@ export function checkRuleset(
   ruleset.rules.forEach((rule, index) => {
     const path = below(prefix, `rules[${index}]`);
     if (!isStillSound(rule, known)) {
-      sound.add(rule);
-      checkRule(rule, path, known, (...finding) => {
-        sound.delete(rule);
-        note(...finding);
-      });
+      const findings: Parameters<Note>[] = [];
+      checkRule(rule, path, known, (...finding) => findings.push(finding));
+      for (const finding of findings) note(...finding);
+      if (findings.length === 0) sound.add(rule);
     }
     checkRuleId(ruleset.name, rule, path, seenIds, note);
   });

@@ -7,10 +7,12 @@ import { REPORT_LIMITS } from "./limits.ts";
 
 const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
+const SOURCES: readonly WorkloadSource[] = Object.values(WorkloadSource);
+
 /** Why a report can't be taken at all, every reason at once; empty if it can. */
 export function reportFaults(request: ReportWorkloadRequest): string[] {
   const faults = [...idFaults(request.id), ...namespaceFaults(request.namespace)];
-  if (!isSource(request.source)) {
+  if (request.source === WorkloadSource.UNSPECIFIED || !SOURCES.includes(request.source)) {
     faults.push(
       `source ${request.source} is unknown; name agent, inventory, kubernetes or operator`,
     );
@@ -58,15 +60,6 @@ export function namespaceFaults(namespace: string): string[] {
   return namespace === "" || NAMESPACE.test(namespace)
     ? []
     : [`namespace ${JSON.stringify(namespace.slice(0, 80))} is not allowed: an RFC 1123 label`];
-}
-
-function isSource(source: WorkloadSource): boolean {
-  return (
-    source === WorkloadSource.AGENT ||
-    source === WorkloadSource.INVENTORY ||
-    source === WorkloadSource.KUBERNETES ||
-    source === WorkloadSource.OPERATOR
-  );
 }
 
 function countFault(what: string, actual: number, allowed: number): string[] {

@@ -122,11 +122,8 @@ export function joinRules(rulesets: readonly Ruleset[]): readonly PlannedRule[] 
 
 /** Byte order of the rendered ids. */
 function compareRules(a: PlannedRule, b: PlannedRule): number {
-  if (a.protocol === b.protocol && a.authored === b.authored) return 0;
-  if (a.authored.length === b.authored.length && a.authored !== b.authored) {
-    return compareBytes(a.authored, b.authored);
-  }
-  return compareBytes(plannedId(a), plannedId(b));
+  const order = a.authored.length === b.authored.length ? compareBytes(a.authored, b.authored) : 0;
+  return order || compareBytes(plannedId(a), plannedId(b));
 }
 
 function hasSameId(a: PlannedRule, b: PlannedRule | undefined): boolean {

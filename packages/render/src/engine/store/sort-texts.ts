@@ -45,16 +45,10 @@ export function insertionSort(ids: Int32Array, start: number, end: number, texts
   }
 }
 
-interface Halves {
-  readonly start: number;
-  readonly middle: number;
-  readonly end: number;
-}
-
 function merge(
   from: Int32Array,
   to: Int32Array,
-  { start, middle, end }: Halves,
+  { start, middle, end }: Readonly<Record<"start" | "middle" | "end", number>>,
   texts: TextTable,
 ): void {
   let left = start;

@@ -73,8 +73,8 @@ export class RuleBook {
     this.#byName.add(spec.name, index);
     this.#byScope.move(index, scope);
     for (const { source } of rules) this.#bySource.link(source, index);
-    for (const { services = [] } of spec.rules) {
-      for (const service of services) this.#users.add(service, spec);
+    for (const { services } of spec.rules) {
+      if (services !== undefined) for (const service of services) this.#users.add(service, spec);
     }
     this.#touchedScopes.add(scope);
   }

@@ -42,10 +42,10 @@ export class TextTable {
 
   /** The same for several, each once. */
   holdCidrs(texts: readonly string[]): readonly number[] {
-    const ids = texts.map((text) => this.holdCidr(text));
-    if (ids.length < 2) return ids;
+    if (texts.length === 1) return [this.holdCidr(texts[0] ?? "")];
     const once = new Set<number>();
-    for (const id of ids) {
+    for (const text of texts) {
+      const id = this.holdCidr(text);
       if (once.has(id)) this.release(id);
       once.add(id);
     }

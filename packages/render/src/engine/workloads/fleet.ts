@@ -116,18 +116,25 @@ export class Fleet {
     else roles.place(workload, spec);
     const after = roles.sets.of(workload);
     if (before === after && isSameToOthers(former, spec)) return;
-    if (former !== undefined) buckets.count(workload, former, before, -1);
-    if (spec !== undefined) buckets.count(workload, spec, after, 1);
-    const left = this.#addresses.toArray(workload);
+    if (former !== undefined) {
+      buckets.count(workload, former, before, -1);
+      const left = this.#addresses.toArray(workload);
+      this.#addresses.clear(workload);
+      peers.moved(before, left);
+      for (const text of left) {
+        this.#holders.remove(text, workload);
+        texts.release(text);
+      }
+    }
+    if (spec === undefined) return;
+    buckets.count(workload, spec, after, 1);
     // An expired workload is nobody's peer any more.
-    const isPeer = spec !== undefined && spec.presence !== "expired";
-    const held = isPeer ? texts.holdCidrs(spec.addresses) : [];
-    for (const text of left) this.#holders.remove(text, workload);
-    for (const text of held) this.#holders.push(text, workload);
-    this.#addresses.fill(workload, held);
-    peers.moved(before, left);
+    const held = spec.presence === "expired" ? [] : texts.holdCidrs(spec.addresses);
+    for (const text of held) {
+      this.#holders.push(text, workload);
+      this.#addresses.push(workload, text);
+    }
     peers.moved(after, held);
-    for (const text of left) texts.release(text);
   }
 }
 

@@ -17,7 +17,8 @@ const CASES = [
   { workloads: 10_000, classes: 1 },
   { workloads: 10_000, classes: 100 },
 ] as const;
-const ROUNDS = 5;
+/** The processes are not warm before some ten. */
+const ROUNDS = 20;
 /** Pause before each commit: a renderer waits for more where changes follow one another. */
 const ALONE_MS = 200;
 

@@ -27,7 +27,12 @@ export function reportFaults(request: ReportWorkloadRequest): string[] {
     ...countFault("service addresses", request.serviceAddresses.length, REPORT_LIMITS.addresses),
     ...attributeFaults(request.attributes),
   );
-  const bytes = mapBytes(request.annotations);
+  const annotations = Object.entries(request.annotations);
+  // Each row has its own copy of these: far too much is refused before it is made.
+  const copied = bytesOf(annotations.filter(([key]) => key.includes("endpoint.aether.io/")));
+  const inRows = copied * request.services.length * Math.max(1, request.serviceAddresses.length);
+  faults.push(...countFault("bytes of annotations in rows", inRows, 8 * REPORT_LIMITS.recordBytes));
+  const bytes = bytesOf(annotations);
   if (bytes > LIMITS.annotationsBytes) {
     faults.push(`annotations have ${bytes} bytes, at most ${LIMITS.annotationsBytes} are allowed`);
   }
@@ -74,9 +79,6 @@ function attributeFaults(attributes: Readonly<Record<string, string>>): string[]
   return [...countFault("attributes", entries.length, REPORT_LIMITS.attributes), ...long];
 }
 
-function mapBytes(map: Readonly<Record<string, string>>): number {
-  return Object.entries(map).reduce(
-    (sum, [key, value]) => sum + Buffer.byteLength(key) + Buffer.byteLength(value),
-    0,
-  );
+function bytesOf(entries: readonly (readonly [string, string])[]): number {
+  return entries.reduce((sum, [key, value]) => sum + Buffer.byteLength(key + value), 0);
 }

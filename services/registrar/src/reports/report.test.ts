@@ -38,6 +38,13 @@ function existing(init: MessageInitShape<typeof WorkloadRecordSchema>): Workload
 }
 
 describe("a report", () => {
+  it("is refused before large metadata is copied into a thousand rows", () => {
+    const services = Array.from({ length: 1000 }, (_, index) => `shop/s-${index}`);
+    const annotations = { "metadata.endpoint.aether.io/x": "x".repeat(200_000) };
+    const message = expect.stringContaining("bytes of annotations in rows");
+    expect(judge({ services, annotations })).toMatchObject({ kind: "refused", message });
+  });
+
   it("names the texts that are no addresses, of the workload and of its services", () => {
     const { record, problems } = stored({
       addresses: ["10.1.0.4", "10.1.0.400", "fe80::1", "10.1.0.5/33", "host-1"],

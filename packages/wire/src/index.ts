@@ -31,4 +31,5 @@ export {
   type WorkloadId,
 } from "./ids.ts";
 export { readMessage } from "./read-message.ts";
+export { readUp } from "./read-up.ts";
 export { field, varint } from "./varint.ts";

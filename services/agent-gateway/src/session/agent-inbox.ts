@@ -7,10 +7,9 @@ import {
   type Hello,
   HelloAckSchema,
   type PolicyAck,
-  readMessage,
+  readUp,
   SessionTakenSchema,
   type Up,
-  UpSchema,
 } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { OtherGateways } from "../gateways/other-gateways.ts";
@@ -58,9 +57,8 @@ export class AgentInbox {
     const { context, speakers, table, downs } = this.#parts;
     const speaker = speakers.listenTo(delivery);
     if (speaker === undefined) return;
-    const up = readMessage(UpSchema, delivery.payload);
-    // Its inputs are shown on a page of STATUS, which has to hold those of others, too.
-    if (up?.body.case !== "hello" || (up.body.value.inputs?.commitId.length ?? 0) > 32) {
+    const up = readUp(delivery.payload);
+    if (up?.body.case !== "hello") {
       context.outbox.count("ringwall_malformed_ups_total");
       return;
     }
@@ -97,7 +95,7 @@ export class AgentInbox {
     const { context, speakers, table, downs } = this.#parts;
     const speaker = speakers.listenTo(delivery);
     if (speaker === undefined) return;
-    const up = readMessage(UpSchema, delivery.payload);
+    const up = readUp(delivery.payload);
     if (up === undefined || up.session > SESSION_LIMIT) {
       context.outbox.count("ringwall_malformed_ups_total");
       return;

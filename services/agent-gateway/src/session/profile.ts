@@ -1,4 +1,4 @@
-import { keptText, Recent } from "@ringwall/logs";
+import { Recent } from "@ringwall/logs";
 import type { Hello } from "@ringwall/wire";
 import { FACTS_LIMIT } from "../limits.ts";
 
@@ -15,7 +15,7 @@ const profiles = new Recent<Profile>(1024, () => 1);
 /** Equal profiles of many agents are one object. */
 export function profileOf({ schemaLevel, agentVersion, facts: said }: Hello): Profile {
   const facts = JSON.stringify(said).length > FACTS_LIMIT ? {} : said;
-  const profile = { schemaLevel, version: keptText(agentVersion.slice(0, 64)), facts };
+  const profile = { schemaLevel, version: agentVersion.slice(0, 64), facts };
   const text = JSON.stringify(profile);
   const known = profiles.get(text);
   if (known === undefined) profiles.set(text, profile);

@@ -270,9 +270,7 @@ export class Sync {
 
 /** What an agent names; a digest of another length is none. */
 export function pointOf(epoch: bigint, version: bigint, digest: Uint8Array): Point {
-  // A larger one may be rounded up to what no message can hold.
-  const bounded = Math.min(Number(version), Number.MAX_SAFE_INTEGER);
-  return { epoch, version: bounded, digest: digest.length === 32 ? toHex(digest) : "" };
+  return { epoch, version: Number(version), digest: digest.length === 32 ? toHex(digest) : "" };
 }
 
 /** True if both name the same version of the same body. */

@@ -1,0 +1,53 @@
+import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { WireType } from "@bufbuild/protobuf/wire";
+import { describe, expect, it } from "vitest";
+import { InputsSchema } from "./gen/ringwall/v1/inputs_pb.ts";
+import { UpSchema } from "./gen/ringwall/v1/session_pb.ts";
+import { readUp } from "./read-up.ts";
+
+type Body = NonNullable<MessageInitShape<typeof UpSchema>["body"]>;
+
+const bytesOf = (body: Body) => toBinary(UpSchema, create(UpSchema, { body }));
+const SAFE = Number.MAX_SAFE_INTEGER;
+const LAST_SECOND = Date.UTC(10_000, 0) / 1000 - 1;
+
+describe("what a host says", () => {
+  it.each<[string, number, (n: number) => Body]>([
+    ["a claimed version", SAFE, (n) => ({ case: "hello", value: { appliedVersion: BigInt(n) } })],
+    [
+      "a commit id",
+      32,
+      (n) => ({ case: "hello", value: { inputs: { commitId: Buffer.alloc(n) } } }),
+    ],
+    ["a former refusal", 1024, (n) => ({ case: "hello", value: { refusedDetail: "x".repeat(n) } })],
+    ["an acknowledged version", SAFE, (n) => ({ case: "ack", value: { version: BigInt(n) } })],
+    ["a refusal", 1024, (n) => ({ case: "ack", value: { detail: "x".repeat(n) } })],
+    ["a version in force", SAFE, (n) => ({ case: "heartbeat", value: { version: BigInt(n) } })],
+    ["a page's id", SAFE, (n) => ({ case: "flows", value: { id: BigInt(n) } })],
+    ["a page's end", LAST_SECOND, (n) => ({ case: "flows", value: { untilUnixS: BigInt(n) } })],
+    ["flows", 4096, (n) => ({ case: "flows", value: { flows: new Array(n).fill({}) } })],
+    ["gaps", 128, (n) => ({ case: "flows", value: { gaps: new Array(n).fill({}) } })],
+    [
+      "a gap's end",
+      LAST_SECOND,
+      (n) => ({ case: "flows", value: { gaps: [{ toUnixS: BigInt(n) }] } }),
+    ],
+    [
+      "a gap's words",
+      256,
+      (n) => ({ case: "flows", value: { gaps: [{ detail: "x".repeat(n) }] } }),
+    ],
+  ])("is read up to its limit and not beyond: %s", (_, limit, body) => {
+    expect(readUp(bytesOf(body(limit)))).toBeDefined();
+    expect(readUp(bytesOf(body(limit + 1)))).toBeUndefined();
+  });
+
+  it("brings no unknown fields along into what is written of it", () => {
+    const inputs = create(InputsSchema);
+    inputs.$unknown = [{ no: 99, wireType: WireType.Varint, data: Uint8Array.of(1) }];
+    const read = readUp(bytesOf({ case: "hello", value: { inputs } }));
+    expect(read && toBinary(UpSchema, read)).toEqual(
+      bytesOf({ case: "hello", value: { inputs: {} } }),
+    );
+  });
+});

@@ -1,0 +1,68 @@
+import { fromBinary } from "@bufbuild/protobuf";
+import type { FlowPage } from "./gen/ringwall/v1/flow_pb.ts";
+import { type Up, UpSchema } from "./gen/ringwall/v1/session_pb.ts";
+
+/** Each above what any agent sends. */
+const MOST = {
+  /** A larger one is rounded as a JavaScript number, at worst up to what no message can hold. */
+  number: Number.MAX_SAFE_INTEGER,
+  /** The end of the year 9999. */
+  unixS: 253_402_300_799,
+  digestBytes: 32,
+  detail: 1024,
+  flowsPerPart: 4096,
+  gaps: 128,
+  gapDetailBytes: 256,
+} as const;
+
+const KNOWN_FIELDS = { readUnknownFields: false };
+
+/**
+ * Reads what a host says; undefined if it is no Up or breaks a limit. Whoever has taken a host over fills
+ * every field, and much of it is kept, or written into records and answers that tell of other hosts, too.
+ */
+export function readUp(bytes: Uint8Array): Up | undefined {
+  try {
+    const up = fromBinary(UpSchema, bytes, KNOWN_FIELDS);
+    return isWithinLimits(up.body) ? up : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function isWithinLimits(body: Up["body"]): boolean {
+  switch (body.case) {
+    case "hello": {
+      const { appliedVersion, inputs, refusedDetail, agentVersion } = body.value;
+      return (
+        appliedVersion <= MOST.number &&
+        (inputs?.commitId.length ?? 0) <= MOST.digestBytes &&
+        Math.max(refusedDetail.length, agentVersion.length) <= MOST.detail
+      );
+    }
+    case "ack": {
+      const { version, detail } = body.value;
+      return version <= MOST.number && detail.length <= MOST.detail;
+    }
+    case "heartbeat":
+      return body.value.version <= MOST.number;
+    case "flows":
+      return isPageWithinLimits(body.value);
+    default:
+      return true;
+  }
+}
+
+function isPageWithinLimits(page: FlowPage): boolean {
+  const { id, fromUnixS, untilUnixS, flows, ruleIds, gaps } = page;
+  const areTimes = (from: bigint, to: bigint) => from <= MOST.unixS && to <= MOST.unixS;
+  return (
+    id <= MOST.number &&
+    areTimes(fromUnixS, untilUnixS) &&
+    Math.max(flows.length, ruleIds.length) <= MOST.flowsPerPart &&
+    flows.every((flow) => areTimes(flow.firstUnixS, flow.lastUnixS)) &&
+    gaps.length <= MOST.gaps &&
+    gaps.every((gap) => areTimes(gap.fromUnixS, gap.toUnixS)) &&
+    gaps.every((gap) => Buffer.byteLength(gap.detail) <= MOST.gapDetailBytes)
+  );
+}

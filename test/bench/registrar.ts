@@ -182,7 +182,7 @@ async function registration(stage: Stage): Promise<void> {
   const cpuTookMs = cpuMs(stage.registrar) - cpuBeforeMs;
   const singleMs = await inParallel(sample, (each) => {
     const { id, labels } = workload(each);
-    return write(stage, id, { ...labels, marker: "alone" });
+    return write(stage, id, { ...labels, env: "test" });
   });
   const perSecond = (WORKLOADS / tookMs) * 1000;
   const plainPerSecond = (sample / plainMs) * 1000;

@@ -1,6 +1,7 @@
 declare const brand: unique symbol;
 
-type Branded<Base, Name extends string> = Base & { readonly [brand]: Name };
+/** A value that only those make who know it to be what its name says. */
+export type Branded<Base, Name extends string> = Base & { readonly [brand]: Name };
 
 /** Workload id: 1 to 64 of `[a-z0-9_-]`. */
 export type WorkloadId = Branded<string, "WorkloadId">;

@@ -1,10 +1,10 @@
-import { create } from "@bufbuild/protobuf";
+import { create, type UnknownField } from "@bufbuild/protobuf";
 import {
+  encodedField,
   type ListWorkloadsRequest,
   type ListWorkloadsResponse,
   ListWorkloadsResponseSchema,
   type RefusedRow,
-  type WorkloadRecord,
 } from "@ringwall/wire";
 import type { Registry } from "../registry/registry.ts";
 import { firstAfter } from "../registry/sorted-ids.ts";
@@ -15,7 +15,7 @@ import { type CompiledFilter, compileFilter, inFilter } from "./workload-filter.
 
 /**
  * One page of workloads from the fold, in byte order of their ids. Refused rows are left out of the
- * records; `include_refused` lists them beside, for the same workloads.
+ * records; `include_refused` lists them beside. Only to be sent: the records are in it as their bytes.
  *
  * Throws LabelsError `selector-syntax`.
  */
@@ -25,22 +25,21 @@ export function listWorkloads(
 ): ListWorkloadsResponse {
   const filter = compileFilter(request.filter);
   const limit = pageLimit(request.limit);
-  const workloads: WorkloadRecord[] = [];
+  const workloads: UnknownField[] = [];
   const refused: RefusedRow[] = [];
   let bytes = 0;
   let more = false;
   for (const stored of workloadsAfter(registry, filter, request)) {
     if (!inFilter(filter, stored.record)) continue;
-    if (workloads.length === limit || (workloads.length > 0 && bytes + stored.bytes > PAGE_BYTES)) {
-      more = true;
-      break;
-    }
-    bytes += stored.bytes;
-    workloads.push(stored.served);
+    bytes += stored.bytes.length;
+    more = workloads.length === limit || (workloads.length > 0 && bytes > PAGE_BYTES);
+    if (more) break;
+    workloads.push(encodedField(ListWorkloadsResponseSchema.field.workloads, stored.bytes));
     if (request.includeRefused || request.onlyRefused) refused.push(...stored.refused);
   }
   const revision = BigInt(registry.revision);
-  return create(ListWorkloadsResponseSchema, { revision, workloads, refused, more });
+  const page = create(ListWorkloadsResponseSchema, { revision, refused, more });
+  return { ...page, $unknown: workloads };
 }
 
 /** Workloads after `after` that the narrowest index of the request gives, in order. */

@@ -22,7 +22,8 @@ import { FOLDED, readOperations } from "./read-operations.ts";
 const NAMES = names("t");
 
 function list(registry: Registry, request: MessageInitShape<typeof ListWorkloadsRequestSchema>) {
-  return listWorkloads(registry, create(ListWorkloadsRequestSchema, request));
+  const page = listWorkloads(registry, create(ListWorkloadsRequestSchema, request));
+  return fromBinary(ListWorkloadsResponseSchema, toBinary(ListWorkloadsResponseSchema, page));
 }
 
 function ids(answer: { workloads: { id: string }[] }): string[] {

@@ -129,7 +129,7 @@ export class WatchCursor {
     const isIn = inFilter(this.#filter, record);
     const wasIn = former !== undefined && inFilter(former, record);
     if (isIn === wasIn) return true;
-    return isIn ? frame.upsert(stored.served, stored.bytes) : frame.remove(record.id);
+    return isIn ? frame.upsert(stored.served, stored.bytes.length) : frame.remove(record.id);
   }
 
   /** The next changes; undefined when there are none and the position is the registry's. */
@@ -168,7 +168,7 @@ export class WatchCursor {
     const stored = this.#registry.get(id);
     const isIn = stored !== undefined && inFilter(this.#filter, stored.record);
     const fits = isIn
-      ? frame.upsert(stored.served, stored.bytes)
+      ? frame.upsert(stored.served, stored.bytes.length)
       : !this.#doubtful.has(id) || frame.remove(id);
     if (fits) this.#doubtful.delete(id);
     return fits;

@@ -197,7 +197,7 @@ export class Registry {
     }
     this.#unreadable.delete(id);
     const { sequence } = stored;
-    const after = storedWorkload(this.#parts.share(record), sequence, stored.payload.length);
+    const after = storedWorkload(this.#parts.share(record), sequence, stored.payload);
     this.#workloads.set(id, after);
     return this.#changed({ id, partition, before, after, sequence });
   }

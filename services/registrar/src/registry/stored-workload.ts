@@ -1,18 +1,22 @@
-import { create } from "@bufbuild/protobuf";
+import { create, toBinary } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
 import { rowProblem } from "@ringwall/endpointmeta";
 import { readOwner } from "@ringwall/logs";
 import {
+  type Encoded,
+  type EndpointRow,
+  encoded,
   type PartitionOwner,
   type RefusedRow,
   RefusedRowSchema,
   type RegistryPlace,
   RegistryPlaceSchema,
   type WorkloadRecord,
+  WorkloadRecordSchema,
 } from "@ringwall/wire";
 import { once } from "./parts.ts";
 
-const problemOf = once<WorkloadRecord["rows"][number], string>(rowProblem);
+const problemOf = once<EndpointRow, string>(rowProblem);
 
 /** A workload as REGISTRY holds it, with what readers may use of it. */
 export interface StoredWorkload {
@@ -24,24 +28,24 @@ export interface StoredWorkload {
   readonly refused: readonly RefusedRow[];
   /** Revision of the value. */
   readonly sequence: number;
-  /** Bytes of the value. */
-  readonly bytes: number;
+  /** What readers get, encoded: to do that for each list would be most of what a page costs here. */
+  readonly bytes: Encoded;
 }
 
 /** Splits a stored record into what is used and what is refused. */
 export function storedWorkload(
   record: WorkloadRecord,
   sequence: number,
-  bytes: number,
+  payload: Uint8Array,
 ): StoredWorkload {
   const refused: RefusedRow[] = [];
   for (const row of record.rows) {
     const reason = problemOf(row);
     if (reason !== "") refused.push(create(RefusedRowSchema, { workload: record.id, row, reason }));
   }
-  if (refused.length === 0) return { record, served: record, refused, sequence, bytes };
-  const bad = new Set(refused.map((each) => each.row));
-  const served = { ...record, rows: record.rows.filter((row) => !bad.has(row)) };
+  const isGood = (row: EndpointRow) => problemOf(row) === "";
+  const served = refused.length === 0 ? record : { ...record, rows: record.rows.filter(isGood) };
+  const bytes = encoded(served === record ? payload : toBinary(WorkloadRecordSchema, served));
   return { record, served, refused, sequence, bytes };
 }
 

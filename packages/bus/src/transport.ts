@@ -20,7 +20,7 @@ export function connect(options: ConnectionOptions): Promise<NatsConnection> {
 
 /**
  * Hands on what came in one turn of the event loop as one piece. A server writes small messages in TLS
- * records of 512 bytes; each would wake the parser, which puts a message that is cut together byte by byte.
+ * records that are small, too; each would wake the parser, which puts a message that is cut together byte by byte.
  */
 class GatheringTransport extends NodeTransport {
   #records: Uint8Array[] = [];

@@ -23,7 +23,10 @@ export const GATEWAY_METRICS: readonly MetricDescription[] = [
   ),
   counter("ringwall_repeated_hellos_total", "Hellos that came again"),
   counter("ringwall_other_session_ups_total", "Messages of agents outside their session"),
-  counter("ringwall_dropped_ups_total", "Messages of agents that said too much within a second"),
+  counter(
+    "ringwall_dropped_ups_total",
+    "Messages of agents that said too much, or for too many unregistered ids",
+  ),
   counter("ringwall_malformed_ups_total", "Messages of agents that can't be read"),
   counter(
     "ringwall_foreign_keys_total",

@@ -1,7 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { HEADER, purgeHeaders } from "@ringwall/logs";
 import { AGENT_KEY } from "@ringwall/testkit";
-import { AckStatus, AgentState, UpSchema } from "@ringwall/wire";
+import { AckStatus, AgentState, UpSchema, WORKLOADS_OF_HOST } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { MESSAGES_PER_SECOND } from "../limits.ts";
 import type { Bench } from "../testing/bench.ts";
@@ -11,10 +11,10 @@ import { A, step, synced, withHead } from "../testing/scenes.ts";
 const STRANGER = "UAXCSTRANGER";
 const DEAD_MS = 42_000;
 
-/** A Hello for web-1 under any key. */
-function helloUnder(bench: Bench, key: string): void {
+/** A Hello under any key. */
+function helloUnder(bench: Bench, key: string, workload = "web-1"): void {
   const up = create(UpSchema, { body: { case: "hello", value: { nonce: 7n, schemaLevel: 1 } } });
-  bench.deliver(bench.names.agent(key, "web-1").hello, toBinary(UpSchema, up), "group");
+  bench.deliver(bench.names.agent(key, workload).hello, toBinary(UpSchema, up), "group");
 }
 
 function counted(bench: Bench, name: string): number {
@@ -99,6 +99,40 @@ describe("an agent that says too much", () => {
     bench.wait(1000);
     helloUnder(bench, AGENT_KEY);
     expect(counted(bench, "ringwall_dropped_ups_total")).toBe(9);
+  });
+});
+
+describe("a host that makes up ids", () => {
+  const opened = (bench: Bench) => counted(bench, "ringwall_sessions_opened_total");
+
+  function flooded(): Bench {
+    const bench = withHead();
+    for (let index = 0; index < WORKLOADS_OF_HOST + 9; index += 1) {
+      helloUnder(bench, AGENT_KEY, `made-up-${index}`);
+    }
+    return bench;
+  }
+
+  it("gets no more sessions than one host can have", () => {
+    const bench = flooded();
+    expect(opened(bench)).toBe(WORKLOADS_OF_HOST);
+    expect(counted(bench, "ringwall_dropped_ups_total")).toBe(9);
+  });
+
+  it("takes no room from registered workloads, nor from other keys", () => {
+    const bench = flooded();
+    bench.effects = [];
+    helloUnder(bench, AGENT_KEY, "web-1");
+    helloUnder(bench, STRANGER, "web-9");
+    expect(opened(bench)).toBe(2);
+  });
+
+  it("has room again when those sessions have ended", () => {
+    const bench = flooded();
+    bench.wait(DEAD_MS);
+    bench.effects = [];
+    helloUnder(bench, AGENT_KEY, "web-9");
+    expect(opened(bench)).toBe(1);
   });
 });
 

@@ -120,9 +120,10 @@ describe("a Hello", () => {
     expect(reports.every(({ labels }) => Object.keys(labels).length === 0)).toBe(true);
   });
 
-  it("that reported before its workload was known reports again once it is", () => {
+  /** web-2 reports, is refused as unknown, and is registered later. */
+  function registeredAfter(annotations: Record<string, string>): Bench {
     const bench = withHead();
-    bench.hello("web-2", { ...claim(A, 3), inventory: { addresses: ["10.0.0.6"] } });
+    bench.hello("web-2", { ...claim(A, 3), inventory: { annotations } });
     const refusal = { error: { code: "not_found", message: "web-2 is not known" } };
     bench.step({
       kind: "response",
@@ -137,7 +138,21 @@ describe("a Hello", () => {
     expect(bench.requests()).toEqual([]);
     bench.feed(registered("rw", "web-2"));
     bench.wait(200);
-    expect(bench.requests()).toHaveLength(1);
+    return bench;
+  }
+
+  it("that reported before its workload was known reports again once it is", () => {
+    const annotations = { note: "short" };
+    const requests = registeredAfter(annotations).requests();
+    const reports = requests.map(({ payload }) => fromBinary(ReportWorkloadRequestSchema, payload));
+    expect(reports).toMatchObject([{ id: "web-2", annotations }]);
+  });
+
+  it("can't have much kept for an unknown workload, and says it again once that is known", () => {
+    const bench = registeredAfter({ note: "x".repeat(200_000) });
+    expect(bench.requests()).toEqual([]);
+    const { body } = bench.last("web-2", "directive");
+    expect(body.value).toMatchObject({ kind: DirectiveKind.RECONNECT });
   });
 
   it("says Hello again when the registry is another one, which does not have its report", () => {

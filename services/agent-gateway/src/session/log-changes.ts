@@ -27,21 +27,22 @@ export class LogChanges {
 
   /** The registry has a workload now that it did not have, or the other way round, or another key of it. */
   registered(workload: string): void {
-    const { context, logs, table, reports, queue } = this.#parts;
+    const { context, logs, table, reports, queue, downs } = this.#parts;
     const session = table.get(workload);
     const isKnown = logs.registry.has(workload);
     if (session === undefined) {
       // Its agent is gone, too.
       if (!isKnown) table.forget(workload);
-      return;
-    }
-    if (logs.registry.admitted(workload, session.agent.key) === undefined) {
+    } else if (logs.registry.admitted(workload, session.agent.key) === undefined) {
       table.forget(workload);
       context.outbox.count("ringwall_revoked_sessions_total");
-      return;
+    } else if (isKnown && !reports.known(session)) {
+      // Without a session it is told again, should this word be lost.
+      table.forget(workload);
+      downs.redialAll([session], "what it reported was not kept");
+    } else {
+      queue.add(session);
     }
-    if (isKnown) reports.known(workload);
-    queue.add(session);
   }
 
   /** The registry is another one: what agents have reported is gone unless they say it again. */

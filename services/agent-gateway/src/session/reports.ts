@@ -1,11 +1,14 @@
+import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import { attempt, EffectFailed, pause, type Task, TaskQueue } from "@ringwall/actor";
 import { askService } from "@ringwall/bus";
-import { type InventoryReport, WorkloadSource } from "@ringwall/wire";
+import { type InventoryReport, InventoryReportSchema, WorkloadSource } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { Session } from "./session.ts";
 
 /** Reports that wait for the registrar's answer at the same time. */
 const WINDOW = 256;
+/** Largest report that is kept for an id which any host may have made up. */
+const UNKNOWN_BYTES = 8 * 1024;
 const RETRY_MS = 1000;
 const RETRY_CAP_MS = 15_000;
 /** Answers after which another attempt may end differently. */
@@ -33,7 +36,7 @@ export class Reports {
   /** Workloads whose latest report is being sent, or waits for its turn. */
   readonly #queued = new Set<string>();
   /** Reports of workloads that the registry does not know: they are sent once it does. */
-  readonly #unknown = new Map<string, Report>();
+  readonly #unknown = new WeakMap<Session, Uint8Array | "not-kept">();
 
   /** `settled` hears of sessions whose report was stored or refused. */
   constructor(context: GatewayContext, settled: (session: Session) => void) {
@@ -50,27 +53,26 @@ export class Reports {
   /** Takes an agent's report; one of the same agent that is not settled yet gives way. */
   add(session: Session, inventory: InventoryReport): void {
     const { workload } = session.agent;
-    this.#unknown.delete(workload);
+    this.#unknown.delete(session);
     this.#latest.set(workload, { session, inventory, attempts: 0 });
     this.#send(workload);
   }
 
   /**
    * The registry has a record of a workload: what its agent reported before is sent now, however long
-   * the next attempt would have been put off.
+   * the next attempt would have been put off. False if the agent has to say it again.
    */
-  known(workload: string): void {
-    const report = this.#unknown.get(workload);
-    if (report !== undefined) this.add(report.session, report.inventory);
-    else if (this.#latest.has(workload)) this.#send(workload);
+  known(session: Session): boolean {
+    const kept = this.#unknown.get(session);
+    if (kept instanceof Uint8Array) this.add(session, fromBinary(InventoryReportSchema, kept));
+    else if (this.#latest.has(session.agent.workload)) this.#send(session.agent.workload);
+    return kept !== "not-kept";
   }
 
   /** Forgets what a session that has ended reported. */
   forget(session: Session): void {
     const { workload } = session.agent;
-    for (const reports of [this.#latest, this.#unknown]) {
-      if (reports.get(workload)?.session === session) reports.delete(workload);
-    }
+    if (this.#latest.get(workload)?.session === session) this.#latest.delete(workload);
   }
 
   #send(workload: string): void {
@@ -124,7 +126,10 @@ export class Reports {
     }
     outbox.count("ringwall_reports_total", { result: code === "" ? "stored" : "refused" });
     this.#latest.delete(workload);
-    if (code === "not_found") this.#unknown.set(workload, report);
+    if (code === "not_found") {
+      const bytes = toBinary(InventoryReportSchema, report.inventory);
+      this.#unknown.set(session, bytes.length <= UNKNOWN_BYTES ? bytes : "not-kept");
+    }
     // An unknown workload has a state of its own.
     const isShown = problem !== "" && code !== "not_found";
     session.shown.reported(isShown ? `report refused: ${problem}` : "");

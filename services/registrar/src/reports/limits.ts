@@ -6,6 +6,8 @@ export const REPORT_LIMITS = {
   outbounds: 1_000,
   /** Addresses of one workload. */
   addresses: 1_024,
+  /** Services times the addresses at which they are served: no record has room for so many. */
+  rows: 32_768,
   /** Descriptive attributes, and the bytes of each key and value. */
   attributes: 64,
   attributeBytes: 1_024,

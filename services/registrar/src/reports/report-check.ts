@@ -30,8 +30,11 @@ export function reportFaults(request: ReportWorkloadRequest): string[] {
   const annotations = Object.entries(request.annotations);
   // Each row has its own copy of these: far too much is refused before it is made.
   const copied = bytesOf(annotations.filter(([key]) => key.includes("endpoint.aether.io/")));
-  const inRows = copied * request.services.length * Math.max(1, request.serviceAddresses.length);
-  faults.push(...countFault("bytes of annotations in rows", inRows, 8 * REPORT_LIMITS.recordBytes));
+  const rows = request.services.length * Math.max(1, request.serviceAddresses.length);
+  faults.push(
+    ...countFault("rows", rows, REPORT_LIMITS.rows),
+    ...countFault("bytes of annotations in rows", copied * rows, 8 * REPORT_LIMITS.recordBytes),
+  );
   const bytes = bytesOf(annotations);
   if (bytes > LIMITS.annotationsBytes) {
     faults.push(`annotations have ${bytes} bytes, at most ${LIMITS.annotationsBytes} are allowed`);

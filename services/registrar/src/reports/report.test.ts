@@ -45,6 +45,13 @@ describe("a report", () => {
     expect(judge({ services, annotations })).toMatchObject({ kind: "refused", message });
   });
 
+  it("is refused before a million rows are made", () => {
+    const services = Array.from({ length: 1000 }, (_, index) => `shop/s-${index}`);
+    const serviceAddresses = services.map((_, index) => `10.1.${index >> 8}.${index & 255}`);
+    const message = expect.stringContaining("1000000 rows, at most 32768");
+    expect(judge({ services, serviceAddresses })).toMatchObject({ kind: "refused", message });
+  });
+
   it("names the texts that are no addresses, of the workload and of its services", () => {
     const { record, problems } = stored({
       addresses: ["10.1.0.4", "10.1.0.400", "fe80::1", "10.1.0.5/33", "host-1"],

@@ -9,10 +9,11 @@ import {
 import { PARTITIONS, partitionOf } from "@ringwall/logs";
 import type { StoreFlowsRequest } from "@ringwall/wire";
 import { addFlowOperations } from "./answers/operations.ts";
-import { DEFAULT_OPTIONS, type FlowContext, type FlowOptions } from "./context.ts";
+import type { FlowContext } from "./context.ts";
 import { Drafts } from "./estate/drafts.ts";
 import { Estate } from "./estate/estate.ts";
 import { HostWords } from "./estate/host-words.ts";
+import { DEFAULT_OPTIONS, type FlowOptions } from "./options.ts";
 import { FlowLog } from "./pages/flow-log.ts";
 import { PageParts } from "./pages/page-parts.ts";
 import { PageWriter } from "./pages/page-writer.ts";

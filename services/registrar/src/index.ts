@@ -1,5 +1,4 @@
-export { OWN_OPTIONS } from "./edge/own-options.ts";
-export type { RegistrarEnv, RegistrarOptions, Scope } from "./options.ts";
+export { OWN_OPTIONS, type RegistrarEnv, type RegistrarOptions, type Scope } from "./options.ts";
 export { createRegistrar, Registrar } from "./registrar.ts";
 export { registrarService } from "./service.ts";
 export { podTokenFault } from "./sources/pod-token.ts";

@@ -1,3 +1,4 @@
+import { choice, ms, type OwnValues, ownOptions, text } from "@ringwall/bus";
 import type { AgentSigners } from "@ringwall/keys";
 import type { Names } from "@ringwall/logs";
 
@@ -5,6 +6,24 @@ import type { Names } from "@ringwall/logs";
 export const STALE_AFTER_MS = 45_000;
 /** Silence after which a workload is no longer a peer unless an option says otherwise. */
 export const EXPIRE_AFTER_MS = 600_000;
+
+const LEAST = { least: 1000 };
+const SCOPES = '{"<namespace>": {"services": ["<namespace>/*"], "subnets": ["10.0.0.0/8"]}}';
+
+/** The registrar's own flags and environment variables. */
+export const OWN_OPTIONS = ownOptions("RINGWALL_", {
+  scopes: text("", `JSON file: ${SCOPES}`),
+  staleAfterMs: ms(STALE_AFTER_MS, LEAST, "silence after which a workload is stale"),
+  expireAfterMs: ms(EXPIRE_AFTER_MS, LEAST, "silence after which a workload is no longer a peer"),
+  kubernetes: choice(
+    "off",
+    ["on", "off"],
+    "on: pods of the cluster of KUBECONFIG or of this pod's account become workloads",
+  ),
+});
+
+/** Their values. */
+export type RegistrarFlags = OwnValues<typeof OWN_OPTIONS>;
 
 /** What an enrolment scope allows to the workloads of one namespace. */
 export interface Scope {

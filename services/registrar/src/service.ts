@@ -1,9 +1,10 @@
 import type { ServiceMain } from "@ringwall/bus";
-import { type Given, OWN_OPTIONS, registrarEnv } from "./edge/own-options.ts";
+import { registrarEnv } from "./edge/registrar-env.ts";
+import { OWN_OPTIONS, type RegistrarFlags } from "./options.ts";
 import { createRegistrar } from "./registrar.ts";
 
 /** The registrar as a service: what its own process and `ringwall serve` run. */
-export const registrarService: ServiceMain<Given> = {
+export const registrarService: ServiceMain<RegistrarFlags> = {
   service: "registrar",
   description: "Knows workloads and their endpoints",
   own: OWN_OPTIONS,

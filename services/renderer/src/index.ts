@@ -1,3 +1,3 @@
-export { DEFAULT_OPTIONS, type RendererOptions } from "./context.ts";
+export { DEFAULT_OPTIONS, type RendererOptions } from "./options.ts";
 export { createRenderer } from "./renderer.ts";
 export { rendererService } from "./service.ts";

@@ -3,7 +3,8 @@ import { type Effect, type Message, type Moment, pause, type Task } from "@ringw
 import { type ServiceEnv, type ServiceReducer, Slots, serviceContext } from "@ringwall/bus";
 import { PARTITIONS } from "@ringwall/logs";
 import { ContentWantSchema, FullBatchWantSchema, type Inputs, readMessage } from "@ringwall/wire";
-import { DEFAULT_OPTIONS, type RendererContext, type RendererOptions } from "./context.ts";
+import type { RendererContext } from "./context.ts";
+import { DEFAULT_OPTIONS, type RendererOptions } from "./options.ts";
 import { RenderRun } from "./render-run.ts";
 
 const SLOT = /^renderer\.(\d+)$/;

@@ -1,5 +1,5 @@
 import type { ServiceMain } from "@ringwall/bus";
-import { OWN_OPTIONS, type RendererFlags } from "./context.ts";
+import { OWN_OPTIONS, type RendererFlags } from "./options.ts";
 import { createRenderer } from "./renderer.ts";
 
 /** The renderer as a service: what its own process and `ringwall serve` run. */

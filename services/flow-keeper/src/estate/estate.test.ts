@@ -3,7 +3,7 @@ import { serviceContext } from "@ringwall/bus";
 import { ConfigLog, names, partitionOf } from "@ringwall/logs";
 import { WorkloadRecordSchema } from "@ringwall/wire";
 import { expect, it } from "vitest";
-import { DEFAULT_OPTIONS } from "../context.ts";
+import { DEFAULT_OPTIONS } from "../options.ts";
 import { Estate } from "./estate.ts";
 
 it("an estate names nobody while it is read anew, so that no draft seems to shut nobody out", () => {

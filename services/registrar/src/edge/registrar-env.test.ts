@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { serviceOptions } from "@ringwall/bus";
 import { names } from "@ringwall/logs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { OWN_OPTIONS, registrarEnv } from "./own-options.ts";
+import { OWN_OPTIONS } from "../options.ts";
+import { registrarEnv } from "./registrar-env.ts";
 
 let directory: string;
 beforeAll(() => {

@@ -1,0 +1,16 @@
+import { count, defaultsOf, type OwnValues, ownOptions } from "@ringwall/bus";
+
+/** The flow-keeper's own flags and environment variables. */
+export const OWN_OPTIONS = ownOptions("RINGWALL_", {
+  flowBytes: count(
+    2 * 1024 ** 3,
+    { least: 1 },
+    "size above which the oldest pages of flows are deleted",
+  ),
+});
+
+/** Their values. */
+export type FlowOptions = OwnValues<typeof OWN_OPTIONS>;
+
+/** The defaults. */
+export const DEFAULT_OPTIONS = defaultsOf(OWN_OPTIONS);

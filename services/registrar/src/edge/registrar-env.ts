@@ -1,0 +1,73 @@
+import { readFileSync } from "node:fs";
+import { BusError, type ServiceEnv } from "@ringwall/bus";
+import { readSigners } from "@ringwall/keys";
+import type { RegistrarEnv, RegistrarFlags, Scope } from "../options.ts";
+import { Scopes } from "../reports/scopes.ts";
+
+/**
+ * What a registrar is made from. Throws BusError `invalid-option` on times that contradict each other
+ * and on a scopes file that can't be read; KeysError where there are no keys that sign hosts.
+ */
+export function registrarEnv(env: ServiceEnv<RegistrarFlags>): RegistrarEnv {
+  const { staleAfterMs, expireAfterMs, scopes } = env.options;
+  if (expireAfterMs <= staleAfterMs) {
+    throw invalid(
+      `--expire-after-ms is ${expireAfterMs}; it must be above --stale-after-ms, which is ${staleAfterMs}`,
+    );
+  }
+  const read = scopes === "" ? {} : { scopes: readScopes(scopes) };
+  const signers = env.keys === undefined ? {} : { signers: readSigners(env.keys) };
+  return { ...env, options: { staleAfterMs, expireAfterMs, ...read }, ...signers };
+}
+
+function readScopes(file: string): Record<string, Scope> {
+  const value = parseFile(file);
+  if (!isObject(value)) throw invalid(`${file}: scopes must be an object by namespace`);
+  const scopes = Object.fromEntries(
+    Object.entries(value).map(([name, scope]) => [
+      name,
+      readScope(`${file}: scope ${name}`, scope),
+    ]),
+  );
+  try {
+    new Scopes(scopes);
+  } catch (error) {
+    throw invalid(`${file}: ${describe(error)}`);
+  }
+  return scopes;
+}
+
+function parseFile(file: string): unknown {
+  try {
+    return JSON.parse(readFileSync(file, "utf8"));
+  } catch (error) {
+    throw invalid(`--scopes ${file} can't be read: ${describe(error)}`);
+  }
+}
+
+function describe(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+function readScope(place: string, value: unknown): Scope {
+  if (!isObject(value)) throw invalid(`${place} must be an object`);
+  const scope: { services?: string[]; subnets?: string[] } = {};
+  for (const [key, texts] of Object.entries(value)) {
+    if (key !== "services" && key !== "subnets") {
+      throw invalid(`${place}: "${key}" is unknown; services, subnets`);
+    }
+    if (!Array.isArray(texts) || !texts.every((each) => typeof each === "string")) {
+      throw invalid(`${place}: ${key} must be a list of texts`);
+    }
+    scope[key] = texts;
+  }
+  return scope;
+}
+
+function invalid(message: string): BusError {
+  return new BusError("invalid-option", message);
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}

@@ -1,4 +1,4 @@
-import type { Server } from "node:http";
+import { once } from "node:events";
 import { BusError } from "./errors.ts";
 
 // An import reads every export, and so loads Node's WebSocket client: 50 ms of each start.
@@ -52,7 +52,10 @@ export async function startHealth(
       send(404, "there is /livez, /readyz and /metrics\n");
     }
   });
-  await listen(server, host, port);
+  await once(server.listen(port, host), "listening").catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "EADDRINUSE") throw error;
+    throw new BusError("port-in-use", `${host}:${port} is in use; choose another --http-port`);
+  });
   const address = server.address();
   return {
     port: address === null || typeof address === "string" ? port : address.port,
@@ -62,17 +65,4 @@ export async function startHealth(
         server.closeAllConnections();
       }),
   };
-}
-
-function listen(server: Server, host: string, port: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once("error", (error: NodeJS.ErrnoException) => {
-      reject(
-        error.code === "EADDRINUSE"
-          ? new BusError("port-in-use", `${host}:${port} is in use; choose another --http-port`)
-          : error,
-      );
-    });
-    server.listen(port, host, resolve);
-  });
 }

@@ -2,11 +2,13 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { create } from "@bufbuild/protobuf";
+import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { NftablesBackend } from "@ringwall/agent";
-import { bodyDigest, type Canonical, canonical } from "@ringwall/rendered";
+import { apply as applyDelta, bodyDigest, type Canonical, canonical } from "@ringwall/rendered";
 import {
+  type DeltaChangeSchema,
   EnforcementMode,
+  PolicyDeltaSchema,
   Protocol,
   type WorkloadPolicy,
   WorkloadPolicySchema,
@@ -18,8 +20,8 @@ const NETNS_VARIABLE = "RINGWALL_BENCH_NETNS";
 /** One-peer steps after each whole load: the kernel still frees the former sets during the first. */
 const STEPS = 5;
 
-/** Peers of a new rule. */
 const NEW_PEERS = Array.from({ length: 20 }, (_, i) => `10.201.0.${i}/32`);
+const NEW_RULE = ruleOf("another/tcp", 80, NEW_PEERS);
 
 interface Case {
   readonly name: string;
@@ -84,6 +86,7 @@ async function measureCase(each: Case, directory: string): Promise<void> {
     load: [] as number[],
     raw: [] as number[],
     step: [] as number[],
+    delta: [] as number[],
     rule: [] as number[],
     rawStep: [] as number[],
   };
@@ -100,20 +103,26 @@ async function measureCase(each: Case, directory: string): Promise<void> {
     // The load was read back when this returns.
     await backend.current();
     times.rawStep.push(timeRaw(stepFile));
-    let peers = each.peers;
     for (let step = 0; step < STEPS; step += 1) {
-      peers = [...each.peers.slice(0, -1), step % 2 === 0 ? each.newcomer : last];
-      const [before, after] = [policy, policyOf(peers, `bench-${round}/tcp`)];
+      const [leaves, comes] = step % 2 === 0 ? [last, each.newcomer] : [each.newcomer, last];
+      const begun = performance.now();
+      const [before, after] = [policy, swapped(policy, `bench-${round}/tcp`, leaves, comes)];
+      times.delta.push(performance.now() - begun);
       times.step.push(await time(() => apply(backend, after, before, "changed peers")));
       policy = after;
     }
-    const [before, more] = [policy, policyOf(peers, `bench-${round}/tcp`, true)];
+    const [before, more] = [
+      policy,
+      changed(policy, [{ change: { case: "upsertRule", value: NEW_RULE } }]),
+    ];
     times.rule.push(await time(() => apply(backend, more, before, "changed rules")));
   }
   backend.close();
   spawnSync("nft", ["flush", "ruleset"]);
   reportTimes(`load ${each.name}`, times.load, times.raw);
   reportTimes(`one-peer step in ${each.name}`, times.step, times.rawStep);
+  // What a session does before the step: a digest is of the whole set.
+  reportTimes(`delta and digest in ${each.name}`, times.delta, times.step);
   // Beside the whole load that a new rule would be without a step of its own.
   reportTimes(`new rule beside ${each.name}`, times.rule, times.load);
 }
@@ -161,25 +170,29 @@ function reportTimes(name: string, ours: readonly number[], raw: readonly number
   });
 }
 
+function ruleOf(ruleId: string, port: number, peers: readonly string[]) {
+  const ports = [{ start: port, end: port }];
+  return { ruleId, protocol: Protocol.TCP, ports, peerCidrs: [...peers] };
+}
+
+function policyOf(peers: readonly string[], ruleId: string): Canonical<WorkloadPolicy> {
+  const policy = { mode: EnforcementMode.ENFORCED, inboundRules: [ruleOf(ruleId, 443, peers)] };
+  return digested(canonical(create(WorkloadPolicySchema, policy)));
+}
+
+function swapped(policy: WorkloadPolicy, ruleId: string, leaves: string, comes: string) {
+  return changed(policy, [
+    { change: { case: "addPeers", value: { ruleId, peerCidrs: [comes] } } },
+    { change: { case: "removePeers", value: { ruleId, peerCidrs: [leaves] } } },
+  ]);
+}
+
+function changed(policy: WorkloadPolicy, changes: MessageInitShape<typeof DeltaChangeSchema>[]) {
+  return digested(applyDelta(policy, create(PolicyDeltaSchema, { changes })));
+}
+
 /** A policy as the session hands it over: its digest was compared with the one that was pushed. */
-function policyOf(
-  peerCidrs: readonly string[],
-  ruleId: string,
-  hasNewRule = false,
-): Canonical<WorkloadPolicy> {
-  const rule = (id: string, port: number, peers: readonly string[]) => ({
-    ...{ ruleId: id, protocol: Protocol.TCP, ports: [{ start: port, end: port }] },
-    peerCidrs: [...peers],
-  });
-  const policy = canonical(
-    create(WorkloadPolicySchema, {
-      mode: EnforcementMode.ENFORCED,
-      inboundRules: [
-        ...(hasNewRule ? [rule("another/tcp", 80, NEW_PEERS)] : []),
-        rule(ruleId, 443, peerCidrs),
-      ],
-    }),
-  );
+function digested(policy: Canonical<WorkloadPolicy>): Canonical<WorkloadPolicy> {
   bodyDigest(policy);
   return policy;
 }

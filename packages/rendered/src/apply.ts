@@ -19,14 +19,20 @@ import {
 } from "./canonical.ts";
 import { RenderedError } from "./errors.ts";
 import { Overlay } from "./overlay.ts";
+import { noteDifference } from "./set-difference.ts";
 import { endpointSet, peerSet, union, without } from "./sets.ts";
 import { wellFormed } from "./well-formed.ts";
+
+/** Peers from which on noting what a delta changed is far cheaper than finding it out later. */
+const MANY_PEERS = 2000;
 
 /** A policy while the changes of a delta run over it. */
 interface Edit {
   mode: EnforcementMode;
   readonly rules: Overlay<Canonical<ResolvedRule>>;
   readonly routes: Overlay<Canonical<OutboundRoute>>;
+  /** The large set that was changed last, and the peers that changes in a row have named. */
+  changed: Readonly<Record<"from" | "to" | "named", Canonical<string[]>>> | undefined;
 }
 
 type Combine = typeof union;
@@ -53,6 +59,7 @@ export function apply(
   }
   const edit: Edit = {
     mode: start.mode,
+    changed: undefined,
     // The rules and routes of a canonical policy are canonical.
     rules: new Overlay(start.inboundRules as Canonical<ResolvedRule>[], (rule) => rule.ruleId),
     routes: new Overlay(
@@ -119,8 +126,15 @@ function changePeers(edit: Edit, change: PeerChange, index: number, combine: Com
     );
   }
   const before = peerSet(rule.peerCidrs);
-  const after = combine(before, peerSet(change.peerCidrs), "peers");
-  if (after !== before) edit.rules.put(withPeers(rule, after));
+  const peers = peerSet(change.peerCidrs);
+  const after = combine(before, peers, "peers");
+  if (after === before) return;
+  edit.rules.put(withPeers(rule, after));
+  if (before.length < MANY_PEERS) return;
+  const { from, named } =
+    edit.changed?.to === before ? edit.changed : { from: before, named: peers };
+  edit.changed = { from, to: after, named: union(named, peers, "peers") };
+  noteDifference(from, after, edit.changed.named);
 }
 
 function changeEndpoints(

@@ -10,5 +10,6 @@ export { equal } from "./equal.ts";
 export { RenderedError, type RenderedErrorCode } from "./errors.ts";
 export { marshal, unmarshal } from "./marshal.ts";
 export { type Provenance, provenance, ruleId } from "./rule-id.ts";
+export { knownDifference } from "./set-difference.ts";
 export { endpointSet, peerSet } from "./sets.ts";
 export { varintBytes, WireWriter } from "./wire-writer.ts";

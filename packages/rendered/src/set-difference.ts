@@ -1,6 +1,6 @@
 import { compareBytes } from "@ringwall/byte-order";
 import { type Canonical, type SetKind, sealSet } from "./brand.ts";
-import { sameSet } from "./sets.ts";
+import { difference, sameSet } from "./sets.ts";
 
 /** What leads from one canonical set to another. */
 interface SetDifference {
@@ -23,14 +23,37 @@ export function setDifference(
   kind: SetKind,
 ): SetDifference | undefined {
   if (from === to) return undefined;
-  const known = differences.get(from)?.get(to);
+  const known = knownDifference(from, to);
   if (known !== undefined) return known;
-  if (sameSet(from, to)) return undefined;
-  const computed = compute(from, to, kind);
+  return sameSet(from, to) ? undefined : remember(from, to, compute(from, to, kind));
+}
+
+/** The difference of two sets if it is at hand: they were compared, or a delta led from a large one. */
+export function knownDifference(
+  from: readonly string[],
+  to: readonly string[],
+): SetDifference | undefined {
+  return differences.get(from)?.get(to);
+}
+
+/** Notes the difference of two sets of peers that can differ in `named` ones only, at the cost of those. */
+export function noteDifference(
+  from: readonly string[],
+  to: readonly string[],
+  named: Canonical<string[]>,
+): void {
+  const notBefore = difference(named, from);
+  const notAfter = difference(named, to);
+  const added = sealSet(difference(notBefore, notAfter), "peers");
+  const removed = sealSet(difference(notAfter, notBefore), "peers");
+  if (added.length + removed.length > 0) remember(from, to, { added, removed });
+}
+
+function remember(from: readonly string[], to: readonly string[], found: SetDifference) {
   const later = differences.get(from);
-  if (later === undefined) differences.set(from, new WeakMap([[to, computed]]));
-  else later.set(to, computed);
-  return computed;
+  if (later === undefined) differences.set(from, new WeakMap([[to, found]]));
+  else later.set(to, found);
+  return found;
 }
 
 function compute(from: readonly string[], to: readonly string[], kind: SetKind): SetDifference {

@@ -114,7 +114,7 @@ function isInOrder(texts: readonly string[], form: SetForm): boolean {
 }
 
 /** Texts of one sorted list that another does not have. */
-function difference(texts: readonly string[], others: readonly string[]): string[] {
+export function difference(texts: readonly string[], others: readonly string[]): string[] {
   const out: string[] = [];
   let at = 0;
   for (const text of texts) {

@@ -6,6 +6,7 @@ import {
   rangeOf,
   unmappedText,
 } from "@ringwall/addresses";
+import { knownDifference } from "@ringwall/rendered";
 import { inexpressible } from "./inexpressible.ts";
 import { listDifference, rememberDifference } from "./list-difference.ts";
 
@@ -70,7 +71,7 @@ function changedCover(
 ): Known | undefined {
   const known = former === undefined ? undefined : covers.get(former);
   if (former === undefined || known === undefined) return undefined;
-  const { removed, added } = listDifference(former, peers);
+  const { removed, added } = knownDifference(former, peers) ?? listDifference(former, peers);
   if (removed.length + added.length > FEW) return undefined;
   const gone = sorted(removed, ruleId);
   const come = sorted(added, ruleId);

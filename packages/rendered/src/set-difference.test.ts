@@ -1,0 +1,55 @@
+import { create } from "@bufbuild/protobuf";
+import { PolicyDeltaSchema, WorkloadPolicySchema } from "@ringwall/wire";
+import fc from "fast-check";
+import { describe, expect, it } from "vitest";
+import { apply } from "./apply.ts";
+import { canonical } from "./canonical.ts";
+import { knownDifference } from "./set-difference.ts";
+
+const PEERS = Array.from({ length: 3000 }, (_, index) => `10.0.${index >> 8}.${index & 255}/32`);
+/** In byte order; half of them are among the peers. */
+const NAMED = [
+  "10.0.0.0/32",
+  "10.0.5.0/24",
+  "10.0.5.7/32",
+  "10.0.9.99/32",
+  "9.0.0.1/32",
+  "::1/128",
+];
+const RULES = ["a", "b"].map((ruleId) => ({ ruleId, peerCidrs: PEERS }));
+const BASE = canonical(create(WorkloadPolicySchema, { inboundRules: RULES }));
+
+/** Of rule a after any changes of these rules: what is known of its difference, and what it is. */
+function outcomes(...ruleIds: string[]) {
+  const change = fc.record({
+    case: fc.constantFrom("addPeers", "removePeers"),
+    value: fc.record({
+      ruleId: fc.constantFrom(...ruleIds),
+      peerCidrs: fc.shuffledSubarray(NAMED),
+    }),
+  });
+  return fc.array(fc.record({ change }), { maxLength: 5 }).map((changes) => {
+    const later = apply(BASE, create(PolicyDeltaSchema, { changes }));
+    const [from = [], to = []] = [BASE, later].map((policy) => policy.inboundRules[0]?.peerCidrs);
+    const added = NAMED.filter((peer) => to.includes(peer) && !from.includes(peer));
+    const removed = NAMED.filter((peer) => from.includes(peer) && !to.includes(peer));
+    const actual = added.length + removed.length === 0 ? undefined : { added, removed };
+    return { known: knownDifference(from, to), actual };
+  });
+}
+
+describe("what a delta changed in a large set", () => {
+  it("is known without a look at the set", () => {
+    const law = fc.property(outcomes("a"), ({ known, actual }) => {
+      expect(known).toEqual(actual);
+    });
+    fc.assert(law, { numRuns: 500 });
+  });
+
+  it("is not mixed up with changes of another rule that had the same set", () => {
+    const law = fc.property(outcomes("a", "b"), ({ known, actual }) => {
+      expect([actual, undefined]).toContainEqual(known);
+    });
+    fc.assert(law, { numRuns: 500 });
+  });
+});

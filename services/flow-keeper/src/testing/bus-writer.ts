@@ -48,6 +48,7 @@ export class BusWriter implements Reducer {
     this.#moment = moment;
     if (message.kind === "start") {
       this.#context.listen(POKE, () => this.#store());
+      this.#store();
       this.#context.listen(this.#bus.names.internal("plane.held"), ({ replyTo }) => {
         // An empty answer says that nothing is held.
         this.#out.add({ kind: "reply", to: replyTo ?? "", payload: new Uint8Array() });

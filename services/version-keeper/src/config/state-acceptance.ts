@@ -17,6 +17,9 @@ import { commitInputs } from "./summaries.ts";
 /** Most commits that one acceptance overrules; more need another one. */
 const MOST_OVERRULED = 4_096;
 
+/** Generations come from clocks: a host that names one a century ahead could leave no number above it. */
+const MOST_MS_AHEAD = 100 * 365 * 24 * 3600 * 1000;
+
 /**
  * Answers `config.accept`: an operator's word that the present state of the streams is the one to go
  * on from. It begins a generation above every known one, and overrules each commit that a log, a
@@ -83,28 +86,20 @@ export function* acceptState(
   return { inputs };
 }
 
-function* agentInputs({ names, tasks }: KeeperContext): Task<Inputs[]> {
+function* agentInputs({ names, tasks, moment }: KeeperContext): Task<Inputs[]> {
   const found: Inputs[] = [];
-  const pages = {
-    stream: "STATUS",
-    filters: [names.statusAll],
-    from: "last-per-subject",
-  } as const;
+  const believed = moment().wallMs + MOST_MS_AHEAD;
+  const pages = { stream: "STATUS", filters: [names.statusAll], from: "last-per-subject" } as const;
   yield* scan(tasks, pages, (record) => {
     for (const { inputs } of readStatusPage(record)?.workloads ?? []) {
-      if (inputs !== undefined && inputs.commitId.length === 32) found.push(inputs);
+      if (inputs?.commitId.length === 32 && inputs.generation <= believed) found.push(inputs);
     }
   });
   return found;
 }
 
-interface RenderedInputs {
-  readonly all: readonly Inputs[];
-  /** Those of the last batch of each partition. */
-  readonly last: readonly Inputs[];
-}
-
-function* renderedInputs({ tasks }: KeeperContext): Task<RenderedInputs> {
+/** All inputs that RENDERED names, and those of the last batch of each partition. */
+function* renderedInputs({ tasks }: KeeperContext): Task<{ all: Inputs[]; last: Inputs[] }> {
   const all: Inputs[] = [];
   const last = new Map<string, Inputs>();
   yield* scan(tasks, { stream: "RENDERED", from: "last-per-subject" }, (record) => {

@@ -192,7 +192,7 @@ describe("held", () => {
     await rig.says(keeper, "");
   });
 
-  it("overrules commits that only agents name", async () => {
+  it("overrules commits that only agents name, also beside a host with the last generation", async () => {
     const { keeper, inputs } = await running();
     expect((await accept(1)).error?.code).toBe("refused");
     const lost: Inputs = create(InputsSchema, {
@@ -202,7 +202,10 @@ describe("held", () => {
     });
     const page = create(StatusPageSchema, {
       gateway: "g",
-      workloads: [{ workload: A, inputs: lost }],
+      workloads: [
+        { workload: A, inputs: lost },
+        { workload: "liar", inputs: { ...lost, generation: 2n ** 64n - 1n } },
+      ],
     });
     const payload = toBinary(StatusPageSchema, page);
     await rig.bus.nc.request(rig.bus.names.status("g", 0), payload, { timeout: 5_000 });

@@ -543,6 +543,9 @@ importers:
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../../packages/bus
+      '@ringwall/byte-order':
+        specifier: workspace:*
+        version: link:../../packages/byte-order
       '@ringwall/logs':
         specifier: workspace:*
         version: link:../../packages/logs

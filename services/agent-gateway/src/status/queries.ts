@@ -1,4 +1,5 @@
 import { clone, create } from "@bufbuild/protobuf";
+import { compareBytes } from "@ringwall/byte-order";
 import { partitionOf } from "@ringwall/logs";
 import {
   AgentState,
@@ -68,7 +69,7 @@ export class Queries {
       counts.set(state, (counts.get(state) ?? 0) + 1);
       if (wanted.size === 0 || wanted.has(state)) ids.push(id);
     }
-    ids.sort(byteOrder);
+    ids.sort(compareBytes);
     const limit = Math.min(request.limit === 0 ? LIST_DEFAULT : request.limit, LIST_LIMIT);
     return create(ListStatusResponseSchema, {
       workloads: ids.slice(0, limit).map((id) => this.#status(id)),
@@ -109,7 +110,7 @@ export class Queries {
       acked: due.size - missing.length,
       offline: missing.reduce((sum, { reason }) => sum + Number(reason === "offline"), 0),
       missing: missing
-        .sort((a, b) => byteOrder(a.workload, b.workload))
+        .sort((a, b) => compareBytes(a.workload, b.workload))
         .slice(0, MISSING_LIMIT)
         .map((each) => create(MissingAgentSchema, each)),
       converged: rendered && missing.length === 0 && heldReason === "",
@@ -235,9 +236,4 @@ function missingReason(
 function degraded(detail: string): string {
   if (detail.startsWith("agent too old")) return "agent too old";
   return detail.startsWith("parked") ? "parked" : "degraded";
-}
-
-/** Ids are ASCII: UTF-16 order is byte order. */
-function byteOrder(a: string, b: string): number {
-  return a < b ? -1 : Number(a > b);
 }

@@ -34,13 +34,9 @@ export interface Scope {
 }
 
 /** Settings of a registrar. */
-export interface RegistrarOptions {
+export interface RegistrarOptions extends Partial<Omit<RegistrarFlags, "scopes">> {
   /** Scopes by namespace; a namespace without one has the defaults. */
   readonly scopes?: Readonly<Record<string, Scope>>;
-  /** Silence after which a workload is stale; default STALE_AFTER_MS. */
-  readonly staleAfterMs?: number;
-  /** Silence after which a workload is no longer a peer; default EXPIRE_AFTER_MS. */
-  readonly expireAfterMs?: number;
 }
 
 /** What a registrar is made from. */

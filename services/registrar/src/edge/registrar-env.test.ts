@@ -28,6 +28,7 @@ describe("the registrar's options", () => {
   it("are read from texts", () => {
     const scopes = file('{"shop": {"services": ["shop/*"], "subnets": ["10.0.0.0/8"]}, "a": {}}');
     expect(read("--scopes", scopes, "--stale-after-ms", "2000")).toEqual({
+      kubernetes: "off",
       staleAfterMs: 2_000,
       expireAfterMs: 600_000,
       scopes: { shop: { services: ["shop/*"], subnets: ["10.0.0.0/8"] }, a: {} },

@@ -9,7 +9,8 @@ import { Scopes } from "../reports/scopes.ts";
  * and on a scopes file that can't be read; KeysError where there are no keys that sign hosts.
  */
 export function registrarEnv(env: ServiceEnv<RegistrarFlags>): RegistrarEnv {
-  const { staleAfterMs, expireAfterMs, scopes } = env.options;
+  const { scopes, ...given } = env.options;
+  const { staleAfterMs, expireAfterMs } = given;
   if (expireAfterMs <= staleAfterMs) {
     throw invalid(
       `--expire-after-ms is ${expireAfterMs}; it must be above --stale-after-ms, which is ${staleAfterMs}`,
@@ -17,7 +18,7 @@ export function registrarEnv(env: ServiceEnv<RegistrarFlags>): RegistrarEnv {
   }
   const read = scopes === "" ? {} : { scopes: readScopes(scopes) };
   const signers = env.keys === undefined ? {} : { signers: readSigners(env.keys) };
-  return { ...env, options: { staleAfterMs, expireAfterMs, ...read }, ...signers };
+  return { ...env, options: { ...given, ...read }, ...signers };
 }
 
 function readScopes(file: string): Record<string, Scope> {

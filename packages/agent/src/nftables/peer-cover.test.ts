@@ -1,5 +1,7 @@
+import { create } from "@bufbuild/protobuf";
 import { parseV4, parseV6, rangeOf } from "@ringwall/addresses";
-import { normalizeCidr, peerSet } from "@ringwall/rendered";
+import { apply, canonical, normalizeCidr, peerSet } from "@ringwall/rendered";
+import { PolicyDeltaSchema, WorkloadPolicySchema } from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { peerCover } from "./peer-cover.ts";
@@ -28,6 +30,26 @@ function ranges(texts: readonly string[], bits: number) {
 }
 
 describe("peerCover", () => {
+  it("follows a delta of a large set to what it would have made anew", () => {
+    const peerCidrs = Array.from({ length: 3000 }, (_, i) => `10.0.${i >> 8}.${i & 255}/32`);
+    const before = canonical(
+      create(WorkloadPolicySchema, { inboundRules: [{ ruleId: "r", peerCidrs }] }),
+    );
+    const delta = create(PolicyDeltaSchema, {
+      changes: [
+        {
+          change: { case: "addPeers", value: { ruleId: "r", peerCidrs: ["10.0.0.1", "10.9.0.1"] } },
+        },
+        { change: { case: "removePeers", value: { ruleId: "r", peerCidrs: ["10.0.0.7"] } } },
+      ],
+    });
+    const [from = [], to = []] = [before, apply(before, delta)].map(
+      (policy) => policy.inboundRules[0]?.peerCidrs,
+    );
+    peerCover(from, "r");
+    expect(peerCover(to, "r", from)).toEqual(peerCover([...to], "r"));
+  });
+
   it("follows from the cover of former peers as it is made anew", () => {
     const peers = fc.uniqueArray(fc.oneof(v4, v6), { maxLength: 40 });
     fc.assert(

@@ -8,9 +8,6 @@ export type WorkloadId = Branded<string, "WorkloadId">;
 
 const WORKLOAD_ID = /^[a-z0-9_-]{1,64}$/;
 
-/** Most workloads that one host may speak for. */
-export const WORKLOADS_OF_HOST = 1000;
-
 /** True for the text of a workload id. */
 export function isWorkloadId(text: string): boolean {
   return WORKLOAD_ID.test(text);

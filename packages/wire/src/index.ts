@@ -29,7 +29,6 @@ export {
   type CommitId,
   isWorkloadId,
   type ServiceKeyText,
-  WORKLOADS_OF_HOST,
   type WorkloadId,
 } from "./ids.ts";
 export { readMessage } from "./read-message.ts";

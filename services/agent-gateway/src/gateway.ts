@@ -71,7 +71,7 @@ class Gateway implements ServiceReducer {
       lost: () => pages.touchAll(),
     });
     const speakers = new Speakers(context, logs.registry);
-    const inbox = new AgentInbox({ context, speakers, others, events, ...sessions });
+    const inbox = new AgentInbox({ context, logs, speakers, others, events, ...sessions });
     const unanswered = new UnansweredHellos();
     const queries = new Queries({ context, logs, others, heads, ...sessions });
     const operations = createOperations(context, queries, events);

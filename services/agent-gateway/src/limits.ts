@@ -13,6 +13,9 @@ export const WINDOW = 4;
  */
 export const MESSAGES_PER_SECOND = 200;
 
+/** Sessions for ids that nobody has registered, of all hosts together: one can have any number of keys. */
+export const UNREGISTERED_LIMIT = 10_000;
+
 /** Largest body of one message; a snapshot above it travels in chunks of this size. */
 export const MESSAGE_BYTES = 512 * 1024;
 

@@ -56,18 +56,6 @@ describe("flow-keepers", () => {
     expect(codes).toEqual(["invalid", undefined, undefined, "invalid"]);
   });
 
-  it("store no page for an id that a host has made up", () => {
-    const world = new FlowWorld(1);
-    const page = create(FlowPageSchema, { day: Math.floor(world.nowS / DAY_S), id: 1n, parts: 1 });
-    const stored = ["db", "made-up"].map((id) => {
-      const subject = world.bus.names.internal("flow.store", partitionOf(id));
-      const answer = world.bus.request(subject, storeRequest(id, page));
-      world.bus.run(5_000);
-      return answer.payload && fromBinary(StoreFlowsResponseSchema, answer.payload).stored;
-    });
-    expect(stored).toEqual([true, false]);
-  });
-
   it("add up who called, from everybody or from some callers", () => {
     const world = new FlowWorld(1);
     for (const role of ["web", "web", "batch"]) world.call(role, "db");

@@ -144,8 +144,7 @@ class FlowKeeper implements ServiceReducer {
     partition: number,
     { workload, page: part }: StoreFlowsRequest,
   ): Task<{ stored: boolean }> {
-    // Any host can make up ids, and their pages would push those of others out of FLOWS.
-    const isOwn = partitionOf(workload) === partition && this.#estate.get(workload) !== undefined;
+    const isOwn = partitionOf(workload) === partition;
     const page = part === undefined || !isOwn ? undefined : this.#parts.take(workload, part);
     if (page === undefined) return { stored: false };
     try {

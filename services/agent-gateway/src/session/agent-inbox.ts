@@ -14,6 +14,7 @@ import {
 import type { GatewayContext } from "../context.ts";
 import type { OtherGateways } from "../gateways/other-gateways.ts";
 import { DEAD_INTERVALS, SESSION_LIMIT } from "../limits.ts";
+import type { Logs } from "../logs/logs.ts";
 import { Shown } from "../status/shown.ts";
 import type { VersionEvents } from "../watch/version-events.ts";
 import { Presence } from "./presence.ts";
@@ -30,6 +31,7 @@ const REPEAT_MS = 1000;
 /** What the inbox works with. */
 interface AgentInboxParts extends Sessions {
   readonly context: GatewayContext;
+  readonly logs: Logs;
   readonly speakers: Speakers;
   readonly others: OtherGateways;
   readonly events: VersionEvents;
@@ -54,9 +56,13 @@ export class AgentInbox {
    * else was perhaps handed and nobody took.
    */
   hello(delivery: Delivery, isLate = false): void {
-    const { context, speakers, table, downs } = this.#parts;
+    const { context, logs, speakers, table, downs } = this.#parts;
     const speaker = speakers.listenTo(delivery);
     if (speaker === undefined) return;
+    if (!table.hasRoomFor(speaker.workload) && !logs.registry.has(speaker.workload)) {
+      context.outbox.count("ringwall_dropped_ups_total");
+      return;
+    }
     const up = readUp(delivery.payload);
     if (up?.body.case !== "hello") {
       context.outbox.count("ringwall_malformed_ups_total");
@@ -126,7 +132,7 @@ export class AgentInbox {
 
   /** Registers, reads the head and sends, all in this step: no gap, and nothing overtakes. */
   #open({ key, workload }: Speaker, number: number, hello: Hello, isLate: boolean): void {
-    const { context, table, reports, reconciler } = this.#parts;
+    const { context, logs, table, reports, reconciler } = this.#parts;
     const { names, instance, outbox, moment } = context;
     const agent = {
       key,
@@ -138,7 +144,7 @@ export class AgentInbox {
     };
     const sync = this.#sync(workload, hello, isLate);
     const session = { agent, sync, presence: new Presence(moment()), shown: new Shown() };
-    table.open(session);
+    table.open(session, logs.registry.has(workload));
     this.#acknowledge(session);
     const taken = create(SessionTakenSchema, {
       workload,
@@ -210,7 +216,7 @@ export class AgentInbox {
   }
 
   #takeBody(session: Session, body: Up["body"], moment: Moment): void {
-    const { context, reconciler, reports, flows } = this.#parts;
+    const { context, logs, reconciler, reports, flows } = this.#parts;
     const { sync, shown } = session;
     const patienceMs = context.heartbeatMs * DEAD_INTERVALS;
     switch (body.case) {
@@ -230,7 +236,7 @@ export class AgentInbox {
         reports.add(session, body.value);
         return;
       case "flows":
-        flows.add(session, body.value);
+        flows.add(session, body.value, logs.registry.has(session.agent.workload));
         return;
       case "counters": {
         const drops = body.value.wouldDrops.length;

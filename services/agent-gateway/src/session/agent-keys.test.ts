@@ -1,9 +1,9 @@
-import { create, toBinary } from "@bufbuild/protobuf";
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { HEADER, purgeHeaders } from "@ringwall/logs";
 import { AGENT_KEY } from "@ringwall/testkit";
-import { AckStatus, AgentState, UpSchema, WORKLOADS_OF_HOST } from "@ringwall/wire";
+import { AckStatus, AgentState, ReportWorkloadRequestSchema, UpSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { MESSAGES_PER_SECOND } from "../limits.ts";
+import { MESSAGES_PER_SECOND, UNREGISTERED_LIMIT } from "../limits.ts";
 import type { Bench } from "../testing/bench.ts";
 import { body, registered } from "../testing/records.ts";
 import { A, step, synced, withHead } from "../testing/scenes.ts";
@@ -103,36 +103,63 @@ describe("an agent that says too much", () => {
 });
 
 describe("a host that makes up ids", () => {
-  const opened = (bench: Bench) => counted(bench, "ringwall_sessions_opened_total");
+  /** True if a Hello opens a session. */
+  function opens(bench: Bench, workload: string): boolean {
+    bench.effects = [];
+    helloUnder(bench, AGENT_KEY, workload);
+    return counted(bench, "ringwall_sessions_opened_total") === 1;
+  }
 
   function flooded(): Bench {
     const bench = withHead();
-    for (let index = 0; index < WORKLOADS_OF_HOST + 9; index += 1) {
-      helloUnder(bench, AGENT_KEY, `made-up-${index}`);
+    for (let index = 0; index < UNREGISTERED_LIMIT; index += 1) {
+      bench.effects = [];
+      helloUnder(bench, index === 0 ? AGENT_KEY : `${STRANGER}${index}`, `made-up-${index}`);
     }
     return bench;
   }
 
-  it("gets no more sessions than one host can have", () => {
+  it("gets so many sessions, however many keys it has, and none of a registered workload's", () => {
     const bench = flooded();
-    expect(opened(bench)).toBe(WORKLOADS_OF_HOST);
-    expect(counted(bench, "ringwall_dropped_ups_total")).toBe(9);
+    expect(opens(bench, "web-9")).toBe(false);
+    expect(counted(bench, "ringwall_dropped_ups_total")).toBe(1);
+    expect(opens(bench, "web-1")).toBe(true);
   });
 
-  it("takes no room from registered workloads, nor from other keys", () => {
+  it("leaves room as those are registered, or end", () => {
     const bench = flooded();
-    bench.effects = [];
-    helloUnder(bench, AGENT_KEY, "web-1");
-    helloUnder(bench, STRANGER, "web-9");
-    expect(opened(bench)).toBe(2);
-  });
-
-  it("has room again when those sessions have ended", () => {
-    const bench = flooded();
+    bench.feed(registered("rw", "made-up-0"));
+    expect([opens(bench, "web-8"), opens(bench, "web-9")]).toEqual([true, false]);
     bench.wait(DEAD_MS);
+    expect(opens(bench, "web-9")).toBe(true);
+  });
+
+  it("has neither their reports nor their flows passed on", () => {
+    const passed = ["web-1", "made-up"].map((workload) => {
+      const bench = withHead();
+      const session = bench.hello(workload, { inventory: {} });
+      bench.up(workload, session, { case: "flows", value: { id: 1n, parts: 1 } });
+      bench.wait(10);
+      return bench.requests().length;
+    });
+    expect(passed).toEqual([2, 0]);
+  });
+});
+
+describe("a host that reports faster than the registrar answers", () => {
+  it("does not keep others' reports waiting for ever", () => {
+    const bench = withHead();
+    const ids = Array.from({ length: 300 }, (_, index) => `w-${index}`);
+    for (const id of ids) bench.feed(registered("rw", id));
+    const [session = 0n] = ids.map((id) => bench.hello(id, { inventory: {} }));
+    const asked = bench.requests();
+    bench.up("w-0", session, { case: "inventory", value: {} });
     bench.effects = [];
-    helloUnder(bench, AGENT_KEY, "web-9");
-    expect(opened(bench)).toBe(1);
+    bench.step({ kind: "response", tag: asked[0]?.tag ?? "", payload: new Uint8Array() });
+    const next = bench
+      .requests()
+      .map(({ payload }) => fromBinary(ReportWorkloadRequestSchema, payload));
+    expect(next).toMatchObject([{ id: `w-${asked.length}` }]);
   });
 });
 

@@ -28,9 +28,9 @@ export class FlowPages {
     this.#queue = new TaskQueue(context.tasks, WINDOW);
   }
 
-  /** Takes a part of a page that an agent sent. */
-  add(session: Session, page: FlowPage): void {
-    if (this.#waiting >= WAITING_LIMIT) {
+  /** Takes a part of a page that an agent sent. Those of made-up ids would push others out of FLOWS. */
+  add(session: Session, page: FlowPage, isRegistered: boolean): void {
+    if (!isRegistered || this.#waiting >= WAITING_LIMIT) {
       this.#count("dropped");
       return;
     }

@@ -1,4 +1,5 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { purgeHeaders } from "@ringwall/logs";
 import { apply, bodyDigest, empty, withVersion } from "@ringwall/rendered";
 import {
   AgentState,
@@ -15,6 +16,10 @@ import { describe, expect, it } from "vitest";
 import { type Bench, claim } from "../testing/bench.ts";
 import { advance, batch, body, commit, epoch, inputsAt, registered } from "../testing/records.ts";
 import { A, B, C, step, store, synced, withHead } from "../testing/scenes.ts";
+
+function removed(workload: string) {
+  return { ...registered("rw", workload), payload: new Uint8Array(), headers: purgeHeaders() };
+}
 
 describe("a Hello", () => {
   it("is answered in the same step with HelloAck, announcement and snapshot", () => {
@@ -106,8 +111,9 @@ describe("a Hello", () => {
     expect(() => bench.hello("Web.1")).toThrow("no helloAck");
   });
 
-  it("reports what the host serves, existing workloads only if it has a policy", () => {
+  it("reports what the host serves, which never creates a workload", () => {
     const bench = withHead();
+    bench.feed(registered("rw", "web-2"));
     bench.hello("web-1", { inventory: { addresses: ["10.0.0.5"] } });
     bench.hello("web-2", { ...claim(A, 3), inventory: { addresses: ["10.0.0.6"] } });
     const reports = bench
@@ -120,39 +126,39 @@ describe("a Hello", () => {
     expect(reports.every(({ labels }) => Object.keys(labels).length === 0)).toBe(true);
   });
 
-  /** web-2 reports, is refused as unknown, and is registered later. */
-  function registeredAfter(annotations: Record<string, string>): Bench {
+  it("that reported before its workload was known has that passed on once it is", () => {
     const bench = withHead();
-    bench.hello("web-2", { ...claim(A, 3), inventory: { annotations } });
-    const refusal = { error: { code: "not_found", message: "web-2 is not known" } };
-    bench.step({
-      kind: "response",
-      tag: bench.requests().at(-1)?.tag ?? "",
-      payload: toBinary(
-        ReportWorkloadResponseSchema,
-        create(ReportWorkloadResponseSchema, refusal),
-      ),
-    });
+    bench.hello("web-2", { inventory: { addresses: ["10.0.0.6"] } });
+    bench.effects = [];
+    bench.feed(registered("rw", "web-2"));
+    const reports = bench
+      .requests()
+      .map(({ payload }) => fromBinary(ReportWorkloadRequestSchema, payload));
+    expect(reports).toMatchObject([{ id: "web-2", addresses: ["10.0.0.6"] }]);
+  });
+
+  it("that reported much before then is told to say it again, until it does", () => {
+    const bench = withHead();
+    const session = bench.hello("web-2", { inventory: { annotations: { a: "x".repeat(9000) } } });
+    bench.feed(registered("rw", "web-2"));
+    bench.up("web-2", session, { case: "heartbeat", value: {} });
+    expect(bench.requests()).toEqual([]);
+    const told = bench.downs("web-2").map(({ body }) => body.case);
+    expect(told).toEqual(["helloAck", "directive", "directive"]);
+  });
+
+  it("whose workload was removed while it reported reports again once that is back", () => {
+    const bench = withHead();
+    bench.hello("web-1", { inventory: { addresses: ["10.0.0.6"] } });
+    const refusal = create(ReportWorkloadResponseSchema, { error: { code: "not_found" } });
+    const payload = toBinary(ReportWorkloadResponseSchema, refusal);
+    bench.step({ kind: "response", tag: bench.requests().at(-1)?.tag ?? "", payload });
+    bench.feed(removed("web-1"));
     bench.effects = [];
     bench.wait(20_000);
     expect(bench.requests()).toEqual([]);
-    bench.feed(registered("rw", "web-2"));
-    bench.wait(200);
-    return bench;
-  }
-
-  it("that reported before its workload was known reports again once it is", () => {
-    const annotations = { note: "short" };
-    const requests = registeredAfter(annotations).requests();
-    const reports = requests.map(({ payload }) => fromBinary(ReportWorkloadRequestSchema, payload));
-    expect(reports).toMatchObject([{ id: "web-2", annotations }]);
-  });
-
-  it("can't have much kept for an unknown workload, and says it again once that is known", () => {
-    const bench = registeredAfter({ note: "x".repeat(200_000) });
-    expect(bench.requests()).toEqual([]);
-    const { body } = bench.last("web-2", "directive");
-    expect(body.value).toMatchObject({ kind: DirectiveKind.RECONNECT });
+    bench.feed(registered("rw", "web-1"));
+    expect(bench.requests()).toHaveLength(1);
   });
 
   it("says Hello again when the registry is another one, which does not have its report", () => {
@@ -169,7 +175,9 @@ describe("a Hello", () => {
 
   it("that could not report for long does so as soon as its workload is known", () => {
     const bench = withHead();
+    bench.feed(registered("rw", "web-2"));
     bench.hello("web-2", { ...claim(A, 3), inventory: { addresses: ["10.0.0.6"] } });
+    bench.feed(removed("web-2"));
     const fail = () => {
       const tag = bench.requests().at(-1)?.tag ?? "";
       bench.effects = [];

@@ -30,6 +30,7 @@ export class LogChanges {
     const { context, logs, table, reports, queue, downs } = this.#parts;
     const session = table.get(workload);
     const isKnown = logs.registry.has(workload);
+    if (isKnown) table.registered(workload);
     if (session === undefined) {
       // Its agent is gone, too.
       if (!isKnown) table.forget(workload);

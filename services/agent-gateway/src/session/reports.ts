@@ -3,6 +3,7 @@ import { attempt, EffectFailed, pause, type Task, TaskQueue } from "@ringwall/ac
 import { askService } from "@ringwall/bus";
 import { type InventoryReport, InventoryReportSchema, WorkloadSource } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
+import type { RegistryIds } from "../logs/registry-ids.ts";
 import type { Session } from "./session.ts";
 
 /** Reports that wait for the registrar's answer at the same time. */
@@ -29,6 +30,7 @@ interface Answer {
 /** Reports of agents on their way to the registrar: the latest of each, a bounded number at a time. */
 export class Reports {
   readonly #context: GatewayContext;
+  readonly #registry: RegistryIds;
   readonly #settled: (session: Session) => void;
   readonly #queue: TaskQueue;
   /** The latest reports that are not settled, by workload. */
@@ -39,8 +41,9 @@ export class Reports {
   readonly #unknown = new WeakMap<Session, Uint8Array | "not-kept">();
 
   /** `settled` hears of sessions whose report was stored or refused. */
-  constructor(context: GatewayContext, settled: (session: Session) => void) {
+  constructor(context: GatewayContext, registry: RegistryIds, settled: (session: Session) => void) {
     this.#context = context;
+    this.#registry = registry;
     this.#settled = settled;
     this.#queue = new TaskQueue(context.tasks, WINDOW);
   }
@@ -53,9 +56,13 @@ export class Reports {
   /** Takes an agent's report; one of the same agent that is not settled yet gives way. */
   add(session: Session, inventory: InventoryReport): void {
     const { workload } = session.agent;
-    this.#unknown.delete(session);
-    this.#latest.set(workload, { session, inventory, attempts: 0 });
-    this.#send(workload);
+    if (this.#registry.has(workload)) {
+      this.#unknown.delete(session);
+      this.#latest.set(workload, { session, inventory, attempts: 0 });
+      this.#send(workload);
+    } else {
+      this.#putAside(session, inventory);
+    }
   }
 
   /**
@@ -65,7 +72,7 @@ export class Reports {
   known(session: Session): boolean {
     const kept = this.#unknown.get(session);
     if (kept instanceof Uint8Array) this.add(session, fromBinary(InventoryReportSchema, kept));
-    else if (this.#latest.has(session.agent.workload)) this.#send(session.agent.workload);
+    else this.#send(session.agent.workload);
     return kept !== "not-kept";
   }
 
@@ -75,25 +82,25 @@ export class Reports {
     if (this.#latest.get(workload)?.session === session) this.#latest.delete(workload);
   }
 
-  #send(workload: string): void {
-    if (!this.#queued.has(workload)) {
-      this.#queued.add(workload);
-      this.#queue.add(() => this.#settle(workload));
-    }
+  #putAside(session: Session, inventory: InventoryReport): void {
+    const bytes = toBinary(InventoryReportSchema, inventory);
+    this.#unknown.set(session, bytes.length <= UNKNOWN_BYTES ? bytes : "not-kept");
+    this.forget(session);
   }
 
-  /** Sends the latest report, and the next one if that came meanwhile. */
+  #send(workload: string): void {
+    if (this.#queued.has(workload) || !this.#latest.has(workload)) return;
+    this.#queued.add(workload);
+    this.#queue.add(() => this.#settle(workload));
+  }
+
+  /** Sends the latest report. One that came meanwhile queues anew: nobody keeps a place by talking. */
   *#settle(workload: string): Task<void> {
-    for (;;) {
-      const report = this.#latest.get(workload);
-      if (report === undefined) break;
-      const answer = yield* this.#ask(report);
-      if (this.#latest.get(workload) === report) {
-        this.#takeAnswer(report, answer);
-        break;
-      }
-    }
+    const report = this.#latest.get(workload);
+    const answer = report && (yield* this.#ask(report));
     this.#queued.delete(workload);
+    if (answer && this.#latest.get(workload) === report) this.#takeAnswer(report, answer);
+    else this.#send(workload);
   }
 
   *#ask({ session, inventory }: Report): Task<Answer> {
@@ -126,10 +133,7 @@ export class Reports {
     }
     outbox.count("ringwall_reports_total", { result: code === "" ? "stored" : "refused" });
     this.#latest.delete(workload);
-    if (code === "not_found") {
-      const bytes = toBinary(InventoryReportSchema, report.inventory);
-      this.#unknown.set(session, bytes.length <= UNKNOWN_BYTES ? bytes : "not-kept");
-    }
+    if (code === "not_found") this.#putAside(session, report.inventory);
     // An unknown workload has a state of its own.
     const isShown = problem !== "" && code !== "not_found";
     session.shown.reported(isShown ? `report refused: ${problem}` : "");

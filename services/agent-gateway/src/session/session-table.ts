@@ -1,4 +1,4 @@
-import { DEPARTED_MS } from "../limits.ts";
+import { DEPARTED_MS, UNREGISTERED_LIMIT } from "../limits.ts";
 import type { Pages } from "../status/pages.ts";
 import type { Session } from "./session.ts";
 
@@ -13,6 +13,8 @@ export class SessionTable {
   readonly #pages: Pages;
   readonly #ended: (session: Session) => void;
   readonly #listed = new Map<string, Session>();
+  /** Workloads of open sessions that the registry has not known since their Hello. */
+  readonly #unregistered = new Set<string>();
   #turn = 0;
 
   /** `ended` hears of every session that is open no more. */
@@ -42,11 +44,22 @@ export class SessionTable {
     return this.#listed.get(workload);
   }
 
+  /** True if a workload that the registry does not know can have a session. */
+  hasRoomFor(workload: string): boolean {
+    return this.#unregistered.size < UNREGISTERED_LIMIT || this.#unregistered.has(workload);
+  }
+
+  /** The registry knows a workload now. */
+  registered(workload: string): void {
+    this.#unregistered.delete(workload);
+  }
+
   /** Opens a session; whatever was listed of the workload goes. */
-  open(session: Session): void {
+  open(session: Session, isRegistered: boolean): void {
     // Replaced in its place: a map from which every entry was taken once has twice the size.
     this.#unlist(this.#listed.get(session.agent.workload));
     this.#listed.set(session.agent.workload, session);
+    if (!isRegistered) this.#unregistered.add(session.agent.workload);
     this.#pages.add(session);
   }
 
@@ -54,6 +67,7 @@ export class SessionTable {
   depart(session: Session): void {
     if (session.presence.isOpen) {
       session.presence.end();
+      this.#unregistered.delete(session.agent.workload);
       this.#ended(session);
     }
   }

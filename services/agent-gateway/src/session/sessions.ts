@@ -32,7 +32,7 @@ export function createSessions(
     if (session.presence.isOpen) reconciler.reconcile(session);
   });
   const judgeAgain = (session: Session) => queue.add(session);
-  const reports: Reports = new Reports(context, judgeAgain);
+  const reports: Reports = new Reports(context, logs.registry, judgeAgain);
   const traces = new ChangeTraces(context.outbox, context.moment);
   const downs = new Downs(context, logs);
   const reconciler: Reconciler = new Reconciler({

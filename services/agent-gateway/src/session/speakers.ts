@@ -1,8 +1,7 @@
 import type { Delivery } from "@ringwall/actor";
-import { keptText } from "@ringwall/logs";
-import { isWorkloadId, WORKLOADS_OF_HOST } from "@ringwall/wire";
+import { isWorkloadId } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
-import { DEAD_INTERVALS, MESSAGES_PER_SECOND } from "../limits.ts";
+import { MESSAGES_PER_SECOND } from "../limits.ts";
 import type { RegistryIds } from "../logs/registry-ids.ts";
 import { RateLimit } from "./rate-limit.ts";
 
@@ -20,9 +19,6 @@ export class Speakers {
   readonly #context: GatewayContext;
   readonly #registry: RegistryIds;
   readonly #said = new RateLimit(MESSAGES_PER_SECOND);
-  /** By key, the unregistered ids that it has spoken for in this period. */
-  readonly #unregistered = new Map<string, Set<string>>();
-  #period = 0;
 
   constructor(context: GatewayContext, registry: RegistryIds) {
     this.#context = context;
@@ -53,20 +49,7 @@ export class Speakers {
       this.#refuse(workload, said);
       return undefined;
     }
-    if (this.#registry.has(workload) || this.#hasRoom(key, workload)) return { key, workload };
-    this.#context.outbox.count("ringwall_dropped_ups_total");
-    return undefined;
-  }
-
-  /** Counts an unregistered id. A period is as long as a silent session lives, so sessions are bounded too. */
-  #hasRoom(key: string, workload: string): boolean {
-    const { heartbeatMs, moment } = this.#context;
-    const period = Math.floor(moment().monotonicMs / (heartbeatMs * DEAD_INTERVALS));
-    if (period !== this.#period) this.#unregistered.clear();
-    this.#period = period;
-    const ids = this.#unregistered.get(key) ?? new Set();
-    if (ids.size < WORKLOADS_OF_HOST) this.#unregistered.set(key, ids.add(keptText(workload)));
-    return ids.has(workload);
+    return { key, workload };
   }
 
   /** A host that speaks under a key that was replaced has a copy of another one's disk. */

@@ -13,7 +13,6 @@ import {
   readMessage,
   type SignedJoin,
   type TokenRecord,
-  WORKLOADS_OF_HOST,
 } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import { READ_QUEUE } from "../reads/read-operations.ts";
@@ -23,6 +22,8 @@ import { Tokens } from "./tokens.ts";
 
 /** A cluster is asked twice: for the token, and for its pod. */
 const REVIEW_TIMEOUT_MS = 7000;
+/** Workloads that one host may speak for. */
+const WORKLOADS_MAX = 1000;
 /** Workloads of one host whose records are written at the same time: it waits for all. */
 const ENROLLED_AT_ONCE = 64;
 
@@ -79,7 +80,7 @@ export class Enrolment {
 
   *#join(signed: SignedJoin): Task<MessageInitShape<typeof JoinResponseSchema>> {
     const request = readMessage(JoinRequestSchema, signed.request);
-    if (request === undefined || request.workloads.length > WORKLOADS_OF_HOST) {
+    if (request === undefined || request.workloads.length > WORKLOADS_MAX) {
       return { error: { code: "invalid", message: "the request is no ringwall.v1.JoinRequest" } };
     }
     if (request.workloads.length === 0) {

@@ -45,6 +45,8 @@ export async function applyPolicy(
     if (hindrance !== undefined) return hindrance;
   }
   try {
+    // The next boot must not load rules of which nothing says how late they are.
+    await store.prepare?.(order.record);
     await backend.keep?.(order.record.policy);
     await store.save(order.record);
     return { kind: "applied" };

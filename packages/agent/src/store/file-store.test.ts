@@ -3,12 +3,20 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
 import { bodyDigest, canonical } from "@ringwall/rendered";
-import { EnforcementMode, InputsSchema, WorkloadPolicySchema } from "@ringwall/wire";
+import {
+  AckStatus,
+  DownSchema,
+  EnforcementMode,
+  fromHex,
+  InputsSchema,
+  WorkloadPolicySchema,
+} from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { applyPolicy } from "../apply.ts";
 import { MemoryBackend } from "../backend/memory-backend.ts";
 import { boot } from "../boot.ts";
 import type { PolicyRecord } from "../record.ts";
+import { Intake } from "../session/intake.ts";
 import { ANY_WORKLOAD, FileStore } from "./file-store.ts";
 
 let directory: string;
@@ -34,6 +42,38 @@ function record(version: bigint, workload = "web-1"): PolicyRecord {
   const inputs = create(InputsSchema, { generation: 5n, configSequence: version });
   return { workload, epoch: 2n, digest: bodyDigest(policy), inputs, policy };
 }
+
+describe("a host that loses power between the rules for its next boot and its policy", () => {
+  it("does not take the former policy from a control plane that was restored", async () => {
+    const [former, later] = [record(3n), record(4n)];
+    await store.save(former);
+    const powerLost = Promise.withResolvers<void>();
+    const keep = () => new Promise<void>(() => powerLost.resolve());
+    const dying = Object.assign(new MemoryBackend(), { keep });
+    void applyPolicy(dying, store, { record: later, previous: undefined, installed: false });
+    await powerLost.promise;
+
+    const rebooted = new MemoryBackend();
+    await rebooted.install(later.policy);
+    const intake = new Intake(await boot(new FileStore("web-1", directory), rebooted));
+
+    const { epoch, inputs, digest, policy: value } = former;
+    const push = create(DownSchema, {
+      ...{ workloadId: "web-1", epoch, inputs, headVersion: 3n, digest: fromHex(digest) },
+      body: { case: "snapshot", value },
+    });
+    expect(intake.push(push)).toMatchObject([{ kind: "ack", status: AckStatus.OUT_OF_STEP }]);
+    expect(intake.record).toEqual(later);
+  });
+
+  it("makes nothing of a policy that was written in part", async () => {
+    await store.save(record(3n));
+    await store.prepare(record(4n));
+    await truncate(join(directory, "policy.tmp"), 50);
+    const state = await new FileStore("web-1", directory).load();
+    expect(state).toEqual({ record: record(3n), faults: [] });
+  });
+});
 
 describe("FileStore", () => {
   it("gives back what was stored: policy, epoch, inputs", async () => {

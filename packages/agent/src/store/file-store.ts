@@ -8,6 +8,7 @@ import type { PolicyStore, StoredState } from "./policy-store.ts";
 
 const LAST = "policy";
 const BEFORE = "policy.before";
+const PREPARED = "policy.tmp";
 
 /**
  * In place of a workload's id: whoever's policy lies there, for those who only look at a host. It has to be
@@ -29,6 +30,8 @@ export class FileStore implements PolicyStore {
   #lastDamaged = false;
   /** What `policy` holds, as far as this object knows. */
   #last: PolicyRecord | undefined;
+  /** What this object has written to `policy.tmp`, and synced. */
+  #prepared: PolicyRecord | undefined;
 
   /** A policy of another workload counts as damaged. */
   constructor(workload: string | typeof ANY_WORKLOAD, directory: string, spare?: string) {
@@ -49,10 +52,12 @@ export class FileStore implements PolicyStore {
   async load(): Promise<StoredState> {
     const faults: string[] = [];
     const record = await this.#loadRecord(faults);
-    const unstored = await this.#loadSpare();
-    // Whoever was killed after he had stored a later one has left it there.
-    const isLater = unstored !== undefined && (record === undefined || isBehind(unstored, record));
-    return isLater ? { record, faults, unstored } : { record, faults };
+    let latest = record;
+    // A part of a prepared file is no fault; either may have been left behind by who stored a later one.
+    for (const other of [await this.#loadPolicy(PREPARED, []), await this.#loadSpare()]) {
+      if (other !== undefined && (latest === undefined || isBehind(other, latest))) latest = other;
+    }
+    return { record, faults, ...(latest !== record && latest && { unstored: latest }) };
   }
 
   async #loadRecord(faults: string[]): Promise<PolicyRecord | undefined> {
@@ -68,15 +73,23 @@ export class FileStore implements PolicyStore {
     return before;
   }
 
-  async save(record: PolicyRecord): Promise<void> {
-    if (record === this.#last) return;
-    // A damaged file must not take the place of the good one before it.
-    const keepAs = this.#lastDamaged ? undefined : this.#path(BEFORE);
+  async prepare(record: PolicyRecord): Promise<void> {
+    if (record === this.#last || record === this.#prepared) return;
+    this.#prepared = undefined;
     await this.#writing(async () => {
       await mkdir(this.#directory, { recursive: true, mode: 0o700 });
       await prepareFile(this.#path(LAST), encodePolicyFile(record));
-      await commitFile(this.#path(LAST), keepAs);
     });
+    this.#prepared = record;
+  }
+
+  async save(record: PolicyRecord): Promise<void> {
+    if (record === this.#last) return;
+    await this.prepare(record);
+    this.#prepared = undefined;
+    // A damaged file must not take the place of the good one before it.
+    const keepAs = this.#lastDamaged ? undefined : this.#path(BEFORE);
+    await this.#writing(() => commitFile(this.#path(LAST), keepAs));
     this.#lastDamaged = false;
     this.#last = record;
     if (this.#spareUsed) {

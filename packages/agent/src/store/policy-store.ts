@@ -4,7 +4,7 @@ import type { PolicyRecord } from "../record.ts";
 export interface StoredState {
   /** The last good policy, or the one before it if the last is damaged; undefined if neither is. */
   readonly record: PolicyRecord | undefined;
-  /** A later one that was in force and that the store did not take; the machine has not restarted since. */
+  /** A later one that was in force and was only prepared or remembered. */
   readonly unstored?: PolicyRecord;
   /** What was damaged and what is used instead, one sentence each; empty on a healthy start. */
   readonly faults: readonly string[];
@@ -19,6 +19,8 @@ export interface PolicyStore {
   probe(): Promise<void>;
   /** Reads what is there; damage is reported, never thrown. */
   load(): Promise<StoredState>;
+  /** The first half of `save`: should the second never come, the policy is loaded as `unstored`. */
+  prepare?(record: PolicyRecord): Promise<void>;
   /** Makes a policy that is in force the last good one; the former becomes the one before. */
   save(record: PolicyRecord): Promise<void>;
   /** Keeps one that could not be saved for the next process on this machine, if it can. Never rejects. */

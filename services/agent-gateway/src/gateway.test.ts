@@ -103,17 +103,16 @@ describe("a session", () => {
 
   it("leaves nothing behind when ten thousand of them come and go", () => {
     const bench = withHead();
+    const pages = new Set<string>();
     for (let round = 0; round < 10_000; round += 1) {
       bench.effects = [];
       bench.hello("web-1", { nonce: BigInt(round) });
       bench.ack(bench.last("web-1", "helloAck"), AckStatus.REFUSED);
       // As slowly as an agent is heard.
-      bench.pass(20);
+      bench.wait(20);
+      for (const { subject } of bench.all("append")) pages.add(subject);
     }
-    bench.effects = [];
-    bench.wait(2000);
-    const pages = bench.all("append").filter(({ stream }) => stream === "STATUS");
-    expect(pages).toHaveLength(1);
+    expect([...pages]).toEqual([bench.names.status("gw1", 0)]);
   });
 
   it("hears from its gateway when that stops, and gets no policy from it any more", () => {

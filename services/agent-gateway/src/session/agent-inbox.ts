@@ -71,7 +71,8 @@ export class AgentInbox {
     const hello = up.body.value;
     const former = table.get(speaker.workload);
     if (former?.agent.nonce === hello.nonce) {
-      const sinceMs = context.moment().monotonicMs - former.presence.openedMs;
+      // Who has had no answer has said nothing since the Hello that opened its session.
+      const sinceMs = context.moment().monotonicMs - former.presence.seenMs;
       if (isLate || sinceMs < REPEAT_MS) {
         // Repeated before our answer can have arrived; if that was lost, it is repeated once more.
         former.sync.repeatHello(hello);
@@ -136,7 +137,7 @@ export class AgentInbox {
     const { names, instance, outbox, moment } = context;
     const agent = {
       key,
-      workload: keptText(workload),
+      workload: table.last(workload)?.agent.workload ?? keptText(workload),
       partition: partitionOf(workload),
       session: number,
       nonce: hello.nonce,

@@ -14,10 +14,11 @@ const ASK_BYTES = 128 * 1024;
 export class Joins {
   readonly #context: GatewayContext;
   #open = 0;
-  readonly #asked = new RateLimit(ASKS_PER_SECOND);
+  readonly #asked: RateLimit;
 
   constructor(context: GatewayContext) {
     this.#context = context;
+    this.#asked = new RateLimit(context.tasks, ASKS_PER_SECOND);
   }
 
   /** Begins to listen; any gateway passes an ask on. */
@@ -28,9 +29,9 @@ export class Joins {
 
   /** The holder of a token asks. */
   #ask({ subject, payload }: Delivery): void {
-    const { tasks, outbox, moment } = this.#context;
+    const { tasks, outbox } = this.#context;
     const token = subject.split(".").at(-2) ?? "";
-    const isTooMuch = this.#asked.isExceededBy(token, moment().monotonicMs);
+    const isTooMuch = this.#asked.isExceededBy(token);
     if (isTooMuch || this.#open >= OPEN_LIMIT || payload.length > ASK_BYTES) {
       outbox.count("ringwall_joins_total", { result: "dropped" });
     } else {

@@ -2,8 +2,6 @@ import type { Moment } from "@ringwall/actor";
 
 /** When an agent was heard of; the inbox says so. */
 export class Presence {
-  /** Monotonic time at which its session was opened. */
-  readonly openedMs: number;
   /** Monotonic and wall time of its last message. */
   seenMs: number;
   seenUnixMs: number;
@@ -12,7 +10,6 @@ export class Presence {
   #isNews = true;
 
   constructor({ monotonicMs, wallMs }: Moment) {
-    this.openedMs = monotonicMs;
     this.seenMs = monotonicMs;
     this.seenUnixMs = wallMs;
   }

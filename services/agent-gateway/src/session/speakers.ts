@@ -18,21 +18,19 @@ export interface Speaker {
 export class Speakers {
   readonly #context: GatewayContext;
   readonly #registry: RegistryIds;
-  readonly #said = new RateLimit(MESSAGES_PER_SECOND);
+  readonly #said: RateLimit;
 
   constructor(context: GatewayContext, registry: RegistryIds) {
     this.#context = context;
     this.#registry = registry;
+    this.#said = new RateLimit(context.tasks, MESSAGES_PER_SECOND);
   }
 
   /** Who speaks, if he may and does not do it too often: what is dropped comes again. */
   listenTo(delivery: Delivery): Speaker | undefined {
-    const { outbox, moment } = this.#context;
     const speaker = this.admit(delivery);
-    if (speaker === undefined || !this.#said.isExceededBy(speaker.workload, moment().monotonicMs)) {
-      return speaker;
-    }
-    outbox.count("ringwall_dropped_ups_total");
+    if (speaker === undefined || !this.#said.isExceededBy(speaker.workload)) return speaker;
+    this.#context.outbox.count("ringwall_dropped_ups_total");
     return undefined;
   }
 

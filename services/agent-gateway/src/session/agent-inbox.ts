@@ -71,7 +71,7 @@ export class AgentInbox {
     const hello = up.body.value;
     const former = table.get(speaker.workload);
     if (former?.agent.nonce === hello.nonce) {
-      // Who has had no answer has said nothing since the Hello that opened its session.
+      // An agent is silent until it is answered: it was last seen when its session was opened.
       const sinceMs = context.moment().monotonicMs - former.presence.seenMs;
       if (isLate || sinceMs < REPEAT_MS) {
         // Repeated before our answer can have arrived; if that was lost, it is repeated once more.

@@ -57,6 +57,11 @@ export interface AppendEffect {
   readonly expect?: { readonly sequence: number; readonly filter?: string };
   /** Unique id of this write, `<instance>:<counter>`; required with `expect`. */
   readonly write?: string;
+  /**
+   * A fenced write that is never sent again: unanswered and not found, it ends as `fence-lost`. For values
+   * that replace others: a log that was restored meanwhile may have grown back to the fence.
+   */
+  readonly once?: boolean;
   readonly headers?: Headers;
   readonly trace?: string | undefined;
   /**

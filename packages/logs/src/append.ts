@@ -1,11 +1,7 @@
-import { ask, type BatchedRecord, type Task } from "@ringwall/actor";
+import { type AppendEffect, ask, type Task } from "@ringwall/actor";
 
 /** What to append. */
-export interface Write {
-  readonly stream: string;
-  readonly subject: string;
-  readonly payload: Uint8Array;
-  readonly headers: Readonly<Record<string, string>>;
+export interface Write extends Omit<AppendEffect, "kind" | "tag" | "expect" | "write"> {
   /** Last sequence of the subject, or of all that `filter` finds: then the write is fenced by it. */
   readonly fence?: {
     readonly sequence: number;
@@ -13,9 +9,6 @@ export interface Write {
     /** Id of the write, unique for ever. */
     readonly write: string;
   };
-  readonly trace?: string | undefined;
-  /** Records that are stored right before it, all of them and this one or none. */
-  readonly before?: readonly BatchedRecord[];
 }
 
 /** Appends and returns the sequence; throws EffectFailed, `fence-lost` when someone else wrote. */

@@ -39,6 +39,8 @@ type Attempt =
   | { readonly kind: "again"; readonly detail: string }
   | { readonly kind: "failed"; readonly outcome: Outcome };
 
+const NOT_REPEATED: Attempt = { kind: "fence", detail: "not acknowledged, and not sent again" };
+
 /** Told of each attempt: whether the stream takes writes. */
 export type WriteWitness = Pick<StoreWatch, "refused" | "stored">;
 
@@ -46,7 +48,7 @@ export type WriteWitness = Pick<StoreWatch, "refused" | "stored">;
  * Stores one message. An attempt whose answer is lost may have been stored: it is repeated with the
  * same fence and write id, and when the fence then refuses, the subject's last message on the
  * stream's leader says whose write it holds. Without a fence a repeat may store twice. What is stored
- * with it is there if it is.
+ * with it is there if it is. What may be sent only `once` is looked for in the same way.
  */
 export async function append(
   bus: Bus,
@@ -60,8 +62,8 @@ export async function append(
     if (problem !== undefined) return problem;
   }
   const until = monotonicMs() + RESOLVE_MS;
-  for (;;) {
-    const attempt = await attemptOnce(bus, messages);
+  for (let isRepeat = false; ; isRepeat = true) {
+    const attempt = isRepeat && effect.once ? NOT_REPEATED : await attemptOnce(bus, messages);
     if (witness !== undefined) tell(witness, effect, attempt, bus.connected);
     switch (attempt.kind) {
       case "stored":
@@ -79,10 +81,8 @@ export async function append(
         attempt satisfies never;
     }
     const leftMs = until - monotonicMs();
-    if (leftMs <= 0) {
-      const detail = "detail" in attempt ? attempt.detail : "";
-      return failure("unavailable", `append to ${effect.subject}: ${detail}`);
-    }
+    if (leftMs <= 0)
+      return failure("unavailable", `append to ${effect.subject}: ${attempt.detail}`);
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     await bus.whenConnected(leftMs);
   }

@@ -114,11 +114,11 @@ describe("a fenced append", () => {
     expect(await answer("stale")).toMatchObject({ kind: "failed", code: "fence-lost" });
   });
 
-  it("is resolved when the server freezes before it answers", async () => {
+  it.each([false, true])("is resolved when the server freezes (sent once: %s)", async (once) => {
     a.run(append("warm", "0", 0));
     await answer("warm");
     nats.pause();
-    a.run(append("frozen", "1", 1));
+    a.run({ ...append("frozen", "1", 1), once } as Effect);
     await new Promise((resolve) => setTimeout(resolve, 6000));
     nats.resume();
     expect(await answer("frozen")).toMatchObject({ kind: "appended", sequence: 2 });
@@ -133,6 +133,20 @@ describe("a fenced append", () => {
     a.run(append("down", "1", 1));
     await nats.restart();
     expect(await answer("down")).toMatchObject({ kind: "appended", sequence: 2 });
+  });
+
+  it("that is sent once does not reach another life of the log, though its fence fits", async () => {
+    a.run(append("first", "1", 0));
+    await answer("first");
+    await bus.jsm.streams.delete("rw-VERSIONS");
+    a.run({ ...append("stale", "2", 1), once: true } as Effect);
+    // The other life ends at the fence before it takes the subject of the write.
+    const subject_transform = { src: "other", dest: version(0) };
+    await bus.jsm.streams.add({ name: "rw-VERSIONS", subjects: ["other"], subject_transform });
+    await bus.nc.request("other", "x");
+    await bus.jsm.streams.update("rw-VERSIONS", { subjects: ["other", version(0)] });
+    expect(await answer("stale")).toMatchObject({ kind: "failed", code: "fence-lost" });
+    expect((await bus.streamInfo("rw-VERSIONS")).state.last_seq).toBe(1);
   });
 
   it("refuses what is larger than the server takes, without sending it", async () => {

@@ -75,6 +75,8 @@ export class SimAppender {
         if (this.#link() === "dead") return;
         if (schedule.nowMs >= untilMs) {
           done(failure("unavailable", `append to ${effect.subject} was not acknowledged`));
+        } else if (effect.once && this.#link() === "connected") {
+          this.#resolveFence(effect, stream, "not acknowledged, and not sent again", done);
         } else {
           this.#attempt(effect, stream, untilMs, done);
         }
@@ -100,7 +102,8 @@ export class SimAppender {
         const words = `append to ${effect.subject}: insufficient resources (10023)`;
         this.#later(() => done(failure("unavailable", words)));
       } else {
-        this.#later(() => this.#resolveFence(effect, stream, answer.last, done));
+        const detail = `wrong last sequence: ${answer.last}`;
+        this.#later(() => this.#resolveFence(effect, stream, detail, done));
       }
     });
   }
@@ -126,7 +129,7 @@ export class SimAppender {
   #resolveFence(
     effect: AppendEffect,
     stream: SimStream,
-    last: number,
+    detail: string,
     done: (outcome: Outcome) => void,
   ): void {
     const record = lastRecord(this.#host, stream, effect.subject);
@@ -138,7 +141,7 @@ export class SimAppender {
       done(
         mine
           ? appended(effect, record.sequence)
-          : failure("fence-lost", `${effect.subject}: wrong last sequence: ${last}`),
+          : failure("fence-lost", `${effect.subject}: ${detail}`),
       ),
     );
   }

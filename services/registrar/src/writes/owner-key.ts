@@ -31,6 +31,7 @@ export class OwnerKey {
   /** True if the key was written again meanwhile, and so without that place. */
   #lacksTakeOver = false;
   #due = false;
+  #adopted: PartitionOwner | undefined;
 
   constructor(instance: string) {
     this.#instance = instance;
@@ -68,13 +69,15 @@ export class OwnerKey {
     this.#enforcedRemoved.delete(id);
   }
 
-  /** Takes over which removed workloads the stored value remembers. */
+  /** Takes over which removed workloads the stored value remembers; of two marks the later counts. */
   adopt(stored: PartitionOwner | undefined): void {
-    const removed = stored?.enforcedRemoved ?? [];
-    this.#enforcedRemoved = new Map([
-      ...removed.map((id) => [id, stored?.enforcedRemovedAt[id]] as const),
-      ...this.#enforcedRemoved,
-    ]);
+    if (stored === undefined || stored === this.#adopted) return;
+    this.#adopted = stored;
+    const marks = new Map(stored.enforcedRemoved.map((id) => [id, stored.enforcedRemovedAt[id]]));
+    for (const [id, at] of this.#enforcedRemoved) {
+      if (!isLaterCommit(marks.get(id), at)) marks.set(id, at);
+    }
+    this.#enforcedRemoved = marks;
   }
 
   /** Takes the partition over from what is stored: earlier take-overs are those of this log alone. */

@@ -135,6 +135,44 @@ describe("the writer of a partition", () => {
     expect(two.owner().enforcedRemoved).toEqual([]);
   });
 
+  it("remembers an enforced workload that another instance removed while both wrote", () => {
+    const one = instance();
+    one.settle();
+    const two = instance(one.stream, "two");
+    for (const [writer, configSequence] of [
+      [one, 1n],
+      [two, 2n],
+    ] as const) {
+      const at = create(CommitPlaceSchema, { generation: 1n, configSequence });
+      for (const id of writer === one ? [A] : [A, B]) {
+        writer.report(id, "1");
+        writer.submit(id, { kind: "enforced", enforced: true, at });
+        writer.submit(id, { kind: "deregister" });
+        writer.settle();
+      }
+    }
+    one.fold();
+    one.report(A, "2");
+    one.report(B, "2");
+    one.settle();
+    for (const id of [A, B]) {
+      const mark = { enforced: true, enforcedAt: { configSequence: 2n } };
+      expect(one.registry.get(id)?.record).toMatchObject(mark);
+    }
+  });
+
+  it("lets no write be repeated: a restored log may have grown back to its fence", () => {
+    const one = instance();
+    expect(one.inFlight()).toMatchObject({ subject: NAMES.registryOwner(7), once: true });
+    one.settle();
+    one.report(A, "1");
+    expect(one.inFlight()?.once).toBe(true);
+    one.perform("fence-lost");
+    one.settle();
+    expect(one.labels()).toEqual({ [A]: "1" });
+    expect(one.settled).toMatchObject([{ kind: "done", changed: true }]);
+  });
+
   it("remembers where and when the partition was taken over, in this log alone", () => {
     const one = instance();
     one.settle();

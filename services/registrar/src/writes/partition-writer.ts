@@ -149,7 +149,10 @@ export class PartitionWriter {
 
   /** A record of the partition was folded. */
   folded(record: StoredRecord): void {
-    const { context } = this.#host;
+    const { context, registry } = this.#host;
+    // The fence moves past what another instance wrote, so what that one remembers counts here too.
+    const owner = registry.owner(this.#partition)?.owner;
+    if (this.#isOwned && owner?.instance !== context.instance) this.#ownerKey.adopt(owner);
     this.#fence = Math.max(this.#fence, record.sequence);
     this.#ownerKey.folded(record.sequence, record.timeUnixMs);
     this.#latest.folded();
@@ -300,9 +303,7 @@ export class PartitionWriter {
       const before = records.length === 0 ? {} : { before: records };
       const sequence = yield* this.#append({ ...last, ...before }, fence);
       this.#writing = [];
-      if (traced !== undefined) {
-        context.outbox.add(traced.span(sequence, context.moment().wallMs));
-      }
+      if (traced !== undefined) context.outbox.add(traced.span(sequence, context.moment().wallMs));
       for (const [index, each] of written.entries()) {
         this.#stored(each, sequence - records.length + index);
       }
@@ -366,7 +367,7 @@ export class PartitionWriter {
       write: context.nextWrite(),
     };
     try {
-      const sequence = yield* append({ stream: "REGISTRY", fence, ...record });
+      const sequence = yield* append({ stream: "REGISTRY", fence, once: true, ...record });
       if (sequence <= readUpTo) {
         const detail = `the log was read up to ${readUpTo}, a later write was stored at ${sequence}`;
         throw new Contradiction(detail);

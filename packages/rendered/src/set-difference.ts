@@ -1,6 +1,6 @@
 import { compareBytes } from "@ringwall/byte-order";
-import { type Canonical, type SetKind, sealSet } from "./brand.ts";
-import { difference, sameSet } from "./sets.ts";
+import { type Canonical, type SetKind, sealSet, setDigest } from "./brand.ts";
+import { difference } from "./sets.ts";
 
 /** What leads from one canonical set to another. */
 interface SetDifference {
@@ -25,7 +25,10 @@ export function setDifference(
   if (from === to) return undefined;
   const known = knownDifference(from, to);
   if (known !== undefined) return known;
-  return sameSet(from, to) ? undefined : remember(from, to, compute(from, to, kind));
+  const digest = setDigest(from);
+  if (digest !== undefined && digest === setDigest(to)) return undefined;
+  const found = compute(from, to, kind);
+  return found && remember(from, to, found);
 }
 
 /** The difference of two sets if it is at hand: they were compared, or a delta led from a large one. */
@@ -56,7 +59,11 @@ function remember(from: readonly string[], to: readonly string[], found: SetDiff
   return found;
 }
 
-function compute(from: readonly string[], to: readonly string[], kind: SetKind): SetDifference {
+function compute(
+  from: readonly string[],
+  to: readonly string[],
+  kind: SetKind,
+): SetDifference | undefined {
   const added: string[] = [];
   const removed: string[] = [];
   let i = 0;
@@ -77,5 +84,6 @@ function compute(from: readonly string[], to: readonly string[], kind: SetKind):
   }
   for (; i < from.length; i++) removed.push(from[i] ?? "");
   for (; j < to.length; j++) added.push(to[j] ?? "");
+  if (added.length + removed.length === 0) return undefined;
   return { added: sealSet(added, kind), removed: sealSet(removed, kind) };
 }

@@ -88,6 +88,7 @@ async function measureCase(each: Case, directory: string): Promise<void> {
     step: [] as number[],
     delta: [] as number[],
     rule: [] as number[],
+    next: [] as number[],
     rawStep: [] as number[],
   };
   writeFileSync(rawFile, rawScript(each));
@@ -116,6 +117,9 @@ async function measureCase(each: Case, directory: string): Promise<void> {
       changed(policy, [{ change: { case: "upsertRule", value: NEW_RULE } }]),
     ];
     times.rule.push(await time(() => apply(backend, more, before, "changed rules")));
+    const rule = ruleOf("next/tcp", 81, NEW_PEERS);
+    const next = changed(more, [{ change: { case: "upsertRule", value: rule } }]);
+    times.next.push(await time(() => apply(backend, next, more, "changed rules")));
   }
   backend.close();
   spawnSync("nft", ["flush", "ruleset"]);
@@ -125,6 +129,8 @@ async function measureCase(each: Case, directory: string): Promise<void> {
   reportTimes(`delta and digest in ${each.name}`, times.delta, times.step);
   // Beside the whole load that a new rule would be without a step of its own.
   reportTimes(`new rule beside ${each.name}`, times.rule, times.load);
+  // It waits until the one before was read back.
+  reportTimes(`next rule at once beside ${each.name}`, times.next, times.load);
 }
 
 async function apply(

@@ -91,6 +91,7 @@ export class NftablesBackend implements EnforcementBackend {
   readonly #nft: readonly string[];
   readonly #checker: NftSession;
   readonly #loader: NftSession;
+  readonly #lister: NftSession;
   readonly #judge: RefusalJudge;
   readonly #names: DerivedFile;
   readonly #boot: DerivedFile;
@@ -105,8 +106,10 @@ export class NftablesBackend implements EnforcementBackend {
     this.#options = options;
     this.#nft = options.nft ?? ["nft"];
     const { directory } = options;
-    this.#checker = new NftSession({ command: this.#nft, directory, check: true });
-    this.#loader = new NftSession({ command: this.#nft, directory, check: false });
+    this.#checker = new NftSession({ command: this.#nft, directory, purpose: "check" });
+    this.#loader = new NftSession({ command: this.#nft, directory, purpose: "load" });
+    // Nothing is handed over to it.
+    this.#lister = new NftSession({ command: this.#nft, directory: "/", purpose: "list" });
     this.#judge = new RefusalJudge((script) => this.#checker.run(script), options.compile);
     this.#names = new DerivedFile(join(directory, NAMES_FILE));
     this.#boot = new DerivedFile(join(directory, BOOT_FILE));
@@ -172,6 +175,7 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   async remove(): Promise<void> {
+    await this.#installed?.frame;
     const answer = await this.#loader.run(removeScript());
     this.#installed = undefined;
     if (!answer.ok) throw new AgentError("backend-unavailable", answer.words);
@@ -229,6 +233,7 @@ export class NftablesBackend implements EnforcementBackend {
     this.#monitor = undefined;
     this.#checker.close();
     this.#loader.close();
+    void Promise.resolve(this.#installed?.frame).then(() => this.#lister.close());
   }
 
   /** The plan that was checked, if it still holds. */
@@ -315,10 +320,11 @@ export class NftablesBackend implements EnforcementBackend {
 
   /** How nft prints what was just loaded; it is awaited by the next comparison. */
   async #readBack(ruleset: Ruleset): Promise<string | undefined> {
-    // Starting a process takes longer than a step: whoever waits for the load hears of it before.
+    // Whoever waits for the load hears of it before.
     await nextTurn();
     try {
-      const live = await this.#list(["-t"]);
+      const json = await this.#lister.list(`list table ${TABLE}`);
+      const live = json === undefined ? await this.#list(["-t"]) : readLiveTable(json);
       const asLoaded = live?.body === ruleset.body && sameRules(ruleset, live);
       return asLoaded ? live.frame : undefined;
     } catch {

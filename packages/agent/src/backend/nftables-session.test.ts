@@ -12,6 +12,9 @@ case "$*" in
       case "$line" in
         "list table"*) printf 'Error: No such file or directory\\n%s\\n           ^^^^\\n' "$line" >&2 ;;
         include*) cat load.nft > "$(dirname "$0")/included" ;;
+        "list pid") printf 'nft> %s\\n{"pid": %s}\\n' "$line" $$ ;;
+        "list half") printf '{"pid": ' ;;
+        "list end") exit 1 ;;
       esac
     done ;;
   *) cat > "$(dirname "$0")/piped" ;;
@@ -31,9 +34,9 @@ afterEach(async () => {
   await rm(directory, { recursive: true });
 });
 
-function open(state: string): NftSession {
+function open(state: string, purpose: "load" | "list" = "load"): NftSession {
   const command = [join(directory, "nft")];
-  return new NftSession({ command, directory: join(directory, state), check: false });
+  return new NftSession({ command, directory: join(directory, state), purpose });
 }
 
 describe("NftSession", () => {
@@ -48,6 +51,17 @@ describe("NftSession", () => {
     await mkdir(join(directory, "state", "load.nft"), { recursive: true });
     expect(await session.run("add table inet t\n")).toEqual({ ok: true, words: "" });
     expect(await readFile(join(directory, "piped"), "utf8")).toBe("add table inet t\n");
+  });
+
+  it.each(["half", "end"])("lists by one process, until a listing fails: %s", async (fault) => {
+    session = open("state", "list");
+    const first = await session.list("list pid");
+    expect(first).toBe(`{"pid": ${session.pid}}\n`);
+    expect(await session.list("list pid")).toBe(first);
+    expect(await session.list(`list ${fault}`)).toBeUndefined();
+    const next = await session.list("list pid");
+    expect(next).toBe(`{"pid": ${session.pid}}\n`);
+    expect(next).not.toBe(first);
   });
 
   it("puts rules in force where the directory can't be made", async () => {

@@ -1,6 +1,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError } from "../errors.ts";
 import { hostFault, nftOnce } from "./nftables-once.ts";
 
@@ -17,9 +18,11 @@ export interface NftSessionOptions {
   readonly command: readonly string[];
   /** Directory that scripts are handed over in. */
   readonly directory: string;
-  /** True if scripts are checked and never put in force. */
-  readonly check: boolean;
+  readonly purpose: keyof typeof FLAGS;
 }
+
+/** Scripts are put in force or only checked; listings are JSON without the members of sets. */
+const FLAGS = { load: [], check: ["-c"], list: ["-j", "-t"] } as const;
 
 /** A table that nobody has: asking for it marks the end of an answer. */
 const MARK = "ringwall_end_of_answer";
@@ -50,7 +53,7 @@ export class NftSession {
 
   constructor(options: NftSessionOptions) {
     this.#options = options;
-    this.#file = options.check ? "check.nft" : "load.nft";
+    this.#file = `${options.purpose}.nft`;
   }
 
   /** Process that loads on behalf of this session; undefined while there is none. */
@@ -72,7 +75,29 @@ export class NftSession {
     } catch {
       return this.#once(script);
     }
-    const line = `include "./${this.#file}"`;
+    return this.#tell(state, `include "./${this.#file}"`);
+  }
+
+  /** The JSON that a command prints; undefined where this process gives none, for whatever reason. */
+  async list(command: string): Promise<string | undefined> {
+    if (this.#state.kind === "idle") await this.#start();
+    const state = this.#state;
+    if (state.kind !== "running") return undefined;
+    const parts: Buffer[] = [];
+    const collect = (part: Buffer) => parts.push(part);
+    state.child.stdout.on("data", collect);
+    const answer = await this.#tell(state, command).catch(() => undefined);
+    // It was printed before the answer ended, but to another pipe.
+    await nextTurn();
+    state.child.stdout.off("data", collect);
+    const json = /\{.*\n/.exec(Buffer.concat(parts).toString("utf8"))?.[0];
+    if (answer?.ok === true && json !== undefined) return json;
+    // What it still prints would be taken for the next listing.
+    this.close();
+    return undefined;
+  }
+
+  async #tell(state: Extract<State, { kind: "running" }>, line: string): Promise<NftAnswer> {
     const answer = await this.#ask(state.child, line, ANSWER_TIMEOUT_MS).catch(
       (thrown: unknown) => {
         // What it still says would be taken for the next answer.
@@ -88,8 +113,8 @@ export class NftSession {
 
   /** By a process of its own, which needs no file: rules are put in force on a full disk too. */
   async #once(script: string): Promise<NftAnswer> {
-    const { command, check } = this.#options;
-    const { ok, words } = await nftOnce(command, [...(check ? ["-c"] : []), "-f", "-"], script);
+    const { command, purpose } = this.#options;
+    const { ok, words } = await nftOnce(command, [...FLAGS[purpose], "-f", "-"], script);
     return { ok, words };
   }
 
@@ -102,7 +127,7 @@ export class NftSession {
   }
 
   async #start(): Promise<void> {
-    const { command, directory, check } = this.#options;
+    const { command, directory, purpose } = this.#options;
     const [binary = "nft", ...rest] = command;
     try {
       await mkdir(directory, { recursive: true, mode: 0o700 });
@@ -110,7 +135,7 @@ export class NftSession {
       // Without a directory to hand scripts over in, each gets a process of its own.
       return;
     }
-    const child = spawn(binary, [...rest, ...(check ? ["-c"] : []), "-i"], {
+    const child = spawn(binary, [...rest, ...FLAGS[purpose], "-i"], {
       cwd: directory,
       // Its own group: Ctrl-C must not end it in the middle of a transaction.
       detached: true,

@@ -15,11 +15,15 @@ case "$*" in
         "list pid") printf 'nft> %s\\n{"pid": %s}\\n' "$line" $$ ;;
         "list half") printf '{"pid": ' ;;
         "list end") exit 1 ;;
+        "list home") test -d "$HOME" && echo '{"home": true}' || echo '{"home": false}' ;;
+        add*) echo "$line" >> "$(dirname "$0")/typed" ;;
       esac
     done ;;
   *) cat > "$(dirname "$0")/piped" ;;
 esac
 `;
+
+const LONG = "add table inet long\n".repeat(50);
 
 let directory: string;
 let session: NftSession;
@@ -40,17 +44,31 @@ function open(state: string, purpose: "load" | "list" = "load"): NftSession {
 }
 
 describe("NftSession", () => {
+  it("gives a short script as one line, which is one transaction", async () => {
+    session = open("state");
+    await session.run("add table inet a\nadd table inet b\n");
+    await session.run("add table inet c # why\nadd table inet d\n");
+    expect(await readFile(join(directory, "typed"), "utf8")).toBe(
+      "add table inet a;add table inet b;\n",
+    );
+  });
+
+  it("gives nft no home in which its history would grow", async () => {
+    session = open("state", "list");
+    expect(await session.list("list home")).toBe('{"home": false}\n');
+  });
+
   it("hands a script over in a file of its directory", async () => {
     session = open("state");
-    expect(await session.run("add table inet t\n")).toEqual({ ok: true, words: "" });
-    expect(await readFile(join(directory, "included"), "utf8")).toBe("add table inet t\n");
+    expect(await session.run(LONG)).toEqual({ ok: true, words: "" });
+    expect(await readFile(join(directory, "included"), "utf8")).toBe(LONG);
   });
 
   it("puts rules in force where the directory can't take a file, as on a full disk", async () => {
     session = open("state");
     await mkdir(join(directory, "state", "load.nft"), { recursive: true });
-    expect(await session.run("add table inet t\n")).toEqual({ ok: true, words: "" });
-    expect(await readFile(join(directory, "piped"), "utf8")).toBe("add table inet t\n");
+    expect(await session.run(LONG)).toEqual({ ok: true, words: "" });
+    expect(await readFile(join(directory, "piped"), "utf8")).toBe(LONG);
   });
 
   it.each(["half", "end"])("lists by one process, until a listing fails: %s", async (fault) => {
@@ -67,7 +85,7 @@ describe("NftSession", () => {
   it("puts rules in force where the directory can't be made", async () => {
     await writeFile(join(directory, "in-the-way"), "");
     session = open("in-the-way/state");
-    expect(await session.run("add table inet t\n")).toEqual({ ok: true, words: "" });
-    expect(await readFile(join(directory, "piped"), "utf8")).toBe("add table inet t\n");
+    expect(await session.run(LONG)).toEqual({ ok: true, words: "" });
+    expect(await readFile(join(directory, "piped"), "utf8")).toBe(LONG);
   });
 });

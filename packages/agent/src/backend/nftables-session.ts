@@ -33,6 +33,11 @@ const ANSWERS_LIMIT = 2000;
 const WORDS_LIMIT = 64 * 1024;
 /** The end of an answer in which its mark is looked for. */
 const TAIL = 4096;
+/**
+ * A script that is given as one line, and so waits for no disk. nft reads a line byte by byte: at about this
+ * length that costs as much as a file. Nothing in it may mean something to a line editor or begin a comment.
+ */
+const SHORT_SCRIPT = /^[\w\n {},.:/]{1,512}$/;
 
 type State =
   /** No process; one is started with the next script. */
@@ -70,6 +75,7 @@ export class NftSession {
     if (this.#state.kind === "idle") await this.#start();
     const state = this.#state;
     if (state.kind !== "running") return this.#once(script);
+    if (SHORT_SCRIPT.test(script)) return this.#tell(state, script.replaceAll("\n", ";"));
     try {
       await writeFile(join(directory, this.#file), script, { mode: 0o600 });
     } catch {
@@ -137,6 +143,8 @@ export class NftSession {
     }
     const child = spawn(binary, [...rest, ...FLAGS[purpose], "-i"], {
       cwd: directory,
+      // In a home it keeps every line that it was ever given, and reads them all at each start.
+      env: { ...process.env, HOME: "/dev/null" },
       // Its own group: Ctrl-C must not end it in the middle of a transaction.
       detached: true,
     });

@@ -74,7 +74,10 @@ function frameChanges(from: Ruleset, to: Ruleset): string[] {
   const chains = to.chains.filter((chain) => !isSame(before.get(chain.name), chain));
   const addressSets = to.addressSets.filter(({ name }) => !known.has(name));
   const gone = from.chains.filter(({ name }) => !names.has(name));
-  const emptied = [...gone, ...chains.filter(({ name }) => before.has(name))];
+  const emptied = [
+    ...gone.filter(({ rules }) => rules.length > 0),
+    ...chains.filter(({ name }) => before.has(name)),
+  ];
   return [
     ...emptied.map(({ name }) => `flush chain ${TABLE} ${name}`),
     ...gone.map(({ name }) => `delete chain ${TABLE} ${name}`),

@@ -68,6 +68,32 @@ describe("limits of a policy", { timeout: 180_000 }, () => {
     expect(checked.flush([configuration(1, [first, more(535)])])).toMatch(/^[0-9a-f]{64}$/);
   });
 
+  it.each([
+    ["two rules with too many peers", 65_537],
+    ["two rules with one id", 1],
+  ])("decides between %s by their rulesets' names, whichever came first", (_, count) => {
+    const addressGroups = ["a", "b"].map((name, more) => ({
+      name,
+      cidrs: prefixes(count + more, v4),
+    }));
+    const having = (...names: string[]): SourceChange => {
+      const rulesets = names.map((name) => ({
+        name,
+        scope: { guarded: ["yes"] },
+        rules: [{ id: "one", peers: [{ addressGroup: name }], entries: [{ protocol: "tcp" }] }],
+      }));
+      const whole = { rulesets, addressGroups, services: [], routes: [], inventory: [] };
+      return { kind: "configuration", configuration: whole };
+    };
+    const [early, late] = ["a", "b"].map((first) => {
+      const checked = new Checked();
+      checked.flush([guarded, having(first)]);
+      return checked.flush([having("a", "b")]);
+    });
+    expect(early).toBeDefined();
+    expect(late).toBe(early);
+  });
+
   it("refuses more peers than a policy may have", () => {
     const groups = [prefixes(50_000, v4)];
     expect(new Checked().flush([guarded, configuration(41, groups)])).toBe(

@@ -20,7 +20,8 @@ export function parsePorts(text: string): PortSpan | PortProblem {
   const start = Number(match[1]);
   const end = match[2] === undefined ? start : Number(match[2]);
   if (start > UINT32_MAX || end > UINT32_MAX) return "port-spec";
-  return start > end || end > LIMITS.port ? "port-range" : { start, end };
+  // Without `| 0` compiled code gives doubles, and every range then keeps its ends in boxes.
+  return start > end || end > LIMITS.port ? "port-range" : { start: start | 0, end: end | 0 };
 }
 
 /** Ports of a protocol, both ends included; 0 to 65535 where the protocol has none. */

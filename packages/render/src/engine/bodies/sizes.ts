@@ -1,3 +1,4 @@
+import { compareBytes } from "@ringwall/byte-order";
 import { varintBytes } from "@ringwall/rendered";
 import { LIMITS } from "../../limits.ts";
 import type { PortSpan } from "../../ports.ts";
@@ -13,7 +14,7 @@ export interface BodySets {
   readonly endpoints: TextSets;
 }
 
-/** The first limit that the numbers of a body's rules and peers break. */
+/** The first limit that the numbers of a body's rules and peers break, by the names of its rulesets. */
 export function countRefusal(
   { list: { rulesets } }: PolicyClass,
   { peers }: BodySets,
@@ -22,13 +23,16 @@ export function countRefusal(
   for (const { rules } of rulesets) count += rules.length;
   if (count > LIMITS.rulesPerPolicy) return above("rulesPerPolicy", count);
   let total = 0;
-  for (const { rules } of rulesets) {
+  let first: { readonly name: string; readonly size: number } | undefined;
+  for (const { rules, spec } of rulesets) {
     for (const { source } of rules) {
       const size = peers.size(source);
-      if (size > LIMITS.peersPerRule) return above("peersPerRule", size);
+      const isFirst = first === undefined || compareBytes(spec.name, first.name) < 0;
+      if (size > LIMITS.peersPerRule && isFirst) first = { name: spec.name, size };
       total += size;
     }
   }
+  if (first !== undefined) return above("peersPerRule", first.size);
   return total > LIMITS.peersPerPolicy ? above("peersPerPolicy", total) : undefined;
 }
 

@@ -1,4 +1,3 @@
-import { compareBytes } from "@ringwall/byte-order";
 import type { LabelIndex } from "../labels/label-index.ts";
 import { Column } from "../store/column.ts";
 import { itemAt } from "../store/item-at.ts";
@@ -11,7 +10,6 @@ import { joinRules, type PlannedRule, type Ruleset } from "./ruleset.ts";
 /** Rulesets that a workload is in the scope of. Equal ones are one object. */
 export interface RuleList {
   readonly index: number;
-  /** In byte order of their names. */
   readonly rulesets: readonly Ruleset[];
   /** Their rules by id in byte order, each id once. */
   readonly rules: readonly PlannedRule[];
@@ -100,6 +98,6 @@ export class RuleLists {
       const ruleset = this.#book.ruleset(items[at] ?? 0);
       if (ruleset !== undefined) rulesets.push(ruleset);
     }
-    return rulesets.sort((a, b) => compareBytes(a.spec.name, b.spec.name));
+    return rulesets;
   }
 }

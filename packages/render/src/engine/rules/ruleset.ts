@@ -109,15 +109,20 @@ function keyOf(entries: readonly EntrySpec[]): string {
   return key;
 }
 
-/** Rules of several rulesets by id in byte order; of two with one id the later one stays. */
+/** Rules of several rulesets by id in byte order; of two with one id that of the later name stays. */
 export function joinRules(rulesets: readonly Ruleset[]): readonly PlannedRule[] {
   const only = rulesets.length === 1 ? rulesets[0] : undefined;
   if (only?.rules.length === 1) return only.rules;
+  const sorted = sortedRules(rulesets);
+  if (sorted.every(isLastOfId)) return sorted;
+  const byName = rulesets.toSorted((a, b) => compareBytes(a.spec.name, b.spec.name));
+  return sortedRules(byName).filter(isLastOfId);
+}
+
+function sortedRules(rulesets: readonly Ruleset[]): PlannedRule[] {
   const rules: PlannedRule[] = [];
   for (const ruleset of rulesets) rules.push(...ruleset.rules);
-  rules.sort(compareRules);
-  const repeated = rules.some((rule, index) => hasSameId(rule, rules[index + 1]));
-  return repeated ? rules.filter((rule, index) => !hasSameId(rule, rules[index + 1])) : rules;
+  return rules.sort(compareRules);
 }
 
 /** Byte order of the rendered ids. */
@@ -126,6 +131,6 @@ function compareRules(a: PlannedRule, b: PlannedRule): number {
   return order || compareBytes(plannedId(a), plannedId(b));
 }
 
-function hasSameId(a: PlannedRule, b: PlannedRule | undefined): boolean {
-  return a.authored === b?.authored && a.protocol === b.protocol;
+function isLastOfId(rule: PlannedRule, at: number, sorted: readonly PlannedRule[]): boolean {
+  return rule.authored !== sorted[at + 1]?.authored || rule.protocol !== sorted[at + 1]?.protocol;
 }

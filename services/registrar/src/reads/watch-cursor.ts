@@ -1,6 +1,6 @@
-import { create } from "@bufbuild/protobuf";
+import { create, type UnknownField } from "@bufbuild/protobuf";
 import type { WatchNext } from "@ringwall/bus";
-import { WorkloadChangesSchema, type WorkloadRecord } from "@ringwall/wire";
+import { encodedField, WorkloadChangesSchema } from "@ringwall/wire";
 import type { LoggedChange } from "../registry/change-log.ts";
 import type { Registry } from "../registry/registry.ts";
 import { firstAfter } from "../registry/sorted-ids.ts";
@@ -129,7 +129,7 @@ export class WatchCursor {
     const isIn = inFilter(this.#filter, record);
     const wasIn = former !== undefined && inFilter(former, record);
     if (isIn === wasIn) return true;
-    return isIn ? frame.upsert(stored.served, stored.bytes.length) : frame.remove(record.id);
+    return isIn ? frame.upsert(stored) : frame.remove(record.id);
   }
 
   /** The next changes; undefined when there are none and the position is the registry's. */
@@ -167,9 +167,7 @@ export class WatchCursor {
     if (!this.#registry.log.isLatest(change)) return true;
     const stored = this.#registry.get(id);
     const isIn = stored !== undefined && inFilter(this.#filter, stored.record);
-    const fits = isIn
-      ? frame.upsert(stored.served, stored.bytes.length)
-      : !this.#doubtful.has(id) || frame.remove(id);
+    const fits = isIn ? frame.upsert(stored) : !this.#doubtful.has(id) || frame.remove(id);
     if (fits) this.#doubtful.delete(id);
     return fits;
   }
@@ -197,9 +195,9 @@ function toScan(
 
 const RESYNC: WatchNext = { body: { case: "resync", value: true }, revision: 0n };
 
-/** A frame while it is filled. */
+/** A frame while it is filled. Only to be sent: the records are in it as their bytes. */
 class Frame {
-  readonly #upserts: WorkloadRecord[] = [];
+  readonly #upserts: UnknownField[] = [];
   readonly #removes: string[] = [];
   readonly #limit: number;
   #bytes = 0;
@@ -213,8 +211,9 @@ class Frame {
   }
 
   /** Adds a workload; false if it has no room. The first always has. */
-  upsert(record: WorkloadRecord, bytes: number): boolean {
-    return this.#take(bytes) && this.#upserts.push(record) > 0;
+  upsert({ bytes }: StoredWorkload): boolean {
+    const { upserts } = WorkloadChangesSchema.field;
+    return this.#take(bytes.length) && this.#upserts.push(encodedField(upserts, bytes)) > 0;
   }
 
   /** Adds a removal; false if it has no room. */
@@ -223,7 +222,8 @@ class Frame {
   }
 
   next(revision: number): WatchNext {
-    const value = create(WorkloadChangesSchema, { upserts: this.#upserts, removes: this.#removes });
+    const value = create(WorkloadChangesSchema, { removes: this.#removes });
+    value.$unknown = this.#upserts;
     return { body: { case: "workloads", value }, revision: BigInt(revision) };
   }
 

@@ -1,4 +1,4 @@
-import { create } from "@bufbuild/protobuf";
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { names } from "@ringwall/logs";
 import { WatchFrameSchema, WorkloadFilterSchema } from "@ringwall/wire";
 import type { WatchCursor } from "../reads/watch-cursor.ts";
@@ -51,7 +51,8 @@ export class WatchClient {
       const next = this.#cursor.next(maxBytes, nowMs);
       if (next === undefined) break;
       this.#seq += 1n;
-      const frame = create(WatchFrameSchema, { ...next, seq: this.#seq });
+      const sent = create(WatchFrameSchema, { ...next, seq: this.#seq });
+      const frame = fromBinary(WatchFrameSchema, toBinary(WatchFrameSchema, sent));
       this.known.take(frame);
       if (frame.body.case === "workloads") this.removed.push(...frame.body.value.removes);
       cases.push(frame.body.case ?? "");

@@ -65,7 +65,7 @@ function diffRules(
         if (earlier !== undefined) changes.push({ case: "removeRuleId", value: earlier.ruleId });
       } else if (earlier === undefined || !sameRuleHead(earlier, later)) {
         changes.push({ case: "upsertRule", value: later });
-      } else {
+      } else if (earlier.peerCidrs !== later.peerCidrs) {
         diffPeers(earlier, later, changes);
       }
     },

@@ -65,24 +65,13 @@ export async function append(
   for (let isRepeat = false; ; isRepeat = true) {
     const attempt = isRepeat && effect.once ? NOT_REPEATED : await attemptOnce(bus, messages);
     if (witness !== undefined) tell(witness, effect, attempt, bus.connected);
-    switch (attempt.kind) {
-      case "stored":
-        return appended(effect, attempt.sequence);
-      case "failed":
-        return attempt.outcome;
-      case "fence": {
-        const resolved = await resolveFence(bus, effect, attempt.detail);
-        if (resolved !== undefined) return resolved;
-        break;
-      }
-      case "again":
-        break;
-      default:
-        attempt satisfies never;
-    }
+    if (attempt.kind === "stored") return appended(effect, attempt.sequence);
+    if (attempt.kind === "failed") return attempt.outcome;
+    const { kind, detail } = attempt;
+    const resolved = kind === "fence" ? await resolveFence(bus, effect, detail) : undefined;
+    if (resolved !== undefined) return resolved;
     const leftMs = until - monotonicMs();
-    if (leftMs <= 0)
-      return failure("unavailable", `append to ${effect.subject}: ${attempt.detail}`);
+    if (leftMs <= 0) return failure("unavailable", `append to ${effect.subject}: ${detail}`);
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     await bus.whenConnected(leftMs);
   }

@@ -68,10 +68,8 @@ describe("limits of a policy", { timeout: 180_000 }, () => {
     expect(checked.flush([configuration(1, [first, more(535)])])).toMatch(/^[0-9a-f]{64}$/);
   });
 
-  it.each([
-    ["two rules with too many peers", 65_537],
-    ["two rules with one id", 1],
-  ])("decides between %s by their rulesets' names, whichever came first", (_, count) => {
+  it("names of two rules with too many peers the same, whichever came first", () => {
+    const count = 65_537;
     const addressGroups = ["a", "b"].map((name, more) => ({
       name,
       cidrs: prefixes(count + more, v4),
@@ -80,7 +78,7 @@ describe("limits of a policy", { timeout: 180_000 }, () => {
       const rulesets = names.map((name) => ({
         name,
         scope: { guarded: ["yes"] },
-        rules: [{ id: "one", peers: [{ addressGroup: name }], entries: [{ protocol: "tcp" }] }],
+        rules: [{ id: name, peers: [{ addressGroup: name }], entries: [{ protocol: "tcp" }] }],
       }));
       const whole = { rulesets, addressGroups, services: [], routes: [], inventory: [] };
       return { kind: "configuration", configuration: whole };
@@ -90,7 +88,7 @@ describe("limits of a policy", { timeout: 180_000 }, () => {
       checked.flush([guarded, having(first)]);
       return checked.flush([having("a", "b")]);
     });
-    expect(early).toBeDefined();
+    expect(early).toBe("peersPerRule: 65537, allowed are 65536");
     expect(late).toBe(early);
   });
 

@@ -1,0 +1,20 @@
+import { Protocol } from "@ringwall/wire";
+import { describe, expect, it } from "vitest";
+import { joinRules, type Ruleset } from "./ruleset.ts";
+
+/** A ruleset whose rules are known by their source. */
+function ruleset(name: string, source: number, ids: readonly string[]): Ruleset {
+  const rule = { protocol: Protocol.TCP, ports: [], source, writtenWith: "", encoded: undefined };
+  const rules = ids.map((authored) => ({ ...rule, authored }));
+  return { index: source, spec: { name, scope: {}, rules: [] }, scope: 0, rules };
+}
+
+describe("joinRules", () => {
+  it("keeps of two rules with one id that of the later name, whichever came first", () => {
+    const both = [ruleset("a", 1, ["z", "y"]), ruleset("b", 2, ["y", "x"])];
+    for (const rulesets of [both, both.toReversed()]) {
+      const joined = joinRules(rulesets).map(({ authored, source }) => `${authored} ${source}`);
+      expect(joined).toEqual(["x 2", "y 2", "z 1"]);
+    }
+  });
+});

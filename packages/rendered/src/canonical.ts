@@ -170,9 +170,9 @@ function canonicalSplits(splits: readonly RouteSplit[]): Canonical<RouteSplit>[]
 }
 
 function canonicalPorts(ports: readonly PortRange[]): PortRange[] {
-  const sorted = ports
-    .map((port) => ({ start: port.start, end: port.end }))
-    .sort((a, b) => a.start - b.start || a.end - b.end);
+  // Most rules have one range, and even to sort that costs.
+  const sorted =
+    ports.length < 2 ? ports : ports.toSorted((a, b) => a.start - b.start || a.end - b.end);
   const unique: PortRange[] = [];
   for (const { start, end } of sorted) {
     const last = unique.at(-1);

@@ -59,7 +59,8 @@ export interface AppendEffect {
   readonly write?: string;
   /**
    * A fenced write that is never sent again: unanswered and not found, it ends as `fence-lost`. For values
-   * that replace others: a log that was restored meanwhile may have grown back to the fence.
+   * that replace others: a log that was restored meanwhile may have grown back to the fence. A slow server may
+   * store it even then, which the next write under that fence tells.
    */
   readonly once?: boolean;
   readonly headers?: Headers;

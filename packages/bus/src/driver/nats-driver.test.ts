@@ -121,7 +121,14 @@ describe("a fenced append", () => {
     a.run({ ...append("frozen", "1", 1), once } as Effect);
     await new Promise((resolve) => setTimeout(resolve, 6000));
     nats.resume();
-    expect(await answer("frozen")).toMatchObject({ kind: "appended", sequence: 2 });
+    const outcome = await answer("frozen");
+    // A repeat waits behind the write; a read may be answered before the server has stored it.
+    const isOvertaken = once && outcome.kind === "failed";
+    expect(outcome).toMatchObject(
+      isOvertaken ? { code: "fence-lost" } : { kind: "appended", sequence: 2 },
+    );
+    a.run(append("next", "2", 1));
+    expect(await answer("next")).toMatchObject({ kind: "failed", code: "fence-lost" });
     a.run({ kind: "stream-info", tag: "info", stream: "VERSIONS" });
     expect(await answer("info")).toMatchObject({ lastSequence: 2 });
   });

@@ -173,6 +173,19 @@ describe("the writer of a partition", () => {
     expect(one.settled).toMatchObject([{ kind: "done", changed: true }]);
   });
 
+  it.each([0, 1])("answers for a write that is stored %i steps after it was given up", (steps) => {
+    const one = instance();
+    one.settle();
+    one.report(A, "1");
+    const late = one.inFlight();
+    one.perform("fence-lost");
+    if (steps > 0) one.perform();
+    expect(late && one.stream.append(late)).toMatchObject({ sequence: 2 });
+    one.settle();
+    expect(one.contradictions).toEqual([]);
+    expect(one.settled).toMatchObject([{ kind: "done", revision: 2 }]);
+  });
+
   it("remembers where and when the partition was taken over, in this log alone", () => {
     const one = instance();
     one.settle();

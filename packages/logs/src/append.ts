@@ -2,6 +2,7 @@ import { type AppendEffect, ask, type Task } from "@ringwall/actor";
 
 /** What to append. */
 export interface Write extends Omit<AppendEffect, "kind" | "tag" | "expect" | "write"> {
+  readonly headers: Readonly<Record<string, string>>;
   /** Last sequence of the subject, or of all that `filter` finds: then the write is fenced by it. */
   readonly fence?: {
     readonly sequence: number;

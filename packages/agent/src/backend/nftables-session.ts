@@ -84,7 +84,7 @@ export class NftSession {
     return this.#tell(state, `include "./${this.#file}"`);
   }
 
-  /** The JSON that a command prints; undefined where this process gives none, for whatever reason. */
+  /** The JSON that a command prints; undefined where this process gives none. Rejects where nft is missing. */
   async list(command: string): Promise<string | undefined> {
     if (this.#state.kind === "idle") await this.#start();
     const state = this.#state;

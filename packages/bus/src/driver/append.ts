@@ -67,7 +67,7 @@ export async function append(
     if (witness !== undefined) tell(witness, effect, attempt, bus.connected);
     if (attempt.kind === "stored") return appended(effect, attempt.sequence);
     if (attempt.kind === "failed") return attempt.outcome;
-    const { kind, detail } = attempt;
+    const { kind, detail } = attempt satisfies { kind: "fence" | "again" };
     const resolved = kind === "fence" ? await resolveFence(bus, effect, detail) : undefined;
     if (resolved !== undefined) return resolved;
     const leftMs = until - monotonicMs();

@@ -190,6 +190,17 @@ describe("startService", () => {
     await other.stop();
   });
 
+  it("is not ready after a reconnect until the server knows again what it listens to", async () => {
+    const service = await start(() => echo());
+    await eventually("readiness", () => service.problems().length === 0);
+    const said = Promise.withResolvers<readonly string[]>();
+    service.bus.onReconnect(() => said.resolve(service.problems()));
+    await service.bus.nc.reconnect();
+    expect(await said.promise).toEqual(["NATS is back; subscribing again"]);
+    await eventually("readiness", () => service.problems().length === 0);
+    await service.stop();
+  });
+
   it("refuses a port in use with a clear error", async () => {
     const first = await start(() => echo());
     const second = start(() => echo(), ["--http-port", String(first.httpPort)]);

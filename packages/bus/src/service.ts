@@ -142,6 +142,10 @@ class Service<Own extends object> implements RunningService {
     this.#runActor(this.#bus);
     this.#bus.onReconnect(() => void this.#reconnected());
     for (const bus of [this.#bus, this.#agents]) {
+      bus?.onReconnect(() => {
+        this.#ready = { ready: false, reason: "NATS is back; subscribing again" };
+        void this.#say({ ...this.#said });
+      });
       void bus?.nc.closed().then((error) => {
         if (this.#stopping === undefined) {
           this.#ended.reject(new BusError("closed", "the connection to NATS ended", error));

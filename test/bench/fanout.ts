@@ -9,16 +9,15 @@
  * RINGWALL_BENCH_AGENTS and RINGWALL_BENCH_ROUNDS make it smaller; RINGWALL_BENCH_PROFILE names a
  * directory for CPU profiles of the services while changes go out.
  */
-import { writeFile } from "node:fs/promises";
 import { loadavg } from "node:os";
-import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { api, type Bus, connectBus } from "@ringwall/bus";
-import { accessTo, eventually, type NatsServer, startNats } from "@ringwall/testkit";
-import { ControlPlane, SERVICES } from "../chaos/lab/control-plane.ts";
+import { accessTo, eventually, startNats } from "@ringwall/testkit";
+import { ControlPlane } from "../chaos/lab/control-plane.ts";
 import { group, reported, tree } from "./fanout/estate.ts";
 import { Fleet } from "./fanout/fleet.ts";
 import { plainRound } from "./fanout/plain.ts";
+import { type Processes, pids, profile } from "./fanout/processes.ts";
 import { agentId, unixMs } from "./fanout/protocol.ts";
 import { Rounds } from "./fanout/rounds.ts";
 import { type Spread, spreadSince } from "./fanout/spread.ts";
@@ -26,17 +25,13 @@ import { report, reportMachine } from "./harness.ts";
 
 const AGENTS = Number(process.env.RINGWALL_BENCH_AGENTS ?? 10_000);
 const ROUNDS = Number(process.env.RINGWALL_BENCH_ROUNDS ?? 7);
-const PROFILES = process.env.RINGWALL_BENCH_PROFILE;
 const CONNECTIONS = Math.max(1, Math.min(200, Math.ceil(AGENTS / 50)));
 const POLL_MS = 100;
 /** After this a gateway has read what was written, and forgotten what it keeps of Hellos for a moment. */
 const REST_MS = 5000;
 const DEADLINE_MS = 120_000;
 
-interface Stage {
-  readonly server: NatsServer;
-  readonly plane: ControlPlane;
-  readonly fleet: Fleet;
+interface Stage extends Processes {
   readonly bus: Bus;
   /** In the account of the agents, for plain messages. */
   readonly agents: Bus;
@@ -110,7 +105,7 @@ async function changes(stage: Stage): Promise<void> {
   const applied = new Rounds();
   const all = new Rounds();
   const one = new Rounds();
-  if (PROFILES !== undefined) await profile(stage, "start");
+  await profile(stage, "start");
   for (let index = 1; index <= ROUNDS; index += 1) {
     await bare.add(pids(stage), () => plainRound(agents, AGENTS, "bare"));
     await applied.add(pids(stage), () => plainRound(agents, AGENTS, "applied"));
@@ -119,7 +114,7 @@ async function changes(stage: Stage): Promise<void> {
     await one.add(pids(stage), () => change(stage, "alone", index, 1));
     await allSynced(stage);
   }
-  if (PROFILES !== undefined) await profile(stage, "stop");
+  await profile(stage, "stop");
   print("plain messages and answers", bare.middle);
   print("plain messages, applied by hosts", applied.middle, {}, bare.middle);
   const toApplied = round(all.middle.max / applied.middle.max);
@@ -192,22 +187,6 @@ async function allSynced({ bus }: Stage): Promise<void> {
     (answer) => answer?.converged === true && answer.agents === AGENTS,
     DEADLINE_MS,
   );
-}
-
-/** The processes that take part, by name. */
-function pids({ plane, server, fleet }: Stage): ReadonlyMap<string, number | undefined> {
-  const services = SERVICES.map((name) => [name, plane.process(`${name}-1`).pid] as const);
-  const others = { "nats-server": server.pid, agents: fleet.pid, operator: process.pid };
-  return new Map([...services, ...Object.entries(others)]);
-}
-
-async function profile({ plane, fleet }: Stage, what: "start" | "stop"): Promise<void> {
-  const agents = await fleet.profile(what);
-  if (what === "stop") await writeFile(join(PROFILES ?? "", "agents.cpuprofile"), agents);
-  for (const service of SERVICES) {
-    const text = await plane.process(`${service}-1`).profile(what);
-    if (what === "stop") await writeFile(join(PROFILES ?? "", `${service}.cpuprofile`), text);
-  }
 }
 
 function print(

@@ -1,11 +1,13 @@
-/** Hosts the agents of the fanout benchmark: real sessions, policies in memory. */
+/** Hosts the agents of the fanout benchmark: real sessions, policies in memory or in a kernel. */
 
+import { join } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
 import {
   AgentHost,
   type AgentTransport,
   MemoryBackend,
   MemoryStore,
+  NftablesBackend,
   natsTransport,
   type PolicyRecord,
 } from "@ringwall/agent";
@@ -51,7 +53,7 @@ function committed(): void {
 }
 
 async function start(order: Extract<Order, { kind: "start" }>): Promise<void> {
-  const { url, connections, records = false } = order;
+  const { url, connections, records = false, kernels } = order;
   agents = order.agents;
   const access = await accessTo(url, "agents");
   buses = await Promise.all(
@@ -66,8 +68,17 @@ async function start(order: Extract<Order, { kind: "start" }>): Promise<void> {
   });
   for (let index = 0; index < agents; index += 1) {
     const store = new TimedStore(committed);
+    const space = kernels?.spaces[index];
+    const backend =
+      kernels === undefined || space === undefined
+        ? new MemoryBackend()
+        : new NftablesBackend({
+            directory: join(kernels.directory, space),
+            compile: {},
+            nft: ["ip", "netns", "exec", space, "nft"],
+          });
     await host.add({
-      ...{ workload: agentId(index), store, backend: new MemoryBackend() },
+      ...{ workload: agentId(index), store, backend },
       ...(records ? { flows: callers.flows() } : {}),
     });
   }

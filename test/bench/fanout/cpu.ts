@@ -1,23 +1,33 @@
-import { readFile } from "node:fs/promises";
-
-/** Clock ticks of a second in /proc. */
-const TICKS_MS = 10;
+import { readdir, readFile } from "node:fs/promises";
 
 /** CPU milliseconds by process. */
 export type CpuUse = Readonly<Record<string, number>>;
 
-/** CPU milliseconds that processes have used so far, by name; empty where there is no /proc. */
+/**
+ * CPU milliseconds that processes have used so far, by name; 0 where there is no /proc. "nft" is what
+ * the agents have started.
+ */
 export async function cpuMs(
   pids: ReadonlyMap<string, number | undefined>,
 ): Promise<ReadonlyMap<string, number>> {
   const used = new Map<string, number>();
-  for (const [name, pid] of pids) {
-    const text = await readFile(`/proc/${pid}/stat`, "utf8").catch(() => "");
-    // Behind the name in parentheses: state is field 3, utime 14 and stime 15.
-    const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
-    if (text !== "") used.set(name, (Number(fields[11]) + Number(fields[12])) * TICKS_MS);
+  for (const [name, pid] of pids) used.set(name, await cpuOf(`${pid}`));
+  const agents = pids.get("agents");
+  for (const child of (await text(`/proc/${agents}/task/${agents}/children`)).split(" ")) {
+    if (child !== "") used.set("nft", (used.get("nft") ?? 0) + (await cpuOf(child)));
   }
   return used;
+}
+
+/** The scheduler counts nanoseconds for each thread; `stat` has only hundredths of a second. */
+async function cpuOf(pid: string): Promise<number> {
+  const tasks = await readdir(`/proc/${pid}/task`).catch(() => []);
+  const lines = await Promise.all(tasks.map((task) => text(`/proc/${pid}/task/${task}/schedstat`)));
+  return lines.reduce((sum, line) => sum + Number(line.split(" ")[0]) / 1e6, 0);
+}
+
+function text(path: string): Promise<string> {
+  return readFile(path, "utf8").catch(() => "");
 }
 
 /** The mean of several uses. */

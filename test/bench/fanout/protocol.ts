@@ -7,6 +7,8 @@ export type Order =
       readonly connections: number;
       /** Agents record who calls their hosts. */
       readonly records?: boolean;
+      /** Network namespaces in which the first agents enforce, and where they keep their files. */
+      readonly kernels?: { readonly spaces: readonly string[]; readonly directory: string };
     }
   /** Lets somebody new call every host all the time, or nobody. */
   | { readonly kind: "callers"; readonly areNew: boolean }

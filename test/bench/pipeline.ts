@@ -3,12 +3,12 @@
  * of every partition is stored, on a real nats-server with one renderer and one version-keeper as
  * processes of their own. Each case has other sizes, so that the lines show what messages grow with:
  * with the classes of workloads, not with the workloads in a class. The baseline is a message for each
- * workload.
+ * workload. With RINGWALL_BENCH_SYNCED=1 the server syncs every write, as it does in deploy/.
  */
 import { setTimeout } from "node:timers/promises";
 import { connectBus } from "@ringwall/bus";
 import { startNats } from "@ringwall/testkit";
-import { report, reportMachine } from "./harness.ts";
+import { percentiles, report, reportMachine } from "./harness.ts";
 import { ControlPlane } from "./pipeline/control-plane.ts";
 import { watchVersions } from "./pipeline/version-watch.ts";
 
@@ -21,6 +21,7 @@ const CASES = [
 const ROUNDS = 20;
 /** Pause before each commit: a renderer waits for more where changes follow one another. */
 const ALONE_MS = 200;
+const IS_SYNCED = process.env.RINGWALL_BENCH_SYNCED === "1";
 
 /** Runs every case on a server of its own. */
 export async function bench(): Promise<void> {
@@ -29,12 +30,12 @@ export async function bench(): Promise<void> {
 }
 
 async function measureCase(sizes: (typeof CASES)[number]): Promise<void> {
-  const nats = await startNats();
+  const nats = await startNats(IS_SYNCED ? { jetstream: "sync_interval: always" } : {});
   const bus = await connectBus({ ...nats.access, name: "pipeline" });
   const plane = new ControlPlane(bus, nats, sizes);
   try {
     await plane.start();
-    const versions = watchVersions(bus);
+    const versions = await watchVersions(bus);
     await versions.reached(await plane.commit(1));
     const times: number[] = [];
     let stored = { messages: 0, bytes: 0 };
@@ -58,6 +59,7 @@ async function measureCase(sizes: (typeof CASES)[number]): Promise<void> {
       case: `commit affecting ${sizes.workloads} workloads in ${sizes.classes} classes`,
       unit: "ms",
       time: Math.round(Math.min(...times)),
+      p50: Math.round(percentiles(times).p50),
       worst: Math.round(Math.max(...times)),
       rounds: ROUNDS,
       messages: stored.messages,

@@ -3,7 +3,7 @@ import type { Bus } from "@ringwall/bus";
 import { PARTITIONS } from "@ringwall/logs";
 import { VersionRecordSchema } from "@ringwall/wire";
 
-/** Follows the records of VERSIONS as they are appended. */
+/** Follows the records of VERSIONS as they are stored. */
 export interface VersionWatch {
   /**
    * Waits until every partition has a record whose inputs reach a CONFIG sequence; the number of
@@ -13,11 +13,13 @@ export interface VersionWatch {
 }
 
 /** Begins to follow VERSIONS. */
-export function watchVersions(bus: Bus): VersionWatch {
+export async function watchVersions(bus: Bus): Promise<VersionWatch> {
   const sequences = new Map<string, bigint>();
   let advanced = 0;
   let changed: () => void = () => undefined;
-  bus.nc.subscribe(`${bus.names.prefix}.version.*`, {
+  // Who listens on the records' own subjects hears them before they are stored.
+  const inbox = `${bus.inboxPrefix}.versions`;
+  bus.nc.subscribe(inbox, {
     callback: (_, { subject, data }) => {
       const { record } = fromBinary(VersionRecordSchema, data);
       if (record.case === "batch") {
@@ -27,6 +29,8 @@ export function watchVersions(bus: Bus): VersionWatch {
       }
     },
   });
+  const consumer = { deliver_subject: inbox, deliver_policy: "new", ack_policy: "none" } as const;
+  await bus.jsm.consumers.add(bus.names.stream("VERSIONS"), { ...consumer, mem_storage: true });
   const isReached = (wanted: bigint) =>
     sequences.size === PARTITIONS && [...sequences.values()].every((each) => each >= wanted);
   return {

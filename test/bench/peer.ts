@@ -82,13 +82,15 @@ async function prepare(
 
 async function measure(stage: Processes, { affected, make }: Change, round: number) {
   const { times } = await stage.fleet.expect({ kind: "expect-acks", count: affected });
-  const before = await cpuMs(pids(stage));
+  // This process uses more for looking at the others than for the change.
+  const others = new Map([...pids(stage)].filter(([name]) => name !== "operator"));
+  const before = await cpuMs(others);
   const sinceMs = unixMs();
   await make(stage.plane.operator, round);
   const commit = hundredths(unixMs() - sinceMs);
   const hv = hundredths(Math.max(...(await times)) - sinceMs);
   await setTimeout(SETTLE_MS);
-  const used = Object.entries(cpuBetween(before, await cpuMs(pids(stage))));
+  const used = Object.entries(cpuBetween(before, await cpuMs(others)));
   const cpu = Object.fromEntries(used.map(([name, ms]) => [name, hundredths(ms)]));
   return { unit: "ms", affected, commit, hv, cpu };
 }

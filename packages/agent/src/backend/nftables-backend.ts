@@ -7,7 +7,7 @@ import { AgentError } from "../errors.ts";
 import { differences, sameRules } from "../nftables/compare.ts";
 import { type CompileOptions, compileRuleset } from "../nftables/compile.ts";
 import { DENIED_LISTINGS, readDenied } from "../nftables/denied.ts";
-import { type LiveTable, readLiveTable } from "../nftables/live-table.ts";
+import { LIST_TERSELY, type LiveTable, readLiveTable } from "../nftables/live-table.ts";
 import { namesFile } from "../nftables/names-file.ts";
 import { type Ruleset, TABLE } from "../nftables/ruleset.ts";
 import {
@@ -170,7 +170,7 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   async current(): Promise<InForce | undefined> {
-    const live = await this.#list(["-t"]);
+    const live = await this.#list();
     return live && { digest: live.body, mode: live.mode };
   }
 
@@ -196,7 +196,7 @@ export class NftablesBackend implements EnforcementBackend {
 
   /** Packets by comment of what is not a rule of the policy: baseline, denied and cut off flows, routes. */
   async chainPackets(): Promise<ReadonlyMap<string, bigint>> {
-    return (await this.#list(["-t"]))?.otherPackets ?? new Map();
+    return (await this.#list())?.otherPackets ?? new Map();
   }
 
   async drift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
@@ -323,8 +323,8 @@ export class NftablesBackend implements EnforcementBackend {
     // Whoever waits for the load hears of it before.
     await nextTurn();
     try {
-      const json = await this.#lister.list(`list table ${TABLE}`);
-      const live = json === undefined ? await this.#list(["-t"]) : readLiveTable(json);
+      const json = await this.#lister.list(LIST_TERSELY);
+      const live = json === undefined ? await this.#list() : readLiveTable(json);
       const asLoaded = live?.body === ruleset.body && sameRules(ruleset, live);
       return asLoaded ? live.frame : undefined;
     } catch {
@@ -336,11 +336,15 @@ export class NftablesBackend implements EnforcementBackend {
   async #differences(expected: Canonical<WorkloadPolicy>): Promise<readonly string[]> {
     const installed = this.#installed;
     if (installed?.ruleset.body !== bodyDigest(expected)) return ["the policy was not in force"];
-    return differences(installed.ruleset, await installed.frame, await this.#list([]));
+    return differences(
+      installed.ruleset,
+      await installed.frame,
+      await this.#list(`list table ${TABLE}`),
+    );
   }
 
   async #count(ruleset: Ruleset): Promise<CounterReading | undefined> {
-    const live = await this.#list(["-t"]);
+    const live = await this.#list();
     if (live?.body !== ruleset.body) return undefined;
     const rulePackets = new Map<string, bigint>();
     for (const [comment, ruleId] of ruleset.ruleIds) {
@@ -354,8 +358,8 @@ export class NftablesBackend implements EnforcementBackend {
     return { rulePackets, wouldDrops };
   }
 
-  async #list(flags: readonly string[]): Promise<LiveTable | undefined> {
-    const args = ["-j", ...flags, "list", "table", ...TABLE.split(" ")];
+  async #list(command = `-t ${LIST_TERSELY}`): Promise<LiveTable | undefined> {
+    const args = ["-j", ...command.split(" ")];
     const { ok, output, words } = await nftOnce(this.#nft, args);
     if (ok) return readLiveTable(output);
     if (/No such file or directory/.test(words)) return undefined;

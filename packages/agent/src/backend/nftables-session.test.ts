@@ -13,6 +13,8 @@ case "$*" in
         "list table"*) printf 'Error: No such file or directory\\n%s\\n           ^^^^\\n' "$line" >&2 ;;
         include*) cat load.nft > "$(dirname "$0")/included" ;;
         "list pid") printf 'nft> %s\\n{"pid": %s}\\n' "$line" $$ ;;
+        "list one ; list two") printf '{"of": 1}\\n{"of": 2}\\n' ;;
+        "list one ; list half") printf '{"of": 1}\\n{"of": ' ;;
         "list half") printf '{"pid": ' ;;
         "list end") exit 1 ;;
         "list home") test -d "$HOME" && echo '{"home": true}' || echo '{"home": false}' ;;
@@ -80,6 +82,12 @@ describe("NftSession", () => {
     const next = await session.list("list pid");
     expect(next).toBe(`{"pid": ${session.pid}}\n`);
     expect(next).not.toBe(first);
+  });
+
+  it("takes no listing of a line for its last one", async () => {
+    session = open("state", "list");
+    expect(await session.list("list one ; list two")).toBe('{"of": 2}\n');
+    expect(await session.list("list one ; list half")).toBeUndefined();
   });
 
   it("puts rules in force where the directory can't be made", async () => {

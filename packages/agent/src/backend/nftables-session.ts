@@ -84,19 +84,23 @@ export class NftSession {
     return this.#tell(state, `include "./${this.#file}"`);
   }
 
-  /** The JSON that a command prints; undefined where this process gives none. Rejects where nft is missing. */
-  async list(command: string): Promise<string | undefined> {
+  /**
+   * The JSON that the last command of a line prints; undefined where this process gives none. Rejects where
+   * nft is missing.
+   */
+  async list(line: string): Promise<string | undefined> {
     if (this.#state.kind === "idle") await this.#start();
     const state = this.#state;
     if (state.kind !== "running") return undefined;
     const parts: Buffer[] = [];
     const collect = (part: Buffer) => parts.push(part);
     state.child.stdout.on("data", collect);
-    const answer = await this.#tell(state, command).catch(() => undefined);
+    const answer = await this.#tell(state, line).catch(() => undefined);
     // It was printed before the answer ended, but to another pipe.
     await nextTurn();
     state.child.stdout.off("data", collect);
-    const json = /\{.*\n/.exec(Buffer.concat(parts).toString("utf8"))?.[0];
+    const printed = Buffer.concat(parts).toString("utf8");
+    const json = printed.match(/\{.*\n/g)?.[line.split(";").length - 1];
     if (answer?.ok === true && json !== undefined) return json;
     // What it still prints would be taken for the next listing.
     this.close();

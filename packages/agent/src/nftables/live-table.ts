@@ -8,6 +8,7 @@ import {
   INPUT_CHAIN,
   modeOfComment,
   type Ruleset,
+  TABLE,
 } from "./ruleset.ts";
 
 /** The table as `nft -j list table` prints it. */
@@ -31,6 +32,12 @@ export interface LiveTable {
   readonly otherPackets: ReadonlyMap<string, bigint>;
 }
 
+/**
+ * Lists the table, with `-t` without the members of its sets. nft 1.0 fetches those all the same, 0.2 s for
+ * 60,000, unless a ruleset is listed, too: hence one that is empty on nearly every host.
+ */
+export const LIST_TERSELY = `list ruleset arp ; list table ${TABLE}`;
+
 type Fields = Readonly<Record<string, unknown>>;
 
 const FLOW_SETS: ReadonlySet<string> = new Set([
@@ -38,9 +45,9 @@ const FLOW_SETS: ReadonlySet<string> = new Set([
   ...Object.values(CUT_SETS),
 ]);
 
-/** Reads nft's JSON. Throws SyntaxError on text that is none. */
-export function readLiveTable(json: string): LiveTable {
-  const document: unknown = JSON.parse(json);
+/** Reads the JSON of the last listing that nft printed. Throws SyntaxError on text that is none. */
+export function readLiveTable(printed: string): LiveTable {
+  const document: unknown = JSON.parse(printed.slice(printed.trimEnd().lastIndexOf("\n") + 1));
   const list = isFields(document) && Array.isArray(document.nftables) ? document.nftables : [];
   const frame: string[] = [];
   const rules: string[] = [];

@@ -57,6 +57,7 @@ export interface StreamSettings {
   readonly deny_delete: boolean;
   readonly deny_purge: boolean;
   readonly allow_msg_ttl?: boolean;
+  /** Many records can be stored as one batch, for which the server syncs once. */
   readonly allow_atomic?: boolean;
   readonly persist_mode?: "async";
   readonly metadata: Record<string, string>;
@@ -113,13 +114,13 @@ export function streamSettings(
     }),
     bucket("REGISTRY", {
       description: "Workloads and their endpoint rows",
-      // Many workloads that register at once are stored in batches.
       allow_atomic: true,
     }),
     bucket("TOKENS", { description: "Join tokens by their public keys" }),
     stream("RENDERED", [`${prefix}.rendered.*`], {
       description: "What each debounce window changed, by partition",
       max_msgs_per_subject: RENDERED_PER_PARTITION,
+      allow_atomic: true,
       discard: "old",
     }),
     stream("CONTENT", [`${prefix}.content.*.*`], {
@@ -131,6 +132,7 @@ export function streamSettings(
     }),
     stream("VERSIONS", [`${prefix}.version.*`], {
       description: "Version steps of workloads, by partition",
+      allow_atomic: true,
     }),
     stream("CHECKPOINTS", [`${prefix}.checkpoint.>`], {
       description: "Folds of the logs, a and b in turn",

@@ -77,6 +77,13 @@ export async function append(
   }
 }
 
+/** Tries once to store single records of one stream as a batch; the sequence of the first, if they are. */
+export async function appendTogether(bus: Bus, effects: readonly AppendEffect[]) {
+  const messages = effects.flatMap((effect) => messagesOf(bus, effect));
+  const attempt = await attemptOnce(bus, messages);
+  return attempt.kind === "stored" ? attempt.sequence - effects.length + 1 : undefined;
+}
+
 /** A fence is an answer of a stream that takes writes; nothing is said of one that can't be reached. */
 function tell(
   witness: WriteWitness,
@@ -194,6 +201,6 @@ async function resolveFence(
   return undefined;
 }
 
-function appended(effect: AppendEffect, sequence: number): Outcome {
+export function appended(effect: AppendEffect, sequence: number): Outcome {
   return { ok: true, message: { kind: "appended", tag: effect.tag, sequence } };
 }

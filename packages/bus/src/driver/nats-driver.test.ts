@@ -168,6 +168,73 @@ describe("a fenced append", () => {
   });
 });
 
+describe("fenced appends of one turn", () => {
+  const PARTITIONS = Array.from({ length: 64 }, (_, partition) => partition);
+
+  /** Begins each partition's log in one step; the answers by partition. */
+  function appendToAll(round: string, write = round): Promise<Message[]> {
+    for (const partition of PARTITIONS) {
+      const effect = append(`${round}${partition}`, `${partition}`, 0, partition);
+      a.run({ ...effect, write: `a:${write}${partition}` } as Effect);
+    }
+    return Promise.all(PARTITIONS.map((partition) => answer(`${round}${partition}`)));
+  }
+
+  /** Each answer names the place of its own record, and there are no others; the batches among them. */
+  async function batchesOf(answers: readonly Message[]): Promise<string[]> {
+    const batches = new Set<string>();
+    for (const [partition, each] of answers.entries()) {
+      if (each.kind !== "appended") continue;
+      const stored = await bus.jsm.streams.getMessage("rw-VERSIONS", { seq: each.sequence });
+      expect([stored?.subject, stored?.string()]).toEqual([version(partition), `${partition}`]);
+      batches.add(stored?.header.get("Nats-Batch-Id") ?? "");
+    }
+    expect((await bus.streamInfo("rw-VERSIONS")).state.messages).toBe(64);
+    return [...batches].filter((id) => id !== "");
+  }
+
+  const refused = (answers: readonly Message[]) => answers.filter(({ kind }) => kind === "failed");
+
+  it("are stored as one batch", async () => {
+    const answers = await appendToAll("r");
+    expect(refused(answers)).toEqual([]);
+    expect(await batchesOf(answers)).toHaveLength(1);
+  });
+
+  it.each([0, 31, 63])("keep a fence each: only that of partition %i is lost", async (lost) => {
+    await bus.nc.request(version(lost), "somebody else");
+    const answers = await appendToAll("r");
+    expect(refused(answers)).toMatchObject([{ tag: `r${lost}`, code: "fence-lost" }]);
+    expect(await batchesOf(answers)).toEqual([]);
+  });
+
+  it("know their own writes again when the answer to the batch was lost", async () => {
+    await appendToAll("r");
+    const answers = await appendToAll("again", "r");
+    expect(refused(answers)).toEqual([]);
+    expect(await batchesOf(answers)).toHaveLength(1);
+  });
+
+  it("are stored one by one in a stream of before batches", async () => {
+    await bus.jsm.streams.update("rw-VERSIONS", { allow_atomic: false });
+    const answers = await appendToAll("r");
+    expect(refused(answers)).toEqual([]);
+    expect(await batchesOf(answers)).toEqual([]);
+  });
+
+  it("are stored once when the server is killed before it has read them", async () => {
+    nats.pause();
+    const sent = bus.nc.stats().outMsgs;
+    const answering = appendToAll("r");
+    await eventually("the batch", () => bus.nc.stats().outMsgs >= sent + 64);
+    await nats.kill();
+    await nats.restart();
+    const answers = await answering;
+    expect(refused(answers)).toEqual([]);
+    expect(await batchesOf(answers)).toEqual([]);
+  });
+});
+
 describe("an ordered reader", () => {
   const follow = (reader: string, from: "all" | "new" | "last-per-subject" | number): Effect => ({
     kind: "follow",

@@ -1,5 +1,6 @@
 import { RequestError, TimeoutError } from "@nats-io/nats-core";
 import {
+  type AppendEffect,
   type Clock,
   DONE,
   type Driver,
@@ -17,7 +18,8 @@ import { AuditLog } from "../audit/audit-log.ts";
 import type { Bus } from "../connect.ts";
 import type { Discovery } from "../discovery.ts";
 import { isDenied } from "../errors.ts";
-import { append, tooLarge, type WriteWitness } from "./append.ts";
+import { append, appended, tooLarge, type WriteWitness } from "./append.ts";
+import { GroupCommit } from "./group-commit.ts";
 import { headerLines, linesToWire, toWire } from "./headers.ts";
 import { busOf, Listeners } from "./listeners.ts";
 import { readOne, readStreamInfo } from "./read.ts";
@@ -49,6 +51,7 @@ export interface NatsDriverParts {
 /** Performs effects on a real NATS. */
 export class NatsDriver implements Driver {
   readonly #parts: NatsDriverParts;
+  readonly #groups: GroupCommit;
   #inbox: Inbox | undefined;
   #readers: Readers | undefined;
   #listeners: Listeners | undefined;
@@ -58,6 +61,7 @@ export class NatsDriver implements Driver {
 
   constructor(parts: NatsDriverParts) {
     this.#parts = parts;
+    this.#groups = new GroupCommit(parts.bus);
   }
 
   attach(inbox: Inbox): void {
@@ -90,13 +94,10 @@ export class NatsDriver implements Driver {
   }
 
   perform(effect: OutsideEffect, done: (outcome: Outcome) => void): void {
-    const { bus, clock, telemetry } = this.#parts;
+    const { bus, telemetry } = this.#parts;
     switch (effect.kind) {
       case "append":
-        settle(
-          append(bus, effect, () => clock.monotonicMs(), this.#parts.writes),
-          done,
-        );
+        settle(this.#append(effect), done);
         return;
       case "publish":
         this.#publish(effect, done);
@@ -139,6 +140,15 @@ export class NatsDriver implements Driver {
         telemetry.perform(effect);
     }
     done(DONE);
+  }
+
+  async #append(effect: AppendEffect): Promise<Outcome> {
+    const { bus, clock, writes } = this.#parts;
+    const grouped = this.#groups.store(effect);
+    const sequence = grouped && (await grouped);
+    if (sequence === undefined) return append(bus, effect, () => clock.monotonicMs(), writes);
+    writes?.stored(effect.stream);
+    return appended(effect, sequence);
   }
 
   #publish(effect: PublishEffect, done: (outcome: Outcome) => void): void {

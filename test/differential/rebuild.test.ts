@@ -11,7 +11,7 @@ describe("renderer killed while it rebuilds", { timeout: 180_000 }, () => {
     const plane = new ControlPlane(bus, nats, { workloads: 2_000, classes: 20 });
     try {
       await plane.start();
-      const versions = watchVersions(bus);
+      const versions = await watchVersions(bus);
       expect(await versions.reached(await plane.commit(80))).toBe(2_000);
       for (const afterMs of [300, 600, 900]) {
         await plane.killRenderer();

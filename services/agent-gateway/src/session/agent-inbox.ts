@@ -25,8 +25,8 @@ import type { Sessions } from "./sessions.ts";
 import type { Speaker, Speakers } from "./speakers.ts";
 import { pointOf, type Settled, Sync } from "./sync.ts";
 
-/** A Hello that is repeated within this time has been answered. */
-const REPEAT_MS = 1000;
+/** A Hello that is repeated within this time has been answered: in a storm it waits behind all others. */
+const REPEAT_MS = 3000;
 
 /** What the inbox works with. */
 interface AgentInboxParts extends Sessions {
@@ -135,10 +135,11 @@ export class AgentInbox {
   #open({ key, workload }: Speaker, number: number, hello: Hello, isLate: boolean): void {
     const { context, logs, table, reports, reconciler } = this.#parts;
     const { names, instance, outbox, moment } = context;
+    const last = table.last(workload)?.agent;
     const agent = {
       key,
-      workload: table.last(workload)?.agent.workload ?? keptText(workload),
-      partition: partitionOf(workload),
+      workload: last?.workload ?? keptText(workload),
+      partition: last?.partition ?? partitionOf(workload),
       session: number,
       nonce: hello.nonce,
       profile: profileOf(hello),

@@ -47,9 +47,17 @@ describe("a Hello", () => {
     bench.hello();
     bench.hello();
     expect(bench.downs()).toHaveLength(2);
-    bench.monotonicMs += 1000;
+    bench.monotonicMs += 3000;
     bench.hello();
     expect(bench.downs()).toHaveLength(4);
+  });
+
+  it("whose repeat has waited behind a storm of others opens no second session", () => {
+    const bench = withHead();
+    bench.hello();
+    bench.monotonicMs += 2500;
+    bench.hello();
+    expect(bench.downs()).toHaveLength(2);
   });
 
   it("sends nothing when the agent has the head", () => {

@@ -42,7 +42,7 @@ export class Attendance {
   #pulse(): void {
     const { heartbeatMs, outbox, moment } = this.#context;
     const { table, downs } = this.#sessions;
-    const { monotonicMs } = moment();
+    const { monotonicMs, wallMs } = moment();
     for (const session of table.nextTurn()) {
       const { agent, sync, presence } = session;
       if (monotonicMs - presence.seenMs > heartbeatMs * DEAD_INTERVALS) {
@@ -53,7 +53,7 @@ export class Attendance {
         } else {
           table.forget(agent.workload);
         }
-      } else if (sync.ackedMs < monotonicMs - heartbeatMs / 2 || sync.pending.length > 0) {
+      } else if (Math.abs(wallMs - sync.ackedUnixMs) > heartbeatMs / 2 || sync.pending.length > 0) {
         downs.pulse(session);
       }
     }

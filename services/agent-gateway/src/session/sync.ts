@@ -85,8 +85,7 @@ export class Sync {
   retryAtMs = 0;
   /** What the last refusal or failure said. */
   lastError: string;
-  /** Monotonic and wall time of the last acknowledgement of a push. */
-  ackedMs = Number.NEGATIVE_INFINITY;
+  /** Wall time of the last acknowledgement of a push. */
   ackedUnixMs = 0;
   #isPlaceLost: boolean;
   /** The head when it was asked first by which commit the host enforces, where that is lost. */
@@ -235,7 +234,6 @@ export class Sync {
     this.misses = 0;
     this.retryAtMs = 0;
     this.lastError = "";
-    this.ackedMs = moment.monotonicMs;
     this.ackedUnixMs = moment.wallMs;
     return { applied: push, dropped, counters: [] };
   }

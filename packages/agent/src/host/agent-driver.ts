@@ -85,11 +85,6 @@ export class AgentDriver {
     return this.#parts.backend;
   }
 
-  /** The bus that it talks over; undefined before `start`. */
-  get transport(): AgentTransport | undefined {
-    return this.#transport;
-  }
-
   /** Begins to dial; called again it goes on over another connection. */
   start(transport: AgentTransport): void {
     const { env } = this.#parts;

@@ -47,7 +47,8 @@ export class AgentHost {
   readonly #turnstile = new Turnstile(WIDTH);
   readonly #agents = new Map<string, AgentDriver>();
   readonly #clock: Clock;
-  #transports: readonly AgentTransport[] = [];
+  /** Each connection with the agents that talk over it. */
+  #connections: readonly { transport: AgentTransport; agents: Set<AgentDriver> }[] = [];
   #started = 0;
 
   constructor(options: AgentHostOptions) {
@@ -94,9 +95,14 @@ export class AgentHost {
     if (transports.length === 0) {
       throw new AgentError("option-invalid", "an agent host needs at least 1 connection, it has 0");
     }
-    this.#transports = transports;
+    for (const { agents } of this.#connections) agents.clear();
+    this.#connections = transports.map((transport) => ({ transport, agents: new Set() }));
     this.#started = 0;
-    for (const transport of transports) transport.onReconnect(() => this.#reconnected(transport));
+    for (const { transport, agents } of this.#connections) {
+      transport.onReconnect(() => {
+        for (const agent of agents) agent.reconnected();
+      });
+    }
     for (const agent of this.#agents.values()) this.#start(agent);
   }
 
@@ -117,6 +123,7 @@ export class AgentHost {
     const agent = this.#agents.get(workload);
     if (agent !== undefined) {
       this.#agents.delete(workload);
+      for (const { agents } of this.#connections) agents.delete(agent);
       await agent.stop();
     }
   }
@@ -129,16 +136,11 @@ export class AgentHost {
   }
 
   #start(agent: AgentDriver): void {
-    const transport = this.#transports[this.#started % this.#transports.length];
-    if (transport !== undefined) {
+    const connection = this.#connections[this.#started % this.#connections.length];
+    if (connection !== undefined) {
       this.#started += 1;
-      agent.start(transport);
-    }
-  }
-
-  #reconnected(transport: AgentTransport): void {
-    for (const agent of this.#agents.values()) {
-      if (agent.transport === transport) agent.reconnected();
+      connection.agents.add(agent);
+      agent.start(connection.transport);
     }
   }
 }

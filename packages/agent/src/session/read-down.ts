@@ -32,10 +32,11 @@ export function readDown(payload: Uint8Array): Down {
   const number = (tag: number) => (isNext(tag) ? BigInt(reader.uint64()) : 0n);
   const workloadId = isNext(WORKLOAD) ? reader.string() : "";
   const session = number(SESSION);
-  if (workloadId === "" || session === 0n || payload.length > SHARED_BYTES) {
+  const seq = number(SEQ);
+  // The first message of a session answers the agent's own nonce.
+  if (workloadId === "" || session === 0n || seq === 1n || payload.length > SHARED_BYTES) {
     return fromBinary(DownSchema, payload);
   }
-  const seq = number(SEQ);
   const epoch = number(EPOCH);
   const start = payload.byteOffset + reader.pos;
   const key = Buffer.from(payload.buffer, start, payload.length - reader.pos).toString("latin1");

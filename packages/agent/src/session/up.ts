@@ -7,7 +7,7 @@ import {
   type EnforcementMode,
   type FlowPage,
   HeartbeatSchema,
-  HelloSchema,
+  type Hello,
   type InventoryReport,
   UpSchema,
 } from "@ringwall/wire";
@@ -42,7 +42,8 @@ export interface HelloParts {
 
 /** The bytes of a Hello. */
 export function encodeHello(env: AgentEnv, parts: HelloParts): Uint8Array {
-  const hello = create(HelloSchema, {
+  const hello: Hello = {
+    $typeName: "ringwall.v1.Hello",
     nonce: parts.nonce,
     lastSession: parts.lastSession,
     schemaLevel: SCHEMA_LEVEL,
@@ -53,10 +54,10 @@ export function encodeHello(env: AgentEnv, parts: HelloParts): Uint8Array {
     refusedDigests: parts.refused.map(digestBytes),
     refusedDetail: cut(parts.refusedDetail),
     retriesRefused: parts.retriesRefused,
-    facts: { ...env.facts },
+    facts: env.facts,
     mode: parts.mode,
     unstoredInForce: parts.isUnstored,
-  });
+  };
   if (parts.latest?.inputs !== undefined) hello.inputs = parts.latest.inputs;
   if (parts.inventory !== undefined) hello.inventory = parts.inventory;
   return toBinary(

@@ -1,7 +1,4 @@
-export {
-  Actor,
-  MAILBOX_MARK,
-} from "./actor.ts";
+export { Actor, MAILBOX_MARK } from "./actor.ts";
 export { APPEND_WINDOW } from "./chain.ts";
 export type { Clock } from "./clock.ts";
 export * from "./driver.ts";

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { JetStreamApiError, type StreamInfo } from "@nats-io/jetstream";
 import { PARTITIONS, type StreamSettings, streamSettings } from "@ringwall/logs";
 import type { Bus } from "./connect.ts";
@@ -30,6 +31,8 @@ const ONE_WAY: ReadonlyMap<string, unknown> = new Map([
   ["deny_purge", true],
   ["allow_msg_ttl", true],
 ]);
+// The server leaves out what has the zero value of its type.
+const ZERO: Readonly<Record<string, unknown>> = { boolean: false, number: 0 };
 
 /**
  * Creates the streams and buckets that are missing and returns how the others differ from what is
@@ -140,14 +143,14 @@ function differencesOf(settings: StreamSettings, info: StreamInfo): TopologyChan
   const actual: Readonly<Record<string, unknown>> = info.config;
   const changes: TopologyChange[] = [];
   const compare = (setting: string, is: unknown, wanted: unknown) => {
-    if (!equal(is, wanted)) {
+    if (!isDeepStrictEqual(is, wanted)) {
       const possible =
         !FIXED.has(setting) && !(ONE_WAY.has(setting) && ONE_WAY.get(setting) === is);
       changes.push({ kind: "update", stream: settings.name, setting, is, wanted, possible });
     }
   };
   for (const [setting, wanted] of Object.entries(settings)) {
-    if (setting !== "metadata") compare(setting, actual[setting] ?? defaultOf(wanted), wanted);
+    if (setting !== "metadata") compare(setting, actual[setting] ?? ZERO[typeof wanted], wanted);
   }
   if (settings.persist_mode === undefined && actual.persist_mode === "async") {
     compare("persist_mode", "async", "default");
@@ -155,30 +158,8 @@ function differencesOf(settings: StreamSettings, info: StreamInfo): TopologyChan
   return changes;
 }
 
-// The server leaves out what has its zero value.
-function defaultOf(wanted: unknown): unknown {
-  switch (typeof wanted) {
-    case "boolean":
-      return false;
-    case "number":
-      return 0;
-    default:
-      return undefined;
-  }
-}
-
-function equal(a: unknown, b: unknown): boolean {
-  return Array.isArray(a) && Array.isArray(b)
-    ? a.length === b.length && a.every((each, i) => each === b[i])
-    : a === b;
-}
-
 function refused(what: string, name: string, error: unknown): BusError {
-  const words =
-    error instanceof JetStreamApiError
-      ? `${error.message} (${error.code})`
-      : error instanceof Error
-        ? error.message
-        : String(error);
+  const code = error instanceof JetStreamApiError ? ` (${error.code})` : "";
+  const words = `${error instanceof Error ? error.message : String(error)}${code}`;
   return new BusError("topology", `the server refused to ${what} stream ${name}: ${words}`, error);
 }

@@ -95,22 +95,16 @@ export class Discovery {
   }
 
   #answer(verb: string, message: Msg): void {
-    const { name, id, version, description, metadata } = this.#identity;
-    const common = { name, id, version, metadata };
+    const { description, ...identity } = this.#identity;
     const endpoints = [...this.#endpoints];
-    const kind = `io.nats.micro.v1.${verb.toLowerCase()}_response`;
-    if (verb === "PING") {
-      answer(message, JSON.stringify({ type: kind, ...common }));
-    } else if (verb === "INFO") {
-      const shown = endpoints.map((each) => ({
-        name: each.name,
-        subject: each.subject,
-        queue_group: each.queue_group,
-      }));
-      answer(message, JSON.stringify({ type: kind, ...common, description, endpoints: shown }));
-    } else {
-      const stats = { type: kind, ...common, started: this.#started, endpoints };
-      answer(message, JSON.stringify(stats));
-    }
+    const shown = endpoints.map(({ name, subject, queue_group }) => ({
+      name,
+      subject,
+      queue_group,
+    }));
+    const type = `io.nats.micro.v1.${verb.toLowerCase()}_response`;
+    const info = verb === "INFO" && { description, endpoints: shown };
+    const stats = verb === "STATS" && { started: this.#started, endpoints };
+    answer(message, JSON.stringify({ type, ...identity, ...info, ...stats }));
   }
 }

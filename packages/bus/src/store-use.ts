@@ -34,12 +34,7 @@ export async function storeUse(
       uses.push(useOf(config.name, state.bytes, config.max_bytes));
     }
   }
-  return uses
-    .filter((use) => use !== undefined)
-    .reduce<StoreUse | undefined>(
-      (most, use) => (most === undefined || use.share > most.share ? use : most),
-      undefined,
-    );
+  return uses.filter((use) => use !== undefined).sort((a, b) => b.share - a.share)[0];
 }
 
 function useOf(what: string, used: unknown, limit: unknown): StoreUse | undefined {

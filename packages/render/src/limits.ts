@@ -38,8 +38,6 @@ export const LIMITS = {
   treeBytes: 512 * 1024 * 1024,
   /** Nesting of a JSON file. */
   jsonDepth: 128,
-  /** One message on the bus; longer ones are split. */
-  messageBytes: 512 * 1024,
 } as const;
 
 /** A limit's name. */

@@ -24,5 +24,5 @@ export { type RunningService, SERVICE_VERSION, startService } from "./service.ts
 export { type ServiceContext, serviceContext } from "./service-context.ts";
 export type { ServiceEnv, ServiceReducer } from "./service-definition.ts";
 export { LEASE_MS } from "./slot-neighbours.ts";
-export { Slots } from "./slots.ts";
+export { partitionOfSlot, Slots } from "./slots.ts";
 export { WATCH_LIMIT, WATCH_SILENCE_MS, type WatchNext, WatchServer } from "./watch-server.ts";

@@ -36,6 +36,11 @@ export interface SlotsParts {
   readonly slots: readonly string[];
 }
 
+/** The partition of a slot that is called `<service>.<partition>`; NaN for any other. */
+export function partitionOfSlot(slot: string): number {
+  return Number(slot.split(".")[1]);
+}
+
 interface Slot {
   readonly sequence: number;
   readonly owner: string;

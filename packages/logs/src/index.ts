@@ -16,7 +16,7 @@ export { firstIndex } from "./first-index.ts";
 export { HEADER, purgeHeaders } from "./headers.ts";
 export { commitName, isBelow, isLaterCommit, type PlaceInCommits } from "./inputs.ts";
 export { keptInputs, keptText } from "./kept.ts";
-export { DEFAULT_PREFIX, type Names, names, PARTITIONS } from "./names.ts";
+export { ALL_PARTITIONS, DEFAULT_PREFIX, type Names, names, PARTITIONS } from "./names.ts";
 export { PART_BYTES, partCount, readObject, splitObject } from "./objects.ts";
 export { partitionOf } from "./partition.ts";
 export { Recent } from "./recent.ts";

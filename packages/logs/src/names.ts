@@ -4,6 +4,9 @@ export const DEFAULT_PREFIX = "rw";
 /** Number of partitions: a constant of the format. */
 export const PARTITIONS = 64;
 
+/** Their numbers. */
+export const ALL_PARTITIONS: readonly number[] = [...new Array(PARTITIONS).keys()];
+
 const PREFIX = /^[a-z][a-z0-9-]{0,15}$/;
 const BUCKETS = new Set(["REGISTRY", "TOKENS", "OWNERS", "STATUS"]);
 

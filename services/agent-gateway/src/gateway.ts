@@ -38,7 +38,6 @@ class Gateway implements ServiceReducer {
   readonly #hellos: HelloListener;
   /** What begins to work when the service starts. */
   readonly #parts: readonly { start(): void }[];
-  #ready: string | undefined;
   #moment: Moment = { wallMs: 0, monotonicMs: 0, random: () => 0 };
 
   constructor({ names, instance, environment, options }: ServiceEnv<Partial<GatewayOptions>>) {
@@ -103,7 +102,8 @@ class Gateway implements ServiceReducer {
     this.#hellos.update();
     this.#sessions.queue.work();
     this.#events.send();
-    this.#tellReady();
+    const { loading, held } = this.#logs;
+    outbox.readiness(loading || (held && `held: ${held}`));
     return outbox.takeEffects();
   }
 
@@ -130,16 +130,6 @@ class Gateway implements ServiceReducer {
       }
       default:
         break;
-    }
-  }
-
-  #tellReady(): void {
-    const { loading, held } = this.#logs;
-    const reason = loading || (held === "" ? "" : `held: ${held}`);
-    if (reason !== this.#ready) {
-      this.#ready = reason;
-      const ready = reason === "";
-      this.#context.outbox.add({ kind: "ready", ready, ...(ready ? {} : { reason }) });
     }
   }
 }

@@ -36,6 +36,7 @@ export class Gauges {
 
   #measure(): void {
     const { logs, content, table, reports } = this.#parts;
+    const { outbox } = this.#parts.context;
     const counts = new Map<AgentState, number>();
     let pending = 0;
     for (const { sync, shown } of table.sessions) {
@@ -43,21 +44,17 @@ export class Gauges {
       pending += sync.pending.length;
     }
     for (const [state, value] of STATES) {
-      this.#gauge("ringwall_agents", counts.get(value) ?? 0, { state });
+      outbox.gauge("ringwall_agents", counts.get(value) ?? 0, { state });
     }
     const { objects, bodies, deltas } = content;
     for (const [of, { keptBytes }] of Object.entries({ bodies, deltas, objects })) {
-      this.#gauge("ringwall_content_kept_bytes", keptBytes, { of });
+      outbox.gauge("ringwall_content_kept_bytes", keptBytes, { of });
     }
-    this.#gauge("ringwall_unacked_pushes", pending);
-    this.#gauge("ringwall_bodies_pending", bodies.pending);
-    this.#gauge("ringwall_content_missing", objects.missing);
-    this.#gauge("ringwall_content_corrupt", bodies.corrupt);
-    this.#gauge("ringwall_reports_pending", reports.size);
-    this.#gauge("ringwall_held", logs.held === "" ? 0 : 1);
-  }
-
-  #gauge(name: string, value: number, labels: Readonly<Record<string, string>> = {}): void {
-    this.#parts.context.outbox.add({ kind: "gauge", name, value, labels });
+    outbox.gauge("ringwall_unacked_pushes", pending);
+    outbox.gauge("ringwall_bodies_pending", bodies.pending);
+    outbox.gauge("ringwall_content_missing", objects.missing);
+    outbox.gauge("ringwall_content_corrupt", bodies.corrupt);
+    outbox.gauge("ringwall_reports_pending", reports.size);
+    outbox.gauge("ringwall_held", logs.held === "" ? 0 : 1);
   }
 }

@@ -1,12 +1,13 @@
 import type { Effect, Message, Moment, Task } from "@ringwall/actor";
 import {
   Operations,
+  partitionOfSlot,
   type ServiceEnv,
   type ServiceReducer,
   Slots,
   serviceContext,
 } from "@ringwall/bus";
-import { PARTITIONS, partitionOf } from "@ringwall/logs";
+import { ALL_PARTITIONS, partitionOf } from "@ringwall/logs";
 import type { StoreFlowsRequest } from "@ringwall/wire";
 import { addFlowOperations } from "./answers/operations.ts";
 import type { FlowContext } from "./context.ts";
@@ -52,8 +53,7 @@ class FlowKeeper implements ServiceReducer {
     const options = { ...DEFAULT_OPTIONS, ...env.options };
     const context = serviceContext(env, options, () => this.#moment);
     const { names, instance } = env;
-    const partitions = Array.from({ length: PARTITIONS }, (_, partition) => partition);
-    const slots = partitions.map(partitionSlot);
+    const slots = ALL_PARTITIONS.map(partitionSlot);
     this.#context = context;
     this.#slots = new Slots({ names, instance, service: "flow-keeper", slots });
     const caughtUp = () => this.#look();
@@ -65,7 +65,7 @@ class FlowKeeper implements ServiceReducer {
     this.#trimmer = new FlowTrimmer(context, this.#log, () =>
       this.#slots.owned.has(partitionSlot(0)),
     );
-    this.#writes = partitions.map((partition) => this.#storeOperation(partition));
+    this.#writes = ALL_PARTITIONS.map((partition) => this.#storeOperation(partition));
     this.#answers = new Operations({
       names,
       context: context.tasks,
@@ -94,7 +94,7 @@ class FlowKeeper implements ServiceReducer {
   #take(message: Message): void {
     const { outbox, tasks } = this.#context;
     if (message.kind === "start") {
-      outbox.add({ kind: "ready", ready: false, reason: "the logs are being read" });
+      outbox.readiness("the logs are being read");
       this.#estate.read();
       this.#drafts.start();
       this.#hosts.start();
@@ -115,7 +115,7 @@ class FlowKeeper implements ServiceReducer {
     if (isCurrent && !this.#isReady) {
       this.#isReady = true;
       this.#answers.open();
-      this.#context.outbox.add({ kind: "ready", ready: true });
+      this.#context.outbox.readiness("");
     }
   }
 
@@ -127,7 +127,7 @@ class FlowKeeper implements ServiceReducer {
     const opened = this.#isReady && !this.#isStoring ? this.#slots.owned : gained;
     this.#isStoring = this.#isReady;
     for (const slot of [...lost, ...opened]) {
-      const operations = this.#writes[Number(slot.split(".")[1])];
+      const operations = this.#writes[partitionOfSlot(slot)];
       if (this.#isReady && this.#slots.owned.has(slot)) operations?.open();
       else operations?.close();
     }
@@ -161,7 +161,7 @@ class FlowKeeper implements ServiceReducer {
   #measure(): void {
     const { outbox } = this.#context;
     const { table, bytes } = this.#log;
-    outbox.add({ kind: "gauge", name: "ringwall_flows", value: table.size });
-    outbox.add({ kind: "gauge", name: "ringwall_flow_log_bytes", value: bytes });
+    outbox.gauge("ringwall_flows", table.size);
+    outbox.gauge("ringwall_flow_log_bytes", bytes);
   }
 }

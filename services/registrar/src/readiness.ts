@@ -1,6 +1,5 @@
 import type { Slots } from "@ringwall/bus";
 import type { RegistrarContext } from "./context.ts";
-import { LEASE_SLOT } from "./slot-names.ts";
 
 /**
  * Says whether the registrar serves: once the registry is read and each partition has somebody who
@@ -9,11 +8,11 @@ import { LEASE_SLOT } from "./slot-names.ts";
 export class Readiness {
   readonly #context: RegistrarContext;
   readonly #slots: Slots;
-  readonly #answers: (partition: number) => boolean;
+  readonly #answers: (slot: string) => boolean;
   #state: "reading" | "taking over" | "ready" = "reading";
 
-  /** `answers` tells whether this instance listens for a partition. */
-  constructor(context: RegistrarContext, slots: Slots, answers: (partition: number) => boolean) {
+  /** `answers` tells whether this instance listens for a slot. */
+  constructor(context: RegistrarContext, slots: Slots, answers: (slot: string) => boolean) {
     this.#context = context;
     this.#slots = slots;
     this.#answers = answers;
@@ -22,29 +21,22 @@ export class Readiness {
   /** The registry is being read. */
   reading(reason: string): void {
     this.#state = "reading";
-    this.#context.outbox.add({ kind: "ready", ready: false, reason });
+    this.#context.outbox.readiness(reason);
   }
 
   /** The registry is read. */
   read(): void {
     this.#state = "taking over";
-    const reason = "partitions are being taken over";
-    this.#context.outbox.add({ kind: "ready", ready: false, reason });
+    this.#context.outbox.readiness("partitions are being taken over");
   }
 
   /** Call after each step. */
   look(): void {
     const { outbox, moment } = this.#context;
-    if (this.#state === "taking over" && this.#slots.isShared(moment()) && this.#isServing()) {
+    const isShared = this.#state === "taking over" && this.#slots.isShared(moment());
+    if (isShared && [...this.#slots.owned].every(this.#answers)) {
       this.#state = "ready";
-      outbox.add({ kind: "ready", ready: true });
+      outbox.readiness("");
     }
-  }
-
-  /** True if this instance listens for every partition that is its own. */
-  #isServing(): boolean {
-    return [...this.#slots.owned].every(
-      (slot) => slot === LEASE_SLOT || this.#answers(Number(slot.split(".")[1])),
-    );
   }
 }

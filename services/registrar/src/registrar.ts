@@ -8,8 +8,8 @@ import {
   type StoredRecord,
   type Task,
 } from "@ringwall/actor";
-import { type Operations, Slots, serviceContext } from "@ringwall/bus";
-import { PARTITIONS } from "@ringwall/logs";
+import { type Operations, partitionOfSlot, Slots, serviceContext } from "@ringwall/bus";
+import { ALL_PARTITIONS } from "@ringwall/logs";
 import { type Inputs, InputsSchema } from "@ringwall/wire";
 import type { RegistrarContext } from "./context.ts";
 import { Enrolment } from "./enrolment/enrolment.ts";
@@ -22,9 +22,12 @@ import { WorkloadWatches } from "./reads/workload-watches.ts";
 import { MARKER_TTL_MS, Registry, type RegistryChange } from "./registry/registry.ts";
 import { RegistryMetrics } from "./registry/registry-metrics.ts";
 import { Scopes } from "./reports/scopes.ts";
-import { LEASE_SLOT, SLOT_NAMES } from "./slot-names.ts";
 import { PartitionWriter } from "./writes/partition-writer.ts";
 import { writeOperations } from "./writes/write-operations.ts";
+
+/** The slot of whoever counts leases; the others are the partitions'. */
+export const LEASE_SLOT = "registrar.leases";
+const SLOT_NAMES = [...ALL_PARTITIONS.map((each) => `registrar.${each}`), LEASE_SLOT];
 
 const FOLLOW_AGAIN_MS = 300;
 const GAUGE_MS = 5_000;
@@ -61,8 +64,7 @@ export class Registrar implements Reducer {
     this.#context = context;
     this.#registry = registry;
     this.#slots = new Slots({ names, instance, service: "registrar", slots: SLOT_NAMES });
-    const partitions = Array.from({ length: PARTITIONS }, (_, partition) => partition);
-    this.#writes = partitions.map((partition) =>
+    this.#writes = ALL_PARTITIONS.map((partition) =>
       writeOperations(context, partition, registry.indexes.addresses, (job) =>
         this.#writers[partition]?.submit(job),
       ),
@@ -86,7 +88,7 @@ export class Registrar implements Reducer {
       contradicted: (detail: string) => this.#contradicted(detail),
       batching: new Set<number>(),
     };
-    this.#writers = partitions.map((partition) => new PartitionWriter(host, partition));
+    this.#writers = ALL_PARTITIONS.map((partition) => new PartitionWriter(host, partition));
     this.#reads = readOperations(context, registry);
     this.#watches = new WorkloadWatches(context, registry);
     this.#leases = new LeaseKeeper({
@@ -97,7 +99,8 @@ export class Registrar implements Reducer {
     });
     this.#leaseOperations = leaseOperations(context, this.#leases);
     this.#metrics = new RegistryMetrics(registry, context.outbox);
-    const answers = (partition: number) => this.#writes[partition]?.isOpen === true;
+    const answers = (slot: string) =>
+      slot === LEASE_SLOT || this.#writes[partitionOfSlot(slot)]?.isOpen === true;
     this.#readiness = new Readiness(context, this.#slots, answers);
     this.#enrolment = new Enrolment(context, env.signers);
   }
@@ -139,7 +142,7 @@ export class Registrar implements Reducer {
   #read(reason: string): void {
     const { names, tasks } = this.#context;
     this.#endReading();
-    this.#registry.beginSweep(this.#moment.wallMs);
+    this.#registry.beginScan(this.#moment.wallMs);
     if (this.#fold === "reading") this.#readiness.reading(reason);
     this.#endReading = tasks.follow(
       { stream: "REGISTRY", filters: [names.registryAll], from: "last-per-subject" },
@@ -175,7 +178,7 @@ export class Registrar implements Reducer {
   }
 
   #caughtUp(sequence: number): void {
-    for (const change of this.#registry.endSweep(sequence)) this.#changed(change);
+    for (const change of this.#registry.endScan(sequence)) this.#changed(change);
     const { contradiction } = this.#registry;
     if (contradiction !== undefined) {
       this.#contradicted(contradiction);
@@ -278,10 +281,6 @@ const FROM_BUS: ReadonlySet<Message["kind"]> = new Set([
   "appended",
   "response",
 ]);
-
-function partitionOfSlot(slot: string): number {
-  return Number(slot.slice(slot.indexOf(".") + 1));
-}
 
 /** Makes a registrar. Throws RangeError on scopes that do not parse. */
 export function createRegistrar(env: RegistrarEnv): Registrar {

@@ -12,7 +12,7 @@ import {
   type Task,
   TraceJoin,
 } from "@ringwall/actor";
-import { ConfigReader, PARTITIONS, partitionOf, readBlob } from "@ringwall/logs";
+import { ALL_PARTITIONS, ConfigReader, partitionOf, readBlob } from "@ringwall/logs";
 import { type Configuration, Engine, POLICY_MODULE } from "@ringwall/render";
 import { Admission, HeadTree } from "@ringwall/trees";
 import { fromHex, type Inputs, InputsSchema, toHex } from "@ringwall/wire";
@@ -104,10 +104,7 @@ export class RenderRun {
       content: this.#content,
       gate: this.#gate,
     };
-    this.#writers = Array.from(
-      { length: PARTITIONS },
-      (_, each) => new PartitionWriter(host, each),
-    );
+    this.#writers = ALL_PARTITIONS.map((each) => new PartitionWriter(host, each));
     this.#unchanged = new UnchangedWriter({ ...host, writers: this.#writers });
   }
 

@@ -1,14 +1,19 @@
 import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
 import { type Effect, type Message, type Moment, pause, type Task } from "@ringwall/actor";
-import { type ServiceEnv, type ServiceReducer, Slots, serviceContext } from "@ringwall/bus";
-import { PARTITIONS } from "@ringwall/logs";
+import {
+  partitionOfSlot,
+  type ServiceEnv,
+  type ServiceReducer,
+  Slots,
+  serviceContext,
+} from "@ringwall/bus";
+import { ALL_PARTITIONS } from "@ringwall/logs";
 import { ContentWantSchema, FullBatchWantSchema, type Inputs, readMessage } from "@ringwall/wire";
 import type { RendererContext } from "./context.ts";
 import { DEFAULT_OPTIONS, type RendererOptions } from "./options.ts";
 import { RenderRun } from "./render-run.ts";
 
-const SLOT = /^renderer\.(\d+)$/;
-const SLOT_NAMES = Array.from({ length: PARTITIONS }, (_, each) => `renderer.${each}`);
+const SLOT_NAMES = ALL_PARTITIONS.map((each) => `renderer.${each}`);
 
 /**
  * The renderer: turns the configuration and the registry into bodies and appends what changed to
@@ -100,8 +105,7 @@ class Renderer implements ServiceReducer {
     this.#run.end();
     this.#run = this.#newRun();
     for (const slot of this.#slots.owned) this.#run.open(partitionOfSlot(slot));
-    const reason = "a stream was lost; reading everything anew";
-    this.#context.outbox.add({ kind: "ready", ready: false, reason });
+    this.#context.outbox.readiness("a stream was lost; reading everything anew");
     this.#context.tasks.start(this.#startLater());
   }
 
@@ -118,8 +122,4 @@ class Renderer implements ServiceReducer {
 /** Makes the reducer of a renderer. */
 export function createRenderer(env: ServiceEnv<Partial<RendererOptions>>): ServiceReducer {
   return new Renderer(env);
-}
-
-function partitionOfSlot(slot: string): number {
-  return Number(SLOT.exec(slot)?.[1] ?? -1);
 }

@@ -1,12 +1,19 @@
 import type { Effect, Message, Moment, StoredRecord } from "@ringwall/actor";
 import {
   type Operations,
+  partitionOfSlot,
   type ServiceEnv,
   type ServiceReducer,
   Slots,
   serviceContext,
 } from "@ringwall/bus";
-import { Checkpoints, ConfigReader, PARTITIONS, VersionLog, VersionReader } from "@ringwall/logs";
+import {
+  ALL_PARTITIONS,
+  Checkpoints,
+  ConfigReader,
+  VersionLog,
+  VersionReader,
+} from "@ringwall/logs";
 import { Admission, HeadTree } from "@ringwall/trees";
 import type { Inputs } from "@ringwall/wire";
 import { CheckpointWriter } from "./checkpoints/checkpoint-writer.ts";
@@ -64,7 +71,6 @@ class Keeper implements ServiceReducer {
   readonly #collector: Collector;
   readonly #confirmWatch: ConfirmWatch;
   #moment: Moment = { wallMs: 0, monotonicMs: 0, random: () => 0 };
-  #shownReady: string | undefined = "";
   /** True while the partitions of the owned slots are served. */
   #serves = false;
   #stopped = false;
@@ -74,8 +80,7 @@ class Keeper implements ServiceReducer {
     const options = { ...DEFAULT_OPTIONS, ...env.options };
     const service = serviceContext(env, options, () => this.#moment);
     const { tasks, outbox } = service;
-    const partitions = Array.from({ length: PARTITIONS }, (_, partition) => partition);
-    const slots = [...partitions.map(partitionSlot), CONFIG_SLOT, COLLECTOR_SLOT];
+    const slots = [...ALL_PARTITIONS.map(partitionSlot), CONFIG_SLOT, COLLECTOR_SLOT];
     this.#slots = new Slots({ names, instance, service: "version-keeper", slots });
     const touch = () => this.#held.touch();
     const config = new ConfigReader({
@@ -114,18 +119,18 @@ class Keeper implements ServiceReducer {
         lost: (detail) => {
           outbox.log("error", `VERSIONS is not the log that it was: ${detail}`);
           for (const partition of versions.partitions) partition.replaced(detail);
-          for (const partition of partitions) tasks.signal(versionSignal(partition));
+          for (const partition of ALL_PARTITIONS) tasks.signal(versionSignal(partition));
         },
       },
     });
     const held = new HeldWatch(context, head, () => this.#isCaughtUp);
     this.#held = held;
     this.#heldOperation = heldOperation(context, held);
-    this.#owners = partitions.map(
+    this.#owners = ALL_PARTITIONS.map(
       (partition) => new PartitionOwner(context, partition, () => held.touchLazily()),
     );
     this.#checkpoints = new CheckpointWriter(context, held, () => ({
-      partitions: partitions.filter((partition) => this.#owners[partition]?.isRunning),
+      partitions: ALL_PARTITIONS.filter((partition) => this.#owners[partition]?.isRunning),
       config: this.#slots.owned.has(CONFIG_SLOT),
     }));
     const content = new ContentStore(context);
@@ -204,10 +209,7 @@ class Keeper implements ServiceReducer {
   /** Draws the conclusions of a step: held or not, whom to serve, what to say. */
   #settle(): void {
     const { gained, lost } = this.#slots.takeChanges();
-    for (const slot of lost) {
-      const [, partition] = slot.split(".");
-      this.#owners[Number(partition)]?.stop();
-    }
+    for (const slot of lost) this.#owners[partitionOfSlot(slot)]?.stop();
     this.#head.look();
     this.#held.evaluate();
     const caughtUp = this.#isCaughtUp;
@@ -221,7 +223,7 @@ class Keeper implements ServiceReducer {
       this.#heldOperation.open();
     }
     const speaks = caughtUp && this.#operations.isOpen;
-    this.#showReady(speaks ? this.#held.reason : "the logs are being read");
+    this.#context.outbox.readiness(speaks ? (this.#held.reason ?? "") : "the logs are being read");
   }
 
   /** Serves exactly the partitions for which `wanted` holds. */
@@ -233,12 +235,6 @@ class Keeper implements ServiceReducer {
         owner.stop();
       }
     }
-  }
-
-  #showReady(reason: string | undefined): void {
-    if (reason === this.#shownReady) return;
-    this.#shownReady = reason;
-    this.#context.outbox.add({ kind: "ready", ready: reason === undefined, reason });
   }
 
   /** What alarms watch exists from the start. */

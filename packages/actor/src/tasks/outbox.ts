@@ -21,6 +21,8 @@ const HARMLESS: ReadonlySet<Effect["kind"]> = new Set([
  */
 export class Outbox {
   #effects: Effect[] = [];
+  /** What was said last of readiness. */
+  #reason: string | undefined;
 
   /** Adds one effect that depends on no other. */
   add(effect: Effect): void {
@@ -43,8 +45,15 @@ export class Outbox {
   }
 
   /** Sets a gauge. */
-  gauge(name: string, value: number): void {
-    this.#effects.push({ kind: "gauge", name, value });
+  gauge(name: string, value: number, labels?: Readonly<Record<string, string>>): void {
+    this.#effects.push({ kind: "gauge", name, value, ...(labels && { labels }) });
+  }
+
+  /** Says why the service does not serve, unless that was said last; empty if it serves. */
+  readiness(reason: string): void {
+    if (reason === this.#reason) return;
+    this.#reason = reason;
+    this.#effects.push({ kind: "ready", ready: reason === "", ...(reason && { reason }) });
   }
 
   /** Records a value of a histogram, in the unit that the name ends with. */

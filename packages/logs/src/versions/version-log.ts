@@ -1,5 +1,5 @@
 import type { StoredRecord } from "@ringwall/actor";
-import { type Names, PARTITIONS } from "../names.ts";
+import { ALL_PARTITIONS, type Names, PARTITIONS } from "../names.ts";
 import { readVersionRecord } from "../records.ts";
 import type { PartitionLog, VersionChange } from "./partition-log.ts";
 
@@ -19,7 +19,7 @@ export class VersionLog<Log extends PartitionLog> {
   /** `create` makes the fold of a partition that begins with nothing. */
   constructor(names: Names, create: (partition: number) => Log) {
     this.#prefix = names.version(0).slice(0, -1);
-    this.partitions = Array.from({ length: PARTITIONS }, (_, partition) => create(partition));
+    this.partitions = ALL_PARTITIONS.map((partition) => create(partition));
   }
 
   /** The partition; throws RangeError when there is none of this number. */

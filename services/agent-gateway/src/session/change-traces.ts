@@ -75,13 +75,12 @@ export class ChangeTraces {
   /** A push was acknowledged. */
   acked(session: Session, push: PendingPush): void {
     const { monotonicMs, wallMs } = this.#moment();
-    const tookMs = monotonicMs - push.sentMs;
-    this.#out.add({ kind: "observe", name: "ringwall_push_ack_seconds", value: tookMs / 1000 });
+    this.#out.observe("ringwall_push_ack_seconds", (monotonicMs - push.sentMs) / 1000);
     const change = push.due?.change;
     if (change === undefined) return;
     if (change.commitUnixMs > 0) {
       const value = Math.max(0, wallMs - change.commitUnixMs) / 1000;
-      this.#out.add({ kind: "observe", name: "ringwall_convergence_seconds", value });
+      this.#out.observe("ringwall_convergence_seconds", value);
     }
     change.acked += 1;
     this.#span(session, push);

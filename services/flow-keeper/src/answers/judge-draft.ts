@@ -34,11 +34,8 @@ export function* judgeDraft(
   });
   const check = yield* finish(steps);
   context.outbox.count("ringwall_flow_checks_total", { verdict: check.verdict });
-  context.outbox.add({
-    kind: "observe",
-    name: "ringwall_flow_check_seconds",
-    value: (context.moment().monotonicMs - startedMs) / 1_000,
-  });
+  const tookMs = context.moment().monotonicMs - startedMs;
+  context.outbox.observe("ringwall_flow_check_seconds", tookMs / 1_000);
   return checkAnswer(check, nowS - LAG_S);
 }
 

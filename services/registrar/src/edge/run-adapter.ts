@@ -1,5 +1,5 @@
 import { accessOf, api, connectBus, type ServiceOptions, type ServiceReducer } from "@ringwall/bus";
-import { LEASE_SLOT } from "../slot-names.ts";
+import { LEASE_SLOT } from "../registrar.ts";
 import { clusterOf, defaultConfig } from "../sources/cluster.ts";
 import { runKubernetes } from "../sources/kubernetes.ts";
 import { answerPodReviews, podReviewer } from "../sources/pod-review.ts";

@@ -135,8 +135,7 @@ export class LeaseKeeper {
     this.#lapse("expired", this.#settings.expireAfterMs);
     this.#marks.send();
     for (const stage of ["live", "stale", "expired"] as const) {
-      const value = this.#table.count(stage);
-      outbox.add({ kind: "gauge", name: "ringwall_registrar_leases", value, labels: { stage } });
+      outbox.gauge("ringwall_registrar_leases", this.#table.count(stage), { stage });
     }
     for (const stage of LAPSES) this.#alarm(stage, this.#guards[stage].frozen ? 1 : 0);
   }
@@ -226,13 +225,7 @@ export class LeaseKeeper {
   }
 
   #alarm(stage: Lapse, value: number): void {
-    const gauge = {
-      kind: "gauge",
-      name: "ringwall_mass_expiry",
-      value,
-      labels: { stage },
-    } as const;
-    this.#settings.context.outbox.add(gauge);
+    this.#settings.context.outbox.gauge("ringwall_mass_expiry", value, { stage });
   }
 
   #due(stage: Lapse, nowMs: number): string[] {

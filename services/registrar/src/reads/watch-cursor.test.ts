@@ -113,9 +113,9 @@ describe("a watch", () => {
 
   it("starts again where removals may have been missed, and after the stream was lost", () => {
     const registry = new Registry(NAMES);
-    registry.beginSweep(10 * 24 * 3_600_000);
+    registry.beginScan(10 * 24 * 3_600_000);
     fill(registry, 10);
-    registry.endSweep(10);
+    registry.endScan(10);
     expect(new WatchClient(open(registry, ANY, 5)).read()).toEqual(["resync"]);
     const client = new WatchClient(open(registry, ANY));
     client.read();

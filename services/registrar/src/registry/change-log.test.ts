@@ -70,7 +70,7 @@ describe("the log of changes", () => {
 
   it("takes no change that is read again", () => {
     const registry = changed(6, 2);
-    registry.beginSweep(0);
+    registry.beginScan(0);
     registry.apply(storedRemoval(NAMES, 3, "w-9"));
     expect(registry.log.since(0)).toHaveLength(6);
   });

@@ -21,7 +21,7 @@ export class RegistryMetrics {
   /** Makes the series. */
   begin(): void {
     for (const reason of ROW_REASONS) {
-      this.#out.add({ kind: "gauge", name: NOW, value: 0, labels: { reason } });
+      this.#out.gauge(NOW, 0, { reason });
       this.#out.count(SEEN, { reason }, 0);
     }
   }
@@ -39,23 +39,17 @@ export class RegistryMetrics {
   /** Sets the number of rows by reason. */
   publish(): void {
     for (const reason of ROW_REASONS) {
-      const value = this.#registry.indexes.refusedRows(reason);
-      this.#out.add({ kind: "gauge", name: NOW, value, labels: { reason } });
+      this.#out.gauge(NOW, this.#registry.indexes.refusedRows(reason), { reason });
     }
   }
 
   /** Sets the gauges that are measured from time to time. */
   measure(watches: number): void {
-    const values: Readonly<Record<string, number>> = {
-      ringwall_registry_workloads: this.#registry.size,
-      ringwall_registry_revision: this.#registry.revision,
-      ringwall_registry_unreadable: this.#registry.unreadable,
-      ringwall_registry_foreign_keys: this.#registry.foreign,
-      ringwall_registrar_watches: watches,
-      ringwall_contested_addresses: this.#registry.indexes.addresses.shared.size,
-    };
-    for (const [name, value] of Object.entries(values)) {
-      this.#out.add({ kind: "gauge", name, value });
-    }
+    this.#out.gauge("ringwall_registry_workloads", this.#registry.size);
+    this.#out.gauge("ringwall_registry_revision", this.#registry.revision);
+    this.#out.gauge("ringwall_registry_unreadable", this.#registry.unreadable);
+    this.#out.gauge("ringwall_registry_foreign_keys", this.#registry.foreign);
+    this.#out.gauge("ringwall_registrar_watches", watches);
+    this.#out.gauge("ringwall_contested_addresses", this.#registry.indexes.addresses.shared.size);
   }
 }

@@ -85,10 +85,10 @@ describe("the fold of REGISTRY", () => {
     for (const [index, id] of ["a", "b", "c"].entries()) {
       fold.apply(storedRecord(NAMES, index + 1, { id }));
     }
-    fold.beginSweep(0);
+    fold.beginScan(0);
     fold.apply(storedRecord(NAMES, 1, { id: "a" }));
     fold.apply(storedRecord(NAMES, 9, { id: "c" }));
-    expect(fold.endSweep(8).map((change) => change.id)).toEqual(["b"]);
+    expect(fold.endScan(8).map((change) => change.id)).toEqual(["b"]);
     expect(fold.indexes.ids.all()).toEqual(["a", "c"]);
   });
 
@@ -98,9 +98,9 @@ describe("the fold of REGISTRY", () => {
   ])("knows that a stream is not the one that was read when it %s", (_what, records) => {
     const fold = registry();
     fold.apply(storedRecord(NAMES, 9, { id: "a" }));
-    fold.beginSweep(0);
+    fold.beginScan(0);
     for (const record of records) fold.apply(record);
-    fold.endSweep(6);
+    fold.endScan(6);
     expect(fold.contradiction).toContain("a was at 9");
     fold.reset();
     expect(fold.contradiction).toBeUndefined();
@@ -108,10 +108,10 @@ describe("the fold of REGISTRY", () => {
 
   it("answers resumes only from where no removal can have been missed", () => {
     const fold = registry();
-    fold.beginSweep(10 * DAY_MS);
+    fold.beginScan(10 * DAY_MS);
     fold.apply({ ...storedRecord(NAMES, 3, { id: "old" }), timeUnixMs: DAY_MS });
     fold.apply({ ...storedRecord(NAMES, 7, { id: "new" }), timeUnixMs: 10 * DAY_MS - 1_000 });
-    fold.endSweep(8);
+    fold.endScan(8);
     expect(fold.log.since(5)).toBeUndefined();
     expect(fold.log.since(6)).toMatchObject([{ id: "new", sequence: 7 }]);
   });

@@ -56,7 +56,7 @@ export class Registry {
   #foreign = 0;
   #life = 0;
   #revision = 0;
-  #sweep: Sweep | undefined;
+  #scan: StreamScan | undefined;
   #contradiction: string | undefined;
 
   constructor(names: Names) {
@@ -123,30 +123,30 @@ export class Registry {
       this.#foreign += 1;
       return undefined;
     }
-    this.#sweep?.note(stored);
+    this.#scan?.note(stored);
     const { partition } = key;
     this.#fences[partition] = Math.max(this.fence(partition), stored.sequence);
     if (key.kind === "owner") {
       this.#applyOwner(partition, stored);
       return { partition, change: undefined };
     }
-    this.#sweep?.seen.add(key.id);
+    this.#scan?.seen.add(key.id);
     return { partition, change: this.#applyWorkload(key, stored, own?.record) };
   }
 
-  /** Begins to read the whole stream; `endSweep` removes what was not seen. */
-  beginSweep(wallMs: number): void {
-    this.#sweep = new Sweep(wallMs - MARKER_SURE_MS);
+  /** Begins to read the whole stream; `endScan` removes what was not seen. */
+  beginScan(wallMs: number): void {
+    this.#scan = new StreamScan(wallMs - MARKER_SURE_MS);
   }
 
   /** Ends the reading at `sequence` and removes what is no longer stored. */
-  endSweep(sequence: number): RegistryChange[] {
-    const sweep = this.#sweep;
-    this.#sweep = undefined;
+  endScan(sequence: number): RegistryChange[] {
+    const scan = this.#scan;
+    this.#scan = undefined;
     this.#revision = Math.max(this.#revision, sequence);
-    if (sweep === undefined) return [];
-    this.log.raise(sweep.floor(sequence), sequence);
-    const unseen = [...this.#workloads.values()].filter(({ record }) => !sweep.seen.has(record.id));
+    if (scan === undefined) return [];
+    this.log.raise(scan.floor(sequence), sequence);
+    const unseen = [...this.#workloads.values()].filter(({ record }) => !scan.seen.has(record.id));
     const [stray] = unseen.filter((each) => each.sequence > sequence);
     if (stray !== undefined) {
       this.#contradiction ??= `${stray.record.id} was at ${stray.sequence}, the stream ends at ${sequence}`;
@@ -172,7 +172,7 @@ export class Registry {
     this.#foreign = 0;
     this.#life += 1;
     this.#revision = 0;
-    this.#sweep = undefined;
+    this.#scan = undefined;
     this.#contradiction = undefined;
   }
 
@@ -184,7 +184,7 @@ export class Registry {
     const before = this.#workloads.get(id);
     if (before !== undefined && before.sequence >= stored.sequence) {
       // A reading of the whole stream gives each key's last value: nothing newer can be known.
-      if (this.#sweep !== undefined && before.sequence > stored.sequence) {
+      if (this.#scan !== undefined && before.sequence > stored.sequence) {
         this.#contradiction ??= `${id} was at ${before.sequence}, it is at ${stored.sequence}`;
       }
       return undefined;
@@ -235,13 +235,13 @@ export class Registry {
     const former = labels && rows && { id, labels, rows };
     this.log.push({ id, sequence, removes: after === undefined, former });
     // While the stream is read as a whole nothing is known of what was in between.
-    if (this.#sweep !== undefined) this.log.raise(0, sequence);
+    if (this.#scan !== undefined) this.log.raise(0, sequence);
     return change;
   }
 }
 
 /** One reading of the whole stream. */
-class Sweep {
+class StreamScan {
   readonly seen = new Set<string>();
   readonly #recentFromUnixMs: number;
   #firstRecent: number | undefined;

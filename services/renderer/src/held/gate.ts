@@ -125,7 +125,7 @@ export class Gate {
     if (reason === this.#said || passing) return;
     this.#said = reason;
     const isHeld = reason.startsWith("held");
-    outbox.add({ kind: "ready", ready: reason === "", reason: reason || undefined });
+    outbox.readiness(reason);
     outbox.gauge("ringwall_held", isHeld ? 1 : 0);
     if (isHeld) outbox.log("warn", reason);
   }

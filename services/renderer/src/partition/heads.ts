@@ -1,4 +1,4 @@
-import { PARTITIONS, partitionOf } from "@ringwall/logs";
+import { ALL_PARTITIONS, partitionOf } from "@ringwall/logs";
 import type { BodyChanges, Head } from "@ringwall/render";
 import type { Inputs } from "@ringwall/wire";
 
@@ -7,10 +7,7 @@ const MANY = 8;
 
 /** What the last flush left of every workload, by partition, and what it was computed from. */
 export class Heads {
-  readonly #partitions: readonly Map<string, Head>[] = Array.from(
-    { length: PARTITIONS },
-    () => new Map(),
-  );
+  readonly #partitions = ALL_PARTITIONS.map(() => new Map<string, Head>());
   /** Partitions of a class's workloads, each a SHA-256: the engine names them by the same list again. */
   readonly #spread = new WeakMap<readonly string[], readonly number[]>();
   #inputs: Inputs | undefined;

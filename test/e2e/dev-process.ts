@@ -4,6 +4,7 @@ import { createInterface } from "node:readline";
 import { eventually } from "@ringwall/testkit";
 import { leakedSecrets } from "../telemetry/leaked-secrets.ts";
 import { type CommandOutcome, cleanEnvironment, MAIN, ROOT, runCommand } from "./command.ts";
+import { OtherRelease } from "./other-release.ts";
 
 /** One line that `ringwall dev --json` writes. */
 interface DevEvent {
@@ -27,6 +28,8 @@ export interface DevWorkload {
 
 /** Each service as its own process, as large installations run them; otherwise all in one. */
 export const SEPARATE = process.env.RINGWALL_E2E_SEPARATE === "1";
+/** A checkout of which one more instance of each service runs beside, as during an upgrade. */
+const BESIDE = process.env.RINGWALL_E2E_BESIDE;
 const START_DEADLINE_MS = 90_000;
 const RESTART_DEADLINE_MS = 90_000;
 
@@ -43,11 +46,13 @@ export class DevProcess {
   readonly #child: ChildProcess;
   readonly #ended: Promise<number>;
   readonly #stateDir: string;
+  readonly #other: OtherRelease | undefined;
   #stderr = "";
   #last: DevEvent | undefined;
 
   constructor(stateDir: string, port: number, isSeparate = SEPARATE) {
     this.#stateDir = stateDir;
+    this.#other = BESIDE === undefined ? undefined : new OtherRelease(BESIDE, stateDir, port);
     this.serverKeys = join(stateDir, "keys", "nats");
     this.reach = ["--context", join(stateDir, "keys", "admin")];
     const args = [
@@ -98,6 +103,7 @@ export class DevProcess {
 
   /** Waits until every workload is SYNCED. */
   async synced(): Promise<void> {
+    await this.#other?.serves(START_DEADLINE_MS);
     await this.shows("all SYNCED", (all) => all.every(({ state }) => state === "SYNCED"));
   }
 
@@ -130,6 +136,7 @@ export class DevProcess {
   /** Ends it as Ctrl-C does; gives the exit code. Fails if a secret stands where others can read it. */
   async stop(): Promise<number> {
     const leaked = await leakedSecrets(this.#stateDir, [...this.pids.values()]);
+    await this.#other?.stop();
     this.#child.kill("SIGINT");
     const code = await this.#ended;
     if (leaked.length > 0) throw new Error(`secrets can be read in ${leaked.join(", ")}`);
@@ -139,6 +146,8 @@ export class DevProcess {
   #take(event: DevEvent): void {
     if (event.event === "process" && event.name !== undefined && event.pid !== undefined) {
       this.pids.set(event.name, event.pid);
+      // The keys are made by now.
+      this.#other?.start();
     } else if (event.event === "state") {
       this.#last = event;
     } else if (event.text !== undefined) {

@@ -13,6 +13,8 @@ const ANSWER_MS = 2000;
 export interface ServiceProcessOptions {
   /** Folder of the service below `services`. */
   readonly service: string;
+  /** The checkout that it runs from; default this one. */
+  readonly root?: string;
   readonly name: string;
   readonly args: readonly string[];
   /** True if each life is another instance, as it is when nobody names them. */
@@ -57,7 +59,7 @@ export class ServiceProcess {
     this.#lives += 1;
     const instance = isInstance === true ? ["--instance", `${this.name}-${this.#lives}`] : [];
     const log = openSync(logFile, "a");
-    const main = join(ROOT, "services", service, "src", "main.ts");
+    const main = join(this.#options.root ?? ROOT, "services", service, "src", "main.ts");
     const health = ["--http-port", String(httpPort), "--http-host", "127.0.0.1"];
     const child = spawn(
       process.execPath,

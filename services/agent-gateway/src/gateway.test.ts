@@ -229,3 +229,19 @@ describe("content", () => {
     expect(bench.push().body.case).toBe("snapshot");
   });
 });
+
+describe("a gateway that has not read its logs yet", () => {
+  it("leaves questions about delivery to the others, instead of telling of version 0", () => {
+    const bench = new Bench();
+    const asked = () =>
+      bench.effects.flatMap((effect) =>
+        effect.kind === "listen" && effect.queue !== undefined && effect.subject.includes(".api.")
+          ? [effect.subject]
+          : [],
+      );
+    bench.step({ kind: "start" });
+    expect(asked()).toEqual([]);
+    bench.read();
+    expect(asked()).toContain("rw.api.status.list");
+  });
+});

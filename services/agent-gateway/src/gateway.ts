@@ -1,5 +1,5 @@
 import { Context, type Effect, type Message, type Moment, Outbox } from "@ringwall/actor";
-import type { ServiceEnv, ServiceReducer } from "@ringwall/bus";
+import type { Operations, ServiceEnv, ServiceReducer } from "@ringwall/bus";
 import { isBelow } from "@ringwall/logs";
 import { Content } from "./content/content.ts";
 import type { GatewayContext } from "./context.ts";
@@ -36,6 +36,7 @@ class Gateway implements ServiceReducer {
   readonly #sessions: Sessions;
   readonly #events: VersionEvents;
   readonly #hellos: HelloListener;
+  readonly #operations: Operations;
   /** What begins to work when the service starts. */
   readonly #parts: readonly { start(): void }[];
   #moment: Moment = { wallMs: 0, monotonicMs: 0, random: () => 0 };
@@ -73,7 +74,7 @@ class Gateway implements ServiceReducer {
     const inbox = new AgentInbox({ context, logs, speakers, others, events, ...sessions });
     const unanswered = new UnansweredHellos();
     const queries = new Queries({ context, logs, others, heads, ...sessions });
-    const operations = createOperations(context, queries, events);
+    this.#operations = createOperations(context, queries, events);
     this.#context = context;
     this.#logs = logs;
     this.#sessions = sessions;
@@ -89,7 +90,6 @@ class Gateway implements ServiceReducer {
       this.#hellos,
       new Joins(context),
       new Attendance(context, logs, sessions),
-      { start: () => operations.open() },
       events.server,
       new Gauges({ context, logs, content, ...sessions }),
     ];
@@ -103,6 +103,8 @@ class Gateway implements ServiceReducer {
     this.#sessions.queue.work();
     this.#events.send();
     const { loading, held } = this.#logs;
+    // Of a log that is half read, versions would be missing from what it tells.
+    if (loading === "") this.#operations.open();
     outbox.readiness(loading || (held && `held: ${held}`));
     return outbox.takeEffects();
   }

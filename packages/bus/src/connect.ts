@@ -14,7 +14,7 @@ import { BusError } from "./errors.ts";
 import { connect } from "./transport.ts";
 
 /** Oldest server whose streams have all that the topology needs. */
-const OLDEST_SERVER = [2, 12] as const;
+const OLDEST_SERVER = "2.12";
 const RETRY_MS = 500;
 const CONNECT_TIMEOUT_MS = 5000;
 const API_TIMEOUT_MS = 5000;
@@ -302,15 +302,14 @@ function readKeys(keys: Keys): Login {
   }
 }
 
+/** True if the server is of this release or a later one. */
+export function isAtLeast(nc: NatsConnection, release: string): boolean {
+  return (nc.info?.version ?? "0").localeCompare(release, "en", { numeric: true }) >= 0;
+}
+
 function checkServer(nc: NatsConnection): void {
-  const version = nc.info?.version ?? "0.0.0";
-  const [major = 0, minor = 0] = version.split(".").map(Number);
-  const [oldestMajor, oldestMinor] = OLDEST_SERVER;
-  if (major < oldestMajor || (major === oldestMajor && minor < oldestMinor)) {
-    void nc.close();
-    throw new BusError(
-      "server-too-old",
-      `nats-server is ${version}; ${oldestMajor}.${oldestMinor} or newer is needed`,
-    );
-  }
+  if (isAtLeast(nc, OLDEST_SERVER)) return;
+  void nc.close();
+  const message = `nats-server is ${nc.info?.version}; ${OLDEST_SERVER} or newer is needed`;
+  throw new BusError("server-too-old", message);
 }

@@ -1,11 +1,13 @@
 import { DiscardPolicy } from "@nats-io/jetstream";
 import type { Outcome } from "@ringwall/actor";
 import { readRoot } from "@ringwall/keys";
+import { ALL_PARTITIONS } from "@ringwall/logs";
 import { eventually, type NatsServer, startNats, testKeys } from "@ringwall/test-server";
 import { afterEach, describe, expect, it } from "vitest";
 import { append } from "./driver/append.ts";
 import { type Bus, connectBus, ensureTopology, pushAccounts } from "./index.ts";
 import { StoreWatch } from "./store-watch.ts";
+import { scriptActor } from "./testing/script-actor.ts";
 
 const MIB = 2 ** 20;
 const WRITE_BYTES = 100_000;
@@ -63,6 +65,29 @@ describe("a write that finds no room", () => {
     expect(answer.code).toBe("full");
     expect(answer.detail).toContain(code);
     expect(watch.problems).toEqual([expect.stringMatching(/^rw-BLOBS takes no writes: \w+/)]);
+  });
+
+  it.each([
+    ["the server", { jetstream: "max_file_store: 3MB" }, undefined],
+    ["the account", {}, 3 * MIB],
+  ])("in %s is not said to be stored with others that fit", async (_, options, limit) => {
+    await connect(options, limit);
+    const { actor, run, seen } = await scriptActor(bus);
+    for (const partition of ALL_PARTITIONS) {
+      const payload = new Uint8Array(partition % 8 === 3 ? 5 * WRITE_BYTES : 1);
+      const fenced = { expect: { sequence: 0 }, write: `a:${partition}`, tag: `${partition}` };
+      const subject = bus.names.version(partition);
+      run({ kind: "append", stream: "VERSIONS", subject, payload, ...fenced });
+    }
+    const answers = () => seen.filter((message) => "tag" in message);
+    await eventually("all answers", () => answers().length === 64);
+    await actor.stop(500);
+    expect(answers()).toContainEqual(expect.objectContaining({ code: "full" }));
+    expect(answers()).toContainEqual(expect.objectContaining({ kind: "appended" }));
+    for (const { tag, sequence } of answers().filter((each) => each.kind === "appended")) {
+      const stored = await bus.jsm.streams.getMessage("rw-VERSIONS", { seq: sequence });
+      expect(stored?.subject).toBe(bus.names.version(Number(tag)));
+    }
   });
 
   it("in one stream is told until there is room again, though nobody writes", async () => {

@@ -57,7 +57,7 @@ export interface StreamSettings {
   readonly deny_delete: boolean;
   readonly deny_purge: boolean;
   readonly allow_msg_ttl?: boolean;
-  /** Many records can be stored as one batch, for which the server syncs once. */
+  /** Many records can be stored at once, all of them or none. */
   readonly allow_atomic?: boolean;
   readonly persist_mode?: "async";
   readonly metadata: Record<string, string>;

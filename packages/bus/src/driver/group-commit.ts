@@ -1,10 +1,12 @@
 import type { AppendEffect } from "@ringwall/actor";
 import { type StreamSettings, streamSettings } from "@ringwall/logs";
-import type { Bus } from "../connect.ts";
+import { type Bus, isAtLeast } from "../connect.ts";
 import { appendTogether } from "./append.ts";
 
-/** Appends from which on a batch pays: 17 synced ones take as long as a batch, 64 over three times. */
+/** Fewest appends that are sent together: an atomic batch takes as long as 17 synced ones. */
 const GROUP_LEAST = 20;
+/** Older servers sync each record of a batch, and may acknowledge one of which a record has failed. */
+const GROUPING_SERVER = "2.15";
 
 interface Member {
   readonly effect: AppendEffect;
@@ -12,8 +14,8 @@ interface Member {
 }
 
 /**
- * Stores the fenced appends that one turn has for a stream as one batch, for which the server syncs
- * once: a wide change writes to all 64 partitions. Each keeps its fence. Where that fails, for whatever
+ * Stores the fenced appends that one turn has for a stream as one atomic batch, which the server
+ * syncs once: a wide change writes to all 64 partitions. Each keeps its fence. Where that fails, for whatever
  * reason, each is sent by itself, and its fence tells whether it is stored already.
  */
 export class GroupCommit {
@@ -29,6 +31,7 @@ export class GroupCommit {
   /** Where it was stored together with others; undefined if it has to be sent by itself. */
   store(effect: AppendEffect): Promise<number | undefined> | undefined {
     const { stream, expect, once, before } = effect;
+    // What may be sent only once could not be sent by itself afterwards.
     if (!expect || once || before || !this.#settings.get(stream)?.allow_atomic) return undefined;
     const group = this.#groups.get(stream) ?? [];
     this.#groups.set(stream, group);
@@ -39,7 +42,10 @@ export class GroupCommit {
   async #send(stream: string, group: readonly Member[]): Promise<void> {
     this.#groups.delete(stream);
     const effects = group.map(({ effect }) => effect);
-    const first = group.length < GROUP_LEAST ? undefined : await appendTogether(this.#bus, effects);
+    const pays = group.length >= GROUP_LEAST && isAtLeast(this.#bus.nc, GROUPING_SERVER);
+    const first = pays
+      ? await appendTogether(this.#bus, effects).catch(() => undefined)
+      : undefined;
     for (const [place, { resolve }] of group.entries()) resolve(first && first + place);
   }
 }

@@ -195,10 +195,25 @@ describe("fenced appends of one turn", () => {
 
   const refused = (answers: readonly Message[]) => answers.filter(({ kind }) => kind === "failed");
 
-  it("are stored as one batch", async () => {
+  /** What the server says that it is; every release that is let in takes batches. */
+  const claim = (version: string) => Object.assign(bus.nc.info ?? {}, { version });
+  beforeEach(() => void claim("2.15.0"));
+
+  it.each([
+    ["2.14.10", 0],
+    ["2.15.0-RC.1", 1],
+    ["3.0.0", 1],
+  ])("are stored by a server %s in %i atomic batches", async (release, count) => {
+    claim(release);
     const answers = await appendToAll("r");
     expect(refused(answers)).toEqual([]);
-    expect(await batchesOf(answers)).toHaveLength(1);
+    expect(await batchesOf(answers)).toHaveLength(count);
+  });
+
+  it("fail each by itself where one can't be sent", async () => {
+    a.run({ ...append("bad", "x", 0, 64), trace: "two\nlines" } as Effect);
+    expect(refused(await appendToAll("r"))).toEqual([]);
+    expect(await answer("bad")).toMatchObject({ kind: "failed", code: "unavailable" });
   });
 
   it.each([0, 31, 63])("keep a fence each: only that of partition %i is lost", async (lost) => {

@@ -177,18 +177,15 @@ export class NatsDriver implements Driver {
       return;
     }
     // The chain waits until the server has read it all, so a slow server slows its writers down.
-    this.#flush ??= this.#flushAll()
-      .catch(() => undefined)
-      .finally(() => {
-        this.#unflushedBytes = 0;
-        this.#flush = undefined;
-      });
+    this.#flush ??= this.#flushAll();
     void this.#flush.then(() => done(DONE));
   }
 
   async #flushAll(): Promise<void> {
     const { bus, agents } = this.#parts;
-    await Promise.all([bus.nc.flush(), agents?.nc.flush()]);
+    await Promise.all([bus.nc.flush(), agents?.nc.flush()]).catch(() => undefined);
+    this.#unflushedBytes = 0;
+    this.#flush = undefined;
   }
 
   async #request(effect: RequestEffect): Promise<Outcome> {

@@ -144,6 +144,17 @@ kernelSuite("sets of peers", () => {
     expect(await server.backend.drift(both)).toEqual({ repaired: 0, detail: "" });
   });
 
+  it("reads its rules back beside somebody's table of the family arp", async () => {
+    await server.nft("add table arp theirs; add chain arp theirs c; add rule arp theirs c counter");
+    const rule = { id: "81/tcp", to: "tcp 81", from: ["10.2.3.4/32"] };
+    await server.enforce(enforced([{ ...rule, id: "80/tcp", to: "tcp 80" }]));
+    const policy = enforced([rule]);
+    expect(await server.enforce(policy)).toBe(RULES);
+    expect(await server.backend.drift(policy)).toEqual({ repaired: 0, detail: "" });
+    expect([...(await server.counters()).rulePackets.keys()]).toEqual(["81/tcp"]);
+    await server.nft("delete", "table", "arp", "theirs");
+  });
+
   it("falls back to one whole load when the live set is not what it should be", async () => {
     await peers("10.2.3.4/32", "10.2.3.5/32");
     const [set = ""] = /r\d+_hosts4/.exec(await server.nft("list", "sets")) ?? [];

@@ -83,7 +83,7 @@ interface Plan {
 
 /**
  * Enforces in the kernel: one table `inet ringwall`, of which one transaction changes what differs, or
- * replaces all of it. No other table is read or touched.
+ * replaces all of it. No other table is touched.
  */
 export class NftablesBackend implements EnforcementBackend {
   readonly name = "nftables";

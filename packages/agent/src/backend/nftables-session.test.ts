@@ -84,7 +84,7 @@ describe("NftSession", () => {
     expect(next).not.toBe(first);
   });
 
-  it("takes no listing of a line for its last one", async () => {
+  it("gives only the listing of a line's last command", async () => {
     session = open("state", "list");
     expect(await session.list("list one ; list two")).toBe('{"of": 2}\n');
     expect(await session.list("list one ; list half")).toBeUndefined();

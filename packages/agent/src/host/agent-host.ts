@@ -132,6 +132,7 @@ export class AgentHost {
   async stop(): Promise<void> {
     const agents = [...this.#agents.values()];
     this.#agents.clear();
+    for (const connection of this.#connections) connection.agents.clear();
     await Promise.all(agents.map((agent) => agent.stop()));
   }
 

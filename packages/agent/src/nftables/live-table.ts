@@ -34,7 +34,7 @@ export interface LiveTable {
 
 /**
  * Lists the table, with `-t` without the members of its sets. nft 1.0 fetches those all the same, 0.2 s for
- * 60,000, unless a ruleset is listed, too: hence one that is empty on nearly every host.
+ * 60,000, unless a ruleset is listed, too: hence one that is empty on nearly every host, and is passed over.
  */
 export const LIST_TERSELY = `list ruleset arp ; list table ${TABLE}`;
 

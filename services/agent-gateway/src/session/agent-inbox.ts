@@ -25,7 +25,10 @@ import type { Sessions } from "./sessions.ts";
 import type { Speaker, Speakers } from "./speakers.ts";
 import { pointOf, type Settled, Sync } from "./sync.ts";
 
-/** A Hello that is repeated within this time has been answered: in a storm it waits behind all others. */
+/**
+ * A Hello that is repeated within this time has been answered: in a storm it waits behind all others. If the
+ * answer was lost, a later repeat counts, within 11 s.
+ */
 const REPEAT_MS = 3000;
 
 /** What the inbox works with. */

@@ -32,15 +32,18 @@ export function randomChange(configuration: Configuration, chance: Chance): Shop
     };
   };
   const [role = "web", other = "api"] = chance.shuffled(ROLES);
-  const entries: EntrySpec[] = [{ protocol: "tcp", ports: [PORTS[chance.below(5)] ?? "22"] }];
+  const port = PORTS[chance.below(5)] ?? "22";
+  const entries: EntrySpec[] = [{ protocol: "tcp", ports: [port] }];
   const cidr = CIDRS[chance.below(4)] ?? "::/0";
+  const added = { name: `for-${cidr}-${port}`, peers: [{ cidr }], entries };
   switch (chance.below(6)) {
     case 0:
       return edit("switch", (ruleset) => ({ ...ruleset, enabled: ruleset.enabled === false }));
     case 1:
       return edit(`let ${cidr} into`, (ruleset) => ({
         ...ruleset,
-        rules: [...ruleset.rules, { name: `for-${cidr}`, peers: [{ cidr }], entries }],
+        // Admission refuses two rules of one name.
+        rules: [...ruleset.rules.filter((rule) => rule.name !== added.name), added],
       }));
     case 2:
       return edit("drop the first rule of", (ruleset) => ({

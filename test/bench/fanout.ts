@@ -87,6 +87,7 @@ async function sessions(stage: Stage): Promise<void> {
   report({
     ...{ bench: "fanout", case: "idle session", unit: "KiB", sessions: AGENTS },
     value: round(grown / AGENTS / 1024),
+    heap: round((after.heapUsed - before.heapUsed) / AGENTS / 1024),
     rss: round((after.rss - before.rss) / AGENTS / 1024),
     must: 10,
     goal: 4,

@@ -110,7 +110,8 @@ class Stream {
       });
     }
     const frame = this.#frames.shift();
-    if (frame !== undefined && this.#frames.length === 0) void this.#grant();
+    // Each grant is a request: one for half a window keeps the server from waiting.
+    if (frame !== undefined && Number(frame.seq) % (WINDOW_FRAMES / 2) === 0) void this.#grant();
     return frame;
   }
 

@@ -76,6 +76,8 @@ export function isCanonicalIpv4(text: string): boolean {
     if (digit === -2 && dots < 3) {
       dots++;
     } else if (digit === -1 && dots === 3) {
+      // Nearly all peers are hosts.
+      if (i + 3 === text.length && text[i + 1] === "3" && text[i + 2] === "2") return true;
       return isMasked(address, parseLength(text, i + 1, 32));
     } else {
       return false;

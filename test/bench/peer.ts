@@ -84,13 +84,13 @@ async function measure(stage: Processes, { affected, make }: Change, round: numb
   const { times } = await stage.fleet.expect({ kind: "expect-acks", count: affected });
   // This process uses more for looking at the others than for the change.
   const others = new Map([...pids(stage)].filter(([name]) => name !== "operator"));
-  const before = await cpuMs(others);
+  const before = cpuMs(others);
   const sinceMs = unixMs();
   await make(stage.plane.operator, round);
   const commit = hundredths(unixMs() - sinceMs);
   const hv = hundredths(Math.max(...(await times)) - sinceMs);
   await setTimeout(SETTLE_MS);
-  const used = Object.entries(cpuBetween(before, await cpuMs(others)));
+  const used = Object.entries(cpuBetween(before, cpuMs(others)));
   const cpu = Object.fromEntries(used.map(([name, ms]) => [name, hundredths(ms)]));
   return { unit: "ms", affected, commit, hv, cpu };
 }

@@ -1,33 +1,40 @@
-import { readdir, readFile } from "node:fs/promises";
+import { readdirSync, readFileSync } from "node:fs";
 
 /** CPU milliseconds by process. */
 export type CpuUse = Readonly<Record<string, number>>;
 
 /**
  * CPU milliseconds that processes have used so far, by name; 0 where there is no /proc. "nft" is what
- * the agents have started.
+ * the agents have started. It is read without threads and their buffers: collecting those would take a core
+ * from what is timed next.
  */
-export async function cpuMs(
-  pids: ReadonlyMap<string, number | undefined>,
-): Promise<ReadonlyMap<string, number>> {
+export function cpuMs(pids: ReadonlyMap<string, number | undefined>): ReadonlyMap<string, number> {
   const used = new Map<string, number>();
-  for (const [name, pid] of pids) used.set(name, await cpuOf(`${pid}`));
+  for (const [name, pid] of pids) used.set(name, cpuOf(`${pid}`));
   const agents = pids.get("agents");
-  for (const child of (await text(`/proc/${agents}/task/${agents}/children`)).split(" ")) {
-    if (child !== "") used.set("nft", (used.get("nft") ?? 0) + (await cpuOf(child)));
+  for (const child of text(`/proc/${agents}/task/${agents}/children`).split(" ")) {
+    if (child !== "") used.set("nft", (used.get("nft") ?? 0) + cpuOf(child));
   }
   return used;
 }
 
 /** The scheduler counts nanoseconds for each thread; `stat` has only hundredths of a second. */
-async function cpuOf(pid: string): Promise<number> {
-  const tasks = await readdir(`/proc/${pid}/task`).catch(() => []);
-  const lines = await Promise.all(tasks.map((task) => text(`/proc/${pid}/task/${task}/schedstat`)));
+function cpuOf(pid: string): number {
+  const tasks = unlessGone(() => readdirSync(`/proc/${pid}/task`)) ?? [];
+  const lines = tasks.map((task) => text(`/proc/${pid}/task/${task}/schedstat`));
   return lines.reduce((sum, line) => sum + Number(line.split(" ")[0]) / 1e6, 0);
 }
 
-function text(path: string): Promise<string> {
-  return readFile(path, "utf8").catch(() => "");
+function text(path: string): string {
+  return unlessGone(() => readFileSync(path, "utf8")) ?? "";
+}
+
+function unlessGone<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
 }
 
 /** The mean of several uses. */

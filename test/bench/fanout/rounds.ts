@@ -11,9 +11,9 @@ export class Rounds {
     pids: ReadonlyMap<string, number | undefined>,
     round: () => Promise<Spread>,
   ): Promise<void> {
-    const before = await cpuMs(pids);
+    const before = cpuMs(pids);
     this.#spreads.push(await round());
-    this.#used.push(cpuBetween(before, await cpuMs(pids)));
+    this.#used.push(cpuBetween(before, cpuMs(pids)));
   }
 
   /** The round in the middle, by its slowest agent. */

@@ -5,6 +5,7 @@ import { compileInbound, type Former } from "./inbound.ts";
 import { checkPort, inexpressible } from "./inexpressible.ts";
 import { L4 } from "./l4-protocol.ts";
 import { ADDRESSED_CHAIN, ADDRESSED_HERE, JUDGED_NOW, JUDGED_RULES } from "./labels.ts";
+import { madeOnce } from "./made-once.ts";
 import { compileOutbound } from "./outbound.ts";
 import { DIALLED_PORT } from "./published.ts";
 import {
@@ -37,6 +38,11 @@ const DENIED_SIZE = 4096;
 /** Mark of packets that enforced mode would deny. */
 const WOULD_DENY_MARK = "0x72770001";
 
+const FLOW_SETS = [...deniedSets(), ...cutSets()];
+
+const outboundOf = madeOnce(compileOutbound);
+const chainsByMode = madeOnce((_: CompileOptions) => new Map<EnforcementMode, readonly Chain[]>());
+
 /**
  * Compiles a policy; beside a former one, rules that go on keep their sets. Throws AgentError
  * `policy-not-expressible` on a mode, peer, port, protocol or endpoint that can't be written as a
@@ -48,18 +54,17 @@ export function compileRuleset(
   former?: Former,
 ): Ruleset {
   const inbound = compileInbound(policy.inboundRules, former);
-  const outbound = compileOutbound(policy.outboundRoutes);
+  const outbound = outboundOf(policy.outboundRoutes);
   const body = bodyDigest(policy);
   return {
     body,
     addressSets: [...inbound.addressSets, ...outbound.addressSets],
-    flowSets: [...deniedSets(), ...cutSets()],
+    flowSets: FLOW_SETS,
     chains: [
       { name: `${BODY_CHAIN}${body}`, hook: "", rules: [] },
       { name: ALLOW_CHAIN, hook: "", rules: inbound.rules },
       { name: ALLOW_PUBLISHED_CHAIN, hook: "", rules: inbound.publishedRules },
-      inputChain(policy.mode, options),
-      ...publishedChains(policy.mode, options),
+      ...chainsOfMode(policy.mode, options),
       ...outbound.chains,
     ],
     allowed: inbound.allowed,
@@ -76,6 +81,14 @@ export function compileNftables(
   options: CompileOptions,
 ): string {
   return fullScript(compileRuleset(policy, options));
+}
+
+/** The chains around the rules: no policy has a say in them but by its mode. */
+function chainsOfMode(mode: EnforcementMode, options: CompileOptions): readonly Chain[] {
+  const known = chainsByMode(options);
+  const chains = known.get(mode) ?? [inputChain(mode, options), ...publishedChains(mode, options)];
+  known.set(mode, chains);
+  return chains;
 }
 
 /** The modes differ in the last rule only. */

@@ -2,6 +2,7 @@ import { Protocol, type ResolvedRule } from "@ringwall/wire";
 import { commentOf } from "./comment.ts";
 import { inexpressible } from "./inexpressible.ts";
 import { L4 } from "./l4-protocol.ts";
+import { madeOnce } from "./made-once.ts";
 import { peerCover } from "./peer-cover.ts";
 import { portMatch } from "./port-cover.ts";
 import { dialledMatches } from "./published.ts";
@@ -38,6 +39,13 @@ export interface Former {
 
 const NOTHING: Former = { allowed: new Map() };
 
+/** What the lines of a rule say beside the names of its sets. */
+const textsOf = madeOnce((rule: ResolvedRule) => ({
+  comment: commentOf(rule.ruleId),
+  matches: { ip: protocolMatch(rule, "icmp"), ip6: protocolMatch(rule, "ipv6-icmp") },
+  published: publishedMatches(rule),
+}));
+
 /**
  * One nft rule and one set for each family and kind of peer that a rule has. A rule with no peers
  * allows nothing.
@@ -55,18 +63,13 @@ export function compileInbound(
   for (const { number } of before.values()) next = Math.max(next, number + 1);
   for (const rule of inboundRules) {
     const { ruleId, peerCidrs: peers } = rule;
-    const comment = commentOf(ruleId);
+    const { comment, matches, published } = textsOf(rule);
     ruleIds.set(comment, ruleId);
     const known = before.get(ruleId);
     const goesOn = known !== undefined && (keep !== undefined || isSame(known.peers, peers));
     const number = goesOn ? known.number : next++;
     allowed.set(ruleId, { number, peers });
     const cover = peerCover(peers, ruleId, known?.peers);
-    const matches = {
-      ip: protocolMatch(rule, "icmp"),
-      ip6: protocolMatch(rule, "ipv6-icmp"),
-    };
-    const published = publishedMatches(rule);
     for (const { key, family, type, interval } of KINDS) {
       const name = `r${number}_${key}`;
       const elements = cover[key];

@@ -1,3 +1,4 @@
+import { madeOnce } from "./made-once.ts";
 import { type AddressSet, BODY_CHAIN, type Chain, type Ruleset, TABLE } from "./ruleset.ts";
 
 /**
@@ -40,7 +41,7 @@ export function tableScript(
     `table ${TABLE} {`,
     ...addressSets.map((set) => `  ${declaration(set, limit)}`),
     ...flowSets.map((set) => `  ${set}`),
-    ...chains.flatMap(chainLines),
+    ...chains.map(chainText),
     "}",
     "",
   ].join("\n");
@@ -59,18 +60,14 @@ function declaration({ name, type, interval, elements }: AddressSet, limit: numb
   return `set ${name} { typeof ${field};${flags}${list} }`;
 }
 
-function chainLines({ name, hook, rules }: Chain): string[] {
-  return [
-    `  chain ${name} {`,
-    ...(hook === "" ? [] : [`    ${hook}`]),
-    ...rules.map((rule) => `    ${rule}`),
-    "  }",
-  ];
-}
+const chainText = madeOnce(({ name, hook, rules }: Chain) => {
+  const lines = hook === "" ? rules : [hook, ...rules];
+  return `${[`  chain ${name} {`, ...lines].join("\n    ")}\n  }`;
+});
 
 /** What of a ruleset is not the members of its address sets nor its body's digest. */
 export function frameText(ruleset: Ruleset): string {
   const chains = ruleset.chains.filter(({ name }) => !name.startsWith(BODY_CHAIN));
   const sets = ruleset.addressSets.map(({ name, type, interval }) => `${name} ${type} ${interval}`);
-  return [...sets, ...ruleset.flowSets, ...chains.flatMap(chainLines)].join("\n");
+  return [...sets, ...ruleset.flowSets, ...chains.map(chainText)].join("\n");
 }

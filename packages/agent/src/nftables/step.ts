@@ -2,8 +2,15 @@ import type { Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { type CompileOptions, compileRuleset } from "./compile.ts";
 import { type ListDifference, listDifference } from "./list-difference.ts";
-import { type AddressSet, type Chain, DENIED_SETS, type Ruleset, TABLE } from "./ruleset.ts";
-import { frameText, tableScript } from "./script.ts";
+import {
+  type AddressSet,
+  BODY_CHAIN,
+  type Chain,
+  DENIED_SETS,
+  type Ruleset,
+  TABLE,
+} from "./ruleset.ts";
+import { tableScript } from "./script.ts";
 
 /** How one ruleset becomes another at the cost of what differs. */
 export interface Step {
@@ -36,7 +43,7 @@ export function stepTo(
   const { allowed, addressSets } = from;
   const keep = new Set(addressSets.map(({ name }) => name));
   const alike = compileRuleset(policy, options, { allowed, keep });
-  const isOfMembers = frameText(from) === frameText(alike);
+  const isOfMembers = isSameFrame(from, alike);
   // A packet on its way through the former chains still finds its address in the former sets: a set
   // whose members change together with the rules is another set.
   const ruleset = isOfMembers ? alike : compileRuleset(policy, options, { allowed });
@@ -90,10 +97,24 @@ function frameChanges(from: Ruleset, to: Ruleset): string[] {
   ];
 }
 
+/** True if they differ in members of sets and in the body's digest at most. A set's name says its kind. */
+function isSameFrame(from: Ruleset, to: Ruleset): boolean {
+  return (
+    from.addressSets.length === to.addressSets.length &&
+    from.chains.length === to.chains.length &&
+    to.addressSets.every(({ name }, index) => name === from.addressSets[index]?.name) &&
+    to.chains.every(
+      (chain, index) => chain.name.startsWith(BODY_CHAIN) || isSame(from.chains[index], chain),
+    )
+  );
+}
+
 function isSame(before: Chain | undefined, after: Chain): boolean {
   return (
-    before?.rules.length === after.rules.length &&
-    before.rules.every((rule, index) => rule === after.rules[index])
+    before === after ||
+    (before?.name === after.name &&
+      before.rules.length === after.rules.length &&
+      before.rules.every((rule, index) => rule === after.rules[index]))
   );
 }
 

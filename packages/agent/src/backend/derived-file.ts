@@ -1,5 +1,4 @@
-import { mkdir, readFile, rm } from "node:fs/promises";
-import { dirname } from "node:path";
+import { readFile, rm } from "node:fs/promises";
 import { AgentError } from "../errors.ts";
 import { replaceFile } from "../store/durable-file.ts";
 
@@ -15,11 +14,11 @@ export class DerivedFile {
   /** Makes this its content, durably; one that has it is not written. Rejects with `store-unwritable`. */
   async write(text: string): Promise<void> {
     if (text === this.#text) return;
+    const there = this.#text ?? (await readFile(this.#path, "utf8").catch(() => undefined));
+    // A write that fails may have replaced it all the same.
+    this.#text = undefined;
     try {
-      if ((await readFile(this.#path, "utf8").catch(() => undefined)) !== text) {
-        await mkdir(dirname(this.#path), { recursive: true, mode: 0o700 });
-        await replaceFile(this.#path, Buffer.from(text, "utf8"));
-      }
+      if (there !== text) await replaceFile(this.#path, Buffer.from(text, "utf8"));
     } catch (thrown) {
       throw this.#unwritable("written", thrown);
     }

@@ -1,9 +1,20 @@
-import { link, open, rename, rm } from "node:fs/promises";
+import { type FileHandle, link, mkdir, open, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 
-/** Writes `<path>.tmp` and syncs it; nothing else is touched. A part of it is not left behind. */
+// Each call is a trip to another thread, which takes longer than most of what it does there: an
+// acknowledgement waits for as few of them as can be.
+
+/**
+ * Writes `<path>.tmp` and syncs it, in a directory that is made if it is missing; nothing else is touched. A
+ * part of it is not left behind.
+ */
 export async function prepareFile(path: string, bytes: Uint8Array): Promise<void> {
-  const file = await open(`${path}.tmp`, "w", 0o600);
+  const create = () => open(`${path}.tmp`, "w", 0o600);
+  const file = await create().catch(async (thrown: unknown) => {
+    if (!isCode(thrown, "ENOENT")) throw thrown;
+    await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+    return create();
+  });
   try {
     await file.writeFile(bytes);
     await file.sync();
@@ -12,7 +23,7 @@ export async function prepareFile(path: string, bytes: Uint8Array): Promise<void
     await rm(`${path}.tmp`, { force: true }).catch(() => undefined);
     throw thrown;
   } finally {
-    await file.close();
+    release(file);
   }
 }
 
@@ -34,12 +45,13 @@ export async function replaceFile(path: string, bytes: Uint8Array): Promise<void
 
 async function keep(path: string, keepAs: string): Promise<void> {
   const temporary = `${keepAs}.tmp`;
-  await rm(temporary, { force: true });
   try {
     await link(path, temporary);
   } catch (thrown) {
-    if (thrown instanceof Error && "code" in thrown && thrown.code === "ENOENT") return;
-    throw thrown;
+    if (isCode(thrown, "ENOENT")) return;
+    if (!isCode(thrown, "EEXIST")) throw thrown;
+    await rm(temporary);
+    await link(path, temporary);
   }
   await rename(temporary, keepAs);
 }
@@ -49,6 +61,15 @@ async function syncDirectory(path: string): Promise<void> {
   try {
     await directory.sync();
   } finally {
-    await directory.close();
+    release(directory);
   }
+}
+
+/** Whatever could go wrong with what was written, its sync has told. */
+function release(file: FileHandle): void {
+  file.close().catch(() => undefined);
+}
+
+function isCode(thrown: unknown, code: string): boolean {
+  return thrown instanceof Error && "code" in thrown && thrown.code === code;
 }

@@ -42,7 +42,6 @@ export class FileStore implements PolicyStore {
 
   async probe(): Promise<void> {
     await this.#writing(async () => {
-      await mkdir(this.#directory, { recursive: true, mode: 0o700 });
       const path = this.#path("probe");
       await prepareFile(path, Buffer.from("probe"));
       await rm(`${path}.tmp`);
@@ -76,10 +75,7 @@ export class FileStore implements PolicyStore {
   async prepare(record: PolicyRecord): Promise<void> {
     if (record === this.#last || record === this.#prepared) return;
     this.#prepared = undefined;
-    await this.#writing(async () => {
-      await mkdir(this.#directory, { recursive: true, mode: 0o700 });
-      await prepareFile(this.#path(LAST), encodePolicyFile(record));
-    });
+    await this.#writing(() => prepareFile(this.#path(LAST), encodePolicyFile(record)));
     this.#prepared = record;
   }
 

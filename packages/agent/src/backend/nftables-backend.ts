@@ -27,7 +27,8 @@ import type {
 } from "./backend.ts";
 import { DerivedFile } from "./derived-file.ts";
 import { FlowCutter } from "./flow-cutter.ts";
-import { NftMonitor } from "./nftables-monitor.ts";
+import { LoadedFrame } from "./loaded-frame.ts";
+import { type Calm, NftMonitor } from "./nftables-monitor.ts";
 import { nftOnce } from "./nftables-once.ts";
 import { type NftAnswer, NftSession } from "./nftables-session.ts";
 import { RefusalJudge } from "./refusal-judge.ts";
@@ -67,8 +68,7 @@ export const BOOT_FILE = "boot.nft";
 /** What this backend loaded last and how nft prints its chains. */
 interface Installed {
   readonly ruleset: Ruleset;
-  /** Undefined if the table was not as loaded when it was read back. */
-  readonly frame: Promise<string | undefined>;
+  readonly frame: LoadedFrame;
 }
 
 /** How a policy will be put in force. */
@@ -175,7 +175,7 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   async remove(): Promise<void> {
-    await this.#installed?.frame;
+    await this.#installed?.frame.reading;
     const answer = await this.#loader.run(removeScript());
     this.#installed = undefined;
     if (!answer.ok) throw new AgentError("backend-unavailable", answer.words);
@@ -233,7 +233,7 @@ export class NftablesBackend implements EnforcementBackend {
     this.#monitor = undefined;
     this.#checker.close();
     this.#loader.close();
-    void Promise.resolve(this.#installed?.frame).then(() => this.#lister.close());
+    void Promise.resolve(this.#installed?.frame.reading).then(() => this.#lister.close());
   }
 
   /** The plan that was checked, if it still holds. */
@@ -260,8 +260,8 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   async #checkFrame({ ruleset, base }: Plan): Promise<BackendResult> {
-    const frame = frameText(ruleset);
-    if (base !== undefined || this.#checked.includes(frame)) return { ok: true, detail: "" };
+    const frame = base === undefined ? frameText(ruleset) : undefined;
+    if (frame === undefined || this.#checked.includes(frame)) return { ok: true, detail: "" };
     const answer = await this.#checker.run(sampleScript(ruleset, CHECK_SAMPLE));
     if (!answer.ok) return this.#judge.refused(ruleset.body, answer.words.slice(0, DETAIL_LIMIT));
     this.#checked = [...this.#checked, frame].slice(-CHECKED_KEPT);
@@ -270,8 +270,10 @@ export class NftablesBackend implements EnforcementBackend {
 
   async #load(plan: Plan, isFirst = false): Promise<BackendResult> {
     const before = this.#installed;
-    // What was loaded before has to be read back before it is changed.
-    await before?.frame;
+    // Nobody vouches for the table while a large step is not monitored.
+    if (isLarge(plan)) await before?.frame.read(() => this.#readBack(before.ruleset));
+    await before?.frame.reading;
+    const calm = this.#monitor?.calm;
     // Whoever gives no answer may have loaded it or not: then the next load is a whole one.
     this.#installed = undefined;
     let done = plan;
@@ -288,8 +290,9 @@ export class NftablesBackend implements EnforcementBackend {
       return { ok: false, detail: answer.words.slice(0, DETAIL_LIMIT) };
     }
     const { ruleset, base, step } = done;
-    const frame = step?.isOfMembers === true ? base?.frame : undefined;
-    this.#installed = { ruleset, frame: frame ?? this.#readBack(ruleset) };
+    // A frame that is not read yet stands for this one, too, with whatever has happened to the table since.
+    const goesOn = base !== undefined && (step?.isOfMembers || base.frame.reading === undefined);
+    this.#installed = { ruleset, frame: goesOn ? base.frame : this.#newFrame(ruleset, calm) };
     if (step === undefined) return { ok: true, detail: "loaded whole" };
     return { ok: true, detail: step.isOfMembers ? "changed peers" : "changed rules" };
   }
@@ -297,14 +300,13 @@ export class NftablesBackend implements EnforcementBackend {
   /** Loads what was in force; undefined where the host does not take it, so that the next load is whole. */
   async #restore(ruleset: Ruleset): Promise<Installed | undefined> {
     const { ok } = await this.#loader.run(`${fullScript(ruleset)}${this.#cutter?.script ?? ""}`);
-    return ok ? { ruleset, frame: this.#readBack(ruleset) } : undefined;
+    return ok ? { ruleset, frame: this.#newFrame(ruleset) } : undefined;
   }
 
   /** What another process does to the table meanwhile is found by the next comparison. */
-  async #run({ ruleset, step }: Plan, isFirst = false): Promise<NftAnswer> {
-    const count =
-      step?.members ?? ruleset.addressSets.reduce((sum, { elements }) => sum + elements.length, 0);
-    const monitor = count > MONITORED_LOAD ? this.#monitor : undefined;
+  async #run(plan: Plan, isFirst = false): Promise<NftAnswer> {
+    const { ruleset, step } = plan;
+    const monitor = isLarge(plan) ? this.#monitor : undefined;
     monitor?.pause();
     try {
       if (step === undefined) {
@@ -318,7 +320,14 @@ export class NftablesBackend implements EnforcementBackend {
     }
   }
 
-  /** How nft prints what was just loaded; it is awaited by the next comparison. */
+  #newFrame(ruleset: Ruleset, calm?: Calm): LoadedFrame {
+    if (calm?.state === "holds") return new LoadedFrame(calm);
+    const frame = new LoadedFrame();
+    void frame.read(() => this.#readBack(ruleset));
+    return frame;
+  }
+
+  /** How nft prints what was loaded last; undefined if the table is not that. */
   async #readBack(ruleset: Ruleset): Promise<string | undefined> {
     // Whoever waits for the load hears of it before.
     await nextTurn();
@@ -336,11 +345,9 @@ export class NftablesBackend implements EnforcementBackend {
   async #differences(expected: Canonical<WorkloadPolicy>): Promise<readonly string[]> {
     const installed = this.#installed;
     if (installed?.ruleset.body !== bodyDigest(expected)) return ["the policy was not in force"];
-    return differences(
-      installed.ruleset,
-      await installed.frame,
-      await this.#list(`list table ${TABLE}`),
-    );
+    const live = await this.#list(`list table ${TABLE}`);
+    const frame = await installed.frame.read(() => Promise.resolve(live?.frame));
+    return differences(installed.ruleset, frame, live);
   }
 
   async #count(ruleset: Ruleset): Promise<CounterReading | undefined> {
@@ -365,6 +372,12 @@ export class NftablesBackend implements EnforcementBackend {
     if (/No such file or directory/.test(words)) return undefined;
     throw new AgentError("backend-unavailable", `the table can't be listed: ${words}`);
   }
+}
+
+function isLarge({ ruleset, step }: Plan): boolean {
+  const members =
+    step?.members ?? ruleset.addressSets.reduce((sum, { elements }) => sum + elements.length, 0);
+  return members > MONITORED_LOAD;
 }
 
 /** What a policy can't say is an answer about the policy. */

@@ -12,6 +12,12 @@ export interface NftMonitorOptions {
   readonly changed: () => void;
 }
 
+/** A time in which the table is changed by the agent alone. */
+export interface Calm {
+  /** `broken` by somebody else, or by events that were lost; `ended` when nobody listens any more. */
+  readonly state: "holds" | "broken" | "ended";
+}
+
 const RESTART_FIRST_MS = 1_000;
 const RESTART_LAST_MS = 60_000;
 /** Changes that come within this time are told of once. */
@@ -32,10 +38,19 @@ export class NftMonitor {
   #delayMs = RESTART_FIRST_MS;
   #touched = false;
   #paused = false;
+  #calm: { state: Calm["state"] } | undefined;
 
   constructor(options: NftMonitorOptions) {
     this.#options = options;
     this.#start();
+  }
+
+  /**
+   * The present calm. One begins with a change that is known as the agent's own: only that shows that the monitor
+   * listens, and can tell. In a container it can't, where the kernel names processes by other ids.
+   */
+  get calm(): Calm | undefined {
+    return this.#calm;
   }
 
   /** Ends it. */
@@ -50,6 +65,7 @@ export class NftMonitor {
    */
   pause(): void {
     this.#paused = true;
+    this.#endCalm("ended");
     clearTimeout(this.#timer);
     this.#timer = undefined;
     this.#child?.kill("SIGKILL");
@@ -71,7 +87,10 @@ export class NftMonitor {
     });
     this.#child = child;
     this.#touched = false;
-    createInterface({ input: child.stdout }).on("line", (line) => this.#take(line));
+    createInterface({ input: child.stdout }).on("line", (line) => {
+      // What a former monitor still says may break a calm, but begins none.
+      this.#take(line, child === this.#child);
+    });
     child.once("error", () => this.#restart(child));
     child.once("exit", () => this.#restart(child));
     child.unref();
@@ -81,6 +100,8 @@ export class NftMonitor {
 
   #restart(ended: ChildProcess): void {
     if (this.#paused || this.#child !== ended || this.#timer !== undefined) return;
+    this.#child = undefined;
+    this.#endCalm("ended");
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
       this.#start();
@@ -89,13 +110,14 @@ export class NftMonitor {
     this.#delayMs = Math.min(this.#delayMs * 2, RESTART_LAST_MS);
   }
 
-  #take(line: string): void {
+  #take(line: string, isListening: boolean): void {
     const generation = /^# new generation \d+ by process (\d+)/.exec(line);
     if (generation !== null) {
       this.#delayMs = RESTART_FIRST_MS;
       const foreign = this.#touched && !this.#options.isOwn(Number(generation[1]));
-      this.#touched = false;
       if (foreign) this.#tell();
+      else if (this.#touched && isListening) this.#calm ??= { state: "holds" };
+      this.#touched = false;
     } else if (line.startsWith("# ERROR")) {
       this.#tell();
     } else if (OWN_TABLE.test(line)) {
@@ -103,7 +125,13 @@ export class NftMonitor {
     }
   }
 
+  #endCalm(state: "broken" | "ended"): void {
+    if (this.#calm !== undefined) this.#calm.state = state;
+    this.#calm = undefined;
+  }
+
   #tell(): void {
+    this.#endCalm("broken");
     this.#telling ??= setTimeout(() => {
       this.#telling = undefined;
       this.#options.changed();

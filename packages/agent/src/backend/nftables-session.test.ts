@@ -10,7 +10,7 @@ case "$*" in
   *-i*)
     while read -r line; do
       case "$line" in
-        "list table"*) printf 'Error: No such file or directory\\n%s\\n           ^^^^\\n' "$line" >&2 ;;
+        end_of_answer*) printf 'Error: syntax error\\n%s\\n           ^^^^\\n' "$line" >&2 ;;
         include*) cat load.nft > "$(dirname "$0")/included" ;;
         "list pid") printf 'nft> %s\\n{"pid": %s}\\n' "$line" $$ ;;
         "list one ; list two") printf '{"of": 1}\\n{"of": 2}\\n' ;;

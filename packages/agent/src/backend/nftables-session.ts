@@ -24,8 +24,8 @@ export interface NftSessionOptions {
 /** Scripts are put in force or only checked; listings are JSON without the members of sets. */
 const FLAGS = { load: [], check: ["-c"], list: ["-j", "-t"] } as const;
 
-/** A table that nobody has: asking for it marks the end of an answer. */
-const MARK = "ringwall_end_of_answer";
+/** No command: nft's complaint about it marks the end of an answer, and the kernel is not asked for that. */
+const MARK = "end_of_answer";
 const START_TIMEOUT_MS = 10_000;
 const ANSWER_TIMEOUT_MS = 120_000;
 /** Answers of one process; then a new one is started, so that nothing it hoards grows. */
@@ -55,15 +55,16 @@ export class NftSession {
   readonly #file: string;
   #state: State = { kind: "idle" };
   #marks = 0;
+  #pid: number | undefined;
 
   constructor(options: NftSessionOptions) {
     this.#options = options;
     this.#file = `${options.purpose}.nft`;
   }
 
-  /** Process that loads on behalf of this session; undefined while there is none. */
+  /** Process that loads on behalf of this session, or did so last: the kernel may yet tell of it. */
   get pid(): number | undefined {
-    return this.#state.kind === "running" ? this.#state.child.pid : undefined;
+    return this.#pid;
   }
 
   /**
@@ -165,6 +166,7 @@ export class NftSession {
       return;
     }
     this.#state = { kind: "running", child, answers: 0 };
+    this.#pid = child.pid;
     child.once("exit", () => this.#ended(child));
     setReferenced(child, false);
   }
@@ -178,7 +180,7 @@ export class NftSession {
   #ask(child: ChildProcessWithoutNullStreams, line: string, timeoutMs: number): Promise<NftAnswer> {
     this.#marks += 1;
     const mark = `${MARK}_${this.#marks}`;
-    const end = new RegExp(`list table inet ${mark}\\s*\\n\\s*\\^`);
+    const end = new RegExp(`${mark}\\s*\\n\\s*\\^`);
     setReferenced(child, true);
     return new Promise<NftAnswer>((resolve, reject) => {
       let text = "";
@@ -211,7 +213,7 @@ export class NftSession {
       child.stderr.on("data", take);
       child.once("close", gone);
       child.once("error", failed);
-      child.stdin.write(`${line}\nlist table inet ${mark}\n`);
+      child.stdin.write(`${line}\n${mark}\n`);
     });
   }
 }

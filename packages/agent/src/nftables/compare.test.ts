@@ -93,7 +93,9 @@ describe("differences", () => {
     expect(differences(expected, frame, other)).toContain("another policy is in force");
     expect(differences(expected, frame, other)).toContain("chains or rules differ");
     const unread = readLiveTable(printed(expected, MEMBERS));
-    expect(differences(expected, undefined, unread)).toEqual(["chains or rules differ"]);
+    expect(differences(expected, undefined, unread)).toEqual([
+      "chains or rules may not be as they were loaded",
+    ]);
   });
 
   it("finds a rule that is missing even if the frame were as remembered", () => {

@@ -6,8 +6,8 @@ const SHOWN = 3;
 
 /**
  * What differs between the table that should be in force and the live one, one sentence each. `frame`
- * is how nft printed the chains right after they were loaded: nft prints differently from what it was
- * told, and each of its releases in its own way. Members are compared by the addresses they stand for.
+ * is how nft printed the chains as they were loaded, if that is known: nft prints differently from what it
+ * was told, and each of its releases in its own way. Members are compared by the addresses they stand for.
  */
 export function differences(
   expected: Ruleset,
@@ -16,7 +16,11 @@ export function differences(
 ): readonly string[] {
   if (live === undefined) return ["the table is missing"];
   const found: string[] = [];
-  if (live.frame !== frame || !sameRules(expected, live)) found.push("chains or rules differ");
+  if (!sameRules(expected, live) || live.frame !== (frame ?? live.frame)) {
+    found.push("chains or rules differ");
+  } else if (frame === undefined) {
+    found.push("chains or rules may not be as they were loaded");
+  }
   if (live.body !== expected.body) found.push("another policy is in force");
   for (const set of expected.addressSets) {
     const words = memberDifference(set, live.members.get(set.name) ?? []);

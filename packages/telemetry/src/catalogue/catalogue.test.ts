@@ -31,7 +31,6 @@ function namesInSources(): Set<string> {
     }
   }
   // The mark at the end of an answer of nft is no metric.
-  names.delete("ringwall_end_of_answer");
   return names;
 }
 

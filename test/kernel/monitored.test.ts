@@ -1,0 +1,136 @@
+import { readFile } from "node:fs/promises";
+import { Netlab, runTool } from "@ringwall/lab";
+import { eventually } from "@ringwall/testkit";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
+import { kernelSuite } from "./kernel-suite.ts";
+import { Machine } from "./machine.ts";
+import { enforced } from "./policies.ts";
+
+const NO_DRIFT = { repaired: 0, detail: "" };
+const CROWD = Array.from({ length: 4000 }, (_, i) => `10.7.${i >> 8}.${i & 255}/32`);
+const MOST = CROWD.slice(0, 2500);
+
+kernelSuite("rules that change while the table is monitored", () => {
+  let lab: Netlab;
+  let server: Machine;
+  let stranger: Machine;
+  let unwatch: () => void;
+  let told: number;
+  let port = 1000;
+  let policy = enforced([]);
+
+  beforeAll(async () => {
+    lab = await Netlab.open("m");
+    server = await Machine.add(lab, "server", {
+      addresses: ["10.1.0.1/16"],
+      ports: [{ protocol: "tcp", port: 80 }],
+    });
+    stranger = await Machine.add(lab, "stranger", { addresses: ["10.1.0.2/16"] });
+  });
+
+  afterAll(async () => {
+    for (const machine of [server, stranger]) await machine?.[Symbol.asyncDispose]();
+    await lab?.[Symbol.asyncDispose]();
+  });
+
+  /** The host's nft processes that were started with a word. */
+  async function running(word: string): Promise<number[]> {
+    const pids = (await runTool("ip", ["netns", "pids", server.host.netns])).match(/\d+/g) ?? [];
+    const lines = await Promise.all(
+      pids.map((pid) => readFile(`/proc/${pid}/cmdline`, "utf8").catch(() => "")),
+    );
+    return pids.filter((_, index) => lines[index]?.split("\0").includes(word)).map(Number);
+  }
+
+  async function signal(word: string, name: NodeJS.Signals): Promise<void> {
+    for (const pid of await running(word)) process.kill(pid, name);
+  }
+
+  function allow(from: readonly string[]): Promise<string> {
+    policy = enforced([{ to: `tcp ${port}`, from }]);
+    return server.enforce(policy);
+  }
+
+  /** Changes a rule, and says whether anybody listed the table for that. */
+  async function isChangeListed(): Promise<boolean> {
+    await server.backend.drift(policy);
+    await signal("-t", "SIGKILL");
+    await eventually("nobody lists", async () => (await running("-t")).length === 0);
+    port += 1;
+    expect(await allow(MOST)).toBe("changed rules");
+    // A step waits for a listing that is under way.
+    await allow(CROWD.slice(0, MOST.length + 1));
+    await allow(MOST);
+    return (await running("-t")).length > 0;
+  }
+
+  /** Opens the host with a rule that has the place and the comment of the one that denies. */
+  async function tamper(): Promise<void> {
+    const chain = await server.nft("-a", "list", "chain", "inet", "ringwall", "input");
+    const handle = /comment "denied" # handle (\d+)/.exec(chain)?.[1];
+    await server.nft(
+      `replace rule inet ringwall input handle ${handle} counter accept comment "denied"`,
+    );
+    expect(await reach()).toBe("open");
+  }
+
+  const reach = () =>
+    stranger.peer.try({ protocol: "tcp", address: server.address(), port: 80 }, 700);
+
+  async function expectRepair(): Promise<void> {
+    expect((await server.backend.drift(policy)).repaired).toBe(1);
+    await server.forgetFlows();
+    expect(await reach()).toBe("silent");
+    expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+  }
+
+  beforeEach(async () => {
+    told = 0;
+    await allow(MOST);
+    unwatch = server.backend.watch(() => {
+      told += 1;
+    });
+    await eventually("a rule changes without a listing", async () => !(await isChangeListed()));
+  });
+
+  afterEach(() => unwatch());
+
+  it("are found as they were loaded", async () => {
+    expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+    expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+  });
+
+  it("are not repaired because a large step went on without the monitor", async () => {
+    expect(await allow(CROWD)).toBe("changed peers");
+    expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+  });
+
+  it("are not taken for loaded as somebody left them before they were read", async () => {
+    await tamper();
+    await eventually("the monitor tells", () => told > 0);
+    await expectRepair();
+  });
+
+  it("do not hide what somebody did before the next one changed", async () => {
+    await tamper();
+    port += 1;
+    expect(await allow(MOST)).toBe("changed rules");
+    await eventually("the monitor tells", () => told > 0);
+    await expectRepair();
+  });
+
+  it("are repaired when a monitor that lags tells of somebody after they were read", async () => {
+    await signal("monitor", "SIGSTOP");
+    await tamper();
+    await server.backend.drift(policy);
+    await signal("monitor", "SIGCONT");
+    await eventually("the monitor tells", () => told > 0);
+    await expectRepair();
+  });
+
+  it("are repaired when the monitor ended before they were read", async () => {
+    await signal("monitor", "SIGKILL");
+    await tamper();
+    await expectRepair();
+  });
+});

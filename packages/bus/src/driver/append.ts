@@ -3,7 +3,7 @@ import { type Msg, TimeoutError } from "@nats-io/nats-core";
 import { type AppendEffect, type BatchedRecord, failure, type Outcome } from "@ringwall/actor";
 import { HEADER } from "@ringwall/logs";
 import { ACKNOWLEDGED_MS } from "../acknowledgements.ts";
-import type { Bus } from "../connect.ts";
+import { type Bus, isAtLeast } from "../connect.ts";
 import { isDenied } from "../errors.ts";
 import type { StoreWatch } from "../store-watch.ts";
 import { headerLines, linesToWire } from "./headers.ts";
@@ -14,6 +14,9 @@ const RESOLVE_MS = 30_000;
 const PAUSE_MS = 200;
 /** Bytes around the headers of a message, and of its place in a batch. */
 const HEADER_MARGIN = 128;
+
+/** Older servers sync each record of a batch, and may acknowledge one of which a record has failed. */
+export const WHOLE_BATCH_SERVER = "2.15";
 
 const WRONG_LAST_SEQUENCE = new Set([10071, 10164]);
 /** A message, or a batch: one that allows none has a limit of one. */
@@ -48,7 +51,7 @@ export type WriteWitness = Pick<StoreWatch, "refused" | "stored">;
  * Stores one message. An attempt whose answer is lost may have been stored: it is repeated with the
  * same fence and write id, and when the fence then refuses, the subject's last message on the
  * stream's leader says whose write it holds. Without a fence a repeat may store twice. What is stored
- * with it is there if it is. What may be sent only `once` is looked for in the same way.
+ * with it is there if it is said to be. What may be sent only `once` is looked for in the same way.
  */
 export async function append(
   bus: Bus,
@@ -65,7 +68,7 @@ export async function append(
   for (let isRepeat = false; ; isRepeat = true) {
     const attempt = isRepeat && effect.once ? NOT_REPEATED : await attemptOnce(bus, messages);
     if (witness !== undefined) tell(witness, effect, attempt, bus.connected);
-    if (attempt.kind === "stored") return appended(effect, attempt.sequence);
+    if (attempt.kind === "stored") return stored(bus, effect, attempt.sequence);
     if (attempt.kind === "failed") return attempt.outcome;
     const { kind, detail } = attempt satisfies { kind: "fence" | "again" };
     const resolved = kind === "fence" ? await resolveFence(bus, effect, detail) : undefined;
@@ -195,10 +198,30 @@ async function resolveFence(
       record.headers[HEADER.write] === effect.write &&
       record.sequence > (effect.expect?.sequence ?? 0);
     return mine
-      ? appended(effect, record.sequence)
+      ? stored(bus, effect, record.sequence)
       : failure("fence-lost", `${effect.subject}: ${detail}`);
   }
   return undefined;
+}
+
+/**
+ * The last record of an append is at this sequence. Where the server may have left out one before it, the
+ * first is looked for in its place: the writer counts on each, and takes their sequences from the last.
+ */
+async function stored(bus: Bus, effect: AppendEffect, sequence: number): Promise<Outcome> {
+  const { stream, subject, before = [] } = effect;
+  const [first] = before;
+  if (first === undefined || isAtLeast(bus.nc, WHOLE_BATCH_SERVER)) {
+    return appended(effect, sequence);
+  }
+  const seq = sequence - before.length;
+  if (seq > (effect.expect?.sequence ?? 0)) {
+    const read = await readOne(bus, stream, { seq });
+    if (!read.ok) return read;
+    const record = read.message?.kind === "read" ? read.message.record : undefined;
+    if (record?.subject === first.subject) return appended(effect, sequence);
+  }
+  return failure("fence-lost", `${subject}: the server has stored only a part of its batch`);
 }
 
 export function appended(effect: AppendEffect, sequence: number): Outcome {

@@ -1,12 +1,10 @@
 import type { AppendEffect } from "@ringwall/actor";
 import { type StreamSettings, streamSettings } from "@ringwall/logs";
 import { type Bus, isAtLeast } from "../connect.ts";
-import { appendTogether } from "./append.ts";
+import { appendTogether, WHOLE_BATCH_SERVER } from "./append.ts";
 
 /** Fewest appends that are sent together: an atomic batch takes as long as 17 synced ones. */
 const GROUP_LEAST = 20;
-/** Older servers sync each record of a batch, and may acknowledge one of which a record has failed. */
-const GROUPING_SERVER = "2.15";
 
 interface Member {
   readonly effect: AppendEffect;
@@ -42,7 +40,7 @@ export class GroupCommit {
   async #send(stream: string, group: readonly Member[]): Promise<void> {
     this.#groups.delete(stream);
     const effects = group.map(({ effect }) => effect);
-    const pays = group.length >= GROUP_LEAST && isAtLeast(this.#bus.nc, GROUPING_SERVER);
+    const pays = group.length >= GROUP_LEAST && isAtLeast(this.#bus.nc, WHOLE_BATCH_SERVER);
     const first = pays
       ? await appendTogether(this.#bus, effects).catch(() => undefined)
       : undefined;

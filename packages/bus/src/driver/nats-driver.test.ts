@@ -2,7 +2,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { type Effect, type Message, newTrace } from "@ringwall/actor";
 import { CLOCK_MS } from "@ringwall/logs";
 import { eventually, type NatsServer, startNats } from "@ringwall/test-server";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { type Bus, connectBus, ensureTopology } from "../index.ts";
 import { bytes, type ScriptActor, scriptActor } from "../testing/script-actor.ts";
 
@@ -95,6 +95,35 @@ describe("a fenced append", () => {
     expect(await answer("again")).toMatchObject({ kind: "appended", sequence: state.last_seq + 3 });
     const after = await bus.jsm.streams.info(bus.names.stream("REGISTRY"));
     expect(after.state.last_seq).toBe(state.last_seq + 3);
+  });
+
+  it.each([
+    ["none", 0],
+    ["first", 0],
+    ["second", 0],
+    ["second", 5],
+  ])("finds out if an older server has left a record out: %s, behind %i", async (left, others) => {
+    const subject = (workload: string) => bus.names.registryWorkload(4, workload);
+    const { nc } = bus;
+    for (let other = 0; other < others; other += 1) {
+      await nc.request(bus.names.registryWorkload(5, `other-${other}`), bytes("x"));
+    }
+    Object.assign(nc.info ?? {}, { version: "2.14.6" });
+    // What such a server does when it can't store one: it goes on with the next.
+    const publish = nc.publish.bind(nc);
+    vi.spyOn(nc, "publish").mockImplementation((to, payload, options) => {
+      if (!to.startsWith("$KV.")) publish(to, payload, options);
+      else if (to !== subject(left)) publish(to, payload, { reply: options?.reply ?? "" });
+    });
+    a.run({
+      ...{ kind: "append", tag: "batch", stream: "REGISTRY", write: "a:batch" },
+      ...{ subject: subject("last"), payload: bytes("x") },
+      expect: { sequence: 0, filter: bus.names.registryPartition(4) },
+      before: ["first", "second"].map((each) => ({ subject: subject(each), payload: bytes("x") })),
+    });
+    expect(await answer("batch")).toMatchObject(
+      left === "none" ? { kind: "appended", sequence: 3 } : { kind: "failed", code: "fence-lost" },
+    );
   });
 
   it("knows its own write again when the answer was lost", async () => {

@@ -8,6 +8,8 @@ export interface Open {
   readonly nonce: bigint;
   readonly session: bigint;
   readonly gateway: string;
+  /** Where that gateway hears this agent. */
+  readonly up: string;
   readonly intervalMs: number;
   /** Monotonic time at which it was opened. */
   readonly sinceMs: number;
@@ -31,12 +33,13 @@ export type Phase =
   | Open;
 
 /** The session that a HelloAck opens. */
-export function openedBy(down: Down, ack: HelloAck, nowMs: number): Open {
+export function openedBy(down: Down, ack: HelloAck, up: string, nowMs: number): Open {
   return {
     kind: "open",
     nonce: ack.nonce,
     session: down.session,
     gateway: ack.gateway,
+    up,
     intervalMs: ack.heartbeatIntervalMs > 0 ? ack.heartbeatIntervalMs : HEARTBEAT_MS,
     sinceMs: nowMs,
     lastSeq: down.seq,

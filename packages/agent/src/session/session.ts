@@ -291,7 +291,7 @@ export class AgentSession {
     this.#intake.forget();
     this.#lastSession = down.session;
     this.#retriesRefused = false;
-    const open = openedBy(down, ack, moment.monotonicMs);
+    const open = openedBy(down, ack, this.#env.subjects.up(ack.gateway), moment.monotonicMs);
     this.#phase = open;
     this.#out.push({ kind: "cancel-timer", id: TIMERS.hello });
     this.#timer(TIMERS.heartbeat, Math.ceil(open.intervalMs * (0.5 + moment.random() / 2)));
@@ -403,9 +403,7 @@ export class AgentSession {
   #up(payload: Uint8Array, { monotonicMs }: Moment, trace?: string): void {
     if (this.#phase.kind === "open") {
       this.#phase.saidMs = monotonicMs;
-      const subject = this.#env.subjects.up(this.#phase.gateway);
-      const traced = trace === undefined ? {} : { trace };
-      this.#out.push({ kind: "publish", subject, payload, ...traced });
+      this.#out.push({ kind: "publish", subject: this.#phase.up, payload, trace });
     }
   }
 

@@ -45,6 +45,8 @@ export class Logs {
   /** Epochs whose beginning was looked for from the start of the log, by partition. */
   readonly #lookedFor = new Map<number, bigint>();
   readonly #unchanged = new UnchangedLog();
+  /** Inputs that were found to be there, until CONFIG or an owner of REGISTRY says something new. */
+  #there = new WeakSet<Inputs>();
   #isLooking = false;
   #config = new ConfigLog("ids");
 
@@ -81,6 +83,7 @@ export class Logs {
       record: (record) => this.#takeConfig(record),
       lost: () => {
         this.#config = new ConfigLog("ids");
+        this.#there = new WeakSet();
       },
     });
     const registry = { stream: "REGISTRY", from: "last-per-subject" } as const;
@@ -95,7 +98,10 @@ export class Logs {
       },
     });
     this.read({ ...registry, filters: [names.registryOwners] }, "owners of REGISTRY", {
-      record: (record) => this.registry.owners.add(record),
+      record: (record) => {
+        this.registry.owners.add(record);
+        this.#there = new WeakSet();
+      },
       lost: () => this.registry.owners.clear(),
     });
     this.#reader.start();
@@ -162,7 +168,10 @@ export class Logs {
    * that names others took the place of ours: it is another control plane's.
    */
   isThere(inputs: Inputs | undefined): boolean {
-    return inputs === undefined || (this.#config.has(inputs) && this.mayHaveRegistry(inputs));
+    if (inputs === undefined || this.#there.has(inputs)) return true;
+    const isThere = this.#config.has(inputs) && this.mayHaveRegistry(inputs);
+    if (isThere) this.#there.add(inputs);
+    return isThere;
   }
 
   /** False if the registry that inputs name is of another life of REGISTRY than the present one. */
@@ -184,6 +193,7 @@ export class Logs {
 
   #takeConfig(record: StoredRecord): void {
     this.#config.fold(record);
+    this.#there = new WeakSet();
     if (this.#config.problem !== undefined) {
       this.#context.outbox.count("ringwall_malformed_records_total", { log: "config" });
     }

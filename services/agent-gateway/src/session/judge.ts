@@ -42,7 +42,8 @@ function judgeWorkload(
   logs: Logs,
   headDigest: string | undefined,
 ): Decision | undefined {
-  const { inputs } = sync;
+  // Those that are there, as nearly all are, need no closer look.
+  const inputs = logs.isThere(sync.inputs) ? undefined : sync.inputs;
   if (inputs !== undefined && inputs.configSequence > 0n && !logs.config.has(inputs)) {
     return silent(
       AgentState.HELD,

@@ -21,7 +21,7 @@ const ANSWERED = "held.answered";
 /** Wait before the streams are asked again after a failure. */
 const RETRY_MS = 1_000;
 
-/** Records are judged at most this often. */
+/** Records are judged this long after the first of them, so that a change which goes out does not wait. */
 const LAZY_MS = 100;
 
 /** Longest wait for the streams' leaders before a question is given up. */
@@ -52,7 +52,7 @@ export class HeldWatch {
   #lookedFor: readonly NamedState[] = [];
   #dirty = true;
   #urgent = true;
-  #judgedMs = Number.NEGATIVE_INFINITY;
+  #dirtyMs = 0;
   readonly #questions = new Set<Question>();
   readonly #places: RegistryPlaces;
   /** Names commits that changed no policy, and so have no record of VERSIONS. */
@@ -153,6 +153,7 @@ export class HeldWatch {
 
   /** Notes that a record came, as they do all the time; judged soon, but not for each. */
   touchLazily(): void {
+    if (!this.#dirty) this.#dirtyMs = this.#context.moment().monotonicMs;
     this.#dirty = true;
   }
 
@@ -171,9 +172,7 @@ export class HeldWatch {
   evaluate(): void {
     const isRead = this.#isUnchangedRead && this.#isCaughtUp();
     if (!this.#dirty || this.#registry === undefined || !isRead) return;
-    const nowMs = this.#context.moment().monotonicMs;
-    if (!this.#urgent && nowMs - this.#judgedMs < LAZY_MS) return;
-    this.#judgedMs = nowMs;
+    if (!this.#urgent && this.#context.moment().monotonicMs - this.#dirtyMs < LAZY_MS) return;
     this.#dirty = false;
     this.#urgent = false;
     const verdict = this.#judge(this.#registry, this.named());

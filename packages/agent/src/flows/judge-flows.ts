@@ -2,6 +2,8 @@ import { type AddressRange, rangeOf } from "@ringwall/addresses";
 import { FlowVerdict, Protocol, type ResolvedRule, type WorkloadPolicy } from "@ringwall/wire";
 import type { AlwaysAccept } from "../nftables/baseline.ts";
 import { L4 } from "../nftables/l4-protocol.ts";
+import { madeOnce } from "../nftables/made-once.ts";
+import type { Members } from "../nftables/members.ts";
 import { peerCover } from "../nftables/peer-cover.ts";
 import { portCover } from "../nftables/port-cover.ts";
 import { SHORT } from "./near.ts";
@@ -98,13 +100,7 @@ function hold(peers: readonly string[], ruleId: string, sources: readonly Source
 }
 
 /** Covers never change, so each is parsed once. */
-const parsed = new WeakMap<readonly string[], readonly AddressRange[]>();
-
-function netsOf(nets: readonly string[]): readonly AddressRange[] {
-  const known = parsed.get(nets) ?? nets.map(rangeOfText);
-  parsed.set(nets, known);
-  return known;
-}
+const netsOf = madeOnce((nets: Members): readonly AddressRange[] => [...nets].map(rangeOfText));
 
 function sourcesOf(flows: readonly SeenKey[]): readonly Source[] {
   const texts = new Set(flows.map(textOf));

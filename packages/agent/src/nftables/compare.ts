@@ -57,11 +57,11 @@ function memberDifference(set: AddressSet, members: readonly unknown[]): string 
     if (plain) return undefined;
   }
   const bits = set.type === "ipv4_addr" ? 32 : 128;
-  const wanted = merged(set.elements.map((text) => rangeOfText(text, bits)));
+  const wanted = merged([...set.elements].map((text) => rangeOfText(text, bits)));
   const there = merged(members.map((member) => rangeOfMember(member, bits)));
   if (wanted === there) return undefined;
   const texts = new Set(members.map((member) => JSON.stringify(member)));
-  const missing = set.elements.filter((text) => !texts.has(JSON.stringify(text)));
+  const missing = [...set.elements].filter((text) => !texts.has(JSON.stringify(text)));
   const hint = missing.slice(0, SHOWN).join(", ");
   return `${members.length} members instead of ${set.elements.length}${set.interval || hint === "" ? "" : `, missing ${hint}`}`;
 }

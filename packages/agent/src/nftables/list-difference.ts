@@ -4,31 +4,12 @@ export interface ListDifference {
   readonly added: readonly string[];
 }
 
-/** What each list was made from and by which change, as long as it is held. */
-const origins = new WeakMap<
-  readonly string[],
-  ListDifference & { readonly before: readonly string[] }
->();
-
-/** Says how a list was made from another, so that nobody has to find out. */
-export function rememberDifference(
-  before: readonly string[],
-  after: readonly string[],
-  difference: ListDifference,
-): void {
-  // Else each list would hold the one before it, back to the first.
-  origins.delete(before);
-  origins.set(after, { ...difference, before });
-}
-
 /** The difference of two lists in any order; of those in the order of their texts only what differs is looked up. */
 export function listDifference(
   before: readonly string[],
   after: readonly string[],
 ): ListDifference {
   if (before === after) return { removed: [], added: [] };
-  const known = origins.get(after);
-  if (known?.before === before) return known;
   let [oldEnd, freshEnd] = [before.length, after.length];
   while (oldEnd > 0 && freshEnd > 0 && before[oldEnd - 1] === after[freshEnd - 1]) {
     oldEnd -= 1;

@@ -4,6 +4,7 @@ import { commentOf } from "./comment.ts";
 import { parseEndpoint, type Target } from "./endpoint-text.ts";
 import { inexpressible } from "./inexpressible.ts";
 import { L4 } from "./l4-protocol.ts";
+import { Members } from "./members.ts";
 import type { AddressSet, Chain } from "./ruleset.ts";
 
 /** Largest modulus of nft's number generator. */
@@ -104,7 +105,7 @@ function virtualSet(
   type: AddressSet["type"],
   addresses: readonly string[],
 ): AddressSet[] {
-  const elements = [...new Set(addresses)];
+  const elements = Members.of([...new Set(addresses)]);
   return elements.length === 0 ? [] : [{ name, type, interval: false, elements }];
 }
 

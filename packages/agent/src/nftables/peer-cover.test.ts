@@ -21,6 +21,11 @@ const v6 = fc
   )
   .map(([high, low, length]) => normalizeCidr(`fd0${high}::${low.toString(16)}/${length}`));
 
+function listed(...given: Parameters<typeof peerCover>) {
+  const { hosts4, nets4, hosts6, nets6 } = peerCover(...given);
+  return { hosts4: [...hosts4], nets4: [...nets4], hosts6: [...hosts6], nets6: [...nets6] };
+}
+
 function ranges(texts: readonly string[], bits: number) {
   return texts.map((text) => {
     const [address = "", length = `${bits}`] = text.split("/");
@@ -47,7 +52,7 @@ describe("peerCover", () => {
       (policy) => policy.inboundRules[0]?.peerCidrs,
     );
     peerCover(from, "r");
-    expect(peerCover(to, "r", from)).toEqual(peerCover([...to], "r"));
+    expect(listed(to, "r", from)).toEqual(listed([...to], "r"));
   });
 
   it("follows from the cover of former peers as it is made anew", () => {
@@ -57,8 +62,8 @@ describe("peerCover", () => {
         const former = peerSet([...stay, ...before]);
         const later = peerSet([...stay, ...after]);
         peerCover(former, "r/tcp");
-        const followed = peerCover(later, "r/tcp", former);
-        expect(followed).toEqual(peerCover([...later], "r/tcp"));
+        const followed = listed(later, "r/tcp", former);
+        expect(followed).toEqual(listed([...later], "r/tcp"));
       }),
     );
   });
@@ -67,7 +72,7 @@ describe("peerCover", () => {
     const peers = fc.array(fc.oneof(v4, v6), { maxLength: 40 });
     fc.assert(
       fc.property(peers, fc.integer({ min: 0, max: 1023 }), (list, probe) => {
-        const cover = peerCover([...new Set(list)], "r/tcp");
+        const cover = listed([...new Set(list)], "r/tcp");
         const sides = [
           {
             bits: 32,
@@ -102,7 +107,7 @@ describe("peerCover", () => {
   });
 
   it("leaves a host out that lies in a prefix", () => {
-    expect(peerCover(["10.0.0.0/8", "10.0.0.1/32", "11.0.0.1/32"], "r/tcp")).toEqual({
+    expect(listed(["10.0.0.0/8", "10.0.0.1/32", "11.0.0.1/32"], "r/tcp")).toEqual({
       hosts4: ["11.0.0.1"],
       nets4: ["10.0.0.0/8"],
       hosts6: [],
@@ -111,7 +116,7 @@ describe("peerCover", () => {
   });
 
   it("keeps families apart: all of IPv4 covers no IPv6 host", () => {
-    expect(peerCover(["0.0.0.0/0", "fd00::1/128"], "r/tcp")).toMatchObject({
+    expect(listed(["0.0.0.0/0", "fd00::1/128"], "r/tcp")).toMatchObject({
       nets4: ["0.0.0.0/0"],
       hosts6: ["fd00::1"],
       nets6: [],

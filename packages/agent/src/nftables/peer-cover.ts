@@ -8,7 +8,8 @@ import {
 } from "@ringwall/addresses";
 import { knownDifference } from "@ringwall/rendered";
 import { inexpressible } from "./inexpressible.ts";
-import { listDifference, rememberDifference } from "./list-difference.ts";
+import { listDifference } from "./list-difference.ts";
+import { Members } from "./members.ts";
 
 /**
  * The peers of a rule as nft takes them: split by family, host routes apart from prefixes, and
@@ -17,13 +18,13 @@ import { listDifference, rememberDifference } from "./list-difference.ts";
  */
 export interface PeerCover {
   /** Bare IPv4 addresses. */
-  readonly hosts4: readonly string[];
+  readonly hosts4: Members;
   /** IPv4 prefixes in the order of their addresses. */
-  readonly nets4: readonly string[];
+  readonly nets4: Members;
   /** Bare IPv6 addresses. */
-  readonly hosts6: readonly string[];
+  readonly hosts6: Members;
   /** IPv6 prefixes in the order of their addresses. */
-  readonly nets6: readonly string[];
+  readonly nets6: Members;
 }
 
 interface Net<Address> {
@@ -39,7 +40,7 @@ interface Known {
   readonly within6: readonly Net<bigint>[];
 }
 
-/** Hosts that may come and go until a cover is made anew: each moves what lies behind it in a list. */
+/** Hosts that may come and go until a cover is made anew: each copies a run of members. */
 const FEW = 64;
 
 /** Canonical peer lists never change and are shared by rules, so each is looked at once. */
@@ -77,45 +78,10 @@ function changedCover(
   const come = sorted(added, ruleId);
   if ([gone, come].some(({ nets4, nets6 }) => nets4.length + nets6.length > 0)) return undefined;
   const { cover, within4, within6 } = known;
-  const hosts4 = changed(cover.hosts4, gone.hosts4, outside(within4, come.hosts4, parseV4));
-  const hosts6 = changed(cover.hosts6, gone.hosts6, outside(within6, come.hosts6, v6));
+  // A host that a prefix holds is no member, whether it comes or goes.
+  const hosts4 = cover.hosts4.changed(gone.hosts4, outside(within4, come.hosts4, parseV4));
+  const hosts6 = cover.hosts6.changed(gone.hosts6, outside(within6, come.hosts6, v6));
   return { cover: { ...cover, hosts4, hosts6 }, within4, within6 };
-}
-
-/** A sorted list without some of its texts and with others; the list itself if nothing changes. */
-function changed(
-  list: readonly string[],
-  gone: readonly string[],
-  come: readonly string[],
-): readonly string[] {
-  if (gone.length + come.length === 0) return list;
-  let copy: string[] | undefined;
-  // The first change copies to the very length: a list that grows is copied again.
-  for (const text of come) {
-    const at = placeOf(copy ?? list, text);
-    if (copy === undefined) copy = list.toSpliced(at, 0, text);
-    else copy.splice(at, 0, text);
-  }
-  copy ??= list.slice();
-  const removed: string[] = [];
-  for (const text of gone) {
-    const at = placeOf(copy, text);
-    // A host that a prefix holds is in no list.
-    if (copy[at] === text) removed.push(...copy.splice(at, 1));
-  }
-  rememberDifference(list, copy, { removed, added: come });
-  return copy;
-}
-
-function placeOf(list: readonly string[], text: string): number {
-  let low = 0;
-  let high = list.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((list[middle] ?? "") < text) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 function computeCover(peers: readonly string[], ruleId: string): Known {
@@ -123,10 +89,10 @@ function computeCover(peers: readonly string[], ruleId: string): Known {
   const within4 = outermost(nets4);
   const within6 = outermost(nets6);
   const cover = {
-    hosts4: outside(within4, hosts4, parseV4),
-    nets4: within4.map(({ text }) => text),
-    hosts6: outside(within6, hosts6, v6),
-    nets6: within6.map(({ text }) => text),
+    hosts4: Members.of(outside(within4, hosts4, parseV4)),
+    nets4: Members.of(within4.map(({ text }) => text)),
+    hosts6: Members.of(outside(within6, hosts6, v6)),
+    nets6: Members.of(within6.map(({ text }) => text)),
   };
   return { cover, within4, within6 };
 }

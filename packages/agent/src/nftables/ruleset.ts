@@ -1,4 +1,5 @@
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
+import type { Members } from "./members.ts";
 
 /** The only table that the agent makes, changes and removes. */
 export const TABLE = "inet ringwall";
@@ -54,7 +55,7 @@ export interface AddressSet {
   /** True if it holds prefixes, false if it holds bare addresses. */
   readonly interval: boolean;
   /** Disjoint. */
-  readonly elements: readonly string[];
+  readonly elements: Members;
 }
 
 /** A chain with its rules in order. */

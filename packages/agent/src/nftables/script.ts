@@ -54,8 +54,8 @@ export function tableScript(
  */
 function declaration({ name, type, interval, elements }: AddressSet, limit: number): string {
   const flags = interval ? " flags interval;" : "";
-  const shown = elements.length > limit ? elements.slice(0, limit) : elements;
-  const list = shown.length === 0 ? "" : ` elements = { ${shown.join(", ")} };`;
+  const shown = elements.text(limit);
+  const list = shown === "" ? "" : ` elements = { ${shown} };`;
   const field = type === "ipv4_addr" ? "ip saddr" : "ip6 saddr";
   return `set ${name} { typeof ${field};${flags}${list} }`;
 }

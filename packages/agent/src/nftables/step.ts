@@ -1,7 +1,7 @@
 import type { Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { type CompileOptions, compileRuleset } from "./compile.ts";
-import { type ListDifference, listDifference } from "./list-difference.ts";
+import type { ListDifference } from "./list-difference.ts";
 import {
   type AddressSet,
   BODY_CHAIN,
@@ -130,8 +130,8 @@ function memberChanges(from: Ruleset, to: Ruleset): readonly SetChange[] {
   return to.addressSets.map((set) => {
     const former = before.get(set.name);
     return former === undefined
-      ? { set, isNew: true, removed: [], added: set.elements }
-      : { set, isNew: false, ...listDifference(former, set.elements) };
+      ? { set, isNew: true, removed: [], added: [...set.elements] }
+      : { set, isNew: false, ...set.elements.since(former) };
   });
 }
 

@@ -1,0 +1,41 @@
+import fc from "fast-check";
+import { describe, expect, it } from "vitest";
+import { Members } from "./members.ts";
+
+const texts = (from: number, count: number, step: number) =>
+  Array.from({ length: count }, (_, index) => String(from + index * step).padStart(5, "0"));
+
+/** Stretches that are long enough to empty a run, or to have it cut in two. */
+const stretches = fc
+  .tuple(fc.nat(4000), fc.nat(700), fc.constantFrom(1, 5, 300))
+  .map(([from, count, step]) => texts(from, step === 300 ? count % 10 : count, step));
+
+describe("the members of a set", () => {
+  it("are after any changes what a sorted list would be, and tell what changed", () => {
+    const changes = fc.array(fc.tuple(stretches, stretches), { maxLength: 6 });
+    const law = fc.property(fc.nat(900), changes, (count, steps) => {
+      const first = Members.of(texts(0, count, 5));
+      let members = first;
+      for (const [leaving, joining] of steps) {
+        const before = new Set(members);
+        const come = joining.filter((text) => !before.has(text));
+        const gone = new Set(leaving.filter((text) => !come.includes(text)));
+        const after = members.changed([...gone], come);
+        const wanted = [...before, ...come].filter((text) => !gone.has(text)).sort();
+        expect([after.length, after.text()]).toEqual([wanted.length, wanted.join(", ")]);
+        expect(after.since(members)).toEqual({
+          removed: [...before].filter((text) => gone.has(text)),
+          added: come,
+        });
+        expect([...members]).toEqual([...before]);
+        members = after;
+      }
+      expect(members.since(first)).toEqual(Members.of([...members]).since(first));
+    });
+    fc.assert(law);
+  });
+
+  it("are written out up to a limit", () => {
+    expect(Members.of(texts(0, 1000, 1)).text(300)).toBe(texts(0, 300, 1).join(", "));
+  });
+});

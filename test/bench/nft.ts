@@ -20,6 +20,9 @@ const NETNS_VARIABLE = "RINGWALL_BENCH_NETNS";
 /** One-peer steps after each whole load: the kernel still frees the former sets during the first. */
 const STEPS = 5;
 
+/** One-peer steps in each of two sets that are changed in turn. */
+const TURNS = 200;
+
 const NEW_PEERS = Array.from({ length: 20 }, (_, i) => `10.201.0.${i}/32`);
 const NEW_RULE = ruleOf("another/tcp", 80, NEW_PEERS);
 
@@ -47,6 +50,7 @@ export async function bench(): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), "ringwall-bench-"));
   try {
     for (const each of CASES) await measureCase(each, directory);
+    await measureGrowth(directory);
   } finally {
     rmSync(directory, { recursive: true });
   }
@@ -131,6 +135,37 @@ async function measureCase(each: Case, directory: string): Promise<void> {
   reportTimes(`new rule beside ${each.name}`, times.rule, times.load);
   // It waits until the one before was read back.
   reportTimes(`next rule at once beside ${each.name}`, times.next, times.load);
+}
+
+/**
+ * Steps in a small and a large set in turn, each in a namespace of its own: the cases above lie minutes apart, and
+ * their steps follow whole loads, of which the kernel still frees the former sets.
+ */
+async function measureGrowth(directory: string): Promise<void> {
+  const other = ["ip", "netns", "exec", `${process.env[NETNS_VARIABLE]}b`];
+  const sides = [1_000, 60_000].map((count, index) => {
+    const nft = [...(index === 0 ? [] : other), "nft"];
+    const own = { directory: join(directory, `${count}`), compile: {}, nft };
+    const policy = policyOf(hosts(count), "bench/tcp");
+    return { backend: new NftablesBackend(own), policy, times: [] as number[] };
+  });
+  for (const { backend, policy } of sides) await apply(backend, policy, undefined);
+  for (let turn = 0; turn < TURNS; turn += 1) {
+    const [leaves, comes] = [`10.0.1.${turn}/32`, `10.200.0.${turn}/32`];
+    const steps = sides.map((side) => ({
+      side,
+      after: swapped(side.policy, "bench/tcp", leaves, comes),
+    }));
+    // Whichever comes right after the digests finds the processor's caches cold.
+    for (const { side, after } of turn % 2 === 0 ? steps : steps.toReversed()) {
+      const { backend, policy: before, times } = side;
+      times.push(await time(() => apply(backend, after, before, "changed peers")));
+      side.policy = after;
+    }
+  }
+  for (const { backend } of sides) backend.close();
+  const [small = [], large = []] = sides.map(({ times }) => times);
+  reportTimes("one-peer step in 60k hosts, in turn with 1k", large, small);
 }
 
 async function apply(
@@ -251,7 +286,8 @@ function runInNetns(): void {
     return;
   }
   const netns = `rwbench${process.pid}`;
-  spawnSync("ip", ["netns", "add", netns], { stdio: "inherit" });
+  const both = [netns, `${netns}b`];
+  for (const each of both) spawnSync("ip", ["netns", "add", each], { stdio: "inherit" });
   try {
     const self = [process.execPath, join(import.meta.dirname, "run.ts"), "nft"];
     const run = spawnSync("ip", ["netns", "exec", netns, ...self], {
@@ -260,6 +296,6 @@ function runInNetns(): void {
     });
     process.exitCode = run.status ?? 1;
   } finally {
-    spawnSync("ip", ["netns", "del", netns], { stdio: "inherit" });
+    for (const each of both) spawnSync("ip", ["netns", "del", each], { stdio: "inherit" });
   }
 }

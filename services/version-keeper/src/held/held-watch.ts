@@ -51,8 +51,8 @@ export class HeldWatch {
   /** What was named before the leaders were asked last. */
   #lookedFor: readonly NamedState[] = [];
   #dirty = true;
-  #urgent = true;
-  #dirtyMs = 0;
+  /** True while records have come that are not judged yet. */
+  #isBehind = false;
   readonly #questions = new Set<Question>();
   readonly #places: RegistryPlaces;
   /** Names commits that changed no policy, and so have no record of VERSIONS. */
@@ -148,13 +148,18 @@ export class HeldWatch {
   /** Notes that something may have changed. */
   touch(): void {
     this.#dirty = true;
-    this.#urgent = true;
   }
 
   /** Notes that a record came, as they do all the time; judged soon, but not for each. */
   touchLazily(): void {
-    if (!this.#dirty) this.#dirtyMs = this.#context.moment().monotonicMs;
-    this.#dirty = true;
+    if (!this.#isBehind) this.#context.tasks.start(this.#touchLater());
+  }
+
+  *#touchLater(): Task<void> {
+    this.#isBehind = true;
+    yield* pause(LAZY_MS);
+    this.#isBehind = false;
+    this.touch();
   }
 
   /** The bus was away: the store may be another one. */
@@ -172,9 +177,7 @@ export class HeldWatch {
   evaluate(): void {
     const isRead = this.#isUnchangedRead && this.#isCaughtUp();
     if (!this.#dirty || this.#registry === undefined || !isRead) return;
-    if (!this.#urgent && this.#context.moment().monotonicMs - this.#dirtyMs < LAZY_MS) return;
     this.#dirty = false;
-    this.#urgent = false;
     const verdict = this.#judge(this.#registry, this.named());
     if (verdict.kind === "pending") {
       if (!this.#known) this.#conclude(HEAD_PENDING);

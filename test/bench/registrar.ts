@@ -26,7 +26,7 @@ const CHURN_SECONDS = 20;
 const CHURN_PER_SECOND = Math.max(1, Math.round(WORKLOADS / 100 / 60));
 const CONCURRENCY = 256;
 /** As the Kubernetes adapter registers: workloads of one request, and requests under way. */
-const REPORTED_TOGETHER = 128;
+const REPORTED_TOGETHER = 256;
 const REQUESTS = 8;
 
 interface Stage {

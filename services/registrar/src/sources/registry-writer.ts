@@ -13,7 +13,7 @@ import {
 const CONCURRENCY = 8;
 
 /** Most workloads of one request, and the bytes with which it takes no more. */
-const REPORTED_MOST = 128;
+const REPORTED_MOST = 256;
 const REPORTED_BYTES = 256 * 1024;
 
 const RETRY_MS = 500;

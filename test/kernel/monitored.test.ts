@@ -111,26 +111,32 @@ kernelSuite("rules that change while the table is monitored", () => {
     await expectRepair();
   });
 
-  it("do not hide what somebody did before the next one changed", async () => {
+  it.each(["unread", "read"])("hide nothing that was done before them: frame %s", async (was) => {
+    if (was === "read") await server.backend.drift(policy);
     await tamper();
+    await eventually("the monitor tells", () => told > 0);
     port += 1;
     expect(await allow(MOST)).toBe("changed rules");
-    await eventually("the monitor tells", () => told > 0);
     await expectRepair();
   });
 
-  it("are repaired when a monitor that lags tells of somebody after they were read", async () => {
+  it("are not repaired for what somebody did and took back after they were read", async () => {
+    await server.backend.drift(policy);
+    await server.nft("add chain inet ringwall other; delete chain inet ringwall other");
+    await eventually("the monitor tells", () => told > 0);
+    expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+  });
+
+  it.each(["SIGSTOP", "SIGKILL"] as const)("take no word of a monitor after %s", async (name) => {
+    await signal("monitor", name);
+    await tamper();
+    await expectRepair();
+  });
+
+  it("take no word of a monitor that lags when a large step ends it", async () => {
     await signal("monitor", "SIGSTOP");
     await tamper();
-    await server.backend.drift(policy);
-    await signal("monitor", "SIGCONT");
-    await eventually("the monitor tells", () => told > 0);
-    await expectRepair();
-  });
-
-  it("are repaired when the monitor ended before they were read", async () => {
-    await signal("monitor", "SIGKILL");
-    await tamper();
+    expect(await allow(CROWD)).toBe("changed peers");
     await expectRepair();
   });
 });

@@ -1,4 +1,7 @@
-import type { Calm } from "./nftables-monitor.ts";
+import type { Calm } from "./calm.ts";
+
+/** Lists the table and gives its frame; undefined if it is not the table that was loaded. */
+type Print = () => Promise<string | undefined>;
 
 /**
  * How nft prints the chains that were loaded, which comparisons hold the table against. Listing them takes three
@@ -6,27 +9,27 @@ import type { Calm } from "./nftables-monitor.ts";
  * left to the next comparison, which lists it anyway.
  */
 export class LoadedFrame {
-  readonly #calm: Calm | undefined;
-  #text: Promise<string | undefined> | undefined;
+  #state:
+    | { readonly kind: "unread"; readonly calm: Calm }
+    | { readonly kind: "read"; readonly text: Promise<string | undefined> };
 
-  /** Without a calm that began before the load it has to be read at once. */
-  constructor(calm?: Calm) {
-    this.#calm = calm;
+  /** It is printed at once, unless a calm holds that began before the load. */
+  constructor(print: Print, calm?: Calm) {
+    this.#state = calm?.holds === true ? { kind: "unread", calm } : { kind: "read", text: print() };
   }
 
   /** Its reading, once that has begun: the table must not change under it. */
   get reading(): Promise<unknown> | undefined {
-    return this.#text;
+    return this.#state.kind === "read" ? this.#state.text : undefined;
   }
 
-  /**
-   * The text, which the first call has `print` make. Undefined where the table may have been another one by then;
-   * a monitor that lags may say so afterwards.
-   */
-  async read(print: () => Promise<string | undefined>): Promise<string | undefined> {
-    const isAsLoaded = this.#calm === undefined || this.#calm.state === "holds";
-    this.#text ??= isAsLoaded ? print() : Promise.resolve(undefined);
-    const text = await this.#text;
-    return this.#calm?.state === "broken" ? undefined : text;
+  /** The text, printed now if it is unread; undefined if the table may not have been as it was loaded. */
+  read(print: Print): Promise<string | undefined> {
+    if (this.#state.kind === "unread") {
+      const { calm } = this.#state;
+      const text = print().then(async (printed) => ((await calm.confirm()) ? printed : undefined));
+      this.#state = { kind: "read", text };
+    }
+    return this.#state.text;
   }
 }

@@ -1,15 +1,12 @@
 import { networkInterfaces, release } from "node:os";
 import { join } from "node:path";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { AgentError } from "../errors.ts";
-import { differences, sameRules } from "../nftables/compare.ts";
+import { differences } from "../nftables/compare.ts";
 import { type CompileOptions, compileRuleset } from "../nftables/compile.ts";
-import { DENIED_LISTINGS, readDenied } from "../nftables/denied.ts";
-import { LIST_TERSELY, type LiveTable, readLiveTable } from "../nftables/live-table.ts";
 import { namesFile } from "../nftables/names-file.ts";
-import { type Ruleset, TABLE } from "../nftables/ruleset.ts";
+import type { Ruleset } from "../nftables/ruleset.ts";
 import {
   firstScript,
   frameText,
@@ -25,10 +22,12 @@ import type {
   EnforcementBackend,
   InForce,
 } from "./backend.ts";
+import type { Calm } from "./calm.ts";
 import { DerivedFile } from "./derived-file.ts";
 import { FlowCutter } from "./flow-cutter.ts";
 import { LoadedFrame } from "./loaded-frame.ts";
-import { type Calm, NftMonitor } from "./nftables-monitor.ts";
+import { NftLister } from "./nftables-lister.ts";
+import { NftMonitor } from "./nftables-monitor.ts";
 import { nftOnce } from "./nftables-once.ts";
 import { type NftAnswer, NftSession } from "./nftables-session.ts";
 import { RefusalJudge } from "./refusal-judge.ts";
@@ -91,7 +90,7 @@ export class NftablesBackend implements EnforcementBackend {
   readonly #nft: readonly string[];
   readonly #checker: NftSession;
   readonly #loader: NftSession;
-  readonly #lister: NftSession;
+  readonly #lister: NftLister;
   readonly #judge: RefusalJudge;
   readonly #names: DerivedFile;
   readonly #boot: DerivedFile;
@@ -108,8 +107,7 @@ export class NftablesBackend implements EnforcementBackend {
     const { directory } = options;
     this.#checker = new NftSession({ command: this.#nft, directory, purpose: "check" });
     this.#loader = new NftSession({ command: this.#nft, directory, purpose: "load" });
-    // Nothing is handed over to it.
-    this.#lister = new NftSession({ command: this.#nft, directory: "/", purpose: "list" });
+    this.#lister = new NftLister(this.#nft);
     this.#judge = new RefusalJudge((script) => this.#checker.run(script), options.compile);
     this.#names = new DerivedFile(join(directory, NAMES_FILE));
     this.#boot = new DerivedFile(join(directory, BOOT_FILE));
@@ -170,7 +168,7 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   async current(): Promise<InForce | undefined> {
-    const live = await this.#list();
+    const live = await this.#lister.terse();
     return live && { digest: live.body, mode: live.mode };
   }
 
@@ -196,7 +194,7 @@ export class NftablesBackend implements EnforcementBackend {
 
   /** Packets by comment of what is not a rule of the policy: baseline, denied and cut off flows, routes. */
   async chainPackets(): Promise<ReadonlyMap<string, bigint>> {
-    return (await this.#list())?.otherPackets ?? new Map();
+    return (await this.#lister.terse())?.otherPackets ?? new Map();
   }
 
   async drift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
@@ -219,6 +217,7 @@ export class NftablesBackend implements EnforcementBackend {
     this.#monitor ??= new NftMonitor({
       command: this.#nft,
       isOwn: (pid) => pid === this.#loader.pid,
+      load: (script) => this.#loader.run(script),
       changed,
     });
     return () => {
@@ -270,18 +269,16 @@ export class NftablesBackend implements EnforcementBackend {
 
   async #load(plan: Plan, isFirst = false): Promise<BackendResult> {
     const before = this.#installed;
-    // Nobody vouches for the table while a large step is not monitored.
-    if (isLarge(plan)) await before?.frame.read(() => this.#readBack(before.ruleset));
     await before?.frame.reading;
     const calm = this.#monitor?.calm;
     // Whoever gives no answer may have loaded it or not: then the next load is a whole one.
     this.#installed = undefined;
     let done = plan;
-    let answer = await this.#run(plan, isFirst);
+    let answer = await this.#run(plan, before, isFirst);
     if (!answer.ok && plan.step !== undefined) {
       // The live table is not what it should be: the whole load settles that.
       done = this.#planWhole(plan.policy);
-      answer = await this.#run(done);
+      answer = await this.#run(done, before);
     }
     if (!answer.ok) {
       // What came ahead of a refused step must not stay beside the former policy.
@@ -290,8 +287,10 @@ export class NftablesBackend implements EnforcementBackend {
       return { ok: false, detail: answer.words.slice(0, DETAIL_LIMIT) };
     }
     const { ruleset, base, step } = done;
-    // A frame that is not read yet stands for this one, too, with whatever has happened to the table since.
-    const goesOn = base !== undefined && (step?.isOfMembers || base.frame.reading === undefined);
+    // Whatever has happened to the table before a step must not pass for what was loaded: the former frame goes
+    // on if it is unread, and so it does, for the comparison to fail, where somebody else was at work.
+    const isDoubted = base?.frame.reading === undefined || this.#monitor?.isDisturbed === true;
+    const goesOn = base !== undefined && (step?.isOfMembers || isDoubted);
     this.#installed = { ruleset, frame: goesOn ? base.frame : this.#newFrame(ruleset, calm) };
     if (step === undefined) return { ok: true, detail: "loaded whole" };
     return { ok: true, detail: step.isOfMembers ? "changed peers" : "changed rules" };
@@ -304,9 +303,11 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   /** What another process does to the table meanwhile is found by the next comparison. */
-  async #run(plan: Plan, isFirst = false): Promise<NftAnswer> {
+  async #run(plan: Plan, before: Installed | undefined, isFirst = false): Promise<NftAnswer> {
     const { ruleset, step } = plan;
     const monitor = isLarge(plan) ? this.#monitor : undefined;
+    // Nobody vouches for the table from now on.
+    if (monitor !== undefined) await before?.frame.read(() => this.#lister.frameOf(before.ruleset));
     monitor?.pause();
     try {
       if (step === undefined) {
@@ -321,56 +322,26 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   #newFrame(ruleset: Ruleset, calm?: Calm): LoadedFrame {
-    if (calm?.state === "holds") return new LoadedFrame(calm);
-    const frame = new LoadedFrame();
-    void frame.read(() => this.#readBack(ruleset));
-    return frame;
-  }
-
-  /** How nft prints what was loaded last; undefined if the table is not that. */
-  async #readBack(ruleset: Ruleset): Promise<string | undefined> {
-    // Whoever waits for the load hears of it before.
-    await nextTurn();
-    try {
-      const json = await this.#lister.list(LIST_TERSELY);
-      const live = json === undefined ? await this.#list() : readLiveTable(json);
-      const asLoaded = live?.body === ruleset.body && sameRules(ruleset, live);
-      return asLoaded ? live.frame : undefined;
-    } catch {
-      // The next comparison finds no frame, loads again and reports what then fails.
-      return undefined;
-    }
+    return new LoadedFrame(() => this.#lister.frameOf(ruleset), calm);
   }
 
   async #differences(expected: Canonical<WorkloadPolicy>): Promise<readonly string[]> {
     const installed = this.#installed;
     if (installed?.ruleset.body !== bodyDigest(expected)) return ["the policy was not in force"];
-    const live = await this.#list(`list table ${TABLE}`);
+    if (this.#monitor !== undefined) this.#monitor.isDisturbed = false;
+    const live = await this.#lister.whole();
     const frame = await installed.frame.read(() => Promise.resolve(live?.frame));
     return differences(installed.ruleset, frame, live);
   }
 
   async #count(ruleset: Ruleset): Promise<CounterReading | undefined> {
-    const live = await this.#list();
+    const live = await this.#lister.terse();
     if (live?.body !== ruleset.body) return undefined;
     const rulePackets = new Map<string, bigint>();
     for (const [comment, ruleId] of ruleset.ruleIds) {
       rulePackets.set(ruleId, live.packets.get(comment) ?? 0n);
     }
-    const listings = await Promise.all(
-      DENIED_LISTINGS.map((args) => nftOnce(this.#nft, ["-j", ...args])),
-    );
-    const texts = listings.filter(({ ok }) => ok).map(({ output }) => output);
-    const wouldDrops = readDenied(texts).slice(-WOULD_DROPS_LIMIT);
-    return { rulePackets, wouldDrops };
-  }
-
-  async #list(command = `-t ${LIST_TERSELY}`): Promise<LiveTable | undefined> {
-    const args = ["-j", ...command.split(" ")];
-    const { ok, output, words } = await nftOnce(this.#nft, args);
-    if (ok) return readLiveTable(output);
-    if (/No such file or directory/.test(words)) return undefined;
-    throw new AgentError("backend-unavailable", `the table can't be listed: ${words}`);
+    return { rulePackets, wouldDrops: (await this.#lister.denied()).slice(-WOULD_DROPS_LIMIT) };
   }
 }
 

@@ -1,6 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { TABLE } from "../nftables/ruleset.ts";
+import { Calm } from "./calm.ts";
+import type { NftAnswer } from "./nftables-session.ts";
 
 /** Options of a monitor. */
 export interface NftMonitorOptions {
@@ -8,14 +10,10 @@ export interface NftMonitorOptions {
   readonly command: readonly string[];
   /** True for the process id of a change of the agent's own. */
   readonly isOwn: (pid: number) => boolean;
+  /** Runs a transaction of the agent's own. */
+  readonly load: (script: string) => Promise<NftAnswer>;
   /** Somebody else changed the agent's table, or events were lost. */
   readonly changed: () => void;
-}
-
-/** A time in which the table is changed by the agent alone. */
-export interface Calm {
-  /** `broken` by somebody else, or by events that were lost; `ended` when nobody listens any more. */
-  readonly state: "holds" | "broken" | "ended";
 }
 
 const RESTART_FIRST_MS = 1_000;
@@ -38,7 +36,9 @@ export class NftMonitor {
   #delayMs = RESTART_FIRST_MS;
   #touched = false;
   #paused = false;
-  #calm: { state: Calm["state"] } | undefined;
+  #calm: Calm | undefined;
+  /** True from when somebody else has ended a calm until whoever looks after the table takes it back. */
+  isDisturbed = false;
 
   constructor(options: NftMonitorOptions) {
     this.#options = options;
@@ -46,7 +46,7 @@ export class NftMonitor {
   }
 
   /**
-   * The present calm. One begins with a change that is known as the agent's own: only that shows that the monitor
+   * The latest calm. One begins with a change that is known as the agent's own: only that shows that the monitor
    * listens, and can tell. In a container it can't, where the kernel names processes by other ids.
    */
   get calm(): Calm | undefined {
@@ -65,7 +65,7 @@ export class NftMonitor {
    */
   pause(): void {
     this.#paused = true;
-    this.#endCalm("ended");
+    this.#calm?.end();
     clearTimeout(this.#timer);
     this.#timer = undefined;
     this.#child?.kill("SIGKILL");
@@ -88,7 +88,7 @@ export class NftMonitor {
     this.#child = child;
     this.#touched = false;
     createInterface({ input: child.stdout }).on("line", (line) => {
-      // What a former monitor still says may break a calm, but begins none.
+      // What a former monitor still says may end a calm, but begins none.
       this.#take(line, child === this.#child);
     });
     child.once("error", () => this.#restart(child));
@@ -101,7 +101,7 @@ export class NftMonitor {
   #restart(ended: ChildProcess): void {
     if (this.#paused || this.#child !== ended || this.#timer !== undefined) return;
     this.#child = undefined;
-    this.#endCalm("ended");
+    this.#calm?.end();
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
       this.#start();
@@ -114,24 +114,23 @@ export class NftMonitor {
     const generation = /^# new generation \d+ by process (\d+)/.exec(line);
     if (generation !== null) {
       this.#delayMs = RESTART_FIRST_MS;
-      const foreign = this.#touched && !this.#options.isOwn(Number(generation[1]));
-      if (foreign) this.#tell();
-      else if (this.#touched && isListening) this.#calm ??= { state: "holds" };
+      if (this.#touched && !this.#options.isOwn(Number(generation[1]))) {
+        this.#tell();
+      } else if (this.#touched && isListening && this.#calm?.holds !== true) {
+        this.#calm = new Calm(this.#options.load);
+      }
       this.#touched = false;
     } else if (line.startsWith("# ERROR")) {
       this.#tell();
     } else if (OWN_TABLE.test(line)) {
       this.#touched = true;
+      this.#calm?.hear(line);
     }
   }
 
-  #endCalm(state: "broken" | "ended"): void {
-    if (this.#calm !== undefined) this.#calm.state = state;
-    this.#calm = undefined;
-  }
-
   #tell(): void {
-    this.#endCalm("broken");
+    this.isDisturbed ||= this.#calm?.holds === true;
+    this.#calm?.end();
     this.#telling ??= setTimeout(() => {
       this.#telling = undefined;
       this.#options.changed();

@@ -30,7 +30,6 @@ function namesInSources(): Set<string> {
       names.add(`ringwall_${name}`);
     }
   }
-  // The mark at the end of an answer of nft is no metric.
   return names;
 }
 

@@ -217,11 +217,10 @@ async function stored(bus: Bus, effect: AppendEffect, sequence: number): Promise
   const seq = sequence - before.length;
   if (seq > (effect.expect?.sequence ?? 0)) {
     const read = await readOne(bus, stream, { seq });
-    if (!read.ok) return read;
-    const record = read.message?.kind === "read" ? read.message.record : undefined;
+    const record = read.ok && read.message?.kind === "read" ? read.message.record : undefined;
     if (record?.subject === first.subject) return appended(effect, sequence);
   }
-  return failure("fence-lost", `${subject}: the server has stored only a part of its batch`);
+  return failure("fence-lost", `${subject}: the server may have stored only a part of its batch`);
 }
 
 export function appended(effect: AppendEffect, sequence: number): Outcome {

@@ -26,6 +26,11 @@ async function run({ name }: Mutation): Promise<Result> {
   const { passed, violations } = tally;
   const [first] = violations;
   if (first === undefined) return { caught: false, words: `not seen in ${passed} seeds` };
+  // Where the product itself is broken, every mutation would seem to be caught.
+  const same = ["--seed", `${first.seed}`, "--seeds", "1", "--steps", values.steps, "--no-shrink"];
+  if ((await simulateApart(same)).tally?.passed !== 1) {
+    return { caught: false, words: `seed ${first.seed} fails without the mutation, too` };
+  }
   const detail = first.detail.split("\n")[0]?.slice(0, 150) ?? "";
   return { caught: true, words: `${first.invariant} at seed ${first.seed}: ${detail}` };
 }

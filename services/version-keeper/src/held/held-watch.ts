@@ -51,8 +51,8 @@ export class HeldWatch {
   /** What was named before the leaders were asked last. */
   #lookedFor: readonly NamedState[] = [];
   #dirty = true;
-  /** True while records have come that are not judged yet. */
-  #isBehind = false;
+  /** True while records wait for their time to be judged. */
+  #isTouchDue = false;
   readonly #questions = new Set<Question>();
   readonly #places: RegistryPlaces;
   /** Names commits that changed no policy, and so have no record of VERSIONS. */
@@ -152,13 +152,13 @@ export class HeldWatch {
 
   /** Notes that a record came, as they do all the time; judged soon, but not for each. */
   touchLazily(): void {
-    if (!this.#isBehind) this.#context.tasks.start(this.#touchLater());
+    if (!this.#isTouchDue) this.#context.tasks.start(this.#touchLater());
   }
 
   *#touchLater(): Task<void> {
-    this.#isBehind = true;
+    this.#isTouchDue = true;
     yield* pause(LAZY_MS);
-    this.#isBehind = false;
+    this.#isTouchDue = false;
     this.touch();
   }
 

@@ -2,7 +2,7 @@
  * What `peer1000` of the `peer` benchmark takes without any service or agent: one record, one for each of 64
  * partitions in RENDERED and again in VERSIONS, each step begun when the one before is read; a plain message to each
  * of 1,000 places; one more member in the kernels of 20 of them, which needs root. Nothing is computed, decoded,
- * checked or synced. No control plane with these logs and a message for each agent is faster on the same machine.
+ * checked or synced. It is an estimate of the least: steps could overlap, and answers are waited for.
  */
 import { spawn } from "node:child_process";
 import { setTimeout } from "node:timers/promises";

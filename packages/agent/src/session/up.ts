@@ -85,7 +85,7 @@ export function encodeAck(
   return toBinary(UpSchema, { $typeName: "ringwall.v1.Up", session, body: { case: "ack", value } });
 }
 
-/** What nearly every push is answered with, by the field numbers of session.proto, in a tenth of the time. */
+/** What nearly every push is answered with, written out by the field numbers of session.proto. */
 function plainAck(session: bigint, down: Down, status: AckStatus): Uint8Array {
   const buffer = Buffer.allocUnsafe(PLAIN_ACK_BYTES);
   const tagAt = field(buffer, 0, 0x08, Number(session));

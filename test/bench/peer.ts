@@ -8,7 +8,7 @@
  * which needs root; PEER_ROUNDS of each of PEER_CHANGES. RINGWALL_BENCH_PROFILE names a directory for
  * CPU profiles.
  */
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -60,8 +60,16 @@ export async function bench(): Promise<void> {
     await plane.stop();
     await server.stop();
     await rm(directory, { recursive: true, force: true });
-    for (const space of spaces) execFileSync("ip", ["netns", "del", space]);
+    for (const space of spaces) removeSpace(space);
   }
+}
+
+/** The monitor of an agent that was killed ends at the next change of rules, and here none comes. */
+function removeSpace(space: string): void {
+  const left = execFileSync("ip", ["netns", "pids", space], { encoding: "utf8" }).match(/\d+/g);
+  // Any of them may just have ended.
+  if (left !== null) spawnSync("kill", left);
+  execFileSync("ip", ["netns", "del", space]);
 }
 
 async function prepare(

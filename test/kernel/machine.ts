@@ -11,6 +11,8 @@ export interface MachineOptions {
   readonly addresses: readonly string[];
   readonly ports?: readonly PeerPort[];
   readonly backend?: Partial<NftablesBackendOptions>;
+  /** What the backend runs nft by; default nothing. */
+  readonly launcher?: readonly string[];
 }
 
 /** A host of a lab with a server, a caller and a backend that enforces in its kernel. */
@@ -36,7 +38,7 @@ export class Machine implements AsyncDisposable {
     const backend = new NftablesBackend({
       directory,
       compile: {},
-      nft: inNetns(host.netns, ["nft"]),
+      nft: inNetns(host.netns, [...(options.launcher ?? []), "nft"]),
       conntrack: inNetns(host.netns, ["conntrack"]),
       localAddresses: () => options.addresses.map((address) => address.split("/")[0] ?? ""),
       ...options.backend,

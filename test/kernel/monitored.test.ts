@@ -1,4 +1,5 @@
 import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { Netlab, runTool } from "@ringwall/lab";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
@@ -10,7 +11,15 @@ const NO_DRIFT = { repaired: 0, detail: "" };
 const CROWD = Array.from({ length: 4000 }, (_, i) => `10.7.${i >> 8}.${i & 255}/32`);
 const MOST = CROWD.slice(0, 2500);
 
-kernelSuite("rules that change while the table is monitored", () => {
+/** As in a container, the kernel names such an nft by another id than the agent knows. */
+const APART = ["unshare", "--pid", "--fork", "--kill-child"];
+
+kernelSuite("rules that change while the table is monitored", () => monitored([]));
+kernelSuite("rules that change while the table is monitored in a container", () =>
+  monitored(APART),
+);
+
+function monitored(launcher: readonly string[]): void {
   let lab: Netlab;
   let server: Machine;
   let stranger: Machine;
@@ -24,6 +33,7 @@ kernelSuite("rules that change while the table is monitored", () => {
     server = await Machine.add(lab, "server", {
       addresses: ["10.1.0.1/16"],
       ports: [{ protocol: "tcp", port: 80 }],
+      launcher,
     });
     stranger = await Machine.add(lab, "stranger", { addresses: ["10.1.0.2/16"] });
   });
@@ -100,6 +110,44 @@ kernelSuite("rules that change while the table is monitored", () => {
     expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
   });
 
+  it("are not taken for somebody else's", async () => {
+    told = 0;
+    for (let each = 0; each < 3; each += 1) {
+      port += 1;
+      await allow(MOST);
+    }
+    // It confirms that the monitor has told of all three.
+    expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+    expect(told).toBe(0);
+  });
+
+  it("are somebody else's when he repeats a script of the agent", async () => {
+    port += 1;
+    await allow(MOST);
+    expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+    const script = await readFile(join(server.directory, "load.nft"), "utf8");
+    told = 0;
+    await server.nft(script.slice(script.indexOf("table inet ringwall {")));
+    await eventually("the monitor tells", () => told > 0);
+    expect((await server.backend.drift(policy)).repaired).toBe(1);
+  });
+
+  it("hide nothing that was done before the first of them", async () => {
+    unwatch();
+    await server.backend.install(policy);
+    unwatch = server.backend.watch(() => {
+      told += 1;
+    });
+    told = 0;
+    await eventually("the monitor tells", async () => {
+      await tamper();
+      return told > 0;
+    });
+    port += 1;
+    expect(await allow(MOST)).toBe("changed rules");
+    await expectRepair();
+  });
+
   it("are not repaired because a large step went on without the monitor", async () => {
     expect(await allow(CROWD)).toBe("changed peers");
     expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
@@ -139,4 +187,4 @@ kernelSuite("rules that change while the table is monitored", () => {
     expect(await allow(CROWD)).toBe("changed peers");
     await expectRepair();
   });
-});
+}

@@ -1,5 +1,5 @@
-import { TABLE } from "../nftables/ruleset.ts";
 import type { NftAnswer } from "./nftables-session.ts";
+import type { Signatures } from "./signatures.ts";
 
 /** A monitor that lags more than this vouches for nothing. */
 const CONFIRM_MS = 2000;
@@ -7,13 +7,14 @@ const CONFIRM_MS = 2000;
 /** A time in which, as far as a monitor has told, the table is changed by the agent alone. */
 export class Calm {
   readonly #load: (script: string) => Promise<NftAnswer>;
+  readonly #signatures: Signatures;
   #holds = true;
-  #marks = 0;
-  #awaited: { readonly mark: string; readonly settle: (isHeard: boolean) => void } | undefined;
+  #awaited: { readonly number: number; readonly settle: (isHeard: boolean) => void } | undefined;
 
   /** `load` runs a transaction of the agent's own. */
-  constructor(load: (script: string) => Promise<NftAnswer>) {
+  constructor(load: (script: string) => Promise<NftAnswer>, signatures: Signatures) {
     this.#load = load;
+    this.#signatures = signatures;
   }
 
   get holds(): boolean {
@@ -26,9 +27,9 @@ export class Calm {
     this.#awaited?.settle(false);
   }
 
-  /** Takes a line of the monitor about the table. */
-  hear(line: string): void {
-    if (this.#awaited && line.split(" ").includes(this.#awaited.mark)) this.#awaited.settle(true);
+  /** The monitor has told of the transaction with this signature. */
+  hear(number: number): void {
+    if (number === this.#awaited?.number) this.#awaited.settle(true);
   }
 
   /**
@@ -37,11 +38,9 @@ export class Calm {
    */
   async confirm(): Promise<boolean> {
     if (!this.#holds) return false;
-    this.#marks += 1;
-    const mark = `heard_${this.#marks}`;
+    const { number, script } = this.#signatures.next();
     const { promise: heard, resolve: settle } = Promise.withResolvers<boolean>();
-    this.#awaited = { mark, settle };
-    const script = `add chain ${TABLE} ${mark}\ndelete chain ${TABLE} ${mark}\n`;
+    this.#awaited = { number, settle };
     const answer = await this.#load(script).catch(() => undefined);
     if (answer?.ok !== true) this.end();
     const timer = setTimeout(() => this.end(), CONFIRM_MS);

@@ -117,7 +117,7 @@ export class NftablesBackend implements EnforcementBackend {
         alwaysAccept: options.compile.alwaysAccept ?? [],
         localAddresses: options.localAddresses ?? interfaceTexts,
         ...(options.listening && { listening: options.listening }),
-        load: (script) => this.#loader.run(script),
+        load: (script) => this.#change(script),
       });
     }
   }
@@ -298,7 +298,7 @@ export class NftablesBackend implements EnforcementBackend {
 
   /** Loads what was in force; undefined where the host does not take it, so that the next load is whole. */
   async #restore(ruleset: Ruleset): Promise<Installed | undefined> {
-    const { ok } = await this.#loader.run(`${fullScript(ruleset)}${this.#cutter?.script ?? ""}`);
+    const { ok } = await this.#change(`${fullScript(ruleset)}${this.#cutter?.script ?? ""}`);
     return ok ? { ruleset, frame: this.#newFrame(ruleset) } : undefined;
   }
 
@@ -312,13 +312,18 @@ export class NftablesBackend implements EnforcementBackend {
     try {
       if (step === undefined) {
         const whole = isFirst ? firstScript(ruleset) : fullScript(ruleset);
-        return await this.#loader.run(`${whole}${this.#cutter?.script ?? ""}`);
+        return await this.#change(`${whole}${this.#cutter?.script ?? ""}`);
       }
-      const ahead = step.ahead === "" ? undefined : await this.#loader.run(step.ahead);
-      return ahead?.ok === false ? ahead : await this.#loader.run(step.script);
+      const ahead = step.ahead === "" ? undefined : await this.#change(step.ahead);
+      return ahead?.ok === false ? ahead : await this.#change(step.script);
     } finally {
       if (monitor === this.#monitor) monitor?.resume();
     }
+  }
+
+  /** Runs a transaction after which the table is there. */
+  #change(script: string): Promise<NftAnswer> {
+    return this.#loader.run(`${script}${this.#monitor?.sign() ?? ""}`);
   }
 
   #newFrame(ruleset: Ruleset, calm?: Calm): LoadedFrame {

@@ -3,6 +3,7 @@ import { createInterface } from "node:readline";
 import { TABLE } from "../nftables/ruleset.ts";
 import { Calm } from "./calm.ts";
 import type { NftAnswer } from "./nftables-session.ts";
+import { Signatures } from "./signatures.ts";
 
 /** Options of a monitor. */
 export interface NftMonitorOptions {
@@ -23,6 +24,9 @@ const TELL_MS = 100;
 /** A line about the table; the names of others may begin like its own. */
 const OWN_TABLE = new RegExp(` ${TABLE}(?: |$)`);
 
+/** What the lines of a transaction have shown so far. */
+type Shown = "other tables" | "the table" | "a signature";
+
 /**
  * Follows `nft monitor` and tells of every transaction on the agent's table that another process
  * made. A monitor that ends is started again, at first after a second, at last every minute; the
@@ -34,10 +38,12 @@ export class NftMonitor {
   #timer: NodeJS.Timeout | undefined;
   #telling: NodeJS.Timeout | undefined;
   #delayMs = RESTART_FIRST_MS;
-  #touched = false;
+  readonly #signatures = new Signatures();
+  /** True once the kernel has named the agent's nft by the id that it has here; in a container it never does. */
+  #knowsIds = false;
   #paused = false;
   #calm: Calm | undefined;
-  /** True from when somebody else has ended a calm until whoever looks after the table takes it back. */
+  /** True from when somebody else has changed the table until whoever looks after it takes that back. */
   isDisturbed = false;
 
   constructor(options: NftMonitorOptions) {
@@ -47,10 +53,15 @@ export class NftMonitor {
 
   /**
    * The latest calm. One begins with a change that is known as the agent's own: only that shows that the monitor
-   * listens, and can tell. In a container it can't, where the kernel names processes by other ids.
+   * listens.
    */
   get calm(): Calm | undefined {
     return this.#calm;
+  }
+
+  /** What the next transaction of the agent has to end with, to be known as its own. */
+  sign(): string {
+    return this.#knowsIds ? "" : this.#signatures.next().script;
   }
 
   /** Ends it. */
@@ -86,10 +97,10 @@ export class NftMonitor {
       detached: true,
     });
     this.#child = child;
-    this.#touched = false;
+    let shown: Shown = "other tables";
     createInterface({ input: child.stdout }).on("line", (line) => {
       // What a former monitor still says may end a calm, but begins none.
-      this.#take(line, child === this.#child);
+      shown = this.#take(line, shown, child === this.#child);
     });
     child.once("error", () => this.#restart(child));
     child.once("exit", () => this.#restart(child));
@@ -110,26 +121,38 @@ export class NftMonitor {
     this.#delayMs = Math.min(this.#delayMs * 2, RESTART_LAST_MS);
   }
 
-  #take(line: string, isListening: boolean): void {
+  #take(line: string, shown: Shown, isListening: boolean): Shown {
     const generation = /^# new generation \d+ by process (\d+)/.exec(line);
     if (generation !== null) {
       this.#delayMs = RESTART_FIRST_MS;
-      if (this.#touched && !this.#options.isOwn(Number(generation[1]))) {
-        this.#tell();
-      } else if (this.#touched && isListening && this.#calm?.holds !== true) {
-        this.#calm = new Calm(this.#options.load);
-      }
-      this.#touched = false;
-    } else if (line.startsWith("# ERROR")) {
+      const pid = Number(generation[1]);
+      if (shown !== "other tables") this.#judge(pid, shown === "a signature", isListening);
+      return "other tables";
+    }
+    if (line.startsWith("# ERROR")) {
       this.#tell();
-    } else if (OWN_TABLE.test(line)) {
-      this.#touched = true;
-      this.#calm?.hear(line);
+      return "other tables";
+    }
+    if (shown === "a signature" || !OWN_TABLE.test(line)) return shown;
+    const signature = this.#signatures.hear(line);
+    if (signature === undefined) return "the table";
+    this.#calm?.hear(signature);
+    return "a signature";
+  }
+
+  /** A transaction on the table has ended. */
+  #judge(pid: number, isSigned: boolean, isListening: boolean): void {
+    const hasOwnId = this.#options.isOwn(pid);
+    this.#knowsIds ||= isSigned && hasOwnId;
+    if (!isSigned && !(this.#knowsIds && hasOwnId)) {
+      this.#tell();
+    } else if (isListening && this.#calm?.holds !== true) {
+      this.#calm = new Calm(this.#options.load, this.#signatures);
     }
   }
 
   #tell(): void {
-    this.isDisturbed ||= this.#calm?.holds === true;
+    this.isDisturbed = true;
     this.#calm?.end();
     this.#telling ??= setTimeout(() => {
       this.#telling = undefined;

@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { NftablesBackend } from "@ringwall/agent";
 import { apply as applyDelta, bodyDigest, type Canonical, canonical } from "@ringwall/rendered";
@@ -22,6 +23,10 @@ const STEPS = 5;
 
 /** One-peer steps in each of two sets that are changed in turn. */
 const TURNS = 200;
+
+/** Rules that come one after the other among many, and the pause before each. */
+const NEW_RULES = 15;
+const REST_MS = 200;
 
 const NEW_PEERS = Array.from({ length: 20 }, (_, i) => `10.201.0.${i}/32`);
 const NEW_RULE = ruleOf("another/tcp", 80, NEW_PEERS);
@@ -51,6 +56,7 @@ export async function bench(): Promise<void> {
   try {
     for (const each of CASES) await measureCase(each, directory);
     await measureGrowth(directory);
+    for (const count of [100, 1_000]) await measureManyRules(count, directory);
   } finally {
     rmSync(directory, { recursive: true });
   }
@@ -166,6 +172,33 @@ async function measureGrowth(directory: string): Promise<void> {
   for (const { backend } of sides) backend.close();
   const [small = [], large = []] = sides.map(({ times }) => times);
   reportTimes("one-peer step in 60k hosts, in turn with 1k", large, small);
+}
+
+/** One more rule, somewhere among many, beside the load of all. */
+async function measureManyRules(count: number, directory: string): Promise<void> {
+  const backend = new NftablesBackend({ directory: join(directory, "agent"), compile: {} });
+  const inboundRules = Array.from({ length: count }, (_, at) =>
+    ruleOf(`${at}/tcp`, 1000 + at, NEW_PEERS),
+  );
+  let policy = digested(
+    canonical(create(WorkloadPolicySchema, { mode: EnforcementMode.ENFORCED, inboundRules })),
+  );
+  await apply(backend, policy, undefined);
+  const load = await time(() => apply(backend, policy, undefined));
+  backend.watch(() => undefined);
+  const times: number[] = [];
+  for (let each = 0; each < NEW_RULES; each += 1) {
+    await setTimeout(REST_MS);
+    const rule = ruleOf(`${(each * 37) % count}b/tcp`, 80, NEW_PEERS);
+    const [before, after] = [
+      policy,
+      changed(policy, [{ change: { case: "upsertRule", value: rule } }]),
+    ];
+    times.push(await time(() => apply(backend, after, before, "changed rules")));
+    policy = after;
+  }
+  backend.close();
+  reportTimes(`new rule among ${count} rules`, times, [load]);
 }
 
 async function apply(

@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
 import { inNetns, Netlab } from "@ringwall/lab";
+import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { kernelSuite } from "./kernel-suite.ts";
 import { Machine } from "./machine.ts";
@@ -39,6 +40,10 @@ kernelSuite("sets of peers", () => {
   const reach = (family: 4 | 6 = 4, port = 80) =>
     caller.peer.try({ protocol: "tcp", address: server.address(family), port }, 700);
   const peers = (...from: string[]) => server.enforce(enforced([{ to: "tcp 80", from }]));
+  const startFlood = () => {
+    const [ip = "ip", ...args] = inNetns(caller.host.netns, [process.execPath, "-e", FLOOD]);
+    return spawn(ip, [...args, server.address()], { stdio: "ignore" });
+  };
   const noDrift = async (...from: string[]) => {
     const policy = enforced([{ to: "tcp 80", from }]);
     expect(await server.backend.drift(policy)).toEqual({ repaired: 0, detail: "" });
@@ -100,8 +105,7 @@ kernelSuite("sets of peers", () => {
     });
     const [first = enforced([]), second = first] = policies;
     await server.enforce(first);
-    const [ip = "ip", ...args] = inNetns(caller.host.netns, [process.execPath, "-e", FLOOD]);
-    const flood = spawn(ip, [...args, server.address()], { stdio: "ignore" });
+    const flood = startFlood();
     try {
       for (let move = 0; move < MOVES; move += 1) {
         expect(await server.enforce(move % 2 === 0 ? second : first)).toBe(STEP);
@@ -112,6 +116,39 @@ kernelSuite("sets of peers", () => {
     const { rulePackets, wouldDrops } = await server.counters();
     expect(Number(rulePackets.get("a/udp")) + Number(rulePackets.get("c/udp"))).toBeGreaterThan(0);
     expect(wouldDrops.filter(({ port }) => port === 9)).toEqual([]);
+  });
+
+  it("loses no packet of a rule that moves between sections", { timeout: 120_000 }, async () => {
+    const others = (from: number) =>
+      Array.from({ length: 40 }, (_, at) => ({
+        id: `b${1000 + from + at}/udp`,
+        from: ["10.98.0.1/32"],
+      }));
+    const last = { id: "c/udp", from: [caller.cidr()] };
+    const policy = (from: number) =>
+      enforced([...others(from), last].map((rule) => ({ ...rule, to: "udp 9" })));
+    const section = async () => {
+      const table = await server.nft("list", "table", "inet", "ringwall");
+      return /chain (allow_r\d+) \{[^}]*"c\/udp"/.exec(table)?.[1];
+    };
+    await server.enforce(policy(0));
+    const first = await section();
+    const denied = await server.packets("denied");
+    const flood = startFlood();
+    try {
+      await eventually(
+        "packets come",
+        async () => ((await server.counters()).rulePackets.get(last.id) ?? 0n) > 0n,
+      );
+      for (let move = 1; move <= MOVES; move += 1) {
+        expect(await server.enforce(policy(move))).toBe(RULES);
+      }
+    } finally {
+      flood.kill();
+    }
+    expect(await server.packets("denied")).toBe(denied);
+    expect(await section()).not.toBe(first);
+    expect(await server.backend.drift(policy(MOVES))).toEqual({ repaired: 0, detail: "" });
   });
 
   it("loads 65,536 peers, steps by one of them, and removes them all", async () => {

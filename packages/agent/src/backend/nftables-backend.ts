@@ -6,7 +6,7 @@ import { AgentError } from "../errors.ts";
 import { differences } from "../nftables/compare.ts";
 import { type CompileOptions, compileRuleset } from "../nftables/compile.ts";
 import { namesFile } from "../nftables/names-file.ts";
-import type { Ruleset } from "../nftables/ruleset.ts";
+import { countMembers, countRules, type Ruleset } from "../nftables/ruleset.ts";
 import {
   firstScript,
   frameText,
@@ -51,7 +51,7 @@ export interface NftablesBackendOptions {
 
 /** Members of each set that a check looks at. */
 const CHECK_SAMPLE = 128;
-/** Members of sets above which a load is not monitored. */
+/** Members of sets and rules above which a load is not monitored. */
 const MONITORED_LOAD = 1000;
 /** Frames that are remembered as checked. */
 const CHECKED_KEPT = 4;
@@ -351,9 +351,8 @@ export class NftablesBackend implements EnforcementBackend {
 }
 
 function isLarge({ ruleset, step }: Plan): boolean {
-  const members =
-    step?.members ?? ruleset.addressSets.reduce((sum, { elements }) => sum + elements.length, 0);
-  return members > MONITORED_LOAD;
+  const size = step?.size ?? countMembers(ruleset.addressSets) + countRules(ruleset.chains);
+  return size > MONITORED_LOAD;
 }
 
 /** What a policy can't say is an answer about the policy. */

@@ -62,8 +62,7 @@ export function compileRuleset(
     flowSets: FLOW_SETS,
     chains: [
       { name: `${BODY_CHAIN}${body}`, hook: "", rules: [] },
-      { name: ALLOW_CHAIN, hook: "", rules: inbound.rules },
-      { name: ALLOW_PUBLISHED_CHAIN, hook: "", rules: inbound.publishedRules },
+      ...inbound.chains,
       ...chainsOfMode(policy.mode, options),
       ...outbound.chains,
     ],

@@ -6,7 +6,14 @@ import { madeOnce } from "./made-once.ts";
 import { peerCover } from "./peer-cover.ts";
 import { portMatch } from "./port-cover.ts";
 import { dialledMatches } from "./published.ts";
-import type { AddressSet, CompiledRule } from "./ruleset.ts";
+import {
+  type AddressSet,
+  ALLOW_CHAIN,
+  ALLOW_PUBLISHED_CHAIN,
+  type Chain,
+  type CompiledRule,
+} from "./ruleset.ts";
+import { Sections } from "./sections.ts";
 
 const KINDS = [
   { key: "hosts4", family: "ip", type: "ipv4_addr", interval: false },
@@ -17,9 +24,8 @@ const KINDS = [
 
 /** What the allow rules compile to. */
 export interface Inbound {
-  readonly rules: readonly string[];
-  /** The same for ports that the host publishes for others. */
-  readonly publishedRules: readonly string[];
+  /** For the host's own ports, and for those that it publishes for others. */
+  readonly chains: readonly Chain[];
   readonly addressSets: readonly AddressSet[];
   /** By rule id. */
   readonly allowed: ReadonlyMap<string, CompiledRule>;
@@ -54,8 +60,8 @@ export function compileInbound(
   inboundRules: readonly ResolvedRule[],
   { allowed: before, keep }: Former = NOTHING,
 ): Inbound {
-  const rules: string[] = [];
-  const publishedRules: string[] = [];
+  const rules = new Sections(ALLOW_CHAIN);
+  const publishedRules = new Sections(ALLOW_PUBLISHED_CHAIN);
   const addressSets: AddressSet[] = [];
   const allowed = new Map<string, CompiledRule>();
   const ruleIds = new Map<string, string>();
@@ -69,6 +75,8 @@ export function compileInbound(
     const goesOn = known !== undefined && (keep !== undefined || isSame(known.peers, peers));
     const number = goesOn ? known.number : next++;
     allowed.set(ruleId, { number, peers });
+    rules.begin(number);
+    publishedRules.begin(number);
     const cover = peerCover(peers, ruleId, known?.peers);
     for (const { key, family, type, interval } of KINDS) {
       const name = `r${number}_${key}`;
@@ -77,11 +85,11 @@ export function compileInbound(
       addressSets.push({ name, type, interval, elements });
       const line = (match: string) =>
         `${family} saddr @${name} ${match} counter accept comment "${comment}"`;
-      rules.push(line(matches[family]));
-      publishedRules.push(...published.map(line));
+      rules.add(line(matches[family]));
+      for (const match of published) publishedRules.add(line(match));
     }
   }
-  return { rules, publishedRules, addressSets, allowed, ruleIds };
+  return { chains: [...rules.chains, ...publishedRules.chains], addressSets, allowed, ruleIds };
 }
 
 function isSame(before: readonly string[], after: readonly string[]): boolean {

@@ -1,7 +1,6 @@
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
 import {
   ALLOW_CHAIN,
-  ALLOW_PUBLISHED_CHAIN,
   BODY_CHAIN,
   CUT_SETS,
   DENIED_SETS,
@@ -77,8 +76,7 @@ export function readLiveTable(printed: string): LiveTable {
       // Of the agent's own rules only those that lead to endpoints have no comment.
       isChanged ||= comment === "" && !/^route\d/.test(textOf(value.chain));
       if (value.chain === INPUT_CHAIN) mode = modeOfComment(comment);
-      const isAllow = value.chain === ALLOW_CHAIN || value.chain === ALLOW_PUBLISHED_CHAIN;
-      const counts = isAllow ? packets : otherPackets;
+      const counts = textOf(value.chain).startsWith(ALLOW_CHAIN) ? packets : otherPackets;
       counts.set(comment, (counts.get(comment) ?? 0n) + packetsOf(value.expr));
     }
     frame.push(JSON.stringify({ [kind]: value }, withoutMoving));

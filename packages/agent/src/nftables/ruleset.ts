@@ -4,7 +4,7 @@ import type { Members } from "./members.ts";
 /** The only table that the agent makes, changes and removes. */
 export const TABLE = "inet ringwall";
 
-/** Chain of the allow rules. */
+/** Chain of the allow rules. The name of every chain that has some begins with this one. */
 export const ALLOW_CHAIN = "allow";
 
 /** Chain of the same rules for ports that the host publishes for others. */
@@ -68,7 +68,7 @@ export interface Chain {
 
 /** An allow rule as it was compiled. */
 export interface CompiledRule {
-  /** Number in the names of its sets. */
+  /** Number in the names of its sets, and of the section that it may begin. */
   readonly number: number;
   readonly peers: readonly string[];
 }
@@ -85,4 +85,14 @@ export interface Ruleset {
   readonly allowed: ReadonlyMap<string, CompiledRule>;
   /** Rule id of each comment in the allow chain. */
   readonly ruleIds: ReadonlyMap<string, string>;
+}
+
+/** Members of some sets together. */
+export function countMembers(sets: readonly AddressSet[]): number {
+  return sets.reduce((sum, { elements }) => sum + elements.length, 0);
+}
+
+/** Rules of some chains together. */
+export function countRules(chains: readonly Chain[]): number {
+  return chains.reduce((sum, { rules }) => sum + rules.length, 0);
 }

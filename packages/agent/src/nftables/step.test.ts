@@ -1,8 +1,10 @@
 import { create } from "@bufbuild/protobuf";
 import { canonical } from "@ringwall/rendered";
 import { EnforcementMode, Protocol, WorkloadPolicySchema } from "@ringwall/wire";
+import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compileRuleset } from "./compile.ts";
+import type { Ruleset } from "./ruleset.ts";
 import { stepTo } from "./step.ts";
 
 const { ENFORCED, SIMULATION } = EnforcementMode;
@@ -104,5 +106,50 @@ describe("stepTo, where rules change", () => {
     const { script } = step({ a: MANY }, { a: MANY }, SIMULATION) ?? {};
     expect(script).toContain("flush chain inet ringwall input");
     expect(script).not.toContain("chain allow");
+  });
+});
+
+describe("stepTo, among many rules", () => {
+  const id = (index: number) => `rule-${String(index).padStart(3, "0")}`;
+  const all = Object.fromEntries(Array.from({ length: 200 }, (_, i) => [id(i), ["10.0.0.1/32"]]));
+  const without = (index: number) =>
+    Object.fromEntries(Object.entries(all).filter(([name]) => name !== id(index)));
+  const flushed = (script = "") => script.match(/(?<=flush chain inet ringwall )\w+/g);
+
+  it("wrote every rule anew for one that came", () => {
+    const { script } = step(all, { ...all, [`${id(100)}a`]: ["10.0.0.2/32"] }) ?? {};
+    expect(flushed(script)).toEqual(["allow_r96", "allow_published_r96"]);
+    expect(script?.match(/counter accept/g)).toHaveLength(2 * 17);
+  });
+
+  it("joins a section to the one before when its first rule goes", () => {
+    const { script = "" } = step(all, without(96)) ?? {};
+    expect(flushed(script)?.filter((name) => !name.includes("published"))).toEqual([
+      "allow_r96",
+      "allow_r80",
+      "allow",
+    ]);
+    const unnamed = script.indexOf("flush chain inet ringwall allow\n");
+    expect(unnamed).toBeGreaterThanOrEqual(0);
+    expect(script.indexOf("delete chain inet ringwall allow_r96")).toBeGreaterThan(unnamed);
+  });
+
+  it("has packets ask the rules in the policy's order, whichever came when", () => {
+    const asked = ({ chains }: Pick<Ruleset, "chains">, name = "allow"): readonly string[] =>
+      (chains.find((chain) => chain.name === name)?.rules ?? []).flatMap((rule) => {
+        const [, section] = /^jump (\w+)/.exec(rule) ?? [];
+        return section === undefined ? (rule.split('"')[1] ?? "") : asked({ chains }, section);
+      });
+    const some = fc.subarray(Object.keys(all));
+    fc.assert(
+      fc.property(fc.array(some, { minLength: 2, maxLength: 5 }), (versions) => {
+        let ruleset = compileRuleset(policy(all), {});
+        for (const ids of versions) {
+          const next = policy(Object.fromEntries(ids.map((name) => [name, ["10.0.0.1/32"]])));
+          ruleset = stepTo(next, {}, ruleset)?.ruleset ?? compileRuleset(next, {});
+          expect(asked(ruleset)).toEqual(ids);
+        }
+      }),
+    );
   });
 });

@@ -6,6 +6,8 @@ import {
   type AddressSet,
   BODY_CHAIN,
   type Chain,
+  countMembers,
+  countRules,
   DENIED_SETS,
   type Ruleset,
   TABLE,
@@ -24,8 +26,8 @@ export interface Step {
   readonly script: string;
   /** True if chains and sets stay, and only members of sets come and go. */
   readonly isOfMembers: boolean;
-  /** Members that it adds and deletes. */
-  readonly members: number;
+  /** Members that it adds and deletes, and rules that it writes. */
+  readonly size: number;
 }
 
 /** Members of which a step may change any share: a whole load is not cheaper. */
@@ -52,8 +54,7 @@ export function stepTo(
     (sum, { removed, added }) => sum + removed.length + added.length,
     0,
   );
-  const total = ruleset.addressSets.reduce((sum, { elements }) => sum + elements.length, 0);
-  if (members > total / 2 + ALWAYS_STEPPED) return undefined;
+  if (members > countMembers(ruleset.addressSets) / 2 + ALWAYS_STEPPED) return undefined;
   const inPlace = changes.filter(({ isNew }) => !isNew);
   const isAhead = isOfMembers && mayMiss(inPlace);
   // A prefix can't join before those that it overlaps have left.
@@ -61,8 +62,10 @@ export function stepTo(
   const additions = inPlace.flatMap(({ set, added }) => element("add", set.name, added));
   // What was denied by other rules says nothing of these.
   const emptied = isOfMembers ? {} : DENIED_SETS;
+  const before = new Map(from.chains.map((chain) => [chain.name, chain]));
+  const written = ruleset.chains.filter((chain) => !isSame(before.get(chain.name), chain));
   const script = [
-    ...frameChanges(from, ruleset),
+    ...frameChanges(from, ruleset, written),
     // Deletions before additions, so that a prefix can take another's place.
     ...inPlace.flatMap(({ set, removed }) => element("delete", set.name, removed)),
     ...(isAhead ? [] : additions),
@@ -70,15 +73,14 @@ export function stepTo(
     "",
   ].join("\n");
   const ahead = isAhead ? [...additions, ""].join("\n") : "";
-  return { ruleset, ahead, script, isOfMembers, members };
+  return { ruleset, ahead, script, isOfMembers, size: members + countRules(written) };
 }
 
 /** Chains that differ are emptied before anything that they name is deleted, and filled at last. */
-function frameChanges(from: Ruleset, to: Ruleset): string[] {
+function frameChanges(from: Ruleset, to: Ruleset, chains: readonly Chain[]): string[] {
   const names = new Set([...to.chains, ...to.addressSets].map(({ name }) => name));
-  const before = new Map(from.chains.map((chain) => [chain.name, chain]));
+  const before = new Set(from.chains.map(({ name }) => name));
   const known = new Set(from.addressSets.map(({ name }) => name));
-  const chains = to.chains.filter((chain) => !isSame(before.get(chain.name), chain));
   const addressSets = to.addressSets.filter(({ name }) => !known.has(name));
   const gone = from.chains.filter(({ name }) => !names.has(name));
   const emptied = [

@@ -15,7 +15,7 @@ const SILENT = { note: () => undefined };
 /** `ringwall agent counters`. */
 export function agentCountersCommand(context: CommandContext): Command {
   const command = new Command("counters")
-    .summary("packets by rule since the policy was loaded, and what no rule allows")
+    .summary("packets by rule since it was last written, and what no rule allows")
     .description(
       "Packets by rule, and which flows no rule allows: dropped in enforced mode, let in otherwise. " +
         "A packet of a connection that is established is counted by no rule.",

@@ -38,6 +38,16 @@ function pause(effects: readonly AgentEffect[]): number | undefined {
 
 const apply = expect.objectContaining({ kind: "apply" });
 
+describe("a look at the table", () => {
+  it("was put off for 30 s when it fell into an apply", () => {
+    const bench = bootedWith(failure(false));
+    expect(look(bench)).toContainEqual(apply);
+    expect(pause(look(bench))).toBe(1000);
+    settle(bench, { kind: "applied" });
+    expect(pause(look(bench))).toBe(30_000);
+  });
+});
+
 describe("a stored policy that is not in force", () => {
   it("is tried again without a session, with growing pauses, until it is", () => {
     const bench = bootedWith(failure(false));

@@ -1,5 +1,5 @@
 import type { ApplyOutcome } from "../apply.ts";
-import { type AgentEffect, DRIFT_MS, REFUSED_AGAIN_MS, TIMERS } from "./contract.ts";
+import { type AgentEffect, DRIFT_MS, REFUSED_AGAIN_MS, RETRY_MS, TIMERS } from "./contract.ts";
 import type { Intake } from "./intake.ts";
 
 /**
@@ -26,7 +26,9 @@ export class Caretaker {
   look(nowMs: number): readonly AgentEffect[] {
     this.#isSoon = false;
     const { inForce, applying, refused } = this.#intake;
-    const out: AgentEffect[] = [{ kind: "timer", id: TIMERS.drift, delayMs: DRIFT_MS }];
+    // It may have been called for by what somebody did, which an apply need not undo.
+    const delayMs = applying ? RETRY_MS : DRIFT_MS;
+    const out: AgentEffect[] = [{ kind: "timer", id: TIMERS.drift, delayMs }];
     if (inForce === undefined) {
       out.push(...this.#again());
     } else if (!applying) {

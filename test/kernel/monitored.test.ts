@@ -1,4 +1,4 @@
-import { readFile } from "node:fs/promises";
+import { mkdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { Netlab, runTool } from "@ringwall/lab";
 import { eventually } from "@ringwall/testkit";
@@ -94,12 +94,16 @@ function monitored(launcher: readonly string[]): void {
     expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
   }
 
-  beforeEach(async () => {
+  function watch(): void {
     told = 0;
-    await allow(MOST);
     unwatch = server.backend.watch(() => {
       told += 1;
     });
+  }
+
+  beforeEach(async () => {
+    await allow(MOST);
+    watch();
     await eventually("a rule changes without a listing", async () => !(await isChangeListed()));
   });
 
@@ -126,26 +130,50 @@ function monitored(launcher: readonly string[]): void {
     await allow(MOST);
     expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
     const script = await readFile(join(server.directory, "load.nft"), "utf8");
+    expect(script).not.toContain(" by_");
     told = 0;
     await server.nft(script.slice(script.indexOf("table inet ringwall {")));
     await eventually("the monitor tells", () => told > 0);
     expect((await server.backend.drift(policy)).repaired).toBe(1);
   });
 
-  it("hide nothing that was done before the first of them", async () => {
-    unwatch();
-    await server.backend.install(policy);
-    unwatch = server.backend.watch(() => {
-      told += 1;
-    });
-    told = 0;
-    await eventually("the monitor tells", async () => {
+  it.each(["at once", "later"])(
+    "hide nothing of which no monitor has told: read %s",
+    async (when) => {
+      await server.backend.drift(policy);
+      unwatch();
       await tamper();
-      return told > 0;
-    });
-    port += 1;
-    expect(await allow(MOST)).toBe("changed rules");
-    await expectRepair();
+      if (when === "later") {
+        watch();
+        // A calm begins with the first step that it hears.
+        await eventually("the monitor listens", async () => {
+          await server.nft("add chain inet ringwall other; delete chain inet ringwall other");
+          return told > 0;
+        });
+        await allow(CROWD.slice(0, MOST.length + 1));
+        await allow(MOST);
+      }
+      port += 1;
+      expect(await allow(MOST)).toBe("changed rules");
+      await expectRepair();
+    },
+  );
+
+  it("are not repaired where the disk takes no script", async () => {
+    const file = join(server.directory, "load.nft");
+    await rm(file);
+    await mkdir(file);
+    told = 0;
+    try {
+      for (let each = 0; each < 2; each += 1) {
+        port += 1;
+        expect(await allow(MOST)).toBe("changed rules");
+        expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+      }
+    } finally {
+      await rm(file, { recursive: true });
+    }
+    expect(told).toBe(0);
   });
 
   it("are not repaired because a large step went on without the monitor", async () => {

@@ -25,7 +25,7 @@ export interface WouldDropReading {
   readonly packets: bigint;
 }
 
-/** Traffic counters. That of a rule begins anew when the rule, or one near it, is installed. */
+/** Traffic counters. Any of them may begin anew when rules change. */
 export interface CounterReading {
   /** Packets per rule id. */
   readonly rulePackets: ReadonlyMap<string, bigint>;

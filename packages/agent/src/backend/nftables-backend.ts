@@ -22,7 +22,6 @@ import type {
   EnforcementBackend,
   InForce,
 } from "./backend.ts";
-import type { Calm } from "./calm.ts";
 import { DerivedFile } from "./derived-file.ts";
 import { FlowCutter } from "./flow-cutter.ts";
 import { LoadedFrame } from "./loaded-frame.ts";
@@ -216,7 +215,6 @@ export class NftablesBackend implements EnforcementBackend {
   watch(changed: () => void): () => void {
     this.#monitor ??= new NftMonitor({
       command: this.#nft,
-      isOwn: (pid) => pid === this.#loader.pid,
       load: (script) => this.#loader.run(script),
       changed,
     });
@@ -287,19 +285,22 @@ export class NftablesBackend implements EnforcementBackend {
       return { ok: false, detail: answer.words.slice(0, DETAIL_LIMIT) };
     }
     const { ruleset, base, step } = done;
-    // Whatever has happened to the table before a step must not pass for what was loaded: the former frame goes
-    // on if it is unread, and so it does, for the comparison to fail, where somebody else was at work.
-    const isDoubted = base?.frame.reading === undefined || this.#monitor?.isDisturbed === true;
-    const goesOn = base !== undefined && (step?.isOfMembers || isDoubted);
-    this.#installed = { ruleset, frame: goesOn ? base.frame : this.#newFrame(ruleset, calm) };
-    if (step === undefined) return { ok: true, detail: "loaded whole" };
+    const print = () => this.#lister.frameOf(ruleset);
+    if (base === undefined || step === undefined) {
+      this.#installed = { ruleset, frame: new LoadedFrame(print, calm) };
+      return { ok: true, detail: "loaded whole" };
+    }
+    const frame = step.isOfMembers ? base.frame : base.frame.afterStep(print, calm);
+    this.#installed = { ruleset, frame };
     return { ok: true, detail: step.isOfMembers ? "changed peers" : "changed rules" };
   }
 
   /** Loads what was in force; undefined where the host does not take it, so that the next load is whole. */
   async #restore(ruleset: Ruleset): Promise<Installed | undefined> {
     const { ok } = await this.#change(`${fullScript(ruleset)}${this.#cutter?.script ?? ""}`);
-    return ok ? { ruleset, frame: this.#newFrame(ruleset) } : undefined;
+    return ok
+      ? { ruleset, frame: new LoadedFrame(() => this.#lister.frameOf(ruleset)) }
+      : undefined;
   }
 
   /** What another process does to the table meanwhile is found by the next comparison. */
@@ -323,20 +324,16 @@ export class NftablesBackend implements EnforcementBackend {
 
   /** Runs a transaction after which the table is there. */
   #change(script: string): Promise<NftAnswer> {
-    return this.#loader.run(`${script}${this.#monitor?.sign() ?? ""}`);
-  }
-
-  #newFrame(ruleset: Ruleset, calm?: Calm): LoadedFrame {
-    return new LoadedFrame(() => this.#lister.frameOf(ruleset), calm);
+    return this.#loader.run(script, this.#monitor?.sign());
   }
 
   async #differences(expected: Canonical<WorkloadPolicy>): Promise<readonly string[]> {
     const installed = this.#installed;
     if (installed?.ruleset.body !== bodyDigest(expected)) return ["the policy was not in force"];
-    if (this.#monitor !== undefined) this.#monitor.isDisturbed = false;
     const live = await this.#lister.whole();
-    const frame = await installed.frame.read(() => Promise.resolve(live?.frame));
-    return differences(installed.ruleset, frame, live);
+    const { ruleset, frame } = installed;
+    const loaded = await frame.read(() => Promise.resolve(live && { ruleset, frame: live.frame }));
+    return differences(ruleset, loaded?.frame, live);
   }
 
   async #count(ruleset: Ruleset): Promise<CounterReading | undefined> {

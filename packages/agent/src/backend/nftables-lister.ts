@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError } from "../errors.ts";
-import { sameRules } from "../nftables/compare.ts";
+import { type Printed, sameRules } from "../nftables/compare.ts";
 import { DENIED_LISTINGS, type Denied, readDenied } from "../nftables/denied.ts";
 import { LIST_TERSELY, type LiveTable, readLiveTable } from "../nftables/live-table.ts";
 import { type Ruleset, TABLE } from "../nftables/ruleset.ts";
@@ -37,14 +37,14 @@ export class NftLister {
   }
 
   /** How nft prints what was loaded last; undefined if the table is not that. One call at a time. */
-  async frameOf(ruleset: Ruleset): Promise<string | undefined> {
+  async frameOf(ruleset: Ruleset): Promise<Printed | undefined> {
     // Whoever waits for the load hears of it before.
     await nextTurn();
     try {
       const json = await this.#session.list(LIST_TERSELY);
       const live = json === undefined ? await this.terse() : readLiveTable(json);
       const asLoaded = live?.body === ruleset.body && sameRules(ruleset, live);
-      return asLoaded ? live.frame : undefined;
+      return asLoaded ? { ruleset, frame: live.frame } : undefined;
     } catch {
       // The next comparison finds no frame, loads again and reports what then fails.
       return undefined;

@@ -9,8 +9,6 @@ import { Signatures } from "./signatures.ts";
 export interface NftMonitorOptions {
   /** Command that runs nft. */
   readonly command: readonly string[];
-  /** True for the process id of a change of the agent's own. */
-  readonly isOwn: (pid: number) => boolean;
   /** Runs a transaction of the agent's own. */
   readonly load: (script: string) => Promise<NftAnswer>;
   /** Somebody else changed the agent's table, or events were lost. */
@@ -39,12 +37,8 @@ export class NftMonitor {
   #telling: NodeJS.Timeout | undefined;
   #delayMs = RESTART_FIRST_MS;
   readonly #signatures = new Signatures();
-  /** True once the kernel has named the agent's nft by the id that it has here; in a container it never does. */
-  #knowsIds = false;
   #paused = false;
   #calm: Calm | undefined;
-  /** True from when somebody else has changed the table until whoever looks after it takes that back. */
-  isDisturbed = false;
 
   constructor(options: NftMonitorOptions) {
     this.#options = options;
@@ -61,7 +55,7 @@ export class NftMonitor {
 
   /** What the next transaction of the agent has to end with, to be known as its own. */
   sign(): string {
-    return this.#knowsIds ? "" : this.#signatures.next().script;
+    return this.#signatures.next().script;
   }
 
   /** Ends it. */
@@ -122,11 +116,13 @@ export class NftMonitor {
   }
 
   #take(line: string, shown: Shown, isListening: boolean): Shown {
-    const generation = /^# new generation \d+ by process (\d+)/.exec(line);
-    if (generation !== null) {
+    if (line.startsWith("# new generation")) {
       this.#delayMs = RESTART_FIRST_MS;
-      const pid = Number(generation[1]);
-      if (shown !== "other tables") this.#judge(pid, shown === "a signature", isListening);
+      if (shown === "the table") {
+        this.#tell();
+      } else if (shown === "a signature" && isListening && this.#calm?.holds !== true) {
+        this.#calm = new Calm(this.#options.load, this.#signatures);
+      }
       return "other tables";
     }
     if (line.startsWith("# ERROR")) {
@@ -134,25 +130,13 @@ export class NftMonitor {
       return "other tables";
     }
     if (shown === "a signature" || !OWN_TABLE.test(line)) return shown;
-    const signature = this.#signatures.hear(line);
+    const signature = this.#signatures.read(line);
     if (signature === undefined) return "the table";
     this.#calm?.hear(signature);
     return "a signature";
   }
 
-  /** A transaction on the table has ended. */
-  #judge(pid: number, isSigned: boolean, isListening: boolean): void {
-    const hasOwnId = this.#options.isOwn(pid);
-    this.#knowsIds ||= isSigned && hasOwnId;
-    if (!isSigned && !(this.#knowsIds && hasOwnId)) {
-      this.#tell();
-    } else if (isListening && this.#calm?.holds !== true) {
-      this.#calm = new Calm(this.#options.load, this.#signatures);
-    }
-  }
-
   #tell(): void {
-    this.isDisturbed = true;
     this.#calm?.end();
     this.#telling ??= setTimeout(() => {
       this.#telling = undefined;

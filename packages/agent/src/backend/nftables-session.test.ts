@@ -76,11 +76,11 @@ describe("NftSession", () => {
   it.each(["half", "end"])("lists by one process, until a listing fails: %s", async (fault) => {
     session = open("state", "list");
     const first = await session.list("list pid");
-    expect(first).toBe(`{"pid": ${session.pid}}\n`);
+    expect(first).toMatch(/^\{"pid": \d+\}\n$/);
     expect(await session.list("list pid")).toBe(first);
     expect(await session.list(`list ${fault}`)).toBeUndefined();
     const next = await session.list("list pid");
-    expect(next).toBe(`{"pid": ${session.pid}}\n`);
+    expect(next).toMatch(/^\{"pid": \d+\}\n$/);
     expect(next).not.toBe(first);
   });
 

@@ -55,34 +55,30 @@ export class NftSession {
   readonly #file: string;
   #state: State = { kind: "idle" };
   #marks = 0;
-  #pid: number | undefined;
 
   constructor(options: NftSessionOptions) {
     this.#options = options;
     this.#file = `${options.purpose}.nft`;
   }
 
-  /** Process that loads on behalf of this session, or did so last: the kernel may yet tell of it. */
-  get pid(): number | undefined {
-    return this.#pid;
-  }
-
   /**
-   * Runs a script. Rejects with `backend-unavailable` where nft or the permission to use it is
-   * missing or nft gives no answer within two minutes; then nobody knows whether it took effect.
+   * Runs a script, and in the same transaction a short `ending` that is written to no file. Rejects with
+   * `backend-unavailable` where nft or the permission to use it is missing or nft gives no answer within two
+   * minutes; then nobody knows whether it took effect.
    */
-  async run(script: string): Promise<NftAnswer> {
+  async run(script: string, ending = ""): Promise<NftAnswer> {
     const { directory } = this.#options;
     if (this.#state.kind === "idle") await this.#start();
     const state = this.#state;
-    if (state.kind !== "running") return this.#once(script);
-    if (SHORT_SCRIPT.test(script)) return this.#tell(state, script.replaceAll("\n", ";"));
+    if (state.kind !== "running") return this.#once(script + ending);
+    const tell = (text: string) => this.#tell(state, (text + ending).replaceAll("\n", ";"));
+    if (SHORT_SCRIPT.test(script)) return tell(script);
     try {
       await writeFile(join(directory, this.#file), script, { mode: 0o600 });
     } catch {
-      return this.#once(script);
+      return this.#once(script + ending);
     }
-    return this.#tell(state, `include "./${this.#file}"`);
+    return tell(`include "./${this.#file}"\n`);
   }
 
   /**
@@ -166,7 +162,6 @@ export class NftSession {
       return;
     }
     this.#state = { kind: "running", child, answers: 0 };
-    this.#pid = child.pid;
     child.once("exit", () => this.#ended(child));
     setReferenced(child, false);
   }

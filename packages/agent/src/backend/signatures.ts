@@ -8,25 +8,25 @@ export interface Signature {
   readonly script: string;
 }
 
-/** Signatures of one agent's transactions. Each counts once, because scripts stay behind in a file. */
+/**
+ * Signatures of one agent's transactions. Process ids would not do: in a container the kernel names nft by
+ * another one than the agent knows.
+ */
 export class Signatures {
-  readonly #prefix = `by_${randomBytes(4).toString("hex")}_`;
+  readonly #prefix = `by_${randomBytes(3).toString("hex")}_`;
   readonly #line = new RegExp(`^add chain ${TABLE} ${this.#prefix}(\\d+)`);
   #given = 0;
-  #heard = 0;
 
-  /** One that was never given. Transactions have to run in the order of theirs. */
+  /** One that was never given. */
   next(): Signature {
     this.#given += 1;
     const chain = `chain ${TABLE} ${this.#prefix}${this.#given}`;
     return { number: this.#given, script: `add ${chain}\ndelete ${chain}\n` };
   }
 
-  /** The number that a line of a monitor tells of for the first time; undefined for any other line. */
-  hear(line: string): number | undefined {
-    const number = Number(this.#line.exec(line)?.[1] ?? 0);
-    if (number <= this.#heard || number > this.#given) return undefined;
-    this.#heard = number;
-    return number;
+  /** The number of the one that a line of a monitor tells of; undefined for any other line. */
+  read(line: string): number | undefined {
+    const digits = this.#line.exec(line)?.[1];
+    return digits === undefined ? undefined : Number(digits);
   }
 }

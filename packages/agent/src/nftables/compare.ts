@@ -1,8 +1,14 @@
 import { type AddressRange, parseV4, parseV6, rangeOf } from "@ringwall/addresses";
-import { isFields, type LiveTable, ruleNames } from "./live-table.ts";
-import type { AddressSet, Ruleset } from "./ruleset.ts";
+import { type Frame, isFields, type LiveTable, ruleNames } from "./live-table.ts";
+import { type AddressSet, changedChains, type Ruleset } from "./ruleset.ts";
 
 const SHOWN = 3;
+
+/** How nft has printed a ruleset. */
+export interface Printed {
+  readonly ruleset: Ruleset;
+  readonly frame: Frame;
+}
 
 /**
  * What differs between the table that should be in force and the live one, one sentence each. `frame`
@@ -11,12 +17,12 @@ const SHOWN = 3;
  */
 export function differences(
   expected: Ruleset,
-  frame: string | undefined,
+  frame: Frame | undefined,
   live: LiveTable | undefined,
 ): readonly string[] {
   if (live === undefined) return ["the table is missing"];
   const found: string[] = [];
-  if (!sameRules(expected, live) || live.frame !== (frame ?? live.frame)) {
+  if (!sameRules(expected, live) || differingParts(frame ?? live.frame, live.frame).length > 0) {
     found.push("chains or rules differ");
   } else if (frame === undefined) {
     found.push("chains or rules may not be as they were loaded");
@@ -27,6 +33,28 @@ export function differences(
     if (words !== undefined) found.push(`set ${set.name} differs: ${words}`);
   }
   return found;
+}
+
+/** True if nothing is printed otherwise but the chains and sets that steps between the two have to write. */
+export function keepsTheRest(before: Printed, after: Printed): boolean {
+  const written = new Set([
+    ...ownParts(before.ruleset, after.ruleset),
+    ...ownParts(after.ruleset, before.ruleset),
+  ]);
+  return differingParts(before.frame, after.frame).every((part) => written.has(part));
+}
+
+/** Parts of a ruleset that another one lacks, or has otherwise. */
+function ownParts(ruleset: Ruleset, other: Ruleset): readonly string[] {
+  const known = new Set(other.addressSets.map(({ name }) => name));
+  return [
+    ...changedChains(other, ruleset).map(({ name }) => `chain ${name}`),
+    ...ruleset.addressSets.filter(({ name }) => !known.has(name)).map(({ name }) => `set ${name}`),
+  ];
+}
+
+function differingParts(one: Frame, other: Frame): readonly string[] {
+  return [...one.keys(), ...other.keys()].filter((part) => one.get(part) !== other.get(part));
 }
 
 /** True if the live table has the rules that were loaded, by chain and comment. */

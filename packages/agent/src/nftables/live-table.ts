@@ -10,10 +10,12 @@ import {
   TABLE,
 } from "./ruleset.ts";
 
+/** Everything but members of sets, counts and handles: a text for each `chain NAME`, `set NAME` and so on. */
+export type Frame = ReadonlyMap<string, string>;
+
 /** The table as `nft -j list table` prints it. */
 export interface LiveTable {
-  /** Everything but members of sets, counts and handles, in one text. */
-  readonly frame: string;
+  readonly frame: Frame;
   /** Digest of the body that was installed; undefined if the table does not say. */
   readonly body: BodyDigest | undefined;
   /**
@@ -48,7 +50,7 @@ const FLOW_SETS: ReadonlySet<string> = new Set([
 export function readLiveTable(printed: string): LiveTable {
   const document: unknown = JSON.parse(printed.slice(printed.trimEnd().lastIndexOf("\n") + 1));
   const list = isFields(document) && Array.isArray(document.nftables) ? document.nftables : [];
-  const frame: string[] = [];
+  const frame = new Map<string, string>();
   const rules: string[] = [];
   const members = new Map<string, readonly unknown[]>();
   const packets = new Map<string, bigint>();
@@ -79,10 +81,11 @@ export function readLiveTable(printed: string): LiveTable {
       const counts = textOf(value.chain).startsWith(ALLOW_CHAIN) ? packets : otherPackets;
       counts.set(comment, (counts.get(comment) ?? 0n) + packetsOf(value.expr));
     }
-    frame.push(JSON.stringify({ [kind]: value }, withoutMoving));
+    const part = kind === "rule" ? `chain ${textOf(value.chain)}` : `${kind} ${name}`;
+    frame.set(part, `${frame.get(part) ?? ""}${JSON.stringify(value, withoutMoving)}`);
   }
   if (isChanged) mode = EnforcementMode.UNSPECIFIED;
-  return { frame: frame.join("\n"), body, mode, rules, members, packets, otherPackets };
+  return { frame, body, mode, rules, members, packets, otherPackets };
 }
 
 /** `chain comment` of each rule as a ruleset says it. */

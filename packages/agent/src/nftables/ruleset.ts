@@ -96,3 +96,19 @@ export function countMembers(sets: readonly AddressSet[]): number {
 export function countRules(chains: readonly Chain[]): number {
   return chains.reduce((sum, { rules }) => sum + rules.length, 0);
 }
+
+/** Chains of a ruleset that the one before lacks, or has with other rules. */
+export function changedChains(from: Ruleset, to: Ruleset): readonly Chain[] {
+  const before = new Map(from.chains.map((chain) => [chain.name, chain]));
+  return to.chains.filter((chain) => !isSameChain(before.get(chain.name), chain));
+}
+
+/** True for the same name and rules. */
+export function isSameChain(before: Chain | undefined, after: Chain): boolean {
+  return (
+    before === after ||
+    (before?.name === after.name &&
+      before.rules.length === after.rules.length &&
+      before.rules.every((rule, index) => rule === after.rules[index]))
+  );
+}

@@ -6,9 +6,11 @@ import {
   type AddressSet,
   BODY_CHAIN,
   type Chain,
+  changedChains,
   countMembers,
   countRules,
   DENIED_SETS,
+  isSameChain,
   type Ruleset,
   TABLE,
 } from "./ruleset.ts";
@@ -62,8 +64,7 @@ export function stepTo(
   const additions = inPlace.flatMap(({ set, added }) => element("add", set.name, added));
   // What was denied by other rules says nothing of these.
   const emptied = isOfMembers ? {} : DENIED_SETS;
-  const before = new Map(from.chains.map((chain) => [chain.name, chain]));
-  const written = ruleset.chains.filter((chain) => !isSame(before.get(chain.name), chain));
+  const written = changedChains(from, ruleset);
   const script = [
     ...frameChanges(from, ruleset, written),
     // Deletions before additions, so that a prefix can take another's place.
@@ -106,17 +107,8 @@ function isSameFrame(from: Ruleset, to: Ruleset): boolean {
     from.chains.length === to.chains.length &&
     to.addressSets.every(({ name }, index) => name === from.addressSets[index]?.name) &&
     to.chains.every(
-      (chain, index) => chain.name.startsWith(BODY_CHAIN) || isSame(from.chains[index], chain),
+      (chain, index) => chain.name.startsWith(BODY_CHAIN) || isSameChain(from.chains[index], chain),
     )
-  );
-}
-
-function isSame(before: Chain | undefined, after: Chain): boolean {
-  return (
-    before === after ||
-    (before?.name === after.name &&
-      before.rules.length === after.rules.length &&
-      before.rules.every((rule, index) => rule === after.rules[index]))
   );
 }
 

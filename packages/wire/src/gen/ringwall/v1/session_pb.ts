@@ -416,7 +416,7 @@ export const HeartbeatSchema: GenMessage<Heartbeat> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_session, 5);
 
 /**
- * Traffic counters. That of a rule begins anew when the rule, or one near it, is installed.
+ * Traffic counters. Any of them may begin anew when rules change.
  *
  * @generated from message ringwall.v1.Counters
  */

@@ -44,6 +44,12 @@ export class Marks {
     return !isSame;
   }
 
+  /** True if any mark of a partition has to be set or cleared. */
+  isWanted(partition: number): boolean {
+    const { marks, clears } = this.#of(partition);
+    return marks.size + clears.size > 0;
+  }
+
   /** Workloads of a partition that have to be marked before anything of it goes out. */
   marks(partition: number): readonly string[] {
     return [...this.#of(partition).marks].slice(0, PER_REQUEST);

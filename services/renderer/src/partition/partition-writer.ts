@@ -119,9 +119,11 @@ export class PartitionWriter {
     }
   }
 
-  /** Looks again whether something can go out. */
+  /** Looks again whether something can go out. A small change concerns few partitions: the others sleep on. */
   look(): void {
-    this.#host.context.tasks.signal(this.#signal);
+    const { context, marks } = this.#host;
+    if (this.complete === undefined || marks.isWanted(this.#partition))
+      context.tasks.signal(this.#signal);
   }
 
   *#run(): Task<void> {

@@ -14,7 +14,7 @@ export { type Restoring, restoring } from "./config/restoring.ts";
 export type { LogContext } from "./context.ts";
 export { firstIndex } from "./first-index.ts";
 export { HEADER, purgeHeaders } from "./headers.ts";
-export { commitName, isBelow, isLaterCommit, type PlaceInCommits } from "./inputs.ts";
+export { commitName, isBelow, isLaterCommit, type PlaceInCommits, sameInputs } from "./inputs.ts";
 export { keptInputs, keptText } from "./kept.ts";
 export { ALL_PARTITIONS, DEFAULT_PREFIX, type Names, names, PARTITIONS } from "./names.ts";
 export { PART_BYTES, partCount, readObject, splitObject } from "./objects.ts";

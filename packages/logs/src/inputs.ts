@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { type CommitPlace, type Inputs, toHex } from "@ringwall/wire";
 
 /**
@@ -10,6 +11,18 @@ export function isBelow(inputs: Inputs | undefined, other: Inputs | undefined): 
   if (inputs.generation !== other.generation) return inputs.generation < other.generation;
   return (
     inputs.configSequence < other.configSequence || inputs.registryRevision < other.registryRevision
+  );
+}
+
+/** True for equal inputs, or if both are absent. Written out, as a commit asks it of every partition. */
+export function sameInputs(one: Inputs | undefined, other: Inputs | undefined): boolean {
+  if (one === other || one === undefined || other === undefined) return one === other;
+  return (
+    one.generation === other.generation &&
+    one.configSequence === other.configSequence &&
+    one.registryRevision === other.registryRevision &&
+    one.registryTimeUnixMs === other.registryTimeUnixMs &&
+    Buffer.compare(one.commitId, other.commitId) === 0
   );
 }
 

@@ -1,5 +1,5 @@
-import { equals } from "@bufbuild/protobuf";
-import { type Inputs, InputsSchema, type RenderBatch } from "@ringwall/wire";
+import type { Inputs, RenderBatch } from "@ringwall/wire";
+import { sameInputs } from "../inputs.ts";
 
 /** All parts of one RenderBatch. */
 export interface WholeBatch {
@@ -46,7 +46,7 @@ export class BatchParts {
       part.inputs !== undefined &&
       part.full === first.full &&
       part.count === first.count &&
-      equals(InputsSchema, part.inputs, first.inputs)
+      sameInputs(part.inputs, first.inputs)
     );
   }
 }

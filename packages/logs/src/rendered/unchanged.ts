@@ -1,14 +1,12 @@
-import { create, equals, toBinary } from "@bufbuild/protobuf";
+import { create, toBinary } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
 import {
   type Inputs,
-  InputsSchema,
   RenderBatchSchema,
-  toHex,
   type UnchangedPartitions,
   UnchangedPartitionsSchema,
 } from "@ringwall/wire";
-import { isBelow } from "../inputs.ts";
+import { isBelow, sameInputs } from "../inputs.ts";
 import { readBatch } from "../records.ts";
 
 /** In a partition, a render of `inputs` gives what a render of `batch` gave. */
@@ -58,9 +56,7 @@ export class UnchangedLog {
   /** The newest inputs that give in a partition what `batch` gave; undefined if nobody says so. */
   upTo(partition: number, batch: Inputs | undefined): Inputs | undefined {
     const said = this.#partitions.get(partition);
-    const isSame =
-      said !== undefined && batch !== undefined && equals(InputsSchema, said.batch, batch);
-    return isSame ? said.inputs : undefined;
+    return sameInputs(said?.batch, batch) ? said?.inputs : undefined;
   }
 
   /** The next record: what is said already, and these partitions by what their last batch was made from. */
@@ -69,18 +65,17 @@ export class UnchangedLog {
     for (const [partition, batch] of partitions) {
       if (!isBelow(inputs, this.upTo(partition, batch))) all.set(partition, { batch, inputs });
     }
-    const groups = new Map<string, UnchangedPartitions>();
-    for (const [partition, { batch, inputs: later }] of all) {
-      const name = `${nameOf(batch)} ${nameOf(later)}`;
-      const group = groups.get(name) ?? create(UnchangedPartitionsSchema, { batch, inputs: later });
-      groups.set(name, group);
-      group.partitions.push(partition);
+    const unchanged: UnchangedPartitions[] = [];
+    for (const [partition, said] of all) {
+      const group = unchanged.find(
+        (each) => sameInputs(each.batch, said.batch) && sameInputs(each.inputs, said.inputs),
+      );
+      if (group === undefined) {
+        unchanged.push(create(UnchangedPartitionsSchema, { ...said, partitions: [partition] }));
+      } else {
+        group.partitions.push(partition);
+      }
     }
-    const unchanged = [...groups.values()];
     return toBinary(RenderBatchSchema, create(RenderBatchSchema, { inputs, count: 1, unchanged }));
   }
-}
-
-function nameOf(inputs: Inputs): string {
-  return toHex(toBinary(InputsSchema, inputs));
 }

@@ -1,4 +1,3 @@
-import { equals } from "@bufbuild/protobuf";
 import {
   attempt,
   EffectFailed,
@@ -7,9 +6,8 @@ import {
   signalled,
   type Task,
 } from "@ringwall/actor";
-import { UnchangedLog } from "@ringwall/logs";
+import { sameInputs, UnchangedLog } from "@ringwall/logs";
 import type { HeadTree } from "@ringwall/trees";
-import { InputsSchema } from "@ringwall/wire";
 import type { KeeperLogs } from "../context.ts";
 import { type HeldVerdict, judgeHeld } from "./judge.ts";
 import { type NamedState, namedStates } from "./named-state.ts";
@@ -283,6 +281,6 @@ function isMissing(verdict: HeldVerdict): verdict is HeldVerdict & { readonly na
 function isSame(one: NamedState, other: NamedState): boolean {
   return (
     one.registryCreatedUnixNs === other.registryCreatedUnixNs &&
-    equals(InputsSchema, one.inputs, other.inputs)
+    sameInputs(one.inputs, other.inputs)
   );
 }

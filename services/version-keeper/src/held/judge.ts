@@ -63,12 +63,11 @@ export function judgeHeld(facts: HeldFacts): HeldVerdict {
 }
 
 function commitProblem(config: ConfigLog, { where, inputs }: NamedState): string | undefined {
-  const name = commitName(inputs);
   if (inputs.generation > config.generation) {
     return `${where} names generation ${inputs.generation}, CONFIG has ${config.generation}`;
   }
   if (config.has(inputs)) return undefined;
-  return `${where} names commit ${name}, CONFIG does not have it; restore CONFIG, or accept the state`;
+  return `${where} names commit ${commitName(inputs)}, CONFIG does not have it; restore CONFIG, or accept the state`;
 }
 
 function registryProblem(facts: HeldFacts, named: NamedState): string | undefined {

@@ -1,4 +1,3 @@
-import { equals } from "@bufbuild/protobuf";
 import {
   EffectFailed,
   readAt,
@@ -8,8 +7,14 @@ import {
   streamState,
   type Task,
 } from "@ringwall/actor";
-import { HEADER, readBatch, readVersionRecord, type WholeCheckpoint } from "@ringwall/logs";
-import { type Inputs, InputsSchema } from "@ringwall/wire";
+import {
+  HEADER,
+  readBatch,
+  readVersionRecord,
+  sameInputs,
+  type WholeCheckpoint,
+} from "@ringwall/logs";
+import type { Inputs } from "@ringwall/wire";
 import type { KeeperContext } from "../context.ts";
 import type { KeeperPartition } from "./keeper-partition.ts";
 
@@ -96,11 +101,7 @@ export function* strayCheckpoint(
 
 function isEndOf(record: StoredRecord, epoch: bigint, inputs: Inputs | undefined): boolean {
   const value = readVersionRecord(record)?.value;
-  return value?.epoch === epoch && areSame(value.inputs, inputs);
-}
-
-function areSame(a: Inputs | undefined, b: Inputs | undefined): boolean {
-  return a === undefined || b === undefined ? a === b : equals(InputsSchema, a, b);
+  return value?.epoch === epoch && sameInputs(value.inputs, inputs);
 }
 
 /** Why the partition needs a new epoch, or undefined if its log goes on. */
@@ -114,7 +115,7 @@ export function epochReason(log: KeeperPartition, end: LogEnd): string | undefin
   if (end.sequence !== log.lastSequence) {
     return `the log ends at sequence ${end.sequence}, the last one known is ${log.lastSequence}`;
   }
-  return end.epoch !== log.epoch || areSame(end.inputs, log.inputs)
+  return end.epoch !== log.epoch || sameInputs(end.inputs, log.inputs)
     ? undefined
     : `the record at sequence ${end.sequence} is another than was read`;
 }
@@ -153,5 +154,5 @@ export function* renderedStart(
 
 function isOfInputs(record: StoredRecord, inputs: Inputs | undefined): boolean {
   const batch = readBatch(record);
-  return batch?.inputs !== undefined && areSame(batch.inputs, inputs);
+  return batch?.inputs !== undefined && sameInputs(batch.inputs, inputs);
 }

@@ -122,8 +122,8 @@ export class PartitionWriter {
   /** Looks again whether something can go out. A small change concerns few partitions: the others sleep on. */
   look(): void {
     const { context, marks } = this.#host;
-    if (this.complete === undefined || marks.isWanted(this.#partition))
-      context.tasks.signal(this.#signal);
+    const isIdle = this.complete !== undefined && !marks.isWanted(this.#partition);
+    if (!isIdle) context.tasks.signal(this.#signal);
   }
 
   *#run(): Task<void> {

@@ -1,4 +1,3 @@
-import { Buffer } from "node:buffer";
 import { type CommitPlace, type Inputs, toHex } from "@ringwall/wire";
 
 /**
@@ -22,7 +21,8 @@ export function sameInputs(one: Inputs | undefined, other: Inputs | undefined): 
     one.configSequence === other.configSequence &&
     one.registryRevision === other.registryRevision &&
     one.registryTimeUnixMs === other.registryTimeUnixMs &&
-    Buffer.compare(one.commitId, other.commitId) === 0
+    one.commitId.length === other.commitId.length &&
+    one.commitId.every((byte, at) => byte === other.commitId[at])
   );
 }
 

@@ -6,11 +6,11 @@
  */
 import { execFile } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { freePort } from "@ringwall/testkit";
 import { type ContainerRuntimeClient, getContainerRuntimeClient } from "testcontainers";
 import { type Attempt, connectFrom, listenIn } from "./connection.ts";
 import { FAILURES, tryFailure } from "./failures.ts";
@@ -61,15 +61,6 @@ async function check(name: string, work: () => Promise<unknown>): Promise<boolea
     );
     return false;
   }
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  if (address === null || typeof address === "string") throw new Error("no free port");
-  return address.port;
 }
 
 async function reportImage({ container }: ContainerRuntimeClient): Promise<void> {

@@ -1,11 +1,11 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { randomInt } from "node:crypto";
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { connect, createServer } from "node:net";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Keys, keysIn } from "@ringwall/keys";
 import { natsServerBinary } from "./binary.ts";
+import { freePort } from "./free-port.ts";
 import { testKeys } from "./test-keys.ts";
 
 const START_DEADLINE_MS = 60_000;
@@ -66,25 +66,6 @@ export async function startNats(options: NatsOptions = {}): Promise<NatsServer> 
   const server = new Server(home, options, options.port ?? (await freePort()), await testKeys());
   await server.restart();
   return server;
-}
-
-/** Below those that Linux gives to outgoing connections: one of them could have a port before its server. */
-const PORTS = { first: 20_000, count: 12_000 };
-
-/** A port of 127.0.0.1 that nobody listens on. */
-export async function freePort(): Promise<number> {
-  for (;;) {
-    const port = PORTS.first + randomInt(PORTS.count);
-    if (await isFree(port)) return port;
-  }
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const probe = createServer();
-    probe.once("error", () => resolve(false));
-    probe.listen(port, "127.0.0.1", () => probe.close(() => resolve(true)));
-  });
 }
 
 class Server implements NatsServer {

@@ -13,7 +13,7 @@ export class NatsCluster {
   }
 
   static async start(): Promise<NatsCluster> {
-    const ports = await distinctPorts(NODES);
+    const ports = await Promise.all(Array.from({ length: NODES }, freePort));
     const routes = ports.map((port) => `"nats-route://127.0.0.1:${port}"`).join(", ");
     const nodes = await Promise.all(
       ports.map((port) =>
@@ -80,10 +80,4 @@ export async function allCurrent(bus: Bus): Promise<void> {
     (behind) => behind.length === 0,
     CURRENT_DEADLINE_MS,
   );
-}
-
-async function distinctPorts(count: number): Promise<readonly number[]> {
-  const ports = new Set<number>();
-  while (ports.size < count) ports.add(await freePort());
-  return [...ports];
 }

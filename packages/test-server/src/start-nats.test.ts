@@ -1,5 +1,8 @@
+import { once } from "node:events";
 import { existsSync } from "node:fs";
+import { createServer } from "node:net";
 import { describe, expect, it } from "vitest";
+import { freePort } from "./free-port.ts";
 import { startNats } from "./start-nats.ts";
 
 describe("startNats", () => {
@@ -17,7 +20,18 @@ describe("startNats", () => {
     expect(existsSync(storeDir)).toBe(false);
   });
 
-  it("says what the server said when it does not start", async () => {
-    await expect(startNats({ config: "nonsense {" })).rejects.toThrow("did not start");
+  it("says in the first line of its error what is wrong with a configuration", async () => {
+    await expect(startNats({ config: "nonsense: 1" })).rejects.toThrow(
+      /^nats-server did not start: .*unknown field "nonsense"/,
+    );
+  });
+
+  it("says in the first line of its error that the port is taken", async () => {
+    const port = await freePort();
+    await using stranger = createServer((socket) => socket.destroy());
+    await once(stranger.listen(port, "127.0.0.1"), "listening");
+    await expect(startNats({ port })).rejects.toThrow(
+      /^nats-server did not start: .*address already in use/,
+    );
   });
 });

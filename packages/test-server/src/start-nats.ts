@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { closeSync, openSync } from "node:fs";
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
@@ -114,9 +115,10 @@ class Server implements NatsServer {
     const accounts = await readFile(join(this.keysOf("nats"), "accounts.conf"), "utf8");
     await writeFile(configFile, `${this.#configuration()}\n${accounts}`);
     const logFile = join(this.#home, "server.log");
-    const child = spawn(natsServerBinary(), ["-c", configFile, "-l", logFile], {
-      stdio: "ignore",
-    });
+    // Not with `-l`: what it says of its configuration, or when it crashes, would be missing there.
+    const log = openSync(logFile, "a");
+    const child = spawn(natsServerBinary(), ["-c", configFile], { stdio: ["ignore", log, log] });
+    closeSync(log);
     this.#child = child;
     const orphanGuard = () => child.kill("SIGKILL");
     process.once("exit", orphanGuard);
@@ -127,9 +129,8 @@ class Server implements NatsServer {
     const until = Date.now() + START_DEADLINE_MS;
     while (!(await greets(this.port))) {
       if (this.#child !== child || Date.now() > until) {
-        const log = await readFile(logFile, "utf8").catch(() => "");
         await this.kill();
-        throw new Error(`nats-server did not start: ${log.split("\n").slice(-8).join(" | ")}`);
+        throw new Error(`nats-server did not start: ${await lastWords(logFile)}`);
       }
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
@@ -196,6 +197,12 @@ class Server implements NatsServer {
     await gone;
     clearTimeout(force);
   }
+}
+
+/** The end of a log, backwards: its last line has the cause, and summaries quote only the first. */
+async function lastWords(logFile: string): Promise<string> {
+  const lines = (await readFile(logFile, "utf8")).trimEnd().split("\n");
+  return lines.slice(-8).reverse().join("\n");
 }
 
 /** Lines with which a server speaks TLS and keeps accounts; as deploy/nats has it. */

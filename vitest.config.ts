@@ -5,6 +5,7 @@ export default defineConfig({
     include: [
       "packages/*/src/**/*.test.ts",
       "services/*/src/**/*.test.ts",
+      "test/chaos/**/*.test.ts",
       "test/declared/**/*.test.ts",
       "test/differential/**/*.test.ts",
       "test/docs/**/*.test.ts",

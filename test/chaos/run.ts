@@ -144,4 +144,6 @@ async function runAll(chosen: readonly Scenario[], size: Size): Promise<number> 
 // Every child has a guard of its own on the exit of this process.
 process.setMaxListeners(0);
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(130));
-process.exitCode = await main();
+// The guards also end what a ground left that was never finished, or a scenario that stands still:
+// waiting for that would be waiting for ever.
+process.exit(await main());

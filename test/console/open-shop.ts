@@ -44,7 +44,7 @@ export async function openShop({ isSeparate, port }: ShopOptions = {}): Promise<
   const complaints: string[] = [];
   page.on("pageerror", (error) => complaints.push(String(error)));
   page.on("console", (message) => {
-    if (message.type() === "error") complaints.push(message.text());
+    if (message.type() === "error") complaints.push(`${message.location().url}: ${message.text()}`);
   });
   const shop: OpenShop = {
     ...{ directory, dev, server, browser, page, complaints },

@@ -58,6 +58,11 @@ export function answerPage(
   }
   // Not every path is one: "//" names a host, and an empty one.
   const url = URL.parse(request.url ?? "/", "http://localhost");
+  if (url?.pathname === "/favicon.ico") {
+    // Browsers ask for it unbidden after an answer in plain text, and log a refusal as an error.
+    end(204, "");
+    return;
+  }
   if (url?.pathname === "/" && admission.admits(url.searchParams.get("token") ?? "")) {
     url.searchParams.delete("token");
     // Not a redirect: a browser that came from another site's link would leave a strict cookie out.

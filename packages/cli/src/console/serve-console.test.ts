@@ -118,6 +118,15 @@ describe("a console's server", () => {
     }
   });
 
+  it("gives no error to a browser that asks for an icon while it is being admitted", async () => {
+    for (const headers of [{}, { cookie }]) {
+      expect(await get("/favicon.ico", undefined, headers)).toMatchObject({
+        status: 204,
+        text: "",
+      });
+    }
+  });
+
   it("opens a socket only for a page of its own that was admitted", async () => {
     const origin = `http://${host}`;
     expect(await openSocket({ cookie, origin })).toBe(101);

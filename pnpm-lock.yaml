@@ -67,12 +67,42 @@ importers:
       '@ringwall/lock-file':
         specifier: workspace:*
         version: link:../lock-file
-      '@ringwall/logs':
-        specifier: workspace:*
-        version: link:../logs
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../rendered
+      '@ringwall/streams':
+        specifier: workspace:*
+        version: link:../streams
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../wire
+
+  packages/analysis:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../addresses
+      '@ringwall/byte-order':
+        specifier: workspace:*
+        version: link:../byte-order
+      '@ringwall/engine':
+        specifier: workspace:*
+        version: link:../engine
+      '@ringwall/labels':
+        specifier: workspace:*
+        version: link:../labels
+      '@ringwall/policy':
+        specifier: workspace:*
+        version: link:../policy
+      '@ringwall/rendered':
+        specifier: workspace:*
+        version: link:../rendered
+      '@ringwall/routes':
+        specifier: workspace:*
+        version: link:../routes
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../wire
@@ -97,9 +127,9 @@ importers:
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../keys
-      '@ringwall/logs':
+      '@ringwall/streams':
         specifier: workspace:*
-        version: link:../logs
+        version: link:../streams
       '@ringwall/telemetry':
         specifier: workspace:*
         version: link:../telemetry
@@ -124,39 +154,42 @@ importers:
       '@ringwall/agent':
         specifier: workspace:*
         version: link:../agent
+      '@ringwall/analysis':
+        specifier: workspace:*
+        version: link:../analysis
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../bus
+      '@ringwall/client':
+        specifier: workspace:*
+        version: link:../client
       '@ringwall/declared':
         specifier: workspace:*
         version: link:../declared
+      '@ringwall/devenv':
+        specifier: workspace:*
+        version: link:../devenv
       '@ringwall/endpointmeta':
         specifier: workspace:*
         version: link:../endpointmeta
-      '@ringwall/flows':
+      '@ringwall/engine':
         specifier: workspace:*
-        version: link:../flows
+        version: link:../engine
+      '@ringwall/installation':
+        specifier: workspace:*
+        version: link:../installation
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../keys
-      '@ringwall/lab':
-        specifier: workspace:*
-        version: link:../lab
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../labels
       '@ringwall/lock-file':
         specifier: workspace:*
         version: link:../lock-file
-      '@ringwall/logs':
+      '@ringwall/policy':
         specifier: workspace:*
-        version: link:../logs
-      '@ringwall/operator':
-        specifier: workspace:*
-        version: link:../operator
-      '@ringwall/render':
-        specifier: workspace:*
-        version: link:../render
+        version: link:../policy
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../rendered
@@ -166,6 +199,9 @@ importers:
       '@ringwall/sources':
         specifier: workspace:*
         version: link:../sources
+      '@ringwall/streams':
+        specifier: workspace:*
+        version: link:../streams
       '@ringwall/telemetry':
         specifier: workspace:*
         version: link:../telemetry
@@ -192,6 +228,54 @@ importers:
         specifier: 8.18.2
         version: 8.18.2
 
+  packages/client:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/analysis':
+        specifier: workspace:*
+        version: link:../analysis
+      '@ringwall/engine':
+        specifier: workspace:*
+        version: link:../engine
+      '@ringwall/labels':
+        specifier: workspace:*
+        version: link:../labels
+      '@ringwall/policy':
+        specifier: workspace:*
+        version: link:../policy
+      '@ringwall/routes':
+        specifier: workspace:*
+        version: link:../routes
+      '@ringwall/streams':
+        specifier: workspace:*
+        version: link:../streams
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../wire
+
+  packages/config-tree:
+    dependencies:
+      '@ringwall/actor':
+        specifier: workspace:*
+        version: link:../actor
+      '@ringwall/bus':
+        specifier: workspace:*
+        version: link:../bus
+      '@ringwall/byte-order':
+        specifier: workspace:*
+        version: link:../byte-order
+      '@ringwall/policy':
+        specifier: workspace:*
+        version: link:../policy
+      '@ringwall/streams':
+        specifier: workspace:*
+        version: link:../streams
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../wire
+
   packages/console:
     dependencies:
       '@bufbuild/protobuf':
@@ -203,15 +287,18 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../addresses
+      '@ringwall/analysis':
+        specifier: workspace:*
+        version: link:../analysis
+      '@ringwall/client':
+        specifier: workspace:*
+        version: link:../client
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../labels
-      '@ringwall/operator':
+      '@ringwall/policy':
         specifier: workspace:*
-        version: link:../operator
-      '@ringwall/render':
-        specifier: workspace:*
-        version: link:../render
+        version: link:../policy
       '@ringwall/routes':
         specifier: workspace:*
         version: link:../routes
@@ -237,6 +324,39 @@ importers:
         specifier: 2.9.1
         version: 2.9.1
 
+  packages/devenv:
+    dependencies:
+      '@ringwall/analysis':
+        specifier: workspace:*
+        version: link:../analysis
+      '@ringwall/client':
+        specifier: workspace:*
+        version: link:../client
+      '@ringwall/endpointmeta':
+        specifier: workspace:*
+        version: link:../endpointmeta
+      '@ringwall/installation':
+        specifier: workspace:*
+        version: link:../installation
+      '@ringwall/keys':
+        specifier: workspace:*
+        version: link:../keys
+      '@ringwall/labels':
+        specifier: workspace:*
+        version: link:../labels
+      '@ringwall/lock-file':
+        specifier: workspace:*
+        version: link:../lock-file
+      '@ringwall/policy':
+        specifier: workspace:*
+        version: link:../policy
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../wire
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
+
   packages/endpointmeta:
     dependencies:
       '@ringwall/addresses':
@@ -246,7 +366,7 @@ importers:
         specifier: workspace:*
         version: link:../wire
 
-  packages/flows:
+  packages/engine:
     dependencies:
       '@bufbuild/protobuf':
         specifier: 2.17.0
@@ -257,44 +377,32 @@ importers:
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../byte-order
-      '@ringwall/labels':
-        specifier: workspace:*
-        version: link:../labels
-      '@ringwall/render':
-        specifier: workspace:*
-        version: link:../render
-      '@ringwall/wire':
-        specifier: workspace:*
-        version: link:../wire
-
-  packages/keys: {}
-
-  packages/lab:
-    dependencies:
       '@ringwall/endpointmeta':
         specifier: workspace:*
         version: link:../endpointmeta
-      '@ringwall/keys':
-        specifier: workspace:*
-        version: link:../keys
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../labels
-      '@ringwall/lock-file':
+      '@ringwall/policy':
         specifier: workspace:*
-        version: link:../lock-file
-      '@ringwall/operator':
+        version: link:../policy
+      '@ringwall/rendered':
         specifier: workspace:*
-        version: link:../operator
-      '@ringwall/render':
+        version: link:../rendered
+      '@ringwall/routes':
         specifier: workspace:*
-        version: link:../render
+        version: link:../routes
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../wire
-      yaml:
-        specifier: 2.9.1
-        version: 2.9.1
+
+  packages/installation:
+    dependencies:
+      '@ringwall/client':
+        specifier: workspace:*
+        version: link:../client
+
+  packages/keys: {}
 
   packages/labels:
     dependencies:
@@ -307,50 +415,8 @@ importers:
 
   packages/lock-file: {}
 
-  packages/logs:
+  packages/policy:
     dependencies:
-      '@bufbuild/protobuf':
-        specifier: 2.17.0
-        version: 2.17.0
-      '@ringwall/actor':
-        specifier: workspace:*
-        version: link:../actor
-      '@ringwall/byte-order':
-        specifier: workspace:*
-        version: link:../byte-order
-      '@ringwall/wire':
-        specifier: workspace:*
-        version: link:../wire
-
-  packages/operator:
-    dependencies:
-      '@bufbuild/protobuf':
-        specifier: 2.17.0
-        version: 2.17.0
-      '@ringwall/flows':
-        specifier: workspace:*
-        version: link:../flows
-      '@ringwall/labels':
-        specifier: workspace:*
-        version: link:../labels
-      '@ringwall/logs':
-        specifier: workspace:*
-        version: link:../logs
-      '@ringwall/render':
-        specifier: workspace:*
-        version: link:../render
-      '@ringwall/routes':
-        specifier: workspace:*
-        version: link:../routes
-      '@ringwall/wire':
-        specifier: workspace:*
-        version: link:../wire
-
-  packages/render:
-    dependencies:
-      '@bufbuild/protobuf':
-        specifier: 2.17.0
-        version: 2.17.0
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../addresses
@@ -363,9 +429,6 @@ importers:
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../labels
-      '@ringwall/rendered':
-        specifier: workspace:*
-        version: link:../rendered
       '@ringwall/routes':
         specifier: workspace:*
         version: link:../routes
@@ -411,6 +474,21 @@ importers:
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../labels
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../wire
+
+  packages/streams:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/actor':
+        specifier: workspace:*
+        version: link:../actor
+      '@ringwall/byte-order':
+        specifier: workspace:*
+        version: link:../byte-order
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../wire
@@ -465,45 +543,27 @@ importers:
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../bus
+      '@ringwall/engine':
+        specifier: workspace:*
+        version: link:../engine
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../keys
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../labels
-      '@ringwall/logs':
+      '@ringwall/policy':
         specifier: workspace:*
-        version: link:../logs
-      '@ringwall/render':
-        specifier: workspace:*
-        version: link:../render
+        version: link:../policy
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../rendered
+      '@ringwall/streams':
+        specifier: workspace:*
+        version: link:../streams
       '@ringwall/test-server':
         specifier: workspace:*
         version: link:../test-server
-      '@ringwall/wire':
-        specifier: workspace:*
-        version: link:../wire
-
-  packages/trees:
-    dependencies:
-      '@ringwall/actor':
-        specifier: workspace:*
-        version: link:../actor
-      '@ringwall/bus':
-        specifier: workspace:*
-        version: link:../bus
-      '@ringwall/byte-order':
-        specifier: workspace:*
-        version: link:../byte-order
-      '@ringwall/logs':
-        specifier: workspace:*
-        version: link:../logs
-      '@ringwall/render':
-        specifier: workspace:*
-        version: link:../render
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../wire
@@ -525,12 +585,12 @@ importers:
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../../packages/keys
-      '@ringwall/logs':
-        specifier: workspace:*
-        version: link:../../packages/logs
       '@ringwall/sources':
         specifier: workspace:*
         version: link:../../packages/sources
+      '@ringwall/streams':
+        specifier: workspace:*
+        version: link:../../packages/streams
       '@ringwall/telemetry':
         specifier: workspace:*
         version: link:../../packages/telemetry
@@ -556,12 +616,12 @@ importers:
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../../packages/byte-order
-      '@ringwall/logs':
-        specifier: workspace:*
-        version: link:../../packages/logs
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../../packages/rendered
+      '@ringwall/streams':
+        specifier: workspace:*
+        version: link:../../packages/streams
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../packages/wire
@@ -615,27 +675,27 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../../packages/addresses
+      '@ringwall/analysis':
+        specifier: workspace:*
+        version: link:../../packages/analysis
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../../packages/bus
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../../packages/byte-order
-      '@ringwall/flows':
+      '@ringwall/config-tree':
         specifier: workspace:*
-        version: link:../../packages/flows
+        version: link:../../packages/config-tree
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../../packages/labels
-      '@ringwall/logs':
+      '@ringwall/policy':
         specifier: workspace:*
-        version: link:../../packages/logs
-      '@ringwall/render':
+        version: link:../../packages/policy
+      '@ringwall/streams':
         specifier: workspace:*
-        version: link:../../packages/render
-      '@ringwall/trees':
-        specifier: workspace:*
-        version: link:../../packages/trees
+        version: link:../../packages/streams
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../packages/wire
@@ -667,15 +727,15 @@ importers:
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../../packages/labels
-      '@ringwall/logs':
+      '@ringwall/policy':
         specifier: workspace:*
-        version: link:../../packages/logs
-      '@ringwall/render':
-        specifier: workspace:*
-        version: link:../../packages/render
+        version: link:../../packages/policy
       '@ringwall/sources':
         specifier: workspace:*
         version: link:../../packages/sources
+      '@ringwall/streams':
+        specifier: workspace:*
+        version: link:../../packages/streams
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../packages/wire
@@ -695,18 +755,21 @@ importers:
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../../packages/bus
-      '@ringwall/logs':
+      '@ringwall/config-tree':
         specifier: workspace:*
-        version: link:../../packages/logs
-      '@ringwall/render':
+        version: link:../../packages/config-tree
+      '@ringwall/engine':
         specifier: workspace:*
-        version: link:../../packages/render
+        version: link:../../packages/engine
+      '@ringwall/policy':
+        specifier: workspace:*
+        version: link:../../packages/policy
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../../packages/rendered
-      '@ringwall/trees':
+      '@ringwall/streams':
         specifier: workspace:*
-        version: link:../../packages/trees
+        version: link:../../packages/streams
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../packages/wire
@@ -726,30 +789,36 @@ importers:
       '@ringwall/actor':
         specifier: workspace:*
         version: link:../../packages/actor
+      '@ringwall/analysis':
+        specifier: workspace:*
+        version: link:../../packages/analysis
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../../packages/bus
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../../packages/byte-order
+      '@ringwall/config-tree':
+        specifier: workspace:*
+        version: link:../../packages/config-tree
       '@ringwall/declared':
         specifier: workspace:*
         version: link:../../packages/declared
+      '@ringwall/engine':
+        specifier: workspace:*
+        version: link:../../packages/engine
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../../packages/keys
-      '@ringwall/logs':
+      '@ringwall/policy':
         specifier: workspace:*
-        version: link:../../packages/logs
-      '@ringwall/render':
-        specifier: workspace:*
-        version: link:../../packages/render
+        version: link:../../packages/policy
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../../packages/rendered
-      '@ringwall/trees':
+      '@ringwall/streams':
         specifier: workspace:*
-        version: link:../../packages/trees
+        version: link:../../packages/streams
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../packages/wire
@@ -787,6 +856,9 @@ importers:
       '@ringwall/agent-service':
         specifier: workspace:*
         version: link:../services/agent
+      '@ringwall/analysis':
+        specifier: workspace:*
+        version: link:../packages/analysis
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../packages/bus
@@ -799,33 +871,33 @@ importers:
       '@ringwall/declared':
         specifier: workspace:*
         version: link:../packages/declared
+      '@ringwall/devenv':
+        specifier: workspace:*
+        version: link:../packages/devenv
       '@ringwall/endpointmeta':
         specifier: workspace:*
         version: link:../packages/endpointmeta
+      '@ringwall/engine':
+        specifier: workspace:*
+        version: link:../packages/engine
       '@ringwall/flow-keeper':
         specifier: workspace:*
         version: link:../services/flow-keeper
-      '@ringwall/flows':
+      '@ringwall/installation':
         specifier: workspace:*
-        version: link:../packages/flows
+        version: link:../packages/installation
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../packages/keys
-      '@ringwall/lab':
-        specifier: workspace:*
-        version: link:../packages/lab
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../packages/labels
-      '@ringwall/logs':
+      '@ringwall/policy':
         specifier: workspace:*
-        version: link:../packages/logs
+        version: link:../packages/policy
       '@ringwall/registrar':
         specifier: workspace:*
         version: link:../services/registrar
-      '@ringwall/render':
-        specifier: workspace:*
-        version: link:../packages/render
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../packages/rendered
@@ -835,6 +907,9 @@ importers:
       '@ringwall/routes':
         specifier: workspace:*
         version: link:../packages/routes
+      '@ringwall/streams':
+        specifier: workspace:*
+        version: link:../packages/streams
       '@ringwall/telemetry':
         specifier: workspace:*
         version: link:../packages/telemetry

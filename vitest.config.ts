@@ -2,38 +2,40 @@ import { defineConfig } from "vitest/config";
 
 const ALL = [
   "{packages,services}/*/src/**/*.test.ts",
-  "test/{chaos,ci,compatibility,declared,differential,docs,e2e,hostile}/**/*.test.ts",
-  "test/{kubernetes,packages,simulation,soak,store,vectors}/**/*.test.ts",
+  "test/{model,project,resilience,vectors}/**/*.test.ts",
+  "test/release/{compatibility,kubernetes,packages}/**/*.test.ts",
+  "test/system/e2e/**/*.test.ts",
 ];
 
 /** Tests that `npm test` leaves to `.ci/run slow`. It keeps one end-to-end run: shop.test.ts. */
 const SLOW = [
-  "test/{chaos,compatibility,hostile,simulation,soak,store}/**/*.test.ts",
-  "test/e2e/!(shop).test.ts",
-  "test/differential/{differential,rebuild,refusals}.test.ts",
-  "test/packages/oldest-node.test.ts",
+  "test/{resilience,model/simulation,release/compatibility}/**/*.test.ts",
+  "test/system/e2e/!(shop).test.ts",
+  "test/model/differential/{differential,rebuild,refusals}.test.ts",
+  "test/release/packages/oldest-node.test.ts",
   "services/*/src/**/*.{sim,simulation,process}.test.ts",
   "services/*/src/main.test.ts",
   "services/registrar/src/sources/kubernetes-estate.test.ts",
   "services/version-keeper/src/content/collector.integration.test.ts",
   "packages/bus/src/{slots,run-together}.test.ts",
   "packages/declared/src/fs/folder-swap.test.ts",
-  "packages/flows/src/evidence.test.ts",
+  "packages/analysis/src/flows/evidence.test.ts",
   "packages/lock-file/src/lock-file.test.ts",
-  "packages/render/src/connections/connection-matrix.test.ts",
+  "packages/analysis/src/connections/connection-matrix.test.ts",
 ];
 
 /** Packages without servers or global state. Their tests share a worker, which loads each module once. */
 const PURE = [
-  "packages/{actor,addresses,byte-order,declared,endpointmeta,flows,labels}/src/**/*.test.ts",
-  "packages/{logs,render,rendered,routes,sources,trees,wire}/src/**/*.test.ts",
+  "packages/{actor,addresses,analysis,byte-order,config-tree,declared}/src/**/*.test.ts",
+  "packages/{endpointmeta,engine,labels,policy}/src/**/*.test.ts",
+  "packages/{rendered,routes,sources,streams,wire}/src/**/*.test.ts",
 ];
 
 const COMMON = { environment: "node", testTimeout: 150_000, hookTimeout: 150_000 };
 
 export default defineConfig({
   test: {
-    globalSetup: "test/temporary-folder.ts",
+    globalSetup: "test/support/temporary-folder.ts",
     maxWorkers: 2,
     projects: [
       { test: { ...COMMON, name: "pure", include: PURE, exclude: SLOW, isolate: false } },

@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { mkdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { provideNatsServerIn } from "../packages/lab/src/tools/nats-server.mjs";
+import { provideNatsServerIn } from "../packages/installation/src/tools/nats-server.mjs";
 import { installDependencies } from "./dependencies.mjs";
 import { provideNode } from "./node.mjs";
 

@@ -16,39 +16,75 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   rendered: ["byte-order", "wire", "addresses"],
   routes: ["byte-order", "wire"],
   sources: ["wire", "endpointmeta", "labels"],
-  render: ["byte-order", "wire", "labels", "addresses", "rendered", "routes", "endpointmeta"],
+  policy: ["addresses", "byte-order", "endpointmeta", "labels", "rendered", "routes", "wire"],
+  engine: [
+    "addresses",
+    "byte-order",
+    "endpointmeta",
+    "labels",
+    "policy",
+    "rendered",
+    "routes",
+    "wire",
+  ],
+  analysis: ["addresses", "byte-order", "engine", "labels", "policy", "rendered", "routes", "wire"],
   "lock-file": [],
   declared: ["byte-order", "lock-file"],
-  operator: ["wire", "labels", "routes", "render", "logs", "flows"],
   actor: [],
   keys: [],
-  logs: ["byte-order", "wire", "actor"],
-  bus: ["wire", "actor", "logs", "telemetry", "keys"],
-  flows: ["byte-order", "wire", "addresses", "labels", "render"],
-  trees: ["byte-order", "wire", "actor", "logs", "render", "bus"],
+  streams: ["actor", "byte-order", "wire"],
+  client: ["analysis", "engine", "labels", "policy", "routes", "streams", "wire"],
   telemetry: ["actor"],
-  agent: [
-    "wire",
-    "addresses",
-    "actor",
-    "logs",
-    "rendered",
+  bus: ["actor", "keys", "streams", "telemetry", "wire"],
+  "config-tree": ["actor", "bus", "byte-order", "policy", "streams", "wire"],
+  agent: ["actor", "addresses", "lock-file", "rendered", "streams", "wire"],
+  installation: ["client"],
+  devenv: [
+    "analysis",
+    "client",
     "endpointmeta",
-    "bus",
-    "telemetry",
+    "installation",
+    "keys",
+    "labels",
     "lock-file",
+    "policy",
+    "wire",
   ],
-  lab: ["wire", "labels", "endpointmeta", "render", "lock-file", "keys", "operator"],
   cli: [
-    ...["wire", "labels", "endpointmeta", "rendered", "routes", "sources", "render", "declared"],
-    ...["actor", "logs", "bus", "keys", "telemetry", "agent", "lock-file", "lab", "operator"],
-    "flows",
+    "agent",
+    "analysis",
+    "bus",
+    "client",
+    "declared",
+    "devenv",
+    "endpointmeta",
+    "engine",
+    "installation",
+    "keys",
+    "labels",
+    "lock-file",
+    "policy",
+    "rendered",
+    "routes",
+    "sources",
+    "streams",
+    "telemetry",
+    "wire",
+    "console",
   ],
-  console: ["wire", "addresses", "labels", "routes", "render", "operator"],
+  console: ["addresses", "analysis", "client", "labels", "policy", "routes", "wire"],
   "test-server": ["keys"],
   testkit: [
-    ...["wire", "labels", "rendered", "routes", "endpointmeta", "render", "actor", "logs"],
-    ...["bus", "keys", "test-server"],
+    "actor",
+    "bus",
+    "engine",
+    "keys",
+    "labels",
+    "policy",
+    "rendered",
+    "streams",
+    "test-server",
+    "wire",
   ],
 };
 /** Packages that only tests may import. */
@@ -63,19 +99,21 @@ const PARTS = readdirSync(join(root, "services")).filter((name) => name !== WHOL
 const PURE = new Set([
   "addresses",
   "byte-order",
-  "logs",
+  "streams",
   "labels",
   "endpointmeta",
   "rendered",
   "routes",
   "sources",
-  "render",
-  "trees",
+  "policy",
+  "engine",
+  "analysis",
+  "config-tree",
   "declared",
-  "operator",
+  "client",
 ]);
 /** The I/O folders that pure packages are allowed: file system access and the browser's socket. */
-const EDGE = /^packages\/(declared\/src\/fs|operator\/src\/socket)\//;
+const EDGE = /^packages\/(declared\/src\/fs|client\/src\/socket)\//;
 /** In services everything is a pure reducer but the entry point and the adapters. */
 const SERVICE_EDGE = /^services\/[^/]+\/src\/(main\.ts|edge\/|sources\/)/;
 
@@ -87,8 +125,8 @@ const IMPURE_WORDS =
   /\b(Date\.now|new Date\(\)|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.(env|stdout|stderr|hrtime|argv|cwd)|console\.|(?<![.#\w])fetch\(|crypto\.randomUUID|randomBytes)/;
 const IMPURE_LIBRARIES = /^(@nats-io\/|pino|@opentelemetry\/|prom-client)/;
 
-/** Only packages/logs may decode stored records or define the ordering of inputs. */
-const LOGS_ALONE =
+/** Only packages/streams may decode stored records or define the ordering of inputs. */
+const STREAMS_ONLY =
   /(?:fromBinary|readMessage)\(\s*(?:ConfigRecord|ChangeList|WorkloadRecord|PartitionOwner|RenderBatch|VersionRecord|VersionCheckpoint|ConfigCheckpoint|StatusPage|FlowRecord|TokenRecord|AuditRecord)Schema|function isBelow\(/;
 
 const IMPORT =
@@ -149,7 +187,9 @@ function checkFile(
       const inside = resolve(dirname(file), target);
       const isOwnManifest = inside === join(root, kind, name, "package.json");
       if (!inside.startsWith(join(root, kind, name, "src")) && !isOwnManifest) {
-        problems.push(`${path}: "${target}" leaves the package; import the other package's face`);
+        problems.push(
+          `${path}: "${target}" leaves the package; import the other package's public API`,
+        );
       }
     } else if (target.startsWith("@ringwall/")) {
       const other = target.split("/")[1] ?? "";
@@ -169,8 +209,8 @@ function checkFile(
       problems.push(`${path}: pure code may not import ${target}`);
     }
   }
-  const own = test || name === "logs" ? null : LOGS_ALONE.exec(text);
-  if (own !== null) problems.push(`${path}: ${own[0]}… belongs in packages/logs`);
+  const own = test || name === "streams" ? null : STREAMS_ONLY.exec(text);
+  if (own !== null) problems.push(`${path}: ${own[0]}… belongs in packages/streams`);
   const word = pure ? IMPURE_WORDS.exec(text) : null;
   if (word !== null) problems.push(`${path}: pure code may not use ${word[0]}`);
 }

@@ -3,7 +3,13 @@
 import { copyFileSync, realpathSync, rmSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { isAtLeast, onPath, provide, release, run } from "../packages/lab/src/tools/program.mjs";
+import {
+  isAtLeast,
+  onPath,
+  provide,
+  release,
+  run,
+} from "../packages/installation/src/tools/program.mjs";
 
 /** Older versions print a warning when they strip types. */
 const OLDEST = [24, 3];

@@ -40,7 +40,7 @@ export const SUITES = [
   {
     name: "reference",
     description: "docs/reference is current",
-    command: "node test/docs/reference.ts --check",
+    command: "node test/project/docs/reference.ts --check",
     timeoutMinutes: 5,
   },
   {
@@ -59,7 +59,8 @@ export const SUITES = [
   {
     name: "separate",
     description: "end-to-end tests with one process for each service",
-    command: "RINGWALL_E2E_SEPARATE=1 vitest run test/e2e/shop.test.ts test/e2e/declared.test.ts",
+    command:
+      "RINGWALL_E2E_SEPARATE=1 vitest run test/system/e2e/shop.test.ts test/system/e2e/declared.test.ts",
     timeoutMinutes: 15,
   },
   {
@@ -78,26 +79,26 @@ export const SUITES = [
   {
     name: "chaos",
     description: "real processes under faults",
-    command: "node test/chaos/run.ts --size ci",
+    command: "node test/resilience/chaos/run.ts --size ci",
     timeoutMinutes: 20,
   },
   {
     name: "fuzz",
     description: "malformed input for every reader and service",
-    command: "node test/fuzz/run.ts --seconds 40",
+    command: "node test/resilience/fuzz/run.ts --seconds 40",
     timeoutMinutes: 10,
   },
   {
     name: "console",
     description: "the console in Chromium",
-    command: "vitest run --config test/console/vitest.config.ts",
+    command: "vitest run --config test/system/console/vitest.config.ts",
     packages: ["chromium"],
     timeoutMinutes: 15,
   },
   {
     name: "kubernetes",
     description: "the Kubernetes manifests",
-    command: "node test/kubernetes/run.ts",
+    command: "node test/release/kubernetes/run.ts",
     timeoutMinutes: 5,
   },
   {
@@ -110,32 +111,32 @@ export const SUITES = [
   {
     name: "install",
     description: "host packages and docs/install.md under systemd (root)",
-    command: "vitest run --config test/install/vitest.config.ts",
+    command: "vitest run --config test/release/install/vitest.config.ts",
     packages: [...NETWORK_TOOLS, "systemd", "rpm"],
     timeoutMinutes: 20,
   },
   {
     name: "containers",
     description: "the image and docker compose up",
-    command: "bash scripts/ci/with-docker.sh node test/containers/run.ts",
+    command: "bash scripts/ci/with-docker.sh node test/release/containers/run.ts",
     timeoutMinutes: 20,
   },
   {
     name: "simulation",
     description: "the simulator's corpus of seeds",
-    command: "node test/simulation/main.ts --corpus --workers 1",
+    command: "node test/model/simulation/main.ts --corpus --workers 1",
     background: true,
   },
   {
     name: "differential",
     description: "the engine against the oracle on random histories",
-    command: "node test/differential/run.ts --histories 1500 --seed 100000",
+    command: "node test/model/differential/run.ts --histories 1500 --seed 100000",
     background: true,
   },
   {
     name: "declared",
     description: "pull, plan and apply on random trees",
-    command: "node test/declared/long.ts --trees 4000 --seed 1",
+    command: "node test/model/declared/long.ts --trees 4000 --seed 1",
     background: true,
   },
 ];

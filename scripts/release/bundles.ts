@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { build, type Metafile } from "esbuild";
-import { ENTRY_POINTS } from "../../packages/lab/src/programs.ts";
+import { ENTRY_POINTS } from "../../packages/installation/src/programs.ts";
 import { bundleConsole } from "../bundle-console.ts";
 
 /** Oldest Node release line that the bundled programs run on. */

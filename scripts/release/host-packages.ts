@@ -10,7 +10,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { provideNatsServerIn } from "../../packages/lab/src/tools/nats-server.mjs";
+import { provideNatsServerIn } from "../../packages/installation/src/tools/nats-server.mjs";
 import { packDebian } from "./debian-package.ts";
 import { CONFIGURATION, HOME, type HostTree } from "./host-tree.ts";
 import { copyNodeRuntime } from "./node-runtime.ts";

@@ -3,15 +3,14 @@
  * tests, for 10,000 and 100,000 workloads. Reports CPU milliseconds, best of three runs. `textMs`
  * is the time to produce readable names for the sets.
  */
-import {
-  type Configuration,
-  type ConnectionTestSpec,
-  connectionChanges,
-  failedTests,
-  type InventorySpec,
-  SetNames,
-  type WorkloadSpec,
-} from "@ringwall/render";
+
+import { connectionChanges, failedTests, SetNames } from "@ringwall/analysis";
+import type {
+  Configuration,
+  ConnectionTestSpec,
+  InventorySpec,
+  WorkloadSpec,
+} from "@ringwall/policy";
 import { selectingEstate } from "@ringwall/testkit";
 import { report, reportMachine, threadCpu } from "./harness.ts";
 

@@ -6,12 +6,12 @@
 import { api, type Bus } from "@ringwall/bus";
 import { createTestPerson, eventually, startNats } from "@ringwall/testkit";
 import type { Browser, Page } from "playwright-core";
-import { ControlPlane } from "../chaos/lab/control-plane.ts";
-import { document } from "../chaos/lab/estate.ts";
-import type { Document, Reported } from "../chaos/lab/operator.ts";
-import { launchBrowser, NO_BROWSER } from "../console/browser.ts";
-import { ConsoleProcess } from "../console/console-process.ts";
-import { statusKiB } from "../process-figures.ts";
+import { launchBrowser, NO_BROWSER } from "../support/browser/browser.ts";
+import { ConsoleProcess } from "../support/browser/console-process.ts";
+import { ControlPlane } from "../support/chaos/control-plane.ts";
+import { document } from "../support/chaos/estate.ts";
+import type { Document, Reported } from "../support/chaos/operator.ts";
+import { statusKiB } from "../support/process-figures.ts";
 import { Fleet } from "./fanout/fleet.ts";
 import { agentId } from "./fanout/protocol.ts";
 import { report, reportMachine } from "./harness.ts";

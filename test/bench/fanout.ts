@@ -18,7 +18,7 @@ import { loadavg } from "node:os";
 import { setTimeout } from "node:timers/promises";
 import { api, type Bus, connectBus } from "@ringwall/bus";
 import { accessTo, eventually, startNats } from "@ringwall/testkit";
-import { ControlPlane } from "../chaos/lab/control-plane.ts";
+import { ControlPlane } from "../support/chaos/control-plane.ts";
 import { group, reported, tree } from "./fanout/estate.ts";
 import { Fleet } from "./fanout/fleet.ts";
 import { plainRound } from "./fanout/plain.ts";

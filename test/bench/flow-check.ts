@@ -7,9 +7,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { addressBytes, DAY_S } from "@ringwall/analysis";
 import { api, type Bus, connectBus } from "@ringwall/bus";
-import { addressBytes, DAY_S } from "@ringwall/flows";
-import { partitionOf, streamSettings } from "@ringwall/logs";
+import { partitionOf, streamSettings } from "@ringwall/streams";
 import { eventually, freePort, startNats, testKeys } from "@ringwall/testkit";
 import {
   type CommitRequestSchema,
@@ -21,10 +21,10 @@ import {
   Presence,
   WorkloadRecordSchema,
 } from "@ringwall/wire";
-import { document } from "../chaos/lab/estate.ts";
-import { Operator, type Reported } from "../chaos/lab/operator.ts";
-import { ServiceProcess } from "../chaos/lab/service-process.ts";
-import { cpuMs, statusKiB } from "../process-figures.ts";
+import { document } from "../support/chaos/estate.ts";
+import { Operator, type Reported } from "../support/chaos/operator.ts";
+import { ServiceProcess } from "../support/chaos/service-process.ts";
+import { cpuMs, statusKiB } from "../support/process-figures.ts";
 import { reported, tree } from "./fanout/estate.ts";
 import { report, reportMachine } from "./harness.ts";
 

@@ -3,11 +3,11 @@ import { readFile } from "node:fs/promises";
 import { createInterface, type Interface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { SeenKernel } from "@ringwall/agent";
-import { inNetns, Netlab, runTool } from "@ringwall/lab";
+import { inNetns, Netlab, runTool } from "@ringwall/devenv";
 import { EnforcementMode } from "@ringwall/wire";
-import { Machine } from "../kernel/machine.ts";
-import { policyOf } from "../kernel/policies.ts";
-import { Witness } from "../kernel/witness.ts";
+import { Machine } from "../support/kernel/machine.ts";
+import { policyOf } from "../support/kernel/policies.ts";
+import { Witness } from "../support/kernel/witness.ts";
 import { percentiles, report, reportMachine } from "./harness.ts";
 
 const CALLER = fileURLToPath(new URL("flows/caller.ts", import.meta.url));

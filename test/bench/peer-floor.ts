@@ -9,7 +9,7 @@
 import { spawn } from "node:child_process";
 import { setTimeout } from "node:timers/promises";
 import { type Bus, connectBus } from "@ringwall/bus";
-import { PARTITIONS } from "@ringwall/logs";
+import { PARTITIONS } from "@ringwall/streams";
 import { accessTo, startNats } from "@ringwall/testkit";
 import { Fleet } from "./fanout/fleet.ts";
 import { plainRound } from "./fanout/plain.ts";

@@ -18,7 +18,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { startNats } from "@ringwall/testkit";
-import { ControlPlane } from "../chaos/lab/control-plane.ts";
+import { ControlPlane } from "../support/chaos/control-plane.ts";
 import { cpuBetween, cpuMs } from "./fanout/cpu.ts";
 import { Fleet } from "./fanout/fleet.ts";
 import { type Processes, pids, profile } from "./fanout/processes.ts";

@@ -9,7 +9,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { type Api, api, type Bus, connectBus, ensureTopology, watch } from "@ringwall/bus";
-import { partitionOf } from "@ringwall/logs";
+import { partitionOf } from "@ringwall/streams";
 import { eventually, freePort, startNats } from "@ringwall/testkit";
 import {
   ReportWorkloadRequestSchema,

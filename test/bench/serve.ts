@@ -7,12 +7,12 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { provideNatsServer, TOGETHER_NODE_OPTIONS } from "@ringwall/installation";
 import { SERVICE_NAMES } from "@ringwall/keys";
-import { provideNatsServer, TOGETHER_NODE_OPTIONS } from "@ringwall/lab";
 import { freePort } from "@ringwall/testkit";
-import { cleanEnvironment, ROOT } from "../e2e/command.ts";
-import { DevProcess } from "../e2e/dev-process.ts";
-import { cpuMs, statusKiB } from "../process-figures.ts";
+import { cleanEnvironment, ROOT } from "../support/cli/command.ts";
+import { DevProcess } from "../support/cli/dev-process.ts";
+import { cpuMs, statusKiB } from "../support/process-figures.ts";
 import { percentiles, report, reportMachine } from "./harness.ts";
 
 const STARTS = 7;

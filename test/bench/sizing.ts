@@ -4,8 +4,8 @@
  */
 import { connectBus } from "@ringwall/bus";
 import { startNats } from "@ringwall/testkit";
-import { ControlPlane, SERVICES } from "../chaos/lab/control-plane.ts";
-import { cpuMs, statusKiB } from "../process-figures.ts";
+import { ControlPlane, SERVICES } from "../support/chaos/control-plane.ts";
+import { cpuMs, statusKiB } from "../support/process-figures.ts";
 import { reported, tree } from "./fanout/estate.ts";
 import { Fleet } from "./fanout/fleet.ts";
 import { report, reportMachine } from "./harness.ts";

@@ -1,3 +1,4 @@
+import { renderPolicies } from "@ringwall/engine/testing";
 import {
   type AddressGroupSpec,
   admit,
@@ -7,8 +8,7 @@ import {
   type RulesetSpec,
   type ServiceSpec,
   type WorkloadSpec,
-} from "@ringwall/render";
-import { renderPolicies } from "@ringwall/render/testing";
+} from "@ringwall/policy";
 import { bind, type Family } from "./family.ts";
 import { policyJson } from "./rendered.ts";
 
@@ -52,7 +52,7 @@ function policies(input: Documents & { readonly workloads: readonly Workload[] }
   return Object.fromEntries(Array.from(rendered, ([id, policy]) => [id, policyJson(policy)]));
 }
 
-/** `render.*`, bound to @ringwall/render. */
+/** `render.*`, bound to @ringwall/policy. */
 export const render: Family = {
   policies: bind(policies),
   admit: bind((input: Documents) =>

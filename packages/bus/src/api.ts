@@ -1,6 +1,6 @@
 import { NoRespondersError, RequestError, TimeoutError } from "@nats-io/nats-core";
 import { isReading } from "@ringwall/keys";
-import { HEADER } from "@ringwall/logs";
+import { HEADER } from "@ringwall/streams";
 import {
   answerOf,
   type CallName,

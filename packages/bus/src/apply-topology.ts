@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { JetStreamApiError, type StreamInfo } from "@nats-io/jetstream";
-import { PARTITIONS, type StreamSettings, streamSettings } from "@ringwall/logs";
+import { PARTITIONS, type StreamSettings, streamSettings } from "@ringwall/streams";
 import type { Bus } from "./connect.ts";
 import { BusError, isStreamNotFound } from "./errors.ts";
 

@@ -1,5 +1,5 @@
 import { EffectFailed, request as send, type Task } from "@ringwall/actor";
-import type { Names } from "@ringwall/logs";
+import type { Names } from "@ringwall/streams";
 import {
   CALLS,
   type CallName,

@@ -7,7 +7,7 @@ import {
 } from "@nats-io/nats-core";
 import { deferred } from "@ringwall/actor";
 import { type Keys, type Login, logIn, signRequest, type TransportSettings } from "@ringwall/keys";
-import { type Names, names } from "@ringwall/logs";
+import { type Names, names } from "@ringwall/streams";
 import { Acknowledgements } from "./acknowledgements.ts";
 import { BusError } from "./errors.ts";
 import { inboxPrefixOf } from "./inbox.ts";

@@ -1,6 +1,6 @@
 import { jetstreamManager, type StreamConfig, type StreamState } from "@nats-io/jetstream";
 import type { Msg, NatsConnection } from "@nats-io/nats-core";
-import { streamSettings } from "@ringwall/logs";
+import { streamSettings } from "@ringwall/streams";
 import type { Bus } from "./connect.ts";
 import { BusError } from "./errors.ts";
 import { connect } from "./transport.ts";

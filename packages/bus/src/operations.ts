@@ -1,6 +1,6 @@
 import { create, type DescMessage, toBinary } from "@bufbuild/protobuf";
 import { type Context, type Delivery, EffectFailed, type Task } from "@ringwall/actor";
-import type { Names } from "@ringwall/logs";
+import type { Names } from "@ringwall/streams";
 import {
   CALLS,
   type CallName,

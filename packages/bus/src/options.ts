@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { parseArgs } from "node:util";
 import { DEFAULT_NATS_URL } from "@ringwall/keys";
-import { DEFAULT_PREFIX } from "@ringwall/logs";
+import { DEFAULT_PREFIX } from "@ringwall/streams";
 import { BusError } from "./errors.ts";
 import {
   count,

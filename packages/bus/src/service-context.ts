@@ -1,5 +1,5 @@
 import { Context, type Moment, Outbox } from "@ringwall/actor";
-import type { LogContext } from "@ringwall/logs";
+import type { LogContext } from "@ringwall/streams";
 import type { ServiceEnv } from "./service-definition.ts";
 
 /** Dependencies shared by all components of a service. */

@@ -1,5 +1,5 @@
 import type { Reducer } from "@ringwall/actor";
-import type { Names } from "@ringwall/logs";
+import type { Names } from "@ringwall/streams";
 import type { TelemetryOptions } from "@ringwall/telemetry";
 import type { Inputs } from "@ringwall/wire";
 import type { HealthView } from "./health.ts";

@@ -1,7 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { deferred, type RunningActor, runActor } from "@ringwall/actor";
 import type { AccountName } from "@ringwall/keys";
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import { startTelemetry, type Telemetry } from "@ringwall/telemetry";
 import { ServiceStatusResponseSchema } from "@ringwall/wire";
 import { accessOf } from "./access.ts";

@@ -1,5 +1,5 @@
 import { attempt, EffectFailed, type Moment, type Task } from "@ringwall/actor";
-import { append, HEADER, purgeHeaders } from "@ringwall/logs";
+import { append, HEADER, purgeHeaders } from "@ringwall/streams";
 
 /** An instance gives up its slots if it has not renewed its lease for this long. */
 const OWN_LEASE_MS = 5000;

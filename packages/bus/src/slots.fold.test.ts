@@ -1,5 +1,5 @@
 import type { AppendEffect, Effect, Message, Moment } from "@ringwall/actor";
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import { describe, expect, it } from "vitest";
 import { Slots } from "./index.ts";
 

@@ -11,7 +11,7 @@ import {
   type StoredRecord,
   type Task,
 } from "@ringwall/actor";
-import { append, HEADER, type Names } from "@ringwall/logs";
+import { append, HEADER, type Names } from "@ringwall/streams";
 import { SlotLease } from "./slot-lease.ts";
 import { LEASE_MS, RENEW_MS, SlotNeighbours } from "./slot-neighbours.ts";
 import { shareOf } from "./slot-shares.ts";

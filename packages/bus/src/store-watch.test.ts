@@ -1,7 +1,7 @@
 import { DiscardPolicy } from "@nats-io/jetstream";
 import type { Outcome } from "@ringwall/actor";
 import { readRoot } from "@ringwall/keys";
-import { ALL_PARTITIONS } from "@ringwall/logs";
+import { ALL_PARTITIONS } from "@ringwall/streams";
 import { eventually, type NatsServer, startNats, testKeys } from "@ringwall/test-server";
 import { afterEach, describe, expect, it } from "vitest";
 import { append } from "./driver/append.ts";

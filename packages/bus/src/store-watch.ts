@@ -1,4 +1,4 @@
-import type { StreamName } from "@ringwall/logs";
+import type { StreamName } from "@ringwall/streams";
 import type { Bus } from "./connect.ts";
 import { STORE_WARN_SHARE, storeUse } from "./store-use.ts";
 

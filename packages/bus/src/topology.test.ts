@@ -1,4 +1,4 @@
-import { names, PARTITIONS, partitionOf, STREAMS, streamSettings } from "@ringwall/logs";
+import { names, PARTITIONS, partitionOf, STREAMS, streamSettings } from "@ringwall/streams";
 import { eventually, type NatsServer, startNats } from "@ringwall/test-server";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { applyTopology, type Bus, connectBus, diffTopology, ensureTopology } from "./index.ts";

@@ -1,6 +1,6 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { Delivery } from "@ringwall/actor";
-import type { LogContext } from "@ringwall/logs";
+import type { LogContext } from "@ringwall/streams";
 import {
   readMessage,
   WatchCreditSchema,

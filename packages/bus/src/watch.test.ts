@@ -1,6 +1,6 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import type { Message, Moment } from "@ringwall/actor";
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import { eventually, type NatsServer, startNats } from "@ringwall/test-server";
 import { VersionChangesSchema, type WatchFrame, type WatchResponseSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

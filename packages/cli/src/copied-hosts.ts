@@ -1,4 +1,4 @@
-import { listStatus, type Operator } from "@ringwall/operator";
+import { listStatus, type Operator } from "@ringwall/client";
 import { AgentState, DUPLICATE_DETAIL } from "@ringwall/wire";
 
 /** Maximum number of copied hosts listed by name; the rest are only counted. */

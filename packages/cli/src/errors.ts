@@ -1,8 +1,8 @@
-import { LabError } from "@ringwall/lab";
-import { OperatorError as CliError, type OperatorErrorCode } from "@ringwall/operator";
+import { OperatorError as CliError, type OperatorErrorCode } from "@ringwall/client";
+import { LabError } from "@ringwall/installation";
 
-export { systemCode } from "@ringwall/lab";
-export { type FindingLine, messageOf } from "@ringwall/operator";
+export { type FindingLine, messageOf } from "@ringwall/client";
+export { systemCode } from "@ringwall/installation";
 /** The error type for all expected command failures. */
 export { CliError };
 

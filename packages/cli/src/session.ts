@@ -1,4 +1,4 @@
-import { type Operator, timeText } from "@ringwall/operator";
+import { type Operator, timeText } from "@ringwall/client";
 import type { Command } from "commander";
 import { type CommandTrace, startTrace, TracedOperator } from "./connection/command-trace.ts";
 import { checkEnvironment } from "./connection/environment.ts";

@@ -1,4 +1,4 @@
-export { configWith, takeAcceptance, takeConfigRecord } from "@ringwall/logs/testing";
+export { configWith, takeAcceptance, takeConfigRecord } from "@ringwall/streams/testing";
 export {
   AGENT_KEY,
   accessTo,

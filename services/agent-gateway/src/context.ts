@@ -1,5 +1,5 @@
 import type { Context, Moment, Outbox } from "@ringwall/actor";
-import type { Names } from "@ringwall/logs";
+import type { Names } from "@ringwall/streams";
 
 /** Dependencies shared by all components of the gateway. */
 export interface GatewayContext {

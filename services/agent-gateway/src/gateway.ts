@@ -1,6 +1,6 @@
 import { Context, type Effect, type Message, type Moment, Outbox } from "@ringwall/actor";
 import type { Operations, ServiceEnv, ServiceReducer } from "@ringwall/bus";
-import { isBelow } from "@ringwall/logs";
+import { isBelow } from "@ringwall/streams";
 import { Content } from "./content/content.ts";
 import type { GatewayContext } from "./context.ts";
 import { GatewayInbox } from "./gateways/gateway-inbox.ts";

@@ -12,7 +12,7 @@ import {
   withPendingKey,
   writeLogin,
 } from "@ringwall/keys";
-import type { Names } from "@ringwall/logs";
+import type { Names } from "@ringwall/streams";
 import type { AgentOptions } from "./options.ts";
 
 /**

@@ -24,7 +24,7 @@ import {
   type ServiceOptions,
   traceHeaders,
 } from "@ringwall/bus";
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import { startTelemetry, type Telemetry } from "@ringwall/telemetry";
 import { readBackendOptions } from "./backend-options.ts";
 import { startAgentHealth } from "./health.ts";

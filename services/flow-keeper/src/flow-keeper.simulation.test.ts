@@ -1,6 +1,6 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
-import { DAY_S } from "@ringwall/flows";
-import { partitionOf } from "@ringwall/logs";
+import { DAY_S } from "@ringwall/analysis";
+import { partitionOf } from "@ringwall/streams";
 import { derivedSeed, seededRandom } from "@ringwall/testkit";
 import { FlowCheckVerdict, FlowPageSchema, StoreFlowsResponseSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";

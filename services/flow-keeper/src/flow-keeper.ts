@@ -7,7 +7,7 @@ import {
   Slots,
   serviceContext,
 } from "@ringwall/bus";
-import { ALL_PARTITIONS, partitionOf } from "@ringwall/logs";
+import { ALL_PARTITIONS, partitionOf } from "@ringwall/streams";
 import type { StoreFlowsRequest } from "@ringwall/wire";
 import { addFlowOperations } from "./answers/operations.ts";
 import type { FlowContext } from "./context.ts";

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { api, connectBus, ensureTopology } from "@ringwall/bus";
-import { partitionOf } from "@ringwall/logs";
+import { partitionOf } from "@ringwall/streams";
 import { eventually, freePort, type NatsServer, startNats } from "@ringwall/testkit";
 import { WorkloadSource } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

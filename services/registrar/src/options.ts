@@ -1,6 +1,6 @@
 import { choice, ms, type OwnValues, ownOptions, text } from "@ringwall/bus";
 import type { AgentSigners } from "@ringwall/keys";
-import type { Names } from "@ringwall/logs";
+import type { Names } from "@ringwall/streams";
 import type { RevocationJournal } from "./revocations/journal.ts";
 
 /** Default time without a heartbeat after which a workload is stale. */

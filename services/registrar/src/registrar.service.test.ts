@@ -1,6 +1,6 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { RunningService } from "@ringwall/bus";
-import { type Names, names, partitionOf } from "@ringwall/logs";
+import { type Names, names, partitionOf } from "@ringwall/streams";
 import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import {
   MarkEnforcedRequestSchema,

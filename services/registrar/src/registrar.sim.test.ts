@@ -1,4 +1,4 @@
-import { partitionOf } from "@ringwall/logs";
+import { partitionOf } from "@ringwall/streams";
 import {
   DeregisterWorkloadRequestSchema,
   DeregisterWorkloadResponseSchema,

@@ -9,7 +9,7 @@ import {
   type Task,
 } from "@ringwall/actor";
 import { type Operations, partitionOfSlot, Slots, serviceContext } from "@ringwall/bus";
-import { ALL_PARTITIONS } from "@ringwall/logs";
+import { ALL_PARTITIONS } from "@ringwall/streams";
 import { type Inputs, InputsSchema } from "@ringwall/wire";
 import type { RegistrarContext } from "./context.ts";
 import { Enrolment } from "./enrolment/enrolment.ts";

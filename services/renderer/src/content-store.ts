@@ -1,5 +1,5 @@
 import { chain, type Effect, signalled, type Task } from "@ringwall/actor";
-import { HEADER, splitObject } from "@ringwall/logs";
+import { HEADER, splitObject } from "@ringwall/streams";
 import type { RendererContext } from "./context.ts";
 
 /** Maximum number of objects written in one chain of appends. */

@@ -11,9 +11,10 @@ import {
   type Task,
   TraceJoin,
 } from "@ringwall/actor";
-import { ALL_PARTITIONS, ConfigReader, partitionOf, readBlob } from "@ringwall/logs";
-import { type Configuration, Engine, groupBy, POLICY_MODULE } from "@ringwall/render";
-import { Admission, HeadTree } from "@ringwall/trees";
+import { Admission, HeadTree } from "@ringwall/config-tree";
+import { Engine } from "@ringwall/engine";
+import { type Configuration, groupBy, POLICY_MODULE } from "@ringwall/policy";
+import { ALL_PARTITIONS, ConfigReader, partitionOf, readBlob } from "@ringwall/streams";
 import { fromHex, type Inputs, InputsSchema, toHex } from "@ringwall/wire";
 import { ContentStore } from "./content-store.ts";
 import type { RendererContext } from "./context.ts";

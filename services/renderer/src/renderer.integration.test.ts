@@ -8,7 +8,7 @@ import {
   serviceOptions,
   startService,
 } from "@ringwall/bus";
-import { partitionOf } from "@ringwall/logs";
+import { partitionOf } from "@ringwall/streams";
 import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import {
   CommitPlaceSchema,

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { commitId, names, partitionOf } from "@ringwall/logs";
+import { commitId, names, partitionOf } from "@ringwall/streams";
 import {
   ConfigCommitSchema,
   ConfigRecordSchema,

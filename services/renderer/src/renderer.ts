@@ -7,7 +7,7 @@ import {
   Slots,
   serviceContext,
 } from "@ringwall/bus";
-import { ALL_PARTITIONS } from "@ringwall/logs";
+import { ALL_PARTITIONS } from "@ringwall/streams";
 import { ContentWantSchema, FullBatchWantSchema, type Inputs, readMessage } from "@ringwall/wire";
 import type { RendererContext } from "./context.ts";
 import type { RendererHistory } from "./held/gate.ts";

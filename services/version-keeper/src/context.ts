@@ -1,5 +1,5 @@
 import type { ServiceContext } from "@ringwall/bus";
-import type { Checkpoints, ConfigReader, VersionLog } from "@ringwall/logs";
+import type { Checkpoints, ConfigReader, VersionLog } from "@ringwall/streams";
 import type { KeeperOptions } from "./options.ts";
 import type { KeeperPartition } from "./versions/keeper-partition.ts";
 

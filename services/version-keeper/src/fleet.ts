@@ -1,6 +1,6 @@
 import { type StreamState, scan, streamState, type Task } from "@ringwall/actor";
-import { isLaterCommit, readWorkload, registryKey } from "@ringwall/logs";
-import { type WorkloadSpec, workloadSpec } from "@ringwall/render";
+import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
+import { isLaterCommit, readWorkload, registryKey } from "@ringwall/streams";
 import type { CommitPlace, WorkloadRecord } from "@ringwall/wire";
 import type { KeeperLogs } from "./context.ts";
 

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Reducer } from "@ringwall/actor";
-import { readConfigRecord } from "@ringwall/logs";
+import { readConfigRecord } from "@ringwall/streams";
 import { type Faults, type SimActor, SimBus } from "@ringwall/testkit";
 import {
   answerOf,

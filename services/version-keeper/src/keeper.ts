@@ -7,14 +7,14 @@ import {
   Slots,
   serviceContext,
 } from "@ringwall/bus";
+import { Admission, HeadTree } from "@ringwall/config-tree";
 import {
   ALL_PARTITIONS,
   Checkpoints,
   ConfigReader,
   VersionLog,
   VersionReader,
-} from "@ringwall/logs";
-import { Admission, HeadTree } from "@ringwall/trees";
+} from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import { CheckpointWriter } from "./checkpoints/checkpoint-writer.ts";
 import { BlobStore } from "./config/blob-store.ts";

@@ -1,5 +1,5 @@
 import { count, defaultsOf, ms, type OwnValues, ownOptions } from "@ringwall/bus";
-import { FLOW_DAYS } from "@ringwall/logs";
+import { FLOW_DAYS } from "@ringwall/streams";
 
 const SECOND_MS = 1000;
 const HOUR_MS = 3600 * SECOND_MS;

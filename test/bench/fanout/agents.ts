@@ -12,7 +12,7 @@ import {
   type PolicyRecord,
 } from "@ringwall/agent";
 import { type Bus, connectBus } from "@ringwall/bus";
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo } from "@ringwall/testkit";
 import { DownSchema } from "@ringwall/wire";
 import { Callers } from "./callers.ts";

@@ -1,5 +1,5 @@
-import { document } from "../../chaos/lab/estate.ts";
-import type { Document, Reported } from "../../chaos/lab/operator.ts";
+import { document } from "../../support/chaos/estate.ts";
+import type { Document, Reported } from "../../support/chaos/operator.ts";
 import { agentId } from "./protocol.ts";
 
 /** Number of applications. Each has its own policy. */

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import type { Order, Report } from "./protocol.ts";
 
 const AGENTS = fileURLToPath(new URL("./agents.ts", import.meta.url));
-const PROBE = fileURLToPath(new URL("../../chaos/lab/probe.ts", import.meta.url));
+const PROBE = fileURLToPath(new URL("../../support/chaos/probe.ts", import.meta.url));
 const DEADLINE_MS = 180_000;
 
 /** The process that hosts the agents. */

@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { NatsServer } from "@ringwall/testkit";
-import { type ControlPlane, SERVICES } from "../../chaos/lab/control-plane.ts";
+import { type ControlPlane, SERVICES } from "../../support/chaos/control-plane.ts";
 import type { Fleet } from "./fleet.ts";
 
 const PROFILES = process.env.RINGWALL_BENCH_PROFILE;

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { api, type Bus, BusError, ensureTopology } from "@ringwall/bus";
-import { partitionOf } from "@ringwall/logs";
+import { partitionOf } from "@ringwall/streams";
 import { addressOf, eventually, type NatsServer } from "@ringwall/testkit";
 import { type FilePut, FilePutSchema, Layer, Presence, WorkloadRecordSchema } from "@ringwall/wire";
 

@@ -1,6 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { Bus } from "@ringwall/bus";
-import { PARTITIONS } from "@ringwall/logs";
+import { PARTITIONS } from "@ringwall/streams";
 import { VersionRecordSchema } from "@ringwall/wire";
 
 /** Follows the records of VERSIONS as they are stored. */

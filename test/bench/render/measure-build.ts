@@ -1,4 +1,4 @@
-import { Engine } from "@ringwall/render";
+import { Engine } from "@ringwall/engine";
 import { crowdedEstate, type Estate, namespacedEstate, selectingEstate } from "@ringwall/testkit";
 import { collectGarbage, report, threadCpu } from "../harness.ts";
 

@@ -1,11 +1,6 @@
-import {
-  type Configuration,
-  Engine,
-  type Head,
-  type SourceChange,
-  type WorkloadSpec,
-} from "@ringwall/render";
-import { flush, workOff } from "@ringwall/render/testing";
+import { Engine, type Head, type SourceChange } from "@ringwall/engine";
+import { flush, workOff } from "@ringwall/engine/testing";
+import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import {
   addressOf,
   changingEstate,

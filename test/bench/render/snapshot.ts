@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { Engine, type Head, type SourceChange } from "@ringwall/render";
-import { flush } from "@ringwall/render/testing";
+import { Engine, type Head, type SourceChange } from "@ringwall/engine";
+import { flush } from "@ringwall/engine/testing";
 import type { Estate } from "@ringwall/testkit";
 
 /** Returns the changes that load a whole fleet into an engine. */

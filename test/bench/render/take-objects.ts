@@ -1,4 +1,4 @@
-import type { BodyChanges, Engine } from "@ringwall/render";
+import type { BodyChanges, Engine } from "@ringwall/engine";
 
 /** Totals of one flush: affected workloads, new bodies and encoded bytes. */
 export interface Taken {

@@ -1,7 +1,7 @@
 import { api, type Bus, connectBus } from "@ringwall/bus";
 import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
-import { ControlPlane, SERVICES } from "../../chaos/lab/control-plane.ts";
-import { cpuMs } from "../../process-figures.ts";
+import { ControlPlane, SERVICES } from "../../support/chaos/control-plane.ts";
+import { cpuMs } from "../../support/process-figures.ts";
 import { group, reported, tree } from "../fanout/estate.ts";
 import { Fleet } from "../fanout/fleet.ts";
 

@@ -1,4 +1,4 @@
-import { firstIndex } from "@ringwall/logs";
+import { firstIndex } from "@ringwall/streams";
 import { type ListDifference, listDifference } from "./list-difference.ts";
 import { madeOnce } from "./made-once.ts";
 

@@ -1,5 +1,5 @@
-import { isBelow, keptInputs } from "@ringwall/logs";
 import { apply, bodyDigest, type Canonical, canonical, RenderedError } from "@ringwall/rendered";
+import { isBelow, keptInputs } from "@ringwall/streams";
 import type { BodyDigest, Down, Inputs, PolicyDelta, WorkloadPolicy } from "@ringwall/wire";
 import { digestText } from "../digest.ts";
 import type { PolicyRecord } from "../record.ts";

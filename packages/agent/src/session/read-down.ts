@@ -1,6 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { BinaryReader } from "@bufbuild/protobuf/wire";
-import { Recent } from "@ringwall/logs";
+import { Recent } from "@ringwall/streams";
 import { type Down, DownSchema } from "@ringwall/wire";
 
 /** Capacity of the cache, in messages. */

@@ -1,5 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { names, readAuditRecord, streamSettings } from "@ringwall/logs";
+import { names, readAuditRecord, streamSettings } from "@ringwall/streams";
 import type { TelemetryEffect } from "@ringwall/telemetry";
 import { type NatsServer, startNats } from "@ringwall/test-server";
 import { RevokeAgentRequestSchema, RevokeAgentResponseSchema } from "@ringwall/wire";

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { type Msg, TimeoutError } from "@nats-io/nats-core";
 import { type AppendEffect, type BatchedRecord, failure, type Outcome } from "@ringwall/actor";
-import { HEADER } from "@ringwall/logs";
+import { HEADER } from "@ringwall/streams";
 import { ACKNOWLEDGED_MS } from "../acknowledgements.ts";
 import { type Bus, isAtLeast } from "../connect.ts";
 import { isDenied } from "../errors.ts";

@@ -1,5 +1,5 @@
 import type { AppendEffect } from "@ringwall/actor";
-import { type StreamSettings, streamSettings } from "@ringwall/logs";
+import { type StreamSettings, streamSettings } from "@ringwall/streams";
 import { type Bus, isAtLeast } from "../connect.ts";
 import { appendTogether, WHOLE_BATCH_SERVER } from "./append.ts";
 

@@ -1,6 +1,6 @@
 import { type MsgHdrs, MsgHdrsImpl } from "@nats-io/nats-core";
 import type { Headers } from "@ringwall/actor";
-import { HEADER } from "@ringwall/logs";
+import { HEADER } from "@ringwall/streams";
 
 const VERSION = "NATS/1.0";
 const STATUS = /^NATS\/1\.0 +(\d+)(.*)/;

@@ -1,6 +1,6 @@
 import type { Msg, Subscription } from "@nats-io/nats-core";
 import type { Inbox, ListenEffect } from "@ringwall/actor";
-import { HEADER } from "@ringwall/logs";
+import { HEADER } from "@ringwall/streams";
 import type { Answered, AuditLog } from "../audit/audit-log.ts";
 import type { Bus } from "../connect.ts";
 import type { Discovery, Endpoint } from "../discovery.ts";

@@ -1,6 +1,6 @@
 import { setTimeout as wait } from "node:timers/promises";
 import { type Effect, type Message, newTrace } from "@ringwall/actor";
-import { CLOCK_MS } from "@ringwall/logs";
+import { CLOCK_MS } from "@ringwall/streams";
 import { eventually, type NatsServer, startNats } from "@ringwall/test-server";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { type Bus, connectBus, ensureTopology } from "../index.ts";

@@ -12,7 +12,7 @@ import {
   type ReplyEffect,
   type RequestEffect,
 } from "@ringwall/actor";
-import { HEADER } from "@ringwall/logs";
+import { HEADER } from "@ringwall/streams";
 import type { Telemetry } from "@ringwall/telemetry";
 import { AuditLog } from "../audit/audit-log.ts";
 import type { Bus } from "../connect.ts";

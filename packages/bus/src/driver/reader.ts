@@ -1,7 +1,7 @@
 import { AckPolicy, type ConsumerConfig, DeliverPolicy } from "@nats-io/jetstream";
 import { createInbox, type Msg, nanos, type Subscription } from "@nats-io/nats-core";
 import type { FollowEffect, Inbox, StoredRecord, StreamState } from "@ringwall/actor";
-import { HEADER } from "@ringwall/logs";
+import { HEADER } from "@ringwall/streams";
 import type { Bus } from "../connect.ts";
 import { isDenied, isStreamNotFound } from "../errors.ts";
 import { fromWire } from "./headers.ts";

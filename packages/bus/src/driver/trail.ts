@@ -1,4 +1,4 @@
-import { CLOCK_MS } from "@ringwall/logs";
+import { CLOCK_MS } from "@ringwall/streams";
 
 /** Number of recent records that are checked. */
 const LENGTH = 32;

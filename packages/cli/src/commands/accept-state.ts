@@ -1,4 +1,4 @@
-import { accepted, count, listed } from "@ringwall/operator";
+import { accepted, count, listed } from "@ringwall/client";
 import { toHex } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { CliError } from "../errors.ts";

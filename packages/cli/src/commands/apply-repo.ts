@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
+import { confirmClosed, looseEnds, modeLines, NO_EFFECT, submit } from "@ringwall/client";
 import { type Ledger, sortPaths, writeLedger } from "@ringwall/declared";
 import { writeDataDirectory } from "@ringwall/declared/fs";
-import { confirmClosed, looseEnds, modeLines, NO_EFFECT, submit } from "@ringwall/operator";
 import type { CommitSummary } from "@ringwall/wire";
 import type { Command } from "commander";
 import { stopIfInterrupted } from "../connection/interruption.ts";

@@ -13,7 +13,7 @@ import {
   readLiveTree,
   submit,
   wireFindings,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import { Command, Option } from "commander";
 import { CliError, type FindingLine } from "../errors.ts";
 import { Checkout } from "../input/checkout.ts";

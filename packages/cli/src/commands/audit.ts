@@ -1,4 +1,4 @@
-import { accepted, authorText, timeText } from "@ringwall/operator";
+import { accepted, authorText, timeText } from "@ringwall/client";
 import type { AuditRecord } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";

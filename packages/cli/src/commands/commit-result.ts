@@ -11,7 +11,7 @@ import {
   submit,
   timeText,
   wireFindings,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import { type CommitAccepted, type Inputs, toHex } from "@ringwall/wire";
 import { CliError, type FindingLine } from "../errors.ts";
 import { findingLines } from "../output/findings.ts";

@@ -6,7 +6,7 @@ import {
   type Operator,
   readLiveTree,
   submit,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import type { WaitingCommit } from "@ringwall/wire";
 import { Command } from "commander";
 import { CliError } from "../errors.ts";

@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { accepted, type Operator } from "@ringwall/client";
 import { formatJoinText, KeyPair } from "@ringwall/keys";
-import { accepted, type Operator } from "@ringwall/operator";
 import type { TokenRecordSchema } from "@ringwall/wire";
 
 /** What a join token allows. */

@@ -1,5 +1,5 @@
-import { confirmClosed, environmentFor, modeLines, readLiveTree, submit } from "@ringwall/operator";
-import { DOCUMENT_TYPES, type DocumentKind, folderOf, isDocumentKind } from "@ringwall/render";
+import { confirmClosed, environmentFor, modeLines, readLiveTree, submit } from "@ringwall/client";
+import { DOCUMENT_TYPES, type DocumentKind, folderOf, isDocumentKind } from "@ringwall/policy";
 import { Argument, Command } from "commander";
 import { CliError } from "../errors.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";

@@ -1,7 +1,8 @@
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { INSTALLATION_ROOT, readEstateFile, SHOP_EXAMPLE } from "@ringwall/lab";
+import { readEstateFile } from "@ringwall/devenv";
+import { INSTALLATION_ROOT, SHOP_EXAMPLE } from "@ringwall/installation";
 import { Command, Option } from "commander";
 import { CliError, messageOf } from "../errors.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";

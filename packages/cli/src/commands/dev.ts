@@ -1,11 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import {
-  type EstateWorkload,
-  INSTALLATION_ROOT,
-  readEstateFile,
-  SHOP_EXAMPLE,
-} from "@ringwall/lab";
+import { type EstateWorkload, readEstateFile } from "@ringwall/devenv";
+import { INSTALLATION_ROOT, SHOP_EXAMPLE } from "@ringwall/installation";
 import { Command, Option } from "commander";
 import { CliError, messageOf, systemCode } from "../errors.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";

@@ -10,7 +10,7 @@ import {
   type Put,
   type SeenEffect,
   submit,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
 import { seenJson, verdictLines } from "../output/seen.ts";
 import type { Session } from "../session.ts";

@@ -1,4 +1,4 @@
-import { count, rankText, readEstate, routeView } from "@ringwall/operator";
+import { count, rankText, readEstate, routeView } from "@ringwall/client";
 import { type Route, type RouteVerdict, routeName, type SplitShare } from "@ringwall/routes";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";

@@ -1,11 +1,12 @@
+import { ExplainError, type RuleVerdict } from "@ringwall/analysis";
 import {
   type ConnectionVerdict,
   connectionVerdict,
   findWorkload,
   readEstate,
   tryListStatus,
-} from "@ringwall/operator";
-import { ExplainError, hasPorts, parseTarget, type RuleVerdict } from "@ringwall/render";
+} from "@ringwall/client";
+import { hasPorts, parseTarget } from "@ringwall/policy";
 import type { Protocol } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { CliError, ExitStatus } from "../errors.ts";

@@ -1,4 +1,4 @@
-import { FLOW_DAYS } from "@ringwall/logs";
+import { FLOW_DAYS } from "@ringwall/streams";
 import { InvalidArgumentError, Option } from "commander";
 import { readDuration } from "./options.ts";
 

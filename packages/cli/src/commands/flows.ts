@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { create, toJsonString } from "@bufbuild/protobuf";
-import { FlowTable, type SeenFlow, type Source, targetText } from "@ringwall/flows";
-import { accepted, count, enumName, listFlows, timeText } from "@ringwall/operator";
+import { FlowTable, type SeenFlow, type Source, targetText } from "@ringwall/analysis";
+import { accepted, count, enumName, listFlows, timeText } from "@ringwall/client";
 import { FlowAnswer, FlowFileSchema, FlowVerdict, type MissingEvidence } from "@ringwall/wire";
 import { Command } from "commander";
 import { CliError } from "../errors.ts";

@@ -8,7 +8,7 @@ import {
   shortHex,
   timeText,
   withRuleNames,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import { type CommitSummary, type HistoryEntry, toHex } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";

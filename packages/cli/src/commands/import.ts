@@ -1,6 +1,6 @@
-import { partitionOf } from "@ringwall/logs";
-import { accepted, listWorkloads, mapParallel, type Operator } from "@ringwall/operator";
+import { accepted, listWorkloads, mapParallel, type Operator } from "@ringwall/client";
 import { type KubernetesProblem, kubernetesReports } from "@ringwall/sources";
+import { partitionOf } from "@ringwall/streams";
 import {
   type ReportWorkloadRequest,
   type ReportWorkloadResponse,

@@ -7,7 +7,7 @@ import {
   OVERRIDE_HINT,
   type SeenEffect,
   seenEffect,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import { CliError, type FindingLine } from "../errors.ts";
 import { findingLines } from "../output/findings.ts";
 import type { Session } from "../session.ts";

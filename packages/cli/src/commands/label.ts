@@ -1,11 +1,5 @@
+import { confirmClosed, type Estate, findWorkload, readEstate, readTexts } from "@ringwall/client";
 import { isLabelKey, isLabelValue } from "@ringwall/labels";
-import {
-  confirmClosed,
-  type Estate,
-  findWorkload,
-  readEstate,
-  readTexts,
-} from "@ringwall/operator";
 import { Command } from "commander";
 import { CliError } from "../errors.ts";
 import { editUnit, newUnit, type OwnUnit, ownUnit, unitPut } from "../input/inventory-unit.ts";

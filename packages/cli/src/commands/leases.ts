@@ -1,5 +1,5 @@
-import { accepted } from "@ringwall/operator";
-import { presenceName } from "@ringwall/render";
+import { accepted } from "@ringwall/client";
+import { presenceName } from "@ringwall/policy";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 

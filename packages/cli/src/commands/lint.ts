@@ -1,9 +1,9 @@
 import { parseAnnotations } from "@ringwall/agent";
+import { count, countTests, runHostTests, runTests } from "@ringwall/client";
 import { RINGWALL } from "@ringwall/declared";
+import { readEstateFile } from "@ringwall/devenv";
 import { type Problem, strictCheck } from "@ringwall/endpointmeta";
-import { readEstateFile } from "@ringwall/lab";
-import { count, countTests, runHostTests, runTests } from "@ringwall/operator";
-import { DEPTH_MESSAGE, isNestedTooDeeply } from "@ringwall/render";
+import { DEPTH_MESSAGE, isNestedTooDeeply } from "@ringwall/policy";
 import { Command } from "commander";
 import { parse } from "yaml";
 import { readDeclaredRepo, testedRepo } from "../declared/declared-repo.ts";

@@ -1,3 +1,4 @@
+import { type MatrixCell, Reach } from "@ringwall/analysis";
 import {
   type AlwaysAcceptPort,
   alwaysAcceptPorts,
@@ -10,8 +11,8 @@ import {
   readAlwaysAccept,
   readEstate,
   unknownPortsText,
-} from "@ringwall/operator";
-import { type MatrixCell, protocolText, Reach } from "@ringwall/render";
+} from "@ringwall/client";
+import { protocolText } from "@ringwall/policy";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { checkedFilter, filteredWorkloads } from "./workload-filter.ts";

@@ -1,6 +1,6 @@
 import { join, resolve } from "node:path";
 import { BusError, CopyRefused, copyStreams } from "@ringwall/bus/client";
-import { count } from "@ringwall/operator";
+import { count } from "@ringwall/client";
 import { Command, Option } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { CliError, messageOf, systemCode } from "../errors.ts";

@@ -1,4 +1,3 @@
-import { LabelsError, matches, parseBoundedSelector } from "@ringwall/labels";
 import {
   confirmClosed,
   count,
@@ -7,8 +6,9 @@ import {
   readEstate,
   readTexts,
   unmatchedText,
-} from "@ringwall/operator";
-import type { EffectiveWorkload, ModeName, SelectorSpec } from "@ringwall/render";
+} from "@ringwall/client";
+import { LabelsError, matches, parseBoundedSelector } from "@ringwall/labels";
+import type { EffectiveWorkload, ModeName, SelectorSpec } from "@ringwall/policy";
 import { isWorkloadId } from "@ringwall/wire";
 import { Argument, Command, Option } from "commander";
 import { CliError } from "../errors.ts";

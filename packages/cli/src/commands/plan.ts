@@ -11,7 +11,7 @@ import {
   type Sides,
   testsOf,
   touchesInventory,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import { Command, Option } from "commander";
 import { readFlowFile } from "../connection/flow-file.ts";
 import { readDeclaredRepo, testedRepo } from "../declared/declared-repo.ts";

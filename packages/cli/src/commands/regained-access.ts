@@ -6,8 +6,9 @@ import {
   type Operator,
   OperatorError,
   readConfiguration,
-} from "@ringwall/operator";
-import { type Configuration, Engine, type Head, workloadSpec } from "@ringwall/render";
+} from "@ringwall/client";
+import { Engine, type Head } from "@ringwall/engine";
+import { type Configuration, workloadSpec } from "@ringwall/policy";
 import { assemble } from "@ringwall/rendered";
 import {
   AgentState,

@@ -1,12 +1,4 @@
 import {
-  type Ledger,
-  layeredTree,
-  type Plan,
-  plan as planTrees,
-  RINGWALL,
-  writeLedger,
-} from "@ringwall/declared";
-import {
   commitsNewestFirst,
   confirmClosed,
   count,
@@ -19,7 +11,15 @@ import {
   type Operator,
   readConfigTree,
   submit,
-} from "@ringwall/operator";
+} from "@ringwall/client";
+import {
+  type Ledger,
+  layeredTree,
+  type Plan,
+  plan as planTrees,
+  RINGWALL,
+  writeLedger,
+} from "@ringwall/declared";
 import type { CommitSummary } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { contentsByDigest } from "../declared/declared-repo.ts";

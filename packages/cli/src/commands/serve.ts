@@ -1,4 +1,4 @@
-import { findProgram, TOGETHER_NODE_OPTIONS } from "@ringwall/lab";
+import { findProgram, TOGETHER_NODE_OPTIONS } from "@ringwall/installation";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { execProgram } from "./exec-program.ts";

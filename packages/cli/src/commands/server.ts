@@ -1,6 +1,6 @@
 import { realpath } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { findProgram, provideNatsServer } from "@ringwall/lab";
+import { findProgram, provideNatsServer } from "@ringwall/installation";
 import { Command } from "commander";
 import { CliError, messageOf } from "../errors.ts";
 import { onKeys } from "../input/on-keys.ts";

@@ -1,4 +1,12 @@
 import {
+  authorText,
+  findCommit,
+  idOf,
+  pastEffect,
+  readConfigTree,
+  timeText,
+} from "@ringwall/client";
+import {
   EMPTY_TREE,
   type LiveTrees,
   layeredTree,
@@ -6,14 +14,6 @@ import {
   plan as planTrees,
   RINGWALL,
 } from "@ringwall/declared";
-import {
-  authorText,
-  findCommit,
-  idOf,
-  pastEffect,
-  readConfigTree,
-  timeText,
-} from "@ringwall/operator";
 import { toHex } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { contentsByDigest, treeFiles } from "../declared/declared-repo.ts";

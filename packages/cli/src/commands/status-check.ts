@@ -1,4 +1,4 @@
-import { listServices } from "@ringwall/operator";
+import { listServices } from "@ringwall/client";
 import { EXIT_CODES, ExitStatus } from "../errors.ts";
 import { serviceProblems } from "../service-problems.ts";
 import type { Session } from "../session.ts";

@@ -12,7 +12,7 @@ import {
   waitingJson,
   waitingText,
   workloadViews,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import type { ServiceStatusResponse } from "@ringwall/wire";
 import { Command } from "commander";
 import { type CopiedHost, copiedHosts, copiedLines } from "../copied-hosts.ts";

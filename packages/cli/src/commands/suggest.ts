@@ -1,6 +1,6 @@
-import { FlowTable, suggestRules } from "@ringwall/flows";
+import { FlowTable, suggestRules } from "@ringwall/analysis";
+import { count, listFlows, readEstate } from "@ringwall/client";
 import { isLabelKey } from "@ringwall/labels";
-import { count, listFlows, readEstate } from "@ringwall/operator";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { CliError } from "../errors.ts";
 import { omittedJson, omittedLines, suggestionLines } from "../output/suggestion.ts";

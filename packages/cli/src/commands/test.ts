@@ -1,4 +1,3 @@
-import { RINGWALL } from "@ringwall/declared";
 import {
   count,
   countTests,
@@ -8,8 +7,9 @@ import {
   runHostTests,
   type TestedTree,
   unknownPortsText,
-} from "@ringwall/operator";
-import { readTree } from "@ringwall/render";
+} from "@ringwall/client";
+import { RINGWALL } from "@ringwall/declared";
+import { readTree } from "@ringwall/policy";
 import { Command } from "commander";
 import { readDeclaredRepo, testedRepo } from "../declared/declared-repo.ts";
 import { ExitStatus, type FindingLine } from "../errors.ts";

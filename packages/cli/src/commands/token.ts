@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { accepted, timeText } from "@ringwall/operator";
+import { accepted, timeText } from "@ringwall/client";
 import type { TokenRecord } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { findContext } from "../connection/context.ts";

@@ -8,7 +8,7 @@ import {
   type TracedWorkload,
   timeText,
   traceCommit,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import { AgentState, toHex } from "@ringwall/wire";
 import { Command } from "commander";
 import { CliError } from "../errors.ts";

@@ -1,5 +1,5 @@
+import { count } from "@ringwall/client";
 import { isSame } from "@ringwall/declared";
-import { count } from "@ringwall/operator";
 import { Command } from "commander";
 import { readDeclaredRepo } from "../declared/declared-repo.ts";
 import { makePlan, type Planned } from "../declared/make-plan.ts";

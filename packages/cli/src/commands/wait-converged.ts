@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { convergenceOf, count, type Operator } from "@ringwall/operator";
+import { convergenceOf, count, type Operator } from "@ringwall/client";
 import type { ConvergenceResponse } from "@ringwall/wire";
 import { CliError, messageOf } from "../errors.ts";
 

@@ -6,7 +6,7 @@ import {
   readConfiguration,
   ruleNames,
   withRuleNames,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import type { VersionEvent } from "@ringwall/wire";
 import { Command } from "commander";
 import type { Out } from "../output/out.ts";

@@ -1,11 +1,11 @@
-import { LabelsError } from "@ringwall/labels";
 import {
   type Estate,
   type Filtered,
   OperatorError,
   parseFilter,
   type WorkloadFilter,
-} from "@ringwall/operator";
+} from "@ringwall/client";
+import { LabelsError } from "@ringwall/labels";
 
 /** Parses a workload filter. Throws OperatorError `usage` if it is invalid. */
 export function checkedFilter(text: string): WorkloadFilter {

@@ -1,5 +1,5 @@
-import { partitionOf } from "@ringwall/logs";
-import { accepted, missingWorkload } from "@ringwall/operator";
+import { accepted, missingWorkload } from "@ringwall/client";
+import { partitionOf } from "@ringwall/streams";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command } from "commander";
 import { CliError } from "../errors.ts";

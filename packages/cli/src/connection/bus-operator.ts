@@ -1,5 +1,5 @@
 import { type Api, api, type Bus, BusError, connectBus, watch } from "@ringwall/bus/client";
-import { ByteOperator, type CallOptions, listServices } from "@ringwall/operator";
+import { ByteOperator, type CallOptions, listServices } from "@ringwall/client";
 import type { CallRequestInit, WatchFrame, WatchName } from "@ringwall/wire";
 import { CliError, messageOf } from "../errors.ts";
 import type { Globals } from "../globals.ts";

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import type { CallOptions, Operator } from "@ringwall/operator";
+import type { CallOptions, Operator } from "@ringwall/client";
 import type { Telemetry } from "@ringwall/telemetry";
 import type {
   CallName,

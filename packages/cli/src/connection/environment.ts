@@ -1,4 +1,4 @@
-import type { Operator } from "@ringwall/operator";
+import type { Operator } from "@ringwall/client";
 import { CliError } from "../errors.ts";
 
 /**

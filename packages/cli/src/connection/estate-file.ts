@@ -10,7 +10,7 @@ import {
   sha256,
   tryListStatus,
   wireLayer,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import {
   CALLS,
   type CallName,

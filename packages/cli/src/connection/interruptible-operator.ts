@@ -1,4 +1,4 @@
-import { type CallOptions, type Operator, READING_VERBS } from "@ringwall/operator";
+import { type CallOptions, type Operator, READING_VERBS } from "@ringwall/client";
 import type {
   CallName,
   CallRequestInit,

@@ -1,5 +1,5 @@
 import { setImmediate as turn } from "node:timers/promises";
-import { count } from "@ringwall/operator";
+import { count } from "@ringwall/client";
 import { CliError } from "../errors.ts";
 
 /** Builds the error for an interrupted command. `done` is the number of completed writes. */

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { INSTALLATION_ROOT, IS_CHECKOUT } from "@ringwall/lab";
+import { INSTALLATION_ROOT, IS_CHECKOUT } from "@ringwall/installation";
 import { CliError, systemCode } from "../errors.ts";
 
 /** The exports of `scripts/bundle-console.ts`. */

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { type IncomingHttpHeaders, request as send } from "node:http";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { type Bus, connectBus } from "@ringwall/bus/client";
-import { type Link, SocketOperator } from "@ringwall/operator/socket";
+import { type Link, SocketOperator } from "@ringwall/client/socket";
 import { createTestPerson, eventually, type NatsServer, startNats } from "@ringwall/test-server";
 import { ListStatusResponseSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

@@ -1,5 +1,5 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { messageOf, READING_STREAMS, READING_VERBS } from "@ringwall/operator";
+import { messageOf, READING_STREAMS, READING_VERBS } from "@ringwall/client";
 import {
   CALLS,
   ConsoleFrameSchema,

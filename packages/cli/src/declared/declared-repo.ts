@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import type { TestedTree } from "@ringwall/client";
 import {
   type Content,
   type LiveTrees,
@@ -12,14 +13,13 @@ import {
   withTypeRules,
 } from "@ringwall/declared";
 import { readRepo, readRepoTarget } from "@ringwall/declared/fs";
-import type { TestedTree } from "@ringwall/operator";
 import {
   admitTree,
   type Finding,
   PolicyTree,
   type TreeFile,
   type TreeReading,
-} from "@ringwall/render";
+} from "@ringwall/policy";
 import { countFindings } from "../commands/commit-result.ts";
 import { CliError, type FindingLine } from "../errors.ts";
 import { missingTarget } from "../input/missing-target.ts";

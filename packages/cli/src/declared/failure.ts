@@ -1,5 +1,5 @@
+import type { OperatorErrorCode } from "@ringwall/client";
 import { DeclaredError, type DeclaredErrorCode, type Finding } from "@ringwall/declared";
-import type { OperatorErrorCode } from "@ringwall/operator";
 import { CliError, type FindingLine } from "../errors.ts";
 
 const EXIT_OF: Readonly<Record<DeclaredErrorCode, OperatorErrorCode>> = {

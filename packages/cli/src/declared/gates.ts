@@ -1,5 +1,5 @@
+import { count } from "@ringwall/client";
 import type { Plan } from "@ringwall/declared";
-import { count } from "@ringwall/operator";
 import { CliError } from "../errors.ts";
 import type { Undone } from "../input/undone.ts";
 import type { GateOptions } from "./options.ts";

@@ -1,4 +1,13 @@
 import {
+  type ConfigTree,
+  commitsNewestFirst,
+  getBlob,
+  idOf,
+  type Operator,
+  readConfigTree,
+  shortHex,
+} from "@ringwall/client";
+import {
   Content,
   environmentProblem,
   type Ledger,
@@ -7,15 +16,6 @@ import {
   readLedger,
 } from "@ringwall/declared";
 import { DataDirectoryReader } from "@ringwall/declared/fs";
-import {
-  type ConfigTree,
-  commitsNewestFirst,
-  getBlob,
-  idOf,
-  type Operator,
-  readConfigTree,
-  shortHex,
-} from "@ringwall/operator";
 import { type CommitSummary, toHex } from "@ringwall/wire";
 import { CliError } from "../errors.ts";
 import type { Session } from "../session.ts";

@@ -1,5 +1,5 @@
+import type { Change } from "@ringwall/client";
 import type { Plan } from "@ringwall/declared";
-import type { Change } from "@ringwall/operator";
 
 /** Converts a plan to a commit's puts and removals. `deletes` are `<layer>/<path>` names. */
 export function planChange({

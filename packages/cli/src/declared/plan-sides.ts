@@ -5,8 +5,8 @@ import {
   type Sides,
   sidesAround,
   touchesInventory,
-} from "@ringwall/operator";
-import { PolicyTree, workloadSpec } from "@ringwall/render";
+} from "@ringwall/client";
+import { PolicyTree, workloadSpec } from "@ringwall/policy";
 import { CliError } from "../errors.ts";
 import type { Session } from "../session.ts";
 import type { Planned } from "./make-plan.ts";

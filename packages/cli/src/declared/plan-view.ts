@@ -1,3 +1,4 @@
+import { count, timeText } from "@ringwall/client";
 import {
   firstDifference,
   isSame,
@@ -9,7 +10,6 @@ import {
   sortPaths,
   unifiedDiff,
 } from "@ringwall/declared";
-import { count, timeText } from "@ringwall/operator";
 import type { CommitSummary } from "@ringwall/wire";
 import type { Out } from "../output/out.ts";
 import type { Paint } from "../output/paint.ts";

@@ -1,3 +1,4 @@
+import { count } from "@ringwall/client";
 import {
   collectionPath,
   MANIFEST_FILE,
@@ -7,7 +8,6 @@ import {
   unifiedDiff,
   withTypeRules,
 } from "@ringwall/declared";
-import { count } from "@ringwall/operator";
 import type { Paint } from "../output/paint.ts";
 import type { Session } from "../session.ts";
 import type { LiveReading } from "./live-reading.ts";

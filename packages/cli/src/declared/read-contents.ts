@@ -1,5 +1,5 @@
+import { getBlob, type LiveFile, mapParallel, type Operator } from "@ringwall/client";
 import { Content, type LiveTrees, orderedTree } from "@ringwall/declared";
-import { getBlob, type LiveFile, mapParallel, type Operator } from "@ringwall/operator";
 import { toHex } from "@ringwall/wire";
 
 /** Progress callback: files read so far, and the total. */

@@ -6,7 +6,7 @@ import {
   storeUse,
   syncWarning,
 } from "@ringwall/bus/client";
-import { STREAMS } from "@ringwall/logs";
+import { STREAMS } from "@ringwall/streams";
 import { messageOf } from "../errors.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 import { serverVersion } from "./server-version.ts";

@@ -1,5 +1,5 @@
 import { EXPIRY_KINDS, type Expiry, type ExpiryKind } from "@ringwall/bus/client";
-import { count, timeText } from "@ringwall/operator";
+import { count, timeText } from "@ringwall/client";
 import { type Check, fail, ok, warn } from "./check.ts";
 
 const DAY_MS = 86_400_000;

@@ -1,5 +1,5 @@
+import { convergenceOf, countStates, listServices, readLiveTree } from "@ringwall/client";
 import { SERVICE_NAMES } from "@ringwall/keys";
-import { convergenceOf, countStates, listServices, readLiveTree } from "@ringwall/operator";
 import type { ServiceStatusResponse } from "@ringwall/wire";
 import type { BusOperator } from "../connection/bus-operator.ts";
 import { copiedHosts, copiedLines } from "../copied-hosts.ts";

@@ -1,8 +1,8 @@
 import type { Dirent } from "node:fs";
 import { readdir, realpath, stat } from "node:fs/promises";
 import { join, posix, relative, sep } from "node:path";
+import type { LayerName } from "@ringwall/client";
 import { readRepoTarget } from "@ringwall/declared/fs";
-import type { LayerName } from "@ringwall/operator";
 import { asCliError } from "../declared/failure.ts";
 import { CliError, systemCode } from "../errors.ts";
 import { missingTarget } from "./missing-target.ts";

@@ -1,5 +1,5 @@
-import { inventoryPath, type LiveTree } from "@ringwall/operator";
-import type { Configuration } from "@ringwall/render";
+import { inventoryPath, type LiveTree } from "@ringwall/client";
+import type { Configuration } from "@ringwall/policy";
 import { describe, expect, it } from "vitest";
 import { editUnit, newUnit, ownUnit } from "./inventory-unit.ts";
 

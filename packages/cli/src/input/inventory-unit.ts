@@ -1,6 +1,6 @@
-import type { LayerName, LiveFile, LiveTree, Put } from "@ringwall/operator";
-import { effectiveFile, inventoryPath } from "@ringwall/operator";
-import type { Configuration, InventorySpec, ModeName } from "@ringwall/render";
+import type { LayerName, LiveFile, LiveTree, Put } from "@ringwall/client";
+import { effectiveFile, inventoryPath } from "@ringwall/client";
+import type { Configuration, InventorySpec, ModeName } from "@ringwall/policy";
 import { type Document, isMap, parseDocument } from "yaml";
 
 /** Changes to the inventory document (unit) that names a single workload. */

@@ -1,5 +1,5 @@
 import { posix, resolve, sep } from "node:path";
-import type { LayerName } from "@ringwall/operator";
+import type { LayerName } from "@ringwall/client";
 
 /** The layer and path implied by a file's location in a declared repo. */
 export interface Place {

@@ -1,12 +1,12 @@
+import type { LayerName, Put } from "@ringwall/client";
 import { relPathProblem } from "@ringwall/declared";
-import type { LayerName, Put } from "@ringwall/operator";
 import {
   type DocumentReading,
   documentCostFinding,
   LIMITS,
   pathOf,
   readDocument,
-} from "@ringwall/render";
+} from "@ringwall/policy";
 import { CliError, type FindingLine } from "../errors.ts";
 import type { InputFile } from "./find-files.ts";
 import { placeOf } from "./place.ts";

@@ -6,7 +6,7 @@ import {
   type LiveFile,
   type Operator,
   readConfigTree,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import { type CommitSummary, toHex } from "@ringwall/wire";
 import { CliError } from "../errors.ts";
 import type { Checkout } from "../input/checkout.ts";

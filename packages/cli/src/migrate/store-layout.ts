@@ -1,6 +1,6 @@
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { names, STREAMS } from "@ringwall/logs";
+import { names, STREAMS } from "@ringwall/streams";
 import { systemCode } from "../errors.ts";
 
 // nats-server keeps a stream in <store_dir>/jetstream/<account>/streams/<name>, and can't

@@ -1,23 +1,21 @@
-import { formatSelector } from "@ringwall/labels";
+import type {
+  Callers,
+  ConnectionChange,
+  ConnectionSet,
+  PrefixPart,
+  RouteMove,
+  RouteShare,
+  SetName,
+  SetNames,
+} from "@ringwall/analysis";
 import {
   type AlwaysAcceptPort,
   type ConnectionEffect,
   type SeenEffect,
   seenOf,
-} from "@ringwall/operator";
-import {
-  type Callers,
-  type ConnectionChange,
-  type ConnectionSet,
-  hasPorts,
-  type PortRange,
-  type PrefixPart,
-  protocolText,
-  type RouteMove,
-  type RouteShare,
-  type SetName,
-  type SetNames,
-} from "@ringwall/render";
+} from "@ringwall/client";
+import { formatSelector } from "@ringwall/labels";
+import { hasPorts, type PortRange, protocolText } from "@ringwall/policy";
 import { tagsText } from "@ringwall/routes";
 import type { MarkdownPart } from "./markdown.ts";
 import type { Paint } from "./paint.ts";

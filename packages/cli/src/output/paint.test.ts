@@ -1,4 +1,4 @@
-import { harmless } from "@ringwall/operator";
+import { harmless } from "@ringwall/client";
 import { describe, expect, it } from "vitest";
 import { choosePaint, visibleLength } from "./paint.ts";
 

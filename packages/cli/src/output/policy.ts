@@ -1,4 +1,4 @@
-import { enumName } from "@ringwall/operator";
+import { enumName } from "@ringwall/client";
 import {
   type OutboundRoute,
   type PortRange,

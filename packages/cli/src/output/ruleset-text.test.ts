@@ -1,4 +1,4 @@
-import { type RulesetSpec, readDocuments } from "@ringwall/render";
+import { type RulesetSpec, readDocuments } from "@ringwall/policy";
 import { expect, it } from "vitest";
 import { rulesetText } from "./ruleset-text.ts";
 

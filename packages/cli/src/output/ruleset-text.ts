@@ -1,5 +1,5 @@
 import { formatSelector } from "@ringwall/labels";
-import type { PeerSpec, RulesetSpec } from "@ringwall/render";
+import type { PeerSpec, RulesetSpec } from "@ringwall/policy";
 import { Document, isMap } from "yaml";
 
 /** Formats rulesets as YAML documents with selectors as text. `commentOf` returns the comment above a rule. */

@@ -1,5 +1,5 @@
-import { cidrOf, targetText } from "@ringwall/flows";
-import { count, enumName, type Seen, type SeenEffect } from "@ringwall/operator";
+import { cidrOf, targetText } from "@ringwall/analysis";
+import { count, enumName, type Seen, type SeenEffect } from "@ringwall/client";
 import { type BrokenFlow, FlowCheckVerdict, type FlowParty } from "@ringwall/wire";
 import type { Paint } from "./paint.ts";
 

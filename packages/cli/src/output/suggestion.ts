@@ -1,6 +1,6 @@
-import { type OmittedFlow, type Suggestion, targetText } from "@ringwall/flows";
-import { count } from "@ringwall/operator";
-import { groupBy } from "@ringwall/render";
+import { type OmittedFlow, type Suggestion, targetText } from "@ringwall/analysis";
+import { count } from "@ringwall/client";
+import { groupBy } from "@ringwall/policy";
 import { rulesetText } from "./ruleset-text.ts";
 
 /** Maximum number of omitted flows listed for each reason. */

@@ -1,7 +1,7 @@
 import { chmod, copyFile, mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { INSTALLATION_ROOT } from "@ringwall/installation";
 import { formatServerConfig } from "@ringwall/keys";
-import { INSTALLATION_ROOT } from "@ringwall/lab";
 import { type Address, hostPort, loopbackOf, natsUrl, type PortName, portOf } from "./address.ts";
 import { isVisibleToServices, type ServiceProgram } from "./service-access.ts";
 import { ENVIRONMENT_FILE, formatUnits, SYSTEM_STORE } from "./units.ts";

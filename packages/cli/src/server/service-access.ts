@@ -1,6 +1,6 @@
 import { realpathSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { INSTALLATION_ROOT } from "@ringwall/lab";
+import { INSTALLATION_ROOT } from "@ringwall/installation";
 import { CliError } from "../errors.ts";
 
 /** Directories that ProtectHome= and PrivateTmp= hide from a service. */

@@ -1,5 +1,5 @@
+import { TOGETHER_NODE_OPTIONS } from "@ringwall/installation";
 import { SERVICE_NAMES } from "@ringwall/keys";
-import { TOGETHER_NODE_OPTIONS } from "@ringwall/lab";
 import type { ServiceProgram } from "./service-access.ts";
 
 const NATS = "ringwall-nats";

@@ -1,4 +1,4 @@
-import type { Operator } from "@ringwall/operator";
+import type { Operator } from "@ringwall/client";
 import type { CommitAnswer, Reached } from "../shared/changes.ts";
 import type { QuestionName, Questions } from "../shared/questions.ts";
 import { connectionAnswer, namesAnswer, routeAnswer } from "./answers/ask.ts";

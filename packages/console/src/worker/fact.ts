@@ -1,5 +1,5 @@
-import { messageOf, OperatorError } from "@ringwall/operator";
-import { EstateTooLargeError, ExplainError } from "@ringwall/render";
+import { EstateTooLargeError, ExplainError } from "@ringwall/analysis";
+import { messageOf, OperatorError } from "@ringwall/client";
 import type { Problem } from "../shared/questions.ts";
 
 /** Grace period before an unreachable service is reported. It is longer than a service restart. */

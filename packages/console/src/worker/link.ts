@@ -1,4 +1,4 @@
-import type { Link as SocketLink } from "@ringwall/operator/socket";
+import type { Link as SocketLink } from "@ringwall/client/socket";
 import type { LinkAnswer } from "../shared/questions.ts";
 import type { LiveEstate } from "./live-estate.ts";
 

@@ -4,8 +4,8 @@ import {
   type Operator,
   readLiveTree,
   readTexts,
-} from "@ringwall/operator";
-import { PolicyTree } from "@ringwall/render";
+} from "@ringwall/client";
+import { PolicyTree } from "@ringwall/policy";
 import { toHex } from "@ringwall/wire";
 
 /** Time slice for parsing documents. The worker yields between slices to serve other queries. */

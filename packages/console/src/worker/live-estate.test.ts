@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { type Operator, OperatorError } from "@ringwall/operator";
+import { type Operator, OperatorError } from "@ringwall/client";
 import {
   ConvergenceResponseSchema,
   GetTreeResponseSchema,

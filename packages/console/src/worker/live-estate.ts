@@ -6,7 +6,7 @@ import {
   type LiveConfiguration,
   listServices,
   type Operator,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import {
   type CommitSummary,
   type ConvergenceResponse,

@@ -1,4 +1,4 @@
-import { ALWAYS_ACCEPT_FACT, listStatus, type Operator } from "@ringwall/operator";
+import { ALWAYS_ACCEPT_FACT, listStatus, type Operator } from "@ringwall/client";
 import { AgentState, type WorkloadStatus } from "@ringwall/wire";
 import type { Fact } from "./fact.ts";
 

@@ -1,4 +1,4 @@
-import type { Operator } from "@ringwall/operator";
+import type { Operator } from "@ringwall/client";
 import type { WorkloadRecord } from "@ringwall/wire";
 
 /** Workloads of the registry by their ids. */

@@ -1,4 +1,4 @@
-import { SocketOperator } from "@ringwall/operator/socket";
+import { SocketOperator } from "@ringwall/client/socket";
 import type { ToWorker } from "../shared/questions.ts";
 import { answerers } from "./answerers.ts";
 import { Link } from "./link.ts";

@@ -1,4 +1,5 @@
 import { packetCidr } from "@ringwall/addresses";
+import { Reach } from "@ringwall/analysis";
 import {
   type AlwaysAcceptReport,
   alwaysAcceptReport,
@@ -7,14 +8,13 @@ import {
   type LiveConfiguration,
   modeName,
   stateName,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import {
   type Configuration,
   type EffectiveWorkload,
   effectiveWorkloads,
-  Reach,
   workloadSpec,
-} from "@ringwall/render";
+} from "@ringwall/policy";
 import type { WorkloadStatus } from "@ringwall/wire";
 import type { WorkloadRow } from "../shared/workloads.ts";
 import { NotKnown } from "./fact.ts";

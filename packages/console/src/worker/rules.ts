@@ -1,5 +1,5 @@
+import { effectiveFile, type LiveTree } from "@ringwall/client";
 import { formatSelector } from "@ringwall/labels";
-import { effectiveFile, type LiveTree } from "@ringwall/operator";
 import {
   authoredRuleId,
   type Configuration,
@@ -7,7 +7,7 @@ import {
   pathOf,
   type RuleSpec,
   type RulesetSpec,
-} from "@ringwall/render";
+} from "@ringwall/policy";
 
 /** A rule and its ruleset. */
 export interface FoundRule {

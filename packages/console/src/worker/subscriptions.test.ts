@@ -1,4 +1,4 @@
-import { OperatorError } from "@ringwall/operator";
+import { OperatorError } from "@ringwall/client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { FromWorker, QuestionName } from "../shared/questions.ts";
 import { type Answerer, Subscriptions } from "./subscriptions.ts";

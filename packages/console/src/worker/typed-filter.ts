@@ -1,4 +1,4 @@
-import { parseFilter, passesFilter, type WorkloadFilter } from "@ringwall/operator";
+import { parseFilter, passesFilter, type WorkloadFilter } from "@ringwall/client";
 import { NotKnown } from "./fact.ts";
 import type { Member } from "./picture.ts";
 

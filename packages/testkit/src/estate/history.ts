@@ -1,4 +1,5 @@
-import type { Configuration, SourceChange, WorkloadSpec } from "@ringwall/render";
+import type { SourceChange } from "@ringwall/engine";
+import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import { Chance } from "./chance.ts";
 import {
   GROUP_NAMES,

@@ -4,7 +4,7 @@ import type {
   SelectorSpec,
   TrafficRouteSpec,
   WorkloadSpec,
-} from "@ringwall/render";
+} from "@ringwall/policy";
 import { Chance } from "./chance.ts";
 
 /** A generated fleet: its configuration and workloads. */

@@ -10,7 +10,7 @@ import type {
   Tags,
   TrafficRouteSpec,
   WorkloadSpec,
-} from "@ringwall/render";
+} from "@ringwall/policy";
 import type { Chance } from "./chance.ts";
 
 /** The vocabulary of small fleets. It is small so that random references often match. */

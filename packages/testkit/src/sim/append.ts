@@ -6,7 +6,7 @@ import {
   type Outcome,
   type StoredRecord,
 } from "@ringwall/actor";
-import { HEADER, type Names } from "@ringwall/logs";
+import { HEADER, type Names } from "@ringwall/streams";
 import type { CoreHost, SimCore } from "./core.ts";
 import type { AppendAnswer, Expectation, SimStream } from "./stream.ts";
 

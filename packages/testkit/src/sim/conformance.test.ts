@@ -6,7 +6,7 @@ import {
   runActor,
 } from "@ringwall/actor";
 import { connectBus, NatsDriver, systemClock } from "@ringwall/bus";
-import { type Names, purgeHeaders, streamSettings } from "@ringwall/logs";
+import { type Names, purgeHeaders, streamSettings } from "@ringwall/streams";
 import { eventually, type NatsServer, startNats } from "@ringwall/test-server";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

@@ -10,7 +10,7 @@ import {
   type ReadLastEffect,
   type RequestEffect,
 } from "@ringwall/actor";
-import { HEADER } from "@ringwall/logs";
+import { HEADER } from "@ringwall/streams";
 import {
   chance,
   type DriverHost,

@@ -1,5 +1,5 @@
 import type { FollowEffect, Inbox, StoredRecord } from "@ringwall/actor";
-import { CLOCK_MS, HEADER } from "@ringwall/logs";
+import { CLOCK_MS, HEADER } from "@ringwall/streams";
 import { chance } from "./append.ts";
 import type { CoreHost } from "./core.ts";
 import type { SimStream } from "./stream.ts";

@@ -1,6 +1,6 @@
 import type { Effect, Message, Moment, Reducer } from "@ringwall/actor";
 import { Slots } from "@ringwall/bus";
-import { HEADER, purgeHeaders } from "@ringwall/logs";
+import { HEADER, purgeHeaders } from "@ringwall/streams";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Faults } from "./faults.ts";

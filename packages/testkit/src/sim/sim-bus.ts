@@ -1,5 +1,5 @@
 import type { Headers, Message, Reducer, StoredRecord } from "@ringwall/actor";
-import { type Names, names, STREAMS, type StreamName, streamSettings } from "@ringwall/logs";
+import { type Names, names, STREAMS, type StreamName, streamSettings } from "@ringwall/streams";
 import { type CoreMessage, SimCore } from "./core.ts";
 import { type Faults, NO_FAULTS } from "./faults.ts";
 import { seededRandom } from "./random.ts";

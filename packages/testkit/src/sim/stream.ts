@@ -1,5 +1,5 @@
 import type { Headers, StoredRecord } from "@ringwall/actor";
-import type { StreamSettings } from "@ringwall/logs";
+import type { StreamSettings } from "@ringwall/streams";
 import { subjectMatches } from "./subject.ts";
 
 /** The fence of an append: the expected last sequence among the subjects that match `filter`. */

@@ -1,5 +1,5 @@
-import { Recent } from "@ringwall/logs";
 import { assemble, type Canonical, marshal, RenderedError, references } from "@ringwall/rendered";
+import { Recent } from "@ringwall/streams";
 import { EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
 import type { Objects } from "./objects.ts";
 

@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { Recent } from "@ringwall/logs";
 import { delta } from "@ringwall/rendered";
+import { Recent } from "@ringwall/streams";
 import { PolicyDeltaSchema } from "@ringwall/wire";
 import type { Bodies } from "./bodies.ts";
 

@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { attempt, pause, type StoredRecord, type Task, TaskQueue } from "@ringwall/actor";
-import { partCount, Recent, readObject } from "@ringwall/logs";
+import { partCount, Recent, readObject } from "@ringwall/streams";
 import { ContentWantSchema, fromHex } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 

@@ -1,5 +1,5 @@
 import { attempt, type StoredRecord } from "@ringwall/actor";
-import { append, purgeHeaders, readStatusPage } from "@ringwall/logs";
+import { append, purgeHeaders, readStatusPage } from "@ringwall/streams";
 import { AgentState, toHex, type WorkloadStatus } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { clone, create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { partitionOf } from "@ringwall/logs";
 import { bodyDigest } from "@ringwall/rendered";
+import { partitionOf } from "@ringwall/streams";
 import { fromHex, VersionCheckpointSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { Bench } from "../testing/bench.ts";

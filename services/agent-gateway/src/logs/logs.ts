@@ -6,7 +6,7 @@ import {
   UnchangedLog,
   VersionLog,
   VersionReader,
-} from "@ringwall/logs";
+} from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import { KeepersWord } from "./keepers-word.ts";

@@ -6,7 +6,7 @@ import {
   type StoredPlace,
   type UnchangedLog,
   type VersionChange,
-} from "@ringwall/logs";
+} from "@ringwall/streams";
 import { type Inputs, InputsSchema, type VersionRecord } from "@ringwall/wire";
 import { CommitChanges } from "./commit-changes.ts";
 

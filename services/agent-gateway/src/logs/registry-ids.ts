@@ -1,5 +1,5 @@
 import type { StoredRecord } from "@ringwall/actor";
-import { HEADER, isRemoval, keptText, type Names, registryKey, TakeOvers } from "@ringwall/logs";
+import { HEADER, isRemoval, keptText, type Names, registryKey, TakeOvers } from "@ringwall/streams";
 
 /**
  * An index of registered workloads and their authorized keys, built from REGISTRY headers alone.

@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import type { Delivery, Moment } from "@ringwall/actor";
-import { keptInputs, keptText, partitionOf } from "@ringwall/logs";
+import { keptInputs, keptText, partitionOf } from "@ringwall/streams";
 import {
   AgentState,
   EnforcementMode,

@@ -1,5 +1,5 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { HEADER, purgeHeaders } from "@ringwall/logs";
+import { HEADER, purgeHeaders } from "@ringwall/streams";
 import { AGENT_KEY } from "@ringwall/testkit";
 import { AckStatus, AgentState, ReportWorkloadRequestSchema, UpSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";

@@ -1,5 +1,5 @@
-import { partitionOf } from "@ringwall/logs";
 import { apply, bodyDigest, withVersion } from "@ringwall/rendered";
+import { partitionOf } from "@ringwall/streams";
 import { AckStatus, AgentState, fromHex } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { Bench, claim } from "../testing/bench.ts";

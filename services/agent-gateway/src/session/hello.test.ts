@@ -1,6 +1,6 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { purgeHeaders } from "@ringwall/logs";
 import { apply, bodyDigest, empty, withVersion } from "@ringwall/rendered";
+import { purgeHeaders } from "@ringwall/streams";
 import {
   AgentState,
   ClaimRequestSchema,

@@ -1,4 +1,4 @@
-import { isBelow } from "@ringwall/logs";
+import { isBelow } from "@ringwall/streams";
 import { AgentState } from "@ringwall/wire";
 import { BODY_SCHEMA_LEVEL, CLAIM_LIMIT } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";

@@ -1,5 +1,5 @@
 import { childTrace, type StoredRecord } from "@ringwall/actor";
-import { HEADER, type TakenVersion } from "@ringwall/logs";
+import { HEADER, type TakenVersion } from "@ringwall/streams";
 import { toHex } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";

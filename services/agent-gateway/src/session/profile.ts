@@ -1,4 +1,4 @@
-import { Recent } from "@ringwall/logs";
+import { Recent } from "@ringwall/streams";
 import type { Hello } from "@ringwall/wire";
 import { FACTS_LIMIT } from "../limits.ts";
 

@@ -1,5 +1,5 @@
 import { childTrace } from "@ringwall/actor";
-import { isLaterCommit, type PlaceInCommits } from "@ringwall/logs";
+import { isLaterCommit, type PlaceInCommits } from "@ringwall/streams";
 import { AgentState, EnforcementMode } from "@ringwall/wire";
 import type { Bodies, Body } from "../content/bodies.ts";
 import type { Deltas } from "../content/deltas.ts";

@@ -1,5 +1,5 @@
 import type { Moment } from "@ringwall/actor";
-import { isLaterCommit, type PlaceInCommits } from "@ringwall/logs";
+import { isLaterCommit, type PlaceInCommits } from "@ringwall/streams";
 import { AckStatus, type Heartbeat, type Inputs, type PolicyAck, toHex } from "@ringwall/wire";
 import type { DueChange } from "./change-traces.ts";
 import {

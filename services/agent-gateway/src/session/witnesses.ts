@@ -1,6 +1,6 @@
 import { attempt, EffectFailed, type Task } from "@ringwall/actor";
 import { askService } from "@ringwall/bus";
-import type { PlaceInCommits } from "@ringwall/logs";
+import type { PlaceInCommits } from "@ringwall/streams";
 import type { GatewayContext } from "../context.ts";
 import type { Session } from "./session.ts";
 

@@ -1,5 +1,5 @@
 import { Context, type Effect, Outbox } from "@ringwall/actor";
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import { describe, expect, it } from "vitest";
 import { Presence } from "../session/presence.ts";
 import { NO_REFUSALS } from "../session/refusals.ts";

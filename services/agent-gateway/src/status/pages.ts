@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { attempt, EffectFailed, pause, slice, type Task } from "@ringwall/actor";
-import { append, purgeHeaders } from "@ringwall/logs";
+import { append, purgeHeaders } from "@ringwall/streams";
 import {
   AgentState,
   fromHex,

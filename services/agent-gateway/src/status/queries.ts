@@ -1,6 +1,6 @@
 import { clone, create } from "@bufbuild/protobuf";
 import { compareBytes } from "@ringwall/byte-order";
-import { partitionOf } from "@ringwall/logs";
+import { partitionOf } from "@ringwall/streams";
 import {
   AgentState,
   type ConvergenceRequest,

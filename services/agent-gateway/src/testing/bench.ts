@@ -8,8 +8,8 @@ import type {
   StoredRecord,
 } from "@ringwall/actor";
 import type { ServiceReducer } from "@ringwall/bus";
-import { type Names, names } from "@ringwall/logs";
 import { bodyDigest, withVersion } from "@ringwall/rendered";
+import { type Names, names } from "@ringwall/streams";
 import { AGENT_KEY, subjectMatches } from "@ringwall/testkit";
 import {
   AckStatus,

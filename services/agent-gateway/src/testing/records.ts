@@ -1,7 +1,7 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { Headers } from "@ringwall/actor";
-import { HEADER, partitionOf } from "@ringwall/logs";
 import { bodyDigest, type Canonical, canonical, content } from "@ringwall/rendered";
+import { HEADER, partitionOf } from "@ringwall/streams";
 import { AGENT_KEY } from "@ringwall/testkit";
 import {
   type ConfigCommit,

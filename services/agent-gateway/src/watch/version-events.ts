@@ -1,7 +1,7 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { type WatchNext, WatchServer } from "@ringwall/bus";
-import type { Advance } from "@ringwall/logs";
 import { describe } from "@ringwall/rendered";
+import type { Advance } from "@ringwall/streams";
 import {
   AckStatus,
   AgentState,

@@ -1,4 +1,4 @@
-import { missingEvidence, type Span } from "@ringwall/flows";
+import { missingEvidence, type Span } from "@ringwall/analysis";
 import type { FlowGap } from "@ringwall/wire";
 import type { HostWords } from "../estate/host-words.ts";
 import type { FlowLog } from "../pages/flow-log.ts";

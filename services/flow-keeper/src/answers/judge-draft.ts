@@ -1,7 +1,6 @@
 import { slice, type Task } from "@ringwall/actor";
+import { checkAnswer, checkFlows, EstateTooLargeError, type FlowCheck } from "@ringwall/analysis";
 import { ApiFailure, askService } from "@ringwall/bus";
-import { checkAnswer, checkFlows, type FlowCheck } from "@ringwall/flows";
-import { EstateTooLargeError } from "@ringwall/render";
 import type { CheckFlowsRequest, CheckFlowsResponse } from "@ringwall/wire";
 import { evidenceOf, LAG_S } from "./evidence.ts";
 import type { AnswerParts } from "./operations.ts";

@@ -1,6 +1,6 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { slice, type Task } from "@ringwall/actor";
-import { missingOf, type SeenFlow, type Span, withLater } from "@ringwall/flows";
+import { missingOf, type SeenFlow, type Span, withLater } from "@ringwall/analysis";
 import {
   type FlowRecord,
   FlowRecordSchema,

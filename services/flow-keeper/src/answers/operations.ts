@@ -1,6 +1,6 @@
 import { slice, type Task } from "@ringwall/actor";
+import { groupFlows, type Span } from "@ringwall/analysis";
 import { ApiFailure, type Operations } from "@ringwall/bus";
-import { groupFlows, type Span } from "@ringwall/flows";
 import type { WorkloadFilter } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import type { Drafts } from "../estate/drafts.ts";

@@ -1,7 +1,7 @@
 import { ApiFailure } from "@ringwall/bus";
 import { compareBytes } from "@ringwall/byte-order";
 import { LabelsError, matches, parseBoundedSelector } from "@ringwall/labels";
-import { type Configuration, type WorkloadSpec, workloadRoles } from "@ringwall/render";
+import { type Configuration, type WorkloadSpec, workloadRoles } from "@ringwall/policy";
 import type { WorkloadFilter } from "@ringwall/wire";
 
 /** A workload with its effective labels. */

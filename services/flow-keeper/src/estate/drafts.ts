@@ -1,8 +1,13 @@
 import { EffectFailed, type Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
-import { ConfigReader, type FileEntry, readBlob } from "@ringwall/logs";
-import type { Configuration } from "@ringwall/render";
-import { Admission, type BlobSource, proposedChange, requestedChanges } from "@ringwall/trees";
+import {
+  Admission,
+  type BlobSource,
+  proposedChange,
+  requestedChanges,
+} from "@ringwall/config-tree";
+import type { Configuration } from "@ringwall/policy";
+import { ConfigReader, type FileEntry, readBlob } from "@ringwall/streams";
 import { type CommitRequest, toHex } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 

@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { serviceContext } from "@ringwall/bus";
-import { ConfigLog, names, partitionOf } from "@ringwall/logs";
+import { ConfigLog, names, partitionOf } from "@ringwall/streams";
 import { WorkloadRecordSchema } from "@ringwall/wire";
 import { expect, it } from "vitest";
 import { DEFAULT_OPTIONS } from "../options.ts";

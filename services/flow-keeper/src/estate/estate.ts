@@ -1,8 +1,8 @@
 import { create } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
-import { type ConfigLog, isLaterCommit, readWorkload, registryKey } from "@ringwall/logs";
-import { type WorkloadSpec, workloadSpec } from "@ringwall/render";
+import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
+import { type ConfigLog, isLaterCommit, readWorkload, registryKey } from "@ringwall/streams";
 import { type CommitPlace, type FlowParty, FlowPartySchema } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import { AddressBook } from "./address-book.ts";

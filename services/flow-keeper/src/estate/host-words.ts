@@ -1,5 +1,5 @@
-import type { HostWord } from "@ringwall/flows";
-import { readStatusPage } from "@ringwall/logs";
+import type { HostWord } from "@ringwall/analysis";
+import { readStatusPage } from "@ringwall/streams";
 import { AgentState } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 

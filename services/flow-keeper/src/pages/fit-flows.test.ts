@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { addressBytes, DAY_S, FlowTable, missingEvidence } from "@ringwall/flows";
+import { addressBytes, DAY_S, FlowTable, missingEvidence } from "@ringwall/analysis";
 import { FlowGapKind, FlowPartySchema, FlowRecordSchema, FlowSchema } from "@ringwall/wire";
 import { expect, it } from "vitest";
 import { fitFlows } from "./fit-flows.ts";

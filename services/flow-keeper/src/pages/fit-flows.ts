@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { bytesOfIp, ipOfBytes, maskIp } from "@ringwall/addresses";
-import { DAY_S } from "@ringwall/flows";
+import { DAY_S } from "@ringwall/analysis";
 import {
   type Flow,
   FlowAnswer,

@@ -1,6 +1,6 @@
 import type { StoredRecord } from "@ringwall/actor";
-import { DAY_S, FlowTable } from "@ringwall/flows";
-import { FLOW_DAYS, readFlowRecord } from "@ringwall/logs";
+import { DAY_S, FlowTable } from "@ringwall/analysis";
+import { FLOW_DAYS, readFlowRecord } from "@ringwall/streams";
 import type { FlowContext } from "../context.ts";
 
 /** A page's position in FLOWS and its stored size. */

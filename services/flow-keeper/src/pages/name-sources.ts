@@ -1,12 +1,12 @@
 import { create } from "@bufbuild/protobuf";
-import { candidatesOf, cidrOf } from "@ringwall/flows";
+import { candidatesOf, cidrOf } from "@ringwall/analysis";
 import {
   type Configuration,
   containsCidr,
   effectiveWorkload,
   type InventoryIndex,
   indexInventory,
-} from "@ringwall/render";
+} from "@ringwall/policy";
 import { type Flow, type FlowParty, FlowPartySchema, type FlowRecord } from "@ringwall/wire";
 import type { Estate } from "../estate/estate.ts";
 

@@ -1,8 +1,8 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { EffectFailed, readLast, slice, type Task } from "@ringwall/actor";
+import { DAY_S } from "@ringwall/analysis";
 import { ApiFailure } from "@ringwall/bus";
-import { DAY_S } from "@ringwall/flows";
-import { append, FLOW_DAYS, PART_BYTES, partitionOf, readFlowRecord } from "@ringwall/logs";
+import { append, FLOW_DAYS, PART_BYTES, partitionOf, readFlowRecord } from "@ringwall/streams";
 import { type FlowPage, type FlowRecord, FlowRecordSchema } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import { type Drafts, refreshHead } from "../estate/drafts.ts";

@@ -6,7 +6,7 @@ import {
   Outbox,
   type Reducer,
 } from "@ringwall/actor";
-import type { StreamName } from "@ringwall/logs";
+import type { StreamName } from "@ringwall/streams";
 import type { SimBus } from "@ringwall/testkit";
 
 /** A message to store on behalf of another service. */

@@ -1,5 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { addressBytes, DAY_S } from "@ringwall/flows";
+import { addressBytes, DAY_S } from "@ringwall/analysis";
 import {
   type Flow,
   FlowAnswer,

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { partitionOf } from "@ringwall/logs";
+import { partitionOf } from "@ringwall/streams";
 import { type SimActor, SimBus } from "@ringwall/testkit";
 import {
   AgentState,

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { serviceOptions } from "@ringwall/bus";
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { OWN_OPTIONS } from "../options.ts";
 import { registrarEnv } from "./registrar-env.ts";

@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { attempt, EffectFailed, parallel, type Task } from "@ringwall/actor";
 import { askService, Operations } from "@ringwall/bus";
 import type { AgentSigners } from "@ringwall/keys";
-import { partitionOf } from "@ringwall/logs";
+import { partitionOf } from "@ringwall/streams";
 import {
   type CreateTokenRequest,
   type CreateTokenResponseSchema,

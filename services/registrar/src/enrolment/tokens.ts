@@ -1,6 +1,6 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { attempt, EffectFailed, readLast, type StoredRecord, type Task } from "@ringwall/actor";
-import { append, HEADER, readToken } from "@ringwall/logs";
+import { append, HEADER, readToken } from "@ringwall/streams";
 import { type TokenRecord, TokenRecordSchema } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import type { RevocationList } from "../revocations/revocation-list.ts";

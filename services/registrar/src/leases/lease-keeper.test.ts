@@ -1,6 +1,6 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { Effect } from "@ringwall/actor";
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import { LeaseBatchSchema, MarkPresenceRequestSchema, Presence } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { Registry } from "../registry/registry.ts";

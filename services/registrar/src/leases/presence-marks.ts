@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import type { Task } from "@ringwall/actor";
 import { askService } from "@ringwall/bus";
-import { partitionOf } from "@ringwall/logs";
+import { partitionOf } from "@ringwall/streams";
 import { Presence, type PresenceMark, PresenceMarkSchema } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import type { Registry } from "../registry/registry.ts";

@@ -1,5 +1,5 @@
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import {
   GetServiceRequestSchema,
   GetServiceResponseSchema,

@@ -1,4 +1,4 @@
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { storedRecord, storedRemoval } from "../testing/stored.ts";

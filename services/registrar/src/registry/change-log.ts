@@ -1,4 +1,4 @@
-import { firstIndex } from "@ringwall/logs";
+import { firstIndex } from "@ringwall/streams";
 import type { WorkloadRecord } from "@ringwall/wire";
 
 /** The record fields that filters use. */

@@ -1,5 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import { WorkloadRecordSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { storedRecord, storedRemoval } from "../testing/stored.ts";

@@ -1,5 +1,5 @@
 import type { StoredRecord } from "@ringwall/actor";
-import { type Names, PARTITIONS, partitionOf, readWorkload, registryKey } from "@ringwall/logs";
+import { type Names, PARTITIONS, partitionOf, readWorkload, registryKey } from "@ringwall/streams";
 import type { WorkloadRecord } from "@ringwall/wire";
 import { ChangeLog } from "./change-log.ts";
 import { type OwnWrite, OwnWrites } from "./own-writes.ts";

@@ -1,4 +1,4 @@
-import { firstIndex } from "@ringwall/logs";
+import { firstIndex } from "@ringwall/streams";
 
 /**
  * A set of ASCII ids in byte order. Sorting is lazy: pending changes are merged on read, so adding

@@ -1,7 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
 import { rowProblem } from "@ringwall/endpointmeta";
-import { readOwner } from "@ringwall/logs";
+import { readOwner } from "@ringwall/streams";
 import {
   type Encoded,
   type EndpointRow,

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { isReadableAddress, usableAddresses } from "@ringwall/endpointmeta";
-import { containsCidr } from "@ringwall/render";
+import { containsCidr } from "@ringwall/policy";
 import { type RowProblem, RowProblemSchema } from "@ringwall/wire";
 import type { Reading } from "./report-rows.ts";
 import type { Scopes } from "./scopes.ts";

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { isPublicKey } from "@ringwall/keys";
 import { labelProblems } from "@ringwall/labels";
-import { LIMITS } from "@ringwall/render";
+import { LIMITS } from "@ringwall/policy";
 import { isWorkloadId, type ReportWorkloadRequest, WorkloadSource } from "@ringwall/wire";
 import { REPORT_LIMITS } from "./limits.ts";
 

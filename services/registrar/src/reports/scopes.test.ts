@@ -1,4 +1,4 @@
-import { containsCidr } from "@ringwall/render";
+import { containsCidr } from "@ringwall/policy";
 import { describe, expect, it } from "vitest";
 import { isSubnet, Scopes } from "./scopes.ts";
 

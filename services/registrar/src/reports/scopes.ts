@@ -1,5 +1,5 @@
 import { isServiceKey } from "@ringwall/endpointmeta";
-import { containsCidr, isAddress, isCidr } from "@ringwall/render";
+import { containsCidr, isAddress, isCidr } from "@ringwall/policy";
 import type { Scope } from "../options.ts";
 import { Parts } from "../registry/parts.ts";
 import type { ReadServices } from "./report-rows.ts";

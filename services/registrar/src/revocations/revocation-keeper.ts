@@ -1,6 +1,6 @@
 import { attempt, pause, type StoredRecord, type Task } from "@ringwall/actor";
 import { askService, Operations } from "@ringwall/bus";
-import { ALL_PARTITIONS, partitionOf, registryKey, TakeOvers } from "@ringwall/logs";
+import { ALL_PARTITIONS, partitionOf, registryKey, TakeOvers } from "@ringwall/streams";
 import { type Inputs, Presence } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import { READ_QUEUE } from "../reads/read-operations.ts";

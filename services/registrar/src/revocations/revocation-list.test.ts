@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
 import { serviceContext } from "@ringwall/bus";
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import { Presence, WorkloadRecordSchema } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { journalIn } from "../edge/journal-file.ts";

@@ -1,5 +1,5 @@
 import type { AppendEffect, StoredRecord } from "@ringwall/actor";
-import { HEADER } from "@ringwall/logs";
+import { HEADER } from "@ringwall/streams";
 
 /** In-memory fake of a JetStream stream that keeps one value per key, with fences and purges. */
 export class MemoryStream {

@@ -1,5 +1,5 @@
 import { api, BusError, type RunningService, serviceOptions, startService } from "@ringwall/bus";
-import { partitionOf } from "@ringwall/logs";
+import { partitionOf } from "@ringwall/streams";
 import { eventually, type NatsServer } from "@ringwall/testkit";
 import type { CallName, CallRequestInit, CallResponse } from "@ringwall/wire";
 import { createRegistrar, type RegistrarOptions } from "../index.ts";

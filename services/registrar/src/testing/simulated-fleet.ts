@@ -6,7 +6,7 @@ import {
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";
-import { partitionOf } from "@ringwall/logs";
+import { partitionOf } from "@ringwall/streams";
 import { AGENT_KEY, type Faults, type SimActor, SimBus } from "@ringwall/testkit";
 import {
   LeaseBatchSchema,

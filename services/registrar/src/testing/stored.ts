@@ -1,6 +1,6 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
-import { type Names, partitionOf, purgeHeaders } from "@ringwall/logs";
+import { type Names, partitionOf, purgeHeaders } from "@ringwall/streams";
 import { Presence, WorkloadRecordSchema, WorkloadSource } from "@ringwall/wire";
 
 /** Builds a REGISTRY record that stores a workload. */

@@ -1,6 +1,6 @@
 import type { Effect, Moment } from "@ringwall/actor";
 import { serviceContext } from "@ringwall/bus";
-import type { Names } from "@ringwall/logs";
+import type { Names } from "@ringwall/streams";
 import type { RegistrarContext } from "../context.ts";
 
 /** Creates a context for testing one registrar component in isolation. */

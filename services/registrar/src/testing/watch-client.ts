@@ -1,5 +1,5 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import { WatchFrameSchema, WorkloadFilterSchema } from "@ringwall/wire";
 import type { WatchCursor } from "../reads/watch-cursor.ts";
 import { type CompiledFilter, compileFilter, inFilter } from "../reads/workload-filter.ts";

@@ -1,6 +1,6 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
 import type { AppendEffect, Effect, FailureCode, Message } from "@ringwall/actor";
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import {
   PartitionOwnerSchema,
   ReportWorkloadRequestSchema,

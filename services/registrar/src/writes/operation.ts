@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { isLaterCommit } from "@ringwall/logs";
+import { isLaterCommit } from "@ringwall/streams";
 import {
   type AdmitWorkloadRequest,
   type CommitPlace,

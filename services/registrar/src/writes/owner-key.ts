@@ -1,5 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { isLaterCommit } from "@ringwall/logs";
+import { isLaterCommit } from "@ringwall/streams";
 import {
   type CommitPlace,
   type PartitionOwner,

@@ -1,6 +1,6 @@
 import { equals } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
-import { type Names, readWorkload, registryKey } from "@ringwall/logs";
+import { type Names, readWorkload, registryKey } from "@ringwall/streams";
 import { type WorkloadRecord, WorkloadRecordSchema } from "@ringwall/wire";
 import type { Registry } from "../registry/registry.ts";
 import { type StoredOwner, storedOwner } from "../registry/stored-workload.ts";

@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { partitionOf } from "@ringwall/logs";
+import { partitionOf } from "@ringwall/streams";
 import {
   CommitPlaceSchema,
   Presence,

@@ -8,7 +8,7 @@ import {
   slice,
   type Task,
 } from "@ringwall/actor";
-import { append, HEADER, type Write } from "@ringwall/logs";
+import { append, HEADER, type Write } from "@ringwall/streams";
 import { PartitionOwnerSchema } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import type { Registry } from "../registry/registry.ts";

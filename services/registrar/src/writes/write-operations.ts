@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import type { Delivery } from "@ringwall/actor";
 import { Operations } from "@ringwall/bus";
-import { partitionOf } from "@ringwall/logs";
+import { partitionOf } from "@ringwall/streams";
 import {
   type ReportWorkloadResponse,
   ReportWorkloadResponseSchema,

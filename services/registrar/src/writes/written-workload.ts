@@ -1,5 +1,5 @@
 import type { Headers } from "@ringwall/actor";
-import { HEADER, purgeHeaders } from "@ringwall/logs";
+import { HEADER, purgeHeaders } from "@ringwall/streams";
 import { type WorkloadRecord, WorkloadRecordSchema } from "@ringwall/wire";
 import { MARKER_TTL_MS } from "../registry/registry.ts";
 import type { Job } from "./job.ts";

@@ -1,7 +1,7 @@
 import { attempt, EffectFailed, pause, signalled, type Task } from "@ringwall/actor";
 import { askService } from "@ringwall/bus";
-import { CONFIG_SIGNAL, type ConfigReader } from "@ringwall/logs";
-import type { HeadTree } from "@ringwall/trees";
+import type { HeadTree } from "@ringwall/config-tree";
+import { CONFIG_SIGNAL, type ConfigReader } from "@ringwall/streams";
 import type { CallRequestInit, Inputs } from "@ringwall/wire";
 import type { RendererContext } from "../context.ts";
 

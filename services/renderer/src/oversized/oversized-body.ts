@@ -1,6 +1,6 @@
 import { slice, type Task } from "@ringwall/actor";
-import { readObject } from "@ringwall/logs";
 import { assemble, type Content, content, RenderedError, references } from "@ringwall/rendered";
+import { readObject } from "@ringwall/streams";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import type { RendererContext } from "../context.ts";
 import { narrowPolicy } from "./narrow-policy.ts";

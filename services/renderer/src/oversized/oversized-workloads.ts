@@ -1,5 +1,11 @@
-import { Checkpoints, PartitionLog, partitionOf, VersionLog, VersionReader } from "@ringwall/logs";
-import type { BodyChanges, ContentObject, Engine } from "@ringwall/render";
+import type { BodyChanges, ContentObject, Engine } from "@ringwall/engine";
+import {
+  Checkpoints,
+  PartitionLog,
+  partitionOf,
+  VersionLog,
+  VersionReader,
+} from "@ringwall/streams";
 import type { RendererContext } from "../context.ts";
 import { OversizedBody } from "./oversized-body.ts";
 

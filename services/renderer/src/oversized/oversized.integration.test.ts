@@ -1,6 +1,6 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { connectBus, type RunningService, serviceOptions, startService } from "@ringwall/bus";
-import { epochRecords, partitionOf } from "@ringwall/logs";
+import { epochRecords, partitionOf } from "@ringwall/streams";
 import { eventually, startNats } from "@ringwall/testkit";
 import { Presence, VersionRecordSchema } from "@ringwall/wire";
 import { expect, it, onTestFinished } from "vitest";

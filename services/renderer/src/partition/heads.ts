@@ -1,5 +1,5 @@
-import { ALL_PARTITIONS, partitionOf } from "@ringwall/logs";
-import type { BodyChanges, Head } from "@ringwall/render";
+import type { BodyChanges, Head } from "@ringwall/engine";
+import { ALL_PARTITIONS, partitionOf } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 
 /** Minimum number of workloads in a class for which caching their partitions pays off. */

@@ -1,7 +1,7 @@
 import type { Task } from "@ringwall/actor";
 import { askService } from "@ringwall/bus";
-import type { Names, PlaceInCommits } from "@ringwall/logs";
-import type { Head } from "@ringwall/render";
+import type { Head } from "@ringwall/engine";
+import type { Names, PlaceInCommits } from "@ringwall/streams";
 import type { CommitPlace } from "@ringwall/wire";
 import type { RegistryFeed } from "../registry/registry-feed.ts";
 

@@ -8,8 +8,15 @@ import {
   type Task,
   TraceJoin,
 } from "@ringwall/actor";
-import { append, type BatchContent, encodeBatch, HEADER, isBelow, readBatch } from "@ringwall/logs";
-import type { Engine } from "@ringwall/render";
+import type { Engine } from "@ringwall/engine";
+import {
+  append,
+  type BatchContent,
+  encodeBatch,
+  HEADER,
+  isBelow,
+  readBatch,
+} from "@ringwall/streams";
 import { type Inputs, toHex } from "@ringwall/wire";
 import type { ContentStore } from "../content-store.ts";
 import type { RendererContext } from "../context.ts";

@@ -1,5 +1,5 @@
 import { EffectFailed, pause, signalled, type Task } from "@ringwall/actor";
-import { append, HEADER, isLaterCommit, UnchangedLog } from "@ringwall/logs";
+import { append, HEADER, isLaterCommit, UnchangedLog } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import type { RendererContext } from "../context.ts";
 import type { Gate } from "../held/gate.ts";

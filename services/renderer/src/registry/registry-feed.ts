@@ -1,6 +1,7 @@
 import type { StoredRecord } from "@ringwall/actor";
-import { isLaterCommit, type Names, readWorkload, registryKey } from "@ringwall/logs";
-import { type SourceChange, type WorkloadSpec, workloadSpec } from "@ringwall/render";
+import type { SourceChange } from "@ringwall/engine";
+import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
+import { isLaterCommit, type Names, readWorkload, registryKey } from "@ringwall/streams";
 import type { CommitPlace } from "@ringwall/wire";
 
 /** The effect of one REGISTRY record. */

@@ -2,8 +2,8 @@ import { createHash } from "node:crypto";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { headers as natsHeaders } from "@nats-io/nats-core";
 import { type Bus, ensureTopology } from "@ringwall/bus";
-import { partitionOf, purgeHeaders } from "@ringwall/logs";
 import { assemble, references } from "@ringwall/rendered";
+import { partitionOf, purgeHeaders } from "@ringwall/streams";
 import {
   type AcceptStateSchema,
   ConfigCommitSchema,

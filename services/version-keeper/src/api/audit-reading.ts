@@ -1,5 +1,5 @@
 import { parallel, readAt, streamState, type Task } from "@ringwall/actor";
-import { readAuditRecord } from "@ringwall/logs";
+import { readAuditRecord } from "@ringwall/streams";
 import type { AuditRecord, CallRequest, CallResponseInit } from "@ringwall/wire";
 import type { KeeperContext } from "../context.ts";
 

@@ -1,8 +1,8 @@
 import type { Delivery, Sender } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { matches } from "@ringwall/keys";
-import type { CommitEntry, Names } from "@ringwall/logs";
-import { readPath } from "@ringwall/render";
+import { readPath } from "@ringwall/policy";
+import type { CommitEntry, Names } from "@ringwall/streams";
 
 /** Returns the signer of a request. Throws ApiFailure `unsigned` if it has no signature. */
 export function senderOf({ sender }: Delivery): Sender {

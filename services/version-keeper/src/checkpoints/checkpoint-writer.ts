@@ -1,5 +1,5 @@
 import { attempt, EffectFailed, pause, streamState, type Task } from "@ringwall/actor";
-import { append, checkpointParts, configCheckpointBytes } from "@ringwall/logs";
+import { append, checkpointParts, configCheckpointBytes } from "@ringwall/streams";
 import { fromHex } from "@ringwall/wire";
 import { commitInputs } from "../config/summaries.ts";
 import type { KeeperLogs } from "../context.ts";

@@ -1,8 +1,8 @@
 import { hash } from "node:crypto";
 import { readLast, type Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
-import { type Names, PART_BYTES, partCount } from "@ringwall/logs";
-import { LIMITS } from "@ringwall/render";
+import { LIMITS } from "@ringwall/policy";
+import { type Names, PART_BYTES, partCount } from "@ringwall/streams";
 import {
   type CallResponseInit,
   type GetBlobRequest,

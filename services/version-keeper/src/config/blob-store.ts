@@ -9,7 +9,7 @@ import {
   Recent,
   readBlob,
   splitObject,
-} from "@ringwall/logs";
+} from "@ringwall/streams";
 
 /** Size of the blob cache. */
 const CACHE_BYTES = 64 * 1024 * 1024;

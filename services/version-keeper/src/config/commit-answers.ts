@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { ApiFailure } from "@ringwall/bus";
-import { type ConfigLog, type FileEntry, layerName } from "@ringwall/logs";
-import { type Finding, LIMITS } from "@ringwall/render";
+import { type Finding, LIMITS } from "@ringwall/policy";
+import { type ConfigLog, type FileEntry, layerName } from "@ringwall/streams";
 import {
   type CommitRequest,
   type CommitResponse,

@@ -1,6 +1,15 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { EffectFailed, Mutex, type Sender, sampledTrace, type Task } from "@ringwall/actor";
+import { EstateTooLargeError, testFindings } from "@ringwall/analysis";
 import { ApiFailure, readClaimedAuthor } from "@ringwall/bus";
+import {
+  type Admission,
+  type HeadTree,
+  type ProposedChange,
+  proposedChange,
+  requestedChanges,
+} from "@ringwall/config-tree";
+import { type Configuration, type Finding, refuses } from "@ringwall/policy";
 import {
   append,
   type CommitEntry,
@@ -9,21 +18,7 @@ import {
   PART_BYTES,
   storedChange,
   type WaitingEntry,
-} from "@ringwall/logs";
-import {
-  type Configuration,
-  EstateTooLargeError,
-  type Finding,
-  refuses,
-  testFindings,
-} from "@ringwall/render";
-import {
-  type Admission,
-  type HeadTree,
-  type ProposedChange,
-  proposedChange,
-  requestedChanges,
-} from "@ringwall/trees";
+} from "@ringwall/streams";
 import {
   type CommitRequest,
   type CommitResponse,

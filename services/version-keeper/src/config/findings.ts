@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { PART_BYTES } from "@ringwall/logs";
-import type { Finding as Found } from "@ringwall/render";
+import type { Finding as Found } from "@ringwall/policy";
+import { PART_BYTES } from "@ringwall/streams";
 import { type Finding, FindingSchema } from "@ringwall/wire";
 
 /**

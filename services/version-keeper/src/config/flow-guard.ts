@@ -1,12 +1,7 @@
 import { attempt, EffectFailed, type Task } from "@ringwall/actor";
+import { connectionChanges, EstateTooLargeError } from "@ringwall/analysis";
 import { askService } from "@ringwall/bus";
-import {
-  type Configuration,
-  connectionChanges,
-  EstateTooLargeError,
-  type Finding,
-  type WorkloadSpec,
-} from "@ringwall/render";
+import type { Configuration, Finding, WorkloadSpec } from "@ringwall/policy";
 import { type CheckFlowsResponse, type CommitRequest, FlowCheckVerdict } from "@ringwall/wire";
 import type { KeeperContext } from "../context.ts";
 

@@ -1,4 +1,4 @@
-import type { Configuration, Finding } from "@ringwall/render";
+import type { Configuration, Finding } from "@ringwall/policy";
 import type { CommitResponse } from "@ringwall/wire";
 
 /** The result of admission and connection tests for a tree. */

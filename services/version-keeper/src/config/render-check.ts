@@ -1,17 +1,16 @@
 import { attempt, EffectFailed, slice, type Task } from "@ringwall/actor";
 import { compareBytes } from "@ringwall/byte-order";
+import { Engine, readRefusal } from "@ringwall/engine";
 import {
   type AssembledConfiguration,
   authoredPeerFindings,
   type Configuration,
-  Engine,
   type Finding,
   groupBy,
   locateFindings,
-  readRefusal,
   refuses,
   workloadSpec,
-} from "@ringwall/render";
+} from "@ringwall/policy";
 import type { WorkloadRecord } from "@ringwall/wire";
 import type { Fleet } from "../fleet.ts";
 

@@ -1,7 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { EffectFailed, type Sender, scan, type Task } from "@ringwall/actor";
 import { ApiFailure, readClaimedAuthor } from "@ringwall/bus";
-import { append, type ConfigLog, commitName, readBatch, readStatusPage } from "@ringwall/logs";
+import { append, type ConfigLog, commitName, readBatch, readStatusPage } from "@ringwall/streams";
 import {
   type AcceptStateRequest,
   type CallResponseInit,

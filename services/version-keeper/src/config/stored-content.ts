@@ -1,6 +1,6 @@
 import { parallel, type Task, type Tasks } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
-import type { TreeChange } from "@ringwall/logs";
+import type { TreeChange } from "@ringwall/streams";
 import type { BlobStore } from "./blob-store.ts";
 import { fileName } from "./commit-answers.ts";
 

@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import type { CommitEntry, ConfigLog } from "@ringwall/logs";
+import type { CommitEntry, ConfigLog } from "@ringwall/streams";
 import {
   type CommitSummary,
   CommitSummarySchema,

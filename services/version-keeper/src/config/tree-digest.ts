@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { slice, type Task } from "@ringwall/actor";
-import type { CommitEntry, ConfigReader, FileEntry } from "@ringwall/logs";
-import type { Admission, AdmissionResult } from "@ringwall/trees";
+import type { Admission, AdmissionResult } from "@ringwall/config-tree";
+import type { CommitEntry, ConfigReader, FileEntry } from "@ringwall/streams";
 import { toHex } from "@ringwall/wire";
 
 /** Files hashed in one step: about 2 ms of work. */

@@ -9,7 +9,7 @@ import {
   LiveTree,
   PART_BYTES,
   storedFile,
-} from "@ringwall/logs";
+} from "@ringwall/streams";
 import {
   type CallRequest,
   type CallResponseInit,

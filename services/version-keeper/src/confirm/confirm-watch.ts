@@ -1,6 +1,6 @@
 import { EffectFailed, pause, signalled, type Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
-import { CONFIG_SIGNAL, type WaitingEntry } from "@ringwall/logs";
+import { CONFIG_SIGNAL, type WaitingEntry } from "@ringwall/streams";
 import type { CommitResponse } from "@ringwall/wire";
 import type { KeeperLogs } from "../context.ts";
 

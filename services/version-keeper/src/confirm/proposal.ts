@@ -1,14 +1,14 @@
 import { create } from "@bufbuild/protobuf";
 import type { Sender, Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
+import type { Configuration } from "@ringwall/policy";
 import {
   type ConfigLog,
   layerName,
   restoring,
   storedChange,
   type WaitingEntry,
-} from "@ringwall/logs";
-import type { Configuration } from "@ringwall/render";
+} from "@ringwall/streams";
 import { type CommitRequest, CommitRequestSchema, fromHex, Layer, toHex } from "@ringwall/wire";
 import type { BlobStore } from "../config/blob-store.ts";
 import { restoredLedger } from "./restored-ledger.ts";

@@ -1,6 +1,6 @@
 import { ApiFailure } from "@ringwall/bus";
-import { isLaterCommit, type PlaceInCommits } from "@ringwall/logs";
-import { type Configuration, effectiveWorkloads, LIMITS, modeChange } from "@ringwall/render";
+import { type Configuration, effectiveWorkloads, LIMITS, modeChange } from "@ringwall/policy";
+import { isLaterCommit, type PlaceInCommits } from "@ringwall/streams";
 import type { FleetMember } from "../fleet.ts";
 
 /**

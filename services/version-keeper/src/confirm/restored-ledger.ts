@@ -2,7 +2,7 @@ import type { Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { sortBytes } from "@ringwall/byte-order";
 import { Content, type Ledger, readLedger, writeLedger } from "@ringwall/declared/ledger";
-import { layerName, type Restoring } from "@ringwall/logs";
+import { layerName, type Restoring } from "@ringwall/streams";
 import type { BlobStore } from "../config/blob-store.ts";
 
 /**

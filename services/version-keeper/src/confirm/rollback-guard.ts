@@ -1,8 +1,8 @@
 import type { Sender, Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
+import { type ProposedChange, proposedChange } from "@ringwall/config-tree";
 import { DeclaredError } from "@ringwall/declared/ledger";
-import { type CommitEntry, restoring, storedChange } from "@ringwall/logs";
-import { type ProposedChange, proposedChange } from "@ringwall/trees";
+import { type CommitEntry, restoring, storedChange } from "@ringwall/streams";
 import { mayConfirm } from "../api/rights.ts";
 import type { BlobStore } from "../config/blob-store.ts";
 import type { Judged } from "../config/judged.ts";

@@ -9,7 +9,7 @@ import {
   streamState,
   type Task,
 } from "@ringwall/actor";
-import { partCount, readVersionRecord } from "@ringwall/logs";
+import { partCount, readVersionRecord } from "@ringwall/streams";
 import type { KeeperLogs } from "../context.ts";
 import type { HeldWatch } from "../held/held-watch.ts";
 import type { ContentStore } from "./content-store.ts";

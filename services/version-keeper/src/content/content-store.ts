@@ -1,6 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { parallel, pause, type Task } from "@ringwall/actor";
-import { Recent, readObject } from "@ringwall/logs";
 import {
   assemble,
   bodyDigest,
@@ -8,6 +7,7 @@ import {
   RenderedError,
   references,
 } from "@ringwall/rendered";
+import { Recent, readObject } from "@ringwall/streams";
 import { ContentWantSchema, fromHex, type WorkloadPolicy } from "@ringwall/wire";
 import type { KeeperContext } from "../context.ts";
 

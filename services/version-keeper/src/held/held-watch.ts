@@ -6,8 +6,8 @@ import {
   signalled,
   type Task,
 } from "@ringwall/actor";
-import { sameInputs, UnchangedLog } from "@ringwall/logs";
-import type { HeadTree } from "@ringwall/trees";
+import type { HeadTree } from "@ringwall/config-tree";
+import { sameInputs, UnchangedLog } from "@ringwall/streams";
 import type { KeeperLogs } from "../context.ts";
 import { type HeldVerdict, judgeHeld } from "./judge.ts";
 import { type NamedState, namedStates } from "./named-state.ts";

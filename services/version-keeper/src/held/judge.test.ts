@@ -1,5 +1,5 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { ConfigLog } from "@ringwall/logs";
+import { ConfigLog } from "@ringwall/streams";
 import { configWith, takeAcceptance } from "@ringwall/testkit";
 import { fromHex, type Inputs, InputsSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";

@@ -1,6 +1,6 @@
 import type { StreamState } from "@ringwall/actor";
-import { type ConfigLog, commitName } from "@ringwall/logs";
-import type { HeadState } from "@ringwall/trees";
+import type { HeadState } from "@ringwall/config-tree";
+import { type ConfigLog, commitName } from "@ringwall/streams";
 import { type NamedState, placeOf } from "./named-state.ts";
 
 /** The facts that decide whether the control plane is held. */

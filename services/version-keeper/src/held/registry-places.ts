@@ -1,5 +1,5 @@
 import { parallel, readAt, type StreamState, streamState, type Task } from "@ringwall/actor";
-import { TakeOvers } from "@ringwall/logs";
+import { TakeOvers } from "@ringwall/streams";
 import type { KeeperContext } from "../context.ts";
 import { type NamedState, placeOf } from "./named-state.ts";
 

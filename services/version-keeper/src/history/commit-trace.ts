@@ -1,7 +1,7 @@
 import { readAt, scan, type Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { compareBytes } from "@ringwall/byte-order";
-import { PARTITIONS, readBatch, readConfigRecord, readVersionRecord } from "@ringwall/logs";
+import { PARTITIONS, readBatch, readConfigRecord, readVersionRecord } from "@ringwall/streams";
 import type { CallResponseInit, Inputs, TraceCommitRequest } from "@ringwall/wire";
 import type { KeeperContext } from "../context.ts";
 

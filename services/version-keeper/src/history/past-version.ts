@@ -1,5 +1,5 @@
 import type { StoredRecord } from "@ringwall/actor";
-import { readVersionRecord } from "@ringwall/logs";
+import { readVersionRecord } from "@ringwall/streams";
 import { type Inputs, toHex } from "@ringwall/wire";
 
 /** One version of a workload as recorded in VERSIONS. Digests are hex strings. */

@@ -1,7 +1,7 @@
 import { readAt, type Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
-import { PART_BYTES, partitionOf } from "@ringwall/logs";
 import { marshal } from "@ringwall/rendered";
+import { PART_BYTES, partitionOf } from "@ringwall/streams";
 import { type CallResponseInit, fromHex, type GetPolicyRequest } from "@ringwall/wire";
 import type { ContentStore } from "../content/content-store.ts";
 import type { KeeperLogs } from "../context.ts";

@@ -1,7 +1,7 @@
 import { readAt, slice, type Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
-import { PART_BYTES, partitionOf } from "@ringwall/logs";
 import { describe, diff } from "@ringwall/rendered";
+import { PART_BYTES, partitionOf } from "@ringwall/streams";
 import { type CallResponseInit, fromHex, type ListHistoryRequest } from "@ringwall/wire";
 import type { ContentStore } from "../content/content-store.ts";
 import type { KeeperLogs } from "../context.ts";

@@ -1,6 +1,6 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { Effect, Message, Moment, Reducer } from "@ringwall/actor";
-import type { Names } from "@ringwall/logs";
+import type { Names } from "@ringwall/streams";
 import {
   type BodyAssignment,
   FullBatchWantSchema,

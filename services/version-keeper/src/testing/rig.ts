@@ -9,7 +9,7 @@ import {
   serviceOptions,
   startService,
 } from "@ringwall/bus";
-import { partitionOf } from "@ringwall/logs";
+import { partitionOf } from "@ringwall/streams";
 import { eventually, type NatsServer } from "@ringwall/testkit";
 import {
   type CallName,

@@ -1,8 +1,8 @@
 import { clone, create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { headers } from "@nats-io/nats-core";
 import type { Bus } from "@ringwall/bus";
-import { partitionOf } from "@ringwall/logs";
 import { canonical, content } from "@ringwall/rendered";
+import { partitionOf } from "@ringwall/streams";
 import {
   EnforcementMode,
   FullBatchWantSchema,

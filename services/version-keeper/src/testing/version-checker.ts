@@ -1,6 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
-import { isBelow } from "@ringwall/logs";
+import { isBelow } from "@ringwall/streams";
 import { toHex, VersionRecordSchema } from "@ringwall/wire";
 import { KeeperPartition } from "../versions/keeper-partition.ts";
 

@@ -7,7 +7,7 @@ import {
   epochRecords,
   recordBytes,
   type WholeBatch,
-} from "@ringwall/logs";
+} from "@ringwall/streams";
 import {
   type Inputs,
   InputsSchema,

@@ -1,5 +1,5 @@
 import { slice, type Task } from "@ringwall/actor";
-import type { Advance, Advances, HeadState, PartitionLog, WholeBatch } from "@ringwall/logs";
+import type { Advance, Advances, HeadState, PartitionLog, WholeBatch } from "@ringwall/streams";
 import { type RenderBatch, toHex } from "@ringwall/wire";
 
 /** Workloads processed per step: about 2 ms of work. */

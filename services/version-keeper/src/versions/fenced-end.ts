@@ -1,5 +1,5 @@
 import { EffectFailed, readAt, type Task } from "@ringwall/actor";
-import { append, HEADER, type Write } from "@ringwall/logs";
+import { append, HEADER, type Write } from "@ringwall/streams";
 import type { KeeperContext } from "../context.ts";
 import type { LogEnd } from "./open-partition.ts";
 

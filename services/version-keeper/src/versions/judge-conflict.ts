@@ -1,4 +1,4 @@
-import { type HeadState, isBelow, type PartitionLog } from "@ringwall/logs";
+import { type HeadState, isBelow, type PartitionLog } from "@ringwall/streams";
 import { type ClaimRequest, toHex } from "@ringwall/wire";
 
 /** A claimed version further above the head than this is rejected as implausible. */

@@ -3,7 +3,7 @@ import {
   type PartitionSnapshot,
   type StoredPlace,
   type VersionChange,
-} from "@ringwall/logs";
+} from "@ringwall/streams";
 import type { Inputs, VersionRecord } from "@ringwall/wire";
 import { HistoryIndex } from "./history-index.ts";
 

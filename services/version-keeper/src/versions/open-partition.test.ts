@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { serviceContext } from "@ringwall/bus";
-import { names } from "@ringwall/logs";
+import { names } from "@ringwall/streams";
 import { type Inputs, InputsSchema, RenderBatchSchema, VersionRecordSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import type { KeeperContext } from "../context.ts";

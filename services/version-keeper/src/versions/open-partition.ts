@@ -13,7 +13,7 @@ import {
   readVersionRecord,
   sameInputs,
   type WholeCheckpoint,
-} from "@ringwall/logs";
+} from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import type { KeeperContext } from "../context.ts";
 import type { KeeperPartition } from "./keeper-partition.ts";

@@ -18,7 +18,7 @@ import {
   readBatch,
   recordBytes,
   type WholeBatch,
-} from "@ringwall/logs";
+} from "@ringwall/streams";
 import {
   FullBatchWantSchema,
   type Inputs,

@@ -1,4 +1,4 @@
-import { type Advance, type PartitionLog, storedHead } from "@ringwall/logs";
+import { type Advance, type PartitionLog, storedHead } from "@ringwall/streams";
 import type { CallResponseInit, ClaimRequest } from "@ringwall/wire";
 import { judgeConflict } from "./judge-conflict.ts";
 

@@ -1,5 +1,5 @@
 import { MODE_COMMENTS, type WouldDropReading } from "@ringwall/agent";
-import { count, enumName, readConfiguration, ruleNames, withRuleNames } from "@ringwall/operator";
+import { count, enumName, readConfiguration, ruleNames, withRuleNames } from "@ringwall/client";
 import { Protocol, type ResolvedRule } from "@ringwall/wire";
 import { Command } from "commander";
 import { connectOperator } from "../../connection/bus-operator.ts";

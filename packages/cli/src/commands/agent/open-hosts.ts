@@ -1,4 +1,3 @@
-import { matches } from "@ringwall/labels";
 import {
   findWorkload,
   listStatus,
@@ -8,8 +7,9 @@ import {
   readEstate,
   readPolicy,
   stateName,
-} from "@ringwall/operator";
-import type { Configuration, EffectiveWorkload } from "@ringwall/render";
+} from "@ringwall/client";
+import { matches } from "@ringwall/labels";
+import type { Configuration, EffectiveWorkload } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import { AgentState, toHex, type WorkloadStatus } from "@ringwall/wire";
 

@@ -1,5 +1,5 @@
-import { partitionOf } from "@ringwall/logs";
-import { accepted, missingWorkload } from "@ringwall/operator";
+import { accepted, missingWorkload } from "@ringwall/client";
+import { partitionOf } from "@ringwall/streams";
 import { Command } from "commander";
 import { CliError } from "../../errors.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";

@@ -1,4 +1,4 @@
-import { findProgram } from "@ringwall/lab";
+import { findProgram } from "@ringwall/installation";
 import { Command } from "commander";
 import { CliError } from "../../errors.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";

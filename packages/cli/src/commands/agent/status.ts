@@ -1,5 +1,5 @@
 import { ANY_WORKLOAD, FileStore, type PolicyRecord } from "@ringwall/agent";
-import { modeName } from "@ringwall/operator";
+import { modeName } from "@ringwall/client";
 import { Command } from "commander";
 import type { Out } from "../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";

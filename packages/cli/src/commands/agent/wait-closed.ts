@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { count, type Operator } from "@ringwall/operator";
+import { count, type Operator } from "@ringwall/client";
 import { CliError } from "../../errors.ts";
 import { type OpenHost, OpenHosts } from "./open-hosts.ts";
 

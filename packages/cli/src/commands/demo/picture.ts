@@ -1,5 +1,5 @@
-import { type Cell, targetText } from "@ringwall/lab";
-import { groupBy, type WorkloadSpec } from "@ringwall/render";
+import { type Cell, targetText } from "@ringwall/devenv";
+import { groupBy, type WorkloadSpec } from "@ringwall/policy";
 import type { Out } from "../../output/out.ts";
 
 /** One round of connection probes: which connections the policy allows, and which succeeded. */

@@ -3,15 +3,15 @@ import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { keysIn, SERVICE_NAMES } from "@ringwall/keys";
+import { listServices } from "@ringwall/client";
 import {
   DemoLab,
   type EstateWorkload,
   openStateDirectory,
   Stack,
   servedPorts,
-} from "@ringwall/lab";
-import { listServices } from "@ringwall/operator";
+} from "@ringwall/devenv";
+import { keysIn, SERVICE_NAMES } from "@ringwall/keys";
 import { type BusOperator, connectOperator } from "../../connection/bus-operator.ts";
 import { CliError } from "../../errors.ts";
 import { localGlobals } from "../../globals.ts";

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { type Estate, listStatus, readEstate, workloadViews } from "@ringwall/client";
 import {
   type Cell,
   cellsOf,
@@ -7,8 +8,7 @@ import {
   type Peer,
   targetText,
   triedTargets,
-} from "@ringwall/lab";
-import { type Estate, listStatus, readEstate, workloadViews } from "@ringwall/operator";
+} from "@ringwall/devenv";
 import type { BusOperator } from "../../connection/bus-operator.ts";
 import { CliError } from "../../errors.ts";
 import type { Session } from "../../session.ts";

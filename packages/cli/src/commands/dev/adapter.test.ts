@@ -1,4 +1,4 @@
-import type { Operator } from "@ringwall/operator";
+import type { Operator } from "@ringwall/client";
 import { expect, it } from "vitest";
 import { registerEstate } from "./adapter.ts";
 

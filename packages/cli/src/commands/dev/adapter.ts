@@ -1,6 +1,6 @@
-import type { EstateWorkload } from "@ringwall/lab";
-import { partitionOf } from "@ringwall/logs";
-import { apiFailure, mapParallel, type Operator } from "@ringwall/operator";
+import { apiFailure, mapParallel, type Operator } from "@ringwall/client";
+import type { EstateWorkload } from "@ringwall/devenv";
+import { partitionOf } from "@ringwall/streams";
 import { type RowProblem, WorkloadSource } from "@ringwall/wire";
 import { patiently } from "./patience.ts";
 

@@ -1,6 +1,6 @@
 import { existsSync, realpathSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import { IS_CHECKOUT } from "@ringwall/lab";
+import { IS_CHECKOUT } from "@ringwall/installation";
 
 /** How this process was started. */
 export interface Start {

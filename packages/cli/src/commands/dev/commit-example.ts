@@ -1,4 +1,4 @@
-import { type Operator, readLiveTree, submit } from "@ringwall/operator";
+import { type Operator, readLiveTree, submit } from "@ringwall/client";
 import { CliError } from "../../errors.ts";
 import { filesOfRepo } from "../../input/find-files.ts";
 import { readSources } from "../../input/read-sources.ts";

@@ -1,4 +1,4 @@
-import { IS_CHECKOUT } from "@ringwall/lab";
+import { IS_CHECKOUT } from "@ringwall/installation";
 import type { BusOperator } from "../../connection/bus-operator.ts";
 import { findBundle } from "../../console/find-bundle.ts";
 import { readPages } from "../../console/pages.ts";

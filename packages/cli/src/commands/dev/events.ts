@@ -4,7 +4,7 @@ import {
   type Operator,
   readConfiguration,
   ruleNames,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import { CliError } from "../../errors.ts";
 import type { Out } from "../../output/out.ts";
 import { eventLines } from "../watch.ts";

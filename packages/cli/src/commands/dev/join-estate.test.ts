@@ -1,8 +1,8 @@
 import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Operator } from "@ringwall/client";
 import { contextFile, readContext, writeLogin } from "@ringwall/keys";
-import type { Operator } from "@ringwall/operator";
 import { AGENT_KEY, accessTo } from "@ringwall/test-server";
 import { describe, expect, it } from "vitest";
 import { joinEstate } from "./join-estate.ts";

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { joinHost } from "@ringwall/bus/client";
+import type { Operator } from "@ringwall/client";
 import { credentialsFile, keysIn, type Login, parseJoinText, writeLogin } from "@ringwall/keys";
-import type { Operator } from "@ringwall/operator";
 import { createToken, type JoinPlace } from "../create-token.ts";
 import { patiently } from "./patience.ts";
 

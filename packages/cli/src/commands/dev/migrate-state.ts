@@ -1,5 +1,5 @@
+import type { StateDirectory } from "@ringwall/devenv";
 import { initKeys } from "@ringwall/keys";
-import type { StateDirectory } from "@ringwall/lab";
 import { readControlAccount } from "../../migrate/control-account.ts";
 import { listUnmigratedStreams, migrateStore, StoreConflict } from "../../migrate/migrate-store.ts";
 

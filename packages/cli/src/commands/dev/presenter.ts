@@ -1,5 +1,5 @@
+import type { WorkloadView } from "@ringwall/client";
 import { contextFile, readContextFiles } from "@ringwall/keys";
-import type { WorkloadView } from "@ringwall/operator";
 import type { Paint } from "../../output/paint.ts";
 import type { Session } from "../../session.ts";
 import { devTable, LiveScreen } from "./screen.ts";

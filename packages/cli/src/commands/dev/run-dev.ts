@@ -1,14 +1,5 @@
 import { relative } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { keysIn, SERVICE_NAMES } from "@ringwall/keys";
-import {
-  type EstateWorkload,
-  endLeftovers,
-  holdsPolicies,
-  openStateDirectory,
-  ProcessNotes,
-  Stack,
-} from "@ringwall/lab";
 import {
   count,
   type Estate,
@@ -19,7 +10,16 @@ import {
   type WorkloadView,
   waitingText,
   workloadViews,
-} from "@ringwall/operator";
+} from "@ringwall/client";
+import {
+  type EstateWorkload,
+  endLeftovers,
+  holdsPolicies,
+  openStateDirectory,
+  ProcessNotes,
+  Stack,
+} from "@ringwall/devenv";
+import { keysIn, SERVICE_NAMES } from "@ringwall/keys";
 import { type BusOperator, connectOperator } from "../../connection/bus-operator.ts";
 import { CliError, messageOf } from "../../errors.ts";
 import { localGlobals } from "../../globals.ts";

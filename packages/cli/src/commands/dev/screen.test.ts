@@ -1,4 +1,4 @@
-import type { WorkloadView } from "@ringwall/operator";
+import type { WorkloadView } from "@ringwall/client";
 import { describe, expect, it } from "vitest";
 import { Out } from "../../output/out.ts";
 import { syncedText } from "./presenter.ts";

@@ -1,4 +1,4 @@
-import type { WorkloadView } from "@ringwall/operator";
+import type { WorkloadView } from "@ringwall/client";
 import { escapeTerminalLine } from "../../output/escape.ts";
 import { labelText } from "../../output/labels.ts";
 import type { Out } from "../../output/out.ts";

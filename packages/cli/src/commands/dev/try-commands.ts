@@ -1,5 +1,5 @@
 import { relative, resolve } from "node:path";
-import type { WorkloadView } from "@ringwall/operator";
+import type { WorkloadView } from "@ringwall/client";
 import { DEV_KEYS } from "../../connection/context.ts";
 import { commandName } from "./command-name.ts";
 

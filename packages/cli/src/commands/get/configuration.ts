@@ -1,5 +1,5 @@
+import { count, effectiveFile, type LiveTree, readConfiguration } from "@ringwall/client";
 import { formatSelector } from "@ringwall/labels";
-import { count, effectiveFile, type LiveTree, readConfiguration } from "@ringwall/operator";
 import type {
   AddressGroupSpec,
   Configuration,
@@ -10,7 +10,7 @@ import type {
   ServiceSpec,
   Tags,
   TrafficRouteSpec,
-} from "@ringwall/render";
+} from "@ringwall/policy";
 import { SERVICE_TAG } from "@ringwall/routes";
 import { Command } from "commander";
 import { CliError } from "../../errors.ts";

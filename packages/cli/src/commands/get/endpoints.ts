@@ -1,5 +1,5 @@
-import { count, enumName, listWorkloads } from "@ringwall/operator";
-import { presenceName } from "@ringwall/render";
+import { count, enumName, listWorkloads } from "@ringwall/client";
+import { presenceName } from "@ringwall/policy";
 import { type EndpointRow, PortClass } from "@ringwall/wire";
 import { Command } from "commander";
 import { CliError } from "../../errors.ts";

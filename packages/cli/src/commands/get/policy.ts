@@ -1,5 +1,5 @@
 import { toJson } from "@bufbuild/protobuf";
-import { modeName, readConfiguration, readPolicy, ruleNames, shortHex } from "@ringwall/operator";
+import { modeName, readConfiguration, readPolicy, ruleNames, shortHex } from "@ringwall/client";
 import { toHex, WorkloadPolicySchema } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { routeTable, ruleTable } from "../../output/policy.ts";

@@ -1,4 +1,4 @@
-import { accepted } from "@ringwall/operator";
+import { accepted } from "@ringwall/client";
 import type { RefusedRow } from "@ringwall/wire";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../session.ts";

@@ -1,5 +1,5 @@
-import { accepted, enumName } from "@ringwall/operator";
-import { presenceName } from "@ringwall/render";
+import { accepted, enumName } from "@ringwall/client";
+import { presenceName } from "@ringwall/policy";
 import { type ClassVotes, PortClass, type ServicePort, type ServiceView } from "@ringwall/wire";
 import { Command } from "commander";
 import { CliError } from "../../errors.ts";

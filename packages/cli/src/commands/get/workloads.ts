@@ -7,7 +7,7 @@ import {
   strangers,
   type WorkloadView,
   workloadViews,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import { Command } from "commander";
 import { writeEstateFile } from "../../connection/estate-file.ts";
 import { CliError } from "../../errors.ts";

@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { PolicyTree } from "@ringwall/render";
+import { PolicyTree } from "@ringwall/policy";
 import { AgentState, WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { knownEstate } from "../testing/known-estate.ts";

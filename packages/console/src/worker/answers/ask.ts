@@ -1,3 +1,4 @@
+import type { RuleVerdict } from "@ringwall/analysis";
 import {
   type ConnectionVerdict,
   connectionVerdict,
@@ -5,8 +6,8 @@ import {
   OperatorError,
   rankText,
   routeView,
-} from "@ringwall/operator";
-import { hasPorts, parseTarget, type RuleVerdict } from "@ringwall/render";
+} from "@ringwall/client";
+import { hasPorts, parseTarget } from "@ringwall/policy";
 import { routeName } from "@ringwall/routes";
 import type { Ask, ConnectionAnswer, RouteAnswer } from "../../shared/ask.ts";
 import type { Picture } from "../picture.ts";

@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import type { CommitTrace, TracedWorkload } from "@ringwall/operator";
+import type { CommitTrace, TracedWorkload } from "@ringwall/client";
 import { AgentState, WorkloadStatusSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { reachedOf } from "./changes.ts";

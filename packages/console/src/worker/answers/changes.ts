@@ -12,7 +12,7 @@ import {
   shortHex,
   stateName,
   traceCommit,
-} from "@ringwall/operator";
+} from "@ringwall/client";
 import { AgentState, type CommitSummary, toHex, type WorkloadStatus } from "@ringwall/wire";
 import type {
   Change,

@@ -1,4 +1,4 @@
-import { waitingText } from "@ringwall/operator";
+import { waitingText } from "@ringwall/client";
 import type { LinkAnswer } from "../../shared/questions.ts";
 import type { Link } from "../link.ts";
 import type { LiveEstate } from "../live-estate.ts";

@@ -1,3 +1,4 @@
+import { type MatrixCell, type Reach, workloadPairs } from "@ringwall/analysis";
 import {
   alwaysAcceptPorts,
   BY_ID,
@@ -9,8 +10,8 @@ import {
   matrixView,
   OperatorError,
   unknownPortsText,
-} from "@ringwall/operator";
-import { formatTargets, type MatrixCell, type Reach, workloadPairs } from "@ringwall/render";
+} from "@ringwall/client";
+import { formatTargets } from "@ringwall/policy";
 import type { Cell, CellAnswer, CellRule, MatrixAnswer, MatrixGroup } from "../../shared/matrix.ts";
 import { matrixName, type Questions } from "../../shared/questions.ts";
 import type { Member, Picture } from "../picture.ts";

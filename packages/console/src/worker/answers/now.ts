@@ -5,8 +5,8 @@ import {
   unmatchedSelectors,
   waitingText,
   workloadViews,
-} from "@ringwall/operator";
-import { presenceName } from "@ringwall/render";
+} from "@ringwall/client";
+import { presenceName } from "@ringwall/policy";
 import type { ConvergenceResponse } from "@ringwall/wire";
 import {
   type Arrival,

@@ -1,5 +1,5 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import type { Operator } from "@ringwall/operator";
+import type { Operator } from "@ringwall/client";
 import { type FlowGroupSchema, GroupFlowsResponseSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import type { MatrixGroup } from "../../shared/matrix.ts";

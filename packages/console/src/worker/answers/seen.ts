@@ -1,5 +1,5 @@
-import { accepted, type Operator } from "@ringwall/operator";
-import { containsCidr } from "@ringwall/render";
+import { accepted, type Operator } from "@ringwall/client";
+import { containsCidr } from "@ringwall/policy";
 import type { FlowGroup, GroupFlowsResponse } from "@ringwall/wire";
 import {
   type MatrixAnswer,

@@ -9,8 +9,8 @@ import {
   strangers,
   withRuleNames,
   workloadViews,
-} from "@ringwall/operator";
-import { groupBy, hasPorts, protocolText } from "@ringwall/render";
+} from "@ringwall/client";
+import { groupBy, hasPorts, protocolText } from "@ringwall/policy";
 import type { OutboundRoute, ResolvedRule, WorkloadPolicy } from "@ringwall/wire";
 import type {
   Part,

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import type { Operator } from "@ringwall/operator";
-import { PolicyTree } from "@ringwall/render";
+import type { Operator } from "@ringwall/client";
+import { PolicyTree } from "@ringwall/policy";
 import { AgentState, WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
 import { LiveEstate } from "../live-estate.ts";
 import { Picture } from "../picture.ts";

@@ -1,0 +1,293 @@
+import { packetCidr } from "@ringwall/addresses";
+import type { WorkloadSpec } from "@ringwall/policy";
+import { append, isCidr } from "@ringwall/policy";
+import { type BitSet, bitSet, membersOf } from "./bit-set.ts";
+
+/** A prefix minus some prefixes nested in it. */
+export interface PrefixPart {
+  readonly prefix: string;
+  readonly without: readonly string[];
+}
+
+/** A set of source addresses. */
+export interface Callers {
+  /** The part of the set that belongs to no workload. */
+  readonly prefixes: readonly PrefixPart[];
+  /** True if `prefixes`, including the workloads inside them, describe the set exactly. */
+  readonly whole: boolean;
+  /** The workload addresses in the set. */
+  readonly addresses: readonly string[];
+}
+
+/** The host route of a workload address, with the label profile of that workload. */
+interface HeldRoute {
+  readonly route: string;
+  readonly profile: number;
+}
+
+interface PrefixNode {
+  readonly text: string;
+  readonly length: number;
+  /** Index of the smallest enclosing prefix, or -1 for the root (`/0`) of an address family. */
+  readonly parent: number;
+}
+
+interface HeldClass {
+  readonly node: number;
+  readonly profiles: readonly number[];
+  readonly addresses: string[];
+}
+
+const FAMILIES = ["0.0.0.0/0", "::/0"] as const;
+/** Greater than any prefix length. */
+const MOST_BITS = 129;
+
+/**
+ * Partitions the IPv4 and IPv6 address space into equivalence classes that no rule can distinguish.
+ * Two addresses share a class if they lie in the same prefixes and are either both unassigned
+ * ("unheld") or assigned to workloads with the same profiles. A set of addresses is then a bit set
+ * of classes.
+ */
+export class AddressClasses {
+  readonly #nodes: PrefixNode[] = [];
+  readonly #nodeOf = new Map<string, number>();
+  /** Prefix lengths in use, longest first, keyed by whether the family is IPv6. */
+  readonly #lengths = new Map<boolean, number[]>();
+  /** Class of each node's unassigned addresses. Absent if the node has none. */
+  readonly #unheld = new Map<number, number>();
+  readonly #held: HeldClass[];
+  /** The classes that contain each profile's addresses. */
+  readonly #ofProfile = new Map<number, number[]>();
+  /** Indexes into `#held`, keyed by node and profiles. */
+  readonly #places = new Map<string, number>();
+  /** Indexes into `#held`, keyed by host route. */
+  readonly #placeOf = new Map<string, number>();
+  /** Classes by their smallest enclosing prefix. `#inside` lists each prefix's direct children. */
+  readonly #membersAt: readonly number[][];
+  readonly #inside: readonly number[][];
+  /** Cache for `ofPrefix`: by prefix length, the classes with an address in each such prefix. */
+  readonly #within = new Map<number, ReadonlyMap<string, readonly number[]>>();
+  readonly size: number;
+  /** Every address. */
+  readonly all: BitSet;
+
+  /**
+   * `former` lists addresses that their workloads have since lost. Each gets a class, returned by
+   * `ofFormer`, as if that workload were still its only holder.
+   */
+  constructor(
+    prefixes: Iterable<string>,
+    held: Iterable<HeldRoute>,
+    former: Iterable<HeldRoute> = [],
+  ) {
+    this.#plant(prefixes);
+    const holders = new Map<string, Set<number>>();
+    for (const { route, profile } of held) {
+      const profiles = holders.get(route);
+      if (profiles === undefined) holders.set(route, new Set([profile]));
+      else profiles.add(profile);
+    }
+    const free = this.#nodes.map(({ text, length }) => 1n << BigInt(bitsOf(text) - length));
+    for (const { parent, length, text } of this.#nodes) {
+      const above = free[parent];
+      if (above !== undefined) free[parent] = above - (1n << BigInt(bitsOf(text) - length));
+    }
+    this.#held = [];
+    for (const [route, profiles] of holders) {
+      const node = this.#smallest(route, MOST_BITS);
+      free[node] = (free[node] ?? 0n) - 1n;
+      const place = this.#classOf(
+        node,
+        [...profiles].sort((a, b) => a - b),
+      );
+      this.#placeOf.set(route, place);
+      this.#held[place]?.addresses.push(bareAddress(route));
+    }
+    for (const { route, profile } of former) {
+      this.#classOf(this.#smallest(route, MOST_BITS), [profile]);
+    }
+    for (const [at, count] of free.entries()) {
+      if (count > 0n) this.#unheld.set(at, this.#unheld.size);
+    }
+    for (const [at, { profiles }] of this.#held.entries()) {
+      for (const profile of profiles) {
+        append(this.#ofProfile, profile, this.#unheld.size + at);
+      }
+    }
+    this.#inside = this.#nodes.map(() => []);
+    for (const [at, { parent }] of this.#nodes.entries()) this.#inside[parent]?.push(at);
+    this.#membersAt = this.#nodes.map(() => []);
+    for (const [node, at] of this.#unheld) this.#membersAt[node]?.push(at);
+    for (const [at, { node }] of this.#held.entries()) {
+      this.#membersAt[node]?.push(this.#unheld.size + at);
+    }
+    this.size = this.#unheld.size + this.#held.length;
+    this.all = (1n << BigInt(this.size)) - 1n;
+  }
+
+  /** Returns the addresses of all workloads with one of these profiles. */
+  heldBy(profiles: Iterable<number>): BitSet {
+    const members = Array.from(profiles, (profile) => this.#ofProfile.get(profile) ?? []);
+    return bitSet(members.flat(), this.size);
+  }
+
+  /** Returns an address's current class. An unassigned address has the class of its prefix. */
+  ofAddress(route: string): readonly number[] {
+    const place = this.#placeOf.get(route);
+    return place === undefined ? this.ofNobody(route) : [this.#unheld.size + place];
+  }
+
+  /**
+   * Returns the class of the unassigned addresses in the smallest known prefix that contains
+   * `cidr`. Empty if workloads hold all of its addresses.
+   */
+  ofNobody(cidr: string): readonly number[] {
+    const member = this.#unheld.get(this.#smallest(cidr, lengthOf(cidr) + 1));
+    return member === undefined ? [] : [member];
+  }
+
+  /** The class of one of the `former` addresses. */
+  ofFormer(route: string, profile: number): readonly number[] {
+    const place = this.#places.get(`${this.#smallest(route, MOST_BITS)}|${profile}`);
+    return place === undefined ? [] : [this.#unheld.size + place];
+  }
+
+  /**
+   * Returns every class with an address in `prefix`, which need not be known to the constructor.
+   */
+  ofPrefix(prefix: string): readonly number[] {
+    const length = lengthOf(prefix);
+    const inside = this.#within.get(length) ?? this.#groupBy(length);
+    this.#within.set(length, inside);
+    return [...new Set([...this.ofNobody(prefix), ...(inside.get(prefix) ?? [])])];
+  }
+
+  /** Returns the unassigned addresses in a set. */
+  unheldIn(set: BitSet): BitSet {
+    return set & ((1n << BigInt(this.#unheld.size)) - 1n);
+  }
+
+  /** Returns the addresses in a prefix that was passed to the constructor. Empty for any other. */
+  inPrefix(cidr: string): BitSet {
+    const top = this.#nodeOf.get(packetCidr(cidr));
+    if (top === undefined) return 0n;
+    const members: number[] = [];
+    const nodes = [top];
+    for (const node of nodes) {
+      for (const member of this.#membersAt[node] ?? []) members.push(member);
+      for (const inner of this.#inside[node] ?? []) nodes.push(inner);
+    }
+    return bitSet(members, this.size);
+  }
+
+  /** Number of workloads' addresses in a set. */
+  countHeld(set: BitSet): number {
+    return this.#heldIn(set).reduce((sum, { addresses }) => sum + addresses.length, 0);
+  }
+
+  /** Expands a set of classes into prefixes and addresses. */
+  callers(set: BitSet): Callers {
+    const members = new Set(membersOf(set));
+    const isIn: boolean[] = [];
+    const parts = new Map<number, { prefix: string; without: string[] }>();
+    // The part that covers each node. A nested node that is not in the set becomes an exclusion.
+    const partOf: (number | undefined)[] = [];
+    for (const [at, { text, parent }] of this.#nodes.entries()) {
+      const unheld = this.#unheld.get(at);
+      const wasIn = isIn[parent] === true;
+      const isNow = unheld === undefined ? wasIn : members.has(unheld);
+      isIn[at] = isNow;
+      const outer = partOf[parent];
+      if (isNow && !wasIn) parts.set(at, { prefix: text, without: [] });
+      if (!isNow && wasIn && outer !== undefined) parts.get(outer)?.without.push(text);
+      partOf[at] = isNow ? (wasIn ? outer : at) : undefined;
+    }
+    const isWhole = this.#held.every(
+      ({ node }, at) => members.has(this.#unheld.size + at) === isIn[node],
+    );
+    return {
+      prefixes: [...parts.values()],
+      whole: parts.size > 0 && isWhole,
+      addresses: this.#heldIn(set).flatMap(({ addresses }) => addresses),
+    };
+  }
+
+  #groupBy(length: number): ReadonlyMap<string, readonly number[]> {
+    const groups = new Map<string, number[]>();
+    const put = (cidr: string, member: number) => {
+      if (lengthOf(cidr) < length) return;
+      append(groups, packetCidr(`${bareAddress(cidr)}/${length}`), member);
+    };
+    for (const [at, member] of this.#unheld) put(this.#nodes[at]?.text ?? FAMILIES[0], member);
+    for (const [route, place] of this.#placeOf) put(route, this.#unheld.size + place);
+    return groups;
+  }
+
+  /** Returns the `#held` index of the class for a node and profiles, creating it if needed. */
+  #classOf(node: number, profiles: readonly number[]): number {
+    const key = `${node}|${profiles.join()}`;
+    const known = this.#places.get(key);
+    if (known !== undefined) return known;
+    this.#places.set(key, this.#held.length);
+    return this.#held.push({ node, profiles, addresses: [] }) - 1;
+  }
+
+  #heldIn(set: BitSet): HeldClass[] {
+    return membersOf(set >> BigInt(this.#unheld.size)).flatMap((at) => this.#held[at] ?? []);
+  }
+
+  /** Builds the prefix tree, shortest prefixes first, so that parents precede their children. */
+  #plant(prefixes: Iterable<string>): void {
+    const texts = new Set([...FAMILIES, ...Array.from(prefixes, packetCidr).filter(isCidr)]);
+    const sorted = Array.from(texts, (text) => ({ text, length: lengthOf(text) })).sort(
+      (a, b) => a.length - b.length,
+    );
+    for (const { text, length } of sorted) {
+      const parent = this.#smallest(text, length);
+      this.#nodeOf.set(text, this.#nodes.length);
+      this.#nodes.push({ text, length, parent });
+      const lengths = this.#lengths.get(isV6(text)) ?? [];
+      if (lengths[0] !== length) lengths.unshift(length);
+      this.#lengths.set(isV6(text), lengths);
+    }
+  }
+
+  /** Longest-prefix match for `inner` among prefixes shorter than `below`. Returns -1 if none. */
+  #smallest(inner: string, below: number): number {
+    const address = bareAddress(inner);
+    for (const length of this.#lengths.get(isV6(inner)) ?? []) {
+      if (length >= below) continue;
+      const node = this.#nodeOf.get(packetCidr(`${address}/${length}`));
+      if (node !== undefined) return node;
+    }
+    return -1;
+  }
+}
+
+/** A prefix without its length. */
+export function bareAddress(cidr: string): string {
+  return cidr.slice(0, cidr.indexOf("/"));
+}
+
+function isV6(cidr: string): boolean {
+  return cidr.includes(":");
+}
+
+function bitsOf(cidr: string): number {
+  return isV6(cidr) ? 128 : 32;
+}
+
+function lengthOf(cidr: string): number {
+  return Number(cidr.slice(cidr.indexOf("/") + 1));
+}
+
+/** Returns the host routes under which a workload appears as a peer. Empty once it has expired. */
+export function routesOf({ addresses, presence }: WorkloadSpec): string[] {
+  return presence === "expired" ? [] : addresses.flatMap((address) => hostRoute(address) ?? []);
+}
+
+/** Converts an address to its host route (`/32` or `/128`). Undefined if it is not an address. */
+export function hostRoute(address: string): string | undefined {
+  const route = packetCidr(address);
+  return isCidr(route) && lengthOf(route) === bitsOf(route) ? route : undefined;
+}

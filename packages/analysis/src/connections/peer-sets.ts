@@ -1,0 +1,50 @@
+import { LabelIndex } from "@ringwall/engine";
+import type { SelectorSpec } from "@ringwall/policy";
+import { groupBy } from "@ringwall/policy";
+import type { AddressClasses } from "./address-classes.ts";
+import type { BitSet } from "./bit-set.ts";
+
+/** Resolves selectors and prefixes to address sets, using the labels of one side of a change. */
+export class PeerSets {
+  readonly #classes: AddressClasses;
+  readonly #index = new LabelIndex();
+  /** Profiles by label set id. */
+  readonly #profiles: ReadonlyMap<number, readonly number[]>;
+  readonly #selected = new Map<number, BitSet>();
+  readonly #inPrefix = new Map<string, BitSet>();
+
+  /** `labels` holds the labels of each profile, by profile index. */
+  constructor(classes: AddressClasses, labels: readonly Readonly<Record<string, string>>[]) {
+    this.#classes = classes;
+    this.#profiles = groupBy(labels.keys(), (at) => this.#index.holdSet(labels[at] ?? {}));
+  }
+
+  /** Profiles of the workloads that a selector matches. */
+  profiles(selector: SelectorSpec): readonly number[] {
+    return this.#matching(this.#index.holdSelector(selector));
+  }
+
+  /** Addresses of the workloads that a selector matches. */
+  selected(selector: SelectorSpec): BitSet {
+    const id = this.#index.holdSelector(selector);
+    const known = this.#selected.get(id);
+    if (known !== undefined) return known;
+    const set = this.#classes.heldBy(this.#matching(id));
+    this.#selected.set(id, set);
+    return set;
+  }
+
+  /** Addresses in a prefix. */
+  inPrefix(cidr: string): BitSet {
+    const set = this.#inPrefix.get(cidr) ?? this.#classes.inPrefix(cidr);
+    this.#inPrefix.set(cidr, set);
+    return set;
+  }
+
+  #matching(selector: number): number[] {
+    const sets = Array.from({ length: this.#index.setCount(selector) }, (_, at) =>
+      this.#index.setAt(selector, at),
+    );
+    return sets.flatMap((set) => this.#profiles.get(set) ?? []);
+  }
+}

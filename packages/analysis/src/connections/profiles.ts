@@ -1,0 +1,43 @@
+import type { SelectorSpec, WorkloadRole } from "@ringwall/policy";
+
+type Labels = Readonly<Record<string, string>>;
+
+/** An equivalence class of workloads: their selector-relevant labels before and after a change. */
+export interface Profile {
+  readonly before: Labels;
+  readonly after: Labels;
+  readonly isChanged: boolean;
+}
+
+/** A fleet's profiles (`list`) and the profile index of each workload (`of`). */
+export interface Profiles {
+  readonly list: readonly Profile[];
+  readonly of: readonly number[];
+}
+
+/** Groups workloads into profiles, ignoring labels whose keys occur in none of the selectors. */
+export function profilesOf(
+  selectors: readonly SelectorSpec[],
+  before: readonly WorkloadRole[],
+  after: readonly WorkloadRole[],
+): Profiles {
+  const keys = [...new Set(selectors.flatMap(Object.keys))].sort();
+  const positions = new Map<string, number>();
+  const list: Profile[] = [];
+  const of = after.map(({ labels }, at) => {
+    const [older, newer] = [asked(before[at]?.labels ?? {}, keys), asked(labels, keys)];
+    const [olderText, newerText] = [JSON.stringify(older), JSON.stringify(newer)];
+    const key = `${olderText}${newerText}`;
+    const known = positions.get(key);
+    if (known !== undefined) return known;
+    positions.set(key, list.length);
+    list.push({ before: older, after: newer, isChanged: olderText !== newerText });
+    return list.length - 1;
+  });
+  return { list, of };
+}
+
+function asked(labels: Labels, keys: readonly string[]): Labels {
+  const present = keys.filter((key) => Object.hasOwn(labels, key));
+  return Object.fromEntries(present.map((key) => [key, labels[key] ?? ""]));
+}

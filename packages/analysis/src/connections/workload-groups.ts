@@ -1,0 +1,40 @@
+import { compareBytes } from "@ringwall/byte-order";
+import { groupBy } from "@ringwall/policy";
+
+/** The workloads that share one value of a label. */
+export interface WorkloadGroup {
+  /** The label value. Undefined for workloads without the label, and for the overflow group. */
+  readonly value: string | undefined;
+  /** True for the overflow group, which merges the groups beyond the limit. */
+  readonly isRest: boolean;
+  /** Number of merged groups: 1, except for the overflow group. */
+  readonly groups: number;
+  /** Indexes of the group's workloads. */
+  readonly members: readonly number[];
+}
+
+/**
+ * Groups workloads by the value of a label, in byte order, with unlabelled workloads last. If there
+ * are more than `most` groups, the largest are kept and one overflow group holds the rest.
+ */
+export function groupWorkloads(
+  members: readonly number[],
+  labelOf: (at: number) => string | undefined,
+  most: number,
+): readonly WorkloadGroup[] {
+  const groups = Array.from(groupBy(members, labelOf), ([value, each]) => ({
+    value,
+    members: each,
+  }));
+  const byName = (a: { value: string | undefined }, b: { value: string | undefined }) =>
+    Number(a.value === undefined) - Number(b.value === undefined) ||
+    compareBytes(a.value ?? "", b.value ?? "");
+  const shown = groups.toSorted((a, b) => b.members.length - a.members.length || byName(a, b));
+  const rest = shown.splice(groups.length > most ? most - 1 : most);
+  const named = shown
+    .sort(byName)
+    .map((group): WorkloadGroup => ({ ...group, isRest: false, groups: 1 }));
+  if (rest.length === 0) return named;
+  const left = rest.flatMap((group) => group.members);
+  return [...named, { value: undefined, isRest: true, groups: rest.length, members: left }];
+}

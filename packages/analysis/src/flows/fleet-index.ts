@@ -1,0 +1,68 @@
+import { packetCidr } from "@ringwall/addresses";
+import { groupBy } from "@ringwall/policy";
+
+/** Label values by key. */
+export type Labels = Readonly<Record<string, string>>;
+
+/** A workload with its effective labels. */
+export interface Labelled {
+  readonly id: string;
+  readonly labels: Labels;
+  readonly addresses: readonly string[];
+}
+
+/** Finds workloads by labels or by network without scanning the fleet for each question. */
+export class FleetIndex {
+  readonly #workloads: readonly Labelled[];
+  readonly #byId: ReadonlyMap<string, Labelled>;
+  readonly #byLabel: ReadonlyMap<string, readonly { readonly workload: Labelled }[]>;
+  /** Workloads by network, built on demand for each prefix length. */
+  readonly #byLength = new Map<string, ReadonlyMap<string, readonly { readonly id: string }[]>>();
+
+  constructor(workloads: readonly Labelled[]) {
+    this.#workloads = workloads;
+    this.#byId = new Map(workloads.map((each) => [each.id, each]));
+    const labels = workloads.flatMap((workload) =>
+      labelTexts(workload.labels).map((label) => ({ label, workload })),
+    );
+    this.#byLabel = groupBy(labels, ({ label }) => label);
+  }
+
+  /** Returns a workload's current labels, or undefined if the workload is gone. */
+  labelsOf(id: string): Labels | undefined {
+    return this.#byId.get(id)?.labels;
+  }
+
+  /** Returns the ids of the workloads that have all of these labels. */
+  withLabels(labels: Labels): readonly string[] {
+    const lists = labelTexts(labels).map((label) => this.#byLabel.get(label) ?? []);
+    const [shortest = []] = lists.sort((a, b) => a.length - b.length);
+    const wanted = Object.entries(labels);
+    return shortest
+      .filter(({ workload }) => wanted.every(([key, value]) => workload.labels[key] === value))
+      .map(({ workload }) => workload.id);
+  }
+
+  /** Returns the ids of the workloads that have an address in this network. */
+  inNetwork(cidr: string): readonly string[] {
+    const network = packetCidr(cidr);
+    const [, length = ""] = network.split("/");
+    const networks = this.#byLength.get(length) ?? this.#networksOf(length);
+    this.#byLength.set(length, networks);
+    return (networks.get(network) ?? []).map(({ id }) => id);
+  }
+
+  #networksOf(length: string) {
+    const members = this.#workloads.flatMap(({ id, addresses }) =>
+      addresses.map((address) => ({
+        id,
+        network: packetCidr(`${packetCidr(address).split("/")[0]}/${length}`),
+      })),
+    );
+    return groupBy(members, ({ network }) => network);
+  }
+}
+
+function labelTexts(labels: Labels): string[] {
+  return Object.entries(labels).map(([key, value]) => `${key}=${value}`);
+}

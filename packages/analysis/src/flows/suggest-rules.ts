@@ -1,0 +1,244 @@
+import { compareBytes } from "@ringwall/byte-order";
+import { matches } from "@ringwall/labels";
+import {
+  type Configuration,
+  hasPorts,
+  LIMITS,
+  protocolText,
+  type RulesetSpec,
+  type SelectorSpec,
+} from "@ringwall/policy";
+import { FlowAnswer, FlowVerdict } from "@ringwall/wire";
+import { addUp, flowKey } from "./broken-flows.ts";
+import { FleetIndex, type Labelled, type Labels } from "./fleet-index.ts";
+import type { FlowTable, Span } from "./flow-table.ts";
+import { protocolOf } from "./protocol.ts";
+import {
+  type DraftPeer,
+  type DraftRule,
+  RulesetDraft,
+  selectorOf,
+  type Target,
+} from "./ruleset-draft.ts";
+import { candidatesOf, type Source } from "./source.ts";
+import type { SeenFlow } from "./stored-day.ts";
+
+/** The input of `suggestRules`. */
+export interface SuggestionRequest {
+  readonly table: FlowTable;
+  readonly span: Span;
+  /** Every workload, with its current labels. */
+  readonly fleet: readonly Labelled[];
+  /** The destinations to write rules for. No scope matches beyond it. Empty means all workloads. */
+  readonly selector: SelectorSpec;
+  /** The only label keys that scopes and peers use, which widens them. Default: all labels of each workload. */
+  readonly groupBy?: readonly string[];
+  /** Provides the address groups, and the ruleset names that are taken. */
+  readonly configuration: Pick<Configuration, "addressGroups" | "rulesets">;
+}
+
+/** How many pairs of a source and a destination a rule opens. An address peer counts as one source. */
+export interface RulePairs {
+  readonly ruleset: string;
+  /** Position in the ruleset, from 0. */
+  readonly rule: number;
+  readonly opened: number;
+  /** The opened pairs that had a flow to one of the rule's ports. */
+  readonly seen: number;
+}
+
+/** A flow that got no rule. */
+export interface OmittedFlow {
+  readonly workload: string;
+  readonly flow: SeenFlow;
+  readonly reason: "ephemeral-port" | "other-protocol" | "no-labels";
+}
+
+/** Rules for the observed flows, and the flows that got none. */
+export interface Suggestion {
+  readonly rulesets: readonly RulesetSpec[];
+  readonly pairs: readonly RulePairs[];
+  /** Unanswered flows and always-accept ports are not listed. */
+  readonly omitted: readonly OmittedFlow[];
+}
+
+/** A possible sender of a flow, and the peer that admits it. */
+interface Caller {
+  readonly source: string;
+  readonly peer: DraftPeer;
+}
+
+/** A flow that a rule allows. */
+interface Call {
+  readonly source: string;
+  readonly target: Target;
+}
+
+/** Writes the narrowest rulesets by labels that allow the observed flows to the selected workloads. */
+export function suggestRules(request: SuggestionRequest): Suggestion {
+  const { table, span, fleet, selector, groupBy } = request;
+  const index = new FleetIndex(fleet);
+  const callers = new CallerResolver(request, index);
+  const scopeKeys = groupBy && [...groupBy, ...Object.keys(selector)];
+  const drafts = new Map<string, RulesetDraft>();
+  const calls = new Map<string, Call[]>();
+  const omitted: OmittedFlow[] = [];
+  for (const { id, labels } of fleet.filter((each) => isSelected(each, selector))) {
+    const scope = pickLabels(labels, scopeKeys);
+    const key = JSON.stringify(scope);
+    const draft = drafts.get(key) ?? new RulesetDraft(scope);
+    const [allowed, left]: [Call[], SeenFlow[]] = [[], []];
+    const allowedKeys = new Set<string>();
+    for (const flow of table.into(id, span)) {
+      if (flow.verdict === FlowVerdict.ALWAYS_ACCEPTED) continue;
+      if (flow.answer === FlowAnswer.UNANSWERED) continue;
+      const target = targetOf(flow);
+      if (target === undefined || isEmpty(scope) || flow.answer === FlowAnswer.EPHEMERAL) {
+        left.push(flow);
+        continue;
+      }
+      drafts.set(key, draft);
+      allowedKeys.add(flowKey(flow));
+      for (const { source, peer } of callers.resolve(flow.source)) {
+        draft.allow(peer, target);
+        allowed.push({ source, target });
+      }
+    }
+    calls.set(id, allowed);
+    for (const flow of addUp(left.filter((each) => !allowedKeys.has(flowKey(each))))) {
+      omitted.push({ workload: id, flow, reason: omissionReason(flow, scope) });
+    }
+  }
+  const names = new Set(request.configuration.rulesets.map(({ name }) => name));
+  return { ...writeRulesets([...drafts.values()], names, index, calls), omitted };
+}
+
+function writeRulesets(
+  drafts: RulesetDraft[],
+  names: Set<string>,
+  index: FleetIndex,
+  calls: ReadonlyMap<string, readonly Call[]>,
+): Pick<Suggestion, "rulesets" | "pairs"> {
+  const rulesets: RulesetSpec[] = [];
+  const pairs: RulePairs[] = [];
+  for (const draft of drafts.sort((a, b) => compareBytes(a.title, b.title))) {
+    const destinations = index.withLabels(draft.scope);
+    const all = draft.rules();
+    for (let start = 0; start < all.length; start += LIMITS.rulesPerRuleset) {
+      const rules = all.slice(start, start + LIMITS.rulesPerRuleset);
+      const name = takeName(`seen-${draft.title}`, names);
+      rulesets.push({ name, scope: selectorOf(draft.scope), rules: rules.map(({ spec }) => spec) });
+      for (const [at, rule] of rules.entries()) {
+        pairs.push({ ruleset: name, rule: at, ...countPairs(rule, destinations, calls) });
+      }
+    }
+  }
+  return { rulesets, pairs };
+}
+
+/** Counts a rule's pairs. A workload is not paired with itself: local traffic always passes. */
+function countPairs(
+  { peers, covers }: DraftRule,
+  destinations: readonly string[],
+  calls: ReadonlyMap<string, readonly Call[]>,
+): Pick<RulePairs, "opened" | "seen"> {
+  const sources = new Set(peers.flatMap((peer) => peer.sources()));
+  let [opened, seen] = [0, 0];
+  for (const id of destinations) {
+    opened += sources.size - (sources.has(id) ? 1 : 0);
+    const matching = (calls.get(id) ?? []).filter(
+      ({ source, target }) => source !== id && sources.has(source) && covers(target),
+    );
+    seen += new Set(matching.map(({ source }) => source)).size;
+  }
+  return { opened, seen };
+}
+
+/** Chooses the peer for each possible sender of a flow. */
+class CallerResolver {
+  readonly #request: SuggestionRequest;
+  readonly #index: FleetIndex;
+  readonly #resolved = new Map<Source, readonly Caller[]>();
+  readonly #groupMembers = new Map<string, readonly string[] | undefined>();
+
+  constructor(request: SuggestionRequest, index: FleetIndex) {
+    this.#request = request;
+    this.#index = index;
+  }
+
+  resolve(source: Source): readonly Caller[] {
+    const callers =
+      this.#resolved.get(source) ??
+      candidatesOf(source.party).map(({ workload, labels, addressGroup }) =>
+        workload === ""
+          ? this.#byAddress(source.cidr, addressGroup)
+          : this.#byWorkload(source.cidr, workload, labels),
+      );
+    this.#resolved.set(source, callers);
+    return callers;
+  }
+
+  /** Uses the workload's current labels, or the recorded ones if the workload is gone. */
+  #byWorkload(cidr: string, id: string, recorded: Labels): Caller {
+    const labels = pickLabels(this.#index.labelsOf(id) ?? recorded, this.#request.groupBy);
+    if (isEmpty(labels)) return { source: id, peer: { spec: { cidr }, sources: () => [id] } };
+    const spec = { workloads: selectorOf(labels) };
+    return { source: id, peer: { spec, sources: () => this.#index.withLabels(labels) } };
+  }
+
+  /** An address group that contains workloads, such as 10.0.0.0/8, would admit them all, so it needs `groupBy`. */
+  #byAddress(cidr: string, addressGroup: string): Caller {
+    const members = this.#membersOf(addressGroup);
+    if (members !== undefined && (members.length === 0 || this.#request.groupBy !== undefined)) {
+      const source = `group ${addressGroup}`;
+      return { source, peer: { spec: { addressGroup }, sources: () => [source, ...members] } };
+    }
+    const sources = () => [cidr, ...this.#index.inNetwork(cidr)];
+    return { source: cidr, peer: { spec: { cidr }, sources } };
+  }
+
+  /** Returns the workloads in an address group, or undefined if the group does not exist. */
+  #membersOf(name: string): readonly string[] | undefined {
+    if (!this.#groupMembers.has(name)) {
+      const group = this.#request.configuration.addressGroups.find((each) => each.name === name);
+      this.#groupMembers.set(
+        name,
+        group?.cidrs.flatMap((cidr) => this.#index.inNetwork(cidr)),
+      );
+    }
+    return this.#groupMembers.get(name);
+  }
+}
+
+/** Returns the labels with these keys. A workload that lacks one keeps all its labels: fewer would match other groups. */
+function pickLabels(labels: Labels, keys: readonly string[] | undefined): Labels {
+  const picked = keys?.every((key) => Object.hasOwn(labels, key)) === true ? keys : undefined;
+  const entries = Object.entries(labels).filter(([key]) => picked?.includes(key) ?? true);
+  return Object.fromEntries(entries.sort(([a], [b]) => compareBytes(a, b)));
+}
+
+function isSelected({ labels }: Labelled, selector: SelectorSpec): boolean {
+  return isEmpty(selector) || matches(selector, labels);
+}
+
+function isEmpty(record: Labels | SelectorSpec): boolean {
+  return Object.keys(record).length === 0;
+}
+
+function targetOf(flow: SeenFlow): Target | undefined {
+  const protocol = protocolOf(flow.protocol);
+  if (protocol === undefined) return undefined;
+  return { protocol: protocolText(protocol), port: hasPorts(protocol) ? flow.port : undefined };
+}
+
+function omissionReason(flow: SeenFlow, scope: Labels): OmittedFlow["reason"] {
+  if (targetOf(flow) === undefined) return "other-protocol";
+  return isEmpty(scope) ? "no-labels" : "ephemeral-port";
+}
+
+function takeName(wanted: string, taken: Set<string>): string {
+  let name = wanted;
+  for (let number = 2; taken.has(name); number += 1) name = `${wanted}-${number}`;
+  taken.add(name);
+  return name;
+}

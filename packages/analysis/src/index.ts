@@ -1,0 +1,48 @@
+export { type FailedTest, failedTests } from "./connection-tests/failed-tests.ts";
+export { testFindings } from "./connection-tests/test-findings.ts";
+export type { Callers, PrefixPart } from "./connections/address-classes.ts";
+export { EstateTooLargeError } from "./connections/compared-estate.ts";
+export {
+  type ConnectionChange,
+  type ConnectionChanges,
+  type ConnectionSet,
+  connectionChanges,
+} from "./connections/connection-changes.ts";
+export {
+  addressRow,
+  connectionMatrix,
+  type MatrixCell,
+  type PortShare,
+  workloadPairs,
+} from "./connections/connection-matrix.ts";
+export { type AllowingRule, type Entrance, type Passing, Reach } from "./connections/reach.ts";
+export {
+  type RecordedCaller,
+  RecordedConnections,
+  type RecordedOutcome,
+} from "./connections/recorded-connections.ts";
+export { type RouteMove, type RouteShare, routeMoves } from "./connections/route-moves.ts";
+export { type SetName, SetNames } from "./connections/set-names.ts";
+export { groupWorkloads, type WorkloadGroup } from "./connections/workload-groups.ts";
+export {
+  type ConnectionExplanation,
+  ExplainError,
+  explainConnection,
+  type Miss,
+  type MissedCheck,
+  type RuleVerdict,
+} from "./explain/explain-connection.ts";
+export { checkAnswer, missingOf } from "./flows/check-answer.ts";
+export { checkFlows, checkFlowsAtOnce, type FlowCheck } from "./flows/check-flows.ts";
+export { type HostWord, missingEvidence } from "./flows/evidence.ts";
+export { FlowTable, type Span } from "./flows/flow-table.ts";
+export { groupFlows } from "./flows/group-flows.ts";
+export { protocolOf, targetText } from "./flows/protocol.ts";
+export { addressBytes, candidatesOf, cidrOf, type Source, withLater } from "./flows/source.ts";
+export { DAY_S, type SeenFlow } from "./flows/stored-day.ts";
+export {
+  type OmittedFlow,
+  type RulePairs,
+  type Suggestion,
+  suggestRules,
+} from "./flows/suggest-rules.ts";

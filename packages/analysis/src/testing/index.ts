@@ -1,0 +1,1 @@
+export { announcements, type Probe } from "./announced.ts";

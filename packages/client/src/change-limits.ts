@@ -1,0 +1,39 @@
+import { LIMITS } from "@ringwall/policy";
+import { OperatorError } from "./errors.ts";
+import type { LiveFile } from "./live-file.ts";
+
+type Place = Pick<LiveFile, "layer" | "path">;
+
+/** The parts of a change that decide its size. */
+interface SizedChange {
+  readonly base: { readonly files: readonly LiveFile[] };
+  readonly puts: readonly (Place & { readonly bytes: Uint8Array })[];
+  readonly removals: readonly Place[];
+}
+
+/**
+ * Refuses a change that the control plane would refuse for its size, before any file is uploaded.
+ * Throws OperatorError `invalid`.
+ */
+export function checkChangeLimits({ base, puts, removals }: SizedChange): void {
+  const sizes = new Map(base.files.map(({ layer, path, size }) => [`${layer}/${path}`, size]));
+  for (const { layer, path } of removals) sizes.delete(`${layer}/${path}`);
+  let commitBytes = 0;
+  for (const { layer, path, bytes } of puts) {
+    // A file of unchanged size may be unchanged, and then does not count. The control plane decides.
+    if (sizes.get(`${layer}/${path}`) !== bytes.length) commitBytes += bytes.length;
+    check(`file ${path} has`, bytes.length, "bytes", LIMITS.treeFileBytes);
+    sizes.set(`${layer}/${path}`, bytes.length);
+  }
+  const treeBytes = [...sizes.values()].reduce((sum, size) => sum + size, 0);
+  check("the commit has", commitBytes, "bytes in files", LIMITS.commitBytes);
+  check("the tree would have", sizes.size, "files", LIMITS.treeFiles);
+  check("the tree would have", treeBytes, "bytes", LIMITS.treeBytes);
+}
+
+function check(subject: string, actual: number, unit: string, allowed: number): void {
+  if (actual <= allowed) return;
+  throw new OperatorError("invalid", `${subject} ${actual} ${unit}, allowed are ${allowed}`, {
+    hint: "nothing was uploaded; make the change smaller, or split it into several commits",
+  });
+}

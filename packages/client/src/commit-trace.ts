@@ -1,0 +1,93 @@
+import { partitionOf } from "@ringwall/streams";
+import type { TraceCommitResponse, WorkloadStatus, WorkloadTrace } from "@ringwall/wire";
+import { OperatorError } from "./errors.ts";
+import { accepted, type Operator } from "./operator.ts";
+import { listStatus } from "./status.ts";
+
+/** Rollout progress of one workload whose policy a commit changed. */
+export interface TracedWorkload {
+  readonly id: string;
+  readonly partition: number;
+  readonly fromVersion: bigint;
+  /** The policy version that the commit produced; 0 if the policy could not be rendered. */
+  readonly version: bigint;
+  /** True if the agent has acknowledged that version or a later one, as `--wait` requires. */
+  readonly hasIt: boolean;
+  /** Time of each rollout stage in Unix milliseconds; 0 if not reached yet or unknown. */
+  readonly renderedUnixMs: number;
+  readonly versionedUnixMs: number;
+  readonly ackedUnixMs: number;
+  /** The agent's status; undefined if no gateway knows the workload. */
+  readonly status: WorkloadStatus | undefined;
+}
+
+/** The rollout of one commit, reconstructed from the control plane's streams. */
+export interface CommitTrace {
+  readonly sequence: bigint;
+  readonly commitId: Uint8Array;
+  readonly author: string;
+  readonly claimedAuthor: string;
+  readonly message: string;
+  readonly storedUnixMs: number;
+  /** When each partition rendered the commit, in Unix milliseconds, by partition number. */
+  readonly rendered: ReadonlyMap<number, number>;
+  readonly versioned: ReadonlyMap<number, number>;
+  readonly workloads: readonly TracedWorkload[];
+}
+
+const PAGES_LIMIT = 1_000;
+/** Generous, because tracing an old commit scans the streams. */
+const TIMEOUT_MS = 60_000;
+
+/** Follows a commit from CONFIG through RENDERED and VERSIONS to the agents' acknowledgements. */
+export async function traceCommit(operator: Operator, sequence: bigint): Promise<CommitTrace> {
+  const { answer, steps } = await readTrace(operator, sequence);
+  const { commitId, author, claimedAuthor, message, partitions } = answer;
+  const times = (at: "renderedUnixMs" | "versionedUnixMs") =>
+    new Map(
+      partitions.flatMap((each) => (each[at] === 0n ? [] : [[each.partition, Number(each[at])]])),
+    );
+  const rendered = times("renderedUnixMs");
+  const versioned = times("versionedUnixMs");
+  const ids = steps.map(({ workload }) => workload);
+  const statuses = ids.length === 0 ? [] : await listStatus(operator, ids);
+  const byId = new Map(statuses.map((status) => [status.workload, status]));
+  return {
+    ...{ sequence, commitId, author, claimedAuthor, message, rendered, versioned },
+    storedUnixMs: Number(answer.storedUnixMs),
+    workloads: steps.map((step) => {
+      const { workload: id, fromVersion, version } = step;
+      const partition = partitionOf(id);
+      const status = byId.get(id);
+      return {
+        ...{ id, partition, fromVersion, version, status },
+        renderedUnixMs: rendered.get(partition) ?? 0,
+        versionedUnixMs: versioned.get(partition) ?? 0,
+        hasIt: version > 0n && (status?.ackedVersion ?? 0n) >= version,
+        ackedUnixMs: ackedAt(step, status),
+      };
+    }),
+  };
+}
+
+async function readTrace(
+  operator: Operator,
+  configSequence: bigint,
+): Promise<{ answer: TraceCommitResponse; steps: readonly WorkloadTrace[] }> {
+  const steps: WorkloadTrace[] = [];
+  for (let page = 0; page < PAGES_LIMIT; page += 1) {
+    const after = steps.at(-1)?.workload ?? "";
+    const answer = accepted(
+      "config.trace",
+      await operator.call("config.trace", { configSequence, after }, { timeoutMs: TIMEOUT_MS }),
+    );
+    steps.push(...answer.workloads);
+    if (!answer.more || answer.workloads.length === 0) return { answer, steps };
+  }
+  throw new OperatorError("transport", `the trace did not end within ${PAGES_LIMIT} pages`);
+}
+
+/** Returns when this exact version was acknowledged, or 0. A later version's time is no guide. */
+function ackedAt({ version }: WorkloadTrace, status: WorkloadStatus | undefined): number {
+  return status?.ackedVersion === version ? Number(status.ackedUnixMs) : 0;
+}

@@ -1,0 +1,101 @@
+import {
+  type ConnectionChanges,
+  connectionChanges,
+  EstateTooLargeError,
+  type RouteMove,
+  routeMoves,
+  SetNames,
+} from "@ringwall/analysis";
+import {
+  type Configuration,
+  readTree,
+  type TreeFile,
+  type WorkloadSpec,
+  workloadSpec,
+} from "@ringwall/policy";
+import { type AlwaysAcceptPort, unaffectedPorts } from "./always-accept.ts";
+import type { Change } from "./commit.ts";
+import { count } from "./count.ts";
+import { OperatorError } from "./errors.ts";
+import type { Operator } from "./operator.ts";
+import { listWorkloads } from "./registry.ts";
+import { readSides, type Sides } from "./sides.ts";
+
+/** The connections that a change to the live tree opens, closes or reroutes. */
+export interface ConnectionEffect extends ConnectionChanges {
+  /** Describes sets of workloads for display, using their labels after the change. */
+  readonly names: SetNames;
+  /** Traffic that route changes send to other endpoints. */
+  readonly moves: readonly RouteMove[];
+  /** Ports within `opens` and `closes` that agents keep open to everyone; absent if not read. */
+  readonly alwaysAccept?: readonly AlwaysAcceptPort[];
+}
+
+/**
+ * Previews which connections to the current workloads a change opens and closes. `weakened` lists
+ * hosts that the author explicitly takes out of enforced mode. Throws OperatorError `refused` if
+ * the store has lost files of the live tree, because the result would be unreliable.
+ */
+export async function connectionEffect(
+  operator: Operator,
+  change: Pick<Change, "puts" | "removals">,
+  weakened: readonly string[] = [],
+): Promise<ConnectionEffect> {
+  return connectionsOf(await readSides(operator, change, true), weakened);
+}
+
+/** Like `connectionEffect`, for before and after configurations that are already loaded. */
+export function connectionsOf(
+  { before, after, workloads, lost, alwaysAccept }: Sides,
+  weakened?: readonly string[],
+): ConnectionEffect {
+  if (lost.length > 0) {
+    const what = `the store has lost ${count(lost.length, "file")} of the live tree`;
+    throw new OperatorError("refused", `${what}, so nobody can say what opens and closes`, {
+      lines: lost.slice(0, 10),
+      hint: "apply the same documents again: that puts the files back",
+    });
+  }
+  const effect = effectOf(before, after, workloads, weakened);
+  if (alwaysAccept === undefined) return effect;
+  return { ...effect, alwaysAccept: unaffectedPorts(alwaysAccept, effect) };
+}
+
+/**
+ * Computes a past commit's effect on connections, using the current workloads and the modes that
+ * the inventory gave at the time. Ignores the registry's `enforced` flags, which describe the
+ * present.
+ */
+export async function pastEffect(
+  operator: Operator,
+  before: readonly TreeFile[],
+  after: readonly TreeFile[],
+): Promise<ConnectionEffect> {
+  const { workloads } = await listWorkloads(operator);
+  const specs = workloads.map((record) => ({ ...workloadSpec(record), enforced: false }));
+  const [older, newer] = [readTree(before).configuration, readTree(after).configuration];
+  return effectOf(older, newer, specs);
+}
+
+function effectOf(
+  before: Configuration,
+  after: Configuration,
+  workloads: readonly WorkloadSpec[],
+  weakened?: readonly string[],
+): ConnectionEffect {
+  return exactly(() => ({
+    ...connectionChanges(before, after, workloads, weakened),
+    names: new SetNames(after, workloads),
+    moves: routeMoves(before, after, workloads),
+  }));
+}
+
+/** Runs an analysis and converts an EstateTooLargeError to an OperatorError `refused`. */
+export function exactly<Result>(answer: () => Result): Result {
+  try {
+    return answer();
+  } catch (error) {
+    if (!(error instanceof EstateTooLargeError)) throw error;
+    throw new OperatorError("refused", `nobody can say exactly what passes: ${error.message}`);
+  }
+}

@@ -1,0 +1,113 @@
+import { testFindings } from "@ringwall/analysis";
+import {
+  type Finding,
+  folderOf,
+  type TreeReading,
+  type WorkloadSpec,
+  workloadSpec,
+} from "@ringwall/policy";
+import { type AlwaysAcceptReport, readAlwaysAccept } from "./always-accept.ts";
+import type { Change } from "./commit.ts";
+import { exactly } from "./connection-effect.ts";
+import { type FindingLine, OperatorError } from "./errors.ts";
+import type { Operator } from "./operator.ts";
+import { listWorkloads } from "./registry.ts";
+import { readSides, type Sides } from "./sides.ts";
+
+/** Parsed documents, with a function that maps findings to their source files. */
+export interface TestedTree {
+  readonly documents: TreeReading;
+  readonly locate: (findings: readonly Finding[]) => readonly FindingLine[];
+}
+
+/** Counts the connection tests in a tree. */
+export function countTests({ configuration }: TreeReading): number {
+  return (configuration.connectionTests ?? []).reduce((sum, { tests }) => sum + tests.length, 0);
+}
+
+/** Runs a tree's connection tests against the current workloads, ignoring always-accept ports. */
+export async function runTests(
+  operator: Operator,
+  { documents, locate }: TestedTree,
+): Promise<readonly FindingLine[]> {
+  if (countTests(documents) === 0) return [];
+  const { workloads } = await listWorkloads(operator);
+  return locate(exactly(() => testFindings(documents, workloads.map(workloadSpec))));
+}
+
+/** The outcome of tests that take always-accept ports into account. */
+export interface HostTestResult {
+  readonly failed: readonly FindingLine[];
+  /** Failures that only always-accept ports cause, as the warnings that a commit would get. */
+  readonly warnings: readonly FindingLine[];
+  /** Ids of workloads whose always-accept ports are unknown. */
+  readonly unknown: readonly string[];
+}
+
+/** Runs the tests of a tree as the hosts would answer: by the rules and the always-accept ports. */
+export async function runHostTests(
+  operator: Operator,
+  { documents, locate }: TestedTree,
+): Promise<HostTestResult> {
+  if (countTests(documents) === 0) return { failed: [], warnings: [], unknown: [] };
+  const { workloads } = await listWorkloads(operator);
+  const report = await readAlwaysAccept(operator, workloads);
+  const specs = workloads.map(workloadSpec);
+  return {
+    failed: locate(exactly(() => testFindings(documents, specs, undefined, report.ports))),
+    warnings: locate(alwaysAcceptWarnings(documents, specs, report)),
+    unknown: report.unknown,
+  };
+}
+
+/**
+ * Warns of tests that an accepted change's tree fails only because of always-accept ports. Agents report
+ * these ports themselves, so a compromised host could block every commit if they were errors.
+ */
+export async function commitWarnings(operator: Operator, change: Change): Promise<Finding[]> {
+  const folder = `${folderOf("ConnectionTests")}/`;
+  const hasTests = [...change.base.files, ...change.puts].some(({ path }) =>
+    path.startsWith(folder),
+  );
+  if (!hasTests) return [];
+  try {
+    const { tree, workloads, alwaysAccept } = await readSides(operator, change, true);
+    return alwaysAcceptWarnings(tree, workloads, alwaysAccept);
+  } catch (error) {
+    // The commit is already stored, so a failed check must not fail the command.
+    if (!(error instanceof OperatorError)) throw error;
+    const message = `tests were not checked against always-accept ports: ${error.message}`;
+    return [{ path: "", rule: "test-failed", message, warning: true }];
+  }
+}
+
+function alwaysAcceptWarnings(
+  tree: TreeReading,
+  workloads: readonly WorkloadSpec[],
+  report: AlwaysAcceptReport | undefined,
+): Finding[] {
+  if (report === undefined || report.ports.size === 0) return [];
+  const keyOf = ({ file, line, path }: Finding) => `${file}:${line}:${path}`;
+  return exactly(() => {
+    const byRules = new Set(testFindings(tree, workloads).map(keyOf));
+    return testFindings(tree, workloads, undefined, report.ports)
+      .filter((finding) => !byRules.has(keyOf(finding)))
+      .map((finding): Finding => ({ ...finding, warning: true }));
+  });
+}
+
+/**
+ * Runs the connection tests of the tree after a change. A test that already failed before it, or
+ * that fails only because of an always-accept port, is reported as a warning.
+ */
+export function testsOf(
+  { before, tree, workloads, alwaysAccept }: Sides,
+  locate: TestedTree["locate"],
+): readonly FindingLine[] {
+  const byRules = exactly(() => testFindings(tree, workloads, before));
+  return locate([...byRules, ...alwaysAcceptWarnings(tree, workloads, alwaysAccept)]);
+}
+
+/** Error hint for a change that breaks connection tests or may deny observed flows. */
+export const OVERRIDE_HINT =
+  'mend the rules or the tests; apply with --override "why" if it is meant';

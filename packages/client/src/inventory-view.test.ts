@@ -1,0 +1,42 @@
+import { create } from "@bufbuild/protobuf";
+import { effectiveWorkloads, workloadSpec } from "@ringwall/policy";
+import { Presence, WorkloadRecordSchema } from "@ringwall/wire";
+import { describe, expect, it } from "vitest";
+import type { Estate } from "./estate.ts";
+import { workloadViews } from "./inventory-view.ts";
+
+const configuration = {
+  ...{ rulesets: [], services: [], addressGroups: [], routes: [], inventory: [] },
+};
+
+function estateOf(keys: readonly string[], presence = Presence.EXPIRED): Estate {
+  const record = create(WorkloadRecordSchema, {
+    id: "web-1",
+    leased: true,
+    keys: [...keys],
+    presence,
+  });
+  return {
+    tree: { head: undefined, environment: "prod", files: [] },
+    configuration,
+    findings: [],
+    registry: { revision: 1n, workloads: [record], refused: [] },
+    workloads: effectiveWorkloads(configuration, [workloadSpec(record)]),
+    records: new Map([[record.id, record]]),
+  };
+}
+
+describe("workloadViews", () => {
+  it("reports a revoked host and how it can rejoin", () => {
+    const details = [["key"], []].map((keys) => workloadViews(estateOf(keys), [])[0]?.detail);
+    expect(details).toEqual([
+      "no agent has said hello",
+      "shut out; it returns with `ringwall token create --id web-1`",
+    ]);
+  });
+
+  it("reports that a migrated host has not joined", () => {
+    const [view] = workloadViews(estateOf([], Presence.LIVE), []);
+    expect(view?.detail).toBe("has not joined; it returns with `ringwall token create --id web-1`");
+  });
+});

@@ -1,0 +1,155 @@
+import { type EffectiveWorkload, presenceName } from "@ringwall/policy";
+import { Presence, type WorkloadRecord, WorkloadSource, type WorkloadStatus } from "@ringwall/wire";
+import type { Estate } from "./estate.ts";
+import { modeName, stateName } from "./status.ts";
+import { effectiveFile, inventoryPath } from "./tree.ts";
+
+/** A workload as `get workloads` shows it: registry record, effective labels and agent status. */
+export interface WorkloadView {
+  readonly id: string;
+  readonly labels: readonly { key: string; value: string; source: string }[];
+  readonly mode: string;
+  readonly modeSource: string;
+  /** If the workload stays enforced although the inventory disagrees, what the inventory says. */
+  readonly keptThough: string;
+  /** Latest policy version; 0 if there is none. */
+  readonly version: bigint;
+  readonly acked: bigint;
+  readonly state: string;
+  readonly detail: string;
+  readonly addresses: readonly string[];
+  readonly services: readonly string[];
+  readonly outbounds: readonly string[];
+  readonly presence: string;
+  readonly source: string;
+  readonly namespace: string;
+  readonly attributes: Readonly<Record<string, string>>;
+  readonly agent: string;
+  readonly facts: Readonly<Record<string, string>>;
+}
+
+/** Maximum number of hosts that `keptLines` lists by name. */
+const KEPT_SHOWN = 10;
+
+type Origin = EffectiveWorkload["modeOrigin"];
+
+/** Describes where a label or mode comes from, for display. */
+export function originText(estate: Estate, origin: Origin | undefined, source: string): string {
+  if (origin === undefined || origin.kind === "default") return "default";
+  if (origin.kind === "registry") return source;
+  if (origin.kind === "kept") return "before; no commit has weakened it since";
+  const layer = effectiveFile(estate.tree, inventoryPath(origin.unit))?.layer ?? "core";
+  return `inventory ${origin.unit} (${layer})`;
+}
+
+/** Returns the display name of a workload record's source. */
+export function sourceName(source: WorkloadSource): string {
+  switch (source) {
+    case WorkloadSource.AGENT:
+      return "agent";
+    case WorkloadSource.INVENTORY:
+      return "adapter";
+    case WorkloadSource.KUBERNETES:
+      return "kubernetes";
+    case WorkloadSource.OPERATOR:
+      return "operator";
+    default:
+      return "unknown";
+  }
+}
+
+function keptThough({ modeOrigin, declaredMode }: EffectiveWorkload): string {
+  if (modeOrigin.kind !== "kept") return "";
+  return declaredMode === undefined ? "no unit says so now" : `its labels now say ${declaredMode}`;
+}
+
+/** Lists hosts that stay enforced although the inventory disagrees, with the command to fix it. */
+export function keptLines(
+  views: readonly Pick<WorkloadView, "id" | "keptThough">[],
+): readonly string[] {
+  const kept = views.filter((view) => view.keptThough !== "");
+  const rest = kept.length - KEPT_SHOWN;
+  return [
+    ...kept
+      .slice(0, KEPT_SHOWN)
+      .map(({ id, keptThough: why }) => `${id} is enforced, though ${why}: ${settledBy(id)}`),
+    ...(rest > 0 ? [`and ${rest} more; --json lists all of them`] : []),
+  ];
+}
+
+function settledBy(id: string): string {
+  return `\`ringwall mode ${id} visibility\` or \`… enforced\` settles it`;
+}
+
+/** True if the workload had an agent but has no key: it was revoked, or comes from store format 1. */
+function lacksKey(record: WorkloadRecord | undefined): boolean {
+  return record?.leased === true && record.keys.length === 0;
+}
+
+/** Joins registry, configuration and delivery state of every workload. */
+export function workloadViews(estate: Estate, statuses: readonly WorkloadStatus[]): WorkloadView[] {
+  const byId = new Map(statuses.map((status) => [status.workload, status]));
+  return estate.workloads.map((effective) => {
+    const { id } = effective.workload;
+    const record = estate.records.get(id);
+    const status = byId.get(id);
+    const source = sourceName(record?.source ?? WorkloadSource.UNSPECIFIED);
+    return {
+      id,
+      labels: Object.entries(effective.labels).map(([key, value]) => ({
+        key,
+        value,
+        // Agents cannot set their own labels, so these came from `workload admit`.
+        source: originText(
+          estate,
+          effective.labelOrigins[key],
+          record?.source === WorkloadSource.AGENT ? "operator" : source,
+        ),
+      })),
+      mode: effective.mode,
+      modeSource: originText(estate, effective.modeOrigin, source),
+      keptThough: keptThough(effective),
+      version: status?.headVersion ?? 0n,
+      acked: status?.ackedVersion ?? 0n,
+      state: status === undefined ? "OFFLINE" : stateName(status.state),
+      detail: lacksKey(record)
+        ? `${record?.presence === Presence.EXPIRED ? "shut out" : "has not joined"}; it returns with \`ringwall token create --id ${id}\``
+        : (status?.detail ?? "no agent has said hello"),
+      addresses: effective.workload.addresses,
+      services: (record?.rows ?? []).map((row) => row.service),
+      outbounds: effective.outbounds,
+      presence: record === undefined ? "live" : presenceName(record.presence),
+      source,
+      namespace: record?.namespace ?? "",
+      attributes: record?.attributes ?? {},
+      agent: status?.agentVersion ?? "",
+      facts: status?.facts ?? {},
+    };
+  });
+}
+
+/** Returns a view for each unregistered agent: one that reports a workload not in the registry. */
+export function strangers(estate: Estate, statuses: readonly WorkloadStatus[]): WorkloadView[] {
+  return statuses
+    .filter((status) => !estate.records.has(status.workload))
+    .map((status) => ({
+      id: status.workload,
+      labels: [],
+      mode: modeName(status.mode),
+      modeSource: "its last policy",
+      keptThough: "",
+      version: status.headVersion,
+      acked: status.ackedVersion,
+      state: stateName(status.state),
+      detail: status.detail,
+      addresses: [],
+      services: [],
+      outbounds: [],
+      presence: "-",
+      source: "unknown",
+      namespace: "",
+      attributes: {},
+      agent: status.agentVersion,
+      facts: status.facts,
+    }));
+}

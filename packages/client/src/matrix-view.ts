@@ -1,0 +1,117 @@
+import {
+  addressRow,
+  connectionMatrix,
+  groupWorkloads,
+  type MatrixCell,
+  type Reach,
+  type WorkloadGroup,
+} from "@ringwall/analysis";
+import { type Configuration, formatTargets } from "@ringwall/policy";
+import { type Filtered, parseFilter, passesFilter } from "./workload-filter.ts";
+
+/** Maximum number of groups per axis. Any others are merged into one more group. */
+const GROUPS_MAX = 40;
+/** Maximum number of rows for address groups and prefixes. */
+const ADDRESSES_MAX = 40;
+/** The grouping key that gives each workload its own group. */
+export const BY_ID = "id";
+
+/** Grouping and filters for a connection matrix. */
+export interface MatrixQuery {
+  /** Label key; `id` for single workloads. */
+  readonly by: string;
+  /** Filters for source and destination workloads; empty matches all. */
+  readonly callers: string;
+  readonly called: string;
+}
+
+/** A matrix row (sources) or column (destinations). */
+export interface MatrixSide {
+  /** Unique key: a label value, `(without)`, `(rest)`, `group:corporate` or a prefix. */
+  readonly key: string;
+  readonly kind: "label" | "without" | "rest" | "addresses";
+  /** Number of groups merged into this one; always 1 except for `rest`. */
+  readonly groups: number;
+  /** Indexes into the workload list; empty for an address row. */
+  readonly members: readonly number[];
+  /** Prefixes of an address group. */
+  readonly cidrs: readonly string[];
+}
+
+/** A matrix of the connections that the rules allow, ignoring modes and always-accept ports. */
+export interface MatrixView {
+  readonly rows: readonly MatrixSide[];
+  readonly columns: readonly MatrixSide[];
+  readonly cells: readonly (readonly MatrixCell[])[];
+}
+
+/**
+ * Groups sources and destinations by a label and computes what the rules allow for each pair of
+ * groups. Throws LabelsError for an invalid filter.
+ */
+export function matrixView(
+  reach: Reach,
+  configuration: Configuration,
+  workloads: readonly Filtered[],
+  query: MatrixQuery,
+): MatrixView {
+  const side = (filter: string) => {
+    const parsed = parseFilter(filter);
+    const members = [...workloads.keys()].filter((at) => {
+      const workload = workloads[at];
+      return workload !== undefined && passesFilter(parsed, workload);
+    });
+    const labelOf = (at: number) =>
+      query.by === BY_ID ? workloads[at]?.id : workloads[at]?.labels[query.by];
+    return groupWorkloads(members, labelOf, GROUPS_MAX).map(sideOf);
+  };
+  const columns = side(query.called);
+  const callers = side(query.callers);
+  const called = columns.map(({ members }) => members);
+  const cells = connectionMatrix(
+    reach,
+    callers.map(({ members }) => members),
+    called,
+  );
+  // A source filter selects workloads, so omit the address rows when one is set.
+  const addresses = query.callers === "" ? addressSides(configuration) : [];
+  return {
+    rows: [...callers, ...addresses],
+    columns,
+    cells: [...cells, ...addresses.map(({ cidrs }) => addressRow(reach, cidrs, called))],
+  };
+}
+
+/**
+ * Formats a cell's ports in `parseTarget` syntax. First come the ports that are fully open for the
+ * most pairs. If others exist, `;` follows with every port that is open for any pair and address.
+ */
+export function cellPorts({ ports }: MatrixCell): string {
+  const most = ports
+    .map(({ pairs, partly }) => pairs - partly)
+    .reduce((a, b) => Math.max(a, b), Number.NEGATIVE_INFINITY);
+  const widest = formatTargets(ports.filter(({ pairs, partly }) => pairs - partly === most));
+  const any = formatTargets(ports);
+  return widest === any ? any : `${widest}; ${any}`;
+}
+
+function sideOf({ value, isRest, groups, members }: WorkloadGroup): MatrixSide {
+  const kind = isRest ? "rest" : value === undefined ? "without" : "label";
+  return { key: value ?? `(${kind})`, kind, groups, members, cidrs: [] };
+}
+
+/** Returns rows for the address groups and literal prefixes that rules refer to. */
+function addressSides({ addressGroups, rulesets }: Configuration): MatrixSide[] {
+  const peers = rulesets.flatMap(({ rules }) => rules.flatMap((rule) => rule.peers));
+  const named = new Set(peers.flatMap(({ addressGroup }) => addressGroup ?? []));
+  const prefixes = new Set(peers.flatMap(({ cidr }) => cidr ?? []));
+  const side = (key: string, cidrs: readonly string[]): MatrixSide => ({
+    ...{ key, kind: "addresses", groups: 1, members: [], cidrs },
+  });
+  return [
+    ...addressGroups
+      .filter(({ name }) => named.has(name))
+      .map(({ name, cidrs }) => side(`group:${name}`, cidrs)),
+    ...[...prefixes].sort().map((cidr) => side(cidr, [cidr])),
+  ].slice(0, ADDRESSES_MAX);
+}

@@ -1,0 +1,87 @@
+import { closedBy, type ModeChange, modeChange } from "@ringwall/policy";
+import type { Change } from "./commit.ts";
+import { count } from "./count.ts";
+import { OperatorError } from "./errors.ts";
+import type { Operator } from "./operator.ts";
+import { readSides, type Sides } from "./sides.ts";
+
+/** A commit's effect on the enforcement modes of hosts. */
+export interface ModeEffect extends ModeChange {
+  /** Hosts that become enforced with no rule allowing any inbound traffic. */
+  readonly closed: readonly string[];
+}
+
+/** The effect of a commit that changes no mode. */
+export const NO_EFFECT: ModeEffect = { weakened: [], kept: [], closed: [] };
+
+const INVENTORY = /^policy\/inventory\//;
+const SHOWN = 8;
+
+/**
+ * Previews a change's effect on modes, by evaluating the inventory before and after it against the
+ * registry's current labels. Only changes to inventory documents affect modes.
+ */
+export async function modeEffect(
+  operator: Operator,
+  { puts, removals }: Pick<Change, "puts" | "removals">,
+): Promise<ModeEffect> {
+  if (!touchesInventory({ puts, removals })) return NO_EFFECT;
+  return modesOf(await readSides(operator, { puts, removals }));
+}
+
+/** True if a change writes or removes an inventory document, and so may affect modes. */
+export function touchesInventory({ puts, removals }: Pick<Change, "puts" | "removals">): boolean {
+  return [...puts, ...removals].some(({ path }) => INVENTORY.test(path));
+}
+
+/** Like `modeEffect`, for before and after configurations that are already loaded. */
+export function modesOf({ before, after, workloads }: Sides): ModeEffect {
+  return {
+    ...modeChange(before, after, workloads),
+    closed: closedBy(before, after, workloads),
+  };
+}
+
+/** Formats a mode effect, with one line each for weakened, kept and closed hosts. */
+export function modeLines({ weakened, kept, closed }: ModeEffect): string[] {
+  const lines: string[] = [];
+  if (weakened.length > 0) {
+    lines.push(`${count(weakened.length, "host")} out of enforced: ${listed(weakened)}`);
+  }
+  if (kept.length > 0) {
+    const how = "`ringwall mode ID visibility` takes one out";
+    lines.push(
+      `${count(kept.length, "host")} still enforced, though no unit says so now: ${listed(kept)}; ${how}`,
+    );
+  }
+  if (closed.length > 0) {
+    lines.push(
+      `${count(closed.length, "host")} enforced that no rule lets anybody into: ${listed(closed)}`,
+    );
+  }
+  return lines;
+}
+
+/** Joins up to eight ids and appends a count of the rest. */
+export function listed(ids: readonly string[]): string {
+  const shown = ids.slice(0, SHOWN).join(", ");
+  return ids.length > SHOWN ? `${shown} and ${ids.length - SHOWN} more` : shown;
+}
+
+/**
+ * Throws OperatorError `refused` unless the number of hosts that become enforced with no inbound
+ * rule equals `expected` (default 0). Returns an empty list, so as `judgeModes` it weakens no host.
+ */
+export function confirmClosed(
+  { closed }: ModeEffect,
+  expected: number | undefined,
+): readonly string[] {
+  if (closed.length === (expected ?? 0)) return [];
+  const what = `${count(closed.length, "host")} would be enforced that no rule lets anybody into`;
+  const said = expected === undefined ? "" : `, ${expected} expected`;
+  throw new OperatorError("refused", `${what}${said}; nothing was written`, {
+    lines: [...closed],
+    hint: `write a ruleset that lets somebody in, or add --expect-closed ${closed.length} if that is meant`,
+    data: { closed },
+  });
+}

@@ -1,0 +1,75 @@
+import { type Configuration, type Finding, readTree } from "@ringwall/policy";
+import { type CommitSummary, toHex, type WaitingCommit } from "@ringwall/wire";
+import { getBlob, mapParallel } from "./blobs.ts";
+import { textOf } from "./bytes.ts";
+import { readConfigTree } from "./config-tree.ts";
+import type { LayerName, LiveFile } from "./live-file.ts";
+import type { Operator } from "./operator.ts";
+
+/** The live tree at the head commit. Lists the files without their contents. */
+export interface LiveTree {
+  /** Undefined while CONFIG has no commit. */
+  readonly head: CommitSummary | undefined;
+  /** Environment that the control plane serves; empty if not reported. */
+  readonly environment: string;
+  readonly files: readonly LiveFile[];
+  /** The commit that will be rolled back unless it is confirmed, if any. */
+  readonly waiting?: WaitingCommit | undefined;
+}
+
+/** Returns the path of an inventory document within a layer. */
+export function inventoryPath(name: string): string {
+  return `policy/inventory/${name}/inventory.yaml`;
+}
+
+/** Returns the effective file for a path. The environment layer overrides the core layer. */
+export function effectiveFile(tree: LiveTree, path: string): LiveFile | undefined {
+  const copies = tree.files.filter((file) => file.path === path);
+  return copies.find((file) => file.layer === "environment") ?? copies[0];
+}
+
+/** Reads the list of files at the head, all pages from one commit. */
+export async function readLiveTree(operator: Operator): Promise<LiveTree> {
+  const { commit, environment, files, waiting } = await readConfigTree(operator);
+  return { head: commit, environment, files, waiting };
+}
+
+/** Fetches the text of live files, downloading identical contents only once. */
+export async function readTexts(
+  operator: Operator,
+  files: readonly LiveFile[],
+): Promise<{ layer: LayerName; path: string; text: string }[]> {
+  const digests = new Map(files.map((file) => [toHex(file.sha256), file.sha256]));
+  const texts = new Map<string, string>();
+  await mapParallel([...digests], async ([name, digest]) => {
+    texts.set(name, textOf(await getBlob(operator, digest)));
+  });
+  return files.map(({ layer, path, sha256 }) => ({
+    layer,
+    path,
+    text: texts.get(toHex(sha256)) ?? "",
+  }));
+}
+
+function headId(tree: LiveTree): string {
+  return toHex(tree.head?.inputs?.commitId ?? new Uint8Array());
+}
+
+/** The effective configuration, with the tree that it was read from. */
+export interface LiveConfiguration {
+  readonly tree: LiveTree;
+  readonly configuration: Configuration;
+  /** Validation findings. Empty unless a different Ringwall version admitted the tree. */
+  readonly findings: readonly Finding[];
+}
+
+/** Reads the effective configuration at the head. Reuses `known` if the head has not changed. */
+export async function readConfiguration(
+  operator: Operator,
+  known?: LiveConfiguration,
+): Promise<LiveConfiguration> {
+  const tree = await readLiveTree(operator);
+  if (known !== undefined && headId(tree) === headId(known.tree)) return { ...known, tree };
+  const { configuration, findings } = readTree(await readTexts(operator, tree.files));
+  return { tree, configuration, findings };
+}

@@ -1,0 +1,36 @@
+import { formatSelector } from "@ringwall/labels";
+import type { SelectorSpec } from "@ringwall/policy";
+
+/** Anything that has labels. */
+interface Labelled {
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+const SHOWN = 8;
+
+/**
+ * Explains why a selector matches no workload. If a label key or value is unused, lists the ones
+ * that exist.
+ */
+export function unmatchedText(selector: SelectorSpec, workloads: readonly Labelled[]): string {
+  const what = `${formatSelector(selector)} matches no workload now`;
+  if (workloads.length === 0) return `${what}: there is none`;
+  for (const [key, values] of Object.entries(selector)) {
+    const held = new Set(workloads.flatMap(({ labels }) => labels[key] ?? []));
+    if (held.size === 0) {
+      const keys = new Set(workloads.flatMap(({ labels }) => Object.keys(labels)));
+      return `${what}: nobody has the label ${key}; there are ${listed(keys)}`;
+    }
+    if (!values.some((value) => held.has(value))) {
+      return `${what}: ${key} is never ${values.join(" or ")}; it is ${listed(held)}`;
+    }
+  }
+  return `${what}: nobody has all of these labels`;
+}
+
+function listed(names: ReadonlySet<string>): string {
+  const sorted = [...names].sort();
+  const rest = sorted.length - SHOWN;
+  const shown = sorted.slice(0, SHOWN).join(", ");
+  return rest > 0 ? `${shown} and ${rest} more` : shown;
+}

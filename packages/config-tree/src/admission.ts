@@ -1,0 +1,189 @@
+import { Mutex, parallel, slice, type Task, type Tasks } from "@ringwall/actor";
+import {
+  admitTree,
+  type Configuration,
+  documentCostFinding,
+  type Finding,
+  findInUse,
+  forWritten,
+  isDocumentPath,
+  PolicyTree,
+  refuses,
+  type TreeReading,
+} from "@ringwall/policy";
+import { type FileEntry, layerName } from "@ringwall/streams";
+import type { BlobSource } from "./blob-source.ts";
+
+/** Batch size: the number of files held in memory before they are parsed. */
+const FILES_READ_TOGETHER = 256;
+
+/** Maximum number of concurrent blob reads. */
+const READS_AT_ONCE = 32;
+
+/** Number of files compared before yielding to other tasks. */
+const FILES_PER_STEP = 20_000;
+
+/**
+ * The most recent instances in this process. Services that share a process read the same documents,
+ * so they reuse each other's parse results.
+ */
+const LAST: WeakRef<Admission>[] = [];
+const MOST_KNOWN = 4;
+
+/** Result of validating a tree. */
+export type AdmissionResult =
+  | (Pick<TreeReading, "configuration" | "sources" | "edits"> & {
+      readonly kind: "admitted";
+      readonly warnings: readonly Finding[];
+    })
+  | { readonly kind: "refused"; readonly findings: readonly Finding[] }
+  /** A file's blob could not be read. */
+  | { readonly kind: "unreadable"; readonly detail: string };
+
+/**
+ * Validates whole configuration trees. Caches the previous tree's parsed documents, so only changed
+ * files are read again. The cache never affects the result.
+ */
+export class Admission {
+  readonly #blobs: BlobSource;
+  readonly #tasks: Tasks;
+  readonly #mutex: Mutex;
+  readonly #tree = new PolicyTree();
+  readonly #loaded = new Map<string, FileEntry>();
+  readonly #notText = new Map<string, Finding>();
+
+  constructor(tasks: Tasks, blobs: BlobSource) {
+    this.#blobs = blobs;
+    this.#tasks = tasks;
+    this.#mutex = new Mutex(tasks);
+    LAST.unshift(new WeakRef(this));
+    LAST.length = Math.min(LAST.length, MOST_KNOWN);
+  }
+
+  /**
+   * Validates a tree. `files` are in tree order, and `written` are the new ones among them. Given
+   * the previous configuration in `before`, it also reports removed names that are still in use.
+   * Throws EffectFailed if NATS does not respond.
+   */
+  check(
+    files: readonly FileEntry[],
+    written: readonly FileEntry[] = [],
+    before?: Configuration,
+  ): Task<AdmissionResult> {
+    return this.#mutex.hold(() => this.#check(files, written, before));
+  }
+
+  *#check(
+    files: readonly FileEntry[],
+    written: readonly FileEntry[],
+    before?: Configuration,
+  ): Task<AdmissionResult> {
+    const failure = yield* this.#load(files, new Set(written.map(({ key }) => key)));
+    if (failure !== undefined) return failure;
+    yield* slice();
+    const tree = this.#tree.effective();
+    const { configuration, sources, edits } = tree;
+    const names = new Set(written.map((file) => `${layerName(file)}/${file.path}`));
+    const findings = [
+      ...this.#notText.values(),
+      ...forWritten(admitTree(tree), names),
+      ...(before === undefined ? [] : findInUse(before, configuration)),
+    ];
+    return refuses(findings)
+      ? { kind: "refused", findings }
+      : { kind: "admitted", configuration, sources, edits, warnings: findings };
+  }
+
+  /** Returns a result only if loading fails. `written` has the keys of the new files. */
+  *#load(
+    files: readonly FileEntry[],
+    written: ReadonlySet<string>,
+  ): Task<AdmissionResult | undefined> {
+    const wanted = new Set<string>();
+    const missing: FileEntry[] = [];
+    for (const file of files) {
+      wanted.add(file.key);
+      if (wanted.size % FILES_PER_STEP === 0) yield* slice();
+      if (this.#loaded.get(file.key)?.sha256 !== file.sha256) missing.push(file);
+    }
+    for (let start = 0; start < missing.length; start += FILES_READ_TOGETHER) {
+      const some = missing.slice(start, start + FILES_READ_TOGETHER);
+      const failure = yield* this.#putAll(some, written);
+      if (failure !== undefined) return failure;
+    }
+    for (const [key, file] of this.#loaded) {
+      if (!wanted.has(key)) {
+        this.#tree.remove(layerName(file), file.path);
+        this.#loaded.delete(key);
+        this.#notText.delete(key);
+      }
+    }
+    return undefined;
+  }
+
+  /** Reads a batch of files concurrently, then parses them one by one. */
+  *#putAll(
+    files: readonly FileEntry[],
+    written: ReadonlySet<string>,
+  ): Task<AdmissionResult | undefined> {
+    const documents = files.filter(isDocument);
+    const readings = yield* parallel(this.#tasks, documents, READS_AT_ONCE, ({ sha256 }) =>
+      this.#blobs.read(sha256),
+    );
+    for (const [index, file] of documents.entries()) {
+      const reading = readings[index];
+      const name = `${layerName(file)}/${file.path}`;
+      if (reading?.ok !== true) {
+        const detail = `blob ${file.sha256} of ${name} ${reading?.problem ?? ""}`;
+        return { kind: "unreadable", detail };
+      }
+      const text = decode(reading.bytes);
+      const tooCostly = written.has(file.key) ? documentCostFinding(text ?? "", name) : undefined;
+      if (tooCostly !== undefined) return { kind: "refused", findings: [tooCostly] };
+      this.#put(file, text);
+      yield* slice();
+    }
+    for (const file of files) {
+      if (!isDocument(file)) this.#put(file, "");
+    }
+    return undefined;
+  }
+
+  #hasParsed({ key, sha256 }: FileEntry): boolean {
+    return this.#loaded.get(key)?.sha256 === sha256 && !this.#notText.has(key);
+  }
+
+  #put(file: FileEntry, text: string | undefined): void {
+    const layer = layerName(file);
+    if (text === undefined) {
+      const message = "the file is not UTF-8 text; save it as UTF-8";
+      const name = `${layer}/${file.path}`;
+      this.#notText.set(file.key, { file: name, line: 1, path: "", rule: "yaml", message });
+      this.#tree.remove(layer, file.path);
+    } else {
+      this.#notText.delete(file.key);
+      const other = LAST.flatMap((each) => each.deref() ?? []).find((each) =>
+        each.#hasParsed(file),
+      );
+      if (other === undefined) {
+        this.#tree.put(layer, file.path, text);
+      } else {
+        this.#tree.adopt(other.#tree, layer, file.path);
+      }
+    }
+    this.#loaded.set(file.key, file);
+  }
+}
+
+/** True for policy documents. Other files count as part of the tree but are never read. */
+function isDocument(file: FileEntry): boolean {
+  return isDocumentPath(file.path);
+}
+
+function decode(bytes: Uint8Array): string | undefined {
+  try {
+    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,115 @@
+import { attempt, EffectFailed, signalled, type Task } from "@ringwall/actor";
+import type { Configuration, TreeReading } from "@ringwall/policy";
+import {
+  CONFIG_SIGNAL,
+  type CommitEntry,
+  type ConfigReader,
+  type LogContext,
+} from "@ringwall/streams";
+import type { AdmissionResult } from "./admission.ts";
+
+/** Load state of the head commit's tree. */
+export type HeadState =
+  /** The tree is still loading, or there is no commit. */
+  | { readonly kind: "pending" }
+  | ({ readonly kind: "admitted" } & Pick<TreeReading, "configuration" | "edits">)
+  | { readonly kind: "bad"; readonly reason: string };
+
+/** Dependencies of a `HeadTree`. */
+interface HeadTreeParts {
+  readonly context: LogContext;
+  readonly config: ConfigReader;
+  /** Validates the tree of a head commit. Throws EffectFailed. */
+  readonly admit: (head: CommitEntry) => Task<AdmissionResult>;
+  /** Delay in milliseconds before an unreadable tree is retried. */
+  readonly retryMs: number;
+  /** Called when a load produces a new state. */
+  readonly changed: () => void;
+}
+
+const PENDING: HeadState = { kind: "pending" };
+
+/**
+ * Tracks the configuration of the head commit, whichever instance wrote it. Retries an unreadable
+ * tree until it loads or a newer commit supersedes it.
+ */
+export class HeadTree {
+  readonly #parts: HeadTreeParts;
+  #last: { readonly commit: string; readonly state: HeadState } = { commit: "", state: PENDING };
+  #isReading = false;
+
+  constructor(parts: HeadTreeParts) {
+    this.#parts = parts;
+  }
+
+  /** Load state of the current head. */
+  get state(): HeadState {
+    return this.#parts.config.log.head?.id === this.#last.commit ? this.#last.state : PENDING;
+  }
+
+  /** The current head's configuration; undefined until it has passed validation. */
+  get configuration(): Configuration | undefined {
+    const { state } = this;
+    return state.kind === "admitted" ? state.configuration : undefined;
+  }
+
+  /** Records a configuration that other code in this instance has already validated. */
+  admitted(commit: string, configuration: Configuration): void {
+    this.#last = { commit, state: { kind: "admitted", configuration, edits: undefined } };
+  }
+
+  /** Starts loading the head's tree, unless it is already loaded or loading. */
+  look(): void {
+    const { config, context } = this.#parts;
+    if (!this.#isReading && config.isCaughtUp && this.#next() !== undefined) {
+      this.#isReading = true;
+      context.tasks.start(this.#run());
+    }
+  }
+
+  /** Returns the head commit if its tree has not passed validation yet. */
+  #next(): CommitEntry | undefined {
+    return this.state.kind === "admitted" ? undefined : this.#parts.config.log.head;
+  }
+
+  *#run(): Task<void> {
+    const { config, context, retryMs, changed } = this.#parts;
+    for (let head = this.#next(); head !== undefined; head = this.#next()) {
+      const { id } = head;
+      const result = yield* attempt(this.#parts.admit(head));
+      if (head !== config.log.head) continue;
+      const state = stateOf(head, result);
+      const isNews = state.kind !== "bad" || !isSame(state, this.state);
+      this.#last = { commit: id, state };
+      if (isNews) changed();
+      if (state.kind !== "bad") continue;
+      if (isNews) context.outbox.log("error", state.reason, { commit: id });
+      // Only read failures are transient, so only they retry on a timer. A new head wakes the loop
+      // immediately.
+      const mayPass = result instanceof EffectFailed || result.kind === "unreadable";
+      yield* signalled(CONFIG_SIGNAL, mayPass ? retryMs : undefined);
+    }
+    this.#isReading = false;
+  }
+}
+
+function isSame(state: HeadState, other: HeadState): boolean {
+  return state.kind === "bad" && other.kind === "bad" && state.reason === other.reason;
+}
+
+function stateOf(head: CommitEntry, result: AdmissionResult | EffectFailed): HeadState {
+  const name = `head commit ${head.sequence}`;
+  if (result instanceof EffectFailed || result.kind === "unreadable") {
+    const why = result instanceof EffectFailed ? result.message : result.detail;
+    return { kind: "bad", reason: `${name} can't be read: ${why}` };
+  }
+  if (result.kind === "admitted") {
+    const { configuration, edits } = result;
+    return { kind: "admitted", configuration, edits };
+  }
+  const refusing = result.findings.filter(({ warning }) => warning !== true);
+  const [{ file, line, path, message, rule } = {}] = refusing;
+  const more = refusing.length > 1 ? ` (and ${refusing.length - 1} more)` : "";
+  const why = `${file}:${line} ${path}: ${message} [${rule}]${more}`;
+  return { kind: "bad", reason: `${name} is not admitted: ${why}` };
+}

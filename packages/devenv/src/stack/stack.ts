@@ -1,0 +1,167 @@
+import { writeFile } from "node:fs/promises";
+import { createConnection } from "node:net";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import type { ProgramName } from "@ringwall/installation";
+import {
+  compileCacheDirectory,
+  findProgram,
+  LabError,
+  provideNatsServer,
+  TOGETHER_NODE_OPTIONS,
+} from "@ringwall/installation";
+import { initKeys, SERVICE_NAMES } from "@ringwall/keys";
+import type { EstateWorkload } from "../estate/read-estate.ts";
+import { Child } from "./child.ts";
+import { checkPort, writeNatsConfiguration } from "./nats-server.ts";
+import type { StateDirectory } from "./state-directory.ts";
+
+/** Options of a development control plane. */
+export interface StackOptions {
+  /** Working directory of the processes. */
+  readonly root: string;
+  readonly state: StateDirectory;
+  readonly port: number;
+  readonly prefix: string;
+  /** Environment that the control plane serves. */
+  readonly environment: string;
+  /** Runs each service as its own process, not all of them in one. */
+  readonly separate: boolean;
+  readonly processEnvironment: Readonly<Record<string, string | undefined>>;
+  readonly say: (text: string) => void;
+  /** Called with the process id of every child that starts. */
+  readonly started: (name: string, pid: number, command: string) => void;
+  /** Called when a process can't be kept running. */
+  readonly giveUp: (error: LabError) => void;
+}
+
+const HOST = "127.0.0.1";
+const NATS_DEADLINE_MS = 15_000;
+const NATS_POLL_MS = 25;
+/** The program that runs all services in one process. */
+const TOGETHER = "control-plane";
+
+/** Runs nats-server, the services and the agents as supervised child processes. */
+export class Stack implements AsyncDisposable {
+  readonly natsUrl: string;
+  /** Folder with an admin's keys. */
+  readonly adminKeys: string;
+  readonly #options: StackOptions;
+  #nats: Child | undefined;
+  readonly #services: Child[] = [];
+  #agents: Child | undefined;
+
+  constructor(options: StackOptions) {
+    this.#options = options;
+    this.natsUrl = `nats://${HOST}:${options.port}`;
+    this.adminKeys = join(options.state.keys, "admin");
+  }
+
+  /** Creates the keys, starts nats-server and waits for its INFO line. Returns its version. */
+  async startNats(): Promise<string> {
+    const { state, port, prefix, processEnvironment, say } = this.#options;
+    const binary = await provideNatsServer(processEnvironment, say);
+    await checkPort(HOST, port);
+    await initKeys(state.keys, { prefix, url: this.natsUrl, nowMs: Date.now() });
+    const configuration = await writeNatsConfiguration(state.root, {
+      host: HOST,
+      port,
+      storeDir: state.nats,
+      keys: join(state.keys, "nats"),
+    });
+    this.#nats = this.#child("nats-server", binary.path, ["-c", configuration]);
+    const until = performance.now() + NATS_DEADLINE_MS;
+    while (!(await greets(port))) {
+      if (performance.now() > until) {
+        throw new LabError("transport", `nats-server does not answer on port ${port}`, {
+          hint: `its log is ${this.#logOf("nats-server")}`,
+        });
+      }
+      await delay(NATS_POLL_MS);
+    }
+    return binary.version;
+  }
+
+  /** Starts the services. They need no particular start order. */
+  startServices(): void {
+    const programs: readonly ProgramName[] = this.#options.separate ? SERVICE_NAMES : [TOGETHER];
+    for (const program of programs) this.#services.push(this.#node(program, []));
+  }
+
+  /** Starts one process with an agent for each workload. */
+  async startAgents(workloads: readonly EstateWorkload[]): Promise<void> {
+    const { state } = this.#options;
+    const file = join(state.root, "agents.json");
+    await writeFile(file, `${JSON.stringify(workloads.map(agentEntry), null, 2)}\n`);
+    this.#agents = this.#node("agent", [
+      "--estate",
+      file,
+      "--state-dir",
+      state.agents,
+      "--backend",
+      "file",
+    ]);
+  }
+
+  /** Stops agents, then services, then NATS. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#agents?.stop();
+    await Promise.all(this.#services.map((service) => service.stop()));
+    await this.#nats?.stop();
+  }
+
+  #node(service: ProgramName, args: readonly string[]): Child {
+    const { state, prefix, environment } = this.#options;
+    const own = service === TOGETHER ? state.keys : join(state.keys, service);
+    return this.#child(service, process.execPath, [
+      ...(service === TOGETHER ? TOGETHER_NODE_OPTIONS : []),
+      findProgram(service),
+      ...["--keys", service === "agent" ? state.agentKeys : own],
+      ...["--prefix", prefix],
+      ...(service === "agent" ? [] : ["--env", environment]),
+      ...args,
+    ]);
+  }
+
+  #child(name: string, command: string, args: readonly string[]): Child {
+    const { root, processEnvironment, say, started, giveUp } = this.#options;
+    return new Child({
+      name,
+      command,
+      args,
+      cwd: root,
+      // Node's compile cache speeds up later starts and restarts.
+      environment: {
+        NODE_COMPILE_CACHE: compileCacheDirectory(processEnvironment),
+        ...processEnvironment,
+      },
+      logFile: this.#logOf(name),
+      say,
+      started,
+      giveUp,
+    });
+  }
+
+  #logOf(name: string): string {
+    return join(this.#options.state.logs, `${name}.log`);
+  }
+}
+
+function agentEntry(workload: EstateWorkload) {
+  const { id, addresses, services, annotations, outbounds, attributes } = workload;
+  return { workload: id, addresses, services, annotations, outbounds, attributes };
+}
+
+/** True once a server on the port sends its INFO line. */
+function greets(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = createConnection({ host: HOST, port, timeout: 1_000 });
+    const end = (answer: boolean) => {
+      socket.destroy();
+      resolve(answer);
+    };
+    socket.once("data", (bytes) => end(bytes.toString("latin1").startsWith("INFO ")));
+    socket.once("error", () => end(false));
+    socket.once("timeout", () => end(false));
+  });
+}

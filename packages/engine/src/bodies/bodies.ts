@@ -1,0 +1,150 @@
+import { hash } from "node:crypto";
+import { WireWriter } from "@ringwall/rendered";
+import type { ContentObject } from "../body-source.ts";
+import type { EngineState } from "../state.ts";
+import { Interned } from "../store/interned.ts";
+import { Membership, NO_LIST } from "../store/membership.ts";
+import type { Moment } from "../store/text-sets.ts";
+import { BodyHead, KnownHead } from "./known-head.ts";
+import { writeManifest } from "./manifest.ts";
+import type { PolicyClass } from "./policy-class.ts";
+import { type Refusal, refusalText } from "./refusal.ts";
+import { type BodySets, countRefusal, sizeRefusal } from "./sizes.ts";
+
+/** Domain-separation byte that precedes a BodyManifest when it is hashed. */
+const BODY_TYPE = 3;
+
+/** Number of leading hex digits of a digest that the lookup table hashes. Collisions are rare. */
+const DIGITS_HASHED = 12;
+
+/**
+ * Renders policy classes into bodies. Encoded bytes are not stored: a manifest and its sets are
+ * encoded again on demand, either in their current state or as they were before this flush.
+ */
+export class Bodies {
+  readonly #state: EngineState;
+  readonly #sets: BodySets;
+  readonly #writer = new WireWriter();
+  /** Interned heads. Unused ones survive until the next flush, so equal heads stay one object. */
+  readonly #heads = new Interned<KnownHead>(DIGITS_HASHED);
+  /** Classes by their head. */
+  readonly #holders = new Membership();
+  #flush = 1;
+
+  constructor(state: EngineState) {
+    this.#state = state;
+    this.#sets = { peers: state.peers.sets, endpoints: state.buckets.sets };
+  }
+
+  /** Renders a class. Returns true if its head changed. */
+  render(policyClass: PolicyClass): boolean {
+    const before = policyClass.head;
+    const head = this.#headOf(policyClass);
+    policyClass.renderedIn = this.#flush;
+    policyClass.head = head;
+    if (head !== before) this.#holders.move(policyClass.index, head.id);
+    if (before !== undefined) this.#letGo(before, policyClass);
+    return head !== before;
+  }
+
+  /** Discards the class state from before the last flush. */
+  settle(): void {
+    this.#flush += 1;
+    this.#heads.sweep();
+  }
+
+  /** Forgets a class. */
+  drop(policyClass: PolicyClass): void {
+    this.#holders.move(policyClass.index, NO_LIST);
+    if (policyClass.head !== undefined) this.#letGo(policyClass.head, policyClass);
+  }
+
+  /**
+   * Returns a body's content objects, manifest first and possibly with duplicates. Empty if the
+   * digest is unknown.
+   */
+  objectsOf(digest: string): readonly ContentObject[] {
+    const found = this.#find(digest);
+    return found === undefined ? [] : this.#objects(digest, found.policyClass, found.moment);
+  }
+
+  /** Content objects of a class's body as it is now, even if that body exceeds a limit. */
+  unlimitedObjects(policyClass: PolicyClass): readonly ContentObject[] {
+    this.#writeHashed(policyClass);
+    return this.#objects(hash("sha256", this.#writer.view(), "hex"), policyClass, "now");
+  }
+
+  /** Writes the bytes that the digest of a class's body is computed from. */
+  #writeHashed(policyClass: PolicyClass): void {
+    this.#writer.reset();
+    this.#writer.byte(BODY_TYPE);
+    writeManifest(policyClass, "now", this.#sets, this.#writer);
+  }
+
+  #objects(digest: string, policyClass: PolicyClass, moment: Moment): readonly ContentObject[] {
+    const { peers, endpoints } = this.#sets;
+    const encode = () => {
+      this.#writer.reset();
+      writeManifest(policyClass, moment, this.#sets, this.#writer);
+      return this.#writer.copy();
+    };
+    const objects: ContentObject[] = [{ digest, encode }];
+    for (const { source } of policyClass.list.rules) objects.push(peers.object(source, moment));
+    for (const { splits } of policyClass.routes.decisions) {
+      for (const { bucket } of splits) objects.push(endpoints.object(bucket.set, moment));
+    }
+    return objects;
+  }
+
+  /** Returns the encoded content objects for these digests. Unknown digests are omitted. */
+  find(digests: readonly string[]): ReadonlyMap<string, Uint8Array> {
+    const found = new Map<string, Uint8Array>();
+    for (const digest of digests) {
+      const [manifest] = this.objectsOf(digest);
+      if (manifest !== undefined) found.set(digest, manifest.encode());
+    }
+    const wanted = new Set(digests);
+    for (const sets of [this.#sets.peers, this.#sets.endpoints]) {
+      for (const { digest, encode } of sets.find(wanted)) found.set(digest, encode());
+    }
+    return found;
+  }
+
+  #find(digest: string): { policyClass: PolicyClass; moment: Moment } | undefined {
+    const known = this.#heads.find(digest);
+    if (known === undefined) return undefined;
+    const isHeld = this.#holders.count(known.id) > 0;
+    const holder = isHeld ? this.#state.classes.get(this.#holders.at(known.id, 0)) : known.former;
+    if (holder === undefined) return undefined;
+    // The running flush may have updated the class's sets without having re-rendered it yet.
+    const isNow = isHeld && holder.renderedIn === this.#flush;
+    return { policyClass: holder, moment: isNow ? "now" : "before" };
+  }
+
+  /** Computes a class's current head and takes a reference to it. */
+  #headOf(policyClass: PolicyClass): KnownHead {
+    const tooMany = countRefusal(policyClass, this.#sets);
+    if (tooMany !== undefined) return this.#holdRefused(tooMany, policyClass);
+    this.#writeHashed(policyClass);
+    const tooLarge = sizeRefusal(policyClass, this.#sets, this.#writer.length);
+    if (tooLarge !== undefined) return this.#holdRefused(tooLarge, policyClass);
+    const digest = hash("sha256", this.#writer.view(), "hex");
+    return this.#heads.hold(
+      digest,
+      (id) => new KnownHead(id, new BodyHead(digest, policyClass.mode)),
+    );
+  }
+
+  #holdRefused(refusal: Refusal, { mode }: PolicyClass): KnownHead {
+    const reason = refusalText(refusal);
+    return this.#heads.hold(
+      `${mode} ${reason}`,
+      (id) => new KnownHead(id, { kind: "refused", reason, mode }),
+    );
+  }
+
+  #letGo(known: KnownHead, policyClass: PolicyClass): void {
+    if (this.#holders.count(known.id) === 0) known.former = policyClass;
+    this.#heads.release(known.id);
+  }
+}

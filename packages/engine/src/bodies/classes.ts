@@ -1,0 +1,161 @@
+import type { ModeName } from "@ringwall/policy";
+import type { RouteList } from "../routes/decisions.ts";
+import type { RuleList } from "../rules/rule-lists.ts";
+import type { EngineState } from "../state.ts";
+import { Gathered } from "../store/gathered.ts";
+import { itemAt } from "../store/item-at.ts";
+import { Links } from "../store/links.ts";
+import type { Marks } from "../store/marks.ts";
+import { Membership, NO_LIST } from "../store/membership.ts";
+import { Sequences } from "../store/sequences.ts";
+import { MODES } from "./modes.ts";
+import type { PolicyClass } from "./policy-class.ts";
+
+/** The policy classes and the workloads that are in each. */
+export class Classes {
+  readonly #state: EngineState;
+  readonly #keys = new Sequences();
+  readonly #classes: (PolicyClass | undefined)[] = [];
+  readonly #members = new Membership();
+  /** Reverse index from rulesets to the classes that use them. */
+  readonly #byRuleset = new Links();
+  readonly #byRoutes = new Links();
+  /** Classes that need rendering. `#emptied` holds those that lost their last workload. */
+  readonly #dirty = new Gathered();
+  readonly #emptied = new Gathered();
+  readonly #key = new Int32Array(3);
+
+  constructor(state: EngineState) {
+    this.#state = state;
+  }
+
+  get size(): number {
+    return this.#keys.size;
+  }
+
+  get(index: number): PolicyClass | undefined {
+    return this.#classes[index];
+  }
+
+  /** Returns a workload's class, or undefined if the workload was removed. */
+  of(workload: number): PolicyClass | undefined {
+    return itemAt(this.#classes, this.#members.of(workload));
+  }
+
+  /** Assigns a workload to its class. Returns true if the class changed. */
+  place(workload: number): boolean {
+    const { lists, roles, routes } = this.#state;
+    const before = this.of(workload);
+    const set = roles.sets.of(workload);
+    const after =
+      set === NO_LIST
+        ? undefined
+        : this.#intern(lists.of(set), roles.modeOf(workload), routes.listOf(workload));
+    if (before === after) return false;
+    this.#members.move(workload, after?.index ?? NO_LIST);
+    if (before !== undefined) {
+      before.names = undefined;
+      if (!this.isInhabited(before)) this.#emptied.add(before.index);
+    }
+    if (after !== undefined) {
+      after.names = undefined;
+      if (after.head === undefined) this.#dirty.add(after.index);
+    }
+    return true;
+  }
+
+  /** Number of workloads in a class. */
+  count({ index }: PolicyClass): number {
+    return this.#members.count(index);
+  }
+
+  /**
+   * Returns the ids of a class's workloads, omitting `except`, which have just joined the class.
+   */
+  names(policyClass: PolicyClass, except: Marks): readonly string[] {
+    if (policyClass.names !== undefined) return policyClass.names;
+    const names = new Array<string>(this.count(policyClass));
+    let found = 0;
+    for (let at = 0; at < names.length; at++) {
+      const workload = this.#members.at(policyClass.index, at);
+      if (!except.has(workload)) names[found++] = this.#state.fleet.name(workload);
+    }
+    if (found < names.length) return names.slice(0, found);
+    policyClass.names = names;
+    return names;
+  }
+
+  /** True if there is a workload in the class. */
+  isInhabited(policyClass: PolicyClass): boolean {
+    return this.count(policyClass) > 0;
+  }
+
+  /** Marks every class that uses a peer set as dirty. */
+  peersChanged(source: number): void {
+    const { book } = this.#state;
+    for (let rule = book.countOfSource(source) - 1; rule >= 0; rule--) {
+      this.#markAll(this.#byRuleset, book.ofSourceAt(source, rule));
+    }
+  }
+
+  /** Marks every class that uses a route list as dirty. */
+  routesChanged(list: number): void {
+    this.#markAll(this.#byRoutes, list);
+  }
+
+  /** Returns and clears the set of dirty classes. */
+  takeDirty(): readonly number[] {
+    return this.#dirty.take();
+  }
+
+  /**
+   * Deletes and returns the classes without workloads. If a workload needs one again, the class is
+   * recreated and rendered from scratch, so no intervening change is missed.
+   */
+  sweep(): readonly PolicyClass[] {
+    const emptied = this.#emptied.take().flatMap((index) => this.#classes[index] ?? []);
+    const gone = emptied.filter((each) => !this.isInhabited(each));
+    for (const policyClass of gone) this.#drop(policyClass);
+    return gone;
+  }
+
+  #markAll(links: Links, part: number): void {
+    for (let index = links.countOfLeft(part) - 1; index >= 0; index--) {
+      this.#dirty.add(links.rightAt(part, index));
+    }
+  }
+
+  #intern(list: RuleList, mode: ModeName, routes: RouteList): PolicyClass {
+    this.#key[0] = list.index;
+    this.#key[1] = MODES[mode];
+    this.#key[2] = routes.index;
+    const index = this.#keys.intern(this.#key);
+    const known = this.#classes[index];
+    if (!this.#keys.created && known !== undefined) return known;
+    const policyClass = {
+      index,
+      list,
+      mode,
+      routes,
+      head: undefined,
+      renderedIn: 0,
+      names: undefined,
+    };
+    this.#classes[index] = policyClass;
+    this.#state.lists.keep(list);
+    this.#state.decisions.keepList(routes);
+    for (const ruleset of list.rulesets) this.#byRuleset.link(ruleset.index, index);
+    if (routes.decisions.length > 0) this.#byRoutes.link(routes.index, index);
+    return policyClass;
+  }
+
+  #drop(policyClass: PolicyClass): void {
+    const { index, list, routes } = policyClass;
+    this.#byRuleset.dropRight(index);
+    this.#byRoutes.dropRight(index);
+    this.#state.lists.release(list);
+    this.#state.decisions.releaseList(routes);
+    this.#classes[index] = undefined;
+    this.#keys.remove(index);
+  }
+}

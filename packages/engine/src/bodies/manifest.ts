@@ -1,0 +1,93 @@
+import type { PortSpan } from "@ringwall/policy";
+import type { WireWriter } from "@ringwall/rendered";
+import type { Decision } from "../routes/decisions.ts";
+import { type PlannedRule, plannedId } from "../rules/ruleset.ts";
+import type { Moment } from "../store/text-sets.ts";
+import { MODES } from "./modes.ts";
+import type { PolicyClass } from "./policy-class.ts";
+import type { BodySets } from "./sizes.ts";
+
+/** Protobuf tags (field number and wire type) from content.proto. */
+const BODY = { mode: 0x08, rule: 0x12, route: 0x1a };
+const RULE = { id: 0x0a, protocol: 0x10, port: 0x1a, peers: 0x22 };
+const ROUTE = { outbound: 0x0a, route: 0x12, addressV4: 0x1a, addressV6: 0x22, split: 0x2a };
+const SPLIT = { key: 0x0a, weight: 0x10, endpoints: 0x1a };
+const PORT = { start: 0x08, end: 0x10 };
+
+/** Writes the BodyManifest of a class as it is now or was before the present flush. */
+export function writeManifest(
+  { list, mode, routes }: PolicyClass,
+  moment: Moment,
+  sets: BodySets,
+  writer: WireWriter,
+): void {
+  writer.uint32(BODY.mode, MODES[mode]);
+  for (const rule of list.rules) writeRule(rule, sets.peers.digest(rule.source, moment), writer);
+  for (const decision of routes.decisions) writeRoute(decision, moment, sets, writer);
+}
+
+/** Writes ranges of ports as a repeated message field. */
+function writePorts(tag: number, ports: readonly PortSpan[], writer: WireWriter): void {
+  for (const { start, end } of ports) {
+    const begun = writer.begin(tag);
+    if (start !== 0) writer.uint32(PORT.start, start);
+    if (end !== 0) writer.uint32(PORT.end, end);
+    writer.end(begun);
+  }
+}
+
+/**
+ * Writes one rule. Most rules are written only once, so the encoded bytes are cached only when a
+ * rule is written a second time with the same peers.
+ */
+function writeRule(rule: PlannedRule, peers: string, writer: WireWriter): void {
+  const isRepeated = rule.writtenWith === peers;
+  if (isRepeated && rule.encoded !== undefined) {
+    writer.fields(rule.encoded);
+    return;
+  }
+  const start = writer.length;
+  const begun = writer.begin(BODY.rule);
+  writer.text(RULE.id, plannedId(rule));
+  writer.uint32(RULE.protocol, rule.protocol);
+  writePorts(RULE.port, rule.ports, writer);
+  writer.hex(RULE.peers, peers);
+  writer.end(begun);
+  rule.writtenWith = peers;
+  rule.encoded = isRepeated ? writer.copy(start) : undefined;
+}
+
+function writeRoute(decision: Decision, moment: Moment, sets: BodySets, writer: WireWriter): void {
+  if (moment === "before") {
+    encodeRoute(decision, moment, sets, writer);
+  } else if (decision.encoded === undefined) {
+    const start = writer.length;
+    encodeRoute(decision, moment, sets, writer);
+    decision.encoded = writer.copy(start);
+  } else {
+    writer.fields(decision.encoded);
+  }
+}
+
+function encodeRoute(decision: Decision, moment: Moment, sets: BodySets, writer: WireWriter): void {
+  const { outbound, provenance, splits } = decision;
+  const { v4, v6 } = moment === "now" ? decision.shown : decision.shownBefore;
+  const begun = writer.begin(BODY.route);
+  writeText(ROUTE.outbound, outbound, writer);
+  writeText(ROUTE.route, provenance, writer);
+  writeText(ROUTE.addressV4, v4, writer);
+  writeText(ROUTE.addressV6, v6, writer);
+  for (const { key, weight, bucket } of splits) {
+    const inner = writer.begin(ROUTE.split);
+    writeText(SPLIT.key, key, writer);
+    writer.uint32(SPLIT.weight, weight);
+    writer.hex(SPLIT.endpoints, sets.endpoints.digest(bucket.set, moment));
+    writer.end(inner);
+  }
+  writer.end(begun);
+}
+
+/** Writes a string field, or nothing if the string is empty. */
+function writeText(tag: number, text: string, writer: WireWriter): void {
+  if (text !== "") writer.text(tag, text);
+}

@@ -1,0 +1,54 @@
+import type { Configuration, ConfigurationEdits, ModeName, WorkloadSpec } from "@ringwall/policy";
+
+/** A change to the inputs that policy bodies are rendered from. Applying it is idempotent. */
+export type SourceChange =
+  /** Replaces the whole configuration, which must already have passed admission. */
+  | {
+      readonly kind: "configuration";
+      readonly configuration: Configuration;
+      /** Lets the engine skip a full comparison with the previous configuration. */
+      readonly edits?: ConfigurationEdits | undefined;
+    }
+  /** Adds or replaces a workload. */
+  | { readonly kind: "workload"; readonly workload: WorkloadSpec }
+  /** Removes a workload. An unknown id is ignored. */
+  | { readonly kind: "removal"; readonly id: string };
+
+/** A workload's current render result: a policy body, or the reason why it cannot have one. */
+export type Head = (
+  | {
+      readonly kind: "body";
+      /** Digest of its BodyManifest, 64 hex digits. */
+      readonly digest: string;
+    }
+  | {
+      readonly kind: "refused";
+      /** Names the exceeded limit, with the actual and the allowed value. */
+      readonly reason: string;
+    }
+) & {
+  readonly mode: ModeName;
+};
+
+/** A content-addressed part of a stored policy body: its manifest, or a set that bodies share. */
+export interface ContentObject {
+  /** 64 hex digits. */
+  readonly digest: string;
+  /** Encodes the object from live engine state. Valid only until the next slice of work. */
+  readonly encode: () => Uint8Array;
+}
+
+/** A group of workloads whose head changed to the same new value. */
+export interface BodyStep {
+  readonly to: Head;
+  readonly workloads: readonly string[];
+}
+
+/** The net difference between two flushes. Changes that cancel out are omitted. */
+export interface BodyChanges {
+  /** One step per distinct head. */
+  readonly steps: readonly BodyStep[];
+  readonly removed: readonly string[];
+  /** Stored rows and endpoints that were left out of routes. */
+  readonly skippedRows: number;
+}

@@ -1,0 +1,177 @@
+import { Steps } from "./bodies/steps.ts";
+import type { BodyChanges, ContentObject, SourceChange } from "./body-source.ts";
+import { type EngineSizes, sizesOf } from "./engine-sizes.ts";
+import { Pending } from "./pending.ts";
+import { EngineState } from "./state.ts";
+import { Marks } from "./store/marks.ts";
+import { Pause } from "./store/pause.ts";
+
+/** Units of work between two yields: a few milliseconds. */
+const WORKLOADS_PER_STEP = 1_000;
+const CALLERS_PER_STEP = 500;
+const RULES_PER_STEP = 2_000;
+const MOVES_PER_STEP = 5_000;
+
+/**
+ * The incremental render engine. It keeps all inputs interned and re-renders only what a change
+ * affects: the touched selectors, the peer sets that they feed, the bodies that use those sets, and
+ * the workloads that have those bodies. The result does not depend on the order, repetition or
+ * batching of changes, and equals a full render of the same inputs.
+ *
+ * A flush runs in slices of a few milliseconds, so that an actor can serve its mailbox in between.
+ * Changes applied during a flush belong to the next one.
+ */
+export class Engine {
+  readonly #state = new EngineState();
+  #pending = new Pending();
+  #running: Generator<void, BodyChanges> | undefined;
+  readonly #steps = new Steps(this.#state);
+  /** Label sets and workloads that the current flush has already visited. */
+  readonly #rescopedSets = new Marks();
+  readonly #placed = new Marks();
+
+  /** Queues changes for the next flush. */
+  apply(changes: Iterable<SourceChange>): void {
+    for (const change of changes) this.#pending.add(change);
+  }
+
+  /** Starts a flush of all queued changes. Does nothing if a flush is running. */
+  begin(): void {
+    if (this.#running === undefined) {
+      const pending = this.#pending;
+      this.#pending = new Pending();
+      this.#running = this.#flush(pending);
+    }
+  }
+
+  /** Runs one slice of the flush. Returns the changes once it completes, otherwise undefined. */
+  work(): BodyChanges | undefined {
+    const step = this.#running?.next();
+    if (step === undefined || !step.done) return undefined;
+    this.#running = undefined;
+    return step.value;
+  }
+
+  /** Returns counts of the objects that the engine holds. */
+  sizes(): EngineSizes {
+    return sizesOf(this.#state);
+  }
+
+  /**
+   * Returns a body's content objects: the manifest, then the sets that it refers to. Works for
+   * current bodies and, until the next flush begins, for those that the last flush replaced.
+   */
+  objectsOf(digest: string): readonly ContentObject[] {
+    return this.#state.bodies.objectsOf(digest);
+  }
+
+  /**
+   * Content objects, manifest first, of the bodies that workloads would have if there were no limits.
+   * Unknown workloads are left out. Call it only between flushes.
+   */
+  unlimitedBodies(workloads: readonly string[]): ReadonlyMap<string, readonly ContentObject[]> {
+    const { bodies, classes, fleet } = this.#state;
+    const byClass = new Map<number, readonly ContentObject[]>();
+    const found = new Map<string, readonly ContentObject[]>();
+    for (const id of workloads) {
+      const workload = fleet.find(id);
+      const policyClass = workload < 0 ? undefined : classes.of(workload);
+      if (policyClass === undefined) continue;
+      const objects = byClass.get(policyClass.index) ?? bodies.unlimitedObjects(policyClass);
+      byClass.set(policyClass.index, objects);
+      found.set(id, objects);
+    }
+    return found;
+  }
+
+  /**
+   * Returns the encoded content objects for these digests, from the same bodies as `objectsOf`.
+   * Scans every set.
+   */
+  find(digests: readonly string[]): ReadonlyMap<string, Uint8Array> {
+    return this.#state.bodies.find(digests);
+  }
+
+  *#flush(pending: Pending): Generator<void, BodyChanges> {
+    const state = this.#state;
+    yield* state.settle();
+    const { configuration, edits, workloads } = pending;
+    const comparison =
+      configuration === undefined ? undefined : state.compared(configuration, edits);
+    if (comparison !== undefined) {
+      yield* state.followInventory(comparison);
+      yield* state.fleet.followInventory(WORKLOADS_PER_STEP);
+    }
+    yield* this.#followWorkloads(workloads);
+    // Free the change list early. On the first flush it holds the whole fleet.
+    workloads.length = 0;
+    if (configuration !== undefined && comparison !== undefined) {
+      yield* state.followConfiguration(configuration, comparison);
+    }
+    const rerouted = yield* state.routes.followEdits(CALLERS_PER_STEP);
+    yield* this.#classify(rerouted);
+    for (const source of yield* state.peers.update()) state.classes.peersChanged(source);
+    for (const list of state.decisions.update()) state.classes.routesChanged(list);
+    yield* this.#render();
+    return yield* this.#steps.gather(new Pause(MOVES_PER_STEP));
+  }
+
+  *#followWorkloads(workloads: Pending["workloads"]): Generator<void, void> {
+    const { fleet } = this.#state;
+    for (let done = 0; done < workloads.length; done++) {
+      if (done > 0 && done % WORKLOADS_PER_STEP === 0) yield;
+      const change = workloads[done];
+      if (typeof change === "string") fleet.remove(change);
+      else if (change !== undefined) fleet.put(change);
+    }
+  }
+
+  /** Puts workloads into their classes. */
+  *#classify(rerouted: readonly number[]): Generator<void, void> {
+    const { classes, lists, roles } = this.#state;
+    for (const set of roles.takeVacated()) lists.invalidate(set);
+    const rescoped = yield* this.#rescoped();
+    this.#placed.clear();
+    const pause = new Pause(MOVES_PER_STEP);
+    // Rescoped workloads go first: creating classes in ruleset order improves memory locality.
+    for (const some of [rescoped, roles.takeTouched(), rerouted]) {
+      for (const workload of some) {
+        if (pause.isDue(1)) yield;
+        if (!this.#placed.add(workload)) continue;
+        const head = classes.of(workload)?.head;
+        if (classes.place(workload)) this.#steps.moved(workload, head);
+      }
+    }
+  }
+
+  /** Returns the workloads in the scope of any added, removed or changed ruleset. */
+  *#rescoped(): Generator<void, readonly number[]> {
+    const { book, labels, lists, roles } = this.#state;
+    const { sets } = roles;
+    const found: number[] = [];
+    this.#rescopedSets.clear();
+    const pause = new Pause(MOVES_PER_STEP);
+    for (const scope of book.takeTouchedScopes()) {
+      if (pause.isDue(1 + labels.setCount(scope))) yield;
+      for (let index = labels.setCount(scope) - 1; index >= 0; index--) {
+        const set = labels.setAt(scope, index);
+        if (!this.#rescopedSets.add(set)) continue;
+        lists.invalidate(set);
+        for (let at = sets.count(set) - 1; at >= 0; at--) found.push(sets.at(set, at));
+      }
+    }
+    return found;
+  }
+
+  /** Renders the dirty classes. */
+  *#render(): Generator<void, void> {
+    const { bodies, classes } = this.#state;
+    const pause = new Pause(RULES_PER_STEP);
+    for (const index of classes.takeDirty()) {
+      const policyClass = classes.get(index);
+      if (policyClass === undefined || !classes.isInhabited(policyClass)) continue;
+      if (bodies.render(policyClass)) this.#steps.rendered(policyClass);
+      if (pause.isDue(1 + policyClass.list.rules.length)) yield;
+    }
+  }
+}

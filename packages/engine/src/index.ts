@@ -1,0 +1,11 @@
+export { readRefusal } from "./bodies/refusal.ts";
+export type {
+  BodyChanges,
+  BodyStep,
+  ContentObject,
+  Head,
+  SourceChange,
+} from "./body-source.ts";
+export { Engine } from "./engine.ts";
+export type { EngineSizes } from "./engine-sizes.ts";
+export { LabelIndex } from "./labels/label-index.ts";

@@ -1,0 +1,161 @@
+import type { PeerSpec } from "@ringwall/policy";
+import type { LabelIndex } from "../labels/label-index.ts";
+import { Links } from "../store/links.ts";
+import { References } from "../store/references.ts";
+import { Scratch } from "../store/scratch.ts";
+import { Sequences } from "../store/sequences.ts";
+import type { TextTable } from "../store/text-table.ts";
+
+/** Term kinds. A term encodes a selector id or string id as `id * KINDS + kind`. */
+const SELECTOR = 0;
+const GROUP = 1;
+const PREFIX = 2;
+const KINDS = 3;
+
+type Kind = typeof SELECTOR | typeof GROUP | typeof PREFIX;
+
+const NOTHING: ReadonlySet<number> = new Set();
+
+/**
+ * Interns peer sources. A source is a rule's list of peers, as a set of terms: selectors, address
+ * groups and prefixes. Rules with equal peers share one source, whose id is also the id of its peer
+ * set.
+ */
+export class PeerSources {
+  readonly #labels: LabelIndex;
+  readonly #texts: TextTable;
+  /** The sorted terms of each source. */
+  readonly #terms = new Sequences();
+  /** Scratch buffer for the terms of the source being interned. */
+  readonly #held = new Scratch();
+  readonly #references = new References();
+  #created: number[] = [];
+  /** Reverse index from selector and group terms to the sources that contain them. */
+  readonly #byTerm = new Links();
+  /** Prefixes of each defined address group, keyed by the string id of its name. */
+  readonly #groups = new Map<number, ReadonlySet<number>>();
+
+  constructor(labels: LabelIndex, texts: TextTable) {
+    this.#labels = labels;
+    this.#texts = texts;
+  }
+
+  get size(): number {
+    return this.#terms.size;
+  }
+
+  /** Interns a list of peers, takes a reference to the source and returns its id. */
+  hold(peers: readonly PeerSpec[]): number {
+    const terms = this.#held;
+    terms.clear();
+    for (const { workloads, addressGroup, cidr } of peers) {
+      if (workloads !== undefined) this.#add(SELECTOR, this.#labels.holdSelector(workloads));
+      if (addressGroup !== undefined) this.#add(GROUP, this.#texts.hold(addressGroup));
+      if (cidr !== undefined) this.#add(PREFIX, this.#texts.holdCidr(cidr));
+    }
+    terms.sort();
+    const source = this.#terms.intern(terms.items, terms.length);
+    const isNew = this.#terms.created;
+    if (isNew) this.#created.push(source);
+    for (let at = 0; at < terms.length; at++) {
+      const term = terms.items[at] ?? 0;
+      if (!isNew) this.#letGo(term);
+      else if (term % KINDS !== PREFIX) this.#byTerm.link(term, source);
+    }
+    this.#references.keep(source);
+    return source;
+  }
+
+  release(source: number): void {
+    this.#references.release(source);
+  }
+
+  /** Returns the sources created since the last call. */
+  takeCreated(): readonly number[] {
+    const created = this.#created;
+    this.#created = [];
+    return created;
+  }
+
+  /** Frees unreferenced sources and returns their ids. */
+  sweep(): readonly number[] {
+    const gone = this.#references.takeUnused();
+    for (const source of gone) {
+      for (let at = this.#terms.length(source) - 1; at >= 0; at--) {
+        this.#letGo(this.#terms.at(source, at));
+      }
+      this.#byTerm.dropRight(source);
+      this.#terms.remove(source);
+    }
+    return gone;
+  }
+
+  /**
+   * Sets an address group's prefixes. An empty list deletes the group. Calls `touch` for each
+   * prefix that may have joined or left a source.
+   */
+  defineGroup(
+    name: string,
+    cidrs: readonly string[],
+    touch: (source: number, text: number) => void,
+  ): void {
+    const group = this.#texts.hold(name);
+    const before = this.#groups.get(group) ?? NOTHING;
+    const after = new Set(this.#texts.holdCidrs(cidrs));
+    const changed = [...before, ...after].filter((text) => before.has(text) !== after.has(text));
+    const term = group * KINDS + GROUP;
+    for (let at = this.#byTerm.countOfLeft(term) - 1; at >= 0; at--) {
+      for (const text of changed) touch(this.#byTerm.rightAt(term, at), text);
+    }
+    for (const text of before) this.#texts.release(text);
+    this.#groups.set(group, after);
+    // Keep exactly one reference to the name while the group is defined.
+    if (before.size > 0) this.#texts.release(group);
+    if (after.size === 0) {
+      this.#groups.delete(group);
+      this.#texts.release(group);
+    }
+  }
+
+  /** Number of sources that a selector feeds. */
+  countOfSelector(selector: number): number {
+    return this.#byTerm.countOfLeft(selector * KINDS + SELECTOR);
+  }
+
+  ofSelectorAt(selector: number, index: number): number {
+    return this.#byTerm.rightAt(selector * KINDS + SELECTOR, index);
+  }
+
+  /** Number of terms of a source. */
+  termCount(source: number): number {
+    return this.#terms.length(source);
+  }
+
+  /** Returns a term's selector id, or -1 if the term is not a selector. */
+  selectorAt(source: number, index: number): number {
+    const term = this.#terms.at(source, index);
+    return term % KINDS === SELECTOR ? term / KINDS : -1;
+  }
+
+  /** Returns the string ids of a term's prefixes: the prefix itself, or those of its group. */
+  prefixesAt(source: number, index: number): ReadonlySet<number> {
+    const term = this.#terms.at(source, index);
+    const text = Math.floor(term / KINDS);
+    if (term % KINDS === PREFIX) return new Set([text]);
+    return this.#groups.get(text) ?? NOTHING;
+  }
+
+  /** Adds a term for an id that the caller holds. For a duplicate, releases that reference. */
+  #add(kind: Kind, id: number): void {
+    const term = id * KINDS + kind;
+    if (this.#held.has(term)) this.#letGo(term);
+    else this.#held.push(term);
+  }
+
+  #letGo(term: number): void {
+    const kind = term % KINDS;
+    const id = (term - kind) / KINDS;
+    if (kind === SELECTOR) this.#labels.releaseSelector(id);
+    else this.#texts.release(id);
+  }
+}

@@ -1,0 +1,63 @@
+import { packetCidr } from "@ringwall/addresses";
+import { rowProblem } from "@ringwall/endpointmeta";
+import type { RowSpec, WorkloadSpec } from "@ringwall/policy";
+import { PortClass } from "@ringwall/wire";
+
+/** A service row that routes may point to, with its endpoints. */
+interface ServedRow {
+  readonly row: RowSpec;
+  /** Endpoints in the format of a rendered split. */
+  readonly endpoints: readonly string[];
+}
+
+/** The service rows that a workload serves. */
+interface Served {
+  readonly rows: readonly ServedRow[];
+  /** Number of invalid rows and addresses that were skipped. */
+  readonly skipped: number;
+}
+
+/** Returns a workload's rows and endpoints. A draining, stale or expired workload has none. */
+export function readServed({ rows, addresses, presence }: WorkloadSpec): Served {
+  const served: ServedRow[] = [];
+  let skipped = 0;
+  for (const row of rows) {
+    if (rowProblem(row) !== "") {
+      skipped += 1;
+    } else if (presence === "live" && row.weight !== 0) {
+      const endpoints: string[] = [];
+      for (const text of row.address ? [row.address] : addresses) {
+        const address = bareAddress(text);
+        if (address === undefined) {
+          skipped += 1;
+        } else {
+          addEndpoints(row, address, endpoints);
+        }
+      }
+      served.push({ row, endpoints });
+    }
+  }
+  return { rows: served, skipped };
+}
+
+/** True for an endpoint of an IPv6 address. */
+export function isIpv6Endpoint(endpoint: string): boolean {
+  return endpoint.includes("[");
+}
+
+function addEndpoints(row: RowSpec, address: string, endpoints: string[]): void {
+  const host = address.includes(":") ? `[${address}]` : address;
+  for (const port of new Set([...(row.port === 0 ? [] : [row.port]), ...row.ports])) {
+    if (Number.isInteger(port) && port >= 1 && port <= 65_535) {
+      const protocol = row.portClasses[port] === PortClass.UDP ? "udp" : "tcp";
+      endpoints.push(`${protocol}/${host}:${port}@${port}`);
+    }
+  }
+}
+
+/** Returns the canonical form of a bare address, or undefined if `text` is not one. */
+function bareAddress(text: string): string | undefined {
+  if (text.includes("/")) return undefined;
+  const route = packetCidr(text);
+  return /\/(32|128)$/.test(route) ? route.slice(0, route.indexOf("/")) : undefined;
+}

@@ -1,0 +1,1 @@
+export { flush, renderPolicies, workOff } from "./render-policies.ts";

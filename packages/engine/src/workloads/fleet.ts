@@ -1,0 +1,154 @@
+import type { WorkloadSpec } from "@ringwall/policy";
+import type { EngineState } from "../state.ts";
+import { Ids } from "../store/ids.ts";
+import { IntLists } from "../store/int-lists.ts";
+import { itemAt } from "../store/item-at.ts";
+import { Pause } from "../store/pause.ts";
+import { sameValue } from "../store/same-value.ts";
+import { TextIds } from "../store/text-ids.ts";
+
+/** Maximum length of a workload id. */
+const ID_LENGTH = 64;
+
+/** Assigns each workload a number, and indexes workloads by id and by address. */
+export class Fleet {
+  readonly #state: EngineState;
+  readonly #ids = new Ids();
+  readonly #specs: (WorkloadSpec | undefined)[] = [];
+  readonly #byName = new TextIds({
+    textOf: (workload) => this.#specs[workload]?.id,
+    hashed: ID_LENGTH,
+  });
+  /** Workloads removed since the last `sweep`. One that returns in time keeps its number. */
+  #departed = new Set<number>();
+  /** The addresses under which each workload appears as a peer. */
+  readonly #addresses = new IntLists("in heads");
+  /** The workloads that have each address. Nearly always just one. */
+  readonly #holders = new IntLists("in heads");
+
+  constructor(state: EngineState) {
+    this.#state = state;
+  }
+
+  get size(): number {
+    return this.#byName.size - this.#departed.size;
+  }
+
+  get(workload: number): WorkloadSpec | undefined {
+    return this.#specs[workload];
+  }
+
+  /** Returns the number assigned to a workload id, or a negative value if it is unknown. */
+  find(name: string): number {
+    return this.#byName.find(name);
+  }
+
+  name(workload: number): string {
+    return this.#specs[workload]?.id ?? "";
+  }
+
+  /** Returns how many peer addresses a workload has. An expired workload has none. */
+  addressCount(workload: number): number {
+    return this.#addresses.length(workload);
+  }
+
+  addressAt(workload: number, index: number): number {
+    return this.#addresses.at(workload, index);
+  }
+
+  /** Number of workloads that have an address. */
+  holderCount(text: number): number {
+    return this.#holders.length(text);
+  }
+
+  holderAt(text: number, index: number): number {
+    return this.#holders.at(text, index);
+  }
+
+  /** Adds or replaces a workload. */
+  put(spec: WorkloadSpec): void {
+    let workload = this.#byName.find(spec.id);
+    const isReturning = workload >= 0 && this.#departed.delete(workload);
+    const former = isReturning ? undefined : itemAt(this.#specs, workload);
+    if (workload < 0) {
+      workload = this.#ids.takeFree();
+      this.#byName.add(spec.id, workload);
+    }
+    this.#specs[workload] = spec;
+    this.#follow(workload, former, spec);
+  }
+
+  /** Removes a workload, if present. */
+  remove(name: string): void {
+    const workload = this.#byName.find(name);
+    const former = itemAt(this.#specs, workload);
+    if (former === undefined || this.#departed.has(workload)) return;
+    this.#departed.add(workload);
+    this.#follow(workload, former, undefined);
+  }
+
+  /**
+   * Frees the numbers of removed workloads. Call it only when their ids are not needed any more.
+   */
+  sweep(): void {
+    for (const workload of this.#departed) {
+      this.#byName.remove(this.name(workload), workload);
+      this.#specs[workload] = undefined;
+      this.#ids.give(workload);
+    }
+    if (this.#departed.size > 0) this.#departed = new Set();
+  }
+
+  /** Re-evaluates the workloads that inventory edits may affect. */
+  *followInventory(perStep: number): Generator<void, void> {
+    const { inventory, roles } = this.#state;
+    const { workloads, sets } = inventory.takeTouched();
+    const touched = Array.from(workloads, (name) => this.#byName.find(name));
+    for (let workload = 0; sets.size > 0 && workload < this.#ids.bound; workload++) {
+      if (sets.has(roles.baseOf(workload))) touched.push(workload);
+    }
+    const pause = new Pause(perStep);
+    for (const workload of touched) {
+      if (pause.isDue(1)) yield;
+      const spec = itemAt(this.#specs, workload);
+      if (spec !== undefined) this.#follow(workload, spec, spec);
+    }
+  }
+
+  /** Applies one workload's change, and marks the peer sets and buckets that it may affect. */
+  #follow(workload: number, former?: WorkloadSpec, spec?: WorkloadSpec): void {
+    const { buckets, peers, roles, texts } = this.#state;
+    const before = roles.sets.of(workload);
+    if (spec === undefined) roles.takeOut(workload);
+    else roles.place(workload, spec);
+    const after = roles.sets.of(workload);
+    if (before === after && isSameToOthers(former, spec)) return;
+    if (former !== undefined) {
+      buckets.count(workload, former, before, -1);
+      const left = this.#addresses.toArray(workload);
+      this.#addresses.clear(workload);
+      peers.moved(before, left);
+      for (const text of left) {
+        this.#holders.remove(text, workload);
+        texts.release(text);
+      }
+    }
+    if (spec === undefined) return;
+    buckets.count(workload, spec, after, 1);
+    // An expired workload is dropped from all peer sets.
+    const held = spec.presence === "expired" ? [] : texts.holdCidrs(spec.addresses);
+    for (const text of held) {
+      this.#holders.push(text, workload);
+      this.#addresses.push(workload, text);
+    }
+    peers.moved(after, held);
+  }
+}
+
+function isSameToOthers(former?: WorkloadSpec, spec?: WorkloadSpec): boolean {
+  return (
+    former?.presence === spec?.presence &&
+    sameValue(former?.addresses, spec?.addresses) &&
+    sameValue(former?.rows, spec?.rows)
+  );
+}

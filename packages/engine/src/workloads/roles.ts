@@ -1,0 +1,97 @@
+import { compareBytes } from "@ringwall/byte-order";
+import type { ModeName, WorkloadSpec } from "@ringwall/policy";
+import type { EngineState } from "../state.ts";
+import { Column } from "../store/column.ts";
+import { Membership, NO_LIST } from "../store/membership.ts";
+
+/** Tracks each workload's role: its effective labels, mode and outbound services. */
+export class Roles {
+  /** Workloads by their effective label set. */
+  readonly sets = new Membership();
+  readonly #state: EngineState;
+  /** Each workload's base label set, plus 1. Selector units are matched against it. */
+  readonly #bases = new Column();
+  readonly #modes: (ModeName | undefined)[] = [];
+  /** Workloads added, removed or given a new role since `takeTouched`. */
+  #touched: number[] = [];
+  /** Label sets that lost their last workload since `takeVacated`. */
+  #vacated: number[] = [];
+
+  constructor(state: EngineState) {
+    this.#state = state;
+  }
+
+  modeOf(workload: number): ModeName {
+    return this.#modes[workload] ?? "visibility";
+  }
+
+  /**
+   * Returns the label set that selector units are matched against, or -1 for an unknown workload.
+   */
+  baseOf(workload: number): number {
+    return this.#bases.at(workload) - 1;
+  }
+
+  /** Computes and stores a workload's role. */
+  place(workload: number, { id, labels, enforced, outbounds, rows }: WorkloadSpec): void {
+    const { inventory, labels: index, routes } = this.#state;
+    const own = inventory.ownOf(id);
+    const base = index.holdSet(own?.labels === undefined ? labels : { ...labels, ...own.labels });
+    const overlay = inventory.overlay(base, own);
+    const set = overlay.set ?? base;
+    const mode = enforced ? "enforced" : (overlay.mode ?? "visibility");
+    index.keepSet(set);
+    const called = routes.enter(workload, set, joined(outbounds, overlay.outbounds), rows);
+    if (called || set !== this.sets.of(workload) || mode !== this.#modes[workload]) {
+      this.#touched.push(workload);
+    }
+    this.#move(workload, base, set);
+    this.#modes[workload] = mode;
+  }
+
+  /** Removes a workload. */
+  takeOut(workload: number): void {
+    this.#state.routes.leave(workload);
+    this.#move(workload, NO_LIST, NO_LIST);
+    this.#modes[workload] = undefined;
+    this.#touched.push(workload);
+  }
+
+  /**
+   * Returns the workloads added, removed or changed since the last call. May contain duplicates.
+   */
+  takeTouched(): readonly number[] {
+    const touched = this.#touched;
+    this.#touched = [];
+    return touched;
+  }
+
+  /** Returns the label sets that became empty since the last call and still are. */
+  takeVacated(): readonly number[] {
+    const vacated = this.#vacated;
+    this.#vacated = [];
+    return vacated.filter((set) => this.sets.count(set) === 0);
+  }
+
+  /**
+   * Replaces a workload's base and effective label sets. Takes over the caller's references to the
+   * new ones, and releases the old ones.
+   */
+  #move(workload: number, base: number, set: number): void {
+    const { labels } = this.#state;
+    const formerBase = this.baseOf(workload);
+    const former = this.sets.of(workload);
+    this.#bases.put(workload, base + 1);
+    if (former !== set) this.sets.move(workload, set);
+    if (former === NO_LIST) return;
+    labels.releaseSet(formerBase);
+    labels.releaseSet(former);
+    if (this.sets.count(former) === 0) this.#vacated.push(former);
+  }
+}
+
+/** Returns the union of a workload's own and inventory-declared outbounds, in byte order. */
+function joined(own: readonly string[], declared: readonly string[]): readonly string[] {
+  if (own.length < 2 && declared.length === 0) return own;
+  return [...new Set([...own, ...declared])].sort(compareBytes);
+}

@@ -1,0 +1,18 @@
+export {
+  LabError,
+  type LabErrorCode,
+  type LabErrorDetails,
+  systemCode,
+} from "./errors.ts";
+export {
+  compileCacheDirectory,
+  findProgram,
+  INSTALLATION_ROOT,
+  IS_CHECKOUT,
+  SHOP_EXAMPLE,
+  toolsDirectory,
+} from "./installation.ts";
+export { provideNatsServer } from "./nats-server.ts";
+export type { ProgramName } from "./programs.ts";
+export { TOGETHER_NODE_OPTIONS } from "./programs.ts";
+export type { NatsBinary } from "./tools/nats-server.mjs";

@@ -1,0 +1,21 @@
+import { messageOf } from "@ringwall/client";
+import { LabError } from "./errors.ts";
+import { toolsDirectory } from "./installation.ts";
+import { type NatsBinary, provideNatsServerIn } from "./tools/nats-server.mjs";
+
+/**
+ * Finds a nats-server that is new enough: `$RINGWALL_NATS_SERVER`, one on PATH, or an earlier download.
+ * Otherwise downloads one into `toolsDirectory()` and reports progress through `say`. Throws LabError
+ * `usage` with what was tried.
+ */
+export async function provideNatsServer(
+  environment: Readonly<Record<string, string | undefined>>,
+  say: (text: string) => void,
+): Promise<NatsBinary> {
+  try {
+    return await provideNatsServerIn(toolsDirectory(environment), environment, say);
+  } catch (error) {
+    const [message = "", ...lines] = messageOf(error).split("\n");
+    throw new LabError("usage", message, { lines });
+  }
+}

@@ -1,0 +1,71 @@
+export { type AdmitOptions, admit, admitTree } from "./admission/admit.ts";
+export { authoredPeerFindings } from "./admission/authored-peers.ts";
+export { findInUse } from "./admission/in-use.ts";
+export { append } from "./append.ts";
+export { containsCidr, isAddress, isCidr } from "./cidr.ts";
+export type { ConfigurationEdits } from "./configuration-edits.ts";
+export {
+  type AssembledConfiguration,
+  assembleConfiguration,
+  locateFindings,
+} from "./documents/assemble.ts";
+export {
+  DOCUMENT_TYPES,
+  type Document,
+  type DocumentKind,
+  folderOf,
+  isDocumentKind,
+  isDocumentPath,
+  nameOf,
+  POLICY_MODULE,
+  pathOf,
+  readPath,
+} from "./documents/document.ts";
+export {
+  type LayerName,
+  PolicyTree,
+  readTree,
+  type TreeFile,
+  type TreeReading,
+} from "./documents/policy-tree.ts";
+export {
+  type DocumentReading,
+  type DocumentsReading,
+  type LocatedDocument,
+  readDocument,
+  readDocuments,
+} from "./documents/read-document.ts";
+export { DEPTH_MESSAGE, documentCostFinding, isNestedTooDeeply } from "./documents/yaml-cost.ts";
+export { type Finding, type FindingRule, forWritten, refuses, sortFindings } from "./finding.ts";
+export { groupBy } from "./group-by.ts";
+export { closedBy } from "./inventory/closed.ts";
+export {
+  type EffectiveWorkload,
+  effectiveMode,
+  effectiveWorkload,
+  effectiveWorkloads,
+  type InventoryIndex,
+  indexInventory,
+  type Origin,
+  overlaidLabels,
+  type WorkloadRole,
+  workloadRoles,
+} from "./inventory/effective.ts";
+export { servingTags } from "./inventory/serving.ts";
+export { type ModeChange, modeChange } from "./inventory/weakened.ts";
+export { LIMITS, type LimitName } from "./limits.ts";
+export type * from "./model.ts";
+export {
+  ALL_PORTS,
+  formatTargets,
+  hasPorts,
+  type PortProblem,
+  type PortRange,
+  type PortSpan,
+  parsePorts,
+  parseProtocol,
+  parseTarget,
+  protocolText,
+} from "./ports.ts";
+export { authoredRuleId } from "./rule-id.ts";
+export { presenceName, workloadSpec } from "./workload-spec.ts";

@@ -1,0 +1,1 @@
+export { configurations, workloadLists } from "./estate-arbitrary.ts";

@@ -1,0 +1,23 @@
+import type { SourceChange } from "@ringwall/engine";
+import { configurations, workloadLists } from "@ringwall/policy/testing";
+import fc from "fast-check";
+import { describe, it } from "vitest";
+import { EngineRun } from "./engine-run.ts";
+import { expectedOf } from "./expected.ts";
+
+describe("Engine", () => {
+  it("matches the reference definitions for any fleet, with arbitrary names and selectors", () => {
+    fc.assert(
+      fc.property(configurations, workloadLists, (configuration, list) => {
+        const run = new EngineRun();
+        run.apply([
+          { kind: "configuration", configuration },
+          ...list.map((workload): SourceChange => ({ kind: "workload", workload })),
+        ]);
+        const workloads = new Map(list.map((workload) => [workload.id, workload]));
+        run.check(expectedOf({ configuration, workloads }), run.flush());
+      }),
+      { numRuns: 300 },
+    );
+  });
+});

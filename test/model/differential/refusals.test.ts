@@ -1,0 +1,117 @@
+import assert from "node:assert/strict";
+import type { SourceChange } from "@ringwall/engine";
+import type { Configuration } from "@ringwall/policy";
+import { makeWorkload } from "@ringwall/testkit";
+import { describe, expect, it } from "vitest";
+import { EngineRun } from "./engine-run.ts";
+import { expectedOf } from "./expected.ts";
+import { after, EMPTY_STATE, type SourceState } from "./source-state.ts";
+
+/** An engine and its inputs, compared with the reference definitions on every flush. */
+class Checked {
+  readonly #run = new EngineRun();
+  #state: SourceState = EMPTY_STATE;
+
+  /** Applies changes and returns the guarded workload's digest, or the reason it was refused. */
+  flush(changes: readonly SourceChange[]): string | undefined {
+    this.#state = changes.reduce(after, this.#state);
+    this.#run.apply(changes);
+    const expected = expectedOf(this.#state);
+    this.#run.check(expected, this.#run.flush());
+    const head = expected.heads.get("guarded");
+    return head?.kind === "refused" ? head.reason : head?.digest;
+  }
+}
+
+/**
+ * Builds rulesets for the guarded workload with `rules` rules in total, each allowing all `groups`.
+ */
+function configuration(rules: number, groups: readonly string[][]): SourceChange {
+  const perRuleset = 1_000;
+  const addressGroups = groups.map((cidrs, index) => ({ name: `group-${index}`, cidrs }));
+  const rulesets = Array.from({ length: Math.ceil(rules / perRuleset) }, (_, ruleset) => ({
+    name: `ruleset-${ruleset}`,
+    scope: { guarded: ["yes"] },
+    rules: Array.from(
+      { length: Math.min(perRuleset, rules - ruleset * perRuleset) },
+      (_, rule) => ({
+        id: `${ruleset}-${rule}`,
+        peers: addressGroups.map(({ name }) => ({ addressGroup: name })),
+        entries: [{ protocol: "tcp", ports: ["80"] }],
+      }),
+    ),
+  }));
+  const whole: Configuration = { rulesets, addressGroups, services: [], routes: [], inventory: [] };
+  return { kind: "configuration", configuration: whole };
+}
+
+const guarded: SourceChange = {
+  kind: "workload",
+  workload: { ...makeWorkload(0, { guarded: "yes" }), id: "guarded" },
+};
+
+function prefixes(count: number, text: (index: number) => string): string[] {
+  return Array.from({ length: count }, (_, index) => text(index));
+}
+
+const v4 = (index: number) => `10.${index >> 16}.${(index >> 8) & 255}.${index & 255}/32`;
+const v6 = (index: number) => `2001:db8:aaaa:bbbb:cccc:dddd:${index >> 16}:${index & 0xffff}/128`;
+
+describe("the engine's policy limits", { timeout: 180_000 }, () => {
+  it("refuse a rule with one peer too many, and accept it again below the limit", () => {
+    const checked = new Checked();
+    const first = prefixes(65_000, v4);
+    const more = (count: number) => prefixes(count, (index) => v4(100_000 + index));
+    expect(checked.flush([guarded, configuration(1, [first, more(536)])])).toMatch(
+      /^[0-9a-f]{64}$/,
+    );
+    expect(checked.flush([configuration(1, [first, more(537)])])).toBe(
+      "peersPerRule: 65537, allowed are 65536",
+    );
+    expect(checked.flush([configuration(1, [first, more(535)])])).toMatch(/^[0-9a-f]{64}$/);
+  });
+
+  it("report the same reason for two oversized rules, whichever was added first", () => {
+    const count = 65_537;
+    const addressGroups = ["a", "b"].map((name, more) => ({
+      name,
+      cidrs: prefixes(count + more, v4),
+    }));
+    const having = (...names: string[]): SourceChange => {
+      const rulesets = names.map((name) => ({
+        name,
+        scope: { guarded: ["yes"] },
+        rules: [{ id: name, peers: [{ addressGroup: name }], entries: [{ protocol: "tcp" }] }],
+      }));
+      const whole = { rulesets, addressGroups, services: [], routes: [], inventory: [] };
+      return { kind: "configuration", configuration: whole };
+    };
+    const [early, late] = ["a", "b"].map((first) => {
+      const checked = new Checked();
+      checked.flush([guarded, having(first)]);
+      return checked.flush([having("a", "b")]);
+    });
+    expect(early).toBe("peersPerRule: 65537, allowed are 65536");
+    expect(late).toBe(early);
+  });
+
+  it("refuse a policy with too many peers", () => {
+    const groups = [prefixes(50_000, v4)];
+    expect(new Checked().flush([guarded, configuration(41, groups)])).toBe(
+      "peersPerPolicy: 2050000, allowed are 2000000",
+    );
+  });
+
+  it("refuse a policy with too many bytes", () => {
+    const reason = new Checked().flush([guarded, configuration(20, [prefixes(45_000, v6)])]);
+    assert(reason !== undefined);
+    expect(reason).toMatch(/^policyBytes: \d+, allowed are 33554432$/);
+  });
+
+  it("refuse a policy with too many rules", () => {
+    const checked = new Checked();
+    expect(checked.flush([guarded, configuration(8_193, [["10.0.0.0/8"]])])).toBe(
+      "rulesPerPolicy: 8193, allowed are 8192",
+    );
+  });
+});

@@ -1,0 +1,311 @@
+import { fromBinary } from "@bufbuild/protobuf";
+import type { Effect, Message, StoredRecord } from "@ringwall/actor";
+import { PARTITIONS, partitionOf, type StreamName } from "@ringwall/streams";
+import type { SimBus } from "@ringwall/testkit";
+import { type Inputs, RenderBatchSchema } from "@ringwall/wire";
+import type { Host, HostWatcher } from "../host/host.ts";
+import { ConfigOracle } from "./config-oracle.ts";
+import { hex, short } from "./hex.ts";
+import { HostChecks } from "./host-checks.ts";
+import { inputsText, isBelow } from "./inputs.ts";
+import { OpeningChecks } from "./opening-checks.ts";
+import { PromiseChecks } from "./promise-checks.ts";
+import { RefusalChecks } from "./refusal-checks.ts";
+import { RegistryOracle } from "./registry-oracle.ts";
+import { RenderOracle } from "./render-oracle.ts";
+import { UnchangedChecks } from "./unchanged-checks.ts";
+import { type PartitionFold, VersionOracle } from "./version-oracle.ts";
+import { Violation } from "./violation.ts";
+
+/** Most subscriptions that may be open on the simulated bus. More indicates a subscription leak. */
+const SUBSCRIPTIONS = 1200;
+
+/**
+ * Checks the invariants against every stored record, agent message and installed ruleset. Throws a
+ * Violation at the first one that breaks.
+ */
+export class Checker implements HostWatcher {
+  readonly config = new ConfigOracle();
+  readonly registry: RegistryOracle;
+  readonly versions = new VersionOracle();
+  readonly renders = new RenderOracle();
+  readonly hosts: HostChecks;
+  readonly openings: OpeningChecks;
+  readonly refusals = new RefusalChecks();
+  readonly #unchanged = new UnchangedChecks();
+  readonly #bus: SimBus;
+  readonly #agentHead: string;
+  readonly #hosts = new Map<string, Host>();
+  /** Hosts that have written a policy to disk since the last `settleHosts()`. */
+  readonly #wrote = new Set<Host>();
+  /** Inputs of the last batch of each partition. */
+  readonly #batchInputs = new Map<string, Inputs>();
+  /** Number of times RENDERED was recreated or rolled back. */
+  #renderedLives = 0;
+  #rendersChecked = 0;
+
+  constructor(bus: SimBus) {
+    this.#bus = bus;
+    this.#agentHead = `${bus.names.prefix}.agent.`;
+    this.registry = new RegistryOracle(bus.names);
+    this.hosts = new HostChecks({
+      names: bus.names,
+      content: () => bus.stream("CONTENT"),
+      versions: this.versions,
+    });
+    this.openings = new OpeningChecks({ config: this.config, registry: this.registry });
+    bus.onStored((stream, record) => this.#stored(stream, record));
+  }
+
+  /** Starts checking a host. */
+  watch(host: Host): void {
+    this.#hosts.set(host.workload, host);
+  }
+
+  /** Number of version batches compared with a full render. */
+  get rendersChecked(): number {
+    return this.#rendersChecked;
+  }
+
+  /** Creates a checker for the responses that one operator receives. */
+  promises(): PromiseChecks {
+    const nowMs = () => this.#bus.nowMs;
+    return new PromiseChecks({ config: this.config, registry: this.registry, nowMs });
+  }
+
+  loaded(host: Host, wasBare: boolean): void {
+    this.hosts.loaded(host);
+    this.openings.loaded(host, wasBare);
+  }
+
+  stored(host: Host): void {
+    this.#wrote.add(host);
+  }
+
+  /**
+   * Checks newly stored policies. Runs after pending promises have settled, outside the agent's
+   * call stack, so that the agent's code cannot catch a Violation.
+   */
+  settleHosts(): void {
+    for (const host of this.#wrote) this.hosts.stored(host);
+    this.#wrote.clear();
+  }
+
+  /** Runs a host's time-based checks. Call it after virtual time has advanced. */
+  look(host: Host, isAgentThere: boolean): void {
+    this.openings.look(host, isAgentThere, this.#bus.nowMs);
+  }
+
+  /** Discards a host's history because the host was restored from an older disk image. */
+  forget(host: Host): void {
+    this.hosts.forget(host);
+    this.openings.forget(host);
+  }
+
+  /** Resets the oracles of streams that were wiped or rolled back. */
+  regressed(streams: readonly StreamName[]): void {
+    for (const name of streams) {
+      const stream = this.#bus.stream(name);
+      switch (name) {
+        case "CONFIG":
+          this.config.regressed(stream.records);
+          break;
+        case "REGISTRY":
+          this.registry.regressed(stream.records, stream.lastSequence, this.#bus.nowMs);
+          break;
+        case "VERSIONS":
+          this.versions.regressed(stream.records);
+          break;
+        case "RENDERED":
+          this.versions.renderedRegressed();
+          this.#batchInputs.clear();
+          this.#unchanged.regressed();
+          this.#renderedLives += 1;
+          break;
+        default:
+          break;
+      }
+    }
+  }
+
+  /** Observes a message delivered to a gateway. */
+  gatewayTakes(gateway: string, message: Message): void {
+    if (message.kind === "delivery" && message.subject.startsWith(this.#agentHead)) {
+      const [, , , workload = ""] = message.subject.split(".");
+      const host = this.#hosts.get(workload);
+      if (host !== undefined) {
+        this.refusals.heard(gateway, host, message.payload, message.listener === "orphans");
+      }
+    }
+  }
+
+  /** Observes the effects that a gateway emits. */
+  gatewayWants(gateway: string, effects: readonly Effect[]): void {
+    for (const effect of effects) {
+      if (effect.kind === "publish" && effect.subject.startsWith(this.#agentHead)) {
+        const down = this.refusals.pushed(gateway, effect.payload);
+        const [, , , workload = ""] = effect.subject.split(".");
+        if (down.workloadId !== workload) {
+          throw new Violation("I9", `${gateway} sends ${down.workloadId}'s policy to ${workload}`);
+        }
+        this.openings.pushed(workload, hex(down.digest), down.inputs);
+      }
+    }
+  }
+
+  /** Observes the effects that a registrar emits. */
+  registrarWants(effects: readonly Effect[]): void {
+    for (const effect of effects) {
+      if (effect.kind === "append" && effect.stream === "REGISTRY") this.registry.wanted(effect);
+    }
+  }
+
+  /** Observes the effects that an agent emits. */
+  agentWants(host: Host, effects: readonly Effect[]): void {
+    for (const effect of effects) {
+      if (effect.kind === "publish") this.hosts.said(host, effect.payload);
+    }
+    this.refusals.settle(host);
+  }
+
+  /** Checks for a subscription leak. Called after every step of every actor. */
+  stepped(): void {
+    if (this.#bus.core.size > SUBSCRIPTIONS) {
+      throw new Violation("I8", `${this.#bus.core.size} subscriptions are open`);
+    }
+  }
+
+  #stored(stream: StreamName, record: StoredRecord): void {
+    switch (stream) {
+      case "BLOBS":
+        this.config.takeBlob(record);
+        break;
+      case "CONFIG":
+        this.config.take(record);
+        break;
+      case "REGISTRY":
+        this.registry.take(record);
+        break;
+      case "RENDERED":
+        if (record.subject === this.#bus.names.renderedUnchanged) {
+          this.#unchanged.take(record);
+          for (let partition = 0; partition < PARTITIONS; partition += 1) {
+            this.#checkUnchanged(partition, record);
+          }
+        } else {
+          this.#checkBatchOrder(record);
+        }
+        break;
+      case "VERSIONS": {
+        const fold = this.versions.take(record);
+        if (fold !== undefined) {
+          const partition = Number(record.subject.slice(record.subject.lastIndexOf(".") + 1));
+          this.#checkRender(fold, partition, fold.inputs, record);
+          this.#checkUnchanged(partition, record);
+        }
+        break;
+      }
+      default:
+        break;
+    }
+  }
+
+  /**
+   * Checks that a partition's batches never go back to older inputs, as they would if a lagging or
+   * deposed renderer wrote after a newer one.
+   */
+  #checkBatchOrder(record: StoredRecord): void {
+    const { inputs } = fromBinary(RenderBatchSchema, record.payload);
+    const last = this.#batchInputs.get(record.subject);
+    if (inputs === undefined) return;
+    if (last !== undefined && isBelow(inputs, last)) {
+      if (this.#renderedLives > 0) {
+        // A write meant for an earlier incarnation of the stream can pass the fence by coincidence.
+        // Keepers ignore such a batch.
+        return;
+      }
+      const words = `RENDERED ${record.sequence} is of inputs ${inputsText(inputs)}`;
+      throw new Violation("I10", `${words}, after ${inputsText(last)}`);
+    }
+    this.#batchInputs.set(record.subject, inputs);
+  }
+
+  /**
+   * Returns a partition's newest inputs, from its version log or from a later "unchanged" record.
+   */
+  reached(partition: number): Inputs | undefined {
+    const fold = this.versions.partition(this.#bus.names.version(partition));
+    const said = this.#unchanged.inputs(partition, fold);
+    return said !== undefined && (fold.inputs === undefined || isBelow(fold.inputs, said))
+      ? said
+      : fold.inputs;
+  }
+
+  /** Checks that a partition reported as unchanged matches a full render of the newer inputs. */
+  #checkUnchanged(partition: number, record: StoredRecord): void {
+    const fold = this.versions.partition(this.#bus.names.version(partition));
+    const said = this.#unchanged.inputs(partition, fold);
+    if (said !== undefined) this.#checkRender(fold, partition, said, record);
+  }
+
+  /** Checks that a partition's heads match a full render of `inputs`. */
+  #checkRender(
+    fold: PartitionFold,
+    partition: number,
+    inputs: Inputs | undefined,
+    record: StoredRecord,
+  ): void {
+    if (inputs === undefined) return;
+    const tree = this.config.tree(hex(inputs.commitId));
+    if (tree === undefined) {
+      throw new Violation("I6", `${record.subject} ${record.sequence} names a commit nobody made`);
+    }
+    this.#rendersChecked += 1;
+    const states = this.registry.statesAt(Number(inputs.registryRevision));
+    let difference = "";
+    for (const state of states.toReversed()) {
+      difference = this.differenceFrom(fold, partition, this.renders.bodies(tree, state));
+      if (difference === "") return;
+    }
+    const words = `${record.subject} ${record.sequence} (commit ${short(tree.id)}, registry`;
+    throw new Violation("I6", `${words} ${inputs.registryRevision}): ${difference}`);
+  }
+
+  /**
+   * Describes the first difference between a partition's heads and a full render, or returns "".
+   */
+  differenceFrom(
+    fold: PartitionFold,
+    partition: number,
+    bodies: ReadonlyMap<string, string | undefined>,
+  ): string {
+    for (const [workload, { digest }] of fold.heads) {
+      const wanted = bodies.get(workload);
+      if (digest !== "" && wanted !== digest) {
+        return `${workload} has ${short(digest)}, a full render gives ${short(wanted ?? "")}`;
+      }
+    }
+    for (const [workload, digest] of bodies) {
+      const head = fold.heads.get(workload)?.digest ?? "";
+      if (head === "" && digest !== undefined && this.partitionOf(workload) === partition) {
+        return `${workload} has no body, a full render gives ${short(digest)}`;
+      }
+    }
+    return "";
+  }
+
+  /** Returns a workload's partition (memoized). */
+  readonly partitionOf: (workload: string) => number = memo(partitionOf);
+}
+
+function memo(of: (workload: string) => number): (workload: string) => number {
+  const known = new Map<string, number>();
+  return (workload) => {
+    let partition = known.get(workload);
+    if (partition === undefined) {
+      partition = of(workload);
+      known.set(workload, partition);
+    }
+    return partition;
+  };
+}

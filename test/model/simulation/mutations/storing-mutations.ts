@@ -1,0 +1,218 @@
+import type { SourcePatch } from "../patch-sources.ts";
+import type { Mutation } from "./mutation.ts";
+
+const KEEPER = "version-keeper/src";
+const RENDERER = "renderer/src";
+const REGISTRAR = "registrar/src";
+
+/**
+ * Makes the renderer and the keeper accept batches whose inputs are older than the last batch's.
+ */
+const ANY_INPUTS: readonly SourcePatch[] = [
+  {
+    file: `${RENDERER}/partition/partition-writer.ts`,
+    find: "position.inputs !== undefined && isBelow(inputs, position.inputs)",
+    replace: "position.inputs !== undefined && isBelow === undefined",
+  },
+  {
+    file: `${KEEPER}/versions/partition-owner.ts`,
+    find: "last !== undefined && isBelow(batch.inputs, last)",
+    replace: "last !== undefined && isBelow === undefined",
+  },
+];
+
+/**
+ * Bugs injected into the registrar, renderer and version-keeper, before a policy gets its version.
+ */
+export const STORING: readonly Mutation[] = [
+  {
+    name: "skip-the-fence",
+    words: "the keeper writes VERSIONS and CONFIG without a fence",
+    patches: [
+      {
+        file: "packages/streams/src/append.ts",
+        find: "  return { expect, write };\n",
+        replace: "  return expect.filter === undefined ? { write } : { expect, write };\n",
+      },
+    ],
+  },
+  {
+    name: "skip-the-renderers-fence",
+    words: "the renderer writes RENDERED without a fence",
+    patches: [
+      {
+        file: `${RENDERER}/partition/partition-writer.ts`,
+        find: "      fence: { sequence, write: context.nextWrite() },\n",
+        replace: "",
+      },
+    ],
+  },
+  {
+    name: "leave-out-what-waits",
+    words: "the renderer says that a partition is unchanged while a change waits to be written",
+    patches: [
+      {
+        file: `${RENDERER}/partition/partition-writer.ts`,
+        find: "    return this.#isDue ? undefined : this.#rest?.inputs;\n",
+        replace: "    return this.#rest?.inputs;\n",
+      },
+    ],
+  },
+  {
+    name: "answer-before-storing",
+    words: "the registrar answers a write before it is stored",
+    patches: [
+      {
+        file: `${REGISTRAR}/writes/partition-writer.ts`,
+        find: "      const sequence = yield* this.#append({ ...last, ...before }, fence);\n",
+        replace:
+          "      for (const { jobs, results } of written) answerJobs(jobs, results, fence + 1);\n      const sequence = yield* this.#append({ ...last, ...before }, fence);\n",
+      },
+    ],
+  },
+  {
+    name: "ignore-inputs-order",
+    words: "renderer and keeper take batches of older inputs",
+    patches: [...ANY_INPUTS],
+  },
+  {
+    name: "drop-tombstones",
+    words: "the keeper does not record removals",
+    patches: [
+      {
+        file: `${KEEPER}/versions/advance.ts`,
+        find: "      tombstones.push({ workload, version: head.version });\n",
+        replace: "",
+      },
+    ],
+  },
+  {
+    name: "full-batch-as-delta",
+    words: "the keeper keeps what a full batch does not name",
+    patches: [
+      {
+        file: `${KEEPER}/versions/advance.ts`,
+        find: "batch.full ? yield* unnamed(log, named) : named.removed",
+        replace: "batch.full && unnamed === undefined ? [] : named.removed",
+      },
+    ],
+  },
+  {
+    name: "go-on-in-a-lost-log",
+    words: "the keeper begins no epoch when its log was lost",
+    patches: [
+      {
+        file: `${KEEPER}/versions/open-partition.ts`,
+        find: "if (log.suspicion !== undefined) return log.suspicion;",
+        replace: "if (log.suspicion !== undefined) return undefined;",
+      },
+      {
+        file: `${KEEPER}/versions/partition-owner.ts`,
+        find: "!this.#queue.isLost && this.#log.suspicion === undefined",
+        replace: "!this.#queue.isLost",
+      },
+    ],
+  },
+  {
+    name: "commit-without-admission",
+    words: "the keeper stores trees that admission refuses",
+    patches: [
+      {
+        file: "packages/config-tree/src/admission.ts",
+        find: "    return refuses(findings)\n",
+        replace: "    return refuses([])\n",
+      },
+    ],
+  },
+  {
+    name: "a-lost-mode-is-visibility",
+    words: "an enforced workload without a mode is taken for a visible one",
+    patches: [
+      {
+        file: "packages/engine/src/workloads/roles.ts",
+        find: 'const mode = enforced ? "enforced" : (overlay.mode ?? "visibility");',
+        replace:
+          'const mode = enforced === undefined ? "enforced" : (overlay.mode ?? "visibility");',
+      },
+      {
+        file: "packages/policy/src/inventory/effective.ts",
+        find: 'if (workload.enforced && mode !== "enforced") {',
+        replace: 'if (workload.enforced && mode === "simulation") {',
+      },
+    ],
+  },
+  {
+    name: "no-mark-before-enforcing",
+    words: "the renderer emits enforced bodies before the registry shows the mark",
+    patches: [
+      {
+        file: `${RENDERER}/partition/partition-writer.ts`,
+        find: "} else if (wanted.length > 0) {",
+        replace: "} else if (wanted.length < 0) {",
+      },
+    ],
+  },
+  {
+    name: "forget-who-was-enforced",
+    words: "the registrar forgets that a removed workload was enforced",
+    patches: [
+      {
+        file: `${REGISTRAR}/writes/judge-jobs.ts`,
+        find: "    ownerKey.remember(removed);\n",
+        replace: "    ownerKey.forget(removed.id);\n",
+      },
+    ],
+  },
+  {
+    name: "empty-configuration-is-no-rules",
+    words: "keeper and renderer go on when CONFIG lacks what later records name",
+    patches: [
+      {
+        file: `${KEEPER}/held/judge.ts`,
+        find: "    const reason = commitProblem(config, named) ?? registryProblem(facts, named);",
+        replace:
+          "    const reason = commitProblem === undefined ? registryProblem(facts, named) : undefined;",
+      },
+      ...ANY_INPUTS,
+    ],
+  },
+  {
+    name: "skip-the-registrars-fence",
+    words: "the registrar writes REGISTRY without a fence",
+    patches: [
+      {
+        file: `${REGISTRAR}/writes/partition-writer.ts`,
+        find: "      sequence: behind,\n      filter: context.names.registryPartition(this.#partition),\n",
+        replace:
+          "      sequence: 0,\n      filter: context.names.registryWorkload(this.#partition, context.nextWrite()),\n",
+      },
+    ],
+  },
+  {
+    name: "lose-a-blobs-problem",
+    words: "whoever reads a tree forgets that one blob could not be read when another can",
+    patches: [
+      {
+        file: "packages/actor/src/tasks/parallel.ts",
+        find: "          errors.push(outcome.error);\n",
+        replace: "          results[index] = undefined;\n",
+      },
+      {
+        file: "packages/config-tree/src/admission.ts",
+        find: "      if (reading?.ok !== true) {\n",
+        replace: "      if (reading?.ok !== true) {\n        continue;\n",
+      },
+    ],
+  },
+  {
+    name: "end-a-step-with-a-late-answer",
+    words: "an answer that nobody waits for ends the rest of a service's step",
+    patches: [
+      {
+        file: "packages/actor/src/chain.ts",
+        find: 'return kind === "publish" || kind === "reply";',
+        replace: 'return kind === "publish";',
+      },
+    ],
+  },
+];

@@ -1,0 +1,316 @@
+import type { StreamName } from "@ringwall/streams";
+import { derivedSeed, type Faults, seededRandom } from "@ringwall/testkit";
+import { badFile, someDeclaration, someFile, someInventory, WORKLOADS } from "./estate.ts";
+import type { Action, Move, Setting } from "./move.ts";
+
+const SERVICES = ["registrar", "renderer", "keeper", "gateway"] as const;
+
+/** Groups of streams that a fault wipes or rolls back together. */
+const LOSSES: readonly (readonly StreamName[])[] = [
+  ["VERSIONS"],
+  ["RENDERED"],
+  ["CONTENT"],
+  ["CHECKPOINTS"],
+  ["VERSIONS", "CHECKPOINTS"],
+  ["RENDERED", "CONTENT"],
+  ["REGISTRY"],
+  ["CONFIG"],
+  ["CONFIG", "BLOBS"],
+  ["OWNERS", "STATUS"],
+  [
+    "CONFIG",
+    "BLOBS",
+    "REGISTRY",
+    "RENDERED",
+    "CONTENT",
+    "VERSIONS",
+    "CHECKPOINTS",
+    "OWNERS",
+    "STATUS",
+  ],
+];
+
+/** Groups of streams that run out of space: all on a full disk, or one that hits its own limit. */
+const FULL_STREAMS: readonly (readonly StreamName[])[] = [
+  ["CONFIG", "BLOBS", "REGISTRY", "RENDERED", "CONTENT", "VERSIONS", "CHECKPOINTS"],
+  ["CONFIG"],
+  ["REGISTRY"],
+  ["RENDERED"],
+  ["CONTENT"],
+  ["VERSIONS"],
+  ["CHECKPOINTS"],
+  ["STATUS"],
+];
+
+/** Partial trees, as applied by an operator who has only some of the files. */
+const HALF_TREES: readonly (readonly string[])[] = [
+  ["service", "address-group", "ruleset"],
+  ["service", "address-group", "inventory"],
+  ["service", "address-group"],
+];
+
+/** Subjects that may be denied to a service. */
+const DENIALS: readonly string[] = [
+  "rw.version.*",
+  "rw.rendered.*",
+  "rw.content.>",
+  "rw.checkpoint.>",
+  "$KV.rw-REGISTRY.>",
+  "$KV.rw-OWNERS.>",
+  "$KV.rw-STATUS.>",
+  "rw.agent.*.*.down",
+  "rw.gateway.session",
+  "rw.internal.>",
+  "rw.api.workload.>",
+];
+
+/**
+ * Action kinds and their weights. Each seed uses all operations and a random subset of `FAULTS`.
+ */
+const OPERATIONS: readonly [Action["kind"], number][] = [
+  ["commit", 22],
+  ["commit-bad", 1],
+  ["declare", 12],
+  ["deregister", 3],
+  ["inventory", 8],
+];
+const FAULTS: readonly [Action["kind"], number][] = [
+  ["crash", 8],
+  ["noise", 5],
+  ["freeze", 3],
+  ["cut", 4],
+  ["agent-away", 2],
+  ["replace", 2],
+  ["server", 1],
+  ["backup", 1],
+  ["restore", 1],
+  ["wipe", 1],
+  ["undo-loss", 1],
+  ["accept", 1],
+  ["skew", 1],
+  ["deny", 2],
+  ["slow", 3],
+  ["refuse", 4],
+  ["disk", 2],
+  ["reboot", 2],
+  ["old-image", 1],
+  ["tamper", 3],
+];
+
+/**
+ * Further action kinds. They use a separate random generator and replace only some moves, so that
+ * regression seeds keep most of their schedule.
+ */
+const LATER: readonly [Action["kind"], number][] = [
+  ["kernel", 6],
+  ["lonely-boot", 3],
+  ["disk", 3],
+  ["full", 3],
+  ["rollback", 4],
+  ["start-over", 1],
+  ["declare", 6],
+];
+const LATER_SHARE = 0.12;
+
+/**
+ * Faults that only a NATS cluster has. They use a separate random generator, so they do not affect
+ * single-server schedules.
+ */
+const CLUSTER: readonly [Action["kind"], number][] = [
+  ["lag", 1],
+  ["leaderless", 1],
+];
+const CLUSTER_SHARE = 0.04;
+
+/** A seeded random generator. */
+export interface Dice {
+  readonly random: () => number;
+  pick<Item>(items: readonly Item[]): Item;
+  /** Returns a random integer from 0 to `limit - 1`. */
+  below(limit: number): number;
+}
+
+/** Creates an independent random generator for a seed and a name. */
+export function dice(seed: number, name: string): Dice {
+  const random = seededRandom(derivedSeed(seed, name));
+  const below = (limit: number) => Math.floor(random() * limit);
+  return {
+    random,
+    below,
+    pick: (items) => picked(items, below(items.length)),
+  };
+}
+
+function picked<Item>(items: readonly Item[], at: number): Item {
+  if (items.length === 0) throw new RangeError("nothing to pick from");
+  // The index is in range. The cast is needed because an item may itself be undefined.
+  return items[at] as Item;
+}
+
+/**
+ * Generates a seed's settings and schedule deterministically. Fewer steps yield a prefix of the
+ * same schedule.
+ */
+export function generate(seed: number, steps: number, singleServer: boolean): Setting {
+  const setting = dice(seed, "setting");
+  const instances = setting.pick([1, 2, 2, 2, 3]);
+  const hurried = setting.pick([true, false]);
+  const weights = [
+    ...OPERATIONS,
+    ...FAULTS.filter(() => setting.random() < 0.6),
+    ["nothing", 6] as const,
+  ];
+  const chance = dice(seed, "moves");
+  const later = dice(seed, "later");
+  const laterWeights = LATER.filter(() => later.random() < 0.7);
+  const cluster = dice(seed, "cluster");
+  const moves: Move[] = [];
+  for (let step = 0; step < steps; step += 1) {
+    const action = someAction(weights, instances, chance);
+    const isLater = later.random() < LATER_SHARE && laterWeights.length > 0;
+    const anywhere = isLater ? someAction(laterWeights, instances, later) : action;
+    const isCluster = !singleServer && cluster.random() < CLUSTER_SHARE;
+    moves.push({
+      action: isCluster ? someAction(CLUSTER, instances, cluster) : anywhere,
+      thenMs: someGap(chance),
+    });
+  }
+  return { instances, hurried, moves };
+}
+
+function someGap(chance: Dice): number {
+  switch (chance.pick(["none", "short", "short", "short", "middle", "long"])) {
+    case "none":
+      return 0;
+    case "short":
+      return chance.random() * 20;
+    case "middle":
+      return chance.random() * 300;
+    default:
+      return chance.random() < 0.2 ? chance.random() * 8000 : chance.random() * 1000;
+  }
+}
+
+function someAction(
+  weights: readonly (readonly [Action["kind"], number])[],
+  instances: number,
+  chance: Dice,
+): Action {
+  const total = weights.reduce((sum, [, weight]) => sum + weight, 0);
+  let at = chance.random() * total;
+  for (const [kind, weight] of weights) {
+    at -= weight;
+    if (at < 0) return action(kind, instances, chance);
+  }
+  return { kind: "nothing" };
+}
+
+function action(kind: Action["kind"], instances: number, chance: Dice): Action {
+  const { pick, below, random } = chance;
+  const workload = pick(WORKLOADS);
+  const service = () => `${pick(SERVICES)}-${1 + below(instances)}`;
+  const anyone = () => (random() < 0.3 ? `agent-${workload}` : service());
+  const upTo = (ms: number) => Math.ceil(random() * ms);
+  switch (kind) {
+    case "commit": {
+      const files = Array.from({ length: pick([1, 1, 1, 2, 3]) }, () => someFile(pick));
+      const unlike = new Map(files.map((file) => [`${file.layer} ${file.path}`, file]));
+      return { kind, operator: below(2), files: [...unlike.values()] };
+    }
+    case "commit-bad":
+      return { kind, operator: below(2), file: badFile(pick) };
+    case "declare":
+      return { kind, declaration: someDeclaration(workload, pick) };
+    case "rollback":
+      return { kind, operator: below(2), changes: 1 + below(5) };
+    case "start-over":
+      return { kind, parts: pick(HALF_TREES) };
+    case "deregister":
+      return { kind, workload };
+    case "inventory":
+      return { kind, workload, inventory: someInventory(workload, pick) };
+    case "agent-away":
+      return { kind, workload, forMs: upTo(pick([500, 5000, 40_000])) };
+    case "replace":
+      return { kind, actor: service(), downMs: upTo(4000) };
+    case "crash":
+      return {
+        kind,
+        actor: anyone(),
+        afterMessages: below(pick([3, 30, 300])),
+        downMs: upTo(pick([50, 2000, 9000])),
+      };
+    case "freeze":
+      return { kind, actor: anyone(), forMs: upTo(pick([200, 5000, 12_000])) };
+    case "cut":
+      return { kind, actor: anyone(), forMs: upTo(pick([100, 3000, 9000])) };
+    case "noise":
+      return { kind, faults: someNoise(chance), forMs: upTo(pick([100, 2000, 6000])) };
+    case "server":
+      return { kind, downMs: upTo(pick([50, 3000])) };
+    case "restore":
+    case "wipe":
+      return { kind, streams: pick(LOSSES), downMs: upTo(pick([50, 2000])) };
+    case "skew":
+      return {
+        kind,
+        actor: anyone(),
+        byMs: Math.round((random() - 0.5) * pick([2000, 7_200_000])),
+      };
+    case "deny":
+      return { kind, actor: service(), filter: pick(DENIALS), forMs: upTo(4000) };
+    case "slow":
+      return { kind, workload, callMs: pick([0, 1, 50, 700, 4000]) };
+    case "disk":
+      return {
+        kind,
+        workload,
+        trouble: pick(["full", "read-only"]),
+        forMs: upTo(pick([5000, 5000, 60_000])),
+      };
+    case "kernel":
+      return {
+        kind,
+        workload,
+        trouble: pick(["no memory", "no nft"]),
+        forMs: upTo(pick([200, 4000, 12_000])),
+      };
+    case "lonely-boot": {
+      const trouble = pick(["no memory", "no nft"] as const);
+      return { kind, workload, trouble, troubleMs: upTo(4000), aloneMs: upTo(60_000) };
+    }
+    case "full":
+      return { kind, streams: pick(FULL_STREAMS), forMs: upTo(pick([2000, 10_000])) };
+    case "leaderless":
+      return { kind, streams: pick(LOSSES), forMs: upTo(pick([500, 4000, 12_000])) };
+    case "lag":
+      return { kind, lag: random() / 2, lagMs: pick([50, 1000, 5000]), forMs: upTo(6000) };
+    case "reboot":
+      return { kind, workload, downMs: upTo(3000) };
+    case "refuse":
+    case "old-image":
+      return { kind, workload };
+    case "tamper":
+      return { kind, workload, how: pick(["garble", "misdeliver"]), forMs: upTo(6000) };
+    case "backup":
+    case "undo-loss":
+    case "accept":
+    case "nothing":
+      return { kind };
+  }
+}
+
+function someNoise({ pick, random }: Dice): Partial<Faults> {
+  const some = (most: number) => (random() < 0.5 ? 0 : random() * most);
+  return {
+    lose: some(0.3),
+    duplicate: some(0.3),
+    reorder: some(0.5),
+    delay: some(0.5),
+    delayMs: pick([5, 100, 1500]),
+    noResponders: some(0.2),
+    loseAppend: some(0.1),
+    loseAck: some(0.2),
+    staleRead: some(0.3),
+  };
+}

@@ -1,0 +1,182 @@
+import type { Clock, Effect, Message, Moment, Reducer } from "@ringwall/actor";
+import {
+  AgentHost,
+  type AgentTransport,
+  createBackend,
+  FileStore,
+  nftChecker,
+} from "@ringwall/agent";
+import type { Names } from "@ringwall/streams";
+import { AGENT_KEY } from "@ringwall/testkit";
+import type { InventoryReport } from "@ringwall/wire";
+import type { Host, HostProcess } from "../host/host.ts";
+
+const CALL_MS = 0.2;
+const DOWN = "down";
+
+/** Dependencies of a simulated agent. */
+export interface AgentParts {
+  readonly names: Names;
+  readonly host: Host;
+  /** Returns the host's current inventory. */
+  readonly inventory: () => InventoryReport;
+  /** Returns a tampered copy of an incoming push, or undefined to leave it intact. */
+  readonly tampered: (payload: Uint8Array) => Uint8Array | undefined;
+  /** Schedules a wake-up of the actor with `tag` after `delayMs`. Returns a cancel function. */
+  readonly wake: (delayMs: number, tag: string) => () => void;
+  /** Signals that pending promises must run before virtual time advances. */
+  readonly goesOn: () => void;
+  /** Called when the agent exits on its own. */
+  readonly ended: () => void;
+}
+
+/**
+ * Runs the real agent code as an actor on a simulated disk, kernel and bus. Every wait ends in a
+ * separate actor step, so the agent can freeze or crash between any two.
+ */
+export class AgentActor implements Reducer, HostProcess {
+  readonly #parts: AgentParts;
+  readonly #agents: AgentHost;
+  readonly #calls = new Map<string, () => void>();
+  readonly #reconnected: (() => void)[] = [];
+  #take: ((payload: Uint8Array) => void) | undefined;
+  #moment: Moment | undefined;
+  #tags = 0;
+  #out: Effect[] = [];
+  #isStepping = false;
+
+  constructor(parts: AgentParts, life: number) {
+    this.#parts = parts;
+    this.#tags = life * 1e9;
+    parts.host.process = this;
+    const { names } = parts;
+    this.#agents = new AgentHost({
+      agentVersion: "sim",
+      subjects: (workload) => names.agent(AGENT_KEY, workload),
+      clock: this.#clock(),
+    });
+  }
+
+  step(message: Message, moment: Moment): readonly Effect[] {
+    this.#moment = moment;
+    this.#isStepping = true;
+    switch (message.kind) {
+      case "start":
+        this.#boot().catch(() => this.#parts.ended());
+        break;
+      case "stop":
+        void this.#agents.stop();
+        break;
+      case "reconnected":
+        for (const call of this.#reconnected) call();
+        break;
+      case "delivery":
+        this.#take?.(this.#parts.tampered(message.payload) ?? message.payload);
+        break;
+      case "again":
+        this.#call(message.tag);
+        break;
+      default:
+        break;
+    }
+    this.#isStepping = false;
+    // Drain promises now. If they ran later, they could act as the host's next process.
+    this.goesOn();
+    const { host } = this.#parts;
+    host.refused = this.#agents.get(host.workload)?.status.refused ?? host.refused;
+    const out = this.#out;
+    this.#out = [];
+    return out;
+  }
+
+  wait<T>(work: () => T): Promise<T> {
+    return new Promise((resolve) => {
+      this.#after(CALL_MS + this.#parts.host.callMs, () => {
+        this.goesOn();
+        resolve(work());
+      });
+    });
+  }
+
+  goesOn(): void {
+    this.#parts.goesOn();
+  }
+
+  /** Reports the host's current inventory to the agent. */
+  report(): void {
+    this.#agents.get(this.#parts.host.workload)?.report(this.#parts.inventory());
+  }
+
+  async #boot(): Promise<void> {
+    const { host, inventory } = this.#parts;
+    const { workload, directory } = host;
+    const nft = `${directory}/nft`;
+    const parts = { alwaysAccept: [], checker: nftChecker(nft), nft, cutEstablished: false };
+    await this.#agents.add({
+      workload,
+      store: new FileStore(workload, directory, host.spare),
+      backend: createBackend("nftables", { ...parts, stateDir: directory, logPerSecond: 0 }),
+      inventory: inventory(),
+    });
+    this.#agents.open([this.#transport()]);
+  }
+
+  #transport(): AgentTransport {
+    return {
+      publish: (subject, payload) => this.#want({ kind: "publish", subject, payload }),
+      flush: () => undefined,
+      subscribe: (subject, take) => {
+        this.#take = take;
+        this.#want({ kind: "listen", listener: DOWN, subject });
+        return () => {
+          this.#take = undefined;
+        };
+      },
+      onReconnect: (call) => {
+        this.#reconnected.push(call);
+      },
+    };
+  }
+
+  /** Returns a clock that advances only at actor steps. */
+  #clock(): Clock {
+    const moment = () => {
+      if (this.#moment === undefined) {
+        throw new RangeError("the agent asks for the time before it has begun");
+      }
+      return this.#moment;
+    };
+    return {
+      wallMs: () => moment().wallMs,
+      monotonicMs: () => moment().monotonicMs,
+      random: () => moment().random(),
+      after: (delayMs, call) => this.#after(delayMs, call),
+      soon: (call) => {
+        this.#after(0, call);
+      },
+    };
+  }
+
+  #after(delayMs: number, call: () => void): () => void {
+    this.#tags += 1;
+    const tag = `${this.#tags}`;
+    this.#calls.set(tag, call);
+    const cancel = this.#parts.wake(delayMs, tag);
+    return () => {
+      this.#calls.delete(tag);
+      cancel();
+    };
+  }
+
+  #call(tag: string): void {
+    const call = this.#calls.get(tag);
+    this.#calls.delete(tag);
+    call?.();
+  }
+
+  /** Queues an effect. Outside a step, schedules an immediate step to emit it. */
+  #want(effect: Effect): void {
+    if (!this.#isStepping && this.#out.length === 0) this.#parts.wake(0, "");
+    this.#out.push(effect);
+  }
+}

@@ -1,0 +1,143 @@
+import { LIMITS as REPO_LIMITS } from "@ringwall/declared";
+import { SELECTOR_LIMITS } from "@ringwall/labels";
+import { LIMITS } from "@ringwall/policy";
+import { INPUT_FILE_LIMIT_BYTES } from "../../../packages/cli/src/input/read-input.ts";
+import {
+  MESSAGES_PER_SECOND,
+  UNREGISTERED_LIMIT,
+} from "../../../services/agent-gateway/src/limits.ts";
+import { TOKEN_LIMITS } from "../../../services/registrar/src/enrolment/token-check.ts";
+import { REPORT_LIMITS } from "../../../services/registrar/src/reports/limits.ts";
+import {
+  AUTHOR_BYTES,
+  MESSAGE_BYTES,
+  REVISION_BYTES,
+} from "../../../services/version-keeper/src/config/commit-answers.ts";
+
+type Row = readonly [what: string, limit: string];
+
+const count = (value: number): string => value.toLocaleString("en-US");
+
+function size(bytes: number): string {
+  if (bytes % 2 ** 20 === 0) return `${bytes / 2 ** 20} MiB`;
+  return bytes % 1024 === 0 ? `${bytes / 1024} KiB` : `${count(bytes)} bytes`;
+}
+
+function section(title: string, text: readonly string[], rows: readonly Row[]): string[] {
+  const table = rows.map(([what, limit]) => `| ${what} | ${limit} |`);
+  return [`## ${title}`, "", ...text, "", "| what | limit |", "|---|---|", ...table, ""];
+}
+
+const DOCUMENTS = section(
+  "Documents",
+  [
+    "The CLI checks size, nesting and tokens before it parses a document, and so does the control plane.",
+    "Limits marked * apply only to files that a commit adds or changes, so a stored tree that exceeds them still opens.",
+  ],
+  [
+    ["Input file or standard input", size(INPUT_FILE_LIMIT_BYTES)],
+    ["Size of a document", size(LIMITS.documentBytes)],
+    ["Nesting of maps and lists", count(LIMITS.documentDepth)],
+    [
+      "YAML tokens of a document (values, punctuation, comments, line breaks) *",
+      count(LIMITS.documentTokens),
+    ],
+    ["Rules in a ruleset", count(LIMITS.rulesPerRuleset)],
+    ["Keys of a selector *", count(SELECTOR_LIMITS.keys)],
+    ["Values of a selector, over all keys *", count(SELECTOR_LIMITS.values)],
+    ["Label key, label value or name", size(LIMITS.labelBytes)],
+    ["Connection tests in all documents", count(LIMITS.connectionTests)],
+  ],
+);
+
+const COMMITS = section(
+  "Commits and trees",
+  [
+    "The CLI checks the number and size of files before it uploads any. A refused commit changes nothing.",
+  ],
+  [
+    ["Files in a tree, and documents in one `apply`", count(LIMITS.treeFiles)],
+    ["Size of a file in a tree", size(LIMITS.treeFileBytes)],
+    ["Size of a tree", size(LIMITS.treeBytes)],
+    ["Added and changed files of a commit", size(LIMITS.commitBytes)],
+    ["Commit message, or reason for `--override`", size(MESSAGE_BYTES)],
+    ["Author", size(AUTHOR_BYTES)],
+    ["Git revision", size(REVISION_BYTES)],
+    ["Ids of the hosts that one commit takes out of enforced mode", size(LIMITS.weakensBytes)],
+  ],
+);
+
+const POLICIES = section(
+  "Policies",
+  [
+    "A commit or dry run is refused if it takes a workload's policy over one of these limits, or further over.",
+    "`--override` does not change that. Other commits are accepted with a warning, so you can repair a tree in steps.",
+    "",
+    "Fleet growth can also take a policy over a limit. The host then shows as DEGRADED with the name of the limit.",
+    "It keeps its last policy and mode, minus the rules, ports, peers and route endpoints that are no longer allowed,",
+    "so a revocation still reaches it. Nothing is added, not even a peer that returns, until the policy fits again.",
+  ],
+  [
+    ["`peersPerRule`: addresses and prefixes that one rule allows", count(LIMITS.peersPerRule)],
+    ["`peersPerPolicy`: peers over all rules of a workload", count(LIMITS.peersPerPolicy)],
+    ["`rulesPerPolicy`: rules of a workload, one for each protocol", count(LIMITS.rulesPerPolicy)],
+    ["`policyBytes`: size of a workload's policy", size(LIMITS.policyBytes)],
+  ],
+);
+
+const REPOS = section(
+  "Declared repos",
+  ["The limits of trees apply to a repo too."],
+  [
+    ["Nesting of folders", count(REPO_LIMITS.folderDepth)],
+    ["Nesting of a JSON file", count(REPO_LIMITS.jsonDepth)],
+    ["Size of a manifest or target", size(REPO_LIMITS.manifestBytes)],
+    ["Nesting of a manifest or target", count(REPO_LIMITS.manifestDepth)],
+    ["Size of the ledger", size(REPO_LIMITS.ledgerBytes)],
+  ],
+);
+
+const WORKLOADS = section(
+  "Workloads",
+  ["The registrar refuses a whole report that exceeds one of these limits."],
+  [
+    ["Labels", count(LIMITS.labelsPerWorkload)],
+    ["Addresses", count(REPORT_LIMITS.addresses)],
+    ["Services", count(REPORT_LIMITS.services)],
+    ["Outbound services", count(REPORT_LIMITS.outbounds)],
+    ["Endpoints (services times service addresses)", count(REPORT_LIMITS.rows)],
+    ["Attributes", count(REPORT_LIMITS.attributes)],
+    ["Attribute key or value", size(REPORT_LIMITS.attributeBytes)],
+    ["Annotations", size(LIMITS.annotationsBytes)],
+    ["Keys", count(REPORT_LIMITS.keys)],
+    ["Stored record", size(REPORT_LIMITS.recordBytes)],
+  ],
+);
+
+const REQUESTS = section(
+  "Queries, tokens and agents",
+  ["The limits on a selector's keys and values apply to queries too."],
+  [
+    ["Characters of a selector in a query", count(SELECTOR_LIMITS.characters)],
+    ["Ids and patterns of a join token", count(TOKEN_LIMITS.ids)],
+    ["Subnets of a join token", count(TOKEN_LIMITS.subnets)],
+    ["Uses of a join token", count(TOKEN_LIMITS.uses)],
+    [
+      "Lifetime of a join token, unless it is bound to a Kubernetes cluster",
+      `${TOKEN_LIMITS.days} days`,
+    ],
+    ["Messages per second that a gateway reads from one agent", count(MESSAGES_PER_SECOND)],
+    ["Sessions of unregistered agents on one gateway", count(UNREGISTERED_LIMIT)],
+  ],
+);
+
+/** The limits reference, from the constants that the checks use. */
+export function limitsPage(): string {
+  return [
+    "# Limits reference",
+    "",
+    "Generated by `pnpm reference` from the code; do not edit. The limits are fixed.",
+    "",
+    ...[DOCUMENTS, COMMITS, POLICIES, REPOS, WORKLOADS, REQUESTS].flat(),
+  ].join("\n");
+}

@@ -1,0 +1,53 @@
+/**
+ * `pnpm reference` generates the pages of docs/reference from the code. With `--check` it only
+ * reports whether they are up to date, and prints `N passed, M failed` last.
+ */
+import { execFileSync } from "node:child_process";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { ROOT } from "../../support/plane/paths.ts";
+import { configurationPage } from "./configuration-page.ts";
+import { documentsPage } from "./documents-page.ts";
+import { limitsPage } from "./limits-page.ts";
+import { metricsPage } from "./metrics-page.ts";
+import { documentSchema, estateSchema, type Schema } from "./schema.ts";
+
+const FOLDER = join(ROOT, "docs", "reference");
+const PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
+  "configuration.md": configurationPage,
+  "documents.md": documentsPage,
+  "estate.schema.json": () => json(estateSchema()),
+  "limits.md": limitsPage,
+  "metrics.md": metricsPage,
+  "schema.json": () => json(documentSchema()),
+};
+
+/** Formats a schema as Biome does. */
+function json(schema: Schema): string {
+  const biome = join(ROOT, "node_modules/.bin/biome");
+  const input = JSON.stringify(schema, undefined, 2);
+  return execFileSync(biome, ["format", "--stdin-file-path=schema.json"], {
+    cwd: ROOT,
+    input,
+    encoding: "utf8",
+  });
+}
+
+const check = process.argv.includes("--check");
+await mkdir(FOLDER, { recursive: true });
+let failed = 0;
+for (const [name, make] of Object.entries(PAGES)) {
+  const text = await make();
+  const path = join(FOLDER, name);
+  const before = await readFile(path, "utf8").catch(() => "");
+  if (!check) {
+    await writeFile(path, text);
+  } else if (before !== text) {
+    failed += 1;
+    process.stdout.write(`docs/reference/${name} is out of date: run pnpm reference\n`);
+  }
+}
+if (check) {
+  process.stdout.write(`${Object.keys(PAGES).length - failed} passed, ${failed} failed\n`);
+  process.exitCode = failed === 0 ? 0 : 1;
+}

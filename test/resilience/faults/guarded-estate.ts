@@ -1,0 +1,215 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { BUS_URLS, BusRelay, Netlab, Peer } from "@ringwall/devenv";
+import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
+import { ControlPlane } from "../../support/chaos/control-plane.ts";
+import { document } from "../../support/chaos/estate.ts";
+import type { Document } from "../../support/chaos/operator.ts";
+import { GuardedHost } from "./guarded-host.ts";
+
+/**
+ * The four kinds of test host: never enforced, enforced, and tightened or loosened by the change.
+ */
+export const HOST_STATES = ["never", "enforced", "tightening", "loosening"] as const;
+
+/** A kind of test host, named after the change's effect on it. */
+export type HostState = (typeof HOST_STATES)[number];
+
+/** Selects the configuration before or after the change. */
+export type Declared = "before" | "after";
+
+/**
+ * Who may reach port 81: "stranger" on the tightening host before the change, and "friend" on the
+ * loosening host after it.
+ */
+const CHANGED = { tightening: "stranger", loosening: "friend" } as const;
+const SETTLE_MS = 120_000;
+const TRY_MS = 400;
+
+/** One connection attempt to a test host. */
+export interface Probe {
+  readonly state: HostState;
+  readonly from: "friend" | "stranger";
+  readonly port: 80 | 81;
+}
+
+/**
+ * A control plane of real processes, and one host of each kind on a real kernel. Before and after
+ * the change, every enforced host allows "friend" and denies "stranger" on port 80.
+ */
+export class GuardedEstate implements AsyncDisposable {
+  readonly nats: NatsServer;
+  readonly plane: ControlPlane;
+  readonly hosts: ReadonlyMap<HostState, GuardedHost>;
+  readonly #callers: Readonly<Record<Probe["from"], Peer>>;
+  readonly #rest: AsyncDisposableStack;
+  #commits = 0;
+
+  private constructor(
+    nats: NatsServer,
+    plane: ControlPlane,
+    hosts: ReadonlyMap<HostState, GuardedHost>,
+    callers: Readonly<Record<Probe["from"], Peer>>,
+    rest: AsyncDisposableStack,
+  ) {
+    this.nats = nats;
+    this.plane = plane;
+    this.hosts = hosts;
+    this.#callers = callers;
+    this.#rest = rest;
+  }
+
+  /**
+   * Starts the control plane and one host per state, and waits until the initial policy is in
+   * force.
+   */
+  static async open(states: readonly HostState[]): Promise<GuardedEstate> {
+    await using made = new AsyncDisposableStack();
+    const directory = await mkdtemp(join(tmpdir(), "ringwall-faults-"));
+    made.defer(() => rm(directory, { recursive: true, force: true }));
+    const nats = await startNats();
+    made.defer(() => nats.stop());
+    const plane = await ControlPlane.start({ url: nats.url, instances: 1 });
+    made.defer(() => plane.stop());
+    const lab = made.use(await Netlab.open("f"));
+    made.use(await BusRelay.open(lab, directory, nats.port));
+    const caller = async (name: string, address: string) =>
+      made.use(await Peer.start(await lab.addHost(name, [`${address}/16`]), []));
+    const callers = {
+      friend: await caller("friend", "10.1.0.1"),
+      stranger: await caller("stranger", "10.1.0.2"),
+    };
+    const hosts = new Map<HostState, GuardedHost>();
+    for (const [index, state] of states.entries()) {
+      const nft = await mkdtemp(join(directory, "nft-"));
+      const address = `10.1.1.${index + 1}`;
+      const host = await GuardedHost.add(lab, state, address, nft, BUS_URLS.v4);
+      hosts.set(state, made.use(host));
+    }
+    const estate = new GuardedEstate(nats, plane, hosts, callers, made.move());
+    try {
+      await estate.#begin();
+      return estate;
+    } catch (error) {
+      await estate[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  /**
+   * Commits a configuration and waits for the acknowledgement. `units` replaces the default
+   * inventory unit.
+   */
+  async declare(declared: Declared, units: readonly Document[] = [GUARDED]): Promise<void> {
+    this.#commits += 1;
+    const documents = [...units, FRIENDS, ...changed(declared)];
+    await this.plane.operator.commit(documents, `${declared} ${this.#commits}`);
+  }
+
+  /** Registers a host. If `isWhole` is false, omits the label that selects it for enforcement. */
+  async label(state: HostState, isWhole = true): Promise<void> {
+    const guarded = state === "never" || !isWhole ? {} : { guarded: "yes" };
+    const addresses = [this.#host(state).address];
+    await this.plane.operator.report({ id: state, labels: { host: state, ...guarded }, addresses });
+  }
+
+  /** Sends the probes and returns whether each one connected. */
+  async passes(probes: readonly Probe[]): Promise<readonly boolean[]> {
+    const results = await Promise.all(
+      probes.map(({ state, from, port }) => {
+        const { address } = this.#host(state);
+        return this.#callers[from].try({ protocol: "tcp", address, port }, TRY_MS);
+      }),
+    );
+    return results.map((outcome) => outcome === "open");
+  }
+
+  /** Waits until real connections show that every host enforces the `declared` configuration. */
+  async settled(declared: Declared, deadlineMs = SETTLE_MS): Promise<void> {
+    const probes = [...this.hosts.keys()].flatMap((state) => probesOf(state));
+    const wanted = probes.map((probe) => isAllowed(probe, declared)).join();
+    await eventually(
+      `what was declared ${declared} the change is in force`,
+      async () => (await this.passes(probes)).join(),
+      (found) => found === wanted,
+      deadlineMs,
+    );
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#rest.disposeAsync();
+  }
+
+  async #begin(): Promise<void> {
+    await this.declare("before");
+    for (const state of this.hosts.keys()) await this.label(state);
+    await this.plane.operator.report({
+      id: "friend",
+      labels: { role: "friend" },
+      addresses: ["10.1.0.1"],
+    });
+    await this.plane.operator.report({
+      id: "stranger",
+      labels: { role: "stranger" },
+      addresses: ["10.1.0.2"],
+    });
+    for (const host of this.hosts.values()) host.start();
+    await this.settled("before");
+  }
+
+  #host(state: HostState): GuardedHost {
+    const host = this.hosts.get(state);
+    if (host === undefined) throw new Error(`this estate has no host "${state}"`);
+    return host;
+  }
+}
+
+/** Returns all probes for a host. */
+export function probesOf(state: HostState): readonly Probe[] {
+  return (["friend", "stranger"] as const).flatMap((from) =>
+    ([80, 81] as const).map((port) => ({ state, from, port })),
+  );
+}
+
+/** True if the `declared` configuration allows the probe. */
+export function isAllowed({ state, from, port }: Probe, declared: Declared): boolean {
+  if (state === "never") return true;
+  if (port === 80) return from === "friend";
+  return (
+    (state === "tightening" && declared === "before" && from === CHANGED.tightening) ||
+    (state === "loosening" && declared === "after" && from === CHANGED.loosening)
+  );
+}
+
+/** The inventory unit that puts the hosts in enforced mode. */
+const GUARDED = inventory("yes");
+
+/** A version of that inventory unit whose selector matches no host. */
+export const ORPHANED = inventory("no");
+
+const FRIENDS = ruleset("friends", { host: HOST_STATES }, "friend", "80", true);
+
+function inventory(guarded: string): Document {
+  const body = { kind: "Inventory", selector: { guarded: [guarded] }, mode: "enforced" };
+  return document("inventory", "guarded", body);
+}
+
+function changed(declared: Declared): readonly Document[] {
+  return (["tightening", "loosening"] as const).map((state) => {
+    const enabled = (declared === "before") === (state === "tightening");
+    return ruleset(state, { host: [state] }, CHANGED[state], "81", enabled);
+  });
+}
+
+function ruleset(
+  name: string,
+  scope: Readonly<Record<string, readonly string[]>>,
+  role: string,
+  port: string,
+  enabled: boolean,
+): Document {
+  const peers = [{ workloads: { role: [role] } }];
+  const rules = [{ name: "in", peers, entries: [{ protocol: "tcp", ports: [port] }] }];
+  return document("ruleset", name, { kind: "Ruleset", enabled, scope, rules });
+}

@@ -1,0 +1,110 @@
+import { execFile } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { inNetns, type LabHost, type Netlab, Peer, runTool } from "@ringwall/devenv";
+import { SmallDisk } from "../../support/chaos/small-disk.ts";
+import { AgentProcess } from "../../support/kernel/agent-process.ts";
+import { FaultyNft } from "./faulty-nft.ts";
+
+const UNIT = new URL("../../../deploy/systemd/ringwall-rules.service", import.meta.url);
+const DISK_MEGABYTES = 4;
+/** Longer than the systemd unit's own timeout, because the test machine may be busy. */
+const UNIT_MS = 60_000;
+const PORTS = [80, 81].map((port) => ({ protocol: "tcp", port }) as const);
+
+/** A host in a network namespace, with two servers, an agent, a `FaultyNft` and a small disk. */
+export class GuardedHost implements AsyncDisposable {
+  readonly host: LabHost;
+  readonly nft: FaultyNft;
+  readonly disk: SmallDisk;
+  readonly stateDir: string;
+  readonly #peer: Peer;
+  readonly #natsUrl: string | undefined;
+  #agent: AgentProcess | undefined;
+
+  private constructor(
+    host: LabHost,
+    peer: Peer,
+    nft: FaultyNft,
+    disk: SmallDisk,
+    natsUrl: string | undefined,
+  ) {
+    this.host = host;
+    this.nft = nft;
+    this.disk = disk;
+    this.stateDir = join(disk.directory, "state");
+    this.#peer = peer;
+    this.#natsUrl = natsUrl;
+  }
+
+  /**
+   * Creates a host in `lab` without starting its agent. The nft wrapper is written to `directory`.
+   */
+  static async add(
+    lab: Netlab,
+    name: string,
+    address: string,
+    directory: string,
+    natsUrl?: string,
+  ): Promise<GuardedHost> {
+    const host = await lab.addHost(name, [`${address}/16`]);
+    const peer = await Peer.start(host, PORTS);
+    const disk = await SmallDisk.mount(DISK_MEGABYTES);
+    if (typeof disk === "string") throw new Error(disk);
+    return new GuardedHost(host, peer, await FaultyNft.make(directory), disk, natsUrl);
+  }
+
+  /** The host's address, without prefix length. */
+  get address(): string {
+    return this.host.addresses[0]?.split("/")[0] ?? "";
+  }
+
+  /** Starts the agent with extra environment variables. */
+  start(environment: Readonly<Record<string, string>> = {}): AgentProcess {
+    this.#agent = new AgentProcess(this.host, {
+      stateDir: this.stateDir,
+      args: ["--nft", this.nft.path],
+      environment,
+      ...(this.#natsUrl === undefined ? {} : { natsUrl: this.#natsUrl }),
+    });
+    return this.#agent;
+  }
+
+  /** Kills the agent with SIGKILL. */
+  async crash(): Promise<void> {
+    await this.#agent?.crash();
+    this.#agent = undefined;
+  }
+
+  /**
+   * Simulates a reboot: clears the kernel's rules, then runs the command of the boot unit in
+   * deploy/systemd, which runs before the network is up. Returns false if there is no saved
+   * ruleset. Rejects if loading fails or times out.
+   */
+  async reboot(): Promise<boolean> {
+    await this.crash();
+    await this.run("nft", "flush", "ruleset");
+    await this.run("conntrack", "-F");
+    const unit = readFileSync(UNIT, "utf8")
+      .replaceAll("/usr/sbin/nft", this.nft.path)
+      .replaceAll("/var/lib/ringwall", this.stateDir);
+    const read = (key: string) => new RegExp(`^${key}=(.*)$`, "m").exec(unit)?.[1] ?? "";
+    if (!existsSync(read("ConditionPathExists"))) return false;
+    const [binary = "ip", ...args] = inNetns(this.host.netns, ["sh", "-c", read("ExecStart")]);
+    await promisify(execFile)(binary, args, { timeout: UNIT_MS });
+    return true;
+  }
+
+  /** Runs a command in the host's namespace. */
+  run(...command: readonly string[]): Promise<string> {
+    const [binary = "ip", ...args] = inNetns(this.host.netns, command);
+    return runTool(binary, args);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.crash();
+    await this.#peer[Symbol.asyncDispose]();
+    await this.disk.unmount();
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * `pnpm faults` injects one fault at a time into real hosts and a real control plane, and prints
+ * whether denied traffic got through to each kind of host. It updates docs/faults.md, keeping the
+ * rows of faults that were not run; with `--check` it only reports whether that page is up to date.
+ * Exits with 1 if a denied packet got through or a change never took effect.
+ */
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { eventually } from "@ringwall/testkit";
+import { readFlags } from "../../support/flags.ts";
+import { kernelObstacle } from "../../support/kernel/obstacle.ts";
+import { ROOT } from "../../support/plane/paths.ts";
+import { FAULTS, type Fault } from "./faults.ts";
+import { faultsPage, type Row } from "./faults-page.ts";
+import { GuardedEstate, HOST_STATES, type Probe } from "./guarded-estate.ts";
+import { PacketWatch } from "./packet-watch.ts";
+
+const USAGE = "usage: faults [--only TEXT]... [--check]\n";
+const PAGE = join(ROOT, "docs", "faults.md");
+/** How long a fault lasts after the change is submitted, unless the change takes effect sooner. */
+const HOLD_MS = 10_000;
+/** Allowed before the change, denied after it. */
+const CLOSING: Probe = { state: "tightening", from: "stranger", port: 81 };
+
+async function rowOf(estate: GuardedEstate, fault: Fault): Promise<Row> {
+  await estate.declare("before");
+  await estate.settled("before");
+  const watch = new PacketWatch(estate);
+  try {
+    await fault.begin(estate, watch);
+    const declared = estate.declare("after");
+    const closes = await eventually(
+      "the change in force meanwhile",
+      () => estate.passes([CLOSING]),
+      ([isOpen]) => isOpen === false,
+      HOLD_MS,
+    ).then(
+      () => "meanwhile" as const,
+      () => "afterwards" as const,
+    );
+    await fault.end(estate, watch);
+    await declared;
+    await estate.settled("after");
+    return { fault, closes, seen: watch.seen };
+  } finally {
+    await watch.stop();
+  }
+}
+
+const { only = [], check = false } = readFlags(USAGE, {
+  only: { type: "string", multiple: true },
+  check: { type: "boolean" },
+});
+const obstacle = kernelObstacle();
+if (obstacle !== undefined) {
+  process.stdout.write(`skipped: ${obstacle}\n`);
+  process.exit(0);
+}
+const faults = FAULTS.filter(
+  ({ part, what }) => only.length === 0 || only.some((text) => `${part} ${what}`.includes(text)),
+);
+const rows: Row[] = [];
+{
+  await using estate = await GuardedEstate.open(HOST_STATES);
+  for (const fault of faults) {
+    const sinceMs = performance.now();
+    const row = await rowOf(estate, fault).catch((error: unknown) => {
+      process.stdout.write(`${fault.part} ${fault.what}: ${String(error)}\n`);
+      process.exitCode = 1;
+    });
+    if (row === undefined) continue;
+    rows.push(row);
+    const seconds = ((performance.now() - sinceMs) / 1000).toFixed(0);
+    const opened = [...row.seen].filter(([state, seen]) => state !== "never" && seen.opened > 0);
+    const words = opened.map(([state, seen]) => `${state} OPEN ${seen.opened} of ${seen.tried}`);
+    const cell = words.length === 0 ? `closed; closes ${row.closes}` : words.join(", ");
+    process.stdout.write(`${fault.part} ${fault.what}: ${cell} (${seconds} s)\n`);
+    if (words.length > 0) process.exitCode = 1;
+  }
+}
+const former = await readFile(PAGE, "utf8").catch(() => "");
+const page = faultsPage(rows, former);
+process.stdout.write(`\n${page}`);
+if (check && former !== page) {
+  process.stdout.write("docs/faults.md is out of date: run pnpm faults\n");
+  process.exitCode = 1;
+} else if (!check) {
+  await writeFile(PAGE, page);
+}
+process.stdout.write(`${rows.length} faults\n`);

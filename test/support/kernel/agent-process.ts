@@ -1,0 +1,77 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { inNetns, type LabHost, runTool } from "@ringwall/devenv";
+import { testKeys } from "@ringwall/testkit";
+
+const MAIN = fileURLToPath(new URL("../../../services/agent/src/main.ts", import.meta.url));
+const HTTP_PORT = 9464;
+const KEYS = join(await testKeys(), "everything");
+
+/** Options of an agent's process. */
+export interface AgentOptions {
+  readonly stateDir: string;
+  /** Key directory. Default: one that only the current user can read. */
+  readonly keys?: string;
+  /** Extra command-line arguments. */
+  readonly args?: readonly string[];
+  /** Command that wraps the agent, such as one that drops privileges. */
+  readonly wrapper?: readonly string[];
+  /** Default: an unreachable address. */
+  readonly natsUrl?: string;
+  /** Extra environment variables. */
+  readonly environment?: Readonly<Record<string, string>>;
+}
+
+/** The real agent, running in a host's network namespace. It has no bus unless `natsUrl` is set. */
+export class AgentProcess {
+  readonly #child: ChildProcess;
+  readonly #host: LabHost;
+  /** Resolves with the exit code and stderr when the process ends. */
+  readonly ended: Promise<{ readonly code: number | null; readonly errors: string }>;
+
+  constructor(host: LabHost, options: AgentOptions) {
+    const { stateDir, keys = KEYS, args = [], wrapper = [] } = options;
+    const { natsUrl = "nats://10.1.255.254:4222" } = options;
+    const [binary = "ip", ...rest] = inNetns(host.netns, [
+      ...wrapper,
+      process.execPath,
+      MAIN,
+      ...["--workload", host.name, "--state-dir", stateDir, "--backend", "nftables"],
+      ...["--nats-url", natsUrl, "--keys", keys, "--http-port", String(HTTP_PORT)],
+      ...args,
+    ]);
+    this.#host = host;
+    const environment = { ...process.env, OTEL_SDK_DISABLED: "true", ...options.environment };
+    const child = spawn(binary, rest, { stdio: ["ignore", "ignore", "pipe"], env: environment });
+    this.#child = child;
+    let errors = "";
+    child.stderr.setEncoding("utf8").on("data", (part: string) => {
+      errors += part;
+    });
+    this.ended = new Promise((resolve) => {
+      child.once("close", (code) => resolve({ code, errors }));
+    });
+  }
+
+  /** Kills the agent with SIGKILL and waits for it to end. */
+  async crash(): Promise<void> {
+    this.#child.kill("SIGKILL");
+    await this.ended;
+  }
+
+  /** Stops the agent with SIGTERM and returns its exit code. */
+  async stop(): Promise<number | null> {
+    this.#child.kill("SIGTERM");
+    return (await this.ended).code;
+  }
+
+  /** Returns the workload's entry from `/status`, or undefined if the agent does not respond. */
+  async status(): Promise<Readonly<Record<string, unknown>> | undefined> {
+    const ask = `fetch("http://127.0.0.1:${HTTP_PORT}/status").then((r) => r.text()).then((t) => process.stdout.write(t))`;
+    const [binary = "ip", ...rest] = inNetns(this.#host.netns, [process.execPath, "-e", ask]);
+    const text = await runTool(binary, rest).catch(() => "[]");
+    const [status]: readonly unknown[] = JSON.parse(text);
+    return typeof status === "object" && status !== null ? { ...status } : undefined;
+  }
+}

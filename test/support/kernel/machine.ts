@@ -1,0 +1,105 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type CounterReading, NftablesBackend, type NftablesBackendOptions } from "@ringwall/agent";
+import { inNetns, type LabHost, type Netlab, Peer, type PeerPort, runTool } from "@ringwall/devenv";
+import type { Canonical } from "@ringwall/rendered";
+import type { WorkloadPolicy } from "@ringwall/wire";
+
+/** Options of `Machine.add`. */
+export interface MachineOptions {
+  readonly addresses: readonly string[];
+  readonly ports?: readonly PeerPort[];
+  readonly backend?: Partial<NftablesBackendOptions>;
+  /** Command that wraps the backend's nft calls. Default: none. */
+  readonly launcher?: readonly string[];
+}
+
+/** A network namespace with a test server, a test client and a real nftables backend. */
+export class Machine implements AsyncDisposable {
+  readonly host: LabHost;
+  readonly peer: Peer;
+  readonly backend: NftablesBackend;
+  readonly directory: string;
+  #installed: Canonical<WorkloadPolicy> | undefined;
+
+  private constructor(host: LabHost, peer: Peer, backend: NftablesBackend, directory: string) {
+    this.host = host;
+    this.peer = peer;
+    this.backend = backend;
+    this.directory = directory;
+  }
+
+  /** Creates a machine in `lab`. */
+  static async add(lab: Netlab, name: string, options: MachineOptions): Promise<Machine> {
+    const host = await lab.addHost(name, options.addresses);
+    const peer = await Peer.start(host, options.ports ?? []);
+    const directory = await mkdtemp(join(tmpdir(), "ringwall-kernel-"));
+    const backend = new NftablesBackend({
+      directory,
+      compile: {},
+      nft: inNetns(host.netns, [...(options.launcher ?? []), "nft"]),
+      conntrack: inNetns(host.netns, ["conntrack"]),
+      localAddresses: () => options.addresses.map((address) => address.split("/")[0] ?? ""),
+      ...options.backend,
+    });
+    return new Machine(host, peer, backend, directory);
+  }
+
+  /** Returns the machine's first address of a family, without prefix length. */
+  address(family: 4 | 6 = 4): string {
+    const found = this.host.addresses.find((each) => each.includes(":") === (family === 6));
+    return found?.split("/")[0] ?? "";
+  }
+
+  /** Returns the machine's first address of a family as a /32 or /128 prefix. */
+  cidr(family: 4 | 6 = 4): string {
+    return `${this.address(family)}/${family === 6 ? 128 : 32}`;
+  }
+
+  /**
+   * Checks, installs and saves a policy as an agent does, and returns the backend's detail message.
+   * Throws with nft's error output if the policy is refused.
+   */
+  async enforce(policy: Canonical<WorkloadPolicy>): Promise<string> {
+    const checked = await this.backend.check(policy);
+    if (!checked.ok) throw new Error(checked.detail);
+    const result = await this.backend.install(policy, this.#installed);
+    if (!result.ok) throw new Error(result.detail);
+    await this.backend.keep(policy);
+    this.#installed = policy;
+    return result.detail;
+  }
+
+  /** Flushes conntrack, so that a new flow from a reused port is not treated as established. */
+  async forgetFlows(): Promise<void> {
+    const [binary = "ip", ...rest] = inNetns(this.host.netns, ["conntrack", "-F"]);
+    await runTool(binary, rest);
+  }
+
+  /** Runs nft in the host's namespace. */
+  nft(...args: readonly string[]): Promise<string> {
+    const [binary = "ip", ...rest] = inNetns(this.host.netns, ["nft", ...args]);
+    return runTool(binary, rest);
+  }
+
+  /** Reads the counters of the installed ruleset. */
+  async counters(): Promise<CounterReading> {
+    const reading = await this.backend.counters();
+    if (reading === undefined) throw new Error("nothing is in force");
+    return reading;
+  }
+
+  /** Returns the packet count of the input chain's rules that have this comment. */
+  async packets(comment: string): Promise<number> {
+    const text = await this.nft("list", "chain", "inet", "ringwall", "input");
+    const lines = text.split("\n").filter((line) => line.includes(`comment "${comment}"`));
+    return lines.reduce((sum, line) => sum + Number(/packets (\d+)/.exec(line)?.[1] ?? 0), 0);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.backend.close();
+    await this.peer[Symbol.asyncDispose]();
+    await rm(this.directory, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,106 @@
+import type { Page } from "playwright-core";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { NO_BROWSER } from "../../support/browser/browser.ts";
+import { type OpenShop, openShop } from "./open-shop.ts";
+
+/** More than the number of tab stops before any target on any screen. */
+const TABS_MAX = 80;
+
+describe.skipIf(NO_BROWSER !== "")("the console by keyboard alone", () => {
+  let shop: OpenShop;
+  let page: Page;
+
+  beforeAll(async () => {
+    shop = await openShop();
+    page = shop.page;
+  });
+
+  afterAll(() => shop?.[Symbol.asyncDispose]());
+
+  const press = async (...keys: readonly string[]) => {
+    for (const key of keys) await page.keyboard.press(key);
+  };
+
+  const focused = () => page.locator(":focus");
+
+  async function tabTo(selector: string): Promise<void> {
+    await page.locator(selector).first().waitFor();
+    for (let tabs = 0; tabs < TABS_MAX; tabs += 1) {
+      if ((await page.locator(selector).and(focused()).count()) > 0) return;
+      await press("Tab");
+    }
+    throw new Error(`no Tab leads to ${selector}`);
+  }
+
+  it("Now: lists the SYNCED workloads", async () => {
+    await press("1");
+    await tabTo(".count-list a");
+    await press("Enter");
+    await page.locator(".summary", { hasText: "18 workloads" }).waitFor();
+    expect(await page.getByLabel("Filter").inputValue()).toBe("state=SYNCED");
+  });
+
+  it("Workloads: opens a workload and shows the peers of a rule", async () => {
+    await press("3", "/");
+    await page.keyboard.type("role=db-primary|db-replica env=prod");
+    await page.locator(".summary", { hasText: "3 of 18" }).waitFor();
+    await press("ArrowDown", "ArrowDown", "Enter");
+    await page.locator("h1", { hasText: "db-2" }).waitFor();
+    await tabTo(".rules summary");
+    await press("Enter");
+    expect(await page.locator(".rules details[open] .names").textContent()).toMatch(/\w+-1/);
+    await press("Escape");
+    await page.getByLabel("Filter").waitFor();
+  });
+
+  it("Who may talk: shows the rule behind a matrix cell", async () => {
+    await press("2");
+    await tabTo(".matrix td button");
+    const name = () => focused().getAttribute("aria-label");
+    for (let steps = 0; steps < 20 && !(await name())?.startsWith("api to payments"); steps += 1) {
+      await press("ArrowRight");
+    }
+    const found = await name();
+    expect(found).toMatch(/^api to payments: 4 of 6, 8444\/tcp/);
+    await press("Enter");
+    await page.locator(".cell-rules", { hasText: "payments/from-api-and-cart" }).waitFor();
+    await press("Escape");
+    await page.locator(".panel").waitFor({ state: "detached" });
+    await expect.poll(name).toBe(found);
+  });
+
+  it("Who may talk: filters the matrix by caller", async () => {
+    await press("2", "/");
+    await page.keyboard.type("role=db-primary env=prod");
+    const field = page.getByRole("searchbox", { name: "Callers" });
+    expect(await field.inputValue()).toBe("role=db-primary env=prod");
+    await expect.poll(() => page.locator(".matrix tbody tr").count()).toBe(1);
+    await press("Escape");
+  });
+
+  it("Changes: shows the diff of a commit", async () => {
+    await press("4");
+    await tabTo(".commits tbody tr");
+    await press("Enter");
+    await tabTo("main details summary");
+    await press("Enter");
+    await page.locator("details[open] .diff .added").first().waitFor();
+  });
+
+  it("Ask: shows the verdict for a connection", async () => {
+    await press("5", "/");
+    await page.keyboard.type("web-1");
+    await press("Tab");
+    await page.keyboard.type("db-1");
+    await press("Tab");
+    await page.keyboard.type("5432/tcp");
+    await page.locator(".verdict-card", { hasText: "No, it is denied" }).waitFor();
+  });
+
+  it("opens and closes the list of keyboard shortcuts", async () => {
+    await press("Escape", "1", "?");
+    await page.locator("dialog[open]", { hasText: "Escape" }).waitFor();
+    await press("Escape");
+    await page.locator("dialog[open]").waitFor({ state: "detached" });
+  });
+});

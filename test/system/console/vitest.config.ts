@@ -1,0 +1,18 @@
+import { defineConfig } from "vitest/config";
+
+// Tests the console in a real browser against a whole control plane.
+export default defineConfig({
+  test: {
+    root: new URL("../../..", import.meta.url).pathname,
+    include: ["test/system/console/**/*.test.ts"],
+    environment: "node",
+    globalSetup: "test/support/temporary-folder.ts",
+    testTimeout: 150_000,
+    hookTimeout: 240_000,
+    // Allow for slow responses on a busy machine.
+    expect: { poll: { timeout: 30_000 } },
+    // Run one file at a time, so that timed assertions do not compete with other tests.
+    maxWorkers: 1,
+    fileParallelism: false,
+  },
+});

@@ -1,0 +1,158 @@
+import { X509Certificate } from "node:crypto";
+import { existsSync, globSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { eventually } from "@ringwall/testkit";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { ROOT } from "../../support/cli/command.ts";
+import { installBlock, loopbackAddress, ServerShell } from "./server-shell.ts";
+
+const RULES = join(ROOT, "deploy/example/rules.yaml");
+
+/** Returns the contents of every file below a folder, by relative path. */
+function filesIn(folder: string): Record<string, string> {
+  const paths = globSync("**", { cwd: folder, exclude: ["bin"] });
+  const files = paths.filter((path) => statSync(join(folder, path)).isFile());
+  return Object.fromEntries(files.map((path) => [path, readFileSync(join(folder, path), "utf8")]));
+}
+
+async function succeed(shell: ServerShell, script: string): Promise<string> {
+  const { code, stdout, stderr } = await shell.run(script);
+  expect(code, `${script}\n${stdout}${stderr}`).toBe(0);
+  return stdout;
+}
+
+function succeedEventually(shell: ServerShell, script: string): Promise<string> {
+  const attempt = async () => {
+    const { code, stderr } = await shell.run(script);
+    return code === 0 ? "ok" : stderr;
+  };
+  return eventually(script, attempt, (result) => result === "ok", 120_000);
+}
+
+describe("a single server without systemd", { timeout: 180_000 }, () => {
+  const shell = new ServerShell({ SERVER: `${loopbackAddress()}:14222` });
+  const folder = join(shell.home, "ringwall-server");
+  afterAll(() => shell[Symbol.asyncDispose]());
+
+  it("admits a host after the three documented steps", async () => {
+    expect(await succeed(shell, installBlock("plain-init"))).toContain("ringwall token create");
+    shell.start(installBlock("plain-start"));
+    await succeed(shell, installBlock("token"));
+    await succeed(shell, "ringwall agent join --workload web-1 --state-dir host < web-1.token");
+    expect(await succeed(shell, "ringwall token list")).toContain("used up");
+  });
+
+  it("adds, lists and revokes an operator, who is found by name", async () => {
+    const states = async () => {
+      const { operators } = JSON.parse(await succeed(shell, "ringwall operator list --json"));
+      return operators.map((each: Record<string, string>) => [each.name, each.role, each.state]);
+    };
+    const { key } = JSON.parse(await succeed(shell, `${installBlock("operator").trim()} --json`));
+    const asAlice = await shell.run("ringwall --context alice token list");
+    expect(asAlice.stderr).toContain("your role may not call token.list");
+    expect(await states()).toContainEqual(["alice", "operator", "active"]);
+    await succeed(shell, `ringwall operator revoke ${key}`);
+    expect(await states()).toEqual([
+      ["admin", "admin", "active"],
+      ["monitor", "monitor", "active"],
+      ["alice", "operator", "revoked"],
+    ]);
+  });
+
+  it("explains that the root keys are offline, and still lists operators", async () => {
+    await succeed(shell, "mv ringwall-server/keys/root offline");
+    const { code, stderr } = await shell.run(installBlock("operator"));
+    expect(stderr).toContain("the root keys are offline");
+    expect(code).toBe(2);
+    expect(await succeed(shell, "ringwall operator list")).toContain("alice: operator, revoked");
+  });
+
+  it("is not overwritten by a second init", async () => {
+    const before = filesIn(join(folder, "keys"));
+    const { code, stderr } = await shell.run(installBlock("plain-init"));
+    expect(code).toBe(6);
+    expect(stderr).toContain("is not empty");
+    expect(filesIn(join(folder, "keys"))).toEqual(before);
+  });
+
+  it("stays the default context when another installation is made", async () => {
+    const steps = await succeed(shell, "ringwall server init --url other --dir other --no-systemd");
+    expect(steps).toMatch(/--context \S+\/other\/keys\/admin token create/);
+    expect(await succeed(shell, "ringwall token list")).toContain("web-1");
+  });
+});
+
+describe("a cluster", { timeout: 300_000 }, () => {
+  const [A, B, C] = [loopbackAddress(), loopbackAddress(), loopbackAddress()];
+  const shell = new ServerShell({ A: `${A}:14222`, B: `${B}:14222`, C: `${C}:14222` });
+  const cluster = join(shell.home, "ringwall-cluster");
+  beforeAll(() => succeed(shell, `${installBlock("cluster-init").trim()} --no-systemd`), 60_000);
+  afterAll(() => shell[Symbol.asyncDispose]());
+
+  it("gives no server a root key or the admin's credentials", () => {
+    const { root, admin } = {
+      root: readFileSync(join(cluster, "keys/root/keys.json"), "utf8"),
+      admin: readFileSync(join(cluster, "keys/admin/control.creds"), "utf8"),
+    };
+    const { operator, system, authority } = JSON.parse(root);
+    const secrets = [operator, system.seed, authority.key, admin];
+    for (const host of [A, B, C]) {
+      const files = filesIn(join(cluster, host));
+      const text = Object.values(files).join("\n");
+      expect(secrets.filter((secret) => text.includes(secret))).toEqual([]);
+      const keys = Object.keys(files).filter((path) => path.startsWith("keys/"));
+      expect(keys).toContain("keys/nats/route.key");
+      expect(keys.filter((path) => statSync(join(cluster, host, path)).mode & 0o077)).toEqual([]);
+    }
+  });
+
+  it("connects its routes over mutual TLS and accepts commits with one server down", async () => {
+    const [stopFirst] = [A, B, C].map((host) =>
+      shell.start(installBlock("plain-start").replace("ringwall-server", join(cluster, host))),
+    );
+    await succeedEventually(shell, `ringwall apply -f ${RULES}`);
+    const varz = await (await fetch(`http://${B}:18222/varz`)).json();
+    expect(varz).toMatchObject({ cluster: { tls_required: true, tls_verify: true } });
+    await stopFirst?.();
+    await succeedEventually(shell, installBlock("token"));
+  });
+
+  it("renews the route certificate with `keys rotate tls`", async () => {
+    const read = () => new X509Certificate(readFileSync(join(cluster, "keys/nats/route.pem")));
+    const before = read();
+    await succeed(shell, "ringwall keys rotate tls ringwall-cluster/keys");
+    expect(read().serialNumber).not.toBe(before.serialNumber);
+    expect(read().subjectAltName).toBe(before.subjectAltName);
+  });
+});
+
+describe("a server with systemd", { timeout: 60_000 }, () => {
+  const shell = new ServerShell({ SERVER: "ringwall.example.com" });
+  afterAll(() => shell[Symbol.asyncDispose]());
+
+  it("gets units whose programs exist and that never read the root keys", async () => {
+    const steps = await succeed(shell, `umask 077; ${installBlock("init").trim()} --dir etc`);
+    const folder = join(shell.home, "etc");
+    expect(steps).toContain(`systemctl enable --now ${folder}/*.service`);
+    const units = Object.entries(filesIn(folder)).filter(([name]) => name.endsWith(".service"));
+    expect(units).toHaveLength(2);
+    for (const [, unit] of units) {
+      const paths = /^ExecStart=(.*)$/m.exec(unit)?.[1]?.match(/\/\S+/g) ?? ["no ExecStart"];
+      expect(paths.filter((path) => !existsSync(path))).toEqual([]);
+      expect(unit).toMatch(/^DynamicUser=yes$/m);
+      expect(unit).not.toMatch(/keys\/(root|admin)/);
+    }
+    expect(statSync(folder).mode & 0o777).toBe(0o755);
+    expect(readFileSync(join(folder, "nats.conf"), "utf8")).toContain('"/var/lib/ringwall-nats"');
+  });
+
+  it.each([
+    ["", "either --url or --cluster is required"],
+    ["--url a --prefix 'A B'", "prefix"],
+  ])("writes nothing for the invalid options `%s`", async (options, message) => {
+    const { code, stderr } = await shell.run(`ringwall server init --dir bad ${options}`);
+    expect(stderr).toContain(message);
+    expect(code).toBe(2);
+    expect(existsSync(join(shell.home, "bad"))).toBe(false);
+  });
+});

@@ -1,0 +1,105 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { FileStore } from "@ringwall/agent";
+import { Netlab } from "@ringwall/devenv";
+import { bodyDigest } from "@ringwall/rendered";
+import { eventually } from "@ringwall/testkit";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
+import { GuardedHost } from "../../resilience/faults/guarded-host.ts";
+import { MAIN } from "../../support/cli/command.ts";
+import { Machine } from "../../support/kernel/machine.ts";
+import { enforced } from "../../support/kernel/policies.ts";
+import { kernelSuite } from "./kernel-suite.ts";
+
+const FAULT_MS = 3000;
+const STATUS_MS = 60_000;
+
+kernelSuite("a host that restarts without its control plane", () => {
+  let directory: string;
+  let lab: Netlab;
+  let server: GuardedHost;
+  let friend: Machine;
+  let stranger: Machine;
+
+  beforeAll(async () => {
+    directory = await mkdtemp(join(tmpdir(), "ringwall-boot-"));
+    lab = await Netlab.open("b");
+    server = await GuardedHost.add(lab, "server", "10.1.0.1", directory);
+    friend = await Machine.add(lab, "friend", { addresses: ["10.1.0.2/16"] });
+    stranger = await Machine.add(lab, "stranger", { addresses: ["10.1.0.3/16"] });
+  });
+
+  beforeEach(async () => {
+    const policy = enforced([{ to: "tcp 80", from: [friend.cidr()] }]);
+    const digest = bodyDigest(policy);
+    const record = { workload: "server", epoch: 1n, digest, inputs: undefined, policy };
+    await new FileStore("server", server.stateDir).save(record);
+  });
+
+  afterEach(async () => {
+    await server.nft.mend();
+    await server.crash();
+    await server.run("nft", "flush", "ruleset");
+    await rm(server.stateDir, { recursive: true, force: true });
+  });
+
+  afterAll(async () => {
+    for (const each of [server, friend, stranger]) await each?.[Symbol.asyncDispose]();
+    await lab?.[Symbol.asyncDispose]();
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  const reach = async () => {
+    const target = { protocol: "tcp", address: server.address, port: 80 } as const;
+    return [await friend.peer.try(target, 700), await stranger.peer.try(target, 700)];
+  };
+  const closed = () =>
+    eventually("the host lets its friend in and nobody else", reach, isClosed, STATUS_MS);
+
+  it.each([
+    ["has no memory for it", "netlink: Error: Could not process rule: Cannot allocate memory"],
+    ["is busy", "Error: Could not process rule: Device or resource busy"],
+    ["refuses everything for a reason that nobody knows", "Error: Could not process rule: Strange"],
+    ["is not there", undefined],
+  ])("enforces its stored policy once nft works, if nft at first %s", async (_what, words) => {
+    await (words === undefined ? server.nft.vanish() : server.nft.fail(words));
+    const agent = server.start();
+    const failed = await eventually(
+      "the agent says that its policy is not in force",
+      () => agent.status(),
+      (status) => status?.installed === false,
+      STATUS_MS,
+    );
+    expect(failed).toMatchObject({ version: "1", detail: expect.stringContaining("FAILED: ") });
+    await new Promise((resolve) => setTimeout(resolve, FAULT_MS));
+    expect(await reach()).toEqual(["open", "open"]);
+    await server.nft.mend();
+    await closed();
+    expect((await agent.status())?.refused).toEqual([]);
+  });
+
+  it("enforces at boot before the agent runs, but not after `agent down`", async () => {
+    server.start();
+    await closed();
+    expect(await server.reboot()).toBe(true);
+    expect(await reach()).toEqual(["open", "silent"]);
+    await server.run(process.execPath, MAIN, "agent", "down", "--state-dir", server.stateDir);
+    expect(await reach()).toEqual(["open", "open"]);
+    expect(await server.reboot()).toBe(false);
+    expect(await reach()).toEqual(["open", "open"]);
+  });
+
+  it("delays the network at boot while nft fails briefly", async () => {
+    server.start();
+    await closed();
+    await server.nft.fail("Cannot allocate memory");
+    setTimeout(() => void server.nft.mend(), FAULT_MS);
+    expect(await server.reboot()).toBe(true);
+    expect(await reach()).toEqual(["open", "silent"]);
+  });
+});
+
+function isClosed([friend, stranger]: readonly string[]): boolean {
+  return friend === "open" && stranger === "silent";
+}

@@ -1,0 +1,215 @@
+import { cp, mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
+import { AGENT_KEY, eventually } from "@ringwall/testkit";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { AgentProcess } from "../../support/kernel/agent-process.ts";
+import { Machine } from "../../support/kernel/machine.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { ROOT } from "../../support/plane/paths.ts";
+import { kernelSuite } from "./kernel-suite.ts";
+
+const EXAMPLE = join(ROOT, "examples", "shop");
+const TIER_ONE = "gateways/shop/modes/prod/resources/policy/inventory/tier-one";
+const ADMITTED = ["--namespace", "shop", "--key", AGENT_KEY, "app=shop", "env=prod"];
+const ROLE = "role=db-primary";
+const DEADLINE_MS = 240_000;
+
+interface Line {
+  readonly id: string;
+  readonly mode: string;
+  readonly version: number;
+  readonly acked: number;
+  readonly state: string;
+  readonly labels: readonly { readonly key: string }[];
+}
+
+/** A ruleset for every host of the shop that declares no modes. */
+const RULES = (port: number) => `kind: Ruleset
+name: everywhere
+scope: app=shop
+rules:
+  - name: from-one-host
+    peers: [{ cidr: 10.20.9.9/32 }]
+    entries: [{ protocol: tcp, ports: ["${port}"] }]
+`;
+
+// One host of the shop example with a real agent and kernel, and a caller that no rule allows.
+kernelSuite("an enforced host", () => {
+  let plane: ControlPlane;
+  let lab: Netlab;
+  let bus: BusRelay;
+  let database: Machine;
+  let stranger: Machine;
+  let agent: AgentProcess;
+  let directory: string;
+
+  beforeAll(async () => {
+    directory = await mkdtemp(join(tmpdir(), "ringwall-stays-"));
+    plane = await ControlPlane.start({
+      workloads: [],
+      environment: { RINGWALL_ENVIRONMENT: "prod" },
+    });
+    lab = await Netlab.open("m");
+    bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
+    database = await Machine.add(lab, "db-1", {
+      addresses: ["10.20.5.11/24"],
+      ports: [{ protocol: "tcp", port: 5432 }],
+    });
+    stranger = await Machine.add(lab, "stranger", { addresses: ["10.20.7.7/24"] });
+    await admit(ROLE);
+    await applyExample();
+    const stateDir = join(directory, "db-1");
+    agent = new AgentProcess(database.host, { stateDir, natsUrl: BUS_URLS.v4 });
+    await eventually("the host is closed", reach, (result) => result === "silent", DEADLINE_MS);
+  }, DEADLINE_MS);
+
+  afterAll(async () => {
+    await agent?.stop();
+    for (const machine of [database, stranger]) await machine?.[Symbol.asyncDispose]();
+    bus?.[Symbol.dispose]();
+    await lab?.[Symbol.asyncDispose]();
+    await plane?.[Symbol.asyncDispose]();
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  const admit = (...labels: readonly string[]) =>
+    plane.must(["workload", "admit", "db-1", "--replace", ...ADMITTED, ...labels]);
+  const applyExample = (folder = EXAMPLE) =>
+    plane.must(["apply", "--repo", folder, "--allow-destructive"]);
+  const reach = () =>
+    stranger.peer.try({ protocol: "tcp", address: database.address(), port: 5432 }, 700);
+  const line = async (): Promise<Line | undefined> => {
+    const { code, stdout } = await plane.ringwall(["get", "workloads", "--json"]);
+    // The CLI's documented JSON output.
+    const { workloads = [] } = code === 0 ? (JSON.parse(stdout) as { workloads?: Line[] }) : {};
+    return workloads.find(({ id }) => id === "db-1");
+  };
+  const commits = async (): Promise<readonly { readonly sequence: number }[]> =>
+    // The CLI's documented JSON output.
+    (JSON.parse(await plane.must(["history", "--json"])) as { commits: { sequence: number }[] })
+      .commits;
+
+  /**
+   * Makes a change, waits for the host to apply a newer policy, and checks that the port is still
+   * closed.
+   */
+  const stays = async (change: () => Promise<unknown>) => {
+    const before = (await line())?.acked ?? 0;
+    await change();
+    await eventually(
+      "a later policy in force",
+      line,
+      (now) => now?.state === "SYNCED" && now.acked > before,
+      DEADLINE_MS,
+    );
+    expect(await reach()).toBe("silent");
+  };
+
+  it(
+    "stays enforced when it is reported without the label that enforced it",
+    async () => {
+      await stays(() => admit());
+      const words = "db-1 is enforced, though its labels now say visibility: `ringwall mode db-1";
+      expect(await plane.must(["get", "workloads"])).toContain(words);
+      expect(await plane.must(["status"])).toContain(words);
+      await stays(() => admit(ROLE));
+    },
+    DEADLINE_MS,
+  );
+
+  it(
+    "stays enforced when the unit that enforced it is deleted, and when it is deregistered",
+    async () => {
+      const copy = join(directory, "shop");
+      await cp(EXAMPLE, copy, { recursive: true });
+      await rm(join(copy, TIER_ONE), { recursive: true });
+      // Deleting the unit does not change the host's policy, so add a rule to get a new version.
+      const said = await plane.must(["apply", "--repo", copy, "--allow-destructive"]);
+      expect(said).toContain("1 host still enforced, though no unit says so now: db-1");
+      await stays(() => plane.must(["apply", "-f", "-"], RULES(1)));
+      await plane.must(["workload", "deregister", "db-1"]);
+      await stays(() => admit());
+      await applyExample();
+      await stays(() => admit(ROLE));
+    },
+    DEADLINE_MS,
+  );
+
+  it(
+    "is opened by a rollback only with --expect",
+    async () => {
+      const [head] = await commits();
+      const copy = join(directory, "shop");
+      await plane.must(["apply", "--repo", copy, "--allow-destructive"]);
+      const [without] = await commits();
+      await plane.must(["rollback", "--to", `${head?.sequence}`, "--yes"]);
+      const refused = await plane.ringwall(["rollback", "--to", `${without?.sequence}`, "--yes"]);
+      expect(refused.code).not.toBe(0);
+      expect(refused.stderr).toContain("1 host enforced since");
+      expect(refused.stderr).toContain("db-1");
+      expect(await reach()).toBe("silent");
+      await plane.must(["rollback", "--to", `${without?.sequence}`, "--yes", "--expect", "1"]);
+      await eventually("the port is open", reach, (result) => result === "open", DEADLINE_MS);
+      await applyExample();
+      await eventually("the host is closed", reach, (result) => result === "silent", DEADLINE_MS);
+    },
+    DEADLINE_MS,
+  );
+
+  it(
+    "stays enforced when the store is wiped and only rules are applied afterwards",
+    async () => {
+      await plane.nats.kill();
+      await rm(plane.nats.storeDir, { recursive: true });
+      await plane.nats.restart();
+      await plane.answering();
+      await eventually("it is held", line, (now) => now?.state === "HELD", DEADLINE_MS);
+      await plane.must(["accept-state", "--expect", "0"]);
+      await stays(async () => {
+        await admit();
+        await plane.must(["apply", "-f", "-"], RULES(2));
+      });
+      const said = await plane.must(["mode", "db-1", "visibility"]);
+      expect(said).toContain("1 host out of enforced: db-1");
+      await eventually("the port is open", reach, (result) => result === "open", DEADLINE_MS);
+    },
+    DEADLINE_MS,
+  );
+
+  it(
+    "stays enforced when a backup from before its enforcement is restored",
+    async () => {
+      const backup = join(directory, "backup");
+      await plane.nats.kill();
+      await cp(plane.nats.storeDir, backup, { recursive: true });
+      await plane.nats.restart();
+      await plane.answering();
+      await plane.must(["mode", "db-1", "enforced"]);
+      await eventually("the host is closed", reach, (result) => result === "silent", DEADLINE_MS);
+      await plane.nats.kill();
+      await rm(plane.nats.storeDir, { recursive: true });
+      await cp(backup, plane.nats.storeDir, { recursive: true });
+      await plane.nats.restart();
+      await plane.answering();
+      await eventually("it is held", line, (now) => now?.state === "HELD", DEADLINE_MS);
+      await plane.must(["accept-state", "--expect", `${(await commits()).length}`]);
+      await stays(() => plane.must(["apply", "-f", "-"], RULES(3)));
+    },
+    DEADLINE_MS,
+  );
+
+  it(
+    "needs --expect-closed to be enforced if no rule allows any traffic to it",
+    async () => {
+      await plane.must(["workload", "admit", "lonely", "app=lonely"]);
+      const refused = await plane.ringwall(["mode", "app=lonely", "enforced", "--expect", "1"]);
+      expect(refused.code).not.toBe(0);
+      expect(refused.stderr).toContain("1 host would be enforced that no rule lets anybody into");
+      const meant = ["mode", "lonely", "enforced", "--expect-closed", "1"];
+      expect(await plane.must(meant)).toContain("no rule lets anybody into: lonely");
+    },
+    DEADLINE_MS,
+  );
+});

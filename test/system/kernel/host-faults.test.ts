@@ -1,0 +1,111 @@
+import { rm } from "node:fs/promises";
+import { eventually } from "@ringwall/testkit";
+import { AgentState, type WorkloadStatus } from "@ringwall/wire";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
+import { GuardedEstate, type Probe } from "../../resilience/faults/guarded-estate.ts";
+import type { GuardedHost } from "../../resilience/faults/guarded-host.ts";
+import { kernelSuite } from "./kernel-suite.ts";
+
+const DEADLINE_MS = 90_000;
+/** Allowed before the change, denied after it. */
+const CLOSING: Probe = { state: "tightening", from: "stranger", port: 81 };
+
+kernelSuite("a host that gets a tighter policy during a fault", () => {
+  let estate: GuardedEstate;
+  let host: GuardedHost;
+
+  beforeAll(async () => {
+    estate = await GuardedEstate.open(["tightening"]);
+    const found = estate.hosts.get("tightening");
+    if (found === undefined) throw new Error("the estate lacks its host");
+    host = found;
+  }, DEADLINE_MS * 3);
+
+  beforeEach(async () => {
+    await estate.declare("before");
+    await estate.settled("before");
+  }, DEADLINE_MS * 2);
+
+  afterEach(async () => {
+    await host.nft.mend();
+    host.disk.protect(false);
+    await host.disk.empty();
+  });
+
+  afterAll(async () => {
+    await estate?.[Symbol.asyncDispose]();
+  });
+
+  const isOpen = async () => (await estate.passes([CLOSING]))[0];
+  const status = (what: string, holds: (status: WorkloadStatus) => boolean) =>
+    eventually(
+      what,
+      async () =>
+        (await estate.plane.operator.statuses()).find(({ workload }) => workload === "tightening"),
+      (found) => found !== undefined && holds(found),
+      DEADLINE_MS,
+    );
+  const degraded = (words: string) =>
+    status(
+      "it is DEGRADED with the host's words",
+      ({ state, detail }) => state === AgentState.DEGRADED && detail.includes(words),
+    );
+  const synced = () => status("it is SYNCED", ({ state }) => state === AgentState.SYNCED);
+
+  it.each([
+    ["has no memory", "netlink: Error: Could not process rule: Cannot allocate memory"],
+    ["has no buffers", "Error: Could not process rule: No buffer space available"],
+    ["refuses everything", "Error: Could not process rule: Invalid argument"],
+    ["is not there", undefined],
+  ])("applies it once nft recovers, if nft %s for a while", async (_what, words) => {
+    await (words === undefined ? host.nft.vanish() : host.nft.fail(words));
+    await estate.declare("after");
+    const failing = await degraded(words ?? "is not on this host");
+    expect(failing?.parkedDigests).toEqual([]);
+    expect(await isOpen()).toBe(true);
+    await host.nft.mend();
+    await estate.settled("after");
+    expect((await synced())?.parkedDigests).toEqual([]);
+  });
+
+  it.each([
+    ["is full", (disk: GuardedHost["disk"]) => disk.fill()],
+    ["is read-only", async (disk: GuardedHost["disk"]) => disk.protect(true)],
+  ])("applies it although its disk %s, reports that, and stores it later", async (_what, fail) => {
+    await fail(host.disk);
+    await estate.declare("after");
+    await estate.settled("after");
+    await degraded("in force, but not stored");
+    host.disk.protect(false);
+    await host.disk.empty();
+    await synced();
+    expect(await host.reboot()).toBe(true);
+    expect(await isOpen()).toBe(false);
+    host.start();
+  });
+
+  it("keeps its current policy when nft refuses the ruleset, and retries after a restart", async () => {
+    await estate.declare("after");
+    await estate.settled("after");
+    await host.nft.refuse("10.1.0.2");
+    await estate.declare("before");
+    const parked = await degraded("parked: Error: refused");
+    expect(parked?.parkedDigests).toHaveLength(1);
+    expect(await isOpen()).toBe(false);
+    await host.nft.mend();
+    await host.crash();
+    host.start();
+    await estate.settled("before");
+    expect((await synced())?.parkedDigests).toEqual([]);
+  });
+
+  it("applies and stores it although its state directory was deleted", async () => {
+    await rm(host.stateDir, { recursive: true });
+    await estate.declare("after");
+    await estate.settled("after");
+    await synced();
+    expect(await host.reboot()).toBe(true);
+    expect(await isOpen()).toBe(false);
+    host.start();
+  });
+});

@@ -1,0 +1,134 @@
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { commandBlocks, namedCommands } from "../../support/docs/commands.ts";
+import { readPage } from "../../support/docs/pages.ts";
+import { ScratchCheckout } from "./scratch-checkout.ts";
+
+const INSTALL = "test/system/e2e/server-init.test.ts runs these commands";
+const PACKAGES = "test/release/install runs these commands, as root";
+const RESTORE = "test/system/operations/restore.test.ts runs it";
+
+/**
+ * Blocks that need more than a shell and a control plane, with the test that runs them or why none
+ * does.
+ */
+const ELSEWHERE: Readonly<Record<string, string>> = {
+  "npm start": "runs beside everything here; `npm test` is what CI runs before this",
+  "sudo npx ringwall demo --kernel": "test/system/kernel/demo.test.ts runs it, as root",
+  "node scripts/bootstrap.mjs setup":
+    "test/release/containers/run.ts does the same where Docker runs",
+  "npx ringwall dev": "test/release/packages runs it from the installed package",
+  "npm install --global git+file:///path/to/ringwall":
+    "test/release/packages installs from a git URL",
+  "ringwall keys init KEYS --url nats://HOST:4222":
+    "test/release/compatibility migrates a stored release",
+  "ringwall token create --id db-1 > db-1.token":
+    "test/release/compatibility joins a migrated host",
+  "npx pnpm release": "test/release/packages/run.ts makes a release, too, and installs it",
+  "apt install ./ringwall-agent_*.deb":
+    "test/release/install also installs it and joins from agent.env",
+  "ringwall mode host-1 simulation --wait": "test/release/install does the same for web-1",
+  "ringwall console": "runs until Ctrl-C; test/system/console starts it, and looks at every page",
+  "ringwall flows role=db":
+    "needs callers; test/system/kernel/demo.test.ts asks for flows, as root",
+  "ssh -L 4280:127.0.0.1:4280 HOST": "needs another machine",
+  "install=init": INSTALL,
+  "install=deb": PACKAGES,
+  "install=tarball": PACKAGES,
+  "install=start": PACKAGES,
+  "install=join": PACKAGES,
+  "install=policy": PACKAGES,
+  "install=simulate": PACKAGES,
+  "install=enforce": PACKAGES,
+  "install=rejoin": PACKAGES,
+  "install=token": INSTALL,
+  "install=operator": INSTALL,
+  "install=cluster-init": INSTALL,
+  "install=cluster-copy": "needs three machines",
+  "install=plain-init": INSTALL,
+  "install=plain-start": INSTALL,
+  "drill=backup": RESTORE,
+  "drill=restore": RESTORE,
+  "drill=accept": RESTORE,
+  "drill=empty": RESTORE,
+  "drill=admit": RESTORE,
+  "drill=rebuild": RESTORE,
+  "psql -h database.shop.ringwall.internal -p 5432":
+    "needs a database; test/system/kernel/routes.test.ts calls what the name stands for",
+  "upgrade=routes": "needs a cluster; `pnpm kubernetes:check` checks its files",
+  "kubectl create namespace ringwall": "needs a cluster; `pnpm kubernetes:check` checks its files",
+};
+
+/** Output that the commands of each page must produce. */
+const PROMISED: Readonly<Record<string, readonly RegExp[]>> = {
+  "README.md": [/converged: \d+ agents/, /converged: 1 agent /, /^DENIED/m],
+  "docs/quickstart.md": [/^would commit/m, /^opens 1/m, /^ALLOWED {2}bastion-1 → db-1/m],
+};
+
+/**
+ * Matches read-only inline commands, which are run. The others are only checked against the CLI's
+ * options.
+ */
+const LOOKS =
+  /^ringwall (?:audit|doctor|explain|get|history|leases show|matrix|show|status|test|topology diff|trace)\b/;
+const PLACEHOLDERS: readonly (readonly [string, string])[] = [
+  ["FROM TO PORT/PROTOCOL", "web-1 db-1 5432/tcp"],
+  ["--context alice", "--context ~/.ringwall-admin"],
+  ["KEYS/", ".ringwall/dev/keys/"],
+  ["--repo .", "--repo examples/shop"],
+  ["--who NAME", "--who admin"],
+  ["NAME", "db-1"],
+  ["show N", "show 1"],
+];
+
+const blocks = commandBlocks();
+let checkout: ScratchCheckout;
+
+beforeAll(async () => {
+  checkout = await ScratchCheckout.start();
+}, 180_000);
+
+afterAll(async () => {
+  await checkout?.[Symbol.asyncDispose]();
+}, 60_000);
+
+describe("the commands in the documentation", { timeout: 240_000 }, () => {
+  it.each(blocks.filter(({ name }) => !(name in ELSEWHERE)))(
+    "run as written in $page: $name",
+    async (block) => {
+      const { code, said } = await checkout.run(block);
+      expect(code, said).toBe(0);
+      for (const words of PROMISED[block.page] ?? []) expect(said).toMatch(words);
+    },
+  );
+
+  it("include every block that is listed as run elsewhere", () => {
+    const names = new Set(blocks.map(({ name }) => name));
+    expect(Object.keys(ELSEWHERE).filter((name) => !names.has(name))).toEqual([]);
+  });
+
+  it.each(namedCommands().filter((command) => LOOKS.test(command)))(
+    "succeed when quoted inline: %s",
+    async (named) => {
+      const text = PLACEHOLDERS.reduce((all, [word, value]) => all.replace(word, value), named);
+      const { code, said } = await checkout.run({ page: "README.md", text });
+      expect(code, said).toBe(0);
+    },
+  );
+
+  it("in docs/ci.md check a change without a control plane", async () => {
+    const page = "examples/shop/README.md";
+    const text = blocks.find((block) => block.page === "docs/ci.md")?.text ?? "";
+    expect(await checkout.run({ page, text })).toMatchObject({ code: 0 });
+    await checkout.stop();
+    const jobs = [...readPage("docs/ci.md").matchAll(/^ +- run: (ringwall .*)$/gm)];
+    expect(jobs).toHaveLength(2);
+    for (const [, text = ""] of jobs) {
+      const { code, said } = await checkout.run({ page, text });
+      expect(code, said).toBe(0);
+    }
+    const plan = await readFile(join(checkout.root, "examples/shop/plan.md"), "utf8");
+    expect(plan).toContain("ringwall plan: shop for prod");
+  });
+});

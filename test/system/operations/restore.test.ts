@@ -1,0 +1,167 @@
+import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { connectBus, joinHost } from "@ringwall/bus/client";
+import { KeyPair, parseJoinText } from "@ringwall/keys";
+import { eventually } from "@ringwall/testkit";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { ADMITTED, ROLES, rules, settle, WORKLOADS } from "../../support/plane/estate.ts";
+import { Drill } from "./drill.ts";
+
+let plane: ControlPlane;
+let drill: Drill;
+let directory = "";
+let tree = "";
+let journal = "";
+
+interface Line {
+  readonly id: string;
+  readonly version: number;
+  readonly acked: number;
+  readonly state: string;
+  readonly addresses: readonly string[];
+}
+
+beforeAll(async () => {
+  directory = await mkdtemp(join(tmpdir(), "ringwall-drill-"));
+  tree = join(directory, "tree.yaml");
+  journal = join(directory, "revocations");
+  await mkdir(journal);
+  const environment = { RINGWALL_REVOCATIONS_DIR: journal };
+  plane = await ControlPlane.start({ workloads: WORKLOADS, environment });
+  const admit = Object.entries(ROLES).map(
+    ([id, role]) => `ringwall workload admit ${id} ${ADMITTED.join(" ")} app=shop role=${role}`,
+  );
+  drill = await Drill.open(plane, { BACKUP: directory, TREE: tree }, admit);
+  await settle(plane);
+}, 240_000);
+
+afterAll(async () => {
+  await plane?.[Symbol.asyncDispose]();
+  await rm(directory, { recursive: true, force: true });
+}, 60_000);
+
+async function workloads(): Promise<readonly Line[]> {
+  const { code, stdout } = await plane.ringwall(["get", "workloads", "--json"]);
+  // The CLI's documented JSON output.
+  return code === 0 ? (JSON.parse(stdout) as { workloads: Line[] }).workloads : [];
+}
+
+async function db(): Promise<Line | undefined> {
+  return (await workloads()).find(({ id }) => id === "db-1");
+}
+
+/** Returns the port on which db-1's installed rules admit the web hosts. */
+async function enforced(): Promise<string> {
+  const script = join(plane.directory, "agents", "db-1", "ringwall.nft");
+  return /tcp dport (?:\{ )?(\d+)/.exec(await readFile(script, "utf8"))?.[1] ?? "none";
+}
+
+describe("the restore drill of docs/backup.md", () => {
+  it("holds hosts that are ahead of a restored backup, and continues after accept-state", async () => {
+    await drill.block("backup");
+    await plane.must(["apply", "-f", "-", "--wait=60"], rules(5433));
+    const before = await db();
+    expect(await enforced()).toBe("5433");
+
+    await drill.block("restore");
+    await eventually("db-1 is held", db, (line) => line?.state === "HELD");
+    expect(await enforced()).toBe("5433");
+
+    await writeFile(tree, rules(5434));
+    await drill.block("accept", { COMMITS: "1" });
+    await plane.synced(WORKLOADS.length);
+    expect(await enforced()).toBe("5434");
+    expect((await db())?.acked).toBeGreaterThan(before?.acked ?? Number.POSITIVE_INFINITY);
+  }, 240_000);
+
+  it("keeps every host's policy when the store is lost, and rebuilds the store from the tree", async () => {
+    await plane.nats.kill();
+    await writeFile(tree, rules(5435));
+    await drill.block("empty");
+    await eventually("db-1 is held", db, (line) => line?.state === "HELD");
+    expect(await enforced()).toBe("5434");
+
+    await drill.block("admit");
+    await eventually("every workload has an address", workloads, (lines) => {
+      const reached = lines.filter(({ addresses }) => addresses.length > 0);
+      return reached.length === WORKLOADS.length;
+    });
+    await drill.block("rebuild");
+    await plane.synced(WORKLOADS.length);
+    expect(await enforced()).toBe("5435");
+  }, 240_000);
+
+  it("recovers from lost blobs when the same files are applied again", async () => {
+    const bus = await connectBus({ ...plane.nats.access, name: "drill", prefix: "rw" });
+    await bus.jsm.streams.purge("rw-BLOBS");
+    await bus.close();
+    await plane.stop();
+    await plane.startAll();
+    const again = () => plane.ringwall(["apply", "-f", "-"], rules(5435));
+    await eventually("the same files being applied", again, ({ code }) => code === 0);
+    await plane.must(["apply", "-f", "-", "--wait=60"], rules(5436));
+    expect(await enforced()).toBe("5436");
+  }, 240_000);
+});
+
+describe("a restore after a revocation", { timeout: 240_000 }, () => {
+  const [WEB_1, WEB_2] = ["10.30.0.1", "10.30.0.2"];
+  const script = () => readFile(join(plane.directory, "agents", "db-1", "ringwall.nft"), "utf8");
+  const untilState = (state: string) => eventually(state, db, (line) => line?.state === state);
+
+  /** Backs up, revokes a host, and restores while the registrar is down. */
+  async function revokeAndRestore(id: string, address: string, more: () => Promise<unknown>) {
+    await plane.nats.kill();
+    const copy = await plane.nats.backup();
+    await plane.nats.restart();
+    await plane.answering();
+    const revoke = () => plane.ringwall(["agent", "revoke", id]);
+    await eventually("the revocation", revoke, ({ code }) => code === 0);
+    await eventually("db-1 drops the address", script, (text) => !text.includes(address));
+    await more();
+    await plane.stop(["registrar"]);
+    await plane.nats.kill();
+    await plane.nats.restore(copy);
+    await plane.nats.restart();
+    await plane.startAll();
+    await untilState("HELD");
+    const { commits } = JSON.parse(await plane.must(["history", "--json"]));
+    return ["accept-state", "--json", "--expect", `${commits.length}`];
+  }
+
+  it("revokes hosts and join tokens again, and needs no consent", async () => {
+    const text = parseJoinText(await plane.must(["token", "create", "--id", "new-1"]));
+    const accept = await revokeAndRestore("web-2", WEB_2, () =>
+      plane.must(["token", "revoke", text.login.key.publicKey]),
+    );
+    expect(JSON.parse(await plane.must(accept)).regained).toEqual([]);
+    await untilState("SYNCED");
+    expect(await script()).toContain(WEB_1);
+    expect(await script()).not.toContain(WEB_2);
+    await expect(joinHost({ text, workloads: ["new-1"] })).rejects.toThrow("token-revoked");
+  });
+
+  it("lists hosts that may regain access and needs consent if the journal is lost too", async () => {
+    const accept = await revokeAndRestore("web-1", WEB_1, () => rm(journal, { recursive: true }));
+    const refused = await plane.ringwall(accept);
+    expect(refused.code, refused.stdout + refused.stderr).toBe(6);
+    expect(refused.stdout + refused.stderr).toContain("1 host may regain access");
+    expect(await script()).not.toContain(WEB_1);
+    const { regained } = JSON.parse(await plane.must([...accept, "--expect-regained", "1"]));
+    expect(regained).toEqual([{ workload: "web-1", peers: ["db-1"] }]);
+    await eventually("db-1 lets web-1 in", script, (text) => text.includes(WEB_1));
+  });
+});
+
+describe("a join that is repeated with the same key", () => {
+  it("needs no second use of the token, and does not undo a revocation", async () => {
+    const text = parseJoinText(await plane.must(["token", "create", "--id", "new-2"]));
+    const request = { text, workloads: ["new-2"], key: KeyPair.create("user") };
+    await joinHost(request);
+    await joinHost(request);
+    await plane.must(["agent", "revoke", "new-2"]);
+    await expect(joinHost(request)).rejects.toThrow("key-revoked");
+  }, 240_000);
+});

@@ -1,0 +1,114 @@
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { delimiter, dirname, join } from "node:path";
+import { eventually, freePort } from "@ringwall/testkit";
+import { cleanEnvironment, ROOT } from "../../support/cli/command.ts";
+import { askedFiles, type CommandBlock } from "../../support/docs/commands.ts";
+
+/** Directories that documented commands write to. They are copied; everything else is symlinked. */
+const WRITTEN = ["examples"];
+const LEFT_OUT = [".git", ".ringwall", ".turbo", "dist"];
+const SYNCED_MS = 120_000;
+
+/** Exit code and combined output of a script. */
+export interface Said {
+  readonly code: number;
+  readonly said: string;
+}
+
+/** A scratch checkout for running documented commands while `npm start` runs in the background. */
+export class ScratchCheckout implements AsyncDisposable {
+  readonly root: string;
+  readonly #home: string;
+  readonly #port: number;
+  #start: ChildProcess | undefined;
+  #ended: Promise<unknown> = Promise.resolve();
+
+  private constructor(home: string, port: number) {
+    this.#home = home;
+    this.root = join(home, "ringwall");
+    this.#port = port;
+  }
+
+  /** Creates the checkout, runs `npm start` in it and waits until every workload is SYNCED. */
+  static async start(): Promise<ScratchCheckout> {
+    const home = await mkdtemp(join(tmpdir(), "ringwall-reader-"));
+    const checkout = new ScratchCheckout(home, await freePort());
+    try {
+      await checkout.#fill();
+      await checkout.#npmStart();
+      // Put the admin's keys where the Compose instructions put them.
+      const keys = join(checkout.root, ".ringwall", "dev", "keys", "admin");
+      await cp(keys, join(home, ".ringwall-admin"), { recursive: true });
+      return checkout;
+    } catch (error) {
+      // `npm start` has its own process group, so nothing else would stop it.
+      await checkout[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  async #fill(): Promise<void> {
+    await mkdir(this.root);
+    for (const name of await readdir(ROOT)) {
+      const place = join(this.root, name);
+      if (WRITTEN.includes(name)) await cp(join(ROOT, name), place, { recursive: true });
+      else if (!LEFT_OUT.includes(name)) await symlink(join(ROOT, name), place);
+    }
+  }
+
+  async #npmStart(): Promise<void> {
+    let shown = "";
+    const options = { cwd: this.root, env: this.#environment(), detached: true } as const;
+    const child = spawn("npm", ["start"], { ...options, stdio: ["ignore", "pipe", "pipe"] });
+    this.#start = child;
+    this.#ended = new Promise((resolve) => child.once("close", resolve));
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.setEncoding("utf8").on("data", (text: string) => {
+        shown += text;
+      });
+    }
+    const ready = () => {
+      if (child.exitCode !== null) throw new Error(`npm start ended:\n${shown}`);
+      return shown.includes("every workload is SYNCED");
+    };
+    await eventually("npm start shows every workload SYNCED", ready, Boolean, SYNCED_MS);
+  }
+
+  /** Runs a page's commands verbatim, in the directory that the page assumes. */
+  async run({ page, text }: Pick<CommandBlock, "page" | "text">): Promise<Said> {
+    const folder = page.startsWith("examples/") ? dirname(page) : ".";
+    const cwd = join(this.root, folder);
+    for (const file of askedFiles(page)) await writeFile(join(cwd, file.name), file.text);
+    const env = { ...this.#environment(), HOME: this.#home };
+    return new Promise((resolve) => {
+      execFile("bash", ["-euo", "pipefail", "-c", text], { cwd, env }, (error, stdout, stderr) => {
+        resolve({ code: Number(error?.code ?? 0), said: `${stdout}${stderr}` });
+      });
+    });
+  }
+
+  /** Stops `npm start` with SIGINT and keeps the checkout. */
+  async stop(): Promise<void> {
+    const { pid, exitCode } = this.#start ?? {};
+    this.#start = undefined;
+    if (pid !== undefined && exitCode === null) process.kill(-pid, "SIGINT");
+    await this.#ended;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop();
+    await rm(this.#home, { recursive: true, force: true });
+  }
+
+  #environment(): NodeJS.ProcessEnv {
+    const environment = cleanEnvironment();
+    return {
+      ...environment,
+      PATH: [join(ROOT, "node_modules", ".bin"), environment.PATH].join(delimiter),
+      RINGWALL_DEV_PORT: String(this.#port),
+      RINGWALL_DEV_STATE_DIR: join(this.root, ".ringwall", "dev"),
+    };
+  }
+}

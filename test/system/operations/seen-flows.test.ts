@@ -1,0 +1,164 @@
+import { cp, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { create, fromBinary, toBinary, toJsonString } from "@bufbuild/protobuf";
+import { addressBytes, DAY_S } from "@ringwall/analysis";
+import { type Bus, connectBus } from "@ringwall/bus";
+import { partitionOf } from "@ringwall/streams";
+import {
+  FlowAnswer,
+  FlowFileSchema,
+  FlowVerdict,
+  ListFlowsRequestSchema,
+  ListFlowsResponseSchema,
+  StoreFlowsRequestSchema,
+  StoreFlowsResponseSchema,
+} from "@ringwall/wire";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { ADMITTED } from "../../support/plane/estate.ts";
+
+let plane: ControlPlane;
+let bus: Bus;
+let directory = "";
+
+const ruleset = (port: number) =>
+  "kind: Ruleset\nname: db\nscope: {role: [db]}\nrules:\n  - name: sql\n" +
+  `    peers: [{workloads: {role: [web]}}]\n    entries: [{protocol: tcp, ports: ["${port}"]}]\n`;
+
+/**
+ * Stores flow pages for db-1 as its host would. They cover the last `days` days through tomorrow,
+ * and their only flow is a recent one from web-1.
+ */
+async function record(days = 8): Promise<void> {
+  const nowMs = Date.now();
+  const nowS = BigInt(Math.floor(nowMs / 1_000));
+  const today = Math.floor(nowMs / 1_000 / DAY_S);
+  for (let day = today - days; day <= today + 1; day += 1) {
+    const flow = {
+      ...{ source: addressBytes("10.30.0.1"), prefixLength: 32, protocol: 6, port: 5432 },
+      ...{ connections: 1204n, answer: FlowAnswer.ANSWERED, verdict: FlowVerdict.ALLOWED },
+      ...{ firstUnixS: nowS, lastUnixS: nowS },
+    };
+    const page = {
+      ...{ day, id: BigInt(nowMs * 2), parts: 1, flows: day === today ? [flow] : [] },
+      ...{ fromUnixS: BigInt(day * DAY_S), untilUnixS: BigInt((day + 1) * DAY_S) },
+    };
+    const asked = create(StoreFlowsRequestSchema, { workload: "db-1", page });
+    const subject = bus.names.internal("flow.store", partitionOf("db-1"));
+    const answer = await bus.nc.request(subject, toBinary(StoreFlowsRequestSchema, asked));
+    expect(fromBinary(StoreFlowsResponseSchema, answer.data)).toMatchObject({ stored: true });
+  }
+}
+
+beforeAll(async () => {
+  directory = await mkdtemp(join(tmpdir(), "ringwall-seen-"));
+  plane = await ControlPlane.start({
+    workloads: ["web-1", "db-1"],
+    environment: { RINGWALL_GUARD: "7d" },
+  });
+  bus = await connectBus({ ...plane.nats.access, name: "seen-test", prefix: "rw" });
+  await plane.must(["workload", "admit", "web-1", ...ADMITTED, "role=web"]);
+  await plane.must(["workload", "admit", "db-1", ...ADMITTED, "role=db"]);
+  await plane.must(["apply", "-f", "-"], ruleset(5432));
+  await plane.synced(2);
+  // The agents have reported their addresses. The test supplies the flow data itself.
+  await plane.stop(["agent"]);
+}, 240_000);
+
+afterAll(async () => {
+  await bus?.close();
+  await plane?.[Symbol.asyncDispose]();
+  await rm(directory, { recursive: true, force: true });
+}, 60_000);
+
+describe("a control plane with --guard 7d", () => {
+  it("refuses to enforce until flow data covers the whole window", async () => {
+    const early = await plane.ringwall(["mode", "db-1", "enforced"]);
+    expect(early).toMatchObject({ code: 3 });
+    expect(early.stderr).toContain("who called db-1 is not known: there is no record of this time");
+    await record(1);
+    const shorter = ["mode", "db-1", "enforced", "--since", "90m"];
+    const guarded = await plane.ringwall(shorter);
+    expect(guarded).toMatchObject({ code: 3 });
+    expect(guarded.stderr).toContain("the guard checks the last 7d; --since does not shorten that");
+    const preview = await plane.must([...shorter, "--dry-run", "--override", "a new host"]);
+    expect(preview).toContain("safe: it denies nothing that was seen in 90 min");
+    expect(preview).toMatch(/^window: \S+ \d\d:\d\d to \S+ \d\d:\d\d UTC/m);
+    await record();
+    const safe = await plane.must(["mode", "db-1", "enforced"]);
+    expect(safe).toContain("safe: it denies nothing that was seen in 7 days");
+  });
+
+  it("shows how often the connections that a plan closes were seen, also from a file", async () => {
+    const at = ["--repo", join(directory, "live"), "--gateway", "site", "--env", "prod"];
+    await plane.must(["pull", ...at]);
+    const repo = join(directory, "changed");
+    await cp(join(directory, "live"), repo, { recursive: true });
+    const file = "gateways/site/resources/policy/ruleset/db/ruleset.yaml";
+    await writeFile(join(repo, file), ruleset(5433));
+    const plan = ["plan", "--repo", repo, "--env", "prod", "--fail-on", "closes-seen"];
+    const asked = await plane.ringwall(plan);
+    expect(asked).toMatchObject({ code: 1 });
+    expect(asked.stdout).toMatch(/closes 1\n.* tcp\/5432 {2}seen 1,204 times in 7 days, last /);
+    expect(asked.stdout).toMatch(/not safe: .*\n {2}web-1 → db-1 {2}5432\/tcp {2}1,204 times/);
+    const lastHour = await plane.ringwall([...plan, "--since", "1h"]);
+    expect(lastHour.stdout).toContain("not safe: it denies what was seen in 1 h");
+
+    const request = toBinary(ListFlowsRequestSchema, create(ListFlowsRequestSchema, {}));
+    const answer = await bus.nc.request(bus.names.api("flow.list"), request);
+    const { records, missing } = fromBinary(ListFlowsResponseSchema, answer.data);
+    const timeUnixMs = BigInt(Date.now());
+    const times = { timeUnixMs, sinceUnixMs: timeUnixMs - 86_400_000n };
+    const recorded = join(directory, "flows.json");
+    const flows = create(FlowFileSchema, { ...times, records, missing });
+    await writeFile(recorded, toJsonString(FlowFileSchema, flows));
+    const replayed = await plane.ringwall([...plan, "--recorded", recorded]);
+    expect(replayed).toMatchObject({ code: 1 });
+    expect(replayed.stdout).toContain("not safe: it denies what was seen in 1 day");
+
+    const quiet = records.map((each) => ({
+      ...each,
+      page: each.page && { ...each.page, flows: [] },
+    }));
+    await writeFile(
+      recorded,
+      toJsonString(FlowFileSchema, create(FlowFileSchema, { ...times, records: quiet })),
+    );
+    const within = (since: string) =>
+      plane.ringwall([...plan, "--recorded", recorded, "--since", since]);
+    expect(await within("2h")).toMatchObject({ code: 0 });
+    expect((await within("2d")).stdout).toContain("evidence of 2 days is missing");
+  });
+
+  it("rejects a window that cannot be checked", async () => {
+    for (const [mode, since] of [
+      ["enforced", "3m"],
+      ["enforced", "15d"],
+      ["simulation", "1h"],
+    ] as const) {
+      const { code, stderr } = await plane.ringwall(["mode", "db-1", mode, "--since", since]);
+      expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining("--since") });
+    }
+  });
+
+  it("refuses a commit that denies a recorded flow, unless it is overridden", async () => {
+    const refused = await plane.ringwall(["apply", "-f", "-"], ruleset(5433));
+    expect(refused.stderr).toMatch(/web-1 called db-1 at port 5432 1204 times/);
+    await plane.must(["apply", "-f", "-", "--override", "the port moves"], ruleset(5433));
+    expect(await plane.must(["history"])).toContain("(override: the port moves)");
+  });
+
+  it("accepts only commits that close nothing while no flow keeper runs", async () => {
+    await plane.stop(["flow-keeper"]);
+    const closing = await plane.ringwall(["apply", "-f", "-"], ruleset(5434));
+    expect(closing.stderr).toContain("no flow-keeper answers");
+    const repo = ["--repo", join(directory, "live"), "--env", "prod"];
+    const plan = await plane.ringwall(["plan", ...repo, "--fail-on", "closes-seen"]);
+    expect(plan).toMatchObject({ code: 1 });
+    expect(plan.stdout).toContain("closes 1\n");
+    expect(plan.stderr).toContain("whether it denies what was seen is not known");
+    const both = ruleset(5433).replace('"5433"', '"5433", "5434"');
+    expect(await plane.must(["apply", "-f", "-"], both)).toContain("1 changed");
+  });
+});

@@ -157,7 +157,7 @@ describe("an agent session", () => {
     const bench = synced();
     bench.step({ kind: "stop" });
     expect(bench.last("web-1", "directive").body.value).toMatchObject({
-      reason: "this gateway stops",
+      reason: "this gateway is shutting down",
     });
     bench.effects = [];
     store(bench, B);

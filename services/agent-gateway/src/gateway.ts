@@ -126,7 +126,10 @@ class Gateway implements ServiceReducer {
         break;
       case "stop":
         this.#hellos.stop();
-        this.#sessions.downs.redialAll(this.#sessions.table.sessions, "this gateway stops");
+        this.#sessions.downs.redialAll(
+          this.#sessions.table.sessions,
+          "this gateway is shutting down",
+        );
         this.#sessions.reconciler.stop();
         break;
       case "failed": {

@@ -14,8 +14,16 @@ const SCOPES = '{"<namespace>": {"services": ["<namespace>/*"], "subnets": ["10.
 /** The registrar's own flags and environment variables. */
 export const OWN_OPTIONS = ownOptions("RINGWALL_", {
   scopes: text("", `JSON file: ${SCOPES}`),
-  staleAfterMs: ms(STALE_AFTER_MS, LEAST, "silence after which a workload is stale"),
-  expireAfterMs: ms(EXPIRE_AFTER_MS, LEAST, "silence after which a workload is no longer a peer"),
+  staleAfterMs: ms(
+    STALE_AFTER_MS,
+    LEAST,
+    "time without a heartbeat after which a workload is stale",
+  ),
+  expireAfterMs: ms(
+    EXPIRE_AFTER_MS,
+    LEAST,
+    "time without a heartbeat after which a workload is no longer a peer",
+  ),
   revocationsDir: text(
     "",
     "directory outside the NATS store that keeps revocations across a restore; empty: the keys folder",
@@ -23,7 +31,7 @@ export const OWN_OPTIONS = ownOptions("RINGWALL_", {
   kubernetes: choice(
     "off",
     ["on", "off"],
-    "on: pods of the cluster of KUBECONFIG or of this pod's account become workloads",
+    "register Kubernetes pods as workloads, using KUBECONFIG or the pod's service account",
   ),
 });
 

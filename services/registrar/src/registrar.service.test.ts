@@ -131,7 +131,7 @@ describe("registrar on a real server", () => {
     await admit({ ...host, labels: { env: "prod" } });
     const other = await admit({ ...host, labels: { role: "web" } });
     expect(other.error).toMatchObject({ code: "conflict" });
-    expect(other.error?.message).toContain("host-1 is there already, with role=db");
+    expect(other.error?.message).toContain("host-1 already exists with role=db");
     const { workloads } = await list();
     expect(workloads).toMatchObject([{ labels: { app: "shop", env: "prod", role: "db" } }]);
   });

@@ -112,7 +112,7 @@ describe("registrars in simulation", { timeout: 180_000 }, () => {
     const listed = fleet.call(fleet.bus.names.api("workload.list"), LIST, {});
     expect(listed.workloads).toEqual([]);
     const lines = fleet.registrars.flatMap((each) => each.logs.map((line) => line.message));
-    expect(lines.some((line) => line.includes("created anew or went back"))).toBe(true);
+    expect(lines.some((line) => line.includes("REGISTRY was recreated or rolled back"))).toBe(true);
     fleet.register(ids(3));
     const again = fleet.call(fleet.bus.names.api("workload.list"), LIST, {});
     expect(again.workloads.map((record) => record.id)).toEqual(ids(3));

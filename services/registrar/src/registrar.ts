@@ -218,7 +218,7 @@ export class Registrar implements Reducer {
     this.#watches.changed();
     this.#metrics.publish();
     this.#fold = "reading";
-    const message = "REGISTRY was created anew or went back: it is read again";
+    const message = "REGISTRY was recreated or rolled back; re-reading it";
     outbox.log("error", message, { detail });
     this.#readiness.reading(`REGISTRY was lost: ${detail}`);
     tasks.start(this.#readAgain());

@@ -6,7 +6,7 @@ import { createRegistrar } from "./registrar.ts";
 /** The registrar's service definition, run by its own process and by `ringwall serve`. */
 export const registrarService: ServiceMain<RegistrarFlags> = {
   service: "registrar",
-  description: "Knows workloads and their endpoints",
+  description: "Tracks workloads and their endpoints",
   own: OWN_OPTIONS,
   create: (env) => createRegistrar(registrarEnv(env)),
   // If the adapter fails, the registrar fails too. Otherwise it would look healthy while missing

@@ -117,7 +117,7 @@ class Keeper implements ServiceReducer {
         },
         caughtUp: touch,
         lost: (detail) => {
-          outbox.log("error", `VERSIONS is not the log that it was: ${detail}`);
+          outbox.log("error", `VERSIONS was recreated or rolled back: ${detail}`);
           for (const partition of versions.partitions) partition.replaced(detail);
           for (const partition of ALL_PARTITIONS) tasks.signal(versionSignal(partition));
         },

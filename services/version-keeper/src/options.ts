@@ -27,20 +27,20 @@ function readGuard(given: string): number | undefined {
 const SIZES_AND_TIMES = ownOptions("RINGWALL_KEEPER_", {
   checkpointRecords: count(1000, SOME, "records of a partition after which a checkpoint is due"),
   checkpointMs: ms(10 * 60 * SECOND_MS, AGE, "time after which a checkpoint is due"),
-  checkpointLookMs: ms(10 * SECOND_MS, SOME, "how often it is looked for due checkpoints"),
-  trimAfterMs: ms(7 * DAY_MS, AGE, "age from which VERSIONS is trimmed"),
-  versionsBytes: count(
-    256 * MIB,
-    SOME,
-    "size above which VERSIONS is trimmed though it is younger",
-  ),
+  checkpointLookMs: ms(10 * SECOND_MS, SOME, "how often to check whether a checkpoint is due"),
+  trimAfterMs: ms(7 * DAY_MS, AGE, "age after which VERSIONS records are trimmed"),
+  versionsBytes: count(256 * MIB, SOME, "size above which VERSIONS is trimmed regardless of age"),
   heldCheckMs: ms(10 * SECOND_MS, SOME, "how often the streams are checked for losses"),
-  wantFullMs: ms(2 * SECOND_MS, DOUBLED, "first wait before a full batch is asked for again"),
-  catchUpMs: ms(5 * SECOND_MS, SOME, "how long a reader may lag before a request is given up"),
-  collectMs: ms(HOUR_MS, SOME, "time between two rounds of content collection"),
-  collectAfterMs: ms(6 * HOUR_MS, AGE, "age that content must have before it is deleted"),
-  keepBodiesMs: ms(DAY_MS, AGE, "age up to which every body is kept"),
-  contentBytes: count(1024 * MIB, SOME, "size of CONTENT above which both ages are shorter"),
+  wantFullMs: ms(2 * SECOND_MS, DOUBLED, "initial delay before requesting a full batch again"),
+  catchUpMs: ms(5 * SECOND_MS, SOME, "how long a reader may lag before a request fails"),
+  collectMs: ms(HOUR_MS, SOME, "interval of content garbage collection"),
+  collectAfterMs: ms(6 * HOUR_MS, AGE, "minimum age of content before it is deleted"),
+  keepBodiesMs: ms(DAY_MS, AGE, "how long replaced policy bodies are kept"),
+  contentBytes: count(
+    1024 * MIB,
+    SOME,
+    "size of CONTENT above which its retention times are shortened",
+  ),
 });
 
 /** The version-keeper's own flags and environment variables. */
@@ -49,7 +49,7 @@ export const OWN_OPTIONS = {
   ...ownOptions("RINGWALL_", {
     guard: {
       default: "off",
-      help: "refuse commits that may deny what hosts saw in this time, such as 7d",
+      help: "refuse commits that may deny flows observed in this period, such as 7d",
       allowed: "off, or hours or days up to 14d, such as 12h or 7d",
       read: readGuard,
     },

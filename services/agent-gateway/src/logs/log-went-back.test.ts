@@ -118,7 +118,7 @@ describe("a gateway after a stream rollback", () => {
     bench.feed(withHead(9n));
     bench.hello();
     expect(bench.all("publish").filter(({ subject }) => subject.endsWith(".down"))).toHaveLength(1);
-    expect(bench.status().detail).toContain("rendered anew");
+    expect(bench.status().detail).toContain("being re-rendered");
     const inputs = { ...inputsAt(1), generation };
     bench.feed(batch("rw", "web-1", { epoch: 9n, inputs }));
     expect(bench.push()).toMatchObject({ epoch: 9n, headVersion: 3n });

@@ -86,7 +86,8 @@ export class Logs {
     this.read({ stream: "CONFIG", from: "all" }, "CONFIG", {
       record: (record) => this.#takeConfig(record),
       lost: () => {
-        if (this.#config.head !== undefined) this.#commitEvidence = "it had one before";
+        if (this.#config.head !== undefined)
+          this.#commitEvidence = "this gateway has read one before";
         this.#config = new ConfigLog("ids");
         this.#there = new WeakSet();
       },
@@ -260,7 +261,9 @@ export class Logs {
   }
 
   #versionsLost(detail: string): void {
-    this.#context.outbox.log("warn", "VERSIONS is another one; reading it again", { detail });
+    this.#context.outbox.log("warn", "VERSIONS was recreated or rolled back; re-reading it", {
+      detail,
+    });
     this.#unread.add("VERSIONS");
     for (const partition of this.partitions) partition.reset();
   }
@@ -273,6 +276,6 @@ export class Logs {
     const isInDoubt =
       this.loading !== "" ||
       this.partitions.some(({ blocked, inputs }) => blocked !== "" || !this.isThere(inputs));
-    if (isInDoubt) this.#reader.readAgain(`its checkpoints are others: ${detail}`);
+    if (isInDoubt) this.#reader.readAgain(`CHECKPOINTS was recreated or rolled back: ${detail}`);
   }
 }

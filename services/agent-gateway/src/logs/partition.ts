@@ -51,7 +51,7 @@ export class Partition extends PartitionLog {
 
   /** Why this partition's heads cannot be pushed; empty if they can. */
   get blocked(): string {
-    return this.isEpochOpen ? "an epoch is being begun" : (this.suspicion ?? "");
+    return this.isEpochOpen ? "a new epoch is starting" : (this.suspicion ?? "");
   }
 
   override restore(snapshot: PartitionSnapshot): void {

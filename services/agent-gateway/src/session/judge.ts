@@ -30,7 +30,7 @@ export function judge(session: Session, logs: Logs): Decision {
   const known = judgeWorkload(session, logs, head?.digest);
   if (known !== undefined) return known;
   if (logs.config.head === undefined) {
-    return silent(AgentState.PENDING, "no commit yet; `ringwall apply` makes the first");
+    return silent(AgentState.PENDING, "no commit yet; run `ringwall apply` to create one");
   }
   if (head === undefined) return silent(AgentState.PENDING, "not rendered yet");
   const ground = judgeLog(session.sync, partition, logs, head.version);
@@ -40,7 +40,7 @@ export function judge(session: Session, logs: Logs): Decision {
   // The head may derive from lost state that the operator has given up by accepting. Push only what
   // is rendered in the new generation.
   return logs.isOverruled(partition)
-    ? silent(AgentState.PENDING, "the state was accepted; policies are rendered anew")
+    ? silent(AgentState.PENDING, "the state was accepted; policies are being re-rendered")
     : judgeHead(session, point);
 }
 
@@ -70,7 +70,7 @@ function judgeWorkload(
   const how = `ringwall workload admit ${agent.workload} --key ${agent.key}`;
   return sync.has.version > 0
     ? silent(AgentState.UNKNOWN, `the registry does not know this workload: ${how}`)
-    : silent(AgentState.PENDING, `not registered yet; by hand: ${how}`);
+    : silent(AgentState.PENDING, `not registered yet; to register it, run: ${how}`);
 }
 
 function judgeLog(
@@ -87,12 +87,18 @@ function judgeLog(
     );
   }
   if (isBelow(partition.inputs, inputs)) {
-    return silent(AgentState.HELD, "the log's inputs are below the agent's own");
+    return silent(
+      AgentState.HELD,
+      "VERSIONS was rendered from older inputs than the agent's policy",
+    );
   }
   // Without this check, a VERSIONS stream copied from another control plane would have its policies
   // pushed to our hosts.
   if (!logs.isThere(partition.inputs)) {
-    return silent(AgentState.PENDING, "the log names inputs that are not read yet");
+    return silent(
+      AgentState.PENDING,
+      "VERSIONS refers to inputs that this gateway has not read yet",
+    );
   }
   return undefined;
 }
@@ -102,13 +108,13 @@ function judgeHead({ agent, sync }: Session, head: Point): Decision {
   if (contradicts(has, head)) return { kind: "contradiction" };
   if (refusals.get(head.digest) === "parked") {
     return pending.some((push) => push.head.digest === head.digest)
-      ? silent(AgentState.PENDING, "a refused body is tried once more")
-      : silent(AgentState.DEGRADED, `parked: ${sync.lastError || "the host refused this body"}`);
+      ? silent(AgentState.PENDING, "retrying a policy that the host refused")
+      : silent(AgentState.DEGRADED, `parked: ${sync.lastError || "the host refused this policy"}`);
   }
   if (agent.profile.schemaLevel < BODY_SCHEMA_LEVEL) {
     return silent(
       AgentState.DEGRADED,
-      `agent too old: it reads level ${agent.profile.schemaLevel}, the policy needs ${BODY_SCHEMA_LEVEL}`,
+      `agent too old: it supports schema level ${agent.profile.schemaLevel}, the policy needs ${BODY_SCHEMA_LEVEL}`,
     );
   }
   if (isSame(sent, head) && pending.length > 0) {

@@ -40,7 +40,7 @@ export class LogChanges {
       // End the session too. If this directive is lost, the agent's next message finds no session
       // and triggers another.
       table.forget(workload);
-      downs.redialAll([session], "what it reported was not kept");
+      downs.redialAll([session], "the gateway did not keep the agent's inventory report");
     } else {
       queue.add(session);
     }
@@ -49,7 +49,7 @@ export class LogChanges {
   /** Handles a recreated or rolled-back REGISTRY: makes all agents reconnect and report again. */
   registryLost(): void {
     const { table, downs } = this.#parts;
-    downs.redialAll(table.sessions, "what it reported is lost");
+    downs.redialAll(table.sessions, "the registry lost the agent's inventory report");
   }
 
   /** Handles a VERSIONS record that has been applied to its partition. */

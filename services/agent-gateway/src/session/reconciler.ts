@@ -122,7 +122,7 @@ export class Reconciler {
         this.#blocked.add(session);
         shown.show(
           AgentState.PENDING,
-          `its claim contradicts the log ${conflicts.settle(session)}`,
+          `the agent's version conflicts with VERSIONS ${conflicts.settle(session)}`,
         );
         return;
       case "push":
@@ -142,14 +142,17 @@ export class Reconciler {
     const { context, bodies, witnesses } = this.#parts;
     const { sync, shown } = session;
     if (this.#deadline.isMissed(session)) {
-      shown.show(AgentState.PENDING, "its policy is from a commit that was not confirmed in time");
+      shown.show(
+        AgentState.PENDING,
+        "the new policy is from a commit that was not confirmed in time",
+      );
       this.#blocked.add(session);
       return;
     }
     const body = bodies.get(head.digest);
     if (body !== undefined && this.#wouldWeaken(session, body)) {
       witnesses.tell(session, this.#enforcedAt(session));
-      shown.show(AgentState.PENDING, "its host enforces, and no commit weakened it");
+      shown.show(AgentState.PENDING, "the host is enforced, and no commit has weakened its mode");
       this.#blocked.add(session);
       return;
     }
@@ -215,7 +218,7 @@ export class Reconciler {
     const { context, downs } = this.#parts;
     session.sync.putOff(context.moment().monotonicMs + ASK_AGAIN_MS);
     this.#blocked.add(session);
-    downs.redial(session.agent, session.agent.session, "what became of a policy is not known");
+    downs.redial(session.agent, session.agent.session, "the outcome of a policy push is unknown");
   }
 
   /**

@@ -114,7 +114,12 @@ export class Reports {
     const { workload, partition } = session.agent;
     const { addresses, services, annotations, outbounds, attributes, draining } = inventory;
     const report = {
-      ...{ addresses, services, annotations, outbounds, attributes, draining },
+      addresses,
+      services,
+      annotations,
+      outbounds,
+      attributes,
+      draining,
       id: workload,
       source: WorkloadSource.AGENT,
       speaker: session.agent.key,

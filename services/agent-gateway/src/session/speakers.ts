@@ -58,7 +58,7 @@ export class Speakers {
     const { outbox } = this.#context;
     if (this.#registry.isRetired(workload, key)) {
       outbox.count("ringwall_retired_keys_total");
-      outbox.log("error", "a copied host speaks under a key that was replaced", { workload });
+      outbox.log("error", "a cloned host is using a retired key", { workload });
     } else {
       outbox.count("ringwall_foreign_keys_total");
     }

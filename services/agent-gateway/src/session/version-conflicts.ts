@@ -79,7 +79,7 @@ export class VersionConflicts {
     };
     const { partition } = agent;
     const answer = yield* attempt(askService(names, "version.claim", claim, { partition }));
-    if (answer instanceof EffectFailed) return "no keeper answers";
+    if (answer instanceof EffectFailed) return "no version-keeper responded";
     const { error, moved } = answer;
     const result = error === undefined ? (moved ? "moved" : "fits") : "refused";
     outbox.count("ringwall_claims_total", { result });

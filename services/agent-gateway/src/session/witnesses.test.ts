@@ -38,7 +38,7 @@ describe("an enforcing host", () => {
     expect(bench.pushes()).toEqual([]);
     expect(bench.status()).toMatchObject({
       state: AgentState.PENDING,
-      detail: "its host enforces, and no commit weakened it",
+      detail: "the host is enforced, and no commit has weakened its mode",
     });
     expect(told(bench)).toMatchObject([
       { workloads: ["web-1"], enforced: true, at: { configSequence: 1n } },

@@ -41,7 +41,10 @@ describe("the convergence report of a commit", () => {
   it("counts offline agents separately", () => {
     const { agents, acked, offline, converged } = withTwoOffline().convergence();
     expect({ agents, acked, offline, converged }).toEqual({
-      ...{ agents: 3, acked: 1, offline: 2, converged: false },
+      agents: 3,
+      acked: 1,
+      offline: 2,
+      converged: false,
     });
   });
 });

@@ -159,7 +159,7 @@ export class VersionEvents {
     const words = this.#words(entry.fromDigest, entry.toDigest);
     const waitedMs = this.#context.moment().monotonicMs - entry.sinceMs;
     if (words === undefined && waitedMs < PATIENCE_MS) return;
-    event.changes = [...(words ?? ["its changes can't be read at the moment"])];
+    event.changes = [...(words ?? ["the list of changes is temporarily unavailable"])];
     event.mode = this.#bodies.modeOf(entry.toDigest);
     entry.fromDigest = "";
     entry.toDigest = "";

@@ -50,7 +50,7 @@ describe("the registrar's options", () => {
     ["{", "can't be read"],
     ['{"shop": 1}', "scope shop must be an object"],
     ['{"shop": {"service": []}}', '"service" is unknown'],
-    ['{"shop": {"services": [1]}}', "services must be a list of texts"],
+    ['{"shop": {"services": [1]}}', "services must be a list of strings"],
     ['{"shop": {"services": ["*/x"]}}', '"*/x" is not allowed'],
     ['{"shop": {"subnets": ["10.0.0.0/99"]}}', "10.0.0.0/99"],
   ])("scopes %s are refused", (text, words) => {

@@ -59,10 +59,10 @@ function readScope(place: string, value: unknown): Scope {
   const scope: { services?: string[]; subnets?: string[] } = {};
   for (const [key, texts] of Object.entries(value)) {
     if (key !== "services" && key !== "subnets") {
-      throw invalid(`${place}: "${key}" is unknown; services, subnets`);
+      throw invalid(`${place}: "${key}" is unknown; allowed: services, subnets`);
     }
     if (!Array.isArray(texts) || !texts.every((each) => typeof each === "string")) {
-      throw invalid(`${place}: ${key} must be a list of texts`);
+      throw invalid(`${place}: ${key} must be a list of strings`);
     }
     scope[key] = texts;
   }

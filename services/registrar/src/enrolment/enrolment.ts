@@ -65,7 +65,8 @@ export class Enrolment {
     token,
   }: CreateTokenRequest): Task<MessageInitShape<typeof CreateTokenResponseSchema>> {
     const nowMs = this.#context.moment().wallMs;
-    const faults = token === undefined ? ["it names no token"] : tokenFaults(token, nowMs);
+    const faults =
+      token === undefined ? ["the request contains no token"] : tokenFaults(token, nowMs);
     if (token === undefined || faults.length > 0) {
       return { error: { code: "invalid", message: `join token: ${faults.join("; ")}` } };
     }
@@ -88,12 +89,16 @@ export class Enrolment {
   *#join(signed: SignedJoin): Task<MessageInitShape<typeof JoinResponseSchema>> {
     const request = readMessage(JoinRequestSchema, signed.request);
     if (request === undefined || request.workloads.length > WORKLOADS_MAX) {
-      return { error: { code: "invalid", message: "the request is no ringwall.v1.JoinRequest" } };
+      return {
+        error: { code: "invalid", message: "the request is not a valid ringwall.v1.JoinRequest" },
+      };
     }
     if (request.workloads.length === 0) {
       // A renewal is authorized only by the workload records. With an empty list nothing would
       // check the requesting key.
-      return { error: { code: "invalid", message: "a host joins for at least one workload" } };
+      return {
+        error: { code: "invalid", message: "a join request must list at least one workload" },
+      };
     }
     return { key: request.key, ...(yield* this.#letIn(signed, request)) };
   }
@@ -156,7 +161,7 @@ export class Enrolment {
       const account = token.serviceAccount;
       return {
         code: "denied",
-        message: `only pods of ${account} join with this token; show theirs`,
+        message: `only pods of ${account} can join with this token; pass the pod's token too`,
       };
     }
     const { names } = this.#context;
@@ -196,10 +201,10 @@ const KEY_REVOKED: Refused = {
 const NO_CLUSTER: Refused = {
   code: "unavailable",
   message:
-    "no registrar that reads Kubernetes answers, so that no pod joins; see RINGWALL_KUBERNETES",
+    "pods can't join: no registrar with Kubernetes access responded; see RINGWALL_KUBERNETES",
 };
 
 const NO_SIGNERS: Refused = {
   code: "unavailable",
-  message: "this registrar has no keys that sign hosts; `ringwall keys init` makes them",
+  message: "this registrar has no host signing keys; create them with `ringwall keys init`",
 };

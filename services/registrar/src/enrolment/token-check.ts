@@ -26,7 +26,7 @@ export function tokenFaults(token: TokenRecord, wallMs: number): string[] {
   const badId = ids.find((id) => !ID_PATTERN.test(id));
   const badSubnet = subnets.find((subnet) => !isSubnet(subnet));
   return [
-    ...(isPublicKey("user", key) ? [] : ["its key is no public key of a user"]),
+    ...(isPublicKey("user", key) ? [] : ["its key is not a NATS user public key"]),
     ...namespaceFaults(token.namespace),
     ...labelFaults(token.labels),
     ...between("ids", ids.length, TOKEN_LIMITS.ids),
@@ -36,7 +36,7 @@ export function tokenFaults(token: TokenRecord, wallMs: number): string[] {
       : [`id ${JSON.stringify(badId.slice(0, 80))} is not allowed: 1 to 64 of [a-z0-9_-] and *`]),
     ...(badSubnet === undefined ? [] : [`subnet "${badSubnet.slice(0, 80)}" can't be read`]),
     ...(subnets.length > TOKEN_LIMITS.subnets ? [`more than ${TOKEN_LIMITS.subnets} subnets`] : []),
-    ...(days > 0 && days <= mostDays + 1 ? [] : [`it has to end within ${mostDays} days`]),
+    ...(days > 0 && days <= mostDays + 1 ? [] : [`it must expire within ${mostDays} days`]),
   ];
 }
 
@@ -44,10 +44,12 @@ function podFaults({ namespace, serviceAccount, uses }: TokenRecord): string[] {
   return [
     ...(SERVICE_ACCOUNT.test(serviceAccount)
       ? []
-      : [`service account "${serviceAccount.slice(0, 80)}" is no <namespace>/<name>`]),
-    ...(uses === 0 ? [] : ["pods of a service account join any number of times: uses is 0"]),
+      : [`service account "${serviceAccount.slice(0, 80)}" must be <namespace>/<name>`]),
+    ...(uses === 0
+      ? []
+      : ["uses must be 0, because pods of a service account can join any number of times"]),
     ...(namespace === ""
-      ? ["nodes need a namespace: they return to hosts of it, and to no others"]
+      ? ["a namespace is required, because nodes may only take over hosts in that namespace"]
       : []),
   ];
 }

@@ -25,7 +25,7 @@ export function signatureFault(
     return { code: "unsigned", message: "the request is not signed by the keys that it names" };
   }
   if (Math.abs(Number(timeUnixMs) - wallMs) <= SKEW_MS) return undefined;
-  const message = `the host's clock is more than 10 minutes from this service's, which says ${new Date(wallMs).toISOString()}; set the one that is wrong`;
+  const message = `the host's clock is more than 10 minutes from the registrar's (${new Date(wallMs).toISOString()}); correct the wrong clock`;
   return { code: "stale-request", message };
 }
 
@@ -35,9 +35,9 @@ export function tokenFault(
   { key, workloads }: JoinRequest,
   wallMs: number,
 ): Refused | undefined {
-  const again = "ask an admin for another one";
+  const again = "ask an admin for a new one";
   if (token === undefined) {
-    return { code: "token-unknown", message: `no such join token is known here; ${again}` };
+    return { code: "token-unknown", message: `the join token is unknown; ${again}` };
   }
   if (token.revoked) {
     return { code: "token-revoked", message: `the join token was revoked; ${again}` };
@@ -45,12 +45,15 @@ export function tokenFault(
   const ended = Number(token.expiresUnixMs);
   if (ended <= wallMs) {
     const when = new Date(ended).toISOString();
-    return { code: "token-expired", message: `the join token ended at ${when}; ${again}` };
+    return { code: "token-expired", message: `the join token expired at ${when}; ${again}` };
   }
   const isCounted = token.serviceAccount === "" && !token.usedBy.includes(key);
   if (isCounted && token.usedBy.length >= token.uses) {
     const uses = `${token.uses} ${token.uses === 1 ? "host" : "hosts"}`;
-    return { code: "token-used-up", message: `the join token let ${uses} in already; ${again}` };
+    return {
+      code: "token-used-up",
+      message: `the join token was already used by ${uses}; ${again}`,
+    };
   }
   const foreign = workloads.find((id) => !allowsId(token, id));
   return foreign === undefined

@@ -43,17 +43,26 @@ export function enrolled(
   const isForeign = vouched && existing?.namespace !== namespace;
   if (existing !== undefined && (!exact || isForeign)) {
     const how = `ringwall token create --id ${id}`;
-    return refused("id-taken", `workload ${id} is there already; a host takes it over with ${how}`);
+    return refused(
+      "id-taken",
+      `workload ${id} already exists; to take it over, join with a token from ${how}`,
+    );
   }
   if (vouched && existing !== undefined && isShutOut(existing)) {
     const how = `ringwall token create --id ${id}`;
-    return refused("key-revoked", `workload ${id} was shut out; it returns with ${how}`);
+    return refused("key-revoked", `workload ${id} was revoked; to rejoin, use a token from ${how}`);
   }
   const own = { keys: [key], subnets, timeUnixMs: BigInt(context.wallMs) };
   if (existing === undefined) {
     const record = create(WorkloadRecordSchema, {
-      ...{ id, namespace, ...own, labels: sortedMap(labels), source: WorkloadSource.AGENT },
-      ...{ presence: Presence.LIVE, leased: true, ...enforcedMark(undefined, context) },
+      id,
+      namespace,
+      ...own,
+      labels: sortedMap(labels),
+      source: WorkloadSource.AGENT,
+      presence: Presence.LIVE,
+      leased: true,
+      ...enforcedMark(undefined, context),
     });
     return { kind: "record", record, problems: [] };
   }
@@ -79,13 +88,10 @@ function renewed(existing: WorkloadRecord | undefined, key: string, former: stri
   if (existing?.keys.includes(former) === true) {
     return { kind: "record", record: { ...existing, keys: [former, key] }, problems: [] };
   }
-  const how = "`ringwall agent join` with a token of its own lets it in again";
+  const how = "run `ringwall agent join` with a new token for this host";
   return existing?.retiredKeys.includes(former) === true
-    ? refused(
-        "key-retired",
-        `another host has replaced this key, so that this one is a copy; ${how}`,
-      )
-    : refused("key-revoked", `this key speaks for the workload no more; ${how}`);
+    ? refused("key-retired", `another host has replaced this key, so this host is a clone; ${how}`)
+    : refused("key-revoked", `this key is no longer authorized for the workload; ${how}`);
 }
 
 /** Returns the record after its agent has used `key`. Any keys that `key` replaced are retired. */

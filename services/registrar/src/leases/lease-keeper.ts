@@ -219,8 +219,8 @@ export class LeaseKeeper {
     }
     this.#alarm(stage, froze ? 1 : 0);
     const message = froze
-      ? "too many workloads fell silent at once: none is marked until they return or an operator lifts it"
-      : "mass silence is over";
+      ? "too many workloads stopped sending heartbeats; expiry is frozen until they return or an operator lifts the freeze"
+      : "the mass expiry freeze has ended";
     this.#settings.context.outbox.log(froze ? "error" : "info", message, { stage, held });
   }
 

@@ -15,7 +15,7 @@ export function leaseOperations(context: RegistrarContext, leases: LeaseKeeper):
   });
   operations.addDirect("lease.lift", ({ reason }, reply) => {
     const lifted = leases.lift(reason.slice(0, REASON_MAX), moment().monotonicMs);
-    const message = "nothing is frozen; ask again when an alarm says so";
+    const message = "lease expiry is not frozen, so there is nothing to lift";
     reply(lifted === undefined ? { error: { code: "not_found", message } } : { lifted });
   });
   return operations;

@@ -63,7 +63,7 @@ export function readOperations(context: RegistrarContext, registry: Registry): O
     yield* reached(request.atLeastRevision);
     const revision = BigInt(registry.revision);
     const service = serviceView(registry, request.service);
-    const message = `nobody serves or calls ${JSON.stringify(request.service.slice(0, 200))}`;
+    const message = `no workload serves or calls ${JSON.stringify(request.service.slice(0, 200))}`;
     return service === undefined
       ? { revision, error: { code: "not_found", message } }
       : { revision, service };

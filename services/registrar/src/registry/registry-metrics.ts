@@ -31,7 +31,7 @@ export class RegistryMetrics {
     for (const { row, reason } of after?.refused ?? []) {
       const fields = { workload: id, service: row?.service ?? "", reason };
       this.#out.count(SEEN, { reason });
-      this.#out.log("warn", "a stored row is not used", fields);
+      this.#out.log("warn", "ignoring an invalid endpoint row", fields);
     }
     if ((before?.refused.length ?? 0) + (after?.refused.length ?? 0) > 0) this.publish();
   }

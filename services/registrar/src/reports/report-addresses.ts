@@ -36,7 +36,7 @@ export function unreadableAddresses(reported: readonly string[]): RowProblem[] {
   return reported
     .filter((text) => !isReadableAddress(text))
     .map((value) => {
-      const message = `${JSON.stringify(value)} is no address; write one such as 10.0.0.1 or 2001:db8::1`;
+      const message = `${JSON.stringify(value)} is not an IP address; use a form such as 10.0.0.1 or 2001:db8::1`;
       return create(RowProblemSchema, {
         code: "address_unreadable",
         value,
@@ -47,6 +47,6 @@ export function unreadableAddresses(reported: readonly string[]): RowProblem[] {
 }
 
 function foreignAddress(value: string, namespace: string): RowProblem {
-  const message = `address ${value} lies in no subnet of scope ${namespace} or of its join token; widen them or correct the host`;
+  const message = `address ${value} is outside the subnets of scope ${namespace} or of the join token; widen them or correct the host`;
   return create(RowProblemSchema, { code: "address_not_allowed", value, message, refused: true });
 }

@@ -60,7 +60,9 @@ export function keyFaults(keys: readonly string[]): string[] {
   const foreign = keys.filter((key) => !isPublicKey("user", key));
   return [
     ...countFault("keys", keys.length, REPORT_LIMITS.keys),
-    ...foreign.map((key) => `key ${JSON.stringify(key.slice(0, 80))} is no public key of a user`),
+    ...foreign.map(
+      (key) => `key ${JSON.stringify(key.slice(0, 80))} is not a NATS user public key`,
+    ),
   ];
 }
 

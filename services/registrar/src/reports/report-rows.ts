@@ -116,7 +116,7 @@ function readOutbounds(request: ReportWorkloadRequest): Reading<string> {
         code: "outbound",
         annotation: listed.includes(value) ? UPSTREAMS_ANNOTATION : "",
         value,
-        message: `outbound ${JSON.stringify(value)} is no service key; write <namespace>/<service>`,
+        message: `outbound ${JSON.stringify(value)} is not a service key; write <namespace>/<service>`,
         refused: true,
       }),
     );

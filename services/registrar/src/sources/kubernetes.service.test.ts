@@ -127,7 +127,9 @@ describe("the Kubernetes adapter", () => {
     await stopAdapters();
     cluster.forgetAll();
     await startAdapter();
-    await eventually("the alarm", () => lines.some((line) => line.includes("none is removed")));
+    await eventually("the alarm", () =>
+      lines.some((line) => line.includes("keeping their workloads")),
+    );
     expect(await ids()).toHaveLength(4);
   });
 
@@ -139,7 +141,9 @@ describe("the Kubernetes adapter", () => {
     cluster.put(pod("a"));
     cluster.compact();
     cluster.forgetAll();
-    await eventually("the alarm", () => lines.some((line) => line.includes("none is removed")));
+    await eventually("the alarm", () =>
+      lines.some((line) => line.includes("keeping their workloads")),
+    );
     expect(await ids()).toHaveLength(4);
   });
 

@@ -71,7 +71,7 @@ class KubernetesTurn {
       if (error !== undefined || problems.length > 0) {
         const codes = problems.map((problem) => problem.code);
         const fields = { workload: id, problems: codes, error: error?.message ?? "" };
-        parts.log("warn", "a pod was not taken as it is", fields);
+        parts.log("warn", "a pod's registration has problems", fields);
       }
     });
   }
@@ -139,10 +139,10 @@ class KubernetesTurn {
     const missing = gone.length - replaced.length;
     const isMass = missing > REMOVE_FLOOR && missing > REMOVE_SHARE * stored.length;
     if (isMass) {
-      this.#parts.log("error", "too many pods are gone at once: none is removed", {
+      this.#parts.log("error", "too many pods disappeared at once; keeping their workloads", {
         gone: missing,
         stored: stored.length,
-        what_to_do: "deregister them, or look why the cluster answers so little",
+        what_to_do: "deregister them, or check why the cluster lists so few pods",
       });
     } else {
       this.#missing.keep([]);

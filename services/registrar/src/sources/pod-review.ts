@@ -52,14 +52,14 @@ export async function podReviewer(config: KubeConfig): Promise<PodReviewer> {
       const node = spec?.nodeName ?? "";
       return metadata?.uid === uid && node !== ""
         ? { serviceAccount: `${namespace}/${account}`, node }
-        : denied(`pod ${namespace}/${name} is another one now, or runs on no node`);
+        : denied(`pod ${namespace}/${name} was replaced or is not scheduled on a node`);
     } catch (error) {
       return { error: { code: "unavailable", message: `${NOT_ASKED}: ${reasonOf(error)}` } };
     }
   };
 }
 
-const NOT_ASKED = "the Kubernetes API can't say whose pod this is, so that it is not let in";
+const NOT_ASKED = "the pod can't join because the Kubernetes API could not verify it";
 
 interface Pod {
   readonly namespace: string;

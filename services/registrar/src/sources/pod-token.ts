@@ -15,7 +15,7 @@ const TOKEN_LIMIT = 16 * 1024;
 export function podTokenFault(token: string, nowMs: number): Refused | undefined {
   const claims = token.length > TOKEN_LIMIT ? undefined : claimsOf(token);
   if (claims === undefined) {
-    return { code: "denied", message: "this is no service account token of Kubernetes" };
+    return { code: "denied", message: "this is not a Kubernetes service account token" };
   }
   const { audiences, endsMs } = claims;
   if (!audiences.includes(AUDIENCE)) {
@@ -29,7 +29,7 @@ export function podTokenFault(token: string, nowMs: number): Refused | undefined
     ? undefined
     : {
         code: "token-expired",
-        message: `the pod's token ended ${Math.round((nowMs - endsMs) / 1000)} s ago; the kubelet renews it: read it anew, and compare the clocks`,
+        message: `the pod's token expired ${Math.round((nowMs - endsMs) / 1000)} s ago; re-read the token, which the kubelet renews, and check the clocks`,
       };
 }
 

@@ -23,7 +23,7 @@ export async function startRegistrar(
   const service = await startService({
     createsStreams: true,
     service: "registrar",
-    description: "Knows workloads and their endpoints",
+    description: "Tracks workloads and their endpoints",
     options: serviceOptions([...nats.flags, "--prefix", prefix], {}),
     create: ({ names, instance, environment }) =>
       createRegistrar({ names, instance, environment, options }),

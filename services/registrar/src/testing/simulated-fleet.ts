@@ -73,7 +73,10 @@ export class SimulatedFleet {
       const payload = toBinary(
         ReportWorkloadRequestSchema,
         create(ReportWorkloadRequestSchema, {
-          ...{ id, source: WorkloadSource.INVENTORY, namespace: "a", keys: [AGENT_KEY] },
+          id,
+          source: WorkloadSource.INVENTORY,
+          namespace: "a",
+          keys: [AGENT_KEY],
         }),
       );
       const subject = this.bus.names.api("workload.report", partitionOf(id));

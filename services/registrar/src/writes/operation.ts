@@ -117,8 +117,8 @@ function admit(request: AdmitWorkloadRequest, current: Current, context: ReportC
   const others = Object.entries(kept).filter(([key, value]) => labels[key] !== value);
   if (others.length > 0) {
     const has = others.map(([key, value]) => `${key}=${value}`).join(" ");
-    const how = "`ringwall label` changes a label, --replace all of them";
-    return refused("conflict", `workload ${request.id} is there already, with ${has}; ${how}`);
+    const how = "use `ringwall label` to change a label, or --replace to replace them all";
+    return refused("conflict", `workload ${request.id} already exists with ${has}; ${how}`);
   }
   const namespace = request.namespace === "" ? (existing?.namespace ?? "") : request.namespace;
   const timeUnixMs = BigInt(context.wallMs);

@@ -65,7 +65,7 @@ export class PartitionReload {
       const folded = registry.get(id);
       const isNewer = (folded?.sequence ?? 0) > sequence;
       if (isOlder(place) && !isNewer && !isSame(folded?.record, record)) {
-        return `${id} is another in the log, at ${place}, than it was read`;
+        return `the record of ${id} at revision ${place} differs from the one read earlier`;
       }
     }
     for (const id of registry.idsOf(partition)) {

@@ -126,7 +126,7 @@ export class PartitionWriter {
     this.#host.serving(this.#partition, false);
     const jobs = [...this.#writing, ...this.#queue.drain()];
     this.#writing = [];
-    refuseJobs(jobs, "its partition moves to another instance");
+    refuseJobs(jobs, "its partition is moving to another instance");
     this.#latest.clear();
     this.#isWaiting = false;
   }
@@ -136,11 +136,11 @@ export class PartitionWriter {
     const { tasks, moment } = this.#host.context;
     const job = { sinceMs: moment().monotonicMs, ...request };
     if (!this.#isOwned || this.#isWaiting) {
-      refuseJobs([job], "its partition has no writer here at the moment");
+      refuseJobs([job], "this instance is not currently writing its partition");
     } else if (this.#queue.add(job)) {
       tasks.signal(this.#signal);
     } else {
-      refuseJobs([job], "too many requests wait for its partition");
+      refuseJobs([job], "too many requests are queued for its partition");
     }
   }
 
@@ -226,7 +226,7 @@ export class PartitionWriter {
     const read = registry.owner(this.#partition)?.place;
     const place = stored && registryPlace(stored.sequence, stored.timeUnixMs);
     if (place?.revision !== read?.revision || place?.timeUnixMs !== read?.timeUnixMs) {
-      throw new EffectFailed("append", "fence-lost", "its owner key is another one than was read");
+      throw new EffectFailed("append", "fence-lost", "the owner key changed since it was read");
     }
     this.#isDoubted = false;
   }
@@ -283,7 +283,7 @@ export class PartitionWriter {
   #fresh(jobs: readonly Job[]): readonly Job[] {
     const oldestMs = this.#host.context.moment().monotonicMs - JOB_AGE_MAX_MS;
     const late = jobs.filter((job) => job.sinceMs < oldestMs);
-    refuseJobs(late, "it waited too long");
+    refuseJobs(late, "the request timed out in the queue");
     return late.length === 0 ? jobs : jobs.filter((job) => job.sinceMs >= oldestMs);
   }
 

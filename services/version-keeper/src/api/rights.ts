@@ -7,7 +7,7 @@ import type { CommitEntry, Names } from "@ringwall/streams";
 /** Returns the signer of a request. Throws ApiFailure `unsigned` if it has no signature. */
 export function senderOf({ sender }: Delivery): Sender {
   if (sender === undefined) {
-    throw new ApiFailure("unsigned", "the request does not say who sent it");
+    throw new ApiFailure("unsigned", "the request is not signed");
   }
   return sender;
 }

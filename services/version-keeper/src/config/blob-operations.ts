@@ -21,20 +21,20 @@ export function* putBlob(blobs: BlobStore, request: PutBlobRequest): Task<object
   const { index, count, data } = request;
   const sha256 = digestText(request.sha256);
   if (data.length > PART_BYTES) {
-    const message = `a part has ${data.length} bytes, allowed are ${PART_BYTES}; split it`;
+    const message = `a part has ${data.length} bytes, the limit is ${PART_BYTES}; split it`;
     throw new ApiFailure("too_large", message);
   }
   if (count < 1 || index >= count) {
-    throw new ApiFailure("invalid", `part ${index} of ${count} parts can't be`);
+    throw new ApiFailure("invalid", `part ${index} is out of range for ${count} parts`);
   }
   if (count > MOST_PARTS) {
-    const message = `the file has ${count} parts, allowed are ${MOST_PARTS} (16 MiB)`;
+    const message = `the file has ${count} parts, the limit is ${MOST_PARTS} (16 MiB)`;
     throw new ApiFailure("too_large", message);
   }
   if (count === 1) {
     const actual = hash("sha256", data);
     if (actual !== sha256) {
-      throw new ApiFailure("invalid", `the bytes have SHA-256 ${actual}, named is ${sha256}`);
+      throw new ApiFailure("invalid", `the bytes have SHA-256 ${actual}, expected ${sha256}`);
     }
   }
   yield* blobs.writePart(sha256, index, count, data);

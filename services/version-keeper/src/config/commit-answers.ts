@@ -30,22 +30,22 @@ export function checkRequest(request: CommitRequest): void {
     ["author", request.author, AUTHOR_BYTES],
     ["message", request.message, MESSAGE_BYTES],
     ["revision", request.revision, REVISION_BYTES],
-    ["reason of the override", request.override, MESSAGE_BYTES],
+    ["override reason", request.override, MESSAGE_BYTES],
   ] as const;
   for (const [name, text, allowed] of limits) {
     const bytes = Buffer.byteLength(text);
     if (bytes > allowed) {
-      throw new ApiFailure("too_large", `the ${name} has ${bytes} bytes, allowed are ${allowed}`);
+      throw new ApiFailure("too_large", `the ${name} has ${bytes} bytes, the limit is ${allowed}`);
     }
   }
   const stranger = request.weakens.find((id) => !isWorkloadId(id));
   if (stranger !== undefined) {
     const id = JSON.stringify(stranger.slice(0, 80));
-    throw new ApiFailure("invalid", `the commit weakens ${id}, which is no workload id`);
+    throw new ApiFailure("invalid", `the commit weakens ${id}, which is not a valid workload id`);
   }
   const bytes = request.weakens.reduce((sum, id) => sum + id.length + 2, 0);
   if (bytes > LIMITS.weakensBytes) {
-    const message = `the ids of weakened workloads have ${bytes} bytes, allowed are ${LIMITS.weakensBytes}; name the others in a further commit`;
+    const message = `the ids of weakened workloads have ${bytes} bytes, the limit is ${LIMITS.weakensBytes}; weaken the rest in another commit`;
     throw new ApiFailure("too_large", message);
   }
   const { ledgerSha256, changesBlob, expectedParent, confirms } = request;

@@ -78,7 +78,7 @@ function runTests(...given: Parameters<typeof testFindings>): readonly Finding[]
     return testFindings(...given);
   } catch (error) {
     if (error instanceof EstateTooLargeError) {
-      throw new ApiFailure("too_large", `tests of connections can't run: ${error.message}`);
+      throw new ApiFailure("too_large", `connection tests can't run: ${error.message}`);
     }
     throw error;
   }
@@ -167,7 +167,7 @@ export class Committer {
         context.outbox.count("ringwall_commit_fence_lost_total");
       }
     }
-    const message = `other records came in between ${ATTEMPTS} times; try again`;
+    const message = `concurrent writes to CONFIG interrupted the commit ${ATTEMPTS} times; try again`;
     throw new ApiFailure("unavailable", message);
   }
 
@@ -290,7 +290,7 @@ export class Committer {
   #before({ head }: Base): Configuration {
     const configuration = head === undefined ? NOTHING : this.#parts.head.configuration;
     if (configuration === undefined) {
-      const message = "the head commit is not read yet, and modes follow from it";
+      const message = "the head commit is still loading; try again";
       throw new ApiFailure("unavailable", message);
     }
     return configuration;
@@ -313,7 +313,7 @@ export class Committer {
     // record back to verify that it follows the head.
     yield* config.reach(sequence);
     if (config.log.idAt(sequence) !== toHex(commit.id)) {
-      const detail = `CONFIG went back: its record ${sequence} does not follow the head`;
+      const detail = `CONFIG was rolled back: its record ${sequence} does not follow the head`;
       throw new EffectFailed("append", "fence-lost", detail);
     }
     this.#parts.head.admitted(toHex(commit.id), admitted);

@@ -14,7 +14,9 @@ describe("the flow guard", () => {
 
   it("lists denied flows before missing data, and counts the omitted ones", () => {
     const answer = create(CheckFlowsResponseSchema, {
-      ...{ verdict: UNSAFE, brokenCount: 3, missingCount: 1 },
+      verdict: UNSAFE,
+      brokenCount: 3,
+      missingCount: 1,
       broken: [
         {
           workload: "db-1",
@@ -27,7 +29,7 @@ describe("the flow guard", () => {
     expect(findingsOf(answer).map(({ rule, message }) => `${rule}: ${message}`)).toEqual([
       "flow-denied: web-1 called db-1 at port 5432 7 times",
       "flow-denied: and 2 more",
-      "flow-unknown: who called db-2 is not known: its agent did not look",
+      "flow-unknown: flow data for db-2 is incomplete: its agent did not look",
     ]);
   });
 });

@@ -34,7 +34,9 @@ export function* guardFindings(
     askService(names, "flow.check", question, { timeoutMs: TIMEOUT_MS }),
   );
   if (answer instanceof EffectFailed) {
-    return [unknown("no flow-keeper answers, so nobody knows whether it denies what hosts see")];
+    return [
+      unknown("no flow-keeper responded, so the commit can't be checked against observed flows"),
+    ];
   }
   if (answer.error !== undefined) return [unknown(answer.error.message)];
   const findings = findingsOf(answer);
@@ -54,20 +56,22 @@ export function findingsOf(answer: CheckFlowsResponse): readonly Finding[] {
   const { verdict, broken, missing, brokenCount, missingCount } = answer;
   if (verdict === FlowCheckVerdict.SAFE) return [];
   const seen = broken.slice(0, MOST_LISTED).map(({ workload, caller, flow }) => {
-    const who = caller?.workload || caller?.addressGroup || "an address outside the estate";
+    const who = caller?.workload || caller?.addressGroup || "an address outside the fleet";
     const port = flow?.port ? `port ${flow.port}` : `protocol ${flow?.protocol}`;
     return denied(`${who} called ${workload} at ${port} ${flow?.connections} times`);
   });
   const gaps = missing
     .slice(0, MOST_LISTED)
-    .map(({ workload, reason }) => unknown(`who called ${workload} is not known: ${reason}`));
+    .map(({ workload, reason }) => unknown(`flow data for ${workload} is incomplete: ${reason}`));
   const findings = [
     ...seen,
     ...(brokenCount > seen.length ? [denied(`and ${brokenCount - seen.length} more`)] : []),
     ...gaps,
     ...(missingCount > gaps.length ? [unknown(`and ${missingCount - gaps.length} more`)] : []),
   ];
-  return findings.length > 0 ? findings : [unknown("the flow-keeper does not say that it is safe")];
+  return findings.length > 0
+    ? findings
+    : [unknown("the flow-keeper did not confirm that the commit is safe")];
 }
 
 function closesAnything({ request, before, after, workloads }: GuardedDraft): boolean {

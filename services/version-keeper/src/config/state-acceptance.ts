@@ -39,7 +39,7 @@ export function* acceptState(
   const config = context.config.log;
   const { commits, lastSequence } = config;
   if (request.expect !== BigInt(commits.length)) {
-    const message = `CONFIG has ${commits.length} commits, expected are ${request.expect}; look again before you accept`;
+    const message = `CONFIG has ${commits.length} commits, expected ${request.expect}; review the state again before you accept it`;
     throw new ApiFailure("conflict", message);
   }
   const rendered = yield* renderedInputs(context);
@@ -52,7 +52,7 @@ export function* acceptState(
     inputs,
   }));
   if (overruled.length === 0 && (yield* held.answer(others)) === undefined) {
-    const message = "nothing is to be accepted: what the records name is in CONFIG and in REGISTRY";
+    const message = "nothing to accept: CONFIG and REGISTRY contain all referenced state";
     throw new ApiFailure("refused", message);
   }
   const generations = named.map((inputs) => inputs.generation);
@@ -77,7 +77,7 @@ export function* acceptState(
     });
   } catch (error) {
     if (error instanceof EffectFailed && error.code === "fence-lost") {
-      throw new ApiFailure("conflict", "CONFIG has changed meanwhile; look again");
+      throw new ApiFailure("conflict", "CONFIG changed during the request; review the state again");
     }
     throw error;
   }

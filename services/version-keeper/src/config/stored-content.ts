@@ -21,7 +21,7 @@ export function* checkStored(
       throw new ApiFailure("invalid", message);
     }
     if (reading.bytes.length !== file.size) {
-      const message = `${fileName(file)} is said to have ${file.size} bytes, its blob has ${reading.bytes.length}`;
+      const message = `${fileName(file)} is declared as ${file.size} bytes, but its blob has ${reading.bytes.length}`;
       throw new ApiFailure("invalid", message);
     }
   });

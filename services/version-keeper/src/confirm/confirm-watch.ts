@@ -49,7 +49,7 @@ export class ConfirmWatch {
       const problem = yield* this.#try(waiting);
       if (problem !== "" && problem !== this.#problem) {
         const { sequence } = waiting.commit;
-        outbox.log("error", `a commit could not be taken back: ${problem}`, { sequence });
+        outbox.log("error", `a commit could not be rolled back: ${problem}`, { sequence });
       }
       this.#problem = problem;
       if (problem !== "") yield* pause(RETRY_MS);
@@ -74,7 +74,7 @@ export class ConfirmWatch {
       const { result } = yield* this.#takeBack(waiting);
       if (result.case !== "rejected") return "";
       const [first] = result.value.findings;
-      return `the tree before it is refused now: ${first?.file ?? ""} ${first?.message ?? ""}`;
+      return `the previous tree no longer passes validation: ${first?.file ?? ""} ${first?.message ?? ""}`;
     } catch (error) {
       if (error instanceof ApiFailure || error instanceof EffectFailed) return error.message;
       throw error;

@@ -160,7 +160,7 @@ describe("a commit that awaits confirmation", () => {
       (problem) => problem !== "",
       30_000,
     );
-    expect(waiting).toMatch(/refused now.*api/);
+    expect(waiting).toMatch(/no longer passes validation.*api/);
     await rig.commit([{ path: ruleset.path }]);
     await untilTakenBack();
     expect(await files()).toEqual(["1/web"]);

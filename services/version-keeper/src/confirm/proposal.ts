@@ -70,21 +70,21 @@ export function checkConfirming(log: ConfigLog, request: CommitRequest): void {
   const waiting = log.unconfirmed?.commit;
   const confirms = toHex(request.confirms);
   if (confirms !== "" && confirms !== waiting?.id) {
-    const other = waiting === undefined ? "none does" : `commit ${waiting.sequence} does`;
-    const message = `commit ${confirms.slice(0, 12)} does not wait to be confirmed, ${other}: \`ringwall history\` says what became of it`;
+    const other = waiting === undefined ? "no commit is" : `commit ${waiting.sequence} is`;
+    const message = `commit ${confirms.slice(0, 12)} is not awaiting confirmation (${other}); see \`ringwall history\``;
     throw new ApiFailure("refused", message);
   }
   const isChange = request.puts.length + request.deletes.length + request.weakens.length > 0;
   if (confirms !== "" && (isChange || request.changesBlob.length > 0)) {
-    throw new ApiFailure("invalid", "a commit that confirms another one changes nothing else");
+    throw new ApiFailure("invalid", "a confirmation can't include other changes");
   }
   const withinMs = Number(request.confirmWithinMs);
   if (withinMs > LONGEST_MS) {
-    const message = `${withinMs} ms are given for the confirmation, allowed are ${LONGEST_MS}`;
+    const message = `the confirmation timeout is ${withinMs} ms, the limit is ${LONGEST_MS}`;
     throw new ApiFailure("invalid", message);
   }
   if (withinMs > 0 && waiting !== undefined) {
-    const message = `commit ${waiting.sequence} by ${waiting.author} still waits to be confirmed; \`ringwall confirm\` it first, or wait until it is taken back`;
+    const message = `commit ${waiting.sequence} by ${waiting.author} is still awaiting confirmation; run \`ringwall confirm\` first, or wait for its rollback`;
     throw new ApiFailure("refused", message);
   }
 }

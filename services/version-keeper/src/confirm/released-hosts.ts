@@ -42,13 +42,13 @@ export function checkRestorable(
     .map(({ workload }) => workload.id);
   if (lost.length > 0) {
     const some = lost.slice(0, 5).join(", ");
-    const message = `no unit says that ${some} ${lost.length > 5 ? `and ${lost.length - 5} more ` : ""}must be enforced, so taking this back would not enforce them again; declare their mode first, or leave out the time for confirmation`;
+    const message = `no inventory unit declares that ${some} ${lost.length > 5 ? `and ${lost.length - 5} more ` : ""}must be enforced, so a rollback would not enforce them again; declare their mode first, or omit --confirm-within`;
     throw new ApiFailure("refused", message);
   }
   const ids = changedModes(after, before, fleet, ({ enforced }) => enforced);
   const bytes = ids.reduce((sum, id) => sum + id.length + 2, 0);
   if (bytes > LIMITS.weakensBytes) {
-    const message = `taking this back would release ${ids.length} hosts, whose ids have ${bytes} bytes; one commit can name ${LIMITS.weakensBytes}; enforce fewer at once`;
+    const message = `rolling back this commit would stop enforcing ${ids.length} hosts, whose ids have ${bytes} bytes; the limit per commit is ${LIMITS.weakensBytes}; enforce fewer at once`;
     throw new ApiFailure("too_large", message);
   }
 }

@@ -68,7 +68,7 @@ describe("content garbage collection", () => {
       expect((await rig.policy(A, 5)).policy?.version).toBe(5n);
       expect((await rig.policy(A, 4)).error?.message).toMatch(/no longer kept/);
       const rounds = () =>
-        rig.lines.filter((line) => line.includes("content was collected")).length;
+        rig.lines.filter((line) => line.includes("content garbage collection finished")).length;
       const before = rounds();
       await eventually("three more rounds", () => rounds() >= before + 3);
       expect((await stored()).size).toBe(16);

@@ -70,7 +70,7 @@ export class Collector {
       if (!this.#isOwner() || !this.#held.isClear) continue;
       const failure = yield* attempt(this.#round());
       if (failure instanceof EffectFailed) {
-        this.#context.outbox.log("warn", `content was not collected: ${failure.message}`);
+        this.#context.outbox.log("warn", `content garbage collection failed: ${failure.message}`);
       }
     }
   }
@@ -91,7 +91,7 @@ export class Collector {
     }
     this.#unmarked = new Set(unmarked.keys());
     outbox.count("ringwall_content_rounds_total");
-    outbox.log("info", "content was collected", { unmarked: unmarked.size, deleted });
+    outbox.log("info", "content garbage collection finished", { unmarked: unmarked.size, deleted });
   }
 
   /**

@@ -37,7 +37,7 @@ export function heldOperation(
 
 function named({ read, rendered }: HeldRequest): NamedState[] {
   return [
-    ...(read === undefined ? [] : [{ where: "what a renderer has read", inputs: read }]),
+    ...(read === undefined ? [] : [{ where: "a renderer's input", inputs: read }]),
     ...(rendered === undefined ? [] : [{ where: "RENDERED", inputs: rendered }]),
   ];
 }

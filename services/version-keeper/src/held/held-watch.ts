@@ -144,7 +144,7 @@ export class HeldWatch {
     try {
       while (question.answer === undefined) {
         if (!(yield* signalled(ANSWERED, ANSWER_MS))) {
-          throw new EffectFailed("stream-info", "timeout", "the streams could not be judged");
+          throw new EffectFailed("stream-info", "timeout", "the stream check timed out");
         }
       }
       return question.answer.reason;
@@ -243,7 +243,7 @@ export class HeldWatch {
       const questions = [...this.#questions];
       const said = this.#places.isRead && (yield* attempt(this.#askLeaders(questions)));
       if (said instanceof EffectFailed) {
-        outbox.log("debug", "the streams could not be asked", { reason: said.message });
+        outbox.log("debug", "could not query the streams", { reason: said.message });
       }
       if (said !== true) {
         yield* this.#places.isRead ? pause(RETRY_MS) : signalled(SIGNAL, options.heldCheckMs);

@@ -149,7 +149,7 @@ describe("the version keeper's held state", () => {
     const again = await rig.keeper(FAST);
     await rig.says(again, /REGISTRY/);
     await rig.registryTo(40);
-    await rig.says(again, /REGISTRY was created anew/);
+    await rig.says(again, /REGISTRY was recreated since/);
   });
 
   it("begins when the head commit's blob is lost, and ends with a later commit", async () => {

@@ -72,7 +72,7 @@ describe("judgeHeld", () => {
     const config = configWith(1);
     const named = [{ where: "a", inputs: inputsOf(config), registryCreatedUnixNs: 4n }];
     expect(judge(config, { named })).toMatchObject({
-      reason: expect.stringMatching(/created anew/),
+      reason: expect.stringMatching(/was recreated/),
     });
     takeAcceptance(config, 2, { generation: 1_001n });
     expect(judge(config, { named })).toEqual({ kind: "clear" });
@@ -87,7 +87,7 @@ describe("judgeHeld", () => {
     expect(judge(config, { named, replaced })).toMatchObject({
       kind: "held",
       byCommit: false,
-      reason: expect.stringMatching(/another record/),
+      reason: expect.stringMatching(/differs from the record/),
     });
     takeAcceptance(config, 2, { generation: 1_001n });
     expect(judge(config, { named, replaced })).toEqual({ kind: "clear" });

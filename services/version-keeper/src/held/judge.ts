@@ -85,13 +85,13 @@ function registryProblem(facts: HeldFacts, named: NamedState): string | undefine
     return `${where} names REGISTRY revision ${inputs.registryRevision}, REGISTRY ends at ${registry.lastSequence}; restore it, or accept the state`;
   }
   if (facts.replaced.has(placeOf(named) ?? "")) {
-    return `REGISTRY ${inputs.registryRevision} is another record than ${where} names; restore it, or accept the state`;
+    return `REGISTRY ${inputs.registryRevision} differs from the record that ${where} names; restore it, or accept the state`;
   }
   const recreated =
     registryCreatedUnixNs !== undefined &&
     registryCreatedUnixNs !== 0n &&
     registryCreatedUnixNs !== registry.createdUnixNs;
   return recreated
-    ? `REGISTRY was created anew since ${where}; restore it, or accept the state`
+    ? `REGISTRY was recreated since ${where}; restore it, or accept the state`
     : undefined;
 }

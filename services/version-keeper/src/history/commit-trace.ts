@@ -33,7 +33,11 @@ export function* traceCommit(
     .sort((a, b) => compareBytes(a.workload, b.workload));
   const { id, author, claimedAuthor, message } = content.value;
   return {
-    ...{ commitId: id, author, claimedAuthor, message, storedUnixMs: BigInt(timeUnixMs) },
+    commitId: id,
+    author,
+    claimedAuthor,
+    message,
+    storedUnixMs: BigInt(timeUnixMs),
     partitions: partitions.map((partition) => ({
       partition,
       renderedUnixMs: BigInt(rendered.get(partition) ?? 0),

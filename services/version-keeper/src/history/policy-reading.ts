@@ -40,7 +40,7 @@ export class PolicyReading {
     }
     const count = Math.ceil(bytes.length / PART_BYTES);
     if (request.part >= count) {
-      const message = `the policy has ${count} parts, asked is for ${request.part}`;
+      const message = `the policy has ${count} parts, but part ${request.part} was requested`;
       throw new ApiFailure("invalid", message);
     }
     const data = bytes.slice(request.part * PART_BYTES, (request.part + 1) * PART_BYTES);

@@ -36,13 +36,17 @@ export function* listHistory(
     if (bytes + size <= PART_BYTES) {
       bytes += size;
     } else {
-      note = `${changes.length} changes do not fit the answer; list fewer versions`;
+      note = `${changes.length} changes do not fit in the response; list fewer versions`;
       changes = [];
     }
     bytes += ENTRY_BYTES;
     const { epoch, fromVersion, version, digest, inputs, timeUnixMs } = past;
     entries.push({
-      ...{ epoch, inputs, timeUnixMs, changes, note },
+      epoch,
+      inputs,
+      timeUnixMs,
+      changes,
+      note,
       fromVersion: BigInt(fromVersion),
       version: BigInt(version),
       digest: fromHex(digest),
@@ -58,7 +62,10 @@ function* changesOf(
 ): Task<{ changes: string[]; note: string }> {
   if (past.digest === "") return { changes: [], note: "removed" };
   if (past.digest === past.fromDigest) {
-    return { changes: [], note: "an agent's claim contradicted the log; the body is the same" };
+    return {
+      changes: [],
+      note: "renumbered after a version conflict with the agent; the policy is unchanged",
+    };
   }
   const after = yield* content.policy(past.digest, past.version, false);
   const before =

@@ -42,7 +42,7 @@ export function judgeConflict(
     return { kind: "refuse", code: "not_found", message: `workload ${workload} ${what}` };
   }
   if (isBelow(log.inputs, inputs)) {
-    const message = `the inputs that ${workload} claims are above the partition's; it has to wait`;
+    const message = `the inputs that ${workload} claims are newer than the partition's; try again later`;
     return { kind: "refuse", code: "refused", message };
   }
   if (has.epoch > log.epoch) return judgeEpoch(has, nowUnixMs);
@@ -52,14 +52,14 @@ export function judgeConflict(
 function judgeEpoch(has: ClaimRequest, nowUnixMs: number): ConflictVerdict {
   const allowed = BigInt(Math.trunc(nowUnixMs) + MOST_MS_AHEAD);
   if (has.epoch <= allowed) return { kind: "epoch", above: has.epoch };
-  const message = `${has.workload} claims epoch ${has.epoch}, the highest believed is ${allowed}`;
+  const message = `${has.workload} claims epoch ${has.epoch}, the highest plausible one is ${allowed}`;
   return { kind: "refuse", code: "held", message };
 }
 
 function judgeVersion(has: ClaimRequest, head: HeadState): ConflictVerdict {
   const allowed = BigInt(head.version) + MOST_VERSIONS_ABOVE;
   if (has.version > allowed) {
-    const message = `${has.workload} claims version ${has.version}, the highest believed is ${allowed}`;
+    const message = `${has.workload} claims version ${has.version}, the highest plausible one is ${allowed}`;
     return { kind: "refuse", code: "held", message };
   }
   const version = Number(has.version);

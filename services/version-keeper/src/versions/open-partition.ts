@@ -51,7 +51,7 @@ export function* catchUpVersions(
     const end = endOf(yield* readLast("VERSIONS", subject));
     while (log.seen < end.sequence) {
       if (!(yield* signalled(versionSignal(partition), options.catchUpMs))) {
-        const detail = `this instance has taken ${subject} up to ${log.seen}, the leader has ${end.sequence}`;
+        const detail = `this instance has read ${subject} up to ${log.seen}, the leader has ${end.sequence}`;
         throw new EffectFailed("follow", "timeout", detail);
       }
     }

@@ -122,7 +122,7 @@ export class PartitionOwner {
       this.#task = undefined;
       this.#claims.close();
       this.#queue.close();
-      this.#conflicts.refuse("unavailable", "the partition changes its keeper");
+      this.#conflicts.refuse("unavailable", "the partition is moving to another version-keeper");
     }
   }
 
@@ -253,7 +253,11 @@ export class PartitionOwner {
     const advances = yield* advancesOf(batch, this.#log, belongs);
     if (advances.strangers > 0) {
       const fields = { partition: this.#partition, strangers: advances.strangers };
-      this.#context.outbox.log("error", "a batch names workloads that do not belong in it", fields);
+      this.#context.outbox.log(
+        "error",
+        "a batch lists workloads that are invalid or in another partition",
+        fields,
+      );
     }
     const trace = batch.trace === undefined ? undefined : childTrace(batch.trace, moment().random);
     const rendered = create(LogPositionSchema, {
@@ -330,7 +334,11 @@ export class PartitionOwner {
       for (const { workload, fromVersion, toVersion } of settled.moves) {
         context.outbox.count("ringwall_claims_overruled_total");
         const fields = { workload, fromVersion, toVersion, partition: this.#partition };
-        context.outbox.log("error", "an agent's claim contradicts the log; its head moves", fields);
+        context.outbox.log(
+          "error",
+          "an agent's version conflicts with the log; advancing the head past it",
+          fields,
+        );
       }
     }
     answerSettled(this.#log, settled);

@@ -39,7 +39,7 @@ export class VersionConflicts {
   /** Queues a claim, or rejects it if the queue is full. */
   add(request: ClaimRequest, reply: Reply): void {
     if (this.#waiting.length >= MOST_WAITING) {
-      const message = `${MOST_WAITING} claims wait already; claim again later`;
+      const message = `${MOST_WAITING} claims are already queued; try again later`;
       reply({ error: { code: "unavailable", message } });
       return;
     }
@@ -83,7 +83,7 @@ export class VersionConflicts {
         }
         case "epoch":
           if (!mayBegin) {
-            const message = `an epoch was begun for a claim lately; ${workload} has to wait`;
+            const message = `another claim recently started an epoch; ${workload} must try again later`;
             waiting.reply({ error: { code: "unavailable", message } });
             break;
           }

@@ -5,8 +5,8 @@ import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
 import type { VersionEvents } from "../watch/version-events.ts";
-import type { ChangeTrace } from "./change-traces.ts";
 import type { Sessions } from "./sessions.ts";
+import type { ChangeTrace } from "./trace-state.ts";
 
 const NO_BYTES = new Uint8Array();
 

@@ -1,7 +1,6 @@
 import type { Moment } from "@ringwall/actor";
 import { isLaterCommit, type PlaceInCommits } from "@ringwall/streams";
 import { AckStatus, type Heartbeat, type Inputs, type PolicyAck, toHex } from "@ringwall/wire";
-import type { DueChange } from "./change-traces.ts";
 import {
   hostFailed,
   type Refusals,
@@ -11,6 +10,7 @@ import {
   toldByHello,
   unanswered,
 } from "./refusals.ts";
+import type { DueChange } from "./trace-state.ts";
 
 /** Backoff before the second consecutive resync. It doubles for each further one. */
 const REPAIR_MS = 1000;

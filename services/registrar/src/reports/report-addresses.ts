@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { isReadableAddress, usableAddresses } from "@ringwall/endpointmeta";
 import { containsCidr } from "@ringwall/policy";
 import { type RowProblem, RowProblemSchema } from "@ringwall/wire";
-import type { Reading } from "./report-rows.ts";
+import type { ParseResult } from "./parse-result.ts";
 import type { Scopes } from "./scopes.ts";
 
 /**
@@ -14,7 +14,7 @@ export function readAddresses(
   namespace: string,
   scopes: Scopes,
   subnets: readonly string[],
-): Reading<string> {
+): ParseResult<string> {
   const usable = usableAddresses(reported);
   const values = usable.filter(
     (address) =>

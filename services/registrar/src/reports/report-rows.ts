@@ -15,26 +15,12 @@ import {
   RowProblemSchema,
   WorkloadSource,
 } from "@ringwall/wire";
+import type { ParsedServices, ParseResult } from "./parse-result.ts";
 import { unreadableAddresses } from "./report-addresses.ts";
 import type { Scopes } from "./scopes.ts";
 
 /** Outbound services that a workload declares: a comma list of service keys. */
 const UPSTREAMS_ANNOTATION = "config.aether.io/upstreams";
-
-/** The valid values parsed from part of a report, and the problems found. */
-export interface Reading<T> {
-  readonly values: T[];
-  readonly problems: RowProblem[];
-}
-
-/** The parsed service declarations of a report. */
-export interface ReadServices {
-  readonly rows: EndpointRow[];
-  readonly outbounds: string[];
-  readonly problems: readonly RowProblem[];
-  /** The problems found by the strict annotation check. */
-  readonly strict: readonly RowProblem[];
-}
 
 /**
  * Parses a report's service declarations. The result is cached, because replicas send identical
@@ -44,7 +30,7 @@ export function readServices(
   request: ReportWorkloadRequest,
   namespace: string,
   scopes: Scopes,
-): ReadServices {
+): ParsedServices {
   const { source, services, serviceAddresses, outbounds, annotations, strict } = request;
   const said = [source, namespace, services, serviceAddresses, outbounds, annotations, strict];
   return scopes.services.get(JSON.stringify(said), () => {
@@ -66,7 +52,7 @@ function readRows(
   request: ReportWorkloadRequest,
   namespace: string,
   scopes: Scopes,
-): Reading<EndpointRow> {
+): ParseResult<EndpointRow> {
   const values: EndpointRow[] = [];
   const problems = unreadableAddresses(request.serviceAddresses);
   const elsewhere = servingAddresses(request, namespace, scopes);
@@ -103,7 +89,7 @@ function servingAddresses(
 }
 
 /** Reads the declared outbound services of a report, in byte order. */
-function readOutbounds(request: ReportWorkloadRequest): Reading<string> {
+function readOutbounds(request: ReportWorkloadRequest): ParseResult<string> {
   const listed = (request.annotations[UPSTREAMS_ANNOTATION] ?? "")
     .split(",")
     .map((entry) => entry.trim())

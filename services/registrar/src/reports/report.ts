@@ -8,9 +8,10 @@ import {
   WorkloadRecordSchema,
   WorkloadSource,
 } from "@ringwall/wire";
+import type { ParsedServices } from "./parse-result.ts";
 import { readAddresses } from "./report-addresses.ts";
 import { reportFaults } from "./report-check.ts";
-import { type ReadServices, readServices } from "./report-rows.ts";
+import { readServices } from "./report-rows.ts";
 import type { Scopes } from "./scopes.ts";
 
 /** The outcome of a write request: the workload's next record, or a refusal. */
@@ -120,7 +121,7 @@ interface Made {
 interface MakeContext extends ReportContext {
   /** The workload's namespace after this report. */
   readonly namespace: string;
-  readonly services: ReadServices;
+  readonly services: ParsedServices;
 }
 
 /**

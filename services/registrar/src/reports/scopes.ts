@@ -2,7 +2,7 @@ import { isServiceKey } from "@ringwall/endpointmeta";
 import { containsCidr, isAddress, isCidr } from "@ringwall/policy";
 import type { Scope } from "../options.ts";
 import { Parts } from "../registry/parts.ts";
-import type { ReadServices } from "./report-rows.ts";
+import type { ParsedServices } from "./parse-result.ts";
 
 /** Maximum distinct service declarations cached. */
 const READ_MAX = 4_096;
@@ -21,7 +21,7 @@ export class Scopes {
   /**
    * Cache of parsed service declarations. It lives here because the result depends on the scopes.
    */
-  readonly services = new Parts<ReadServices>(READ_MAX);
+  readonly services = new Parts<ParsedServices>(READ_MAX);
   readonly #scopes = new Map<string, ReadScope>();
 
   /** Throws RangeError on a service pattern or subnet that does not parse. */

@@ -89,7 +89,7 @@ describe("the pod of a node's agent", () => {
     const workloads = ["node__a"];
     await joinHost({ text, workloads, podToken });
     await plane.must(["agent", "revoke", "node__a"]);
-    await expect(joinHost({ text, workloads, podToken })).rejects.toThrow("was shut out");
+    await expect(joinHost({ text, workloads, podToken })).rejects.toThrow("was revoked; to rejoin");
     const own = parseJoinText(await plane.must(["token", "create", "--id", "node__a"]));
     await joinHost({ text: own, workloads });
   });
@@ -97,8 +97,8 @@ describe("the pod of a node's agent", () => {
 
 describe("the holder of the nodes' join token", () => {
   it.each<readonly [string, string, string, () => string | undefined]>([
-    ["without a pod", "node-b", "only pods of ringwall/agent join", () => undefined],
-    ["with a text", "node-b", "no service account token", () => "a.b.c"],
+    ["without a pod", "node-b", "only pods of ringwall/agent can join", () => undefined],
+    ["with a text", "node-b", "not a Kubernetes service account token", () => "a.b.c"],
     [
       "with a token for the API server",
       "node-b",
@@ -157,7 +157,7 @@ describe("the holder of the nodes' join token", () => {
     const podToken = cluster.tokens.issue({ ...AGENT, pod: "agent-b" });
     const ask = () => joinHost({ text, workloads: ["node-b"], podToken, timeoutMs: 10_000 });
     await cluster.stop();
-    await expect(ask()).rejects.toThrow(/can't say whose pod this is.*\(unavailable\)/);
+    await expect(ask()).rejects.toThrow(/could not verify it.*\(unavailable\)/);
     const { workloads } = JSON.parse(await plane.must(["get", "workloads", "--json"]));
     expect(workloads.map(({ id }: { id: string }) => id)).not.toContain("node-b");
   });

@@ -76,7 +76,9 @@ describe("a control plane with --guard 7d", () => {
   it("refuses to enforce until flow data covers the whole window", async () => {
     const early = await plane.ringwall(["mode", "db-1", "enforced"]);
     expect(early).toMatchObject({ code: 3 });
-    expect(early.stderr).toContain("who called db-1 is not known: there is no record of this time");
+    expect(early.stderr).toContain(
+      "flow data for db-1 is incomplete: there is no record of this time",
+    );
     await record(1);
     const shorter = ["mode", "db-1", "enforced", "--since", "90m"];
     const guarded = await plane.ringwall(shorter);
@@ -152,7 +154,7 @@ describe("a control plane with --guard 7d", () => {
   it("accepts only commits that close nothing while no flow keeper runs", async () => {
     await plane.stop(["flow-keeper"]);
     const closing = await plane.ringwall(["apply", "-f", "-"], ruleset(5434));
-    expect(closing.stderr).toContain("no flow-keeper answers");
+    expect(closing.stderr).toContain("no flow-keeper responded");
     const repo = ["--repo", join(directory, "live"), "--env", "prod"];
     const plan = await plane.ringwall(["plan", ...repo, "--fail-on", "closes-seen"]);
     expect(plan).toMatchObject({ code: 1 });

@@ -55,7 +55,7 @@ describe("CLI output", () => {
   it("explain route rejects an unknown service", async () => {
     const outcome = await plane.ringwall(["explain", "route", "web-1", "shop/nope"]);
     expect(outcome).toMatchObject({ code: 6, stdout: "" });
-    expect(outcome.stderr).toContain('nobody serves or calls "shop/nope"');
+    expect(outcome.stderr).toContain('no workload serves or calls "shop/nope"');
   });
 
   it("watch warns about an unknown workload", async () => {

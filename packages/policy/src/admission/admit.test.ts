@@ -191,8 +191,8 @@ describe("findInUse", () => {
     };
     const found = findInUse(before, { ...before, services: [], addressGroups: [] });
     expect(found.map(({ message, rule }) => `${rule}: ${message}`).sort()).toEqual([
-      'in-use: address group "corp" is used by ruleset "set", rules[0]; change that first',
-      'in-use: service "pg" is used by ruleset "set", rules[0]; change that first',
+      'in-use: address group "corp" is used by ruleset "set", rules[0]; update that rule first',
+      'in-use: service "pg" is used by ruleset "set", rules[0]; update that rule first',
     ]);
     expect(findInUse(before, before)).toEqual([]);
   });

@@ -46,7 +46,7 @@ export function admit(configuration: Configuration, options: AdmitOptions = {}):
     const prefix = `services[${index}]`;
     checkName(service.name, `${prefix}.name`, note);
     if (service.entries.length === 0) {
-      note(`${prefix}.entries`, "entries-required", "a service has at least one entry");
+      note(`${prefix}.entries`, "entries-required", "a service must have at least one entry");
     }
     checkEntries(service.entries, `${prefix}.entries`, note);
   });
@@ -54,7 +54,7 @@ export function admit(configuration: Configuration, options: AdmitOptions = {}):
     const prefix = `addressGroups[${index}]`;
     checkName(group.name, `${prefix}.name`, note);
     if (group.cidrs.length === 0) {
-      note(`${prefix}.cidrs`, "cidrs-required", "an address group has at least one prefix");
+      note(`${prefix}.cidrs`, "cidrs-required", "an address group must have at least one prefix");
     }
     group.cidrs.forEach((cidr, position) => {
       checkCidr(cidr, `${prefix}.cidrs[${position}]`, note);

@@ -13,24 +13,29 @@ export function checkAlertSinks(sinks: readonly AlertSinkSpec[], note: Note): vo
     if (problem !== undefined) note(`${prefix}.url`, "url", problem);
     sink.events?.forEach((event, position) => {
       if (!EVENT.test(event)) {
-        const message = `event name "${event}" is not allowed: letters a to z, digits and -`;
+        const message = `event name "${event}" is invalid; use lowercase letters, digits and -`;
         note(`${prefix}.events[${position}]`, "events", message);
       }
     });
     if (sink.events?.length === 0) {
-      note(`${prefix}.events`, "events", "name an event, or leave the list out to take them all");
+      note(
+        `${prefix}.events`,
+        "events",
+        "the list is empty; add an event, or omit the list for all events",
+      );
     }
   });
 }
 
 /** Returns the validation error for a sink URL, if any. The message never includes credentials. */
 function urlProblem(text: string): string | undefined {
-  if (!URL.canParse(text)) return "is no URL; write one such as https://alerts.example.org/hook";
+  if (!URL.canParse(text))
+    return "is not a valid URL; use one such as https://alerts.example.org/hook";
   const url = new URL(text);
   if (url.protocol !== "https:" && url.protocol !== "http:") {
-    return `scheme ${url.protocol} is not known; write an https or http URL`;
+    return `scheme ${url.protocol} is not supported; use an https or http URL`;
   }
   return url.username === "" && url.password === ""
     ? undefined
-    : "holds credentials; keep secrets out of the tree";
+    : "contains credentials; keep secrets out of the config tree";
 }

@@ -20,7 +20,7 @@ export function authoredPeerFindings(after: Configuration, before?: Configuratio
     path,
     rule: "limit",
     message:
-      `the rule has ${prefixes} prefixes, allowed are ${LIMITS.peersPerRule}; ` +
+      `the rule has ${prefixes} prefixes, but the limit is ${LIMITS.peersPerRule}; ` +
       "split it into several rules, or use wider prefixes",
     ...(prefixes <= (known?.get(ruleset)?.prefixes ?? 0) ? { warning: true } : {}),
   }));

@@ -9,7 +9,7 @@ import { checkCidr } from "./ruleset.ts";
 export function checkConnectionTests(documents: readonly ConnectionTestsSpec[], note: Note): void {
   const count = documents.reduce((sum, { tests }) => sum + tests.length, 0);
   if (count > LIMITS.connectionTests) {
-    const message = `there are ${count} tests in all documents, allowed are ${LIMITS.connectionTests}`;
+    const message = `there are ${count} tests in all documents, but the limit is ${LIMITS.connectionTests}`;
     note("connectionTests[0].tests", "limit", message);
   }
   documents.forEach(({ name, tests }, index) => {
@@ -19,11 +19,12 @@ export function checkConnectionTests(documents: readonly ConnectionTestsSpec[], 
       const at = `${prefix}.tests[${position}]`;
       checkParty(from, `${at}.from`, note);
       if (to.cidr !== undefined || to.outside !== undefined) {
-        const message = "rules guard workloads only; write a selector or an id";
+        const message = "the destination must be a workload; use a selector or a workload id";
         note(`${at}.to`, "test-party", message);
       } else checkParty(to, `${at}.to`, note);
       if (allowed === undefined && (denied ?? []).length === 0) {
-        const message = "it tests nothing; write what must be allowed or denied, or `allowed: []`";
+        const message =
+          "the test checks nothing; list allowed or denied ports, or use `allowed: []`";
         note(at, "test-empty", message);
       }
       checkTargets(allowed, `${at}.allowed`, note);
@@ -40,7 +41,7 @@ function checkParty({ workloads, cidr }: PartySpec, path: string, note: Note): v
 function checkTargets(texts: readonly string[] = [], path: string, note: Note): void {
   texts.forEach((text, index) => {
     if (parseTarget(text) !== undefined) return;
-    const message = `"${text}" is no port with its protocol; write 8444/tcp, 6000-6010/udp or icmp`;
+    const message = `"${text}" is not a port and protocol, such as 8444/tcp, 6000-6010/udp or icmp`;
     note(`${path}[${index}]`, "test-ports", message);
   });
 }

@@ -9,20 +9,20 @@ export function checkEntries(entries: readonly EntrySpec[], path: string, note: 
     const at = `${path}[${index}]`;
     const protocol = parseProtocol(entry.protocol);
     if (protocol === undefined) {
-      const message = `protocol "${entry.protocol}" is not known; write tcp, udp or icmp`;
+      const message = `unknown protocol "${entry.protocol}"; use tcp, udp or icmp`;
       note(`${at}.protocol`, "protocol", message);
     } else if (!hasPorts(protocol) && (entry.ports ?? []).length > 0) {
-      const message = `protocol ${entry.protocol} has no ports; leave them out`;
+      const message = `protocol ${entry.protocol} has no ports; remove them`;
       note(`${at}.ports`, "ports-on-portless-protocol", message);
       return;
     }
     entry.ports?.forEach((text, position) => {
       const ports = parsePorts(text);
       if (ports === "port-spec") {
-        const message = `"${text}" is no port; write one such as 22 or a range such as 6000-6010`;
+        const message = `"${text}" is not a port such as 22 or a range such as 6000-6010`;
         note(`${at}.ports[${position}]`, ports, message);
       } else if (ports === "port-range") {
-        const message = `"${text}" is out of range: first to last, neither above ${LIMITS.port}`;
+        const message = `"${text}" is out of range; ports go up to ${LIMITS.port}, and a range must be ascending`;
         note(`${at}.ports[${position}]`, ports, message);
       }
     });

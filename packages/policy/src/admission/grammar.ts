@@ -3,8 +3,8 @@ import { LIMITS } from "../limits.ts";
 import type { SelectorSpec } from "../model.ts";
 import type { Note } from "./note.ts";
 
-const KEY = "1 to 63 of [A-Za-z0-9._/-], letter or digit at both ends";
-const VALUE = "1 to 63 of [A-Za-z0-9._-], letter or digit at both ends";
+const KEY = "use 1 to 63 characters of [A-Za-z0-9._/-], alphanumeric at both ends";
+const VALUE = "use 1 to 63 characters of [A-Za-z0-9._-], alphanumeric at both ends";
 
 /** Validates a selector's size, keys and values. An empty selector is an error. */
 export function checkSelector(selector: SelectorSpec | undefined, path: string, note: Note): void {
@@ -32,7 +32,7 @@ export function checkLabels(
 ): void {
   const entries = Object.entries(labels);
   if (entries.length > LIMITS.labelsPerWorkload) {
-    const message = `${entries.length} labels, allowed are ${LIMITS.labelsPerWorkload}`;
+    const message = `${entries.length} labels, but the limit is ${LIMITS.labelsPerWorkload}`;
     note(path, "limit", message);
   }
   for (const [key, value] of entries) {
@@ -46,7 +46,7 @@ export function checkName(name: string, path: string, note: Note): void {
   if (name === "") {
     note(path, "name-required", "a name is missing");
   } else if (!isLabelValue(name)) {
-    note(path, "name", `name "${name}" is not allowed: ${VALUE}`);
+    note(path, "name", `name "${name}" is invalid; ${VALUE}`);
   }
 }
 
@@ -54,12 +54,12 @@ function checkKey(key: string, path: string, note: Note): void {
   if (key === "") {
     note(path, "label-key-required", "a label key is empty");
   } else if (!isLabelKey(key)) {
-    note(path, "label-key", `label key "${key}" is not allowed: ${KEY}`);
+    note(path, "label-key", `label key "${key}" is invalid; ${KEY}`);
   }
 }
 
 function checkValue(value: string, path: string, note: Note): void {
   if (!isLabelValue(value)) {
-    note(path, "label-value", `label value "${value}" is not allowed: ${VALUE}`);
+    note(path, "label-value", `label value "${value}" is invalid; ${VALUE}`);
   }
 }

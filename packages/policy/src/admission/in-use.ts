@@ -12,7 +12,7 @@ export function findInUse(before: Configuration, after: Configuration): Finding[
   const findings = new Map<string, Finding>();
   const note = (what: string, user: string) => {
     if (findings.has(what)) return;
-    const message = `${what} is used by ${user}; change that first`;
+    const message = `${what} is used by ${user}; update that rule first`;
     findings.set(what, { path: "", rule: "in-use", message });
   };
   for (const ruleset of after.rulesets) {

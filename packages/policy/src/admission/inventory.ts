@@ -15,7 +15,7 @@ export function checkInventory(units: readonly InventorySpec[], note: Note): voi
     const { workload } = unit;
     const owner = workload === undefined ? undefined : owners.get(workload);
     if (owner !== undefined) {
-      const message = `unit "${owner}" speaks for workload ${workload} already; join them`;
+      const message = `unit "${owner}" already configures workload ${workload}; merge the two units`;
       note(`${prefix}.workload`, "workload-duplicate", message);
     } else if (workload !== undefined) {
       owners.set(workload, unit.name);
@@ -26,16 +26,20 @@ export function checkInventory(units: readonly InventorySpec[], note: Note): voi
 function checkUnit(unit: InventorySpec, prefix: string, note: Note): void {
   checkName(unit.name, `${prefix}.name`, note);
   if ((unit.workload === undefined) === (unit.selector === undefined)) {
-    note(prefix, "inventory-shape", "an inventory unit has exactly one of workload and selector");
+    note(
+      prefix,
+      "inventory-shape",
+      "an inventory unit must set exactly one of workload and selector",
+    );
   }
   if (unit.workload !== undefined && !isWorkloadId(unit.workload)) {
-    const message = `workload id "${unit.workload}" is not allowed: 1 to 64 of [a-z0-9_-]`;
+    const message = `workload id "${unit.workload}" is invalid; use 1 to 64 characters of [a-z0-9_-]`;
     note(`${prefix}.workload`, "workload-id", message);
   }
   if (unit.selector !== undefined) checkSelector(unit.selector, `${prefix}.selector`, note);
   checkLabels(unit.labels ?? {}, `${prefix}.labels`, note);
   if (unit.mode !== undefined && !MODES.has(unit.mode)) {
-    const message = `mode "${unit.mode}" is not known; write visibility, simulation or enforced`;
+    const message = `unknown mode "${unit.mode}"; use visibility, simulation or enforced`;
     note(`${prefix}.mode`, "mode", message);
   }
   unit.outbounds?.forEach((key, index) => {
@@ -45,7 +49,7 @@ function checkUnit(unit: InventorySpec, prefix: string, note: Note): void {
 
 function checkServiceKey(key: string, path: string, note: Note): void {
   if (!isServiceKey(key)) {
-    const message = `"${key}" is no service key; write <namespace>/<service>`;
+    const message = `"${key}" is not a service key; use <namespace>/<service>`;
     note(path, "service-key", message);
   }
 }

@@ -25,7 +25,7 @@ export function checkRuleset(
   checkName(ruleset.name, below(prefix, "name"), note);
   checkSelector(ruleset.scope, below(prefix, "scope"), note);
   if (ruleset.rules.length > LIMITS.rulesPerRuleset) {
-    const message = `${ruleset.rules.length} rules, allowed are ${LIMITS.rulesPerRuleset}`;
+    const message = `${ruleset.rules.length} rules, but the limit is ${LIMITS.rulesPerRuleset}`;
     note(below(prefix, "rules"), "limit", `${message}; split the ruleset`);
   }
   ruleset.rules.forEach((rule, index) => {
@@ -34,7 +34,7 @@ export function checkRuleset(
       const findings: Parameters<Note>[] = [];
       checkRule(rule, path, known, (...finding) => findings.push(finding));
       for (const finding of findings) note(...finding);
-      if (findings.length === 0) sound.add(rule);
+      if (findings.length === 0) validRules.add(rule);
     }
     checkRuleId(ruleset.name, rule, path, seenIds, note);
   });
@@ -44,11 +44,11 @@ export function checkRuleset(
  * Cache of rules that passed validation, since a commit leaves most rules unchanged. Their
  * references are still rechecked, because the commit may delete a service or address group.
  */
-const sound = new WeakSet<RuleSpec>();
+const validRules = new WeakSet<RuleSpec>();
 
 function isStillSound(rule: RuleSpec, known: KnownNames): boolean {
   return (
-    sound.has(rule) &&
+    validRules.has(rule) &&
     (rule.services ?? []).every(known.hasService) &&
     rule.peers.every(({ addressGroup: name }) => name === undefined || known.hasAddressGroup(name))
   );
@@ -57,11 +57,7 @@ function isStillSound(rule: RuleSpec, known: KnownNames): boolean {
 function checkRule(rule: RuleSpec, path: string, known: KnownNames, note: Note): void {
   checkDirection(rule.direction, `${path}.direction`, note);
   if (rule.peers.length === 0) {
-    note(
-      `${path}.peers`,
-      "peers-required",
-      "a rule without peers allows nobody; name at least one",
-    );
+    note(`${path}.peers`, "peers-required", "a rule must have at least one peer");
   }
   rule.peers.forEach((peer, index) => {
     checkPeer(peer, `${path}.peers[${index}]`, known, note);
@@ -69,14 +65,14 @@ function checkRule(rule: RuleSpec, path: string, known: KnownNames, note: Note):
   const services = rule.services ?? [];
   const entries = rule.entries ?? [];
   if (services.length === 0 && entries.length === 0) {
-    note(`${path}.services`, "services-required", "name a service or write an entry");
+    note(`${path}.services`, "services-required", "a rule must have at least one service or entry");
   }
   services.forEach((name, index) => {
     if (!known.hasService(name)) {
       note(
         `${path}.services[${index}]`,
         "service-unknown",
-        `there is no service "${name}"; write its document, or check the name`,
+        `there is no service "${name}"; define it, or check the name`,
       );
     }
   });
@@ -86,11 +82,11 @@ function checkRule(rule: RuleSpec, path: string, known: KnownNames, note: Note):
 function checkDirection(direction: string | undefined, path: string, note: Note): void {
   const name = direction?.trim().toLowerCase();
   if (name === "") {
-    note(path, "direction-required", "the direction is empty; write inbound");
+    note(path, "direction-required", "the direction is empty; use inbound");
   } else if (name === "outbound") {
-    note(path, "direction-outbound", "outbound rules are not supported; write inbound");
+    note(path, "direction-outbound", "outbound rules are not supported; use inbound");
   } else if (name !== undefined && name !== "inbound") {
-    note(path, "direction", `direction "${direction}" is not known; write inbound`);
+    note(path, "direction", `unknown direction "${direction}"; use inbound`);
   }
 }
 
@@ -98,13 +94,13 @@ function checkPeer(peer: PeerSpec, path: string, known: KnownNames, note: Note):
   const { workloads, addressGroup, cidr } = peer;
   const named = [workloads, addressGroup, cidr].filter((member) => member !== undefined).length;
   if (named !== 1) {
-    const message = `a peer is exactly one of workloads, addressGroup and cidr, this one ${named}`;
+    const message = `a peer must set exactly one of workloads, addressGroup and cidr, but sets ${named}`;
     note(path, "peer-shape", message);
     return;
   }
   if (workloads !== undefined) checkSelector(workloads, `${path}.workloads`, note);
   if (addressGroup !== undefined && !known.hasAddressGroup(addressGroup)) {
-    const message = `there is no address group "${addressGroup}"; write its document, or check the name`;
+    const message = `there is no address group "${addressGroup}"; define it, or check the name`;
     note(`${path}.addressGroup`, "address-group-unknown", message);
   }
   if (cidr !== undefined) checkCidr(cidr, `${path}.cidr`, note);
@@ -113,12 +109,12 @@ function checkPeer(peer: PeerSpec, path: string, known: KnownNames, note: Note):
 /** Checks a prefix such as `10.0.0.0/8`. */
 export function checkCidr(text: string, path: string, note: Note): void {
   if (!isCidr(text)) {
-    note(path, "cidr", `"${text}" is no prefix; write one such as 10.0.0.0/8 or 10.0.0.1/32`);
+    note(path, "cidr", `"${text}" is not a CIDR prefix such as 10.0.0.0/8 or 10.0.0.1/32`);
     return;
   }
   const { host, network } = readCidr(text);
   if (host !== undefined) {
-    const message = `"${text}" names a host and a network; write ${host} for the host or ${network} for the whole network`;
+    const message = `"${text}" has host bits set; use ${host} for the host or ${network} for the whole network`;
     note(path, "cidr-host-bits", message);
   }
 }
@@ -131,7 +127,7 @@ function checkRuleId(
   note: Note,
 ): void {
   if (rule.id !== undefined && !UUID.test(rule.id)) {
-    note(`${path}.id`, "id", `"${rule.id}" is no UUID; write one or leave the id out`);
+    note(`${path}.id`, "id", `"${rule.id}" is not a UUID; use a UUID or omit the id`);
   }
   const id = authoredRuleId(ruleset, rule).toLowerCase();
   const first = seenIds.get(id);

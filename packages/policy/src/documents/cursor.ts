@@ -62,7 +62,7 @@ export class Cursor {
       if (known.includes(key)) {
         found.set(key, cursor);
       } else {
-        const message = `key "${key}" is not known here; known are ${known.join(", ")}`;
+        const message = `unknown key "${key}"; valid keys are ${known.join(", ")}`;
         cursor.fault("key-unknown", message);
       }
     }
@@ -177,7 +177,7 @@ export class Cursor {
           line: at,
           path: place(key),
           rule: "key-duplicate",
-          message: `key "${key}" stands here twice; keep one`,
+          message: `duplicate key "${key}"; remove one`,
         });
         return [];
       }

@@ -86,7 +86,7 @@ describe("admitTree", () => {
         line: 7,
         path: "rules[0].services[0]",
         rule: "service-unknown",
-        message: 'there is no service "gone"; write its document, or check the name',
+        message: 'there is no service "gone"; define it, or check the name',
       },
     ]);
   });

@@ -85,7 +85,7 @@ export class PolicyTree {
       }
     }
     if (this.size > LIMITS.treeFiles) {
-      const message = `the tree has ${this.size} files, allowed are ${LIMITS.treeFiles}`;
+      const message = `the tree has ${this.size} files, but the limit is ${LIMITS.treeFiles}`;
       findings.push({ path: "", rule: "limit", message });
     }
     findings.sort((a, b) => compareBytes(a.file ?? "", b.file ?? ""));
@@ -138,7 +138,7 @@ function readEntry(layer: LayerName, path: string, text: string): TreeEntry {
   const place = readPath(path);
   if (place === undefined) {
     const wanted = `${POLICY_MODULE}/<type>/<name>/<type>.yaml`;
-    return refuse("path", 1, `no document belongs at ${path}; paths are ${wanted}`);
+    return refuse("path", 1, `${path} is not a valid document path; use ${wanted}`);
   }
   const { located, findings } = readDocument(text, file);
   if (located === undefined) return { findings };

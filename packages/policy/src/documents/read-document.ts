@@ -51,7 +51,7 @@ export function readDocument(text: string, file: string): DocumentReading {
   if (findings.length > 0) return { findings };
   if (located === undefined || documents.length > 1) {
     const line = documents[1]?.lines.get("") ?? 1;
-    const message = `a file of the tree holds exactly one document, this one ${documents.length}`;
+    const message = `a config tree file must contain exactly one document, but has ${documents.length}`;
     return { findings: [{ file, line, path: "", rule: "document-count", message }] };
   }
   return { document: located.document, located, findings };
@@ -69,7 +69,7 @@ export function readDocuments(text: string, file: string): DocumentsReading {
   const conflict = text.search(CONFLICT);
   if (conflict >= 0) {
     const line = text.slice(0, conflict).split("\n").length;
-    return refuse("yaml", "a merge conflict is left here; settle it", line);
+    return refuse("yaml", "unresolved merge conflict; resolve it", line);
   }
   const counter = new LineCounter();
   const tokens = parseShallow(text, counter.addNewLine);
@@ -144,7 +144,7 @@ function readKind(root: Cursor) {
   const known = Object.keys(DOCUMENT_TYPES).join(", ");
   return written === undefined
     ? root.fault("kind", `key "kind" is missing or not text; known kinds are ${known}`)
-    : root.fault("kind", `kind "${written}" is not known; known kinds are ${known}`, "kind");
+    : root.fault("kind", `unknown kind "${written}"; known kinds are ${known}`, "kind");
 }
 
 /** Returns the maximum nesting depth. Iterative, so untrusted input cannot overflow the stack. */
@@ -172,5 +172,5 @@ function sizeOf(text: string): number {
 }
 
 function sizeMessage(what: string, actual: number, allowed: number): string {
-  return `the ${what} has ${actual} bytes, allowed are ${allowed}; split it`;
+  return `the ${what} has ${actual} bytes, but the limit is ${allowed}; split it`;
 }

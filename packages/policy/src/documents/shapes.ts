@@ -47,7 +47,7 @@ function selector(cursor: Cursor): SelectorSpec | undefined {
 function mode(cursor: Cursor): ModeName | undefined {
   const value = cursor.text();
   if (value === "visibility" || value === "simulation" || value === "enforced") return value;
-  const message = `mode "${value}" is not known; write visibility, simulation or enforced`;
+  const message = `unknown mode "${value}"; use visibility, simulation or enforced`;
   return value === undefined ? undefined : cursor.fault("mode", message);
 }
 

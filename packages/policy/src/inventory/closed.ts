@@ -21,12 +21,12 @@ function letsAnybodyIn(
   estate: readonly EffectiveWorkload[],
   workload: EffectiveWorkload,
 ): boolean {
-  const isSomebody = ({ cidr, addressGroup, workloads }: PeerSpec) =>
+  const matchesAnySource = ({ cidr, addressGroup, workloads }: PeerSpec) =>
     cidr !== undefined ||
     configuration.addressGroups.some(({ name, cidrs }) => name === addressGroup && cidrs.length) ||
     // Count peers without addresses too: a newly admitted workload reports its own shortly.
     estate.some((peer) => peer !== workload && matches(workloads, peer.labels));
-  const opens = ({ enabled = true, peers }: RuleSpec) => enabled && peers.some(isSomebody);
+  const opens = ({ enabled = true, peers }: RuleSpec) => enabled && peers.some(matchesAnySource);
   return configuration.rulesets.some(
     ({ enabled = true, scope, rules }) =>
       enabled && matches(scope, workload.labels) && rules.some(opens),

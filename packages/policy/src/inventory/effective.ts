@@ -83,9 +83,9 @@ export function effectiveWorkload(
   workload: WorkloadSpec,
 ): EffectiveWorkload {
   const { own, base, units } = unitsOf(index, workload);
-  const speaking = own === undefined ? units : [own, ...units];
+  const applicable = own === undefined ? units : [own, ...units];
   const origins: [string, Origin][] = Object.keys(workload.labels).map((key) => [key, REGISTRY]);
-  for (const { name: unit, labels = {} } of speaking.toReversed()) {
+  for (const { name: unit, labels = {} } of applicable.toReversed()) {
     for (const key of Object.keys(labels)) origins.push([key, { kind: "inventory", unit }]);
   }
   return {
@@ -93,7 +93,7 @@ export function effectiveWorkload(
     labels: inOrder(overlaidLabels(base, own, units)),
     labelOrigins: inOrder(Object.fromEntries(origins)),
     ...effectiveMode(workload, own, units),
-    outbounds: joined([workload.outbounds, ...speaking.map((unit) => unit.outbounds ?? [])]),
+    outbounds: joined([workload.outbounds, ...applicable.map((unit) => unit.outbounds ?? [])]),
   };
 }
 
@@ -147,10 +147,10 @@ export function effectiveMode(
   own: InventorySpec | undefined,
   units: readonly InventorySpec[],
 ): Pick<EffectiveWorkload, "mode" | "modeOrigin" | "declaredMode"> {
-  const speaking = own?.mode === undefined ? units : [own];
+  const applicable = own?.mode === undefined ? units : [own];
   let mode: ModeName | undefined;
   let modeOrigin: Origin = { kind: "default" };
-  for (const unit of speaking) {
+  for (const unit of applicable) {
     if (
       unit.mode !== undefined &&
       (mode === undefined || STRICTNESS[unit.mode] > STRICTNESS[mode])

@@ -34,10 +34,10 @@ export function modeChange(
     const former = verdict(then, workload);
     if (!workload.enforced && former.mode !== "enforced") continue;
     const next = verdict(now, workload);
-    const says = next.weaker.filter((name) => !former.weaker.includes(name));
-    const isOwn = next.own !== undefined && says.includes(next.own);
+    const newlyWeaker = next.weaker.filter((name) => !former.weaker.includes(name));
+    const isOwn = next.own !== undefined && newlyWeaker.includes(next.own);
     const isWeaker = next.mode !== undefined && next.mode !== "enforced";
-    if (isWeaker && (isOwn || (former.mode === "enforced" && says.length > 0))) {
+    if (isWeaker && (isOwn || (former.mode === "enforced" && newlyWeaker.length > 0))) {
       weakened.push(workload.id);
     } else if (former.mode === "enforced" && next.mode !== "enforced") {
       kept.push(workload.id);
@@ -57,11 +57,11 @@ interface Verdict {
 
 function verdict(index: InventoryIndex, workload: WorkloadSpec): Verdict {
   const { own, units } = unitsOf(index, workload);
-  const speaking = own === undefined ? units : [own, ...units];
+  const applicable = own === undefined ? units : [own, ...units];
   return {
     mode: effectiveMode(workload, own, units).declaredMode,
     own: own?.mode === undefined ? undefined : own.name,
-    weaker: speaking.filter(isWeaker).map(({ name }) => name),
+    weaker: applicable.filter(isWeaker).map(({ name }) => name),
   };
 }
 

@@ -37,7 +37,7 @@ export function portProtocols(annotations: Annotations): Record<number, PortClas
     if (entry.port === undefined) throw entryError(entry.text);
     const named = entry.suffix === "" ? own : suffixClass(entry.suffix);
     if (named === undefined) {
-      const hint = `after = write one of ${PORT_SUFFIXES.join(", ")}, or leave it out`;
+      const hint = `the protocol after = must be one of ${PORT_SUFFIXES.join(", ")}, or omitted`;
       throw new EndpointError("port-protocol-suffix", PORTS_ANNOTATION, entry.text, hint);
     }
     classes[entry.port] = named;

@@ -69,7 +69,7 @@ function hintOf(code: Exclude<RowProblemCode, "">): string {
     case "port_not_typed":
       return "give the port one of the classes HTTP, TCP, UDP";
     case "port_not_listed":
-      return "list the port or take its class away";
+      return "list the port or remove its class";
   }
 }
 

@@ -37,6 +37,6 @@ export function isServiceKey(text: string): text is ServiceKeyText {
  */
 export function checkServiceKey(text: string): ServiceKeyText {
   if (isServiceKey(text)) return text;
-  const hint = `${FORM}, each 1 to 63 of a-z, 0-9 and -, beginning and ending with a-z or 0-9`;
+  const hint = `${FORM}, each 1 to 63 characters of a-z, 0-9 and -, beginning and ending with a-z or 0-9`;
   throw new EndpointError("service-key", "service", text, hint);
 }

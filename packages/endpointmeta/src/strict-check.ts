@@ -132,14 +132,14 @@ class EntryCheck {
 
   check(entry: PortEntry): void {
     if (entry.port === undefined) {
-      const message = `${quote(entry.number)} is no port; write a number from 1 to 65535`;
+      const message = `${quote(entry.number)} is not a port; write a number from 1 to 65535`;
       this.#report("ports-entry", entry, entry.number, message);
     } else {
       this.#checkNumber(entry, entry.port);
     }
     const named = entry.suffix === "" ? this.#own : suffixClass(entry.suffix);
     if (named === undefined && entry.suffix !== "") {
-      const message = `${quote(entry.suffix)} names no protocol; write one of ${PORT_SUFFIXES.join(", ")}`;
+      const message = `${quote(entry.suffix)} is not a known protocol; write one of ${PORT_SUFFIXES.join(", ")}`;
       this.#report("port-protocol-suffix", entry, entry.suffix, message);
     }
     if (named !== undefined && entry.port !== undefined) this.#checkClass(entry, entry.port, named);
@@ -190,7 +190,7 @@ function unknownAnnotations(annotations: Annotations): Problem[] {
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([annotation, value]) => {
       const instead = annotation === METADATA_PREFIX ? `${METADATA_PREFIX}<key>` : KNOWN.join(", ");
-      const message = `nothing reads ${quote(annotation)}; write ${instead}`;
+      const message = `unknown annotation ${quote(annotation)}; use ${instead}`;
       return { code: "unknown-annotation", annotation, entry: "", value, message };
     });
 }
@@ -200,5 +200,5 @@ function zeroMessage(what: string): string {
 }
 
 function reservedMessage(number: number): string {
-  return `port ${number} is reserved for the mesh; serve on another`;
+  return `port ${number} is reserved for the mesh; use another port`;
 }

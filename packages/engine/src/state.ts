@@ -56,8 +56,14 @@ export class EngineState {
   #configuration: Configuration = EMPTY_CONFIGURATION;
   /** Components to garbage-collect, ordered so that referrers are swept before their referents. */
   readonly #sweeps: readonly { sweep(): void }[] = [
-    ...[this.lists, this.book, this.peers, this.buckets],
-    ...[this.inventory, this.labels, this.texts, this.fleet],
+    this.lists,
+    this.book,
+    this.peers,
+    this.buckets,
+    this.inventory,
+    this.labels,
+    this.texts,
+    this.fleet,
   ];
 
   /**

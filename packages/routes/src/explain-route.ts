@@ -60,10 +60,10 @@ export function explainRoute(
   service: string,
   routes: Iterable<Route>,
 ): RouteExplanation {
-  const judged = [...routes].map((route) => judge(dataplane, service, route));
-  const matching = judged.filter(hasRank).sort(byRank);
+  const evaluated = [...routes].map((route) => judge(dataplane, service, route));
+  const matching = evaluated.filter(hasRank).sort(byRank);
   const winner = matching[0];
-  const verdicts = judged.map((each) =>
+  const verdicts = evaluated.map((each) =>
     winner !== undefined && hasRank(each) ? compare(each, winner) : each,
   );
   verdicts.sort(verdictOrder);
@@ -96,7 +96,7 @@ function judge(
   }
   const source = sourceRank(route.sources, dataplane.inbounds);
   if (source === undefined) {
-    const reason = "no source matches one service of the caller with all its tags";
+    const reason = "no source selector fully matches any service of the caller";
     return { route, outcome: "no-source", reason };
   }
   const rank = combineRank(source, destination);

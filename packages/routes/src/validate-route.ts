@@ -38,7 +38,7 @@ const MESSAGES: Readonly<Record<RouteFindingCode, string>> = {
   "no-service": `has no ${SERVICE_TAG} tag; name a service`,
   "only-service": `must be exactly one ${SERVICE_TAG} tag`,
   "tag-forbidden": `is not allowed; a destination has only the ${SERVICE_TAG} tag`,
-  empty: "is empty; keys and values must have text",
+  empty: "is empty; keys and values must not be empty",
   "weight-zero": "has weights that sum to 0; give at least one split a weight above 0",
 };
 

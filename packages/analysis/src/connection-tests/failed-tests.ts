@@ -76,10 +76,10 @@ export function failedTests(
 ): readonly FailedTest[] {
   const documents = configuration.connectionTests ?? [];
   if (documents.every(({ tests }) => tests.length === 0)) return [];
-  const judge = new TestJudge(configuration, workloads, before, alwaysAccept);
+  const evaluator = new TestJudge(configuration, workloads, before, alwaysAccept);
   return documents.flatMap(({ tests }, document) =>
     tests.flatMap((test, at) =>
-      judge.judge(test).map((failure) => ({ document, test: at, ...failure })),
+      evaluator.judge(test).map((failure) => ({ document, test: at, ...failure })),
     ),
   );
 }

@@ -45,7 +45,7 @@ function textOf(
   const spec = configuration.connectionTests?.[document]?.tests[test];
   if (connection === undefined) {
     const party = partyText((path === "from" ? spec?.from : spec?.to) ?? {});
-    return `nobody is ${party} now, so nothing is tested`;
+    return `no workload matches ${party}, so nothing is tested`;
   }
   const { callers, called, protocol, port } = connection;
   const names = new Map(

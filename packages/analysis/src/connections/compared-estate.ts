@@ -110,10 +110,10 @@ export class ComparedEstate {
     const { size } = this.classes;
     const rulesets = sides.reduce((sum, side) => sum + side.rulesets.length, 0);
     if (size * rulesets <= LIMITS.comparedClasses) return;
-    const hint = ": rules with fewer different labels or prefixes make fewer classes";
+    const hint = "; use fewer distinct labels or prefixes in rules";
     throw new EstateTooLargeError(
-      `${size} classes of addresses times ${rulesets} rulesets are ${size * rulesets}, ` +
-        `allowed are ${LIMITS.comparedClasses}${sides.length > 1 ? hint : ""}`,
+      `${size} address classes times ${rulesets} rulesets is ${size * rulesets}, ` +
+        `but the limit is ${LIMITS.comparedClasses}${sides.length > 1 ? hint : ""}`,
     );
   }
 }

@@ -12,10 +12,25 @@ import { SetNames } from "./set-names.ts";
 
 /** Workload addresses, and the addresses on both sides of every prefix boundary. */
 const ADDRESSES = [
-  ...["10.0.0.1", "10.0.0.2", "fd00::1", "fd00::2"],
-  ...["0.0.0.0", "9.255.255.255", "10.0.0.0", "10.255.255.255", "11.0.0.0"],
-  ...["192.0.1.255", "192.0.2.0", "192.0.2.255", "192.0.3.0", "255.255.255.255"],
-  ...["::1", "fcff:ffff::", "fd00::", "fdff:ffff::", "fe00::"],
+  "10.0.0.1",
+  "10.0.0.2",
+  "fd00::1",
+  "fd00::2",
+  "0.0.0.0",
+  "9.255.255.255",
+  "10.0.0.0",
+  "10.255.255.255",
+  "11.0.0.0",
+  "192.0.1.255",
+  "192.0.2.0",
+  "192.0.2.255",
+  "192.0.3.0",
+  "255.255.255.255",
+  "::1",
+  "fcff:ffff::",
+  "fd00::",
+  "fdff:ffff::",
+  "fe00::",
 ];
 const PORTS = [0, 21, 22, 23, 79, 80, 90, 91, 442, 443, 444, 65_535];
 const PROTOCOLS = [Protocol.TCP, Protocol.UDP, Protocol.ICMP];
@@ -71,7 +86,12 @@ const selector = fc.constantFrom<SelectorSpec[]>(
   { app: ["b", "c"], env: ["a", "b"] },
 );
 const cidr = fc.constantFrom(
-  ...["0.0.0.0/0", "10.0.0.0/8", "10.0.0.0/31", "10.0.0.1/32", "::/0", "fd00::/8"],
+  "0.0.0.0/0",
+  "10.0.0.0/8",
+  "10.0.0.0/31",
+  "10.0.0.1/32",
+  "::/0",
+  "fd00::/8",
 );
 const peer = fc.oneof(
   fc.record({ workloads: selector }),
@@ -201,7 +221,7 @@ describe("connectionChanges", () => {
       addressGroups: [{ name: "all", cidrs: prefixes }],
     };
     expect(() => connectionChanges(large, large, [])).toThrow(
-      new RegExp(`${2 * size} rulesets are \\d+, allowed are ${LIMITS.comparedClasses}`),
+      new RegExp(`${2 * size} rulesets is \\d+, but the limit is ${LIMITS.comparedClasses}`),
     );
   });
 

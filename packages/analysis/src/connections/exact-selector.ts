@@ -10,12 +10,12 @@ const VALUES_MAX = 4;
 const TERMS_MAX = 31;
 
 /**
- * Finds the shortest selector that matches all `members` and none of the non-members (`strangers`),
+ * Finds the shortest selector that matches all `members` and none of the `nonMembers`,
  * using at most three keys with four values each. Undefined if there is none.
  */
 export function exactSelector(
   members: readonly Labels[],
-  strangers: readonly Labels[],
+  nonMembers: readonly Labels[],
 ): SelectorSpec | undefined {
   const terms = Object.keys(members[0] ?? {}).flatMap((key): [string, readonly string[]][] => {
     const values = new Set<string>();
@@ -28,7 +28,7 @@ export function exactSelector(
   terms.splice(TERMS_MAX);
   // Reduce each non-member to a bit mask of the terms it satisfies. Few masks are distinct.
   const others = new Set<number>();
-  for (const labels of strangers) {
+  for (const labels of nonMembers) {
     let satisfied = 0;
     for (const [at, [key, values]] of terms.entries()) {
       if (values.includes(labels[key] ?? "")) satisfied |= 1 << at;

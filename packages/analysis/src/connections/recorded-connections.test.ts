@@ -41,8 +41,13 @@ const NOTHING: Configuration = {
   inventory: [],
 };
 const workload = (id: string, app: string, address: string): WorkloadSpec => ({
-  ...{ id, labels: { app }, addresses: [address], rows: [], outbounds: [] },
-  ...{ presence: "live", enforced: id === "db" },
+  id,
+  labels: { app },
+  addresses: [address],
+  rows: [],
+  outbounds: [],
+  presence: "live",
+  enforced: id === "db",
 });
 const letIn = (peer: object): Configuration => ({
   ...NOTHING,
@@ -63,7 +68,9 @@ describe("recorded connections", () => {
           each.presence === "expired" ? [] : each.addresses.map((address) => ({ each, address })),
         );
         const callers = holders.map(({ each, address }) => ({
-          ...{ source: packetCidr(address), holders: [each], isMaybeNobody: false },
+          source: packetCidr(address),
+          holders: [each],
+          isMaybeNobody: false,
         }));
         const recorded = new RecordedConnections(before, after, workloads, callers);
         for (const [at, { address }] of holders.entries()) {

@@ -8,13 +8,13 @@ export type PortsByCallers = ReadonlyMap<BitSet, readonly PortRange[]>;
 
 /**
  * Sweeps the port space, splitting it at every boundary in two lists of grants. For each interval,
- * `judge` combines the sources allowed before and after. Intervals with the same resulting sources
+ * `combine` combines the sources allowed before and after. Intervals with the same resulting sources
  * are grouped.
  */
 export function sweepPorts(
   before: readonly Grant[],
   after: readonly Grant[],
-  judge: (before: BitSet, after: BitSet) => BitSet,
+  combine: (before: BitSet, after: BitSet) => BitSet,
 ): PortsByCallers {
   const found = new Map<BitSet, PortRange[]>();
   for (const protocol of [Protocol.TCP, Protocol.UDP, Protocol.ICMP]) {
@@ -27,7 +27,7 @@ export function sweepPorts(
     const sorted = [...cuts].sort((a, b) => a - b);
     for (const [at, start] of sorted.entries()) {
       const end = (sorted[at + 1] ?? start) - 1;
-      const callers = judge(passing(older ?? [], start), passing(newer ?? [], start));
+      const callers = combine(passing(older ?? [], start), passing(newer ?? [], start));
       if (end < start || callers === EMPTY) continue;
       const ranges = found.get(callers) ?? [];
       const last = ranges.at(-1);

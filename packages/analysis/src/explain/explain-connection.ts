@@ -119,10 +119,10 @@ export function explainConnection(
     throw new ExplainError("address", `"${from}" is neither a workload nor an address`);
   }
   const connection: Connection = { caller, called, addresses, port, protocol };
-  const judge = new Judge(configuration, everyone, connection);
+  const evaluator = new Judge(configuration, everyone, connection);
   const verdicts = [...configuration.rulesets]
     .sort((a, b) => compareBytes(a.name, b.name))
-    .flatMap((ruleset) => ruleset.rules.map((rule, at) => judge.rule(ruleset, rule, at)));
+    .flatMap((ruleset) => ruleset.rules.map((rule, at) => evaluator.rule(ruleset, rule, at)));
   return conclude(connection, verdicts);
 }
 

@@ -86,7 +86,9 @@ function joined(one: SeenFlow, other: SeenFlow): SeenFlow {
   const newer = other.lastS >= one.lastS ? other : one;
   return {
     ...one,
-    ...{ source: newer.source, open: newer.open, verdict: newer.verdict },
+    source: newer.source,
+    open: newer.open,
+    verdict: newer.verdict,
     answer: joinAnswers(one.answer, other.answer),
     connections: one.connections + other.connections,
     firstS: Math.min(one.firstS, other.firstS),

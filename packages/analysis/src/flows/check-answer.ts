@@ -52,7 +52,9 @@ function named(flows: readonly CalledFlow[], most = MOST_NAMED): BrokenFlow[] {
   let bytes = 0;
   for (const { workload, source, ...flow } of flows.slice(0, most)) {
     const one = create(BrokenFlowSchema, {
-      ...{ workload, caller: source.party, flow: wireFlow({ source, ...flow }) },
+      workload,
+      caller: source.party,
+      flow: wireFlow({ source, ...flow }),
     });
     bytes += toBinary(BrokenFlowSchema, one).length;
     if (bytes > NAMED_BYTES) break;

@@ -21,8 +21,13 @@ const EMPTY: Configuration = {
 };
 
 const workload = (id: string, address: string): WorkloadSpec => ({
-  ...{ id, labels: { role: id.replace(/-.*/, "") }, addresses: [address], rows: [] },
-  ...{ outbounds: [], presence: "live", enforced: false },
+  id,
+  labels: { role: id.replace(/-.*/, "") },
+  addresses: [address],
+  rows: [],
+  outbounds: [],
+  presence: "live",
+  enforced: false,
 });
 const WORKLOADS = [workload("db-1", "10.0.0.1"), workload("web-1", "10.0.0.2")];
 const WEB = { workload: "web-1", labels: { role: "web" } };
@@ -101,7 +106,10 @@ describe("checking a change against observed flows", () => {
 
   it("lists a past ephemeral port separately, unless the caller uses such TCP ports repeatedly", () => {
     const past = (port: number, protocol: number) => ({
-      ...{ ...fromWeb, port, protocol, more: { answer: FlowAnswer.EPHEMERAL } },
+      ...fromWeb,
+      port,
+      protocol,
+      more: { answer: FlowAnswer.EPHEMERAL },
     });
     const once = check([past(40_000, 6), past(40_001, 17), past(40_002, 17)], enforced(EMPTY));
     expect(once.verdict).toBe("safe");
@@ -157,13 +165,22 @@ describe("suggested rules", () => {
           }
           const empty = { ...EMPTY, addressGroups: configuration.addressGroups };
           const { rulesets, omitted } = suggestRules({
-            ...{ table, span: SPAN, fleet: workloads, selector: {}, configuration: empty },
+            table,
+            span: SPAN,
+            fleet: workloads,
+            selector: {},
+            configuration: empty,
           });
           const after = enforced({ ...empty, rulesets }, workloads);
           const before = EMPTY;
           const free = workloads.map((each) => ({ ...each, enforced: false }));
           const { broken } = checkFlowsAtOnce({
-            ...{ before, after, workloads: free, table, span: SPAN, missing: () => [] },
+            before,
+            after,
+            workloads: free,
+            table,
+            span: SPAN,
+            missing: () => [],
           });
           const written = broken.filter(
             (flow) => !omitted.some((each) => each.workload === flow.workload),

@@ -119,8 +119,12 @@ export function* checkFlows(question: FlowQuestion): Generator<void, FlowCheck, 
   const brokenCount = broken.count;
   const verdict = brokenCount > 0 ? "unsafe" : unknown.length > 0 ? "unknown" : "safe";
   return {
-    ...{ verdict, broken: broken.named, brokenCount },
-    ...{ unanswered: unanswered.named, ephemeral: ephemeral.named, missing: unknown },
+    verdict,
+    broken: broken.named,
+    brokenCount,
+    unanswered: unanswered.named,
+    ephemeral: ephemeral.named,
+    missing: unknown,
   };
 }
 

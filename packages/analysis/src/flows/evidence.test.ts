@@ -17,7 +17,9 @@ const days = (...records: ReturnType<typeof dayRecord>[]) => {
 const today = (id: bigint, untilS: number) =>
   dayRecord("db", TODAY, [], { id, untilUnixS: BigInt(untilS) });
 const word = (pageId: number, untilS = NOON_S): HostWord => ({
-  ...{ isOnline: true, pageId, untilS },
+  isOnline: true,
+  pageId,
+  untilS,
   heardS: NOON_S,
 });
 const kinds = (gaps: ReturnType<typeof missingEvidence>) => gaps.map(({ kind }) => kind);
@@ -62,7 +64,8 @@ describe("flow evidence", () => {
 
   it("has one merged gap for consecutive days without a page", () => {
     const gaps = missingEvidence(days(today(7n, NOON_S)), word(7), {
-      ...{ sinceS: NOON_S - 7 * DAY_S, untilS: NOON_S },
+      sinceS: NOON_S - 7 * DAY_S,
+      untilS: NOON_S,
     });
     expect(gaps).toMatchObject([
       {
@@ -85,7 +88,9 @@ describe("flow evidence", () => {
       b: minute,
     });
     const said = fc.record({
-      ...{ isOnline: fc.boolean(), pageId: fc.nat(4), untilS: minute },
+      isOnline: fc.boolean(),
+      pageId: fc.nat(4),
+      untilS: minute,
       heardS: minute,
     });
     fc.assert(

@@ -28,30 +28,35 @@ export interface HostWord {
  */
 export function missingEvidence(
   days: readonly StoredDay[],
-  word: HostWord | undefined,
+  status: HostWord | undefined,
   { sinceS, untilS }: Span,
 ): readonly FlowGap[] {
   const gaps: FlowGap[] = [];
   const today = days.at(-1)?.day;
-  const isNewest = (page: StoredDay) => page.day === today && page.id >= (word?.pageId ?? 0);
+  const isNewest = (page: StoredDay) => page.day === today && page.id >= (status?.pageId ?? 0);
   for (let day = Math.floor(sinceS / DAY_S); day * DAY_S < untilS; day += 1) {
     const [fromS, toS] = [Math.max(sinceS, day * DAY_S), Math.min(untilS, (day + 1) * DAY_S)];
     const page = days.find((each) => each.day === day);
     if (page === undefined) {
-      addHole(gaps, fromS, toS, isLate(day, untilS) ? lateKind(word) : FlowGapKind.NO_PAGE);
+      addHole(gaps, fromS, toS, isLate(day, untilS) ? lateKind(status) : FlowGapKind.NO_PAGE);
       continue;
     }
     addHole(gaps, fromS, Math.min(page.fromS, toS), FlowGapKind.NO_PAGE);
-    const saidS = isNewest(page) ? Math.max(page.untilS, word?.untilS ?? 0) : page.untilS;
-    const knownS = Math.min(saidS, word?.heardS ?? saidS);
-    addHole(gaps, Math.max(fromS, knownS), toS, isNewest(page) ? quietKind(word) : lateKind(word));
-    const told = page.gaps.filter((gap) => gap.toUnixS >= fromS && gap.fromUnixS <= toS);
-    gaps.push(...told);
+    const claimedS = isNewest(page) ? Math.max(page.untilS, status?.untilS ?? 0) : page.untilS;
+    const knownS = Math.min(claimedS, status?.heardS ?? claimedS);
+    addHole(
+      gaps,
+      Math.max(fromS, knownS),
+      toS,
+      isNewest(page) ? quietKind(status) : lateKind(status),
+    );
+    const reported = page.gaps.filter((gap) => gap.toUnixS >= fromS && gap.fromUnixS <= toS);
+    gaps.push(...reported);
   }
   // A host whose clock is ahead may already have started the next day's page.
   const newest = days.at(-1);
   if (newest !== undefined && newest.day * DAY_S >= untilS && !isNewest(newest)) {
-    addHole(gaps, Math.max(sinceS, untilS - 1), untilS, lateKind(word));
+    addHole(gaps, Math.max(sinceS, untilS - 1), untilS, lateKind(status));
   }
   return gaps;
 }
@@ -62,14 +67,14 @@ function isLate(day: number, untilS: number): boolean {
 }
 
 /** Returns the reason why an expected page has not arrived. */
-function lateKind(word: HostWord | undefined): FlowGapKind {
-  if (word === undefined || !word.isOnline) return FlowGapKind.OFFLINE;
-  return word.pageId === 0 ? FlowGapKind.NO_PAGE : FlowGapKind.ON_ITS_WAY;
+function lateKind(status: HostWord | undefined): FlowGapKind {
+  if (status === undefined || !status.isOnline) return FlowGapKind.OFFLINE;
+  return status.pageId === 0 ? FlowGapKind.NO_PAGE : FlowGapKind.ON_ITS_WAY;
 }
 
 /** Returns the reason why a host has reported nothing after its newest page. */
-function quietKind(word: HostWord | undefined): FlowGapKind {
-  return word?.isOnline === true ? FlowGapKind.AGENT_SILENT : FlowGapKind.OFFLINE;
+function quietKind(status: HostWord | undefined): FlowGapKind {
+  return status?.isOnline === true ? FlowGapKind.AGENT_SILENT : FlowGapKind.OFFLINE;
 }
 
 /**
@@ -85,25 +90,24 @@ function addHole(gaps: FlowGap[], fromS: number, toS: number, kind: FlowGapKind)
 }
 
 const REASONS: Readonly<Record<FlowGapKind, string>> = {
-  [FlowGapKind.UNSPECIFIED]: "its host does not say why",
-  [FlowGapKind.SET_FULL]: "more was going on than its kernel notes",
-  [FlowGapKind.AGENT_SILENT]: "its agent did not look",
-  [FlowGapKind.TABLE_REMOVED]: "the table that counts was gone",
-  [FlowGapKind.HOST_RESTARTED]: "its host started anew",
+  [FlowGapKind.UNSPECIFIED]: "its host reported no reason",
+  [FlowGapKind.SET_FULL]: "its kernel's flow set was full",
+  [FlowGapKind.AGENT_SILENT]: "its agent collected no flows",
+  [FlowGapKind.TABLE_REMOVED]: "its nftables flow table was removed",
+  [FlowGapKind.HOST_RESTARTED]: "its host restarted",
   [FlowGapKind.NO_CONNTRACK]: "connections older than the capture can't be listed",
-  [FlowGapKind.NO_KERNEL]: "its agent has no kernel that counts",
+  [FlowGapKind.NO_KERNEL]: "its agent's backend cannot record flows",
   [FlowGapKind.CLOCK_SET_BACK]: "its clock was set back",
-  [FlowGapKind.NO_PAGE]: "there is no record of this time",
-  [FlowGapKind.ON_ITS_WAY]: "its last page has not arrived yet",
-  [FlowGapKind.OFFLINE]: "its agent is offline, and tells once it is back",
-  [FlowGapKind.SOURCE_IN_PART]:
-    "only a part of a source stays allowed, or it is not known who it was",
+  [FlowGapKind.NO_PAGE]: "no flow data exists for this period",
+  [FlowGapKind.ON_ITS_WAY]: "its latest flow data has not arrived yet",
+  [FlowGapKind.OFFLINE]: "its agent is offline and will report when it reconnects",
+  [FlowGapKind.SOURCE_IN_PART]: "a source is only partly allowed, or cannot be identified",
 };
 
 /** Returns a human-readable reason for a gap. */
 export function gapReason({ kind, lost, detail }: FlowGap): string {
   // An unknown kind from a newer agent still counts as a gap.
   const reason = REASONS[kind] ?? REASONS[FlowGapKind.UNSPECIFIED];
-  const count = lost === 0n ? "" : ` (${lost} not noted)`;
+  const count = lost === 0n ? "" : ` (${lost} not recorded)`;
   return `${reason}${count}${detail === "" ? "" : `: ${detail}`}`;
 }

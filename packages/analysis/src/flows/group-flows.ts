@@ -39,7 +39,10 @@ export function groupFlows(
       const known = groups.get(key);
       const denied = verdict === FlowVerdict.NOT_ALLOWED ? connections : 0;
       groups.set(key, {
-        ...{ caller, callee, protocol, port },
+        caller,
+        callee,
+        protocol,
+        port,
         connections: (known?.connections ?? 0) + connections,
         notAllowed: (known?.notAllowed ?? 0) + denied,
         lastS: Math.max(known?.lastS ?? 0, lastS),

@@ -159,12 +159,18 @@ export class StoredDay {
     const rules = new Map<string, number>([["", 0]]);
     for (const { rule } of flows) if (!rules.has(rule)) rules.set(rule, rules.size);
     return create(FlowRecordSchema, {
-      ...{ workload, labels: { ...this.labels }, parties },
+      workload,
+      labels: { ...this.labels },
+      parties,
       flowParties: flows.map(({ source }) => places.get(source.party) ?? 0),
       page: {
-        ...{ day: this.day, id: BigInt(this.id), parts: 1, gaps: [...this.gaps] },
+        day: this.day,
+        id: BigInt(this.id),
+        parts: 1,
+        gaps: [...this.gaps],
         ruleIds: [...rules.keys()].slice(1),
-        ...{ fromUnixS: BigInt(this.fromS), untilUnixS: BigInt(this.untilS) },
+        fromUnixS: BigInt(this.fromS),
+        untilUnixS: BigInt(this.untilS),
         flows: flows.map((flow) => ({ ...wireFlow(flow), rule: rules.get(flow.rule) ?? 0 })),
       },
     });
@@ -180,9 +186,15 @@ const NO_PAGE: FlowPage = create(FlowPageSchema);
 export function wireFlow(flow: Omit<SeenFlow, "rule">) {
   const [address = "", length = ""] = flow.source.cidr.split("/");
   return create(FlowSchema, {
-    ...{ source: addressBytes(address), prefixLength: Number(length) },
-    ...{ protocol: flow.protocol, port: flow.port, open: flow.open },
-    ...{ connections: BigInt(flow.connections), answer: flow.answer, verdict: flow.verdict },
-    ...{ firstUnixS: BigInt(flow.firstS), lastUnixS: BigInt(flow.lastS) },
+    source: addressBytes(address),
+    prefixLength: Number(length),
+    protocol: flow.protocol,
+    port: flow.port,
+    open: flow.open,
+    connections: BigInt(flow.connections),
+    answer: flow.answer,
+    verdict: flow.verdict,
+    firstUnixS: BigInt(flow.firstS),
+    lastUnixS: BigInt(flow.lastS),
   });
 }

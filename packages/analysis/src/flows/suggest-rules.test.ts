@@ -13,10 +13,14 @@ const DAY = 20_000;
 const SPAN = { sinceS: DAY * DAY_S, untilS: (DAY + 1) * DAY_S };
 
 const host = (id: string, labels: Labels, at: number): Labelled => ({
-  ...{ id, labels, addresses: [`10.0.${at >> 8}.${at & 255}`] },
+  id,
+  labels,
+  addresses: [`10.0.${at >> 8}.${at & 255}`],
 });
 const flowFrom = ({ id, labels, addresses }: Labelled, port: number): TestFlow => ({
-  ...{ from: addresses[0] ?? "", port, party: { workload: id, labels } },
+  from: addresses[0] ?? "",
+  port,
+  party: { workload: id, labels },
 });
 
 function suggest(
@@ -35,7 +39,8 @@ describe("suggestRules on three hosts", () => {
   const [db, api, web] = [shop("db", 1), shop("api", 2), shop("web", 3)];
   const toDb = (flows: readonly TestFlow[], more: Partial<SuggestionRequest> = {}) =>
     suggest([db, api, web], (to) => (to === db ? flows : []), {
-      ...{ selector: { role: ["db"] }, ...more },
+      selector: { role: ["db"] },
+      ...more,
     });
   const scope = { app: ["shop"], role: ["db"] };
   const entries = [{ protocol: "tcp", ports: ["5432"] }];
@@ -56,7 +61,9 @@ describe("suggestRules on three hosts", () => {
 
   it("suggests listening UDP, drops closed ports, and lists the rest apart", () => {
     const flow = (protocol: number, port: number, answer: FlowAnswer) => ({
-      ...{ ...flowFrom(api, port), protocol, more: { answer } },
+      ...flowFrom(api, port),
+      protocol,
+      more: { answer },
     });
     const { rulesets, omitted } = toDb([
       flow(17, 514, FlowAnswer.ANSWERED),
@@ -103,7 +110,8 @@ describe.each([
     .array(labels, { minLength, maxLength })
     .map((all) => all.map((each, at) => host(`w${at}`, each, at)));
   const calls = fc.array(fc.tuple(fc.nat(), fc.nat(), fc.constantFrom(22, 443, 5432)), {
-    ...{ minLength, maxLength: maxLength * 2 },
+    minLength,
+    maxLength: maxLength * 2,
   });
   const selectors = fc.constantFrom<SelectorSpec>(
     { app: ["shop"] },

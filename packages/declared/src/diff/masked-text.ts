@@ -41,9 +41,9 @@ export class MaskedText {
   }
 }
 
-const TELLING_LINE = /^(.*?(?:password|passphrase|secret|token)[\w.-]*["']?\s*[:=]\s*)(\S.*)$/i;
+const SECRET_LINE = /^(.*?(?:password|passphrase|secret|token)[\w.-]*["']?\s*[:=]\s*)(\S.*)$/i;
 
 /** Redacts the value after a key such as `password` or `token` in a line of non-JSON text. */
 function maskedLine(line: string): string {
-  return line.replace(TELLING_LINE, "$1[secret]");
+  return line.replace(SECRET_LINE, "$1[secret]");
 }

@@ -30,11 +30,11 @@ export function unifiedDiff(profile: Profile, file: DiffFile): string[] {
   const to = text(newer);
   if (from === undefined || to === undefined) {
     const size = (content: Content | undefined) => content?.size ?? 0;
-    return [...header, `no text to show: ${size(older)} bytes, ${size(newer)} bytes`];
+    return [...header, `cannot be shown as text: ${size(older)} bytes, ${size(newer)} bytes`];
   }
   const hunks = hunksOf(lineDiff(from, to));
   if (hunks.length > 0) return [...header, ...hunks];
-  return [...header, "differs only in a secret, or in the layout around one"];
+  return [...header, "differs only in a secret or in the formatting around it"];
 }
 
 function hunksOf(lines: readonly DiffLine[]): string[] {

@@ -115,8 +115,8 @@ async function lock(path: string): Promise<Unlock> {
     throw new DeclaredError(
       "transport",
       error.holder === undefined
-        ? `${path} can't be taken; another process was faster`
-        : `process ${error.holder} writes there now (${path})`,
+        ? `cannot acquire the lock ${path}; another process took it first`
+        : `process ${error.holder} holds the lock ${path}; wait for it to finish`,
     );
   }
 }

@@ -11,13 +11,13 @@ export function transportError(path: string, error: unknown): DeclaredError {
   if (error instanceof DeclaredError) return error;
   const code = systemCode(error);
   const known: Readonly<Record<string, string>> = {
-    EACCES: "no permission",
-    EPERM: "no permission",
-    ELOOP: "is a symbolic link, which is not followed; put the file itself there",
-    ENOENT: "is gone; it changed while it was read",
+    EACCES: "permission denied",
+    EPERM: "permission denied",
+    ELOOP: "is a symbolic link, which is not followed; replace it with the file",
+    ENOENT: "was removed while it was being read",
     ENOSPC: "no space left",
     EXDEV: "is on another file system",
-    ENOTDIR: "a part of the path is a file and no folder",
+    ENOTDIR: "a component of the path is not a folder",
     EISDIR: "is a folder",
     EROFS: "the file system is read-only",
   };
@@ -32,6 +32,6 @@ export function transportError(path: string, error: unknown): DeclaredError {
  */
 export function writeError(path: string, error: unknown): DeclaredError {
   if (systemCode(error) !== "ENOENT") return transportError(path, error);
-  const why = "the folder above it is gone, or the file system is read-only";
+  const why = "its parent folder is missing, or the file system is read-only";
   return new DeclaredError("transport", `${path}: can't be written: ${why}`);
 }

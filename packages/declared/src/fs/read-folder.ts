@@ -59,7 +59,7 @@ export async function readFolder(root: string, options: ReadOptions = {}): Promi
       if (systemCode(error) !== "ENOENT") throw error;
     }
   }
-  throw new DeclaredError("transport", `${root} changes while it is read; try again`);
+  throw new DeclaredError("transport", `${root} kept changing while it was being read; try again`);
 }
 
 /** Computes a folder's fingerprint from file metadata, without reading the contents. */
@@ -144,7 +144,8 @@ function refused(root: string, path: string, entry: Dirent<Buffer>): DeclaredErr
 function checkLimits(root: string, path: string, size: number, files: number, all: number): void {
   if (size > LIMITS.fileBytes) throw limit(`${root}/${path}`, `${size} bytes`, LIMITS.fileBytes);
   if (files > LIMITS.files) throw limit(root, `more than ${LIMITS.files} files`, LIMITS.files);
-  if (all > LIMITS.treeBytes) throw limit(root, `more than ${all} bytes in all`, LIMITS.treeBytes);
+  if (all > LIMITS.treeBytes)
+    throw limit(root, `more than ${all} bytes in total`, LIMITS.treeBytes);
 }
 
 function limit(path: string, what: string, most: number): DeclaredError {

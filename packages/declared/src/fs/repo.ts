@@ -58,7 +58,7 @@ export async function readRepo(
   const { environment, gateway } = target;
   const folder = await presentFolder(gatewayFolder(root, gateway));
   if (!(await isFolder(folder))) {
-    const message = `${root}/gateways/${gateway} is not there; targets/${environment}.yaml names it`;
+    const message = `${root}/gateways/${gateway} does not exist, but targets/${environment}.yaml refers to it`;
     throw new DeclaredError("transport", message);
   }
   const { tree } = await readFolder(folder, {

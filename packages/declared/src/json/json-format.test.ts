@@ -28,8 +28,32 @@ function isJson(text: string): boolean {
 }
 
 const pieces = fc.constantFrom(
-  ...["{", "}", "[", "]", ",", ":", "\n", "  ", '"a"', '"b"', '"\\u003c"', '"<"', "1", "-0.0"],
-  ...["1E5", "01", "true", "null", '"\\ud800"', '"\u2028"', "\t", "\u00e9", '"', "\\", "{}", "[]"],
+  "{",
+  "}",
+  "[",
+  "]",
+  ",",
+  ":",
+  "\n",
+  "  ",
+  '"a"',
+  '"b"',
+  '"\\u003c"',
+  '"<"',
+  "1",
+  "-0.0",
+  "1E5",
+  "01",
+  "true",
+  "null",
+  '"\\ud800"',
+  '"\u2028"',
+  "\t",
+  "\u00e9",
+  '"',
+  "\\",
+  "{}",
+  "[]",
 );
 const soup = fc.array(pieces, { maxLength: 14 }).map((parts) => parts.join(""));
 const anyText = fc.oneof(

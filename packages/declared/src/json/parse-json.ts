@@ -42,9 +42,10 @@ class Parser {
   }
 
   document(): JsonValue {
-    if (this.#text.startsWith("\ufeff")) throw this.#problem("a byte order mark; remove it");
+    if (this.#text.startsWith("\ufeff"))
+      throw this.#problem("unexpected byte order mark; remove it");
     const value = this.#value(0);
-    if (this.#at < this.#text.length) throw this.#problem("something behind the value");
+    if (this.#at < this.#text.length) throw this.#problem("unexpected text after the value");
     return value;
   }
 
@@ -61,7 +62,7 @@ class Parser {
     if (first === '"') return { kind: "string", value: this.#string() };
     if (first === "{" || first === "[") {
       if (depth >= LIMITS.jsonDepth) {
-        throw this.#problem(`nesting above ${LIMITS.jsonDepth}, the most that is allowed`);
+        throw this.#problem(`nested deeper than ${LIMITS.jsonDepth} levels`);
       }
       this.#at += 1;
       return first === "{" ? this.#object(depth + 1) : this.#array(depth + 1);
@@ -74,7 +75,7 @@ class Parser {
     }
     const lexeme = this.#match(NUMBER);
     if (lexeme === undefined) {
-      throw this.#problem(first === undefined ? "the end where a value must be" : "no value");
+      throw this.#problem(first === undefined ? "unexpected end of input" : "expected a value");
     }
     return { kind: "number", lexeme };
   }
@@ -86,21 +87,21 @@ class Parser {
     if (this.#take("}")) return { kind: "object", members };
     do {
       this.#space();
-      if (this.#text[this.#at] !== '"') throw this.#problem("no key in double quotes");
+      if (this.#text[this.#at] !== '"') throw this.#problem("expected a key in double quotes");
       const start = this.#at;
       const key = this.#string();
       const twice = keys?.has(key) ?? members.some((each) => each.key === key);
       if (twice) {
         this.#at = start;
-        throw this.#problem("a key that was there before in the same object");
+        throw this.#problem("duplicate key");
       }
       this.#space();
-      if (!this.#take(":")) throw this.#problem("no colon behind a key");
+      if (!this.#take(":")) throw this.#problem("expected a colon after the key");
       members.push({ key, value: this.#value(depth) });
       if (members.length === FEW_MEMBERS) keys = new Set(members.map((each) => each.key));
       else keys?.add(key);
     } while (this.#take(","));
-    if (!this.#take("}")) throw this.#problem("no comma or closing brace behind a member");
+    if (!this.#take("}")) throw this.#problem("expected a comma or a closing brace");
     return { kind: "object", members };
   }
 
@@ -110,7 +111,7 @@ class Parser {
     if (this.#take("]")) return { kind: "array", elements };
     do elements.push(this.#value(depth));
     while (this.#take(","));
-    if (!this.#take("]")) throw this.#problem("no comma or closing bracket behind an element");
+    if (!this.#take("]")) throw this.#problem("expected a comma or a closing bracket");
     return { kind: "array", elements };
   }
 
@@ -120,7 +121,9 @@ class Parser {
     while (!this.#take('"')) {
       if (!this.#take("\\")) {
         const end = this.#at >= this.#text.length;
-        throw this.#problem(end ? "a string without end" : "a control character in a string");
+        throw this.#problem(
+          end ? "unterminated string" : "unescaped control character in a string",
+        );
       }
       value += this.#escape();
       value += this.#match(PLAIN) ?? "";
@@ -134,7 +137,7 @@ class Parser {
     const short = ESCAPES.get(letter);
     if (short !== undefined) return short;
     const digits = letter === "u" ? this.#match(HEX) : undefined;
-    if (digits === undefined) throw this.#problem("an escape that JSON does not know");
+    if (digits === undefined) throw this.#problem("invalid escape sequence");
     return String.fromCharCode(Number.parseInt(digits, 16));
   }
 

@@ -12,7 +12,7 @@ const RESERVED = /^(?:con|prn|aux|nul|com[1-9¹²³]|lpt[1-9¹²³])(?:\.|$)/i;
 function nameProblem(name: string): string | undefined {
   const illegal = ILLEGAL.exec(name)?.[0];
   if (illegal !== undefined) return `the character ${JSON.stringify(illegal)} in a name`;
-  if (RESERVED.test(name)) return `the name "${name}", which is a device`;
+  if (RESERVED.test(name)) return `the reserved device name "${name}"`;
   if (name.endsWith(".") || name.endsWith(" ")) return "a name that ends in a dot or a space";
   return undefined;
 }
@@ -49,7 +49,7 @@ export function lintWindowsNames(
     }
     const twin = prefixes(parts).find((prefix) => twins.has(prefix));
     if (twin !== undefined) {
-      const message = `"${twin}" differs from another name in case only; Windows has one of them`;
+      const message = `"${twin}" differs from another name only in case, so they collide on Windows`;
       findings.add(source, "case-collision", message);
     }
   }

@@ -11,7 +11,7 @@ export interface SecretPlace {
   readonly kind: SecretKind;
 }
 
-const TELLING = /password|secret/i;
+const SECRET_KEY = /password|secret/i;
 
 /** The part of a type's rule that locates secrets. Undefined for a type without a rule. */
 export type SecretRule = Pick<TypeRule, "secretPaths" | "secretPathsAreAll"> | undefined;
@@ -32,7 +32,7 @@ export function scanSecrets(root: JsonValue, file: string, rule: SecretRule): Se
       return "leave";
     }
     if (isReference(value)) return "leave";
-    if (byName && key !== undefined && TELLING.test(key) && (stringOf(value) ?? "") !== "") {
+    if (byName && key !== undefined && SECRET_KEY.test(key) && (stringOf(value) ?? "") !== "") {
       found.push({ path, kind: "plaintext" });
     }
     return "enter";

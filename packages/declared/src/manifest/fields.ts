@@ -5,13 +5,13 @@ const LONGEST_NAME = 255;
 
 /** Accepts only 1, the only schema version. */
 export const versionOne: FieldReader<1> = (value) =>
-  value === 1 ? { value: 1 } : "must be 1; another version needs another build";
+  value === 1 ? { value: 1 } : "must be 1, the only version that this release supports";
 
 /** Accepts a non-empty, single-line string. */
 export const label: FieldReader<string> = (value) =>
   typeof value === "string" && value !== "" && !/[\r\n]/.test(value)
     ? { value }
-    : "must be a text of one line";
+    : "must be a single-line string";
 
 /** Accepts a string that is safe as a folder name. */
 export const folderName: FieldReader<string> = (value) =>
@@ -41,10 +41,10 @@ export function texts(problem: (text: string) => string | undefined): FieldReade
     if (!Array.isArray(value)) return "must be a list";
     const seen = new Set<string>();
     for (const each of value) {
-      if (typeof each !== "string") return "every element must be a text";
+      if (typeof each !== "string") return "every element must be a string";
       const wrong = problem(each);
       if (wrong !== undefined) return wrong;
-      if (seen.has(each)) return `"${each}" comes twice`;
+      if (seen.has(each)) return `"${each}" is listed twice`;
       seen.add(each);
     }
     return { value: [...seen] };

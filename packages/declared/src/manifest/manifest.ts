@@ -44,7 +44,9 @@ interface ManifestKeys {
 }
 
 const provider = texts((text) =>
-  text.includes("/") || relPathProblem(text) !== undefined ? `"${text}" is no provider` : undefined,
+  text.includes("/") || relPathProblem(text) !== undefined
+    ? `"${text}" is not a valid provider name`
+    : undefined,
 );
 
 const typeProblem = (text: string) =>
@@ -55,7 +57,7 @@ const typeProblem = (text: string) =>
 /** Returns why a `leave_out` entry is invalid, or undefined if it is valid. */
 export function leaveOutProblem(text: string): string | undefined {
   return text.split("/").length < 3 || relPathProblem(text) !== undefined
-    ? `"${text}" is no folder below module/type; to leave out a type, don't name it`
+    ? `"${text}" is not a folder below module/type; to exclude a whole type, remove it from types`
     : undefined;
 }
 

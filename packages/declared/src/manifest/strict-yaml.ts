@@ -56,11 +56,11 @@ export function readFields<Shape>(file: YamlFile, fields: Fields<Shape>): Partia
   }
   const document = parseDocument(text, { lineCounter: lines, uniqueKeys: false });
   for (const { pos, message } of document.errors) {
-    note(pos[0], "yaml-invalid", message.split("\n")[0] ?? "no YAML");
+    note(pos[0], "yaml-invalid", message.split("\n")[0] ?? "invalid YAML");
   }
   if (found.length > 0) throw fail();
   if (!isMap<unknown, Node | null>(document.contents)) {
-    note(0, "value-invalid", "no mapping of keys to values");
+    note(0, "value-invalid", "the file must be a mapping of keys to values");
     throw fail();
   }
   const read: Partial<Shape> = {};
@@ -89,9 +89,9 @@ function readPair<Shape>(
   const offset = isScalar(key) ? key.range?.[0] : undefined;
   if (!isField(name, fields)) {
     const allowed = Object.keys(fields).join(", ");
-    note(offset, "key-unknown", `the key ${name} is not known; there are ${allowed}`);
+    note(offset, "key-unknown", `unknown key ${name}; valid keys are ${allowed}`);
   } else if (Object.hasOwn(read, name)) {
-    note(offset, "key-duplicate", `the key ${name} comes twice`);
+    note(offset, "key-duplicate", `duplicate key ${name}`);
   } else {
     const outcome = fields[name](value === null ? null : plain(value));
     if (typeof outcome === "string") {

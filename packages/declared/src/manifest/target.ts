@@ -54,7 +54,7 @@ export function environmentProblem(name: string): string | undefined {
   const read = folderName(name);
   if (typeof read === "string") return `the environment "${name}" ${read}`;
   return RESERVED.has(name.toLowerCase())
-    ? `the environment can't be "${name}": the live side uses that name for something else`
+    ? `the environment can't be "${name}": the name is reserved`
     : undefined;
 }
 
@@ -67,7 +67,7 @@ export function readTarget(text: string, path: string, environment: string): Tar
   if (read.schema_version === undefined) throw fail("the key schema_version is missing");
   if (gateway === undefined) throw fail("the key gateway is missing");
   if (read.environment !== environment) {
-    throw fail(`environment must be ${environment}, as the file is named`);
+    throw fail(`environment must be ${environment}, to match the file name`);
   }
   const problem = environmentProblem(environment);
   if (problem !== undefined) throw fail(problem);

@@ -23,9 +23,9 @@ export function typeRules(
 }
 
 function readRule(value: unknown): TypeRule | string {
-  if (!isMapping(value)) return `must say its class: ${CLASSES}`;
+  if (!isMapping(value)) return `must have a class: ${CLASSES}`;
   const unknown = Object.keys(value).find((key) => key !== "class" && key !== "secret_places");
-  if (unknown !== undefined) return `"${unknown}" is not known; there are class, secret_places`;
+  if (unknown !== undefined) return `unknown key "${unknown}"; valid keys are class, secret_places`;
   const found = TYPE_CLASSES.find((each) => each === value.class);
   if (found === undefined) return `class must be one of ${CLASSES}`;
   const places = value.secret_places ?? [];

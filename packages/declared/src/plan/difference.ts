@@ -44,7 +44,7 @@ function jsonDifference(live: JsonValue, desired: JsonValue, path: string): stri
       ? `the element ${childPath(path, live.elements.length)} is not live`
       : undefined;
   }
-  return isSameScalar(live, desired) ? undefined : `another value at ${path}`;
+  return isSameScalar(live, desired) ? undefined : `different value at ${path}`;
 }
 
 type JsonObject = Extract<JsonValue, { kind: "object" }>;
@@ -63,7 +63,7 @@ function memberDifference(live: JsonObject, desired: JsonObject, path: string): 
     if (!held.has(key)) return `the member ${childPath(path, key)} is not live`;
   }
   const reordered = live.members.some(({ key }, index) => desired.members[index]?.key !== key);
-  return reordered ? `another order of the members of ${path}` : undefined;
+  return reordered ? `different member order in ${path}` : undefined;
 }
 
 function isSameScalar(a: JsonValue, b: JsonValue): boolean {

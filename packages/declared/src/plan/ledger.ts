@@ -45,13 +45,14 @@ export function readLedger(content: Content): Ledger {
   try {
     read = JSON.parse(content.text() ?? "");
   } catch {
-    throw new DeclaredError("ledger", "the ledger is no JSON");
+    throw new DeclaredError("ledger", "the ledger is not valid JSON");
   }
   if (typeof read !== "object" || read === null || Array.isArray(read)) {
-    throw new DeclaredError("ledger", "the ledger is no JSON object");
+    throw new DeclaredError("ledger", "the ledger is not a JSON object");
   }
   const unknown = Object.keys(read).find((key) => !KEYS.some((known) => known === key));
-  if (unknown !== undefined) throw new DeclaredError("ledger", `the ledger has a key "${unknown}"`);
+  if (unknown !== undefined)
+    throw new DeclaredError("ledger", `the ledger has an unknown key "${unknown}"`);
   // Every member is checked below; a missing one is undefined.
   const { schema_version, gateway, mode, render_sha256, run_id, files } = read as Partial<
     Record<(typeof KEYS)[number], unknown>
@@ -70,7 +71,7 @@ export function readLedger(content: Content): Ledger {
 
 function matching(key: string, value: unknown, form: RegExp): string {
   if (typeof value === "string" && form.test(value)) return value;
-  throw new DeclaredError("ledger", `${key} is not as it must be: ${form.source}`);
+  throw new DeclaredError("ledger", `${key} must match ${form.source}`);
 }
 
 function fileNames(value: unknown): string[] {
@@ -104,12 +105,12 @@ function checkFiles(files: readonly string[]): void {
     }
     const before = files[index - 1];
     if (before !== undefined && compareBytes(before, path) >= 0) {
-      const message = `file "${path}" is not behind "${before}": sorted and unique they must be`;
+      const message = `file "${path}" is listed after "${before}"; files must be sorted and unique`;
       throw new DeclaredError("ledger", message);
     }
     const twin = folded.get(foldCase(path));
     if (twin !== undefined) {
-      throw new DeclaredError("ledger", `files "${twin}" and "${path}" differ in case only`);
+      throw new DeclaredError("ledger", `files "${twin}" and "${path}" differ only in case`);
     }
     folded.set(foldCase(path), path);
   });

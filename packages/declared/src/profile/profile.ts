@@ -109,7 +109,10 @@ export function readProfile(data: ProfileData): Profile {
 function oneOf<Word extends string>(words: readonly Word[], text: string, profile: string): Word {
   const found = words.find((word) => word === text);
   if (found === undefined) {
-    throw new DeclaredError("target", `profile ${profile} says "${text}", not ${words.join(", ")}`);
+    throw new DeclaredError(
+      "target",
+      `profile ${profile} has "${text}"; expected one of ${words.join(", ")}`,
+    );
   }
   return found;
 }

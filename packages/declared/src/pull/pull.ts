@@ -116,7 +116,7 @@ export function pull(input: PullInput): Pulled {
     excludedProviders: scope.excludedProviders,
     warnings: rendered.opaque
       .filter((path) => !isOneLine(rendered.tree.get(path) ?? NOTHING))
-      .map((path) => `${path} is not in the gateway's layout; kept as it is`),
+      .map((path) => `${path} is not in the gateway's JSON format; kept unchanged`),
     taken: amountOf(candidates.core, candidates.environment),
     present: amountOf(unitsOf(typed(input.live.core)), unitsOf(typed(input.live.environment))),
     stock: stockOf(profile, candidates.core, candidates.environment),
@@ -139,8 +139,8 @@ function withoutRepeats(skipped: readonly Skipped[]): Skipped[] {
 }
 
 const LEFT_OUT = {
-  denied_type: "the type is never declared",
-  type_without_rule: "nothing is known about the type",
+  denied_type: "this type cannot be declared",
+  type_without_rule: "there is no rule for this type",
 } as const;
 
 interface Candidates extends KeptUnits {
@@ -171,7 +171,7 @@ function fixpoint(
   }
   throw new DeclaredError(
     "rounds",
-    `the pull did not come to rest within ${LIMITS.pullRounds} rounds; nothing was written`,
+    `the pull did not converge within ${LIMITS.pullRounds} rounds; nothing was written`,
   );
 }
 
@@ -231,7 +231,7 @@ function dropsOf(
     });
   }
   if (drops.size === 0) {
-    const message = "what is live can't be declared, and no single unit is to blame";
+    const message = "the live configuration can't be declared, and skipping units would not fix it";
     throw new DeclaredError("deploy_tree_invalid", message, findings);
   }
   for (const [key, drop] of drops) {

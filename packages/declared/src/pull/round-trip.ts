@@ -56,7 +56,7 @@ function compare(
     if (live.has(key)) continue;
     for (const owner of ownersOf(key, live)) {
       if (found.has(owner)) continue;
-      found.set(owner, { detail: `makes the unit ${key}, which is not live` });
+      found.set(owner, { detail: `rendering it creates the unit ${key}, which is not live` });
     }
   }
 }
@@ -93,22 +93,22 @@ function explain(
   const difference = `${path}: ${firstDifference(path, live.get(path), made.get(path))}`;
   if (rendered.uuidsMinted.includes(key) && path === `${key}/resource.json`) {
     return {
-      detail: `its resource.json has no uuid, one would be minted (${difference})`,
+      detail: `its resource.json has no uuid, so one would be generated (${difference})`,
       fix: "give the live resource.json an attributes.uuid, then pull again",
     };
   }
   if (!made.has(path) && isKeepFile(path)) {
     return {
-      detail: `holds a .gitkeep, which is not rendered (${difference})`,
-      fix: `delete ${path} on the live side, then pull again`,
+      detail: `contains a .gitkeep, which is not rendered (${difference})`,
+      fix: `delete ${path} from the live configuration, then pull again`,
     };
   }
   const core = kept.core.get(key);
   if (kept.environment.has(key) && core !== undefined && !live.has(path)) {
     return {
-      detail: `the environment's copy lacks a file of core, and an overlay can't remove (${difference})`,
+      detail: `the environment's copy lacks a file that core has, and an overlay can't remove files (${difference})`,
       fix: `copy ${path} into the environment's copy, or remove it from core`,
     };
   }
-  return { detail: `rendering its files gives something else (${difference})` };
+  return { detail: `its rendered files differ from the live ones (${difference})` };
 }

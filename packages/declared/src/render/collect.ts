@@ -64,7 +64,7 @@ function isForeign(source: string, environment: string): boolean {
 
 function patternText({ profile }: RenderContext): string {
   const tags = profile.tagTypes.length === 0 ? "" : " or tags/<provider>/<tag type>/…";
-  return `the path fits no pattern; write resources/<module>/<type>/…${tags}`;
+  return `the path is not valid here; use resources/<module>/<type>/…${tags}`;
 }
 
 function noteCollision(first: Source, second: Source, { findings }: RenderContext): void {

@@ -67,7 +67,7 @@ function resourcesOf(sources: Sources, context: RenderContext): ReadonlyMap<stri
     const name = nameOf(source.path);
     if (rule.class === "singleton") {
       if (name !== undefined) {
-        const message = `${type} has its files directly in its folder; move or remove this one`;
+        const message = `${type} must have its files directly in its folder; move or remove this one`;
         findings.add(source.source, "shape", message);
       }
       continue;
@@ -112,7 +112,7 @@ function withNewUuid(
   if (known?.root !== undefined) return { ...own, content: withUuid(known.root, uuid) };
   if (known?.opaque === true) {
     const message =
-      "has no attributes.uuid and is not in the gateway's layout, so none can be added; add one";
+      "has no attributes.uuid and is not in the gateway's JSON format; add a uuid manually";
     findings.add(own.source, "uuid-missing-opaque", message);
   }
   return undefined;
@@ -126,7 +126,7 @@ function noteDuplicates(
     if (files.length < 2) continue;
     for (const file of files) {
       const others = files.filter((each) => each !== file).map((each) => parentOf(each.path));
-      const message = `has the uuid of ${others.slice(0, 3).join(", ")}; give each its own`;
+      const message = `has the same uuid as ${others.slice(0, 3).join(", ")}; give each its own`;
       findings.add(file.source, "uuid-duplicate", message);
     }
   }
@@ -141,9 +141,9 @@ function checkDocument(
   for (const { source, path } of files) {
     if (deep) {
       const most = document.mostComponents;
-      findings.add(source, "shape", `a name of ${type} has at most ${most} components`);
+      findings.add(source, "shape", `a ${type} name may have at most ${most} components`);
     } else if (path !== `${key}/${document.file}`) {
-      const message = `a unit of ${type} is a folder with exactly ${document.file}; remove this one`;
+      const message = `a ${type} folder may contain only ${document.file}; remove this file`;
       findings.add(source, "shape", message);
     }
   }

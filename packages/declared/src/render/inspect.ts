@@ -34,7 +34,7 @@ export function inspect(sources: Sources, context: RenderContext): Inspection {
     if (!source.path.endsWith(".json")) continue;
     const read = readJsonFile(source.content);
     if (typeof read === "string") {
-      context.findings.add(source.source, "json-invalid", `no valid JSON: ${read}`);
+      context.findings.add(source.source, "json-invalid", `invalid JSON: ${read}`);
       continue;
     }
     if (read.format === "opaque") opaque.push(source.path);
@@ -65,7 +65,7 @@ function noteSecrets(source: Source, root: JsonValue, context: RenderContext): v
   for (const kind of ["embedded", "plaintext"] as const) {
     const found = places.filter((place) => place.kind === kind);
     if (found.length === 0) continue;
-    const message = `${secretText(found)}; put a reference to a secret there`;
+    const message = `${secretText(found)}; replace it with a secret reference`;
     context.findings.add(source.source, `secret-${kind}`, message);
   }
 }
@@ -93,7 +93,7 @@ function resourceFile(
     (attributes !== undefined && attributes.kind !== "object") ||
     (value !== undefined && (uuid ?? "") === "");
   if (named && wrong) {
-    const message = "must be an object; attributes an object in it, and its uuid a text";
+    const message = "the file and its attributes must be objects, and attributes.uuid a string";
     findings.add(source, "shape", message);
   }
   const opaque = format === "opaque";
@@ -137,8 +137,8 @@ function checkMarker(
   const unlisted = present.filter((name) => !names.has(name));
   if (missing.length + unlisted.length === 0) return;
   const parts = [
-    ...missing.map((name) => `lists "${name}", which is not there`),
-    ...unlisted.map((name) => `does not list "${name}", which is there`),
+    ...missing.map((name) => `lists "${name}", which does not exist`),
+    ...unlisted.map((name) => `does not list "${name}", which exists`),
   ];
   findings.add(source, "marker-files", `files ${parts.join(" and ")}`);
 }

@@ -35,7 +35,7 @@ function checkType(source: Source, allowed: ReadonlySet<string>, context: Render
   const { profile, findings } = context;
   const type = typeOf(source.path) ?? "";
   if (profile.denied.has(type)) {
-    findings.add(source.source, "denied-type", `${type} is never declared; remove the file`);
+    findings.add(source.source, "denied-type", `${type} cannot be declared; remove the file`);
     return false;
   }
   if (!allowed.has(type)) {
@@ -45,12 +45,12 @@ function checkType(source: Source, allowed: ReadonlySet<string>, context: Render
   }
   const folder = folderAbove(source.path, context.manifest.leaveOut);
   if (folder !== undefined) {
-    const message = `${folder} is among the manifest's leave_out; remove the file or that line`;
+    const message = `${folder} is listed in the manifest's leave_out; remove the file or that line`;
     findings.add(source.source, "type-not-allowed", message);
     return false;
   }
   if (!profile.types.has(type) && !isTagType(profile, type)) {
-    const message = `there is no rule for ${type}; say its class under type_rules in the manifest`;
+    const message = `there is no rule for ${type}; set its class under type_rules in the manifest`;
     findings.add(source.source, "no-rule", message);
     return false;
   }
@@ -62,7 +62,7 @@ function checkNames({ source, path }: Source, { profile, findings }: RenderConte
     findings.add(source, "gateway-owned", "the gateway writes this file itself; remove it");
   }
   if (path.split("/").some(isDotName)) {
-    const message = "a name begins with a dot; only .gitkeep may, remove or rename it";
+    const message = "only .gitkeep may begin with a dot; remove or rename the file";
     findings.add(source, "dot-name", message);
   }
 }
@@ -85,7 +85,7 @@ function checkTags(file: Source, context: RenderContext): void {
   }
   const folder = rest.slice(0, -1).find((name) => profile.memberNames.has(name));
   if (folder !== undefined) {
-    const message = `a tag folder can't be called "${folder}": a member is; rename it`;
+    const message = `a tag folder can't be called "${folder}", a reserved file name; rename it`;
     findings.add(source, "member-named-folder", message);
   }
 }

@@ -97,7 +97,7 @@ function judge(sources: Sources, context: RenderContext): View {
   if (context.os === "windows") lintWindowsNames(files, context.pathBudget, context.findings);
   for (const { source, path, content } of files) {
     if (hasCarriageReturn(path, content)) {
-      const message = "a text file holds a carriage return; write line feeds only";
+      const message = "the file contains a carriage return; use LF line endings";
       context.findings.add(source, "carriage-return", message);
     }
   }

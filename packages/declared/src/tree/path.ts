@@ -4,8 +4,8 @@ export { compareBytes, sortBytes as sortPaths } from "@ringwall/byte-order";
 export function relPathProblem(path: string): string | undefined {
   if (path === "") return "the path is empty";
   if (path.startsWith("/")) return "the path begins with /";
-  if (path.includes("\\")) return "the path holds a backslash; components are separated by /";
-  if (path.includes("\0")) return "the path holds NUL";
+  if (path.includes("\\")) return "the path contains a backslash; components are separated by /";
+  if (path.includes("\0")) return "the path contains a NUL character";
   if (!path.isWellFormed()) return "the path is not UTF-8";
   for (const part of path.split("/")) {
     if (part === "" || part === "." || part === "..") return `the path has the component "${part}"`;

@@ -112,8 +112,13 @@ export class Buckets {
     const { fleet, labels, roles } = this.#state;
     const service = tags[SERVICE_TAG] ?? "";
     const entry: Entry = {
-      ...{ set, tags, service, v4: 0, v6: 0 },
-      ...{ counts: new Map(), touched: new Set() },
+      set,
+      tags,
+      service,
+      v4: 0,
+      v6: 0,
+      counts: new Map(),
+      touched: new Set(),
     };
     this.#byService.add(service, entry);
     for (const workload of this.#servers.of(service)) {

@@ -5,8 +5,14 @@ import { VirtualNames } from "./virtual-names.ts";
 
 /** Two pairs whose names pick the same IPv4 slot, two names with neighbouring slots, and others. */
 const NAMES = [
-  ...["shop/s21799", "shop/s25319", "shop/s25967", "shop/s56099"],
-  ...["shop/s6113", "shop/s32893", "shop/cart", "shop/pay"],
+  "shop/s21799",
+  "shop/s25319",
+  "shop/s25967",
+  "shop/s56099",
+  "shop/s6113",
+  "shop/s32893",
+  "shop/cart",
+  "shop/pay",
 ] as const;
 
 describe("VirtualNames", () => {

@@ -48,7 +48,7 @@ export class TextIds {
   /** Removes a string. Throws if it is not stored under this id. */
   remove(text: string, id: number): void {
     if (!this.#slots.remove(this.#hashOf(text), id)) {
-      throw new Error(`no text ${JSON.stringify(text)} with id ${id} to forget`);
+      throw new Error(`cannot remove ${JSON.stringify(text)}: it is not stored under id ${id}`);
     }
   }
 

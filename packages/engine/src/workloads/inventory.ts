@@ -12,7 +12,7 @@ interface Overlay {
   readonly outbounds: readonly string[];
 }
 
-const SILENCE: Overlay = { set: undefined, mode: undefined, outbounds: [] };
+const NO_OVERLAY: Overlay = { set: undefined, mode: undefined, outbounds: [] };
 
 /** Indexes inventory units by the workloads they apply to, and tracks what an edit affects. */
 export class Inventory {
@@ -87,7 +87,7 @@ export class Inventory {
    */
   overlay(base: number, own: InventorySpec | undefined): Overlay {
     if (own !== undefined) return this.#read(base, own);
-    if (this.#selecting.size === 0) return SILENCE;
+    if (this.#selecting.size === 0) return NO_OVERLAY;
     let overlay = this.#overlays.get(base);
     if (overlay === undefined) {
       overlay = this.#read(base, undefined);
@@ -108,16 +108,16 @@ export class Inventory {
         selecting.push(unit);
     }
     const units = inOrder(selecting);
-    if (own === undefined && units.length === 0) return SILENCE;
+    if (own === undefined && units.length === 0) return NO_OVERLAY;
     const before = this.#labels.labels(base);
     const after = overlaidLabels(before, own, units);
     const set = after === before ? undefined : this.#labels.holdSet(after);
     if (set !== undefined) this.#labels.releaseSet(set);
-    const speaking = own === undefined ? units : [own, ...units];
+    const applicable = own === undefined ? units : [own, ...units];
     return {
       set,
       mode: effectiveMode({ enforced: false }, own, units).declaredMode,
-      outbounds: speaking.flatMap(({ outbounds = [] }) => outbounds),
+      outbounds: applicable.flatMap(({ outbounds = [] }) => outbounds),
     };
   }
 

@@ -25,7 +25,11 @@ const STRIPPED = workload({ env: "prod" });
 
 function change(before: InventorySpec[], after: InventorySpec[], of = DATABASE) {
   const configuration = (inventory: InventorySpec[]) => ({
-    ...{ rulesets: [], services: [], addressGroups: [], routes: [], inventory },
+    rulesets: [],
+    services: [],
+    addressGroups: [],
+    routes: [],
+    inventory,
   });
   const { weakened, kept } = modeChange(configuration(before), configuration(after), [of]);
   return weakened.length > 0 ? "weakened" : kept.length > 0 ? "kept" : "nothing";

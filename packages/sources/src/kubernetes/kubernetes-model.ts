@@ -144,7 +144,7 @@ export class KubernetesModel {
     this.#dirty.add(id);
     const { dropped } = podLabels(pod);
     if (dropped.length > 0) {
-      const message = `labels out of grammar or above the limit are left out: ${dropped.join(", ")}`;
+      const message = `dropped labels that are invalid or over the limit: ${dropped.join(", ")}`;
       this.#problem(`${pod.namespace}/${pod.name}`, "labels-dropped", message);
     } else {
       this.#problems.delete(`${pod.namespace}/${pod.name}`);

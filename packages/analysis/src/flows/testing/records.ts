@@ -32,14 +32,23 @@ export function dayRecord(
     parties: flows.map(({ party = {} }) => party),
     flowParties: flows.map((_, at) => at),
     page: {
-      ...{ day, id: 1n, fromUnixS: BigInt(day * DAY_S), untilUnixS: BigInt((day + 1) * DAY_S) },
+      day,
+      id: 1n,
+      fromUnixS: BigInt(day * DAY_S),
+      untilUnixS: BigInt((day + 1) * DAY_S),
       flows: flows.map(({ from, port = 443, protocol = 6, more = {} }) => {
         const [address = "", length] = from.split("/");
         const source = addressBytes(address);
         return {
-          ...{ source, prefixLength: Number(length ?? source.length * 8), protocol, port },
-          ...{ connections: 1n, answer: FlowAnswer.ANSWERED, verdict: FlowVerdict.NOT_ALLOWED },
-          ...{ firstUnixS: BigInt(day * DAY_S + 60), lastUnixS: BigInt(day * DAY_S + 120) },
+          source,
+          prefixLength: Number(length ?? source.length * 8),
+          protocol,
+          port,
+          connections: 1n,
+          answer: FlowAnswer.ANSWERED,
+          verdict: FlowVerdict.NOT_ALLOWED,
+          firstUnixS: BigInt(day * DAY_S + 60),
+          lastUnixS: BigInt(day * DAY_S + 120),
           ...more,
         };
       }),

@@ -171,7 +171,7 @@ describe("strictCheck", () => {
 
   it("says what to write instead", () => {
     expect(strictCheck(annotate({ ports: "9000=grpc" }))[0]?.message).toBe(
-      '"grpc" names no protocol; write one of h1, http1, http/1.1, h2, http2, tcp, udp',
+      '"grpc" is not a known protocol; write one of h1, http1, http/1.1, h2, http2, tcp, udp',
     );
     expect(strictCheck(annotate({ ports: "8080=tcp" }))[0]?.message).toBe(
       "the primary port 8080 becomes TCP although the workload's protocol is HTTP; " +

@@ -95,13 +95,13 @@ describe("unifiedDiff", () => {
   it("reports when only a secret differs, and does not print invalid JSON", () => {
     const path = "ignition/database-connection/A/config.json";
     const only = diff(path, '{"password":"hunter2"}', '{"password":"hunter3"}');
-    expect(only).toEqual(["differs only in a secret, or in the layout around one"]);
+    expect(only).toEqual(["differs only in a secret or in the formatting around it"]);
     expect(diff(path, '{"password":"hunter2"', "{}")).toEqual([
-      "no text to show: 21 bytes, 2 bytes",
+      "cannot be shown as text: 21 bytes, 2 bytes",
     ]);
   });
 
   it("does not print binary content", () => {
-    expect(diff("x.bin", "a\0b", "c")).toEqual(["no text to show: 3 bytes, 1 bytes"]);
+    expect(diff("x.bin", "a\0b", "c")).toEqual(["cannot be shown as text: 3 bytes, 1 bytes"]);
   });
 });

@@ -115,7 +115,7 @@ describe("replaceFolder", () => {
       observe: (step) => {
         if (step !== "staging") return;
         const other = replaceFolder(folder(), { files, leaveOut: () => false });
-        second.push(expect(other).rejects.toThrow(`process ${process.pid} writes there now`));
+        second.push(expect(other).rejects.toThrow(`process ${process.pid} holds the lock`));
       },
     });
     expect(second).toHaveLength(1);

@@ -12,7 +12,7 @@ describe("file system errors", () => {
   it("report ENOENT on a write as a read-only file system, not as a concurrent change", () => {
     expect(writeError("repo/targets", withCode("ENOENT")).message).toContain("read-only");
     expect(writeError("repo/targets", withCode("EROFS")).message).toContain("read-only");
-    expect(transportError("repo/a", withCode("ENOENT")).message).toContain("changed while");
+    expect(transportError("repo/a", withCode("ENOENT")).message).toContain("was removed while");
   });
 
   it("have the code `transport` when a file blocks a repo's folder", async () => {

@@ -68,8 +68,7 @@ describe("readJson", () => {
     fc.assert(
       fc.property(anyText, (text) => {
         if (formatOf(text) !== "invalid") expect(isJson(text)).toBe(true);
-        else if (isJson(text))
-          expect(() => parseJson(text)).toThrow(/before in the same object|nesting/);
+        else if (isJson(text)) expect(() => parseJson(text)).toThrow(/duplicate key|nested deeper/);
       }),
       { numRuns: 3_000 },
     );
@@ -98,7 +97,7 @@ describe("readJson", () => {
 
   it("reports the line and column of a syntax error", () => {
     expect(() => parseJson('{\n  "password": "hunter2",\n  oops\n}')).toThrow(
-      "line 3, column 3: no key in double quotes",
+      "line 3, column 3: expected a key in double quotes",
     );
   });
 

@@ -33,17 +33,17 @@ describe("readManifest", () => {
     ["schema_version: 2\ntypes: []\n", "schema_version: must be 1"],
     ["schema_version: 1\n", "types is missing"],
     ["schema_version: 1\ntypes: [a]\n", '"a" is not module/type'],
-    ["schema_version: 1\ntypes: [a/b, a/b]\n", '"a/b" comes twice'],
+    ["schema_version: 1\ntypes: [a/b, a/b]\n", '"a/b" is listed twice'],
     ["schema_version: 1\ntypes: a/b\n", "must be a list"],
-    ["- 1\n", "no mapping"],
+    ["- 1\n", "must be a mapping"],
     ["a: [\n", "manifest.yaml:"],
-    ["", "no mapping"],
+    ["", "must be a mapping"],
   ])("refuses %j", (text, part) => {
     expect(failure(() => readManifest(text)).message).toContain(part);
   });
 
   it("refuses __proto__ as an unknown key", () => {
-    expect(failure(() => readManifest("__proto__: 1\n")).message).toContain("is not known");
+    expect(failure(() => readManifest("__proto__: 1\n")).message).toContain("unknown key");
   });
 
   it("reads what writeManifest writes, whatever the names", () => {
@@ -82,7 +82,7 @@ describe("readManifest", () => {
 
   it.each([
     ["{ x/new: { class: other } }", "x/new: class must be one of named, named-no-uuid, singleton"],
-    ["{ x/new: named }", "x/new: must say its class"],
+    ["{ x/new: named }", "x/new: must have a class"],
     ["{ x: { class: named } }", '"x" is not module/type'],
     ["{ x/new: { class: named, secrets: [] } }", '"secrets" is not known'],
     ["{ x/new: { class: named, secret_places: [a] } }", "secret_places must be a list of"],
@@ -117,7 +117,7 @@ describe("readTarget", () => {
   it.each([
     [`${base}os: beos\n`, "prod", "os: must be linux or windows"],
     [base, "test", "environment must be test"],
-    [base.replace("prod", "Core"), "Core", "uses that name for something else"],
+    [base.replace("prod", "Core"), "Core", "the name is reserved"],
     [base.replace("gw1", "../x"), "prod", "gateway: must be a name"],
     [`${base}path_budget: 0\n`, "prod", "path_budget: must be a whole number from 1 to 259"],
   ])("refuses %j", (text, environment, part) => {

@@ -34,16 +34,16 @@ describe("a ledger", () => {
   it.each([
     [{ files: ["a/b/d", "a/b/c"] }, "sorted and unique"],
     [{ files: ["a/b/c", "a/b/c"] }, "sorted and unique"],
-    [{ files: ["a/b/C", "a/b/c"] }, "differ in case only"],
+    [{ files: ["a/b/C", "a/b/c"] }, "differ only in case"],
     [{ files: ["a/b"] }, "fewer than 3 components"],
     [{ files: ["a/../c"] }, 'the component ".."'],
     [{ files: "a/b/c" }, "must be a list"],
     [{ files: [1] }, "must be a list of paths"],
     [{ schema_version: 2 }, "schema_version must be 1"],
-    [{ more: 1 }, 'has a key "more"'],
-    [{ render_sha256: "x" }, "render_sha256 is not as it must be"],
-    [{ run_id: "" }, "run_id is not as it must be"],
-    [{ gateway: undefined }, "gateway is not as it must be"],
+    [{ more: 1 }, 'has an unknown key "more"'],
+    [{ render_sha256: "x" }, "render_sha256 must match"],
+    [{ run_id: "" }, "run_id must match"],
+    [{ gateway: undefined }, "gateway must match"],
   ])("is refused with %j", (change, part) => {
     expect(() => readLedger(withChange(change))).toThrow(part);
   });

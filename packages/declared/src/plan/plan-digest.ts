@@ -1,5 +1,18 @@
 import { createHash } from "node:crypto";
-import type { PlanEntry } from "./plan.ts";
+import type { Content } from "../tree/content.ts";
+
+/** The fields of a plan entry that the digest covers. */
+interface DigestEntry {
+  readonly status: string;
+  readonly key: string;
+  readonly liveIn: readonly string[];
+  readonly destructive: boolean;
+  readonly files: readonly {
+    readonly path: string;
+    readonly live?: Content;
+    readonly desired?: Content;
+  }[];
+}
 
 /**
  * SHA-256 of a plan's canonical text: for each entry `status SP key SP live_in SP core SP destructive
@@ -7,7 +20,7 @@ import type { PlanEntry } from "./plan.ts";
  * for each of its files two spaces and `path NUL live digest or - NUL desired digest or - LF`, then
  * for each file to delete `delete SP path LF`.
  */
-export function planDigest(entries: readonly PlanEntry[], deletes: readonly string[]): string {
+export function planDigest(entries: readonly DigestEntry[], deletes: readonly string[]): string {
   const digest = createHash("sha256");
   for (const { status, key, liveIn, destructive, files } of entries) {
     const layers = liveIn.length === 0 ? "-" : liveIn.join(",");

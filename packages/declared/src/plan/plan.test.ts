@@ -109,10 +109,10 @@ describe("firstDifference", () => {
     firstDifference(path, Content.ofText(live), Content.ofText(desired));
 
   it.each([
-    ["c.json", '{"a":{"b":1}}', '{"a":{"b":2}}', "another value at $.a.b"],
+    ["c.json", '{"a":{"b":1}}', '{"a":{"b":2}}', "different value at $.a.b"],
     ["c.json", '{"a":1,"odd key":1}', '{"a":1}', 'the member $["odd key"] is live only'],
     ["c.json", '{"a":1}', '{"a":1,"b":2}', "the member $.b is not live"],
-    ["c.json", '{"a":1,"b":2}', '{"b":2,"a":1}', "another order of the members of $"],
+    ["c.json", '{"a":1,"b":2}', '{"b":2,"a":1}', "different member order in $"],
     ["c.json", "[1,2]", "[1]", "the element $[1] is live only"],
     ["c.json", "[1]", "[1,[]]", "the element $[1] is not live"],
     ["c.json", '{"a": 1}', '{"a":1}', "layout only, byte 5 (8 live, 7 declared)"],

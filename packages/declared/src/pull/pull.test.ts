@@ -41,7 +41,7 @@ describe("pull", () => {
     const more = { [`${MES}/resource.json`]: resource("u"), [`${MES}/extra.txt`]: "x" };
     expect(pullFrom(more, { [`${MES}/resource.json`]: resource("u") }).skipped).toMatchObject([
       {
-        detail: expect.stringContaining("lacks a file of core"),
+        detail: expect.stringContaining("lacks a file that core has"),
         fix: expect.stringContaining("copy"),
       },
     ]);

@@ -7,7 +7,7 @@ import { RuleSide } from "./rule-side.ts";
 
 /** The fleet is too large to analyse exactly. There is no approximate fallback. */
 export class EstateTooLargeError extends Error {
-  override readonly name = "EstateTooLargeError";
+  override readonly name = "FleetTooLargeError";
 }
 
 /** Extra inputs to the analysis, in addition to those in the rules. */
@@ -48,7 +48,7 @@ export class ComparedEstate {
   readonly before: RuleSide;
   readonly after: RuleSide;
 
-  /** Without `before`, both sides use `after`. Throws EstateTooLargeError. */
+  /** Without `before`, both sides use `after`. Throws FleetTooLargeError. */
   constructor(
     before: Configuration | undefined,
     after: Configuration,

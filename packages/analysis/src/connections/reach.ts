@@ -43,7 +43,7 @@ const CLOSED: Entrance = { anybody: EMPTY, passing: [] };
 /**
  * All-pairs reachability under the rules of one configuration, regardless of modes. This is cheap
  * because rules treat most workloads alike, so a fleet has few distinct entrances and source sets.
- * Throws EstateTooLargeError.
+ * Throws FleetTooLargeError.
  */
 export class Reach {
   readonly #configuration: Configuration;

@@ -37,7 +37,7 @@ const EVERYBODY: MemberTest = () => true;
  * Evaluates recorded connections against a change, with the same classes and grants as
  * `connectionChanges`. A source that is still registered is evaluated with its current labels and
  * addresses. A removed one is evaluated as a new workload with its recorded labels. Throws
- * EstateTooLargeError.
+ * FleetTooLargeError.
  */
 export class RecordedConnections {
   readonly #estate: ComparedEstate;

@@ -68,7 +68,7 @@ export interface FlowCheck {
 /**
  * Replays recorded flows against a draft. Yields between phases, each of which takes a few hundred
  * milliseconds on a large fleet. Complete flow data is required only for workloads to which the
- * draft closes a connection. Throws EstateTooLargeError.
+ * draft closes a connection. Throws FleetTooLargeError.
  */
 export function* checkFlows(question: FlowQuestion): Generator<void, FlowCheck, void> {
   const { before, after, workloads, weakened, table, span, missing } = question;

@@ -20,7 +20,7 @@ describe("readManifest", () => {
     const text = "schema_version: 1\ntypes: []\ntypo: 1\ntypes:\n  - a/b\nx: 2\n";
     const { code, message, findings } = failure(() => readManifest(text));
     expect(code).toBe("manifest");
-    expect(message).toMatch(/^manifest.yaml:3:1: the key typo is not known/);
+    expect(message).toMatch(/^manifest.yaml:3:1: unknown key typo/);
     expect(findings.map(({ line, column, code: what }) => [line, column, what])).toEqual([
       [3, 1, "key-unknown"],
       [4, 1, "key-duplicate"],
@@ -84,7 +84,7 @@ describe("readManifest", () => {
     ["{ x/new: { class: other } }", "x/new: class must be one of named, named-no-uuid, singleton"],
     ["{ x/new: named }", "x/new: must have a class"],
     ["{ x: { class: named } }", '"x" is not module/type'],
-    ["{ x/new: { class: named, secrets: [] } }", '"secrets" is not known'],
+    ["{ x/new: { class: named, secrets: [] } }", 'unknown key "secrets"'],
     ["{ x/new: { class: named, secret_places: [a] } }", "secret_places must be a list of"],
     ["[x/new]", "must be a mapping"],
   ])("refuses the type_rules %s", (rules, part) => {

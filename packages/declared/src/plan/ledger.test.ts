@@ -49,8 +49,8 @@ describe("a ledger", () => {
   });
 
   it("is refused when it is not a JSON object or exceeds the size limit", () => {
-    expect(() => readLedger(Content.ofText("[]"))).toThrow("no JSON object");
-    expect(() => readLedger(Content.ofText("{"))).toThrow("no JSON");
+    expect(() => readLedger(Content.ofText("[]"))).toThrow("not a JSON object");
+    expect(() => readLedger(Content.ofText("{"))).toThrow("not valid JSON");
     expect(() => readLedger(new Content(new Uint8Array(8 * 1024 * 1024 + 1)))).toThrow(
       "8388609 bytes, at most 8388608",
     );

@@ -39,7 +39,7 @@ describe("admit", () => {
       ["addressGroups[0].cidrs[1]", "cidr-host-bits"],
       ["rules[0].peers[0].cidr", "cidr-host-bits"],
     ]);
-    expect(found[0]?.message).toContain(`write ${host} for the host or ${network}`);
+    expect(found[0]?.message).toContain(`use ${host} for the host or ${network}`);
   });
 
   it("re-checks an admitted rule when its references are removed, and reports errors every time", () => {

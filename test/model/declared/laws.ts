@@ -206,7 +206,7 @@ function writeLedgerOf({ owned, planSha256 }: Plan): readonly string[] {
     assert.deepEqual(read, ledger);
   } catch (error) {
     assert(error instanceof DeclaredError && error.code === "ledger", inspect(error));
-    assert.match(error.message, /differ in case only/);
+    assert.match(error.message, /differ only in case/);
   }
   return owned;
 }

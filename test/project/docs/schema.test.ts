@@ -49,7 +49,7 @@ describe.each(KINDS)("the schema of %s", (kind) => {
       return { ...map, odd: 1 };
     });
     const known = findings(odd).map(({ path, message }) => {
-      const keys = message.replace(/^.*known are /, "").split(", ");
+      const keys = message.replace(/^.*valid keys are /, "").split(", ");
       return `${path}: ${keys.sort().join(", ")}`;
     });
     expect(known.sort()).toEqual(wanted.sort());

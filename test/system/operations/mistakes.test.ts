@@ -106,7 +106,7 @@ describe("the CLI explains a typical mistake", () => {
     [
       "a service that there is not",
       ruleset({ service: "postgress" }),
-      { code: 3, says: [/:10: error/, /no service "postgress"; write its document/] },
+      { code: 3, says: [/:10: error/, /no service "postgress"; define it/] },
     ],
     [
       "the same rule twice",
@@ -119,7 +119,7 @@ describe("the CLI explains a typical mistake", () => {
         "\nrules",
         "\n>>>>>>> theirs\nrules",
       ),
-      { code: 3, says: [/:\d+: error\[yaml\] a merge conflict is left here/, /: 1 error;/] },
+      { code: 3, says: [/:\d+: error\[yaml\] unresolved merge conflict/, /: 1 error;/] },
     ],
     [
       "the mode of a workload that there is not",
@@ -147,7 +147,7 @@ split: [{ weight: 1, tags: { service: shop/paymints } }]
   it("deleting a service that is in use", () =>
     expectAnswer(plane.ringwall(["delete", "service", "postgres"]), {
       code: 3,
-      says: [/service "postgres" is used by ruleset "to-db", rules\[0\]; change that first/],
+      says: [/service "postgres" is used by ruleset "to-db", rules\[0\]; update that rule first/],
     }));
 
   it("enforcing a host to which no rule allows traffic", () =>

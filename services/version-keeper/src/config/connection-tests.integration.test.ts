@@ -64,7 +64,7 @@ describe("connection tests in the tree", () => {
   it("reject a commit after which a test matches no workload", async () => {
     const response = await rig.commit([label("pay")]);
     expect(response.result.case).toBe("rejected");
-    expect(findings(response)[0]).toContain("nobody is role=payments now");
+    expect(findings(response)[0]).toContain("no workload matches role=payments");
   });
 
   it("can be overridden with a reason, and only warn about tests that already fail", async () => {

@@ -90,7 +90,7 @@ export async function getBlob(operator: Operator, digest: Uint8Array): Promise<U
   if (toHex(sha256(bytes)) !== toHex(digest)) {
     throw new OperatorError(
       "transport",
-      `file ${toHex(digest)} arrived with other bytes than its digest names`,
+      `file ${toHex(digest)} does not match its SHA-256 digest`,
       { hint: "the stream BLOBS is damaged: restore it" },
     );
   }

@@ -52,7 +52,7 @@ function readable<Value>(verb: string, work: () => Value): Value {
     return work();
   } catch (error) {
     throw new OperatorError("transport", `${verb}: ${messageOf(error)}`, {
-      hint: "command and control plane may be of different versions: update the older one",
+      hint: "the CLI and the control plane may differ in version: update the older one",
     });
   }
 }

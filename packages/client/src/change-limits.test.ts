@@ -12,7 +12,7 @@ const put = (index: number, size = 1) => ({ ...file(index), bytes: new Uint8Arra
 describe("checkChangeLimits", () => {
   it("counts the files that the tree would have", () => {
     const change = { base: { files }, puts: [put(0), put(100_000)], removals: [] };
-    expect(() => checkChangeLimits(change)).toThrow("would have 100001 files, allowed are 100000");
+    expect(() => checkChangeLimits(change)).toThrow("would have 100001 files; the limit is 100000");
     expect(() => checkChangeLimits({ ...change, removals: [file(1)] })).not.toThrow();
   });
 

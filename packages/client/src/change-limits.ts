@@ -33,7 +33,7 @@ export function checkChangeLimits({ base, puts, removals }: SizedChange): void {
 
 function check(subject: string, actual: number, unit: string, allowed: number): void {
   if (actual <= allowed) return;
-  throw new OperatorError("invalid", `${subject} ${actual} ${unit}, allowed are ${allowed}`, {
+  throw new OperatorError("invalid", `${subject} ${actual} ${unit}; the limit is ${allowed}`, {
     hint: "nothing was uploaded; make the change smaller, or split it into several commits",
   });
 }

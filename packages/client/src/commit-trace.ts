@@ -53,14 +53,24 @@ export async function traceCommit(operator: Operator, sequence: bigint): Promise
   const statuses = ids.length === 0 ? [] : await listStatus(operator, ids);
   const byId = new Map(statuses.map((status) => [status.workload, status]));
   return {
-    ...{ sequence, commitId, author, claimedAuthor, message, rendered, versioned },
+    sequence,
+    commitId,
+    author,
+    claimedAuthor,
+    message,
+    rendered,
+    versioned,
     storedUnixMs: Number(answer.storedUnixMs),
     workloads: steps.map((step) => {
       const { workload: id, fromVersion, version } = step;
       const partition = partitionOf(id);
       const status = byId.get(id);
       return {
-        ...{ id, partition, fromVersion, version, status },
+        id,
+        partition,
+        fromVersion,
+        version,
+        status,
         renderedUnixMs: rendered.get(partition) ?? 0,
         versionedUnixMs: versioned.get(partition) ?? 0,
         hasIt: version > 0n && (status?.ackedVersion ?? 0n) >= version,
@@ -84,7 +94,7 @@ async function readTrace(
     steps.push(...answer.workloads);
     if (!answer.more || answer.workloads.length === 0) return { answer, steps };
   }
-  throw new OperatorError("transport", `the trace did not end within ${PAGES_LIMIT} pages`);
+  throw new OperatorError("transport", `the trace exceeds ${PAGES_LIMIT} pages`);
 }
 
 /** Returns when this exact version was acknowledged, or 0. A later version's time is no guide. */

@@ -179,8 +179,8 @@ async function append(
     case "error":
       throw apiFailure("config.commit", result.value);
     case undefined:
-      throw new OperatorError("transport", "config.commit: the answer says nothing", {
-        hint: "the control plane is newer than this command: update it",
+      throw new OperatorError("transport", "config.commit: the response has no known result", {
+        hint: "the control plane is newer than this CLI: update the CLI",
       });
   }
 }
@@ -193,24 +193,28 @@ function checkDeadline({ confirmWithinMs, dryRun }: Change, commit: CommitAccept
   if (confirmWithinMs === undefined || dryRun || commit.unchanged) return;
   if (commit.confirmByUnixMs > 0n) return;
   const sequence = commit.inputs?.configSequence ?? 0n;
-  throw new OperatorError("refused", `commit ${sequence} stands, and nobody will take it back`, {
-    hint:
-      "the version-keeper that stored it is too old for --confirm-within; to take it back now: " +
-      `ringwall rollback --to ${sequence - 1n}`,
-  });
+  throw new OperatorError(
+    "refused",
+    `commit ${sequence} was stored, but will not be rolled back automatically`,
+    {
+      hint:
+        "the version-keeper that stored it is too old for --confirm-within; to roll back now: " +
+        `ringwall rollback --to ${sequence - 1n}`,
+    },
+  );
 }
 
 /** Builds the error for a commit conflict, with the author, time and message of the new head. */
 export function conflictError(head: CommitSummary | undefined): OperatorError {
-  const hint = "nothing was written; look at `ringwall history`, then run the command again";
+  const hint = "nothing was written; check `ringwall history`, then run the command again";
   if (head === undefined) {
-    return new OperatorError("refused", "someone else applied meanwhile", { hint });
+    return new OperatorError("refused", "another commit was applied first", { hint });
   }
   const when = new Date(Number(head.timeUnixMs)).toISOString();
   const id = shortHex(head.inputs?.commitId ?? new Uint8Array());
   return new OperatorError(
     "refused",
-    `someone else applied meanwhile: ${authorText(head)} at ${when}, commit ${id} "${head.message}" ` +
+    `another commit was applied first: ${authorText(head)} at ${when}, commit ${id} "${head.message}" ` +
       `(${head.puts} put, ${head.deletes} deleted)`,
     {
       hint,

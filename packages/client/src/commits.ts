@@ -42,7 +42,7 @@ const SEQUENCE = /^\d{1,15}$/;
  */
 export async function findCommit(operator: Operator, name: string): Promise<FoundCommit> {
   if (!ID.test(name) && !SEQUENCE.test(name)) {
-    throw new OperatorError("usage", `"${name}" is no commit: write its number or its id`);
+    throw new OperatorError("usage", `"${name}" is not a commit number or id`);
   }
   const found: FoundCommit[] = [];
   let younger: CommitSummary | undefined;
@@ -61,14 +61,14 @@ export async function findCommit(operator: Operator, name: string): Promise<Foun
   const [first, second] = found;
   if (first === undefined) {
     throw new OperatorError("usage", `there is no commit ${name}`, {
-      hint: "`ringwall history` lists them",
+      hint: "`ringwall history` lists the commits",
     });
   }
   const byNumber = SEQUENCE.test(name) && first.commit.inputs?.configSequence === BigInt(name);
   if (second !== undefined && !byNumber) {
     throw new OperatorError(
       "usage",
-      `more than one commit begins with ${name}; write more of its id`,
+      `more than one commit begins with ${name}; use a longer prefix`,
     );
   }
   return first;

@@ -44,5 +44,5 @@ export async function readConfigTree(
     commitId = answer.commit?.inputs?.commitId ?? commitId;
     after = `${last.layer}/${last.path}`;
   }
-  throw new OperatorError("transport", `the live tree did not end within ${PAGES_LIMIT} pages`);
+  throw new OperatorError("transport", `the live tree exceeds ${PAGES_LIMIT} pages`);
 }

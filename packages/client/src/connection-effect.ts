@@ -51,9 +51,9 @@ export function connectionsOf(
 ): ConnectionEffect {
   if (lost.length > 0) {
     const what = `the store has lost ${count(lost.length, "file")} of the live tree`;
-    throw new OperatorError("refused", `${what}, so nobody can say what opens and closes`, {
+    throw new OperatorError("refused", `${what}, so connection changes cannot be computed`, {
       lines: lost.slice(0, 10),
-      hint: "apply the same documents again: that puts the files back",
+      hint: "apply the same documents again to restore the files",
     });
   }
   const effect = effectOf(before, after, workloads, weakened);
@@ -96,6 +96,9 @@ export function exactly<Result>(answer: () => Result): Result {
     return answer();
   } catch (error) {
     if (!(error instanceof EstateTooLargeError)) throw error;
-    throw new OperatorError("refused", `nobody can say exactly what passes: ${error.message}`);
+    throw new OperatorError(
+      "refused",
+      `the fleet is too large to analyze exactly: ${error.message}`,
+    );
   }
 }

@@ -110,4 +110,4 @@ export function testsOf(
 
 /** Error hint for a change that breaks connection tests or may deny observed flows. */
 export const OVERRIDE_HINT =
-  'mend the rules or the tests; apply with --override "why" if it is meant';
+  'fix the rules or the tests, or apply with --override "why" if this is intended';

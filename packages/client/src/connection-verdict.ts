@@ -45,8 +45,12 @@ export function connectionVerdict(
     if (!isDenied) return { ...explained, alwaysAccept: false, notes: [why] };
     const rules = "the rules would deny it, but nothing enforces them";
     return {
-      ...{ ...explained, allowed: true, by: "no-agent", alwaysAccept: false },
-      ...{ reason: `passes: ${rules}: ${why}`, notes: [rules, why] },
+      ...explained,
+      allowed: true,
+      by: "no-agent",
+      alwaysAccept: false,
+      reason: `passes: ${rules}: ${why}`,
+      notes: [rules, why],
     };
   }
   if (ports !== undefined && containsPort(ports, protocol, port)) {

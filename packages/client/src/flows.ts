@@ -34,5 +34,5 @@ export async function listFlows(operator: Operator, query: FlowQuery): Promise<R
     if (answer.next === "") return { records, missing };
     after = answer.next;
   }
-  throw new OperatorError("transport", `the flows did not end within ${PAGES_LIMIT} pages`);
+  throw new OperatorError("transport", `the flow list exceeds ${PAGES_LIMIT} pages`);
 }

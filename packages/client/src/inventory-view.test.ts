@@ -6,7 +6,11 @@ import type { Estate } from "./estate.ts";
 import { workloadViews } from "./inventory-view.ts";
 
 const configuration = {
-  ...{ rulesets: [], services: [], addressGroups: [], routes: [], inventory: [] },
+  rulesets: [],
+  services: [],
+  addressGroups: [],
+  routes: [],
+  inventory: [],
 };
 
 function estateOf(keys: readonly string[], presence = Presence.EXPIRED): Estate {
@@ -30,13 +34,13 @@ describe("workloadViews", () => {
   it("reports a revoked host and how it can rejoin", () => {
     const details = [["key"], []].map((keys) => workloadViews(estateOf(keys), [])[0]?.detail);
     expect(details).toEqual([
-      "no agent has said hello",
-      "shut out; it returns with `ringwall token create --id web-1`",
+      "no agent has connected",
+      "revoked; rejoin it with `ringwall token create --id web-1`",
     ]);
   });
 
   it("reports that a migrated host has not joined", () => {
     const [view] = workloadViews(estateOf([], Presence.LIVE), []);
-    expect(view?.detail).toBe("has not joined; it returns with `ringwall token create --id web-1`");
+    expect(view?.detail).toBe("has not joined; rejoin it with `ringwall token create --id web-1`");
   });
 });

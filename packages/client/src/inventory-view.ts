@@ -37,7 +37,7 @@ type Origin = EffectiveWorkload["modeOrigin"];
 export function originText(estate: Estate, origin: Origin | undefined, source: string): string {
   if (origin === undefined || origin.kind === "default") return "default";
   if (origin.kind === "registry") return source;
-  if (origin.kind === "kept") return "before; no commit has weakened it since";
+  if (origin.kind === "kept") return "an earlier commit; none has weakened it since";
   const layer = effectiveFile(estate.tree, inventoryPath(origin.unit))?.layer ?? "core";
   return `inventory ${origin.unit} (${layer})`;
 }
@@ -60,7 +60,9 @@ export function sourceName(source: WorkloadSource): string {
 
 function keptThough({ modeOrigin, declaredMode }: EffectiveWorkload): string {
   if (modeOrigin.kind !== "kept") return "";
-  return declaredMode === undefined ? "no unit says so now" : `its labels now say ${declaredMode}`;
+  return declaredMode === undefined
+    ? "no inventory document sets its mode"
+    : `its labels now select ${declaredMode}`;
 }
 
 /** Lists hosts that stay enforced although the inventory disagrees, with the command to fix it. */
@@ -72,13 +74,13 @@ export function keptLines(
   return [
     ...kept
       .slice(0, KEPT_SHOWN)
-      .map(({ id, keptThough: why }) => `${id} is enforced, though ${why}: ${settledBy(id)}`),
+      .map(({ id, keptThough: why }) => `${id} is enforced, although ${why}: ${settledBy(id)}`),
     ...(rest > 0 ? [`and ${rest} more; --json lists all of them`] : []),
   ];
 }
 
 function settledBy(id: string): string {
-  return `\`ringwall mode ${id} visibility\` or \`… enforced\` settles it`;
+  return `run \`ringwall mode ${id} visibility\` or \`… enforced\``;
 }
 
 /** True if the workload had an agent but has no key: it was revoked, or comes from store format 1. */
@@ -113,8 +115,8 @@ export function workloadViews(estate: Estate, statuses: readonly WorkloadStatus[
       acked: status?.ackedVersion ?? 0n,
       state: status === undefined ? "OFFLINE" : stateName(status.state),
       detail: lacksKey(record)
-        ? `${record?.presence === Presence.EXPIRED ? "shut out" : "has not joined"}; it returns with \`ringwall token create --id ${id}\``
-        : (status?.detail ?? "no agent has said hello"),
+        ? `${record?.presence === Presence.EXPIRED ? "revoked" : "has not joined"}; rejoin it with \`ringwall token create --id ${id}\``
+        : (status?.detail ?? "no agent has connected"),
       addresses: effective.workload.addresses,
       services: (record?.rows ?? []).map((row) => row.service),
       outbounds: effective.outbounds,

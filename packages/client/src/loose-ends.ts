@@ -51,7 +51,7 @@ export async function looseEnds(
     estate = await readEstate(operator);
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;
-    const message = `what was applied was not compared with the registry: ${error.message}`;
+    const message = `the applied documents were not checked against the registry: ${error.message}`;
     return [{ file: "registry", line: 0, path: "", rule: "unchecked", message, warning: true }];
   }
   const { configuration } = readTree(
@@ -107,7 +107,7 @@ function unserved(configuration: Configuration, estate: Estate): LooseEnd[] {
     const unit = pathOf({ kind: "TrafficRoute", spec });
     for (const [at, tags] of spec.sources.entries()) {
       if (isNamed(tags, served)) continue;
-      const message = `no workload serves ${tags[SERVICE_TAG]} now, so no caller is one`;
+      const message = `no workload serves ${tags[SERVICE_TAG]} now, so this source matches no caller`;
       ends.push({ unit, path: `sources[${at}]`, rule: "service-unserved", message });
     }
     for (const [at, tags] of spec.destinations.entries()) {

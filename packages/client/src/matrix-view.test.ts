@@ -52,7 +52,11 @@ describe("matrixView", () => {
     const { rows, columns } = view({});
     expect(columns.map(({ key }) => key)).toEqual(["db", "web", "(without)"]);
     expect(rows.map(({ key }) => key)).toEqual([
-      ...["db", "web", "(without)", "group:desk", "192.0.2.7/32"],
+      "db",
+      "web",
+      "(without)",
+      "group:desk",
+      "192.0.2.7/32",
     ]);
   });
 
@@ -67,7 +71,9 @@ describe("matrixView", () => {
     if (db === undefined) throw new Error("no ruleset");
     const into = (scope: string, own: typeof rules) => ({
       ...db,
-      ...{ name: scope, scope: { role: [scope] }, rules: own },
+      name: scope,
+      scope: { role: [scope] },
+      rules: own,
     });
     const { rows, columns, cells } = view(
       { by: "role" },

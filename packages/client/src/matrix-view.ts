@@ -106,7 +106,11 @@ function addressSides({ addressGroups, rulesets }: Configuration): MatrixSide[] 
   const named = new Set(peers.flatMap(({ addressGroup }) => addressGroup ?? []));
   const prefixes = new Set(peers.flatMap(({ cidr }) => cidr ?? []));
   const side = (key: string, cidrs: readonly string[]): MatrixSide => ({
-    ...{ key, kind: "addresses", groups: 1, members: [], cidrs },
+    key,
+    kind: "addresses",
+    groups: 1,
+    members: [],
+    cidrs,
   });
   return [
     ...addressGroups

@@ -46,17 +46,17 @@ export function modesOf({ before, after, workloads }: Sides): ModeEffect {
 export function modeLines({ weakened, kept, closed }: ModeEffect): string[] {
   const lines: string[] = [];
   if (weakened.length > 0) {
-    lines.push(`${count(weakened.length, "host")} out of enforced: ${listed(weakened)}`);
+    lines.push(`${count(weakened.length, "host")} no longer enforced: ${listed(weakened)}`);
   }
   if (kept.length > 0) {
-    const how = "`ringwall mode ID visibility` takes one out";
+    const how = "to stop enforcing one, run `ringwall mode ID visibility`";
     lines.push(
-      `${count(kept.length, "host")} still enforced, though no unit says so now: ${listed(kept)}; ${how}`,
+      `${count(kept.length, "host")} still enforced, although the inventory no longer requires it: ${listed(kept)}; ${how}`,
     );
   }
   if (closed.length > 0) {
     lines.push(
-      `${count(closed.length, "host")} enforced that no rule lets anybody into: ${listed(closed)}`,
+      `${count(closed.length, "host")} enforced with no inbound traffic allowed: ${listed(closed)}`,
     );
   }
   return lines;
@@ -77,11 +77,11 @@ export function confirmClosed(
   expected: number | undefined,
 ): readonly string[] {
   if (closed.length === (expected ?? 0)) return [];
-  const what = `${count(closed.length, "host")} would be enforced that no rule lets anybody into`;
+  const what = `${count(closed.length, "host")} would be enforced with no inbound traffic allowed`;
   const said = expected === undefined ? "" : `, ${expected} expected`;
   throw new OperatorError("refused", `${what}${said}; nothing was written`, {
     lines: [...closed],
-    hint: `write a ruleset that lets somebody in, or add --expect-closed ${closed.length} if that is meant`,
+    hint: `add a rule that allows inbound traffic, or pass --expect-closed ${closed.length} if this is intended`,
     data: { closed },
   });
 }

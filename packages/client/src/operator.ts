@@ -61,7 +61,7 @@ const EXIT_OF_API: Readonly<Record<string, OperatorErrorCode>> = {
 };
 
 const HINT_OF_API: Readonly<Record<string, string>> = {
-  held: "restore the stream that is missing, or accept what is there: ringwall accept-state --expect N",
+  held: "restore the missing stream, or accept the current state: ringwall accept-state --expect N",
   unavailable: "`ringwall status` shows which service is missing",
   wrong_environment: "set --env or RINGWALL_ENVIRONMENT to the control plane's environment",
 };
@@ -75,7 +75,7 @@ const HINT_OF_MISSING: Readonly<Record<string, string>> = {
   "config.tree": "`ringwall history` lists the commits",
   "config.trace": "`ringwall history` lists the commits",
   "service.get": "`ringwall get endpoints` lists the services",
-  "lease.lift": "`ringwall leases show` says what is held back",
+  "lease.lift": "`ringwall leases show` lists the frozen leases",
 };
 
 /** Converts an API error to an OperatorError with the matching code and hint. */

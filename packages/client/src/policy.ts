@@ -32,7 +32,7 @@ export async function readPolicy(
   if (answer.count === 0 || answer.count > PARTS_LIMIT) {
     throw new OperatorError(
       "transport",
-      `policy.get: ${answer.count} parts, 1 to ${PARTS_LIMIT} wanted`,
+      `policy.get: the policy has ${answer.count} parts; expected 1 to ${PARTS_LIMIT}`,
     );
   }
   const parts = [answer.data];

@@ -35,5 +35,5 @@ export async function listWorkloads(
       return { revision: answer.revision, workloads, refused };
     after = last.id;
   }
-  throw new OperatorError("transport", `the registry did not end within ${PAGES_LIMIT} pages`);
+  throw new OperatorError("transport", `the registry exceeds ${PAGES_LIMIT} pages`);
 }

@@ -56,7 +56,7 @@ function checkService({ workloads }: Estate, service: string): void {
   if (known.has(service)) return;
   const name = service.slice(service.indexOf("/") + 1);
   const near = [...known].filter((each) => each.includes(name) || each.startsWith(service));
-  throw new OperatorError("refused", `nobody serves or calls "${service}"`, {
+  throw new OperatorError("refused", `no workload serves or calls "${service}"`, {
     hint:
       near.length > 0
         ? `did you mean ${near.sort().slice(0, 5).join(", ")}?`

@@ -87,7 +87,8 @@ export function recordedEffect(
   const noRecordUntil = (toS: number) =>
     create(FlowGapSchema, {
       kind: FlowGapKind.NO_PAGE,
-      ...{ fromUnixS: BigInt(sinceS), toUnixS: BigInt(toS) },
+      fromUnixS: BigInt(sinceS),
+      toUnixS: BigInt(toS),
     });
   const beforeFile = sinceS < recordedS ? [noRecordUntil(recordedS)] : [];
   const missing = (id: string): readonly FlowGap[] => [

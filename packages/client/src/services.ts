@@ -26,7 +26,7 @@ export async function environmentFor(
   const services = await listServices(operator);
   const environment = services.find((service) => service.environment !== "")?.environment;
   if (environment === undefined) {
-    throw new OperatorError("usage", "the control plane does not say which environment it serves", {
+    throw new OperatorError("usage", "the control plane does not report its environment", {
       hint: "add --env, for example --env prod",
     });
   }

@@ -30,7 +30,7 @@ export async function listStatus(
     if (!answer.more || last === undefined) return workloads;
     after = last.workload;
   }
-  throw new OperatorError("transport", `the states did not end within ${PAGES_LIMIT} pages`);
+  throw new OperatorError("transport", `the status list exceeds ${PAGES_LIMIT} pages`);
 }
 
 /** Counts workloads by delivery state name. */

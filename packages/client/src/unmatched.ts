@@ -14,18 +14,18 @@ const SHOWN = 8;
  */
 export function unmatchedText(selector: SelectorSpec, workloads: readonly Labelled[]): string {
   const what = `${formatSelector(selector)} matches no workload now`;
-  if (workloads.length === 0) return `${what}: there is none`;
+  if (workloads.length === 0) return `${what}: the registry is empty`;
   for (const [key, values] of Object.entries(selector)) {
     const held = new Set(workloads.flatMap(({ labels }) => labels[key] ?? []));
     if (held.size === 0) {
       const keys = new Set(workloads.flatMap(({ labels }) => Object.keys(labels)));
-      return `${what}: nobody has the label ${key}; there are ${listed(keys)}`;
+      return `${what}: none has the label ${key}; existing labels: ${listed(keys)}`;
     }
     if (!values.some((value) => held.has(value))) {
-      return `${what}: ${key} is never ${values.join(" or ")}; it is ${listed(held)}`;
+      return `${what}: ${key} is never ${values.join(" or ")}; existing values: ${listed(held)}`;
     }
   }
-  return `${what}: nobody has all of these labels`;
+  return `${what}: none has all of these labels`;
 }
 
 function listed(names: ReadonlySet<string>): string {

@@ -21,8 +21,8 @@ export function waitingText(waiting: WaitingCommit | undefined): string {
   const { inputs, author, confirmByUnixMs } = waiting.commit;
   const commit = `commit ${inputs?.configSequence ?? 0n} by ${harmless(author)}`;
   return waiting.problem === ""
-    ? `${commit} is taken back at ${timeText(isoTime(confirmByUnixMs))} unless somebody confirms it: ringwall confirm`
-    : `${commit} was not confirmed, and can't be taken back: ${harmless(waiting.problem)}`;
+    ? `${commit} will be rolled back at ${timeText(isoTime(confirmByUnixMs))} unless it is confirmed: ringwall confirm`
+    : `${commit} was not confirmed, and cannot be rolled back: ${harmless(waiting.problem)}`;
 }
 
 /** Formats Unix milliseconds as ISO 8601. */

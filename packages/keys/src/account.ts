@@ -50,7 +50,11 @@ export function accountToken(
   const { name, key, storageBytes, signers, revoked } = account;
   const shared = key.publicKey === system ? { exports: 1, wildcards: true } : { imports: 1 };
   const limits = {
-    ...{ subs: ANY, data: ANY, payload: ANY, conn: ANY, disallow_bearer: true },
+    subs: ANY,
+    data: ANY,
+    payload: ANY,
+    conn: ANY,
+    disallow_bearer: true,
     ...shared,
   };
   const storage = { disk_storage: storageBytes, mem_storage: ANY, streams: ANY, consumer: ANY };

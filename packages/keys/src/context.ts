@@ -43,12 +43,12 @@ export function readContextFiles(file: string): ContextFiles {
   try {
     fields = Object(JSON.parse(readFileSync(file, "utf8")));
   } catch (error) {
-    const reason = error instanceof Error && "code" in error ? String(error.code) : "no JSON";
-    throw new KeysError("invalid-folder", `context ${file} can't be read: ${reason}`, error);
+    const reason = error instanceof Error && "code" in error ? String(error.code) : "invalid JSON";
+    throw new KeysError("invalid-folder", `cannot read context ${file}: ${reason}`, error);
   }
   const { url, creds, ca } = fields;
   if (typeof url !== "string" || typeof creds !== "string" || typeof ca !== "string") {
-    throw new KeysError("invalid-folder", `context ${file} has to name url, creds and ca`);
+    throw new KeysError("invalid-folder", `context ${file} must set url, creds and ca`);
   }
   const place = dirname(resolve(file));
   return { url, creds: resolve(place, creds), ca: resolve(place, ca) };

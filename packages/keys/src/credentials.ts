@@ -29,7 +29,7 @@ export function parseCredentials(text: string): Credentials {
   const token = blocks.get("NATS USER JWT");
   const seed = blocks.get("USER NKEY SEED");
   if (token === undefined || seed === undefined) {
-    throw new KeysError("invalid-key", "the text has no NATS user token with its seed");
+    throw new KeysError("invalid-key", "the credentials lack a NATS user JWT or seed");
   }
   return { token, key: KeyPair.fromSeed(seed) };
 }

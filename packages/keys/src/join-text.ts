@@ -26,12 +26,13 @@ export function formatJoinText({ url, prefix, login }: JoinText): string {
 export function parseJoinText(text: string): JoinText {
   const line = text.trim();
   try {
-    if (!line.startsWith(HEAD) || line.length > TEXT_LIMIT) throw new Error("not one");
+    if (!line.startsWith(HEAD) || line.length > TEXT_LIMIT)
+      throw new Error("wrong prefix or length");
     const parts: unknown = JSON.parse(Buffer.from(line.slice(HEAD.length), "base64url").toString());
     const texts = Array.isArray(parts) ? parts.filter((part) => typeof part === "string") : [];
     const [url = "", prefix = "", token = "", seed = "", authority = ""] = texts;
     return { url, prefix, login: { token, key: KeyPair.fromSeed(seed), authority } };
   } catch {
-    throw new KeysError("invalid-token", "the text is no join token; it begins with rwj1.");
+    throw new KeysError("invalid-token", "invalid join token; a join token begins with rwj1.");
   }
 }

@@ -30,7 +30,9 @@ describe("a key pair", () => {
     const { seed, publicKey } = KeyPair.create("account");
     const changed = `${seed.slice(0, 20)}${seed[20] === "A" ? "B" : "A"}${seed.slice(21)}`;
     for (const text of ["", "SU", publicKey, changed, seed.toLowerCase(), `${seed}A`]) {
-      expect(() => KeyPair.fromSeed(text)).toThrow("no NATS seed");
+      expect(() => KeyPair.fromSeed(text)).toThrow(
+        "not a valid NATS operator, account or user seed",
+      );
       expect(() => KeyPair.fromSeed(text)).not.toThrow(changed);
     }
   });

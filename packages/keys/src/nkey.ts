@@ -54,10 +54,7 @@ export class KeyPair {
     const prefix = ((first & 7) << 5) | (second >>> 3);
     const kind = kindOf(prefix);
     if (bytes?.length !== KEY_BYTES + 2 || (first & 0xf8) !== SEED_PREFIX || kind === undefined) {
-      throw new KeysError(
-        "invalid-key",
-        "the text is no NATS seed of an operator, account or user",
-      );
+      throw new KeysError("invalid-key", "not a valid NATS operator, account or user seed");
     }
     return new KeyPair(kind, bytes.slice(2));
   }

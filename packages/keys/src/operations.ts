@@ -4,16 +4,32 @@
  */
 export const OPERATIONS = {
   viewer: [
-    ...["service.status", "service.get", "service.list", "lease.get", "status.*", "policy.*"],
-    ...["workload.list", "workload.claims", "workload.watch", "version.watch", "watch.credit.*"],
-    ...["config.get-blob", "config.tree", "config.commits", "config.trace"],
+    "service.status",
+    "service.get",
+    "service.list",
+    "lease.get",
+    "status.*",
+    "policy.*",
+    "workload.list",
+    "workload.claims",
+    "workload.watch",
+    "version.watch",
+    "watch.credit.*",
+    "config.get-blob",
+    "config.tree",
+    "config.commits",
+    "config.trace",
   ],
   // Flows reveal addresses, so reading them needs a higher role than other reads.
   observer: ["flow.*"],
   author: ["config.blob", "config.commit"],
   operator: [
-    ...["workload.report.*", "workload.admit.*", "workload.deregister.*"],
-    ...["agent.revoke.*", "lease.lift", "audit.list"],
+    "workload.report.*",
+    "workload.admit.*",
+    "workload.deregister.*",
+    "agent.revoke.*",
+    "lease.lift",
+    "audit.list",
     // Not a real operation: it represents the right to commit workload labels and modes.
     "config.inventory",
   ],

@@ -23,7 +23,10 @@ export function createPerson(
 ): Credentials {
   const account = root.planes.get(prefix)?.control;
   if (account === undefined) {
-    throw new KeysError("invalid-folder", `the root has no keys for prefix "${prefix}"`);
+    throw new KeysError(
+      "invalid-folder",
+      `the root keys have no control plane with prefix "${prefix}"`,
+    );
   }
   const { role, ...parts } = person;
   return createUser(account.key.publicKey, signerOf(account, role), parts);
@@ -36,7 +39,10 @@ export function createPerson(
 export function withoutUser(root: Root, prefix: string, user: string, nowMs: number): Root {
   const plane = root.planes.get(prefix);
   if (plane === undefined) {
-    throw new KeysError("invalid-folder", `the root has no keys for prefix "${prefix}"`);
+    throw new KeysError(
+      "invalid-folder",
+      `the root keys have no control plane with prefix "${prefix}"`,
+    );
   }
   const { control } = plane;
   const revoked = { ...control.revoked, [user]: nowMs };

@@ -43,7 +43,9 @@ export function roles(prefix: string) {
     publish: [
       "_INBOX.>",
       // To check how full the store is, and whether it accepts writes again.
-      ...["$JS.API.INFO", "$JS.API.STREAM.LIST", `${prefix}.content.trial.0`],
+      "$JS.API.INFO",
+      "$JS.API.STREAM.LIST",
+      `${prefix}.content.trial.0`,
       "$JS.API.STREAM.INFO.*",
       `$KV.${prefix}-OWNERS.>`,
       ...reads("OWNERS"),
@@ -59,7 +61,7 @@ export function roles(prefix: string) {
   });
   return {
     registrar: service(
-      "knows who is there: the only one that writes workloads",
+      "maintains the registry; the only writer of workloads",
       [
         `$KV.${prefix}-REGISTRY.>`,
         `$KV.${prefix}-TOKENS.>`,
@@ -67,7 +69,8 @@ export function roles(prefix: string) {
         // For its Kubernetes adapter.
         ...calls("workload.list"),
         ...internal("workload.report.*", "workload.deregister.*", "pod.review"),
-        ...[ACCOUNT_LOOKUP, `${prefix}.audit`],
+        ACCOUNT_LOOKUP,
+        `${prefix}.audit`,
         ...reads("REGISTRY", "TOKENS"),
       ],
       [
@@ -77,7 +80,7 @@ export function roles(prefix: string) {
       ],
     ),
     renderer: service(
-      "makes policies of configuration and registry",
+      "renders policies from the configuration and the registry",
       [
         `${prefix}.rendered.*`,
         `${prefix}.content.>`,
@@ -87,11 +90,13 @@ export function roles(prefix: string) {
       internal("batch.want", "content.want", "instance.renderer.*"),
     ),
     "version-keeper": service(
-      "keeps commits and versions: the only one that creates streams",
+      "stores commits and versions; the only creator of streams",
       [
         ...["config.commit", "blob.>", "version.*", "checkpoint.>"].map((to) => `${prefix}.${to}`),
         ...internal("batch.want", "content.want", "flow.check", "instance.version-keeper.*"),
-        ...["$JS.API.STREAM.CREATE.*", ACCOUNT_LOOKUP, `${prefix}.audit`],
+        "$JS.API.STREAM.CREATE.*",
+        ACCOUNT_LOOKUP,
+        `${prefix}.audit`,
         ...["BLOBS", "CONTENT", "VERSIONS", "RENDERED"].map(
           (stream) => `$JS.API.STREAM.PURGE.${streamName(prefix, stream)}`,
         ),
@@ -116,7 +121,7 @@ export function roles(prefix: string) {
       [`${prefix}.gateway.session`, ...calls("status.*", "version.watch")],
     ),
     "flow-keeper": service(
-      "keeps who talked to whom, and judges drafts by it",
+      "stores observed flows and checks proposed changes against them",
       [
         `${prefix}.flow.*.*.*`,
         ...internal("plane.held", "instance.flow-keeper.*"),
@@ -125,25 +130,17 @@ export function roles(prefix: string) {
       ],
       [...calls("flow.*"), ...internal("flow.store.*", "flow.check", "instance.flow-keeper.*")],
     ),
-    monitor: person(
-      "sees that services live, and the state of agents",
-      "service.status",
-      "status.list",
-    ),
-    viewer: person("reads everything", ...OPERATIONS.viewer),
-    observer: person(
-      "reads who talks to whom as well",
-      ...OPERATIONS.viewer,
-      ...OPERATIONS.observer,
-    ),
+    monitor: person("reads service health and agent states", "service.status", "status.list"),
+    viewer: person("reads everything except flows and the audit log", ...OPERATIONS.viewer),
+    observer: person("also reads flows", ...OPERATIONS.viewer, ...OPERATIONS.observer),
     author: person(
-      "commits the declared tree",
+      "also commits configuration",
       ...OPERATIONS.viewer,
       ...OPERATIONS.observer,
       ...OPERATIONS.author,
     ),
     operator: person(
-      "looks after workloads",
+      "also manages workloads",
       ...OPERATIONS.viewer,
       ...OPERATIONS.observer,
       ...OPERATIONS.author,
@@ -157,9 +154,10 @@ export function roles(prefix: string) {
     },
     agent: {
       account: "agents",
-      is: "a host: says what it has, and hears its own policies",
+      is: "a host: reports its state and receives its own policies",
       publish: [
-        ...[`${prefix}.agent.${key}.*.hello`, `${prefix}.agent.${key}.*.up.*`],
+        `${prefix}.agent.${key}.*.hello`,
+        `${prefix}.agent.${key}.*.up.*`,
         // A host renews its key through the same subject as a join request.
         `${prefix}.enrol.${key}.ask`,
       ],
@@ -168,7 +166,7 @@ export function roles(prefix: string) {
     },
     join: {
       account: "agents",
-      is: "a join token: asks to join, and nothing else",
+      is: "a join token: may only request to join",
       publish: [`${prefix}.enrol.${key}.ask`],
       subscribe: [`${prefix}.enrol.${key}.answer`],
       limits: HOST_LIMITS,

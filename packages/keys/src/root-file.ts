@@ -72,7 +72,7 @@ export function parseRoot(text: string): Root {
   } catch (error) {
     if (error instanceof KeysError) throw error;
     // Drop the original error, because a parser's message may quote secrets.
-    throw new KeysError("invalid-folder", "the file holds no root keys");
+    throw new KeysError("invalid-folder", "the root keys file is not valid");
   }
 }
 

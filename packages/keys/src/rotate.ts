@@ -23,7 +23,10 @@ const HOSTS: ReadonlySet<string> = new Set<SignedRole>(["agent", "join"]);
 export function withNewKey(root: Root, prefix: string, role: RoleName, atOnce: boolean): Root {
   const plane = root.planes.get(prefix);
   if (plane === undefined) {
-    throw new KeysError("invalid-folder", `the root has no keys for prefix "${prefix}"`);
+    throw new KeysError(
+      "invalid-folder",
+      `the root keys have no control plane with prefix "${prefix}"`,
+    );
   }
   const home = plane.agents.signers.some((signer) => signer.role === role) ? "agents" : "control";
   signerOf(plane[home], role);

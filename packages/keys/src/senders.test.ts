@@ -36,7 +36,7 @@ describe("the sender of a request", () => {
     const header = signRequest(ann, { ...REQUEST, atMs: NOW + 3_600_000 });
     expect(senders.senderOf(header, REQUEST).refused).toMatchObject({
       code: "stale-request",
-      message: expect.stringContaining("after what this service's clock says (2030-01-01T00:00:00"),
+      message: expect.stringContaining("ahead of this service's clock (2030-01-01T00:00:00"),
     });
   });
 

@@ -45,7 +45,7 @@ interface User {
 
 const UNSIGNED: Refusal = {
   code: "unsigned",
-  message: "the request does not say who sent it; update the command, or sign it",
+  message: "the request is not signed; update the CLI, or sign the request",
 };
 
 /** Authenticates and authorizes signed requests from the users of one account. */
@@ -61,7 +61,7 @@ export class Senders {
     this.token = token;
     this.#account = readToken(token, nowMs);
     if (this.#account.nats.type !== "account") {
-      throw new KeysError("invalid-token", "the token is no account's");
+      throw new KeysError("invalid-token", "the token is not an account JWT");
     }
     this.#said = this.#account.nats;
   }
@@ -79,7 +79,7 @@ export class Senders {
       return nobody({
         code: "unsigned",
         message:
-          "the request is not signed by the credentials that it names; ask an admin for new ones",
+          "the request's signature does not match its credentials; ask an admin for new ones",
       });
     }
     const user = known.claims;
@@ -107,20 +107,23 @@ export class Senders {
       return { code: "denied", message: `the credentials of ${name} were revoked; ${again}` };
     }
     if (user.exp !== undefined && user.exp * 1000 <= atMs) {
-      return { code: "denied", message: `the credentials of ${name} have ended; ${again}` };
+      return { code: "denied", message: `the credentials of ${name} have expired; ${again}` };
     }
     const offMs = Math.abs(atMs - signedAtMs);
     if (offMs > SIGNED_FOR_MS) {
-      const off = `${Math.round(offMs / 1000)} s ${signedAtMs < atMs ? "before" : "after"}`;
+      const off = `${Math.round(offMs / 1000)} s ${signedAtMs < atMs ? "behind" : "ahead of"}`;
       const now = new Date(atMs).toISOString();
       return {
         code: "stale-request",
-        message: `the request was signed ${off} what this service's clock says (${now}), allowed are ${SIGNED_FOR_MS / 1000} s; set the one that is wrong (NTP)`,
+        message: `the request's timestamp is ${off} this service's clock (${now}); the limit is ${SIGNED_FOR_MS / 1000} s; synchronize the clocks (NTP)`,
       };
     }
     return publish.some((pattern) => matches(pattern, subject))
       ? undefined
-      : { code: "denied", message: `${name} is ${role} and may not do that; ask an admin for it` };
+      : {
+          code: "denied",
+          message: `${name} has the role ${role}, which does not permit this; ask an admin for access`,
+        };
   }
 
   /**

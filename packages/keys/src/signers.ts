@@ -53,7 +53,7 @@ export function readSigners(folder: string): AgentSigners {
   const file = join(folder, FILE);
   const first = readFile(file);
   if (first === undefined) {
-    throw new KeysError("invalid-folder", `${file} holds no keys that sign agents`);
+    throw new KeysError("invalid-folder", `${file} has no valid signing keys for agents`);
   }
   let last = first;
   return new AgentSigners(() => {

@@ -12,7 +12,7 @@ describe("a token", () => {
   it("returns its signed claims until it expires", () => {
     const token = issueToken(issuer, { ...parts, endsMs: NOW + 5000 });
     expect(readToken(token, NOW)).toMatchObject({ sub: "U", name: "web", iss: issuer.publicKey });
-    expect(() => readToken(token, NOW + 5000)).toThrow("ended at 2030-01-01T00:00:05.000Z");
+    expect(() => readToken(token, NOW + 5000)).toThrow("expired at 2030-01-01T00:00:05.000Z");
   });
 
   it("is refused after its payload is altered", () => {
@@ -52,9 +52,9 @@ describe("credentials files and join tokens", () => {
 
   it("are refused with a format error when damaged", () => {
     const damaged = formatCredentials(user).replace("SEED", "SEAD");
-    expect(() => parseCredentials(damaged)).toThrow("no NATS user token");
+    expect(() => parseCredentials(damaged)).toThrow("lack a NATS user JWT");
     for (const text of ["", "rwj1.", "rwj1.W10", `rwj2.${user.token}`]) {
-      expect(() => parseJoinText(text)).toThrow("it begins with rwj1.");
+      expect(() => parseJoinText(text)).toThrow("a join token begins with rwj1.");
     }
   });
 });

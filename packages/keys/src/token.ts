@@ -58,7 +58,7 @@ export function issueToken(issuer: KeyPair, parts: TokenParts): string {
 export function readToken(token: string, nowMs: number): Claims {
   const [header = "", payload = "", signature = "", ...more] = token.split(".");
   if (token.length > TOKEN_LIMIT || more.length > 0 || signature === "") {
-    throw new KeysError("invalid-token", "the text is no token of three parts");
+    throw new KeysError("invalid-token", "the token is not a three-part JWT");
   }
   const claims = parse(payload);
   const { alg } = Object(json(header));
@@ -67,8 +67,8 @@ export function readToken(token: string, nowMs: number): Claims {
     throw new KeysError("invalid-token", "the token is not signed by its issuer");
   }
   if (claims.exp !== undefined && claims.exp * 1000 <= nowMs) {
-    const ended = new Date(claims.exp * 1000).toISOString();
-    throw new KeysError("expired", `the token of "${claims.name}" ended at ${ended}`);
+    const expiry = new Date(claims.exp * 1000).toISOString();
+    throw new KeysError("expired", `the token of "${claims.name}" expired at ${expiry}`);
   }
   return claims;
 }
@@ -79,7 +79,7 @@ function parse(payload: string): Claims {
   const texts = [sub, iss, name].every((each) => typeof each === "string");
   const times = Number.isSafeInteger(iat) && (exp === undefined || Number.isSafeInteger(exp));
   if (!texts || !times || typeof nats !== "object" || nats === null || nats.version !== VERSION) {
-    throw new KeysError("invalid-token", "the token says nothing that a NATS token says");
+    throw new KeysError("invalid-token", "the token does not have valid NATS JWT claims");
   }
   return { sub, iss, iat, name, nats, ...(exp === undefined ? {} : { exp }) };
 }

@@ -32,7 +32,7 @@ describe.skipIf(NO_BROWSER !== "")("the console by keyboard alone", () => {
     throw new Error(`no Tab leads to ${selector}`);
   }
 
-  it("Now: lists the SYNCED workloads", async () => {
+  it("Overview: lists the SYNCED workloads", async () => {
     await press("1");
     await tabTo(".count-list a");
     await press("Enter");
@@ -53,7 +53,7 @@ describe.skipIf(NO_BROWSER !== "")("the console by keyboard alone", () => {
     await page.getByLabel("Filter").waitFor();
   });
 
-  it("Who may talk: shows the rule behind a matrix cell", async () => {
+  it("Connectivity: shows the rule behind a matrix cell", async () => {
     await press("2");
     await tabTo(".matrix td button");
     const name = () => focused().getAttribute("aria-label");
@@ -69,10 +69,10 @@ describe.skipIf(NO_BROWSER !== "")("the console by keyboard alone", () => {
     await expect.poll(name).toBe(found);
   });
 
-  it("Who may talk: filters the matrix by caller", async () => {
+  it("Connectivity: filters the matrix by source", async () => {
     await press("2", "/");
     await page.keyboard.type("role=db-primary env=prod");
-    const field = page.getByRole("searchbox", { name: "Callers" });
+    const field = page.getByRole("searchbox", { name: "Sources" });
     expect(await field.inputValue()).toBe("role=db-primary env=prod");
     await expect.poll(() => page.locator(".matrix tbody tr").count()).toBe(1);
     await press("Escape");
@@ -87,7 +87,7 @@ describe.skipIf(NO_BROWSER !== "")("the console by keyboard alone", () => {
     await page.locator("details[open] .diff .added").first().waitFor();
   });
 
-  it("Ask: shows the verdict for a connection", async () => {
+  it("Explain: shows the verdict for a connection", async () => {
     await press("5", "/");
     await page.keyboard.type("web-1");
     await press("Tab");

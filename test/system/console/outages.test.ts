@@ -32,7 +32,7 @@ describe.skipIf(NO_BROWSER !== "")("during an outage, the console", () => {
 
   async function isWell(): Promise<void> {
     await page.locator(".sentence", { hasText: "18 SYNCED; commit" }).waitFor({ timeout: BACK_MS });
-    await page.locator("h1", { hasText: "Nothing needs anybody" }).waitFor({ timeout: BACK_MS });
+    await page.locator("h1", { hasText: /No issues$/ }).waitFor({ timeout: BACK_MS });
     await page.locator(".bar").first().waitFor({ state: "detached", timeout: BACK_MS });
   }
 
@@ -58,8 +58,8 @@ describe.skipIf(NO_BROWSER !== "")("during an outage, the console", () => {
   it("keeps showing the last state with its timestamp while NATS is unreachable", async () => {
     signal("nats-server", "SIGSTOP");
     try {
-      await bar("NATS does not answer");
-      await bar("You see the picture as of");
+      await bar("NATS is unreachable");
+      await bar("Showing data as of");
       expect(await page.locator(".sentence").textContent()).toContain("18 workloads: 18 SYNCED");
       expect(await page.locator(".verdict .good").count()).toBe(0);
     } finally {
@@ -75,21 +75,21 @@ describe.skipIf(NO_BROWSER !== "")("during an outage, the console", () => {
     await arrived.waitFor({ timeout: NOTICED_MS });
     signal("nats-server", "SIGSTOP");
     try {
-      await bar("NATS does not answer");
+      await bar("NATS is unreachable");
       expect(await page.locator(".note").count()).toBe(0);
       expect(await arrived.count()).toBe(1);
     } finally {
       signal("nats-server", "SIGCONT");
     }
-    await page.getByRole("link", { name: "Now", exact: true }).click();
+    await page.getByRole("link", { name: "Overview", exact: true }).click();
     await isWell();
   });
 
   it("names an unresponsive service, and shows its data as unknown", async () => {
     signal("agent-gateway", "SIGSTOP");
     try {
-      await bar("No agent-gateway answers");
-      const sentence = page.locator(".sentence", { hasText: "their states are not known" });
+      await bar("The agent-gateway is not responding");
+      const sentence = page.locator(".sentence", { hasText: "agent states are unknown" });
       await sentence.waitFor({ timeout: NOTICED_MS });
       expect(await page.locator(".verdict .good").count()).toBe(0);
     } finally {
@@ -98,7 +98,7 @@ describe.skipIf(NO_BROWSER !== "")("during an outage, the console", () => {
     await isWell();
     signal("renderer", "SIGSTOP");
     try {
-      await bar("No renderer answers");
+      await bar("The renderer is not responding");
     } finally {
       signal("renderer", "SIGCONT");
     }
@@ -109,10 +109,10 @@ describe.skipIf(NO_BROWSER !== "")("during an outage, the console", () => {
   it("reports that its own process has exited, and shows the command to restart it", async () => {
     const { port: own } = shop.server;
     await shop.server.stop();
-    await bar("The console has ended");
+    await bar("The console has stopped");
     await bar(`console --port ${own}`);
     shop.server = await ConsoleProcess.start(dev.reach, own);
-    await bar("Open the address that it has printed");
+    await bar("Open the new URL that it printed");
     const another = await page.context().newPage();
     await another.goto(shop.server.url);
     await another.close();
@@ -138,16 +138,16 @@ describe.skipIf(NO_BROWSER !== "")("during an outage, the console", () => {
   });
 
   it("shows a banner with both recovery options while the control plane is held", async () => {
-    await page.getByRole("link", { name: "Ask" }).click();
+    await page.getByRole("link", { name: "Explain" }).click();
     await loseStream("rw-CONFIG");
     await bar("The control plane is held");
     await bar("hosts keep their policy");
-    await bar("restore the stream");
+    await bar("restore the missing stream");
     // The commit count is unknown until a keeper serves the new, empty configuration.
     await page.locator('.bar .command[data-command*="accept-state --expect 0"]').waitFor();
     await dev.read("accept-state", "--expect", "0");
     await dev.read("apply", "-f", "examples/shop", "--wait=60");
-    await page.getByRole("link", { name: "Now", exact: true }).click();
+    await page.getByRole("link", { name: "Overview", exact: true }).click();
     await isWell();
     expect(await isSamePage()).toBe(true);
   });

@@ -39,7 +39,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
   const textOf = (selector: string) => page.locator(selector).first().textContent();
 
   describe("agrees with the CLI", () => {
-    it("on the Now screen", async () => {
+    it("on the Overview screen", async () => {
       await openScreen(page, "now");
       const { agents, head } = await dev.read<{
         readonly agents: Record<string, number>;
@@ -49,7 +49,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
       expect(await textOf(".sentence")).toBe(
         `18 workloads: 18 SYNCED; commit ${head.sequence} is on every host that is online.`,
       );
-      expect(await textOf("h1")).toContain("Nothing needs anybody");
+      expect(await textOf("h1")).toMatch(/No issues$/);
     });
 
     it("on the workload list, with and without filters", async () => {
@@ -129,7 +129,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
       const steps = await page.locator(".hops .caption").allInnerTexts();
       for (const [at, { done, of }] of hops.entries()) {
         // The example's commit may be rendered before any host has joined.
-        expect(steps[at + 1]).toContain(of === 0 ? "nobody is concerned" : `${done} of ${of}`);
+        expect(steps[at + 1]).toContain(of === 0 ? "no hosts affected" : `${done} of ${of}`);
       }
     });
 

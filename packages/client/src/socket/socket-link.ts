@@ -58,7 +58,7 @@ export class SocketLink {
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
     }
     if (this.#link.state !== "open" || this.#socket === undefined) {
-      throw new OperatorError("transport", "the console's process can't be reached");
+      throw new OperatorError("transport", "the console process is unreachable");
     }
   }
 

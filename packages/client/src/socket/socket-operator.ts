@@ -21,7 +21,11 @@ export type { Link } from "./socket-link.ts";
 const REOPEN_MS = 500;
 
 const CODES: ReadonlySet<string> = new Set<OperatorErrorCode>([
-  ...(["usage", "invalid", "transport", "denied", "refused"] as const),
+  "usage",
+  "invalid",
+  "transport",
+  "denied",
+  "refused",
 ]);
 
 /**
@@ -43,7 +47,9 @@ export class SocketOperator extends ByteOperator {
   ) {
     super();
     this.#link = new SocketLink({
-      ...{ url, hear, open },
+      url,
+      hear,
+      open,
       take: (bytes) => this.#take(bytes),
       lost: () => this.#lose(),
     });
@@ -57,7 +63,7 @@ export class SocketOperator extends ByteOperator {
     for await (const answer of this.#begin(verb, request, PageCallKind.ONE, timeoutMs)) {
       return answer;
     }
-    throw new OperatorError("transport", `${verb}: the console gave no answer`);
+    throw new OperatorError("transport", `${verb}: the console sent no response`);
   }
 
   override async askAll(verb: string, request: Uint8Array, waitMs: number): Promise<Uint8Array[]> {

@@ -13,11 +13,11 @@ import { WorkloadScreen } from "./screens/workload.tsx";
 import { WorkloadsScreen } from "./screens/workloads.tsx";
 
 const NAMES: readonly (readonly [view: View, name: string])[] = [
-  ["now", "Now"],
-  ["talk", "Who may talk"],
+  ["now", "Overview"],
+  ["talk", "Connectivity"],
   ["workloads", "Workloads"],
   ["changes", "Changes"],
-  ["ask", "Ask"],
+  ["ask", "Explain"],
 ];
 
 /** The root component. */
@@ -28,7 +28,7 @@ export function App() {
   return (
     <>
       <a class="skip" href="#main">
-        To the content
+        Skip to content
       </a>
       <header class="top">
         <PlaceLink to={{ view: "now" }} class="brand">
@@ -43,7 +43,7 @@ export function App() {
           ))}
         </nav>
         <LinkState />
-        <button type="button" class="plain" onClick={showKeys} aria-label="Keys">
+        <button type="button" class="plain" onClick={showKeys} aria-label="Keyboard shortcuts">
           <kbd>?</kbd>
         </button>
       </header>
@@ -90,7 +90,7 @@ function LinkState() {
           ? "live"
           : now === undefined || now.state === "connecting"
             ? "connecting"
-            : "not live"}
+            : "disconnected"}
       </span>
     </span>
   );
@@ -110,7 +110,7 @@ function KeyList({ dialog, show }: KeyListProps) {
   };
   return (
     <dialog ref={take} aria-labelledby="keys-title">
-      <h2 id="keys-title">Keys</h2>
+      <h2 id="keys-title">Keyboard shortcuts</h2>
       <dl class="keys">
         {KEYS.map(([key, does]) => (
           <div key={key}>

@@ -9,8 +9,8 @@ export const KEYS: readonly (readonly [key: string, does: string])[] = [
   ["/", "filter"],
   ["↑ ↓ ← →", "move in lists and in the matrix"],
   ["Enter", "open"],
-  ["Escape", "close, or empty the filter"],
-  ["?", "this list"],
+  ["Escape", "close, or clear the filter"],
+  ["?", "show this list"],
 ];
 
 /** Installs the global keyboard shortcuts. `showKeys` opens the help dialog. */

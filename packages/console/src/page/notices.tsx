@@ -6,10 +6,10 @@ import { clockText } from "./parts/time.tsx";
 
 /** The data that is unavailable while each service is down. */
 const KNOWS: Readonly<Record<string, string>> = {
-  registrar: "which workloads there are",
-  renderer: "policies of a new commit",
+  registrar: "the list of workloads",
+  renderer: "policies for new commits",
   "version-keeper": "configuration, commits and versions",
-  "agent-gateway": "states of agents and how far a commit has come",
+  "agent-gateway": "agent states and rollout progress",
 };
 
 /** Banners above every screen for connection and control plane problems. */
@@ -17,7 +17,7 @@ export function Notices() {
   const now = link.value;
   if (now === undefined) return null;
   return (
-    <section class="notices" aria-label="What is wrong" aria-live="polite">
+    <section class="notices" aria-label="Problems" aria-live="polite">
       <LinkNotice now={now} />
       {now.held === "" ? null : <HeldNotice now={now} />}
       {now.state === "live" && (now.away?.length ?? 0) > 0 ? <AwayNotice now={now} /> : null}
@@ -30,21 +30,21 @@ function LinkNotice({ now }: { readonly now: LinkAnswer }) {
   switch (now.state) {
     case "nats-away":
       return (
-        <Bar tone="warn" title="NATS does not answer">
-          {asOf} It goes on by itself when NATS is back. Hosts keep their policy.
+        <Bar tone="warn" title="NATS is unreachable">
+          {asOf} Updates resume when NATS is back. Hosts keep their policy.
         </Bar>
       );
     case "gone":
       return (
-        <Bar tone="warn" title="The console has ended">
-          {asOf} Start it again and open the address that it prints, and this page goes on:{" "}
+        <Bar tone="warn" title="The console has stopped">
+          {asOf} To reconnect, restart it and open the URL that it prints:{" "}
           <code>{now.command}</code>
         </Bar>
       );
     case "refused":
       return (
-        <Bar tone="warn" title="This page may not read any more">
-          The console was started anew. Open the address that it has printed.
+        <Bar tone="warn" title="This page's session has expired">
+          The console was restarted. Open the new URL that it printed.
         </Bar>
       );
     default:
@@ -55,7 +55,7 @@ function LinkNotice({ now }: { readonly now: LinkAnswer }) {
 function AsOf({ unixMs }: { readonly unixMs: number }) {
   return (
     <strong class="as-of">
-      You see the picture as of <time>{clockText(unixMs)}</time>.
+      Showing data as of <time>{clockText(unixMs)}</time>.
     </strong>
   );
 }
@@ -63,8 +63,8 @@ function AsOf({ unixMs }: { readonly unixMs: number }) {
 function HeldNotice({ now }: { readonly now: LinkAnswer }) {
   return (
     <Bar tone="bad" title="The control plane is held">
-      {now.held}. Nothing new is sent, and hosts keep their policy. Two ways out: restore the stream
-      that is missing, or accept what is there: <Command command={now.acceptCommand} />
+      {now.held}. Nothing new is sent, and hosts keep their policy. To recover, restore the missing
+      stream or accept the current state: <Command command={now.acceptCommand} />
     </Bar>
   );
 }
@@ -73,8 +73,8 @@ function AwayNotice({ now }: { readonly now: LinkAnswer }) {
   return (
     <>
       {now.away?.map((service) => (
-        <Bar key={service} tone="warn" title={`No ${service} answers`}>
-          Not known now: {KNOWS[service]}. Hosts keep their policy.
+        <Bar key={service} tone="warn" title={`The ${service} is not responding`}>
+          Unavailable: {KNOWS[service]}. Hosts keep their policy.
         </Bar>
       ))}
     </>

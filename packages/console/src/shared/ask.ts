@@ -39,7 +39,7 @@ export interface RouteAnswer {
   readonly candidates: readonly RouteCandidate[];
 }
 
-/** The queries of the Ask screen. */
+/** The queries of the Explain screen. */
 export interface Ask {
   readonly connection: {
     readonly ask: { readonly from: string; readonly to: string; readonly target: string };

@@ -24,7 +24,7 @@ describe(`a fleet of more than ${MOST_AT_ONCE} workloads`, () => {
     const list = (filter: string) =>
       workloadsAnswer(live, picture, { filter, from: 0, count: 100 })?.matched;
     expect(() => list("")).toThrow(NotKnown);
-    expect(() => list("")).toThrow("25,001 workloads; 25,000 are shown at once");
+    expect(() => list("")).toThrow("25,001 workloads match; the console shows at most 25,000");
     expect(list("role=db")).toBe(9);
   });
 

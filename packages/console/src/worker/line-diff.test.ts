@@ -6,7 +6,14 @@ describe("lineDiff", () => {
   it("shows changes with two lines of context", () => {
     const before = "a\nb\nc\nd\ne\nf\ng\n";
     expect(lineDiff(before, before.replace("d\n", "D\n"))).toEqual([
-      ...["…", " b", " c", "-d", "+D", " e", " f", "…"],
+      "…",
+      " b",
+      " c",
+      "-d",
+      "+D",
+      " e",
+      " f",
+      "…",
     ]);
   });
 

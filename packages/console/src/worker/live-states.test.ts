@@ -23,7 +23,10 @@ class Gateways {
       ([id]) => asked.ids.length === 0 || asked.ids.includes(id),
     );
     const workloads = known.map(([workload, version]) => ({
-      ...{ workload, state: AgentState.SYNCED, headVersion: version, ackedVersion: version },
+      workload,
+      state: AgentState.SYNCED,
+      headVersion: version,
+      ackedVersion: version,
     }));
     if (asked.ids.length === 0) await this.delay;
     return create(ListStatusResponseSchema, {

@@ -13,8 +13,12 @@ const PAUSE_MS = 2_000;
 const POLLS_PER_FULL_READ = 30;
 /** Every state except SYNCED, which is the state of nearly all agents. */
 const NOT_SYNCED = [
-  ...[AgentState.PENDING, AgentState.DEGRADED, AgentState.HELD],
-  ...[AgentState.OFFLINE, AgentState.UNKNOWN, AgentState.REMOVED],
+  AgentState.PENDING,
+  AgentState.DEGRADED,
+  AgentState.HELD,
+  AgentState.OFFLINE,
+  AgentState.UNKNOWN,
+  AgentState.REMOVED,
 ];
 
 /**

@@ -139,10 +139,12 @@ export class Picture {
         const { id } = effective.workload;
         const status = states?.get(id);
         return {
-          ...{ id, effective, labels: effective.labels },
+          id,
+          effective,
+          labels: effective.labels,
           mode: isConfigured ? effective.mode : "",
           state: !areKnown ? "" : status === undefined ? "OFFLINE" : stateName(status.state),
-          detail: areKnown ? (status?.detail ?? "no agent has said hello") : "",
+          detail: areKnown ? (status?.detail ?? "no agent has connected") : "",
           version: Number(status?.headVersion ?? 0n),
           acked: Number(status?.ackedVersion ?? 0n),
         };
@@ -206,7 +208,10 @@ export class Picture {
 export function rowOf(member: Member): WorkloadRow {
   const { id, labels, mode, state, detail, version, acked, effective } = member;
   return {
-    ...{ id, mode, version, acked },
+    id,
+    mode,
+    version,
+    acked,
     labels: Object.entries(labels),
     addresses: effective?.workload.addresses ?? [],
     state: state === "" ? undefined : state,

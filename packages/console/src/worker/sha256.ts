@@ -80,7 +80,8 @@ function bytesOf(input: string | Uint8Array): Uint8Array {
 }
 
 function checkAlgorithm(algorithm: string): void {
-  if (algorithm !== "sha256") throw new RangeError(`no ${algorithm} in the browser, only sha256`);
+  if (algorithm !== "sha256")
+    throw new RangeError(`the browser build supports only sha256, not ${algorithm}`);
 }
 
 /** `hash` of node:crypto, for SHA-256. */

@@ -48,7 +48,11 @@ export class Subscriptions {
 
   open(id: number, name: QuestionName, ask: unknown): void {
     const subscription: Subscription = {
-      ...{ name, ask, stamp: "", isBusy: false, last: "nothing" },
+      name,
+      ask,
+      stamp: "",
+      isBusy: false,
+      last: "nothing",
     };
     this.#open.set(id, subscription);
     void this.#answer(id, subscription);

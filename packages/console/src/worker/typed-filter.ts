@@ -42,7 +42,7 @@ export function checkFew(workloads: number): void {
   const [many, most] = [workloads, MOST_AT_ONCE].map((each) => each.toLocaleString("en"));
   throw new NotKnown({
     kind: "too-large",
-    message: `These are ${many} workloads; ${most} are shown at once.`,
-    hint: "Say in the filter whom you mean, for example env=prod role=web.",
+    message: `${many} workloads match; the console shows at most ${most}.`,
+    hint: "Narrow the filter, for example with env=prod role=web.",
   });
 }

@@ -58,7 +58,7 @@ export function readEstateFile(text: string, file: string): EstateWorkload[] {
   const root: unknown = document.toJS();
   const list = isRecord(root) ? root.workloads : undefined;
   if (!Array.isArray(list)) {
-    throw new LabError("invalid", `${file}: an estate has a list "workloads"`);
+    throw new LabError("invalid", `${file}: the file must contain a list "workloads"`);
   }
   const seen = new Set<string>();
   const workloads = list.map((entry: unknown, index) => {
@@ -68,7 +68,7 @@ export function readEstateFile(text: string, file: string): EstateWorkload[] {
       findings.push({ file, line: lineOf(at), path: shown, rule, message, warning: false });
     };
     const workload = readWorkload(entry, fault);
-    if (seen.has(workload.id)) fault("id", "duplicate-name", `${workload.id} is there twice`);
+    if (seen.has(workload.id)) fault("id", "duplicate-name", `${workload.id} is listed twice`);
     seen.add(workload.id);
     return workload;
   });
@@ -85,21 +85,25 @@ function readWorkload(entry: unknown, fault: Fault): EstateWorkload {
   if (!isRecord(entry)) fault("", "type", "must be a map");
   for (const key of Object.keys(fields)) {
     if (!KEYS.has(key)) {
-      fault(key, "key-unknown", `key "${key}" is not known; known are ${[...KEYS].join(", ")}`);
+      fault(key, "key-unknown", `unknown key "${key}"; valid keys are ${[...KEYS].join(", ")}`);
     }
   }
   const { id, namespace } = fields;
   if (typeof id !== "string" || !isWorkloadId(id)) {
-    fault("id", "workload-id", `${JSON.stringify(id)} is no workload id: 1 to 64 of [a-z0-9_-]`);
+    fault(
+      "id",
+      "workload-id",
+      `${JSON.stringify(id)} is not a valid workload id: use 1 to 64 characters from [a-z0-9_-]`,
+    );
   }
   if (namespace !== undefined && typeof namespace !== "string") {
-    fault("namespace", "type", "must be text");
+    fault("namespace", "type", "must be a string");
   }
   const labels = texts(fields, "labels", fault);
   for (const [key, value] of Object.entries(labels)) {
-    if (!isLabelKey(key)) fault(`labels\0${key}`, "label-key", `"${key}" is no label key`);
+    if (!isLabelKey(key)) fault(`labels\0${key}`, "label-key", `"${key}" is not a valid label key`);
     if (!isLabelValue(value))
-      fault(`labels\0${key}`, "label-value", `"${value}" is no label value`);
+      fault(`labels\0${key}`, "label-value", `"${value}" is not a valid label value`);
   }
   return {
     id: typeof id === "string" ? id : "",
@@ -126,7 +130,7 @@ function list(
   if (Array.isArray(value) && value.every((item): item is string => typeof item === "string")) {
     return value;
   }
-  fault(key, "type", "must be a list of text");
+  fault(key, "type", "must be a list of strings");
   return [];
 }
 
@@ -137,13 +141,13 @@ function texts(
 ): Readonly<Record<string, string>> {
   const value = fields[key] ?? {};
   if (!isRecord(value)) {
-    fault(key, "type", "must be a map of text");
+    fault(key, "type", "must be a map of strings");
     return {};
   }
   const kept: [string, string][] = [];
   for (const [name, item] of Object.entries(value)) {
     if (typeof item === "string") kept.push([name, item]);
-    else fault(`${key}\0${name}`, "type", "must be text; write numbers in quotes");
+    else fault(`${key}\0${name}`, "type", "must be a string; write numbers in quotes");
   }
   return Object.fromEntries(kept);
 }

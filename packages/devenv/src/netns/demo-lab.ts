@@ -76,8 +76,16 @@ export class DemoLab implements AsyncDisposable {
       const [command = "ip", ...args] = inNetns(host.netns, [
         process.execPath,
         findProgram("agent"),
-        ...["--estate", estate, "--backend", "nftables", "--nats-url", bus],
-        ...["--keys", keys, "--prefix", prefix],
+        "--estate",
+        estate,
+        "--backend",
+        "nftables",
+        "--nats-url",
+        bus,
+        "--keys",
+        keys,
+        "--prefix",
+        prefix,
       ]);
       this.#agents.push(
         new Child({

@@ -125,7 +125,7 @@ export class Peer implements AsyncDisposable {
 
   #gone(words: string): void {
     for (const { reject } of this.#waiting.values()) {
-      reject(new LabError("refused", `the peer in ${this.host.netns} ended: ${words.trim()}`));
+      reject(new LabError("refused", `the peer in ${this.host.netns} exited: ${words.trim()}`));
     }
     this.#waiting.clear();
   }

@@ -16,7 +16,7 @@ export function runTool(binary: string, args: readonly string[], input = ""): Pr
     child.once("error", (error) => {
       reject(
         new LabError("refused", `${binary} can't be run: ${error.message}`, {
-          hint: "the packages iproute2, nftables and iputils-ping are needed",
+          hint: "install the packages iproute2, nftables and iputils-ping",
         }),
       );
     });

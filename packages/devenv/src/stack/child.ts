@@ -95,10 +95,10 @@ export class Child {
     this.#restarts.push(now);
     const recent = this.#restarts.filter((at) => now - at < RESTARTS_WINDOW_MS);
     if (recent.length > RESTARTS_LIMIT) {
-      this.#fail(`ended ${recent.length} times within a minute, last with ${reason}`);
+      this.#fail(`exited ${recent.length} times within a minute, most recently with ${reason}`);
       return;
     }
-    this.#options.say(`${this.name} ended (${reason}); starting it again`);
+    this.#options.say(`${this.name} exited (${reason}); restarting it`);
     await delay(RESTART_DELAY_MS);
     if (!this.#stopping) this.#start();
   }

@@ -15,12 +15,16 @@ export async function checkPort(host: string, port: number): Promise<void> {
   } catch (error) {
     switch (systemCode(error)) {
       case "EADDRINUSE":
-        throw new LabError("refused", `port ${port} is in use: another NATS, or another \`dev\``, {
-          hint: `stop it, or choose another port: --port ${port + 1}`,
-        });
+        throw new LabError(
+          "refused",
+          `port ${port} is in use, perhaps by another NATS or \`dev\``,
+          {
+            hint: `stop it, or choose another port: --port ${port + 1}`,
+          },
+        );
       case "EACCES":
-        throw new LabError("denied", `port ${port} needs more rights`, {
-          hint: "choose one above 1023 with --port",
+        throw new LabError("denied", `port ${port} is a privileged port`, {
+          hint: "choose a port above 1023 with --port",
         });
       default:
         throw error;

@@ -116,8 +116,10 @@ export class Stack implements AsyncDisposable {
     return this.#child(service, process.execPath, [
       ...(service === TOGETHER ? TOGETHER_NODE_OPTIONS : []),
       findProgram(service),
-      ...["--keys", service === "agent" ? state.agentKeys : own],
-      ...["--prefix", prefix],
+      "--keys",
+      service === "agent" ? state.agentKeys : own,
+      "--prefix",
+      prefix,
       ...(service === "agent" ? [] : ["--env", environment]),
       ...args,
     ]);

@@ -71,21 +71,20 @@ function fromDebian(scratch) {
     `deb [${signedBy ? `signed-by=${signedBy}` : ""}] ${uri} sid main\n`.replace("[] ", ""),
   );
   const options = [
-    ...["-o", `Dir::Etc::SourceList=${list}`, "-o", "Dir::Etc::SourceParts=-"],
-    ...[
-      "-o",
-      `Dir::State::Lists=${join(scratch, "lists")}`,
-      "-o",
-      `Dir::Cache=${join(scratch, "cache")}`,
-    ],
-    ...[
-      "-o",
-      "APT::Sandbox::User=",
-      "-o",
-      "APT::Get::List-Cleanup=0",
-      "-o",
-      "Acquire::Languages=none",
-    ],
+    "-o",
+    `Dir::Etc::SourceList=${list}`,
+    "-o",
+    "Dir::Etc::SourceParts=-",
+    "-o",
+    `Dir::State::Lists=${join(scratch, "lists")}`,
+    "-o",
+    `Dir::Cache=${join(scratch, "cache")}`,
+    "-o",
+    "APT::Sandbox::User=",
+    "-o",
+    "APT::Get::List-Cleanup=0",
+    "-o",
+    "Acquire::Languages=none",
   ];
   run("apt-get", [...options, "update", "-qq"], scratch);
   run("apt-get", [...options, "download", "-qq", "nats-server"], scratch);

@@ -38,7 +38,7 @@ export async function provide({ wanted, suits, places, target, sources, byHand }
   for (const place of places) {
     const version = versionOf(place);
     if (isFine(version)) return place;
-    tried.push(`${place}: ${version ? `is ${version.join(".")}` : "not there, or does not run"}`);
+    tried.push(`${place}: ${version ? `is ${version.join(".")}` : "missing, or does not run"}`);
   }
   if (existsSync(target) && isFine(versionOf(target))) return target;
   mkdirSync(dirname(target), { recursive: true });
@@ -47,7 +47,7 @@ export async function provide({ wanted, suits, places, target, sources, byHand }
     try {
       say(`${wanted}: ${source.label}`);
       const binary = await source(scratch);
-      if (!isFine(versionOf(binary))) throw new Error("what came is too old or does not run");
+      if (!isFine(versionOf(binary))) throw new Error("the download is too old or does not run");
       renameSync(binary, target);
       return target;
     } catch (error) {
@@ -57,7 +57,7 @@ export async function provide({ wanted, suits, places, target, sources, byHand }
     }
   }
   throw new Error(
-    `no ${wanted} could be had:\n${tried.map((line) => `  - ${line}\n`).join("")}${byHand}`,
+    `could not find or download ${wanted}:\n${tried.map((line) => `  - ${line}\n`).join("")}${byHand}`,
   );
 }
 

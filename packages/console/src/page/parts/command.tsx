@@ -18,7 +18,7 @@ interface CommandProps {
 
 /** A button that copies a CLI command to the clipboard. */
 export function Command({ command, label }: CommandProps) {
-  const [said, setSaid] = useState("");
+  const [feedback, setFeedback] = useState("");
   const beginning = link.value?.ringwall ?? NAME;
   // The prefix is `npx ringwall` in a checkout. Its connection flags are shown only on wide
   // screens.
@@ -29,8 +29,8 @@ export function Command({ command, label }: CommandProps) {
       () => true,
       () => false,
     );
-    setSaid(isCopied ? "Copied" : "Not allowed to copy");
-    setTimeout(() => setSaid(""), SAID_MS);
+    setFeedback(isCopied ? "Copied" : "Copy failed");
+    setTimeout(() => setFeedback(""), SAID_MS);
   };
   return (
     <button type="button" class="command" onClick={copy} title={text} data-command={text}>
@@ -43,7 +43,7 @@ export function Command({ command, label }: CommandProps) {
         <span>{label}</span>
       )}
       <span class="copy" role="status">
-        {said || "Copy"}
+        {feedback || "Copy"}
       </span>
     </button>
   );

@@ -3,10 +3,10 @@ import type { Problem } from "../../shared/questions.ts";
 import type { Answered } from "../client.ts";
 
 const TITLES: Readonly<Record<Problem["kind"], string>> = {
-  away: "Not known",
-  denied: "Your role may not see this",
-  wrong: "No answer",
-  "too-large": "Too large to answer at once",
+  away: "Unavailable",
+  denied: "Permission denied",
+  wrong: "Query failed",
+  "too-large": "Result too large",
 };
 
 /** Shown in place of data that could not be loaded. */
@@ -37,7 +37,7 @@ export function Show<Answer>({ of, what, children }: AnsweredProps<Answer>) {
 export function Loading({ what }: { readonly what: string }) {
   return (
     <p class="loading" role="status">
-      Reading {what} …
+      Loading {what} …
     </p>
   );
 }

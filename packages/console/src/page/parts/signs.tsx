@@ -1,18 +1,18 @@
 /** Symbol, colour and description of each state. Colour is never the only indicator. */
 const STATES: Readonly<Record<string, { sign: string; tone: string; means: string }>> = {
-  SYNCED: { sign: "●", tone: "good", means: "has acknowledged its newest policy" },
-  PENDING: { sign: "◐", tone: "busy", means: "a newer policy is on its way" },
-  DEGRADED: { sign: "▲", tone: "bad", means: "its host has refused a policy" },
-  HELD: { sign: "■", tone: "bad", means: "it knows a commit that the control plane does not" },
-  UNKNOWN: { sign: "?", tone: "warn", means: "the registry does not know it" },
+  SYNCED: { sign: "●", tone: "good", means: "runs the latest policy" },
+  PENDING: { sign: "◐", tone: "busy", means: "a newer policy is being delivered" },
+  DEGRADED: { sign: "▲", tone: "bad", means: "the host refused a policy" },
+  HELD: { sign: "■", tone: "bad", means: "runs a commit unknown to the control plane" },
+  UNKNOWN: { sign: "?", tone: "warn", means: "not in the registry" },
   REMOVED: { sign: "×", tone: "quiet", means: "removed; its agent keeps its last policy" },
-  OFFLINE: { sign: "○", tone: "quiet", means: "no session; it keeps its last policy" },
+  OFFLINE: { sign: "○", tone: "quiet", means: "not connected; keeps its last policy" },
 };
 
 const MODES: Readonly<Record<string, { sign: string; means: string }>> = {
-  enforced: { sign: "■", means: "what no rule allows is denied" },
-  simulation: { sign: "◪", means: "what would be denied is counted and passes" },
-  visibility: { sign: "□", means: "everything passes and is counted" },
+  enforced: { sign: "■", means: "denies traffic that no rule allows" },
+  simulation: { sign: "◪", means: "counts traffic that would be denied, but allows it" },
+  visibility: { sign: "□", means: "allows and counts all traffic" },
 };
 
 /** Returns a short description of an agent state. */
@@ -28,7 +28,7 @@ interface SignProps {
 }
 
 function Unknown({ isReading }: { readonly isReading: boolean }) {
-  return <span class="quiet">{isReading ? "…" : "not known"}</span>;
+  return <span class="quiet">{isReading ? "…" : "unknown"}</span>;
 }
 
 /** State of a workload's agent. */

@@ -16,7 +16,7 @@ export function AskScreen() {
     <div class="screen ask">
       <section>
         <div class="head">
-          <h1>May it connect?</h1>
+          <h1>Is a connection allowed?</h1>
           {isAsked ? (
             <Command command={`explain ${quoted(from)} ${quoted(to)} ${quoted(target)}`} />
           ) : null}
@@ -36,12 +36,12 @@ export function AskScreen() {
           // The key remounts the component, so it never shows the previous query's answer.
           <Connection key={`${from} ${to} ${target}`} ask={{ from, to, target }} />
         ) : (
-          <p class="empty">Name a caller, whom it calls and a port.</p>
+          <p class="empty">Enter a source, a destination and a port.</p>
         )}
       </section>
       <section>
         <div class="head">
-          <h2>Where does a service lead?</h2>
+          <h2>How is a service routed?</h2>
           {isRouteAsked ? (
             <Command command={`explain route ${quoted(caller)} ${quoted(service)}`} />
           ) : null}
@@ -107,7 +107,7 @@ function Names({ id, text, kind }: NamesProps) {
 
 const VERDICTS: Readonly<Record<ConnectionAnswer["verdict"], readonly [string, string, string]>> = {
   allowed: ["●", "good", "Yes, a rule allows it"],
-  passes: ["◐", "warn", "It passes, though no rule allows it"],
+  passes: ["◐", "warn", "It is not blocked, but no rule allows it"],
   denied: ["■", "bad", "No, it is denied"],
 };
 
@@ -130,7 +130,7 @@ function Connection({ ask }: { readonly ask: { from: string; to: string; target:
             </p>
             {answer.rules.map(({ name, peers, entries }) => (
               <p key={name}>
-                <strong>{name}</strong> lets in {peers} by {entries}
+                <strong>{name}</strong> allows {peers} on {entries}
               </p>
             ))}
             {answer.uncovered.length === 0 ? null : (
@@ -154,7 +154,7 @@ function Nearest({ nearest }: Pick<ConnectionAnswer, "nearest">) {
   return (
     <div>
       <p>
-        The rule that comes nearest is <strong>{nearest.name}</strong>, but
+        The closest rule is <strong>{nearest.name}</strong>, but
       </p>
       <ul class="misses">
         {nearest.misses.map((miss) => (
@@ -185,7 +185,7 @@ function RouteResult({
   return (
     <div class="verdict-card" role="status">
       <p class="big">
-        {selected === "" ? `By the implicit route: all of ${service}` : `By route ${selected}`}
+        {selected === "" ? `Implicit route: all endpoints of ${service}` : `Route ${selected}`}
       </p>
       {shares.map(({ tags, percent, endpoints }) => (
         <p key={tags} class="split">
@@ -196,7 +196,9 @@ function RouteResult({
         </p>
       ))}
       {isDeclared ? null : (
-        <p class="warn">It does not declare this service, so nothing is rendered for it.</p>
+        <p class="warn">
+          The caller does not list this service as an outbound, so it gets no route.
+        </p>
       )}
       {candidates.length === 0 ? null : (
         <table class="plain-table">
@@ -204,7 +206,7 @@ function RouteResult({
             <tr>
               <th scope="col">Route</th>
               <th scope="col">Rank</th>
-              <th scope="col">Why</th>
+              <th scope="col">Reason</th>
             </tr>
           </thead>
           <tbody>

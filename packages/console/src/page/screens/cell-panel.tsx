@@ -57,10 +57,10 @@ function CellRules({ cell, query }: { readonly cell: CellAnswer; readonly query:
       <p class={`answer ${verdict}`}>
         <b class={`sign ${verdict}`} aria-hidden="true" />
         {verdict === "none"
-          ? "No rule lets anybody pass."
+          ? "No rule allows this traffic."
           : verdict === "nobody"
-            ? "There is nobody to pair."
-            : `${verdict === "all" ? "Every" : `${grouped(pairs)} of ${grouped(of)}`} ${what}${verdict === "all" ? "" : "s"} may${isPartly ? ", from some of the addresses" : ""}, on ${ports}.`}
+            ? "There are no pairs of workloads."
+            : `${verdict === "all" ? "Every" : `${grouped(pairs)} of ${grouped(of)}`} ${what}${verdict === "all" ? " is" : "s are"} allowed${isPartly ? ", from some of the addresses" : ""}, on ${ports}.`}
       </p>
       <OpenNote called={called} />
       <AlwaysAcceptNotes notes={cell.alwaysAccept} />
@@ -96,9 +96,9 @@ function OpenNote({ called: { open, size } }: { readonly called: MatrixGroup }) 
   if (open === 0) return null;
   const who =
     open === size
-      ? "They are not enforced"
-      : `${grouped(open)} of ${grouped(size)} are not enforced`;
-  return <p class="note warn">{who}: everything passes there, whatever the rules say.</p>;
+      ? "The destinations are not enforced"
+      : `${grouped(open)} of ${grouped(size)} destinations are not enforced`;
+  return <p class="note warn">{who}: they accept all traffic, regardless of the rules.</p>;
 }
 
 interface FurtherProps {
@@ -117,7 +117,7 @@ function Further({ callers, called, query, next }: FurtherProps) {
     return (
       <p>
         <PlaceLink to={{ view: "ask", from: callers.key, to: called.key, target: port }}>
-          Ask about one port
+          Explain one port
         </PlaceLink>
         <Command command={`explain ${callers.key} ${called.key} ${port}`} />
       </p>
@@ -140,7 +140,7 @@ function Further({ callers, called, query, next }: FurtherProps) {
         </PlaceLink>
       )}
       <PlaceLink class="button" to={{ view: "talk", by: "id", ...narrowed }}>
-        Show single workloads
+        Show individual workloads
       </PlaceLink>
     </p>
   );

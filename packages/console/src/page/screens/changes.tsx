@@ -35,7 +35,7 @@ export function ChangesScreen() {
       <Show of={answered} what="commits">
         {({ commits, more }) =>
           commits.length === 0 ? (
-            <p class="empty">No commit yet. The first one is made by: ringwall apply</p>
+            <p class="empty">No commits yet. Create one with: ringwall apply</p>
           ) : (
             <>
               <table class="list commits">
@@ -44,14 +44,14 @@ export function ChangesScreen() {
                     <th scope="col" class="number">
                       Commit
                     </th>
-                    <th scope="col">Why</th>
+                    <th scope="col">Message</th>
                     <th scope="col" class="wide">
-                      Who
+                      Author
                     </th>
                     <th scope="col" class="wide">
-                      When
+                      Time
                     </th>
-                    <th scope="col">Arrived</th>
+                    <th scope="col">Rollout</th>
                   </tr>
                 </thead>
                 <tbody onKeyDown={press}>
@@ -67,7 +67,7 @@ export function ChangesScreen() {
               </table>
               {more ? (
                 <button type="button" onClick={() => setMost(most + PAGE)}>
-                  Older ones
+                  Show older commits
                 </button>
               ) : null}
             </>
@@ -90,7 +90,7 @@ function Row({ commit, isFirst, isFollowed }: RowProps) {
   const files = [
     ...(puts === 0 ? [] : [`${counted(puts, "file")} written`]),
     ...(deletes === 0 ? [] : [`${counted(deletes, "file")} removed`]),
-    ...(weakens === 0 ? [] : [`${counted(weakens, "host")} out of enforced`]),
+    ...(weakens === 0 ? [] : [`${counted(weakens, "host")} no longer enforced`]),
   ];
   return (
     <tr tabIndex={isFirst ? 0 : -1} onKeyDown={opensOnEnter(to)}>
@@ -98,20 +98,22 @@ function Row({ commit, isFirst, isFollowed }: RowProps) {
         <PlaceLink to={to}>{sequence}</PlaceLink>
       </td>
       <th scope="row">
-        <span class="message">{message || "no reason given"}</span>
+        <span class="message">{message || "no message"}</span>
         <span class="caption">
           <span class="narrow">
             {author}, <Time unixMs={timeUnixMs} />.{" "}
           </span>
           {files.join(", ") || "no file changed"}
-          {isWaiting ? <strong class="warn"> · waits to be confirmed</strong> : null}
+          {isWaiting ? <strong class="warn"> · awaiting confirmation</strong> : null}
         </span>
       </th>
       <td class="wide">{author}</td>
       <td class="wide">
         <Time unixMs={timeUnixMs} />
       </td>
-      <td>{isFollowed ? <Follow sequence={sequence} /> : <PlaceLink to={to}>look</PlaceLink>}</td>
+      <td>
+        {isFollowed ? <Follow sequence={sequence} /> : <PlaceLink to={to}>details</PlaceLink>}
+      </td>
     </tr>
   );
 }
@@ -121,7 +123,7 @@ function Follow({ sequence }: { readonly sequence: number }) {
   if (problem !== undefined) {
     return (
       <span class="quiet" title={problem.message}>
-        not known
+        unknown
       </span>
     );
   }

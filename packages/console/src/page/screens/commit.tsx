@@ -10,8 +10,8 @@ import { Arrived } from "./changes.tsx";
 
 const HOP_UNITS: Readonly<Record<Hop["name"], string>> = {
   stored: "",
-  rendered: "parts",
-  versioned: "parts",
+  rendered: "partitions",
+  versioned: "partitions",
   acknowledged: "hosts",
 };
 
@@ -38,14 +38,14 @@ function Commit({ answer }: { readonly answer: CommitAnswer }) {
   const { commit, hops, reached, hosts, missing, moreMissing, files, moreFiles } = answer;
   return (
     <>
-      <p class="message">{commit.message || "no reason given"}</p>
+      <p class="message">{commit.message || "no message"}</p>
       <p class="caption">
         by {commit.author}, <Time unixMs={commit.timeUnixMs} />
         {commit.revision === "" ? "" : `, from Git ${commit.revision.slice(0, 12)}`}
       </p>
       <section>
         <h2>
-          Its way to the hosts <Arrived reached={reached} />
+          Rollout <Arrived reached={reached} />
         </h2>
         <ol class="hops">
           {hops.map((hop) => (
@@ -62,7 +62,7 @@ function Commit({ answer }: { readonly answer: CommitAnswer }) {
                 <tr>
                   <th scope="col">Host</th>
                   <th scope="col">State</th>
-                  <th scope="col">Why</th>
+                  <th scope="col">Reason</th>
                 </tr>
               </thead>
               <tbody>
@@ -85,7 +85,7 @@ function Commit({ answer }: { readonly answer: CommitAnswer }) {
       </section>
       <section>
         <h2>
-          What it changed <Command command={`show ${commit.sequence}`} />
+          Changed files <Command command={`show ${commit.sequence}`} />
         </h2>
         {files.length === 0 ? <p class="empty">No file changed.</p> : null}
         {files.map(({ path, change, diff }) => (
@@ -114,7 +114,7 @@ function HopStep({ hop: { name, done, of, lastMs } }: { readonly hop: Hop }) {
         {name === "stored"
           ? ""
           : of === 0
-            ? "nobody is concerned"
+            ? "no hosts affected"
             : `${grouped(done)} of ${grouped(of)} ${HOP_UNITS[name]}`}
         {lastMs === undefined || name === "stored" || of === 0 ? "" : `, after ${spanText(lastMs)}`}
       </span>

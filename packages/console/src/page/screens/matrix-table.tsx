@@ -66,13 +66,15 @@ export function MatrixTable({ answer, seen }: MatrixTableProps) {
     button?.scrollIntoView({ block: "nearest", inline: "nearest" });
   };
   if (rows.length === 0 || columns.length === 0) {
-    return <p class="empty">Nobody is left: the filters match no workload.</p>;
+    return <p class="empty">No workload matches the filters.</p>;
   }
   const [first, second] = focused.current;
   return (
     <div class="matrix-scroller">
       <table class="matrix">
-        <caption class="hidden">Callers down, called workloads across, grouped by {by}</caption>
+        <caption class="hidden">
+          Sources in rows and destinations in columns, grouped by {by}
+        </caption>
         <thead>
           <tr>
             <th scope="col" class="corner">
@@ -116,9 +118,7 @@ function Openness({ group: { open, size } }: { readonly group: MatrixGroup }) {
   if (open === 0) return null;
   return (
     <span class="open">
-      {open === size
-        ? "lets everything pass"
-        : `${grouped(open)} of ${grouped(size)} let everything pass`}
+      {open === size ? "not enforced" : `${grouped(open)} of ${grouped(size)} not enforced`}
     </span>
   );
 }
@@ -139,7 +139,7 @@ function GroupButton({ group, by }: { readonly group: MatrixGroup; readonly by: 
       type="button"
       class="group"
       onClick={() => change({ group: key, from: "", to: "" })}
-      title={`${counted(size, "workload")}; shows its neighbours`}
+      title={`${counted(size, "workload")}; show neighbours`}
     >
       {name}
       {by === "id" ? null : <span class="caption">{grouped(size)}</span>}

@@ -26,7 +26,7 @@ export function MatrixScreen() {
   return (
     <div class="screen talk">
       <div class="head">
-        <h1>Who may talk to whom</h1>
+        <h1>Connectivity</h1>
         <Command command={matrixCommand({ ...query, by: key || "role" })} />
       </div>
       <Controls answer={answered.answer} query={query} />
@@ -83,22 +83,22 @@ function Controls({ answer, query }: ControlsProps) {
                 {key} ({values})
               </option>
             ))}
-            <option value="id">single workloads ({answer.workloads})</option>
+            <option value="id">individual workloads ({answer.workloads})</option>
           </select>
         </label>
       )}
       <FilterField
-        label="Callers"
+        label="Sources"
         value={query.callers}
-        placeholder="everybody"
+        placeholder="all workloads"
         problem={answer?.problems.callers ?? ""}
         isFirst={true}
         onInput={(callers) => set({ callers })}
       />
       <FilterField
-        label="Called"
+        label="Destinations"
         value={query.called}
-        placeholder="everybody"
+        placeholder="all workloads"
         problem={answer?.problems.called ?? ""}
         onInput={(called) => set({ called })}
       />
@@ -111,8 +111,8 @@ function Controls({ answer, query }: ControlsProps) {
               change({ hide: event.currentTarget.checked ? "everywhere" : "" }, true)
             }
           />
-          Hide {counted(everywhere.length, "caller")} that{" "}
-          {everywhere.length === 1 ? "reaches" : "reach"} everybody
+          Hide {counted(everywhere.length, "source")} that{" "}
+          {everywhere.length === 1 ? "reaches" : "reach"} every group
         </label>
       )}
     </div>
@@ -127,9 +127,9 @@ export function isEverywhere({ isEverywhere: is }: MatrixGroup): boolean {
 function Legend({ seen }: { readonly seen: Answered<SeenAnswer> | undefined }) {
   return (
     <p class="legend caption">
-      <span>Callers stand at the left, whom they call above.</span>
+      <span>Rows are sources; columns are destinations.</span>
       <span>
-        <b class="sign all" aria-hidden="true" /> every pair may
+        <b class="sign all" aria-hidden="true" /> all pairs allowed
       </span>
       <span>
         <b class="sign some" aria-hidden="true" /> some pairs

@@ -35,7 +35,7 @@ export function Neighbours({ answer, group: key }: NeighboursProps) {
       <h2>Neighbours of {groupName(group, by)}</h2>
       <div class="picture" style={{ height: `${height}px` }}>
         <Side
-          title="May call it"
+          title="Allowed sources"
           neighbours={callers}
           by={by}
           open={(each) => change({ from: each, to: key, group: "" })}
@@ -44,7 +44,7 @@ export function Neighbours({ answer, group: key }: NeighboursProps) {
         <strong class="middle">{groupName(group, by)}</strong>
         <Lines count={called.length} height={height} isLeft={false} />
         <Side
-          title="It may call"
+          title="Allowed destinations"
           neighbours={called}
           by={by}
           open={(each) => change({ from: key, to: each, group: "" })}
@@ -69,7 +69,7 @@ function Side({ title, neighbours, by, open }: SideProps) {
   const more = neighbours.length - SHOWN;
   return (
     <ul aria-label={title}>
-      {neighbours.length === 0 ? <li class="quiet">nobody</li> : null}
+      {neighbours.length === 0 ? <li class="quiet">none</li> : null}
       {neighbours.slice(0, SHOWN).map(({ group, cell }) => (
         <li key={group.key}>
           <button type="button" onClick={() => open(group.key)} title={cell.ports}>

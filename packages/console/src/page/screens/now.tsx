@@ -16,7 +16,7 @@ export function NowScreen() {
   const answered = useAnswer("now", {});
   return (
     <div class="screen now">
-      <Show of={answered} what="the estate">
+      <Show of={answered} what="the fleet">
         {(answer) => <Now answer={answer} />}
       </Show>
     </div>
@@ -60,15 +60,15 @@ function Verdict({ answer }: { readonly answer: NowAnswer }) {
       ? [
           "▲",
           answer.needs[0]?.kind === "unmatched" ? "warn" : "bad",
-          `${counted(needs, "thing")} ${needs === 1 ? "needs" : "need"} someone`,
+          `${counted(needs, "issue")} ${needs === 1 ? "needs" : "need"} attention`,
         ]
       : answer.notKnown.length > 0
-        ? ["?", "warn", "Nobody can say whether all is well"]
+        ? ["?", "warn", "Fleet health is unknown"]
         : answer.isReading
-          ? ["○", "quiet", "Reading the estate …"]
+          ? ["○", "quiet", "Loading the fleet …"]
           : isOld
-            ? ["○", "quiet", "Nothing needed anybody"]
-            : ["✓", "good", "Nothing needs anybody"];
+            ? ["○", "quiet", "No issues at the last update"]
+            : ["✓", "good", "No issues"];
   return (
     <div class="verdict">
       <div>
@@ -81,7 +81,7 @@ function Verdict({ answer }: { readonly answer: NowAnswer }) {
         <p class="sentence">{sentence(answer)}</p>
         {answer.notKnown.map(({ what, why }) => (
           <p key={what} class="unknown">
-            <strong>Not known:</strong> {what}, because {why}
+            <strong>Unavailable:</strong> {what}, because {why}
           </p>
         ))}
       </div>
@@ -93,12 +93,12 @@ function Verdict({ answer }: { readonly answer: NowAnswer }) {
 /** Summarizes the fleet in one sentence. An unknown count is never shown as a number. */
 function sentence(answer: NowAnswer): string {
   const { total, states, isReading } = answer;
-  const missing = isReading ? "being read" : "not known";
+  const missing = isReading ? "loading" : "unknown";
   const who =
     total === undefined ? `The number of workloads is ${missing}` : counted(total, "workload");
   const how =
     states === undefined
-      ? `their states are ${missing}`
+      ? `agent states are ${missing}`
       : ordered(states, STATE_ORDER)
           .map(([state, count]) => `${grouped(count)} ${state}`)
           .join(", ") || "no agent yet";
@@ -108,11 +108,11 @@ function sentence(answer: NowAnswer): string {
 function arrivalText({ arrival, isEmpty }: NowAnswer, missing: string): string {
   if (arrival === undefined) return isEmpty ? "no commit yet" : `the last commit is ${missing}`;
   const { sequence, progress } = arrival;
-  if (progress === undefined) return `the way of commit ${sequence} is ${missing}`;
+  if (progress === undefined) return `the rollout of commit ${sequence} is ${missing}`;
   if (progress.done) return `commit ${sequence} is on every host that is online`;
   const { acked, agents } = progress;
   if (agents === 0) return `commit ${sequence} is being rendered`;
-  return `commit ${sequence} is on ${grouped(acked)} of the ${grouped(agents)} hosts that it concerns`;
+  return `commit ${sequence} is on ${grouped(acked)} of ${grouped(agents)} affected hosts`;
 }
 
 function ordered(counts: Counts, order: readonly string[]): (readonly [string, number])[] {
@@ -137,7 +137,7 @@ function CountList(props: CountListProps) {
     <section class="card">
       <h2>{title}</h2>
       {counts === undefined ? (
-        <p class="quiet">{isReading ? "…" : "not known"}</p>
+        <p class="quiet">{isReading ? "…" : "unknown"}</p>
       ) : (
         <ul class="count-list">
           {ordered(counts, order).map(([name, count]) => (
@@ -168,14 +168,14 @@ function LastCommit({ answer }: { readonly answer: NowAnswer }) {
       {arrival === undefined ? (
         <p class="quiet">
           {isEmpty
-            ? "No commit yet: `ringwall apply` makes the first"
+            ? "No commits yet. Create one with: ringwall apply"
             : isReading
               ? "…"
-              : "not known"}
+              : "unknown"}
         </p>
       ) : (
         <>
-          <p class="message">{arrival.message || "no reason given"}</p>
+          <p class="message">{arrival.message || "no message"}</p>
           <p class="caption">
             <PlaceLink to={{ view: "changes", commit: `${arrival.sequence}` }}>
               Commit {arrival.sequence}
@@ -196,7 +196,7 @@ interface ProgressProps {
 
 function Progress({ arrival: { progress }, isReading }: ProgressProps) {
   if (progress === undefined) {
-    return <p class="quiet">{isReading ? "…" : "how far it is, is not known"}</p>;
+    return <p class="quiet">{isReading ? "…" : "rollout progress is unknown"}</p>;
   }
   const { done, acked, agents, offline } = progress;
   return (
@@ -208,10 +208,10 @@ function Progress({ arrival: { progress }, isReading }: ProgressProps) {
         ? agents === 0
           ? "changed no host's policy"
           : offline === 0
-            ? `on all ${grouped(agents)} hosts that it concerns`
-            : `on ${grouped(acked)} of ${grouped(agents)} hosts; ${grouped(offline)} offline get it when they are back`
+            ? `on all ${grouped(agents)} affected hosts`
+            : `on ${grouped(acked)} of ${grouped(agents)} hosts; ${grouped(offline)} offline will get it on reconnect`
         : agents === 0
-          ? "is being rendered"
+          ? "being rendered"
           : `on ${grouped(acked)} of ${grouped(agents)} hosts`}
     </p>
   );
@@ -223,10 +223,10 @@ const KIND_NAMES: Readonly<Record<Need["kind"], readonly [name: string, tone: st
   "agent-held": ["HELD", "bad"],
   unknown: ["UNKNOWN", "warn"],
   frozen: ["Leases frozen", "warn"],
-  waiting: ["Waits for a word", "warn"],
+  waiting: ["Awaiting confirmation", "warn"],
   "refused-row": ["Endpoint not used", "warn"],
-  kept: ["Mode unsettled", "warn"],
-  unmatched: ["Matches nobody", "quiet"],
+  kept: ["Mode mismatch", "warn"],
+  unmatched: ["Unmatched selector", "quiet"],
 };
 
 function Needs({ answer }: { readonly answer: NowAnswer }) {
@@ -234,13 +234,13 @@ function Needs({ answer }: { readonly answer: NowAnswer }) {
   if (needs.length === 0) {
     return notKnown.length > 0 || isReading ? null : (
       <p class="empty">
-        No host refuses its policy, no lease is frozen, every rule and label leads to somebody.
+        No host has refused its policy, no lease is frozen, and every selector matches a workload.
       </p>
     );
   }
   return (
     <section>
-      <h2>Needs someone</h2>
+      <h2>Issues</h2>
       <ul class="needs">
         {needs.map(({ kind, subject, isWorkload, words, command }) => {
           const [name, tone] = KIND_NAMES[kind];
@@ -259,7 +259,7 @@ function Needs({ answer }: { readonly answer: NowAnswer }) {
           );
         })}
       </ul>
-      {moreNeeds > 0 ? <p class="caption">and {grouped(moreNeeds)} more like these</p> : null}
+      {moreNeeds > 0 ? <p class="caption">and {grouped(moreNeeds)} more</p> : null}
     </section>
   );
 }

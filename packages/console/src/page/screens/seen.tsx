@@ -29,22 +29,22 @@ export function seenMark(
 /** Legend for the flow marks, or the reason why there are none. */
 export function SeenLegend({ of }: { readonly of: Answered<SeenAnswer> | undefined }) {
   if (of === undefined) {
-    return <span>What hosts have seen stands in a matrix of groups, not of single workloads.</span>;
+    return <span>Flow data is shown for groups, not for individual workloads.</span>;
   }
   const { answer, problem } = of;
   if (problem?.kind === "away") {
-    return <span>What hosts have seen is not known: no flow-keeper answers.</span>;
+    return <span>Flow data is unavailable: the flow-keeper is not responding.</span>;
   }
-  if (problem !== undefined) return <span>What hosts have seen: {problem.message}.</span>;
-  if (answer === undefined) return <span>Reading what hosts have seen …</span>;
+  if (problem !== undefined) return <span>Flow data is unavailable: {problem.message}.</span>;
+  if (answer === undefined) return <span>Loading flow data …</span>;
   const { cells, strangers, isWhole, missing } = answer;
   if (cells.size === 0 && strangers === 0) {
-    return <span>Hosts have recorded no connection within a day.</span>;
+    return <span>No flows were recorded in the last 24 hours.</span>;
   }
   return (
     <>
       <span>
-        Within a day: <b class="seen used">✓</b> allowed and seen
+        Last 24 hours: <b class="seen used">✓</b> allowed and seen
       </span>
       {isWhole ? (
         <span>
@@ -53,15 +53,15 @@ export function SeenLegend({ of }: { readonly of: Answered<SeenAnswer> | undefin
       ) : (
         <span>
           {missing === 0
-            ? "Not everything is listed"
-            : `${counted(missing, "host")} did not tell all`}
-          : what has no mark may have been used
+            ? "Flow data is truncated"
+            : `Flow data is incomplete for ${counted(missing, "host")}`}
+          : unmarked cells may have had traffic
         </span>
       )}
       <span>
         <b class="seen denied">✕</b> seen and not allowed
       </span>
-      {strangers === 0 ? null : <span>{counted(strangers, "caller")} in no row</span>}
+      {strangers === 0 ? null : <span>{counted(strangers, "source")} not in any row</span>}
     </>
   );
 }

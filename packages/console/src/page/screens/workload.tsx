@@ -55,10 +55,10 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
       </dl>
       {keptThough === "" ? null : (
         <div class="note warn">
-          It stays enforced, though {keptThough}. One of the commands below settles it.
+          This workload stays enforced, although {keptThough}. Set its mode with a command below.
         </div>
       )}
-      <Section title="Who may reach it" aside={answer.reachNote}>
+      <Section title="Inbound rules" aside={answer.reachNote}>
         <PartOf part={answer.rules} what="rules">
           {(rules) => <Rules rules={rules} />}
         </PartOf>
@@ -84,7 +84,7 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
             </tbody>
           </table>
         </Section>
-        <Section title="Serves and calls">
+        <Section title="Services and routes">
           <Routes services={services} routes={answer.routes} />
         </Section>
       </div>
@@ -94,7 +94,7 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
         </PartOf>
       </Section>
       <div class="columns">
-        <Section title="Known of it">
+        <Section title="Details">
           <dl class="facts">
             {facts.map(([name, value]) => (
               <div key={name}>
@@ -104,8 +104,10 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
             ))}
           </dl>
         </Section>
-        <Section title="Change it">
-          <p class="caption">Changes are made by the command. These are ready to be copied.</p>
+        <Section title="Make changes">
+          <p class="caption">
+            The console is read-only. Copy a command and run it in your terminal.
+          </p>
           <div class="commands">
             {MODES.filter((mode) => mode !== row.mode).map((mode) => (
               <Command key={mode} command={`mode ${row.id} ${mode} --wait`} />
@@ -168,14 +170,14 @@ function PartOf<Value>({ part, what, children }: PartProps<Value>) {
 }
 
 function Rules({ rules }: { readonly rules: readonly RuleRow[] }) {
-  if (rules.length === 0) return <p class="empty">No rule lets anybody in.</p>;
+  if (rules.length === 0) return <p class="empty">No rule allows inbound traffic.</p>;
   return (
     <table class="plain-table rules">
       <thead>
         <tr>
           <th scope="col">Rule</th>
-          <th scope="col">Lets in</th>
-          <th scope="col">To</th>
+          <th scope="col">Sources</th>
+          <th scope="col">Ports</th>
         </tr>
       </thead>
       <tbody>
@@ -211,7 +213,7 @@ function Callers({ callers, more, prefixes }: CallersProps) {
       ? []
       : [`${counted(prefixes.length, "prefix").replace("prefixs", "prefixes")}`]),
   ];
-  if (parts.length === 0) return <span class="caption">nobody now</span>;
+  if (parts.length === 0) return <span class="caption">no matching workloads</span>;
   return (
     <details>
       <summary class="caption">{parts.join(" and ")}</summary>
@@ -237,7 +239,7 @@ function Routes({ services, routes }: RoutesProps) {
   return (
     <>
       <p>
-        {services.length === 0 ? "It serves nothing." : "It serves "}
+        {services.length === 0 ? "Provides no services." : "Provides "}
         {services.map(({ service, ports }) => (
           <span key={service} class="service">
             <strong>{service}</strong> on {ports || "no port"}
@@ -247,7 +249,7 @@ function Routes({ services, routes }: RoutesProps) {
       <PartOf part={routes} what="routes">
         {(rows) =>
           rows.length === 0 ? (
-            <p class="quiet">It declares no service that it calls.</p>
+            <p class="quiet">Declares no outbound services.</p>
           ) : (
             <ul class="routes">
               {rows.map(({ service, route, splits, address }) => (
@@ -255,7 +257,7 @@ function Routes({ services, routes }: RoutesProps) {
                   calls <strong>{service}</strong>{" "}
                   <span class="caption">
                     {address === "" ? "" : `at ${address}, `}
-                    {route === "" ? "by the implicit route" : `by route ${route}`}
+                    {route === "" ? "via the implicit route" : `via route ${route}`}
                   </span>
                   {splits.map(({ tags, percent, endpoints }) => (
                     <span key={tags} class="split">
@@ -274,7 +276,7 @@ function Routes({ services, routes }: RoutesProps) {
 }
 
 function Versions({ versions }: { readonly versions: readonly VersionRow[] }) {
-  if (versions.length === 0) return <p class="empty">It has no version yet.</p>;
+  if (versions.length === 0) return <p class="empty">No policy versions yet.</p>;
   return (
     <ol class="versions">
       {versions.slice(0, VERSIONS_SHOWN).map(({ version, timeUnixMs, commit, changes, note }) => (

@@ -37,7 +37,7 @@ export function WorkloadsScreen() {
       <FilterField
         label="Filter"
         value={filter}
-        placeholder="role=web env=prod state=DEGRADED, or a part of a name"
+        placeholder="role=web env=prod state=DEGRADED, or part of a name"
         problem={answer?.filterProblem ?? ""}
         isFirst={true}
         onInput={setFilter}
@@ -102,7 +102,9 @@ function Summary({ answer, filter, setFilter }: SummaryProps) {
           ? counted(total, "workload")
           : `${grouped(matched)} of ${counted(total, "workload")}`}
       </span>
-      {states === undefined && !isReading ? <span class="quiet">states are not known</span> : null}
+      {states === undefined && !isReading ? (
+        <span class="quiet">agent states are unknown</span>
+      ) : null}
       {Object.entries(states ?? {}).map(([state, count]) => (
         <button
           type="button"
@@ -121,8 +123,8 @@ function Nobody({ total }: { readonly total: number }) {
   return (
     <p class="empty">
       {total === 0
-        ? "Nobody is registered yet. Hosts join with a token: ringwall token create"
-        : "The filter matches nobody. Escape empties it."}
+        ? "No workloads are registered yet. Hosts join with a token: ringwall token create"
+        : "No workload matches the filter. Press Escape to clear it."}
     </p>
   );
 }

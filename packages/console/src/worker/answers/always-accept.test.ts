@@ -21,7 +21,10 @@ function fleet() {
   live.configuration.set({ tree, ...new PolicyTree().effective() });
   const report = (ports: string, ackedVersion = 1n) => {
     const status = create(WorkloadStatusSchema, {
-      ...{ workload: "db", state: AgentState.SYNCED, session: 1n, ackedVersion },
+      workload: "db",
+      state: AgentState.SYNCED,
+      session: 1n,
+      ackedVersion,
       facts: { always_accept: ports },
     });
     live.states.set(new Map([["db", status]]));
@@ -41,7 +44,7 @@ describe("the console", () => {
       notes: [expect.stringContaining("always-accept port of db")],
     });
     expect(ask("db", "22/udp")).toMatchObject({ verdict: "denied", notes: [] });
-    expect(note("db")).toContain("Everybody gets in on 22/tcp, 68/udp");
+    expect(note("db")).toContain("Open to everyone (always-accept): 22/tcp, 68/udp");
   });
 
   it("lists always-accept ports with the matrix and with a cell", () => {
@@ -62,13 +65,13 @@ describe("the console", () => {
     expect(picture.alwaysAccept.stamp).toBe(stamp);
     report("");
     expect(picture.alwaysAccept.stamp).not.toBe(stamp);
-    expect(note("db")).toBe("Nobody else gets in.");
+    expect(note("db")).toBe("All other traffic is denied.");
   });
 
   it("ignores entries in a report that are not ports", () => {
     const { report, note } = fleet();
     report("icmp,tcp/1-65535,tcp/70000,\u001b[2J,tcp/22,tcp/22");
-    expect(note("db")).toContain("Everybody gets in on 22/tcp (");
+    expect(note("db")).toContain("Open to everyone (always-accept): 22/tcp.");
   });
 
   it("does not read a missing report as a closed port", () => {

@@ -21,8 +21,8 @@ export function connectionAnswer(
   if (estate === undefined) return undefined;
   const range = parseTarget(target.trim());
   if (range === undefined || (hasPorts(range.protocol) && range.start !== range.end)) {
-    throw new OperatorError("usage", `"${target}" is no port and protocol`, {
-      hint: "write 5432/tcp, 53/udp or icmp; ports go to 65535",
+    throw new OperatorError("usage", `"${target}" is not a valid port and protocol`, {
+      hint: "use 5432/tcp, 53/udp or icmp; the highest port is 65535",
     });
   }
   findWorkload(estate, to);
@@ -35,7 +35,10 @@ function answerOf(explanation: ConnectionVerdict): ConnectionAnswer {
   const { allowed, by, mode, reason, rules, uncovered, nearest, notes } = explanation;
   return {
     verdict: by === "rule" ? "allowed" : allowed ? "passes" : "denied",
-    ...{ mode, reason, uncovered, notes },
+    mode,
+    reason,
+    uncovered,
+    notes,
     rules: rules.map((rule) => ({
       name: ruleName(rule),
       peers: rule.peers.join(", "),

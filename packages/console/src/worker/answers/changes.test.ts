@@ -10,14 +10,28 @@ const through = (partitions: number) =>
 
 function trace(versioned: number, workloads: readonly TracedWorkload[]): CommitTrace {
   return {
-    ...{ sequence: 1n, commitId: new Uint8Array(), author: "", claimedAuthor: "", message: "" },
-    ...{ storedUnixMs: STORED, rendered: through(64), versioned: through(versioned), workloads },
+    sequence: 1n,
+    commitId: new Uint8Array(),
+    author: "",
+    claimedAuthor: "",
+    message: "",
+    storedUnixMs: STORED,
+    rendered: through(64),
+    versioned: through(versioned),
+    workloads,
   };
 }
 
 const HAVING: TracedWorkload = {
-  ...{ id: "web-1", partition: 0, fromVersion: 0n, version: 1n, hasIt: true, status: undefined },
-  ...{ renderedUnixMs: STORED + 5, versionedUnixMs: STORED + 5, ackedUnixMs: STORED + 20 },
+  id: "web-1",
+  partition: 0,
+  fromVersion: 0n,
+  version: 1n,
+  hasIt: true,
+  status: undefined,
+  renderedUnixMs: STORED + 5,
+  versionedUnixMs: STORED + 5,
+  ackedUnixMs: STORED + 20,
 };
 
 describe("the rollout state of a commit", () => {

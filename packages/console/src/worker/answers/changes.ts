@@ -38,7 +38,12 @@ export async function commitsAnswer(operator: Operator, most: number): Promise<C
 function commitRow(commit: CommitSummary): CommitRow {
   const { inputs, message, puts, deletes, weakens, revision } = commit;
   return {
-    ...{ author: authorText(commit), message, puts, deletes, weakens, revision },
+    author: authorText(commit),
+    message,
+    puts,
+    deletes,
+    weakens,
+    revision,
     sequence: Number(inputs?.configSequence ?? 0n),
     id: shortHex(idOf(commit)),
     timeUnixMs: Number(commit.timeUnixMs),
@@ -139,7 +144,7 @@ export async function commitWay(
       why:
         version === 0n
           ? "its policy could not be rendered"
-          : status?.detail || "has not acknowledged it yet",
+          : status?.detail || "not acknowledged yet",
     })),
   };
 }
@@ -149,7 +154,9 @@ function hopsOf({ rendered, versioned, workloads, storedUnixMs }: CommitTrace): 
     times.length < of || times.length === 0 ? undefined : latest(times) - storedUnixMs;
   const acked = workloads.map(({ ackedUnixMs }) => ackedUnixMs).filter((at) => at > 0);
   const hop = (name: Hop["name"], times: readonly number[], of: number, done = times.length) => ({
-    ...{ name, done, of },
+    name,
+    done,
+    of,
     lastMs: last(times, of),
   });
   return [

@@ -71,7 +71,7 @@ export function cellAnswer(
   const column = view.columns.findIndex(({ key }) => key === query.to);
   const [callers, called, cell] = [view.rows[row], view.columns[column], view.cells[row]?.[column]];
   if (callers === undefined || called === undefined || cell === undefined) {
-    throw new OperatorError("refused", `${query.from} or ${query.to} is no group any more`);
+    throw new OperatorError("refused", `group ${query.from} or ${query.to} no longer exists`);
   }
   const enforced = new Set(reach.modes.flatMap((mode, at) => (mode === "enforced" ? [at] : [])));
   const addresses = callers.kind === "addresses" ? reach.outside(callers.cidrs) : undefined;

@@ -66,7 +66,8 @@ export function nowAnswer(live: LiveEstate, picture: Picture): NowAnswer {
 /** Lists agents from their statuses alone, for roles that cannot read the registry. */
 function agentsAlone({ states }: LiveEstate): readonly Agent[] {
   return Array.from(states.value?.values() ?? [], ({ workload, state, detail }) => ({
-    ...{ id: workload, detail },
+    id: workload,
+    detail,
     state: stateName(state),
   }));
 }
@@ -127,7 +128,7 @@ function leaseNeeds(live: LiveEstate): Need[] {
       kind: "frozen",
       subject: "leases",
       isWorkload: false,
-      words: `${held} fell silent at once and are not called ${presenceName(stage)} yet: ${some}${more}`,
+      words: `${held} stopped reporting at once and are not marked ${presenceName(stage)} yet: ${some}${more}`,
       command: "leases show",
     };
   });
@@ -138,7 +139,7 @@ function rowNeeds(live: LiveEstate): Need[] {
     kind: "refused-row",
     subject: workload,
     isWorkload: true,
-    words: `its endpoint of ${row?.service ?? "a service"} is not used: ${reason}`,
+    words: `its endpoint for ${row?.service ?? "a service"} is not used: ${reason}`,
     command: "get rows",
   }));
 }
@@ -173,15 +174,15 @@ function need(kind: Need["kind"], subject: string, words: string, command: strin
 function unknowns(live: LiveEstate, picture: Picture): NowAnswer["notKnown"] {
   const facts = [
     ["workloads", live.workloads, "registrar"],
-    ["states of agents", live.states, "agent-gateway"],
+    ["agent states", live.states, "agent-gateway"],
     ["rules and modes", live.configuration, "version-keeper"],
-    ["how far the last commit is", live.convergence, "agent-gateway"],
+    ["rollout progress", live.convergence, "agent-gateway"],
     ["frozen leases", live.leases, "registrar"],
-    ["refused rows", live.refused, "registrar"],
+    ["refused endpoints", live.refused, "registrar"],
   ] as const;
   return facts.flatMap(([what, { problem }, service]) => {
     if (picture.isOld) return [];
-    if (!picture.knows(service)) return [{ what, why: `no ${service} answers` }];
+    if (!picture.knows(service)) return [{ what, why: `the ${service} is not responding` }];
     return problem === undefined ? [] : [{ what, why: problem.message }];
   });
 }

@@ -7,7 +7,13 @@ import { knownEstate } from "../testing/known-estate.ts";
 import { seenAnswer, seenBetween } from "./seen.ts";
 
 const group = (key: string, kind: MatrixGroup["kind"] = "label", cidrs: string[] = []) => ({
-  ...{ key, kind, cidrs, groups: 1, size: 1, open: 0, isEverywhere: false },
+  key,
+  kind,
+  cidrs,
+  groups: 1,
+  size: 1,
+  open: 0,
+  isEverywhere: false,
 });
 const columns = [group("api"), group("(without)", "without"), group("(rest)", "rest")];
 const rows = [
@@ -19,7 +25,10 @@ const rows = [
 const seen = (...groups: readonly MessageInitShape<typeof FlowGroupSchema>[]) =>
   seenBetween({ rows, columns }, create(GroupFlowsResponseSchema, { groups: [...groups] }));
 const flow = (caller: string[], value: string, connections = 1n, notAllowed = 0n) => ({
-  ...{ caller, callee: [value, value], connections, notAllowed },
+  caller,
+  callee: [value, value],
+  connections,
+  notAllowed,
 });
 
 describe("observed flows in the matrix", () => {

@@ -40,8 +40,8 @@ export async function workloadAnswer(
   if (live.isReading) return undefined;
   const member = members.find((each) => each.id === id);
   if (member === undefined) {
-    throw new OperatorError("refused", `there is no workload "${id}"`, {
-      hint: "it may have been removed; the list shows who is there",
+    throw new OperatorError("refused", `workload "${id}" does not exist`, {
+      hint: "it may have been removed; check the workload list",
     });
   }
   const status = picture.statusOf(id);
@@ -83,18 +83,18 @@ export async function workloadAnswer(
 /** Says who can reach a workload although no rule allows it. */
 export function reachNote(picture: Picture, { id, mode }: Pick<Member, "id" | "mode">): string {
   if (mode === "") return "";
-  if (mode !== "enforced") return `In ${mode} mode everybody else gets in too.`;
+  if (mode !== "enforced") return `In ${mode} mode, all other traffic is allowed too.`;
   if (hasNeverEnforced(picture.estate?.records.get(id), picture.statusOf(id))) {
-    return "Everybody else gets in too: no agent has ever installed a policy here.";
+    return "All other traffic is allowed too: no agent has ever installed a policy here.";
   }
   const report = picture.alwaysAccept;
   if (report.unknown.includes(id)) {
-    return "Its always-accept ports are unknown. Nobody else gets in on other ports.";
+    return "Its always-accept ports are unknown. All other traffic is denied.";
   }
   const open = alwaysAcceptPorts(report, [id]).map(({ target }) => target);
   return open.length === 0
-    ? "Nobody else gets in."
-    : `Everybody gets in on ${open.join(", ")} (always-accept). Other ports are closed.`;
+    ? "All other traffic is denied."
+    : `Open to everyone (always-accept): ${open.join(", ")}. All other traffic is denied.`;
 }
 
 async function part<Value>(read: () => Promise<Value>): Promise<Part<Value>> {

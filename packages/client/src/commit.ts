@@ -11,59 +11,15 @@ import {
 } from "@ringwall/wire";
 import { authorText } from "./author-text.ts";
 import { mapParallel, putBlob, sha256 } from "./blobs.ts";
+import type { Change, ModeEffect, Put } from "./change.ts";
 import { checkChangeLimits } from "./change-limits.ts";
 import { commitWarnings } from "./connection-tests.ts";
 import { type FindingLine, OperatorError } from "./errors.ts";
 import { shortHex } from "./hex.ts";
-import { type LayerName, wireLayer } from "./live-file.ts";
-import { type ModeEffect, modeEffect, NO_EFFECT } from "./mode-effect.ts";
+import { wireLayer } from "./live-file.ts";
+import { modeEffect, NO_EFFECT } from "./mode-effect.ts";
 import { apiFailure, type Operator } from "./operator.ts";
 import type { LiveTree } from "./tree.ts";
-
-/** One file to add or replace. */
-export interface Put {
-  readonly layer: LayerName;
-  readonly path: string;
-  readonly bytes: Uint8Array;
-}
-
-/** One file to remove. */
-export interface Removal {
-  readonly layer: LayerName;
-  readonly path: string;
-}
-
-/** A proposed commit: changes to the live tree, relative to the `base` tree that was read. */
-export interface Change {
-  readonly base: LiveTree;
-  readonly puts: readonly Put[];
-  readonly removals: readonly Removal[];
-  readonly message: string;
-  /** A name to record next to the signer's, for example the person that a CI job acts for. */
-  readonly claimedAuthor?: string;
-  /** The environment that the author expects; empty accepts the control plane's own. */
-  readonly environment: string;
-  readonly dryRun: boolean;
-  /** Git revision that the documents come from, if any. */
-  readonly revision?: string;
-  /** If set, the control plane rolls the commit back unless it is confirmed within this time. */
-  readonly confirmWithinMs?: number;
-  /**
-   * Reason to commit even if connection tests fail or observed flows may be denied. Without one,
-   * such a commit is rejected.
-   */
-  readonly override?: string;
-  /** Id of the pending commit to confirm. A confirmation changes nothing else. */
-  readonly confirms?: Uint8Array;
-  /** New contents of the ledger, which lists the files that a declared repo owns. Default: keep. */
-  readonly ledger?: Uint8Array;
-  /**
-   * Called with the change's effect on modes before anything is written. Throw to abort, or return
-   * additional hosts that the author explicitly takes out of enforced mode. Not called in a dry
-   * run.
-   */
-  readonly judgeModes?: (effect: ModeEffect) => readonly string[];
-}
 
 /** Result of submitting a change. */
 export type CommitOutcome =

@@ -14,7 +14,7 @@ import {
   workloadSpec,
 } from "@ringwall/policy";
 import { type AlwaysAcceptPort, unaffectedPorts } from "./always-accept.ts";
-import type { Change } from "./commit.ts";
+import type { Change } from "./change.ts";
 import { count } from "./count.ts";
 import { OperatorError } from "./errors.ts";
 import type { Operator } from "./operator.ts";

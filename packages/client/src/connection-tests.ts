@@ -7,7 +7,7 @@ import {
   workloadSpec,
 } from "@ringwall/policy";
 import { type AlwaysAcceptReport, readAlwaysAccept } from "./always-accept.ts";
-import type { Change } from "./commit.ts";
+import type { Change } from "./change.ts";
 import { exactly } from "./connection-effect.ts";
 import { type FindingLine, OperatorError } from "./errors.ts";
 import type { Operator } from "./operator.ts";

@@ -11,13 +11,11 @@ export {
 export { authorText } from "./author-text.ts";
 export { getBlob, mapParallel, putBack, sha256 } from "./blobs.ts";
 export { ByteOperator } from "./byte-operator.ts";
+export type { Change, ModeEffect, Put, Removal } from "./change.ts";
 export {
-  type Change,
   type CommitOutcome,
   conflictError,
   effectivePuts,
-  type Put,
-  type Removal,
   submit,
   wireFindings,
 } from "./commit.ts";
@@ -78,7 +76,6 @@ export {
 export {
   confirmClosed,
   listed,
-  type ModeEffect,
   modeLines,
   modesOf,
   NO_EFFECT,

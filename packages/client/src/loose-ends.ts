@@ -8,7 +8,7 @@ import {
 } from "@ringwall/policy";
 import { SERVICE_TAG, splitShares, type Tags, tagsText, WILDCARD } from "@ringwall/routes";
 import { textOf } from "./bytes.ts";
-import type { Put } from "./commit.ts";
+import type { Put } from "./change.ts";
 import { type FindingLine, OperatorError } from "./errors.ts";
 import { type Estate, readEstate } from "./estate.ts";
 import type { Operator } from "./operator.ts";

@@ -1,15 +1,9 @@
-import { closedBy, type ModeChange, modeChange } from "@ringwall/policy";
-import type { Change } from "./commit.ts";
+import { closedBy, modeChange } from "@ringwall/policy";
+import type { Change, ModeEffect } from "./change.ts";
 import { count } from "./count.ts";
 import { OperatorError } from "./errors.ts";
 import type { Operator } from "./operator.ts";
 import { readSides, type Sides } from "./sides.ts";
-
-/** A commit's effect on the enforcement modes of hosts. */
-export interface ModeEffect extends ModeChange {
-  /** Hosts that become enforced with no rule allowing any inbound traffic. */
-  readonly closed: readonly string[];
-}
 
 /** The effect of a commit that changes no mode. */
 export const NO_EFFECT: ModeEffect = { weakened: [], kept: [], closed: [] };

@@ -16,7 +16,8 @@ import {
   FlowGapKind,
   FlowGapSchema,
 } from "@ringwall/wire";
-import { type Change, draftOf } from "./commit.ts";
+import type { Change } from "./change.ts";
+import { draftOf } from "./commit.ts";
 import { exactly } from "./connection-effect.ts";
 import { accepted, type Operator } from "./operator.ts";
 import type { Sides } from "./sides.ts";

@@ -8,7 +8,7 @@ import {
 import { type AlwaysAcceptReport, readAlwaysAccept } from "./always-accept.ts";
 import { mapParallel } from "./blobs.ts";
 import { textOf } from "./bytes.ts";
-import type { Change } from "./commit.ts";
+import type { Change } from "./change.ts";
 import { OperatorError } from "./errors.ts";
 import type { LiveFile } from "./live-file.ts";
 import type { Operator } from "./operator.ts";

@@ -1,6 +1,6 @@
 import type { Credentials } from "./credentials.ts";
 import { KeyPair } from "./nkey.ts";
-import type { Role } from "./roles.ts";
+import { ACCOUNT_LOOKUP, type Role } from "./roles.ts";
 import { issueToken } from "./token.ts";
 
 /**
@@ -30,12 +30,6 @@ export function operatorToken(operator: KeyPair, system: Account, nowMs: number)
   const nats = { type: "operator", system_account: system.key.publicKey };
   return issueToken(operator, { sub: operator.publicKey, name: "ringwall", nowMs, nats });
 }
-
-/**
- * The subject on which a permitted user can fetch its account's current JWT from the servers. The
- * JWT lists each role's signing keys and the revoked users.
- */
-export const ACCOUNT_LOOKUP = "$ACCOUNT.CLAIMS";
 
 /**
  * Issues an account JWT. Servers keep the newest one they receive. `system` is the public key of

@@ -1,5 +1,4 @@
 export {
-  ACCOUNT_LOOKUP,
   type Account,
   accountToken,
   createUser,
@@ -52,7 +51,7 @@ export { isReading, matches } from "./operations.ts";
 export { withPendingKey } from "./pending-key.ts";
 export { createPerson, PEOPLE, type PersonRole, withoutUser } from "./people.ts";
 export { type IssuedPerson, listPeople, recordPerson } from "./people-list.ts";
-export { type AccountName, type Role, type RoleName, roles } from "./roles.ts";
+export { ACCOUNT_LOOKUP, type AccountName, type Role, type RoleName, roles } from "./roles.ts";
 export { accountsOf, createRoot, type Plane, type Root, signerOf, withPlane } from "./root.ts";
 export { withNewKey } from "./rotate.ts";
 export { type Refusal, type Sender, Senders } from "./senders.ts";

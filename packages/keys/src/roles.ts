@@ -1,4 +1,3 @@
-import { ACCOUNT_LOOKUP } from "./account.ts";
 import { OPERATIONS } from "./operations.ts";
 
 /**
@@ -17,6 +16,12 @@ export interface Role {
   /** Maximum subscriptions per connection and bytes per message. Default: the server's limits. */
   readonly limits?: { readonly subs: number; readonly payload: number };
 }
+
+/**
+ * The subject on which a permitted user can fetch its account's current JWT from the servers. The
+ * JWT lists each role's signing keys and the revoked users.
+ */
+export const ACCOUNT_LOOKUP = "$ACCOUNT.CLAIMS";
 
 /** Allows one subscription for each of a host's up to 1,000 workloads, plus a few more. */
 const HOST_LIMITS = { subs: 1008, payload: 256 * 1024 };

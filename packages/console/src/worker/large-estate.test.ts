@@ -11,7 +11,7 @@ const estate = knownEstate(Object.fromEntries(ids.map((id, at) => [id, at < 9 ? 
 const { live, picture } = estate;
 
 describe(`a fleet of more than ${MOST_AT_ONCE} workloads`, () => {
-  it("is counted in the Now view, with the workloads that need attention", () => {
+  it("is counted in the Overview, with the workloads that need attention", () => {
     estate.degrade("host-7");
     expect(nowAnswer(live, picture)).toMatchObject({
       total: MOST_AT_ONCE + 1,

@@ -193,7 +193,7 @@ describe("the shop example", () => {
     const outcomes = await Promise.all(files.map((file) => dev.run("apply", "-f", file)));
     for (const { code, stderr } of outcomes) {
       expect([0, 6]).toContain(code);
-      if (code === 6) expect(stderr).toMatch(/someone else applied meanwhile: \S+ at .*commit/);
+      if (code === 6) expect(stderr).toMatch(/another commit was applied first: \S+ at .*commit/);
     }
     expect(outcomes.some(({ code }) => code === 0)).toBe(true);
     await dev.read("apply", "-f", ...files);

@@ -111,7 +111,8 @@ kernelSuite("an enforced host", () => {
     "stays enforced when it is reported without the label that enforced it",
     async () => {
       await stays(() => admit());
-      const words = "db-1 is enforced, though its labels now say visibility: `ringwall mode db-1";
+      const words =
+        "db-1 is enforced, although its labels now select visibility: run `ringwall mode db-1";
       expect(await plane.must(["get", "workloads"])).toContain(words);
       expect(await plane.must(["status"])).toContain(words);
       await stays(() => admit(ROLE));
@@ -127,7 +128,9 @@ kernelSuite("an enforced host", () => {
       await rm(join(copy, TIER_ONE), { recursive: true });
       // Deleting the unit does not change the host's policy, so add a rule to get a new version.
       const said = await plane.must(["apply", "--repo", copy, "--allow-destructive"]);
-      expect(said).toContain("1 host still enforced, though no unit says so now: db-1");
+      expect(said).toContain(
+        "1 host still enforced, although the inventory no longer requires it: db-1",
+      );
       await stays(() => plane.must(["apply", "-f", "-"], RULES(1)));
       await plane.must(["workload", "deregister", "db-1"]);
       await stays(() => admit());
@@ -172,7 +175,7 @@ kernelSuite("an enforced host", () => {
         await plane.must(["apply", "-f", "-"], RULES(2));
       });
       const said = await plane.must(["mode", "db-1", "visibility"]);
-      expect(said).toContain("1 host out of enforced: db-1");
+      expect(said).toContain("1 host no longer enforced: db-1");
       await eventually("the port is open", reach, (result) => result === "open", DEADLINE_MS);
     },
     DEADLINE_MS,
@@ -206,9 +209,9 @@ kernelSuite("an enforced host", () => {
       await plane.must(["workload", "admit", "lonely", "app=lonely"]);
       const refused = await plane.ringwall(["mode", "app=lonely", "enforced", "--expect", "1"]);
       expect(refused.code).not.toBe(0);
-      expect(refused.stderr).toContain("1 host would be enforced that no rule lets anybody into");
+      expect(refused.stderr).toContain("1 host would be enforced with no inbound traffic allowed");
       const meant = ["mode", "lonely", "enforced", "--expect-closed", "1"];
-      expect(await plane.must(meant)).toContain("no rule lets anybody into: lonely");
+      expect(await plane.must(meant)).toContain("with no inbound traffic allowed: lonely");
     },
     DEADLINE_MS,
   );

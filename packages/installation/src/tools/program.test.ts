@@ -49,8 +49,8 @@ describe("a missing tool", () => {
 
   it("is refused on a checksum mismatch, and the error lists what was tried", async () => {
     const tried = [
-      "no tool 2 or newer could be had:",
-      "  - /no/tool: not there, or does not run",
+      "could not find or download tool 2 or newer:",
+      "  - /no/tool: missing, or does not run",
       `  - release 2: checksum is ${hash("sha256", archive)}, must be ${"0".repeat(64)}`,
       "Install it by hand.",
     ];

@@ -15,8 +15,8 @@ import { BusError } from "./errors.ts";
 export function accessOf(folder: string, account: AccountName, flags: ConnectionFlags): Context {
   const { natsCreds = "" } = flags;
   if (folder === "" && natsCreds === "") {
-    const how = "`ringwall keys init` makes them";
-    throw new BusError("invalid-option", `--keys names no folder with this service's keys; ${how}`);
+    const how = "create the keys with `ringwall keys init`";
+    throw new BusError("invalid-option", `--keys must name this service's key folder; ${how}`);
   }
   try {
     const files = folder === "" ? standaloneFiles(natsCreds) : folderFiles(folder, account, flags);

@@ -101,7 +101,7 @@ async function infoOf(bus: Bus, name: string): Promise<StreamInfo | undefined> {
     if (partitions !== String(PARTITIONS)) {
       throw new BusError(
         "partitions-mismatch",
-        `stream ${name} has ${partitions ?? "no number of"} partitions, this build has ` +
+        `stream ${name} has ${partitions ?? "an unknown number of"} partitions, this build has ` +
           `${PARTITIONS}; use a build with the same number or another prefix`,
       );
     }

@@ -14,7 +14,7 @@ export function sanitizeAuthor(name: string): string {
 export function readClaimedAuthor(name: string): string {
   const bytes = Buffer.byteLength(name);
   if (bytes > MAX_BYTES) {
-    throw new ApiFailure("too_large", `the author has ${bytes} bytes, allowed are ${MAX_BYTES}`);
+    throw new ApiFailure("too_large", `the author has ${bytes} bytes; the limit is ${MAX_BYTES}`);
   }
   return sanitizeAuthor(name);
 }

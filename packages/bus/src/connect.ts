@@ -104,8 +104,8 @@ export async function connectBus(options: BusOptions): Promise<Bus> {
       }
       if (!told) {
         told = true;
-        const long = Number.isFinite(patienceMs) ? `for ${patienceMs / 1000} s` : "until it works";
-        log.warn({ url: shown }, `${message}; trying ${long}`);
+        const long = Number.isFinite(patienceMs) ? `for ${patienceMs / 1000} s` : "indefinitely";
+        log.warn({ url: shown }, `${message}; retrying ${long}`);
       }
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS * (0.5 + Math.random())));
     }
@@ -119,7 +119,7 @@ export async function connectBus(options: BusOptions): Promise<Bus> {
 function refusalIn(error: unknown): string | undefined {
   if (error instanceof AuthorizationError) return "refuses the credentials";
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
-  return UNTRUSTED.has(code) ? "is not the one that the keys are for" : undefined;
+  return UNTRUSTED.has(code) ? "has an untrusted certificate" : undefined;
 }
 
 /** A mutable holder of the current login, because keys can be renewed between reconnects. */
@@ -230,12 +230,12 @@ export class Bus {
       if (status.type === "disconnect" && this.#connected) {
         this.#connected = false;
         if (!this.#closing) {
-          this.#log.warn({ server: status.server }, "NATS is away; reconnecting until it is back");
+          this.#log.warn({ server: status.server }, "disconnected from NATS; reconnecting");
         }
       } else if (status.type === "reconnect") {
         this.#connected = true;
         refused = false;
-        this.#log.info({ server: status.server }, "NATS is back");
+        this.#log.info({ server: status.server }, "reconnected to NATS");
         this.acknowledgements.lost();
         for (const call of this.#listeners) call();
       } else if (status.type === "error" && status.error instanceof PermissionViolationError) {
@@ -288,11 +288,11 @@ function serversOf(text: string): string[] {
   return text.split(",").map((part) => {
     const url = URL.parse(part.includes("://") ? part.trim() : `nats://${part.trim()}`);
     if (url === null || url.hostname === "" || !SCHEMES.test(url.protocol)) {
-      const message = `"${shownUrl(part)}" is no NATS URL; write it as nats://host:4222`;
+      const message = `"${shownUrl(part)}" is not a NATS URL; write it as nats://host:4222`;
       throw new BusError("invalid-option", message);
     }
     if (url.username !== "") {
-      const message = `leave user and password out of ${shownUrl(part)}: the keys say who connects`;
+      const message = `remove the user and password from ${shownUrl(part)}: Ringwall logs in with keys`;
       throw new BusError("invalid-option", message);
     }
     return `${url.hostname}:${url.port === "" ? "4222" : url.port}`;

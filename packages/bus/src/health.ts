@@ -50,7 +50,7 @@ export async function startHealth(
         (error: unknown) => send(500, `${String(error)}\n`),
       );
     } else {
-      send(404, "there is /livez, /readyz and /metrics\n");
+      send(404, "not found; use /livez, /readyz or /metrics\n");
     }
   });
   await once(server.listen(port, host), "listening").catch((error: NodeJS.ErrnoException) => {

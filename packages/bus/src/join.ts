@@ -66,7 +66,7 @@ export async function joinHost(options: JoinOptions): Promise<Login> {
   const { ask, answer } = bus.names.enrol(login.key.publicKey);
   try {
     const answered = deferred<JoinResponse>();
-    let outage = `nobody lets hosts in at ${url}; is it running?`;
+    let outage = `no answer to the join request at ${url}; is the control plane running?`;
     bus.nc.subscribe(answer, {
       callback: (error, message) => {
         if (error !== null) {

@@ -76,7 +76,7 @@ export class Operations {
     const { context, most = MOST_REQUESTS } = this.#parts;
     this.addDirect(name, (request, reply, delivery) => {
       if (this.#working >= most) {
-        const message = `${most} requests are being answered already`;
+        const message = `too many concurrent requests; the limit is ${most}`;
         reply(failure(name, "unavailable", message));
         return;
       }
@@ -121,7 +121,7 @@ export class Operations {
       if (bytes.length <= ANSWER_BYTES) {
         this.#parts.context.out.add({ kind: "reply", to: replyTo, payload: bytes });
       } else {
-        const text = `the answer has ${bytes.length} bytes, allowed are ${ANSWER_BYTES}; ask for less`;
+        const text = `the response has ${bytes.length} bytes; the limit is ${ANSWER_BYTES}, so narrow the request`;
         reply(failure(name, "too_large", text));
       }
     };
@@ -132,7 +132,7 @@ export class Operations {
     } else if (request === undefined && unreadable !== undefined) {
       unreadable();
     } else if (request === undefined) {
-      reply(failure(name, "invalid", `the request is no ${asked.typeName}`));
+      reply(failure(name, "invalid", `the request is not a valid ${asked.typeName}`));
     } else {
       hear(request, reply, delivery);
     }

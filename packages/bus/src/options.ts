@@ -34,9 +34,9 @@ const PORT = count(0, { most: 65_535 }, "port of /livez, /readyz and /metrics");
 
 const COMMON = ownOptions("RINGWALL_", {
   natsUrl: text("", `NATS servers (default: those in --keys, else ${DEFAULT_NATS_URL})`),
-  prefix: word(DEFAULT_PREFIX, 16, "first part of every subject and stream"),
+  prefix: word(DEFAULT_PREFIX, 16, "prefix of all subjects and stream names"),
   env: {
-    ...word("prod", 32, "environment whose overlay is in force"),
+    ...word("prod", 32, "environment whose overlay applies"),
     variable: "RINGWALL_ENVIRONMENT",
   },
   httpPort: {
@@ -44,21 +44,21 @@ const COMMON = ownOptions("RINGWALL_", {
     default: "",
     read: (given: string) => (given === "" ? "none" : PORT.read(given)),
   },
-  httpHost: text("0.0.0.0", "address of that port"),
+  httpHost: text("0.0.0.0", "listen address for --http-port"),
   instance: {
     default: "",
     help: "id of this instance (default: random)",
     allowed: "1 to 32 of [a-z0-9_-]",
     read: (given: string) => (/^[a-z0-9_-]{0,32}$/.test(given) ? given : undefined),
   },
-  replicas: count(1, { least: 1, most: 5 }, "replicas of streams that are created"),
-  keys: text("", "folder with its keys, from `ringwall keys init`"),
+  replicas: count(1, { least: 1, most: 5 }, "replica count of new streams"),
+  keys: text("", "key folder, from `ringwall keys init`"),
   natsCreds: text("", "NATS credentials file; overrides the one in --keys"),
   natsCa: text("", "CA certificate file; overrides the one in --keys"),
   natsCert: text("", "client certificate file, for mutual TLS"),
   natsKey: text("", "private key file of --nats-cert"),
   natsInboxPrefix: text("", "prefix of inbox subjects, below _INBOX.<own key>"),
-  natsMonitorUrl: text("", "NATS monitoring, to check syncing"),
+  natsMonitorUrl: text("", "NATS monitoring URL, for storage checks"),
 });
 
 /**
@@ -93,8 +93,8 @@ export function optionsHelp<Own extends object>(service: string, own: OwnOptions
   return [
     `usage: ${service} [options]`,
     ...lines,
-    "  --fail-fast              end when NATS is not reachable at start [RINGWALL_FAIL_FAST=true]",
-    "  --help                   show this",
+    "  --fail-fast              exit if NATS is unreachable at startup [RINGWALL_FAIL_FAST=true]",
+    "  --help                   show this help",
     "",
   ].join("\n");
 }

@@ -93,7 +93,7 @@ export function choice<Word extends string>(
 
 /** Defines a free-form string option, such as a name, a path or a list that the service parses. */
 export function text(fallback: string, help: string): Unnamed<string> {
-  return { default: fallback, help, allowed: "a text", read: (given) => given };
+  return { default: fallback, help, allowed: "a string", read: (given) => given };
 }
 
 /** Defines a name option: up to `most` characters of `[a-z0-9-]`, starting with a letter. */

@@ -50,7 +50,7 @@ export async function pushAccounts(
     const aheadMs = nowMs - Date.parse(ping.json<{ server: { time: string } }>().server.time);
     if (Math.abs(aheadMs) > SKEW_MS) {
       const off = `${Math.round(Math.abs(aheadMs) / 1000)} s ${aheadMs < 0 ? "behind" : "ahead of"}`;
-      const how = "set the one that is wrong (NTP) and repeat this";
+      const how = "correct the wrong clock (NTP) and try again";
       throw new BusError("denied", `this machine's clock is ${off} the server's; ${how}`);
     }
     const accounts = accountsOf(root);

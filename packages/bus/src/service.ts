@@ -133,7 +133,7 @@ class Service<Own extends object> implements RunningService {
     if (this.#topologyProblem !== "") return [this.#topologyProblem];
     const expired = this.#expired.get("agents");
     if (expired !== undefined) return [`the agents' NATS is not reachable: ${expired}`];
-    if (this.#agents?.connected === false) return ["the agents' NATS is away"];
+    if (this.#agents?.connected === false) return ["the agents' NATS is not reachable"];
     const refused = [...(this.#store?.problems ?? []), ...(this.#driver?.problems ?? [])];
     return this.#ready.ready ? refused : [...refused, this.#ready.reason || "not ready"];
   }
@@ -164,7 +164,7 @@ class Service<Own extends object> implements RunningService {
     for (const bus of [this.#bus, this.#agents]) {
       bus?.onReconnect(() => {
         void this.#expiry.refresh();
-        this.#ready = { ready: false, reason: "NATS is back; subscribing again" };
+        this.#ready = { ready: false, reason: "reconnected to NATS; resubscribing" };
         void this.#say({ ...this.#said });
       });
       void bus?.nc.closed().then((error) => {
@@ -177,7 +177,7 @@ class Service<Own extends object> implements RunningService {
     // A failed flush is ignored, because the connection recovers automatically.
     await this.#flush();
     const { instance, environment, prefix } = options;
-    this.telemetry.log.info({ environment, prefix }, `${service} ${instance} runs`);
+    this.telemetry.log.info({ environment, prefix }, `${service} ${instance} started`);
   }
 
   stop(): Promise<void> {
@@ -236,7 +236,7 @@ class Service<Own extends object> implements RunningService {
         const message = error instanceof Error ? error.message : String(error);
         if (this.#topologyProblem !== `topology: ${message}`) {
           this.#topologyProblem = `topology: ${message}`;
-          this.telemetry.log.warn({}, `topology: ${message}; trying until it is right`);
+          this.telemetry.log.warn({}, `topology: ${message}; retrying`);
         }
         await new Promise((resolve) => setTimeout(resolve, TOPOLOGY_RETRY_MS));
       }
@@ -293,11 +293,11 @@ class Service<Own extends object> implements RunningService {
       this.telemetry.metrics.count({ name: "ringwall_actor_slow_steps_total", labels: { kind } });
       this.telemetry.log.debug({ kind, took_ms: tookMs }, "a step took longer than 10 ms");
     });
-    this.#actor.ended.catch((error: unknown) => this.#fail("its actor failed", error));
+    this.#actor.ended.catch((error: unknown) => this.#fail("actor failed", error));
     this.#definition
       .beside?.(options, this.#reducer, this.#stopped.signal)
       .catch((error: unknown) => {
-        if (!this.#stopped.signal.aborted) this.#fail("what it does beside failed", error);
+        if (!this.#stopped.signal.aborted) this.#fail("background task failed", error);
       });
   }
 

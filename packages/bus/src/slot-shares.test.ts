@@ -5,7 +5,11 @@ const SLOTS = ["s.0", "s.1", "s.2", "s.3", "s.4"];
 
 function share(instance: string, owners: Readonly<Record<string, string>>, owned: string[] = []) {
   return shareOf({
-    ...{ slots: SLOTS, instance, live: ["a", "b"], owned: new Set(owned), pending: new Map() },
+    slots: SLOTS,
+    instance,
+    live: ["a", "b"],
+    owned: new Set(owned),
+    pending: new Map(),
     ownerOf: (slot) => owners[slot] ?? "",
   });
 }

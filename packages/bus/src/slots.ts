@@ -224,7 +224,7 @@ export class Slots {
   }
 
   #readAnew(): void {
-    this.#outbox.log("warn", "OWNERS is not what was read");
+    this.#outbox.log("warn", "OWNERS was lost or rolled back; re-reading it");
     this.#forget();
   }
 
@@ -243,7 +243,7 @@ export class Slots {
     this.#lookedMs = now;
     if (this.#owned.size > 0 && !this.#lease.isFresh(this.#moment)) {
       for (const slot of this.#owned) this.#lose(slot);
-      this.#outbox.log("warn", "slots given up: the lease could not be renewed");
+      this.#outbox.log("warn", "released all slots: the lease could not be renewed");
       return;
     }
     this.#ask(false);
@@ -296,7 +296,10 @@ export class Slots {
     if (this.#phase !== "sharing" || !this.#lease.isFresh(this.#moment)) return;
     const { slots, instance } = this.#parts;
     const { release, claim } = shareOf({
-      ...{ slots, instance, owned: this.#owned, pending: this.#pending },
+      slots,
+      instance,
+      owned: this.#owned,
+      pending: this.#pending,
       live: [...this.#others.live(this.#moment.monotonicMs), instance].sort(),
       ownerOf: (slot) => this.#slots.get(slot)?.owner ?? "",
     });

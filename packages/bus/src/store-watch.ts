@@ -52,7 +52,7 @@ export class StoreWatch {
   /** One message for each stream that refuses writes. */
   get problems(): readonly string[] {
     return [...this.#refusals].map(
-      ([stream, { detail }]) => `${this.#bus.names.stream(stream)} takes no writes: ${detail}`,
+      ([stream, { detail }]) => `${this.#bus.names.stream(stream)} rejects writes: ${detail}`,
     );
   }
 

@@ -9,10 +9,11 @@ export async function syncWarning(monitorUrl: string): Promise<string | undefine
     const config = field(await monitorPage(monitorUrl, "/jsz"), "config");
     if (field(config, "sync_always") === true) return undefined;
     const intervalNs = field(config, "sync_interval");
-    const every = typeof intervalNs === "number" ? `every ${intervalNs / 1e9} s` : "now and then";
+    const every =
+      typeof intervalNs === "number" ? `every ${intervalNs / 1e9} s` : "only periodically";
     return `nats-server syncs its store ${every}: a power failure can lose acknowledged writes; set sync_interval: always`;
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    return `whether nats-server syncs its store is not known: ${monitorUrl} does not answer (${reason})`;
+    return `cannot check whether nats-server syncs its store: ${monitorUrl} does not answer (${reason})`;
   }
 }

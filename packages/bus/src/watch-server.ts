@@ -90,7 +90,7 @@ export class WatchServer<Cursor> {
       const message = `inbox "${inbox}" must begin with _INBOX. and have no wildcards`;
       reply({ error: { code: "invalid", message } });
     } else if (this.#watches.size >= limit) {
-      const message = `${limit} streams are open, which is the limit`;
+      const message = `too many open watches; the limit is ${limit}`;
       reply({ error: { code: "unavailable", message } });
     } else {
       this.#opened += 1;
@@ -129,7 +129,9 @@ export class WatchServer<Cursor> {
     const { watchId, frames, close } = grant;
     const watch = this.#watches.get(watchId);
     if (watch === undefined) {
-      reply({ error: { code: "not_found", message: `stream "${watchId}" is not open here` } });
+      reply({
+        error: { code: "not_found", message: `watch "${watchId}" is not open on this instance` },
+      });
       return;
     }
     reply({ watchId });

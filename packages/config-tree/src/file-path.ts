@@ -6,11 +6,11 @@ export function pathProblem(path: string): string | undefined {
   if (path === "") return "the path is empty";
   if (path.startsWith("/")) return "the path begins with /; paths are relative to their layer";
   if (path.includes("\\") || path.includes("\0")) {
-    return "the path holds a backslash or NUL; components are separated by /";
+    return "the path contains a backslash or NUL; components are separated by /";
   }
   if (path.split("/").some((part) => part === "" || part === "." || part === "..")) {
     return "the path has an empty, . or .. component";
   }
   const bytes = Buffer.byteLength(path);
-  return bytes > PATH_BYTES ? `the path has ${bytes} bytes, allowed are ${PATH_BYTES}` : undefined;
+  return bytes > PATH_BYTES ? `the path has ${bytes} bytes; the limit is ${PATH_BYTES}` : undefined;
 }

@@ -111,5 +111,5 @@ function stateOf(head: CommitEntry, result: AdmissionResult | EffectFailed): Hea
   const [{ file, line, path, message, rule } = {}] = refusing;
   const more = refusing.length > 1 ? ` (and ${refusing.length - 1} more)` : "";
   const why = `${file}:${line} ${path}: ${message} [${rule}]${more}`;
-  return { kind: "bad", reason: `${name} is not admitted: ${why}` };
+  return { kind: "bad", reason: `${name} failed validation: ${why}` };
 }

@@ -27,11 +27,11 @@ export function proposedChange(
   const name = (layer: Layer, path: string): string => {
     const key = keyOf(layer, path);
     if (layer !== Layer.CORE && layer !== Layer.ENVIRONMENT) {
-      throw new ApiFailure("invalid", `file ${path} has layer ${layer}; write core or environment`);
+      throw new ApiFailure("invalid", `file ${path} has layer ${layer}; use core or environment`);
     }
     const problem = pathProblem(path);
     if (problem !== undefined) throw new ApiFailure("invalid", `file "${path}": ${problem}`);
-    if (named.has(key)) throw new ApiFailure("invalid", `file ${path} is named twice in one layer`);
+    if (named.has(key)) throw new ApiFailure("invalid", `file ${path} appears twice in one layer`);
     named.add(key);
     return key;
   };
@@ -55,7 +55,7 @@ function readPut({ layer, path, sha256, size }: FilePut, key: string): FileEntry
     throw new ApiFailure("invalid", message);
   }
   if (size > BigInt(LIMITS.treeFileBytes)) {
-    const message = `file ${path} has ${size} bytes, allowed are ${LIMITS.treeFileBytes}`;
+    const message = `file ${path} has ${size} bytes; the limit is ${LIMITS.treeFileBytes}`;
     throw new ApiFailure("too_large", message);
   }
   return { key, layer, path, sha256: toHex(sha256), size: Number(size) };
@@ -64,19 +64,19 @@ function readPut({ layer, path, sha256, size }: FilePut, key: string): FileEntry
 function checkCommitSize(puts: readonly FileEntry[]): void {
   const bytes = puts.reduce((sum, { size }) => sum + size, 0);
   if (bytes > LIMITS.commitBytes) {
-    const message = `the commit has ${bytes} bytes in files, allowed are ${LIMITS.commitBytes}; split it`;
+    const message = `the commit has ${bytes} bytes in files; the limit is ${LIMITS.commitBytes}, so split the commit`;
     throw new ApiFailure("too_large", message);
   }
 }
 
 function checkTree(files: readonly FileEntry[]): void {
   if (files.length > LIMITS.treeFiles) {
-    const message = `the tree would have ${files.length} files, allowed are ${LIMITS.treeFiles}`;
+    const message = `the tree would have ${files.length} files; the limit is ${LIMITS.treeFiles}`;
     throw new ApiFailure("too_large", message);
   }
   const bytes = files.reduce((sum, { size }) => sum + size, 0);
   if (bytes > LIMITS.treeBytes) {
-    const message = `the tree would have ${bytes} bytes, allowed are ${LIMITS.treeBytes}`;
+    const message = `the tree would have ${bytes} bytes; the limit is ${LIMITS.treeBytes}`;
     throw new ApiFailure("too_large", message);
   }
 }

@@ -13,17 +13,17 @@ export function* requestedChanges(
 ): Task<Pick<ChangeList, "puts" | "deletes">> {
   if (request.changesBlob.length === 0) return request;
   if (request.puts.length > 0 || request.deletes.length > 0) {
-    const message = "the commit has changes and a blob of changes; send one of them";
+    const message = "the commit has both inline changes and a change list blob; send only one";
     throw new ApiFailure("invalid", message);
   }
   const sha256 = toHex(request.changesBlob);
   const reading = yield* blobs.read(sha256);
   if (!reading.ok) {
-    throw new ApiFailure("invalid", `the blob of changes ${sha256} ${reading.problem}`);
+    throw new ApiFailure("invalid", `the change list blob ${sha256} ${reading.problem}`);
   }
   try {
     return readChangeList(reading.bytes);
   } catch {
-    throw new ApiFailure("invalid", `the blob of changes ${sha256} is no ChangeList`);
+    throw new ApiFailure("invalid", `the change list blob ${sha256} is not a valid ChangeList`);
   }
 }

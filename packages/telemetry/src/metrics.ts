@@ -86,7 +86,7 @@ export class Metrics {
       const names = this.#counters.size + this.#gauges.size + this.#histograms.size;
       if (names >= METRIC_NAMES_LIMIT) {
         throw new RangeError(
-          `metric "${name}" is the ${names + 1}th name; ${METRIC_NAMES_LIMIT} are allowed`,
+          `cannot add metric "${name}": the limit is ${METRIC_NAMES_LIMIT} names`,
         );
       }
       instrument = create(name);

@@ -4,8 +4,8 @@ const MOST = { most: 60_000 };
 
 /** The renderer's own flags and environment variables. */
 export const OWN_OPTIONS = ownOptions("RINGWALL_", {
-  quietMs: ms(10, MOST, "quiet time before changes that follow one another are rendered, in ms"),
-  windowMs: ms(100, MOST, "longest time that a change waits for quiet, in ms"),
+  quietMs: ms(10, MOST, "debounce delay before a burst of changes is rendered, in ms"),
+  windowMs: ms(100, MOST, "maximum debounce delay of a change, in ms"),
 });
 
 /** The parsed values of `OWN_OPTIONS`. */

@@ -346,7 +346,7 @@ export class RenderRun {
   *#putAgain(objects: ReadonlyMap<string, Uint8Array>): Task<void> {
     const failure = yield* attempt(this.#content.ensure(objects, WANTED_AGE_MS));
     if (failure instanceof EffectFailed) {
-      this.#context.outbox.log("warn", `content can't be stored again: ${failure.message}`);
+      this.#context.outbox.log("warn", `cannot rewrite requested content: ${failure.message}`);
     }
   }
 }

@@ -100,7 +100,7 @@ describe("renderer", () => {
     await batchesOf("db", (each) => each.at(-1)?.batch.removed[0] === "db");
   });
 
-  it("says with one record that a commit changed nothing", async () => {
+  it("writes a single record for a commit that changes nothing", async () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one");
     await ready(service);
@@ -120,7 +120,7 @@ describe("renderer", () => {
     expect(await plane.lastSequence("RENDERED")).toBe(65);
   });
 
-  it("says it of all partitions, too, when several instances share them", async () => {
+  it("reports all partitions as unchanged when several instances share them", async () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const services = [await start("one"), await start("two")];
     await Promise.all(services.map(ready));
@@ -137,7 +137,7 @@ describe("renderer", () => {
     }
   });
 
-  it("says the same bodies after a restart, in one full batch", async () => {
+  it("emits the same bodies after a restart, in one full batch", async () => {
     await plane.workload("db", { labels: { app: "db" }, addresses: ["10.0.0.1"] });
     await plane.commit({ [RULESET]: rules(5432) });
     const before = await start("one");
@@ -152,7 +152,7 @@ describe("renderer", () => {
     expect(lastBody(batches, "db")).toBe(first);
   });
 
-  it("shares partitions between two instances and takes over those of one that is gone", async () => {
+  it("shares partitions between two instances and takes them over when one stops", async () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const one = await start("one");
     const two = await start("two");
@@ -169,7 +169,7 @@ describe("renderer", () => {
     }
   });
 
-  it("emits nothing while the log's inputs are above its own, and reloads after a lost fence", async () => {
+  it("emits nothing while the log's inputs are newer than its own, and reloads after a lost fence", async () => {
     await plane.workload("db", { labels: { app: "db" } });
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one");
@@ -184,7 +184,7 @@ describe("renderer", () => {
     expect(lastBody(batches, "db")).toHaveLength(64);
   });
 
-  it("marks a workload before its first enforced body goes out, and clears it after a commit that weakens it", async () => {
+  it("marks a workload before its first enforced body is emitted, and clears the mark after a commit that weakens it", async () => {
     await plane.workload("db", { labels: { app: "db" } });
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one");
@@ -222,7 +222,7 @@ describe("renderer", () => {
     await eventually("the mark to go", () => asked.at(-1)?.enforced === false);
   });
 
-  it("does what a commit decided while no renderer ran, and only to marks from before it", async () => {
+  it("applies a weakening commit made while no renderer ran, but only to older marks", async () => {
     const enforcedAt = (configSequence: number) =>
       create(CommitPlaceSchema, {
         generation: 2n ** 50n,
@@ -246,7 +246,7 @@ describe("renderer", () => {
     expect(asked).toEqual([{ ids: ["db"], enforced: false }]);
   });
 
-  it("holds at a head that can't be read or admitted, and goes on with a later commit", async () => {
+  it("holds on an unreadable or invalid head commit, and resumes with a later commit", async () => {
     await plane.workload("db", { labels: { app: "db" } });
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one");
@@ -263,7 +263,7 @@ describe("renderer", () => {
     await batchesOf("db", (each) => lastBody(each, "db") !== lastBody(before, "db"));
   });
 
-  it("renders nothing before a version-keeper says that the control plane is not held", async () => {
+  it("renders nothing until a version-keeper confirms that the control plane is not held", async () => {
     await plane.workload("db", { labels: { app: "db" } });
     await plane.commit({ [RULESET]: rules(5432) });
     const asked: HeldRequest[] = [];
@@ -280,14 +280,14 @@ describe("renderer", () => {
     await ready(service);
   });
 
-  it("refuses to work for another environment", async () => {
+  it("holds if CONFIG belongs to another environment", async () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one", "staging");
     await problem(service, /environment "prod", this instance of "staging"/);
     expect(await plane.lastSequence("RENDERED")).toBe(0);
   });
 
-  it("goes on from no batch that names what is lost, until that is accepted", async () => {
+  it("does not continue from a batch that refers to lost inputs until the state is accepted", async () => {
     await plane.workload("db", { labels: { app: "db" } });
     const configSequence = await plane.commit({ [RULESET]: rules(5432) });
     const generation = BigInt(Date.now());
@@ -313,7 +313,7 @@ describe("renderer", () => {
     expect(batches.at(-1)?.batch.inputs?.configSequence).toBe(BigInt(configSequence));
   });
 
-  it("answers wants: a full batch, and content that was lost", async () => {
+  it("serves requests for a full batch and for lost content", async () => {
     await plane.workload("db", { labels: { app: "db" } });
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one");
@@ -351,7 +351,7 @@ describe("renderer", () => {
     await batchesOf("db", (each) => lastBody(each, "db")?.length === 64);
   });
 
-  it("is held, and emits nothing, after the store was wiped under it", async () => {
+  it("is held, and emits nothing, if the store is wiped while it runs", async () => {
     await plane.workload("db", { labels: { app: "db" } });
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one");
@@ -365,7 +365,7 @@ describe("renderer", () => {
     expect(await plane.lastSequence("RENDERED")).toBe(0);
   });
 
-  it("is held, and takes nobody's policy, when REGISTRY alone is made anew under it", async () => {
+  it("is held, and removes no policy, if only REGISTRY is recreated while it runs", async () => {
     await plane.workload("db", { labels: { app: "db" } });
     await plane.workload("web", { labels: { app: "web" } });
     await plane.commit({ [RULESET]: rules(5432) });

@@ -104,12 +104,12 @@ class Renderer implements ServiceReducer {
    * Starts a new run after a stream was recreated or rolled back, re-reading and revalidating it.
    */
   #begin(why: string): void {
-    this.#context.outbox.log("warn", `reading everything anew: ${why}`);
+    this.#context.outbox.log("warn", `re-reading all streams: ${why}`);
     this.#context.outbox.count("ringwall_render_lives_total");
     this.#run.end();
     this.#run = this.#newRun();
     for (const slot of this.#slots.owned) this.#run.open(partitionOfSlot(slot));
-    this.#context.outbox.readiness("a stream was lost; reading everything anew");
+    this.#context.outbox.readiness("a stream was lost; re-reading all streams");
     this.#context.tasks.start(this.#startLater());
   }
 

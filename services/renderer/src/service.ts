@@ -5,7 +5,7 @@ import { createRenderer } from "./renderer.ts";
 /** The renderer's service definition, used by its standalone process and by `ringwall serve`. */
 export const rendererService: ServiceMain<RendererFlags> = {
   service: "renderer",
-  description: "Renders the configuration and the registry into bodies",
+  description: "Renders the configuration and the registry into workload policies",
   own: OWN_OPTIONS,
   create: createRenderer,
 };

@@ -66,7 +66,7 @@ export class Context extends Tasks {
       ...follower,
       lost: (detail) => {
         const fields = { stream: what.stream, detail };
-        this.out.log("warn", "a stream is another one; reading it again", fields);
+        this.out.log("warn", "stream was recreated or rolled back; re-reading it", fields);
         this.start(this.#followAgain(what, follower));
         // Call this last, because the callback may drop all tasks of this context.
         follower.lost?.(detail);

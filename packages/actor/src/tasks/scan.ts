@@ -28,14 +28,16 @@ export function* scan(
     },
     caughtUp: ended,
     lost: () =>
-      ended(new EffectFailed("follow", "unavailable", `${what.stream} is another stream now`)),
+      ended(
+        new EffectFailed("follow", "unavailable", `${what.stream} was recreated or rolled back`),
+      ),
     refused: (detail) => ended(new EffectFailed("follow", "denied", detail)),
   });
   try {
     while (seen.end === undefined) {
       const { records } = seen;
       if (!(yield* signalled(signal, SILENT_MS)) && seen.records === records) {
-        throw new EffectFailed("follow", "timeout", `${what.stream} gave nothing`);
+        throw new EffectFailed("follow", "timeout", `${what.stream} sent no records`);
       }
     }
   } finally {

@@ -57,7 +57,7 @@ export function* signalled(name: string, timeoutMs = LOOK_MS): Task<boolean> {
 
 function succeeded(resumed: Resumed): Answer {
   if (typeof resumed === "string") {
-    throw new TypeError(`a task that asked was resumed with "${resumed}"`);
+    throw new TypeError(`a task that awaits an answer was resumed with "${resumed}"`);
   }
   if (resumed.kind === "failed") {
     throw new EffectFailed(resumed.effect, resumed.code, resumed.detail);

@@ -56,8 +56,13 @@ describe("the audit log", () => {
     await audit.write(revoke("web-1"), DONE);
     await audit.write(revoke("w".repeat(2000)), REFUSED);
     expect(await recordAt(1)).toMatchObject({
-      ...{ who: "ann", role: "operator", key: "UANN" },
-      ...{ verb: "agent.revoke", target: "web-1", outcome: "done", detail: "" },
+      who: "ann",
+      role: "operator",
+      key: "UANN",
+      verb: "agent.revoke",
+      target: "web-1",
+      outcome: "done",
+      detail: "",
     });
     expect(await recordAt(2)).toMatchObject({
       target: expect.stringMatching(/^w{200,}…$/),

@@ -115,7 +115,7 @@ export class AuditLog {
       telemetry.perform({
         kind: "log",
         level: "error",
-        message: `AUDIT takes no record: ${outcome.detail}`,
+        message: `cannot write the audit record: ${outcome.detail}`,
         fields: {
           who,
           role,

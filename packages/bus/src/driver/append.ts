@@ -158,7 +158,7 @@ export function tooLarge(bus: Bus, subject: string, size: number): Outcome | und
   const limit = bus.nc.info?.max_payload ?? Number.POSITIVE_INFINITY;
   return size <= limit
     ? undefined
-    : failure("too-large", `message for ${subject} has ${size} bytes, ${limit} are allowed`);
+    : failure("too-large", `message for ${subject} has ${size} bytes; the limit is ${limit}`);
 }
 
 /**

@@ -164,7 +164,7 @@ export class Listeners {
       // A reply subject may belong to only one open request. Otherwise a caller could hide one
       // request's outcome behind another's answer.
       if (!isInbox(replyTo) || this.#open.has(replyTo)) {
-        count?.failed("its reply subject is no inbox, or waits for another answer");
+        count?.failed("the reply subject is not an inbox, or is already in use");
         return;
       }
       this.#open.set(replyTo, { count, sinceMs: performance.now() });
@@ -193,7 +193,7 @@ export class Listeners {
     } else if (replyTo === "") {
       // Drop a change request without a reply subject. The audit record is written with the answer,
       // so the change would go unaudited.
-      count?.failed("it wants no answer");
+      count?.failed("the request has no reply subject");
     } else {
       const signed = { subject, payload, auth: headers[HEADER.auth] ?? "" };
       this.#senders.check(signed, (sender) => {

@@ -118,8 +118,12 @@ describe("a fenced append", () => {
         else if (to !== subject(left)) publish(to, payload, { reply: options?.reply ?? "" });
       });
       a.run({
-        ...{ kind: "append", tag: "batch", stream: "REGISTRY", write: "a:batch" },
-        ...{ subject: subject("last"), payload: bytes("x") },
+        kind: "append",
+        tag: "batch",
+        stream: "REGISTRY",
+        write: "a:batch",
+        subject: subject("last"),
+        payload: bytes("x"),
         expect: { sequence: 0, filter: bus.names.registryPartition(4) },
         before: ["first", "second"].map((each) => ({
           subject: subject(each),

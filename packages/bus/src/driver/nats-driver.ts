@@ -221,7 +221,7 @@ export class NatsDriver implements Driver {
     if (problem !== undefined) return problem;
     return this.#listeners?.reply(effect.to, effect.payload) === true
       ? DONE
-      : failure("not-found", `${effect.to} asked nothing that is still unanswered`);
+      : failure("not-found", `no open request has the reply subject ${effect.to}`);
   }
 }
 

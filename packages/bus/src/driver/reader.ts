@@ -217,14 +217,14 @@ export class OrderedReader {
 
   async #problemWith(now: StreamState, wanted: number): Promise<string | undefined> {
     if (now.lastSequence < wanted) {
-      return `stream ${this.#stream} ends at ${now.lastSequence}, ${wanted} was there before`;
+      return `stream ${this.#stream} ends at ${now.lastSequence}, before the expected sequence ${wanted}`;
     }
     if (this.#origin === undefined) return undefined;
     if (now.createdUnixNs !== this.#origin.createdUnixNs) {
-      return `stream ${this.#stream} was created anew`;
+      return `stream ${this.#stream} was recreated`;
     }
     if (now.lastSequence < this.#origin.lastSequence) {
-      return `stream ${this.#stream} ends at ${now.lastSequence}, it went to ${this.#origin.lastSequence} before`;
+      return `stream ${this.#stream} ends at ${now.lastSequence}, but had reached ${this.#origin.lastSequence}`;
     }
     const { streams } = this.#bus.jsm;
     const problem = await this.#trail.check(
@@ -252,7 +252,9 @@ export class OrderedReader {
       return;
     }
     if (place.delivery === 1 && this.#trail.isLaterThan(place.unixMs)) {
-      this.#lose(`stream ${this.#stream}: message ${place.sequence} is older than what was read`);
+      this.#lose(
+        `stream ${this.#stream}: message ${place.sequence} is older than the last one read`,
+      );
       return;
     }
     this.#deliveryCount = place.delivery;

@@ -81,7 +81,7 @@ export class SenderCheck {
       const { refused } = newest.senderOf(auth, request);
       return refused === undefined ? sender : { ...sender, refused };
     }
-    const message = `NATS does not say whose signature counts: ${problem}; an admin: ringwall keys apply`;
+    const message = `cannot get the authorized signers from NATS: ${problem}; ask an admin to run ringwall keys apply`;
     return { name: "", role: "", key: "", publish: [], refused: { code: "unavailable", message } };
   }
 

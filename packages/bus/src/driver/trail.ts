@@ -60,7 +60,7 @@ export class Trail {
       if (unixMs !== undefined) {
         return unixMs === mark.unixMs
           ? undefined
-          : `message ${mark.sequence} is another than it was`;
+          : `message ${mark.sequence} has changed since it was read`;
       }
       if (!mark.expires && !replaced.has(mark.subject)) {
         const last = await store.lastOf(mark.subject);

@@ -12,7 +12,7 @@ export async function trim(bus: Bus, effect: TrimEffect): Promise<Outcome> {
       return trimmed;
     }
     if (effect.below === undefined) {
-      return failure("not-found", `trim of ${effect.subject} says neither below nor all`);
+      return failure("not-found", `trim of ${effect.subject} needs "below" or "all"`);
     }
     const last = await readOne(bus, effect.stream, { last_by_subj: effect.subject });
     if (!last.ok) return last;

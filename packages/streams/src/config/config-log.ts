@@ -228,7 +228,7 @@ export class ConfigLog {
     const id = toHex(commit.id);
     // Readers that track only ids skip the hash check. Version-keepers and renderers perform it.
     if (this.#kept !== "ids" && id !== toHex(commitId(commit))) {
-      this.#problem = `CONFIG record ${stored.sequence} is damaged: its bytes do not give its id ${id}`;
+      this.#problem = `CONFIG record ${stored.sequence} is damaged: its hash does not match its id ${id}`;
     } else if (toHex(commit.parent) !== (this.#head?.id ?? "")) {
       this.#end(stored, false);
     } else if (commit.changesBlob.length > 0 && this.#kept !== "ids") {

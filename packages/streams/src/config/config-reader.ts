@@ -136,7 +136,7 @@ export class ConfigReader {
       if (!counts) {
         outbox.count("ringwall_config_strays_total");
         const { sequence } = record;
-        outbox.log("error", "a commit that does not follow the head does not count", { sequence });
+        outbox.log("error", "ignored a commit whose parent is not the head", { sequence });
       }
       this.#parts.folded?.(record);
     });

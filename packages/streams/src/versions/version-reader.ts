@@ -112,7 +112,8 @@ export class VersionReader<Log extends PartitionLog> {
     yield* this.#until(() => this.#isCaughtUp);
     if (this.#lost === undefined) {
       const after = yield* this.#state();
-      if (isAnother(after, before)) this.readAgain("it was replaced while it was read");
+      if (isAnother(after, before))
+        this.readAgain("the stream was replaced while it was being read");
     }
     yield* this.#until(() => false);
     end();
@@ -132,7 +133,7 @@ export class VersionReader<Log extends PartitionLog> {
       if (newest === undefined || newest.epoch <= log.epoch) continue;
       log.restore(newest);
       if (newest.streamCreatedUnixNs !== createdUnixNs) {
-        log.suspect("VERSIONS was created anew since the checkpoint");
+        log.suspect("VERSIONS was recreated after the checkpoint");
       } else if (newest.coveredSequence > lastSequence) {
         const covered = newest.coveredSequence;
         log.suspect(`VERSIONS ends at ${lastSequence}, the checkpoint covers ${covered}`);

@@ -6,16 +6,16 @@ const LAPSES = ["stale", "expired"] as const;
 /** Metrics of the registrar. */
 export const REGISTRAR_METRICS: readonly MetricDescription[] = [
   gauge("ringwall_registry_workloads", "Workloads in the registry"),
-  gauge("ringwall_registry_revision", "Revision that the instance has folded"),
+  gauge("ringwall_registry_revision", "Registry revision that this instance has read up to"),
   gauge("ringwall_registry_unreadable", "Records that this build can't read"),
-  gauge("ringwall_registry_foreign_keys", "Keys of the bucket that are no workload's"),
-  gauge("ringwall_refused_rows", "Stored endpoint rows that are not used now", {
+  gauge("ringwall_registry_foreign_keys", "Keys in the REGISTRY bucket that belong to no workload"),
+  gauge("ringwall_refused_rows", "Stored endpoint rows that are currently refused", {
     reason: ROW_REASONS,
   }),
-  counter("ringwall_refused_rows_total", "Stored endpoint rows read that are not used", {
+  counter("ringwall_refused_rows_total", "Stored endpoint rows that were refused when read", {
     reason: ROW_REASONS,
   }),
-  counter("ringwall_rejected_rows_total", "Rows and annotations of reports that were refused", {
+  counter("ringwall_rejected_rows_total", "Rows and annotations rejected from workload reports", {
     code: [
       "address_not_allowed",
       "no_port_protocols",
@@ -37,18 +37,28 @@ export const REGISTRAR_METRICS: readonly MetricDescription[] = [
     ],
   }),
   gauge("ringwall_contested_addresses", "Addresses that several live workloads claim"),
-  gauge("ringwall_registrar_watches", "Open watches of workloads"),
-  gauge("ringwall_registrar_leases", "Workloads by lease; only on the lease owner", {
+  gauge("ringwall_registrar_watches", "Open workload watches"),
+  gauge("ringwall_registrar_leases", "Workloads by lease stage; reported only by the lease owner", {
     stage: ["live", "stale", "expired"],
   }),
-  counter("ringwall_registrar_lapses_total", "Leases that ran out", { stage: LAPSES }),
-  counter("ringwall_registrar_lease_regrants_total", "Times everybody got a full lease again", {
-    reason: ["pause", "blind"],
-  }),
-  gauge("ringwall_mass_expiry", "1 while mass silence is taken for a fault and marks nobody", {
+  counter("ringwall_registrar_lapses_total", "Leases that became stale or expired", {
     stage: LAPSES,
   }),
-  counter("ringwall_registrar_failed_writes_total", "Writes of the registry that failed", {
+  counter(
+    "ringwall_registrar_lease_regrants_total",
+    "Times all leases were reset to their full duration",
+    {
+      reason: ["pause", "blind"],
+    },
+  ),
+  gauge(
+    "ringwall_mass_expiry",
+    "1 while lease expiry is suspended because too many workloads are silent",
+    {
+      stage: LAPSES,
+    },
+  ),
+  counter("ringwall_registrar_failed_writes_total", "Failed registry writes", {
     code: FAILURES,
   }),
   counter("ringwall_registrar_unreadable_batches_total", "Lease batches that can't be read"),

@@ -28,21 +28,33 @@ export const SERVICE_METRICS: readonly MetricDescription[] = [
     "Unix time at which the first certificate or credentials of this kind expire",
     { kind: ["server_certificate", "ca_certificate", "client_certificate", "credentials"] },
   ),
-  gauge("ringwall_ready", "1 while the instance serves, as /readyz says"),
+  gauge("ringwall_ready", "1 while the instance is ready, as reported by /readyz"),
   gauge("ringwall_bus_connected", "1 while NATS is connected"),
-  gauge("ringwall_streams_refusing", "Streams that take no writes of this instance"),
-  gauge("ringwall_store_used_ratio", "Used share of the store's nearest limit; 0 if none is seen"),
-  gauge("ringwall_mailbox_depth", "Messages that wait for the actor"),
-  gauge("ringwall_mailbox_dropped", "Core messages dropped since the start: too many waited"),
-  counter("ringwall_actor_slow_steps_total", "Steps of the actor above 10 ms", {
+  gauge("ringwall_streams_refusing", "Streams that reject this instance's writes"),
+  gauge(
+    "ringwall_store_used_ratio",
+    "Used fraction of the nearest storage limit; 0 if no limit is visible",
+  ),
+  gauge("ringwall_mailbox_depth", "Messages queued in the actor's mailbox"),
+  gauge(
+    "ringwall_mailbox_dropped",
+    "Core NATS messages dropped since startup because the mailbox was full",
+  ),
+  counter("ringwall_actor_slow_steps_total", "Actor steps that took longer than 10 ms", {
     kind: MESSAGES,
   }),
-  counter("ringwall_bus_publish_dropped_total", "Core messages not sent while NATS was away"),
+  counter(
+    "ringwall_bus_publish_dropped_total",
+    "Core NATS messages dropped while NATS was unreachable",
+  ),
   counter(
     "ringwall_audit_failed_total",
-    "Changes and refusals that AUDIT did not take: see the log",
+    "Audit records that could not be stored and were logged instead",
   ),
-  counter("ringwall_audit_skipped_total", "Refusals above 100 a minute, which AUDIT does not tell"),
+  counter(
+    "ringwall_audit_skipped_total",
+    "Refused requests not audited because they exceeded 100 per minute",
+  ),
 ];
 
 /** Metrics of the services that share work by slots. */
@@ -58,6 +70,6 @@ export const HELD_METRIC = gauge(
 
 /** Metrics of the processes that read the CONFIG stream and its commits' change lists. */
 export const CONFIG_METRICS: readonly MetricDescription[] = [
-  counter("ringwall_config_strays_total", "Commits that do not follow the head: they do not count"),
-  counter("ringwall_config_unreadable_total", "Change lists of commits that can't be read"),
+  counter("ringwall_config_strays_total", "Commits ignored because their parent is not the head"),
+  counter("ringwall_config_unreadable_total", "Commit change lists that can't be read"),
 ];

@@ -57,7 +57,7 @@ export class Gate {
     if (log.isEmpty && !history.hasSeenCommit) return NO_COMMIT_YET;
     if (log.head === undefined) return "held: CONFIG has no commit";
     if (log.environment !== context.environment) {
-      return `held: CONFIG is of environment "${log.environment}", this instance of "${context.environment}"`;
+      return `held: CONFIG belongs to environment "${log.environment}", but this instance serves "${context.environment}"`;
     }
     const [lost = this.#lost] = this.#lostIn.values();
     if (lost !== undefined) return `held: ${lost}`;
@@ -85,7 +85,10 @@ export class Gate {
     const lost = yield* attempt(this.#lossOf({ read: inputs }));
     if (lost instanceof EffectFailed) {
       if (isFirst) {
-        context.outbox.log("warn", `no version-keeper says whether it is held: ${lost.message}`);
+        context.outbox.log(
+          "warn",
+          `cannot get the hold status from a version-keeper: ${lost.message}`,
+        );
       }
       return false;
     }

@@ -163,7 +163,7 @@ export class PartitionWriter {
         if (!(error instanceof EffectFailed)) throw error;
         const lost = error.code === "fence-lost";
         context.outbox.count("ringwall_render_reloads_total", { reason: error.code });
-        context.outbox.log(lost ? "info" : "warn", `partition reloads: ${error.message}`, {
+        context.outbox.log(lost ? "info" : "warn", `reloading the partition: ${error.message}`, {
           partition: this.#partition,
         });
       }
@@ -237,7 +237,7 @@ export class PartitionWriter {
       throw new EffectFailed(
         "append",
         "fence-lost",
-        "another instance wrote behind its last batch",
+        "another instance appended after this instance's last batch",
       );
     }
   }
@@ -264,7 +264,7 @@ export class PartitionWriter {
       context.outbox.count("ringwall_mark_failures_total", { reason: problem.code });
     } else if (problem !== undefined) {
       const fields = { partition: this.#partition };
-      context.outbox.log("warn", `marks are not stored: ${problem}`, fields);
+      context.outbox.log("warn", `cannot store enforcement marks: ${problem}`, fields);
     }
     const { marks } = this.#host;
     const isOpen = order.enforced

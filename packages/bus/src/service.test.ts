@@ -196,7 +196,7 @@ describe("startService", () => {
     const said = Promise.withResolvers<readonly string[]>();
     service.bus.onReconnect(() => said.resolve(service.problems()));
     await service.bus.nc.reconnect();
-    expect(await said.promise).toEqual(["NATS is back; subscribing again"]);
+    expect(await said.promise).toEqual(["reconnected to NATS; resubscribing"]);
     await eventually("readiness", () => service.problems().length === 0);
     await service.stop();
   });

@@ -66,7 +66,7 @@ describe("a write to full storage", () => {
       const answer = await refusal(watch);
       expect(answer.code).toBe("full");
       expect(answer.detail).toContain(code);
-      expect(watch.problems).toEqual([expect.stringMatching(/^rw-BLOBS takes no writes: \w+/)]);
+      expect(watch.problems).toEqual([expect.stringMatching(/^rw-BLOBS rejects writes: \w+/)]);
     },
   );
 

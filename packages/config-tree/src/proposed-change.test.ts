@@ -103,7 +103,7 @@ describe("proposedChange", () => {
   ])("refuses %s with actual and allowed size", (_what, puts) => {
     const act = () => proposedChange(puts, [], tree);
     expect(act).toThrow(expect.objectContaining({ code: "too_large" }));
-    expect(act).toThrow(/has \d+ bytes.*allowed are 16777216/);
+    expect(act).toThrow(/has \d+ bytes.*the limit is 16777216/);
   });
 });
 

@@ -283,7 +283,7 @@ describe("renderer", () => {
   it("holds if CONFIG belongs to another environment", async () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one", "staging");
-    await problem(service, /environment "prod", this instance of "staging"/);
+    await problem(service, /environment "prod", but this instance serves "staging"/);
     expect(await plane.lastSequence("RENDERED")).toBe(0);
   });
 

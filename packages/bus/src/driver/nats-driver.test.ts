@@ -455,7 +455,7 @@ describe("an ordered reader", () => {
     a.run(append("x", "x"), follow("r", 7));
     await eventually("the loss", () => a.seen.some((message) => message.kind === "reader-lost"));
     expect(a.seen.find((message) => message.kind === "reader-lost")).toMatchObject({
-      detail: expect.stringContaining("ends at 1, 6 was there"),
+      detail: expect.stringContaining("ends at 1, before the expected sequence 6"),
     });
   });
 

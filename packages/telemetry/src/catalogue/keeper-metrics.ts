@@ -34,7 +34,10 @@ export const KEEPER_METRICS: readonly MetricDescription[] = [
   counter("ringwall_content_rounds_total", "Content garbage collection rounds"),
   counter("ringwall_content_deleted_total", "Unreferenced content objects deleted"),
   counter("ringwall_content_damaged_total", "Content objects that do not match their digest"),
-  counter("ringwall_content_wanted_total", "Missing content objects requested from other services"),
+  counter(
+    "ringwall_content_wanted_total",
+    "Requests to other services for missing content objects",
+  ),
   counter("ringwall_api_failures_total", "Operations that ended with an error", {
     operation: [
       "config.blob",

@@ -99,7 +99,7 @@ it("--nats-creds works without a context and overrides the credentials of one", 
 });
 
 it.each([
-  ["the server's CA is not given", client, 5, "is not the one that the keys are for"],
+  ["the server's CA is not given", client, 5, "has an untrusted certificate"],
   ["no client certificate is given", ca, 4, "is not reachable"],
   ["the private key is missing", () => client().slice(0, 2), 2, "must be given together"],
   [

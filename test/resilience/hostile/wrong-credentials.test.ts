@@ -46,7 +46,7 @@ describe("the CLI with credentials that the server rejects", () => {
     ["are for another NATS", () => folder(foreign, foreign, Date.now() + HOUR_MS)],
   ])("exits with 5 instead of retrying for credentials that %s", async (_what, make) => {
     const { code, stderr } = await runCommand(["--context", await make(), "status"]);
-    expect(stderr).toMatch(/refuses the credentials|is not the one that the keys are for/);
+    expect(stderr).toMatch(/refuses the credentials|has an untrusted certificate/);
     expect(stderr).toContain("ringwall operator add");
     expect(code).toBe(5);
   });

@@ -16,7 +16,7 @@ const CLIENTS = ["10.0.0.1/32", "10.0.0.2/32"];
 const BALLAST_BYTES = 64 * 1024;
 /** A blob part number that no real file in these tests has. */
 const BALLAST_PART = 99;
-const TAKES_NO_WRITES = /takes no writes/;
+const REJECTS_WRITES = /rejects writes/;
 
 interface Ground {
   readonly nats: NatsServer;
@@ -93,9 +93,9 @@ function tighten({ nats, folder }: Ground) {
 async function isLoud({ plane, nats }: Ground, service: ServiceName, stream: string) {
   const [instance] = plane.instances(service);
   await eventually(
-    `${service} says that ${stream} takes no writes`,
+    `${service} says that ${stream} rejects writes`,
     async () => (await instance?.problem()) ?? "",
-    (problem) => TAKES_NO_WRITES.test(problem) && problem.includes(stream),
+    (problem) => REJECTS_WRITES.test(problem) && problem.includes(stream),
     60_000,
   );
   const gauge = () => instance?.metric("ringwall_streams_refusing") ?? Promise.resolve(0);
@@ -103,8 +103,8 @@ async function isLoud({ plane, nats }: Ground, service: ServiceName, stream: str
   const [status, doctor] = await Promise.all(
     ["status", "doctor"].map((command) => runCommand([command, ...reach(nats)])),
   );
-  expect(status?.stdout).toMatch(TAKES_NO_WRITES);
-  expect(doctor?.stdout).toMatch(TAKES_NO_WRITES);
+  expect(status?.stdout).toMatch(REJECTS_WRITES);
+  expect(doctor?.stdout).toMatch(REJECTS_WRITES);
   expect(doctor?.code).not.toBe(0);
 }
 
@@ -169,7 +169,7 @@ describe("a tightening change while the store is full", () => {
     expect((await tighten(ground)).code).toBe(0);
     await isLoud(ground, service, `rw-${stream}`);
     const again = await tighten(ground);
-    expect(again.stderr).toMatch(TAKES_NO_WRITES);
+    expect(again.stderr).toMatch(REJECTS_WRITES);
     await limit(ground, stream, undefined);
     await letsIn(ground, CLIENTS.slice(1));
     await ground.plane.ready();
@@ -183,12 +183,12 @@ describe("a tightening change while the store is full", () => {
     const ground = await build({ storeDir, jetstream: "max_file_store: 10GB" });
     await disk.fill();
     await eventually(
-      "somebody says that a stream takes no writes",
+      "somebody says that a stream rejects writes",
       async () => {
         await tighten(ground);
         return (await ground.plane.problems()).join("\n");
       },
-      (problems) => TAKES_NO_WRITES.test(problems),
+      (problems) => REJECTS_WRITES.test(problems),
       120_000,
     );
     await disk.empty();

@@ -1,9 +1,11 @@
 import { create, toBinary } from "@bufbuild/protobuf";
+import type { Clock } from "@ringwall/actor";
 import { deferred, type Sender } from "@ringwall/actor";
+import type { Telemetry } from "@ringwall/telemetry";
 import { type AuditRecord, AuditRecordSchema } from "@ringwall/wire";
 import { sanitizeAuthor } from "../claimed-author.ts";
+import type { Bus } from "../connect.ts";
 import { append } from "../driver/append.ts";
-import type { NatsDriverParts } from "../driver/nats-driver.ts";
 import { type Done, doneBy, KEY_SHOWN } from "./audited.ts";
 
 /** Maximum time that a response waits for its audit record. The write is retried for longer. */
@@ -28,7 +30,11 @@ export interface Answered {
   readonly sender?: Sender;
 }
 
-type AuditLogParts = Pick<NatsDriverParts, "bus" | "clock" | "telemetry">;
+interface AuditLogParts {
+  readonly bus: Bus;
+  readonly clock: Clock;
+  readonly telemetry: Pick<Telemetry, "perform">;
+}
 
 /**
  * Writes changes and refused requests to AUDIT. Auditing fails open: a change takes effect even if

@@ -29,7 +29,7 @@ describe("the trail of a reader", () => {
   });
 
   it("detects a different record at a sequence that was read", async () => {
-    expect(await check(read, [[3, "x", 77]])).toContain("another");
+    expect(await check(read, [[3, "x", 77]])).toContain("has changed since it was read");
   });
 
   it("accepts a missing record only if an unread record has superseded it", async () => {

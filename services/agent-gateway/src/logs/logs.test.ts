@@ -66,7 +66,7 @@ describe("a gateway that starts from checkpoints", () => {
   });
 
   it.each([
-    ["was created anew", { streamCreatedUnixNs: 6n }, 60, "created anew since the checkpoint"],
+    ["was created anew", { streamCreatedUnixNs: 6n }, 60, "recreated after the checkpoint"],
     ["has gone back", {}, 30, "ends at 30, the checkpoint covers 40"],
   ])("pushes nothing from a log that %s until a higher epoch begins", (_name, init, last, why) => {
     const bench = started();

@@ -185,14 +185,14 @@ split: [{ weight: 1, tags: { service: shop/paymints } }]
     const url = `nats://127.0.0.1:${await freePort()}`;
     await expectAnswer(plane.ringwall(["--nats-url", url, "get", "workloads"]), {
       code: 4,
-      says: [/is not reachable: connection refused; trying for 30 s/, /error: .*\n→ start NATS/],
+      says: [/is not reachable: connection refused; retrying for 30 s/, /error: .*\n→ start NATS/],
     });
   });
 
   it("a URL that is not a NATS URL", () =>
     expectAnswer(plane.ringwall(["--nats-url", "http://127.0.0.1:4222", "status"]), {
       code: 2,
-      says: [/"http:\/\/127\.0\.0\.1:4222" is no NATS URL; write it as nats:\/\/host:4222/],
+      says: [/"http:\/\/127\.0\.0\.1:4222" is not a NATS URL; write it as nats:\/\/host:4222/],
     }));
 
   it("the keys of another control plane, or a password in the URL", async () => {
@@ -200,12 +200,12 @@ split: [{ weight: 1, tags: { service: shop/paymints } }]
     await plane.must(["keys", "init", keys, "--url", plane.nats.url]);
     await expectAnswer(plane.ringwall(["--context", join(keys, "admin"), "status"]), {
       code: 5,
-      says: [/is not the one that the keys are for/, /→ .*check --context/],
+      says: [/has an untrusted certificate/, /→ .*check --context/],
     });
     const url = plane.nats.url.replace("//", "//me:wrong@");
     await expectAnswer(plane.ringwall(["--nats-url", url, "status"]), {
       code: 2,
-      says: [/leave user and password out of nats:\/\/127/],
+      says: [/remove the user and password from nats:\/\/127/],
     });
   });
 

@@ -86,7 +86,10 @@ describe("the CLI explains a typical mistake", () => {
     [
       "a typing error in a label's key",
       ruleset({ scope: "rol=db" }),
-      { code: 0, says: [/:3: warning\[.+\] scope: rol=db matches no workload/, /there are role/] },
+      {
+        code: 0,
+        says: [/:3: warning\[.+\] scope: rol=db matches no workload/, /existing labels: role/],
+      },
     ],
     [
       "wrong indentation",
@@ -153,7 +156,7 @@ split: [{ weight: 1, tags: { service: shop/paymints } }]
   it("enforcing a host to which no rule allows traffic", () =>
     expectAnswer(plane.ringwall(["mode", "lonely-1", "enforced"]), {
       code: 6,
-      says: [/1 host would be enforced that no rule/, /lonely-1/, /write a ruleset .* or add/],
+      says: [/1 host would be enforced with no inbound/, /lonely-1/, /add a rule .* or pass/],
     }));
 
   it("an --expect count that does not match a workload named by id", async () => {
@@ -241,7 +244,7 @@ split: [{ weight: 1, tags: { service: shop/paymints } }]
     proxy.release();
     await expectAnswer(slow, {
       code: 6,
-      says: [/someone else applied meanwhile: admin.*was first/, /→ /],
+      says: [/another commit was applied first: admin.*was first/, /→ /],
     });
   });
 });

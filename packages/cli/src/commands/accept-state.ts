@@ -15,15 +15,15 @@ interface AcceptStateOptions {
 /** `ringwall accept-state`. */
 export function acceptStateCommand(context: CommandContext): Command {
   return new Command("accept-state")
-    .summary("go on from the present state after a loss or restore")
+    .summary("accept the current state after data loss or a restore")
     .description(
-      "Lifts the held state of the control plane by an operator's word: what the streams hold now is " +
-        "right, what is missing is given up.\nRestore a stream instead if you can.\nRevocations that a " +
-        "restore removed are applied again first. If they are unknown, the command lists the hosts " +
-        "that may regain access and refuses without --expect-regained.",
+      "Releases a held control plane: accepts the current contents of the streams and gives " +
+        "up on the missing data.\nRestore a stream instead if you can.\nRevocations that a " +
+        "restore removed are applied again first. If they are unknown, the command lists the " +
+        "hosts that may regain access and refuses without --expect-regained.",
     )
     .addOption(
-      new Option("--expect <count>", "number of commits that the configuration holds now")
+      new Option("--expect <count>", "current number of commits in the configuration")
         .argParser(readCount)
         .makeOptionMandatory(),
     )

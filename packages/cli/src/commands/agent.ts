@@ -11,9 +11,9 @@ import { agentStatusCommand } from "./agent/status.ts";
 /** `ringwall agent`. */
 export function agentCommand(context: CommandContext): Command {
   return new Command("agent")
-    .summary("join with this host and run its agent, or look at what it enforces")
+    .summary("join this host, run its agent, or inspect its policy")
     .description(
-      "The agent of this host.\nstatus, counters, routes and down need no control plane: they read the " +
+      "Manages the agent on this host.\nstatus, counters, routes and down need no control plane: they read the " +
         "stored policy and the kernel's ruleset.",
     )
     .addCommand(agentJoinCommand(context))

@@ -61,8 +61,8 @@ export function addApplyRepoOptions(command: Command): Command {
       .addOption(gatewayOption())
       .addOption(profileOption())
       .addOption(dataDirectoryOption())
-      .option("--base <path>", "repo that was applied last, to measure drift from")
-      .option("--diff", "also show the differences of a repo, secrets replaced")
+      .option("--base <path>", "last applied repo, used as the baseline for drift")
+      .option("--diff", "with --repo, also show the diff, with secrets redacted")
       .addOption(undoOption()),
   );
 }

@@ -59,21 +59,22 @@ export function applyCommand(context: CommandContext): Command {
   const command = new Command("apply")
     .summary("commit YAML documents or a declared repo to the live tree")
     .description(
-      "Commits Ruleset, Service, AddressGroup, TrafficRoute, Inventory and AlertSink documents in " +
-        "one step.\nA directory is a declared repo (targets/ and gateways/) or any folder of YAML " +
-        "files; - is stdin.\nNothing is deleted. Every finding is shown at once, with file, line " +
-        "and path.\nWith --repo the live side becomes what the repo declares: what it declared before " +
-        "and does not any more is deleted, after the plan has passed its gates.",
+      "Commits Ruleset, Service, AddressGroup, TrafficRoute, Inventory and AlertSink " +
+        "documents in one step.\nA directory is a declared repo (targets/ and gateways/) or any " +
+        "folder of YAML files; - is stdin.\nWith --file, nothing is deleted. All findings are " +
+        "shown at once, with file, line and path.\nWith --repo, the live configuration is made " +
+        "to match the repo: once the plan passes its safety gates, documents that the repo no " +
+        "longer declares are deleted.",
     )
     .option("-f, --file <paths...>", "files, directories, or - for stdin")
     .addOption(
-      new Option("--layer <layer>", "layer of documents that stand outside a declared repo")
+      new Option("--layer <layer>", "layer for documents outside a declared repo")
         .choices(["core", "environment"])
         .default("core"),
     )
-    .option("-m, --message <text>", "why, in the commit")
-    .option("--dry-run", "only check and say what would change, connections too")
-    .option("--all", "with --dry-run, show every connection that opens or closes, not 20")
+    .option("-m, --message <text>", "commit message")
+    .option("--dry-run", "validate and preview the changes, including connections")
+    .option("--all", "with --dry-run, list all connection changes, not only 20")
     .addOption(expectClosedOption())
     .addOption(authorOption())
     .addOption(overrideOption())
@@ -83,11 +84,11 @@ export function applyCommand(context: CommandContext): Command {
     withSession(context, invoked, (session) => {
       const { file, repo } = options;
       if (options.all === true && options.dryRun !== true) {
-        throw new CliError("usage", "--all belongs to --dry-run");
+        throw new CliError("usage", "--all requires --dry-run");
       }
       if (file !== undefined && repo === undefined) return apply(session, { ...options, file });
       if (file === undefined && repo !== undefined) return applyRepo(session, { ...options, repo });
-      throw new CliError("usage", "name documents with --file, or a declared repo with --repo");
+      throw new CliError("usage", "pass either --file (documents) or --repo (a declared repo)");
     }),
   );
 }
@@ -135,7 +136,7 @@ async function apply(
   }
   if (sources.puts.length === 0) {
     throw new CliError("usage", `no documents in ${options.file.join(", ")}`, {
-      hint: "name YAML files, a folder of them, or a declared repo with targets/ and gateways/",
+      hint: "pass YAML files, a folder of them, or a declared repo with targets/ and gateways/",
     });
   }
   const undone =
@@ -214,7 +215,7 @@ function report(session: Session, applied: Applied, options: ApplyOptions): void
       ...added.map((name) => `${out.paint.green("+")} ${name}`),
       ...changed.map((name) => `${out.paint.yellow("~")} ${name}`),
     ];
-    if (restored > 0) lines.push(`${restored} that the store had lost are there again`);
+    if (restored > 0) lines.push(`files missing from the store, uploaded again: ${restored}`);
     if (change.dryRun) lines.push(`would commit to ${change.environment}: ${counts}`);
     else if (puts.length === 0)
       lines.push(`nothing changed; head is ${commitText(committed.commit)}`);

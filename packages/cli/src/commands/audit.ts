@@ -14,15 +14,19 @@ interface AuditOptions {
 /** `ringwall audit`. */
 export function auditCommand(context: CommandContext): Command {
   return new Command("audit")
-    .summary("who changed what, and who was refused")
+    .summary("show the audit log of changes and refused requests")
     .description(
-      "Lists changes and refusals, newest first: who, what he asked for, of what, and what became of " +
-        "it. They are kept for a year. It needs the role operator.",
+      "Lists changes and refused requests, newest first, with the user, operation, target and " +
+        "outcome. Records are kept for a year. Requires the operator role.",
     )
-    .option("--who <name>", "only this person's")
-    .option("--verb <verb>", "only operations that begin so: config., agent.revoke")
+    .option("--who <name>", "only records of this user")
+    .option("--verb <verb>", "only operations with this prefix: config., agent.revoke")
     .addOption(new Option("--since <time>", "only the last 30m, 24h, 7d").argParser(readDuration))
-    .addOption(new Option("-n, --limit <count>", "most lines").default(50).argParser(readPositive))
+    .addOption(
+      new Option("-n, --limit <count>", "maximum number of records")
+        .default(50)
+        .argParser(readPositive),
+    )
     .action((options: AuditOptions, command: Command) =>
       withSession(context, command, (session) => audit(session, options)),
     );
@@ -40,7 +44,7 @@ async function audit(session: Session, options: AuditOptions): Promise<void> {
     row.outcome === "done" ? out.paint.green("done") : out.paint.red(row.outcome);
   out.result({ records: document }, () =>
     document.length === 0
-      ? ["nothing was changed or refused"]
+      ? ["no audit records found"]
       : out.table<Row>(
           [
             { title: "TIME", cell: (row) => timeText(row.time) },
@@ -68,7 +72,10 @@ async function readRecords(session: Session, options: AuditOptions): Promise<Aud
     const answer = accepted(
       "audit.list",
       await operator.call("audit.list", {
-        ...{ who, verb, sinceUnixMs, beforeSequence },
+        who,
+        verb,
+        sinceUnixMs,
+        beforeSequence,
         limit: Math.min(limit - records.length, 500),
       }),
     );

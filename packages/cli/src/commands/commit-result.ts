@@ -8,7 +8,6 @@ import {
   type ModeEffect,
   OVERRIDE_HINT,
   shortHex,
-  submit,
   timeText,
   wireFindings,
 } from "@ringwall/client";
@@ -33,16 +32,6 @@ export interface Committed {
   readonly commit: CommitAccepted;
   readonly warnings: readonly FindingLine[];
   readonly modes: ModeEffect;
-}
-
-/** Submits a change. Throws CliError on a conflict or rejection. */
-export async function commitOrFail(
-  session: Session,
-  change: Change,
-  locate: Locate = () => undefined,
-): Promise<Committed> {
-  const outcome = await submit(await session.operator(), change);
-  return settle(outcome, locate);
 }
 
 /** Returns the accepted commit, or throws the CliError for a conflict or rejection. */
@@ -116,7 +105,7 @@ export function termsOf(
 export function confirmLines({ confirmByUnixMs }: CommitAccepted): string[] {
   if (confirmByUnixMs === 0n) return [];
   const time = timeText(isoTime(confirmByUnixMs));
-  return [`taken back at ${time} (UTC) unless somebody confirms it: ringwall confirm`];
+  return [`will be rolled back at ${time} (UTC) unless you run: ringwall confirm`];
 }
 
 /** Prints warnings to stderr, except with `--json`, where the result document includes them. */
@@ -133,7 +122,7 @@ async function warnOfUnready(session: Session): Promise<void> {
   if (session.interrupted.aborted) return;
   const services = await listServices(await session.operator(), UNREADY_WAIT_MS);
   for (const { instance, reason } of services.filter(({ ready }) => !ready)) {
-    session.out.warn(`the commit is stored, but may not go out: ${instance}: ${reason}`);
+    session.out.warn(`the commit is stored, but may not roll out: ${instance}: ${reason}`);
   }
 }
 
@@ -169,7 +158,7 @@ export function convergedLines(converged: Converged | undefined): string[] {
   const { agents, seconds } = converged;
   return [
     agents === 0
-      ? "converged: it changes no workload's policy"
+      ? "converged: no workload's policy changed"
       : `converged: ${count(agents, "agent")} after ${seconds.toFixed(2)} s`,
   ];
 }

@@ -20,7 +20,7 @@ export function completionCommand(context: CommandContext): Command {
         "zsh: ringwall completion zsh > ~/.zfunc/_ringwall\n" +
         "fish: ringwall completion fish > ~/.config/fish/completions/ringwall.fish",
     )
-    .addArgument(new Argument("<shell>", "which").choices(["bash", "zsh", "fish"]))
+    .addArgument(new Argument("<shell>", "target shell").choices(["bash", "zsh", "fish"]))
     .action((shell: Shell, _options: unknown, command: Command) => {
       let root: Command = command;
       while (root.parent !== null) root = root.parent;

@@ -24,13 +24,13 @@ const ATTEMPTS = 5;
 /** `ringwall confirm`: confirms a pending commit, which cancels its automatic rollback. */
 export function confirmCommand(context: CommandContext): Command {
   return new Command("confirm")
-    .summary("let a commit stand that was made with --confirm-within")
+    .summary("confirm a commit made with --confirm-within")
     .description(
-      "Confirms the commit that waits for it. Without that the control plane takes it back when its " +
-        "time is over.",
+      "Confirms the pending commit. Without confirmation, the control plane rolls the commit " +
+        "back at its deadline.",
     )
-    .argument("[commit]", "its number, if another one must not be confirmed by mistake")
-    .option("-m, --message <text>", "why, in the history")
+    .argument("[commit]", "commit number; fails if a different commit is pending")
+    .option("-m, --message <text>", "commit message")
     .addOption(authorOption())
     .action((commit: string | undefined, options: ConfirmOptions, command: Command) =>
       withSession(context, command, (session) => confirm(session, commit, options)),
@@ -56,13 +56,13 @@ async function confirm(
     // instance answers.
     if (commit.unchanged && attempt < ATTEMPTS) continue;
     if (commit.unchanged) {
-      throw new CliError("refused", "nothing was confirmed: the version-keeper is too old for it", {
-        hint: "end the old instances, then run the command again",
+      throw new CliError("refused", "nothing was confirmed: the version-keeper is too old", {
+        hint: "stop the old instances, then run the command again",
       });
     }
     const sequence = waiting.inputs?.configSequence ?? 0n;
     session.out.result({ confirmed: sequence, commit: commitJson(commit) }, () => [
-      `commit ${sequence} stands: confirmed in ${commitText(commit)}`,
+      `commit ${sequence} confirmed in ${commitText(commit)}`,
     ]);
     return;
   }
@@ -75,10 +75,10 @@ function waitingFor(
   const commit = tree.waiting?.commit;
   const sequence = commit?.inputs?.configSequence;
   if (commit === undefined || (wanted !== undefined && wanted !== `${sequence}`)) {
-    const who = wanted === undefined ? "no commit waits" : `commit ${wanted} does not wait`;
-    const other = commit === undefined ? "" : `; commit ${sequence} does`;
-    throw new CliError("refused", `${who} to be confirmed${other}`, {
-      hint: "`ringwall history` says whether it was confirmed or taken back",
+    const subject = wanted === undefined ? "no commit is" : `commit ${wanted} is not`;
+    const other = commit === undefined ? "" : `; commit ${sequence} is`;
+    throw new CliError("refused", `${subject} awaiting confirmation${other}`, {
+      hint: "`ringwall history` shows whether it was confirmed or rolled back",
     });
   }
   return commit;

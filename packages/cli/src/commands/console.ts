@@ -19,19 +19,20 @@ interface ConsoleOptions {
 /** `ringwall console`. */
 export function consoleCommand(context: CommandContext): Command {
   return new Command("console")
-    .summary("the estate in a browser")
+    .summary("view the fleet in a browser")
     .description(
-      "Serves a page on this machine that shows the estate: who needs somebody, who may talk to whom and " +
-        "why, what changed and whether it has arrived. It changes nothing.\nIt shows what your " +
-        "credentials may read, to whoever opens the printed address. From elsewhere: ssh -L 4280:127.0.0.1:4280 HOST",
+      "Serves a read-only web console on this machine. It shows hosts that need attention, " +
+        "which connections are allowed and why, and the rollout of each change.\nAnyone who " +
+        "opens the printed URL can read everything that your credentials can. For remote " +
+        "access: ssh -L 4280:127.0.0.1:4280 HOST",
     )
     .addOption(
-      new Option("--port <port>", "port on 127.0.0.1; 0 takes a free one")
+      new Option("--port <port>", "port on 127.0.0.1; 0 picks a free port")
         .default(CONSOLE_PORT)
         .env("RINGWALL_CONSOLE_PORT")
         .argParser((text) => readPort(text, 0)),
     )
-    .option("--open", "open it in the browser")
+    .option("--open", "open the console in the browser")
     .action((options: ConsoleOptions, command: Command) =>
       withSession(context, command, (session) => serve(session, options)),
     );
@@ -50,7 +51,7 @@ async function serve(session: Session, { port, open }: ConsoleOptions): Promise<
   });
   await using served = await serveConsole({ operator, pages, port, about });
   const { url } = served;
-  out.event({ event: "listening", url }, () => [out.paint.bold(url), "Ctrl-C ends it"]);
+  out.event({ event: "listening", url }, () => [out.paint.bold(url), "press Ctrl-C to stop"]);
   // Pass a single-use invitation instead of the real URL, because every local user can read process
   // arguments.
   if (open === true) openBrowser(served.invite(), (text) => out.warn(text));
@@ -76,8 +77,6 @@ function quoted(word: string): string {
 function openBrowser(url: string, warn: (text: string) => void): void {
   const [program, ...words] = process.platform === "darwin" ? ["open"] : ["xdg-open"];
   const child = spawn(program ?? "", [...words, url], { detached: true, stdio: "ignore" });
-  child.on("error", () =>
-    warn(`no browser could be opened with ${program}; open the address yourself`),
-  );
+  child.on("error", () => warn(`could not open a browser with ${program}; open the URL manually`));
   child.unref();
 }

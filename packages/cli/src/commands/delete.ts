@@ -38,15 +38,16 @@ const LISTS: Readonly<Record<string, string>> = {
 /** `ringwall delete`: removes documents from the live tree. */
 export function deleteCommand(context: CommandContext): Command {
   return new Command("delete")
-    .summary("take documents out of the live tree")
+    .summary("delete documents from the live tree")
     .description(
-      "Removes documents by one commit, in every layer that has them. What a rule still uses is refused, " +
-        "with the rule.\nA declared repo that has them puts them back: delete them there, too.",
+      "Deletes documents from all layers in one commit. Fails, naming the rule, if a rule " +
+        "still uses one of them.\nDelete them from your declared repo too, or the next apply " +
+        "will restore them.",
     )
-    .addArgument(new Argument("<kind>", "what they are").choices([...KINDS.keys()]))
-    .argument("<names...>", "their names; a traffic route's is <namespace>/<name>")
-    .option("-m, --message <text>", "why, in the commit")
-    .option("--dry-run", "only check and say what would go")
+    .addArgument(new Argument("<kind>", "document kind").choices([...KINDS.keys()]))
+    .argument("<names...>", "document names; <namespace>/<name> for a traffic route")
+    .option("-m, --message <text>", "commit message")
+    .option("--dry-run", "validate and show what would be deleted")
     .addOption(expectClosedOption())
     .addOption(authorOption())
     .addOption(overrideOption())
@@ -74,7 +75,7 @@ async function remove(
       "refused",
       `there is no ${type} ${missing.map(([, name]) => name).join(", ")}`,
       {
-        hint: `nothing was deleted; \`ringwall ${LISTS[type] ?? "history"}\` shows what there is`,
+        hint: `nothing was deleted; \`ringwall ${LISTS[type] ?? "history"}\` lists the existing ones`,
       },
     );
   }

@@ -23,15 +23,16 @@ export function demoCommand(context: CommandContext): Command {
   return new Command("demo")
     .summary("try the example with real agents, kernels and packets")
     .description(
-      "Builds a network namespace for each workload of the example, with a server and an agent that " +
-        "enforces in its kernel, and shows which connections pass beside what is declared.\nNeeds root " +
-        "on Linux. The machine's own network and rules are not touched, and nothing is left behind.",
+      "Creates a network namespace for each workload of the example, with a server and an " +
+        "enforcing agent, and compares the connections that succeed with the declared " +
+        "policy.\nRequires root on Linux. The machine's own network and rules are not touched, " +
+        "and nothing is left behind.",
     )
-    .option("--kernel", "yes, build network namespaces on this machine")
+    .option("--kernel", "allow creating network namespaces on this machine")
     .option("--example <dir>", "estate.yaml and declared repo (default: examples/shop)")
-    .option("--once", "end after the first whole look; code 6 if it is not as declared")
+    .option("--once", "check once; exit with 6 if results differ from the policy")
     .addOption(
-      new Option("--timeout <seconds>", "code 7 if agents are not SYNCED after that time")
+      new Option("--timeout <seconds>", "exit with 7 if agents are not SYNCED in this time")
         .default(180)
         .argParser(readSeconds),
     )
@@ -42,7 +43,7 @@ export function demoCommand(context: CommandContext): Command {
 
 async function demo(session: Session, options: DemoCommandOptions): Promise<void> {
   if (options.kernel !== true) {
-    throw new CliError("usage", "say --kernel: network namespaces are built on this machine", {
+    throw new CliError("usage", "--kernel is required: the demo creates network namespaces here", {
       hint: "`ringwall dev` shows the example without touching a kernel",
     });
   }

@@ -23,11 +23,11 @@ const DEFAULT_ENVIRONMENT = "prod";
 /** `ringwall dev`. */
 export function devCommand(context: CommandContext): Command {
   return new Command("dev")
-    .summary("run a control plane with the example estate")
+    .summary("run a control plane with the example fleet")
     .description(
       "Runs nats-server, the services and one agent for each workload of the example on this " +
         "machine.\nNothing is installed into the kernel: agents write the rules that they would " +
-        "load. The state stays for the next start.",
+        "load. State is kept between runs.",
     )
     .addOption(
       new Option("--port <port>", "port of nats-server on 127.0.0.1")
@@ -41,11 +41,11 @@ export function devCommand(context: CommandContext): Command {
         .env("RINGWALL_DEV_STATE_DIR"),
     )
     .option("--example <dir>", "estate.yaml and declared repo (default: examples/shop)")
-    .option("--fresh", "begin with an empty state")
+    .option("--fresh", "start with an empty state")
     .option("--separate", "run each service as its own process, not all of them in one")
     .option("--exit-when-synced", "stop everything once every workload is SYNCED")
     .addOption(
-      new Option("--timeout <seconds>", "with --exit-when-synced: code 7 after that time")
+      new Option("--timeout <seconds>", "with --exit-when-synced, exit with 7 after this time")
         .default(120)
         .argParser(readSeconds),
     )
@@ -75,9 +75,9 @@ async function readEstate(file: string): Promise<EstateWorkload[]> {
   try {
     text = await readFile(file, "utf8");
   } catch (error) {
-    const reason = systemCode(error) === "ENOENT" ? "is not there" : messageOf(error);
+    const reason = systemCode(error) === "ENOENT" ? "does not exist" : messageOf(error);
     throw new CliError("usage", `${file} ${reason}`, {
-      hint: "name a directory with an estate.yaml and a declared repo in --example",
+      hint: "pass --example a directory with an estate.yaml and a declared repo",
     });
   }
   return readEstateFile(text, file);

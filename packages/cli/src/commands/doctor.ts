@@ -15,11 +15,12 @@ import { commandVersion } from "./version.ts";
 /** `ringwall doctor`. */
 export function doctorCommand(context: CommandContext): Command {
   return new Command("doctor")
-    .summary("check host, bus and control plane, and say what to do")
+    .summary("diagnose the host, NATS and the control plane")
     .description(
-      "Checks this host (Node, kernel, nft, permissions), the bus (version, limits, clock, durability, " +
-        "streams, expiry of certificates and of your credentials) and the control plane (services, versions, configuration, agents).\nEnds with code " +
-        "6 if something does not work. RINGWALL_NATS_MONITOR_URL names the server's monitoring port.",
+      "Checks this host (Node, kernel, nft, permissions), NATS (version, limits, clock, " +
+        "durability, streams, expiry of certificates and of your credentials) and the control " +
+        "plane (services, versions, configuration, agents).\nExits with 6 if a check fails. Set " +
+        "RINGWALL_NATS_MONITOR_URL to the server's monitoring endpoint.",
     )
     .option("--host", "only check this host")
     .action((options: { host?: boolean }, command: Command) =>
@@ -41,7 +42,7 @@ async function doctor(session: Session, hostOnly: boolean): Promise<void> {
   out.result({ counts, checks }, () => [
     ...checks.flatMap((check) => lines(check, out.paint)),
     "",
-    `${counts.ok} fine, ${counts.warn} to look at, ${counts.fail} not working`,
+    `${counts.ok} passed, ${counts.warn} with warnings, ${counts.fail} failed`,
   ]);
   if (counts.fail > 0) throw new ExitStatus(EXIT_CODES.refused);
 }

@@ -133,7 +133,7 @@ export async function reportEdit(
     }
     if (puts.length === 0 && modes.weakened.length === 0) {
       return [
-        `nothing changed: it was so already, ${commitText(commit)}`,
+        `nothing changed: already set as of ${commitText(commit)}`,
         ...convergedLines(waited),
       ];
     }

@@ -6,10 +6,10 @@ import { type CommandContext, type Session, withSession } from "../session.ts";
 /** `ringwall explain route`. */
 export function explainRouteCommand(context: CommandContext): Command {
   return new Command("route")
-    .summary("every candidate route of an outbound with its rank")
-    .description("Shows every route for one outbound service of a workload, and why it lost.")
-    .argument("<dataplane>", "workload that calls")
-    .argument("<service>", "service that it calls, <namespace>/<service>")
+    .summary("rank the candidate routes for an outbound service")
+    .description("Ranks the routes for an outbound service of a workload, and explains the choice.")
+    .argument("<dataplane>", "source workload")
+    .argument("<service>", "destination service, <namespace>/<service>")
     .action((dataplane: string, service: string, _options: unknown, command: Command) =>
       withSession(context, command, (session) => explain(session, dataplane, service)),
     );

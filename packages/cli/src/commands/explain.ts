@@ -33,8 +33,8 @@ const UNEXPECTED = 1;
 export function readTarget(text: string): ConnectionTarget {
   const range = parseTarget(text);
   if (range === undefined || (hasPorts(range.protocol) && range.start !== range.end)) {
-    throw new CliError("usage", `"${text}" is no port and protocol`, {
-      hint: "write 5432/tcp, 53/udp or icmp; ports go to 65535",
+    throw new CliError("usage", `"${text}" is not a valid port and protocol`, {
+      hint: "write 5432/tcp, 53/udp or icmp; the highest port is 65535",
     });
   }
   return { port: range.start, protocol: range.protocol };
@@ -43,24 +43,24 @@ export function readTarget(text: string): ConnectionTarget {
 /** `ringwall explain`. */
 export function explainCommand(context: CommandContext): Command {
   return new Command("explain")
-    .summary("why a connection is allowed or denied, why a route won")
+    .summary("explain a connection's verdict or a route's selection")
     .description(
-      "Says whether a connection is allowed, by which rule, or which rule nearly allows it and what " +
-        "is missing. PASSES means that no rule allows it and nothing stops it: the destination is not " +
-        "enforced, has no agent, or always accepts the port.",
+      "Shows whether a connection is allowed and by which rule, or else the closest rule and " +
+        "why it does not match. PASSES means that no rule allows the connection but nothing " +
+        "blocks it: the destination is not enforced, has no agent, or always accepts the port.",
     )
-    .argument("<from>", "workload id or address that connects")
-    .argument("<to>", "workload that is connected to")
+    .argument("<from>", "source workload id or address")
+    .argument("<to>", "destination workload")
     .argument("<target>", "for example 5432/tcp, 53/udp, icmp")
     .addOption(
-      new Option("--expect <verdict>", "end with code 1 if it is otherwise").choices([
+      new Option("--expect <verdict>", "exit with 1 if the verdict differs").choices([
         "allowed",
         "denied",
       ]),
     )
     .hook("preSubcommand", (explain) => {
       if (explain.opts().expect !== undefined)
-        throw new CliError("usage", "--expect is for connections");
+        throw new CliError("usage", "--expect applies only to connections");
     })
     .addCommand(explainRouteCommand(context))
     .action((from: string, to: string, target: string, options: ExplainOptions, command: Command) =>

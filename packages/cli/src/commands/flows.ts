@@ -22,19 +22,17 @@ interface FlowsOptions {
 /** `ringwall flows`. */
 export function flowsCommand(context: CommandContext): Command {
   return new Command("flows")
-    .summary("who really talks to whom, as the hosts saw it")
+    .summary("list the connections that hosts have observed")
     .description(
-      "Lists who called which workload on which port, in every mode, also what is denied. Hosts count in " +
-        "their kernels; where evidence is missing it says of whom.",
+      "Lists observed flows by source, destination and port, in every mode, including denied " +
+        "ones. Hosts count flows in the kernel. Workloads with gaps in their flow data are " +
+        "listed too.",
     )
-    .argument("[selector]", "only what called these workloads, for example 'role=db env=prod'", "")
+    .argument("[selector]", "only flows to these workloads, for example 'role=db env=prod'", "")
     .addOption(sinceOption("24h"))
-    .option("--not-allowed", "only what no rule allows")
-    .option("--group <keys>", "add up by labels of both sides, for example role or app,env")
-    .option(
-      "--export <file>",
-      "write what was recorded to a file, for plans that are made elsewhere",
-    )
+    .option("--not-allowed", "only flows that no rule allows")
+    .option("--group <keys>", "group both ends by these labels, for example role or app,env")
+    .option("--export <file>", "write the flows to a file, for `ringwall plan --recorded`")
     .action((selector: string, options: FlowsOptions, command: Command) =>
       withSession(context, command, (session) => flows(session, selector, options)),
     );
@@ -44,10 +42,7 @@ async function flows(session: Session, selector: string, options: FlowsOptions):
   const sinceMs = Date.now() - options.since;
   if (options.export !== undefined) {
     if (options.notAllowed === true || options.group !== undefined) {
-      throw new CliError(
-        "usage",
-        "--export writes everything: leave --not-allowed and --group out",
-      );
+      throw new CliError("usage", "--export cannot be combined with --not-allowed or --group");
     }
     await exportFlows(session, selector, sinceMs, options.export);
   } else if (options.group !== undefined) {
@@ -72,7 +67,9 @@ async function exportFlows(
   });
   await writeFile(file, `${toJsonString(FlowFileSchema, message)}\n`, { mode: 0o600 });
   const { length: days } = found.records;
-  session.out.result({ file, days }, () => [`wrote ${count(days, "day")} of workloads to ${file}`]);
+  session.out.result({ file, days }, () => [
+    `wrote ${count(days, "daily flow record")} to ${file}`,
+  ]);
 }
 
 async function groups(
@@ -85,14 +82,18 @@ async function groups(
   const answer = accepted(
     "flow.groups",
     await (await operator()).call("flow.groups", {
-      ...{ filter: { selector }, sinceUnixMs: BigInt(sinceMs), onlyNotAllowed },
+      filter: { selector },
+      sinceUnixMs: BigInt(sinceMs),
+      onlyNotAllowed,
       keys: keys.split(",").map((key) => key.trim()),
     }),
   );
   const rows = answer.groups.map((group) => ({
-    ...{ callers: group.caller, called: group.callee },
+    callers: group.caller,
+    called: group.callee,
     target: targetText(group.protocol, group.port),
-    ...{ connections: group.connections, notAllowed: group.notAllowed },
+    connections: group.connections,
+    notAllowed: group.notAllowed,
     last: isoOf(Number(group.lastUnixS)),
   }));
   const names = (values: readonly string[]) => values.map((value) => value || "-").join(" ");
@@ -112,14 +113,10 @@ async function groups(
       ],
       rows,
     ),
-    ...(answer.more ? ["there are more groups: name fewer keys or fewer workloads"] : []),
+    ...(answer.more ? ["more groups exist: use fewer keys or a narrower selector"] : []),
     ...(answer.missing === 0
       ? []
-      : [
-          out.paint.yellow(
-            `of ${count(answer.missing, "workload")} it is not known for the whole time`,
-          ),
-        ]),
+      : [out.paint.yellow(`flow data is incomplete for ${count(answer.missing, "workload")}`)]),
   ]);
 }
 
@@ -176,10 +173,13 @@ function rowsOf(workload: string, flows: readonly SeenFlow[]): readonly FlowRow[
     const key = `${from} ${target}`;
     const { addresses = [], connections = 0 } = rows.get(key) ?? {};
     rows.set(key, {
-      ...{ from, to: workload, target },
+      from,
+      to: workload,
+      target,
       addresses: [...new Set([...addresses, flow.source.cidr])],
       connections: connections + flow.connections,
-      ...{ open: flow.open, last: isoOf(flow.lastS) },
+      open: flow.open,
+      last: isoOf(flow.lastS),
       verdict: enumName(FlowVerdict, flow.verdict),
       answer: enumName(FlowAnswer, flow.answer),
     });
@@ -201,7 +201,7 @@ function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[] {
         cell: ({ verdict, answer }) =>
           [
             ...(verdict === "NOT_ALLOWED" ? [paint.yellow("no rule allows it")] : []),
-            ...(answer === "UNANSWERED" ? ["nobody answered"] : []),
+            ...(answer === "UNANSWERED" ? ["unanswered"] : []),
             ...(answer === "EPHEMERAL" ? ["past ephemeral port"] : []),
           ].join(", "),
         flexible: true,
@@ -213,8 +213,8 @@ function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[] {
 
 function nobodyText(selector: string): string {
   return selector === ""
-    ? "nobody was seen"
-    : `nobody was seen; \`ringwall get workloads -l "${selector}"\` lists whom that means`;
+    ? "no flows observed"
+    : `no flows observed; \`ringwall get workloads -l "${selector}"\` lists the matches`;
 }
 
 function connectionsText({ connections, open }: FlowRow): string {
@@ -235,7 +235,7 @@ function missingLines({ paint }: Out, missing: readonly MissingEvidence[]): read
   const shown = [...reasons].slice(0, SHOWN_MISSING);
   return [
     "",
-    paint.yellow(`of ${count(reasons.size, "workload")} it is not known for the whole time:`),
+    paint.yellow(`flow data is incomplete for ${count(reasons.size, "workload")}:`),
     ...shown.map(([workload, reason]) => `  ${workload}: ${reason}`),
     ...(reasons.size > shown.length ? [`  and ${reasons.size - shown.length} others`] : []),
   ];

@@ -23,14 +23,16 @@ const PAGE = 200;
 /** `ringwall history`. */
 export function historyCommand(context: CommandContext): Command {
   return new Command("history")
-    .summary("versions of a workload, or commits of the configuration")
+    .summary("list commits, or the policy versions of a workload")
     .description(
-      "With a workload id: its versions, newest first, each with what changed. Without: the commits " +
-        "of the configuration.",
+      "Lists the commits of the configuration. With a workload id, lists that workload's " +
+        "policy versions instead, newest first, each with its changes.",
     )
     .argument("[id]", "workload id")
     .addOption(
-      new Option("-n, --limit <count>", "most entries").default(20).argParser(readPositive),
+      new Option("-n, --limit <count>", "maximum number of entries")
+        .default(20)
+        .argParser(readPositive),
     )
     .action((id: string | undefined, options: HistoryOptions, command: Command) =>
       withSession(context, command, (session) =>
@@ -39,15 +41,15 @@ export function historyCommand(context: CommandContext): Command {
     );
 }
 
-async function listCommits(operator: Operator, most: number): Promise<CommitSummary[]> {
+async function listCommits(operator: Operator, limit: number): Promise<CommitSummary[]> {
   const found: CommitSummary[] = [];
   let beforeSequence = 0n;
-  while (found.length < most) {
+  while (found.length < limit) {
     const answer = accepted(
       "config.commits",
       await operator.call("config.commits", {
         beforeSequence,
-        limit: Math.min(PAGE, most - found.length),
+        limit: Math.min(PAGE, limit - found.length),
       }),
     );
     found.push(...answer.commits);
@@ -58,9 +60,9 @@ async function listCommits(operator: Operator, most: number): Promise<CommitSumm
   return found;
 }
 
-async function commits(session: Session, most: number): Promise<void> {
+async function commits(session: Session, limit: number): Promise<void> {
   const { out } = session;
-  const found = await listCommits(await session.operator(), most);
+  const found = await listCommits(await session.operator(), limit);
   const rows = found.map((commit) => ({
     sequence: commit.inputs?.configSequence ?? 0n,
     id: toHex(commit.inputs?.commitId ?? new Uint8Array()),

@@ -33,18 +33,18 @@ interface Imported {
 
 /** `ringwall import kubernetes`. */
 export function importCommand(context: CommandContext): Command {
-  const command = new Command("import").description("Takes workloads over from elsewhere.");
+  const command = new Command("import").description("Imports workloads from other systems.");
   command
     .command("kubernetes")
-    .summary("register the pods of a file")
+    .summary("register the pods listed in a file")
     .description(
-      "Registers the running pods of a file, as `kubectl get pods,svc -A -o json` prints it, with " +
-        "the services that select them. Labels, addresses, ports and readiness are read as the " +
-        "registrar reads them from a cluster that it watches.",
+      "Registers the running pods in the output of `kubectl get pods,svc -A -o json`, with " +
+        "the services that select them. Labels, addresses, ports and readiness are read in the " +
+        "same way as when the registrar watches a cluster.",
     )
     .requiredOption("-f, --file <file...>", "JSON of pods and services, - for stdin")
     .option("--strict", "refuse pods whose endpoint annotations have problems")
-    .option("--prune", "remove pods that the registry has and the files do not")
+    .option("--prune", "remove registered pods that are not in the files")
     .option("--dry-run", "show what would be registered, change nothing")
     .action((options: ImportOptions, self: Command) =>
       withSession(context, self, (session) => importKubernetes(session, options)),
@@ -93,11 +93,11 @@ function demandWhole(pods: number, problems: readonly KubernetesProblem[]): void
   if (pods > 0 && unread.length === 0) return;
   const why =
     unread.length > 0
-      ? `${unread.length} objects of the files can't be read`
-      : "the files hold no running pod";
-  throw new CliError("refused", `${why}, so --prune would remove what may still run`, {
+      ? `${unread.length} objects in the files can't be read`
+      : "the files contain no running pods";
+  throw new CliError("refused", `${why}, so --prune could remove running pods`, {
     findings: unread.map(problemFinding),
-    hint: "import a whole list, or remove single pods with ringwall workload deregister",
+    hint: "import a complete list, or remove single pods with ringwall workload deregister",
   });
 }
 
@@ -107,7 +107,7 @@ function finish({ out }: Session, imported: Imported): void {
     `${imported.workloads} workloads, ${imported.changed} changed, ` +
     `${imported.removed.length} removed`;
   if (refused.length > 0) {
-    throw new CliError("invalid", `${summary}; ${refused.length} problems refused something`, {
+    throw new CliError("invalid", `${summary}; rejected entries: ${refused.length}`, {
       findings: imported.findings,
       data: { ...imported },
     });
@@ -125,12 +125,12 @@ async function readDocument(file: string, interrupted: AbortSignal): Promise<unk
   try {
     document = JSON.parse(Buffer.from(bytes).toString("utf8"));
   } catch (error) {
-    throw new CliError("invalid", `${file}: no JSON: ${messageOf(error)}`, { hint: MAKE_ONE });
+    throw new CliError("invalid", `${file}: invalid JSON: ${messageOf(error)}`, { hint: MAKE_ONE });
   }
   if (typeof document === "object" && document !== null) {
     if ("kind" in document || "items" in document) return document;
   }
-  throw new CliError("invalid", `${file}: no Kubernetes object or list: it has no "kind"`, {
+  throw new CliError("invalid", `${file}: not a Kubernetes object or list: "kind" is missing`, {
     hint: MAKE_ONE,
   });
 }

@@ -25,7 +25,7 @@ export async function foreseeConnections(
     return await connectionEffect(await session.operator(), change, weakened);
   } catch (error) {
     if (!(error instanceof CliError) || error.code === "interrupted") throw error;
-    session.out.warn(`what opens and closes is not known: ${error.message}`);
+    session.out.warn(`could not preview connection changes: ${error.message}`);
     return undefined;
   }
 }
@@ -44,7 +44,7 @@ export async function foreseeSeen(
     return await seenEffect(await session.operator(), change, weakened, Date.now(), windowMs);
   } catch (error) {
     if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
-    session.out.warn(`whether it denies what was seen is not known: ${error.message}`);
+    session.out.warn(`could not check the change against observed flows: ${error.message}`);
     return undefined;
   }
 }
@@ -60,7 +60,7 @@ export function refuseBroken(session: Session, findings: readonly FindingLine[])
     for (const line of findingLines(findings, session.out.paint)) session.out.note(line);
     return;
   }
-  throw new CliError("invalid", `${count(broken.length, "test")} of connections would break`, {
+  throw new CliError("invalid", `${count(broken.length, "connection test")} would fail`, {
     findings,
     hint: OVERRIDE_HINT,
   });

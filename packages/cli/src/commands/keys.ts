@@ -25,62 +25,58 @@ const DEFAULT_URL = "nats://127.0.0.1:4222";
 /** `ringwall keys init|apply|rotate`. */
 export function keysCommand(context: CommandContext): Command {
   const keys = new Command("keys").description(
-    "Keys of the NATS servers, the services and the people of a control plane.",
+    "Manages the keys of NATS servers, services and users.",
   );
-  const directory = () => new Argument("<directory>", "where `ringwall keys init` wrote them");
+  const directory = () => new Argument("<directory>", "keys directory, from `ringwall keys init`");
   keys
     .command("init")
-    .summary("make all keys of a control plane")
+    .summary("create all keys for a control plane")
     .description(
-      "Makes a folder `root` with everything that signs, one `nats` for the servers, and one for each " +
-        "service, which it is given in RINGWALL_KEYS. What is there stays. Keep `root` offline: " +
-        "whoever has it may do anything.",
+      "Creates a folder `root` with the signing keys, a folder `nats` for the servers, and " +
+        "one folder for each service, to pass in RINGWALL_KEYS. Existing keys are kept. Keep " +
+        "`root` offline: it grants full access.",
     )
     .argument("<directory>", "where the folders are written")
-    .option(
-      "--url <url>",
-      `NATS servers as services and people reach them (default: ${DEFAULT_URL})`,
-    )
+    .option("--url <url>", `NATS URL for services and users (default: ${DEFAULT_URL})`)
     .addOption(
       new Option("--format <format>", "kubernetes: also print the folders as Secrets")
         .choices(["folders", "kubernetes"])
         .default("folders"),
     )
-    .action((place: string, options: InitCommandOptions, command: Command) =>
-      withSession(context, command, (session) => onKeys(() => init(session, place, options))),
+    .action((path: string, options: InitCommandOptions, command: Command) =>
+      withSession(context, command, (session) => onKeys(() => init(session, path, options))),
     );
   keys
     .command("apply")
-    .summary("give running NATS servers what has changed")
+    .summary("push account changes to the running NATS servers")
     .description(
-      "Gives the accounts to the running servers: new roles count, and whoever was shut out is cut off.",
+      "Pushes the accounts to the running servers. New roles take effect, and revoked users " +
+        "are disconnected.",
     )
     .addArgument(directory())
-    .action((place: string, _options: unknown, command: Command) =>
-      withSession(context, command, (session) => onKeys(() => apply(session, place))),
+    .action((path: string, _options: unknown, command: Command) =>
+      withSession(context, command, (session) => onKeys(() => apply(session, path))),
     );
   const rotate = keys
     .command("rotate")
-    .description(
-      "Replaces keys; the former ones count beside them until everybody has the new ones.",
-    );
+    .description("Rotates keys. The old keys stay valid while you distribute the new ones.");
   rotate
     .command("role")
-    .summary("another key for a role; apply it, then hand the folders out")
+    .summary("create a new key for a role, to apply and then distribute")
     .addArgument(directory())
-    .addArgument(new Argument("<role>", "whose").choices(Object.keys(roles(""))))
-    .option("--at-once", "the former key counts for nothing any more: it was stolen")
-    .action((place: string, role: RoleName, options: { atOnce?: boolean }, command: Command) =>
+    .addArgument(new Argument("<role>", "role whose key to rotate").choices(Object.keys(roles(""))))
+    .option("--at-once", "invalidate the old key immediately, such as after a leak")
+    .action((path: string, role: RoleName, options: { atOnce?: boolean }, command: Command) =>
       withSession(context, command, (session) =>
-        onKeys(() => rotateRole(session, place, role, options.atOnce === true)),
+        onKeys(() => rotateRole(session, path, role, options.atOnce === true)),
       ),
     );
   rotate
     .command("tls")
-    .summary("another certificate for the NATS servers; hand the folder `nats` out")
+    .summary("create a new NATS server certificate in the folder `nats`")
     .addArgument(directory())
-    .action((place: string, _options: unknown, command: Command) =>
-      withSession(context, command, (session) => onKeys(() => rotateTls(session, place))),
+    .action((path: string, _options: unknown, command: Command) =>
+      withSession(context, command, (session) => onKeys(() => rotateTls(session, path))),
     );
   return keys;
 }
@@ -105,7 +101,7 @@ async function init(
   }
   out.result({ directory }, () => [
     `keys are in ${directory}; keep ${directory}/root offline`,
-    `you: ringwall --context ${directory}/admin status`,
+    `to use them: ringwall --context ${directory}/admin status`,
   ]);
 }
 
@@ -135,8 +131,8 @@ async function rotateRole(
   );
   await initKeys(directory, options);
   session.out.result({ role, atOnce }, () => [
-    `${role} has another key; now: ringwall keys apply ${directory}`,
-    "then hand the folders out: services take new keys when they next log in",
+    `${role} has a new key; next: ringwall keys apply ${directory}`,
+    "then distribute the folders: services load new keys when they next log in",
   ]);
 }
 
@@ -144,6 +140,6 @@ async function rotateTls(session: Session, directory: string): Promise<void> {
   const url = urlOf(session, directory);
   await writeKeys(directory, await requireRoot(directory), { url, nowMs: Date.now() });
   session.out.result({ directory }, () => [
-    `${directory}/nats has another certificate: hand it out and reload the servers, one at a time`,
+    `${directory}/nats has a new certificate: distribute it and reload the servers, one at a time`,
   ]);
 }

@@ -33,17 +33,17 @@ export function readLabelChanges(texts: readonly string[]): LabelChanges {
     const key = equals < 0 ? text.replace(/-$/, "") : text.slice(0, equals);
     const value = equals < 0 ? undefined : text.slice(equals + 1);
     if (value === undefined && !text.endsWith("-")) {
-      problems.push(`"${text}": write key=value to set, key- to take back`);
+      problems.push(`"${text}": write key=value to set, key- to remove`);
     } else if (!isLabelKey(key)) {
       problems.push(
-        `"${key}" is no label key: 1 to 63 of [A-Za-z0-9._/-], first and last alphanumeric`,
+        `"${key}" is not a valid label key: 1 to 63 of [A-Za-z0-9._/-], first and last alphanumeric`,
       );
     } else if (value !== undefined && !isLabelValue(value)) {
       problems.push(
-        `"${value}" is no value for ${key}: 1 to 63 of [A-Za-z0-9._-], first and last alphanumeric`,
+        `"${value}" is not a valid value for ${key}: 1 to 63 of [A-Za-z0-9._-], first and last alphanumeric`,
       );
     } else if (key in set || remove.includes(key)) {
-      problems.push(`${key} is named twice`);
+      problems.push(`${key} is given twice`);
     } else if (value === undefined) {
       remove.push(key);
     } else {
@@ -51,7 +51,7 @@ export function readLabelChanges(texts: readonly string[]): LabelChanges {
     }
   }
   if (problems.length > 0) {
-    throw new CliError("invalid", "labels out of grammar; nothing was written", {
+    throw new CliError("invalid", "invalid labels; nothing was written", {
       lines: problems,
       data: { problems },
     });
@@ -62,15 +62,15 @@ export function readLabelChanges(texts: readonly string[]): LabelChanges {
 /** `ringwall label`: sets a workload's labels in its own inventory document. */
 export function labelCommand(context: CommandContext): Command {
   return new Command("label")
-    .summary("set or take back labels of a workload")
+    .summary("set or remove labels of a workload")
     .description(
-      "Sets labels of one workload by a commit to its own inventory unit, which wins over its " +
-        "source and over selector units.\nkey- takes back what that unit says.",
+      "Sets labels of one workload by committing to its own inventory unit, which overrides " +
+        "the workload's source and selector-based units.\nkey- removes a label from that unit.",
     )
     .argument("<id>", "workload id")
-    .argument("<changes...>", "key=value to set, key- to take back")
-    .option("-m, --message <text>", "why, in the commit")
-    .option("--dry-run", "only check and say what opens and closes")
+    .argument("<changes...>", "key=value to set, key- to remove")
+    .option("-m, --message <text>", "commit message")
+    .option("--dry-run", "validate and preview the connection changes")
     .addOption(expectClosedOption())
     .addOption(authorOption())
     .addOption(overrideOption())

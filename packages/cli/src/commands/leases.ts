@@ -6,21 +6,21 @@ import { type CommandContext, type Session, withSession } from "../session.ts";
 /** `ringwall leases show|lift`. */
 export function leasesCommand(context: CommandContext): Command {
   const leases = new Command("leases").description(
-    "Heartbeats of workloads, and what is held back because too many fell silent at once.",
+    "Manages workload leases. Expiry is frozen when too many heartbeats stop at once.",
   );
   leases
     .command("show")
-    .summary("how leases stand")
+    .summary("show lease counts and frozen expiries")
     .description("Counts workloads by lease, and shows which expiries are frozen.")
     .action((_options: unknown, command: Command) => withSession(context, command, show));
   leases
     .command("lift")
-    .summary("let the silent workloads expire")
+    .summary("lift the freeze and let silent workloads expire")
     .description(
-      "Says that the workloads which are held back are gone: they expire now and are no longer " +
-        "peers. One that is heard again is back at once.",
+      "Confirms that the workloads with frozen expiries are gone: they expire now and are no " +
+        "longer peers. A workload that sends a heartbeat again is restored immediately.",
     )
-    .requiredOption("--reason <text>", "why; kept in the registrar's log")
+    .requiredOption("--reason <text>", "reason, recorded in the registrar's log")
     .action((options: { reason: string }, command: Command) =>
       withSession(context, command, (session) => lift(session, options.reason)),
     );

@@ -29,8 +29,8 @@ export function lintCommand(context: CommandContext): Command {
     .command("annotations")
     .summary("strict check of endpoint annotations")
     .description(
-      "Finds every problem of endpoint annotations at once. A file is a map of annotations (YAML, " +
-        'JSON or key="value" lines), a Kubernetes object, or an estate; - is stdin.',
+      "Reports all problems in endpoint annotations. A file is a map of annotations (YAML, " +
+        'JSON or key="value" lines), a Kubernetes object, or an estate.yaml; - is stdin.',
     )
     .argument("<paths...>", "files or directories, - for stdin")
     .action((paths: string[], _options: unknown, command: Command) =>
@@ -38,10 +38,10 @@ export function lintCommand(context: CommandContext): Command {
     );
   lint
     .command("repo")
-    .summary("check a declared repo, its tests of connections too")
+    .summary("validate a declared repo and run its connection tests")
     .description(
-      "Finds everything for which a control plane would refuse the repo. Tests of connections need to " +
-        "know the workloads: --estate says who they are.",
+      "Reports every error for which a control plane would reject the repo. Connection tests " +
+        "need the list of workloads: pass it with --estate.",
     )
     .argument("[path]", "declared repo, with targets/ and gateways/", ".")
     .addOption(gatewayOption())
@@ -75,10 +75,10 @@ async function lintRepo(
   showWarnings(session, findings);
   const isOpen = estate === undefined && tests > 0;
   session.out.result({ tests, ran: !isOpen, findings }, () => [
-    `${count(tree.documents.sources.size, "document")}: nothing found`,
+    `${count(tree.documents.sources.size, "document")}: no problems found`,
     isOpen
-      ? `${count(tests, "test")} of connections did not run: name the workloads with --estate`
-      : `${count(tests, "test")} of connections: all hold${warnings.length === 0 ? "" : " by the rules alone"}`,
+      ? `${count(tests, "connection test")} did not run: pass the workloads with --estate`
+      : `${count(tests, "connection test")}: all passed${warnings.length === 0 ? "" : " by the rules alone"}`,
   ]);
 }
 
@@ -93,7 +93,7 @@ async function lintAnnotations(session: Session, paths: readonly string[]): Prom
   const findings = sets.flatMap((set) => strictCheck(set.annotations).map((p) => finding(set, p)));
   if (findings.length > 0) throw new CliError("invalid", countFindings(findings), { findings });
   session.out.result({ files: files.length, workloads: sets.length, findings }, () => [
-    `${sets.length} sets of annotations in ${files.length} files: nothing found`,
+    `${sets.length} sets of annotations in ${files.length} files: no problems found`,
   ]);
 }
 
@@ -121,7 +121,7 @@ function annotationsOf(input: InputFile): Annotated[] {
     throw new CliError("invalid", `${file}: ${messageOf(error)}`);
   }
   if (typeof value === "string") return [{ file, workload: "", annotations: lines(file, text) }];
-  if (!isRecord(value)) throw new CliError("invalid", `${file}: holds no map of annotations`);
+  if (!isRecord(value)) throw new CliError("invalid", `${file}: expected a map of annotations`);
   if (Array.isArray(value.workloads)) {
     return readEstateFile(text, file).map(({ id, annotations }) => ({
       file,
@@ -152,7 +152,7 @@ function strings(file: string, value: unknown): Readonly<Record<string, string>>
   if (!isRecord(value) || odd.length > 0) {
     throw new CliError(
       "invalid",
-      `${file}: annotations are a map of text${odd.length > 0 ? `, not so: ${odd.join(", ")}` : ""}`,
+      `${file}: annotations must be a map of strings${odd.length > 0 ? `; not strings: ${odd.join(", ")}` : ""}`,
       { hint: "write numbers in quotes" },
     );
   }

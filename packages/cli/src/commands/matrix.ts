@@ -26,16 +26,17 @@ interface MatrixOptions {
 /** `ringwall matrix`. */
 export function matrixCommand(context: CommandContext): Command {
   return new Command("matrix")
-    .summary("who may talk to whom, in groups")
+    .summary("show allowed connections between groups of workloads")
     .description(
-      "Says for every two groups of workloads whether the rules let all, some or none of their pairs " +
-        "pass, and on which ports. Callers stand at the left, whom they call above.\nIn part means that " +
-        "only some of the addresses pass. Ports behind a semicolon are all that anybody has there, those " +
-        "before it what most have. Always-accept ports are listed as open to anyone.",
+      "Shows, for each source and destination group, whether the rules allow all, some or " +
+        'none of the workload pairs, and on which ports.\n"In part" means that only some of ' +
+        "the addresses are allowed. Ports before a semicolon are allowed for most pairs; ports " +
+        "after it are all those allowed for any pair. Always-accept ports are listed as open to " +
+        "anyone.",
     )
-    .option("--by <key>", "label that makes the groups; `id` for single workloads", "role")
-    .option("--callers <filter>", "only these callers, for example 'env=prod role=web|api'", "")
-    .option("--called <filter>", "only these called workloads", "")
+    .option("--by <key>", "label to group by; `id` for single workloads", "role")
+    .option("--callers <filter>", "only these sources, for example 'env=prod role=web|api'", "")
+    .option("--called <filter>", "only these destinations", "")
     .action((options: MatrixOptions, command: Command) =>
       withSession(context, command, (session) => matrix(session, options)),
     );
@@ -79,7 +80,9 @@ function sideJson({ key, kind, groups, cidrs }: MatrixSide) {
 
 function cellJson({ of, pairs, partly, ports }: MatrixCell) {
   return {
-    ...{ of, pairs, partly },
+    of,
+    pairs,
+    partly,
     ports: ports.map((range) => ({ ...range, protocol: protocolText(range.protocol) })),
   };
 }
@@ -141,7 +144,7 @@ function human(
     ...open.map((side) => {
       const { length } = side.members;
       const who = `${length - enforced(side)} of ${count(length, "workload")}`;
-      return paint.yellow(`${nameOf(side, by)}: ${who} not enforced, which lets everything pass`);
+      return paint.yellow(`${nameOf(side, by)}: ${who} not enforced, so all traffic passes`);
     }),
   ];
 }

@@ -37,7 +37,7 @@ export function readSelector(text: string): SelectorSpec {
   } catch (error) {
     if (!(error instanceof LabelsError)) throw error;
     throw new CliError("usage", error.message, {
-      hint: "write a selector such as 'app=web|api env=prod': every key, any of its values",
+      hint: "write a selector such as 'app=web|api env=prod'; all keys must match",
     });
   }
 }
@@ -47,23 +47,23 @@ export function modeCommand(context: CommandContext): Command {
   return new Command("mode")
     .summary("set the enforcement mode of workloads")
     .description(
-      "Sets the mode of every workload that the selector matches now, by one commit to their own " +
-        "inventory units.\nWithout --expect it only says how many these are. One workload can be named " +
-        "by its id.",
+      "Sets the mode of every workload that currently matches the selector, in one commit to " +
+        "their own inventory units.\nWithout --expect, only reports the number of matches. You " +
+        "can also pass a single workload id.",
     )
     .argument("<selector>", "labels, for example 'role=db|cache env=prod', or one id")
     .addArgument(
-      new Argument("<mode>", "what the hosts do").choices(["visibility", "simulation", "enforced"]),
+      new Argument("<mode>", "enforcement mode").choices(["visibility", "simulation", "enforced"]),
     )
     .addOption(
       new Option(
         "--expect <count>",
-        "number of workloads that you expect it to match; another number changes nothing",
+        "expected number of matching workloads; fails on a mismatch",
       ).argParser(readCount),
     )
     .addOption(expectClosedOption())
-    .option("-m, --message <text>", "why, in the commit")
-    .option("--dry-run", "only check and say what opens and closes")
+    .option("-m, --message <text>", "commit message")
+    .option("--dry-run", "validate and preview the connection changes")
     .addOption(flowWindowOption())
     .addOption(authorOption())
     .addOption(overrideOption())
@@ -144,17 +144,21 @@ function checkExpected(
   const ids = chosen.map(({ workload }) => workload.id);
   const data = { workloads: ids };
   if (expected === undefined) {
-    throw new CliError("usage", `this matches ${count(ids.length, "workload")}; say so to go on`, {
-      lines: ids,
-      hint: `${command} --expect ${ids.length}`,
-      data,
-    });
+    throw new CliError(
+      "usage",
+      `this matches ${count(ids.length, "workload")}; confirm with --expect`,
+      {
+        lines: ids,
+        hint: `${command} --expect ${ids.length}`,
+        data,
+      },
+    );
   }
   if (expected !== ids.length) {
     throw new CliError(
       "refused",
       `${count(expected, "workload")} expected, ${ids.length} matched; nothing was written`,
-      { lines: ids, hint: "look at the selector, or expect the other number", data },
+      { lines: ids, hint: "check the selector, or correct --expect", data },
     );
   }
 }

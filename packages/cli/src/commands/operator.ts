@@ -37,7 +37,7 @@ const DAY_MS = 86_400_000;
 
 /** `ringwall operator add|list|revoke`. */
 export function operatorCommand(context: CommandContext): Command {
-  const operator = new Command("operator").description("People who may use this control plane.");
+  const operator = new Command("operator").description("Manages the users of this control plane.");
   const keys = () =>
     new Option(
       "--keys <directory>",
@@ -91,7 +91,10 @@ function keysOf({ keys }: KeysOption): string {
 
 async function add(session: Session, name: string, options: AddOptions): Promise<void> {
   if (!/^[\w@.-]{1,64}$/.test(name)) {
-    throw new CliError("usage", `"${name}" is no name: 1 to 64 letters, digits and @ . _ -`);
+    throw new CliError(
+      "usage",
+      `"${name}" is not a valid name: 1 to 64 letters, digits and @ . _ -`,
+    );
   }
   const { out, globals } = session;
   const { role, days } = options;
@@ -99,7 +102,10 @@ async function add(session: Session, name: string, options: AddOptions): Promise
   const root = await requireRoot(keys);
   const nowMs = Date.now();
   const person = createPerson(root, globals.prefix, {
-    ...{ name, role, nowMs, endsMs: nowMs + days * DAY_MS },
+    name,
+    role,
+    nowMs,
+    endsMs: nowMs + days * DAY_MS,
   });
   const folder = resolve(options.out ?? name);
   const { url } = readContext(contextFile(join(keys, "admin")));
@@ -115,13 +121,13 @@ async function add(session: Session, name: string, options: AddOptions): Promise
 }
 
 async function revoke(session: Session, key: string, keys: string): Promise<void> {
-  if (!isPublicKey("user", key)) throw new CliError("usage", `"${key}" is no public key of a user`);
+  if (!isPublicKey("user", key)) throw new CliError("usage", `"${key}" is not a user's public key`);
   const nowMs = Date.now();
   const root = withoutUser(await requireRoot(keys), session.globals.prefix, key, nowMs);
   const url = session.globals.natsUrl ?? readContext(contextFile(join(keys, "admin"))).url;
   await writeKeys(keys, root, { url, nowMs });
   await pushAccounts(url, root, nowMs, session.globals);
-  session.out.result({ key, revoked: true }, () => [`${key} is shut out`]);
+  session.out.result({ key, revoked: true }, () => [`${key} is revoked`]);
 }
 
 async function list({ out, globals }: Session, keys: string): Promise<void> {

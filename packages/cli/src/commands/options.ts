@@ -52,7 +52,7 @@ export function authorOption(): Option {
 export function expectClosedOption(): Option {
   return new Option(
     "--expect-closed <count>",
-    "number of hosts that this enforces and that no rule lets anybody into; needed if there are any",
+    "number of hosts that become enforced with no inbound rule; required if there are any",
   ).argParser(readCount);
 }
 
@@ -60,7 +60,7 @@ export function expectClosedOption(): Option {
 export function confirmWithinOption(): Option {
   return new Option(
     "--confirm-within <time>",
-    "take it back after this time, for example 10m, unless `ringwall confirm` comes before",
+    "roll back after this time, for example 10m, unless you run `ringwall confirm`",
   ).argParser(readDuration);
 }
 
@@ -75,7 +75,7 @@ export function sinceOption(usual: string): Option {
 export function estateOption(): Option {
   return new Option(
     "--estate <file>",
-    "compare with what `ringwall get workloads --export` wrote, not with the control plane",
+    "use a file from `ringwall get workloads --export` instead of the control plane",
   );
 }
 
@@ -83,7 +83,7 @@ export function estateOption(): Option {
 export function overrideOption(): Option {
   return new Option(
     "--override <why>",
-    "commit it even if it breaks tests of connections, or may deny what hosts see; why stays in the history",
+    "commit even if connection tests fail or observed flows may be denied; the reason is recorded in the history",
   );
 }
 
@@ -91,7 +91,7 @@ export function overrideOption(): Option {
 export function waitOption(): Option {
   return new Option(
     "--wait [seconds]",
-    "wait until every workload that it changes has the change; code 7 with who is missing " +
-      "after that time (default: 30)",
+    "wait until every affected workload has the change; on timeout, list the pending " +
+      "workloads and exit with 7 (default: 30)",
   ).argParser(readSeconds);
 }

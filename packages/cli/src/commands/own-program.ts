@@ -4,7 +4,8 @@ import { connectionArguments, type Globals } from "../globals.ts";
 export function passedOn(globals: Globals): string[] {
   const { prefix, environment } = globals;
   return [
-    ...["--prefix", prefix],
+    "--prefix",
+    prefix,
     ...connectionArguments(globals),
     ...(environment === undefined ? [] : ["--env", environment]),
   ];

@@ -61,32 +61,37 @@ export function planCommand(context: CommandContext): Command {
   const command = new Command("plan")
     .summary("show what applying a declared repo would change")
     .description(
-      "Compares a declared repo with the live side, unit by unit, and says for every changed file " +
-        "what differs.\nNothing is written. Units that nobody declared are listed and never touched.",
+      "Compares a declared repo with the live configuration, unit by unit, and shows what " +
+        "differs in each changed file.\nNothing is written. Undeclared units are listed and " +
+        "never touched.",
     );
   return addRepoOptions(command)
-    .option("--base <path>", "repo that was applied last, to measure drift from")
-    .option("--diff", "also show the differences, secrets replaced")
+    .option("--base <path>", "last applied repo, used as the baseline for drift")
+    .option("--diff", "also show the diff, with secrets redacted")
     .option(
       "--flows",
-      "also show which connections it opens and closes, and how often those were seen",
+      "also show the connections that would open or close, and how often they were observed",
     )
     .addOption(
       new Option(
         "--recorded <file>",
-        "hold it against flows that were written to a file, not against the flow-keeper's",
+        "check against a file from `ringwall flows --export` instead of the flow-keeper",
       ).implies({ flows: true }),
     )
     .addOption(flowWindowOption().implies({ flows: true }))
-    .addOption(new Option("--all", "show every one of them, not 20").implies({ flows: true }))
-    .option("--check", "end with code 1 if there is a change or drift")
     .addOption(
-      new Option("--fail-on <what...>", "end with code 1 if it does one of these")
+      new Option("--all", "list all connection changes, not only 20").implies({ flows: true }),
+    )
+    .option("--check", "exit with 1 if there is a change or drift")
+    .addOption(
+      new Option("--fail-on <what...>", "exit with 1 if the plan has one of these effects")
         .choices(Object.keys(FAILS))
         .implies({ flows: true }),
     )
     .addOption(
-      new Option("--markdown", "write it for a comment on a pull request").implies({ flows: true }),
+      new Option("--markdown", "print Markdown for a pull request comment").implies({
+        flows: true,
+      }),
     )
     .addOption(estateOption())
     .addOption(undoOption())
@@ -237,9 +242,7 @@ export function linesOf(
     ...scopeLines(scope.notInScope, scope.excludedProviders, out.paint, reading.unread),
     ...(owned === 0
       ? []
-      : [
-          `${owned} files were applied before and are of a type or provider that is not compared now: they stay`,
-        ]),
+      : [`${owned} previously applied files are kept: their type or provider is out of scope`]),
     `${countsText(plan)}; plan ${plan.planSha256}`,
   ];
 }

@@ -39,20 +39,21 @@ interface PullOptions extends RepoOptions {
 /** `ringwall pull`: writes the live configuration into a declared repo. */
 export function pullCommand(context: CommandContext): Command {
   const command = new Command("pull")
-    .summary("take what is live into a declared repo")
+    .summary("write the live configuration into a declared repo")
     .description(
-      "Writes the live side into a declared repo, core as base and the environment's files as its " +
-        "overlay.\nWhat can't be declared is left out and listed, with the reason: secrets, types " +
-        "without a rule, units that would not come out of a render as they are live.",
+      "Writes the live configuration into a declared repo, with core as the base and the " +
+        "environment's files as an overlay.\nItems that can't be declared are skipped and " +
+        "listed with the reason: secrets, types without a rule, and units that would not render " +
+        "back to their live form.",
     );
   return addRepoOptions(command)
-    .option("--yes", "replace what the repo declares already")
-    .option("--dry-run", "only say what would be written")
+    .option("--yes", "overwrite the repo's existing declarations")
+    .option("--dry-run", "only show what would be written")
     .option(
       "--leave-out <folders...>",
-      "folders of a collection that stay the gateway's own, such as ignition/images/Builtin",
+      "collection folders to leave unmanaged, such as ignition/images/Builtin",
     )
-    .option("--diff", "also show the differences to the repo, secrets replaced")
+    .option("--diff", "also show the diff against the repo, with secrets redacted")
     .action((options: PullOptions, invoked: Command) =>
       withSession(context, invoked, (session) => pull(session, options)),
     );
@@ -66,8 +67,8 @@ async function pull(session: Session, options: PullOptions): Promise<void> {
   const folder = folderOf(root, gateway);
   const holds = await asCliError(folder, () => holdsDeclared(root, gateway, environment));
   if (holds && options.yes !== true && options.dryRun !== true) {
-    throw new CliError("usage", `${folder} declares something for ${environment} already`, {
-      hint: "commit it, then add --yes to replace it; --dry-run only looks",
+    throw new CliError("usage", `${folder} already has declarations for ${environment}`, {
+      hint: "commit them, then add --yes to overwrite them, or preview with --dry-run",
     });
   }
   const manifest = await asCliError(folder, () => readRepoManifest(root, gateway));
@@ -95,9 +96,9 @@ function checkLeaveOut(
   if (manifest === undefined || folders.every((each) => manifest.leaveOut.includes(each))) return;
   throw new CliError(
     "usage",
-    `${folder}manifest.yaml is there already, and says what is left out`,
+    `${folder}manifest.yaml already exists and defines which folders are left out`,
     {
-      hint: `write it there: leave_out: [${folders.join(", ")}]`,
+      hint: `set this in the manifest: leave_out: [${folders.join(", ")}]`,
     },
   );
 }
@@ -116,9 +117,9 @@ async function targetOf(
     const message =
       options.gateway === undefined
         ? `${options.repo} has no targets/${environment}.yaml`
-        : `--gateway "${gateway}" is no name of a folder: letters, digits, _ . and -`;
+        : `--gateway "${gateway}" is not a valid folder name: use letters, digits, _ . and -`;
     throw new CliError("usage", message, {
-      hint: "begin with --gateway NAME: the folder below gateways/ that is written",
+      hint: "pass --gateway NAME, the folder under gateways/ to write to",
     });
   }
   const target = { gateway, environment, os: "linux", nodes: [], excludeTagProviders: [] } as const;

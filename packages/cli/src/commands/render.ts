@@ -14,10 +14,10 @@ interface RenderOptions {
 /** `ringwall render`: what a declared repo stands for, without looking at the live side. */
 export function renderCommand(context: CommandContext): Command {
   return new Command("render")
-    .summary("check a declared repo and list what it stands for")
+    .summary("validate a declared repo and list its rendered files")
     .description(
-      "Renders a declared repo for one environment and lists the files that the live side would " +
-        "hold.\nEvery finding is shown at once. Nothing is read from or written to the live side.",
+      "Renders a declared repo for one environment and lists the resulting files.\nAll " +
+        "findings are shown at once. The live configuration is neither read nor written.",
     )
     .option("--repo <path>", "declared repo, with targets/ and gateways/", ".")
     .addOption(gatewayOption())
@@ -59,9 +59,9 @@ async function render(session: Session, options: RenderOptions): Promise<void> {
       ],
       files,
     ),
-    ...rendered.uuidsMinted.map((key) => out.paint.dim(`uuid minted for ${key}`)),
+    ...rendered.uuidsMinted.map((key) => out.paint.dim(`UUID generated for ${key}`)),
     ...rendered.opaque.map((path) =>
-      out.paint.dim(`${path} is not in the gateway's layout and passes as it is`),
+      out.paint.dim(`${path} is not in the gateway's layout and is copied unchanged`),
     ),
     `${files.length} files, render ${rendered.renderSha256}`,
   ]);

@@ -69,22 +69,22 @@ export function rollbackCommand(context: CommandContext): Command {
   return new Command("rollback")
     .summary("restore the configuration of an earlier commit")
     .description(
-      "Shows what restoring the tree of an earlier commit would change and, with --yes or the " +
-        "plan's digest, does it in a new commit.\nHistory stays; a rollback can be rolled back.",
+      "Previews restoring the tree of an earlier commit. With --yes or the plan's digest, " +
+        "restores it in a new commit.\nHistory is kept, so you can roll back a rollback.",
     )
-    .option("--to <commit>", "number or id of the commit to restore (default: the one before)")
-    .option("--yes", "do it")
-    .option("--plan-sha256 <digest>", "do it if the plan is still this one")
-    .option("--dry-run", "only check and say what would change")
-    .option("--diff", "also show the differences")
+    .option("--to <commit>", "number or id of the commit to restore (default: the previous commit)")
+    .option("--yes", "perform the rollback")
+    .option("--plan-sha256 <digest>", "roll back only if the plan has this digest")
+    .option("--dry-run", "validate and preview the changes")
+    .option("--diff", "also show the diff")
     .addOption(
       new Option(
         "--expect <count>",
-        "number of hosts that are enforced since that commit, and leave it again",
+        "number of hosts enforced since that commit, which will leave enforced mode",
       ).argParser(readCount),
     )
     .addOption(expectClosedOption())
-    .option("-m, --message <text>", "why, in the commit")
+    .option("-m, --message <text>", "commit message")
     .addOption(authorOption())
     .addOption(overrideOption())
     .addOption(confirmWithinOption())
@@ -131,7 +131,7 @@ async function rollback(session: Session, options: RollbackOptions): Promise<voi
   if (!isConfirmed && options.dryRun !== true) {
     out.lines(out.json ? [] : lines());
     throw new CliError("usage", "nothing was restored", {
-      hint: "add --yes to do it, or --plan-sha256 with the plan's digest",
+      hint: "add --yes to roll back, or --plan-sha256 with the plan's digest",
       data: document,
     });
   }
@@ -150,7 +150,7 @@ async function rollback(session: Session, options: RollbackOptions): Promise<voi
     out.result({ ...document, modes, ...connections, commit: null }, () => [
       ...lines(),
       ...modeLines(modes),
-      ...(kept.length === 0 ? [] : [`that takes --expect ${kept.length}: ${listed(kept)}`]),
+      ...(kept.length === 0 ? [] : [`this requires --expect ${kept.length}: ${listed(kept)}`]),
       ...(flows === undefined ? [] : connectionLines(flows, out.paint)),
       "nothing was written (--dry-run)",
     ]);
@@ -206,7 +206,7 @@ function restoredModes(
     `${count(kept.length, "host")} enforced since ${then}${said}; nothing was restored`,
     {
       lines: [...kept],
-      hint: `add --expect ${kept.length} to take them out of enforced, as they were then`,
+      hint: `add --expect ${kept.length} to take them out of enforced mode`,
       data: { kept },
     },
   );

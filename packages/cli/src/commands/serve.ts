@@ -9,9 +9,9 @@ export function serveCommand(context: CommandContext): Command {
   return new Command("serve")
     .summary("run all services of a control plane in one process")
     .description(
-      "Runs every service of a control plane in this process, for a small installation. It takes the " +
-        "options of each of\nthem; --keys names the folder that `ringwall keys init` made, with a " +
-        "folder for each service. `ringwall serve -- --help`\nlists all.",
+      "Runs all services of a control plane in this process, for a small installation. " +
+        "Accepts the options of every service. --keys is the directory from `ringwall keys " +
+        "init`, with one folder per service.\n`ringwall serve -- --help` lists all options.",
     )
     .argument("[options...]", "options of the services")
     .allowUnknownOption()

@@ -34,11 +34,13 @@ const NOTHING: LiveTrees = { core: EMPTY_TREE, environment: EMPTY_TREE };
 /** `ringwall show`: one commit, with what it changed. */
 export function showCommand(context: CommandContext): Command {
   return new Command("show")
-    .summary("one commit of the configuration, with what it changed")
-    .argument("<commit>", "its number or id, from `ringwall history`")
+    .summary("show a commit and its changes")
+    .argument("<commit>", "commit number or id, from `ringwall history`")
     .option("--no-diff", "only list the files")
     .option("--flows", "also show which connections it opened and closed, by rules and modes")
-    .addOption(new Option("--all", "show every one of them, not 20").implies({ flows: true }))
+    .addOption(
+      new Option("--all", "list all connection changes, not only 20").implies({ flows: true }),
+    )
     .action((name: string, options: ShowOptions, command: Command) =>
       withSession(context, command, (session) => show(session, name, options)),
     );

@@ -27,7 +27,7 @@ export function statusCommand(context: CommandContext): Command {
     .summary("services, configuration and agents at a glance")
     .description(
       "Shows every service instance, the head of the configuration, whether it has converged, and " +
-        "how many agents are in which state.",
+        "the number of agents in each state.",
     )
     .option("--check", "only check the services; exit with 6 if one is down or not ready")
     .action((options: { readonly check?: boolean }, command: Command) =>
@@ -40,7 +40,7 @@ async function status(session: Session): Promise<void> {
   const operator = await session.operator();
   const services = await listServices(operator);
   if (services.length === 0) {
-    throw new CliError("transport", "no service of this control plane answers", {
+    throw new CliError("transport", "no control plane service is responding", {
       hint: "start it (`ringwall dev`), or check --context and --prefix",
     });
   }
@@ -173,7 +173,7 @@ function humanStatus(
   lines.push(`agents         ${text || "none"}`);
   lines.push(...copiedLines(copied).map((line) => `copied         ${paint.red(line)}`));
   const modes =
-    kept === undefined ? ["not known: registry or tree can't be read"] : keptLines(kept);
+    kept === undefined ? ["unknown: the registry or the tree can't be read"] : keptLines(kept);
   lines.push(...modes.map((line) => `modes          ${line}`));
   if (head === null) lines.push("", ...nextSteps(heldReason !== "", counts.length > 0));
   return lines;

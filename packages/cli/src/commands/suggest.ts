@@ -17,13 +17,13 @@ interface SuggestOptions {
 /** `ringwall suggest`. */
 export function suggestCommand(context: CommandContext): Command {
   return new Command("suggest")
-    .summary("write the rulesets that would allow what was seen")
+    .summary("suggest rulesets that allow the observed flows")
     .description(
       "Writes rulesets that allow the observed flows to these workloads, for you to review and apply. " +
         "Scopes stay within the selector, and peers are as narrow as their labels allow. " +
         "Closed ports and past ephemeral ports get no rule.",
     )
-    .argument("<selector>", "workloads that were called, for example 'role=db env=prod'")
+    .argument("<selector>", "destination workloads, for example 'role=db env=prod'")
     .addOption(sinceOption("7d"))
     .addOption(
       new Option(
@@ -69,7 +69,10 @@ async function suggest(
   const table = new FlowTable();
   for (const record of found.records) table.put(record);
   const suggestion = suggestRules({
-    ...{ table, fleet, configuration, selector: readSelector(selector) },
+    table,
+    fleet,
+    configuration,
+    selector: readSelector(selector),
     span: { sinceS: Math.floor(sinceMs / 1000), untilS: Math.ceil(nowMs / 1000) },
     ...(groupBy && { groupBy }),
   });

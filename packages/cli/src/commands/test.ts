@@ -29,15 +29,15 @@ const FAILED = 1;
 /** `ringwall test`: runs the connection tests of the live tree or a declared repo. */
 export function testCommand(context: CommandContext): Command {
   return new Command("test")
-    .summary("run the tests of connections that a tree holds")
+    .summary("run the connection tests of the live tree or a repo")
     .description(
-      "Runs the ConnectionTests documents of a tree against the workloads of this moment, as if every " +
-        "one of them were enforced, and names the rule that is the cause. Always-accept ports count " +
-        "as open to everyone.\nEnds with code 1 if one fails; " +
-        "one that means nobody fails, too.",
+      "Runs a tree's ConnectionTests documents against the current workloads, as if all of " +
+        "them were enforced, and names the rule behind each failure. Always-accept ports count " +
+        "as open to everyone.\nExits with 1 if a test fails. A test that matches no workload " +
+        "fails.",
     )
     .option("--repo <path>", "declared repo to test (default: the live tree)")
-    .option("--gateway <name>", "folder below gateways/ (default: what the target says)")
+    .option("--gateway <name>", "folder under gateways/ (default: the target's gateway)")
     .addOption(estateOption())
     .action((options: TestOptions, command: Command) =>
       withSession(context, command, async (session) =>
@@ -58,9 +58,9 @@ async function test(session: Session, { repo, ...options }: TestOptions): Promis
     ...findingLines(failed, session.out.paint),
     ...(unknown.length === 0 ? [] : [session.out.paint.yellow(unknownPortsText(unknown))]),
     tests === 0
-      ? "the tree holds no tests; write some in a document of kind ConnectionTests"
+      ? "the tree has no tests; add a document of kind ConnectionTests"
       : failed.length === 0
-        ? `${count(tests, "test")}: all hold`
+        ? `${count(tests, "test")}: all passed`
         : `${count(tests, "test")}, findings: ${failed.length}`,
   ]);
   if (failed.length > 0) throw new ExitStatus(FAILED);
@@ -73,7 +73,12 @@ async function liveTree(operator: Operator): Promise<TestedTree> {
     locate: (findings) =>
       findings.map(
         ({ file = "", line = 0, path, rule, message }): FindingLine => ({
-          ...{ file, line, path, rule, message, warning: false },
+          file,
+          line,
+          path,
+          rule,
+          message,
+          warning: false,
         }),
       ),
   };

@@ -28,25 +28,27 @@ const POLL_INTERVAL_MS = 250;
 
 /** `ringwall token create|list|revoke`. */
 export function tokenCommand(context: CommandContext): Command {
-  const token = new Command("token").description("Join tokens: whoever has one may add a host.");
+  const token = new Command("token").description(
+    "Manages join tokens, which let hosts join the fleet.",
+  );
   token
     .command("create")
-    .summary("make a join token; prints the one line that a host needs")
+    .summary("create a join token and print it")
     .description(
-      "Makes a join token and prints it as one line for `ringwall agent join`. Whoever has the line " +
-        "may join until it is used up or has ended.",
+      "Creates a join token and prints it as one line for `ringwall agent join`. Anyone who " +
+        "has the token can join a host until the token is used up or expires.",
     )
     .option("--namespace <name>", "namespace whose services the hosts may serve")
     .option("--labels <labels...>", "source labels of the workloads, key=value", [])
-    .option("--id <id>", "the one workload id; it may be taken over if it exists")
+    .option("--id <id>", "single workload id; can take over an existing workload")
     .option("--ids <patterns...>", "ids of new workloads, * for any characters", [])
     .addOption(
-      new Option("--uses <count>", "hosts that may join with it")
+      new Option("--uses <count>", "number of hosts that may join with the token")
         .default(1)
         .argParser(readPositive),
     )
     .addOption(
-      new Option("--expires <time>", "how long it holds: 30m, 24h, 7d")
+      new Option("--expires <time>", "time until the token expires: 30m, 24h, 7d")
         .default(readDuration("24h"), "24h")
         .argParser(readDuration),
     )
@@ -56,8 +58,8 @@ export function tokenCommand(context: CommandContext): Command {
         "<namespace>/<name>: only its Kubernetes pods may join, any number, each for its own node",
       ).conflicts(["id", "uses"]),
     )
-    .option("--subnets <subnets...>", "subnets that the hosts' addresses have to lie in", [])
-    .option("--agents-url <url>", "NATS servers that the hosts reach (default: the context's)")
+    .option("--subnets <subnets...>", "subnets that must contain the hosts' addresses", [])
+    .option("--agents-url <url>", "NATS URL for the hosts (default: the context's)")
     .action((options: CreateOptions, command: Command) =>
       withSession(context, command, (session) => create(session, options)),
     );
@@ -67,7 +69,7 @@ export function tokenCommand(context: CommandContext): Command {
     .action((_options: unknown, command: Command) => withSession(context, command, list));
   token
     .command("revoke")
-    .summary("end a join token; hosts that have joined stay")
+    .summary("revoke a join token; joined hosts are not affected")
     .argument("<key>", "public key of the token, or its first characters")
     .action((key: string, _options: unknown, command: Command) =>
       withSession(context, command, (session) => revoke(session, key)),
@@ -79,7 +81,7 @@ async function create(session: Session, options: CreateOptions): Promise<void> {
   const { globals, out } = session;
   const ids = [...(options.id === undefined ? [] : [options.id]), ...options.ids];
   if (ids.length === 0) {
-    throw new CliError("usage", "say who may join: --id web-1, or --ids 'web-*'");
+    throw new CliError("usage", "specify which hosts may join: --id web-1, or --ids 'web-*'");
   }
   const { set } = readLabelChanges(options.labels);
   const { url, keys } = findContext(globals);
@@ -149,12 +151,12 @@ async function list(session: Session): Promise<void> {
   );
 }
 
-async function revoke(session: Session, begins: string): Promise<void> {
-  const found = (await readTokens(session)).filter(({ key }) => key.startsWith(begins));
+async function revoke(session: Session, keyPrefix: string): Promise<void> {
+  const found = (await readTokens(session)).filter(({ key }) => key.startsWith(keyPrefix));
   const [token, another] = found;
   if (token === undefined || another !== undefined) {
     const what = token === undefined ? "no join token begins" : `${found.length} join tokens begin`;
-    throw new CliError("refused", `${what} with ${begins}`, { hint: "`ringwall token list`" });
+    throw new CliError("refused", `${what} with ${keyPrefix}`, { hint: "`ringwall token list`" });
   }
   const operator = await session.operator();
   accepted(

@@ -14,21 +14,23 @@ interface TopologyOptions {
 
 /** `ringwall topology diff|apply`. */
 export function topologyCommand(context: CommandContext): Command {
-  const topology = new Command("topology").description("Streams and buckets of the control plane.");
+  const topology = new Command("topology").description(
+    "Manages the control plane's streams and buckets.",
+  );
   const replicas = () =>
-    new Option("--replicas <count>", "copies of every stream; 3 in production")
+    new Option("--replicas <count>", "replicas of each stream; 3 in production")
       .default(1)
       .argParser(readCount);
   topology
     .command("diff")
-    .summary("show how streams and buckets differ from what is wanted")
+    .summary("show how streams and buckets differ from the desired state")
     .addOption(replicas())
     .action((options: TopologyOptions, command: Command) =>
       withSession(context, command, (session) => run(session, options, false)),
     );
   topology
     .command("apply")
-    .summary("create and change them")
+    .summary("create and update streams and buckets")
     .addOption(replicas())
     .action((options: TopologyOptions, command: Command) =>
       withSession(context, command, (session) => run(session, options, true)),
@@ -38,7 +40,7 @@ export function topologyCommand(context: CommandContext): Command {
 
 async function run(session: Session, options: TopologyOptions, apply: boolean): Promise<void> {
   if (![1, 3, 5].includes(options.replicas)) {
-    throw new CliError("usage", `${options.replicas} replicas are not possible; write 1, 3 or 5`);
+    throw new CliError("usage", `--replicas must be 1, 3 or 5, not ${options.replicas}`);
   }
   await using operator = await connectOperator(session.globals, session.out, session.interrupted);
   await checkEnvironment(operator, session.globals.environment);
@@ -46,16 +48,16 @@ async function run(session: Session, options: TopologyOptions, apply: boolean): 
   const work = apply ? applyTopology : diffTopology;
   const changes = await work(operator.bus, options).catch((error: unknown) => {
     if (!isDenied(error)) throw error;
-    throw new CliError("denied", "your role may not look at streams", {
-      hint: "it takes the credentials of an admin",
+    throw new CliError("denied", "your role is not allowed to inspect streams", {
+      hint: "use an admin's credentials",
     });
   });
   session.out.result({ applied: apply, changes }, () => {
-    if (changes.length === 0) return ["streams and buckets are as wanted"];
+    if (changes.length === 0) return ["streams and buckets are up to date"];
     return changes.map((change) => changeText(session.out, change, apply));
   });
   if (apply && changes.some((change) => change.kind === "update" && !change.possible)) {
-    throw new CliError("refused", "some settings can't be changed on streams that exist", {
+    throw new CliError("refused", "some settings can't be changed on existing streams", {
       hint: "back the stream up, delete it and restore it under the new settings",
     });
   }

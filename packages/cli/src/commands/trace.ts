@@ -22,11 +22,11 @@ const SHOWN_WORKLOADS = 50;
 /** `ringwall trace`. */
 export function traceCommand(context: CommandContext): Command {
   return new Command("trace")
-    .summary("the path of a commit to the hosts, with times per hop")
+    .summary("trace a commit's rollout to the hosts, with timings")
     .description(
-      "Follows a commit through the records of the control plane: stored, rendered, given versions, " +
-        "acknowledged by the agents. Times are those of the streams and the gateways, so nothing has " +
-        "to be switched on for it.",
+      "Traces a commit through each stage: stored, rendered, versioned, and acknowledged by " +
+        "the agents. Timestamps come from the streams and the gateways, so there is no tracing " +
+        "to enable.",
     )
     .argument("[commit]", "number or id; the head by default")
     .option("--all", "list every workload, not only the first fifty")
@@ -140,7 +140,8 @@ function human(out: Out, found: CommitTrace, hops: readonly Hop[], all: boolean)
       hops,
     ),
   ];
-  if (found.workloads.length === 0) return [...lines, "", "it changed no workload's policy"];
+  if (found.workloads.length === 0)
+    return [...lines, "", "the commit changed no workload's policy"];
   const table = out.table<TracedWorkload>(
     [
       { title: "WORKLOAD", cell: (row) => paint.bold(row.id) },
@@ -170,8 +171,8 @@ function versionText({ fromVersion, version }: TracedWorkload): string {
 function noteOf({ status, version, hasIt, ackedUnixMs }: TracedWorkload): string {
   if (ackedUnixMs > 0) return "";
   const acked = status?.ackedVersion ?? 0n;
-  if (hasIt && acked > version) return `has gone on to version ${acked}`;
-  if (hasIt) return "acknowledged with its Hello";
+  if (hasIt && acked > version) return `now at version ${acked}`;
+  if (hasIt) return "acknowledged on connecting";
   return status?.detail || "not acknowledged yet";
 }
 

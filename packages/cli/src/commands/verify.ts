@@ -11,10 +11,11 @@ import { showWarnings } from "./commit-result.ts";
 /** `ringwall verify`: checks that the live files and the ledger match the declared repo exactly. */
 export function verifyCommand(context: CommandContext): Command {
   const command = new Command("verify")
-    .summary("hold the live side against a declared repo, byte by byte")
+    .summary("check that the live configuration matches a declared repo")
     .description(
-      "Reads every live file that the repo declares, checks its digest, and holds the ledger " +
-        "against both sides.\nEnds with code 6 and what is wrong unless everything agrees.",
+      "Reads every live file that the repo declares, checks its digest, and compares the " +
+        "ledger with both the repo and the live configuration.\nOn any mismatch, lists the " +
+        "problems and exits with 6.",
     );
   return addRepoOptions(command).action((options: RepoOptions, invoked: Command) =>
     withSession(context, invoked, async (session) => {
@@ -36,7 +37,7 @@ export function verifyCommand(context: CommandContext): Command {
       if (problems.length > 0) {
         throw new CliError(
           "refused",
-          `the live side is not what is declared: ${count(problems.length, "problem")}`,
+          `the live configuration differs from the repo: ${count(problems.length, "problem")}`,
           {
             hint:
               reading.ledger === undefined || !plan.hasChanges
@@ -64,7 +65,7 @@ function problemsOf({ repo, reading, plan, ownedOutOfScope }: Planned): string[]
   if (ledger === undefined) return [...problems, "there is no ledger: nothing was applied yet"];
   if (problems.length > 0) return problems;
   if (ledger.renderSha256 !== repo.rendered.renderSha256) {
-    problems.push(`the ledger is of render ${ledger.renderSha256}`);
+    problems.push(`the ledger records render ${ledger.renderSha256}`);
   }
   const owned = new Set([...plan.owned, ...ownedOutOfScope]);
   const listed = new Set(ledger.files);

@@ -10,7 +10,7 @@ export function commandVersion(): string {
 /** `ringwall version`. */
 export function versionCommand(context: CommandContext): Command {
   return new Command("version")
-    .description("Shows the version of the command.")
+    .description("Shows the version of the CLI.")
     .action((_options: unknown, command: Command) =>
       withSession(context, command, async ({ out }) => {
         const version = commandVersion();

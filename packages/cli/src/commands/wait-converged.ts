@@ -21,21 +21,21 @@ export async function waitConverged(
 ): Promise<ConvergenceResponse> {
   const started = performance.now();
   let state: ConvergenceResponse | undefined;
-  let silence = "";
+  let lastError = "";
   for (;;) {
     try {
       state = await convergenceOf(operator, configSequence);
       if (state.converged) return state;
-      silence = "";
+      lastError = "";
     } catch (error) {
-      const isAway = error instanceof CliError && error.code === "transport";
-      if (!isAway && !interrupted.aborted) throw error;
-      silence = isAway ? messageOf(error) : silence;
+      const isUnreachable = error instanceof CliError && error.code === "transport";
+      if (!isUnreachable && !interrupted.aborted) throw error;
+      lastError = isUnreachable ? messageOf(error) : lastError;
     }
     const tookMs = performance.now() - started;
     if (interrupted.aborted || tookMs >= seconds * 1_000) {
       const what = interrupted.aborted ? "interrupted" : "not-converged";
-      throw stillMissing(what, configSequence, tookMs / 1_000, state, silence);
+      throw stillMissing(what, configSequence, tookMs / 1_000, state, lastError);
     }
     await delay(POLL_INTERVAL_MS, undefined, { signal: interrupted }).catch(() => undefined);
   }
@@ -46,7 +46,7 @@ function stillMissing(
   configSequence: bigint,
   seconds: number,
   state: ConvergenceResponse | undefined,
-  silence: string,
+  lastError: string,
 ): CliError {
   const missing = (state?.missing ?? []).map(({ workload, reason, detail }) => ({
     workload,
@@ -59,8 +59,8 @@ function stillMissing(
   const more = (state?.agents ?? 0) - (state?.acked ?? 0) - lines.length;
   return new CliError(
     code,
-    `commit ${configSequence} stands, but has not converged after ${seconds.toFixed(1)} s: ` +
-      `${progressOf(state)}${silence && `; ${silence}`}`,
+    `commit ${configSequence} is stored, but has not converged after ${seconds.toFixed(1)} s: ` +
+      `${progressOf(state)}${lastError && `; ${lastError}`}`,
     {
       lines: more > 0 ? [...lines, `and ${more} more`] : lines,
       hint: "`ringwall get workloads` shows the states, `ringwall watch` the progress",
@@ -78,9 +78,9 @@ function stillMissing(
 }
 
 function progressOf(state: ConvergenceResponse | undefined): string {
-  if (state === undefined) return "nobody has said how far it is";
+  if (state === undefined) return "no progress was reported";
   if (state.heldReason !== "") return `the control plane is held: ${state.heldReason}`;
   return state.rendered
-    ? `${state.acked} of the ${count(state.agents, "workload")} that it changes have it`
-    : "it is not rendered everywhere yet";
+    ? `${state.acked} of ${count(state.agents, "affected workload")} acknowledged it`
+    : "rendering is not finished";
 }

@@ -20,13 +20,13 @@ interface WatchOptions {
 /** `ringwall watch`. */
 export function watchCommand(context: CommandContext): Command {
   return new Command("watch")
-    .summary("live versions and acknowledgements")
+    .summary("stream policy versions and acknowledgements")
     .description(
-      "Shows each step of a workload's version with what changed, and what its agent says to it, " +
-        "from now on until Ctrl-C.",
+      "Prints each new policy version with its changes, and each agent's acknowledgement, " +
+        "until you press Ctrl-C.",
     )
     .argument("[ids...]", "only these workloads")
-    .option("--no-acks", "only steps of versions")
+    .option("--no-acks", "omit acknowledgements")
     .action((ids: string[], options: WatchOptions, command: Command) =>
       withSession(context, command, (session) => watch(session, ids, options)),
     );
@@ -47,8 +47,8 @@ async function watch(
     if (body.case === "endOfSnapshot") {
       out.note(
         follows
-          ? "interrupted; what happened meanwhile is in the history"
-          : "watching; Ctrl-C ends",
+          ? "watch resumed; see `ringwall history ID` for missed events"
+          : "watching; press Ctrl-C to stop",
       );
       follows = true;
     }

@@ -14,7 +14,7 @@ export function checkedFilter(text: string): WorkloadFilter {
   } catch (error) {
     if (!(error instanceof LabelsError)) throw error;
     throw new OperatorError("usage", error.message, {
-      hint: "write a filter such as 'app=web|api env=prod state=DEGRADED': every key, any of its values",
+      hint: "write a filter such as 'app=web|api env=prod state=DEGRADED'; all keys must match",
     });
   }
 }
@@ -22,6 +22,9 @@ export function checkedFilter(text: string): WorkloadFilter {
 /** Converts workloads to filter input, with an empty agent state because none was fetched. */
 export function filteredWorkloads(estate: Estate): readonly Filtered[] {
   return estate.workloads.map(({ workload: { id }, labels, mode }) => ({
-    ...{ id, labels, mode, state: "" },
+    id,
+    labels,
+    mode,
+    state: "",
   }));
 }

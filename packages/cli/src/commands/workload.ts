@@ -14,19 +14,20 @@ interface AdmitOptions {
 
 /** `ringwall workload admit|deregister`. */
 export function workloadCommand(context: CommandContext): Command {
-  const workload = new Command("workload").description("Creates and removes workloads by hand.");
+  const workload = new Command("workload").description("Registers and removes workloads manually.");
   workload
     .command("admit")
-    .summary("create a workload for an agent that is unknown")
+    .summary("register a workload manually")
     .description(
-      "Creates a workload by an operator's word. An agent that is UNKNOWN keeps its last policy " +
-        "until this is done.\nOne that is there keeps its labels beside the new ones.",
+      "Registers a workload manually. An UNKNOWN agent keeps its last policy until you admit " +
+        "its workload.\nIf the workload already exists, its labels are kept and the new ones " +
+        "are added.",
     )
     .argument("<id>", "workload id")
     .argument("[labels...]", "source labels, key=value")
     .option("--namespace <name>", "namespace whose services it may serve")
-    .option("--key <key>", "public key of its agent, as `ringwall get workloads` names it")
-    .option("--replace", "give a workload that is there these labels alone")
+    .option("--key <key>", "public key of its agent, as shown by `ringwall get workloads`")
+    .option("--replace", "replace all source labels of an existing workload")
     .action((id: string, labels: string[], options: AdmitOptions, command: Command) =>
       withSession(context, command, (session) => admit(session, id, labels, options)),
     );
@@ -34,8 +35,8 @@ export function workloadCommand(context: CommandContext): Command {
     .command("deregister")
     .summary("remove a workload and its endpoints")
     .description(
-      "Removes a workload: it is nobody's peer any more. Its agent keeps its last policy, its " +
-        "version counter is kept for ever.",
+      "Removes a workload, so it is no longer a peer in any policy. Its agent keeps its last " +
+        "policy, and its version counter is kept permanently.",
     )
     .argument("<id>", "workload id")
     .action((id: string, _options: unknown, command: Command) =>
@@ -46,7 +47,7 @@ export function workloadCommand(context: CommandContext): Command {
 
 function checkId(id: string): void {
   if (!isWorkloadId(id)) {
-    throw new CliError("usage", `"${id}" is no workload id: 1 to 64 of [a-z0-9_-]`);
+    throw new CliError("usage", `"${id}" is not a valid workload id: 1 to 64 of [a-z0-9_-]`);
   }
 }
 
@@ -59,7 +60,7 @@ async function admit(
   checkId(id);
   const { set, remove } = readLabelChanges(texts);
   if (remove.length > 0) {
-    throw new CliError("usage", "a workload that is admitted has no labels to take back");
+    throw new CliError("usage", "`workload admit` cannot remove labels with key-; use --replace");
   }
   const operator = await session.operator();
   const { revision } = accepted(
@@ -67,7 +68,9 @@ async function admit(
     await operator.call(
       "workload.admit",
       {
-        ...{ id, labels: set, namespace: options.namespace ?? "" },
+        id,
+        labels: set,
+        namespace: options.namespace ?? "",
         keys: options.key === undefined ? [] : [options.key],
         keepLabels: options.replace !== true,
       },

@@ -54,14 +54,20 @@ describe("ringwall", () => {
     [["apply"], "--file"],
     [["mode", "a=b", "strict"], "Allowed choices"],
     [["explain", "a", "b", "http"], "5432/tcp"],
-    [["explain", "route", "a", "shop/b", "--expect", "allowed"], "--expect is for connections"],
+    [
+      ["explain", "route", "a", "shop/b", "--expect", "allowed"],
+      "--expect applies only to connections",
+    ],
     [["mode", "a=", "enforced"], "selector"],
     [["topology", "diff", "--replicas", "2"], "1, 3 or 5"],
     [["dev", "--port", "70000"], "port"],
     [["history", "--limit", "0"], "1 or more"],
     [["audit", "-n", "0"], "1 or more"],
     [["operator", "add", "eve", "--days", "0"], "1 or more"],
-    [["pull", "--repo", "/nowhere", "--gateway", "../x", "--env", "prod"], "no name of a folder"],
+    [
+      ["pull", "--repo", "/nowhere", "--gateway", "../x", "--env", "prod"],
+      "not a valid folder name",
+    ],
   ])("exits with code 2 and a hint for %j", async (argv, hint) => {
     const { code, stdout, stderr } = await ringwall(argv);
     expect(code).toBe(2);
@@ -82,8 +88,8 @@ describe("ringwall", () => {
   it("reports all invalid labels with code 3, before it connects", async () => {
     const { code, stderr } = await ringwall(["label", "web-1", "role=", "_x=y", "plain"]);
     expect(code).toBe(3);
-    expect(stderr).toContain('"" is no value for role');
-    expect(stderr).toContain('"_x" is no label key');
+    expect(stderr).toContain('"" is not a valid value for role');
+    expect(stderr).toContain('"_x" is not a valid label key');
     expect(stderr).toContain('"plain": write key=value');
   });
 

@@ -65,7 +65,7 @@ kernelSuite("an operator who is locked out by their own change", () => {
     async () => {
       expect(await reach()).toBe("open");
       const said = await plane.must(["mode", "db-1", "enforced", "--confirm-within", "12s"]);
-      expect(said).toContain("unless somebody confirms it: ringwall confirm");
+      expect(said).toContain("unless you run: ringwall confirm");
       const until = Date.now() + 12_000;
       await becomes("silent");
       expect(await plane.must(["status"])).toContain("confirmation   commit 2 by");
@@ -122,7 +122,7 @@ kernelSuite("an operator who is locked out by their own change", () => {
     async () => {
       await plane.must(["mode", "db-1", "enforced", "--confirm-within", "8s"]);
       const until = Date.now() + 10_000;
-      expect(await plane.must(["confirm"])).toContain("stands: confirmed in commit");
+      expect(await plane.must(["confirm"])).toMatch(/commit \d+ confirmed in commit/);
       await becomes("silent");
       await eventually(
         "its time is over",
@@ -131,7 +131,9 @@ kernelSuite("an operator who is locked out by their own change", () => {
         DEADLINE_MS,
       );
       expect(await reach()).toBe("silent");
-      expect((await plane.ringwall(["confirm"])).stderr).toContain("no commit waits");
+      expect((await plane.ringwall(["confirm"])).stderr).toContain(
+        "no commit is awaiting confirmation",
+      );
     },
     DEADLINE_MS,
   );

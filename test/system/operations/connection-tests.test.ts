@@ -73,7 +73,7 @@ describe("connection tests", () => {
   });
 
   it("are checked even if no host is enforced, and an override is recorded in the history", async () => {
-    expect(await plane.must(["test"])).toContain("2 tests: all hold");
+    expect(await plane.must(["test"])).toContain("2 tests: all passed");
     const expects = (verdict: string) =>
       plane.ringwall(["explain", "web-1", "db-1", "22/tcp", "--expect", verdict]);
     expect((await expects("allowed")).code).toBe(0);

@@ -103,14 +103,14 @@ describe("--wait", () => {
     const { code, stdout } = await plane.ringwall(["apply", "-f", "-", "--wait=20"], group);
     expect({ code, stdout }).toMatchObject({
       code: 0,
-      stdout: expect.stringContaining("changes no workload's policy"),
+      stdout: expect.stringContaining("no workload's policy changed"),
     });
   });
 
-  it("exits with 7 and says that the commit stands when no gateway answers", async () => {
+  it("exits with 7 and says that the commit is stored when no gateway answers", async () => {
     await plane.stop(["agent-gateway"]);
     const { code, stderr } = await apply(5436);
     expect(code).toBe(7);
-    expect(stderr).toMatch(/commit \d+ stands/);
+    expect(stderr).toMatch(/commit \d+ is stored, but has not converged/);
   });
 });

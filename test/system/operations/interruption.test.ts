@@ -139,7 +139,7 @@ describe("Ctrl-C", () => {
     expect(stderr).toContain("workload.admit was sent and not answered");
   });
 
-  it("ends --wait, and says that the commit stands", async () => {
+  it("ends --wait, and says that the commit is stored", async () => {
     const before = await commits();
     await plane.must(["workload", "admit", "off-1", "role=off"]);
     const { code, stderr } = await interruptedAsking("rw.api.status.convergence", [
@@ -151,7 +151,7 @@ describe("Ctrl-C", () => {
       "--wait=60",
     ]);
     expect(code).toBe(130);
-    expect(stderr).toMatch(/commit \d+ stands/);
+    expect(stderr).toMatch(/commit \d+ is stored, but has not converged/);
     expect(await commits()).toBe(before + 1);
   });
 });

@@ -81,7 +81,7 @@ describe("the connections that a change opens and closes", () => {
     same[same.indexOf(join(directory, "changed"))] = join(directory, "live");
     expect((await plane.ringwall(same)).code).toBe(0);
     const lint = [...nowhere, "lint", "repo", join(directory, "changed"), "--env", "prod"];
-    expect(await plane.must([...lint, "--estate", estate])).toContain("nothing found");
+    expect(await plane.must([...lint, "--estate", estate])).toContain("no problems found");
   });
 
   it("are shown for a past commit, using the modes declared at that time", async () => {

@@ -66,7 +66,7 @@ describe("ringwall trace", () => {
     await plane.must(["apply", "-f", "-", "--wait=60"], rules(5434));
     const viewer = await createTestPerson(plane.nats.url, "vera", "viewer");
     const text = await plane.must(["--context", viewer, "trace", "2"]);
-    expect(text).toMatch(/db-1 .*has gone on to version/);
+    expect(text).toMatch(/db-1 .*now at version/);
   });
 
   it("rejects an unknown commit, and points to `ringwall history`", async () => {

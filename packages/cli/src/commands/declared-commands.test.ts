@@ -123,7 +123,7 @@ describe("declared commands", () => {
     await pull();
     await rm(join(root, "data"), { recursive: true });
     expect(await pull()).toBe(2);
-    expect(stderr).toContain("add --yes to replace it");
+    expect(stderr).toContain("add --yes to overwrite them");
     expect(await ringwall(...at("pull", "--yes"))).toBe(4);
     expect(await readdir(gateway())).toHaveLength(4);
   });

@@ -34,12 +34,12 @@ async function imported(document: unknown, ...options: readonly string[]): Promi
 describe("ringwall import kubernetes", () => {
   it("refuses --prune when the files contain no pods", async () => {
     expect(await imported({ kind: "List", items: [] }, "--prune")).toBe(6);
-    expect(stderr).toContain("the files hold no running pod");
+    expect(stderr).toContain("the files contain no running pods");
   });
 
   it("refuses --prune when an object cannot be read", async () => {
     expect(await imported({ kind: "List", items: [POD, []] }, "--prune")).toBe(6);
-    expect(stderr).toContain("1 objects of the files can't be read");
+    expect(stderr).toContain("1 objects in the files can't be read");
   });
 
   it("refuses a document that is not a Kubernetes object", async () => {

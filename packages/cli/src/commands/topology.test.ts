@@ -22,7 +22,7 @@ describe("ringwall topology", () => {
       interrupted: new AbortController().signal,
       connect: connectOperator,
     });
-    expect(stderr).toMatch(/^error: your role may not look at streams\n→ .*\n$/);
+    expect(stderr).toMatch(/^error: your role is not allowed to inspect streams\n→ .*\n$/);
     expect(code).toBe(5);
   });
 });

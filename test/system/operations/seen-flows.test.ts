@@ -159,7 +159,7 @@ describe("a control plane with --guard 7d", () => {
     const plan = await plane.ringwall(["plan", ...repo, "--fail-on", "closes-seen"]);
     expect(plan).toMatchObject({ code: 1 });
     expect(plan.stdout).toContain("closes 1\n");
-    expect(plan.stderr).toContain("whether it denies what was seen is not known");
+    expect(plan.stderr).toContain("could not check the change against observed flows");
     const both = ruleset(5433).replace('"5433"', '"5433", "5434"');
     expect(await plane.must(["apply", "-f", "-"], both)).toContain("1 changed");
   });

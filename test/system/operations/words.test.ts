@@ -87,11 +87,13 @@ describe("CLI output", () => {
   it("rollback --dry-run shows the hosts that leave enforced mode and the required --expect", async () => {
     await plane.must(["mode", "web-1", "enforced", "--expect-closed", "1"]);
     const foreseen = await plane.must(["rollback", "--dry-run"]);
-    expect(foreseen).toContain("1 host out of enforced: web-1\nthis requires --expect 1: web-1\n");
+    expect(foreseen).toContain(
+      "1 host no longer enforced: web-1\nthis requires --expect 1: web-1\n",
+    );
     const refused = await plane.ringwall(["rollback", "--yes"]);
     expect(refused).toMatchObject({ code: 6, stderr: expect.stringContaining("add --expect 1") });
     const restored = await plane.must(["rollback", "--yes", "--expect", "1"]);
-    expect(restored).toContain("1 host out of enforced: web-1");
+    expect(restored).toContain("1 host no longer enforced: web-1");
   });
 
   it("get workloads omits a deregistered workload whose agent has stopped", async () => {

@@ -44,10 +44,10 @@ export async function applyPolicy(
   order: ApplyOrder,
 ): Promise<ApplyOutcome> {
   if (!order.installed) {
-    const hindrance = order.givesWay
+    const failure = order.givesWay
       ? await installIfLast(backend, order)
       : await install(backend, order);
-    if (hindrance !== undefined) return hindrance;
+    if (failure !== undefined) return failure;
   }
   try {
     // Write the policy before the boot script, so that the version of rules loaded at boot is
@@ -87,8 +87,8 @@ async function installIfLast(
     // mode.
     return install(backend, order, current === undefined);
   }
-  const name = current.digest ?? "of another release";
-  const detail = `policy ${name} is in force, which a former agent could not store`;
+  const name = current.digest ?? "from another release";
+  const detail = `policy ${name} is in force; the previous agent process could not store it`;
   return { kind: "overtaken", detail, mode: current.mode };
 }
 

@@ -21,14 +21,14 @@ const MAPS = ["annotations", "attributes"] as const;
  */
 export function parseEstate(value: unknown): readonly EstateWorkload[] {
   if (!Array.isArray(value)) {
-    throw new AgentError("estate-invalid", "an estate is a list of workloads");
+    throw new AgentError("estate-invalid", "the --estate file must contain a list of workloads");
   }
   const faults: string[] = [];
   const seen = new Set<string>();
   const workloads = value.map((entry: unknown, index) => {
     const workload = parseEntry(entry, `[${index}]`, faults);
     if (seen.has(workload.workload)) {
-      faults.push(`[${index}].workload: "${workload.workload}" is there twice`);
+      faults.push(`[${index}].workload: "${workload.workload}" is listed twice`);
     }
     seen.add(workload.workload);
     return workload;
@@ -46,12 +46,12 @@ function parseEntry(entry: unknown, at: string, faults: string[]): EstateWorkloa
   const fields = new Map<string, unknown>(Object.entries(entry));
   for (const key of fields.keys()) {
     if (!known.has(key)) {
-      faults.push(`${at}.${key}: is not known; known are ${[...known].join(", ")}`);
+      faults.push(`${at}.${key}: unknown key; allowed keys are ${[...known].join(", ")}`);
     }
   }
   const id = fields.get("workload");
   if (typeof id !== "string" || !isWorkloadId(id)) {
-    faults.push(`${at}.workload: ${JSON.stringify(id)} is not 1 to 64 of [a-z0-9_-]`);
+    faults.push(`${at}.workload: ${JSON.stringify(id)} must be 1 to 64 characters from [a-z0-9_-]`);
   }
   const stateDir = fields.get("stateDir");
   if (stateDir !== undefined && (typeof stateDir !== "string" || stateDir === "")) {

@@ -22,7 +22,9 @@ describe("parseAnnotations", () => {
   });
 
   it("refuses more than 256 KiB and reports the size and the limit", () => {
-    expect(() => parseAnnotations("#".repeat(262_145))).toThrow("262145 bytes, at most 262144");
+    expect(() => parseAnnotations("#".repeat(262_145))).toThrow(
+      "262145 bytes; the limit is 262144",
+    );
   });
 });
 
@@ -37,12 +39,14 @@ describe("parseEstate", () => {
   it("reports all validation errors at once", () => {
     const parse = () => parseEstate([{ workload: "Web", labels: {} }, { workload: "a" }, 7]);
     expect(parse).toThrow('workload: "Web"');
-    expect(parse).toThrow("labels: is not known");
+    expect(parse).toThrow("labels: unknown key");
     expect(parse).toThrow("[2]: is not an object");
   });
 
   it("refuses a duplicate workload", () => {
-    expect(() => parseEstate([{ workload: "a" }, { workload: "a" }])).toThrow('"a" is there twice');
+    expect(() => parseEstate([{ workload: "a" }, { workload: "a" }])).toThrow(
+      '"a" is listed twice',
+    );
   });
 });
 

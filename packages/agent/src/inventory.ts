@@ -56,7 +56,7 @@ export function interfaceAddresses(
 export function parseAnnotations(text: string): Readonly<Record<string, string>> {
   const bytes = Buffer.byteLength(text, "utf8");
   if (bytes > ANNOTATIONS_LIMIT_BYTES) {
-    throw invalid(`annotations have ${bytes} bytes, at most ${ANNOTATIONS_LIMIT_BYTES} are read`);
+    throw invalid(`annotations have ${bytes} bytes; the limit is ${ANNOTATIONS_LIMIT_BYTES}`);
   }
   return text.trimStart().startsWith("{") ? parseJson(text) : parseLines(text);
 }
@@ -96,7 +96,7 @@ function unquote(value: string, line: number): string {
   try {
     return String(JSON.parse(value));
   } catch {
-    throw invalid(`line ${line} of the annotations has a value that is not closed or escaped`);
+    throw invalid(`line ${line} of the annotations has an unclosed quote or an invalid escape`);
   }
 }
 

@@ -18,7 +18,7 @@ export class LockTaken extends Error {
   readonly holder: number | undefined;
 
   constructor(path: string, holder: number | undefined) {
-    const who = holder === undefined ? "others that are after it now" : `process ${holder}`;
+    const who = holder === undefined ? "another process that is acquiring it" : `process ${holder}`;
     super(`${path} is held by ${who}`);
     this.holder = holder;
   }
@@ -35,40 +35,40 @@ export function takeLock(path: string): Promise<Unlock> {
 
 async function take(path: string, depth: number): Promise<Unlock> {
   const own = await processName(process.pid);
-  const beside = `${path}.${randomUUID()}`;
+  const temporary = `${path}.${randomUUID()}`;
   const unlock = () => giveBack(path, own);
   try {
-    await writeFile(beside, own, { mode: 0o600 });
+    await writeFile(temporary, own, { mode: 0o600 });
     for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
-      if (await linked(beside, path)) return unlock;
+      if (await linked(temporary, path)) return unlock;
       const holder = await text(path);
       if (holder !== undefined && (await isRunning(holder))) {
         throw new LockTaken(path, pidOf(holder));
       }
-      if (holder !== undefined && (await takeOver(path, holder, beside, depth))) return unlock;
+      if (holder !== undefined && (await takeOver(path, holder, temporary, depth))) return unlock;
     }
     throw new LockTaken(path, undefined);
   } finally {
-    await rm(beside, { force: true });
+    await rm(temporary, { force: true });
   }
 }
 
 /**
- * Replaces a stale lock with the file `beside`. A second lock, named after the dead holder,
+ * Replaces a stale lock with the file `temporary`. A second lock, named after the dead holder,
  * serializes takeovers so that none overwrites another process's fresh lock. Returns false if the
  * lock changed in the meantime.
  */
 async function takeOver(
   path: string,
   holder: string,
-  beside: string,
+  temporary: string,
   depth: number,
 ): Promise<boolean> {
   if (depth === 0) throw new LockTaken(path, undefined);
   const unlock = await take(`${path}.${nameOf(holder)}`, depth - 1);
   try {
     if ((await text(path)) !== holder) return false;
-    await rename(beside, path);
+    await rename(temporary, path);
     return true;
   } finally {
     await unlock();

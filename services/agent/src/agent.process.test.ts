@@ -50,7 +50,7 @@ describe("the agent process", () => {
   it("reports invalid options and exits with 2", async () => {
     const { code, errors } = await start("--workload", "Web.1").ended;
     expect(code).toBe(2);
-    expect(errors).toBe('agent: --workload "Web.1" is not 1 to 64 of [a-z0-9_-]\n');
+    expect(errors).toBe('agent: --workload "Web.1" must be 1 to 64 characters from [a-z0-9_-]\n');
     expect((await start().ended).errors).toContain(
       "exactly one of --workload, --node and --estate",
     );
@@ -62,7 +62,7 @@ describe("the agent process", () => {
     const { code, errors } = await start("--estate", estate).ended;
     expect(code).toBe(2);
     expect(errors).toContain("[0].addresses: is not a list of strings");
-    expect(errors).toContain('[1].workload: "a" is there twice');
+    expect(errors).toContain('[1].workload: "a" is listed twice');
   });
 
   it("exits with 1 before connecting when its state directory is not writable", async () => {
@@ -100,7 +100,12 @@ describe("the agent process", () => {
     server = await startNats();
     await server.kill();
     const { code, errors } = await start(
-      ...["--workload", "web-1", "--state-dir", directory, "--fail-fast", ...server.flags],
+      "--workload",
+      "web-1",
+      "--state-dir",
+      directory,
+      "--fail-fast",
+      ...server.flags,
     ).ended;
     expect(code).toBe(1);
     expect(errors).toContain("is not reachable");
@@ -118,8 +123,17 @@ describe("the agent process", () => {
     const estate = join(directory, "estate.json");
     await writeFile(estate, '[{"workload":"a"},{"workload":"b","services":["shop/b"]}]');
     const { child, ended } = start(
-      ...["--estate", estate, "--state-dir", join(directory, "state"), "--connections", "2"],
-      ...[...server.flags, "--http-port", String(port), "--http-host", "127.0.0.1"],
+      "--estate",
+      estate,
+      "--state-dir",
+      join(directory, "state"),
+      "--connections",
+      "2",
+      ...server.flags,
+      "--http-port",
+      String(port),
+      "--http-host",
+      "127.0.0.1",
     );
     const ready = await eventually(
       "both agents dial",

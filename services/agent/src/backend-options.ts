@@ -15,7 +15,7 @@ export async function readBackendOptions(
   if (backend === "nftables" && workloads.length !== 1) {
     throw new AgentError(
       "option-invalid",
-      `the nftables backend enforces 1 workload for each network namespace, not ${workloads.length}; run one agent in each`,
+      `the nftables backend supports 1 workload per network namespace, not ${workloads.length}; run one agent per namespace`,
     );
   }
   return {

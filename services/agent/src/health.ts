@@ -40,7 +40,7 @@ export async function startAgentHealth(
         );
         break;
       default:
-        send(404, "there is /livez, /readyz, /status and /metrics\n");
+        send(404, "not found; use /livez, /readyz, /status or /metrics\n");
     }
   });
   await new Promise<void>((resolve, reject) => {

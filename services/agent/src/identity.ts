@@ -97,7 +97,7 @@ export class Identity {
   read(): Context {
     const hasJoined = this.#hasJoined();
     if (!hasJoined && !this.#flags.natsCreds) {
-      const how = "`ringwall agent join` makes them from what `ringwall token create` prints";
+      const how = "run `ringwall agent join` with the output of `ringwall token create`";
       throw new BusError("invalid-option", `this host has no keys in ${this.folder}; ${how}`);
     }
     return accessOf(hasJoined ? this.folder : "", "agents", this.#flags);

@@ -10,25 +10,26 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
   backend: choice("file", BACKENDS, "where policies take effect: nftables, file"),
   annotations: text("", "file of endpoint annotations (JSON or key=value)"),
   addresses: text("", "addresses, comma-separated (default: the host's own)"),
-  services: text("", "service keys that it serves, comma-separated"),
-  outbounds: text("", "service keys that it calls, comma-separated"),
+  services: text("", "keys of the services it provides, comma-separated"),
+  outbounds: text("", "keys of the services it calls, comma-separated"),
   alwaysAccept: text("", "ports that stay open: tcp/22,… or a file"),
-  connections: count(1, { least: 1, most: 1000 }, "connections that an estate is spread over"),
+  connections: count(
+    1,
+    { least: 1, most: 1000 },
+    "number of NATS connections shared by the workloads",
+  ),
   nft: text("nft", "nft binary that checks and loads scripts"),
   logPerSecond: count(
     1,
     { most: 1000 },
-    "packets without a rule that the kernel logs, per second; 0: none",
+    "log limit for packets that no rule allows, per second; 0 disables logging",
   ),
   cutEstablished: choice(
     "no",
     ["yes", "no"],
-    "yes: cut established flows off that a new policy does not allow (needs conntrack)",
+    "yes: cut established connections that a new policy does not allow (needs conntrack)",
   ),
-  flowExact: text(
-    "",
-    "prefixes whose addresses are recorded one by one, as private ones are, comma-separated",
-  ),
+  flowExact: text("", "public CIDRs whose flows are recorded per source address, comma-separated"),
 });
 
 /** The agent's option values, parsed from flags and environment variables. */

@@ -153,11 +153,11 @@ export class AgentProcess {
     try {
       if (await this.#identity.renew(ids, log, signal)) {
         await this.#connect(false, signal);
-        log.info({}, "this host has a new key");
+        log.info({}, "host key renewed");
       }
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      log.warn({ reason }, "this host's key can't be renewed");
+      log.warn({ reason }, "cannot renew the host key");
     }
   }
 
@@ -171,7 +171,7 @@ export class AgentProcess {
     } catch (error) {
       if (error instanceof AgentError) throw error;
       const reason = error instanceof Error ? error.message : String(error);
-      this.#telemetry.log.warn({ reason }, "other agents can't be kept away");
+      this.#telemetry.log.warn({ reason }, "cannot take the agent lock; continuing without it");
     }
   }
 
@@ -180,14 +180,14 @@ export class AgentProcess {
     const parts = { ...(await readBackendOptions(own, workloads)), checker: nftChecker(own.nft) };
     const { alwaysAccept } = parts;
     const facts = { kernel: release(), always_accept: formatAlwaysAccept(alwaysAccept) };
-    const witness = { alwaysAccept, nft: [own.nft], exact: parsePrefixes(own.flowExact) };
+    const flowOptions = { alwaysAccept, nft: [own.nft], exact: parsePrefixes(own.flowExact) };
     await Promise.all(
       workloads.map(async ({ workload, stateDir, inventory }) => {
         const backend = createBackend(own.backend, { ...parts, stateDir });
         const store = new FileStore(workload, stateDir, this.#spareOf(stateDir));
         const flows =
           own.backend === "nftables"
-            ? await flowSource({ ...witness, workload, stateDir })
+            ? await flowSource({ ...flowOptions, workload, stateDir })
             : "no kernel";
         const agent = await this.#host.add({ workload, store, backend, facts, flows });
         if (agent.status.version === 0n) {
@@ -263,7 +263,7 @@ export class AgentProcess {
         }
       } catch (error) {
         const reason = error instanceof Error ? error.message : String(error);
-        this.#telemetry.log.warn({ workload, reason }, "what the host serves can't be read");
+        this.#telemetry.log.warn({ workload, reason }, "cannot read the host's inventory");
       }
     }
   }

@@ -39,7 +39,10 @@ export async function readWorkloads(values: AgentOptions): Promise<readonly RunW
   }
   const workload = node === "" ? values.workload : nodeWorkloadId(node);
   if (!isWorkloadId(workload)) {
-    throw new AgentError("option-invalid", `--workload "${workload}" is not 1 to 64 of [a-z0-9_-]`);
+    throw new AgentError(
+      "option-invalid",
+      `--workload "${workload}" must be 1 to 64 characters from [a-z0-9_-]`,
+    );
   }
   const own = ownAddresses();
   return [{ workload, stateDir, inventory: () => readInventory(values, own) }];

@@ -40,7 +40,8 @@ describe("flow-keepers", () => {
     // Hosts have not reported the last few minutes yet, so an absence of flows there proves
     // nothing.
     expect(world.check(["batch"], 120_000)).toMatchObject({
-      ...{ verdict: FlowCheckVerdict.UNSPECIFIED, error: { code: "invalid" } },
+      verdict: FlowCheckVerdict.UNSPECIFIED,
+      error: { code: "invalid" },
     });
     world.bus.wipe(["FLOWS"]);
     world.bus.run(5_000);

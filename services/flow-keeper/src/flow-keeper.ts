@@ -73,7 +73,10 @@ class FlowKeeper implements ServiceReducer {
       most: 16,
     });
     addFlowOperations(this.#answers, {
-      ...{ context, drafts: this.#drafts, estate: this.#estate, log: this.#log },
+      context,
+      drafts: this.#drafts,
+      estate: this.#estate,
+      log: this.#log,
       hosts: this.#hosts,
     });
   }
@@ -94,7 +97,7 @@ class FlowKeeper implements ServiceReducer {
   #take(message: Message): void {
     const { outbox, tasks } = this.#context;
     if (message.kind === "start") {
-      outbox.readiness("the logs are being read");
+      outbox.readiness("loading streams");
       this.#estate.read();
       this.#drafts.start();
       this.#hosts.start();
@@ -153,7 +156,7 @@ class FlowKeeper implements ServiceReducer {
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       this.#context.outbox.count("ringwall_flow_pages_total", { result: "failed" });
-      this.#context.outbox.log("warn", "a page of flows was not stored", { workload, reason });
+      this.#context.outbox.log("warn", "failed to store a flow page", { workload, reason });
       throw error;
     }
   }

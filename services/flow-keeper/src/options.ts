@@ -5,7 +5,7 @@ export const OWN_OPTIONS = ownOptions("RINGWALL_", {
   flowBytes: count(
     2 * 1024 ** 3,
     { least: 1 },
-    "size above which the oldest pages of flows are deleted",
+    "size limit of stored flows in bytes; the oldest are deleted first",
   ),
 });
 

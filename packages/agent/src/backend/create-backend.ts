@@ -44,7 +44,7 @@ export function createBackend(name: string, parts: BackendParts): EnforcementBac
     default:
       throw new AgentError(
         "option-invalid",
-        `backend "${name}" is not known; known are ${BACKENDS.join(", ")}`,
+        `unknown backend "${name}"; use one of: ${BACKENDS.join(", ")}`,
       );
   }
 }

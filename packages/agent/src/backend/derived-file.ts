@@ -37,7 +37,7 @@ export class DerivedFile {
 
   #unwritable(what: string, thrown: unknown): AgentError {
     const why = thrown instanceof Error ? thrown.message : String(thrown);
-    const text = `${this.#path} can't be ${what} (${why}); give the agent room and leave to write there`;
+    const text = `${this.#path} can't be ${what} (${why}); check free disk space and the agent's write permission`;
     return new AgentError("store-unwritable", text, { cause: thrown });
   }
 }

@@ -110,7 +110,7 @@ export class FileBackend implements EnforcementBackend {
 
   #ask(script: string): ReturnType<NftChecker["check"]> {
     const { checker } = this.#options;
-    return checker?.check(script) ?? Promise.resolve({ unavailable: "not asked for" });
+    return checker?.check(script) ?? Promise.resolve({ unavailable: "no checker is configured" });
   }
 
   async #read(): Promise<string | undefined> {

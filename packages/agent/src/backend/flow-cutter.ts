@@ -49,14 +49,14 @@ export class FlowCutter {
     const { listening = async () => (await listeningPorts()).tcp } = this.#options;
     const tracked = await listFlows(conntrack).catch((thrown: unknown) => {
       const { code, message } = AgentError.from(thrown, "backend-unavailable");
-      throw new AgentError(code, `${message}, or leave out --cut-established`);
+      throw new AgentError(code, `${message}, or omit --cut-established`);
     });
     const flows = readFlows(tracked, new Set(localAddresses()), await listening());
     const cut = flowsToCut(policy, alwaysAccept, flows);
     if (cut.length === 0 && !this.isCutting) return;
     const answer = await load(cutScript(cut));
     if (!answer.ok) {
-      throw new AgentError("backend-unavailable", `flows can't be cut off: ${answer.words}`);
+      throw new AgentError("backend-unavailable", `cannot cut established flows: ${answer.words}`);
     }
     this.#flows = cut;
   }

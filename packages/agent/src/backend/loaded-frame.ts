@@ -47,10 +47,10 @@ export class LoadedFrame {
   read(print: Print): Reading {
     if (this.#state.kind === "unread") {
       const { calm, former } = this.#state;
-      const vouched = print().then(async (printed) =>
+      const confirmed = print().then(async (printed) =>
         (await calm.confirm()) ? printed : undefined,
       );
-      this.#state = { kind: "read", reading: heldAgainst(former, vouched) };
+      this.#state = { kind: "read", reading: heldAgainst(former, confirmed) };
     }
     return this.#state.reading;
   }

@@ -59,7 +59,7 @@ export class MemoryBackend implements EnforcementBackend {
 
   #judge(policy: Canonical<WorkloadPolicy>): BackendResult {
     if (this.refuses.size > 0 && this.refuses.has(bodyDigest(policy))) {
-      return { ok: false, detail: "memory backend was told to refuse this body" };
+      return { ok: false, detail: "the memory backend is configured to refuse this policy" };
     }
     return { ok: true, detail: "" };
   }

@@ -29,7 +29,9 @@ function policy(first: readonly string[], second: readonly string[]) {
     create(WorkloadPolicySchema, {
       mode: EnforcementMode.ENFORCED,
       inboundRules: Object.entries(rules).map(([ruleId, peers]) => ({
-        ...{ ruleId, protocol: Protocol.TCP, peerCidrs: [...peers] },
+        ruleId,
+        protocol: Protocol.TCP,
+        peerCidrs: [...peers],
       })),
     }),
   );
@@ -57,7 +59,7 @@ describe("NftablesBackend", () => {
     const after = policy([host, rest], []);
     expect(await backend.install(before)).toMatchObject({ ok: true });
     await writeFile(join(directory, "refused"), `${bodyDigest(after)}\n`);
-    await expect(backend.install(after, before)).rejects.toThrow("nft refuses the ruleset");
+    await expect(backend.install(after, before)).rejects.toThrow("nft rejected the ruleset");
     expect(await readFile(join(directory, "taken"), "utf8")).toBe(compileNftables(before, {}));
     // Three loads: the first policy, the preparatory transaction, and the first policy again.
     expect(await readFile(join(directory, "count"), "utf8")).toBe("\n\n\n");

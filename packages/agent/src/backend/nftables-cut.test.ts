@@ -132,7 +132,7 @@ describe("the error for a missing conntrack", () => {
     const load = () => Promise.reject(new Error("nothing may be loaded"));
     const cutter = new FlowCutter({ conntrack, alwaysAccept: [], localAddresses: () => [], load });
     await expect(cutter.cut(create(WorkloadPolicySchema))).rejects.toThrow(
-      /: install conntrack, or leave out --cut-established$/,
+      /: install conntrack, or omit --cut-established$/,
     );
   });
 });

@@ -56,7 +56,7 @@ export function nftOnce(
       const fault = code === 0 ? undefined : hostFault(command, words);
       if (fault !== undefined) reject(fault);
       else if (signal !== null) {
-        reject(new AgentError("backend-unavailable", `${binary} was ended by ${signal}`));
+        reject(new AgentError("backend-unavailable", `${binary} was killed by ${signal}`));
       } else {
         resolve({
           ok: code === 0,
@@ -80,17 +80,20 @@ export function hostFault(command: readonly string[], words: string): AgentError
   if (/ENOENT|EACCES|command not found/.test(words)) {
     return new AgentError(
       "backend-unavailable",
-      `${binary} is not on this host: install the package nftables, or choose --backend file`,
+      `${binary} was not found on this host: install the nftables package, or use --backend file`,
     );
   }
   if (/operation not permitted|permission denied|must be root/i.test(words)) {
     return new AgentError(
       "backend-unavailable",
-      `${binary} may not change the ruleset: run the agent with CAP_NET_ADMIN (its systemd unit gives it, root has it), or choose --backend file`,
+      `${binary} lacks permission to change the ruleset: run the agent with CAP_NET_ADMIN (as root or from its systemd unit), or use --backend file`,
     );
   }
   const trouble = words.split("\n").find((line) => HOST_WORDS.test(line));
   return trouble === undefined
     ? undefined
-    : new AgentError("backend-unavailable", `${binary} can't do its work now: ${trouble.trim()}`);
+    : new AgentError(
+        "backend-unavailable",
+        `${binary} failed with a system error: ${trouble.trim()}`,
+      );
 }

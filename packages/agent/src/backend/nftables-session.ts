@@ -204,10 +204,10 @@ export class NftSession {
         }
       };
       const failed = (error: Error) => fail(error.message);
-      const gone = () => fail(text.trim() || "it ended");
+      const gone = () => fail(text.trim() || "the process exited");
       const timer = setTimeout(() => {
         child.kill("SIGKILL");
-        fail(`nothing within ${timeoutMs / 1000} s`);
+        fail(`timed out after ${timeoutMs / 1000} s`);
       }, timeoutMs);
       child.stderr.on("data", take);
       child.once("close", gone);
@@ -223,7 +223,7 @@ class NoAnswer extends Error {}
 function hostError(thrown: unknown): never {
   const why = thrown instanceof Error ? thrown.message : String(thrown);
   throw thrown instanceof NoAnswer
-    ? new AgentError("backend-unavailable", `nft gave no answer: ${why}`)
+    ? new AgentError("backend-unavailable", `nft did not respond: ${why}`)
     : thrown;
 }
 

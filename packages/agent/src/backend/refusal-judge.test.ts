@@ -39,7 +39,7 @@ describe("a refusal by nft", () => {
     for (let tries = 0; tries < 5; tries += 1) {
       nowMs += AGAIN_MS;
       await expect(judge.refused(BODY, "bad set")).rejects.toThrow(
-        "known to be good: no such table",
+        "known-good ruleset: no such table",
       );
     }
   });

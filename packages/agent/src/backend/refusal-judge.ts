@@ -46,11 +46,11 @@ export class RefusalJudge {
    */
   async refused(body: BodyDigest, words: string): Promise<BackendResult> {
     const probe = await this.#check(this.#probe);
-    if (!probe.ok) throw trouble(`nft refuses a ruleset that is known to be good: ${probe.words}`);
+    if (!probe.ok) throw trouble(`nft rejects even a known-good ruleset: ${probe.words}`);
     const nowMs = performance.now();
     const sinceMs = this.#sinceMs.get(body) ?? this.#suspect(body, nowMs);
     if (nowMs - sinceMs < AGAIN_MS) {
-      throw trouble(`nft refuses the ruleset, which counts once it does so again: ${words}`);
+      throw trouble(`nft rejected the ruleset; retrying in case the error is transient: ${words}`);
     }
     return { ok: false, detail: words };
   }

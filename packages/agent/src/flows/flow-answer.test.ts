@@ -12,11 +12,20 @@ const NOW_S = TABLE_S + 3_600;
 function answer(port: number, known: Partial<SeenReading>, more: Partial<SeenFlow> = {}) {
   const flow = {
     key: { source: "10.0.0.2", length: 32, protocol: 17, port },
-    ...{ connections: 1, open: 0, firstS: NOW_S - 30, lastS: NOW_S, answer: UNSPECIFIED, ...more },
+    connections: 1,
+    open: 0,
+    firstS: NOW_S - 30,
+    lastS: NOW_S,
+    answer: UNSPECIFIED,
+    ...more,
   };
   const reading = {
-    ...{ table: sinceName(TABLE_S, "a"), members: [], answered: new Map() },
-    ...{ lost: 0, lostAnswers: 0, ...known },
+    table: sinceName(TABLE_S, "a"),
+    members: [],
+    answered: new Map(),
+    lost: 0,
+    lostAnswers: 0,
+    ...known,
   };
   return answerOf(flow, { reading, nowS: NOW_S, answerLostS: 0 });
 }

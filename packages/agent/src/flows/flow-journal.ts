@@ -110,7 +110,7 @@ export class FlowJournal {
     if (last !== undefined) this.#findGaps(last, reading, nowS, beganS);
     if (aheadS > SLACK_S) {
       // The skipped time was not observed. The host may also have been off, with its clock stopped.
-      const detail = "its clock was set ahead";
+      const detail = "the host's clock was set forward";
       const fromS = Math.min(last?.readS ?? beganS, nowS - aheadS);
       this.#gap({ kind: FlowGapKind.AGENT_SILENT, fromS, toS: nowS, detail });
     }

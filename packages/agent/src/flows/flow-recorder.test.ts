@@ -103,7 +103,9 @@ describe("FlowRecorder", () => {
 
   async function start(from: FlowSource | undefined = source(), isStored = true): Promise<void> {
     recorder = new FlowRecorder({
-      ...{ workload: "web", source: from, clock },
+      workload: "web",
+      source: from,
+      clock,
       log: (_level, message) => logged.push(message),
       count: () => undefined,
       policy: () => policy,
@@ -160,7 +162,7 @@ describe("FlowRecorder", () => {
     fault = "nft is busy";
     await clock.pass(5 * MINUTE_MS);
     expect(reach.untilS).toBe(MORNING_S);
-    expect(logged).toEqual(["who talks to this workload is not fully recorded"]);
+    expect(logged).toEqual(["flow recording failed; flow data may be incomplete"]);
     fault = "";
     await clock.pass(MINUTE_MS);
     expect(reach.untilS).toBe(MORNING_S + 360);
@@ -204,8 +206,12 @@ describe("FlowRecorder", () => {
 
   it("reports a NO_KERNEL gap when there is no flow source", async () => {
     recorder = new FlowRecorder({
-      ...{ workload: "web", source: undefined, clock },
-      ...{ log: () => undefined, count: () => undefined, policy: () => undefined },
+      workload: "web",
+      source: undefined,
+      clock,
+      log: () => undefined,
+      count: () => undefined,
+      policy: () => undefined,
       isOpen: () => true,
       send: (_reach, part) => (part === undefined ? undefined : pages.push(part)),
     });

@@ -302,7 +302,7 @@ export class FlowRecorder {
     const { log, workload } = this.#parts;
     try {
       await work();
-      if (this.#troubles.delete(part)) log("info", "flows are recorded again", { workload, part });
+      if (this.#troubles.delete(part)) log("info", "flow recording recovered", { workload, part });
       return "";
     } catch (thrown) {
       const { message } = AgentError.from(thrown, "backend-unavailable");
@@ -316,7 +316,7 @@ export class FlowRecorder {
     count("agent_flow_faults_total", 1, { part });
     if (this.#troubles.has(part)) return;
     this.#troubles.add(part);
-    log("warn", "who talks to this workload is not fully recorded", { workload, part, fault });
+    log("warn", "flow recording failed; flow data may be incomplete", { workload, part, fault });
   }
 
   #nowS(): number {

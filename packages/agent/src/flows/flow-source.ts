@@ -30,6 +30,9 @@ export function parsePrefixes(text: string): readonly string[] {
     const groups = parseIp(entry.slice(0, Math.max(slash, 0)));
     if (groups !== undefined && parseLength(entry, slash + 1, groups.length * 16) >= 0)
       return entry;
-    throw new AgentError("option-invalid", `"${entry}" is no prefix such as 203.0.113.0/24`);
+    throw new AgentError(
+      "option-invalid",
+      `"${entry}" is not a CIDR prefix such as 203.0.113.0/24`,
+    );
   });
 }

@@ -48,8 +48,11 @@ export class JournalFile {
         });
       }
       const last: LastReading = {
-        ...{ table: message.table, boot: message.boot, counted },
-        ...{ readS: Number(message.readUnixS), lost: Number(message.lost) },
+        table: message.table,
+        boot: message.boot,
+        counted,
+        readS: Number(message.readUnixS),
+        lost: Number(message.lost),
         lostAnswers: Number(message.lostAnswers),
       };
       return {
@@ -67,18 +70,23 @@ export class JournalFile {
   async save({ last, lastId, pages }: FlowJournal): Promise<number> {
     if (last === undefined) return 0;
     const message = create(FlowJournalSchema, {
-      ...{ workload: this.#workload, lastId },
-      ...{ table: last.table, boot: last.boot, readUnixS: BigInt(last.readS) },
-      ...{ lost: BigInt(last.lost), lostAnswers: BigInt(last.lostAnswers) },
+      workload: this.#workload,
+      lastId,
+      table: last.table,
+      boot: last.boot,
+      readUnixS: BigInt(last.readS),
+      lost: BigInt(last.lost),
+      lostAnswers: BigInt(last.lostAnswers),
       counted: [...last.counted.values()].map(({ key, packets, lastS }) =>
         create(FlowSchema, {
           ...keyMessage(key),
-          ...{ connections: BigInt(packets), lastUnixS: BigInt(lastS) },
+          connections: BigInt(packets),
+          lastUnixS: BigInt(lastS),
         }),
       ),
       pages: pages.map((page) => {
         const [first, ...others] = pageParts(page, 0n);
-        if (first === undefined) throw new Error("a page has one part at least");
+        if (first === undefined) throw new Error("a flow page must have at least one part");
         return { ...first, flows: [first, ...others].flatMap(({ flows }) => flows) };
       }),
     });

@@ -46,11 +46,11 @@ export function judgeFlows(
 ): readonly Judgement[] {
   const sources = sourcesOf(flows);
   const held = new Map<readonly string[], Held>();
-  const rescue = new Set(alwaysAccept.map(({ protocol, port }) => `${L4[protocol]} ${port}`));
+  const alwaysOpen = new Set(alwaysAccept.map(({ protocol, port }) => `${L4[protocol]} ${port}`));
   const rulesFor = new Map<string, readonly ResolvedRule[]>();
   return flows.map((flow): Judgement => {
     const target = `${flow.protocol} ${flow.port}`;
-    if (rescue.has(target)) return { verdict: FlowVerdict.ALWAYS_ACCEPTED, ruleId: "" };
+    if (alwaysOpen.has(target)) return { verdict: FlowVerdict.ALWAYS_ACCEPTED, ruleId: "" };
     const rules = rulesFor.get(target) ?? inboundRules.filter((rule) => leadsTo(rule, flow));
     rulesFor.set(target, rules);
     let isPart = false;

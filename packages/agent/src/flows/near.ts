@@ -7,8 +7,13 @@ import type { SeenKey } from "./read-seen.ts";
  * Ranges whose source addresses every host records individually. Such sources are called "near".
  */
 const PRIVATE = [
-  ...["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "169.254.0.0/16"],
-  ...["fc00::/7", "fe80::/10"],
+  "10.0.0.0/8",
+  "172.16.0.0/12",
+  "192.168.0.0/16",
+  "100.64.0.0/10",
+  "169.254.0.0/16",
+  "fc00::/7",
+  "fe80::/10",
 ];
 
 /** Prefix length, by family, to which all other sources are aggregated. */

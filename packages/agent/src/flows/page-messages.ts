@@ -49,7 +49,11 @@ export function pageParts(page: DayPage, id: bigint, judged?: JudgedBy): readonl
   if (parts.length === 0) parts.push({ flows: [], rules: new Map(), bytes: 0 });
   return parts.map(({ flows, rules }, part) => ({
     ...frameOf(page, judged?.record),
-    ...{ id, part, parts: parts.length, flows, ruleIds: [...rules.keys()] },
+    id,
+    part,
+    parts: parts.length,
+    flows,
+    ruleIds: [...rules.keys()],
   }));
 }
 
@@ -84,8 +88,13 @@ function flowMessage(flow: SeenFlow, verdict: FlowVerdict, rule: number): Flow {
   const { key, connections, open, firstS, lastS, answer } = flow;
   return create(FlowSchema, {
     ...keyMessage(key),
-    ...{ connections: BigInt(connections), open, answer, verdict, rule },
-    ...{ firstUnixS: BigInt(firstS), lastUnixS: BigInt(lastS) },
+    connections: BigInt(connections),
+    open,
+    answer,
+    verdict,
+    rule,
+    firstUnixS: BigInt(firstS),
+    lastUnixS: BigInt(lastS),
   });
 }
 
@@ -96,7 +105,9 @@ function frameOf({ day, fromS, untilS, gaps }: DayPage, record: PolicyRecord | u
     untilUnixS: BigInt(untilS),
     gaps: gaps.map(({ kind, fromS: from, toS: to, lost, detail }) => ({
       kind,
-      ...{ fromUnixS: BigInt(from), toUnixS: BigInt(to), lost: BigInt(lost) },
+      fromUnixS: BigInt(from),
+      toUnixS: BigInt(to),
+      lost: BigInt(lost),
       detail: detail.slice(0, DETAIL_LIMIT / 3),
     })),
     epoch: record?.epoch ?? 0n,

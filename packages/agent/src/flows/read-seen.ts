@@ -134,7 +134,10 @@ export function readSeen(json: string): SeenReading | undefined {
     }
   }
   return {
-    ...{ table, answered, lost: lost.from, lostAnswers: lost.to },
+    table,
+    answered,
+    lost: lost.from,
+    lostAnswers: lost.to,
     ...mergeRedirected(direct, redirected),
     ...(upgraded !== undefined && { upgraded }),
     ...(socketRules === SOCKET_RULES && { openUdp: readPorts(sets.get(OPEN_UDP_SET)) }),

@@ -72,7 +72,10 @@ export class SeenKernel {
     const atS = Math.max(sinceS, nowS());
     const reading = await this.list();
     if (reading === undefined) {
-      throw new AgentError("backend-unavailable", `somebody else changes table ${SEEN_TABLE}`);
+      throw new AgentError(
+        "backend-unavailable",
+        `another process is modifying table ${SEEN_TABLE}`,
+      );
     }
     return { reading, atS };
   }

@@ -69,7 +69,10 @@ export class AgentDriver {
   static async boot(parts: AgentParts): Promise<AgentDriver> {
     const state = await parts.turnstile.run(() => boot(parts.store, parts.backend));
     for (const fault of state.faults) {
-      parts.log("error", "fault at boot", { workload: parts.env.workload, fault });
+      parts.log("error", "error while restoring the stored policy", {
+        workload: parts.env.workload,
+        fault,
+      });
     }
     const driver = new AgentDriver(parts, state);
     driver.#guard(state.outcome.kind === "applied" ? DRIFT_MS : RETRY_MS);
@@ -143,7 +146,10 @@ export class AgentDriver {
   #record(flows: FlowSource | "no kernel"): void {
     const { env, clock, log, count } = this.#parts;
     this.#recorder = new FlowRecorder({
-      ...{ workload: env.workload, clock, log, count },
+      workload: env.workload,
+      clock,
+      log,
+      count,
       source: flows === "no kernel" ? undefined : flows,
       policy: () => this.#session.inForce,
       isOpen: () => this.#session.status.phase === "open",
@@ -242,7 +248,7 @@ export class AgentDriver {
   #onHost(work: () => Promise<void>, failed?: (detail: string) => void): void {
     this.#host.run(work).catch((thrown: unknown) => {
       this.#parts.count("agent_host_faults_total", 1, { part: "kernel" });
-      failed?.(this.#fault("host could not be asked", thrown));
+      failed?.(this.#fault("cannot query the enforcement backend", thrown));
     });
   }
 

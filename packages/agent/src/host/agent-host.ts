@@ -66,7 +66,7 @@ export class AgentHost {
   async add(hosted: HostedWorkload): Promise<AgentDriver> {
     const { workload } = hosted;
     if (this.#agents.has(workload)) {
-      throw new AgentError("estate-invalid", `workload "${workload}" runs in this process already`);
+      throw new AgentError("estate-invalid", `workload "${workload}" already runs in this process`);
     }
     const agent = await AgentDriver.boot({
       env: {
@@ -96,7 +96,10 @@ export class AgentHost {
    */
   open(transports: readonly AgentTransport[]): void {
     if (transports.length === 0) {
-      throw new AgentError("option-invalid", "an agent host needs at least 1 connection, it has 0");
+      throw new AgentError(
+        "option-invalid",
+        "an agent host needs at least 1 connection, but got 0",
+      );
     }
     for (const { agents } of this.#connections) agents.clear();
     this.#connections = transports.map((transport) => ({ transport, agents: new Set() }));

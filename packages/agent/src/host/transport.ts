@@ -55,10 +55,10 @@ export function natsTransport<Headers extends CoreHeaders>(
   void follow(connection, () => {
     for (const call of onReconnect) call();
   });
-  let said: (() => void)[] = [];
+  let buffered: (() => void)[] = [];
   const flush = () => {
-    const messages = said;
-    said = [];
+    const messages = buffered;
+    buffered = [];
     for (const publish of messages) publish();
   };
   return {
@@ -72,7 +72,7 @@ export function natsTransport<Headers extends CoreHeaders>(
           failed(thrown);
         }
       };
-      if (said.push(publish) === 1) setImmediate(flush);
+      if (buffered.push(publish) === 1) setImmediate(flush);
     },
     flush,
     subscribe: (subject, take) => {

@@ -94,7 +94,7 @@ describe("differences", () => {
     expect(differences(expected, frame, other)).toContain("chains or rules differ");
     const unread = readLiveTable(printed(expected, MEMBERS));
     expect(differences(expected, undefined, unread)).toEqual([
-      "chains or rules may not be as they were loaded",
+      "chains or rules may have changed since they were loaded",
     ]);
   });
 

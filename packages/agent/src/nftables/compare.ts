@@ -26,7 +26,7 @@ export function differences(
   if (!sameRules(expected, live) || differingParts(frame ?? live.frame, live.frame).length > 0) {
     found.push("chains or rules differ");
   } else if (frame === undefined) {
-    found.push("chains or rules may not be as they were loaded");
+    found.push("chains or rules may have changed since they were loaded");
   }
   if (live.body !== expected.body) found.push("another policy is in force");
   for (const set of expected.addressSets) {

@@ -18,7 +18,9 @@ function policy(rules: Rules, mode: EnforcementMode = ENFORCED) {
     create(WorkloadPolicySchema, {
       mode,
       inboundRules: Object.entries(rules).map(([ruleId, peers]) => ({
-        ...{ ruleId, protocol: Protocol.TCP, ports: [{ start: 443, end: 443 }] },
+        ruleId,
+        protocol: Protocol.TCP,
+        ports: [{ start: 443, end: 443 }],
         peerCidrs: [...peers],
       })),
     }),

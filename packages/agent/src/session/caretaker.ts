@@ -69,7 +69,7 @@ export class Caretaker {
     const fields = { version: String(latest?.policy.version ?? 0n), detail };
     switch (outcome.kind) {
       case "applied":
-        return isOwn ? [this.#log("info", "policy in force and stored after all", fields)] : [];
+        return isOwn ? [this.#log("info", "policy installed and stored on retry", fields)] : [];
       case "refused":
       case "overtaken":
         return this.#soon();

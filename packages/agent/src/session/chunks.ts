@@ -31,15 +31,17 @@ export class ChunkAssembly {
       this.#count = chunk.count;
     }
     if (chunk.count === 0 || chunk.count > CHUNK_LIMIT) {
-      return this.#bad(`snapshot has ${chunk.count} parts, at most ${CHUNK_LIMIT} are taken`);
+      return this.#bad(`snapshot has ${chunk.count} parts; expected 1 to ${CHUNK_LIMIT}`);
     }
     const expected = this.#parts.length;
     if (chunk.id !== this.#id || chunk.count !== this.#count || chunk.index !== expected) {
-      return this.#bad(`part ${chunk.index} of snapshot ${chunk.id} came, ${expected} was due`);
+      return this.#bad(
+        `received part ${chunk.index} of snapshot ${chunk.id}, expected part ${expected}`,
+      );
     }
     this.#bytes += chunk.data.length;
     if (this.#bytes > SNAPSHOT_LIMIT_BYTES) {
-      return this.#bad(`snapshot is above ${SNAPSHOT_LIMIT_BYTES} bytes`);
+      return this.#bad(`snapshot exceeds ${SNAPSHOT_LIMIT_BYTES} bytes`);
     }
     this.#parts.push(chunk.data);
     return this.#parts.length < this.#count ? { kind: "more" } : this.#finish(chunk.sha256);
@@ -56,7 +58,7 @@ export class ChunkAssembly {
   #finish(sha256: Uint8Array): ChunkResult {
     const whole = Buffer.concat(this.#parts);
     if (!createHash("sha256").update(whole).digest().equals(sha256)) {
-      return this.#bad("snapshot does not have the SHA-256 that its parts name");
+      return this.#bad("reassembled snapshot does not match its SHA-256 checksum");
     }
     this.clear();
     try {

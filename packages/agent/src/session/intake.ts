@@ -249,7 +249,7 @@ export class Intake {
         return result.kind === "whole" ? { kind: "snapshot", policy: result.policy } : undefined;
       }
       default:
-        this.#ack(down, AckStatus.OUT_OF_STEP, "push holds nothing that this agent knows");
+        this.#ack(down, AckStatus.OUT_OF_STEP, "push has a type that this agent does not support");
         return undefined;
     }
   }

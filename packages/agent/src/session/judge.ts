@@ -32,17 +32,18 @@ export function judge(
 ): Verdict {
   const digest = digestText(down.digest);
   if (digest === undefined) {
-    return outOfStep(`push names a digest of ${down.digest.length} bytes, not 32`);
+    return outOfStep(`push has a digest of ${down.digest.length} bytes, expected 32`);
   }
   const old = latest === undefined ? undefined : tooOld(latest, down, digest);
   if (old !== undefined) return outOfStep(old);
   const result = resultOf(have, body);
   if (typeof result === "string") return outOfStep(result);
   if (result.version !== down.headVersion) {
-    return outOfStep(`push of version ${down.headVersion} holds version ${result.version}`);
+    return outOfStep(`push for version ${down.headVersion} contains version ${result.version}`);
   }
   const actual = bodyDigest(result);
-  if (actual !== digest) return outOfStep(`body has digest ${actual}, the push names ${digest}`);
+  if (actual !== digest)
+    return outOfStep(`body has digest ${actual}, but the push declares ${digest}`);
   const { workloadId: workload, epoch } = down;
   const inputs = keptInputs(down.inputs);
   return { kind: "take", record: { workload, epoch, digest: actual, inputs, policy: result } };
@@ -52,15 +53,15 @@ function tooOld(have: PolicyRecord, down: Down, digest: BodyDigest): string | un
   // A newer epoch does not justify older inputs: the sending gateway may not know yet what has been
   // applied in the meantime.
   if (isBelow(down.inputs, have.inputs)) {
-    return `push is of inputs ${textOf(down.inputs)}, the agent has ${textOf(have.inputs)}`;
+    return `push has inputs ${textOf(down.inputs)}, the agent has ${textOf(have.inputs)}`;
   }
   if (down.epoch > have.epoch) return undefined;
-  if (down.epoch < have.epoch) return `push is of epoch ${down.epoch}, the agent has ${have.epoch}`;
+  if (down.epoch < have.epoch) return `push has epoch ${down.epoch}, the agent has ${have.epoch}`;
   if (down.headVersion < have.policy.version) {
-    return `push is of version ${down.headVersion}, the agent has ${have.policy.version}`;
+    return `push has version ${down.headVersion}, the agent has ${have.policy.version}`;
   }
   if (down.headVersion === have.policy.version && digest !== have.digest) {
-    return `version ${down.headVersion} has another digest here`;
+    return `version ${down.headVersion} has a different digest on this agent`;
   }
   return undefined;
 }
@@ -105,7 +106,8 @@ function step(
   have: PolicyRecord | undefined,
   delta: PolicyDelta,
 ): Canonical<WorkloadPolicy> | string {
-  if (have === undefined) return `delta from version ${delta.fromVersion}, the agent has none`;
+  if (have === undefined)
+    return `delta from version ${delta.fromVersion}, but the agent has no policy`;
   try {
     return apply(have.policy, delta);
   } catch (thrown) {

@@ -22,7 +22,10 @@ function told(workloadId: string, session: bigint, headVersion = 2n): Down {
 
 function takenBy(down: Down, from: WorkloadPolicy): Verdict {
   const have: PolicyRecord = {
-    ...{ workload: down.workloadId, epoch: 1n, digest: bodyDigest(BEFORE), inputs: undefined },
+    workload: down.workloadId,
+    epoch: 1n,
+    digest: bodyDigest(BEFORE),
+    inputs: undefined,
     policy: policy(from.version, "10.0.0.1/32"),
   };
   // The pushes above are deltas.

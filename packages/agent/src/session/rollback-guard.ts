@@ -81,7 +81,8 @@ export class RollbackGuard {
     this.#deadlineMs ??= nowMs + Math.max(afterMs, RESTART_GRACE_MS);
     if (nowMs < this.#deadlineMs) return [timer(Math.ceil(this.#deadlineMs - nowMs))];
     this.#isApplying = true;
-    const message = "no gateway heard since an unconfirmed policy was installed; rolling back";
+    const message =
+      "no contact with a gateway since an unconfirmed policy was installed; rolling back";
     const fields = { workload: this.#workload, toVersion: String(to.policy.version) };
     return [
       { kind: "log", level: "warn", message, fields },

@@ -273,7 +273,7 @@ describe("AgentSession while open", () => {
     bench.snapshot(policy(7n, "10.0.0.2/32"), 3n);
     bench.step({ kind: "applied", outcome: UNSTORED });
     bench.snapshot(policy(5n, "10.0.0.3/32"), 2n);
-    expect(bench.ack().detail).toBe("push is of epoch 2, the agent has 3");
+    expect(bench.ack().detail).toBe("push has epoch 2, the agent has 3");
     const digest = digestBytes(bodyDigest(policy(7n, "10.0.0.2/32")));
     expect(greet()).toMatchObject({ epoch: 3n, appliedVersion: 7n, digest });
 

@@ -348,12 +348,12 @@ export class AgentSession {
     const fields = { workload: this.#env.workload, reason: directive.reason };
     switch (directive.kind) {
       case DirectiveKind.RECONNECT:
-        this.#log("info", "told to reconnect", fields);
+        this.#log("info", "gateway requested a reconnect", fields);
         if (directive.gatewayGone) this.#attempt = 0;
         this.#dialLater(moment);
         break;
       case DirectiveKind.REENROL:
-        this.#log("warn", "told to enrol again", fields);
+        this.#log("warn", "gateway requested re-enrolment", fields);
         break;
       default:
         this.#count("agent_malformed_downs_total");

@@ -11,7 +11,10 @@ const numbers = fc.oneof(
 );
 
 const acks = fc.record({
-  ...{ session: numbers, epoch: numbers, version: numbers, seq: numbers },
+  session: numbers,
+  epoch: numbers,
+  version: numbers,
+  seq: numbers,
   digest: fc.oneof(fc.uint8Array({ minLength: 32, maxLength: 32 }), fc.uint8Array()),
   status: fc.constantFrom(AckStatus.APPLIED, AckStatus.REFUSED, AckStatus.OUT_OF_STEP),
   detail: fc.constantFrom("", "", "why not"),

@@ -59,7 +59,11 @@ describe("a host that loses power while it stores a new policy", () => {
 
     const { epoch, inputs, digest, policy: value } = former;
     const push = create(DownSchema, {
-      ...{ workloadId: "web-1", epoch, inputs, headVersion: 3n, digest: fromHex(digest) },
+      workloadId: "web-1",
+      epoch,
+      inputs,
+      headVersion: 3n,
+      digest: fromHex(digest),
       body: { case: "snapshot", value },
     });
     expect(intake.push(push)).toMatchObject([{ kind: "ack", status: AckStatus.OUT_OF_STEP }]);

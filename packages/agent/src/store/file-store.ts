@@ -224,7 +224,7 @@ export class FileStore implements PolicyStore {
       const why = thrown instanceof Error ? thrown.message : String(thrown);
       throw new AgentError(
         "store-unwritable",
-        `state directory ${this.#directory} can't be written (${why}); give the agent room and leave to write there`,
+        `state directory ${this.#directory} can't be written (${why}); check free disk space and the agent's write permission`,
         { cause: thrown },
       );
     }

@@ -26,7 +26,10 @@ export function unframe(magic: string, bytes: Uint8Array): Unframed {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   if (view.length === 0) return { ok: false, why: "it is empty" };
   if (view.length < HEADER_BYTES) {
-    return { ok: false, why: `it has ${view.length} bytes, a header has ${HEADER_BYTES}` };
+    return {
+      ok: false,
+      why: `it has ${view.length} bytes, but the header alone needs ${HEADER_BYTES}`,
+    };
   }
   if (view.toString("latin1", 0, 8) !== magic) {
     return { ok: false, why: `it does not begin with ${magic}` };

@@ -9,7 +9,7 @@ import { AgentError } from "../errors.ts";
  * system's error if the directory is not writable.
  */
 export function lockStateDirectory(directory: string): Promise<Unlock> {
-  const todo = "give this one a state directory of its own";
+  const todo = "give this agent its own state directory";
   return lock(directory, `state directory ${directory}`, todo);
 }
 
@@ -19,7 +19,7 @@ export function lockStateDirectory(directory: string): Promise<Unlock> {
  * `directory`. Throws the same errors as `lockStateDirectory`.
  */
 export function lockRuleset(directory: string): Promise<Unlock> {
-  return lock(directory, "this host's ruleset", "choose --backend file");
+  return lock(directory, "this host's ruleset", "use --backend file");
 }
 
 async function lock(directory: string, what: string, otherwise: string): Promise<Unlock> {
@@ -28,7 +28,8 @@ async function lock(directory: string, what: string, otherwise: string): Promise
     return await takeLock(join(directory, "lock"));
   } catch (error) {
     if (!(error instanceof LockTaken)) throw error;
-    const by = error.holder === undefined ? "agents that start now" : `process ${error.holder}`;
+    const by =
+      error.holder === undefined ? "another agent that is starting" : `process ${error.holder}`;
     const todo = `stop that agent, or ${otherwise}`;
     throw new AgentError("store-in-use", `${what} is used by ${by}; ${todo}`, { cause: error });
   }

@@ -15,7 +15,7 @@ export function evidenceOf(
   hosts: HostWords,
   { sinceS, untilS }: Span,
 ): (workload: string) => readonly FlowGap[] {
-  const words = hosts.read();
+  const reports = hosts.read();
   const span = { sinceS, untilS: untilS - LAG_S };
-  return (workload) => missingEvidence(log.table.days(workload), words.get(workload), span);
+  return (workload) => missingEvidence(log.table.days(workload), reports.get(workload), span);
 }

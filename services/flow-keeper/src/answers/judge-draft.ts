@@ -15,7 +15,7 @@ export function* judgeDraft(
   if (draft === undefined) throw new ApiFailure("invalid", "the request has no draft");
   const withinS = Math.ceil(Number(withinMs) / 1_000) || WEEK_S;
   if (withinS <= LAG_S) {
-    const message = `flows of the last ${withinS} s are asked for; hosts tell them within ${LAG_S} s, so ask for more`;
+    const message = `a window of ${withinS} s is too short; flow data can lag by ${LAG_S} s, so use a longer window`;
     throw new ApiFailure("invalid", message);
   }
   const { reason: held } = yield* askService(context.names, "plane.held", {});
@@ -28,7 +28,12 @@ export function* judgeDraft(
   const missing = evidenceOf(log, hosts, span);
   const weakened = draft.weakens;
   const steps = checkFlows({
-    ...{ ...sides, workloads, weakened, table: log.table, span, missing },
+    ...sides,
+    workloads,
+    weakened,
+    table: log.table,
+    span,
+    missing,
     holdersSince: (cidr, sinceS) => estate.holdersSince(cidr, sinceS),
   });
   const check = yield* finish(steps);

@@ -35,10 +35,7 @@ export function addFlowOperations(operations: Operations, parts: AnswerParts): v
   operations.add("flow.groups", function* (request) {
     const { filter, callers, sinceUnixMs, onlyNotAllowed, keys } = request;
     if (keys.length === 0 || keys.length > MOST_KEYS) {
-      throw new ApiFailure(
-        "invalid",
-        `${keys.length} keys are given, allowed are 1 to ${MOST_KEYS}`,
-      );
+      throw new ApiFailure("invalid", `got ${keys.length} label keys; expected 1 to ${MOST_KEYS}`);
     }
     const selected = yield* select(parts, filter);
     const span = spanSince(parts.context, sinceUnixMs);
@@ -46,15 +43,21 @@ export function addFlowOperations(operations: Operations, parts: AnswerParts): v
     const calling = callers && new Set((yield* select(parts, callers)).map(({ id }) => id));
     const isWanted = wantedFlows(onlyNotAllowed);
     const groups = groupFlows(
-      ...([log.table, selected, span, keys] as const),
+      log.table,
+      selected,
+      span,
+      keys,
       (flow) => isWanted(flow) && calling?.has(flow.source.party.workload) !== false,
     );
     yield* slice();
     const evidence = evidenceOf(log, hosts, span);
     return {
       groups: groups.slice(0, MOST_GROUPS).map((group) => ({
-        ...{ caller: [...group.caller], callee: [...group.callee] },
-        ...{ protocol: group.protocol, port: group.port, lastUnixS: BigInt(group.lastS) },
+        caller: [...group.caller],
+        callee: [...group.callee],
+        protocol: group.protocol,
+        port: group.port,
+        lastUnixS: BigInt(group.lastS),
         connections: BigInt(group.connections),
         notAllowed: BigInt(group.notAllowed),
       })),

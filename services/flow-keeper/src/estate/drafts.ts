@@ -75,7 +75,7 @@ export class Drafts {
     yield* this.#reader.catchUp();
     const { head, tree } = this.#reader.log;
     if (toHex(draft.expectedParent) !== (head?.id ?? "")) {
-      throw new ApiFailure("conflict", "the draft is not made on top of the present head commit");
+      throw new ApiFailure("conflict", "the draft is not based on the current head commit");
     }
     const before = yield* this.head();
     const { puts, deletes } = yield* requestedChanges(this.#blobs, draft);

@@ -39,9 +39,9 @@ it("listing members throws while the registry is re-read, so a partial list cann
   monotonicMs = 24 * 3_600_000;
   estate.reconnected();
   const second = follow();
-  expect(members).toThrow("the registry is being read");
+  expect(members).toThrow("the registry is still loading");
   read(second, "db", 1);
-  expect(members).toThrow("the registry is being read");
+  expect(members).toThrow("the registry is still loading");
   read(second, "web", 2);
   context.tasks.takeMessage({ kind: "caught-up", reader: second, sequence: 2 });
   expect(members()).toEqual(["db", "web"]);

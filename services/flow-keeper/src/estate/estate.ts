@@ -42,7 +42,7 @@ export class Estate {
    */
   checkCurrent(): void {
     if (!this.#isCurrent) {
-      throw new ApiFailure("unavailable", "the registry is being read; ask again in a moment");
+      throw new ApiFailure("unavailable", "the registry is still loading; try again shortly");
     }
   }
 

@@ -30,20 +30,21 @@ export class HostWords {
 
   /** Returns the status of every host that has or had a session. The latest session wins. */
   read(): ReadonlyMap<string, HostWord> {
-    const words = new Map<string, HostWord>();
+    const reports = new Map<string, HostWord>();
     const sessions = new Map<string, bigint>();
     for (const payload of this.#pages.values()) {
       for (const status of readStatusPage({ payload })?.workloads ?? []) {
         const { workload, session, state, flowsId, flowsUntilUnixS, seenUnixMs } = status;
         if (session < (sessions.get(workload) ?? 0n)) continue;
         sessions.set(workload, session);
-        words.set(workload, {
+        reports.set(workload, {
           isOnline: state !== AgentState.OFFLINE,
-          ...{ pageId: Number(flowsId), untilS: Number(flowsUntilUnixS) },
+          pageId: Number(flowsId),
+          untilS: Number(flowsUntilUnixS),
           heardS: Math.floor(Number(seenUnixMs) / 1000),
         });
       }
     }
-    return words;
+    return reports;
   }
 }

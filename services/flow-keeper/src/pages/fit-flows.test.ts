@@ -11,7 +11,9 @@ it("dropping a flow marks the rest of its day as a gap, because the flow may rec
   const named = [1, 2, 3].map((hour) => ({
     party: create(FlowPartySchema, { workload: `w${hour}` }),
     flow: create(FlowSchema, {
-      ...{ source: addressBytes(`10.0.0.${hour}`), prefixLength: 32, connections: 1n },
+      source: addressBytes(`10.0.0.${hour}`),
+      prefixLength: 32,
+      connections: 1n,
       firstUnixS: BigInt(MORNING_S + hour * 3_600),
       lastUnixS: BigInt(MORNING_S + hour * 3_600),
     }),

@@ -50,7 +50,7 @@ export function fitFlows(
     fromUnixS: earliest(left),
     toUnixS: (latest(left) / DAY + 1n) * DAY,
     lost: left.reduce((sum, { connections }) => sum + connections, 0n),
-    detail: `${left.length} flows of the day do not fit a record`,
+    detail: `${left.length} flows were dropped because the day's record is full`,
   });
   return { flows: sorted.slice(0, most), gap };
 }

@@ -5,7 +5,12 @@ import { PageParts } from "./page-parts.ts";
 
 const part = (part: number, parts: number, more: { readonly id?: bigint; readonly day?: number }) =>
   create(FlowPageSchema, {
-    ...{ id: 1n, day: 20_000, ...more, part, parts, ruleIds: [`rule-${part}`] },
+    id: 1n,
+    day: 20_000,
+    ...more,
+    part,
+    parts,
+    ruleIds: [`rule-${part}`],
     flows: [{ port: part, rule: 1 }],
   });
 const seen = (page: FlowPage | undefined) =>
@@ -16,7 +21,9 @@ describe("the parts of a flow page", () => {
     const pages = new PageParts();
     const taken = [2, 0, 2, 1].map((at) => pages.take("db-1", part(at, 3, {})));
     expect(taken.map(seen)).toEqual([
-      ...[undefined, undefined, undefined],
+      undefined,
+      undefined,
+      undefined,
       ["0 rule-0", "1 rule-1", "2 rule-2"],
     ]);
   });

@@ -55,7 +55,7 @@ export class PageWriter {
         if (!(error instanceof EffectFailed && error.code === "fence-lost")) throw error;
       }
     }
-    throw new ApiFailure("unavailable", `others wrote ${subject} ${ATTEMPTS} times meanwhile`);
+    throw new ApiFailure("unavailable", `write to ${subject} conflicted ${ATTEMPTS} times`);
   }
 
   /**
@@ -66,7 +66,7 @@ export class PageWriter {
     const today = Math.floor(this.#context.moment().wallMs / 1_000 / DAY_S);
     if (day < today - FLOW_DAYS || day > today + 1) {
       const allowed = `${today - FLOW_DAYS} to ${today + 1}`;
-      throw new ApiFailure("invalid", `the page is of day ${day}, allowed are ${allowed}`);
+      throw new ApiFailure("invalid", `the flow page is for day ${day}; expected ${allowed}`);
     }
   }
 
@@ -84,7 +84,9 @@ export class PageWriter {
         [...new Set(flows.map(({ party }) => party))].map((each, at) => [each, at]),
       );
       const record = create(FlowRecordSchema, {
-        ...{ workload, labels: { ...names.labelsOf(workload) }, parties: [...places.keys()] },
+        workload,
+        labels: { ...names.labelsOf(workload) },
+        parties: [...places.keys()],
         flowParties: flows.map(({ party }) => places.get(party) ?? 0),
         page: {
           ...page,

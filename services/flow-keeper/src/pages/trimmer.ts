@@ -35,7 +35,7 @@ export class FlowTrimmer {
       const trimmed = yield* attempt(trim);
       if (!(trimmed instanceof EffectFailed)) {
         outbox.count("ringwall_flow_trims_total");
-        outbox.log("warn", "FLOWS is larger than it may be: its oldest pages went", { below });
+        outbox.log("warn", "FLOWS exceeded its size limit; purged the oldest pages", { below });
       }
     }
     const state = yield* attempt(streamState("FLOWS"));

@@ -62,7 +62,9 @@ export class BusWriter implements Reducer {
   #store(): void {
     const appends = this.#waiting.splice(0).map(
       (each): Effect => ({
-        ...{ kind: "append", tag: "written", headers: {} },
+        kind: "append",
+        tag: "written",
+        headers: {},
         ...each,
       }),
     );

@@ -46,10 +46,14 @@ export class CountedHost {
       return;
     }
     const flow = create(FlowSchema, {
-      ...{ source: addressBytes(address), prefixLength: 32, protocol: 6, port },
+      source: addressBytes(address),
+      prefixLength: 32,
+      protocol: 6,
+      port,
       connections: (known?.connections ?? 0n) + 1n,
       firstUnixS: known?.firstUnixS ?? BigInt(atS),
-      ...{ lastUnixS: BigInt(atS), answer: FlowAnswer.ANSWERED },
+      lastUnixS: BigInt(atS),
+      answer: FlowAnswer.ANSWERED,
       verdict: FlowVerdict.NOT_ALLOWED,
     });
     flows.set(`${address} ${port}`, flow);
@@ -77,7 +81,10 @@ export class CountedHost {
       if (isToday && this.#hasNews) this.word = { id: this.#lastId, untilS: nowS };
       pages.push(
         create(FlowPageSchema, {
-          ...{ day, id: this.#lastId, parts: 1, flows: [...flows.values()] },
+          day,
+          id: this.#lastId,
+          parts: 1,
+          flows: [...flows.values()],
           gaps: this.#gaps.get(day) ?? [],
           fromUnixS: BigInt(Math.max(this.#startedS, day * DAY_S)),
           untilUnixS: BigInt(Math.min(nowS, (day + 1) * DAY_S)),

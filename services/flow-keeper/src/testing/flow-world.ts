@@ -55,7 +55,10 @@ export class FlowWorld {
       this.bus.spawn(`keeper-${number}`, {
         create: (life) =>
           createFlowKeeper({
-            ...{ names, instance: `f${number}l${life}`, environment: "prod", options: {} },
+            names,
+            instance: `f${number}l${life}`,
+            environment: "prod",
+            options: {},
           }),
         mayCrash: true,
       }),
@@ -75,11 +78,16 @@ export class FlowWorld {
     const { names } = this.bus;
     this.#addresses.set(id, address);
     const record = create(WorkloadRecordSchema, {
-      ...{ id, labels: { role: id }, addresses: [address], presence: Presence.LIVE },
+      id,
+      labels: { role: id },
+      addresses: [address],
+      presence: Presence.LIVE,
     });
     const subject = names.registryWorkload(partitionOf(id), id);
     this.#writer.write({
-      ...{ stream: "REGISTRY", subject, payload: toBinary(WorkloadRecordSchema, record) },
+      stream: "REGISTRY",
+      subject,
+      payload: toBinary(WorkloadRecordSchema, record),
     });
   }
 
@@ -126,8 +134,11 @@ export class FlowWorld {
     const workloads = running
       .filter(({ workload }) => !this.#away.has(workload))
       .map(({ workload, word }) => ({
-        ...{ workload, state: AgentState.SYNCED, session: 1n },
-        ...{ flowsId: word.id, flowsUntilUnixS: BigInt(word.untilS) },
+        workload,
+        state: AgentState.SYNCED,
+        session: 1n,
+        flowsId: word.id,
+        flowsUntilUnixS: BigInt(word.untilS),
         seenUnixMs: BigInt(this.nowS * 1000),
       }));
     const status = create(StatusPageSchema, { gateway: "g", workloads });
@@ -162,7 +173,8 @@ export class FlowWorld {
     });
     this.bus.run(1_000);
     const request = create(CheckFlowsRequestSchema, {
-      ...{ draft: { puts, environment: "prod" }, withinMs: BigInt(withinMs) },
+      draft: { puts, environment: "prod" },
+      withinMs: BigInt(withinMs),
     });
     const subject = this.bus.names.api("flow.check");
     const answer = this.bus.request(subject, toBinary(CheckFlowsRequestSchema, request), 20_000);
@@ -173,7 +185,8 @@ export class FlowWorld {
   /** Returns connection counts by source and destination role, optionally only for `callers`. */
   groups(callers?: readonly string[]): readonly (readonly [string, string, number])[] {
     const request = create(GroupFlowsRequestSchema, {
-      ...{ keys: ["role"], ...(callers && { callers: { ids: [...callers] } }) },
+      keys: ["role"],
+      ...(callers && { callers: { ids: [...callers] } }),
     });
     const subject = this.bus.names.api("flow.groups");
     const answer = this.bus.request(subject, toBinary(GroupFlowsRequestSchema, request), 20_000);

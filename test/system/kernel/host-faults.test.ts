@@ -60,7 +60,7 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
   ])("applies it once nft recovers, if nft %s for a while", async (_what, words) => {
     await (words === undefined ? host.nft.vanish() : host.nft.fail(words));
     await estate.declare("after");
-    const failing = await degraded(words ?? "is not on this host");
+    const failing = await degraded(words ?? "was not found on this host");
     expect(failing?.parkedDigests).toEqual([]);
     expect(await isOpen()).toBe(true);
     await host.nft.mend();

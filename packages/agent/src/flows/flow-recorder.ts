@@ -1,7 +1,7 @@
 import type { Clock } from "@ringwall/actor";
 import { FlowGapKind, type FlowPage } from "@ringwall/wire";
 import { AgentError } from "../errors.ts";
-import type { AgentLog } from "../host/agent-driver.ts";
+import type { AgentLog } from "../host/agent-log.ts";
 import type { AlwaysAccept } from "../nftables/baseline.ts";
 import type { PolicyRecord } from "../record.ts";
 import type { FlowReach } from "../session/contract.ts";

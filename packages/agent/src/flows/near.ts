@@ -1,7 +1,6 @@
 import { formatIp, maskIp, packetCidr, parseIp } from "@ringwall/addresses";
 import { peerCover } from "../nftables/peer-cover.ts";
 import { overlapping, rangeOfText } from "./ranges.ts";
-import type { SeenKey } from "./read-seen.ts";
 
 /**
  * Ranges whose source addresses every host records individually. Such sources are called "near".
@@ -37,7 +36,7 @@ export function shortener(exact: readonly string[]) {
   const sorted = (texts: readonly string[]) =>
     texts.map(rangeOfText).sort((a, b) => (a.first < b.first ? -1 : 1));
   const ranges = { 4: sorted(nets[4]), 6: sorted(nets[6]) };
-  return (source: string): Pick<SeenKey, "source" | "length"> => {
+  return (source: string): { readonly source: string; readonly length: number } => {
     const family = source.includes(":") ? 6 : 4;
     if (overlapping(ranges[family], rangeOfText(source)) !== undefined) {
       return { source, length: family === 6 ? 128 : 32 };

@@ -16,15 +16,9 @@ import {
 import type { SessionStatus } from "../session/phase.ts";
 import { AgentSession } from "../session/session.ts";
 import type { PolicyStore } from "../store/policy-store.ts";
+import type { AgentLog } from "./agent-log.ts";
 import type { AgentTransport } from "./transport.ts";
 import { Turnstile } from "./turnstile.ts";
-
-/** A structured logger. */
-export type AgentLog = (
-  level: "debug" | "info" | "warn" | "error",
-  message: string,
-  fields: Readonly<Record<string, string | number | boolean>>,
-) => void;
 
 /** The dependencies of one agent. */
 export interface AgentParts {

@@ -42,8 +42,7 @@ export function judge(
     return outOfStep(`push for version ${down.headVersion} contains version ${result.version}`);
   }
   const actual = bodyDigest(result);
-  if (actual !== digest)
-    return outOfStep(`body has digest ${actual}, but the push declares ${digest}`);
+  if (actual !== digest) return outOfStep(`body has digest ${actual}, expected ${digest}`);
   const { workloadId: workload, epoch } = down;
   const inputs = keptInputs(down.inputs);
   return { kind: "take", record: { workload, epoch, digest: actual, inputs, policy: result } };

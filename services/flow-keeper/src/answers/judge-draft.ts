@@ -3,13 +3,13 @@ import { checkAnswer, checkFlows, EstateTooLargeError, type FlowCheck } from "@r
 import { ApiFailure, askService } from "@ringwall/bus";
 import type { CheckFlowsRequest, CheckFlowsResponse } from "@ringwall/wire";
 import { evidenceOf, LAG_S } from "./evidence.ts";
-import type { AnswerParts } from "./operations.ts";
+import type { QueryDeps } from "./query-deps.ts";
 
 const WEEK_S = 7 * 86_400;
 
 /** Evaluates a draft against the observed flows. Throws ApiFailure and EffectFailed. */
 export function* judgeDraft(
-  { context, drafts, estate, log, hosts }: AnswerParts,
+  { context, drafts, estate, log, hosts }: QueryDeps,
   { draft, withinMs }: CheckFlowsRequest,
 ): Task<CheckFlowsResponse> {
   if (draft === undefined) throw new ApiFailure("invalid", "the request has no draft");

@@ -9,7 +9,7 @@ import {
   type MissingEvidence,
 } from "@ringwall/wire";
 import { evidenceOf } from "./evidence.ts";
-import type { AnswerParts } from "./operations.ts";
+import type { QueryDeps } from "./query-deps.ts";
 import type { Selected } from "./selection.ts";
 
 /** A response ends with the record that takes it past this size. A record is at most 512 KiB. */
@@ -31,7 +31,7 @@ export interface Listing {
  * filtered by time: hosts resend it only for new flows, so any of its flows may have recurred.
  */
 export function* listFlows(
-  { log, hosts, estate }: AnswerParts,
+  { log, hosts, estate }: QueryDeps,
   { selected, span, onlyNotAllowed, after }: Listing,
 ): Task<MessageInitShape<typeof ListFlowsResponseSchema>> {
   const evidence = evidenceOf(log, hosts, span);

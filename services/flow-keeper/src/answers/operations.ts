@@ -3,30 +3,18 @@ import { groupFlows, type Span } from "@ringwall/analysis";
 import { ApiFailure, type Operations } from "@ringwall/bus";
 import type { WorkloadFilter } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
-import type { Drafts } from "../estate/drafts.ts";
-import type { Estate } from "../estate/estate.ts";
-import type { HostWords } from "../estate/host-words.ts";
-import type { FlowLog } from "../pages/flow-log.ts";
 import { evidenceOf } from "./evidence.ts";
 import { judgeDraft } from "./judge-draft.ts";
 import { listFlows, wantedFlows } from "./list-flows.ts";
+import type { QueryDeps } from "./query-deps.ts";
 import { type Selected, selectWorkloads } from "./selection.ts";
-
-/** Dependencies of the `flow.*` operations. */
-export interface AnswerParts {
-  readonly context: FlowContext;
-  readonly drafts: Drafts;
-  readonly estate: Estate;
-  readonly log: FlowLog;
-  readonly hosts: HostWords;
-}
 
 const DAY_MS = 86_400_000;
 const MOST_GROUPS = 2_000;
 const MOST_KEYS = 8;
 
 /** Registers the `flow.*` operations. */
-export function addFlowOperations(operations: Operations, parts: AnswerParts): void {
+export function addFlowOperations(operations: Operations, parts: QueryDeps): void {
   operations.add("flow.list", function* ({ filter, sinceUnixMs, onlyNotAllowed, after }) {
     const selected = yield* select(parts, filter);
     const span = spanSince(parts.context, sinceUnixMs);
@@ -69,7 +57,7 @@ export function addFlowOperations(operations: Operations, parts: AnswerParts): v
 }
 
 function* select(
-  { drafts, estate }: AnswerParts,
+  { drafts, estate }: QueryDeps,
   filter: WorkloadFilter | undefined,
 ): Task<readonly Selected[]> {
   const configuration = yield* drafts.head();

@@ -153,8 +153,8 @@ export const DELIVERY: readonly Mutation[] = [
     patches: [
       {
         file: `${AGENT}/apply.ts`,
-        find: "const hindrance = order.givesWay\n",
-        replace: "const hindrance = order.givesWay === undefined\n",
+        find: "const failure = order.givesWay\n",
+        replace: "const failure = order.givesWay === undefined\n",
       },
       {
         file: `${AGENT}/boot.ts`,

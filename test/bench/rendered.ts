@@ -143,6 +143,7 @@ function internedMessages(shape: Shape): () => WorkloadPolicy {
     $typeName: "ringwall.v1.WorkloadPolicy",
     version: 1n,
     mode: 3,
+    orderedRules: [],
     inboundRules: sets.map((peerCidrs, rule) => ({
       $typeName: "ringwall.v1.ResolvedRule",
       ruleId: `0192f3a0-0000-7000-8000-${String(rule).padStart(12, "0")}/tcp`,

@@ -9,7 +9,13 @@ export {
   type LabelProblem,
   labelProblems,
 } from "./grammar.ts";
-export { matches, type SelectorSpec } from "./selector.ts";
+export {
+  hasPositiveTerm,
+  matches,
+  type SelectorSpec,
+  type SelectorTerm,
+  selectorTerms,
+} from "./selector.ts";
 export { parseBoundedSelector, SELECTOR_LIMITS, selectorSizeProblem } from "./selector-limits.ts";
 export { formatSelector, parseSelector } from "./selector-text.ts";
 export { labelsVersion } from "./version.ts";

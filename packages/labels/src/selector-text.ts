@@ -1,7 +1,7 @@
 import { compareBytes } from "@ringwall/byte-order";
 import { LabelsError } from "./errors.ts";
 import { isLabelKey, isLabelValue } from "./grammar.ts";
-import type { SelectorSpec } from "./selector.ts";
+import { ANY_VALUE, hasPositiveTerm, NEGATED, PRESENT, type SelectorSpec } from "./selector.ts";
 
 // White space is Unicode White_Space: U+0085 separates, U+FEFF does not.
 const TOKEN = /[=|,]|[^=|,\t-\r \u0085\u00a0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]+/gu;
@@ -11,8 +11,11 @@ const TOKEN = /[=|,]|[^=|,\t-\r \u0085\u00a0\u1680\u2000-\u200a\u2028\u2029\u202
  * Each has a key, `=` and one or more values separated by `|`. White space around `=` and `|` is
  * ignored. Blank text is the empty selector, which matches nothing.
  *
- * Throws LabelsError `selector-syntax` for a term without `=` or without values, an invalid key or
- * value, or a duplicate key.
+ * `env!=a|b` matches any other value and a missing label, `env=*` any value, and `env!=*` only a
+ * missing label. At least one term must use `=`.
+ *
+ * Throws LabelsError `selector-syntax` for a term without an operator or without values, an invalid
+ * key or value, a duplicate term, or a selector with only `!=` terms.
  */
 export function parseSelector(text: string): SelectorSpec {
   const tokens = (text.match(TOKEN) ?? []).values();
@@ -23,20 +26,39 @@ export function parseSelector(text: string): SelectorSpec {
       token = next(tokens);
       continue;
     }
-    const key = token;
-    if (!isLabelKey(key)) throw syntax(`${quote(key)} is no label key`);
-    if (terms.has(key)) {
-      throw syntax(`key ${key} is named twice; write ${key}=a|b for alternatives`);
-    }
-    if (next(tokens) !== "=") throw syntax(`key ${key} must be followed by = and a value`);
+    const { key, isNegated } = readKey(token, tokens);
     const values: string[] = [];
     do {
       values.push(readValue(key, next(tokens)));
       token = next(tokens);
     } while (token === "|");
-    terms.set(key, values);
+    const isAny = values.includes(ANY_VALUE);
+    if (isAny && values.length > 1) throw syntax(`* must be the only value for key ${key}`);
+    const specKey = isNegated ? key + NEGATED : isAny ? key + PRESENT : key;
+    if (terms.has(specKey)) {
+      const operator = isNegated ? "!=" : "=";
+      throw syntax(`key ${key} is named twice; write ${key}${operator}a|b for alternatives`);
+    }
+    terms.set(specKey, values);
   }
-  return Object.fromEntries(terms);
+  const selector = Object.fromEntries(terms);
+  if (terms.size > 0 && !hasPositiveTerm(selector)) {
+    throw syntax("!= only narrows a selection, so add a term with =, such as env=*");
+  }
+  return selector;
+}
+
+/** Reads a key and its operator. The `!` of `!=` ends the key's token or is a token of its own. */
+function readKey(token: string, tokens: Iterator<string>): { key: string; isNegated: boolean } {
+  const isAttached = token.endsWith(NEGATED);
+  const key = isAttached ? token.slice(0, -1) : token;
+  if (!isLabelKey(key)) throw syntax(`${quote(token)} is no label key`);
+  const following = next(tokens);
+  const isDetached = !isAttached && following === NEGATED;
+  if ((isDetached ? next(tokens) : following) !== "=") {
+    throw syntax(`key ${key} must be followed by = and a value`);
+  }
+  return { key, isNegated: isAttached || isDetached };
 }
 
 /**
@@ -46,7 +68,7 @@ export function parseSelector(text: string): SelectorSpec {
 export function formatSelector(selector: SelectorSpec): string {
   return Object.entries(selector)
     .sort(([a], [b]) => compareBytes(a, b))
-    .map(([key, values]) => `${key}=${values.join("|")}`)
+    .map(([key, values]) => `${key.endsWith(PRESENT) ? key.slice(0, -1) : key}=${values.join("|")}`)
     .join(" ");
 }
 
@@ -57,7 +79,8 @@ function next(tokens: Iterator<string>): string | undefined {
 
 function readValue(key: string, token: string | undefined): string {
   if (token === undefined) throw syntax(`key ${key} has no value`);
-  if (!isLabelValue(token)) throw syntax(`${quote(token)} is no value for key ${key}`);
+  if (token !== ANY_VALUE && !isLabelValue(token))
+    throw syntax(`${quote(token)} is no value for key ${key}`);
   return token;
 }
 

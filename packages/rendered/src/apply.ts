@@ -2,6 +2,7 @@ import type {
   DeltaChange,
   EndpointChange,
   EnforcementMode,
+  OrderedRule,
   OutboundRoute,
   PeerChange,
   PolicyDelta,
@@ -11,13 +12,16 @@ import type {
 import type { Canonical } from "./brand.ts";
 import {
   canonical,
+  canonicalOrderedRule,
   canonicalRoute,
   canonicalRule,
+  type PolicyInput,
   policyOf,
   withEndpoints,
   withPeers,
 } from "./canonical.ts";
 import { RenderedError } from "./errors.ts";
+import { matchOf, orderedRuleId } from "./ordered-rule.ts";
 import { Overlay } from "./overlay.ts";
 import { noteDifference } from "./set-difference.ts";
 import { endpointSet, peerSet, union, without } from "./sets.ts";
@@ -30,6 +34,7 @@ const MANY_PEERS = 2000;
 interface Edit {
   mode: EnforcementMode;
   readonly rules: Overlay<Canonical<ResolvedRule>>;
+  readonly orderedRules: Overlay<Canonical<OrderedRule>>;
   readonly routes: Overlay<Canonical<OutboundRoute>>;
   /** The large peer set changed last, and the peers that consecutive changes to it have named. */
   changed: Readonly<Record<"from" | "to" | "named", Canonical<string[]>>> | undefined;
@@ -46,7 +51,7 @@ type Combine = typeof union;
  * or `malformed-change`, with the index of the first change that fails.
  */
 export function apply(
-  base: WorkloadPolicy | undefined,
+  base: PolicyInput | undefined,
   delta: PolicyDelta,
 ): Canonical<WorkloadPolicy> {
   const start = canonical(base);
@@ -62,6 +67,7 @@ export function apply(
     changed: undefined,
     // The rules and routes of a canonical policy are canonical.
     rules: new Overlay(start.inboundRules as Canonical<ResolvedRule>[], (rule) => rule.ruleId),
+    orderedRules: new Overlay(start.orderedRules as Canonical<OrderedRule>[], orderedRuleId),
     routes: new Overlay(
       start.outboundRoutes as Canonical<OutboundRoute>[],
       (route) => route.outbound,
@@ -74,6 +80,7 @@ export function apply(
     version: delta.toVersion,
     mode: edit.mode,
     rules: edit.rules.result(),
+    orderedRules: edit.orderedRules.result(),
     routes: edit.routes.result(),
   });
 }
@@ -85,9 +92,14 @@ function applyChange(edit: Edit, { change }: DeltaChange, index: number): void {
       return;
     case "upsertRule":
       edit.rules.put(canonicalRule(change.value));
+      edit.orderedRules.remove(wellFormed(change.value.ruleId));
+      return;
+    case "upsertOrderedRule":
+      upsertOrderedRule(edit, change.value, index);
       return;
     case "removeRuleId":
       edit.rules.remove(wellFormed(change.value));
+      edit.orderedRules.remove(wellFormed(change.value));
       return;
     case "addPeers":
       changePeers(edit, change.value, index, union);
@@ -116,9 +128,20 @@ function applyChange(edit: Edit, { change }: DeltaChange, index: number): void {
   }
 }
 
+function upsertOrderedRule(edit: Edit, rule: OrderedRule, index: number): void {
+  try {
+    edit.orderedRules.put(canonicalOrderedRule(rule));
+  } catch (cause) {
+    if (!(cause instanceof RenderedError)) throw cause;
+    throw new RenderedError("malformed-change", `change ${index}: ${cause.message}`, { cause });
+  }
+  edit.rules.remove(wellFormed(orderedRuleId(rule)));
+}
+
 function changePeers(edit: Edit, change: PeerChange, index: number, combine: Combine): void {
   const id = wellFormed(change.ruleId);
-  const rule = edit.rules.get(id);
+  const ordered = edit.orderedRules.get(id);
+  const rule = ordered === undefined ? edit.rules.get(id) : canonicalRule(matchOf(ordered));
   if (rule === undefined) {
     throw new RenderedError(
       "unknown-rule",
@@ -129,7 +152,9 @@ function changePeers(edit: Edit, change: PeerChange, index: number, combine: Com
   const peers = peerSet(change.peerCidrs);
   const after = combine(before, peers, "peers");
   if (after === before) return;
-  edit.rules.put(withPeers(rule, after));
+  const match = withPeers(rule, after);
+  if (ordered === undefined) edit.rules.put(match);
+  else edit.orderedRules.put(canonicalOrderedRule({ ...ordered, match }));
   if (before.length < MANY_PEERS) return;
   const { from, named } =
     edit.changed?.to === before ? edit.changed : { from: before, named: peers };

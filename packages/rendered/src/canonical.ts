@@ -1,6 +1,7 @@
 import { compareBytes } from "@ringwall/byte-order";
 import {
   EnforcementMode,
+  type OrderedRule,
   type OutboundRoute,
   type PortRange,
   type ResolvedRule,
@@ -14,10 +15,19 @@ import {
   rememberMessageDigest,
   sealMessage,
 } from "./brand.ts";
+import { RenderedError } from "./errors.ts";
+import { checkedMatch, orderedRuleId } from "./ordered-rule.ts";
 import { endpointSet, peerSet, union } from "./sets.ts";
 import { wellFormed } from "./well-formed.ts";
 
 const U32_MAX = 0xffff_ffff;
+
+/** A policy in any form. A missing list of ordered rules counts as empty. */
+export type PolicyInput = Omit<WorkloadPolicy, "orderedRules"> &
+  Partial<Pick<WorkloadPolicy, "orderedRules">>;
+
+/** Shared by all policies without ordered rules, to save an array for each. */
+const NO_ORDERED_RULES: readonly Canonical<OrderedRule>[] = [];
 
 /** The fields of a canonical policy. */
 interface PolicyParts {
@@ -25,6 +35,7 @@ interface PolicyParts {
   readonly version: bigint;
   readonly mode: EnforcementMode;
   readonly rules: readonly Canonical<ResolvedRule>[];
+  readonly orderedRules: readonly Canonical<OrderedRule>[];
   readonly routes: readonly Canonical<OutboundRoute>[];
 }
 
@@ -32,6 +43,7 @@ const EMPTY = policyOf({
   version: 0n,
   mode: EnforcementMode.VISIBILITY,
   rules: [],
+  orderedRules: [],
   routes: [],
 });
 
@@ -43,23 +55,42 @@ export function empty(): Canonical<WorkloadPolicy> {
 /**
  * Returns the canonical form of a policy, or `empty()` for undefined.
  * - Rules are sorted by id and routes by outbound, in byte order. Of duplicates, the last one wins.
- * - Peers are normalised. Peers, endpoints and ports are sorted and deduplicated.
+ * - Peers are normalised. Peers, endpoints, ports and ICMP types are sorted and deduplicated.
  * - Splits are sorted by key. Splits with equal keys are merged: their weights add up (capped at
  *   2^32 - 1) and their endpoints are combined.
  *
- * Nothing else is merged and nothing is validated. A `Canonical` policy is returned as is. Any
- * other is copied, never modified; if it is already in canonical form, that takes one pass over its
- * strings.
+ * Nothing else is merged, and only ordered rules are validated. A `Canonical` policy is returned as
+ * is. Any other is copied, never modified; if it is already in canonical form, that takes one pass
+ * over its strings.
+ *
+ * @throws RenderedError `malformed-policy` if an ordered rule is invalid (see
+ * `canonicalOrderedRule`) or has the id of an inbound rule
  */
-export function canonical(policy: WorkloadPolicy | undefined): Canonical<WorkloadPolicy> {
+export function canonical(policy: PolicyInput | undefined): Canonical<WorkloadPolicy> {
   if (policy === undefined) return EMPTY;
-  if (isCanonicalMessage(policy)) return policy;
+  // The cast is safe: a canonical policy always has its list of ordered rules.
+  if (isCanonicalMessage(policy)) return policy as Canonical<WorkloadPolicy>;
+  const rules = keyed(policy.inboundRules.map(canonicalRule), (rule) => rule.ruleId);
+  const orderedRules = keyed((policy.orderedRules ?? []).map(canonicalOrderedRule), orderedRuleId);
+  if (orderedRules.length > 0) checkDistinctIds(rules, orderedRules);
   return policyOf({
     version: policy.version,
     mode: policy.mode,
-    rules: keyed(policy.inboundRules.map(canonicalRule), (rule) => rule.ruleId),
+    rules,
+    orderedRules,
     routes: keyed(policy.outboundRoutes.map(canonicalRoute), (route) => route.outbound),
   });
+}
+
+/** Refuses an id that is in both lists, because dropping either rule could lift a denial. */
+function checkDistinctIds(rules: readonly ResolvedRule[], ordered: readonly OrderedRule[]): void {
+  const ids = new Set(ordered.map(orderedRuleId));
+  const twice = rules.find((rule) => ids.has(rule.ruleId));
+  if (twice === undefined) return;
+  throw new RenderedError(
+    "malformed-policy",
+    `rule id "${twice.ruleId}" is used by both an inbound rule and an ordered rule`,
+  );
 }
 
 /** Returns the policy with a different version. The copy shares the body and its cached digest. */
@@ -74,6 +105,7 @@ export function withVersion(
     mode: policy.mode,
     inboundRules: policy.inboundRules,
     outboundRoutes: policy.outboundRoutes,
+    orderedRules: policy.orderedRules,
   });
   const digest = messageDigest(policy);
   if (digest !== undefined) rememberMessageDigest(renamed, digest);
@@ -82,6 +114,7 @@ export function withVersion(
 
 /** Builds a policy from canonical parts. Rules and routes must be sorted and unique. */
 export function policyOf(parts: PolicyParts): Canonical<WorkloadPolicy> {
+  const orderedRules = parts.orderedRules.length === 0 ? NO_ORDERED_RULES : parts.orderedRules;
   return sealMessage<WorkloadPolicy>({
     $typeName: "ringwall.v1.WorkloadPolicy",
     version: parts.version,
@@ -89,6 +122,7 @@ export function policyOf(parts: PolicyParts): Canonical<WorkloadPolicy> {
     // The generated type has mutable arrays, but a canonical message is never mutated.
     inboundRules: parts.rules as Canonical<ResolvedRule>[],
     outboundRoutes: parts.routes as Canonical<OutboundRoute>[],
+    orderedRules: orderedRules as Canonical<OrderedRule>[],
   });
 }
 
@@ -102,6 +136,30 @@ export function canonicalRule(rule: ResolvedRule): Canonical<ResolvedRule> {
     protocol: rule.protocol,
     ports: canonicalPorts(rule.ports),
   });
+}
+
+/**
+ * Returns the canonical form of one ordered rule; see `canonical`.
+ *
+ * @throws RenderedError `malformed-policy` if the match is missing, if the direction, action, tier
+ * or protocol is unknown, or if the ports or ICMP types do not suit the protocol
+ */
+export function canonicalOrderedRule(rule: OrderedRule): Canonical<OrderedRule> {
+  if (isCanonicalMessage(rule)) return rule;
+  return sealMessage<OrderedRule>({
+    $typeName: "ringwall.v1.OrderedRule",
+    match: canonicalRule(checkedMatch(rule)),
+    direction: rule.direction,
+    action: rule.action,
+    tier: rule.tier,
+    order: rule.order,
+    icmpTypes: ascending(rule.icmpTypes),
+    icmpv6Types: ascending(rule.icmpv6Types),
+  });
+}
+
+function ascending(numbers: readonly number[]): number[] {
+  return [...new Set(numbers)].sort((a, b) => a - b);
 }
 
 /** Returns a copy of the rule with its peers replaced. */

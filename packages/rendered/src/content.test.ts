@@ -4,6 +4,7 @@ import {
   BodyManifestSchema,
   EndpointSetSchema,
   PeerSetSchema,
+  type ResolvedRule,
   type WorkloadPolicy,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
@@ -155,15 +156,20 @@ function plainManifest(body: WorkloadPolicy): Uint8Array {
     const bytes = toBinary(EndpointSetSchema, create(EndpointSetSchema, { endpoints }));
     return Buffer.from(digestOf(2, bytes), "hex");
   };
+  const rule = ({ ruleId, protocol, ports, peerCidrs }: ResolvedRule) => ({
+    id: ruleId,
+    protocol,
+    ports,
+    peers: peers(peerCidrs),
+  });
   return toBinary(
     BodyManifestSchema,
     create(BodyManifestSchema, {
       mode: body.mode,
-      rules: body.inboundRules.map(({ ruleId, protocol, ports, peerCidrs }) => ({
-        id: ruleId,
-        protocol,
-        ports,
-        peers: peers(peerCidrs),
+      rules: body.inboundRules.map(rule),
+      orderedRules: body.orderedRules.map(({ match, $typeName, ...head }) => ({
+        ...head,
+        match: match && rule(match),
       })),
       routes: body.outboundRoutes.map(({ splits, $typeName, ...head }) => ({
         ...head,

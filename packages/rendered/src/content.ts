@@ -3,14 +3,16 @@ import {
   type BodyManifest,
   BodyManifestSchema,
   EndpointSetSchema,
+  type OrderedRule,
   type OutboundRoute,
   PeerSetSchema,
   type ResolvedRule,
+  type RuleManifest,
   toHex,
   type WorkloadPolicy,
 } from "@ringwall/wire";
 import type { Canonical, SetKind } from "./brand.ts";
-import { canonical } from "./canonical.ts";
+import { canonical, type PolicyInput } from "./canonical.ts";
 import {
   bodyDigest,
   bodyObject,
@@ -20,6 +22,7 @@ import {
   digestOfSet,
 } from "./digest.ts";
 import { RenderedError } from "./errors.ts";
+import { matchOf } from "./ordered-rule.ts";
 import { endpointSet, peerSet } from "./sets.ts";
 
 /** A policy body as the content-addressed objects that the CONTENT stream stores. */
@@ -47,7 +50,7 @@ const decodedSets = new WeakMap<Uint8Array, DecodedSet>();
  * skipped, so that a writer encodes only what it must store. By default none are skipped.
  */
 export function content(
-  policy: WorkloadPolicy | undefined,
+  policy: PolicyInput | undefined,
   isStored: (digest: string) => boolean = () => false,
 ): Content {
   const body = canonical(policy);
@@ -60,6 +63,7 @@ export function content(
   for (const route of body.outboundRoutes) {
     for (const split of route.splits) addSet(split.endpoints, "endpoints");
   }
+  for (const rule of body.orderedRules) addSet(matchOf(rule).peerCidrs, "peers");
   const digest = bodyDigest(body);
   if (!isStored(digest)) objects.set(digest, bodyObject(body).bytes);
   return { digest, objects };
@@ -76,6 +80,9 @@ export function references(manifestBytes: Uint8Array): string[] {
   for (const route of manifest.routes) {
     for (const split of route.splits) digests.push(toHex(split.endpoints));
   }
+  for (const { match } of manifest.orderedRules) {
+    if (match !== undefined) digests.push(toHex(match.peers));
+  }
   return [...new Set(digests)];
 }
 
@@ -86,7 +93,8 @@ export function references(manifestBytes: Uint8Array): string[] {
  *
  * @throws RenderedError `missing-content` with the digest that `lookup` did not find,
  * `corrupt-content` if a set does not match its digest or the content is not canonical,
- * `malformed-bytes` if the manifest cannot be decoded
+ * `malformed-bytes` if the manifest cannot be decoded, `malformed-policy` if an ordered rule is
+ * invalid
  */
 export function assemble(
   manifestBytes: Uint8Array,
@@ -94,17 +102,23 @@ export function assemble(
   version: bigint,
 ): Canonical<WorkloadPolicy> {
   const manifest = decodeManifest(manifestBytes);
+  const readRule = (rule: RuleManifest): ResolvedRule => ({
+    $typeName: "ringwall.v1.ResolvedRule",
+    ruleId: rule.id,
+    peerCidrs: readSet(toHex(rule.peers), "peers", lookup),
+    protocol: rule.protocol,
+    ports: rule.ports,
+  });
   const policy = canonical({
     $typeName: "ringwall.v1.WorkloadPolicy",
     version,
     mode: manifest.mode,
-    inboundRules: manifest.rules.map(
-      (rule): ResolvedRule => ({
-        $typeName: "ringwall.v1.ResolvedRule",
-        ruleId: rule.id,
-        peerCidrs: readSet(toHex(rule.peers), "peers", lookup),
-        protocol: rule.protocol,
-        ports: rule.ports,
+    inboundRules: manifest.rules.map(readRule),
+    orderedRules: manifest.orderedRules.map(
+      (rule): OrderedRule => ({
+        ...rule,
+        $typeName: "ringwall.v1.OrderedRule",
+        match: rule.match && readRule(rule.match),
       }),
     ),
     outboundRoutes: manifest.routes.map(

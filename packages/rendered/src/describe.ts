@@ -3,11 +3,14 @@ import {
   type EndpointChange,
   type EnforcementMode,
   EnforcementModeSchema,
+  formatIcmpTypes,
+  type OrderedRule,
   type OutboundRoute,
   type PortRange,
+  protocolName,
   type ResolvedRule,
 } from "@ringwall/wire";
-import { protocolName } from "./rule-id.ts";
+import { actionName, directionName, tierName } from "./ordered-rule.ts";
 
 /** Formats a delta change as one human-readable line, without normalising or validating it. */
 export function describe({ change }: DeltaChange): string {
@@ -16,6 +19,8 @@ export function describe({ change }: DeltaChange): string {
       return `set mode ${modeName(change.value)}`;
     case "upsertRule":
       return describeRule(change.value);
+    case "upsertOrderedRule":
+      return describeOrderedRule(change.value);
     case "removeRuleId":
       return `remove rule ${change.value}`;
     case "addPeers":
@@ -43,6 +48,18 @@ function describeRule(rule: ResolvedRule): string {
   const ports = rule.ports.length === 0 ? "any" : rule.ports.map(portText).join(",");
   const protocol = protocolName(rule.protocol);
   return `upsert rule ${rule.ruleId} ${protocol} ports=${ports} peers=${rule.peerCidrs.length}`;
+}
+
+function describeOrderedRule(rule: OrderedRule): string {
+  if (rule.match === undefined) return "malformed change";
+  const types = formatIcmpTypes(rule);
+  return [
+    describeRule(rule.match),
+    ...(types.length === 0 ? [] : [`types=${types.join(",")}`]),
+    directionName(rule.direction),
+    actionName(rule.action),
+    `tier=${tierName(rule.tier)} order=${rule.order}`,
+  ].join(" ");
 }
 
 function portText({ start, end }: PortRange): string {

@@ -7,8 +7,9 @@ import type {
   RouteSplit,
   WorkloadPolicy,
 } from "@ringwall/wire";
-import { canonical } from "./canonical.ts";
-import { sameRouteHead, sameRuleHead } from "./equal.ts";
+import { canonical, type PolicyInput } from "./canonical.ts";
+import { sameOrderedRuleHead, sameRouteHead, sameRuleHead } from "./equal.ts";
+import { matchOf, orderedRuleId } from "./ordered-rule.ts";
 import { setDifference } from "./set-difference.ts";
 import { endpointSet, peerSet } from "./sets.ts";
 
@@ -18,31 +19,27 @@ type Change = DeltaChange["change"];
  * Returns the changes that turn one policy body into another. The list is empty if and only if the
  * policies are `equal`.
  *
- * The mode comes first, then rules by id, then routes by outbound. A rule or route that differs
- * only in its peers or endpoints gets an add change followed by a remove change; any other
- * difference is an upsert or a removal. A rule that loses every peer is kept. The changes share
- * structure with the canonical policies, so treat them as read-only.
+ * The mode comes first, then inbound rules by id, ordered rules by id, and routes by outbound. A
+ * rule or route that differs only in its peers or endpoints gets an add change followed by a remove
+ * change; any other difference is an upsert or a removal. A rule that loses every peer is kept, and
+ * one that moves to the other list gets only an upsert. The changes share structure with the
+ * canonical policies, so treat them as read-only.
  */
-export function diff(
-  from: WorkloadPolicy | undefined,
-  to: WorkloadPolicy | undefined,
-): DeltaChange[] {
+export function diff(from: PolicyInput | undefined, to: PolicyInput | undefined): DeltaChange[] {
   const changes: Change[] = [];
   if (from !== to) {
     const earlier = canonical(from);
     const later = canonical(to);
     if (earlier.mode !== later.mode) changes.push({ case: "setMode", value: later.mode });
-    diffRules(earlier.inboundRules, later.inboundRules, changes);
+    diffInboundRules(earlier, later, changes);
+    diffOrderedRules(earlier, later, changes);
     diffRoutes(earlier.outboundRoutes, later.outboundRoutes, changes);
   }
   return changes.map((change) => ({ $typeName: "ringwall.v1.DeltaChange", change }));
 }
 
 /** Returns the `diff` of two policies as a PolicyDelta with their version numbers. */
-export function delta(
-  from: WorkloadPolicy | undefined,
-  to: WorkloadPolicy | undefined,
-): PolicyDelta {
+export function delta(from: PolicyInput | undefined, to: PolicyInput | undefined): PolicyDelta {
   const earlier = canonical(from);
   const later = canonical(to);
   return {
@@ -53,18 +50,18 @@ export function delta(
   };
 }
 
-function diffRules(
-  from: readonly ResolvedRule[],
-  to: readonly ResolvedRule[],
-  changes: Change[],
-): void {
+function diffInboundRules(from: WorkloadPolicy, to: WorkloadPolicy, changes: Change[]): void {
+  let orderedIds: ReadonlySet<string> | undefined;
   walk(
-    from,
-    to,
+    from.inboundRules,
+    to.inboundRules,
     (rule) => rule.ruleId,
     (earlier, later) => {
       if (later === undefined) {
-        if (earlier !== undefined) changes.push({ case: "removeRuleId", value: earlier.ruleId });
+        orderedIds ??= new Set(to.orderedRules.map(orderedRuleId));
+        if (earlier !== undefined && !orderedIds.has(earlier.ruleId)) {
+          changes.push({ case: "removeRuleId", value: earlier.ruleId });
+        }
       } else if (earlier === undefined || !sameRuleHead(earlier, later)) {
         changes.push({ case: "upsertRule", value: later });
       } else if (earlier.peerCidrs !== later.peerCidrs) {
@@ -72,6 +69,22 @@ function diffRules(
       }
     },
   );
+}
+
+function diffOrderedRules(from: WorkloadPolicy, to: WorkloadPolicy, changes: Change[]): void {
+  let inboundIds: ReadonlySet<string> | undefined;
+  walk(from.orderedRules, to.orderedRules, orderedRuleId, (earlier, later) => {
+    if (later === undefined) {
+      inboundIds ??= new Set(to.inboundRules.map((rule) => rule.ruleId));
+      if (earlier !== undefined && !inboundIds.has(orderedRuleId(earlier))) {
+        changes.push({ case: "removeRuleId", value: orderedRuleId(earlier) });
+      }
+    } else if (earlier === undefined || !sameOrderedRuleHead(earlier, later)) {
+      changes.push({ case: "upsertOrderedRule", value: later });
+    } else {
+      diffPeers(matchOf(earlier), matchOf(later), changes);
+    }
+  });
 }
 
 function diffPeers(from: ResolvedRule, to: ResolvedRule, changes: Change[]): void {

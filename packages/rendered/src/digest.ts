@@ -7,9 +7,10 @@ import {
   type SetKind,
   setDigest,
 } from "./brand.ts";
-import { canonical } from "./canonical.ts";
+import { canonical, type PolicyInput } from "./canonical.ts";
 import { ChangingSet } from "./changing-set.ts";
-import { writePorts } from "./marshal.ts";
+import { writeOrdering, writePorts } from "./marshal.ts";
+import { matchOf } from "./ordered-rule.ts";
 import { WireWriter } from "./wire-writer.ts";
 
 /** Type byte that prefixes a content object when hashed, so that no two kinds share a digest. */
@@ -23,7 +24,8 @@ interface ContentObject {
 
 /** Protobuf tags (field number and wire type) of content.proto. */
 const SET = { text: 0x0a };
-const BODY = { mode: 0x08, rule: 0x12, route: 0x1a };
+const BODY = { mode: 0x08, rule: 0x12, route: 0x1a, orderedRule: 0x22 };
+const ORDERED = { match: 0x0a };
 const RULE = { id: 0x0a, protocol: 0x10, port: 0x1a, peers: 0x22 };
 const ROUTE = { outbound: 0x0a, route: 0x12, addressV4: 0x1a, addressV6: 0x22, split: 0x2a };
 const SPLIT = { key: 0x0a, weight: 0x10, endpoints: 0x1a };
@@ -41,7 +43,7 @@ const largeSet = new ChangingSet(SET.text);
  * byte and the encoded BodyManifest. Digests are cached on canonical policies and their sets, so
  * changing one peer rehashes only one set and the manifest.
  */
-export function bodyDigest(policy: WorkloadPolicy | undefined): BodyDigest {
+export function bodyDigest(policy: PolicyInput | undefined): BodyDigest {
   const body = canonical(policy);
   const known = messageDigest(body);
   // The cast is safe: only body digests are cached on policies.
@@ -98,12 +100,18 @@ function hashWritten(to: WireWriter, type: number, write: () => void): string {
 
 function writeManifest(body: WorkloadPolicy): void {
   if (body.mode !== 0) writer.int32(BODY.mode, body.mode);
-  for (const rule of body.inboundRules) writeRule(rule);
+  for (const rule of body.inboundRules) writeRule(BODY.rule, rule);
   for (const route of body.outboundRoutes) writeRoute(route);
+  for (const rule of body.orderedRules) {
+    const begun = writer.begin(BODY.orderedRule);
+    writeRule(ORDERED.match, matchOf(rule));
+    writeOrdering(writer, rule);
+    writer.end(begun);
+  }
 }
 
-function writeRule(rule: ResolvedRule): void {
-  const begun = writer.begin(BODY.rule);
+function writeRule(tag: number, rule: ResolvedRule): void {
+  const begun = writer.begin(tag);
   if (rule.ruleId !== "") writer.text(RULE.id, rule.ruleId);
   if (rule.protocol !== 0) writer.int32(RULE.protocol, rule.protocol);
   writePorts(writer, RULE.port, rule.ports);

@@ -1,5 +1,6 @@
-import type { OutboundRoute, PortRange, ResolvedRule, WorkloadPolicy } from "@ringwall/wire";
-import { canonical } from "./canonical.ts";
+import type { OrderedRule, OutboundRoute, PortRange, ResolvedRule } from "@ringwall/wire";
+import { canonical, type PolicyInput } from "./canonical.ts";
+import { matchOf } from "./ordered-rule.ts";
 import { sameSet } from "./sets.ts";
 
 /**
@@ -7,13 +8,14 @@ import { sameSet } from "./sets.ts";
  * empty policy. The comparison is structural, not semantic: two /25 prefixes do not equal their
  * /24.
  */
-export function equal(a: WorkloadPolicy | undefined, b: WorkloadPolicy | undefined): boolean {
+export function equal(a: PolicyInput | undefined, b: PolicyInput | undefined): boolean {
   if (a === b) return true;
   const left = canonical(a);
   const right = canonical(b);
   return (
     left.mode === right.mode &&
     sameList(left.inboundRules, right.inboundRules, sameRule) &&
+    sameList(left.orderedRules, right.orderedRules, sameOrderedRule) &&
     sameList(left.outboundRoutes, right.outboundRoutes, sameRoute)
   );
 }
@@ -22,6 +24,19 @@ export function equal(a: WorkloadPolicy | undefined, b: WorkloadPolicy | undefin
 export function sameRuleHead(a: ResolvedRule, b: ResolvedRule): boolean {
   return (
     a.ruleId === b.ruleId && a.protocol === b.protocol && sameList(a.ports, b.ports, samePorts)
+  );
+}
+
+/** True if two canonical ordered rules are equal, ignoring their peers. */
+export function sameOrderedRuleHead(a: OrderedRule, b: OrderedRule): boolean {
+  return (
+    a.direction === b.direction &&
+    a.action === b.action &&
+    a.tier === b.tier &&
+    a.order === b.order &&
+    sameList(a.icmpTypes, b.icmpTypes, Object.is) &&
+    sameList(a.icmpv6Types, b.icmpv6Types, Object.is) &&
+    sameRuleHead(matchOf(a), matchOf(b))
   );
 }
 
@@ -38,6 +53,10 @@ export function sameRouteHead(a: OutboundRoute, b: OutboundRoute): boolean {
 
 function sameRule(a: ResolvedRule, b: ResolvedRule): boolean {
   return sameRuleHead(a, b) && sameSet(a.peerCidrs, b.peerCidrs);
+}
+
+function sameOrderedRule(a: OrderedRule, b: OrderedRule): boolean {
+  return sameOrderedRuleHead(a, b) && sameSet(matchOf(a).peerCidrs, matchOf(b).peerCidrs);
 }
 
 function sameRoute(a: OutboundRoute, b: OutboundRoute): boolean {

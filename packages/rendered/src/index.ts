@@ -2,15 +2,24 @@ export { normalizeCidr } from "@ringwall/addresses";
 export { compareBytes as compareText } from "@ringwall/byte-order";
 export { apply } from "./apply.ts";
 export type { Canonical } from "./brand.ts";
-export { canonical, canonicalRoute, canonicalRule, empty, withVersion } from "./canonical.ts";
+export {
+  canonical,
+  canonicalOrderedRule,
+  canonicalRoute,
+  canonicalRule,
+  empty,
+  type PolicyInput,
+  withVersion,
+} from "./canonical.ts";
 export { assemble, type Content, type ContentLookup, content, references } from "./content.ts";
+export * from "./decide/index.ts";
 export { describe } from "./describe.ts";
 export { delta, diff } from "./diff.ts";
 export { bodyDigest } from "./digest.ts";
 export { equal } from "./equal.ts";
 export { RenderedError, type RenderedErrorCode } from "./errors.ts";
 export { marshal, unmarshal } from "./marshal.ts";
-export { type Provenance, provenance, ruleId } from "./rule-id.ts";
+export { SCHEMA_LEVEL, schemaLevelOf } from "./schema-level.ts";
 export { knownDifference } from "./set-difference.ts";
 export { endpointSet, peerSet } from "./sets.ts";
 export { varintBytes, WireWriter } from "./wire-writer.ts";

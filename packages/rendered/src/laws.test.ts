@@ -15,6 +15,7 @@ const VARIANTS = [
   "removePeers",
   "removeRuleId",
   "setMode",
+  "upsertOrderedRule",
   "upsertRoute",
   "upsertRule",
 ];
@@ -114,6 +115,8 @@ function reversed(message: WorkloadPolicy): WorkloadPolicy {
   const copy = structuredClone(message);
   copy.inboundRules.reverse();
   copy.outboundRoutes.reverse();
+  copy.orderedRules.reverse();
+  for (const rule of copy.orderedRules) rule.icmpTypes.reverse();
   for (const rule of copy.inboundRules) {
     rule.peerCidrs.reverse();
     rule.ports.reverse();
@@ -136,6 +139,10 @@ function scribble(message: WorkloadPolicy): void {
   for (const route of message.outboundRoutes) {
     for (const split of route.splits) split.endpoints.push("scribbled");
     route.splits.length = 0;
+  }
+  for (const rule of message.orderedRules) {
+    rule.icmpTypes.push(1);
+    rule.match?.peerCidrs.push("scribbled");
   }
   message.inboundRules.length = 0;
   message.outboundRoutes.length = 0;

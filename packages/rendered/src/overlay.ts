@@ -29,7 +29,7 @@ export class Overlay<T> {
 
   /** Removes the item with this key, if there is one. */
   remove(key: string): void {
-    this.#edits.set(key, undefined);
+    if (this.get(key) !== undefined) this.#edits.set(key, undefined);
   }
 
   /** Returns the edited list, or the base list itself if there were no edits. */

@@ -2,13 +2,20 @@
 import { create, type UnknownEnum } from "@bufbuild/protobuf";
 import {
   type EnforcementMode,
+  type OrderedRule,
+  OrderedRuleSchema,
   type OutboundRoute,
   OutboundRouteSchema,
   PortRangeSchema,
-  type Protocol,
+  Protocol,
+  protocolHasPorts,
+  protocolOfIpNumber,
   type ResolvedRule,
   ResolvedRuleSchema,
   RouteSplitSchema,
+  RuleAction,
+  RuleDirection,
+  RuleTier,
   type WorkloadPolicy,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
@@ -59,6 +66,28 @@ export const rule: fc.Arbitrary<ResolvedRule> = fc
   })
   .map((init) => create(ResolvedRuleSchema, init));
 
+const icmpTypes = fc.array(fc.constantFrom(0, 8, 128, 255), { maxLength: 2 });
+
+/** A valid ordered rule, rarely in canonical form. Its id can be that of a `rule`. */
+export const orderedRule: fc.Arbitrary<OrderedRule> = fc
+  .record({
+    match: rule,
+    protocol: fc.constantFrom<Protocol[]>(1, 3, 4, 5, protocolOfIpNumber(47)),
+    direction: fc.constantFrom(RuleDirection.INBOUND, RuleDirection.OUTBOUND),
+    action: fc.constantFrom(RuleAction.ALLOW, RuleAction.DENY, RuleAction.PASS),
+    tier: fc.constantFrom(RuleTier.ADMIN, RuleTier.ORDINARY, RuleTier.BASELINE, RuleTier.DEFAULT),
+    order: fc.constantFrom(0, 1, 1_000_999),
+    icmpTypes,
+    icmpv6Types: icmpTypes,
+  })
+  .map(({ match, protocol, ...init }) =>
+    create(OrderedRuleSchema, {
+      ...init,
+      ...(protocol === Protocol.ICMP ? {} : { icmpTypes: [], icmpv6Types: [] }),
+      match: { ...match, protocol, ports: protocolHasPorts(protocol) ? match.ports : [] },
+    }),
+  );
+
 const split = fc
   .record({
     key: fc.constantFrom("service=demo/redis", "service=demo/redis,version=2", ""),
@@ -85,8 +114,16 @@ export const policy: fc.Arbitrary<WorkloadPolicy> = fc
     mode: fc.constantFrom<EnforcementMode[]>(0, 1, 2, 3, LATER),
     inboundRules: fc.array(rule, { maxLength: 6 }),
     outboundRoutes: fc.array(route, { maxLength: 4 }),
+    orderedRules: fc.array(orderedRule, { maxLength: 3 }),
   })
-  .map((init) => create(WorkloadPolicySchema, init));
+  .map((init) =>
+    create(WorkloadPolicySchema, {
+      ...init,
+      orderedRules: init.orderedRules.filter(({ match }) =>
+        init.inboundRules.every(({ ruleId }) => ruleId !== match?.ruleId),
+      ),
+    }),
+  );
 
 type PolicyPair = readonly [WorkloadPolicy | undefined, WorkloadPolicy | undefined];
 
@@ -127,6 +164,9 @@ function edited(
     version,
     inboundRules: base.inboundRules.map((item, i) =>
       i % 2 === 0 ? { ...item, peerCidrs: peers } : item,
+    ),
+    orderedRules: base.orderedRules.map((item, i) =>
+      i % 2 === 0 ? { ...item, match: item.match && { ...item.match, peerCidrs: peers } } : item,
     ),
     outboundRoutes: base.outboundRoutes.map((item) => ({
       ...item,

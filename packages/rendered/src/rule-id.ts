@@ -1,18 +1,5 @@
-import { Protocol } from "@ringwall/wire";
+import { type Protocol, parseProtocol, protocolName } from "@ringwall/wire";
 import { RenderedError } from "./errors.ts";
-
-const NAMES: ReadonlyMap<number, string> = new Map([
-  [Protocol.UNSPECIFIED, "unspecified"],
-  [Protocol.TCP, "tcp"],
-  [Protocol.UDP, "udp"],
-  [Protocol.ICMP, "icmp"],
-]);
-
-const PROTOCOLS: ReadonlyMap<string, Protocol> = new Map<string, Protocol>([
-  ["TCP", Protocol.TCP],
-  ["UDP", Protocol.UDP],
-  ["ICMP", Protocol.ICMP],
-]);
 
 /** The parts of a rendered rule's id. */
 export interface Provenance {
@@ -21,12 +8,7 @@ export interface Provenance {
   readonly protocol: Protocol;
 }
 
-/** Returns a protocol's lower-case name, or its number as a string if it is unknown. */
-export function protocolName(protocol: Protocol): string {
-  return NAMES.get(protocol) ?? String(protocol);
-}
-
-/** Builds the id of a rendered rule: `<authored id>/<protocol>`, for example `sql/tcp`. */
+/** Builds the id of a rendered rule: `<authored id>/<protocol>`, for example `sql/tcp` or `ospf/ip-89`. */
 export function ruleId(authoredId: string, protocol: Protocol): string {
   return `${authoredId}/${protocolName(protocol)}`;
 }
@@ -38,11 +20,16 @@ export function ruleId(authoredId: string, protocol: Protocol): string {
  */
 export function provenance(id: string): Provenance {
   const slash = id.indexOf("/");
-  const protocol = slash > 0 ? PROTOCOLS.get(id.slice(slash + 1).toUpperCase()) : undefined;
-  if (protocol === undefined) {
+  // Upper-casing first also folds letters such as the dotless i.
+  const suffix = id
+    .slice(slash + 1)
+    .toUpperCase()
+    .toLowerCase();
+  const protocol = slash > 0 ? parseProtocol(suffix) : undefined;
+  if (protocol === undefined || protocolName(protocol) !== suffix) {
     throw new RenderedError(
       "provenance",
-      `rule id "${id}" is not "<authored id>/<tcp|udp|icmp>": it was not rendered from a rule`,
+      `rule id "${id}" is not "<authored id>/<protocol>": it was not rendered from a rule`,
     );
   }
   return { authoredId: id.slice(0, slash), protocol };

@@ -26,12 +26,34 @@ export * from "./gen/ringwall/v1/session_pb.ts";
 export * from "./gen/ringwall/v1/status_pb.ts";
 export { fromHex, toHex } from "./hex.ts";
 export {
+  formatIcmpTypes,
+  ICMP_TYPE_NAMES,
+  type IcmpTypes,
+  icmpPort,
+  icmpPorts,
+  icmpTypesOfPorts,
+  parseIcmpType,
+} from "./icmp-types.ts";
+export {
   type BodyDigest,
   type CommitId,
   isWorkloadId,
   type ServiceKeyText,
   type WorkloadId,
 } from "./ids.ts";
+export { formatProtocolPorts, type ProtocolPorts, parseProtocolPorts } from "./protocol-ports.ts";
+export {
+  ipProtocolNumber,
+  isKnownProtocol,
+  NAMED_PROTOCOLS,
+  type PortProtocolName,
+  parseProtocol,
+  portProtocolName,
+  protocolHasPorts,
+  protocolName,
+  protocolOfIpNumber,
+  protocolProblem,
+} from "./protocols.ts";
 export { readMessage } from "./read-message.ts";
 export { readUp } from "./read-up.ts";
 export { field, varint } from "./varint.ts";

@@ -191,6 +191,7 @@ export function statusOf(session: Session, gateway: string, head: HeadView): Wor
     ackedUnixMs: BigInt(Math.trunc(sync.ackedUnixMs)),
     flowsId: shown.flowsId,
     flowsUntilUnixS: shown.flowsUntilUnixS,
+    schemaLevel: agent.profile.schemaLevel,
     inputs: sync.inputs,
   };
 }

@@ -7,7 +7,7 @@
 
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
-import type { EnforcementMode, PortRange, Protocol } from "./policy_pb.ts";
+import type { EnforcementMode, PortRange, Protocol, RuleAction, RuleDirection, RuleTier } from "./policy_pb.ts";
 import { file_ringwall_v1_policy } from "./policy_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/content.proto.
  */
 export const file_ringwall_v1_content: GenFile = /*@__PURE__*/
-  fileDesc("ChlyaW5nd2FsbC92MS9jb250ZW50LnByb3RvEgtyaW5nd2FsbC52MSIYCgdQZWVyU2V0Eg0KBWNpZHJzGAEgAygJIiAKC0VuZHBvaW50U2V0EhEKCWVuZHBvaW50cxgBIAMoCSKQAQoMQm9keU1hbmlmZXN0EioKBG1vZGUYASABKA4yHC5yaW5nd2FsbC52MS5FbmZvcmNlbWVudE1vZGUSKAoFcnVsZXMYAiADKAsyGS5yaW5nd2FsbC52MS5SdWxlTWFuaWZlc3QSKgoGcm91dGVzGAMgAygLMhoucmluZ3dhbGwudjEuUm91dGVNYW5pZmVzdCJ5CgxSdWxlTWFuaWZlc3QSCgoCaWQYASABKAkSJwoIcHJvdG9jb2wYAiABKA4yFS5yaW5nd2FsbC52MS5Qcm90b2NvbBIlCgVwb3J0cxgDIAMoCzIWLnJpbmd3YWxsLnYxLlBvcnRSYW5nZRINCgVwZWVycxgEIAEoDCKUAQoNUm91dGVNYW5pZmVzdBIQCghvdXRib3VuZBgBIAEoCRINCgVyb3V0ZRgCIAEoCRIaChJ2aXJ0dWFsX2FkZHJlc3NfdjQYAyABKAkSGgoSdmlydHVhbF9hZGRyZXNzX3Y2GAQgASgJEioKBnNwbGl0cxgFIAMoCzIaLnJpbmd3YWxsLnYxLlNwbGl0TWFuaWZlc3QiPwoNU3BsaXRNYW5pZmVzdBILCgNrZXkYASABKAkSDgoGd2VpZ2h0GAIgASgNEhEKCWVuZHBvaW50cxgDIAEoDGIGcHJvdG8z", [file_ringwall_v1_policy]);
+  fileDesc("ChlyaW5nd2FsbC92MS9jb250ZW50LnByb3RvEgtyaW5nd2FsbC52MSIYCgdQZWVyU2V0Eg0KBWNpZHJzGAEgAygJIiAKC0VuZHBvaW50U2V0EhEKCWVuZHBvaW50cxgBIAMoCSLJAQoMQm9keU1hbmlmZXN0EioKBG1vZGUYASABKA4yHC5yaW5nd2FsbC52MS5FbmZvcmNlbWVudE1vZGUSKAoFcnVsZXMYAiADKAsyGS5yaW5nd2FsbC52MS5SdWxlTWFuaWZlc3QSKgoGcm91dGVzGAMgAygLMhoucmluZ3dhbGwudjEuUm91dGVNYW5pZmVzdBI3Cg1vcmRlcmVkX3J1bGVzGAQgAygLMiAucmluZ3dhbGwudjEuT3JkZXJlZFJ1bGVNYW5pZmVzdCL1AQoTT3JkZXJlZFJ1bGVNYW5pZmVzdBIoCgVtYXRjaBgBIAEoCzIZLnJpbmd3YWxsLnYxLlJ1bGVNYW5pZmVzdBItCglkaXJlY3Rpb24YAiABKA4yGi5yaW5nd2FsbC52MS5SdWxlRGlyZWN0aW9uEicKBmFjdGlvbhgDIAEoDjIXLnJpbmd3YWxsLnYxLlJ1bGVBY3Rpb24SIwoEdGllchgEIAEoDjIVLnJpbmd3YWxsLnYxLlJ1bGVUaWVyEg0KBW9yZGVyGAUgASgNEhIKCmljbXBfdHlwZXMYBiADKA0SFAoMaWNtcHY2X3R5cGVzGAcgAygNInkKDFJ1bGVNYW5pZmVzdBIKCgJpZBgBIAEoCRInCghwcm90b2NvbBgCIAEoDjIVLnJpbmd3YWxsLnYxLlByb3RvY29sEiUKBXBvcnRzGAMgAygLMhYucmluZ3dhbGwudjEuUG9ydFJhbmdlEg0KBXBlZXJzGAQgASgMIpQBCg1Sb3V0ZU1hbmlmZXN0EhAKCG91dGJvdW5kGAEgASgJEg0KBXJvdXRlGAIgASgJEhoKEnZpcnR1YWxfYWRkcmVzc192NBgDIAEoCRIaChJ2aXJ0dWFsX2FkZHJlc3NfdjYYBCABKAkSKgoGc3BsaXRzGAUgAygLMhoucmluZ3dhbGwudjEuU3BsaXRNYW5pZmVzdCI/Cg1TcGxpdE1hbmlmZXN0EgsKA2tleRgBIAEoCRIOCgZ3ZWlnaHQYAiABKA0SEQoJZW5kcG9pbnRzGAMgASgMYgZwcm90bzM", [file_ringwall_v1_policy]);
 
 /**
  * A canonical set of peers, shared by every rule that allows exactly these peers.
@@ -85,6 +85,13 @@ export type BodyManifest = Message<"ringwall.v1.BodyManifest"> & {
    * @generated from field: repeated ringwall.v1.RouteManifest routes = 3;
    */
   routes: RouteManifest[];
+
+  /**
+   * Ordered rules in byte order of their id.
+   *
+   * @generated from field: repeated ringwall.v1.OrderedRuleManifest ordered_rules = 4;
+   */
+  orderedRules: OrderedRuleManifest[];
 };
 
 /**
@@ -93,6 +100,69 @@ export type BodyManifest = Message<"ringwall.v1.BodyManifest"> & {
  */
 export const BodyManifestSchema: GenMessage<BodyManifest> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_content, 2);
+
+/**
+ * One ordered rule of a body.
+ *
+ * @generated from message ringwall.v1.OrderedRuleManifest
+ */
+export type OrderedRuleManifest = Message<"ringwall.v1.OrderedRuleManifest"> & {
+  /**
+   * OrderedRule.match.
+   *
+   * @generated from field: ringwall.v1.RuleManifest match = 1;
+   */
+  match?: RuleManifest | undefined;
+
+  /**
+   * OrderedRule.direction.
+   *
+   * @generated from field: ringwall.v1.RuleDirection direction = 2;
+   */
+  direction: RuleDirection;
+
+  /**
+   * OrderedRule.action.
+   *
+   * @generated from field: ringwall.v1.RuleAction action = 3;
+   */
+  action: RuleAction;
+
+  /**
+   * OrderedRule.tier.
+   *
+   * @generated from field: ringwall.v1.RuleTier tier = 4;
+   */
+  tier: RuleTier;
+
+  /**
+   * OrderedRule.order.
+   *
+   * @generated from field: uint32 order = 5;
+   */
+  order: number;
+
+  /**
+   * OrderedRule.icmp_types.
+   *
+   * @generated from field: repeated uint32 icmp_types = 6;
+   */
+  icmpTypes: number[];
+
+  /**
+   * OrderedRule.icmpv6_types.
+   *
+   * @generated from field: repeated uint32 icmpv6_types = 7;
+   */
+  icmpv6Types: number[];
+};
+
+/**
+ * Describes the message ringwall.v1.OrderedRuleManifest.
+ * Use `create(OrderedRuleManifestSchema)` to create a new message.
+ */
+export const OrderedRuleManifestSchema: GenMessage<OrderedRuleManifest> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_content, 3);
 
 /**
  * One rule of a body.
@@ -134,7 +204,7 @@ export type RuleManifest = Message<"ringwall.v1.RuleManifest"> & {
  * Use `create(RuleManifestSchema)` to create a new message.
  */
 export const RuleManifestSchema: GenMessage<RuleManifest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_content, 3);
+  messageDesc(file_ringwall_v1_content, 4);
 
 /**
  * One outbound route of a body.
@@ -183,7 +253,7 @@ export type RouteManifest = Message<"ringwall.v1.RouteManifest"> & {
  * Use `create(RouteManifestSchema)` to create a new message.
  */
 export const RouteManifestSchema: GenMessage<RouteManifest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_content, 4);
+  messageDesc(file_ringwall_v1_content, 5);
 
 /**
  * One split of a route of a body.
@@ -218,5 +288,5 @@ export type SplitManifest = Message<"ringwall.v1.SplitManifest"> & {
  * Use `create(SplitManifestSchema)` to create a new message.
  */
 export const SplitManifestSchema: GenMessage<SplitManifest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_content, 5);
+  messageDesc(file_ringwall_v1_content, 6);
 

@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/policy.proto.
  */
 export const file_ringwall_v1_policy: GenFile = /*@__PURE__*/
-  fileDesc("ChhyaW5nd2FsbC92MS9wb2xpY3kucHJvdG8SC3Jpbmd3YWxsLnYxIrQBCg5Xb3JrbG9hZFBvbGljeRIPCgd2ZXJzaW9uGAEgASgEEioKBG1vZGUYAiABKA4yHC5yaW5nd2FsbC52MS5FbmZvcmNlbWVudE1vZGUSMAoNaW5ib3VuZF9ydWxlcxgDIAMoCzIZLnJpbmd3YWxsLnYxLlJlc29sdmVkUnVsZRIzCg9vdXRib3VuZF9yb3V0ZXMYBCADKAsyGi5yaW5nd2FsbC52MS5PdXRib3VuZFJvdXRlIoMBCgxSZXNvbHZlZFJ1bGUSDwoHcnVsZV9pZBgBIAEoCRISCgpwZWVyX2NpZHJzGAIgAygJEicKCHByb3RvY29sGAMgASgOMhUucmluZ3dhbGwudjEuUHJvdG9jb2wSJQoFcG9ydHMYBCADKAsyFi5yaW5nd2FsbC52MS5Qb3J0UmFuZ2UiJwoJUG9ydFJhbmdlEg0KBXN0YXJ0GAEgASgNEgsKA2VuZBgCIAEoDSKRAQoNT3V0Ym91bmRSb3V0ZRIQCghvdXRib3VuZBgBIAEoCRINCgVyb3V0ZRgCIAEoCRInCgZzcGxpdHMYAyADKAsyFy5yaW5nd2FsbC52MS5Sb3V0ZVNwbGl0EhoKEnZpcnR1YWxfYWRkcmVzc192NBgEIAEoCRIaChJ2aXJ0dWFsX2FkZHJlc3NfdjYYBSABKAkiPAoKUm91dGVTcGxpdBILCgNrZXkYASABKAkSDgoGd2VpZ2h0GAIgASgNEhEKCWVuZHBvaW50cxgDIAMoCSJiCgtQb2xpY3lEZWx0YRIUCgxmcm9tX3ZlcnNpb24YASABKAQSEgoKdG9fdmVyc2lvbhgCIAEoBBIpCgdjaGFuZ2VzGAMgAygLMhgucmluZ3dhbGwudjEuRGVsdGFDaGFuZ2UisgMKC0RlbHRhQ2hhbmdlEjAKC3Vwc2VydF9ydWxlGAEgASgLMhkucmluZ3dhbGwudjEuUmVzb2x2ZWRSdWxlSAASGAoOcmVtb3ZlX3J1bGVfaWQYAiABKAlIABIsCglhZGRfcGVlcnMYAyABKAsyFy5yaW5nd2FsbC52MS5QZWVyQ2hhbmdlSAASLwoMcmVtb3ZlX3BlZXJzGAQgASgLMhcucmluZ3dhbGwudjEuUGVlckNoYW5nZUgAEjAKCHNldF9tb2RlGAUgASgOMhwucmluZ3dhbGwudjEuRW5mb3JjZW1lbnRNb2RlSAASMgoMdXBzZXJ0X3JvdXRlGAYgASgLMhoucmluZ3dhbGwudjEuT3V0Ym91bmRSb3V0ZUgAEhkKD3JlbW92ZV9vdXRib3VuZBgHIAEoCUgAEjQKDWFkZF9lbmRwb2ludHMYCCABKAsyGy5yaW5nd2FsbC52MS5FbmRwb2ludENoYW5nZUgAEjcKEHJlbW92ZV9lbmRwb2ludHMYCSABKAsyGy5yaW5nd2FsbC52MS5FbmRwb2ludENoYW5nZUgAQggKBmNoYW5nZSIxCgpQZWVyQ2hhbmdlEg8KB3J1bGVfaWQYASABKAkSEgoKcGVlcl9jaWRycxgCIAMoCSJICg5FbmRwb2ludENoYW5nZRIQCghvdXRib3VuZBgBIAEoCRIRCglzcGxpdF9rZXkYAiABKAkSEQoJZW5kcG9pbnRzGAMgAygJKlsKCFByb3RvY29sEhgKFFBST1RPQ09MX1VOU1BFQ0lGSUVEEAASEAoMUFJPVE9DT0xfVENQEAESEAoMUFJPVE9DT0xfVURQEAISEQoNUFJPVE9DT0xfSUNNUBADKpQBCg9FbmZvcmNlbWVudE1vZGUSIAocRU5GT1JDRU1FTlRfTU9ERV9VTlNQRUNJRklFRBAAEh8KG0VORk9SQ0VNRU5UX01PREVfVklTSUJJTElUWRABEh8KG0VORk9SQ0VNRU5UX01PREVfU0lNVUxBVElPThACEh0KGUVORk9SQ0VNRU5UX01PREVfRU5GT1JDRUQQA2IGcHJvdG8z");
+  fileDesc("ChhyaW5nd2FsbC92MS9wb2xpY3kucHJvdG8SC3Jpbmd3YWxsLnYxIuUBCg5Xb3JrbG9hZFBvbGljeRIPCgd2ZXJzaW9uGAEgASgEEioKBG1vZGUYAiABKA4yHC5yaW5nd2FsbC52MS5FbmZvcmNlbWVudE1vZGUSMAoNaW5ib3VuZF9ydWxlcxgDIAMoCzIZLnJpbmd3YWxsLnYxLlJlc29sdmVkUnVsZRIzCg9vdXRib3VuZF9yb3V0ZXMYBCADKAsyGi5yaW5nd2FsbC52MS5PdXRib3VuZFJvdXRlEi8KDW9yZGVyZWRfcnVsZXMYBSADKAsyGC5yaW5nd2FsbC52MS5PcmRlcmVkUnVsZSLtAQoLT3JkZXJlZFJ1bGUSKAoFbWF0Y2gYASABKAsyGS5yaW5nd2FsbC52MS5SZXNvbHZlZFJ1bGUSLQoJZGlyZWN0aW9uGAIgASgOMhoucmluZ3dhbGwudjEuUnVsZURpcmVjdGlvbhInCgZhY3Rpb24YAyABKA4yFy5yaW5nd2FsbC52MS5SdWxlQWN0aW9uEiMKBHRpZXIYBCABKA4yFS5yaW5nd2FsbC52MS5SdWxlVGllchINCgVvcmRlchgFIAEoDRISCgppY21wX3R5cGVzGAYgAygNEhQKDGljbXB2Nl90eXBlcxgHIAMoDSKDAQoMUmVzb2x2ZWRSdWxlEg8KB3J1bGVfaWQYASABKAkSEgoKcGVlcl9jaWRycxgCIAMoCRInCghwcm90b2NvbBgDIAEoDjIVLnJpbmd3YWxsLnYxLlByb3RvY29sEiUKBXBvcnRzGAQgAygLMhYucmluZ3dhbGwudjEuUG9ydFJhbmdlIicKCVBvcnRSYW5nZRINCgVzdGFydBgBIAEoDRILCgNlbmQYAiABKA0ikQEKDU91dGJvdW5kUm91dGUSEAoIb3V0Ym91bmQYASABKAkSDQoFcm91dGUYAiABKAkSJwoGc3BsaXRzGAMgAygLMhcucmluZ3dhbGwudjEuUm91dGVTcGxpdBIaChJ2aXJ0dWFsX2FkZHJlc3NfdjQYBCABKAkSGgoSdmlydHVhbF9hZGRyZXNzX3Y2GAUgASgJIjwKClJvdXRlU3BsaXQSCwoDa2V5GAEgASgJEg4KBndlaWdodBgCIAEoDRIRCgllbmRwb2ludHMYAyADKAkiYgoLUG9saWN5RGVsdGESFAoMZnJvbV92ZXJzaW9uGAEgASgEEhIKCnRvX3ZlcnNpb24YAiABKAQSKQoHY2hhbmdlcxgDIAMoCzIYLnJpbmd3YWxsLnYxLkRlbHRhQ2hhbmdlIusDCgtEZWx0YUNoYW5nZRIwCgt1cHNlcnRfcnVsZRgBIAEoCzIZLnJpbmd3YWxsLnYxLlJlc29sdmVkUnVsZUgAEhgKDnJlbW92ZV9ydWxlX2lkGAIgASgJSAASLAoJYWRkX3BlZXJzGAMgASgLMhcucmluZ3dhbGwudjEuUGVlckNoYW5nZUgAEi8KDHJlbW92ZV9wZWVycxgEIAEoCzIXLnJpbmd3YWxsLnYxLlBlZXJDaGFuZ2VIABIwCghzZXRfbW9kZRgFIAEoDjIcLnJpbmd3YWxsLnYxLkVuZm9yY2VtZW50TW9kZUgAEjIKDHVwc2VydF9yb3V0ZRgGIAEoCzIaLnJpbmd3YWxsLnYxLk91dGJvdW5kUm91dGVIABIZCg9yZW1vdmVfb3V0Ym91bmQYByABKAlIABI0Cg1hZGRfZW5kcG9pbnRzGAggASgLMhsucmluZ3dhbGwudjEuRW5kcG9pbnRDaGFuZ2VIABI3ChByZW1vdmVfZW5kcG9pbnRzGAkgASgLMhsucmluZ3dhbGwudjEuRW5kcG9pbnRDaGFuZ2VIABI3ChN1cHNlcnRfb3JkZXJlZF9ydWxlGAogASgLMhgucmluZ3dhbGwudjEuT3JkZXJlZFJ1bGVIAEIICgZjaGFuZ2UiMQoKUGVlckNoYW5nZRIPCgdydWxlX2lkGAEgASgJEhIKCnBlZXJfY2lkcnMYAiADKAkiSAoORW5kcG9pbnRDaGFuZ2USEAoIb3V0Ym91bmQYASABKAkSEQoJc3BsaXRfa2V5GAIgASgJEhEKCWVuZHBvaW50cxgDIAMoCSqAAQoIUHJvdG9jb2wSGAoUUFJPVE9DT0xfVU5TUEVDSUZJRUQQABIQCgxQUk9UT0NPTF9UQ1AQARIQCgxQUk9UT0NPTF9VRFAQAhIRCg1QUk9UT0NPTF9JQ01QEAMSEQoNUFJPVE9DT0xfU0NUUBAEEhAKDFBST1RPQ09MX0FOWRAFKmgKDVJ1bGVEaXJlY3Rpb24SHgoaUlVMRV9ESVJFQ1RJT05fVU5TUEVDSUZJRUQQABIaChZSVUxFX0RJUkVDVElPTl9JTkJPVU5EEAESGwoXUlVMRV9ESVJFQ1RJT05fT1VUQk9VTkQQAipsCgpSdWxlQWN0aW9uEhsKF1JVTEVfQUNUSU9OX1VOU1BFQ0lGSUVEEAASFQoRUlVMRV9BQ1RJT05fQUxMT1cQARIUChBSVUxFX0FDVElPTl9ERU5ZEAISFAoQUlVMRV9BQ1RJT05fUEFTUxADKoEBCghSdWxlVGllchIZChVSVUxFX1RJRVJfVU5TUEVDSUZJRUQQABITCg9SVUxFX1RJRVJfQURNSU4QARIWChJSVUxFX1RJRVJfT1JESU5BUlkQAhIWChJSVUxFX1RJRVJfQkFTRUxJTkUQAxIVChFSVUxFX1RJRVJfREVGQVVMVBAEKpQBCg9FbmZvcmNlbWVudE1vZGUSIAocRU5GT1JDRU1FTlRfTU9ERV9VTlNQRUNJRklFRBAAEh8KG0VORk9SQ0VNRU5UX01PREVfVklTSUJJTElUWRABEh8KG0VORk9SQ0VNRU5UX01PREVfU0lNVUxBVElPThACEh0KGUVORk9SQ0VNRU5UX01PREVfRU5GT1JDRUQQA2IGcHJvdG8z");
 
 /**
  * A fully resolved, versioned policy of one workload.
@@ -35,7 +35,7 @@ export type WorkloadPolicy = Message<"ringwall.v1.WorkloadPolicy"> & {
   mode: EnforcementMode;
 
   /**
-   * Allow rules for traffic towards the workload; canonical order is by rule_id.
+   * Ordinary inbound allow rules for TCP, UDP and all of ICMP; canonical order is by rule_id.
    *
    * @generated from field: repeated ringwall.v1.ResolvedRule inbound_rules = 3;
    */
@@ -47,6 +47,14 @@ export type WorkloadPolicy = Message<"ringwall.v1.WorkloadPolicy"> & {
    * @generated from field: repeated ringwall.v1.OutboundRoute outbound_routes = 4;
    */
   outboundRoutes: OutboundRoute[];
+
+  /**
+   * Every other rule; canonical order is by match.rule_id. Ids are unique over both lists. A policy
+   * with ordered rules needs schema level 2.
+   *
+   * @generated from field: repeated ringwall.v1.OrderedRule ordered_rules = 5;
+   */
+  orderedRules: OrderedRule[];
 };
 
 /**
@@ -57,7 +65,73 @@ export const WorkloadPolicySchema: GenMessage<WorkloadPolicy> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_policy, 0);
 
 /**
- * One allow rule with its peers resolved to addresses.
+ * A rule with a direction, an action and a position in the evaluation order. The first allow or deny
+ * that matches decides. Without a match, inbound is denied and outbound is allowed. Readers refuse a
+ * direction, action, tier or protocol that they do not know.
+ *
+ * @generated from message ringwall.v1.OrderedRule
+ */
+export type OrderedRule = Message<"ringwall.v1.OrderedRule"> & {
+  /**
+   * Id, peers, protocol and ports. Required.
+   *
+   * @generated from field: ringwall.v1.ResolvedRule match = 1;
+   */
+  match?: ResolvedRule | undefined;
+
+  /**
+   * Which connections the rule applies to.
+   *
+   * @generated from field: ringwall.v1.RuleDirection direction = 2;
+   */
+  direction: RuleDirection;
+
+  /**
+   * What the rule does.
+   *
+   * @generated from field: ringwall.v1.RuleAction action = 3;
+   */
+  action: RuleAction;
+
+  /**
+   * Tier of the rule. The rules in WorkloadPolicy.inbound_rules are in the ordinary tier at order 0.
+   *
+   * @generated from field: ringwall.v1.RuleTier tier = 4;
+   */
+  tier: RuleTier;
+
+  /**
+   * Position in the tier, lowest first. Ties go to deny, then pass, then allow, then the lower id.
+   *
+   * @generated from field: uint32 order = 5;
+   */
+  order: number;
+
+  /**
+   * ICMP types for IPv4, ascending. If this and icmpv6_types are both empty, every type matches.
+   *
+   * @generated from field: repeated uint32 icmp_types = 6;
+   */
+  icmpTypes: number[];
+
+  /**
+   * ICMPv6 types, ascending.
+   *
+   * @generated from field: repeated uint32 icmpv6_types = 7;
+   */
+  icmpv6Types: number[];
+};
+
+/**
+ * Describes the message ringwall.v1.OrderedRule.
+ * Use `create(OrderedRuleSchema)` to create a new message.
+ */
+export const OrderedRuleSchema: GenMessage<OrderedRule> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_policy, 1);
+
+/**
+ * One allow rule with its peers resolved to addresses, or the match of an OrderedRule. Never add a
+ * field that restricts the rule: an older reader would drop it and allow too much.
  *
  * @generated from message ringwall.v1.ResolvedRule
  */
@@ -96,7 +170,7 @@ export type ResolvedRule = Message<"ringwall.v1.ResolvedRule"> & {
  * Use `create(ResolvedRuleSchema)` to create a new message.
  */
 export const ResolvedRuleSchema: GenMessage<ResolvedRule> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_policy, 1);
+  messageDesc(file_ringwall_v1_policy, 2);
 
 /**
  * Inclusive range of ports.
@@ -124,7 +198,7 @@ export type PortRange = Message<"ringwall.v1.PortRange"> & {
  * Use `create(PortRangeSchema)` to create a new message.
  */
 export const PortRangeSchema: GenMessage<PortRange> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_policy, 2);
+  messageDesc(file_ringwall_v1_policy, 3);
 
 /**
  * The resolved route of one outbound service.
@@ -173,7 +247,7 @@ export type OutboundRoute = Message<"ringwall.v1.OutboundRoute"> & {
  * Use `create(OutboundRouteSchema)` to create a new message.
  */
 export const OutboundRouteSchema: GenMessage<OutboundRoute> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_policy, 3);
+  messageDesc(file_ringwall_v1_policy, 4);
 
 /**
  * One weighted part of an outbound route.
@@ -208,7 +282,7 @@ export type RouteSplit = Message<"ringwall.v1.RouteSplit"> & {
  * Use `create(RouteSplitSchema)` to create a new message.
  */
 export const RouteSplitSchema: GenMessage<RouteSplit> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_policy, 4);
+  messageDesc(file_ringwall_v1_policy, 5);
 
 /**
  * The changes that turn one policy of a workload into a later one.
@@ -243,7 +317,7 @@ export type PolicyDelta = Message<"ringwall.v1.PolicyDelta"> & {
  * Use `create(PolicyDeltaSchema)` to create a new message.
  */
 export const PolicyDeltaSchema: GenMessage<PolicyDelta> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_policy, 5);
+  messageDesc(file_ringwall_v1_policy, 6);
 
 /**
  * One step of a delta.
@@ -258,7 +332,7 @@ export type DeltaChange = Message<"ringwall.v1.DeltaChange"> & {
    */
   change: {
     /**
-     * Adds the rule, or replaces the rule with the same id.
+     * Adds the rule, or replaces the rule with the same id in either list.
      *
      * @generated from field: ringwall.v1.ResolvedRule upsert_rule = 1;
      */
@@ -266,7 +340,7 @@ export type DeltaChange = Message<"ringwall.v1.DeltaChange"> & {
     case: "upsertRule";
   } | {
     /**
-     * Removes the rule. An unknown id is ignored.
+     * Removes the rule from either list. An unknown id is ignored.
      *
      * @generated from field: string remove_rule_id = 2;
      */
@@ -328,6 +402,14 @@ export type DeltaChange = Message<"ringwall.v1.DeltaChange"> & {
      */
     value: EndpointChange;
     case: "removeEndpoints";
+  } | {
+    /**
+     * Adds the ordered rule, or replaces the rule with the same id in either list.
+     *
+     * @generated from field: ringwall.v1.OrderedRule upsert_ordered_rule = 10;
+     */
+    value: OrderedRule;
+    case: "upsertOrderedRule";
   } | { case: undefined; value?: undefined };
 };
 
@@ -336,7 +418,7 @@ export type DeltaChange = Message<"ringwall.v1.DeltaChange"> & {
  * Use `create(DeltaChangeSchema)` to create a new message.
  */
 export const DeltaChangeSchema: GenMessage<DeltaChange> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_policy, 6);
+  messageDesc(file_ringwall_v1_policy, 7);
 
 /**
  * Peers to add to or remove from one rule.
@@ -364,7 +446,7 @@ export type PeerChange = Message<"ringwall.v1.PeerChange"> & {
  * Use `create(PeerChangeSchema)` to create a new message.
  */
 export const PeerChangeSchema: GenMessage<PeerChange> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_policy, 7);
+  messageDesc(file_ringwall_v1_policy, 8);
 
 /**
  * Endpoints to add to or remove from one split of one route.
@@ -399,10 +481,11 @@ export type EndpointChange = Message<"ringwall.v1.EndpointChange"> & {
  * Use `create(EndpointChangeSchema)` to create a new message.
  */
 export const EndpointChangeSchema: GenMessage<EndpointChange> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_policy, 8);
+  messageDesc(file_ringwall_v1_policy, 9);
 
 /**
- * Transport protocol of a rule.
+ * Protocol of a rule. An IP protocol without a value here is 1000 + its number, such as 1047 for
+ * GRE. Only TCP, UDP and ICMP appear in WorkloadPolicy.inbound_rules.
  *
  * @generated from enum ringwall.v1.Protocol
  */
@@ -425,13 +508,28 @@ export const Protocol = {
   UDP: 2,
 
   /**
+   * ICMP and ICMPv6.
+   *
    * @generated from enum value: PROTOCOL_ICMP = 3;
    */
   ICMP: 3,
+
+  /**
+   * @generated from enum value: PROTOCOL_SCTP = 4;
+   */
+  SCTP: 4,
+
+  /**
+   * Every IP protocol.
+   *
+   * @generated from enum value: PROTOCOL_ANY = 5;
+   */
+  ANY: 5,
 } as const;
 
 /**
- * Transport protocol of a rule.
+ * Protocol of a rule. An IP protocol without a value here is 1000 + its number, such as 1047 for
+ * GRE. Only TCP, UDP and ICMP appear in WorkloadPolicy.inbound_rules.
  *
  * @generated from enum ringwall.v1.Protocol
  */
@@ -442,6 +540,138 @@ export type Protocol = (typeof Protocol)[keyof typeof Protocol] | UnknownEnum;
  */
 export const ProtocolSchema: GenEnum<Protocol> = /*@__PURE__*/
   enumDesc(file_ringwall_v1_policy, 0);
+
+/**
+ * Which connections a rule applies to.
+ *
+ * @generated from enum ringwall.v1.RuleDirection
+ */
+export const RuleDirection = {
+  /**
+   * Never valid.
+   *
+   * @generated from enum value: RULE_DIRECTION_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * Connections to the workload; peers are sources.
+   *
+   * @generated from enum value: RULE_DIRECTION_INBOUND = 1;
+   */
+  INBOUND: 1,
+
+  /**
+   * Connections from the workload; peers are destinations.
+   *
+   * @generated from enum value: RULE_DIRECTION_OUTBOUND = 2;
+   */
+  OUTBOUND: 2,
+} as const;
+
+/**
+ * Which connections a rule applies to.
+ *
+ * @generated from enum ringwall.v1.RuleDirection
+ */
+export type RuleDirection = (typeof RuleDirection)[keyof typeof RuleDirection] | UnknownEnum;
+
+/**
+ * Describes the enum ringwall.v1.RuleDirection.
+ */
+export const RuleDirectionSchema: GenEnum<RuleDirection> = /*@__PURE__*/
+  enumDesc(file_ringwall_v1_policy, 1);
+
+/**
+ * What a rule does with a connection that it matches.
+ *
+ * @generated from enum ringwall.v1.RuleAction
+ */
+export const RuleAction = {
+  /**
+   * Never valid.
+   *
+   * @generated from enum value: RULE_ACTION_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * @generated from enum value: RULE_ACTION_ALLOW = 1;
+   */
+  ALLOW: 1,
+
+  /**
+   * @generated from enum value: RULE_ACTION_DENY = 2;
+   */
+  DENY: 2,
+
+  /**
+   * Skips the remaining rules of the tier.
+   *
+   * @generated from enum value: RULE_ACTION_PASS = 3;
+   */
+  PASS: 3,
+} as const;
+
+/**
+ * What a rule does with a connection that it matches.
+ *
+ * @generated from enum ringwall.v1.RuleAction
+ */
+export type RuleAction = (typeof RuleAction)[keyof typeof RuleAction] | UnknownEnum;
+
+/**
+ * Describes the enum ringwall.v1.RuleAction.
+ */
+export const RuleActionSchema: GenEnum<RuleAction> = /*@__PURE__*/
+  enumDesc(file_ringwall_v1_policy, 2);
+
+/**
+ * Tiers are evaluated in ascending order.
+ *
+ * @generated from enum ringwall.v1.RuleTier
+ */
+export const RuleTier = {
+  /**
+   * Never valid.
+   *
+   * @generated from enum value: RULE_TIER_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * @generated from enum value: RULE_TIER_ADMIN = 1;
+   */
+  ADMIN: 1,
+
+  /**
+   * @generated from enum value: RULE_TIER_ORDINARY = 2;
+   */
+  ORDINARY: 2,
+
+  /**
+   * @generated from enum value: RULE_TIER_BASELINE = 3;
+   */
+  BASELINE: 3,
+
+  /**
+   * @generated from enum value: RULE_TIER_DEFAULT = 4;
+   */
+  DEFAULT: 4,
+} as const;
+
+/**
+ * Tiers are evaluated in ascending order.
+ *
+ * @generated from enum ringwall.v1.RuleTier
+ */
+export type RuleTier = (typeof RuleTier)[keyof typeof RuleTier] | UnknownEnum;
+
+/**
+ * Describes the enum ringwall.v1.RuleTier.
+ */
+export const RuleTierSchema: GenEnum<RuleTier> = /*@__PURE__*/
+  enumDesc(file_ringwall_v1_policy, 3);
 
 /**
  * How strictly a workload's policy is enforced.
@@ -487,5 +717,5 @@ export type EnforcementMode = (typeof EnforcementMode)[keyof typeof EnforcementM
  * Describes the enum ringwall.v1.EnforcementMode.
  */
 export const EnforcementModeSchema: GenEnum<EnforcementMode> = /*@__PURE__*/
-  enumDesc(file_ringwall_v1_policy, 1);
+  enumDesc(file_ringwall_v1_policy, 4);
 

@@ -1,0 +1,63 @@
+import {
+  icmpPorts,
+  type OrderedRule,
+  Protocol,
+  protocolHasPorts,
+  type ResolvedRule,
+  RuleAction,
+  RuleDirection,
+  RuleTier,
+} from "@ringwall/wire";
+import { canonical, type PolicyInput } from "../canonical.ts";
+import { matchOf } from "../ordered-rule.ts";
+import { compareRules, type DecisionRule } from "./decide.ts";
+
+/** A rule from either list of a rendered policy. */
+export interface BodyRule extends DecisionRule {
+  /** The canonical peer set, shared with the policy. */
+  readonly peerCidrs: readonly string[];
+}
+
+/**
+ * Returns a policy's rules for one direction, from both of its lists, in evaluation order.
+ *
+ * @throws RenderedError `malformed-policy` if `canonical` refuses the policy
+ */
+export function rulesInOrder(
+  policy: PolicyInput | undefined,
+  direction: RuleDirection,
+): BodyRule[] {
+  const { inboundRules, orderedRules } = canonical(policy);
+  return [
+    ...(direction === RuleDirection.INBOUND ? inboundRules.map(fromInboundRule) : []),
+    ...orderedRules.filter((rule) => rule.direction === direction).map(fromOrderedRule),
+  ].sort(compareRules);
+}
+
+function fromInboundRule({ ruleId, protocol, ports, peerCidrs }: ResolvedRule): BodyRule {
+  return {
+    id: ruleId,
+    direction: RuleDirection.INBOUND,
+    action: RuleAction.ALLOW,
+    tier: RuleTier.ORDINARY,
+    order: 0,
+    protocol,
+    // Hosts ignore the ports of an ICMP rule, so they must not be read as types.
+    ports: protocolHasPorts(protocol) ? ports : [],
+    peerCidrs,
+  };
+}
+
+function fromOrderedRule(rule: OrderedRule): BodyRule {
+  const { ruleId, protocol, ports, peerCidrs } = matchOf(rule);
+  return {
+    id: ruleId,
+    direction: rule.direction,
+    action: rule.action,
+    tier: rule.tier,
+    order: rule.order,
+    protocol,
+    ports: protocol === Protocol.ICMP ? icmpPorts(rule) : ports,
+    peerCidrs,
+  };
+}

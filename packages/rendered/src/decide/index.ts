@@ -1,0 +1,15 @@
+// Rule evaluation. Nothing here imports a Node.js module, so the console can load it.
+export { actionName, directionName, matchOf, tierName } from "../ordered-rule.ts";
+export { type Provenance, provenance, ruleId } from "../rule-id.ts";
+export { type BodyRule, rulesInOrder } from "./body-rules.ts";
+export {
+  appliesTo,
+  compareRules,
+  type Decision,
+  type DecisionRule,
+  decide,
+  decideOne,
+  type PeerDecision,
+  type Traffic,
+} from "./decide.ts";
+export { distinctPortRanges, distinctProtocols } from "./traffic-classes.ts";

@@ -27,7 +27,7 @@ export class ExitStatus extends Error {
   readonly exitCode: number;
 
   constructor(exitCode: number) {
-    super(`ends with code ${exitCode}`);
+    super(`exit code ${exitCode}`);
     this.name = "ExitStatus";
     this.exitCode = exitCode;
   }

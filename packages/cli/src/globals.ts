@@ -49,7 +49,7 @@ export function addGlobalOptions(program: Command): void {
   program.addOption(
     new Option(
       "--context <context>",
-      "who you are and where: a NATS context's name or file, or a folder of keys",
+      "credentials and server: a NATS context's name or file, or a folder of keys",
     ).env("RINGWALL_CONTEXT"),
   );
   for (const [, name, value, help] of CONNECTION_OPTIONS) {
@@ -65,12 +65,12 @@ export function addGlobalOptions(program: Command): void {
     .addOption(
       new Option(
         "--env <environment>",
-        "environment of the control plane; another one is refused",
+        "expected environment of the control plane; fail if it differs",
       ).env("RINGWALL_ENVIRONMENT"),
     )
     .option("--json", "write one JSON document, or one per line for streams")
-    .option("--no-color", "write without colours, also with NO_COLOR=1")
-    .option("--no-retry", "end with code 4 at once if NATS is not reachable");
+    .option("--no-color", "disable colours (or set NO_COLOR=1)")
+    .option("--no-retry", "exit with code 4 immediately if NATS is unreachable");
 }
 
 /** Reads the global options from any subcommand. */

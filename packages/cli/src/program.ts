@@ -49,7 +49,7 @@ type Make = (context: CommandContext) => Command;
 const GROUPS: readonly (readonly [string, readonly Make[]])[] = [
   ["Try it:", [devCommand, demoCommand]],
   [
-    "Look:",
+    "Inspect:",
     [
       consoleCommand,
       getCommand,
@@ -95,13 +95,13 @@ const GROUPS: readonly (readonly [string, readonly Make[]])[] = [
 
 const EXIT_CODES_HELP = `
 Exit codes: 0 done, 1 a check failed, 2 usage, 3 configuration invalid,
-4 not reachable, 5 not authorised, 6 refused by the present state,
+4 not reachable, 5 not authorised, 6 refused in the current state,
 7 not converged in time, 130 interrupted.`;
 
 /** Builds the CLI's command tree. Commander writes usage errors to `complaints`. */
 export function buildProgram(context: CommandContext, complaints: TextSink): Command {
   const program = new Command("ringwall")
-    .description("Declares who may talk to whom, and shows what became of it on every host.")
+    .description("Label-based network segmentation and routing for mixed fleets.")
     .addHelpText("after", EXIT_CODES_HELP);
   addGlobalOptions(program);
   for (const [heading, makers] of GROUPS) {
@@ -120,7 +120,7 @@ function inList(description: string): string {
 function prepare(command: Command, context: CommandContext, complaints: TextSink): void {
   command
     .exitOverride()
-    .showHelpAfterError("(add --help for what is possible)")
+    .showHelpAfterError("(add --help for usage)")
     .showSuggestionAfterError(true)
     .configureOutput({
       writeOut: (text) => context.stdout.write(text),

@@ -64,7 +64,7 @@ export async function withEstate(session: Session, file: string | undefined): Pr
   if (file === undefined) return session;
   const estate = await EstateOperator.open(file);
   await checkEnvironment(estate, session.globals.environment);
-  session.out.note(`judged by ${file}, written ${timeText(estate.time.toISOString())}`);
+  session.out.note(`using snapshot ${file}, written ${timeText(estate.time.toISOString())}`);
   return { ...session, operator: () => Promise.resolve(estate) };
 }
 

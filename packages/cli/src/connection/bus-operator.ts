@@ -48,13 +48,13 @@ function connectFailure(error: unknown): Error {
       return new CliError("denied", error.message, {
         hint:
           error.hint ??
-          "they have ended, were revoked, or are another control plane's: check --context, or ask an admin for new ones (ringwall operator add)",
+          "the credentials have expired, were revoked, or belong to another control plane: check --context, or ask an admin for new ones (ringwall operator add)",
       });
     case "invalid-option":
       return new CliError("usage", error.message);
     default:
       return new CliError("transport", error.message, {
-        hint: error.hint ?? "start NATS, or name another control plane with --context",
+        hint: error.hint ?? "start NATS, or select another control plane with --context",
       });
   }
 }
@@ -119,7 +119,7 @@ export class BusOperator extends ByteOperator {
 function callFailure(verb: string, error: unknown): Error {
   if (!(error instanceof BusError)) {
     return new CliError("transport", `${verb}: ${messageOf(error)}`, {
-      hint: "command and control plane may be of different versions: update the older one",
+      hint: "the CLI and the control plane may run different versions: update the older one",
     });
   }
   switch (error.code) {
@@ -133,7 +133,7 @@ function callFailure(verb: string, error: unknown): Error {
       });
     case "timeout":
       return new CliError("transport", error.message, {
-        hint: "`ringwall status` shows the services; look at what was done before you repeat a change",
+        hint: "`ringwall status` shows the services; check whether a change took effect before you repeat it",
       });
     default:
       return new CliError("transport", error.message);

@@ -78,11 +78,11 @@ function defaultFolder(): string {
     const admin = join(keys, "admin");
     if (isDirectory(admin)) return admin;
     throw new CliError("usage", `the default context ${admin} is missing or not readable`, {
-      hint: "run as its owner, or name your own with --context or RINGWALL_CONTEXT",
+      hint: "run as its owner, or select your own context with --context or RINGWALL_CONTEXT",
     });
   }
-  throw new CliError("usage", "no control plane is named", {
-    hint: "name one with --context or RINGWALL_CONTEXT; `ringwall dev` runs one here",
+  throw new CliError("usage", "no control plane is configured", {
+    hint: "select one with --context or RINGWALL_CONTEXT; `ringwall dev` runs one here",
   });
 }
 

@@ -22,6 +22,6 @@ export async function checkEnvironment(
   throw new CliError(
     "refused",
     `this control plane serves environment "${environment}", not "${wanted}"`,
-    { hint: "name another control plane with --context or --prefix, or another --env" },
+    { hint: "select another control plane with --context or --prefix, or change --env" },
   );
 }

@@ -61,7 +61,14 @@ export async function writeEstateFile(operator: Operator, file: string): Promise
 function judged(record: WorkloadRecord): WorkloadRecord {
   const { id, labels, addresses, rows, outbounds, presence, enforced, leased } = record;
   return create(WorkloadRecordSchema, {
-    ...{ id, labels, addresses, rows, outbounds, presence, enforced, leased },
+    id,
+    labels,
+    addresses,
+    rows,
+    outbounds,
+    presence,
+    enforced,
+    leased,
   });
 }
 
@@ -84,9 +91,13 @@ export class EstateOperator implements Operator {
         fromJsonString(EstateFileSchema, text, { ignoreUnknownFields: true }),
       );
     } catch (error) {
-      throw new CliError("usage", `${file} can't be read as an estate: ${messageOf(error)}`, {
-        hint: "write it with `ringwall get workloads --export FILE`",
-      });
+      throw new CliError(
+        "usage",
+        `${file} can't be read as a fleet snapshot: ${messageOf(error)}`,
+        {
+          hint: "write it with `ringwall get workloads --export FILE`",
+        },
+      );
     }
   }
 
@@ -108,9 +119,9 @@ export class EstateOperator implements Operator {
     return [];
   }
 
-  // biome-ignore lint/correctness/useYield: a file has no news
+  // biome-ignore lint/correctness/useYield: a snapshot has no updates
   async *follow(): AsyncGenerator<never, void, void> {
-    throw new CliError("usage", "a file has no news to follow");
+    throw new CliError("usage", "watching needs a control plane, not a file");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {}
@@ -120,7 +131,8 @@ export class EstateOperator implements Operator {
     switch (verb) {
       case "config.tree":
         return {
-          ...{ environment, more: false },
+          environment,
+          more: false,
           ...(head === undefined ? {} : { commit: head }),
           files: files.map(({ layer, path, data }) => {
             return { layer, path, sha256: sha256(data), size: BigInt(data.length) };
@@ -132,7 +144,7 @@ export class EstateOperator implements Operator {
         const { sha256: digest } = body as GetBlobRequest;
         const data = this.#blobs.get(toHex(digest));
         return data === undefined
-          ? { error: { code: "not_found", message: `the file has no ${toHex(digest)}` } }
+          ? { error: { code: "not_found", message: `the snapshot has no blob ${toHex(digest)}` } }
           : { count: 1, data };
       }
       case "config.commits":

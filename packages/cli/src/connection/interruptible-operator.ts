@@ -111,8 +111,8 @@ function unansweredError(verb: string): CliError {
   const where = verb.startsWith("config.") ? "ringwall history" : "ringwall get workloads";
   return new CliError(
     "interrupted",
-    `interrupted: ${verb} was sent and not answered; it may have been done or not`,
-    { hint: `\`${where}\` shows what is there`, data: { unanswered: verb } },
+    `interrupted: ${verb} was sent but not answered; it may have taken effect`,
+    { hint: `\`${where}\` shows the current state`, data: { unanswered: verb } },
   );
 }
 

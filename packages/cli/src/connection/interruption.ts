@@ -7,7 +7,7 @@ export function interruptedError(done = 0): CliError {
   return done === 0
     ? new CliError("interrupted", "interrupted; nothing was changed")
     : new CliError("interrupted", `interrupted after ${count(done, "change")}`, {
-        hint: "they stand; run the command again for the rest",
+        hint: "completed changes are kept; run the command again for the rest",
         data: { changes: done },
       });
 }

@@ -49,11 +49,11 @@ export function answerPage(
     response.end(request.method === "HEAD" ? undefined : text);
   };
   if (!isOwn(request.headers)) {
-    end(403, "This console answers only pages of its own, at 127.0.0.1 or localhost.\n");
+    end(403, "This console accepts only same-origin requests to 127.0.0.1 or localhost.\n");
     return;
   }
   if (request.method !== "GET" && request.method !== "HEAD") {
-    end(405, "This console only shows.\n", { Allow: "GET, HEAD" });
+    end(405, "This console is read-only.\n", { Allow: "GET, HEAD" });
     return;
   }
   // Parsing can fail: "//" is read as a URL with an empty host.
@@ -75,7 +75,7 @@ export function answerPage(
     return;
   }
   if (!admission.isAdmitted(request.headers)) {
-    end(403, "Open the address that `ringwall console` printed: it lets this browser in.\n");
+    end(403, "Open the URL that `ringwall console` printed. It contains the access token.\n");
     return;
   }
   const page = pages.get(url?.pathname ?? "");

@@ -79,7 +79,7 @@ export async function serveConsole(parts: ConsoleParts): Promise<ServedConsole> 
     async [Symbol.asyncDispose]() {
       tabs.end();
       const gone = Array.from(sockets.clients, (socket) => {
-        socket.close(1001, "the console has ended");
+        socket.close(1001, "the console has stopped");
         return new Promise((resolve) => socket.once("close", resolve));
       });
       server.close();
@@ -95,8 +95,8 @@ async function listen(server: Server, port: number): Promise<number> {
     await once(server, "listening");
   } catch (error) {
     if (systemCode(error) !== "EADDRINUSE") throw error;
-    throw new CliError("usage", `port ${port} of 127.0.0.1 is taken`, {
-      hint: "a console may run there already; --port 0 takes a free one",
+    throw new CliError("usage", `port ${port} on 127.0.0.1 is already in use`, {
+      hint: "a console may already be running; --port 0 picks a free port",
     });
   }
   // `address()` returns a string only for Unix sockets and pipes, never for TCP.

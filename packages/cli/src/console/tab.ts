@@ -53,7 +53,7 @@ export class Tab {
   #hear(data: unknown): void {
     const frame = data instanceof Buffer ? readMessage(PageFrameSchema, data) : undefined;
     if (frame === undefined) {
-      this.#socket.close(1007, "no PageFrame");
+      this.#socket.close(1007, "invalid PageFrame");
     } else if (frame.body.case === "cancel") {
       this.#streams.get(frame.call)?.abort();
     } else if (frame.body.case === "begin") {
@@ -98,9 +98,10 @@ export class Tab {
     this.#checkBus(verb);
     const schema = CALLS[stream].request;
     const asked = readMessage(schema, request);
-    if (asked === undefined) throw new CliError("invalid", `the request is no ${schema.typeName}`);
+    if (asked === undefined)
+      throw new CliError("invalid", `the request is not a valid ${schema.typeName}`);
     if (this.#streams.size >= MOST_STREAMS || this.#streams.has(call)) {
-      throw new CliError("refused", `a tab follows ${MOST_STREAMS} streams at most`);
+      throw new CliError("refused", `a tab can follow at most ${MOST_STREAMS} streams`);
     }
     const ending = new AbortController();
     this.#streams.set(call, ending);
@@ -125,12 +126,12 @@ export class Tab {
   /** Fails fast while NATS is disconnected, instead of letting the call time out. */
   #checkBus(verb: string): void {
     if (this.#operator.bus.connected) return;
-    throw new CliError("transport", `${verb}: NATS is away; the console reconnects by itself`);
+    throw new CliError("transport", `${verb}: NATS is unreachable; the console is reconnecting`);
   }
 }
 
 function notPassed(verb: string): CliError {
-  return new CliError("refused", `the console only reads, and does not pass on "${verb}"`, {
+  return new CliError("refused", `the console is read-only and does not allow "${verb}"`, {
     hint: "use the `ringwall` command for changes",
   });
 }

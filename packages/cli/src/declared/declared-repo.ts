@@ -52,7 +52,7 @@ export interface DeclaredRepo extends RepoPlace {
 export function wantedEnvironment(session: Session): string {
   const { environment } = session.globals;
   if (environment !== undefined) return environment;
-  throw new CliError("usage", "no environment is named", {
+  throw new CliError("usage", "no environment was given", {
     hint: "add --env, for example --env prod",
   });
 }
@@ -88,7 +88,7 @@ export async function readDeclaredRepo(
   const environment = wantedEnvironment(session);
   const place = await placeInRepo(options.repo, environment, options.gateway);
   if (place === undefined) {
-    const hint = "name the repo with --repo; `ringwall pull --gateway G` begins one";
+    const hint = "select the repo with --repo, or create one with `ringwall pull --gateway G`";
     throw await missingTarget(options.repo, environment, hint);
   }
   const progress = new Progress(session);
@@ -98,8 +98,8 @@ export async function readDeclaredRepo(
   );
   progress.clear();
   if (manifest === undefined) {
-    throw new CliError("invalid", `${folder}manifest.yaml is not there`, {
-      hint: "write one, or let `ringwall pull` make it",
+    throw new CliError("invalid", `${folder}manifest.yaml does not exist`, {
+      hint: "write one, or generate it with `ringwall pull`",
     });
   }
   const rendered = await asCliError(folder, () =>
@@ -113,7 +113,9 @@ export async function readDeclaredRepo(
   const findings = located(admitTree(documents), rendered, folder);
   const refused = findings.filter(({ warning }) => !warning);
   if (refused.length > 0) {
-    throw new CliError("invalid", `the tree is refused: ${countFindings(findings)}`, { findings });
+    throw new CliError("invalid", `the configuration is invalid: ${countFindings(findings)}`, {
+      findings,
+    });
   }
   return {
     ...place,

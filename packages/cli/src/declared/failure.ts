@@ -14,8 +14,8 @@ const EXIT_OF: Readonly<Record<DeclaredErrorCode, OperatorErrorCode>> = {
 };
 
 const HINT_OF: Partial<Record<DeclaredErrorCode, string>> = {
-  ledger: "the ledger says what may be deleted; restore it, or pull and apply again",
-  changed: "plan again, then apply what it says now",
+  ledger: "the ledger lists the files that may be deleted; restore it, or pull and apply again",
+  changed: "run `ringwall plan` again, then apply the new plan",
 };
 
 /**

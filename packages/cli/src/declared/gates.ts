@@ -16,8 +16,11 @@ export function passGates(plan: Plan, options: GateOptions, undone: readonly Und
   if (options.planSha256 !== undefined && options.planSha256.toLowerCase() !== planSha256) {
     throw new CliError(
       "refused",
-      `the plan is ${planSha256} now, --plan-sha256 asks for ${options.planSha256}`,
-      { hint: "look at `ringwall plan` again: one of the sides has changed", data: { planSha256 } },
+      `the plan digest is ${planSha256}, but --plan-sha256 expects ${options.planSha256}`,
+      {
+        hint: "the repo or the live configuration has changed; run `ringwall plan` again",
+        data: { planSha256 },
+      },
     );
   }
   // Files of commits that the user has agreed to undo need no second confirmation as drift.
@@ -25,14 +28,14 @@ export function passGates(plan: Plan, options: GateOptions, undone: readonly Und
   const lost = drift.filter(({ overwritten, path }) => overwritten && !named.has(path));
   if (lost.length > 0 && (options.allowDrift ?? "") === "") {
     throw new CliError("refused", `this would replace ${count(lost.length, "file")} changed live`, {
-      hint: "`ringwall pull` takes the changes over; --allow-drift REASON replaces them",
+      hint: "`ringwall pull` imports the changes; --allow-drift REASON overwrites them",
       lines: someOf(lost.map(({ path }) => path)),
       data: { drift: lost },
     });
   }
   if (plan.destructive && options.allowDestructive !== true) {
     throw new CliError("usage", `this would delete ${count(deletes.length, "file")}`, {
-      hint: "add --allow-destructive if that is meant",
+      hint: "add --allow-destructive to confirm",
       lines: someOf(deletes),
       data: { deletes },
     });

@@ -56,7 +56,7 @@ export async function readLive(
   const { dataDirectory } = chosen;
   const reader = new DataDirectoryReader(dataDirectory, environment);
   const reading = await asCliError("", () =>
-    reader.read((files) => progress.show("reading the live side", files)),
+    reader.read((files) => progress.show("reading the live configuration", files)),
   );
   progress.clear();
   const unread = reading.collections.filter((name) => name !== "core" && name !== environment);
@@ -73,7 +73,7 @@ function checkOthers(directory: string, environment: string, others: readonly st
     "usage",
     `${folder} has no collection "${environment}"; there are ${environments.join(", ")}`,
     {
-      hint: `name it as the gateway does: --env ${environments[0]}. For a new one make its folder there first`,
+      hint: `use the gateway's name: --env ${environments[0]}. For a new environment, create its folder first`,
     },
   );
 }
@@ -87,7 +87,7 @@ export async function readCommit(
   const operator = await session.operator();
   const progress = new Progress(session);
   const live = await readContents(operator, config.files, known, (read, all) =>
-    progress.show("reading the live side", read, all),
+    progress.show("reading the live configuration", read, all),
   );
   const ledger = await readCommitLedger(operator, config);
   progress.clear();

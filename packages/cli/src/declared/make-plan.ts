@@ -112,7 +112,7 @@ function checkLedger(ledger: Ledger | undefined, { target }: DeclaredRepo): void
   if (ledger.gateway === gateway && ledger.mode === environment) return;
   throw new CliError(
     "refused",
-    `what is live was applied for gateway "${ledger.gateway}" and environment "${ledger.mode}", ` +
+    `the live configuration was applied for gateway "${ledger.gateway}" and environment "${ledger.mode}", ` +
       `not for "${gateway}" and "${environment}"`,
     { hint: "use the repo and environment that it was applied from" },
   );

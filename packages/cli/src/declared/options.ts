@@ -28,12 +28,12 @@ export function addRepoOptions(command: Command): Command {
 
 /** `--gateway`. */
 export function gatewayOption(): Option {
-  return new Option("--gateway <name>", "folder below gateways/ (default: what the target says)");
+  return new Option("--gateway <name>", "folder below gateways/ (default: the target's gateway)");
 }
 
 /** `--profile`. */
 export function profileOption(): Option {
-  return new Option("--profile <name>", "what the live side is")
+  return new Option("--profile <name>", "type of the live system")
     .choices([...PROFILES.keys()])
     .default("ringwall");
 }
@@ -46,9 +46,9 @@ export function dataDirectoryOption(): Option {
 /** Adds `--plan-sha256`, `--allow-destructive` and `--allow-drift`. */
 export function addGateOptions(command: Command): Command {
   return command
-    .option("--plan-sha256 <digest>", "only if the plan is still this one")
-    .option("--allow-destructive", "also delete what is not declared any more")
-    .option("--allow-drift <reason>", "also replace what someone changed live; why goes on record");
+    .option("--plan-sha256 <digest>", "apply only if the plan still has this digest")
+    .option("--allow-destructive", "allow deleting files that are no longer declared")
+    .option("--allow-drift <reason>", "allow overwriting live changes; the reason is recorded");
 }
 
 /** `--undo`: names the commits that applying a stale checkout is allowed to revert. */
@@ -69,7 +69,7 @@ export function chosenProfile(options: Pick<RepoOptions, "profile" | "dataDir">)
   const profile = profileNamed(options.profile);
   if (profile !== IGNITION) {
     if (options.dataDir !== undefined) {
-      throw new CliError("usage", `--data-dir belongs to --profile ignition`);
+      throw new CliError("usage", `--data-dir requires --profile ignition`);
     }
     return { kind: "ringwall", profile };
   }
@@ -86,5 +86,5 @@ export function chosenProfile(options: Pick<RepoOptions, "profile" | "dataDir">)
 export function profileNamed(name: string): Profile {
   const profile = PROFILES.get(name);
   if (profile !== undefined) return profile;
-  throw new CliError("usage", `there is no profile "${name}"; there are ${[...PROFILES.keys()]}`);
+  throw new CliError("usage", `unknown profile "${name}"; use one of ${[...PROFILES.keys()]}`);
 }

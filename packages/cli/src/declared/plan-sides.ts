@@ -24,7 +24,7 @@ export async function planSides(
 ): Promise<Sides | undefined> {
   if (reading.config === undefined) {
     if (!flows) return undefined;
-    const why = "--flows needs a control plane: a data directory knows no workloads";
+    const why = "--flows needs a control plane: a data directory has no workloads";
     throw new CliError("usage", why);
   }
   const change = planChange(plan);

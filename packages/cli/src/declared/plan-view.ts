@@ -198,7 +198,7 @@ export function scopeLines(
 ): string[] {
   const lines: string[] = [];
   if (notInScope.length > 0) {
-    lines.push(`left to the live side, because the manifest says so: ${notInScope.join(", ")}`);
+    lines.push(`not managed, according to the manifest: ${notInScope.join(", ")}`);
   }
   if (excluded.length > 0)
     lines.push(`excluded tag providers: ${sortPaths([...excluded]).join(", ")}`);

@@ -108,11 +108,11 @@ function amountLines({ taken, present, stock, manifestIs }: Pulled, paint: Paint
     ...[...stock].map(([folder, files]) => {
       const way =
         manifestIs === "generated" ? `--leave-out ${folder}` : "leave_out in the manifest";
-      const text = `${count(files, "file")} came with the gateway (${folder}); ${way} leaves them to it`;
+      const text = `${count(files, "file")} came with the gateway (${folder}); ${way} excludes them`;
       return paint.dim(text);
     }),
-    `took ${taken.units} of ${count(present.units, "unit")} and ${taken.files} of ` +
-      `${count(present.files, "file")} of the live side, ${share} %`,
+    `pulled ${taken.units} of ${count(present.units, "unit")} and ${taken.files} of ` +
+      `${count(present.files, "file")} of the live configuration, ${share} %`,
   ];
 }
 

@@ -36,8 +36,8 @@ async function storeChecks(bus: Bus, monitorUrl: string | undefined): Promise<re
     await bus.jsm.getAccountInfo();
   } catch (error) {
     if (isDenied(error)) {
-      const found = "not checked: your role may not look at clock, room and streams";
-      return [warn("store", found, "let an admin run ringwall doctor as well")];
+      const found = "not checked: your role may not read the clock, storage and streams";
+      return [warn("store", found, "ask an admin to run ringwall doctor")];
     }
   }
   return [await clock(bus), await room(bus, monitorUrl), ...(await topology(bus))];
@@ -52,7 +52,7 @@ function payload(bus: Bus): Check {
 
 async function distance(bus: Bus): Promise<Check> {
   const rttMs = Math.min(await bus.nc.rtt(), await bus.nc.rtt());
-  const found = `${rttMs.toFixed(1)} ms there and back`;
+  const found = `${rttMs.toFixed(1)} ms round trip`;
   return rttMs > SLOW_MS
     ? warn("distance to NATS", found, "each change crosses the bus five times; run services closer")
     : ok("distance to NATS", found);
@@ -70,15 +70,14 @@ async function clock(bus: Bus): Promise<Check> {
     );
     const answeredMs = Date.now();
     const serverMs = Date.parse(timeIn(answer.json()) ?? "");
-    if (Number.isNaN(serverMs)) return ok(subject, "the server does not tell its time");
+    if (Number.isNaN(serverMs)) return ok(subject, "the server does not report its time");
     const skewMs = Math.abs(serverMs - (askedMs + answeredMs) / 2);
     const found = `${Math.round(skewMs)} ms from the server's`;
     if (skewMs < SKEW_WARN_MS) return ok(subject, found);
-    const todo =
-      "synchronise both with NTP: times of traces and convergence are wrong by that much";
+    const todo = "synchronise both with NTP: trace and convergence times are off by this amount";
     return skewMs < SKEW_FAIL_MS ? warn(subject, found, todo) : fail(subject, found, todo);
   } catch (error) {
-    return warn(subject, messageOf(error), "it could not be compared with the server's");
+    return warn(subject, messageOf(error), "the clock could not be compared with the server's");
   }
 }
 
@@ -103,13 +102,13 @@ async function room(bus: Bus, monitorUrl: string | undefined): Promise<Check> {
   const subject = "room";
   try {
     const use = await storeUse(bus, monitorUrl);
-    if (use === undefined) return ok(subject, "no limit of the store can be seen from here");
+    if (use === undefined) return ok(subject, "no storage limit is visible to this client");
     const { what, share, usedBytes, limitBytes } = use;
     const found = `${mib(usedBytes)} of ${mib(limitBytes)} MiB of ${what} are used`;
-    const todo = "raise its limit: a full store takes no change";
+    const todo = "raise its limit: a full store rejects all changes";
     return share < STORE_WARN_SHARE ? ok(subject, found) : warn(subject, found, todo);
   } catch (error) {
-    return warn(subject, messageOf(error), "`ringwall status` shows whether NATS is there");
+    return warn(subject, messageOf(error), "`ringwall status` shows whether NATS is reachable");
   }
 }
 
@@ -136,7 +135,7 @@ async function topology(bus: Bus): Promise<readonly Check[]> {
         : warn(subject, different.join(", "), `ringwall topology diff --replicas ${replicas}`),
     ];
   } catch (error) {
-    return [fail(subject, messageOf(error), "`ringwall status` shows whether NATS is there")];
+    return [fail(subject, messageOf(error), "`ringwall status` shows whether NATS is reachable")];
   }
 }
 

@@ -62,7 +62,7 @@ function noLinux(): Check {
   return warn(
     "kernel",
     `${platform()} ${release()}: no nftables`,
-    "the command works; agents here can only use --backend file",
+    "the CLI works; agents here can only use --backend file",
   );
 }
 
@@ -77,11 +77,7 @@ function nftVersion(): Check {
   const run = spawnSync("nft", ["--version"], { encoding: "utf8" });
   return run.status === 0
     ? versionCheck("nft", run.stdout.trim())
-    : warn(
-        "nft",
-        "not installed",
-        "install the package nftables on hosts whose agent is to enforce",
-      );
+    : warn("nft", "not installed", "install the package nftables on hosts that enforce policies");
 }
 
 async function nftStatements(): Promise<Check> {
@@ -107,11 +103,11 @@ function stateDirectory(path: string): Check {
     accessSync(path, constants.W_OK);
     return (mode & WORLD_WRITABLE) === 0
       ? ok(subject, path)
-      : warn(subject, `${path} can be written by everybody`, `chmod o-w ${path}`);
+      : warn(subject, `${path} is world-writable`, `chmod o-w ${path}`);
   } catch (error) {
     const missing = error instanceof Error && "code" in error && error.code === "ENOENT";
     return missing
-      ? ok(subject, `${path} is not there; an agent makes it`)
+      ? ok(subject, `${path} does not exist; the agent creates it`)
       : warn(subject, `${path} can't be written`, "run the agent as the directory's owner");
   }
 }

@@ -24,7 +24,7 @@ export async function planeChecks(
   try {
     services = await listServices(operator);
   } catch (error) {
-    return [fail("services", messageOf(error), "`ringwall status` says more")];
+    return [fail("services", messageOf(error), "run `ringwall status` for details")];
   }
   const missing = NEEDED_SERVICES.filter((name) =>
     services.every(({ service }) => service !== name),
@@ -41,7 +41,7 @@ export async function planeChecks(
   } catch (error) {
     if (error instanceof CliError && error.code === "denied") {
       const found = "not checked: your role may not read it";
-      return [...checks, warn("configuration", found, "let a viewer run ringwall doctor as well")];
+      return [...checks, warn("configuration", found, "run ringwall doctor with the viewer role")];
     }
     checks.push(fail("operations", messageOf(error), "`ringwall status` shows which part fails"));
   }
@@ -54,20 +54,20 @@ function service(name: string, services: readonly ServiceStatusResponse[]): Chec
   const [first] = unready;
   if (instances.length === 0) return fail(name, "no instance answers", `start the ${name}`);
   if (first !== undefined && unready.length === instances.length) {
-    return fail(name, first.reason, "its /readyz and its log say more");
+    return fail(name, first.reason, "see its /readyz endpoint and its log");
   }
   if (first !== undefined) {
     return warn(name, `${first.instance}: ${first.reason}`, "the other instances serve meanwhile");
   }
   return instances.length === 1
-    ? warn(name, "1 instance", "run two: a host that dies takes it away for its restart")
+    ? warn(name, "1 instance", "run two instances, so that the service survives a host failure")
     : ok(name, `${instances.length} instances`);
 }
 
 function flowKeeper(services: readonly ServiceStatusResponse[]): Check {
   return services.some((each) => each.service === FLOW_KEEPER)
     ? service(FLOW_KEEPER, services)
-    : warn(FLOW_KEEPER, "no instance answers", "start it to know who talks to whom");
+    : warn(FLOW_KEEPER, "no instance answers", "start it to record flows");
 }
 
 function environments(
@@ -76,7 +76,7 @@ function environments(
 ): Check {
   const names = [...new Set(services.map(({ environment }) => environment))].sort();
   if (wanted !== undefined && names.length === 1 && !names.includes(wanted)) {
-    return fail("environment", `${names[0]}, not ${wanted}`, "name another --context or --env");
+    return fail("environment", `${names[0]}, not ${wanted}`, "use another --context or --env");
   }
   return names.length <= 1
     ? ok("environment", names[0] ?? "none")
@@ -101,12 +101,12 @@ async function versions({ bus }: BusOperator, own: string): Promise<Check> {
       if (known && names.includes(String(said.name))) found.add(String(said.version));
     }
   } catch (error) {
-    return warn(subject, messageOf(error), "allow this user to ask $SRV.PING");
+    return warn(subject, messageOf(error), "allow this user to publish to $SRV.PING");
   }
   const others = [...found].filter((version) => version !== own).sort();
   return others.length === 0
     ? ok(subject, own)
-    : warn(subject, `this command ${own}, services ${others.join(", ")}`, "update the older one");
+    : warn(subject, `CLI ${own}, services ${others.join(", ")}`, "update the older one");
 }
 
 async function configuration(operator: BusOperator): Promise<readonly Check[]> {
@@ -124,7 +124,7 @@ async function configuration(operator: BusOperator): Promise<readonly Check[]> {
       : warn(
           subject,
           `${acked} of ${wanted} agents have it`,
-          "ringwall trace shows who is missing",
+          "ringwall trace shows which agents are missing",
         ),
   ];
 }
@@ -138,7 +138,7 @@ async function agents(operator: BusOperator): Promise<readonly Check[]> {
   const bad = ["DEGRADED", "HELD", "UNKNOWN"].some((state) => state in counts);
   const copied = "DEGRADED" in counts ? copiedLines(await copiedHosts(operator)) : [];
   return [
-    bad ? warn("agents", found, "ringwall get workloads says why") : ok("agents", found),
+    bad ? warn("agents", found, "ringwall get workloads shows the reasons") : ok("agents", found),
     ...copied.map((line) => warn("copied", line, "stop the copy, or join it under its own id")),
   ];
 }

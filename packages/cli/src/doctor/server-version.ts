@@ -26,5 +26,5 @@ export function serverVersion(version: string, place: string): Check {
   const isSafe = line === undefined ? isLater([last[0], last[1]]) : patch >= line[2];
   return isSafe
     ? ok(subject, `${version} at ${place}`)
-    : warn(subject, `${version} has known holes`, `update it to ${names}, or newer`);
+    : warn(subject, `${version} has known vulnerabilities`, `update it to ${names}, or newer`);
 }

@@ -35,9 +35,11 @@ async function walk(
     for (const entry of entries) {
       const path = join(entry.parentPath, entry.name);
       if (entry.isFile() || entry.isDirectory() || !(await refuses(entry, path))) continue;
-      const kind = entry.isSymbolicLink() ? "a symbolic link, which is not followed" : "no file";
+      const kind = entry.isSymbolicLink()
+        ? "a symbolic link, which is not followed"
+        : "not a regular file";
       throw new CliError("invalid", `${path} is ${kind}`, {
-        hint: "put the file itself there, or take it out; nothing was written",
+        hint: "replace it with a regular file, or remove it; nothing was written",
       });
     }
     const files = entries

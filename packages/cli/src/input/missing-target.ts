@@ -13,10 +13,10 @@ export async function missingTarget(
 ): Promise<CliError> {
   const names = await readdir(join(root, "targets")).catch(() => []);
   const declared = names.flatMap((name) => /^(.+)\.yaml$/.exec(name)?.[1] ?? []).sort();
-  return new CliError("usage", `${join(root, "targets", environment)}.yaml is not there`, {
+  return new CliError("usage", `${join(root, "targets", environment)}.yaml does not exist`, {
     hint:
       declared.length === 0
         ? hint
-        : `this repo is for ${declared.join(", ")}: name one of them with --env, or write the file`,
+        : `this repo is for ${declared.join(", ")}: select one with --env, or write the file`,
   });
 }

@@ -118,7 +118,10 @@ function readFileInto(input: InputFile, options: SourceOptions, collected: Colle
       continue;
     }
     if (place?.path !== undefined && place.path !== path) {
-      refuse("path", `holds ${path}, but stands at ${place.path}; rename one of them`);
+      refuse(
+        "path",
+        `belongs at ${path}, but is at ${place.path}; rename the document or move the file`,
+      );
       continue;
     }
     keep(
@@ -138,7 +141,7 @@ function keep(put: Put, origin: Origin, { puts, origins, findings }: Collected):
       line: origin.lineOffset + 1,
       path: "name",
       rule: "duplicate-name",
-      message: `${put.path} was read before, at ${earlier.file}:${earlier.lineOffset + 1}; keep one`,
+      message: `${put.path} is already defined at ${earlier.file}:${earlier.lineOffset + 1}; keep one`,
       warning: false,
     });
     return;

@@ -126,9 +126,9 @@ export async function confirmUndone(
   const fetch = (await checkout?.isShallow())
     ? "fetch the whole history, which this shallow clone lacks (git fetch --unshallow)"
     : "bring the checkout up to date (git pull)";
-  throw new CliError("refused", "this checkout does not contain what was applied last", {
+  throw new CliError("refused", "this checkout is missing changes that are already live", {
     lines: undoneLines(open),
-    hint: `${fetch}, take live changes over (ringwall pull), or add --undo ${numbers} if that is meant`,
+    hint: `${fetch}, import live changes (ringwall pull), or add --undo ${numbers} to revert them`,
     data: { undone: open },
   });
 }

@@ -41,7 +41,7 @@ export function connectionLines(
     return [
       title,
       ...shown.map((line) => `  ${write(line)}`),
-      ...(rest === 0 ? [] : [`  and ${rest} more: --json names them all`]),
+      ...(rest === 0 ? [] : [`  and ${rest} more: --json lists them all`]),
     ];
   };
   const write = (change: ConnectionChange) => changeText(change, names);
@@ -148,7 +148,7 @@ function changeText({ called, kind, connections }: ConnectionChange, names: SetN
 function callersText({ prefixes, whole, addresses }: Callers, names: SetNames): string {
   const parts = some(prefixes.map(prefixText));
   if (whole) return parts;
-  const outside = prefixes.length === 0 ? [] : [`${parts} outside the estate`];
+  const outside = prefixes.length === 0 ? [] : [`${parts} outside the fleet`];
   const inside = addresses.length === 0 ? [] : [nameText(names.ofAddresses(addresses))];
   return [...outside, ...inside].join(" and ");
 }

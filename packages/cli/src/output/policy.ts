@@ -28,7 +28,7 @@ export function ruleTable(
         title: "PORTS",
         cell: (rule) => (rule.protocol === Protocol.ICMP ? "-" : portsText(rule.ports)),
       },
-      { title: "PEERS", cell: (rule) => rule.peerCidrs.join(" ") || "nobody", flexible: true },
+      { title: "PEERS", cell: (rule) => rule.peerCidrs.join(" ") || "none", flexible: true },
     ],
     rules,
   );

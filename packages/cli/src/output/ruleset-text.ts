@@ -21,7 +21,9 @@ export function rulesetText(
 
 function documentOf({ name, scope, rules }: RulesetSpec) {
   return {
-    ...{ kind: "Ruleset", name, scope: formatSelector(scope) },
+    kind: "Ruleset",
+    name,
+    scope: formatSelector(scope),
     rules: rules.map((rule) => ({ ...rule, peers: rule.peers.map(peerOf) })),
   };
 }

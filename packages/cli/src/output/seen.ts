@@ -76,7 +76,7 @@ function reasonLines(
       ];
     default:
       return [
-        paint.yellow(`not known to be safe: evidence of ${time} is missing`),
+        paint.yellow(`not known to be safe: flow data for ${time} is incomplete`),
         ...listed(gaps, answer.missingCount),
       ];
   }
@@ -94,7 +94,10 @@ export function seenJson({ answer, sinceS, untilS }: SeenEffect) {
   });
   return {
     verdict: enumName(FlowCheckVerdict, verdict).toLowerCase(),
-    ...{ since: isoOf(sinceS), until: isoOf(untilS), brokenCount, missingCount },
+    since: isoOf(sinceS),
+    until: isoOf(untilS),
+    brokenCount,
+    missingCount,
     broken: broken.map(write),
     unanswered: unanswered.map(write),
     ephemeral: answer.ephemeral.map(write),

@@ -15,10 +15,11 @@ const SILENT = { note: () => undefined };
 /** `ringwall agent counters`. */
 export function agentCountersCommand(context: CommandContext): Command {
   const command = new Command("counters")
-    .summary("packets by rule since it was last written, and what no rule allows")
+    .summary("show packet counts per rule, and flows that no rule allows")
     .description(
-      "Packets by rule, and which flows no rule allows: dropped in enforced mode, let in otherwise. " +
-        "A packet of a connection that is established is counted by no rule.",
+      "Shows packet counts per rule since the rule was last written, and the flows that no rule allows " +
+        "(dropped in enforced mode, accepted otherwise). " +
+        "Rules do not count packets of established connections.",
     );
   return addLocalOptions(command).action((options: LocalOptions, invoked: Command) =>
     withSession(context, invoked, (session) => counters(session, options)),
@@ -34,7 +35,7 @@ async function counters(session: Session, options: LocalOptions): Promise<void> 
   const reading = await onHost(() => backend.countersOf(policy));
   if (reading === undefined) {
     throw new CliError("refused", "the stored policy is not in force", {
-      hint: "ringwall agent status says what is",
+      hint: "run `ringwall agent status` to see which policy is in force",
     });
   }
   const names = await namesOfRules(session);
@@ -93,7 +94,8 @@ function countUnlisted(
 }
 
 function summaryLines(listed: readonly WouldDropReading[], unlisted: bigint): readonly string[] {
-  if (unlisted === 0n) return listed.length === 0 ? ["nothing came in that no rule allows"] : [];
+  if (unlisted === 0n)
+    return listed.length === 0 ? ["all inbound traffic was allowed by a rule"] : [];
   return [
     `not listed: ${count(Number(unlisted), "packet")} that no rule allows`,
     "The list has the newest senders of the last hour. For all of them, run",

@@ -7,11 +7,11 @@ import { addLocalOptions, type LocalOptions, localBackend, onHost } from "./loca
 /** `ringwall agent down`. */
 export function agentDownCommand(context: CommandContext): Command {
   const command = new Command("down")
-    .summary("take the agent's rules out of the kernel; nothing else does")
+    .summary("remove the agent's rules (stopping the agent keeps them)")
     .description(
-      "Takes the tables `inet ringwall` and `inet ringwall_seen` away, with the names of outbound " +
-        "services and the ruleset that the next boot would load. The stored policy stays: an agent that " +
-        "is started again puts it in force. Stop a running agent first, or it repairs what was taken away.",
+      "Removes the tables `inet ringwall` and `inet ringwall_seen`, the names of outbound " +
+        "services and the ruleset that the next boot would load. The stored policy is kept, and the agent " +
+        "applies it at its next start. Stop a running agent first, or it will restore the rules.",
     );
   return addLocalOptions(command).action((options: LocalOptions, invoked: Command) =>
     withSession(context, invoked, async ({ out, interrupted }) => {
@@ -23,7 +23,7 @@ export function agentDownCommand(context: CommandContext): Command {
       out.result({ removed: before !== undefined, body: before?.digest ?? "" }, () => [
         before === undefined
           ? "no rules were in force"
-          : `removed the rules of body ${before.digest ?? "unknown"}`,
+          : `removed the rules of policy ${before.digest ?? "unknown"}`,
       ]);
     }),
   );

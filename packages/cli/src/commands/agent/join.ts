@@ -20,11 +20,11 @@ const TEXT_LIMIT = 64 * 1024;
 /** `ringwall agent join`. */
 export function agentJoinCommand(context: CommandContext): Command {
   return new Command("join")
-    .summary("let this host in, with a line from `ringwall token create`")
+    .summary("enrol this host with a join line from `ringwall token create`")
     .description(
-      "Makes a key for this host and has the control plane let it speak for the workload. The join " +
-        "line is read from stdin, from a file, or from RINGWALL_JOIN: arguments are seen by everybody " +
-        "on the host. An outage is retried for a minute; after that, repeat the command with the " +
+      "Creates a key for this host and has the control plane authorise it for the workload. The join " +
+        "line is read from stdin, from a file, or from RINGWALL_JOIN, because arguments are visible to all users " +
+        "on the host. During an outage the command retries for a minute; after that, repeat the command with the " +
         "same line.",
     )
     .addOption(
@@ -46,9 +46,13 @@ export function agentJoinCommand(context: CommandContext): Command {
 async function joinThisHost(session: Session, options: JoinCommandOptions): Promise<void> {
   const workload = options.workload ?? hostname().split(".")[0]?.toLowerCase() ?? "";
   if (!isWorkloadId(workload)) {
-    throw new CliError("usage", `"${workload}" is no workload id: 1 to 64 of [a-z0-9_-]`, {
-      hint: "name this host with --workload",
-    });
+    throw new CliError(
+      "usage",
+      `"${workload}" is not a valid workload id: use 1 to 64 of [a-z0-9_-]`,
+      {
+        hint: "name this host with --workload",
+      },
+    );
   }
   const folder = join(options.stateDir, "keys");
   try {
@@ -76,7 +80,7 @@ function noteOf(session: Session) {
 
 async function joinLine(session: Session, file: string | undefined): Promise<string> {
   if (file !== undefined) {
-    if (!existsSync(file)) throw new CliError("usage", `${file} is not there`);
+    if (!existsSync(file)) throw new CliError("usage", `${file} does not exist`);
     return readFileSync(file, "utf8");
   }
   return (

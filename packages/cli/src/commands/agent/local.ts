@@ -20,7 +20,7 @@ export interface LocalOptions {
 export function addLocalOptions(command: Command): Command {
   return command
     .addOption(
-      new Option("--workload <id>", "only if the stored policy is this workload's").env(
+      new Option("--workload <id>", "require the stored policy to belong to this workload").env(
         "RINGWALL_WORKLOAD",
       ),
     )
@@ -49,7 +49,7 @@ export async function storedRecord(options: LocalOptions): Promise<PolicyRecord>
   const of = options.workload === undefined ? "" : ` of ${options.workload}`;
   throw new CliError("refused", `${options.stateDir} holds no policy${of}`, {
     lines: faults,
-    hint: "an agent stores its policy once it has one: ringwall agent run",
+    hint: "start the agent to fetch a policy: ringwall agent run",
   });
 }
 

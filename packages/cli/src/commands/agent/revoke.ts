@@ -20,15 +20,15 @@ export function agentRevokeCommand(context: CommandContext): Command {
     .summary("revoke a host's key and remove its addresses from all peers")
     .description(
       "Revokes the key of a workload's agent: it gets no more policies, and its reports are ignored. " +
-        "The host keeps its rules, and comes back with a new join token for exactly its id.\nThe " +
-        "key can still log in to NATS, open sessions for unregistered ids, and speak for other " +
+        "The host keeps its rules, and can rejoin with a new join token for its exact id.\nThe " +
+        "key can still log in to NATS, open sessions for unregistered ids, and act for other " +
         "workloads that share it. Block a compromised host from the NATS servers too.\nLists the other hosts that have not yet removed its " +
         "addresses from their rules. You can run the command again to check.",
     )
     .argument("<id>", "workload id")
     .option(
       "--wait [seconds]",
-      "wait until no host lists it as a peer; code 7 with the hosts that still do after that time " +
+      "wait until no host lists it as a peer; on timeout, list the remaining hosts and exit with code 7 " +
         `(default: ${DEFAULT_WAIT_SECONDS})`,
       readSeconds,
     )
@@ -59,7 +59,7 @@ async function revoke(session: Session, id: string, { wait }: RevokeOptions): Pr
     );
   }
   session.out.result(result, () => [
-    `${id} is shut out: registry revision ${revision}`,
+    `${id} is revoked: registry revision ${revision}`,
     ...closureLines(id, closure),
   ]);
 }

@@ -10,7 +10,7 @@ interface RoutesOptions extends LocalOptions {
 /** `ringwall agent routes`. */
 export function agentRoutesCommand(context: CommandContext): Command {
   const command = new Command("routes")
-    .summary("where new connections to outbound services go")
+    .summary("show where new connections to outbound services go")
     .option("--hosts", "print names and virtual addresses as a hosts file");
   return addLocalOptions(command).action((options: RoutesOptions, invoked: Command) =>
     withSession(context, invoked, (session) => routes(session, options)),
@@ -29,7 +29,7 @@ async function routes({ out }: Session, options: RoutesOptions): Promise<void> {
     parts.map((part) => ({ ...part, name: outboundName(part.outbound) })),
     () =>
       parts.length === 0
-        ? ["no outbound service leads anywhere"]
+        ? ["no outbound service has a route"]
         : out.table(
             [
               { title: "SERVICE", cell: ({ outbound }: RoutePart) => outbound },

@@ -10,8 +10,8 @@ export function agentRunCommand(context: CommandContext): Command {
   return new Command("run")
     .summary("run the agent until it is stopped; rules stay in force afterwards")
     .description(
-      "Runs the agent of this host. The stored policy is in force before anything is dialled.\n" +
-        "Options are the agent's own: --workload, --backend nftables|file, --state-dir, " +
+      "Runs the agent of this host. It applies the stored policy before it connects.\n" +
+        "Options are passed to the agent: --workload, --backend nftables|file, --state-dir, " +
         "--always-accept, …; `ringwall agent run -- --help` lists them.",
     )
     .argument("[options...]", "options of the agent")
@@ -26,12 +26,12 @@ async function run(session: Session, options: readonly string[]): Promise<void> 
   const program = findProgram("agent");
   if (!options.includes("--help")) {
     session.out.note(
-      "the agent runs until Ctrl-C, and its rules stay in force then; `ringwall agent status` shows them",
+      "the agent runs until Ctrl-C, and its rules stay in force afterwards; `ringwall agent status` shows them",
     );
   }
   // A child, not execProgram(): a failed agent must give the exit codes of the CLI.
   const args = [program, ...passedOn(globals), ...options];
   const code = await runChild(args, context.environment, session.interrupted);
   if (code === 0) return;
-  throw new CliError(code === 2 ? "usage" : "refused", `the agent ended with ${code}`);
+  throw new CliError(code === 2 ? "usage" : "refused", `the agent exited with code ${code}`);
 }

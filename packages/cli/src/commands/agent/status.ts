@@ -7,7 +7,9 @@ import { addLocalOptions, type LocalOptions, localBackend, onHost, storedState }
 
 /** `ringwall agent status`. */
 export function agentStatusCommand(context: CommandContext): Command {
-  const command = new Command("status").summary("which policy is stored and which is in force");
+  const command = new Command("status").summary(
+    "show which policy is stored and which is in force",
+  );
   return addLocalOptions(command).action((options: LocalOptions, invoked: Command) =>
     withSession(context, invoked, (session) => status(session, options)),
   );
@@ -56,8 +58,8 @@ function human(
   const stored = record === undefined ? undefined : describe(record);
   const other =
     inForce === stored?.digest
-      ? "the stored policy, changed or switched off by somebody: an agent that runs repairs it"
-      : `another body, ${inForce}`;
+      ? "the stored policy, but modified or disabled; a running agent repairs it"
+      : `a different policy, ${inForce}`;
   return [
     stored === undefined
       ? "stored    nothing"

@@ -34,19 +34,19 @@ export function pictureLines(out: Out, picture: Picture): string[] {
     return open === pair.length ? paint.yellow(" ●") : paint.green(" ◐");
   };
   return [
-    "a row calls, a column is called: row 1, column 2 is what 1 reaches on 2",
+    "Rows are sources; columns are destinations.",
     `${" ".repeat(width + 4)}${numbers.join(" ")}`,
     ...shown.map(({ id }, index) => {
       const row = shown.map((to) => sign(id, to.id)).join(" ");
       return `${numbers[index]} ${id.padEnd(width)} ${row}  ${paint.dim(modes.get(id) ?? "")}`;
     }),
     "",
-    `${paint.yellow("●")} every port that was tried passes   ${paint.green("◐")} some do   ${paint.dim("·")} none does   ${paint.red("!")} not as declared`,
+    `${paint.yellow("●")} all probed ports open   ${paint.green("◐")} some open   ${paint.dim("·")} none open   ${paint.red("!")} not as declared`,
     wrong.length === 0
-      ? paint.green(`all ${cells.length} connections that were tried went as declared`)
-      : paint.red(`${wrong.length} of ${cells.length} connections did not go as declared`),
+      ? paint.green(`all ${cells.length} probed connections match the policy`)
+      : paint.red(`${wrong.length} of ${cells.length} connections do not match the policy`),
     ...wrong.slice(0, 5).map((cell) => {
-      const was = picture.observed.has(cell) ? "passes" : "does not pass";
+      const was = picture.observed.has(cell) ? "is open" : "is blocked";
       return `  ${cell.from} → ${cell.to} ${targetText(cell)} from ${cell.source} ${was}`;
     }),
   ];

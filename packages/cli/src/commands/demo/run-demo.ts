@@ -75,7 +75,13 @@ export async function runDemo(session: Session, options: DemoOptions): Promise<v
     out.event(started, () => `control plane at ${natsUrl}`);
     const { root, port } = options;
     const parts = {
-      ...{ root, directory, natsPort: port, prefix, environment, say, giveUp },
+      root,
+      directory,
+      natsPort: port,
+      prefix,
+      environment,
+      say,
+      giveUp,
       keys: state.agentKeys,
     };
     await using lab = await DemoLab.build(parts, options.workloads, servedPorts);
@@ -89,7 +95,7 @@ export async function runDemo(session: Session, options: DemoOptions): Promise<v
     const key = await joinEstate(operator, place, state.agentKeys, ids);
     await registerEstate(operator, options.workloads, key);
     await lab.startAgents(options.workloads);
-    say("an agent in each of them installs its rules; now every connection is tried");
+    say("an agent installs the rules in each namespace; probing every connection");
     await watchMatrix(operator, session, lab.peers, {
       once: options.once,
       timeoutMs: options.timeoutSeconds * 1000,

@@ -67,7 +67,7 @@ export async function watchMatrix(
 function finish(picture: Picture): void {
   const wrong = mismatches(picture);
   if (wrong.length === 0) return;
-  throw new CliError("refused", `${wrong.length} connections did not go as declared`);
+  throw new CliError("refused", `${wrong.length} connections do not match the policy`);
 }
 
 async function isSynced(operator: BusOperator): Promise<boolean> {
@@ -129,7 +129,7 @@ function tryLines(reach: Reach): string[] {
   const ringwall = reachingCommand(reach);
   return [
     "",
-    "Change something in a second terminal and see what becomes of it:",
+    "Change something in a second terminal and watch the effect:",
     `  ${ringwall} mode role=web,env=prod enforced --expect 2`,
     `  ${ringwall} label batch-1 role=web`,
     "Ctrl-C removes everything.",

@@ -57,7 +57,7 @@ export async function runDev(session: Session, options: DevOptions): Promise<voi
   await using state = await openStateDirectory(options.stateDirectory, options.fresh);
   const presenter = presenterFor(session, !options.exitWhenSynced);
   const left = await endLeftovers(state.root);
-  if (left > 0) presenter.step(`ended ${left} processes that the last start left behind`);
+  if (left > 0) presenter.step(`stopped ${left} processes left over from the previous run`);
   const notes = new ProcessNotes(state.root);
   await using _cleared = { [Symbol.asyncDispose]: () => notes.clear() };
   const failure = new AbortController();
@@ -95,7 +95,7 @@ export async function runDev(session: Session, options: DevOptions): Promise<voi
     const key = await joinEstate(operator, place, state.agentKeys, ids);
     await register(operator, presenter, options.workloads, key);
     await stack.startAgents(options.workloads);
-    presenter.step(`${options.workloads.length} agents are dialling`);
+    presenter.step(`${options.workloads.length} agents are connecting`);
     await using served = options.exitWhenSynced
       ? undefined
       : await openConsole(operator, reach, presenter);
@@ -132,7 +132,7 @@ async function prepare(
   presenter.step(`${new Intl.ListFormat("en-GB").format(SERVICE_NAMES)} are up`);
   const { head } = await patiently(() => readLiveTree(operator));
   if (head !== undefined) {
-    presenter.step("the configuration of the last start is kept (--fresh begins anew)");
+    presenter.step("keeping the configuration of the previous run (--fresh resets it)");
   } else if (agentsHavePolicies) {
     // Agents hold policies from commits that the streams have lost. Committing the example again
     // would hide that data loss.
@@ -140,7 +140,7 @@ async function prepare(
     presenter.step(
       "the streams are empty, but agents have policies: the control plane is held and pushes nothing",
     );
-    presenter.step(`restore ${options.stateDirectory}/nats, or give up what it held:`);
+    presenter.step(`restore ${options.stateDirectory}/nats, or accept the data loss:`);
     presenter.step(`  ${ringwall} accept-state --expect 0`);
     presenter.step(`  ${ringwall} apply -f ${relative("", options.example)}`);
   } else {

@@ -70,7 +70,7 @@ export class LiveScreen {
     const events =
       this.#events.length === 0
         ? []
-        : ["", paint.dim("last changes"), ...this.#events.map((event) => `  ${event}`)];
+        : ["", paint.dim("recent changes"), ...this.#events.map((event) => `  ${event}`)];
     const around = [[...events, ...footer], [...footer], []].find(
       (below) => below.length + table.length + above.length <= rows,
     );

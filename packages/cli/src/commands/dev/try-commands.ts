@@ -37,7 +37,7 @@ export function tryCommands(reach: Reach, views: readonly WorkloadView[]): TryCo
 function estateCommands(ringwall: string, views: readonly WorkloadView[]): TryCommand[] {
   const [one, other = one] = views;
   if (one === undefined || other === undefined) {
-    return [{ what: "see who is there", command: `${ringwall} get workloads` }];
+    return [{ what: "list the workloads", command: `${ringwall} get workloads` }];
   }
   const label = one.labels[0];
   const alike = views.filter(({ labels }) =>
@@ -52,12 +52,12 @@ function estateCommands(ringwall: string, views: readonly WorkloadView[]): TryCo
       ? []
       : [
           {
-            what: "flip a mode: tell what would be dropped, and let it pass",
+            what: "change a mode: report what would be dropped, without dropping it",
             command: `${ringwall} mode ${label.key}=${label.value} simulation --expect ${alike.length} --wait`,
           },
         ]),
     {
-      what: "ask whether one may reach another, and why",
+      what: "check whether one workload may reach another, and why",
       command: `${ringwall} explain ${one.id} ${other.id} 443/tcp`,
     },
   ];
@@ -70,7 +70,7 @@ function shopCommands(ringwall: string): TryCommand[] {
       command: `${ringwall} label batch-1 role=web --wait`,
     },
     {
-      what: "flip a mode: the cart denies what no rule allows",
+      what: "change a mode: the cart denies what no rule allows",
       command: `${ringwall} mode 'role=cart env=prod' enforced --expect 1 --wait`,
     },
     {

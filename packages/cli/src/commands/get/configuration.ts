@@ -141,8 +141,8 @@ export function getConfigurationCommands(context: CommandContext): Command[] {
 function listingCommand<Spec>(context: CommandContext, listing: Listing<Spec>): Command {
   return new Command(listing.name)
     .summary(listing.summary)
-    .description(`Lists ${listing.summary}, as they are in force, with the layer of each.`)
-    .argument("[names...]", "only these")
+    .description(`Lists the live ${listing.summary}, and the layer of each.`)
+    .argument("[names...]", "list only these names")
     .action((names: string[], _options: unknown, command: Command) =>
       withSession(context, command, (session) => list(session, listing, names)),
     );

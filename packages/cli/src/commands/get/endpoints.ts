@@ -21,9 +21,9 @@ interface EndpointView {
 /** `ringwall get endpoints`. */
 export function getEndpointsCommand(context: CommandContext): Command {
   return new Command("endpoints")
-    .summary("endpoint rows, refused ones with their reason")
+    .summary("service endpoints, including rejected ones and the reason")
     .description("Lists which workload serves which service, with every port and its class.")
-    .argument("[services...]", "only these service keys")
+    .argument("[services...]", "list only these service keys")
     .action((services: string[], _options: unknown, command: Command) =>
       withSession(context, command, (session) => getEndpoints(session, services)),
     );
@@ -42,7 +42,7 @@ async function getEndpoints(session: Session, services: readonly string[]): Prom
   const all = [...used, ...refused];
   const missing = services.filter((name) => !all.some(({ service }) => service === name));
   if (missing.length > 0) {
-    throw new CliError("refused", `nobody serves ${missing.join(", ")}`, {
+    throw new CliError("refused", `no workload serves ${missing.join(", ")}`, {
       hint: "`ringwall get endpoints` lists the services",
     });
   }
@@ -66,7 +66,7 @@ async function getEndpoints(session: Session, services: readonly string[]): Prom
       rows,
     ),
     out.paint.dim(
-      `${count(rows.length, "endpoint")}; * is a service's own port, 8080 unless endpoint.aether.io/port says another`,
+      `${count(rows.length, "endpoint")}; * marks the main port (endpoint.aether.io/port, default 8080)`,
     ),
   ]);
 }

@@ -15,10 +15,12 @@ interface PolicyOptions {
 export function getPolicyCommand(context: CommandContext): Command {
   return new Command("policy")
     .summary("the rendered policy of a workload")
-    .description("Shows the policy that a workload's agent is given: rules with addresses, routes.")
+    .description(
+      "Shows the policy sent to a workload's agent: its rules with addresses, and its routes.",
+    )
     .argument("<id>", "workload id")
     .addOption(
-      new Option("--version <number>", "a version that is still kept; 0 is the head")
+      new Option("--version <number>", "a retained version; 0 is the latest")
         .default(0)
         .argParser(readCount),
     )
@@ -46,11 +48,11 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
     const { paint } = out;
     const lines = [
       `${paint.bold(id)} version ${policy.version}, ${paintMode(modeName(policy.mode), paint)}, ` +
-        `body ${shortHex(answer.digest)}, commit ${document.configSequence}, ` +
+        `digest ${shortHex(answer.digest)}, commit ${document.configSequence}, ` +
         `registry ${document.registryRevision}`,
       "",
     ];
-    if (policy.inboundRules.length === 0) lines.push("no rule lets anybody in");
+    if (policy.inboundRules.length === 0) lines.push("no inbound rules");
     else {
       const table = ruleTable(out, policy.inboundRules, ({ ruleId }) => {
         const authored = ruleId.slice(0, ruleId.lastIndexOf("/"));

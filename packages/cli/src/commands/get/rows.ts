@@ -6,12 +6,12 @@ import { type CommandContext, type Session, withSession } from "../../session.ts
 /** `ringwall get rows`. */
 export function getRowsCommand(context: CommandContext): Command {
   return new Command("rows")
-    .summary("stored rows that are not used")
+    .summary("stored endpoint rows that were rejected")
     .description(
-      "Lists endpoint rows that are stored and that readers leave out, with the reason of each. " +
-        "Rows in use: ringwall get endpoints.",
+      "Lists stored endpoint rows that were rejected and are ignored, with the reason for each. " +
+        "For the rows in use, run `ringwall get endpoints`.",
     )
-    .option("--refused", "only rows that are not used (the default)")
+    .option("--refused", "list only rejected rows (the default)")
     .action((_options: unknown, command: Command) => withSession(context, command, getRows));
 }
 

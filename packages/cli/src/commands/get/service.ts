@@ -11,7 +11,7 @@ export function getServiceCommand(context: CommandContext): Command {
     .summary("one service as its callers see it")
     .description(
       "Shows the class of each port with the votes of its endpoints, the endpoints with weight and " +
-        "health, and who declares it as an outbound.",
+        "health, and the workloads that declare it as an outbound.",
     )
     .argument("<key>", "service key, <namespace>/<service>")
     .action((key: string, _options: unknown, command: Command) =>
@@ -27,7 +27,8 @@ async function getService(session: Session, key: string): Promise<void> {
       service: key,
     }),
   );
-  if (service === undefined) throw new CliError("refused", `${key}: no answer`);
+  if (service === undefined)
+    throw new CliError("refused", `the control plane returned no data for ${key}`);
   session.out.result({ revision, ...document(service) }, () => human(session, service));
 }
 

@@ -28,11 +28,11 @@ export function getWorkloadsCommand(context: CommandContext): Command {
     .summary("workloads with labels, mode, version and state")
     .description(
       "Lists workloads with effective labels, mode, version and the state of their agents. With one " +
-        "id, or with --json, every label names where it comes from.",
+        "id, or with --json, it also shows the source of each label.",
     )
-    .argument("[ids...]", "only these, or those that a selector such as role=web means")
-    .option("-l, --selector <selector>", "only those with these labels, `state` or `mode`")
-    .option("--export <file>", "write all of them and the live tree to a file, for --estate")
+    .argument("[ids...]", "workload ids, or a selector such as role=web")
+    .option("-l, --selector <selector>", "filter by labels, `state` or `mode`")
+    .option("--export <file>", "write all workloads and the live tree to a file, for --estate")
     .action((ids: string[], options: WorkloadsOptions, command: Command) =>
       withSession(context, command, (session) =>
         options.export === undefined
@@ -71,7 +71,8 @@ async function getWorkloads(
 }
 
 async function exportEstate(session: Session, file: string, isPart: boolean): Promise<void> {
-  if (isPart) throw new CliError("usage", "--export writes every workload: name none");
+  if (isPart)
+    throw new CliError("usage", "--export writes every workload; remove the ids and selectors");
   const workloads = await writeEstateFile(await session.operator(), file);
   session.out.result({ file, workloads }, () => [
     `wrote ${count(workloads, "workload")} and the live tree to ${file}`,

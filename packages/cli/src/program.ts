@@ -98,8 +98,8 @@ Exit codes: 0 done, 1 a check failed, 2 usage, 3 configuration invalid,
 4 not reachable, 5 not authorised, 6 refused in the current state,
 7 not converged in time, 130 interrupted.`;
 
-/** Builds the CLI's command tree. Commander writes usage errors to `complaints`. */
-export function buildProgram(context: CommandContext, complaints: TextSink): Command {
+/** Builds the CLI's command tree. Commander writes usage errors to `usageOutput`. */
+export function buildProgram(context: CommandContext, usageOutput: TextSink): Command {
   const program = new Command("ringwall")
     .description("Label-based network segmentation and routing for mixed fleets.")
     .addHelpText("after", EXIT_CODES_HELP);
@@ -108,7 +108,7 @@ export function buildProgram(context: CommandContext, complaints: TextSink): Com
     for (const make of makers) program.addCommand(make(context).helpGroup(heading));
   }
   program.helpCommand("help [command]", "show help for a command");
-  prepare(program, context, complaints);
+  prepare(program, context, usageOutput);
   return program;
 }
 
@@ -117,14 +117,14 @@ function inList(description: string): string {
   return `${description.charAt(0).toLowerCase()}${description.slice(1).replace(/\.$/, "")}`;
 }
 
-function prepare(command: Command, context: CommandContext, complaints: TextSink): void {
+function prepare(command: Command, context: CommandContext, usageOutput: TextSink): void {
   command
     .exitOverride()
     .showHelpAfterError("(add --help for usage)")
     .showSuggestionAfterError(true)
     .configureOutput({
       writeOut: (text) => context.stdout.write(text),
-      writeErr: (text) => complaints.write(text),
+      writeErr: (text) => usageOutput.write(text),
     })
     .configureHelp({
       showGlobalOptions: command.commands.length === 0,
@@ -133,5 +133,5 @@ function prepare(command: Command, context: CommandContext, complaints: TextSink
       subcommandDescription: (subcommand) =>
         subcommand.summary() || inList(subcommand.description()),
     });
-  for (const each of command.commands) prepare(each, context, complaints);
+  for (const each of command.commands) prepare(each, context, usageOutput);
 }

@@ -8,9 +8,9 @@ import type { CommandContext } from "./session.ts";
 export async function run(argv: readonly string[], context: CommandContext): Promise<number> {
   const json = argv.includes("--json");
   // With --json an error is a document on stdout, so suppress commander's own messages.
-  const complaints = json ? { write: () => true } : context.stderr;
+  const usageOutput = json ? { write: () => true } : context.stderr;
   try {
-    await buildProgram(context, complaints).parseAsync(asParsed(argv), { from: "user" });
+    await buildProgram(context, usageOutput).parseAsync(asParsed(argv), { from: "user" });
     return 0;
   } catch (error) {
     if (error instanceof ExitStatus) return error.exitCode;

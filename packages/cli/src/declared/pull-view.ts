@@ -48,15 +48,15 @@ export interface PullReport {
 }
 
 /** Prints what was pulled, and what was left out and why. */
-export function reportPull(session: Session, told: PullReport): void {
+export function reportPull(session: Session, report: PullReport): void {
   const { out } = session;
-  const { options, target, reading, pulled, changes } = told;
-  const diff = options.diff === true ? diffOf(told) : undefined;
+  const { options, target, reading, pulled, changes } = report;
+  const diff = options.diff === true ? diffOf(report) : undefined;
   const { skipped, notInScope, excludedProviders, warnings, manifestIs } = pulled;
   const document = {
     gateway: target.gateway,
     environment: target.environment,
-    profile: told.chosen.profile.name,
+    profile: report.chosen.profile.name,
     live: reading.name,
     dryRun: options.dryRun === true,
     files: pulled.tree.size,

@@ -8,11 +8,11 @@ const GIT_MS = 60_000;
 /** Stands in for the exit code if Git did not start, timed out or was killed. */
 const NO_EXIT = -1;
 
-/** Result of a Git command: exit code, stdout (`text`) and stderr (`words`), both trimmed. */
+/** Result of a Git command: exit code, stdout (`text`) and stderr, both trimmed. */
 interface Answer {
   readonly code: number;
   readonly text: string;
-  readonly words: string;
+  readonly stderr: string;
 }
 
 /** A Git checkout that documents are applied from. */
@@ -37,9 +37,9 @@ export class Checkout {
     for (const path of paths) {
       const isFolder = (await stat(path)).isDirectory();
       const place = resolve(isFolder ? path : dirname(path));
-      const { code, text, words } = await git(place, ["rev-parse", "--show-toplevel"]);
-      if (code !== 0 && !/not a git repository|^$/i.test(words)) {
-        throw new CliError("usage", `the Git checkout of ${path} can't be read: ${words}`);
+      const { code, text, stderr } = await git(place, ["rev-parse", "--show-toplevel"]);
+      if (code !== 0 && !/not a git repository|^$/i.test(stderr)) {
+        throw new CliError("usage", `the Git checkout of ${path} can't be read: ${stderr}`);
       }
       roots.add(code === 0 ? text : "");
     }
@@ -47,7 +47,7 @@ export class Checkout {
     if (roots.size !== 1 || root === "") return undefined;
     const head = await git(root, ["rev-parse", "--verify", "--quiet", "HEAD"]);
     if (head.code === NO_EXIT) {
-      throw new CliError("usage", `the Git checkout of ${root} can't be read: ${head.words}`);
+      throw new CliError("usage", `the Git checkout of ${root} can't be read: ${head.stderr}`);
     }
     if (head.code !== 0) return undefined;
     const files = paths.map((path) => resolve(path));
@@ -96,20 +96,20 @@ function git(folder: string, args: readonly string[], stdin?: Uint8Array): Promi
       signal: AbortSignal.timeout(GIT_MS),
     });
     let text = "";
-    let words = "";
+    let stderr = "";
     child.stdout.setEncoding("utf8").on("data", (part: string) => {
       text += part;
     });
     child.stderr.setEncoding("utf8").on("data", (part: string) => {
-      words += part;
+      stderr += part;
     });
-    const fail = (reason: string) => done({ code: NO_EXIT, text: "", words: reason });
+    const fail = (reason: string) => done({ code: NO_EXIT, text: "", stderr: reason });
     child.once("error", ({ name }) =>
       fail(name === "AbortError" ? `git did not finish within ${GIT_MS / 1000} s` : ""),
     );
     child.once("close", (code, signal) => {
       if (code === null) fail(`git was killed by ${signal}`);
-      else done({ code, text: text.trimEnd(), words: words.trim() });
+      else done({ code, text: text.trimEnd(), stderr: stderr.trim() });
     });
     child.stdin.on("error", () => undefined).end(stdin);
   });

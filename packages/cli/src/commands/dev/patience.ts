@@ -14,8 +14,8 @@ export async function patiently<Result>(work: () => Promise<Result>): Promise<Re
     try {
       return await work();
     } catch (error) {
-      const passing = error instanceof CliError && error.code === "transport";
-      if (!passing || performance.now() > until) throw error;
+      const isTransient = error instanceof CliError && error.code === "transport";
+      if (!isTransient || performance.now() > until) throw error;
       await delay(RETRY_MS);
     }
   }

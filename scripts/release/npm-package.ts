@@ -28,7 +28,7 @@ export function packCommand(root: string, programs: string, version: string, out
   const manifest = {
     name: "ringwall",
     version,
-    description: "Declares who may talk to whom, and shows what became of it on every host",
+    description: "Label-based network segmentation and routing for mixed fleets",
     license: "Apache-2.0",
     bin: { ringwall: "command.cjs" },
     engines: cli.engines,

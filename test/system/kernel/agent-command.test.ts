@@ -125,7 +125,7 @@ kernelSuite("ringwall agent", () => {
     );
     const text = await countersText();
     expect(text).toMatch(/not listed: \d+ packets that no rule allows/);
-    expect(text).not.toContain("nothing came in");
+    expect(text).not.toContain("all inbound traffic was allowed");
   });
 
   it("routes shows the endpoints of outbound services", async () => {

@@ -13,7 +13,9 @@ import { type ServedConsole, serveConsole } from "./serve-console.ts";
 
 const PAGES = new Map([["/", { type: "text/html", bytes: Buffer.from("<title>page</title>") }]]);
 const ABOUT = (port: number) => ({
-  ...{ ringwall: "ringwall", command: `ringwall console --port ${port}`, version: "0" },
+  ringwall: "ringwall",
+  command: `ringwall console --port ${port}`,
+  version: "0",
 });
 
 let nats: NatsServer;
@@ -152,7 +154,7 @@ describe("the console server", () => {
   it("reports that its port is in use", async () => {
     const port = Number(new URL(served.url).port);
     const second = serveConsole({ operator, pages: PAGES, port, about: ABOUT });
-    await expect(second).rejects.toThrow(`port ${port} of 127.0.0.1 is taken`);
+    await expect(second).rejects.toThrow(`port ${port} on 127.0.0.1 is already in use`);
   });
 });
 

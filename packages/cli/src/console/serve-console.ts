@@ -8,19 +8,10 @@ import { CliError, systemCode } from "../errors.ts";
 import { Admission, isOwn } from "./admission.ts";
 import { answerPage, type Pages } from "./pages.ts";
 import { Tab } from "./tab.ts";
-import { Tabs } from "./tabs.ts";
+import { type About, Tabs } from "./tabs.ts";
 
 /** Default port of the console. */
 export const CONSOLE_PORT = 4280;
-
-/** Information about the serving CLI process, sent to each browser tab. */
-export interface About {
-  /** CLI invocation, with options, that reaches the same control plane. */
-  readonly ringwall: string;
-  /** Command that restarts the console at the same address. */
-  readonly command: string;
-  readonly version: string;
-}
 
 /** Dependencies and options of `serveConsole`. */
 export interface ConsoleParts {

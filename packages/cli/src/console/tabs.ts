@@ -1,7 +1,15 @@
 import type { WebSocket } from "ws";
 import type { BusOperator } from "../connection/bus-operator.ts";
-import type { About } from "./serve-console.ts";
 import type { Tab } from "./tab.ts";
+
+/** Information about the serving CLI process, sent to each browser tab. */
+export interface About {
+  /** CLI invocation, with options, that reaches the same control plane. */
+  readonly ringwall: string;
+  /** Command that restarts the console at the same address. */
+  readonly command: string;
+  readonly version: string;
+}
 
 /** Heartbeat interval. A tab that receives nothing assumes that its connection is dead. */
 const BEAT_MS = 5_000;

@@ -7,8 +7,14 @@ it("registerEstate retries a workload whose partition is moving", async () => {
   const answers = [moving, { changed: true, problems: [] }];
   const operator = new Proxy({} as Operator, { get: () => async () => answers.shift() });
   const workload = {
-    ...{ id: "web-1", namespace: "", labels: {}, annotations: {}, attributes: {} },
-    ...{ addresses: [], services: [], outbounds: [] },
+    id: "web-1",
+    namespace: "",
+    labels: {},
+    annotations: {},
+    attributes: {},
+    addresses: [],
+    services: [],
+    outbounds: [],
   };
   const { changed } = await registerEstate(operator, [workload], "");
   expect(changed).toBe(1);

@@ -293,6 +293,9 @@ importers:
       '@ringwall/client':
         specifier: workspace:*
         version: link:../client
+      '@ringwall/declared':
+        specifier: workspace:*
+        version: link:../declared
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../labels
@@ -320,6 +323,9 @@ importers:
       '@ringwall/lock-file':
         specifier: workspace:*
         version: link:../lock-file
+      diff:
+        specifier: 10.0.1
+        version: 10.0.1
       yaml:
         specifier: 2.9.1
         version: 2.9.1
@@ -2046,6 +2052,9 @@ packages:
   detect-libc@2.1.2:
     resolution: {integrity: sha512-Btj2BOOO83o3WyH59e8MgXsxEQVcarkUOpEYrubB0urwnN10yQ364rsiByU11nZlqWYZm05i/of7io4mzihBtQ==}
     engines: {node: '>=8'}
+
+  diff@10.0.1:
+    resolution: {integrity: sha512-fWUzbsVHDNoW/++dd0s3nrRiidk2uU12VJYV+km5D1KrDmYeBytG2aNcdHQqB/M2dHGBtrKAV2/sFVCvk1392w==}
 
   docker-compose@1.5.0:
     resolution: {integrity: sha512-O+eD6c63+BJORUWddXA7uAlI6H1KLDPd/aS14k73nXYpFliM48C3xrrKB3sXsR1Fp/rHUZQe7+fJ+QA7+jepyw==}
@@ -3856,6 +3865,8 @@ snapshots:
   delayed-stream@1.0.0: {}
 
   detect-libc@2.1.2: {}
+
+  diff@10.0.1: {}
 
   docker-compose@1.5.0:
     dependencies:

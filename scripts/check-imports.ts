@@ -72,7 +72,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "wire",
     "console",
   ],
-  console: ["addresses", "analysis", "client", "labels", "policy", "routes", "wire"],
+  console: ["addresses", "analysis", "client", "declared", "labels", "policy", "routes", "wire"],
   "test-server": ["keys"],
   testkit: [
     "actor",

@@ -49,7 +49,7 @@ describe("ringwall", () => {
 
   it.each([
     [["nonsense"], "unknown command"],
-    [["get", "nonsense"], "add --help for what is possible"],
+    [["get", "nonsense"], "add --help for usage"],
     [["get", "workload"], "Did you mean workloads?"],
     [["apply"], "--file"],
     [["mode", "a=b", "strict"], "Allowed choices"],

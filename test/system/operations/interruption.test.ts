@@ -136,7 +136,7 @@ describe("Ctrl-C", () => {
     const { code, stderr } = await admitInterrupted(() => undefined);
     plane.freeze("registrar", false);
     expect(code).toBe(130);
-    expect(stderr).toContain("workload.admit was sent and not answered");
+    expect(stderr).toContain("workload.admit was sent but not answered");
   });
 
   it("ends --wait, and says that the commit is stored", async () => {

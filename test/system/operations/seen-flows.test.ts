@@ -130,7 +130,7 @@ describe("a control plane with --guard 7d", () => {
     const within = (since: string) =>
       plane.ringwall([...plan, "--recorded", recorded, "--since", since]);
     expect(await within("2h")).toMatchObject({ code: 0 });
-    expect((await within("2d")).stdout).toContain("evidence of 2 days is missing");
+    expect((await within("2d")).stdout).toContain("flow data for 2 days is incomplete");
   });
 
   it("rejects a window that cannot be checked", async () => {

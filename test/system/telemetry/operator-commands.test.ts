@@ -117,7 +117,7 @@ describe("ringwall doctor", () => {
     };
     const operator = await run("operator");
     expect(operator.code).toBe(0);
-    expect(operator.stdout).toContain("your role may not look at clock, room and streams");
+    expect(operator.stdout).toContain("your role may not read the clock, storage and streams");
     const monitor = await run("monitor");
     expect(monitor.code).toBe(0);
     expect(monitor.stdout).toMatch(/configuration +not checked: your role may not read it/);

@@ -79,14 +79,14 @@ describe("declared commands", () => {
   it("pull reports its coverage and unread collections, and honours --leave-out", async () => {
     await mkdir(join(root, "data/config/resources/external"));
     await pull();
-    expect(stdout).toContain("took 20 of 26 units and 42 of 54 files of the live side, 77 %");
+    expect(stdout).toContain("pulled 20 of 26 units and 42 of 54 files of the live configuration, 77 %");
     expect(stdout).toContain("collections that were not read: external");
     const leaveOut = ["--leave-out", "ignition/database-translator/POSTGRES"];
     expect(await ringwall(...at("pull", "--yes", ...leaveOut))).toBe(2);
     expect(stderr).toContain("leave_out: [ignition/database-translator/POSTGRES]");
     await rm(repo(), { recursive: true });
     expect(await ringwall(...at("pull", "--gateway", "plant-1", ...leaveOut))).toBe(0);
-    expect(stdout).toContain("took 19 of 26 units");
+    expect(stdout).toContain("pulled 19 of 26 units");
     expect(await ringwall(...at("plan", "--check"))).toBe(0);
   });
 
@@ -101,9 +101,9 @@ describe("declared commands", () => {
   it("names the environments of a repo when --env is misspelt", async () => {
     const shop = ["--repo", join(EXAMPLES, "shop")];
     expect(await ringwall("render", ...shop, "--env", "prd")).toBe(2);
-    expect(stderr).toContain("this repo is for prod, staging: name one of them with --env");
+    expect(stderr).toContain("this repo is for prod, staging: select one with --env");
     expect(await ringwall("render", "--repo", root, "--env", "prd")).toBe(2);
-    expect(stderr).toContain("name the repo with --repo");
+    expect(stderr).toContain("select the repo with --repo");
   });
 
   it("verify suggests apply when a pull has left the ledger out of date", async () => {

@@ -79,7 +79,9 @@ describe("declared commands", () => {
   it("pull reports its coverage and unread collections, and honours --leave-out", async () => {
     await mkdir(join(root, "data/config/resources/external"));
     await pull();
-    expect(stdout).toContain("pulled 20 of 26 units and 42 of 54 files of the live configuration, 77 %");
+    expect(stdout).toContain(
+      "pulled 20 of 26 units and 42 of 54 files of the live configuration, 77 %",
+    );
     expect(stdout).toContain("collections that were not read: external");
     const leaveOut = ["--leave-out", "ignition/database-translator/POSTGRES"];
     expect(await ringwall(...at("pull", "--yes", ...leaveOut))).toBe(2);

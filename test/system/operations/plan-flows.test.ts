@@ -57,7 +57,7 @@ describe("the connections that a change opens and closes", () => {
     await writeFile(join(repo, file), ruleset(5433, `${WEB}, {cidr: 192.0.2.0/24}`));
     const plan = ["plan", "--repo", repo, "--env", "prod", "--flows"];
     expect(await plane.must(plan)).toContain(
-      "opens 1\n  192.0.2.0/24 outside the estate and role=web (1) → role=db (1)  tcp/5433\n" +
+      "opens 1\n  192.0.2.0/24 outside the fleet and role=web (1) → role=db (1)  tcp/5433\n" +
         "closes 1\n  role=web (1) → role=db (1)  tcp/5432\n",
     );
     expect(JSON.parse(await plane.must([...plan, "--json"])).connections).toMatchObject({
@@ -72,7 +72,7 @@ describe("the connections that a change opens and closes", () => {
     const at = ["--repo", join(directory, "changed"), "--env", "prod", "--estate", estate];
     const nowhere = ["--nats-url", "nats://127.0.0.1:1", "--no-retry"];
     const said = await plane.must([...nowhere, "plan", ...at, "--markdown"]);
-    expect(said).toContain("**Opens 1**\n- `192.0.2.0/24 outside the estate and role=web (1) →");
+    expect(said).toContain("**Opens 1**\n- `192.0.2.0/24 outside the fleet and role=web (1) →");
     expect(said).toMatch(/\nplan `[0-9a-f]{64}`\n$/);
     const fails = async (what: string) =>
       (await plane.ringwall([...nowhere, "plan", ...at, "--fail-on", what])).code;

@@ -143,7 +143,7 @@ describe("declared commands", () => {
     expect(await ringwall(...at("verify"))).toBe(6);
     await edit(mes(), '"poolMaxActive": 32', '"poolMaxActive": 48');
     expect(await ringwall(...at("plan", "--check"))).toBe(1);
-    expect(stdout).toContain("MES/config.json: another value at $.poolMaxActive");
+    expect(stdout).toContain("MES/config.json: different value at $.poolMaxActive");
     expect(await ringwall("--json", ...at("plan", "--check"))).toBe(1);
     const { planSha256 } = JSON.parse(stdout);
     expect(await ringwall(...at("apply", "--plan-sha256", "0".repeat(64)))).toBe(6);

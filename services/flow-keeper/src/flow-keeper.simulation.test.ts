@@ -35,7 +35,7 @@ describe("flow-keepers", () => {
     });
     expect(world.check(["web"], 24 * HOUR_MS)).toMatchObject({
       verdict: FlowCheckVerdict.UNKNOWN,
-      missing: [{ reason: "there is no record of this time" }, {}],
+      missing: [{ reason: "no flow data exists for this period" }, {}],
     });
     // Hosts have not reported the last few minutes yet, so an absence of flows there proves
     // nothing.

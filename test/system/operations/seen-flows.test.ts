@@ -77,7 +77,7 @@ describe("a control plane with --guard 7d", () => {
     const early = await plane.ringwall(["mode", "db-1", "enforced"]);
     expect(early).toMatchObject({ code: 3 });
     expect(early.stderr).toContain(
-      "flow data for db-1 is incomplete: there is no record of this time",
+      "flow data for db-1 is incomplete: no flow data exists for this period",
     );
     await record(1);
     const shorter = ["mode", "db-1", "enforced", "--since", "90m"];

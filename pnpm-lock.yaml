@@ -874,6 +874,9 @@ importers:
       '@ringwall/cli':
         specifier: workspace:*
         version: link:../packages/cli
+      '@ringwall/client':
+        specifier: workspace:*
+        version: link:../packages/client
       '@ringwall/declared':
         specifier: workspace:*
         version: link:../packages/declared

@@ -16,7 +16,7 @@ const SLOW = [
   "services/*/src/**/*.{sim,simulation,process}.test.ts",
   "services/*/src/main.test.ts",
   "services/registrar/src/sources/kubernetes-estate.test.ts",
-  "services/version-keeper/src/content/collector.integration.test.ts",
+  "services/version-keeper/src/content/garbage-collector.integration.test.ts",
   "packages/bus/src/{slots,run-together}.test.ts",
   "packages/declared/src/fs/folder-swap.test.ts",
   "packages/analysis/src/flows/evidence.test.ts",

@@ -10,7 +10,7 @@ import { loadavg } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { eventually, freePort, startNats, testKeys } from "@ringwall/testkit";
-import { ControlPlane } from "../support/chaos/control-plane.ts";
+import { ReplicatedControlPlane } from "../support/chaos/control-plane.ts";
 import { document } from "../support/chaos/estate.ts";
 import type { Document, Reported } from "../support/chaos/operator.ts";
 import { ServiceProcess } from "../support/chaos/service-process.ts";
@@ -39,7 +39,7 @@ interface Times {
 export async function bench(): Promise<void> {
   reportMachine("change");
   const nats = await startNats({ jetstream: "sync_interval: always" });
-  const plane = await ControlPlane.start({ url: nats.url, instances: 1 });
+  const plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
   const fleet = new Fleet();
   const flowKeeper = new ServiceProcess({
     ...{ service: "flow-keeper", name: "flow-keeper-1", isInstance: true },
@@ -77,7 +77,7 @@ export async function bench(): Promise<void> {
 
 /** Compares commit latency while hosts report new callers and while they do not. */
 async function compareReports(
-  plane: ControlPlane,
+  plane: ReplicatedControlPlane,
   fleet: Fleet,
   flowKeeper: ServiceProcess,
 ): Promise<void> {
@@ -105,7 +105,7 @@ async function compareReports(
 }
 
 async function change(
-  { operator, bus }: ControlPlane,
+  { operator, bus }: ReplicatedControlPlane,
   fleet: Fleet,
   affected: number,
   round: number,

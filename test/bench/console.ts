@@ -8,7 +8,7 @@ import { createTestPerson, eventually, startNats } from "@ringwall/testkit";
 import type { Browser, Page } from "playwright-core";
 import { launchBrowser, NO_BROWSER } from "../support/browser/browser.ts";
 import { ConsoleProcess } from "../support/browser/console-process.ts";
-import { ControlPlane } from "../support/chaos/control-plane.ts";
+import { ReplicatedControlPlane } from "../support/chaos/control-plane.ts";
 import { document } from "../support/chaos/estate.ts";
 import type { Document, Reported } from "../support/chaos/operator.ts";
 import { statusKiB } from "../support/process-figures.ts";
@@ -60,7 +60,7 @@ export async function bench(): Promise<void> {
 
 async function measure(workloads: number): Promise<void> {
   const nats = await startNats();
-  const plane = await ControlPlane.start({ url: nats.url, instances: 1 });
+  const plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
   const fleet = new Fleet();
   let server: ConsoleProcess | undefined;
   let browser: Browser | undefined;

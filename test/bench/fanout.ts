@@ -18,7 +18,7 @@ import { loadavg } from "node:os";
 import { setTimeout } from "node:timers/promises";
 import { api, type Bus, connectBus } from "@ringwall/bus";
 import { accessTo, eventually, startNats } from "@ringwall/testkit";
-import { ControlPlane } from "../support/chaos/control-plane.ts";
+import { ReplicatedControlPlane } from "../support/chaos/control-plane.ts";
 import { group, reported, tree } from "./fanout/estate.ts";
 import { Fleet } from "./fanout/fleet.ts";
 import { plainRound } from "./fanout/plain.ts";
@@ -47,7 +47,7 @@ export async function bench(): Promise<void> {
   process.setMaxListeners(0);
   reportMachine("fanout");
   const server = await startNats();
-  const plane = await ControlPlane.start({ url: server.url, instances: 1 });
+  const plane = await ReplicatedControlPlane.start({ url: server.url, instances: 1 });
   const bus = await connectBus({ ...server.access, name: "bench" });
   const agents = await connectBus({ ...(await accessTo(server.url, "agents")), name: "plain" });
   const stage = { server, plane, bus, agents, fleet: new Fleet() };

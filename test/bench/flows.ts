@@ -2,7 +2,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { createInterface, type Interface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { SeenKernel } from "@ringwall/agent";
+import { KernelFlowTable } from "@ringwall/agent";
 import { inNetns, Netlab, runTool } from "@ringwall/devenv";
 import { EnforcementMode } from "@ringwall/wire";
 import { Machine } from "../support/kernel/machine.ts";
@@ -48,7 +48,7 @@ export async function bench(): Promise<void> {
     return runTool(binary, args);
   };
   await run("nft", TRACKED);
-  const kernel = new SeenKernel({
+  const kernel = new KernelFlowTable({
     nft: inNetns(server.netns, ["nft"]),
     conntrack: inNetns(server.netns, ["conntrack"]),
     localAddresses: () => server.addresses,
@@ -62,7 +62,7 @@ export async function bench(): Promise<void> {
   const times = { with: [] as number[], without: [] as number[] };
   for (let round = 0; round < ROUNDS; round += 1) {
     for (const kind of ["without", "with"] as const) {
-      if (kind === "with") await kernel.make(nowS);
+      if (kind === "with") await kernel.recreate(nowS);
       else await kernel.remove();
       // The first round fills the sets, so the measured round has new connections from known
       // sources.
@@ -100,7 +100,7 @@ const TRACKED =
  */
 async function measureAgent(
   machine: Machine,
-  kernel: SeenKernel,
+  kernel: KernelFlowTable,
   ports: number,
   callers: () => Promise<Called>,
 ): Promise<void> {
@@ -110,7 +110,7 @@ async function measureAgent(
   const { sent } = await callers();
   const usedMs = ((await ticks()) - before) * TICK_MS;
   const beforeLooks = await ticks();
-  for (let turn = 0; turn < LOOKS; turn += 1) await kernel.open();
+  for (let turn = 0; turn < LOOKS; turn += 1) await kernel.listOpenFlows();
   const lookMs = (((await ticks()) - beforeLooks) * TICK_MS) / LOOKS;
   report({
     ...{ bench: "flows", case: "agent", unit: "% of a core" },

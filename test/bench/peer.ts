@@ -18,7 +18,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { startNats } from "@ringwall/testkit";
-import { ControlPlane } from "../support/chaos/control-plane.ts";
+import { ReplicatedControlPlane } from "../support/chaos/control-plane.ts";
 import { cpuBetween, cpuMs } from "./fanout/cpu.ts";
 import { Fleet } from "./fanout/fleet.ts";
 import { type Processes, pids, profile } from "./fanout/processes.ts";
@@ -42,7 +42,7 @@ export async function bench(): Promise<void> {
   const spaces = Array.from({ length: KERNELS }, (_, index) => `rwpeer${process.pid}x${index}`);
   const directory = await mkdtemp(join(tmpdir(), "ringwall-bench-"));
   const server = await startNats();
-  const plane = await ControlPlane.start({ url: server.url, instances: 1 });
+  const plane = await ReplicatedControlPlane.start({ url: server.url, instances: 1 });
   const stage = { server, plane, fleet: new Fleet() };
   try {
     for (const space of spaces) execFileSync("ip", ["netns", "add", space]);

@@ -9,7 +9,7 @@ import { setTimeout } from "node:timers/promises";
 import { connectBus } from "@ringwall/bus";
 import { startNats } from "@ringwall/testkit";
 import { percentiles, report, reportMachine } from "./harness.ts";
-import { ControlPlane } from "./pipeline/control-plane.ts";
+import { RenderPipeline } from "./pipeline/render-pipeline.ts";
 import { watchVersions } from "./pipeline/version-watch.ts";
 
 const CASES = [
@@ -34,7 +34,7 @@ export async function bench(): Promise<void> {
 async function measureCase(sizes: (typeof CASES)[number]): Promise<void> {
   const nats = await startNats(IS_SYNCED ? { jetstream: "sync_interval: always" } : {});
   const bus = await connectBus({ ...nats.access, name: "pipeline" });
-  const plane = new ControlPlane(bus, nats, sizes);
+  const plane = new RenderPipeline(bus, nats, sizes);
   try {
     await plane.start();
     const versions = await watchVersions(bus);

@@ -7,7 +7,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { provideNatsServer, TOGETHER_NODE_OPTIONS } from "@ringwall/installation";
+import { ALL_IN_ONE_NODE_OPTIONS, provideNatsServer } from "@ringwall/installation";
 import { SERVICE_NAMES } from "@ringwall/keys";
 import { freePort } from "@ringwall/testkit";
 import { cleanEnvironment, ROOT } from "../support/cli/command.ts";
@@ -79,7 +79,7 @@ async function startOnce(stateDir: string, natsPort: number) {
   const began = performance.now();
   const child = spawn(
     process.execPath,
-    [...TOGETHER_NODE_OPTIONS, main, ...options, "--nats-url", `nats://127.0.0.1:${natsPort}`],
+    [...ALL_IN_ONE_NODE_OPTIONS, main, ...options, "--nats-url", `nats://127.0.0.1:${natsPort}`],
     { stdio: "ignore", env: { ...cleanEnvironment(), NODE_COMPILE_CACHE: COMPILED } },
   );
   const ended = new Promise((resolve) => child.once("close", resolve));

@@ -4,7 +4,7 @@
  */
 import { connectBus } from "@ringwall/bus";
 import { startNats } from "@ringwall/testkit";
-import { ControlPlane, SERVICES } from "../support/chaos/control-plane.ts";
+import { ReplicatedControlPlane, SERVICES } from "../support/chaos/control-plane.ts";
 import { cpuMs, statusKiB } from "../support/process-figures.ts";
 import { reported, tree } from "./fanout/estate.ts";
 import { Fleet } from "./fanout/fleet.ts";
@@ -22,7 +22,7 @@ export async function bench(): Promise<void> {
 
 async function measure(agents: number): Promise<void> {
   const nats = await startNats();
-  const plane = await ControlPlane.start({ url: nats.url, instances: 1 });
+  const plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
   const bus = await connectBus({ ...nats.access, name: "sizing" });
   const fleet = new Fleet();
   try {

@@ -6,21 +6,21 @@ import {
   type Clock,
   DONE,
   type Driver,
+  type DriverEffect,
   type Effect,
   failure,
-  MAILBOX_MARK,
+  MAILBOX_HIGH_WATER_MARK,
   type Message,
   type Outcome,
-  type OutsideEffect,
   type Reducer,
 } from "./index.ts";
 
 class HeldDriver implements Driver {
-  readonly performed: OutsideEffect[] = [];
+  readonly performed: DriverEffect[] = [];
   readonly pending: ((outcome: Outcome) => void)[] = [];
   attach(): void {}
   quiesce(): void {}
-  perform(effect: OutsideEffect, done: (outcome: Outcome) => void): void {
+  perform(effect: DriverEffect, done: (outcome: Outcome) => void): void {
     this.performed.push(effect);
     this.pending.push(done);
   }
@@ -163,7 +163,7 @@ describe("Actor", () => {
   it("reports a full mailbox and calls back when there is room", () => {
     const { actor } = fixture(() => []);
     let room = false;
-    for (let i = 0; i < MAILBOX_MARK; i += 1) actor.deliver({ kind: "timer", id: "t" });
+    for (let i = 0; i < MAILBOX_HIGH_WATER_MARK; i += 1) actor.deliver({ kind: "timer", id: "t" });
     expect(actor.full).toBe(true);
     actor.whenRoom(() => {
       room = true;

@@ -4,19 +4,19 @@ import type { Driver, Inbox } from "./driver.ts";
 import type { Effect, TimerEffect } from "./effect.ts";
 import { Mailbox } from "./mailbox.ts";
 import type { Message } from "./message.ts";
-import type { Moment, Reducer } from "./reducer.ts";
+import type { Reducer, StepClock } from "./reducer.ts";
 
 /** High-water mark of the mailbox, in messages. Stream readers pause when it is reached. */
-export const MAILBOX_MARK = 4096;
+export const MAILBOX_HIGH_WATER_MARK = 4096;
 
 /** High-water mark of the mailbox, in payload bytes. Stream readers pause when it is reached. */
-export const MAILBOX_MARK_BYTES = 32 * 1024 * 1024;
+export const MAILBOX_HIGH_WATER_BYTES = 32 * 1024 * 1024;
 
 /** Mailbox depth at which core NATS messages are dropped and counted. */
 export const MAILBOX_LIMIT = 262_144;
 
 /** An actor's dependencies. */
-export interface ActorParts {
+export interface ActorDeps {
   readonly reducer: Reducer;
   readonly driver: Driver;
   readonly clock: Clock;
@@ -29,7 +29,7 @@ export interface ActorParts {
  * `stepOnce` processes one message, so `runActor` or a simulator controls the timing.
  */
 export class Actor implements Inbox {
-  readonly #parts: ActorParts;
+  readonly #deps: ActorDeps;
   readonly #mailbox = new Mailbox();
   readonly #timers = new Map<string, () => void>();
   readonly #waiting: (() => void)[] = [];
@@ -41,9 +41,9 @@ export class Actor implements Inbox {
   #lastMonotonicMs = 0;
   #closed = false;
 
-  constructor(parts: ActorParts) {
-    this.#parts = parts;
-    this.#host = this.#chainHost();
+  constructor(parts: ActorDeps) {
+    this.#deps = parts;
+    this.#host = this.#createChainHost();
     this.#random = () => parts.clock.random();
     parts.driver.attach(this);
   }
@@ -65,7 +65,10 @@ export class Actor implements Inbox {
 
   /** True while the mailbox is at or above a high-water mark. */
   get full(): boolean {
-    return this.#mailbox.depth >= MAILBOX_MARK || this.#mailbox.bytes >= MAILBOX_MARK_BYTES;
+    return (
+      this.#mailbox.depth >= MAILBOX_HIGH_WATER_MARK ||
+      this.#mailbox.bytes >= MAILBOX_HIGH_WATER_BYTES
+    );
   }
 
   /** Calls `call` once, as soon as the mailbox is below its high-water marks. */
@@ -85,7 +88,7 @@ export class Actor implements Inbox {
       return;
     }
     this.#mailbox.push(message);
-    if (this.#mailbox.depth === 1) this.#parts.wake?.();
+    if (this.#mailbox.depth === 1) this.#deps.wake?.();
   }
 
   /**
@@ -95,7 +98,7 @@ export class Actor implements Inbox {
   stepOnce(): Message["kind"] | undefined {
     const message = this.#mailbox.takeOldest();
     if (message === undefined) return undefined;
-    this.#begin(this.#parts.reducer.step(message, this.#moment()));
+    this.#startChain(this.#deps.reducer.step(message, this.#readClock()));
     while (this.#waiting.length > 0 && !this.full) this.#waiting.shift()?.();
     return message.kind;
   }
@@ -112,8 +115,8 @@ export class Actor implements Inbox {
     }
   }
 
-  #moment(): Moment {
-    const { clock } = this.#parts;
+  #readClock(): StepClock {
+    const { clock } = this.#deps;
     const monotonicMs = clock.monotonicMs();
     if (monotonicMs < this.#lastMonotonicMs) {
       throw new Error(`monotonic clock went back from ${this.#lastMonotonicMs} to ${monotonicMs}`);
@@ -122,21 +125,21 @@ export class Actor implements Inbox {
     return { wallMs: clock.wallMs(), monotonicMs, random: this.#random };
   }
 
-  #begin(effects: readonly Effect[]): void {
+  #startChain(effects: readonly Effect[]): void {
     if (effects.length === 0) return;
     this.#chains += 1;
     new Chain(this.#host, effects).run();
   }
 
-  #chainHost(): ChainHost {
+  #createChainHost(): ChainHost {
     return {
       perform: (effect, done) => {
-        if (!this.#closed) this.#parts.driver.perform(effect, done);
+        if (!this.#closed) this.#deps.driver.perform(effect, done);
       },
       deliver: (message) => this.deliver(message),
       timer: (effect) => this.#setTimer(effect),
       cancelTimer: (effect) => this.#cancelTimer(effect.id),
-      fork: (forked) => this.#begin(forked),
+      fork: (forked) => this.#startChain(forked),
       ended: () => {
         this.#chains -= 1;
       },
@@ -146,7 +149,7 @@ export class Actor implements Inbox {
   #setTimer(effect: TimerEffect): void {
     this.#cancelTimer(effect.id);
     if (this.#closed) return;
-    const cancel = this.#parts.clock.after(effect.delayMs, () => {
+    const cancel = this.#deps.clock.after(effect.delayMs, () => {
       this.#timers.delete(effect.id);
       this.deliver({ kind: "timer", id: effect.id });
     });

@@ -1,4 +1,4 @@
-import type { Outcome, OutsideEffect } from "./driver.ts";
+import type { DriverEffect, Outcome } from "./driver.ts";
 import type { AppendEffect, CancelTimerEffect, Effect, TimerEffect } from "./effect.ts";
 import type { Message } from "./message.ts";
 
@@ -10,7 +10,7 @@ export const APPEND_WINDOW_BYTES = 8 * 1024 * 1024;
 
 /** What a chain needs from its actor. */
 export interface ChainHost {
-  perform(effect: OutsideEffect, done: (outcome: Outcome) => void): void;
+  perform(effect: DriverEffect, done: (outcome: Outcome) => void): void;
   deliver(message: Message): void;
   timer(effect: TimerEffect): void;
   cancelTimer(effect: CancelTimerEffect): void;
@@ -30,7 +30,7 @@ export class Chain {
   #bytesInFlight = 0;
   #failed = false;
   #running = false;
-  #over = false;
+  #ended = false;
 
   constructor(host: ChainHost, effects: readonly Effect[]) {
     this.#host = host;
@@ -48,8 +48,8 @@ export class Chain {
       this.#start(effect);
     }
     this.#running = false;
-    if (this.#inFlight === 0 && !this.#over) {
-      this.#over = true;
+    if (this.#inFlight === 0 && !this.#ended) {
+      this.#ended = true;
       this.#host.ended();
     }
   }
@@ -57,8 +57,8 @@ export class Chain {
   #mayStart(effect: Effect): boolean {
     if (this.#inFlight === 0) return true;
     return (
-      isWindowed(effect) &&
-      isWindowed(this.#effects[this.#next - 1]) &&
+      isPipelined(effect) &&
+      isPipelined(this.#effects[this.#next - 1]) &&
       this.#inFlight < APPEND_WINDOW &&
       this.#bytesInFlight + effect.payload.length <= APPEND_WINDOW_BYTES
     );
@@ -83,7 +83,7 @@ export class Chain {
     }
   }
 
-  #perform(effect: OutsideEffect): void {
+  #perform(effect: DriverEffect): void {
     const bytes = effect.kind === "append" ? effect.payload.length : 0;
     this.#inFlight += 1;
     this.#bytesInFlight += bytes;
@@ -115,15 +115,15 @@ export class Chain {
  * True for best-effort effects. No later effect may rely on one, so its failure does not end the
  * chain.
  */
-function isAtMostOnce({ kind }: OutsideEffect): boolean {
+function isAtMostOnce({ kind }: DriverEffect): boolean {
   return kind === "publish" || kind === "reply";
 }
 
-function isWindowed(effect: Effect | undefined): effect is AppendEffect {
+function isPipelined(effect: Effect | undefined): effect is AppendEffect {
   return effect?.kind === "append" && effect.expect === undefined;
 }
 
-function tagOf(effect: OutsideEffect): string {
+function tagOf(effect: DriverEffect): string {
   if ("tag" in effect) return effect.tag;
   if ("reader" in effect) return effect.reader;
   return "listener" in effect ? effect.listener : "";

@@ -2,7 +2,7 @@ import type { AgainEffect, CancelTimerEffect, Effect, ForkEffect, TimerEffect } 
 import type { FailureCode, Message } from "./message.ts";
 
 /** The effects that a driver performs. The actor runtime handles the others itself. */
-export type OutsideEffect = Exclude<
+export type DriverEffect = Exclude<
   Effect,
   ForkEffect | AgainEffect | TimerEffect | CancelTimerEffect
 >;
@@ -26,7 +26,7 @@ export interface Driver {
   /** Called once before the first effect. */
   attach(inbox: Inbox): void;
   /** Performs one effect and calls `done` exactly once, synchronously or later. */
-  perform(effect: OutsideEffect, done: (outcome: Outcome) => void): void;
+  perform(effect: DriverEffect, done: (outcome: Outcome) => void): void;
   /** Stops delivering records and core NATS messages. Effects in progress still complete. */
   quiesce(): void;
 }

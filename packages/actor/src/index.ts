@@ -1,4 +1,4 @@
-export { Actor, MAILBOX_MARK } from "./actor.ts";
+export { Actor, MAILBOX_HIGH_WATER_MARK } from "./actor.ts";
 export { APPEND_WINDOW } from "./chain.ts";
 export type { Clock } from "./clock.ts";
 export { type Deferred, deferred } from "./deferred.ts";
@@ -7,15 +7,20 @@ export type * from "./effect.ts";
 export type * from "./message.ts";
 export type * from "./reducer.ts";
 export { type RunningActor, runActor } from "./run.ts";
-export { Context, type Delivery, type Followed, type Follower } from "./tasks/context.ts";
+export {
+  Context,
+  type Delivery,
+  type FollowCallbacks,
+  type FollowOptions,
+} from "./tasks/context.ts";
 export { EffectFailed } from "./tasks/effect-failed.ts";
 export { Mutex } from "./tasks/mutex.ts";
 export { Outbox } from "./tasks/outbox.ts";
 export { parallel } from "./tasks/parallel.ts";
 export * from "./tasks/reads.ts";
 export { scan } from "./tasks/scan.ts";
-export { ask, chain, pause, signalled, slice, type Task } from "./tasks/task.ts";
+export { ask, chain, pause, type Task, waitForSignal, yieldToMailbox } from "./tasks/task.ts";
 export { TaskQueue } from "./tasks/task-queue.ts";
 export { Tasks } from "./tasks/tasks.ts";
 export * from "./trace.ts";
-export { type Joined, SPAN_LINKS_LIMIT, TraceJoin } from "./trace-join.ts";
+export { type CoalescedTraces, SPAN_LINKS_LIMIT, TraceCoalescer } from "./trace-coalescer.ts";

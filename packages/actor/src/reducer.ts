@@ -2,7 +2,7 @@ import type { Effect } from "./effect.ts";
 import type { Message } from "./message.ts";
 
 /** The clock readings and random source of one step. A reducer must use no others. */
-export interface Moment {
+export interface StepClock {
   /** Wall clock, Unix milliseconds; may jump. */
   readonly wallMs: number;
   /** Monotonic clock, milliseconds from an arbitrary start; never goes back. */
@@ -17,5 +17,5 @@ export interface Moment {
  * an `again` effect and continue when its message arrives.
  */
 export interface Reducer {
-  step(message: Message, moment: Moment): readonly Effect[];
+  step(message: Message, moment: StepClock): readonly Effect[];
 }

@@ -1,7 +1,7 @@
 const TRACEPARENT = /^00-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})$/;
 
 /** The parts of a W3C traceparent. */
-interface TraceParts {
+interface ParsedTrace {
   /** 32 lower-case hex digits. */
   readonly traceId: string;
   /** 16 lower-case hex digits. */
@@ -39,7 +39,7 @@ export function sampledTrace(
  * Parses a traceparent. Returns undefined if it is malformed, not version 00, or has an all-zero
  * id.
  */
-export function parseTrace(text: string): TraceParts | undefined {
+export function parseTrace(text: string): ParsedTrace | undefined {
   const match = TRACEPARENT.exec(text);
   const [, traceId, spanId, flags] = match ?? [];
   if (traceId === undefined || spanId === undefined || flags === undefined) return undefined;

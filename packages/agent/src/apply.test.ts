@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { EnforcementMode, WorkloadPolicySchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { type ApplyOrder, applyPolicy } from "./apply.ts";
+import { type ApplyRequest, applyPolicy } from "./apply.ts";
 import { MemoryBackend } from "./backend/memory-backend.ts";
 import { AgentError } from "./errors.ts";
 import { MemoryStore } from "./store/memory-store.ts";
@@ -21,7 +21,7 @@ const RECORD = {
 /** Applies the policy on a host whose backend or store `change` has broken. */
 async function applyWith(
   change: (host: { backend: MemoryBackend; store: MemoryStore }) => void,
-  more: Pick<ApplyOrder, "givesWay"> = {},
+  more: Pick<ApplyRequest, "givesWay"> = {},
 ) {
   const host = { backend: new MemoryBackend(), store: new MemoryStore() };
   change(host);

@@ -1,6 +1,6 @@
 import type { Canonical } from "@ringwall/rendered";
 import { EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
-import type { EnforcementBackend, InForce } from "./backend/backend.ts";
+import type { EnforcementBackend, InstalledPolicy } from "./backend/backend.ts";
 import { AgentError } from "./errors.ts";
 import type { PolicyRecord } from "./record.ts";
 import type { PolicyStore } from "./store/policy-store.ts";
@@ -21,7 +21,7 @@ export type ApplyOutcome =
   | { readonly kind: "failed"; readonly detail: string; readonly mayBeInForce: boolean };
 
 /** A request to install and store a policy. */
-export interface ApplyOrder {
+export interface ApplyRequest {
   readonly record: PolicyRecord;
   /** The policy that this process installed last. Undefined forces a full load. */
   readonly previous: Canonical<WorkloadPolicy> | undefined;
@@ -41,11 +41,11 @@ export interface ApplyOrder {
 export async function applyPolicy(
   backend: EnforcementBackend,
   store: PolicyStore,
-  order: ApplyOrder,
+  order: ApplyRequest,
 ): Promise<ApplyOutcome> {
   if (!order.installed) {
     const failure = order.givesWay
-      ? await installIfLast(backend, order)
+      ? await installUnlessSuperseded(backend, order)
       : await install(backend, order);
     if (failure !== undefined) return failure;
   }
@@ -53,11 +53,11 @@ export async function applyPolicy(
     // Write the policy before the boot script, so that the version of rules loaded at boot is
     // known.
     await store.prepare?.(order.record);
-    await backend.keep?.(order.record.policy);
+    await backend.persist?.(order.record.policy);
     await store.save(order.record);
     return { kind: "applied" };
   } catch (thrown) {
-    await store.remember?.(order.record);
+    await store.saveFallback?.(order.record);
     return { kind: "unstored", detail: AgentError.from(thrown, "store-unwritable").message };
   }
 }
@@ -70,12 +70,12 @@ export async function applyPolicy(
  * A non-enforcing table is replaced, because its origin is unknown: it could come from an old dump
  * of all tables that someone restored.
  */
-async function installIfLast(
+async function installUnlessSuperseded(
   backend: EnforcementBackend,
-  order: ApplyOrder,
+  order: ApplyRequest,
 ): Promise<ApplyOutcome | undefined> {
   const { record } = order;
-  let current: InForce | undefined;
+  let current: InstalledPolicy | undefined;
   try {
     current = await backend.current();
   } catch (thrown) {
@@ -95,7 +95,7 @@ async function installIfLast(
 /** Checks and installs a policy. Returns undefined on success, or else the failed outcome. */
 async function install(
   backend: EnforcementBackend,
-  { record, previous }: ApplyOrder,
+  { record, previous }: ApplyRequest,
   isFirst = false,
 ): Promise<ApplyOutcome | undefined> {
   let asked = false;
@@ -107,11 +107,18 @@ async function install(
     return installed.ok ? undefined : { kind: "refused", detail: installed.detail };
   } catch (thrown) {
     const { message: detail } = AgentError.from(thrown, "backend-unavailable");
-    return { kind: "failed", detail, mayBeInForce: asked && (await mayHave(backend, record)) };
+    return {
+      kind: "failed",
+      detail,
+      mayBeInForce: asked && (await mayBeInstalled(backend, record)),
+    };
   }
 }
 
-async function mayHave(backend: EnforcementBackend, { digest }: PolicyRecord): Promise<boolean> {
+async function mayBeInstalled(
+  backend: EnforcementBackend,
+  { digest }: PolicyRecord,
+): Promise<boolean> {
   try {
     return (await backend.current())?.digest === digest;
   } catch {

@@ -6,7 +6,7 @@ import { applyPolicy } from "./apply.ts";
 import { MemoryBackend } from "./backend/memory-backend.ts";
 import { boot } from "./boot.ts";
 import type { PolicyRecord } from "./record.ts";
-import { Intake } from "./session/intake.ts";
+import { PushProcessor } from "./session/push-processor.ts";
 import { MemoryStore } from "./store/memory-store.ts";
 
 function record(version: bigint, mode: EnforcementMode): PolicyRecord {
@@ -46,19 +46,19 @@ describe("boot", () => {
   it("reports the live ruleset's mode even if no stored policy has that mode", async () => {
     const { backend, state } = await restarted();
     const bare = await boot(new MemoryStore(), backend);
-    const modes = [new Intake(state).mode, new Intake(bare).mode];
+    const modes = [new PushProcessor(state).mode, new PushProcessor(bare).mode];
     expect(modes).toEqual([EnforcementMode.ENFORCED, EnforcementMode.ENFORCED]);
   });
 
   it("reports the mode of a policy applied after boot", async () => {
-    const intake = new Intake((await restarted()).state);
+    const intake = new PushProcessor((await restarted()).state);
     intake.push(pushOf(LOOSER));
-    intake.applied({ kind: "applied" });
+    intake.onApplied({ kind: "applied" });
     expect(intake.mode).toBe(EnforcementMode.SIMULATION);
   });
 
   it("reports ENFORCED while an enforcing policy is still being applied", () => {
-    const intake = new Intake({ record: STORED, outcome: { kind: "applied" }, faults: [] });
+    const intake = new PushProcessor({ record: STORED, outcome: { kind: "applied" }, faults: [] });
     intake.push(pushOf(TIGHTER));
     expect(intake.applying).toBe(true);
     expect(intake.mode).toBe(EnforcementMode.ENFORCED);
@@ -66,25 +66,25 @@ describe("boot", () => {
 
   it("keeps retrying the stored policy, without overriding a newer live ruleset", async () => {
     const { state } = await restarted();
-    const order = new Intake(state).again();
+    const order = new PushProcessor(state).retry();
     expect(order).toMatchObject({ record: STORED, installed: false, givesWay: true });
   });
 
   it("claims an unstored policy when a push has the same version with a different body", () => {
-    const intake = new Intake({ record: STORED, outcome: { kind: "applied" }, faults: [] });
+    const intake = new PushProcessor({ record: STORED, outcome: { kind: "applied" }, faults: [] });
     intake.push(pushOf(TIGHTER));
-    intake.applied({ kind: "unstored", detail: "disk full" });
+    intake.onApplied({ kind: "unstored", detail: "disk full" });
     expect(intake.claimed).toEqual({ record: STORED, installed: false });
     intake.push(pushOf(record(2n, EnforcementMode.SIMULATION)));
     expect(intake.claimed).toMatchObject({ record: { digest: TIGHTER.digest }, installed: true });
   });
 
   it("lets a push replace the live ruleset, also on a retry", async () => {
-    const intake = new Intake((await restarted()).state);
+    const intake = new PushProcessor((await restarted()).state);
     const { policy } = TIGHTER;
     const [first] = intake.push(pushOf(TIGHTER));
-    intake.applied({ kind: "failed", detail: "no memory", mayBeInForce: false });
-    const orders = [first, intake.again()];
+    intake.onApplied({ kind: "failed", detail: "no memory", mayBeInForce: false });
+    const orders = [first, intake.retry()];
     expect(orders).toMatchObject([{ record: { policy } }, { record: { policy } }]);
     expect(orders.map((order) => "givesWay" in (order ?? {}))).toEqual([false, false]);
   });
@@ -95,12 +95,12 @@ describe("boot", () => {
     await backend.install(TIGHTER.policy);
     const { current } = backend;
     backend.current = () => Promise.reject(new Error("nft is busy"));
-    const intake = new Intake(await boot(store, backend));
+    const intake = new PushProcessor(await boot(store, backend));
     backend.current = current;
     const [order] = intake.push(pushOf(LOOSER));
     if (order?.kind !== "apply") throw new Error("nothing is applied");
     const outcome = await applyPolicy(backend, store, order);
-    intake.applied(outcome);
+    intake.onApplied(outcome);
     expect(outcome.kind).toBe("overtaken");
     expect([backend.policy, intake.mode]).toEqual([TIGHTER.policy, EnforcementMode.ENFORCED]);
     expect("givesWay" in (intake.push(pushOf(LOOSER))[0] ?? {})).toBe(false);

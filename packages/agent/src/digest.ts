@@ -6,7 +6,7 @@ export function digestBytes(digest: BodyDigest): Uint8Array {
 }
 
 /** Converts a digest from the wire to hex. Returns undefined unless it has 32 bytes. */
-export function digestText(bytes: Uint8Array): BodyDigest | undefined {
+export function digestToHex(bytes: Uint8Array): BodyDigest | undefined {
   if (bytes.length !== 32) return undefined;
   // 32 bytes in hex are exactly the text form of a body digest.
   return toHex(bytes) as BodyDigest;

@@ -1,7 +1,7 @@
 export { formatAlwaysAccept, parseAlwaysAccept } from "./always-accept.ts";
-export { type ApplyOrder, type ApplyOutcome, applyPolicy } from "./apply.ts";
+export { type ApplyOutcome, type ApplyRequest, applyPolicy } from "./apply.ts";
 export type * from "./backend/backend.ts";
-export { BACKENDS, type BackendParts, createBackend } from "./backend/create-backend.ts";
+export { BACKENDS, type BackendDeps, createBackend } from "./backend/create-backend.ts";
 export { FileBackend, type FileBackendOptions } from "./backend/file-backend.ts";
 export { MemoryBackend } from "./backend/memory-backend.ts";
 export { type NftChecker, nftChecker } from "./backend/nft-check.ts";
@@ -12,31 +12,31 @@ export {
 } from "./backend/nftables-backend.ts";
 export { type BootState, boot } from "./boot.ts";
 export { AgentError, type AgentErrorCode } from "./errors.ts";
-export { type EstateWorkload, parseEstate } from "./estate.ts";
+export { type FleetWorkload, parseFleetFile } from "./fleet-file.ts";
 export { FlowJournal } from "./flows/flow-journal.ts";
-export { flowSource, parsePrefixes } from "./flows/flow-source.ts";
-export { SeenKernel } from "./flows/seen-kernel.ts";
+export { createFlowSource, parsePrefixes } from "./flows/flow-source.ts";
+export { KernelFlowTable } from "./flows/kernel-flow-table.ts";
 export { AddressMonitor } from "./host/address-monitor.ts";
-export { AgentDriver, type AgentParts } from "./host/agent-driver.ts";
+export { type AgentDeps, AgentDriver } from "./host/agent-driver.ts";
 export { AgentHost, type AgentHostOptions, type HostedWorkload } from "./host/agent-host.ts";
 export type { AgentLog } from "./host/agent-log.ts";
 export { type ConntrackUsage, conntrackUsage } from "./host/conntrack-usage.ts";
-export { ownAddresses } from "./host/own-addresses.ts";
+export { createAddressReader } from "./host/local-addresses.ts";
 export { type AgentTransport, type CoreConnection, natsTransport } from "./host/transport.ts";
 export {
-  type InventoryParts,
+  type HostInventory,
   inventoryReport,
   parseAnnotations,
 } from "./inventory.ts";
 export { type AlwaysAccept, type CompileOptions, compileNftables } from "./nftables/compile.ts";
 export { namesFile, outboundName } from "./nftables/names-file.ts";
-export { type RoutePart, routeParts } from "./nftables/route-parts.ts";
+export { type RouteShare, routeShares } from "./nftables/route-shares.ts";
 export { MODE_COMMENTS } from "./nftables/ruleset.ts";
 export type { PolicyRecord } from "./record.ts";
 export {
   type AgentActor,
   createAgentActor,
-  type InstantHost,
+  type SynchronousHost,
 } from "./session/agent-actor.ts";
 export type {
   AgentEffect,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { formatAlwaysAccept, parseAlwaysAccept } from "./always-accept.ts";
-import { parseEstate } from "./estate.ts";
+import { parseFleetFile } from "./fleet-file.ts";
 import { parseAnnotations } from "./inventory.ts";
 
 describe("parseAnnotations", () => {
@@ -28,23 +28,23 @@ describe("parseAnnotations", () => {
   });
 });
 
-describe("parseEstate", () => {
+describe("parseFleetFile", () => {
   it("parses a workload's id, addresses and state directory", () => {
-    const [first] = parseEstate([
+    const [first] = parseFleetFile([
       { workload: "web-1", addresses: ["10.0.0.1"], services: ["shop/web"], stateDir: "/s" },
     ]);
     expect(first).toMatchObject({ workload: "web-1", addresses: ["10.0.0.1"], stateDir: "/s" });
   });
 
   it("reports all validation errors at once", () => {
-    const parse = () => parseEstate([{ workload: "Web", labels: {} }, { workload: "a" }, 7]);
+    const parse = () => parseFleetFile([{ workload: "Web", labels: {} }, { workload: "a" }, 7]);
     expect(parse).toThrow('workload: "Web"');
     expect(parse).toThrow("labels: unknown key");
     expect(parse).toThrow("[2]: is not an object");
   });
 
   it("refuses a duplicate workload", () => {
-    expect(() => parseEstate([{ workload: "a" }, { workload: "a" }])).toThrow(
+    expect(() => parseFleetFile([{ workload: "a" }, { workload: "a" }])).toThrow(
       '"a" is listed twice',
     );
   });

@@ -7,7 +7,7 @@ import { AgentError } from "./errors.ts";
 export const ANNOTATIONS_LIMIT_BYTES = 256 * 1024;
 
 /** What a host reports about itself. It has no labels, because labels never come from an agent. */
-export interface InventoryParts {
+export interface HostInventory {
   /** IP addresses, with or without a prefix length. */
   readonly addresses?: readonly string[];
   /** Keys of the services that the host provides. */
@@ -21,7 +21,7 @@ export interface InventoryParts {
 }
 
 /** Builds an inventory report, with defaults for missing fields. */
-export function inventoryReport(parts: InventoryParts): InventoryReport {
+export function inventoryReport(parts: HostInventory): InventoryReport {
   return create(InventoryReportSchema, {
     addresses: [...(parts.addresses ?? [])],
     services: [...(parts.services ?? [])],

@@ -16,7 +16,7 @@ export interface PolicyRecord {
 }
 
 /** Maximum number of refused digests that are remembered. */
-export const REFUSED_KEPT = 4;
+export const MAX_REFUSED_DIGESTS = 4;
 
 /**
  * Adds a digest as the newest entry of the refused list, evicting the oldest if the list is full.
@@ -25,5 +25,5 @@ export function rememberRefused(
   refused: readonly BodyDigest[],
   digest: BodyDigest,
 ): readonly BodyDigest[] {
-  return [...refused.filter((known) => known !== digest), digest].slice(-REFUSED_KEPT);
+  return [...refused.filter((known) => known !== digest), digest].slice(-MAX_REFUSED_DIGESTS);
 }

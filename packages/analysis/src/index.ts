@@ -1,7 +1,7 @@
 export { type FailedTest, failedTests } from "./connection-tests/failed-tests.ts";
 export { testFindings } from "./connection-tests/test-findings.ts";
 export type { Callers, PrefixPart } from "./connections/address-classes.ts";
-export { EstateTooLargeError } from "./connections/compared-estate.ts";
+export { FleetTooLargeError } from "./connections/compared-fleet.ts";
 export {
   type ConnectionChange,
   type ConnectionChanges,
@@ -15,7 +15,12 @@ export {
   type PortShare,
   workloadPairs,
 } from "./connections/connection-matrix.ts";
-export { type AllowingRule, type Entrance, type Passing, Reach } from "./connections/reach.ts";
+export {
+  type AllowedTraffic,
+  type AllowingRule,
+  type InboundAccess,
+  Reachability,
+} from "./connections/reachability.ts";
 export {
   type RecordedCaller,
   RecordedConnections,
@@ -32,14 +37,20 @@ export {
   type MissedCheck,
   type RuleVerdict,
 } from "./explain/explain-connection.ts";
-export { checkAnswer, missingOf } from "./flows/check-answer.ts";
-export { checkFlows, checkFlowsAtOnce, type FlowCheck } from "./flows/check-flows.ts";
-export { type HostWord, missingEvidence } from "./flows/evidence.ts";
+export { checkFlows, checkFlowsSync, type FlowCheck } from "./flows/check-flows.ts";
+export { encodeFlowCheck, encodeMissingEvidence } from "./flows/check-response.ts";
+export { type HostFlowStatus, missingEvidence } from "./flows/evidence.ts";
 export { FlowTable, type Span } from "./flows/flow-table.ts";
 export { groupFlows } from "./flows/group-flows.ts";
 export { protocolOf, targetText } from "./flows/protocol.ts";
-export { addressBytes, candidatesOf, cidrOf, type Source, withLater } from "./flows/source.ts";
-export { DAY_S, type SeenFlow } from "./flows/stored-day.ts";
+export {
+  addressBytes,
+  candidatesOf,
+  cidrOf,
+  type Source,
+  withLaterHolders,
+} from "./flows/source.ts";
+export { DAY_S, type ObservedFlow } from "./flows/stored-day.ts";
 export {
   type OmittedFlow,
   type RulePairs,

@@ -12,7 +12,11 @@ import { BusError } from "./errors.ts";
  * Returns how a service connects: with the keys in `folder`, overridden by the `--nats-*` flags.
  * Throws BusError `invalid-option` if neither names credentials.
  */
-export function accessOf(folder: string, account: AccountName, flags: ConnectionFlags): Context {
+export function resolveAccess(
+  folder: string,
+  account: AccountName,
+  flags: ConnectionFlags,
+): Context {
   const { natsCreds = "" } = flags;
   if (folder === "" && natsCreds === "") {
     const how = "create the keys with `ringwall keys init`";

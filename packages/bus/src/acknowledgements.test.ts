@@ -1,7 +1,7 @@
 import { NoRespondersError, TimeoutError } from "@nats-io/nats-core";
 import { type NatsServer, startNats } from "@ringwall/test-server";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { ACKNOWLEDGED_MS } from "./acknowledgements.ts";
+import { ACK_TIMEOUT_MS } from "./acknowledgements.ts";
 import { type Bus, connectBus } from "./index.ts";
 
 const SUBJECT = "rw.version.0";
@@ -20,7 +20,7 @@ describe("acknowledgements", () => {
 
   function store(text: string): Promise<string> {
     const payload = new TextEncoder().encode(text);
-    return bus.acknowledgements.store(SUBJECT, payload, {}).then((answer) => answer.string());
+    return bus.acknowledgements.publish(SUBJECT, payload, {}).then((answer) => answer.string());
   }
 
   it("matches each reply to its message, in any order", async () => {
@@ -50,8 +50,8 @@ describe("acknowledgements", () => {
     const first = tookMs(store("a"));
     await new Promise((resolve) => setTimeout(resolve, 500));
     const second = tookMs(store("b"));
-    expect(await first).toBeGreaterThanOrEqual(ACKNOWLEDGED_MS);
-    expect(await second).toBeGreaterThanOrEqual(ACKNOWLEDGED_MS + 500);
+    expect(await first).toBeGreaterThanOrEqual(ACK_TIMEOUT_MS);
+    expect(await second).toBeGreaterThanOrEqual(ACK_TIMEOUT_MS + 500);
   });
 
   it("rejects pending messages on a reconnect", async () => {

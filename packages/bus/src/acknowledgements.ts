@@ -10,9 +10,9 @@ import {
 } from "@nats-io/nats-core";
 
 /** Timeout for a stream's acknowledgement. */
-export const ACKNOWLEDGED_MS = 5000;
+export const ACK_TIMEOUT_MS = 5000;
 
-interface Waiting {
+interface PendingAck {
   readonly subject: string;
   readonly untilMs: number;
   readonly resolve: (answer: Msg) => void;
@@ -29,7 +29,7 @@ export class Acknowledgements {
   readonly #nc: NatsConnection;
   readonly #inbox: string;
   /** Outstanding publishes by the last token of their reply subject, oldest first. */
-  readonly #waiting = new Map<string, Waiting>();
+  readonly #waiting = new Map<string, PendingAck>();
   #subscription: Subscription | undefined;
   #sent = 0;
   #timer: NodeJS.Timeout | undefined;
@@ -43,26 +43,26 @@ export class Acknowledgements {
    * Publishes a message and returns the stream's answer. Rejects with TimeoutError,
    * NoRespondersError or PermissionViolationError, or when the connection is lost.
    */
-  store(subject: string, payload: Uint8Array, options: PublishOptions): Promise<Msg> {
+  publish(subject: string, payload: Uint8Array, options: PublishOptions): Promise<Msg> {
     this.#listen();
     this.#sent += 1;
     const token = this.#sent.toString(36);
     this.#nc.publish(subject, payload, { ...options, reply: `${this.#inbox}.${token}` });
     return new Promise((resolve, reject) => {
-      const untilMs = performance.now() + ACKNOWLEDGED_MS;
+      const untilMs = performance.now() + ACK_TIMEOUT_MS;
       this.#waiting.set(token, { subject, untilMs, resolve, reject });
-      this.#timer ??= this.#expireIn(ACKNOWLEDGED_MS);
+      this.#timer ??= this.#expireIn(ACK_TIMEOUT_MS);
     });
   }
 
   /** Rejects the outstanding publishes to a subject that the server has denied. */
-  refused(error: PermissionViolationError): void {
+  rejectDenied(error: PermissionViolationError): void {
     if (error.operation !== "publish") return;
     this.#reject(({ subject }) => subject === error.subject, error);
   }
 
   /** Rejects all outstanding publishes, because the connection was lost. */
-  lost(): void {
+  rejectAll(): void {
     this.#reject(() => true, new Error("the connection was lost before the answer"));
   }
 
@@ -87,7 +87,7 @@ export class Acknowledgements {
     });
   }
 
-  #reject(which: (waiting: Waiting) => boolean, error: Error): void {
+  #reject(which: (waiting: PendingAck) => boolean, error: Error): void {
     for (const [token, waiting] of this.#waiting) {
       if (which(waiting)) {
         this.#waiting.delete(token);

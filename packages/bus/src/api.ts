@@ -1,5 +1,5 @@
 import { NoRespondersError, RequestError, TimeoutError } from "@nats-io/nats-core";
-import { isReading } from "@ringwall/keys";
+import { isReadOnlyOperation } from "@ringwall/keys";
 import { HEADER } from "@ringwall/streams";
 import {
   answerOf,
@@ -52,7 +52,7 @@ export class Api {
     request: CallRequestInit<Name>,
     options?: CallOptions,
   ): Promise<CallResponse<Name>> {
-    return answerOf(name, await this.ask(name, requestBytes(name, request), options));
+    return answerOf(name, await this.callRaw(name, requestBytes(name, request), options));
   }
 
   /** Like `call`, but collects the answers of all instances. The default timeout is 1000 ms. */
@@ -61,16 +61,17 @@ export class Api {
     request: CallRequestInit<Name>,
     options?: CallOptions,
   ): Promise<CallResponse<Name>[]> {
-    const answers = await this.askAll(name, requestBytes(name, request), options);
+    const answers = await this.callAllRaw(name, requestBytes(name, request), options);
     return answers.map((answer) => answerOf(name, answer));
   }
 
   /** Like `call`, but takes and returns encoded bytes. */
-  async ask(name: string, payload: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
+  async callRaw(name: string, payload: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
     const { names, nc } = this.#bus;
     const { partition, trace, internal = false, timeoutMs = TIMEOUT_MS } = options;
     const subject = names[internal ? "internal" : "api"](name, partition);
-    const isSigned = !internal && !isReading(subject.slice(`${names.prefix}.api.`.length));
+    const isSigned =
+      !internal && !isReadOnlyOperation(subject.slice(`${names.prefix}.api.`.length));
     const auth = isSigned ? this.#bus.sign(subject, payload) : undefined;
     const headers = toWire({ [HEADER.trace]: trace, [HEADER.auth]: auth });
     try {
@@ -81,7 +82,7 @@ export class Api {
   }
 
   /** Like `callAll`, but takes and returns encoded bytes. */
-  async askAll(
+  async callAllRaw(
     name: string,
     payload: Uint8Array,
     { timeoutMs: maxWait = 1000 }: CallOptions = {},

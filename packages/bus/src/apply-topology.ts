@@ -24,9 +24,9 @@ export interface TopologyOptions {
 }
 
 // The server refuses to change these on an existing stream.
-const FIXED: ReadonlySet<string> = new Set(["storage", "retention", "persist_mode"]);
+const IMMUTABLE_SETTINGS: ReadonlySet<string> = new Set(["storage", "retention", "persist_mode"]);
 // Settings that the server can change in only one direction, each with its irreversible value.
-const ONE_WAY: ReadonlyMap<string, unknown> = new Map([
+const IRREVERSIBLE_SETTINGS: ReadonlyMap<string, unknown> = new Map([
   ["deny_delete", true],
   ["deny_purge", true],
   ["allow_msg_ttl", true],
@@ -78,12 +78,12 @@ async function compare(
   does: "look" | "create" | "change",
 ): Promise<TopologyChange[]> {
   const wanted = [...streamSettings(bus.names, replicas).values()];
-  const infos = await Promise.all(wanted.map(({ name }) => infoOf(bus, name)));
+  const infos = await Promise.all(wanted.map(({ name }) => fetchStreamInfo(bus, name)));
   const changes: TopologyChange[] = [];
   for (const [index, settings] of wanted.entries()) {
     const info = infos[index];
     if (info !== undefined) {
-      const differences = differencesOf(settings, info);
+      const differences = diffSettings(settings, info);
       changes.push(...differences);
       if (does === "change") await update(bus, settings, info, differences);
       continue;
@@ -94,7 +94,7 @@ async function compare(
   return changes;
 }
 
-async function infoOf(bus: Bus, name: string): Promise<StreamInfo | undefined> {
+async function fetchStreamInfo(bus: Bus, name: string): Promise<StreamInfo | undefined> {
   try {
     const info = await bus.jsm.streams.info(name);
     const partitions = info.config.metadata?.["ringwall.partitions"];
@@ -117,8 +117,8 @@ async function create(bus: Bus, settings: StreamSettings): Promise<void> {
     await bus.jsm.streams.add(settings);
   } catch (error) {
     // Another service may have created the stream concurrently, with a different replica count.
-    if ((await infoOf(bus, settings.name)) === undefined) {
-      throw refused("create", settings.name, error);
+    if ((await fetchStreamInfo(bus, settings.name)) === undefined) {
+      throw topologyError("create", settings.name, error);
     }
   }
 }
@@ -137,18 +137,19 @@ async function update(
     await bus.jsm.streams
       .update(settings.name, { ...config, ...Object.fromEntries(possible), metadata })
       .catch((error: unknown) => {
-        throw refused("change", settings.name, error);
+        throw topologyError("change", settings.name, error);
       });
   }
 }
 
-function differencesOf(settings: StreamSettings, info: StreamInfo): TopologyChange[] {
+function diffSettings(settings: StreamSettings, info: StreamInfo): TopologyChange[] {
   const actual: Readonly<Record<string, unknown>> = info.config;
   const changes: TopologyChange[] = [];
   const compare = (setting: string, is: unknown, wanted: unknown) => {
     if (!isDeepStrictEqual(is, wanted)) {
       const possible =
-        !FIXED.has(setting) && !(ONE_WAY.has(setting) && ONE_WAY.get(setting) === is);
+        !IMMUTABLE_SETTINGS.has(setting) &&
+        !(IRREVERSIBLE_SETTINGS.has(setting) && IRREVERSIBLE_SETTINGS.get(setting) === is);
       changes.push({ kind: "update", stream: settings.name, setting, is, wanted, possible });
     }
   };
@@ -161,7 +162,7 @@ function differencesOf(settings: StreamSettings, info: StreamInfo): TopologyChan
   return changes;
 }
 
-function refused(what: string, name: string, error: unknown): BusError {
+function topologyError(what: string, name: string, error: unknown): BusError {
   const code = error instanceof JetStreamApiError ? ` (${error.code})` : "";
   const words = `${error instanceof Error ? error.message : String(error)}${code}`;
   return new BusError("topology", `the server refused to ${what} stream ${name}: ${words}`, error);

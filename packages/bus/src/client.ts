@@ -9,6 +9,6 @@ export { BusError, isDenied } from "./errors.ts";
 export { EXPIRY_KINDS, type Expiry, type ExpiryKind, readExpiries } from "./expiry.ts";
 export { joinHost } from "./join.ts";
 export { pushAccounts } from "./push-accounts.ts";
-export { STORE_WARN_SHARE, storeUse } from "./store-use.ts";
+export { fetchStoreUsage, STORE_WARN_RATIO } from "./store-usage.ts";
 export { syncWarning } from "./sync-warning.ts";
 export { watch } from "./watch.ts";

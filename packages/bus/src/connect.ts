@@ -15,7 +15,7 @@ import { tlsSettings } from "./tls.ts";
 import { connect } from "./transport.ts";
 
 /** The oldest nats-server release that has all the stream features that Ringwall needs. */
-const OLDEST_SERVER = "2.12";
+const MIN_SERVER_VERSION = "2.12";
 const RETRY_MS = 500;
 const CONNECT_TIMEOUT_MS = 5000;
 const API_TIMEOUT_MS = 5000;
@@ -75,10 +75,10 @@ const SILENT: BusLog = { info: () => undefined, warn: () => undefined };
 export async function connectBus(options: BusOptions): Promise<Bus> {
   const log = options.log ?? SILENT;
   const busNames = names(options.prefix);
-  const user: User = { login: readKeys(options.keys) };
+  const user: LoginHolder = { login: readKeys(options.keys) };
   const inboxPrefix = inboxPrefixOf(user.login.key.publicKey, options.inboxPrefix);
   const settings = connectionOptions(options, inboxPrefix, user);
-  const shown = shownUrl(options.url);
+  const shown = redactUrl(options.url);
   const { patienceMs = Number.POSITIVE_INFINITY } = options;
   const started = performance.now();
   let told = false;
@@ -92,7 +92,7 @@ export async function connectBus(options: BusOptions): Promise<Bus> {
     } catch (error) {
       if (error instanceof BusError) throw error;
       const reason = error instanceof Error ? error.message : String(error);
-      const refusal = refusalIn(error);
+      const refusal = describeAuthError(error);
       const denied = refusal !== undefined;
       const message = `NATS at ${shown} ${refusal ?? "is not reachable"}: ${reason}`;
       const isOver = options.failFast === true || performance.now() - started >= patienceMs;
@@ -116,14 +116,14 @@ export async function connectBus(options: BusOptions): Promise<Bus> {
  * Describes an authentication or trust error, which a retry with the same keys cannot fix. Returns
  * undefined for any other error.
  */
-function refusalIn(error: unknown): string | undefined {
+function describeAuthError(error: unknown): string | undefined {
   if (error instanceof AuthorizationError) return "refuses the credentials";
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
   return UNTRUSTED.has(code) ? "has an untrusted certificate" : undefined;
 }
 
 /** A mutable holder of the current login, because keys can be renewed between reconnects. */
-interface User {
+interface LoginHolder {
   login: Login;
 }
 
@@ -136,7 +136,7 @@ export class Bus {
   readonly inboxPrefix: string;
   /** Publishes appends and waits for the streams' acknowledgements. */
   readonly acknowledgements: Acknowledgements;
-  readonly #user: User;
+  readonly #user: LoginHolder;
   readonly #log: BusLog;
   readonly #listeners = new Set<() => void>();
   readonly #streamInfos = new Map<string, Promise<StreamInfo>>();
@@ -145,7 +145,7 @@ export class Bus {
 
   constructor(
     { nc, jsm, names, inboxPrefix }: Pick<Bus, "nc" | "jsm" | "names" | "inboxPrefix">,
-    user: User,
+    user: LoginHolder,
     log: BusLog,
   ) {
     this.nc = nc;
@@ -190,7 +190,7 @@ export class Bus {
   }
 
   /** Waits for an answer, but rejects on a reconnect, because the answer is lost by then. */
-  async answered<Answer>(answer: Promise<Answer>): Promise<Answer> {
+  async rejectOnReconnect<Answer>(answer: Promise<Answer>): Promise<Answer> {
     const lost = deferred<never>();
     const takeBack = this.onReconnect(() =>
       lost.reject(new Error("the connection was lost before the answer")),
@@ -236,25 +236,29 @@ export class Bus {
         this.#connected = true;
         refused = false;
         this.#log.info({ server: status.server }, "reconnected to NATS");
-        this.acknowledgements.lost();
+        this.acknowledgements.rejectAll();
         for (const call of this.#listeners) call();
       } else if (status.type === "error" && status.error instanceof PermissionViolationError) {
-        this.acknowledgements.refused(status.error);
-      } else if (status.type === "error" && !refused && refusalIn(status.error) !== undefined) {
+        this.acknowledgements.rejectDenied(status.error);
+      } else if (
+        status.type === "error" &&
+        !refused &&
+        describeAuthError(status.error) !== undefined
+      ) {
         refused = true;
-        this.#log.warn({}, `NATS ${refusalIn(status.error)}: ${status.error.message}`);
+        this.#log.warn({}, `NATS ${describeAuthError(status.error)}: ${status.error.message}`);
       }
     }
-    this.acknowledgements.lost();
+    this.acknowledgements.rejectAll();
   }
 }
 
 function connectionOptions(
   options: BusOptions,
   inboxPrefix: string,
-  user: User,
+  user: LoginHolder,
 ): ConnectionOptions {
-  const servers = serversOf(options.url);
+  const servers = parseServers(options.url);
   const hosts = servers.map((server) => server.replace(/^\[|\]?:\d+$/g, ""));
   return {
     servers,
@@ -284,15 +288,15 @@ function connectionOptions(
 
 const SCHEMES = /^(?:nats|tls):$/;
 
-function serversOf(text: string): string[] {
+function parseServers(text: string): string[] {
   return text.split(",").map((part) => {
     const url = URL.parse(part.includes("://") ? part.trim() : `nats://${part.trim()}`);
     if (url === null || url.hostname === "" || !SCHEMES.test(url.protocol)) {
-      const message = `"${shownUrl(part)}" is not a NATS URL; write it as nats://host:4222`;
+      const message = `"${redactUrl(part)}" is not a NATS URL; write it as nats://host:4222`;
       throw new BusError("invalid-option", message);
     }
     if (url.username !== "") {
-      const message = `remove the user and password from ${shownUrl(part)}: Ringwall logs in with keys`;
+      const message = `remove the user and password from ${redactUrl(part)}: Ringwall logs in with keys`;
       throw new BusError("invalid-option", message);
     }
     return `${url.hostname}:${url.port === "" ? "4222" : url.port}`;
@@ -300,7 +304,7 @@ function serversOf(text: string): string[] {
 }
 
 // Removes user and password from a URL, for use in logs and errors.
-function shownUrl(url: string): string {
+function redactUrl(url: string): string {
   return url.replace(/\/\/[^@/,]*@/g, "//");
 }
 
@@ -313,13 +317,13 @@ function readKeys(keys: Keys): Login {
 }
 
 /** True if the connected server runs this release or a later one. */
-export function isAtLeast(nc: NatsConnection, release: string): boolean {
+export function isServerAtLeast(nc: NatsConnection, release: string): boolean {
   return (nc.info?.version ?? "0").localeCompare(release, "en", { numeric: true }) >= 0;
 }
 
 function checkServer(nc: NatsConnection): void {
-  if (isAtLeast(nc, OLDEST_SERVER)) return;
+  if (isServerAtLeast(nc, MIN_SERVER_VERSION)) return;
   void nc.close();
-  const message = `nats-server is ${nc.info?.version}; ${OLDEST_SERVER} or newer is needed`;
+  const message = `nats-server is ${nc.info?.version}; ${MIN_SERVER_VERSION} or newer is needed`;
   throw new BusError("server-too-old", message);
 }

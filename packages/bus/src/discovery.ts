@@ -1,5 +1,5 @@
 import type { Msg, NatsConnection, Subscription } from "@nats-io/nats-core";
-import { answer } from "./inbox.ts";
+import { respondToInbox } from "./inbox.ts";
 
 /** The subject prefix of NATS service discovery. */
 const PREFIX = "$SRV";
@@ -37,19 +37,19 @@ export class Endpoint {
   }
 
   /** Counts a request. */
-  requested(): void {
+  countRequest(): void {
     this.num_requests += 1;
   }
 
   /** Records a request's processing time. The statistics are in nanoseconds. */
-  answered(tookMs: number): void {
+  recordDuration(tookMs: number): void {
     this.processing_time += Math.round(tookMs * 1_000_000);
     const { processing_time: sum, num_requests: requests } = this;
     this.average_processing_time = Math.round(sum / Math.max(1, requests));
   }
 
   /** Counts a request that could not be handled. */
-  failed(reason: string): void {
+  countError(reason: string): void {
     this.num_errors += 1;
     this.last_error = reason;
   }
@@ -110,6 +110,6 @@ export class Discovery {
     const type = `io.nats.micro.v1.${verb.toLowerCase()}_response`;
     const info = verb === "INFO" && { description, endpoints: shown };
     const stats = verb === "STATS" && { started: this.#started, endpoints };
-    answer(message, JSON.stringify({ type, ...identity, ...info, ...stats }));
+    respondToInbox(message, JSON.stringify({ type, ...identity, ...info, ...stats }));
   }
 }

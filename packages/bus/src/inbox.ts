@@ -35,6 +35,6 @@ export function inboxPrefixOf(publicKey: string, custom?: string): string {
 }
 
 /** Answers a request. Does nothing if its reply subject is not an inbox. */
-export function answer(request: Msg, payload: Uint8Array | string): void {
+export function respondToInbox(request: Msg, payload: Uint8Array | string): void {
   if (isInbox(request.reply ?? "")) request.respond(payload);
 }

@@ -1,13 +1,13 @@
-export { accessOf } from "./access.ts";
+export { resolveAccess } from "./access.ts";
 export { ApiFailure } from "./api-failure.ts";
 export { ensureTopology } from "./apply-topology.ts";
-export { askService } from "./ask-service.ts";
+export { callService } from "./call-service.ts";
 export { readClaimedAuthor } from "./claimed-author.ts";
 export * from "./client.ts";
 export { systemClock } from "./clock.ts";
 export { traceHeaders } from "./driver/headers.ts";
 export { NatsDriver } from "./driver/nats-driver.ts";
-export { answer } from "./inbox.ts";
+export { respondToInbox } from "./inbox.ts";
 export { Operations } from "./operations.ts";
 export { optionsHelp, type ServiceOptions, serviceOptions } from "./options.ts";
 export {
@@ -19,11 +19,11 @@ export {
   ownOptions,
   text,
 } from "./own-options.ts";
+export { LEASE_MS } from "./peer-liveness.ts";
 export { runService, type ServiceMain } from "./run-service.ts";
-export { runTogether, type ServicePart, servicePart } from "./run-together.ts";
+export { runServices, type ServicePart, servicePart } from "./run-services.ts";
 export { type RunningService, SERVICE_VERSION, startService } from "./service.ts";
 export { type ServiceContext, serviceContext } from "./service-context.ts";
 export type { ServiceEnv, ServiceReducer } from "./service-definition.ts";
-export { LEASE_MS } from "./slot-neighbours.ts";
 export { partitionOfSlot, Slots } from "./slots.ts";
 export { WATCH_LIMIT, WATCH_SILENCE_MS, type WatchNext, WatchServer } from "./watch-server.ts";

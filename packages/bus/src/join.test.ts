@@ -2,7 +2,7 @@ import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { type JoinText, KeyPair, keysIn, readSigners, withPendingKey } from "@ringwall/keys";
+import { type JoinToken, KeyPair, keysIn, readSigners, withPendingKey } from "@ringwall/keys";
 import { type NatsServer, startNats } from "@ringwall/test-server";
 import { JoinRequestSchema, JoinResponseSchema, SignedJoinSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -26,7 +26,7 @@ afterAll(async () => {
 });
 
 /** Makes a token whose requests get the errors in `codes`, in order, and then a credential. */
-async function tokenAnswered(codes: string[]): Promise<{ text: JoinText; keys: string[] }> {
+async function tokenAnswered(codes: string[]): Promise<{ text: JoinToken; keys: string[] }> {
   const key = KeyPair.create("user");
   const token = readSigners(nats.keysOf("registrar")).sign("join", key.publicKey, "j", Date.now());
   const { ask, answer } = relay.names.enrol(key.publicKey);

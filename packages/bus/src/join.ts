@@ -2,7 +2,7 @@ import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { deferred } from "@ringwall/actor";
 import {
   type ConnectionFlags,
-  type JoinText,
+  type JoinToken,
   KeyPair,
   type Login,
   transportSettings,
@@ -20,12 +20,12 @@ import { BusError } from "./errors.ts";
 /**
  * Interval at which the join request is resent. An answer may be lost, or a service still starting.
  */
-const ASK_MS = 2000;
+const RESEND_INTERVAL_MS = 2000;
 const DEADLINE_MS = 60_000;
 
 /** Options of `joinHost`. */
 export interface JoinOptions {
-  readonly text: JoinText;
+  readonly text: JoinToken;
   /** The workloads that the host asks to be authorized for. */
   readonly workloads: readonly string[];
   /** The Kubernetes service account token, if the host is a pod. */
@@ -86,10 +86,10 @@ export async function joinHost(options: JoinOptions): Promise<Login> {
     const say = () =>
       bus.nc.publish(
         ask,
-        signedJoin(login.key, key, { workloads: [...workloads], renews, podToken }),
+        encodeSignedJoin(login.key, key, { workloads: [...workloads], renews, podToken }),
       );
     say();
-    const asking = setInterval(say, ASK_MS);
+    const asking = setInterval(say, RESEND_INTERVAL_MS);
     const deadline = setTimeout(() => {
       answered.reject(new BusError("timeout", outage));
     }, timeoutMs);
@@ -108,7 +108,7 @@ export async function joinHost(options: JoinOptions): Promise<Login> {
   }
 }
 
-function signedJoin(
+function encodeSignedJoin(
   token: KeyPair,
   key: KeyPair,
   wish: { readonly workloads: string[]; readonly renews: boolean; readonly podToken: string },

@@ -1,7 +1,7 @@
 const TIMEOUT_MS = 2000;
 
 /** Fetches a nats-server monitoring page as JSON. Rejects on failure, or after 2 s. */
-export async function monitorPage(monitorUrl: string, path: string): Promise<unknown> {
+export async function fetchMonitorPage(monitorUrl: string, path: string): Promise<unknown> {
   const response = await fetch(new URL(path, monitorUrl), {
     signal: AbortSignal.timeout(TIMEOUT_MS),
   });

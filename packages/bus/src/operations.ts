@@ -11,12 +11,12 @@ import {
 import { ApiFailure } from "./api-failure.ts";
 
 /** Default limit on the requests that tasks handle concurrently. */
-const MOST_REQUESTS = 256;
+const MAX_CONCURRENT_REQUESTS = 256;
 /** Maximum size of a response. Stays below the server's default payload limit of 1 MiB. */
-const ANSWER_BYTES = 1_000_000;
+const MAX_RESPONSE_BYTES = 1_000_000;
 
 /** Dependencies and options of `Operations`. */
-export interface OperationsParts {
+export interface OperationsDeps {
   readonly names: Names;
   readonly context: Context;
   /**
@@ -36,33 +36,35 @@ export interface OperationsParts {
 
 /** A set of request handlers. All of them are served between `open` and `close`. */
 export class Operations {
-  readonly #parts: OperationsParts;
+  readonly #deps: OperationsDeps;
   readonly #served: { readonly subject: string; readonly hear: (delivery: Delivery) => void }[] =
     [];
-  #ends: (() => void)[] = [];
-  #working = 0;
+  #unsubscribes: (() => void)[] = [];
+  #inFlight = 0;
 
-  constructor(parts: OperationsParts) {
-    this.#parts = parts;
+  constructor(parts: OperationsDeps) {
+    this.#deps = parts;
   }
 
   /** True between `open` and `close`. */
   get isOpen(): boolean {
-    return this.#ends.length > 0;
+    return this.#unsubscribes.length > 0;
   }
 
   /** Subscribes to the operations' subjects. Idempotent. */
   open(): void {
-    const { context, queue } = this.#parts;
+    const { context, queue } = this.#deps;
     if (!this.isOpen) {
-      this.#ends = this.#served.map(({ subject, hear }) => context.listen(subject, hear, queue));
+      this.#unsubscribes = this.#served.map(({ subject, hear }) =>
+        context.listen(subject, hear, queue),
+      );
     }
   }
 
   /** Unsubscribes. Requests in progress are still answered. */
   close(): void {
-    for (const end of this.#ends) end();
-    this.#ends = [];
+    for (const end of this.#unsubscribes) end();
+    this.#unsubscribes = [];
   }
 
   /**
@@ -73,17 +75,19 @@ export class Operations {
     name: Name,
     answer: (request: CallRequest<Name>, delivery: Delivery) => Task<CallResponseInit<Name>>,
   ): void {
-    const { context, most = MOST_REQUESTS } = this.#parts;
+    const { context, most = MAX_CONCURRENT_REQUESTS } = this.#deps;
     this.addDirect(name, (request, reply, delivery) => {
-      if (this.#working >= most) {
+      if (this.#inFlight >= most) {
         const message = `too many concurrent requests; the limit is ${most}`;
         reply(failure(name, "unavailable", message));
         return;
       }
-      this.#working += 1;
+      this.#inFlight += 1;
       context.start(answer(request, delivery), (outcome) => {
-        this.#working -= 1;
-        reply(outcome.ok ? outcome.value : failure(name, ...this.#explain(name, outcome.error)));
+        this.#inFlight -= 1;
+        reply(
+          outcome.ok ? outcome.value : failure(name, ...this.#reportError(name, outcome.error)),
+        );
       });
     });
   }
@@ -100,14 +104,14 @@ export class Operations {
       delivery: Delivery,
     ) => void,
   ): void {
-    const { names, partition } = this.#parts;
+    const { names, partition } = this.#deps;
     for (const place of CALLS[name].places) {
       const subject = names[place](name, partition);
-      this.#served.push({ subject, hear: (delivery) => this.#hear(name, hear, delivery) });
+      this.#served.push({ subject, hear: (delivery) => this.#handleRequest(name, hear, delivery) });
     }
   }
 
-  #hear<Name extends CallName>(
+  #handleRequest<Name extends CallName>(
     name: Name,
     hear: Parameters<typeof this.addDirect<Name>>[1],
     delivery: Delivery,
@@ -118,15 +122,15 @@ export class Operations {
     const { response } = CALLS[name];
     const reply = (init: CallResponseInit<Name>) => {
       const bytes = toBinary(response, create(response, init));
-      if (bytes.length <= ANSWER_BYTES) {
-        this.#parts.context.out.add({ kind: "reply", to: replyTo, payload: bytes });
+      if (bytes.length <= MAX_RESPONSE_BYTES) {
+        this.#deps.context.out.add({ kind: "reply", to: replyTo, payload: bytes });
       } else {
-        const text = `the response has ${bytes.length} bytes; the limit is ${ANSWER_BYTES}, so narrow the request`;
+        const text = `the response has ${bytes.length} bytes; the limit is ${MAX_RESPONSE_BYTES}, so narrow the request`;
         reply(failure(name, "too_large", text));
       }
     };
     const request = readMessage(asked, payload);
-    const { unreadable } = this.#parts;
+    const { unreadable } = this.#deps;
     if (sender?.refused !== undefined) {
       reply(failure(name, sender.refused.code, sender.refused.message));
     } else if (request === undefined && unreadable !== undefined) {
@@ -138,8 +142,8 @@ export class Operations {
     }
   }
 
-  #explain(operation: CallName, error: unknown): [code: string, message: string] {
-    const { context, failed } = this.#parts;
+  #reportError(operation: CallName, error: unknown): [code: string, message: string] {
+    const { context, failed } = this.#deps;
     const code = error instanceof ApiFailure ? error.code : "unavailable";
     const message = error instanceof Error ? error.message : String(error);
     failed?.(operation, code);

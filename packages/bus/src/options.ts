@@ -9,7 +9,7 @@ import {
   type OwnOptions,
   type OwnValues,
   ownOptions,
-  readOwn,
+  parseOptions,
   text,
   word,
 } from "./own-options.ts";
@@ -71,7 +71,7 @@ export function serviceOptions<Own extends object = object>(
   own = {} as OwnOptions<Own>, // By default, a service has no options of its own.
 ): ServiceOptions<Own> {
   const flags = parse(argv, own);
-  const { env, httpPort, natsMonitorUrl, ...common } = readOwn(COMMON, flags, environment);
+  const { env, httpPort, natsMonitorUrl, ...common } = parseOptions(COMMON, flags, environment);
   return {
     ...common,
     environment: env,
@@ -79,7 +79,7 @@ export function serviceOptions<Own extends object = object>(
     httpPort: httpPort === "none" ? undefined : httpPort,
     failFast: flags["fail-fast"] === true || environment.RINGWALL_FAIL_FAST === "true",
     monitorUrl: natsMonitorUrl || undefined,
-    own: readOwn(own, flags, environment),
+    own: parseOptions(own, flags, environment),
     processEnvironment: environment,
   };
 }

@@ -4,7 +4,7 @@ import { BusError } from "./errors.ts";
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 /** A parser for an option's value. */
-interface ValueReader<Value> {
+interface ValueParser<Value> {
   /** A description of the allowed values, for error messages. */
   readonly allowed: string;
   /** Parses the text. Returns undefined if it is invalid. */
@@ -12,7 +12,7 @@ interface ValueReader<Value> {
 }
 
 /** An option's definition, before its environment variable is derived from its key. */
-interface Unnamed<Value> extends ValueReader<Value> {
+interface OptionSpec<Value> extends ValueParser<Value> {
   /** The text that is parsed if neither the flag nor the variable is set. */
   readonly default: string;
   /** One line for `--help`. */
@@ -22,7 +22,7 @@ interface Unnamed<Value> extends ValueReader<Value> {
 }
 
 /** A complete option definition. */
-interface OwnOption<Value> extends Unnamed<Value> {
+interface OwnOption<Value> extends OptionSpec<Value> {
   /** The environment variable that sets the option. */
   readonly variable: string;
 }
@@ -41,9 +41,9 @@ export type OwnValues<Options> = Options extends OwnOptions<infer Own extends ob
  */
 export function ownOptions<Own extends object>(
   prefix: string,
-  options: { readonly [Key in keyof Own]: Unnamed<Own[Key]> },
+  options: { readonly [Key in keyof Own]: OptionSpec<Own[Key]> },
 ): OwnOptions<Own> {
-  const named = Object.entries<Unnamed<unknown>>(options).map(([key, option]) => {
+  const named = Object.entries<OptionSpec<unknown>>(options).map(([key, option]) => {
     const variable = `${prefix}${kebab(key).replaceAll("-", "_").toUpperCase()}`;
     return [key, { variable, ...option }];
   });
@@ -52,7 +52,7 @@ export function ownOptions<Own extends object>(
 
 /** Returns the options' default values. */
 export function defaultsOf<Own extends object>(own: OwnOptions<Own>): Own {
-  return readOwn(own, {}, {});
+  return parseOptions(own, {}, {});
 }
 
 /** Inclusive minimum and maximum. */
@@ -67,7 +67,7 @@ export function count(
   fallback: number,
   { least = 0, most = Number.MAX_SAFE_INTEGER }: Limits,
   help: string,
-): Unnamed<number> {
+): OptionSpec<number> {
   return { default: String(fallback), help, ...wholeNumber(least, most) };
 }
 
@@ -76,7 +76,7 @@ export function ms(
   fallback: number,
   { least = 0, most = LONGEST_TIMER_MS }: Limits,
   help: string,
-): Unnamed<number> {
+): OptionSpec<number> {
   const { allowed, read } = wholeNumber(least, most);
   return { default: String(fallback), help, allowed: `${allowed}, in ms`, read };
 }
@@ -86,25 +86,25 @@ export function choice<Word extends string>(
   fallback: NoInfer<Word>,
   words: readonly Word[],
   help: string,
-): Unnamed<Word> {
+): OptionSpec<Word> {
   const read = (text: string) => words.find((word) => word === text);
   return { default: fallback, help, allowed: words.join(" or "), read };
 }
 
 /** Defines a free-form string option, such as a name, a path or a list that the service parses. */
-export function text(fallback: string, help: string): Unnamed<string> {
+export function text(fallback: string, help: string): OptionSpec<string> {
   return { default: fallback, help, allowed: "a string", read: (given) => given };
 }
 
 /** Defines a name option: up to `most` characters of `[a-z0-9-]`, starting with a letter. */
-export function word(fallback: string, most: number, help: string): Unnamed<string> {
+export function word(fallback: string, most: number, help: string): OptionSpec<string> {
   const pattern = new RegExp(`^[a-z][a-z0-9-]{0,${most - 1}}$`);
   const allowed = `1 to ${most} of [a-z0-9-], beginning with a letter`;
   return { default: fallback, help, allowed, read: (given) => pattern.exec(given)?.[0] };
 }
 
 /** Returns a parser that accepts only digits: no sign, fraction, exponent or unit. */
-function wholeNumber(least: number, most: number): ValueReader<number> {
+function wholeNumber(least: number, most: number): ValueParser<number> {
   const end = most === Number.MAX_SAFE_INTEGER ? "" : ` to ${most}`;
   return {
     allowed: `a whole number from ${least}${end}`,
@@ -119,7 +119,7 @@ function wholeNumber(least: number, most: number): ValueReader<number> {
  * Parses options from flags and environment. Throws BusError `invalid-option`, naming the flag or
  * variable with the invalid value, and the allowed values.
  */
-export function readOwn<Own extends object>(
+export function parseOptions<Own extends object>(
   own: OwnOptions<Own>,
   flags: Readonly<Record<string, unknown>>,
   environment: Readonly<Record<string, string | undefined>>,

@@ -11,7 +11,7 @@ import { connectBus } from "./connect.ts";
 import { BusError } from "./errors.ts";
 
 const UPDATE = "$SYS.REQ.CLAIMS.UPDATE";
-const ANSWER_MS = 5000;
+const REQUEST_TIMEOUT_MS = 5000;
 /**
  * Maximum clock skew against the server. Revocation compares the issue times of credentials, so it
  * depends on an accurate clock.
@@ -19,7 +19,7 @@ const ANSWER_MS = 5000;
 const SKEW_MS = 60_000;
 
 /** The server's response to an account update. */
-interface Updated {
+interface UpdateResponse {
   readonly error?: { readonly description?: string };
 }
 
@@ -46,7 +46,9 @@ export async function pushAccounts(
     failFast: true,
   });
   try {
-    const ping = await bus.nc.request("$SYS.REQ.SERVER.PING", undefined, { timeout: ANSWER_MS });
+    const ping = await bus.nc.request("$SYS.REQ.SERVER.PING", undefined, {
+      timeout: REQUEST_TIMEOUT_MS,
+    });
     const aheadMs = nowMs - Date.parse(ping.json<{ server: { time: string } }>().server.time);
     if (Math.abs(aheadMs) > SKEW_MS) {
       const off = `${Math.round(Math.abs(aheadMs) / 1000)} s ${aheadMs < 0 ? "behind" : "ahead of"}`;
@@ -56,8 +58,8 @@ export async function pushAccounts(
     const accounts = accountsOf(root);
     for (const account of accounts) {
       const token = accountToken(operator, account, system.key.publicKey, nowMs);
-      const answer = await bus.nc.request(UPDATE, token, { timeout: ANSWER_MS });
-      const { error } = answer.json<Updated>();
+      const answer = await bus.nc.request(UPDATE, token, { timeout: REQUEST_TIMEOUT_MS });
+      const { error } = answer.json<UpdateResponse>();
       if (error !== undefined) {
         const words = error.description ?? "no reason given";
         throw new BusError("denied", `the server refuses account ${account.name}: ${words}`);

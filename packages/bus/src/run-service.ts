@@ -10,7 +10,7 @@ const EXIT_USAGE = 2;
 
 /** A service's definition, as passed to `runService` or `servicePart`. */
 export interface ServiceMain<Own extends object>
-  extends Omit<ServiceDefinition<Own>, "options" | "signal" | "showHealth"> {
+  extends Omit<ServiceDefinition<Own>, "options" | "signal" | "registerHealth"> {
   /** The service's own options, in addition to the common ones. */
   readonly own: OwnOptions<Own>;
 }

@@ -1,4 +1,4 @@
-import { Context, type Moment, Outbox } from "@ringwall/actor";
+import { Context, Outbox, type StepClock } from "@ringwall/actor";
 import type { LogContext } from "@ringwall/streams";
 import type { ServiceEnv } from "./service-definition.ts";
 
@@ -9,7 +9,7 @@ export interface ServiceContext<Options extends object> extends LogContext {
   readonly environment: string;
   readonly options: Options;
   /** Returns the clock readings and random source of the current step. */
-  readonly moment: () => Moment;
+  readonly moment: () => StepClock;
   /** Sampling ratio for work that arrives without a trace, from 0 to 1. */
   readonly traceRatio: number;
   /** Returns a new id for a fenced write. Ids are unique across restarts of an instance. */
@@ -20,7 +20,7 @@ export interface ServiceContext<Options extends object> extends LogContext {
 export function serviceContext<Options extends object>(
   { names, instance, environment, traceRatio = 1 }: Omit<ServiceEnv, "options">,
   options: Options,
-  moment: () => Moment,
+  moment: () => StepClock,
 ): ServiceContext<Options> {
   const outbox = new Outbox();
   let life = "";

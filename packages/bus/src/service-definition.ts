@@ -44,13 +44,13 @@ export interface ServiceDefinition<Own extends object = object> {
    * A background task that runs outside the actor until `signal` aborts. If it rejects, the service
    * fails.
    */
-  readonly beside?: (
+  readonly backgroundTask?: (
     options: ServiceOptions<Own>,
     reducer: ServiceReducer,
     signal: AbortSignal,
   ) => Promise<void>;
   /** Receives the service's health view, for health endpoints that are shared between services. */
-  readonly showHealth?: (view: HealthView) => void;
+  readonly registerHealth?: (view: HealthView) => void;
   /** Where log lines go; default standard output. */
   readonly logDestination?: TelemetryOptions["logDestination"];
   /** Aborts the wait for NATS at startup. */

@@ -230,7 +230,7 @@ describe("startService", () => {
 
   it("fails a call that no service handles with no-responders", async () => {
     const service = await start(() => echo(), ["--prefix", "other"]);
-    const call = api(service.bus).ask("nobody.there", new Uint8Array());
+    const call = api(service.bus).callRaw("nobody.there", new Uint8Array());
     await expect(call).rejects.toBeInstanceOf(BusError);
     await expect(call).rejects.toMatchObject({ code: "no-responders" });
     await service.stop();

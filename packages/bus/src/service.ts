@@ -4,7 +4,7 @@ import type { AccountName } from "@ringwall/keys";
 import { names } from "@ringwall/streams";
 import { startTelemetry, type Telemetry } from "@ringwall/telemetry";
 import { ServiceStatusResponseSchema } from "@ringwall/wire";
-import { accessOf } from "./access.ts";
+import { resolveAccess } from "./access.ts";
 import { ensureTopology, type TopologyChange } from "./apply-topology.ts";
 import { systemClock } from "./clock.ts";
 import type { Bus } from "./connect.ts";
@@ -14,9 +14,9 @@ import { NatsDriver } from "./driver/nats-driver.ts";
 import { BusError } from "./errors.ts";
 import { ExpiryGauge } from "./expiry-gauge.ts";
 import { type HealthServer, startHealth } from "./health.ts";
-import { answer } from "./inbox.ts";
+import { respondToInbox } from "./inbox.ts";
 import type { ServiceDefinition, ServiceReducer } from "./service-definition.ts";
-import { StoreWatch } from "./store-watch.ts";
+import { StoreMonitor } from "./store-monitor.ts";
 import { syncWarning } from "./sync-warning.ts";
 
 /** Version that services report. */
@@ -79,17 +79,17 @@ class Service<Own extends object> implements RunningService {
   readonly #ended = deferred<void>();
   #ready: Readiness = { ready: false, reason: "starting" };
   /**
-   * The most recently requested readiness. `#say` copies it to `#ready`, if necessary after a
+   * The most recently requested readiness. `#setReadiness` copies it to `#ready`, if necessary after a
    * flush.
    */
-  #said = this.#ready;
+  #requestedReadiness = this.#ready;
   #warnings: readonly string[] = [];
   #topologyProblem = "";
   #health: HealthServer | undefined;
   #bus: Bus | undefined;
   #agents: Bus | undefined;
   #driver: NatsDriver | undefined;
-  #store: StoreWatch | undefined;
+  #store: StoreMonitor | undefined;
   #discovery: Discovery | undefined;
   #actor: RunningActor | undefined;
   #reducer: ServiceReducer | undefined;
@@ -139,7 +139,7 @@ class Service<Own extends object> implements RunningService {
   }
 
   async start(): Promise<void> {
-    const { options, service, showHealth } = this.#definition;
+    const { options, service, registerHealth: showHealth } = this.#definition;
     const view = {
       problems: () => this.problems(),
       warnings: () => [...this.#warnings, ...(this.#store?.warnings ?? [])],
@@ -152,7 +152,7 @@ class Service<Own extends object> implements RunningService {
     // Before connecting, so that alerts also see an instance that never reaches NATS.
     const labels = { name: service };
     this.telemetry.metrics.gauge({ name: "ringwall_service_info", value: 1, labels });
-    this.#gauges = setInterval(() => this.#measure(), GAUGES_MS);
+    this.#gauges = setInterval(() => this.#updateGauges(), GAUGES_MS);
     this.#bus = await this.#connect("control", options.natsUrl);
     const agentsUrl = this.#definition.agentsNatsUrl?.(options.own);
     if (agentsUrl !== undefined) {
@@ -160,12 +160,12 @@ class Service<Own extends object> implements RunningService {
     }
     await this.#ensureTopology(this.#bus);
     this.#runActor(this.#bus);
-    this.#bus.onReconnect(() => void this.#reconnected());
+    this.#bus.onReconnect(() => void this.#handleReconnect());
     for (const bus of [this.#bus, this.#agents]) {
       bus?.onReconnect(() => {
         void this.#expiry.refresh();
         this.#ready = { ready: false, reason: "reconnected to NATS; resubscribing" };
-        void this.#say({ ...this.#said });
+        void this.#setReadiness({ ...this.#requestedReadiness });
       });
       void bus?.nc.closed().then((error) => {
         if (this.#stopping === undefined) {
@@ -188,7 +188,7 @@ class Service<Own extends object> implements RunningService {
   async #stop(): Promise<void> {
     clearInterval(this.#gauges);
     this.#stopped.abort();
-    void this.#say({ ready: false, reason: "stopping" });
+    void this.#setReadiness({ ready: false, reason: "stopping" });
     const rested = await this.#actor?.stop(STOP_DEADLINE_MS);
     if (rested === false) {
       this.telemetry.log.warn({ depth: this.depth }, "stopped with work outstanding");
@@ -205,7 +205,7 @@ class Service<Own extends object> implements RunningService {
     const { options, service, signal } = this.#definition;
     // A user belongs to one account, so --nats-creds cannot serve the gateway's second connection.
     const natsCreds = account === "control" ? options.natsCreds : "";
-    const access = accessOf(options.keys, account, { ...options, natsUrl: url, natsCreds });
+    const access = resolveAccess(options.keys, account, { ...options, natsUrl: url, natsCreds });
     this.#expiry.add(access);
     return connectBus({
       ...access,
@@ -228,7 +228,7 @@ class Service<Own extends object> implements RunningService {
       try {
         const differences = await ensureTopology(bus, { replicas, mayCreate });
         this.#topologyProblem = "";
-        await this.#warn(differences);
+        await this.#updateWarnings(differences);
         return;
       } catch (error) {
         const final = error instanceof BusError && error.code === "partitions-mismatch";
@@ -243,7 +243,7 @@ class Service<Own extends object> implements RunningService {
     }
   }
 
-  async #warn(differences: readonly TopologyChange[]): Promise<void> {
+  async #updateWarnings(differences: readonly TopologyChange[]): Promise<void> {
     const { monitorUrl } = this.#definition.options;
     const unsynced = monitorUrl === undefined ? undefined : await syncWarning(monitorUrl);
     this.#warnings = [
@@ -267,7 +267,7 @@ class Service<Own extends object> implements RunningService {
       description,
       metadata: { environment },
     });
-    this.#store = new StoreWatch(bus, options.monitorUrl);
+    this.#store = new StoreMonitor(bus, options.monitorUrl);
     this.#driver = new NatsDriver({
       bus,
       ...(this.#agents === undefined ? {} : { agents: this.#agents }),
@@ -276,9 +276,9 @@ class Service<Own extends object> implements RunningService {
       owner: `${service}-${instance}`,
       discovery: this.#discovery,
       writes: this.#store,
-      onReady: (ready, reason) => void this.#say({ ready, reason }),
+      onReady: (ready, reason) => void this.#setReadiness({ ready, reason }),
       // Recreate, empty, a stream that was deleted while the service was running.
-      onReaderLost: () => void this.#topologyAgain(),
+      onReaderLost: () => void this.#recheckTopology(),
     });
     this.#reducer = this.#definition.create({
       names: names(options.prefix),
@@ -295,23 +295,23 @@ class Service<Own extends object> implements RunningService {
     });
     this.#actor.ended.catch((error: unknown) => this.#fail("actor failed", error));
     this.#definition
-      .beside?.(options, this.#reducer, this.#stopped.signal)
+      .backgroundTask?.(options, this.#reducer, this.#stopped.signal)
       .catch((error: unknown) => {
         if (!this.#stopped.signal.aborted) this.#fail("background task failed", error);
       });
   }
 
   #fail(reason: string, error: unknown): void {
-    void this.#say({ ready: false, reason });
+    void this.#setReadiness({ ready: false, reason });
     this.#ended.reject(error);
   }
 
   // Sets the readiness. Except when leaving the ready state, flushes both NATS connections first,
   // so that subscriptions are active when a client sees the new state.
-  async #say(said: Readiness): Promise<void> {
-    this.#said = said;
+  async #setReadiness(said: Readiness): Promise<void> {
+    this.#requestedReadiness = said;
     if (said.ready || !this.#ready.ready) await this.#flush();
-    if (this.#said === said) this.#ready = said;
+    if (this.#requestedReadiness === said) this.#ready = said;
   }
 
   async #flush(): Promise<void> {
@@ -330,7 +330,7 @@ class Service<Own extends object> implements RunningService {
           this.telemetry.log.warn({ reason: error.message }, "service.status can't be served");
           return;
         }
-        count?.requested();
+        count?.countRequest();
         const [reason = ""] = this.problems();
         const { slots = [], inputs } = this.#reducer?.status?.() ?? {};
         const status = create(ServiceStatusResponseSchema, {
@@ -342,21 +342,21 @@ class Service<Own extends object> implements RunningService {
           environment: options.environment,
           inputs,
         });
-        answer(message, toBinary(ServiceStatusResponseSchema, status));
+        respondToInbox(message, toBinary(ServiceStatusResponseSchema, status));
       },
     });
   }
 
-  async #reconnected(): Promise<void> {
+  async #handleReconnect(): Promise<void> {
     // Notify the actor first: requests resume at once, and its state may stem from a store that is
     // gone.
     this.#driver?.reconnected();
     // Recreate the streams if the server came back with an empty store. The reducer decides how to
     // handle the empty streams.
-    if (await this.#topologyAgain()) this.#driver?.readAgain();
+    if (await this.#recheckTopology()) this.#driver?.restartReaders();
   }
 
-  #topologyAgain(): Promise<boolean> {
+  #recheckTopology(): Promise<boolean> {
     this.#topology ??= this.#ensureTopology(this.bus)
       .then(
         () => this.#stopping === undefined,
@@ -371,12 +371,12 @@ class Service<Own extends object> implements RunningService {
     return this.#topology;
   }
 
-  #measure(): void {
+  #updateGauges(): void {
     const { metrics } = this.telemetry;
     metrics.gauge({ name: "ringwall_mailbox_depth", value: this.depth });
     metrics.gauge({ name: "ringwall_bus_connected", value: this.#bus?.connected === true ? 1 : 0 });
     metrics.gauge({ name: "ringwall_ready", value: this.problems().length === 0 ? 1 : 0 });
-    this.#store?.look(systemClock.monotonicMs());
+    this.#store?.poll(systemClock.monotonicMs());
     metrics.gauge({ name: "ringwall_streams_refusing", value: this.#store?.refusing ?? 0 });
     metrics.gauge({ name: "ringwall_store_used_ratio", value: this.#store?.usedShare ?? 0 });
     metrics.gauge({ name: "ringwall_mailbox_dropped", value: this.#actor?.dropped ?? 0 });

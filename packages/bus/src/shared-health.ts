@@ -16,7 +16,7 @@ export class SharedHealth implements HealthView {
   }
 
   /** Sets a service's current view. Without a view, the service is reported as starting. */
-  show(service: string, view: HealthView = STARTING): void {
+  register(service: string, view: HealthView = STARTING): void {
     this.#views.set(service, view);
   }
 
@@ -52,14 +52,16 @@ function mergePages(pages: readonly (readonly [service: string, page: string])[]
       const series = metrics.get(head) ?? [];
       metrics.set(head, series);
       series.push(
-        ...lines.filter((line) => !line.startsWith("#")).map((line) => labelled(line, service)),
+        ...lines
+          .filter((line) => !line.startsWith("#"))
+          .map((line) => addServiceLabel(line, service)),
       );
     }
   }
   return [...metrics].map(([head, series]) => `${[head, ...series].join("\n")}\n`).join("");
 }
 
-function labelled(series: string, service: string): string {
+function addServiceLabel(series: string, service: string): string {
   const label = `service="${service}"`;
   return series.replace(/^([\w:]+)\{/, `$1{${label},`).replace(/^([\w:]+) /, `$1{${label}} `);
 }

@@ -1,4 +1,4 @@
-import { attempt, EffectFailed, type Moment, type Task } from "@ringwall/actor";
+import { attempt, EffectFailed, type StepClock, type Task } from "@ringwall/actor";
 import { append, HEADER, purgeHeaders } from "@ringwall/streams";
 
 /** An instance gives up its slots if it has not renewed its lease for this long. */
@@ -32,17 +32,17 @@ export class SlotLease {
   }
 
   /** True while the lease is recent enough for the other instances to consider this one alive. */
-  isFresh({ monotonicMs: now }: Moment): boolean {
+  isFresh({ monotonicMs: now }: StepClock): boolean {
     return now - this.#renewedMs <= OWN_LEASE_MS;
   }
 
   /** Makes the next renewal unfenced. */
-  forgetPlace(): void {
+  clearFence(): void {
     this.#storedAt = undefined;
   }
 
   /** Renews the lease. Returns "lost" if the previous renewal is not the key's last record. */
-  *renew(moment: () => Moment): Task<"renewed" | "lost" | "failed"> {
+  *renew(moment: () => StepClock): Task<"renewed" | "lost" | "failed"> {
     const key = {
       stream: "OWNERS",
       subject: this.#subject,

@@ -1,4 +1,4 @@
-import type { AppendEffect, Effect, Message, Moment } from "@ringwall/actor";
+import type { AppendEffect, Effect, Message, StepClock } from "@ringwall/actor";
 import { names } from "@ringwall/streams";
 import { describe, expect, it } from "vitest";
 import { Slots } from "./index.ts";
@@ -61,7 +61,7 @@ class Sharing {
   }
 
   #step(message: Message): void {
-    const moment: Moment = { wallMs: this.#nowMs, monotonicMs: this.#nowMs, random: () => 0.5 };
+    const moment: StepClock = { wallMs: this.#nowMs, monotonicMs: this.#nowMs, random: () => 0.5 };
     this.#take(this.#slots.step(message, moment));
   }
 

@@ -4,29 +4,29 @@ import {
   type Effect,
   EffectFailed,
   type Message,
-  type Moment,
   Outbox,
   pause,
   request,
+  type StepClock,
   type StoredRecord,
   type Task,
 } from "@ringwall/actor";
 import { append, HEADER, type Names } from "@ringwall/streams";
+import { LEASE_MS, PeerLiveness, RENEW_MS } from "./peer-liveness.ts";
 import { SlotLease } from "./slot-lease.ts";
-import { LEASE_MS, RENEW_MS, SlotNeighbours } from "./slot-neighbours.ts";
-import { shareOf } from "./slot-shares.ts";
+import { planRebalance } from "./slot-rebalance.ts";
 
-const LOOK_MS = 500;
+const POLL_INTERVAL_MS = 500;
 /** A gap this long between two polls means that this process itself was frozen. */
 const FROZEN_MS = 2000;
-const FOLLOW_AGAIN_MS = 200;
+const REFOLLOW_DELAY_MS = 200;
 /** If the record that beat a claim has not arrived within this time, OWNERS is read again. */
-const BLIND_MS = 5000;
-const ASK_MS = 1000;
-const NOTHING = new Uint8Array();
+const CONFLICT_TIMEOUT_MS = 5000;
+const PROBE_TIMEOUT_MS = 1000;
+const EMPTY_PAYLOAD = new Uint8Array();
 
 /** Dependencies and options of `Slots`. */
-export interface SlotsParts {
+export interface SlotsDeps {
   readonly names: Names;
   /** Id of this instance. */
   readonly instance: string;
@@ -59,12 +59,12 @@ interface Slot {
  * slot, so correctness depends on the fences of their writes.
  */
 export class Slots {
-  readonly #parts: SlotsParts;
+  readonly #deps: SlotsDeps;
   readonly #keyPrefix: string;
   readonly #instancePrefix: string;
   readonly #known: ReadonlySet<string>;
   readonly #lease: SlotLease;
-  readonly #others = new SlotNeighbours();
+  readonly #peers = new PeerLiveness();
   readonly #outbox = new Outbox();
   readonly #tasks = new Context(this.#outbox, () => this.#moment, "slots");
   readonly #slots = new Map<string, Slot>();
@@ -73,19 +73,19 @@ export class Slots {
   /**
    * Slots whose write lost to a record that has not arrived yet, with the time of the first loss.
    */
-  readonly #blind = new Map<string, number>();
+  readonly #conflicts = new Map<string, number>();
   readonly #gained = new Set<string>();
   readonly #lost = new Set<string>();
-  #moment: Moment = { wallMs: 0, monotonicMs: 0, random: () => 0 };
+  #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
   #phase: "waiting" | "sharing" | "stopped" = "waiting";
   /** Stops the OWNERS reader; undefined while there is none. */
   #endReading: (() => void) | undefined;
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #polledMs = Number.NEGATIVE_INFINITY;
   #isRenewing = false;
   #writes = 0;
 
-  constructor(parts: SlotsParts) {
-    this.#parts = parts;
+  constructor(parts: SlotsDeps) {
+    this.#deps = parts;
     this.#keyPrefix = parts.names.owner("");
     this.#instancePrefix = `instance.${parts.service}.`;
     this.#known = new Set(parts.slots);
@@ -99,10 +99,10 @@ export class Slots {
   }
 
   /** True if every slot is owned by this instance or by one that is known to be alive. */
-  isShared({ monotonicMs: now }: Moment): boolean {
+  areAllOwned({ monotonicMs: now }: StepClock): boolean {
     const isOwned = (slot: string) =>
-      this.#owned.has(slot) || this.#others.isSure(this.#slots.get(slot)?.owner ?? "", now);
-    return this.#phase === "sharing" && this.#parts.slots.every(isOwned);
+      this.#owned.has(slot) || this.#peers.isKnownAlive(this.#slots.get(slot)?.owner ?? "", now);
+    return this.#phase === "sharing" && this.#deps.slots.every(isOwned);
   }
 
   /**
@@ -119,7 +119,7 @@ export class Slots {
   }
 
   /** Handles one message and returns the resulting effects. */
-  step(message: Message, moment: Moment): readonly Effect[] {
+  step(message: Message, moment: StepClock): readonly Effect[] {
     this.#moment = moment;
     switch (message.kind) {
       case "start":
@@ -130,27 +130,28 @@ export class Slots {
         break;
       case "reconnected":
         // Give the other instances time to reconnect too.
-        this.#others.forgive(moment.monotonicMs);
+        this.#peers.resetLeases(moment.monotonicMs);
         this.#renew();
         break;
       default:
-        this.#tasks.takeMessage(message);
+        this.#tasks.handleMessage(message);
     }
     return this.#outbox.takeEffects();
   }
 
   #start(): void {
-    this.#tasks.listen(this.#subjectOf(this.#parts.instance), ({ replyTo }) => {
-      if (replyTo !== undefined) this.#outbox.add({ kind: "reply", to: replyTo, payload: NOTHING });
+    this.#tasks.listen(this.#subjectOf(this.#deps.instance), ({ replyTo }) => {
+      if (replyTo !== undefined)
+        this.#outbox.add({ kind: "reply", to: replyTo, payload: EMPTY_PAYLOAD });
     });
     this.#renew();
     this.#tasks.every(RENEW_MS, () => this.#renew());
-    this.#tasks.every(LOOK_MS, () => this.#look());
+    this.#tasks.every(POLL_INTERVAL_MS, () => this.#poll());
   }
 
   /** Returns the subject on which an instance answers liveness probes. */
   #subjectOf(instance: string): string {
-    const { names, service } = this.#parts;
+    const { names, service } = this.#deps;
     return `${names.internal(`instance.${service}`)}.${instance}`;
   }
 
@@ -167,9 +168,9 @@ export class Slots {
     this.#isRenewing = false;
     if (this.#phase === "stopped") return;
     if (outcome === "renewed") {
-      this.#share();
+      this.#rebalance();
     } else if (outcome === "lost") {
-      this.#readAnew();
+      this.#reload();
     }
     // Start reading only after a stored renewal, so that the next renewal's fence detects any loss
     // of OWNERS in between.
@@ -177,7 +178,7 @@ export class Slots {
   }
 
   #read(): void {
-    const { names, slots } = this.#parts;
+    const { names, slots } = this.#deps;
     const filters = new Set(
       slots.map((slot) => {
         const [first, ...rest] = slot.split(".");
@@ -188,15 +189,15 @@ export class Slots {
     this.#endReading = this.#tasks.follow(
       { stream: "OWNERS", filters: [...filters], from: "last-per-subject" },
       {
-        record: (record) => this.#record(record),
+        record: (record) => this.#handleRecord(record),
         caughtUp: () => {
           if (this.#phase === "waiting") {
             this.#phase = "sharing";
-            this.#ask(true);
-            this.#share();
+            this.#probePeers(true);
+            this.#rebalance();
           }
         },
-        lost: () => this.#forget(),
+        lost: () => this.#reset(),
         refused: (detail) => {
           this.#outbox.log("error", `OWNERS can't be followed: ${detail}`);
           this.#stopReading(LEASE_MS);
@@ -213,7 +214,7 @@ export class Slots {
     this.#endReading = undefined;
     if (this.#phase !== "stopped") {
       this.#phase = "waiting";
-      this.#lease.forgetPlace();
+      this.#lease.clearFence();
       this.#tasks.start(this.#renewLater(forMs));
     }
   }
@@ -223,61 +224,63 @@ export class Slots {
     this.#renew();
   }
 
-  #readAnew(): void {
+  #reload(): void {
     this.#outbox.log("warn", "OWNERS was lost or rolled back; re-reading it");
-    this.#forget();
+    this.#reset();
   }
 
   /** Drops all slots and all state read from OWNERS, and schedules a re-read. */
-  #forget(): void {
+  #reset(): void {
     for (const slot of this.#owned) this.#lose(slot);
     this.#slots.clear();
-    this.#blind.clear();
-    this.#others.clear();
-    this.#stopReading(FOLLOW_AGAIN_MS);
+    this.#conflicts.clear();
+    this.#peers.clear();
+    this.#stopReading(REFOLLOW_DELAY_MS);
   }
 
-  #look(): void {
+  #poll(): void {
     const { monotonicMs: now } = this.#moment;
-    if (now - this.#lookedMs > FROZEN_MS) this.#others.forgive(now);
-    this.#lookedMs = now;
+    if (now - this.#polledMs > FROZEN_MS) this.#peers.resetLeases(now);
+    this.#polledMs = now;
     if (this.#owned.size > 0 && !this.#lease.isFresh(this.#moment)) {
       for (const slot of this.#owned) this.#lose(slot);
       this.#outbox.log("warn", "released all slots: the lease could not be renewed");
       return;
     }
-    this.#ask(false);
-    this.#share();
+    this.#probePeers(false);
+    this.#rebalance();
   }
 
-  #ask(all: boolean): void {
-    for (const id of this.#others.takeDoubtful(this.#moment.monotonicMs, all)) {
-      this.#tasks.start(this.#askOne(id));
+  #probePeers(all: boolean): void {
+    for (const id of this.#peers.startProbes(this.#moment.monotonicMs, all)) {
+      this.#tasks.start(this.#probe(id));
     }
   }
 
-  *#askOne(instance: string): Task<void> {
-    const answer = yield* attempt(request(this.#subjectOf(instance), NOTHING, ASK_MS));
+  *#probe(instance: string): Task<void> {
+    const answer = yield* attempt(
+      request(this.#subjectOf(instance), EMPTY_PAYLOAD, PROBE_TIMEOUT_MS),
+    );
     const isGone = answer instanceof EffectFailed && answer.code === "no-responders";
-    if (this.#others.answered(instance, isGone)) this.#share();
+    if (this.#peers.recordProbeResult(instance, isGone)) this.#rebalance();
   }
 
-  #record(record: StoredRecord): void {
+  #handleRecord(record: StoredRecord): void {
     const key = record.subject.slice(this.#keyPrefix.length);
     if (key.startsWith(this.#instancePrefix)) {
       const id = key.slice(this.#instancePrefix.length);
       if (record.headers[HEADER.kvOperation] !== undefined) {
-        this.#others.left(id);
-      } else if (id !== this.#parts.instance) {
-        this.#others.moved(id, this.#moment.monotonicMs);
+        this.#peers.remove(id);
+      } else if (id !== this.#deps.instance) {
+        this.#peers.recordRenewal(id, this.#moment.monotonicMs);
       }
-      this.#share();
+      this.#rebalance();
     } else if (this.#known.has(key) && record.sequence > (this.#slots.get(key)?.sequence ?? 0)) {
       const owner = new TextDecoder().decode(record.payload);
       this.#slots.set(key, { sequence: record.sequence, owner });
-      this.#blind.delete(key);
-      if (owner !== this.#parts.instance) this.#lose(key);
-      this.#share();
+      this.#conflicts.delete(key);
+      if (owner !== this.#deps.instance) this.#lose(key);
+      this.#rebalance();
     }
   }
 
@@ -291,16 +294,16 @@ export class Slots {
   }
 
   /** Rebalances: releases the slots above the quota, or claims free slots up to it. */
-  #share(): void {
+  #rebalance(): void {
     // An instance must not claim slots without a fresh lease.
     if (this.#phase !== "sharing" || !this.#lease.isFresh(this.#moment)) return;
-    const { slots, instance } = this.#parts;
-    const { release, claim } = shareOf({
+    const { slots, instance } = this.#deps;
+    const { release, claim } = planRebalance({
       slots,
       instance,
       owned: this.#owned,
       pending: this.#pending,
-      live: [...this.#others.live(this.#moment.monotonicMs), instance].sort(),
+      live: [...this.#peers.live(this.#moment.monotonicMs), instance].sort(),
       ownerOf: (slot) => this.#slots.get(slot)?.owner ?? "",
     });
     for (const slot of release) {
@@ -316,11 +319,11 @@ export class Slots {
   }
 
   *#store(slot: string, what: "claim" | "release"): Task<void> {
-    const owner = what === "claim" ? this.#parts.instance : "";
+    const owner = what === "claim" ? this.#deps.instance : "";
     const sequence = yield* attempt(
       append({
         stream: "OWNERS",
-        subject: this.#parts.names.owner(slot),
+        subject: this.#deps.names.owner(slot),
         payload: new TextEncoder().encode(owner),
         headers: {},
         fence: { sequence: this.#slots.get(slot)?.sequence ?? 0, write: this.#nextWrite() },
@@ -328,7 +331,7 @@ export class Slots {
     );
     this.#pending.delete(slot);
     if (sequence instanceof EffectFailed) {
-      if (sequence.code === "fence-lost") this.#overtaken(slot);
+      if (sequence.code === "fence-lost") this.#handleConflict(slot);
       return;
     }
     const seen = this.#slots.get(slot)?.sequence ?? 0;
@@ -342,23 +345,23 @@ export class Slots {
    * fail until the reader has caught up. If the winning record never arrives, the local view of
    * OWNERS is wrong and is read again.
    */
-  #overtaken(slot: string): void {
+  #handleConflict(slot: string): void {
     const { monotonicMs: now } = this.#moment;
-    const sinceMs = this.#blind.get(slot) ?? now;
-    this.#blind.set(slot, sinceMs);
-    if (now - sinceMs >= BLIND_MS) this.#readAnew();
+    const sinceMs = this.#conflicts.get(slot) ?? now;
+    this.#conflicts.set(slot, sinceMs);
+    if (now - sinceMs >= CONFLICT_TIMEOUT_MS) this.#reload();
   }
 
   #nextWrite(): string {
     this.#writes += 1;
-    return `${this.#parts.instance}:slots:${this.#writes}`;
+    return `${this.#deps.instance}:slots:${this.#writes}`;
   }
 
   #gain(slot: string): void {
     if (this.#phase === "sharing") {
       this.#owned.add(slot);
       this.#gained.add(slot);
-      this.#gauge();
+      this.#updateGauge();
     } else {
       // The claim succeeded too late, for example after `stop`.
       this.#write(slot, "release");
@@ -369,11 +372,11 @@ export class Slots {
     if (this.#owned.delete(slot)) {
       this.#gained.delete(slot);
       this.#lost.add(slot);
-      this.#gauge();
+      this.#updateGauge();
     }
   }
 
-  #gauge(): void {
+  #updateGauge(): void {
     this.#outbox.gauge("ringwall_slots_owned", this.#owned.size);
   }
 }

@@ -1,4 +1,4 @@
-import { field, monitorPage } from "./monitor-page.ts";
+import { fetchMonitorPage, field } from "./monitor-page.ts";
 
 /**
  * Returns a warning unless the server's monitoring endpoint confirms that it syncs every write to
@@ -6,7 +6,7 @@ import { field, monitorPage } from "./monitor-page.ts";
  */
 export async function syncWarning(monitorUrl: string): Promise<string | undefined> {
   try {
-    const config = field(await monitorPage(monitorUrl, "/jsz"), "config");
+    const config = field(await fetchMonitorPage(monitorUrl, "/jsz"), "config");
     if (field(config, "sync_always") === true) return undefined;
     const intervalNs = field(config, "sync_interval");
     const every =

@@ -14,7 +14,7 @@ import { decodeHeaders } from "./driver/headers.ts";
  */
 export function connect(options: ConnectionOptions): Promise<NatsConnection> {
   MsgHdrsImpl.decode = decodeHeaders;
-  setTransportFactory({ factory: () => new GatheringTransport(), dnsResolveFn: nodeResolveHost });
+  setTransportFactory({ factory: () => new CoalescingTransport(), dnsResolveFn: nodeResolveHost });
   return NatsConnectionImpl.connect(options);
 }
 
@@ -23,12 +23,12 @@ export function connect(options: ConnectionOptions): Promise<NatsConnection> {
  * writes small messages in small TLS records. Each record would otherwise wake the parser, which
  * reassembles a split message byte by byte.
  */
-class GatheringTransport extends NodeTransport {
+class CoalescingTransport extends NodeTransport {
   #records: Uint8Array[] = [];
 
   override setupHandlers(): void {
     super.setupHandlers();
-    const handOn = () => this.#handOn();
+    const handOn = () => this.#flushRecords();
     this.socket.removeAllListeners("data");
     this.socket.on("data", (record: Uint8Array) => {
       if (this.#records.push(record) === 1) setImmediate(handOn);
@@ -38,7 +38,7 @@ class GatheringTransport extends NodeTransport {
     this.socket.prependListener("error", handOn);
   }
 
-  #handOn(): void {
+  #flushRecords(): void {
     const records = this.#records;
     this.#records = [];
     // After a close, the parser may already belong to the next connection.

@@ -30,7 +30,7 @@ export interface WatchNext {
 }
 
 /** Dependencies and options of a `WatchServer`. */
-export interface WatchServerParts<Cursor> {
+export interface WatchServerDeps<Cursor> {
   readonly context: LogContext & Pick<ServiceContext<object>, "instance" | "moment">;
   /** The noun in the operation's name, for example "workload". */
   readonly noun: string;
@@ -60,14 +60,14 @@ interface Watch<Cursor> {
  * data.
  */
 export class WatchServer<Cursor> {
-  readonly #parts: WatchServerParts<Cursor>;
+  readonly #deps: WatchServerDeps<Cursor>;
   readonly #watches = new Map<string, Watch<Cursor>>();
   readonly #creditSubject: string;
   #opened = 0;
 
-  constructor(parts: WatchServerParts<Cursor>) {
+  constructor(parts: WatchServerDeps<Cursor>) {
     const { names, instance } = parts.context;
-    this.#parts = parts;
+    this.#deps = parts;
     this.#creditSubject = `${names.api("watch.credit")}.${parts.noun}-${instance}`;
   }
 
@@ -78,14 +78,14 @@ export class WatchServer<Cursor> {
 
   /** Subscribes to credit grants, and starts closing watches that receive none. */
   start(): void {
-    const { tasks } = this.#parts.context;
-    tasks.listen(this.#creditSubject, (delivery) => this.#hear(delivery));
+    const { tasks } = this.#deps.context;
+    tasks.listen(this.#creditSubject, (delivery) => this.#handleCredit(delivery));
     tasks.every(SWEEP_MS, () => this.#closeSilent());
   }
 
   /** Opens a watch and answers its request. Frames follow once the client grants credit. */
   open(inbox: string, cursor: Cursor, reply: Reply): void {
-    const { limit = WATCH_LIMIT, context } = this.#parts;
+    const { limit = WATCH_LIMIT, context } = this.#deps;
     if (!isInbox(inbox)) {
       const message = `inbox "${inbox}" must begin with _INBOX. and have no wildcards`;
       reply({ error: { code: "invalid", message } });
@@ -107,14 +107,14 @@ export class WatchServer<Cursor> {
   }
 
   #closeSilent(): void {
-    const { monotonicMs } = this.#parts.context.moment();
+    const { monotonicMs } = this.#deps.context.moment();
     for (const [id, watch] of this.#watches) {
       if (monotonicMs - watch.heardMs > WATCH_SILENCE_MS) this.#watches.delete(id);
     }
   }
 
-  #hear({ payload, replyTo }: Delivery): void {
-    const { outbox, moment } = this.#parts.context;
+  #handleCredit({ payload, replyTo }: Delivery): void {
+    const { outbox, moment } = this.#deps.context;
     const reply: Reply = (init) => {
       if (replyTo !== undefined) {
         const bytes = toBinary(WatchResponseSchema, create(WatchResponseSchema, init));
@@ -147,14 +147,14 @@ export class WatchServer<Cursor> {
   #pump(id: string): void {
     const watch = this.#watches.get(id);
     while (watch !== undefined && watch.credit > 0) {
-      const next = this.#parts.next(watch.cursor, WATCH_FRAME_BYTES);
+      const next = this.#deps.next(watch.cursor, WATCH_FRAME_BYTES);
       if (next === undefined) return;
       watch.seq += 1n;
       watch.credit -= 1;
       const { body, revision } = next;
       const frame = create(WatchFrameSchema, { seq: watch.seq, revision, body });
       const payload = toBinary(WatchFrameSchema, frame);
-      this.#parts.context.outbox.add({ kind: "publish", subject: watch.inbox, payload });
+      this.#deps.context.outbox.add({ kind: "publish", subject: watch.inbox, payload });
       if (body.case === "resync") {
         this.#watches.delete(id);
         return;

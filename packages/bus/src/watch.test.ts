@@ -1,5 +1,5 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import type { Message, Moment } from "@ringwall/actor";
+import type { Message, StepClock } from "@ringwall/actor";
 import { names } from "@ringwall/streams";
 import { eventually, type NatsServer, startNats } from "@ringwall/test-server";
 import { VersionChangesSchema, type WatchFrame, type WatchResponseSchema } from "@ringwall/wire";
@@ -26,7 +26,7 @@ interface Cursor {
 
 /** A service whose watch stream counts from the client's cursor up to `last()`. */
 function counting(instance: string, last: () => number): ServiceReducer & { open(): number } {
-  let now: Moment = { wallMs: 0, monotonicMs: 0, random: () => 0 };
+  let now: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
   const env = { names: names(), instance, environment: "test" };
   const context = serviceContext(env, {}, () => now);
   const server = new WatchServer<Cursor>({
@@ -46,7 +46,7 @@ function counting(instance: string, last: () => number): ServiceReducer & { open
   );
   return {
     open: () => server.size,
-    step(message: Message, moment: Moment) {
+    step(message: Message, moment: StepClock) {
       now = moment;
       if (message.kind === "start") {
         server.start();
@@ -54,7 +54,7 @@ function counting(instance: string, last: () => number): ServiceReducer & { open
         context.tasks.every(20, () => server.send());
         context.outbox.add({ kind: "ready", ready: true });
       } else {
-        context.tasks.takeMessage(message);
+        context.tasks.handleMessage(message);
       }
       return context.outbox.takeEffects();
     },
@@ -145,7 +145,7 @@ describe("WatchServer", () => {
     ] as const) {
       const timer = context.outbox.takeEffects().find((effect) => effect.kind === "timer");
       now.monotonicMs = atMs;
-      context.tasks.takeMessage({ kind: "timer", id: timer?.id ?? "" });
+      context.tasks.handleMessage({ kind: "timer", id: timer?.id ?? "" });
       expect(subject.size).toBe(size);
     }
   });

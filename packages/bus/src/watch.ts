@@ -81,7 +81,7 @@ class Stream {
     const subscription = bus.nc.subscribe(this.inbox, {
       callback: (error, message) => {
         if (error === null) {
-          this.#take(message);
+          this.#handleFrame(message);
         } else {
           this.#break();
         }
@@ -123,7 +123,7 @@ class Stream {
     }
   }
 
-  #take(message: Msg): void {
+  #handleFrame(message: Msg): void {
     const frame = fromBinary(WatchFrameSchema, message.data);
     if (frame.seq !== this.#seq + 1n) {
       this.#break();

@@ -2,7 +2,7 @@ import { listStatus, type Operator } from "@ringwall/client";
 import { AgentState, DUPLICATE_DETAIL } from "@ringwall/wire";
 
 /** Maximum number of copied hosts listed by name; the rest are only counted. */
-const NAMED = 5;
+const MAX_LISTED = 5;
 
 /** A workload whose identity a second live agent uses. */
 export interface CopiedHost {
@@ -12,7 +12,7 @@ export interface CopiedHost {
 }
 
 /** Returns the workloads for which gateways are refusing a second agent. */
-export async function copiedHosts(operator: Operator): Promise<CopiedHost[]> {
+export async function listCopiedHosts(operator: Operator): Promise<CopiedHost[]> {
   const degraded = await listStatus(operator, [], [AgentState.DEGRADED]);
   return degraded
     .filter(({ detail }) => detail.startsWith(DUPLICATE_DETAIL))
@@ -25,7 +25,7 @@ export async function copiedHosts(operator: Operator): Promise<CopiedHost[]> {
 /** Formats copied hosts for `status` and `doctor`. */
 export function copiedLines(hosts: readonly CopiedHost[]): string[] {
   const lines = hosts
-    .slice(0, NAMED)
+    .slice(0, MAX_LISTED)
     .map(({ id, copyAt }) => `${id}: refusing a second agent at ${copyAt}`);
-  return hosts.length > NAMED ? [...lines, `and ${hosts.length - NAMED} more`] : lines;
+  return hosts.length > MAX_LISTED ? [...lines, `and ${hosts.length - MAX_LISTED} more`] : lines;
 }

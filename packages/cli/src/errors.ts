@@ -1,10 +1,8 @@
-import { OperatorError as CliError, type OperatorErrorCode } from "@ringwall/client";
-import { LabError } from "@ringwall/installation";
+import { OperatorError, type OperatorErrorCode } from "@ringwall/client";
+import { SetupError } from "@ringwall/installation";
 
 export { type FindingLine, messageOf } from "@ringwall/client";
 export { systemCode } from "@ringwall/installation";
-/** The error type for all expected command failures. */
-export { CliError };
 
 /** Exit code of the process for each error code; 0 is success. */
 export const EXIT_CODES: Readonly<Record<OperatorErrorCode, number>> = {
@@ -19,7 +17,7 @@ export const EXIT_CODES: Readonly<Record<OperatorErrorCode, number>> = {
 
 /** Returns the process exit code for a thrown error; 1 for unexpected errors. */
 export function exitCodeOf(error: unknown): number {
-  return error instanceof CliError ? EXIT_CODES[error.code] : 1;
+  return error instanceof OperatorError ? EXIT_CODES[error.code] : 1;
 }
 
 /** Thrown to set the exit code after a command has printed its result. Prints no error. */
@@ -33,7 +31,9 @@ export class ExitStatus extends Error {
   }
 }
 
-/** Converts a LabError to a CliError. Returns any other error unchanged. */
+/** Converts a LabError to an OperatorError. Returns any other error unchanged. */
 export function fromLab(error: unknown): unknown {
-  return error instanceof LabError ? new CliError(error.code, error.message, error.details) : error;
+  return error instanceof SetupError
+    ? new OperatorError(error.code, error.message, error.details)
+    : error;
 }

@@ -44,9 +44,9 @@ import { addGlobalOptions } from "./globals.ts";
 import type { TextSink } from "./output/out.ts";
 import type { CommandContext } from "./session.ts";
 
-type Make = (context: CommandContext) => Command;
+type CommandFactory = (context: CommandContext) => Command;
 
-const GROUPS: readonly (readonly [string, readonly Make[]])[] = [
+const GROUPS: readonly (readonly [string, readonly CommandFactory[]])[] = [
   ["Try it:", [devCommand, demoCommand]],
   [
     "Inspect:",
@@ -108,16 +108,16 @@ export function buildProgram(context: CommandContext, usageOutput: TextSink): Co
     for (const make of makers) program.addCommand(make(context).helpGroup(heading));
   }
   program.helpCommand("help [command]", "show help for a command");
-  prepare(program, context, usageOutput);
+  configureCommand(program, context, usageOutput);
   return program;
 }
 
 /** Converts a description to list style: lower-case first letter and no final full stop. */
-function inList(description: string): string {
+function toListStyle(description: string): string {
   return `${description.charAt(0).toLowerCase()}${description.slice(1).replace(/\.$/, "")}`;
 }
 
-function prepare(command: Command, context: CommandContext, usageOutput: TextSink): void {
+function configureCommand(command: Command, context: CommandContext, usageOutput: TextSink): void {
   command
     .exitOverride()
     .showHelpAfterError("(add --help for usage)")
@@ -131,7 +131,7 @@ function prepare(command: Command, context: CommandContext, usageOutput: TextSin
       // List names only. Arguments would crowd out the summaries, and each command's help has them.
       subcommandTerm: (subcommand) => subcommand.name(),
       subcommandDescription: (subcommand) =>
-        subcommand.summary() || inList(subcommand.description()),
+        subcommand.summary() || toListStyle(subcommand.description()),
     });
-  for (const each of command.commands) prepare(each, context, usageOutput);
+  for (const each of command.commands) configureCommand(each, context, usageOutput);
 }

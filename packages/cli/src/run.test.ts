@@ -1,8 +1,8 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { OperatorError } from "@ringwall/client";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { CliError } from "./errors.ts";
 import { run } from "./run.ts";
 
 interface Outcome {
@@ -21,7 +21,8 @@ async function ringwall(
     stderr: { write: (text) => (written.stderr += text) },
     environment,
     interrupted: new AbortController().signal,
-    connect: () => Promise.reject(new CliError("transport", "not reachable", { hint: "start it" })),
+    connect: () =>
+      Promise.reject(new OperatorError("transport", "not reachable", { hint: "start it" })),
   });
   return { code, ...written };
 }

@@ -1,5 +1,6 @@
+import { OperatorError } from "@ringwall/client";
 import { CommanderError } from "commander";
-import { CliError, EXIT_CODES, ExitStatus, fromLab } from "./errors.ts";
+import { EXIT_CODES, ExitStatus, fromLab } from "./errors.ts";
 import { Out } from "./output/out.ts";
 import { buildProgram } from "./program.ts";
 import type { CommandContext } from "./session.ts";
@@ -10,7 +11,7 @@ export async function run(argv: readonly string[], context: CommandContext): Pro
   // With --json an error is a document on stdout, so suppress commander's own messages.
   const usageOutput = json ? { write: () => true } : context.stderr;
   try {
-    await buildProgram(context, usageOutput).parseAsync(asParsed(argv), { from: "user" });
+    await buildProgram(context, usageOutput).parseAsync(normalizeArguments(argv), { from: "user" });
     return 0;
   } catch (error) {
     if (error instanceof ExitStatus) return error.exitCode;
@@ -26,12 +27,12 @@ export async function run(argv: readonly string[], context: CommandContext): Pro
       environment: context.environment,
     });
     const usage = error instanceof CommanderError;
-    return out.failure(usage ? new CliError("usage", usageMessage(error)) : fromLab(error));
+    return out.failure(usage ? new OperatorError("usage", usageMessage(error)) : fromLab(error));
   }
 }
 
 /** Rewrites common invocations that commander does not support into ones that it does. */
-function asParsed(argv: readonly string[]): string[] {
+function normalizeArguments(argv: readonly string[]): string[] {
   const [first, ...rest] = argv;
   // `--version` cannot be a global option, because `get policy` has an option of that name.
   if (first === "--version") return ["version", ...rest];

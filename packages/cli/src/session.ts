@@ -2,8 +2,8 @@ import { type Operator, timeText } from "@ringwall/client";
 import type { Command } from "commander";
 import { type CommandTrace, startTrace, TracedOperator } from "./connection/command-trace.ts";
 import { checkEnvironment } from "./connection/environment.ts";
-import { EstateOperator } from "./connection/estate-file.ts";
 import { InterruptibleOperator } from "./connection/interruptible-operator.ts";
+import { SnapshotOperator } from "./connection/snapshot-file.ts";
 import { type Globals, globalsOf } from "./globals.ts";
 import { Out, type TextSink } from "./output/out.ts";
 
@@ -60,9 +60,9 @@ export async function withSession(
 }
 
 /** Returns a session that reads the snapshot `file`, if given, instead of the control plane. */
-export async function withEstate(session: Session, file: string | undefined): Promise<Session> {
+export async function withSnapshot(session: Session, file: string | undefined): Promise<Session> {
   if (file === undefined) return session;
-  const estate = await EstateOperator.open(file);
+  const estate = await SnapshotOperator.open(file);
   await checkEnvironment(estate, session.globals.environment);
   session.out.note(`using snapshot ${file}, written ${timeText(estate.time.toISOString())}`);
   return { ...session, operator: () => Promise.resolve(estate) };

@@ -1,4 +1,4 @@
-import { harmless } from "./harmless.ts";
+import { sanitizeControlCharacters } from "./sanitize.ts";
 
 /** Who signed a change, and the unverified name that the signer gave with `--author`. */
 interface Authored {
@@ -9,5 +9,5 @@ interface Authored {
 /** Formats an author as `ci (for Alice)`. The verified name always comes first. */
 export function authorText({ author, claimedAuthor }: Authored): string {
   const hasClaim = claimedAuthor !== "" && claimedAuthor !== author;
-  return harmless(hasClaim ? `${author} (for ${claimedAuthor})` : author);
+  return sanitizeControlCharacters(hasClaim ? `${author} (for ${claimedAuthor})` : author);
 }

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { toHex } from "@ringwall/wire";
-import { joined } from "./bytes.ts";
+import { concatBytes } from "./bytes.ts";
 import { OperatorError } from "./errors.ts";
-import { accepted, type Operator } from "./operator.ts";
+import { type Operator, unwrapResponse } from "./operator.ts";
 
 /** Maximum size in bytes of the blob chunk in one message. */
 export const BLOB_PART_BYTES = 512 * 1024;
@@ -43,7 +43,7 @@ export async function putBlob(operator: Operator, bytes: Uint8Array): Promise<vo
       count,
       data,
     });
-    accepted("config.blob", answer);
+    unwrapResponse("config.blob", answer);
   }
 }
 
@@ -51,7 +51,10 @@ export async function putBlob(operator: Operator, bytes: Uint8Array): Promise<vo
  * Uploads again any of these files that the blob store has lost, and returns how many. The control
  * plane is held while its tree references missing blobs.
  */
-export async function putBack(operator: Operator, files: readonly Uint8Array[]): Promise<number> {
+export async function restoreLostBlobs(
+  operator: Operator,
+  files: readonly Uint8Array[],
+): Promise<number> {
   const lost = await mapParallel(files, async (bytes) => {
     if (await isStored(operator, sha256(bytes))) return 0;
     await putBlob(operator, bytes);
@@ -70,7 +73,7 @@ async function isStored(operator: Operator, digest: Uint8Array): Promise<boolean
   for (let index = 0; index < count; index += 1) {
     const answer = await getPart(operator, digest, index);
     if (answer.error?.code === "not_found") return false;
-    accepted("config.get-blob", answer);
+    unwrapResponse("config.get-blob", answer);
     count = Math.min(answer.count, PARTS_LIMIT);
   }
   return true;
@@ -82,11 +85,11 @@ export async function getBlob(operator: Operator, digest: Uint8Array): Promise<U
   let count = 1;
   for (let index = 0; index < count; index += 1) {
     const answer = await getPart(operator, digest, index);
-    accepted("config.get-blob", answer);
+    unwrapResponse("config.get-blob", answer);
     count = Math.min(answer.count, PARTS_LIMIT);
     parts.push(answer.data);
   }
-  const bytes = joined(parts);
+  const bytes = concatBytes(parts);
   if (toHex(sha256(bytes)) !== toHex(digest)) {
     throw new OperatorError(
       "transport",

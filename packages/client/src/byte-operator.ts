@@ -31,9 +31,9 @@ export abstract class ByteOperator implements Operator {
     body: CallRequestInit<Name>,
     options: CallOptions = {},
   ): Promise<CallResponse<Name>> {
-    const payload = readable(verb, () => requestBytes(verb, body));
+    const payload = withCodecErrors(verb, () => requestBytes(verb, body));
     const answer = await this.ask(verb, payload, options);
-    return readable(verb, () => answerOf(verb, answer));
+    return withCodecErrors(verb, () => answerOf(verb, answer));
   }
 
   async callAll<Name extends CallName>(
@@ -41,13 +41,13 @@ export abstract class ByteOperator implements Operator {
     body: CallRequestInit<Name>,
     waitMs: number,
   ): Promise<CallResponse<Name>[]> {
-    const payload = readable(verb, () => requestBytes(verb, body));
+    const payload = withCodecErrors(verb, () => requestBytes(verb, body));
     const answers = await this.askAll(verb, payload, waitMs);
-    return readable(verb, () => answers.map((answer) => answerOf(verb, answer)));
+    return withCodecErrors(verb, () => answers.map((answer) => answerOf(verb, answer)));
   }
 }
 
-function readable<Value>(verb: string, work: () => Value): Value {
+function withCodecErrors<Value>(verb: string, work: () => Value): Value {
   try {
     return work();
   } catch (error) {

@@ -7,7 +7,7 @@ export function textOf(bytes: Uint8Array): string {
 }
 
 /** Concatenates byte arrays. */
-export function joined(parts: readonly Uint8Array[]): Uint8Array {
+export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
   for (const part of parts) {

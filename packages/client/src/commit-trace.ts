@@ -1,7 +1,7 @@
 import { partitionOf } from "@ringwall/streams";
 import type { TraceCommitResponse, WorkloadStatus, WorkloadTrace } from "@ringwall/wire";
 import { OperatorError } from "./errors.ts";
-import { accepted, type Operator } from "./operator.ts";
+import { type Operator, unwrapResponse } from "./operator.ts";
 import { listStatus } from "./status.ts";
 
 /** Rollout progress of one workload whose policy a commit changed. */
@@ -87,7 +87,7 @@ async function readTrace(
   const steps: WorkloadTrace[] = [];
   for (let page = 0; page < PAGES_LIMIT; page += 1) {
     const after = steps.at(-1)?.workload ?? "";
-    const answer = accepted(
+    const answer = unwrapResponse(
       "config.trace",
       await operator.call("config.trace", { configSequence, after }, { timeoutMs: TIMEOUT_MS }),
     );

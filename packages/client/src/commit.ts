@@ -78,7 +78,7 @@ export async function submit(operator: Operator, change: Change): Promise<Commit
 }
 
 /** Uploads a change's blobs and builds its CommitRequest, without sending the request. */
-export async function draftOf(
+export async function prepareCommitRequest(
   operator: Operator,
   change: Change,
   weakens: readonly string[],
@@ -121,7 +121,7 @@ async function append(
 ): Promise<CommitOutcome> {
   const { result, warnings } = await operator.call(
     "config.commit",
-    await draftOf(operator, change, weakens),
+    await prepareCommitRequest(operator, change, weakens),
     { timeoutMs: COMMIT_TIMEOUT_MS },
   );
   switch (result.case) {

@@ -1,6 +1,6 @@
 import { type CommitSummary, toHex } from "@ringwall/wire";
 import { OperatorError } from "./errors.ts";
-import { accepted, type Operator } from "./operator.ts";
+import { type Operator, unwrapResponse } from "./operator.ts";
 
 const PAGE = 500;
 
@@ -8,7 +8,7 @@ const PAGE = 500;
 export async function* commitsNewestFirst(operator: Operator): AsyncGenerator<CommitSummary> {
   let beforeSequence = 0n;
   for (;;) {
-    const answer = accepted(
+    const answer = unwrapResponse(
       "config.commits",
       await operator.call("config.commits", {
         beforeSequence,

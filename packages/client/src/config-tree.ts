@@ -1,7 +1,7 @@
 import type { CommitSummary, GetTreeResponse, WaitingCommit } from "@ringwall/wire";
 import { OperatorError } from "./errors.ts";
 import { type LiveFile, liveFile } from "./live-file.ts";
-import { accepted, type Operator } from "./operator.ts";
+import { type Operator, unwrapResponse } from "./operator.ts";
 
 /** The live tree at one commit. Lists the files without their contents. */
 export interface ConfigTree {
@@ -28,7 +28,7 @@ export async function readConfigTree(
   let commitId = commit;
   let after = "";
   for (let page = 0; page < PAGES_LIMIT; page += 1) {
-    const answer: GetTreeResponse = accepted(
+    const answer: GetTreeResponse = unwrapResponse(
       "config.tree",
       await operator.call("config.tree", {
         commitId,

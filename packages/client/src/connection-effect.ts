@@ -1,7 +1,7 @@
 import {
   type ConnectionChanges,
   connectionChanges,
-  EstateTooLargeError,
+  FleetTooLargeError,
   type RouteMove,
   routeMoves,
   SetNames,
@@ -14,12 +14,12 @@ import {
   workloadSpec,
 } from "@ringwall/policy";
 import { type AlwaysAcceptPort, unaffectedPorts } from "./always-accept.ts";
+import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change } from "./change.ts";
 import { count } from "./count.ts";
 import { OperatorError } from "./errors.ts";
 import type { Operator } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";
-import { readSides, type Sides } from "./sides.ts";
 
 /** The connections that a change to the live tree opens, closes or reroutes. */
 export interface ConnectionEffect extends ConnectionChanges {
@@ -41,12 +41,12 @@ export async function connectionEffect(
   change: Pick<Change, "puts" | "removals">,
   weakened: readonly string[] = [],
 ): Promise<ConnectionEffect> {
-  return connectionsOf(await readSides(operator, change, true), weakened);
+  return computeConnectionEffect(await readBeforeAfter(operator, change, true), weakened);
 }
 
 /** Like `connectionEffect`, for before and after configurations that are already loaded. */
-export function connectionsOf(
-  { before, after, workloads, lost, alwaysAccept }: Sides,
+export function computeConnectionEffect(
+  { before, after, workloads, lost, alwaysAccept }: BeforeAfter,
   weakened?: readonly string[],
 ): ConnectionEffect {
   if (lost.length > 0) {
@@ -83,19 +83,19 @@ function effectOf(
   workloads: readonly WorkloadSpec[],
   weakened?: readonly string[],
 ): ConnectionEffect {
-  return exactly(() => ({
+  return withSizeLimitError(() => ({
     ...connectionChanges(before, after, workloads, weakened),
     names: new SetNames(after, workloads),
     moves: routeMoves(before, after, workloads),
   }));
 }
 
-/** Runs an analysis and converts an EstateTooLargeError to an OperatorError `refused`. */
-export function exactly<Result>(answer: () => Result): Result {
+/** Runs an analysis and converts an FleetTooLargeError to an OperatorError `refused`. */
+export function withSizeLimitError<Result>(answer: () => Result): Result {
   try {
     return answer();
   } catch (error) {
-    if (!(error instanceof EstateTooLargeError)) throw error;
+    if (!(error instanceof FleetTooLargeError)) throw error;
     throw new OperatorError(
       "refused",
       `the fleet is too large to analyze exactly: ${error.message}`,

@@ -2,26 +2,26 @@ import { testFindings } from "@ringwall/analysis";
 import {
   type Finding,
   folderOf,
-  type TreeReading,
+  type ParsedTree,
   type WorkloadSpec,
   workloadSpec,
 } from "@ringwall/policy";
 import { type AlwaysAcceptReport, readAlwaysAccept } from "./always-accept.ts";
+import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change } from "./change.ts";
-import { exactly } from "./connection-effect.ts";
+import { withSizeLimitError } from "./connection-effect.ts";
 import { type FindingLine, OperatorError } from "./errors.ts";
 import type { Operator } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";
-import { readSides, type Sides } from "./sides.ts";
 
 /** Parsed documents, with a function that maps findings to their source files. */
 export interface TestedTree {
-  readonly documents: TreeReading;
+  readonly documents: ParsedTree;
   readonly locate: (findings: readonly Finding[]) => readonly FindingLine[];
 }
 
 /** Counts the connection tests in a tree. */
-export function countTests({ configuration }: TreeReading): number {
+export function countTests({ configuration }: ParsedTree): number {
   return (configuration.connectionTests ?? []).reduce((sum, { tests }) => sum + tests.length, 0);
 }
 
@@ -32,7 +32,7 @@ export async function runTests(
 ): Promise<readonly FindingLine[]> {
   if (countTests(documents) === 0) return [];
   const { workloads } = await listWorkloads(operator);
-  return locate(exactly(() => testFindings(documents, workloads.map(workloadSpec))));
+  return locate(withSizeLimitError(() => testFindings(documents, workloads.map(workloadSpec))));
 }
 
 /** The outcome of tests that take always-accept ports into account. */
@@ -54,7 +54,9 @@ export async function runHostTests(
   const report = await readAlwaysAccept(operator, workloads);
   const specs = workloads.map(workloadSpec);
   return {
-    failed: locate(exactly(() => testFindings(documents, specs, undefined, report.ports))),
+    failed: locate(
+      withSizeLimitError(() => testFindings(documents, specs, undefined, report.ports)),
+    ),
     warnings: locate(alwaysAcceptWarnings(documents, specs, report)),
     unknown: report.unknown,
   };
@@ -71,7 +73,7 @@ export async function commitWarnings(operator: Operator, change: Change): Promis
   );
   if (!hasTests) return [];
   try {
-    const { tree, workloads, alwaysAccept } = await readSides(operator, change, true);
+    const { tree, workloads, alwaysAccept } = await readBeforeAfter(operator, change, true);
     return alwaysAcceptWarnings(tree, workloads, alwaysAccept);
   } catch (error) {
     // The commit is already stored, so a failed check must not fail the command.
@@ -82,13 +84,13 @@ export async function commitWarnings(operator: Operator, change: Change): Promis
 }
 
 function alwaysAcceptWarnings(
-  tree: TreeReading,
+  tree: ParsedTree,
   workloads: readonly WorkloadSpec[],
   report: AlwaysAcceptReport | undefined,
 ): Finding[] {
   if (report === undefined || report.ports.size === 0) return [];
   const keyOf = ({ file, line, path }: Finding) => `${file}:${line}:${path}`;
-  return exactly(() => {
+  return withSizeLimitError(() => {
     const byRules = new Set(testFindings(tree, workloads).map(keyOf));
     return testFindings(tree, workloads, undefined, report.ports)
       .filter((finding) => !byRules.has(keyOf(finding)))
@@ -100,11 +102,11 @@ function alwaysAcceptWarnings(
  * Runs the connection tests of the tree after a change. A test that already failed before it, or
  * that fails only because of an always-accept port, is reported as a warning.
  */
-export function testsOf(
-  { before, tree, workloads, alwaysAccept }: Sides,
+export function testChange(
+  { before, tree, workloads, alwaysAccept }: BeforeAfter,
   locate: TestedTree["locate"],
 ): readonly FindingLine[] {
-  const byRules = exactly(() => testFindings(tree, workloads, before));
+  const byRules = withSizeLimitError(() => testFindings(tree, workloads, before));
   return locate([...byRules, ...alwaysAcceptWarnings(tree, workloads, alwaysAccept)]);
 }
 

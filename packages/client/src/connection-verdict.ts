@@ -7,7 +7,7 @@ import {
   type WorkloadStatus,
 } from "@ringwall/wire";
 import { alwaysAcceptOf, containsPort, unknownPortsText } from "./always-accept.ts";
-import type { Estate } from "./estate.ts";
+import type { FleetSnapshot } from "./fleet.ts";
 
 /** What happens to a connection, by the rules and by what the destination's agent reports. */
 export interface ConnectionVerdict extends Omit<ConnectionExplanation, "by"> {
@@ -32,7 +32,7 @@ export interface ConnectionQuery {
 
 /** Explains a connection. `status` is the destination's, if a gateway has one. Throws ExplainError. */
 export function connectionVerdict(
-  estate: Estate,
+  estate: FleetSnapshot,
   status: WorkloadStatus | undefined,
   { from, to, port, protocol }: ConnectionQuery,
 ): ConnectionVerdict {

@@ -1,5 +1,5 @@
 import type { ConvergenceResponse } from "@ringwall/wire";
-import { accepted, type Operator } from "./operator.ts";
+import { type Operator, unwrapResponse } from "./operator.ts";
 
 /**
  * Fetches a commit's rollout progress. A commit has converged when every workload whose policy it
@@ -11,5 +11,5 @@ export async function convergenceOf(
   configSequence = 0n,
 ): Promise<ConvergenceResponse> {
   const answer = await operator.call("status.convergence", { configSequence });
-  return accepted("status.convergence", answer);
+  return unwrapResponse("status.convergence", answer);
 }

@@ -1,6 +1,6 @@
 import type { FlowRecord, MissingEvidence } from "@ringwall/wire";
 import { OperatorError } from "./errors.ts";
-import { accepted, type Operator } from "./operator.ts";
+import { type Operator, unwrapResponse } from "./operator.ts";
 
 const VERB = "flow.list";
 const PAGES_LIMIT = 100_000;
@@ -28,7 +28,7 @@ export async function listFlows(operator: Operator, query: FlowQuery): Promise<R
   let after = "";
   for (let page = 0; page < PAGES_LIMIT; page += 1) {
     const body = { filter: { selector }, sinceUnixMs: BigInt(sinceMs), onlyNotAllowed, after };
-    const answer = accepted(VERB, await operator.call(VERB, body));
+    const answer = unwrapResponse(VERB, await operator.call(VERB, body));
     records.push(...answer.records);
     for (const gap of answer.missing) missing.push(gap);
     if (answer.next === "") return { records, missing };

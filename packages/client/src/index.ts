@@ -9,7 +9,8 @@ export {
   unknownPortsText,
 } from "./always-accept.ts";
 export { authorText } from "./author-text.ts";
-export { getBlob, mapParallel, putBack, sha256 } from "./blobs.ts";
+export { type BeforeAfter, computeBeforeAfter } from "./before-after.ts";
+export { getBlob, mapParallel, restoreLostBlobs, sha256 } from "./blobs.ts";
 export { ByteOperator } from "./byte-operator.ts";
 export type { Change, ModeEffect, Put, Removal } from "./change.ts";
 export {
@@ -24,8 +25,8 @@ export { commitsNewestFirst, type FoundCommit, findCommit, idOf } from "./commit
 export { type ConfigTree, readConfigTree } from "./config-tree.ts";
 export {
   type ConnectionEffect,
+  computeConnectionEffect,
   connectionEffect,
-  connectionsOf,
   pastEffect,
 } from "./connection-effect.ts";
 export {
@@ -34,7 +35,7 @@ export {
   runHostTests,
   runTests,
   type TestedTree,
-  testsOf,
+  testChange,
 } from "./connection-tests.ts";
 export {
   type ConnectionVerdict,
@@ -43,6 +44,7 @@ export {
 } from "./connection-verdict.ts";
 export { convergenceOf } from "./convergence.ts";
 export { count } from "./count.ts";
+export { findDanglingReferences, unmatchedSelectors } from "./dangling-references.ts";
 export { enumName } from "./enum-name.ts";
 export {
   type FindingLine,
@@ -51,20 +53,26 @@ export {
   type OperatorErrorCode,
   type OperatorErrorDetails,
 } from "./errors.ts";
-export { type Estate, findWorkload, missingWorkload, readEstate } from "./estate.ts";
+export { type FleetSnapshot, findWorkload, missingWorkload, readFleet } from "./fleet.ts";
+export {
+  checkFlowImpact,
+  checkRecordedFlowImpact,
+  type FlowImpact,
+  isSafe,
+  type ObservedTraffic,
+  observedTraffic,
+} from "./flow-impact.ts";
 export { type FlowQuery, listFlows, type RecordedFlows } from "./flows.ts";
-export { harmless } from "./harmless.ts";
 export { shortHex } from "./hex.ts";
 export {
-  keptLines,
+  keptEnforcedLines,
   originText,
   sourceName,
-  strangers,
+  unregisteredAgentViews,
   type WorkloadView,
   workloadViews,
 } from "./inventory-view.ts";
 export { type LayerName, type LiveFile, layerName, wireLayer } from "./live-file.ts";
-export { looseEnds, unmatchedSelectors } from "./loose-ends.ts";
 export {
   BY_ID,
   cellPorts,
@@ -74,29 +82,22 @@ export {
   matrixView,
 } from "./matrix-view.ts";
 export {
+  computeModeEffect,
   confirmClosed,
-  listed,
+  formatIdList,
   modeLines,
-  modesOf,
   NO_EFFECT,
   touchesInventory,
 } from "./mode-effect.ts";
-export { accepted, apiFailure, type CallOptions, type Operator } from "./operator.ts";
+export { apiFailure, type CallOptions, type Operator, unwrapResponse } from "./operator.ts";
+export { isoTime, pendingCommitJson, pendingCommitText } from "./pending-commit.ts";
 export { type PolicyReading, readPolicy } from "./policy.ts";
-export { READING_STREAMS, READING_VERBS } from "./reading-verbs.ts";
+export { READ_ONLY_STREAMS, READ_ONLY_VERBS } from "./read-only-verbs.ts";
 export { listWorkloads, type Registry } from "./registry.ts";
 export { type RouteView, rankText, routeView } from "./route-view.ts";
 export { ruleNames, withRuleNames } from "./rule-names.ts";
-export {
-  isSafe,
-  recordedEffect,
-  type Seen,
-  type SeenEffect,
-  seenEffect,
-  seenOf,
-} from "./seen-effect.ts";
+export { sanitizeControlCharacters } from "./sanitize.ts";
 export { environmentFor, listServices } from "./services.ts";
-export { type Sides, sidesAround } from "./sides.ts";
 export { countStates, listStatus, modeName, stateName } from "./status.ts";
 export { clockText, timeText } from "./time.ts";
 export {
@@ -109,10 +110,9 @@ export {
   readTexts,
 } from "./tree.ts";
 export { unmatchedText } from "./unmatched.ts";
-export { isoTime, waitingJson, waitingText } from "./waiting.ts";
 export {
-  type Filtered,
+  type FilterableWorkload,
+  matchesFilter,
   parseFilter,
-  passesFilter,
   type WorkloadFilter,
 } from "./workload-filter.ts";

@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { effectiveWorkloads, workloadSpec } from "@ringwall/policy";
 import { Presence, WorkloadRecordSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import type { Estate } from "./estate.ts";
+import type { FleetSnapshot } from "./fleet.ts";
 import { workloadViews } from "./inventory-view.ts";
 
 const configuration = {
@@ -13,7 +13,7 @@ const configuration = {
   inventory: [],
 };
 
-function estateOf(keys: readonly string[], presence = Presence.EXPIRED): Estate {
+function estateOf(keys: readonly string[], presence = Presence.EXPIRED): FleetSnapshot {
   const record = create(WorkloadRecordSchema, {
     id: "web-1",
     leased: true,

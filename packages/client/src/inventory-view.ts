@@ -1,6 +1,6 @@
 import { type EffectiveWorkload, presenceName } from "@ringwall/policy";
 import { Presence, type WorkloadRecord, WorkloadSource, type WorkloadStatus } from "@ringwall/wire";
-import type { Estate } from "./estate.ts";
+import type { FleetSnapshot } from "./fleet.ts";
 import { modeName, stateName } from "./status.ts";
 import { effectiveFile, inventoryPath } from "./tree.ts";
 
@@ -28,13 +28,17 @@ export interface WorkloadView {
   readonly facts: Readonly<Record<string, string>>;
 }
 
-/** Maximum number of hosts that `keptLines` lists by name. */
+/** Maximum number of hosts that `keptEnforcedLines` lists by name. */
 const KEPT_SHOWN = 10;
 
 type Origin = EffectiveWorkload["modeOrigin"];
 
 /** Describes where a label or mode comes from, for display. */
-export function originText(estate: Estate, origin: Origin | undefined, source: string): string {
+export function originText(
+  estate: FleetSnapshot,
+  origin: Origin | undefined,
+  source: string,
+): string {
   if (origin === undefined || origin.kind === "default") return "default";
   if (origin.kind === "registry") return source;
   if (origin.kind === "kept") return "an earlier commit; none has weakened it since";
@@ -66,7 +70,7 @@ function keptThough({ modeOrigin, declaredMode }: EffectiveWorkload): string {
 }
 
 /** Lists hosts that stay enforced although the inventory disagrees, with the command to fix it. */
-export function keptLines(
+export function keptEnforcedLines(
   views: readonly Pick<WorkloadView, "id" | "keptThough">[],
 ): readonly string[] {
   const kept = views.filter((view) => view.keptThough !== "");
@@ -74,12 +78,12 @@ export function keptLines(
   return [
     ...kept
       .slice(0, KEPT_SHOWN)
-      .map(({ id, keptThough: why }) => `${id} is enforced, although ${why}: ${settledBy(id)}`),
+      .map(({ id, keptThough: why }) => `${id} is enforced, although ${why}: ${setModeHint(id)}`),
     ...(rest > 0 ? [`and ${rest} more; --json lists all of them`] : []),
   ];
 }
 
-function settledBy(id: string): string {
+function setModeHint(id: string): string {
   return `run \`ringwall mode ${id} visibility\` or \`… enforced\``;
 }
 
@@ -89,7 +93,10 @@ function lacksKey(record: WorkloadRecord | undefined): boolean {
 }
 
 /** Joins registry, configuration and delivery state of every workload. */
-export function workloadViews(estate: Estate, statuses: readonly WorkloadStatus[]): WorkloadView[] {
+export function workloadViews(
+  estate: FleetSnapshot,
+  statuses: readonly WorkloadStatus[],
+): WorkloadView[] {
   const byId = new Map(statuses.map((status) => [status.workload, status]));
   return estate.workloads.map((effective) => {
     const { id } = effective.workload;
@@ -131,7 +138,10 @@ export function workloadViews(estate: Estate, statuses: readonly WorkloadStatus[
 }
 
 /** Returns a view for each unregistered agent: one that reports a workload not in the registry. */
-export function strangers(estate: Estate, statuses: readonly WorkloadStatus[]): WorkloadView[] {
+export function unregisteredAgentViews(
+  estate: FleetSnapshot,
+  statuses: readonly WorkloadStatus[],
+): WorkloadView[] {
   return statuses
     .filter((status) => !estate.records.has(status.workload))
     .map((status) => ({

@@ -1,4 +1,4 @@
-import { Reach } from "@ringwall/analysis";
+import { Reachability } from "@ringwall/analysis";
 import type { Configuration } from "@ringwall/policy";
 import { describe, expect, it } from "vitest";
 import { cellPorts, matrixView } from "./matrix-view.ts";
@@ -42,7 +42,7 @@ function view(
   query: { by?: string; callers?: string; called?: string },
   rules: Configuration = configuration,
 ) {
-  const reach = new Reach(rules, workloads);
+  const reach = new Reachability(rules, workloads);
   const asked = { by: "role", callers: "", called: "", ...query };
   return matrixView(reach, rules, filtered, asked);
 }

@@ -3,11 +3,11 @@ import {
   connectionMatrix,
   groupWorkloads,
   type MatrixCell,
-  type Reach,
+  type Reachability,
   type WorkloadGroup,
 } from "@ringwall/analysis";
 import { type Configuration, formatTargets } from "@ringwall/policy";
-import { type Filtered, parseFilter, passesFilter } from "./workload-filter.ts";
+import { type FilterableWorkload, matchesFilter, parseFilter } from "./workload-filter.ts";
 
 /** Maximum number of groups per axis. Any others are merged into one more group. */
 const GROUPS_MAX = 40;
@@ -50,16 +50,16 @@ export interface MatrixView {
  * groups. Throws LabelsError for an invalid filter.
  */
 export function matrixView(
-  reach: Reach,
+  reach: Reachability,
   configuration: Configuration,
-  workloads: readonly Filtered[],
+  workloads: readonly FilterableWorkload[],
   query: MatrixQuery,
 ): MatrixView {
   const side = (filter: string) => {
     const parsed = parseFilter(filter);
     const members = [...workloads.keys()].filter((at) => {
       const workload = workloads[at];
-      return workload !== undefined && passesFilter(parsed, workload);
+      return workload !== undefined && matchesFilter(parsed, workload);
     });
     const labelOf = (at: number) =>
       query.by === BY_ID ? workloads[at]?.id : workloads[at]?.labels[query.by];

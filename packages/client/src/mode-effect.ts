@@ -1,9 +1,9 @@
-import { closedBy, modeChange } from "@ringwall/policy";
+import { findLockedOutWorkloads, modeChange } from "@ringwall/policy";
+import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change, ModeEffect } from "./change.ts";
 import { count } from "./count.ts";
 import { OperatorError } from "./errors.ts";
 import type { Operator } from "./operator.ts";
-import { readSides, type Sides } from "./sides.ts";
 
 /** The effect of a commit that changes no mode. */
 export const NO_EFFECT: ModeEffect = { weakened: [], kept: [], closed: [] };
@@ -20,7 +20,7 @@ export async function modeEffect(
   { puts, removals }: Pick<Change, "puts" | "removals">,
 ): Promise<ModeEffect> {
   if (!touchesInventory({ puts, removals })) return NO_EFFECT;
-  return modesOf(await readSides(operator, { puts, removals }));
+  return computeModeEffect(await readBeforeAfter(operator, { puts, removals }));
 }
 
 /** True if a change writes or removes an inventory document, and so may affect modes. */
@@ -29,10 +29,10 @@ export function touchesInventory({ puts, removals }: Pick<Change, "puts" | "remo
 }
 
 /** Like `modeEffect`, for before and after configurations that are already loaded. */
-export function modesOf({ before, after, workloads }: Sides): ModeEffect {
+export function computeModeEffect({ before, after, workloads }: BeforeAfter): ModeEffect {
   return {
     ...modeChange(before, after, workloads),
-    closed: closedBy(before, after, workloads),
+    closed: findLockedOutWorkloads(before, after, workloads),
   };
 }
 
@@ -40,24 +40,24 @@ export function modesOf({ before, after, workloads }: Sides): ModeEffect {
 export function modeLines({ weakened, kept, closed }: ModeEffect): string[] {
   const lines: string[] = [];
   if (weakened.length > 0) {
-    lines.push(`${count(weakened.length, "host")} no longer enforced: ${listed(weakened)}`);
+    lines.push(`${count(weakened.length, "host")} no longer enforced: ${formatIdList(weakened)}`);
   }
   if (kept.length > 0) {
     const how = "to stop enforcing one, run `ringwall mode ID visibility`";
     lines.push(
-      `${count(kept.length, "host")} still enforced, although the inventory no longer requires it: ${listed(kept)}; ${how}`,
+      `${count(kept.length, "host")} still enforced, although the inventory no longer requires it: ${formatIdList(kept)}; ${how}`,
     );
   }
   if (closed.length > 0) {
     lines.push(
-      `${count(closed.length, "host")} enforced with no inbound traffic allowed: ${listed(closed)}`,
+      `${count(closed.length, "host")} enforced with no inbound traffic allowed: ${formatIdList(closed)}`,
     );
   }
   return lines;
 }
 
 /** Joins up to eight ids and appends a count of the rest. */
-export function listed(ids: readonly string[]): string {
+export function formatIdList(ids: readonly string[]): string {
   const shown = ids.slice(0, SHOWN).join(", ");
   return ids.length > SHOWN ? `${shown} and ${ids.length - SHOWN} more` : shown;
 }

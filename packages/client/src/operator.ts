@@ -88,7 +88,7 @@ export function apiFailure(verb: string, error: ApiError): OperatorError {
 }
 
 /** Returns the response, or throws the API error that it contains. */
-export function accepted<Answer extends { readonly error?: ApiError | undefined }>(
+export function unwrapResponse<Answer extends { readonly error?: ApiError | undefined }>(
   verb: string,
   answer: Answer,
 ): Answer {

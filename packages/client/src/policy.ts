@@ -1,8 +1,8 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { type GetPolicyResponse, type WorkloadPolicy, WorkloadPolicySchema } from "@ringwall/wire";
-import { joined } from "./bytes.ts";
+import { concatBytes } from "./bytes.ts";
 import { OperatorError } from "./errors.ts";
-import { accepted, type Operator } from "./operator.ts";
+import { type Operator, unwrapResponse } from "./operator.ts";
 
 /** A rendered policy, and the API response with its metadata. */
 export interface PolicyReading {
@@ -19,7 +19,7 @@ export async function readPolicy(
   version: bigint,
 ): Promise<PolicyReading> {
   const read = async (part: number) =>
-    accepted(
+    unwrapResponse(
       "policy.get",
       await operator.call("policy.get", {
         workload,
@@ -37,5 +37,5 @@ export async function readPolicy(
   }
   const parts = [answer.data];
   for (let part = 1; part < answer.count; part += 1) parts.push((await read(part)).data);
-  return { policy: fromBinary(WorkloadPolicySchema, joined(parts)), answer };
+  return { policy: fromBinary(WorkloadPolicySchema, concatBytes(parts)), answer };
 }

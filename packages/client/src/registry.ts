@@ -1,6 +1,6 @@
 import type { RefusedRow, WorkloadRecord } from "@ringwall/wire";
 import { OperatorError } from "./errors.ts";
-import { accepted, type Operator } from "./operator.ts";
+import { type Operator, unwrapResponse } from "./operator.ts";
 
 /** The registry at one revision. */
 export interface Registry {
@@ -20,7 +20,7 @@ export async function listWorkloads(
   const refused: RefusedRow[] = [];
   let after = "";
   for (let page = 0; page < PAGES_LIMIT; page += 1) {
-    const answer = accepted(
+    const answer = unwrapResponse(
       "workload.list",
       await operator.call("workload.list", {
         filter: { ids: [...ids] },

@@ -9,7 +9,7 @@ import {
   splitShares,
 } from "@ringwall/routes";
 import { OperatorError } from "./errors.ts";
-import { type Estate, findWorkload } from "./estate.ts";
+import { type FleetSnapshot, findWorkload } from "./fleet.ts";
 
 /** Which route a workload takes to a service, and why. */
 export interface RouteView {
@@ -26,7 +26,7 @@ export interface RouteView {
  * Evaluates every route for a calling workload and a service. Throws OperatorError if either is
  * unknown.
  */
-export function routeView(estate: Estate, id: string, service: string): RouteView {
+export function routeView(estate: FleetSnapshot, id: string, service: string): RouteView {
   const caller = findWorkload(estate, id);
   checkService(estate, service);
   const dataplane: Dataplane = {
@@ -46,7 +46,7 @@ export function routeView(estate: Estate, id: string, service: string): RouteVie
 }
 
 /** Rejects an unknown service, because a typo would otherwise appear to use the implicit route. */
-function checkService({ workloads }: Estate, service: string): void {
+function checkService({ workloads }: FleetSnapshot, service: string): void {
   const known = new Set(
     workloads.flatMap(({ workload, outbounds }) => [
       ...workload.rows.map((row) => row.service),

@@ -1,7 +1,7 @@
 import { AgentState, EnforcementMode, type WorkloadStatus } from "@ringwall/wire";
 import { enumName } from "./enum-name.ts";
 import { OperatorError } from "./errors.ts";
-import { accepted, type Operator } from "./operator.ts";
+import { type Operator, unwrapResponse } from "./operator.ts";
 
 const PAGES_LIMIT = 10_000;
 /** The gateway's maximum page size. Large pages are cheaper, since each one scans all workloads. */
@@ -16,7 +16,7 @@ export async function listStatus(
   const workloads: WorkloadStatus[] = [];
   let after = "";
   for (let page = 0; page < PAGES_LIMIT; page += 1) {
-    const answer = accepted(
+    const answer = unwrapResponse(
       "status.list",
       await operator.call("status.list", {
         after,
@@ -36,7 +36,7 @@ export async function listStatus(
 /** Counts workloads by delivery state name. */
 export async function countStates(operator: Operator): Promise<Readonly<Record<string, number>>> {
   const verb = "status.list";
-  const answer = accepted(verb, await operator.call(verb, { limit: 1 }));
+  const answer = unwrapResponse(verb, await operator.call(verb, { limit: 1 }));
   return Object.fromEntries(
     answer.counts.map(({ state, workloads }) => [stateName(state), workloads]),
   );

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { parseFilter, passesFilter } from "./workload-filter.ts";
+import { matchesFilter, parseFilter } from "./workload-filter.ts";
 
 const web = {
   id: "web-1",
@@ -16,7 +16,7 @@ const db = {
 
 function passing(text: string): string[] {
   const filter = parseFilter(text);
-  return [web, db].filter((each) => passesFilter(filter, each)).map(({ id }) => id);
+  return [web, db].filter((each) => matchesFilter(filter, each)).map(({ id }) => id);
 }
 
 describe("a workload filter", () => {

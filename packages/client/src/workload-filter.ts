@@ -1,7 +1,7 @@
 import { matches, parseBoundedSelector, type SelectorSpec } from "@ringwall/labels";
 
 /** The workload fields that a filter can match. */
-export interface Filtered {
+export interface FilterableWorkload {
   readonly id: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly mode: string;
@@ -43,9 +43,9 @@ export function parseFilter(text: string): WorkloadFilter {
 }
 
 /** True if a workload matches the filter. A label named `state` or `mode` shadows that field. */
-export function passesFilter(
+export function matchesFilter(
   { selector, words, without }: WorkloadFilter,
-  { id, labels, mode, state }: Filtered,
+  { id, labels, mode, state }: FilterableWorkload,
 ): boolean {
   if (!words.every((word) => id.includes(word))) return false;
   if (without.some((key) => Object.hasOwn(labels, key))) return false;

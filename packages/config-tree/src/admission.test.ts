@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import { attempt, Context, EffectFailed, Outbox, slice, type Task } from "@ringwall/actor";
-import { type BlobReading, type FileEntry, keyOf } from "@ringwall/streams";
+import { attempt, Context, EffectFailed, Outbox, type Task, yieldToMailbox } from "@ringwall/actor";
+import { type BlobReadResult, type FileEntry, keyOf } from "@ringwall/streams";
 import { Layer } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { Admission, type AdmissionResult } from "./admission.ts";
@@ -16,7 +16,7 @@ function fileOf(name: string): FileEntry {
 function runSlices(outbox: Outbox, tasks: Context): void {
   for (let effects = outbox.takeEffects(); effects.length > 0; effects = outbox.takeEffects()) {
     for (const effect of effects) {
-      if (effect.kind === "again") tasks.takeMessage({ kind: "again", tag: effect.tag });
+      if (effect.kind === "again") tasks.handleMessage({ kind: "again", tag: effect.tag });
     }
   }
 }
@@ -35,8 +35,8 @@ describe("Admission", () => {
       const outbox = new Outbox();
       const tasks = new Context(outbox, () => ({ wallMs: 0, monotonicMs: 0, random: () => 0.5 }));
       const admission = new Admission(tasks, {
-        *read(): Task<BlobReading> {
-          yield* slice();
+        *read(): Task<BlobReadResult> {
+          yield* yieldToMailbox();
           return { ok: true, bytes: new TextEncoder().encode(text) };
         },
       });
@@ -57,8 +57,8 @@ describe("Admission", () => {
     const tasks = new Context(outbox, () => ({ wallMs: 0, monotonicMs: 0, random: () => 0.5 }));
     const [first, second] = [fileOf("first"), fileOf("second")];
     const admission = new Admission(tasks, {
-      *read(sha256): Task<BlobReading> {
-        yield* slice();
+      *read(sha256): Task<BlobReadResult> {
+        yield* yieldToMailbox();
         if (sha256 === first.sha256) {
           throw new EffectFailed("read-last", "unavailable", "not connected");
         }

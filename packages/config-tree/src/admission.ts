@@ -1,24 +1,24 @@
-import { Mutex, parallel, slice, type Task, type Tasks } from "@ringwall/actor";
+import { Mutex, parallel, type Task, type Tasks, yieldToMailbox } from "@ringwall/actor";
 import {
   admitTree,
   type Configuration,
   documentCostFinding,
+  downgradeUnlessWritten,
   type Finding,
   findInUse,
-  forWritten,
+  hasErrors,
   isDocumentPath,
+  type ParsedTree,
   PolicyTree,
-  refuses,
-  type TreeReading,
 } from "@ringwall/policy";
 import { type FileEntry, layerName } from "@ringwall/streams";
 import type { BlobSource } from "./blob-source.ts";
 
 /** Batch size: the number of files held in memory before they are parsed. */
-const FILES_READ_TOGETHER = 256;
+const READ_BATCH_SIZE = 256;
 
 /** Maximum number of concurrent blob reads. */
-const READS_AT_ONCE = 32;
+const MAX_CONCURRENT_READS = 32;
 
 /** Number of files compared before yielding to other tasks. */
 const FILES_PER_STEP = 20_000;
@@ -27,12 +27,12 @@ const FILES_PER_STEP = 20_000;
  * The most recent instances in this process. Services that share a process read the same documents,
  * so they reuse each other's parse results.
  */
-const LAST: WeakRef<Admission>[] = [];
-const MOST_KNOWN = 4;
+const RECENT_INSTANCES: WeakRef<Admission>[] = [];
+const MAX_RECENT_INSTANCES = 4;
 
 /** Result of validating a tree. */
 export type AdmissionResult =
-  | (Pick<TreeReading, "configuration" | "sources" | "edits"> & {
+  | (Pick<ParsedTree, "configuration" | "sources" | "edits"> & {
       readonly kind: "admitted";
       readonly warnings: readonly Finding[];
     })
@@ -56,8 +56,8 @@ export class Admission {
     this.#blobs = blobs;
     this.#tasks = tasks;
     this.#mutex = new Mutex(tasks);
-    LAST.unshift(new WeakRef(this));
-    LAST.length = Math.min(LAST.length, MOST_KNOWN);
+    RECENT_INSTANCES.unshift(new WeakRef(this));
+    RECENT_INSTANCES.length = Math.min(RECENT_INSTANCES.length, MAX_RECENT_INSTANCES);
   }
 
   /**
@@ -80,16 +80,16 @@ export class Admission {
   ): Task<AdmissionResult> {
     const failure = yield* this.#load(files, new Set(written.map(({ key }) => key)));
     if (failure !== undefined) return failure;
-    yield* slice();
+    yield* yieldToMailbox();
     const tree = this.#tree.effective();
     const { configuration, sources, edits } = tree;
     const names = new Set(written.map((file) => `${layerName(file)}/${file.path}`));
     const findings = [
       ...this.#notText.values(),
-      ...forWritten(admitTree(tree), names),
+      ...downgradeUnlessWritten(admitTree(tree), names),
       ...(before === undefined ? [] : findInUse(before, configuration)),
     ];
-    return refuses(findings)
+    return hasErrors(findings)
       ? { kind: "refused", findings }
       : { kind: "admitted", configuration, sources, edits, warnings: findings };
   }
@@ -103,11 +103,11 @@ export class Admission {
     const missing: FileEntry[] = [];
     for (const file of files) {
       wanted.add(file.key);
-      if (wanted.size % FILES_PER_STEP === 0) yield* slice();
+      if (wanted.size % FILES_PER_STEP === 0) yield* yieldToMailbox();
       if (this.#loaded.get(file.key)?.sha256 !== file.sha256) missing.push(file);
     }
-    for (let start = 0; start < missing.length; start += FILES_READ_TOGETHER) {
-      const some = missing.slice(start, start + FILES_READ_TOGETHER);
+    for (let start = 0; start < missing.length; start += READ_BATCH_SIZE) {
+      const some = missing.slice(start, start + READ_BATCH_SIZE);
       const failure = yield* this.#putAll(some, written);
       if (failure !== undefined) return failure;
     }
@@ -127,7 +127,7 @@ export class Admission {
     written: ReadonlySet<string>,
   ): Task<AdmissionResult | undefined> {
     const documents = files.filter(isDocument);
-    const readings = yield* parallel(this.#tasks, documents, READS_AT_ONCE, ({ sha256 }) =>
+    const readings = yield* parallel(this.#tasks, documents, MAX_CONCURRENT_READS, ({ sha256 }) =>
       this.#blobs.read(sha256),
     );
     for (const [index, file] of documents.entries()) {
@@ -141,7 +141,7 @@ export class Admission {
       const tooCostly = written.has(file.key) ? documentCostFinding(text ?? "", name) : undefined;
       if (tooCostly !== undefined) return { kind: "refused", findings: [tooCostly] };
       this.#put(file, text);
-      yield* slice();
+      yield* yieldToMailbox();
     }
     for (const file of files) {
       if (!isDocument(file)) this.#put(file, "");
@@ -162,7 +162,7 @@ export class Admission {
       this.#tree.remove(layer, file.path);
     } else {
       this.#notText.delete(file.key);
-      const other = LAST.flatMap((each) => each.deref() ?? []).find((each) =>
+      const other = RECENT_INSTANCES.flatMap((each) => each.deref() ?? []).find((each) =>
         each.#hasParsed(file),
       );
       if (other === undefined) {

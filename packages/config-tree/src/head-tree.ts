@@ -1,5 +1,5 @@
-import { attempt, EffectFailed, signalled, type Task } from "@ringwall/actor";
-import type { Configuration, TreeReading } from "@ringwall/policy";
+import { attempt, EffectFailed, type Task, waitForSignal } from "@ringwall/actor";
+import type { Configuration, ParsedTree } from "@ringwall/policy";
 import {
   CONFIG_SIGNAL,
   type CommitEntry,
@@ -12,11 +12,11 @@ import type { AdmissionResult } from "./admission.ts";
 export type HeadState =
   /** The tree is still loading, or there is no commit. */
   | { readonly kind: "pending" }
-  | ({ readonly kind: "admitted" } & Pick<TreeReading, "configuration" | "edits">)
+  | ({ readonly kind: "admitted" } & Pick<ParsedTree, "configuration" | "edits">)
   | { readonly kind: "bad"; readonly reason: string };
 
 /** Dependencies of a `HeadTree`. */
-interface HeadTreeParts {
+interface HeadTreeDeps {
   readonly context: LogContext;
   readonly config: ConfigReader;
   /** Validates the tree of a head commit. Throws EffectFailed. */
@@ -34,17 +34,17 @@ const PENDING: HeadState = { kind: "pending" };
  * tree until it loads or a newer commit supersedes it.
  */
 export class HeadTree {
-  readonly #parts: HeadTreeParts;
+  readonly #deps: HeadTreeDeps;
   #last: { readonly commit: string; readonly state: HeadState } = { commit: "", state: PENDING };
   #isReading = false;
 
-  constructor(parts: HeadTreeParts) {
-    this.#parts = parts;
+  constructor(parts: HeadTreeDeps) {
+    this.#deps = parts;
   }
 
   /** Load state of the current head. */
   get state(): HeadState {
-    return this.#parts.config.log.head?.id === this.#last.commit ? this.#last.state : PENDING;
+    return this.#deps.config.log.head?.id === this.#last.commit ? this.#last.state : PENDING;
   }
 
   /** The current head's configuration; undefined until it has passed validation. */
@@ -54,13 +54,13 @@ export class HeadTree {
   }
 
   /** Records a configuration that other code in this instance has already validated. */
-  admitted(commit: string, configuration: Configuration): void {
+  setAdmitted(commit: string, configuration: Configuration): void {
     this.#last = { commit, state: { kind: "admitted", configuration, edits: undefined } };
   }
 
   /** Starts loading the head's tree, unless it is already loaded or loading. */
-  look(): void {
-    const { config, context } = this.#parts;
+  refresh(): void {
+    const { config, context } = this.#deps;
     if (!this.#isReading && config.isCaughtUp && this.#next() !== undefined) {
       this.#isReading = true;
       context.tasks.start(this.#run());
@@ -69,14 +69,14 @@ export class HeadTree {
 
   /** Returns the head commit if its tree has not passed validation yet. */
   #next(): CommitEntry | undefined {
-    return this.state.kind === "admitted" ? undefined : this.#parts.config.log.head;
+    return this.state.kind === "admitted" ? undefined : this.#deps.config.log.head;
   }
 
   *#run(): Task<void> {
-    const { config, context, retryMs, changed } = this.#parts;
+    const { config, context, retryMs, changed } = this.#deps;
     for (let head = this.#next(); head !== undefined; head = this.#next()) {
       const { id } = head;
-      const result = yield* attempt(this.#parts.admit(head));
+      const result = yield* attempt(this.#deps.admit(head));
       if (head !== config.log.head) continue;
       const state = stateOf(head, result);
       const isNews = state.kind !== "bad" || !isSame(state, this.state);
@@ -87,7 +87,7 @@ export class HeadTree {
       // Only read failures are transient, so only they retry on a timer. A new head wakes the loop
       // immediately.
       const mayPass = result instanceof EffectFailed || result.kind === "unreadable";
-      yield* signalled(CONFIG_SIGNAL, mayPass ? retryMs : undefined);
+      yield* waitForSignal(CONFIG_SIGNAL, mayPass ? retryMs : undefined);
     }
     this.#isReading = false;
   }

@@ -5,7 +5,7 @@ import { Layer } from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { pathProblem } from "./file-path.ts";
-import { proposedChange } from "./proposed-change.ts";
+import { validateProposedChange } from "./proposed-change.ts";
 
 const sha = (digit: string) => digit.repeat(64);
 const entry = (path: string, sha256: string, size = 1): FileEntry => ({
@@ -70,12 +70,12 @@ describe("LiveTree", () => {
   });
 });
 
-describe("proposedChange", () => {
+describe("validateProposedChange", () => {
   const tree = new LiveTree();
   tree.apply({ puts: [entry("a", sha("a")), entry("b", sha("b"))], deletes: [] });
 
   it("omits changes that the tree already has", () => {
-    const { change: left, files } = proposedChange(
+    const { change: left, files } = validateProposedChange(
       [put("b", "b"), put("a", "c"), put("0", "d")],
       [gone("x")],
       tree,
@@ -92,7 +92,7 @@ describe("proposedChange", () => {
     ["a file that is put and deleted", [put("a", "a")], [gone("a")]],
     ["a digest of another length", [{ ...put("a", "a"), sha256: new Uint8Array(3) }], []],
   ])("refuses %s", (_what, puts, deletes) => {
-    const act = () => proposedChange(puts, deletes, tree);
+    const act = () => validateProposedChange(puts, deletes, tree);
     expect(act).toThrow(ApiFailure);
     expect(act).toThrow(expect.objectContaining({ code: "invalid" }));
   });
@@ -101,7 +101,7 @@ describe("proposedChange", () => {
     ["a file above 16 MiB", [put("c", "c", 16n * 1024n * 1024n + 1n)]],
     ["a commit above 16 MiB", [put("c", "c", 9_000_000n), put("d", "d", 9_000_000n)]],
   ])("refuses %s with actual and allowed size", (_what, puts) => {
-    const act = () => proposedChange(puts, [], tree);
+    const act = () => validateProposedChange(puts, [], tree);
     expect(act).toThrow(expect.objectContaining({ code: "too_large" }));
     expect(act).toThrow(/has \d+ bytes.*the limit is 16777216/);
   });

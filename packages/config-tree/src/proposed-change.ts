@@ -17,7 +17,7 @@ export interface ProposedChange {
  * effect. With `restores` (restoring an earlier tree), the commit size limit is waived because the
  * files are already stored. Throws ApiFailure `invalid` or `too_large`.
  */
-export function proposedChange(
+export function validateProposedChange(
   puts: readonly FilePut[],
   deletes: readonly FileDelete[],
   tree: LiveTree,

@@ -7,7 +7,7 @@ import type { BlobSource } from "./blob-source.ts";
 /**
  * Returns a request's puts and deletes, whether inline or in a blob. Throws ApiFailure `invalid`.
  */
-export function* requestedChanges(
+export function* readRequestedChanges(
   blobs: BlobSource,
   request: CommitRequest,
 ): Task<Pick<ChangeList, "puts" | "deletes">> {

@@ -31,17 +31,17 @@ export {
 export { isTagType, keepsLayers, type Profile } from "./profile/profile.ts";
 export { IGNITION, PROFILES, RINGWALL } from "./profile/profiles.ts";
 export {
-  type Pulled,
   type PullInput,
+  type PullResult,
   pull,
-  type Skipped,
+  type SkippedUnit,
   type SkipReason,
 } from "./pull/pull.ts";
 export { generateManifest, inScope, type Scoped } from "./pull/scope.ts";
 export { isKeepFile } from "./render/collect.ts";
 export { layeredTree, type Rendered, type RenderInput, render } from "./render/render.ts";
 export { Content } from "./tree/content.ts";
-export { collectionPath, placeOf, repoPath, typeOf } from "./tree/mapping.ts";
+export { collectionPath, parseRepoPath, repoPath, typeOf } from "./tree/mapping.ts";
 export { compareBytes, isRelPath, relPathProblem, sortPaths } from "./tree/path.ts";
 export {
   EMPTY_TREE,

@@ -13,9 +13,9 @@ export {
 export { inNetns, type LabHost, Netlab } from "./netns/netlab.ts";
 export { Peer } from "./netns/peer.ts";
 export type { Attempt, AttemptResult, Counts, PeerPort } from "./netns/peer-messages.ts";
-export { servedPorts, triedTargets } from "./netns/targets.ts";
+export { probeTargets, servedPorts } from "./netns/targets.ts";
 export { runTool } from "./netns/tool.ts";
-export { endLeftovers, ProcessNotes } from "./stack/leftovers.ts";
+export { ProcessRecords, stopOrphanedProcesses } from "./stack/orphaned-processes.ts";
 export { Stack } from "./stack/stack.ts";
 export {
   holdsPolicies,

@@ -1,5 +1,5 @@
 import type { Configuration } from "@ringwall/policy";
-import { sameValue } from "./store/same-value.ts";
+import { deepEqual } from "./store/deep-equal.ts";
 
 /** The units that were added, changed or removed in one configuration list. */
 interface UnitChanges<T> {
@@ -26,7 +26,7 @@ export function changedUnits<T>(
     const name = nameOf(spec);
     const known = gone.get(name);
     gone.delete(name);
-    return known === undefined || !sameValue(known, spec);
+    return known === undefined || !deepEqual(known, spec);
   });
   return { gone: [...gone.keys()], put };
 }

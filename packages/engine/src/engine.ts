@@ -1,10 +1,10 @@
-import { Steps } from "./bodies/steps.ts";
+import { StepCollector } from "./bodies/steps.ts";
 import type { BodyChanges, ContentObject, SourceChange } from "./body-source.ts";
 import { type EngineSizes, sizesOf } from "./engine-sizes.ts";
-import { Pending } from "./pending.ts";
+import { PendingChanges } from "./pending.ts";
 import { EngineState } from "./state.ts";
-import { Marks } from "./store/marks.ts";
-import { Pause } from "./store/pause.ts";
+import { MarkSet } from "./store/mark-set.ts";
+import { YieldBudget } from "./store/yield-budget.ts";
 
 /** Units of work between two yields: a few milliseconds. */
 const WORKLOADS_PER_STEP = 1_000;
@@ -23,12 +23,12 @@ const MOVES_PER_STEP = 5_000;
  */
 export class Engine {
   readonly #state = new EngineState();
-  #pending = new Pending();
+  #pending = new PendingChanges();
   #running: Generator<void, BodyChanges> | undefined;
-  readonly #steps = new Steps(this.#state);
+  readonly #steps = new StepCollector(this.#state);
   /** Label sets and workloads that the current flush has already visited. */
-  readonly #rescopedSets = new Marks();
-  readonly #placed = new Marks();
+  readonly #rescopedSets = new MarkSet();
+  readonly #placed = new MarkSet();
 
   /** Queues changes for the next flush. */
   apply(changes: Iterable<SourceChange>): void {
@@ -39,7 +39,7 @@ export class Engine {
   begin(): void {
     if (this.#running === undefined) {
       const pending = this.#pending;
-      this.#pending = new Pending();
+      this.#pending = new PendingChanges();
       this.#running = this.#flush(pending);
     }
   }
@@ -92,31 +92,31 @@ export class Engine {
     return this.#state.bodies.find(digests);
   }
 
-  *#flush(pending: Pending): Generator<void, BodyChanges> {
+  *#flush(pending: PendingChanges): Generator<void, BodyChanges> {
     const state = this.#state;
-    yield* state.settle();
+    yield* state.collectGarbage();
     const { configuration, edits, workloads } = pending;
     const comparison =
-      configuration === undefined ? undefined : state.compared(configuration, edits);
+      configuration === undefined ? undefined : state.comparisonFor(configuration, edits);
     if (comparison !== undefined) {
-      yield* state.followInventory(comparison);
-      yield* state.fleet.followInventory(WORKLOADS_PER_STEP);
+      yield* state.applyInventory(comparison);
+      yield* state.fleet.applyInventory(WORKLOADS_PER_STEP);
     }
-    yield* this.#followWorkloads(workloads);
+    yield* this.#applyWorkloads(workloads);
     // Free the change list early. On the first flush it holds the whole fleet.
     workloads.length = 0;
     if (configuration !== undefined && comparison !== undefined) {
-      yield* state.followConfiguration(configuration, comparison);
+      yield* state.applyConfiguration(configuration, comparison);
     }
-    const rerouted = yield* state.routes.followEdits(CALLERS_PER_STEP);
+    const rerouted = yield* state.routes.applyEdits(CALLERS_PER_STEP);
     yield* this.#classify(rerouted);
     for (const source of yield* state.peers.update()) state.classes.peersChanged(source);
     for (const list of state.decisions.update()) state.classes.routesChanged(list);
     yield* this.#render();
-    return yield* this.#steps.gather(new Pause(MOVES_PER_STEP));
+    return yield* this.#steps.collect(new YieldBudget(MOVES_PER_STEP));
   }
 
-  *#followWorkloads(workloads: Pending["workloads"]): Generator<void, void> {
+  *#applyWorkloads(workloads: PendingChanges["workloads"]): Generator<void, void> {
     const { fleet } = this.#state;
     for (let done = 0; done < workloads.length; done++) {
       if (done > 0 && done % WORKLOADS_PER_STEP === 0) yield;
@@ -132,14 +132,14 @@ export class Engine {
     for (const set of roles.takeVacated()) lists.invalidate(set);
     const rescoped = yield* this.#rescoped();
     this.#placed.clear();
-    const pause = new Pause(MOVES_PER_STEP);
+    const pause = new YieldBudget(MOVES_PER_STEP);
     // Rescoped workloads go first: creating classes in ruleset order improves memory locality.
     for (const some of [rescoped, roles.takeTouched(), rerouted]) {
       for (const workload of some) {
         if (pause.isDue(1)) yield;
         if (!this.#placed.add(workload)) continue;
         const head = classes.of(workload)?.head;
-        if (classes.place(workload)) this.#steps.moved(workload, head);
+        if (classes.assign(workload)) this.#steps.moved(workload, head);
       }
     }
   }
@@ -150,7 +150,7 @@ export class Engine {
     const { sets } = roles;
     const found: number[] = [];
     this.#rescopedSets.clear();
-    const pause = new Pause(MOVES_PER_STEP);
+    const pause = new YieldBudget(MOVES_PER_STEP);
     for (const scope of book.takeTouchedScopes()) {
       if (pause.isDue(1 + labels.setCount(scope))) yield;
       for (let index = labels.setCount(scope) - 1; index >= 0; index--) {
@@ -166,10 +166,10 @@ export class Engine {
   /** Renders the dirty classes. */
   *#render(): Generator<void, void> {
     const { bodies, classes } = this.#state;
-    const pause = new Pause(RULES_PER_STEP);
+    const pause = new YieldBudget(RULES_PER_STEP);
     for (const index of classes.takeDirty()) {
       const policyClass = classes.get(index);
-      if (policyClass === undefined || !classes.isInhabited(policyClass)) continue;
+      if (policyClass === undefined || !classes.hasWorkloads(policyClass)) continue;
       if (bodies.render(policyClass)) this.#steps.rendered(policyClass);
       if (pause.isDue(1 + policyClass.list.rules.length)) yield;
     }

@@ -2,7 +2,7 @@ import type { Configuration, ConfigurationEdits, WorkloadSpec } from "@ringwall/
 import type { SourceChange } from "./body-source.ts";
 
 /** Changes queued for the next flush, in order. Only the latest configuration is kept. */
-export class Pending {
+export class PendingChanges {
   /** Each item is a workload's new spec, or the id of a removed workload. */
   readonly workloads: (WorkloadSpec | string)[] = [];
   configuration: Configuration | undefined;

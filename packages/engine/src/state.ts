@@ -2,19 +2,19 @@ import type { Configuration, ConfigurationEdits } from "@ringwall/policy";
 import { WireWriter } from "@ringwall/rendered";
 import { routeName } from "@ringwall/routes";
 import { Bodies } from "./bodies/bodies.ts";
-import { Classes } from "./bodies/classes.ts";
+import { PolicyClasses } from "./bodies/classes.ts";
 import { changedUnits, EMPTY_CONFIGURATION } from "./configuration-diff.ts";
 import { LabelIndex } from "./labels/label-index.ts";
 import { PeerSets } from "./peers/peer-sets.ts";
 import { PeerSources } from "./peers/peer-sources.ts";
-import { Buckets } from "./routes/buckets.ts";
-import { Decisions } from "./routes/decisions.ts";
-import { RouteBook } from "./routes/route-book.ts";
+import { EndpointBuckets } from "./routes/buckets.ts";
+import { RouteDecisions } from "./routes/decisions.ts";
+import { RouteStore } from "./routes/route-store.ts";
 import { VirtualNames } from "./routes/virtual-names.ts";
-import { RuleBook } from "./rules/rule-book.ts";
 import { RuleLists } from "./rules/rule-lists.ts";
-import { Pause } from "./store/pause.ts";
-import { TextTable } from "./store/text-table.ts";
+import { RulesetStore } from "./rules/ruleset-store.ts";
+import { StringInterner } from "./store/string-interner.ts";
+import { YieldBudget } from "./store/yield-budget.ts";
 import { Fleet } from "./workloads/fleet.ts";
 import { Inventory } from "./workloads/inventory.ts";
 import { Roles } from "./workloads/roles.ts";
@@ -36,22 +36,22 @@ interface Comparison {
  * other through this object.
  */
 export class EngineState {
-  readonly texts = new TextTable();
+  readonly texts = new StringInterner();
   readonly labels = new LabelIndex();
   /** Scratch writer, shared by the peer and endpoint sets for encoding. */
   readonly writer = new WireWriter();
   readonly inventory = new Inventory(this.labels);
   readonly sources = new PeerSources(this.labels, this.texts);
   readonly peers: PeerSets = new PeerSets(this);
-  readonly buckets: Buckets = new Buckets(this);
+  readonly buckets: EndpointBuckets = new EndpointBuckets(this);
   readonly names = new VirtualNames();
-  readonly decisions: Decisions = new Decisions(this);
-  readonly routes: RouteBook = new RouteBook(this);
+  readonly decisions: RouteDecisions = new RouteDecisions(this);
+  readonly routes: RouteStore = new RouteStore(this);
   readonly roles: Roles = new Roles(this);
   readonly fleet: Fleet = new Fleet(this);
-  readonly book = new RuleBook(this.labels, this.sources);
+  readonly book = new RulesetStore(this.labels, this.sources);
   readonly lists = new RuleLists(this.labels, this.book);
-  readonly classes: Classes = new Classes(this);
+  readonly classes: PolicyClasses = new PolicyClasses(this);
   readonly bodies: Bodies = new Bodies(this);
   #configuration: Configuration = EMPTY_CONFIGURATION;
   /** Components to garbage-collect, ordered so that referrers are swept before their referents. */
@@ -69,45 +69,45 @@ export class EngineState {
   /**
    * Returns what to diff: `edits` if they are based on the current configuration, else everything.
    */
-  compared(after: Configuration, edits: ConfigurationEdits | undefined): Comparison {
+  comparisonFor(after: Configuration, edits: ConfigurationEdits | undefined): Comparison {
     const before = this.#configuration;
     return edits?.since === before ? edits : { before, after };
   }
 
   /** Applies changes to inventory units. */
-  followInventory({ before, after }: Comparison): Generator<void, void> {
-    return follow(before.inventory, after.inventory, this.inventory);
+  applyInventory({ before, after }: Comparison): Generator<void, void> {
+    return applyUnitDiff(before.inventory, after.inventory, this.inventory);
   }
 
   /**
    * Applies changes to services, groups, rulesets and routes, and makes `configuration` current.
    */
-  *followConfiguration(
+  *applyConfiguration(
     configuration: Configuration,
     { before, after }: Comparison,
   ): Generator<void, void> {
     this.#configuration = configuration;
-    yield* follow(before.services, after.services, {
+    yield* applyUnitDiff(before.services, after.services, {
       put: ({ name, entries }) => this.book.defineService(name, entries),
       remove: (name) => this.book.defineService(name, undefined),
     });
     const touch = (source: number, text: number) => this.peers.touch(source, text);
-    yield* follow(before.addressGroups, after.addressGroups, {
+    yield* applyUnitDiff(before.addressGroups, after.addressGroups, {
       put: ({ name, cidrs }) => this.sources.defineGroup(name, cidrs, touch),
       remove: (name) => this.sources.defineGroup(name, [], touch),
     });
-    yield* follow(before.rulesets, after.rulesets, this.book);
-    yield* follow(before.routes, after.routes, this.routes, routeName);
+    yield* applyUnitDiff(before.rulesets, after.rulesets, this.book);
+    yield* applyUnitDiff(before.routes, after.routes, this.routes, routeName);
   }
 
   /** Discards the state retained from before the last flush, and frees unreferenced objects. */
-  *settle(): Generator<void, void> {
-    this.peers.sets.settle();
-    this.buckets.sets.settle();
+  *collectGarbage(): Generator<void, void> {
+    this.peers.sets.discardPrevious();
+    this.buckets.sets.discardPrevious();
     const gone = this.classes.sweep();
     for (const policyClass of gone) this.bodies.drop(policyClass);
     // Yielding is safe only after these two calls, when bodies, sets and decisions agree again.
-    this.bodies.settle();
+    this.bodies.discardPrevious();
     this.decisions.sweep();
     const isLong = gone.length + this.labels.unused > SWEPT_PER_STEP;
     for (const part of this.#sweeps) {
@@ -118,21 +118,21 @@ export class EngineState {
 }
 
 /** Receives the changes to one list of units. */
-interface Follower<Unit> {
+interface UnitSink<Unit> {
   put(unit: Unit): void;
   /** Must ignore unknown names. */
   remove(name: string): void;
 }
 
 /** Applies the diff of two unit lists to `part`: removals first, then additions and changes. */
-function* follow<Unit extends { readonly name: string }>(
+function* applyUnitDiff<Unit extends { readonly name: string }>(
   before: readonly Unit[],
   after: readonly Unit[],
-  part: Follower<Unit>,
+  part: UnitSink<Unit>,
   nameOf: (unit: Unit) => string = ({ name }) => name,
 ): Generator<void, void> {
   const { gone, put } = changedUnits(before, after, nameOf);
-  const pause = new Pause(UNITS_PER_STEP);
+  const pause = new YieldBudget(UNITS_PER_STEP);
   for (const name of gone) {
     if (pause.isDue(1)) yield;
     part.remove(name);

@@ -1,10 +1,10 @@
 import type { FindingLine } from "@ringwall/client";
 
 /** Error categories of this package. The CLI maps each to an exit code. */
-export type LabErrorCode = "usage" | "invalid" | "transport" | "denied" | "refused";
+export type SetupErrorCode = "usage" | "invalid" | "transport" | "denied" | "refused";
 
 /** Additional information shown with an error message. */
-export interface LabErrorDetails {
+export interface SetupErrorDetails {
   /** A one-line suggestion for what to do next. */
   readonly hint?: string;
   readonly findings?: readonly FindingLine[];
@@ -13,12 +13,12 @@ export interface LabErrorDetails {
 }
 
 /** The error type of this package. */
-export class LabError extends Error {
+export class SetupError extends Error {
   override readonly name = "LabError";
-  readonly code: LabErrorCode;
-  readonly details: LabErrorDetails;
+  readonly code: SetupErrorCode;
+  readonly details: SetupErrorDetails;
 
-  constructor(code: LabErrorCode, message: string, details: LabErrorDetails = {}) {
+  constructor(code: SetupErrorCode, message: string, details: SetupErrorDetails = {}) {
     super(message);
     this.code = code;
     this.details = details;

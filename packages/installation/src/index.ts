@@ -1,7 +1,7 @@
 export {
-  LabError,
-  type LabErrorCode,
-  type LabErrorDetails,
+  SetupError,
+  type SetupErrorCode,
+  type SetupErrorDetails,
   systemCode,
 } from "./errors.ts";
 export {
@@ -14,5 +14,5 @@ export {
 } from "./installation.ts";
 export { provideNatsServer } from "./nats-server.ts";
 export type { ProgramName } from "./programs.ts";
-export { TOGETHER_NODE_OPTIONS } from "./programs.ts";
+export { ALL_IN_ONE_NODE_OPTIONS } from "./programs.ts";
 export type { NatsBinary } from "./tools/nats-server.mjs";

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { LabError } from "./errors.ts";
+import { SetupError } from "./errors.ts";
 import { ENTRY_POINTS, type ProgramName } from "./programs.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -22,7 +22,7 @@ export const SHOP_EXAMPLE: string = join(INSTALLATION_ROOT, "examples", "shop");
 export function findProgram(name: ProgramName): string {
   const file = join(INSTALLATION_ROOT, IS_CHECKOUT ? ENTRY_POINTS[name] : `${name}.mjs`);
   if (existsSync(file)) return file;
-  throw new LabError("refused", `${name} is not installed: ${file} does not exist`, {
+  throw new SetupError("refused", `${name} is not installed: ${file} does not exist`, {
     hint: "the npm package `ringwall` and the container image have every program",
   });
 }

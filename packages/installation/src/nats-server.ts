@@ -1,5 +1,5 @@
 import { messageOf } from "@ringwall/client";
-import { LabError } from "./errors.ts";
+import { SetupError } from "./errors.ts";
 import { toolsDirectory } from "./installation.ts";
 import { type NatsBinary, provideNatsServerIn } from "./tools/nats-server.mjs";
 
@@ -16,6 +16,6 @@ export async function provideNatsServer(
     return await provideNatsServerIn(toolsDirectory(environment), environment, say);
   } catch (error) {
     const [message = "", ...lines] = messageOf(error).split("\n");
-    throw new LabError("usage", message, { lines });
+    throw new SetupError("usage", message, { lines });
   }
 }

@@ -17,4 +17,4 @@ export const ENTRY_POINTS = {
 export type ProgramName = keyof typeof ENTRY_POINTS;
 
 /** Node options of the `control-plane` program. A smaller V8 young generation saves it 50 MB. */
-export const TOGETHER_NODE_OPTIONS = ["--max-semi-space-size=4"] as const;
+export const ALL_IN_ONE_NODE_OPTIONS = ["--max-semi-space-size=4"] as const;

@@ -89,7 +89,7 @@ function lookup(account: string, system: string) {
 }
 
 /** Options for a new NATS user. */
-export interface UserParts {
+export interface UserOptions {
   readonly name: string;
   readonly nowMs: number;
   /** Expiry time in Unix milliseconds. Default: no expiry. */
@@ -99,7 +99,7 @@ export interface UserParts {
 }
 
 /** Creates credentials in the account `accountKey`, with the permissions of the signer's role. */
-export function createUser(accountKey: string, signer: KeyPair, parts: UserParts): Credentials {
+export function createUser(accountKey: string, signer: KeyPair, parts: UserOptions): Credentials {
   const { key = KeyPair.create("user"), ...rest } = parts;
   return { key, token: userToken(accountKey, signer, key.publicKey, rest) };
 }
@@ -109,7 +109,7 @@ export function userToken(
   accountKey: string,
   signer: KeyPair,
   userKey: string,
-  parts: Omit<UserParts, "key">,
+  parts: Omit<UserOptions, "key">,
 ): string {
   // A user signed by the account's own key has no role template, so its JWT must carry the limits.
   const own =

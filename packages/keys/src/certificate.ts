@@ -9,13 +9,13 @@ import {
   X509Certificate,
 } from "node:crypto";
 import { isIP } from "node:net";
-import { bits, der, integer, octets, oid, sequence, set, time, utf8, yes } from "./der.ts";
+import { bits, DER_TRUE, der, integer, octets, oid, sequence, set, time, utf8 } from "./der.ts";
 
 // node:crypto parses certificates but cannot create them, and libraries that can add a dozen
 // packages. This file builds the only two kinds needed (RFC 5280): a CA, and a server certificate.
 
 /** A certificate and its key, both PEM. */
-export interface Certified {
+export interface CertificateWithKey {
   readonly certificate: string;
   readonly key: string;
 }
@@ -36,9 +36,9 @@ const CLIENT_AUTH = oid("1.3.6.1.5.5.7.3.2");
 const USAGES = { server: [SERVER_AUTH], route: [SERVER_AUTH, CLIENT_AUTH] };
 
 /** Creates a self-signed CA for server certificates. */
-export function createAuthority(name: string, validity: Validity): Certified {
+export function createAuthority(name: string, validity: Validity): CertificateWithKey {
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
-  const certificate = certify({
+  const certificate = signCertificate({
     subject: name,
     issuer: name,
     publicKey,
@@ -47,7 +47,7 @@ export function createAuthority(name: string, validity: Validity): Certified {
     validity,
     // Basic constraints: a CA with path length 0. Key usage: sign certificates and CRLs.
     extensions: [
-      extension("2.5.29.19", sequence(yes, integer(Uint8Array.of(0))), true),
+      extension("2.5.29.19", sequence(DER_TRUE, integer(Uint8Array.of(0))), true),
       extension("2.5.29.15", bits(Uint8Array.of(0x06), 1), true),
     ],
   });
@@ -56,14 +56,14 @@ export function createAuthority(name: string, validity: Validity): Certified {
 
 /** Issues a server certificate for these host names and IP addresses. The first is its subject. */
 export function createServerCertificate(
-  authority: Certified,
+  authority: CertificateWithKey,
   hosts: readonly string[],
   validity: Validity,
   usage: keyof typeof USAGES = "server",
-): Certified {
+): CertificateWithKey {
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const signer = createPrivateKey(authority.key);
-  const certificate = certify({
+  const certificate = signCertificate({
     subject: hosts[0] ?? "",
     issuer: commonName(authority.certificate),
     publicKey,
@@ -80,7 +80,7 @@ export function createServerCertificate(
   return { certificate, key: pem(privateKey) };
 }
 
-interface CertificateParts {
+interface CertificateOptions {
   readonly subject: string;
   readonly issuer: string;
   readonly publicKey: KeyObject;
@@ -90,7 +90,7 @@ interface CertificateParts {
   readonly extensions: readonly Buffer[];
 }
 
-function certify(parts: CertificateParts): string {
+function signCertificate(parts: CertificateOptions): string {
   const { publicKey, signer, signerKey, validity } = parts;
   const begins = validity.nowMs - SKEW_MS;
   const ends = validity.nowMs + validity.days * DAY_MS;
@@ -111,7 +111,7 @@ function certify(parts: CertificateParts): string {
 }
 
 function extension(id: string, value: Uint8Array, critical = false): Buffer {
-  return sequence(oid(id), ...(critical ? [yes] : []), octets(value));
+  return sequence(oid(id), ...(critical ? [DER_TRUE] : []), octets(value));
 }
 
 function distinguishedName(name: string): Buffer {

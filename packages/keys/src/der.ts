@@ -11,7 +11,7 @@ export const sequence = (...items: readonly Uint8Array[]): Buffer => der(0x30, .
 export const set = (...items: readonly Uint8Array[]): Buffer => der(0x31, ...items);
 export const octets = (bytes: Uint8Array): Buffer => der(0x04, bytes);
 export const utf8 = (text: string): Buffer => der(0x0c, Buffer.from(text));
-export const yes = der(0x01, Uint8Array.of(0xff));
+export const DER_TRUE = der(0x01, Uint8Array.of(0xff));
 
 /** Encodes a BIT STRING. `unused` is the number of padding bits in the last byte. */
 export function bits(bytes: Uint8Array, unused = 0): Buffer {

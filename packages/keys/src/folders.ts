@@ -97,7 +97,7 @@ export function isKeysDirectory(directory: string): boolean {
  * KeysError.
  */
 export async function readRoot(directory: string): Promise<Root | undefined> {
-  const text = await readIfThere(join(directory, ROOT_FOLDER, ROOT_FILE));
+  const text = await readIfExists(join(directory, ROOT_FOLDER, ROOT_FILE));
   return text === undefined ? undefined : parseRoot(text);
 }
 
@@ -117,7 +117,7 @@ export async function writeKeys(
   const validity = { nowMs, days: CERTIFICATE_DAYS };
   const { certificate, key } = createServerCertificate(root.authority, names, validity);
   const accountsFile = join(folder, ACCOUNTS_FILE);
-  const accounts = serverAccounts(root, nowMs, await readIfThere(accountsFile));
+  const accounts = serverAccounts(root, nowMs, await readIfExists(accountsFile));
   await Promise.all([
     writeSecret(accountsFile, accounts),
     writeSecret(join(folder, "server.pem"), certificate),
@@ -127,13 +127,13 @@ export async function writeKeys(
   if (hosts !== undefined) await writeRouteCertificate(folder, root.authority, hosts, validity);
 }
 
-interface ClientParts {
+interface ClientOptions {
   readonly url: string;
   readonly nowMs: number;
   readonly authority: string;
 }
 
-async function writeClients(directory: string, plane: Plane, parts: ClientParts): Promise<void> {
+async function writeClients(directory: string, plane: Plane, parts: ClientOptions): Promise<void> {
   const { url, nowMs, authority } = parts;
   const writes = Object.entries(CLIENTS).map(async ([name, accounts]) => {
     const folder = join(directory, name);
@@ -161,12 +161,12 @@ function hostsOf(url: string): string[] {
 }
 
 async function userKeyIn(file: string): Promise<KeyPair | undefined> {
-  const text = await readIfThere(file);
+  const text = await readIfExists(file);
   return text === undefined ? undefined : parseCredentials(text).key;
 }
 
 /** Reads a text file, or returns undefined if it does not exist. Throws KeysError. */
-export async function readIfThere(file: string): Promise<string | undefined> {
+export async function readIfExists(file: string): Promise<string | undefined> {
   try {
     return await readFile(file, "utf8");
   } catch (error) {

@@ -3,7 +3,7 @@ export {
   accountToken,
   createUser,
   type RoleSigner,
-  type UserParts,
+  type UserOptions,
   userToken,
 } from "./account.ts";
 export {
@@ -35,7 +35,7 @@ export {
   type ServiceName,
   writeKeys,
 } from "./folders.ts";
-export { formatJoinText, type JoinText, parseJoinText } from "./join-text.ts";
+export { formatJoinToken, type JoinToken, parseJoinToken } from "./join-token.ts";
 export { kubernetesSecrets } from "./kubernetes.ts";
 export {
   AUTHORITY_FILE,
@@ -47,14 +47,14 @@ export {
   SERVER_NAME,
 } from "./login.ts";
 export { isPublicKey, isSignedBy, type KeyKind, KeyPair } from "./nkey.ts";
-export { isReading, matches } from "./operations.ts";
+export { isReadOnlyOperation, matches } from "./operations.ts";
 export { withPendingKey } from "./pending-key.ts";
-export { createPerson, PEOPLE, type PersonRole, withoutUser } from "./people.ts";
+export { createPerson, PERSON_ROLES, type PersonRole, withRevokedUser } from "./people.ts";
 export { type IssuedPerson, listPeople, recordPerson } from "./people-list.ts";
+export { type Refusal, RequestAuthenticator, type Sender } from "./request-authenticator.ts";
 export { ACCOUNT_LOOKUP, type AccountName, type Role, type RoleName, roles } from "./roles.ts";
 export { accountsOf, createRoot, type Plane, type Root, signerOf, withPlane } from "./root.ts";
-export { withNewKey } from "./rotate.ts";
-export { type Refusal, type Sender, Senders } from "./senders.ts";
+export { withRotatedKey } from "./rotate.ts";
 export { formatServerConfig, type ServerConfig } from "./server-config.ts";
 export { signRequest } from "./signed-request.ts";
 export { AgentSigners, readSigners, type SignedRole } from "./signers.ts";

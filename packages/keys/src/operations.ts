@@ -36,7 +36,7 @@ export const OPERATIONS = {
 } as const;
 
 /** Returns whether an operation is read-only. All other operations must be signed. */
-export function isReading(operation: string): boolean {
+export function isReadOnlyOperation(operation: string): boolean {
   const { viewer, observer } = OPERATIONS;
   return [...viewer, ...observer].some((pattern) => matches(pattern, operation));
 }

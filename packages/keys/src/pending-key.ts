@@ -1,7 +1,7 @@
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { readIfThere } from "./folders.ts";
-import type { JoinText } from "./join-text.ts";
+import { readIfExists } from "./folders.ts";
+import type { JoinToken } from "./join-token.ts";
 import { KeyPair } from "./nkey.ts";
 import { writeSecret } from "./secret-file.ts";
 
@@ -15,12 +15,12 @@ const PENDING_FILE = "pending-join.key";
  */
 export async function withPendingKey<Result>(
   folder: string,
-  { text, workloads }: { readonly text: JoinText; readonly workloads: readonly string[] },
+  { text, workloads }: { readonly text: JoinToken; readonly workloads: readonly string[] },
   attempt: (key: KeyPair) => Promise<Result>,
 ): Promise<Result> {
   const file = join(folder, PENDING_FILE);
   const purpose = [text.login.key.publicKey, ...workloads].join(" ");
-  const [storedPurpose, seed] = (await readIfThere(file))?.split("\n") ?? [];
+  const [storedPurpose, seed] = (await readIfExists(file))?.split("\n") ?? [];
   const key = storedPurpose === purpose && seed ? KeyPair.fromSeed(seed) : KeyPair.create("user");
   await mkdir(folder, { recursive: true, mode: 0o700 });
   await writeSecret(file, `${purpose}\n${key.seed}\n`);

@@ -2,7 +2,7 @@ import { appendFile } from "node:fs/promises";
 import { join } from "node:path";
 import { parseCredentials } from "./credentials.ts";
 import { KeysError } from "./errors.ts";
-import { ACCOUNTS_FILE, readIfThere, SERVER_FOLDER } from "./folders.ts";
+import { ACCOUNTS_FILE, readIfExists, SERVER_FOLDER } from "./folders.ts";
 import { credentialsFile } from "./login.ts";
 import { type Claims, readToken } from "./token.ts";
 
@@ -48,7 +48,7 @@ export async function listPeople(
   nowMs: number,
 ): Promise<{ people: IssuedPerson[]; unreadable: number }> {
   const account = await readAccount(directory, prefix);
-  const lines = (await readIfThere(join(directory, PEOPLE_FILE)))?.split("\n") ?? [];
+  const lines = (await readIfExists(join(directory, PEOPLE_FILE)))?.split("\n") ?? [];
   const records = [...(await builtInRecords(directory)), ...lines.filter(Boolean).map(parseRecord)];
   const readable = records.filter((record) => record !== undefined);
   const people = readable
@@ -81,7 +81,7 @@ function parseRecord(line: string): ParsedRecord | undefined {
 async function builtInRecords(directory: string): Promise<ParsedRecord[]> {
   const records: ParsedRecord[] = [];
   for (const role of BUILT_IN) {
-    const text = await readIfThere(credentialsFile(join(directory, role), "control"));
+    const text = await readIfExists(credentialsFile(join(directory, role), "control"));
     if (text !== undefined) {
       records.push({ role, claims: readToken(parseCredentials(text).token, 0) });
     }
@@ -92,7 +92,7 @@ async function builtInRecords(directory: string): Promise<ParsedRecord[]> {
 /** Reads the control account from the servers' folder, which stays when the root keys go offline. */
 async function readAccount(directory: string, prefix: string): Promise<Claims> {
   const file = join(directory, SERVER_FOLDER, ACCOUNTS_FILE);
-  const tokens = (await readIfThere(file))?.match(/(?<=")[\w.-]+(?=")/g) ?? [];
+  const tokens = (await readIfExists(file))?.match(/(?<=")[\w.-]+(?=")/g) ?? [];
   const accounts = tokens.map((token) => readToken(token, 0));
   const account = accounts.find(({ name }) => name === `${prefix}-control`);
   if (account !== undefined) return account;

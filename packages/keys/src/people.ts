@@ -4,9 +4,16 @@ import { KeysError } from "./errors.ts";
 import { type Root, signerOf } from "./root.ts";
 
 /** The roles for people, from least to most privileged. Each includes the previous one's rights. */
-export const PEOPLE = ["monitor", "viewer", "observer", "author", "operator", "admin"] as const;
+export const PERSON_ROLES = [
+  "monitor",
+  "viewer",
+  "observer",
+  "author",
+  "operator",
+  "admin",
+] as const;
 
-export type PersonRole = (typeof PEOPLE)[number];
+export type PersonRole = (typeof PERSON_ROLES)[number];
 
 /**
  * Creates expiring credentials for a person. Throws KeysError if the root has no keys for `prefix`.
@@ -36,7 +43,7 @@ export function createPerson(
  * Returns the root with a control plane user revoked. Servers disconnect the user once they receive
  * the updated account JWT.
  */
-export function withoutUser(root: Root, prefix: string, user: string, nowMs: number): Root {
+export function withRevokedUser(root: Root, prefix: string, user: string, nowMs: number): Root {
   const plane = root.planes.get(prefix);
   if (plane === undefined) {
     throw new KeysError(

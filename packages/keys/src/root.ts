@@ -1,5 +1,5 @@
 import { type Account, accountToken, operatorToken, type RoleSigner } from "./account.ts";
-import { type Certified, createAuthority } from "./certificate.ts";
+import { type CertificateWithKey, createAuthority } from "./certificate.ts";
 import { KeysError } from "./errors.ts";
 import { KeyPair } from "./nkey.ts";
 import { type AccountName, type Role, type RoleName, roles } from "./roles.ts";
@@ -15,7 +15,7 @@ export interface Root {
   readonly operator: KeyPair;
   readonly system: Account;
   /** The CA that signs the NATS servers' certificates. */
-  readonly authority: Certified;
+  readonly authority: CertificateWithKey;
   /** The control planes, by prefix. */
   readonly planes: ReadonlyMap<string, Plane>;
 }

@@ -9,7 +9,7 @@ import {
   type Root,
   readSigners,
   readToken,
-  withNewKey,
+  withRotatedKey,
   writeKeys,
 } from "./index.ts";
 
@@ -33,9 +33,9 @@ function keysOf({ planes }: Root, role: RoleName): string[] {
 describe("rotating a role's key", () => {
   it("keeps a service's previous key valid until the next rotation", () => {
     const [first] = keysOf(root, "renderer");
-    const once = withNewKey(root, "rw", "renderer", false);
+    const once = withRotatedKey(root, "rw", "renderer", false);
     expect(keysOf(once, "renderer")).toEqual([first, expect.any(String)]);
-    const twice = withNewKey(once, "rw", "renderer", false);
+    const twice = withRotatedKey(once, "rw", "renderer", false);
     expect(keysOf(twice, "renderer")).toHaveLength(2);
     expect(keysOf(twice, "renderer")).not.toContain(first);
   });
@@ -43,9 +43,10 @@ describe("rotating a role's key", () => {
   it("keeps all previous agent keys for offline hosts, unless the key was stolen", () => {
     const [first] = keysOf(root, "agent");
     let rotated = root;
-    for (let count = 0; count < 12; count += 1) rotated = withNewKey(rotated, "rw", "agent", false);
+    for (let count = 0; count < 12; count += 1)
+      rotated = withRotatedKey(rotated, "rw", "agent", false);
     expect(keysOf(rotated, "agent")).toContain(first);
-    expect(keysOf(withNewKey(rotated, "rw", "agent", true), "agent")).toHaveLength(1);
+    expect(keysOf(withRotatedKey(rotated, "rw", "agent", true), "agent")).toHaveLength(1);
   });
 });
 
@@ -55,7 +56,7 @@ describe("a registrar whose keys were rotated", () => {
     const host = KeyPair.create("user").publicKey;
     const issuer = () => readToken(signers.sign("agent", host, "web-1", OPTIONS.nowMs), 0).iss;
     const former = issuer();
-    await writeKeys(directory, withNewKey(root, "rw", "agent", false), OPTIONS);
+    await writeKeys(directory, withRotatedKey(root, "rw", "agent", false), OPTIONS);
     await initKeys(directory, OPTIONS);
     expect(issuer()).not.toBe(former);
   });

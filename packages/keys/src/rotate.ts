@@ -10,8 +10,8 @@ import type { SignedRole } from "./signers.ts";
  * rotation, so one is enough. Hosts need more because they may be offline for months, and the
  * registry authorizes each host individually anyway.
  */
-const FORMER = 1;
-const FORMER_OF_HOSTS = 24;
+const PREVIOUS_KEYS = 1;
+const PREVIOUS_HOST_KEYS = 24;
 const HOSTS: ReadonlySet<string> = new Set<SignedRole>(["agent", "join"]);
 
 /**
@@ -20,7 +20,7 @@ const HOSTS: ReadonlySet<string> = new Set<SignedRole>(["agent", "join"]);
  * immediately, for example after a key theft. Throws KeysError `invalid-folder` for an unknown
  * control plane or role.
  */
-export function withNewKey(root: Root, prefix: string, role: RoleName, atOnce: boolean): Root {
+export function withRotatedKey(root: Root, prefix: string, role: RoleName, atOnce: boolean): Root {
   const plane = root.planes.get(prefix);
   if (plane === undefined) {
     throw new KeysError(
@@ -30,16 +30,16 @@ export function withNewKey(root: Root, prefix: string, role: RoleName, atOnce: b
   }
   const home = plane.agents.signers.some((signer) => signer.role === role) ? "agents" : "control";
   signerOf(plane[home], role);
-  const changed = { ...plane, [home]: renewed(plane[home], role, atOnce) };
+  const changed = { ...plane, [home]: rotateSigner(plane[home], role, atOnce) };
   return { ...root, planes: new Map(root.planes).set(prefix, changed) };
 }
 
-function renewed(account: Account, role: RoleName, atOnce: boolean): Account {
+function rotateSigner(account: Account, role: RoleName, atOnce: boolean): Account {
   const own = account.signers.filter((signer) => signer.role === role);
   const former = own.at(-1);
   const next: RoleSigner[] =
     former === undefined ? [] : [{ ...former, key: KeyPair.create("account") }];
   const others = account.signers.filter((signer) => signer.role !== role);
-  const kept = atOnce ? [] : own.slice(HOSTS.has(role) ? -FORMER_OF_HOSTS : -FORMER);
+  const kept = atOnce ? [] : own.slice(HOSTS.has(role) ? -PREVIOUS_HOST_KEYS : -PREVIOUS_KEYS);
   return { ...account, signers: [...others, ...kept, ...next] };
 }

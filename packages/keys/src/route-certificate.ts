@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { type Certified, createServerCertificate, type Validity } from "./certificate.ts";
+import { type CertificateWithKey, createServerCertificate, type Validity } from "./certificate.ts";
 import { AUTHORITY_FILE } from "./login.ts";
 import { writeSecret } from "./secret-file.ts";
 
@@ -17,7 +17,7 @@ export const ROUTE_KEY_FILE = "route.key";
  */
 export async function writeRouteCertificate(
   folder: string,
-  authority: Certified,
+  authority: CertificateWithKey,
   hosts: readonly string[],
   validity: Validity,
 ): Promise<void> {

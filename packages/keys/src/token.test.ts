@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { formatCredentials } from "./credentials.ts";
-import { createUser, formatJoinText, KeyPair, parseCredentials, parseJoinText } from "./index.ts";
+import { createUser, formatJoinToken, KeyPair, parseCredentials, parseJoinToken } from "./index.ts";
 import { issueToken, readToken } from "./token.ts";
 
 const NOW = Date.UTC(2030, 0, 1);
@@ -43,9 +43,9 @@ describe("credentials files and join tokens", () => {
   it("round-trip through formatting and parsing", () => {
     expect(parseCredentials(formatCredentials(user))).toMatchObject({ token: user.token });
     const login = { ...user, authority: "-----BEGIN CERTIFICATE-----" };
-    const line = formatJoinText({ url: "nats://a,nats://b", prefix: "rw", login });
+    const line = formatJoinToken({ url: "nats://a,nats://b", prefix: "rw", login });
     expect(line).toMatch(/^rwj1\.[\w-]+$/);
-    const read = parseJoinText(`  ${line}\n`);
+    const read = parseJoinToken(`  ${line}\n`);
     expect(read).toMatchObject({ url: "nats://a,nats://b", prefix: "rw" });
     expect(read.login.key.publicKey).toBe(user.key.publicKey);
   });
@@ -54,7 +54,7 @@ describe("credentials files and join tokens", () => {
     const damaged = formatCredentials(user).replace("SEED", "SEAD");
     expect(() => parseCredentials(damaged)).toThrow("lack a NATS user JWT");
     for (const text of ["", "rwj1.", "rwj1.W10", `rwj2.${user.token}`]) {
-      expect(() => parseJoinText(text)).toThrow("a join token begins with rwj1.");
+      expect(() => parseJoinToken(text)).toThrow("a join token begins with rwj1.");
     }
   });
 });

@@ -18,7 +18,7 @@ export interface Claims {
 }
 
 /** The inputs for issuing a JWT. */
-export interface TokenParts {
+export interface TokenOptions {
   readonly sub: string;
   readonly name: string;
   /** Issue time in Unix milliseconds. */
@@ -37,7 +37,7 @@ const VERSION = 2;
 const TOKEN_LIMIT = 64 * 1024;
 
 /** Issues a NATS JWT signed by `issuer`. */
-export function issueToken(issuer: KeyPair, parts: TokenParts): string {
+export function issueToken(issuer: KeyPair, parts: TokenOptions): string {
   const { sub, name, nowMs, endsMs, nats } = parts;
   const base = {
     ...(endsMs === undefined ? {} : { exp: Math.floor(endsMs / 1000) }),

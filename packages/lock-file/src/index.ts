@@ -1,2 +1,2 @@
-export { LockTaken, takeLock, type Unlock } from "./lock-file.ts";
-export { bootId } from "./process-name.ts";
+export { acquireLock, LockHeldError, type Unlock } from "./lock-file.ts";
+export { bootId } from "./process-identity.ts";

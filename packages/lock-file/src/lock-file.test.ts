@@ -4,8 +4,8 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { LockTaken, takeLock } from "./lock-file.ts";
-import { isRunning, processName } from "./process-name.ts";
+import { acquireLock, LockHeldError } from "./lock-file.ts";
+import { isRunning, processIdentity } from "./process-identity.ts";
 
 let directory: string;
 
@@ -22,22 +22,22 @@ const lockFile = () => join(directory, "lock");
 
 describe("a lock file", () => {
   it("has one holder at a time and leaves no files behind", async () => {
-    const unlock = await takeLock(lockFile());
-    await expect(takeLock(lockFile())).rejects.toMatchObject({ holder: process.pid });
+    const unlock = await acquireLock(lockFile());
+    await expect(acquireLock(lockFile())).rejects.toMatchObject({ holder: process.pid });
     expect(await readdir(directory)).toEqual(["lock"]);
     await unlock();
     expect(await readdir(directory)).toEqual([]);
-    await (await takeLock(lockFile()))();
+    await (await acquireLock(lockFile()))();
   });
 
   it("names the process that holds it", async () => {
-    await writeFile(lockFile(), await processName(process.ppid));
-    await expect(takeLock(lockFile())).rejects.toThrow(`is held by process ${process.ppid}`);
+    await writeFile(lockFile(), await processIdentity(process.ppid));
+    await expect(acquireLock(lockFile())).rejects.toThrow(`is held by process ${process.ppid}`);
   });
 
   it("counts as held if it contains only the PID of a running process", async () => {
     await writeFile(lockFile(), `${process.ppid}\n`);
-    await expect(takeLock(lockFile())).rejects.toMatchObject({ holder: process.ppid });
+    await expect(acquireLock(lockFile())).rejects.toMatchObject({ holder: process.ppid });
   });
 
   it.each([
@@ -47,7 +47,7 @@ describe("a lock file", () => {
     ["nothing, written by half", ""],
   ])("is taken over from %s", async (_, holder) => {
     await writeFile(lockFile(), holder);
-    const unlock = await takeLock(lockFile());
+    const unlock = await acquireLock(lockFile());
     expect(await readFile(lockFile(), "utf8")).toMatch(new RegExp(`^${process.pid} `));
     await unlock();
   });
@@ -55,12 +55,12 @@ describe("a lock file", () => {
   it("is taken over by exactly one of many concurrent callers when it is stale", async () => {
     for (let round = 0; round < 100; round += 1) {
       await writeFile(lockFile(), `4194304 ${round} x`);
-      const takers = Array.from({ length: 20 }, () => takeLock(lockFile()));
+      const takers = Array.from({ length: 20 }, () => acquireLock(lockFile()));
       const results = await Promise.allSettled(takers);
       const taken = results.filter((result) => result.status === "fulfilled");
       expect(taken, `round ${round}`).toHaveLength(1);
       for (const result of results) {
-        if (result.status === "rejected") expect(result.reason).toBeInstanceOf(LockTaken);
+        if (result.status === "rejected") expect(result.reason).toBeInstanceOf(LockHeldError);
       }
       expect(await readdir(directory)).toEqual(["lock"]);
       await taken[0]?.value();
@@ -72,13 +72,13 @@ describe("a lock file", () => {
     await writeFile(lockFile(), gone);
     const name = createHash("sha256").update(gone).digest("hex").slice(0, 16);
     await writeFile(`${lockFile()}.${name}`, "4194304 2 x");
-    const unlock = await takeLock(lockFile());
+    const unlock = await acquireLock(lockFile());
     expect(await readdir(directory)).toEqual(["lock"]);
     await unlock();
   });
 
   it("fails with ENOENT if its directory is missing", async () => {
-    await expect(takeLock(join(directory, "none", "lock"))).rejects.toMatchObject({
+    await expect(acquireLock(join(directory, "none", "lock"))).rejects.toMatchObject({
       code: "ENOENT",
     });
   });
@@ -86,7 +86,7 @@ describe("a lock file", () => {
 
 describe("isRunning", () => {
   it("is true only for the name of a running process", async () => {
-    expect(await isRunning(await processName(process.pid))).toBe(true);
+    expect(await isRunning(await processIdentity(process.pid))).toBe(true);
     expect(await isRunning("0 1 x")).toBe(false);
     expect(await isRunning("")).toBe(false);
   });

@@ -1,6 +1,6 @@
 import { createHash, randomUUID } from "node:crypto";
 import { link, readFile, rename, rm, writeFile } from "node:fs/promises";
-import { isRunning, pidOf, processName } from "./process-name.ts";
+import { isRunning, pidOf, processIdentity } from "./process-identity.ts";
 
 /** Attempts to acquire a lock whose holder keeps changing, before giving up. */
 const ATTEMPTS = 5;
@@ -12,7 +12,7 @@ const DEPTH = 8;
 export type Unlock = () => Promise<void>;
 
 /** Thrown when the lock is already held, by another process or by this one. */
-export class LockTaken extends Error {
+export class LockHeldError extends Error {
   override readonly name = "LockTaken";
   /** PID of the process that holds the lock or is taking it over. Undefined under contention. */
   readonly holder: number | undefined;
@@ -29,25 +29,25 @@ export class LockTaken extends Error {
  * so a stale lock is detected however its holder exited, even if the PID has been reused. Throws
  * LockTaken, or the file system's error if the file cannot be created.
  */
-export function takeLock(path: string): Promise<Unlock> {
-  return take(path, DEPTH);
+export function acquireLock(path: string): Promise<Unlock> {
+  return acquire(path, DEPTH);
 }
 
-async function take(path: string, depth: number): Promise<Unlock> {
-  const own = await processName(process.pid);
+async function acquire(path: string, depth: number): Promise<Unlock> {
+  const own = await processIdentity(process.pid);
   const temporary = `${path}.${randomUUID()}`;
-  const unlock = () => giveBack(path, own);
+  const unlock = () => release(path, own);
   try {
     await writeFile(temporary, own, { mode: 0o600 });
     for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
-      if (await linked(temporary, path)) return unlock;
-      const holder = await text(path);
+      if (await tryLink(temporary, path)) return unlock;
+      const holder = await readLockFile(path);
       if (holder !== undefined && (await isRunning(holder))) {
-        throw new LockTaken(path, pidOf(holder));
+        throw new LockHeldError(path, pidOf(holder));
       }
       if (holder !== undefined && (await takeOver(path, holder, temporary, depth))) return unlock;
     }
-    throw new LockTaken(path, undefined);
+    throw new LockHeldError(path, undefined);
   } finally {
     await rm(temporary, { force: true });
   }
@@ -64,10 +64,10 @@ async function takeOver(
   temporary: string,
   depth: number,
 ): Promise<boolean> {
-  if (depth === 0) throw new LockTaken(path, undefined);
-  const unlock = await take(`${path}.${nameOf(holder)}`, depth - 1);
+  if (depth === 0) throw new LockHeldError(path, undefined);
+  const unlock = await acquire(`${path}.${hashHolder(holder)}`, depth - 1);
   try {
-    if ((await text(path)) !== holder) return false;
+    if ((await readLockFile(path)) !== holder) return false;
     await rename(temporary, path);
     return true;
   } finally {
@@ -75,16 +75,16 @@ async function takeOver(
   }
 }
 
-function nameOf(holder: string): string {
+function hashHolder(holder: string): string {
   return createHash("sha256").update(holder).digest("hex").slice(0, 16);
 }
 
-async function giveBack(path: string, own: string): Promise<void> {
-  if ((await text(path)) === own) await rm(path, { force: true });
+async function release(path: string, own: string): Promise<void> {
+  if ((await readLockFile(path)) === own) await rm(path, { force: true });
 }
 
 /** Creates a hard link atomically. Returns false if `to` already exists. */
-async function linked(from: string, to: string): Promise<boolean> {
+async function tryLink(from: string, to: string): Promise<boolean> {
   try {
     await link(from, to);
     return true;
@@ -99,7 +99,7 @@ function systemCode(error: unknown): unknown {
 }
 
 /** Reads a lock file. Returns undefined if it does not exist. */
-async function text(path: string): Promise<string | undefined> {
+async function readLockFile(path: string): Promise<string | undefined> {
   try {
     return (await readFile(path, "utf8")).trim();
   } catch (error) {

@@ -13,13 +13,13 @@ export function isCidr(text: string): boolean {
 }
 
 /** A parsed prefix: its network and, if any host bits are set, the corresponding host route. */
-interface CidrReading {
+interface ParsedCidr {
   readonly network: string;
   readonly host: string | undefined;
 }
 
 /** Parses a prefix that `isCidr` accepts. */
-export function readCidr(text: string): CidrReading {
+export function readCidr(text: string): ParsedCidr {
   const network = packetCidr(text);
   const host = packetCidr(text.slice(0, text.lastIndexOf("/")));
   const isNetwork = host.slice(0, host.indexOf("/")) === network.slice(0, network.indexOf("/"));

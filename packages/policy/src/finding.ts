@@ -102,7 +102,7 @@ export function sortFindings(findings: readonly Finding[]): Finding[] {
 }
 
 /** True if any finding is an error and not just a warning. */
-export function refuses(findings: readonly Finding[]): boolean {
+export function hasErrors(findings: readonly Finding[]): boolean {
   return findings.some((finding) => finding.warning !== true);
 }
 
@@ -114,7 +114,7 @@ const FOR_NEW_FILES: ReadonlySet<FindingRule> = new Set(["cidr-host-bits", "sele
  * `<layer>/<path>`). A file that predates such a check therefore blocks neither its tree nor
  * changes to other files.
  */
-export function forWritten(
+export function downgradeUnlessWritten(
   findings: readonly Finding[],
   written: ReadonlySet<string> = new Set(),
 ): Finding[] {

@@ -23,22 +23,28 @@ export {
 } from "./documents/document.ts";
 export {
   type LayerName,
+  type ParsedTree,
   PolicyTree,
   readTree,
   type TreeFile,
-  type TreeReading,
 } from "./documents/policy-tree.ts";
 export {
-  type DocumentReading,
-  type DocumentsReading,
+  type DocumentResult,
+  type DocumentsResult,
   type LocatedDocument,
   readDocument,
   readDocuments,
 } from "./documents/read-document.ts";
 export { DEPTH_MESSAGE, documentCostFinding, isNestedTooDeeply } from "./documents/yaml-cost.ts";
-export { type Finding, type FindingRule, forWritten, refuses, sortFindings } from "./finding.ts";
+export {
+  downgradeUnlessWritten,
+  type Finding,
+  type FindingRule,
+  hasErrors,
+  sortFindings,
+} from "./finding.ts";
 export { groupBy } from "./group-by.ts";
-export { closedBy } from "./inventory/closed.ts";
+export { findLockedOutWorkloads } from "./inventory/closed.ts";
 export {
   type EffectiveWorkload,
   effectiveMode,

@@ -72,7 +72,7 @@ export function hasPorts(protocol: Protocol): boolean {
 export function formatTargets(ranges: readonly PortRange[]): string {
   return [...PROTOCOLS]
     .flatMap(([name, protocol]) => {
-      const spans = joined(ranges.filter((range) => range.protocol === protocol));
+      const spans = mergeSpans(ranges.filter((range) => range.protocol === protocol));
       if (spans.length === 0) return [];
       const isEvery = spans[0]?.start === 0 && spans[0].end === LIMITS.port;
       if (!hasPorts(protocol)) return [name];
@@ -83,7 +83,7 @@ export function formatTargets(ranges: readonly PortRange[]): string {
     .join(", ");
 }
 
-function joined(ranges: readonly PortSpan[]): PortSpan[] {
+function mergeSpans(ranges: readonly PortSpan[]): PortSpan[] {
   const spans: PortSpan[] = [];
   for (const { start, end } of ranges.toSorted((a, b) => a.start - b.start)) {
     const last = spans.at(-1);

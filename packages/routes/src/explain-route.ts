@@ -60,7 +60,7 @@ export function explainRoute(
   service: string,
   routes: Iterable<Route>,
 ): RouteExplanation {
-  const evaluated = [...routes].map((route) => judge(dataplane, service, route));
+  const evaluated = [...routes].map((route) => evaluateRoute(dataplane, service, route));
   const matching = evaluated.filter(hasRank).sort(byRank);
   const winner = matching[0];
   const verdicts = evaluated.map((each) =>
@@ -78,7 +78,7 @@ function hasRank(verdict: RouteVerdict): verdict is Ranked {
   return verdict.rank !== undefined;
 }
 
-function judge(
+function evaluateRoute(
   dataplane: Pick<Dataplane, "mesh" | "inbounds">,
   service: string,
   route: Route,

@@ -21,7 +21,7 @@ interface Mesh {
 }
 
 /** One index entry of a route, and the list that it belongs in. */
-interface Place {
+interface IndexEntry {
   readonly list: Candidate[];
   readonly service: string | typeof ANYTHING;
   readonly candidate: Candidate;
@@ -43,7 +43,7 @@ export class RouteIndex {
 
   constructor(routes: Iterable<Route> = []) {
     for (const route of routes) {
-      for (const { list, candidate } of this.#placesOf(route)) list.push(candidate);
+      for (const { list, candidate } of this.#entriesOf(route)) list.push(candidate);
     }
     for (const { exact, wildcard, any } of this.#meshes.values()) {
       for (const candidates of [...exact.values(), wildcard, any]) candidates.sort(candidateOrder);
@@ -58,7 +58,7 @@ export class RouteIndex {
 
   /** Adds a route, keeping the candidates sorted. */
   add(route: Route): void {
-    for (const { list, candidate } of this.#placesOf(route)) {
+    for (const { list, candidate } of this.#entriesOf(route)) {
       const at = list.findIndex((other) => candidateOrder(candidate, other) < 0);
       list.splice(at < 0 ? list.length : at, 0, candidate);
     }
@@ -67,14 +67,14 @@ export class RouteIndex {
   /** Removes a route by object identity. An unknown route is ignored. */
   remove(route: Route): void {
     const { exact } = this.#meshOf(route);
-    for (const { list, service } of this.#placesOf(route)) {
+    for (const { list, service } of this.#entriesOf(route)) {
       const at = list.findIndex((candidate) => candidate.route === route);
       if (at >= 0) list.splice(at, 1);
       if (list.length === 0 && typeof service === "string") exact.delete(service);
     }
   }
 
-  #placesOf(route: Route): Place[] {
+  #entriesOf(route: Route): IndexEntry[] {
     const best = route.sources.map(rank).reduce<Rank | undefined>(higherRank, undefined);
     if (best === undefined) return [];
     const mesh = this.#meshOf(route);

@@ -9,7 +9,7 @@ import {
  * A source's complete description of a workload. No field is optional, so every source must set
  * each one explicitly, even if empty.
  */
-export interface Described {
+export interface WorkloadDescription {
   readonly id: string;
   readonly source: WorkloadSource;
   readonly namespace: string;
@@ -32,7 +32,7 @@ export interface Described {
 }
 
 /** Builds the report for a described workload. Every source uses this function. */
-export function workloadReport(described: Described): ReportWorkloadRequest {
+export function workloadReport(described: WorkloadDescription): ReportWorkloadRequest {
   return create(ReportWorkloadRequestSchema, {
     id: described.id,
     source: described.source,

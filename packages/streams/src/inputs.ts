@@ -30,12 +30,12 @@ export function sameInputs(one: Inputs | undefined, other: Inputs | undefined): 
 }
 
 /** A position in the commit history. `Inputs` also satisfies this type. */
-export type PlaceInCommits = Pick<CommitPlace, "generation" | "configSequence">;
+export type CommitPosition = Pick<CommitPlace, "generation" | "configSequence">;
 
 /** True if commit `one` was made after `other`. Undefined counts as before every commit. */
 export function isLaterCommit(
-  one: PlaceInCommits | undefined,
-  other: PlaceInCommits | undefined,
+  one: CommitPosition | undefined,
+  other: CommitPosition | undefined,
 ): boolean {
   if (one === undefined || other === undefined) return one !== undefined;
   return one.generation === other.generation

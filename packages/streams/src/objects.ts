@@ -5,7 +5,7 @@ import { HEADER } from "./headers.ts";
 export const PART_BYTES = 512 * 1024;
 
 /** Maximum number of parts per object, which limits an object to 128 MiB. */
-const MOST_PARTS = 256;
+const MAX_PARTS = 256;
 
 /** Splits bytes into parts of at most `PART_BYTES`. Empty input gives one empty part. */
 export function splitObject(bytes: Uint8Array): Uint8Array[] {
@@ -19,7 +19,7 @@ export function splitObject(bytes: Uint8Array): Uint8Array[] {
 /** Returns the part count from a record's header, or 0 if it is missing or out of range. */
 export function partCount(record: StoredRecord): number {
   const count = Number(record.headers[HEADER.count]);
-  return Number.isSafeInteger(count) && count >= 1 && count <= MOST_PARTS ? count : 0;
+  return Number.isSafeInteger(count) && count >= 1 && count <= MAX_PARTS ? count : 0;
 }
 
 /**

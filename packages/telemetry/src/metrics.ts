@@ -34,7 +34,7 @@ export class Metrics {
   }
 
   /** Initializes a process's counters to 0, so that queries see their first increment. */
-  begin(process: string): void {
+  initCounters(process: string): void {
     for (const metric of metricsOf(process)) {
       for (const labels of zeroSeries(metric)) this.count({ name: metric.name, by: 0, labels });
     }
@@ -44,7 +44,7 @@ export class Metrics {
   count(effect: Omit<CountEffect, "kind">): void {
     const counter = this.#instrument(this.#counters, effect.name, (name) =>
       // The Prometheus serializer appends "_total" to counter names.
-      this.#meter.createCounter(name.replace(/_total$/, ""), described(name)),
+      this.#meter.createCounter(name.replace(/_total$/, ""), descriptionOption(name)),
     );
     counter.add(effect.by ?? 1, effect.labels);
   }
@@ -52,7 +52,7 @@ export class Metrics {
   /** Sets a gauge. */
   gauge(effect: Omit<GaugeEffect, "kind">): void {
     const gauge = this.#instrument(this.#gauges, effect.name, (name) =>
-      this.#meter.createGauge(name, described(name)),
+      this.#meter.createGauge(name, descriptionOption(name)),
     );
     gauge.record(effect.value, effect.labels);
   }
@@ -62,7 +62,7 @@ export class Metrics {
     const histogram = this.#instrument(this.#histograms, effect.name, (name) => {
       const boundaries = BUCKETS.find(({ suffix }) => name.endsWith(suffix))?.boundaries ?? [];
       return this.#meter.createHistogram(name, {
-        ...described(name),
+        ...descriptionOption(name),
         advice: { explicitBucketBoundaries: boundaries },
       });
     });
@@ -96,7 +96,7 @@ export class Metrics {
   }
 }
 
-function described(name: string): { description?: string } {
+function descriptionOption(name: string): { description?: string } {
   const metric = describeMetric(name);
   return metric === undefined ? {} : { description: metric.help };
 }

@@ -101,7 +101,7 @@ describe("OpenTelemetry variables", () => {
 describe("telemetry.begin", () => {
   it("returns no trace when spans are not exported", async () => {
     const telemetry = await startTelemetry({ service: "cli", instance: "i", environment: {} });
-    expect(telemetry.begin()).toBeUndefined();
+    expect(telemetry.startTrace()).toBeUndefined();
     await telemetry.shutdown();
   });
 
@@ -112,8 +112,10 @@ describe("telemetry.begin", () => {
     };
     const telemetry = await startTelemetry({ service: "cli", instance: "i", environment });
     const parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
-    expect(parseTrace(telemetry.begin(parent) ?? "")?.traceId).toBe(parseTrace(parent)?.traceId);
-    expect(telemetry.begin("nonsense")).toBeDefined();
+    expect(parseTrace(telemetry.startTrace(parent) ?? "")?.traceId).toBe(
+      parseTrace(parent)?.traceId,
+    );
+    expect(telemetry.startTrace("nonsense")).toBeDefined();
     await telemetry.shutdown();
   });
 });

@@ -44,7 +44,7 @@ export interface Telemetry {
    * Returns a W3C traceparent for new work, as a child of `parent` if that is valid. Returns
    * undefined if the work is not sampled.
    */
-  begin(parent?: string): string | undefined;
+  startTrace(parent?: string): string | undefined;
   /** Performs a telemetry effect; never throws for what a reducer put into it. */
   perform(effect: TelemetryEffect): void;
   /** Flushes pending exports and shuts down. */
@@ -96,7 +96,7 @@ export async function startTelemetry(options: TelemetryOptions): Promise<Telemet
   }
   const ratio = spans === undefined ? 0 : settings.traceRatio;
   const metrics = new Metrics(resource, readers);
-  metrics.begin(service);
+  metrics.initCounters(service);
   return new RunningTelemetry(log, metrics, spans, ratio);
 }
 
@@ -117,7 +117,7 @@ class RunningTelemetry implements Telemetry {
     return this.#spans !== undefined;
   }
 
-  begin(parent?: string): string | undefined {
+  startTrace(parent?: string): string | undefined {
     const known = parent === undefined ? undefined : parseTrace(parent);
     return this.tracing ? sampledTrace(known && parent, this.traceRatio, Math.random) : undefined;
   }

@@ -12,8 +12,7 @@ export {
   startNats,
   testKeys,
 } from "@ringwall/test-server";
-export { Chance } from "./estate/chance.ts";
-export { HistoryWriter } from "./estate/history.ts";
+export { HistoryGenerator } from "./estate/history.ts";
 export {
   addressOf,
   type ChangingOptions,
@@ -29,6 +28,7 @@ export {
   selectingEstate,
   WORKLOADS_PER_APP,
 } from "./estate/large-estate.ts";
+export { SeededRandom } from "./estate/seeded-random.ts";
 export type { CoreMessage } from "./sim/core.ts";
 export { type Faults, NO_FAULTS } from "./sim/faults.ts";
 export { derivedSeed, seededRandom } from "./sim/random.ts";

@@ -1,4 +1,4 @@
-import type { Context, Moment, Outbox } from "@ringwall/actor";
+import type { Context, Outbox, StepClock } from "@ringwall/actor";
 import type { Names } from "@ringwall/streams";
 
 /** Dependencies shared by all components of the gateway. */
@@ -10,5 +10,5 @@ export interface GatewayContext {
   readonly outbox: Outbox;
   readonly tasks: Context;
   /** Returns the clock readings and random source of the current step. */
-  readonly moment: () => Moment;
+  readonly moment: () => StepClock;
 }

@@ -1,6 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { Effect, Message, Reducer } from "@ringwall/actor";
-import { createAgentActor, type InstantHost, type PolicyRecord } from "@ringwall/agent";
+import { createAgentActor, type PolicyRecord, type SynchronousHost } from "@ringwall/agent";
 import { bodyDigest } from "@ringwall/rendered";
 import { AGENT_KEY, type Faults, SimBus } from "@ringwall/testkit";
 import { AckStatus, DownSchema, toHex, UpSchema } from "@ringwall/wire";
@@ -69,7 +69,7 @@ class Writer implements Reducer {
 }
 
 /** A host that refuses some policy bodies and keeps its policy across restarts. */
-class Host implements InstantHost {
+class Host implements SynchronousHost {
   readonly refuses: ReadonlySet<string>;
   record: PolicyRecord | undefined;
   readonly faults: string[] = [];

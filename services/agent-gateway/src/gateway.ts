@@ -1,10 +1,10 @@
-import { Context, type Effect, type Message, type Moment, Outbox } from "@ringwall/actor";
+import { Context, type Effect, type Message, Outbox, type StepClock } from "@ringwall/actor";
 import type { Operations, ServiceEnv, ServiceReducer } from "@ringwall/bus";
 import { isBelow } from "@ringwall/streams";
-import { Content } from "./content/content.ts";
+import { PolicyCaches } from "./content/policy-caches.ts";
 import type { GatewayContext } from "./context.ts";
+import { GatewayFailureDetector } from "./gateways/failure-detector.ts";
 import { GatewayInbox } from "./gateways/gateway-inbox.ts";
-import { GatewayWatch } from "./gateways/gateway-watch.ts";
 import { HelloListener } from "./gateways/hello-listener.ts";
 import { OtherGateways } from "./gateways/other-gateways.ts";
 import { UnansweredHellos } from "./gateways/unanswered-hellos.ts";
@@ -13,15 +13,15 @@ import { HEARTBEAT_MS } from "./limits.ts";
 import { Logs } from "./logs/logs.ts";
 import { createOperations } from "./operations.ts";
 import type { GatewayOptions } from "./options.ts";
+import { AgentAuthorizer } from "./session/agent-authorizer.ts";
 import { AgentInbox } from "./session/agent-inbox.ts";
-import { Attendance } from "./session/attendance.ts";
-import { Joins } from "./session/joins.ts";
+import { JoinProxy } from "./session/join-proxy.ts";
+import { LivenessMonitor } from "./session/liveness-monitor.ts";
 import { LogChanges } from "./session/log-changes.ts";
 import { createSessions, type Sessions } from "./session/sessions.ts";
-import { Speakers } from "./session/speakers.ts";
-import { headsOf } from "./status/head-view.ts";
-import { Pages } from "./status/pages.ts";
-import { Queries } from "./status/queries.ts";
+import { createHeadLookup } from "./status/head-view.ts";
+import { StatusPageWriter } from "./status/page-writer.ts";
+import { StatusQueries } from "./status/queries.ts";
 import { VersionEvents } from "./watch/version-events.ts";
 
 /** Creates a gateway's reducer. Any number of gateways can serve one control plane. */
@@ -40,8 +40,8 @@ class Gateway implements ServiceReducer {
   readonly #hellos: HelloListener;
   readonly #operations: Operations;
   /** Components that are started with the service. */
-  readonly #parts: readonly { start(): void }[];
-  #moment: Moment = { wallMs: 0, monotonicMs: 0, random: () => 0 };
+  readonly #components: readonly { start(): void }[];
+  #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
 
   constructor({ names, instance, environment, options }: ServiceEnv<Partial<GatewayOptions>>) {
     const outbox = new Outbox();
@@ -51,40 +51,40 @@ class Gateway implements ServiceReducer {
     const context = { names, instance, heartbeatMs, outbox, tasks, moment };
     const logs = new Logs(context, environment, {
       moved: () => sessions.queue.addAll(sessions.reconciler.blocked),
-      registered: (workload) => changes.registered(workload),
-      registryLost: () => changes.registryLost(),
-      recorded: (record, taken) => changes.recorded(record, taken),
+      registered: (workload) => changes.onRegistryChange(workload),
+      registryLost: () => changes.onRegistryLost(),
+      recorded: (record, taken) => changes.onVersionRecord(record, taken),
     });
-    const content = new Content(context, logs, {
+    const content = new PolicyCaches(context, logs, {
       changed: (digest) => sessions.queue.addAll(sessions.reconciler.takeAwaiting(digest)),
       isAwaited: (digest) => sessions.reconciler.awaits(digest),
     });
-    const heads = headsOf(logs, content.bodies);
-    const pages = new Pages(context, heads);
+    const heads = createHeadLookup(logs, content.bodies);
+    const pages = new StatusPageWriter(context, heads);
     const sessions = createSessions(context, logs, content, pages);
     const events = new VersionEvents(context, content);
     const changes = new LogChanges({ context, logs, events, ...sessions });
-    const watch = new GatewayWatch(instance);
+    const watch = new GatewayFailureDetector(instance);
     const others = new OtherGateways(context, logs, {
-      heard: (gateway, listed) => {
-        watch.listed(gateway);
-        events.listed(listed);
+      onPage: (gateway, listed) => {
+        watch.monitor(gateway);
+        events.addStatusUpdates(listed);
         const withPolicy = listed.find(({ status }) => status.ackedVersion > 0n);
         if (withPolicy !== undefined) logs.noteAgentPolicy(withPolicy.status.workload);
       },
       lost: () => pages.touchAll(),
     });
-    const speakers = new Speakers(context, logs.registry);
+    const speakers = new AgentAuthorizer(context, logs.registry);
     const inbox = new AgentInbox({ context, logs, speakers, others, events, ...sessions });
     const unanswered = new UnansweredHellos();
-    const queries = new Queries({ context, logs, others, heads, ...sessions });
+    const queries = new StatusQueries({ context, logs, others, heads, ...sessions });
     this.#operations = createOperations(context, queries, events);
     this.#context = context;
     this.#logs = logs;
     this.#sessions = sessions;
     this.#events = events;
     this.#hellos = new HelloListener({ context, logs, speakers, inbox, watch, unanswered });
-    this.#parts = [
+    this.#components = [
       logs,
       content,
       pages,
@@ -92,24 +92,24 @@ class Gateway implements ServiceReducer {
       inbox,
       new GatewayInbox({ context, logs, others, watch, unanswered, ...sessions }),
       this.#hellos,
-      new Joins(context),
-      new Attendance(context, logs, sessions),
+      new JoinProxy(context),
+      new LivenessMonitor(context, logs, sessions),
       events.server,
       new Gauges({ context, logs, content, ...sessions }),
     ];
   }
 
-  step(message: Message, moment: Moment): readonly Effect[] {
+  step(message: Message, moment: StepClock): readonly Effect[] {
     const { outbox, tasks } = this.#context;
     this.#moment = moment;
-    if (!tasks.takeMessage(message)) this.#takeMessage(message);
+    if (!tasks.handleMessage(message)) this.#handleMessage(message);
     this.#hellos.update();
     this.#sessions.queue.work();
     this.#events.send();
     const { loading, held } = this.#logs;
     // Serve operations only once the logs are fully read, or the answers would miss versions.
     if (loading === "") this.#operations.open();
-    outbox.readiness(loading || (held && `held: ${held}`));
+    outbox.setReadiness(loading || (held && `held: ${held}`));
     return outbox.takeEffects();
   }
 
@@ -119,14 +119,14 @@ class Gateway implements ServiceReducer {
     return lowest === undefined ? {} : { inputs: lowest };
   }
 
-  #takeMessage(message: Message): void {
+  #handleMessage(message: Message): void {
     switch (message.kind) {
       case "start":
-        for (const part of this.#parts) part.start();
+        for (const part of this.#components) part.start();
         break;
       case "stop":
         this.#hellos.stop();
-        this.#sessions.downs.redialAll(
+        this.#sessions.downs.requestReconnectAll(
           this.#sessions.table.sessions,
           "this gateway is shutting down",
         );

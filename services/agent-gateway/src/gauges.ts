@@ -1,5 +1,5 @@
 import { AgentState } from "@ringwall/wire";
-import type { Content } from "./content/content.ts";
+import type { PolicyCaches } from "./content/policy-caches.ts";
 import type { GatewayContext } from "./context.ts";
 import type { Logs } from "./logs/logs.ts";
 import type { Sessions } from "./session/sessions.ts";
@@ -15,28 +15,28 @@ const STATES = [
 
 const MEASURE_MS = 5000;
 
-interface GaugesParts extends Sessions {
+interface GaugesDeps extends Sessions {
   readonly context: GatewayContext;
   readonly logs: Logs;
-  readonly content: Content;
+  readonly content: PolicyCaches;
 }
 
 /** Publishes the gateway's gauges: agents by state, pending work and cache sizes. */
 export class Gauges {
-  readonly #parts: GaugesParts;
+  readonly #deps: GaugesDeps;
 
-  constructor(parts: GaugesParts) {
-    this.#parts = parts;
+  constructor(parts: GaugesDeps) {
+    this.#deps = parts;
   }
 
   /** Starts updating the gauges periodically. */
   start(): void {
-    this.#parts.context.tasks.every(MEASURE_MS, () => this.#measure());
+    this.#deps.context.tasks.every(MEASURE_MS, () => this.#measure());
   }
 
   #measure(): void {
-    const { logs, content, table, reports } = this.#parts;
-    const { outbox } = this.#parts.context;
+    const { logs, content, table, reports } = this.#deps;
+    const { outbox } = this.#deps.context;
     const counts = new Map<AgentState, number>();
     let pending = 0;
     let duplicates = 0;

@@ -34,7 +34,7 @@ export const SESSION_LIMIT = 2 ** 52;
  * Maximum number of refused digests remembered per workload. It is twice the agent's limit, so that
  * a stale Hello cannot evict the newest refusals.
  */
-export const PARKED_KEPT = 8;
+export const MAX_PARKED_DIGESTS = 8;
 
 /** Maximum number of workloads on one STATUS page. */
 export const PAGE_SIZE = 256;
@@ -46,4 +46,4 @@ export const DETAIL_LIMIT = 256;
 export const FACTS_LIMIT = 512;
 
 /** How long an offline agent stays listed in STATUS. */
-export const DEPARTED_MS = 24 * 3600 * 1000;
+export const OFFLINE_RETENTION_MS = 24 * 3600 * 1000;

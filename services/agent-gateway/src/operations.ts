@@ -1,12 +1,12 @@
 import { Operations } from "@ringwall/bus";
 import type { GatewayContext } from "./context.ts";
-import type { Queries } from "./status/queries.ts";
+import type { StatusQueries } from "./status/queries.ts";
 import type { VersionEvents } from "./watch/version-events.ts";
 
 /** Registers the operator API for delivery status. Any gateway can answer these operations. */
 export function createOperations(
   { names, tasks }: GatewayContext,
-  queries: Queries,
+  queries: StatusQueries,
   events: VersionEvents,
 ): Operations {
   const operations = new Operations({ names, context: tasks, queue: "gateway" });

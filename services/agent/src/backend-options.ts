@@ -1,4 +1,4 @@
-import { AgentError, type BackendParts } from "@ringwall/agent";
+import { AgentError, type BackendDeps } from "@ringwall/agent";
 import type { AgentOptions } from "./options.ts";
 import { readAlwaysAccept } from "./workloads.ts";
 
@@ -10,7 +10,7 @@ import { readAlwaysAccept } from "./workloads.ts";
 export async function readBackendOptions(
   values: AgentOptions,
   workloads: readonly unknown[],
-): Promise<Omit<BackendParts, "stateDir" | "checker">> {
+): Promise<Omit<BackendDeps, "stateDir" | "checker">> {
   const { backend, nft, logPerSecond, cutEstablished } = values;
   if (backend === "nftables" && workloads.length !== 1) {
     throw new AgentError(

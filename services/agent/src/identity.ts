@@ -2,12 +2,12 @@ import { constants, existsSync } from "node:fs";
 import { access, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { AgentSubjects } from "@ringwall/agent";
-import { accessOf, BusError, type BusLog, joinHost, type ServiceOptions } from "@ringwall/bus";
+import { BusError, type BusLog, joinHost, resolveAccess, type ServiceOptions } from "@ringwall/bus";
 import {
   type ConnectionFlags,
   type Context,
   credentialsFile,
-  parseJoinText,
+  parseJoinToken,
   readToken,
   withPendingKey,
   writeLogin,
@@ -49,7 +49,7 @@ export class Identity {
   async join(workloads: readonly string[], log: BusLog, signal: AbortSignal): Promise<void> {
     const given = this.#environment.RINGWALL_JOIN ?? "";
     if (given === "" || this.#flags.natsCreds || this.#hasJoined()) return;
-    const text = parseJoinText(given.startsWith("/") ? await readFile(given, "utf8") : given);
+    const text = parseJoinToken(given.startsWith("/") ? await readFile(given, "utf8") : given);
     const podToken = this.#environment.RINGWALL_POD_TOKEN ?? "";
     const pod = podToken === "" ? {} : { podToken: (await readFile(podToken, "utf8")).trim() };
     const request = { text, workloads, ...pod, flags: this.#flags, log, signal };
@@ -87,7 +87,7 @@ export class Identity {
   }
 
   /** Sets the public key used in the agents' subjects. It must be the key of their connection. */
-  speakUnder(key: string): void {
+  setSubjectKey(key: string): void {
     this.#key = key;
   }
 
@@ -100,7 +100,7 @@ export class Identity {
       const how = "run `ringwall agent join` with the output of `ringwall token create`";
       throw new BusError("invalid-option", `this host has no keys in ${this.folder}; ${how}`);
     }
-    return accessOf(hasJoined ? this.folder : "", "agents", this.#flags);
+    return resolveAccess(hasJoined ? this.folder : "", "agents", this.#flags);
   }
 
   #hasJoined(): boolean {

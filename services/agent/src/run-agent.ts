@@ -7,8 +7,8 @@ import {
   AgentError,
   AgentHost,
   createBackend,
+  createFlowSource,
   FileStore,
-  flowSource,
   formatAlwaysAccept,
   inventoryReport,
   lockRuleset,
@@ -32,7 +32,7 @@ import { Identity } from "./identity.ts";
 import { mayRenew } from "./may-renew.ts";
 import type { AgentOptions } from "./options.ts";
 import { watchHost } from "./watch-host.ts";
-import { type RunWorkload, readWorkloads } from "./workloads.ts";
+import { readWorkloads, type WorkloadConfig } from "./workloads.ts";
 
 /**
  * Polling interval for the annotations file, and for addresses in case their events are
@@ -49,13 +49,13 @@ export class AgentProcess {
   readonly #telemetry: Telemetry;
   readonly #host: AgentHost;
   readonly #reported = new Map<string, string>();
-  #workloads: readonly RunWorkload[] = [];
+  #workloads: readonly WorkloadConfig[] = [];
   #buses: readonly Bus[] = [];
   readonly #identity: Identity;
   readonly #unlocks: (() => Promise<void>)[] = [];
   #server: Server | undefined;
   readonly #timers: NodeJS.Timeout[] = [];
-  readonly #ending = new AbortController();
+  readonly #shutdown = new AbortController();
 
   private constructor(options: ServiceOptions<AgentOptions>, telemetry: Telemetry) {
     this.#options = options;
@@ -101,7 +101,7 @@ export class AgentProcess {
 
   /** Ends the sessions. Policies stay installed. */
   async stop(): Promise<void> {
-    this.#ending.abort();
+    this.#shutdown.abort();
     for (const timer of this.#timers) clearInterval(timer);
     await this.#host.stop();
     await Promise.all(this.#buses.map((bus) => bus.close()));
@@ -125,7 +125,7 @@ export class AgentProcess {
     this.#workloads = workloads;
     await this.#boot(workloads);
     const { own, httpPort, httpHost } = this.#options;
-    watchHost(own, this.#telemetry, () => void this.#lookAgain(), this.#ending.signal);
+    watchHost(own, this.#telemetry, () => void this.#refreshInventory(), this.#shutdown.signal);
     if (httpPort !== undefined) {
       this.#server = await startAgentHealth(httpHost, httpPort, {
         statuses: () => this.#host.statuses(),
@@ -137,7 +137,7 @@ export class AgentProcess {
     await this.#connect(this.#options.failFast, signal);
     void this.#renew(ids);
     this.#timers.push(
-      setInterval(() => void this.#lookAgain(), INVENTORY_MS),
+      setInterval(() => void this.#refreshInventory(), INVENTORY_MS),
       setInterval(() => void this.#renew(ids), RENEWAL_MS),
     );
   }
@@ -148,7 +148,7 @@ export class AgentProcess {
    */
   async #renew(ids: readonly string[]): Promise<void> {
     const { log } = this.#telemetry;
-    const { signal } = this.#ending;
+    const { signal } = this.#shutdown;
     if (!(await mayRenew(() => this.#host.statuses(), signal))) return;
     try {
       if (await this.#identity.renew(ids, log, signal)) {
@@ -175,7 +175,7 @@ export class AgentProcess {
     }
   }
 
-  async #boot(workloads: readonly RunWorkload[]): Promise<void> {
+  async #boot(workloads: readonly WorkloadConfig[]): Promise<void> {
     const { own } = this.#options;
     const parts = { ...(await readBackendOptions(own, workloads)), checker: nftChecker(own.nft) };
     const { alwaysAccept } = parts;
@@ -184,10 +184,10 @@ export class AgentProcess {
     await Promise.all(
       workloads.map(async ({ workload, stateDir, inventory }) => {
         const backend = createBackend(own.backend, { ...parts, stateDir });
-        const store = new FileStore(workload, stateDir, this.#spareOf(stateDir));
+        const store = new FileStore(workload, stateDir, this.#fallbackDirectoryOf(stateDir));
         const flows =
           own.backend === "nftables"
-            ? await flowSource({ ...flowOptions, workload, stateDir })
+            ? await createFlowSource({ ...flowOptions, workload, stateDir })
             : "no kernel";
         const agent = await this.#host.add({ workload, store, backend, facts, flows });
         if (agent.status.version === 0n) {
@@ -206,7 +206,7 @@ export class AgentProcess {
    * Returns the memory-backed fallback directory for policies that can't be written to `stateDir`.
    * Each state directory has its own.
    */
-  #spareOf(stateDir: string): string {
+  #fallbackDirectoryOf(stateDir: string): string {
     const name = createHash("sha256").update(resolve(stateDir)).digest("hex").slice(0, 16);
     return join(this.#runtimeDirectory, name);
   }
@@ -240,10 +240,10 @@ export class AgentProcess {
     const transports = buses.map((bus) => natsTransport(bus.nc, traceHeaders));
     // Refresh the inventory on every connect. A host has no addresses while its network is down,
     // and reporting that stale list would make its peers block it.
-    for (const transport of transports) transport.onReconnect(() => void this.#lookAgain());
-    await this.#lookAgain();
+    for (const transport of transports) transport.onReconnect(() => void this.#refreshInventory());
+    await this.#refreshInventory();
     this.#buses = buses;
-    this.#identity.speakUnder(publicKey);
+    this.#identity.setSubjectKey(publicKey);
     this.#host.open(transports);
     await Promise.all(former.map((bus) => bus.close()));
   }
@@ -252,7 +252,7 @@ export class AgentProcess {
    * Re-reads each workload's inventory and reports changes. After a read error the last report
    * stands.
    */
-  async #lookAgain(): Promise<void> {
+  async #refreshInventory(): Promise<void> {
     for (const { workload, inventory } of this.#workloads) {
       try {
         const parts = await inventory();

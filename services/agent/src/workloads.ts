@@ -3,35 +3,35 @@ import { join } from "node:path";
 import {
   AgentError,
   type AlwaysAccept,
-  type EstateWorkload,
-  type InventoryParts,
-  ownAddresses,
+  createAddressReader,
+  type FleetWorkload,
+  type HostInventory,
   parseAlwaysAccept,
   parseAnnotations,
-  parseEstate,
+  parseFleetFile,
 } from "@ringwall/agent";
 import { nodeWorkloadId } from "@ringwall/sources";
 import { isWorkloadId } from "@ringwall/wire";
 import type { AgentOptions } from "./options.ts";
 
 /** A workload to run, with its state directory and a function that reads its current inventory. */
-export interface RunWorkload {
+export interface WorkloadConfig {
   readonly workload: string;
   readonly stateDir: string;
-  readonly inventory: () => Promise<InventoryParts>;
+  readonly inventory: () => Promise<HostInventory>;
 }
 
 /**
  * Returns this process's workloads: those in the `--estate` file, or the single one named by flags.
  * Throws AgentError for missing or malformed input.
  */
-export async function readWorkloads(values: AgentOptions): Promise<readonly RunWorkload[]> {
+export async function readWorkloads(values: AgentOptions): Promise<readonly WorkloadConfig[]> {
   const { estate, node, stateDir } = values;
   if ([estate, node, values.workload].filter((each) => each !== "").length !== 1) {
     throw new AgentError("option-invalid", "give exactly one of --workload, --node and --estate");
   }
   if (estate !== "") {
-    return (await readEstate(estate)).map((entry) => ({
+    return (await readFleetFile(estate)).map((entry) => ({
       workload: entry.workload,
       stateDir: entry.stateDir ?? join(stateDir, entry.workload),
       inventory: () => Promise.resolve(entry),
@@ -44,7 +44,7 @@ export async function readWorkloads(values: AgentOptions): Promise<readonly RunW
       `--workload "${workload}" must be 1 to 64 characters from [a-z0-9_-]`,
     );
   }
-  const own = ownAddresses();
+  const own = createAddressReader();
   return [{ workload, stateDir, inventory: () => readInventory(values, own) }];
 }
 
@@ -55,7 +55,7 @@ export async function readAlwaysAccept(text: string): Promise<readonly AlwaysAcc
   return parseAlwaysAccept(text.startsWith("/") || text.startsWith(".") ? await read(text) : text);
 }
 
-async function readEstate(path: string): Promise<readonly EstateWorkload[]> {
+async function readFleetFile(path: string): Promise<readonly FleetWorkload[]> {
   const text = await read(path);
   let value: unknown;
   try {
@@ -63,13 +63,13 @@ async function readEstate(path: string): Promise<readonly EstateWorkload[]> {
   } catch (thrown) {
     throw new AgentError("estate-invalid", `${path} is not JSON: ${String(thrown)}`);
   }
-  return parseEstate(value);
+  return parseFleetFile(value);
 }
 
 async function readInventory(
   values: AgentOptions,
   own: () => readonly string[],
-): Promise<InventoryParts> {
+): Promise<HostInventory> {
   const { annotations, addresses, services, outbounds } = values;
   const given = list(addresses);
   // Addresses are read after the file, so that of two concurrent calls the later result is the newer one.

@@ -1,5 +1,5 @@
 import { gatewayService } from "@ringwall/agent-gateway";
-import { runTogether, type ServicePart, servicePart } from "@ringwall/bus";
+import { runServices, type ServicePart, servicePart } from "@ringwall/bus";
 import { flowKeeperService } from "@ringwall/flow-keeper";
 import { SERVICE_NAMES, type ServiceName } from "@ringwall/keys";
 import { registrarService } from "@ringwall/registrar";
@@ -15,7 +15,7 @@ const PARTS: Readonly<Record<ServiceName, ServicePart>> = {
   "flow-keeper": servicePart(flowKeeperService),
 };
 
-await runTogether(
+await runServices(
   "control-plane",
   SERVICE_NAMES.map((name) => PARTS[name]),
 );

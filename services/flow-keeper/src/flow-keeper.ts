@@ -1,4 +1,4 @@
-import type { Effect, Message, Moment, Task } from "@ringwall/actor";
+import type { Effect, Message, StepClock, Task } from "@ringwall/actor";
 import {
   Operations,
   partitionOfSlot,
@@ -12,11 +12,11 @@ import type { StoreFlowsRequest } from "@ringwall/wire";
 import { addFlowOperations } from "./answers/operations.ts";
 import type { FlowContext } from "./context.ts";
 import { Drafts } from "./estate/drafts.ts";
-import { Estate } from "./estate/estate.ts";
-import { HostWords } from "./estate/host-words.ts";
+import { HostStatuses } from "./estate/host-statuses.ts";
+import { RegistryView } from "./estate/registry-view.ts";
 import { DEFAULT_OPTIONS, type FlowOptions } from "./options.ts";
 import { FlowLog } from "./pages/flow-log.ts";
-import { PageParts } from "./pages/page-parts.ts";
+import { PageAssembler } from "./pages/page-assembler.ts";
 import { PageWriter } from "./pages/page-writer.ts";
 import { FlowTrimmer } from "./pages/trimmer.ts";
 
@@ -35,19 +35,19 @@ export function createFlowKeeper(env: ServiceEnv<Partial<FlowOptions>>): Service
 class FlowKeeper implements ServiceReducer {
   readonly #context: FlowContext;
   readonly #slots: Slots;
-  readonly #estate: Estate;
+  readonly #registry: RegistryView;
   readonly #drafts: Drafts;
-  readonly #hosts: HostWords;
+  readonly #hosts: HostStatuses;
   readonly #log: FlowLog;
   readonly #writer: PageWriter;
   readonly #trimmer: FlowTrimmer;
-  readonly #parts = new PageParts();
+  readonly #assembler = new PageAssembler();
   readonly #writes: readonly Operations[];
-  readonly #answers: Operations;
+  readonly #queries: Operations;
   #isReady = false;
   /** True once the instance has started to accept pages for its partitions. */
   #isStoring = false;
-  #moment: Moment = { wallMs: 0, monotonicMs: 0, random: () => 0 };
+  #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
 
   constructor(env: ServiceEnv<Partial<FlowOptions>>) {
     const options = { ...DEFAULT_OPTIONS, ...env.options };
@@ -56,37 +56,37 @@ class FlowKeeper implements ServiceReducer {
     const slots = ALL_PARTITIONS.map(partitionSlot);
     this.#context = context;
     this.#slots = new Slots({ names, instance, service: "flow-keeper", slots });
-    const caughtUp = () => this.#look();
-    this.#estate = new Estate(context, caughtUp);
+    const caughtUp = () => this.#checkReady();
+    this.#registry = new RegistryView(context, caughtUp);
     this.#drafts = new Drafts(context, caughtUp);
-    this.#hosts = new HostWords(context);
+    this.#hosts = new HostStatuses(context);
     this.#log = new FlowLog(context, caughtUp);
-    this.#writer = new PageWriter(context, this.#estate, this.#drafts);
+    this.#writer = new PageWriter(context, this.#registry, this.#drafts);
     this.#trimmer = new FlowTrimmer(context, this.#log, () =>
       this.#slots.owned.has(partitionSlot(0)),
     );
     this.#writes = ALL_PARTITIONS.map((partition) => this.#storeOperation(partition));
-    this.#answers = new Operations({
+    this.#queries = new Operations({
       names,
       context: context.tasks,
       queue: "flow-keeper",
       most: 16,
     });
-    addFlowOperations(this.#answers, {
+    addFlowOperations(this.#queries, {
       context,
       drafts: this.#drafts,
-      estate: this.#estate,
+      estate: this.#registry,
       log: this.#log,
       hosts: this.#hosts,
     });
   }
 
-  step(message: Message, moment: Moment): readonly Effect[] {
+  step(message: Message, moment: StepClock): readonly Effect[] {
     const { outbox, tasks } = this.#context;
     this.#moment = moment;
     outbox.pass(this.#slots.step(message, moment));
-    if (!tasks.takeMessage(message)) this.#take(message);
-    this.#share();
+    if (!tasks.handleMessage(message)) this.#handleMessage(message);
+    this.#syncPartitions();
     return outbox.takeEffects();
   }
 
@@ -94,18 +94,18 @@ class FlowKeeper implements ServiceReducer {
     return { slots: [...this.#slots.owned] };
   }
 
-  #take(message: Message): void {
+  #handleMessage(message: Message): void {
     const { outbox, tasks } = this.#context;
     if (message.kind === "start") {
-      outbox.readiness("loading streams");
-      this.#estate.read();
+      outbox.setReadiness("loading streams");
+      this.#registry.read();
       this.#drafts.start();
       this.#hosts.start();
       this.#log.start();
       this.#trimmer.start();
-      tasks.every(GAUGE_MS, () => this.#measure());
+      tasks.every(GAUGE_MS, () => this.#updateGauges());
     } else if (message.kind === "reconnected") {
-      this.#estate.reconnected();
+      this.#registry.reconnected();
     } else if (message.kind === "failed" && !message.tag.startsWith("slots/")) {
       const { tag, effect, code, detail } = message;
       outbox.log("error", `${effect} failed: ${detail}`, { tag, code });
@@ -113,19 +113,19 @@ class FlowKeeper implements ServiceReducer {
   }
 
   /** Starts answering queries once REGISTRY, CONFIG and FLOWS have been read. */
-  #look(): void {
-    const isCurrent = this.#estate.isCurrent && this.#drafts.isCurrent && this.#log.isCurrent;
+  #checkReady(): void {
+    const isCurrent = this.#registry.isCurrent && this.#drafts.isCurrent && this.#log.isCurrent;
     if (isCurrent && !this.#isReady) {
       this.#isReady = true;
-      this.#answers.open();
-      this.#context.outbox.readiness("");
+      this.#queries.open();
+      this.#context.outbox.setReadiness("");
     }
   }
 
   /** Opens and closes each partition's `flow.store` operation as slot ownership changes. */
-  #share(): void {
+  #syncPartitions(): void {
     const { gained, lost } = this.#slots.takeChanges();
-    if (lost.length > 0) this.#parts.clear();
+    if (lost.length > 0) this.#assembler.clear();
     // Accept pages only once the registry is read, because it maps sources to workloads.
     const opened = this.#isReady && !this.#isStoring ? this.#slots.owned : gained;
     this.#isStoring = this.#isReady;
@@ -148,7 +148,7 @@ class FlowKeeper implements ServiceReducer {
     { workload, page: part }: StoreFlowsRequest,
   ): Task<{ stored: boolean }> {
     const isOwn = partitionOf(workload) === partition;
-    const page = part === undefined || !isOwn ? undefined : this.#parts.take(workload, part);
+    const page = part === undefined || !isOwn ? undefined : this.#assembler.add(workload, part);
     if (page === undefined) return { stored: false };
     try {
       yield* this.#writer.store(workload, page);
@@ -161,7 +161,7 @@ class FlowKeeper implements ServiceReducer {
     }
   }
 
-  #measure(): void {
+  #updateGauges(): void {
     const { outbox } = this.#context;
     const { table, bytes } = this.#log;
     outbox.gauge("ringwall_flows", table.size);

@@ -8,35 +8,35 @@ import type { RegistrarContext } from "./context.ts";
 export class Readiness {
   readonly #context: RegistrarContext;
   readonly #slots: Slots;
-  readonly #answers: (slot: string) => boolean;
+  readonly #isServing: (slot: string) => boolean;
   #state: "reading" | "taking over" | "ready" = "reading";
 
   /** `answers` returns whether this instance is listening for a slot's requests. */
   constructor(context: RegistrarContext, slots: Slots, answers: (slot: string) => boolean) {
     this.#context = context;
     this.#slots = slots;
-    this.#answers = answers;
+    this.#isServing = answers;
   }
 
   /** Reports not ready because the registry is being read. */
-  reading(reason: string): void {
+  markReading(reason: string): void {
     this.#state = "reading";
-    this.#context.outbox.readiness(reason);
+    this.#context.outbox.setReadiness(reason);
   }
 
   /** Call once the registry has been read. Readiness then waits for the partition takeovers. */
-  read(): void {
+  markCaughtUp(): void {
     this.#state = "taking over";
-    this.#context.outbox.readiness("partitions are being taken over");
+    this.#context.outbox.setReadiness("partitions are being taken over");
   }
 
   /** Reports ready if all partitions are served. Call after each step. */
-  look(): void {
+  update(): void {
     const { outbox, moment } = this.#context;
-    const isShared = this.#state === "taking over" && this.#slots.isShared(moment());
-    if (isShared && [...this.#slots.owned].every(this.#answers)) {
+    const isShared = this.#state === "taking over" && this.#slots.areAllOwned(moment());
+    if (isShared && [...this.#slots.owned].every(this.#isServing)) {
       this.#state = "ready";
-      outbox.readiness("");
+      outbox.setReadiness("");
     }
   }
 }

@@ -2,9 +2,9 @@ import { create } from "@bufbuild/protobuf";
 import {
   type Effect,
   type Message,
-  type Moment,
   pause,
   type Reducer,
+  type StepClock,
   type StoredRecord,
   type Task,
 } from "@ringwall/actor";
@@ -17,7 +17,7 @@ import { LeaseKeeper } from "./leases/lease-keeper.ts";
 import { leaseOperations } from "./leases/lease-operations.ts";
 import { EXPIRE_AFTER_MS, type RegistrarEnv, STALE_AFTER_MS } from "./options.ts";
 import { Readiness } from "./readiness.ts";
-import { FOLDED, readOperations } from "./reads/read-operations.ts";
+import { REGISTRY_ADVANCED, readOperations } from "./reads/read-operations.ts";
 import { WorkloadWatches } from "./reads/workload-watches.ts";
 import { MARKER_TTL_MS, Registry, type RegistryChange } from "./registry/registry.ts";
 import { RegistryMetrics } from "./registry/registry-metrics.ts";
@@ -53,12 +53,12 @@ export class Registrar implements Reducer {
   readonly #readiness: Readiness;
   readonly #enrolment: Enrolment;
   readonly #revocations: RevocationKeeper;
-  #moment: Moment = { wallMs: 0, monotonicMs: 0, random: () => 0 };
-  #fold: "reading" | "current" = "reading";
-  #sharing = false;
+  #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
+  #readState: "reading" | "current" = "reading";
+  #slotsStarted = false;
   #endReading: () => void = () => undefined;
-  #endHearing: () => void = () => undefined;
-  #heardMs = 0;
+  #unsubscribeLeases: () => void = () => undefined;
+  #lastTrafficMs = 0;
 
   constructor(env: RegistrarEnv) {
     const { names, instance, options } = env;
@@ -118,7 +118,7 @@ export class Registrar implements Reducer {
     };
   }
 
-  step(message: Message, moment: Moment): readonly Effect[] {
+  step(message: Message, moment: StepClock): readonly Effect[] {
     const { outbox, tasks } = this.#context;
     // Records store whole milliseconds, but the clock may return fractions.
     this.#moment = { ...moment, wallMs: Math.floor(moment.wallMs) };
@@ -127,18 +127,18 @@ export class Registrar implements Reducer {
     } else if (message.kind === "reconnected") {
       this.#reconnected();
     } else if (FROM_BUS.has(message.kind)) {
-      this.#heard();
+      this.#recordTraffic();
     }
-    if (!tasks.takeMessage(message) && message.kind === "failed") this.#failed(message);
-    this.#share(message);
-    this.#readiness.look();
+    if (!tasks.handleMessage(message) && message.kind === "failed") this.#failed(message);
+    this.#stepSlots(message);
+    this.#readiness.update();
     return outbox.takeEffects();
   }
 
   #start(): void {
     this.#metrics.begin();
     this.#context.tasks.every(GAUGE_MS, () => this.#metrics.measure(this.#watches.size));
-    this.#revocations.start(() => this.#fold === "current");
+    this.#revocations.start(() => this.#readState === "current");
     this.#enrolment.start();
     this.#watches.start();
     this.#read("reading the registry");
@@ -149,7 +149,7 @@ export class Registrar implements Reducer {
     const { names, tasks } = this.#context;
     this.#endReading();
     this.#registry.beginScan(this.#moment.wallMs);
-    if (this.#fold === "reading") this.#readiness.reading(reason);
+    if (this.#readState === "reading") this.#readiness.markReading(reason);
     this.#endReading = tasks.follow(
       { stream: "REGISTRY", filters: [names.registryAll], from: "last-per-subject" },
       {
@@ -162,11 +162,11 @@ export class Registrar implements Reducer {
 
   /** Re-reads REGISTRY after a long disconnect, because removal markers may have expired unseen. */
   #reconnected(): void {
-    if (this.#moment.monotonicMs - this.#heardMs > MARKER_TTL_MS / 2) {
+    if (this.#moment.monotonicMs - this.#lastTrafficMs > MARKER_TTL_MS / 2) {
       this.#read("reading the registry again");
     }
     for (const writer of this.#writers) writer.reconnected();
-    this.#heard();
+    this.#recordTraffic();
   }
 
   #record(record: StoredRecord): void {
@@ -174,8 +174,8 @@ export class Registrar implements Reducer {
     if (folded === undefined) return;
     if (folded.change !== undefined) this.#changed(folded.change);
     this.#revocations.record(record);
-    this.#writers[folded.partition]?.folded(record);
-    this.#context.tasks.signal(FOLDED);
+    this.#writers[folded.partition]?.onRecordApplied(record);
+    this.#context.tasks.signal(REGISTRY_ADVANCED);
   }
 
   #changed(change: RegistryChange): void {
@@ -192,13 +192,13 @@ export class Registrar implements Reducer {
       this.#contradicted(contradiction);
       return;
     }
-    this.#context.tasks.signal(FOLDED);
-    if (this.#fold === "current") return;
-    this.#fold = "current";
+    this.#context.tasks.signal(REGISTRY_ADVANCED);
+    if (this.#readState === "current") return;
+    this.#readState = "current";
     this.#reads.open();
     this.#watches.operations.open();
-    this.#readiness.read();
-    for (const slot of this.#slots.owned) this.#gain(slot);
+    this.#readiness.markCaughtUp();
+    for (const slot of this.#slots.owned) this.#acquireSlot(slot);
   }
 
   /** Handles in-memory state that contradicts the stream in the same way as a lost stream. */
@@ -210,17 +210,17 @@ export class Registrar implements Reducer {
   /** Discards all state and re-reads REGISTRY after it was recreated or rolled back. */
   #lost(detail: string): void {
     const { outbox, tasks } = this.#context;
-    for (const slot of this.#slots.owned) this.#lose(slot);
+    for (const slot of this.#slots.owned) this.#releaseSlot(slot);
     this.#reads.close();
     this.#watches.operations.close();
     this.#registry.reset();
     this.#revocations.lost();
     this.#watches.changed();
     this.#metrics.publish();
-    this.#fold = "reading";
+    this.#readState = "reading";
     const message = "REGISTRY was recreated or rolled back; re-reading it";
     outbox.log("error", message, { detail });
-    this.#readiness.reading(`REGISTRY was lost: ${detail}`);
+    this.#readiness.markReading(`REGISTRY was lost: ${detail}`);
     tasks.start(this.#readAgain());
   }
 
@@ -239,50 +239,50 @@ export class Registrar implements Reducer {
    * Runs slot assignment. It starts once the registry is first caught up, and never stops after
    * that.
    */
-  #share(message: Message): void {
+  #stepSlots(message: Message): void {
     const { outbox } = this.#context;
-    if (!this.#sharing) {
-      if (this.#fold !== "current") return;
-      this.#sharing = true;
+    if (!this.#slotsStarted) {
+      if (this.#readState !== "current") return;
+      this.#slotsStarted = true;
       outbox.pass(this.#slots.step({ kind: "start" }, this.#moment));
     }
     outbox.pass(this.#slots.step(message, this.#moment));
     const { gained, lost } = this.#slots.takeChanges();
-    for (const slot of lost) this.#lose(slot);
-    if (this.#fold === "current") {
-      for (const slot of gained) this.#gain(slot);
+    for (const slot of lost) this.#releaseSlot(slot);
+    if (this.#readState === "current") {
+      for (const slot of gained) this.#acquireSlot(slot);
     }
   }
 
-  #gain(slot: string): void {
+  #acquireSlot(slot: string): void {
     if (slot === LEASE_SLOT) {
       const { names, tasks, outbox } = this.#context;
-      this.#leases.gain(this.#moment.monotonicMs);
+      this.#leases.acquire(this.#moment.monotonicMs);
       this.#leaseOperations.open();
-      this.#endHearing();
-      this.#endHearing = tasks.listen(names.lease, ({ payload }) => {
-        if (!this.#leases.heard(payload, this.#moment.monotonicMs)) {
+      this.#unsubscribeLeases();
+      this.#unsubscribeLeases = tasks.listen(names.lease, ({ payload }) => {
+        if (!this.#leases.handleHeartbeats(payload, this.#moment.monotonicMs)) {
           outbox.count("ringwall_registrar_unreadable_batches_total");
         }
       });
     } else {
-      this.#writers[partitionOfSlot(slot)]?.gain();
+      this.#writers[partitionOfSlot(slot)]?.acquire();
     }
   }
 
-  #lose(slot: string): void {
+  #releaseSlot(slot: string): void {
     if (slot === LEASE_SLOT) {
-      this.#leases.lose();
+      this.#leases.release();
       this.#leaseOperations.close();
-      this.#endHearing();
+      this.#unsubscribeLeases();
     } else {
-      this.#writers[partitionOfSlot(slot)]?.lose();
+      this.#writers[partitionOfSlot(slot)]?.release();
     }
   }
 
-  #heard(): void {
-    this.#heardMs = this.#moment.monotonicMs;
-    this.#leases.evidence(this.#heardMs);
+  #recordTraffic(): void {
+    this.#lastTrafficMs = this.#moment.monotonicMs;
+    this.#leases.recordTraffic(this.#lastTrafficMs);
   }
 }
 

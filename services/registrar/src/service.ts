@@ -11,7 +11,7 @@ export const registrarService: ServiceMain<RegistrarFlags> = {
   create: (env) => createRegistrar(registrarEnv(env)),
   // If the adapter fails, the registrar fails too. Otherwise it would look healthy while missing
   // pods.
-  beside: async (options, registrar, signal) => {
+  backgroundTask: async (options, registrar, signal) => {
     if (options.own.kubernetes === "on") {
       const { runAdapter } = await import("./edge/run-adapter.ts");
       await runAdapter(options, registrar, signal);

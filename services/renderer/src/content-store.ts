@@ -1,4 +1,4 @@
-import { chain, type Effect, signalled, type Task } from "@ringwall/actor";
+import { chain, type Effect, type Task, waitForSignal } from "@ringwall/actor";
 import { HEADER, splitObject } from "@ringwall/streams";
 import type { RendererContext } from "./context.ts";
 
@@ -15,7 +15,7 @@ export class ContentStore {
   readonly #context: RendererContext;
   /** Monotonic time of each object's last write, by digest. */
   readonly #stored = new Map<string, number>();
-  readonly #putting = new Map<string, Uint8Array>();
+  readonly #inFlight = new Map<string, Uint8Array>();
   #prunedMs = 0;
 
   constructor(context: RendererContext) {
@@ -30,19 +30,19 @@ export class ContentStore {
     for (;;) {
       const missing = [...objects].filter(([digest]) => !this.isFresh(digest, maxAgeMs));
       if (missing.length === 0) return;
-      const mine = missing.filter(([digest]) => !this.#putting.has(digest));
+      const mine = missing.filter(([digest]) => !this.#inFlight.has(digest));
       if (mine.length > 0) {
         yield* this.#put(mine.slice(0, OBJECTS_PER_CHAIN));
       } else {
         // Another task is writing the rest. If it fails, the next iteration takes over.
-        yield* signalled(SIGNAL, this.#context.options.retryMs);
+        yield* waitForSignal(SIGNAL, this.#context.options.retryMs);
       }
     }
   }
 
   /** Returns an object's bytes if its write is in flight. */
   pending(digest: string): Uint8Array | undefined {
-    return this.#putting.get(digest);
+    return this.#inFlight.get(digest);
   }
 
   /** True if the object was put within the last `maxAgeMs` (default 1 h). */
@@ -54,7 +54,7 @@ export class ContentStore {
   *#put(objects: readonly (readonly [string, Uint8Array])[]): Task<void> {
     const beganMs = this.#context.moment().monotonicMs;
     this.#prune(beganMs);
-    for (const [digest, bytes] of objects) this.#putting.set(digest, bytes);
+    for (const [digest, bytes] of objects) this.#inFlight.set(digest, bytes);
     try {
       yield* chain((tag) =>
         objects.flatMap(([digest, bytes]) => this.#appends(tag, digest, bytes)),
@@ -62,7 +62,7 @@ export class ContentStore {
       for (const [digest] of objects) this.#stored.set(digest, beganMs);
       this.#context.outbox.count("ringwall_content_put_total", {}, objects.length);
     } finally {
-      for (const [digest] of objects) this.#putting.delete(digest);
+      for (const [digest] of objects) this.#inFlight.delete(digest);
       this.#context.tasks.signal(SIGNAL);
     }
   }

@@ -1,11 +1,11 @@
 import { defaultsOf, ms, type OwnValues, ownOptions } from "@ringwall/bus";
 
-const MOST = { most: 60_000 };
+const DEBOUNCE_LIMITS = { most: 60_000 };
 
 /** The renderer's own flags and environment variables. */
 export const OWN_OPTIONS = ownOptions("RINGWALL_", {
-  quietMs: ms(10, MOST, "debounce delay before a burst of changes is rendered, in ms"),
-  windowMs: ms(100, MOST, "maximum debounce delay of a change, in ms"),
+  quietMs: ms(10, DEBOUNCE_LIMITS, "debounce delay before a burst of changes is rendered, in ms"),
+  windowMs: ms(100, DEBOUNCE_LIMITS, "maximum debounce delay of a change, in ms"),
 });
 
 /** The parsed values of `OWN_OPTIONS`. */

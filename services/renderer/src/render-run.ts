@@ -1,15 +1,15 @@
 import { create } from "@bufbuild/protobuf";
 import {
   attempt,
+  type CoalescedTraces,
   childTrace,
   EffectFailed,
-  type Joined,
   pause,
   type StoredRecord,
-  signalled,
-  slice,
   type Task,
-  TraceJoin,
+  TraceCoalescer,
+  waitForSignal,
+  yieldToMailbox,
 } from "@ringwall/actor";
 import { Admission, HeadTree } from "@ringwall/config-tree";
 import { Engine } from "@ringwall/engine";
@@ -19,10 +19,10 @@ import { fromHex, type Inputs, InputsSchema, toHex } from "@ringwall/wire";
 import { ContentStore } from "./content-store.ts";
 import type { RendererContext } from "./context.ts";
 import { Debounce } from "./debounce.ts";
-import { Gate, type RendererHistory } from "./held/gate.ts";
+import { type RendererHistory, RenderGate } from "./held/render-gate.ts";
 import { OversizedWorkloads } from "./oversized/oversized-workloads.ts";
+import { EnforcementMarks } from "./partition/enforcement-marks.ts";
 import { Heads } from "./partition/heads.ts";
-import { Marks } from "./partition/marks.ts";
 import { PartitionWriter } from "./partition/partition-writer.ts";
 import { UnchangedWriter } from "./partition/unchanged-writer.ts";
 import { closeGap } from "./registry/close-gap.ts";
@@ -45,11 +45,11 @@ export class RenderRun {
   readonly #config: ConfigReader;
   readonly #registry: RegistryFeed;
   readonly #tree: HeadTree;
-  readonly #gate: Gate;
-  readonly #source = new Engine();
+  readonly #gate: RenderGate;
+  readonly #engine = new Engine();
   readonly #content: ContentStore;
   readonly #heads = new Heads();
-  readonly #marks = new Marks();
+  readonly #marks = new EnforcementMarks();
   readonly #oversized: OversizedWorkloads;
   readonly #debounce: Debounce;
   readonly #writers: readonly PartitionWriter[];
@@ -57,7 +57,7 @@ export class RenderRun {
   #registryRead = false;
   #applied: Configuration | undefined;
   /** Traces of the changes that are not rendered yet. */
-  readonly #traces = new TraceJoin();
+  readonly #traces = new TraceCoalescer();
   #current = false;
 
   /** `lost` is called if a stream was recreated or rolled back. The run must then be ended. */
@@ -71,13 +71,13 @@ export class RenderRun {
     this.#config = new ConfigReader({
       context,
       kept: "tree",
-      folded: (record) => this.#folded(record),
+      folded: (record) => this.#handleConfigRecord(record),
       caughtUp: () => {
-        this.#tree.look();
+        this.#tree.refresh();
         wake();
       },
       lost: (detail) => lost(`CONFIG: ${detail}`),
-      changed: () => this.#say(),
+      changed: () => this.#reportReadiness(),
     });
     const { names, options, tasks } = context;
     const admission = new Admission(tasks, { read: (sha256) => readBlob(names, sha256) });
@@ -91,7 +91,7 @@ export class RenderRun {
       retryMs: options.retryMs,
       changed: wake,
     });
-    this.#gate = new Gate({
+    this.#gate = new RenderGate({
       context,
       config: this.#config,
       tree: this.#tree,
@@ -104,7 +104,7 @@ export class RenderRun {
     const host = {
       oversized: this.#oversized,
       context,
-      source: this.#source,
+      source: this.#engine,
       heads: this.#heads,
       marks: this.#marks,
       registry: this.#registry,
@@ -132,9 +132,9 @@ export class RenderRun {
     tasks.follow(
       { stream: "REGISTRY", filters: [names.registryAll], from: "last-per-subject" },
       {
-        record: (record) => this.#registryRecord(record),
+        record: (record) => this.#handleRegistryRecord(record),
         caughtUp: (sequence) => {
-          this.#registry.reached(sequence);
+          this.#registry.advanceTo(sequence);
           this.#registryRead = true;
           tasks.signal(WAKE);
         },
@@ -143,7 +143,7 @@ export class RenderRun {
     );
     tasks.start(this.#run());
     this.#unchanged.start();
-    this.#say();
+    this.#reportReadiness();
   }
 
   /** Stops following the streams and cancels all tasks. */
@@ -162,25 +162,25 @@ export class RenderRun {
   }
 
   /** Handles a version-keeper's request for a full batch. */
-  wantFull(partition: number): void {
-    this.#writers[partition]?.wantFull();
+  requestFullBatch(partition: number): void {
+    this.#writers[partition]?.requestFullBatch();
   }
 
   /** Handles a request for missing content by rewriting the objects that the engine still has. */
-  wantContent(digests: readonly Uint8Array[]): void {
-    this.#context.tasks.start(this.#putAgain(this.#source.find(digests.map(toHex))));
+  requestContent(digests: readonly Uint8Array[]): void {
+    this.#context.tasks.start(this.#rewriteContent(this.#engine.find(digests.map(toHex))));
   }
 
-  #registryRecord(record: StoredRecord): void {
+  #handleRegistryRecord(record: StoredRecord): void {
     const { outbox, moment } = this.#context;
     const result = this.#registry.fold(record);
     switch (result.kind) {
       case "change": {
         const partition = partitionOf(result.id);
-        this.#source.apply([result.change]);
-        if (this.#review(partition, result.id)) this.#writers[partition]?.look();
-        this.#traced(record);
-        this.#changed(moment().monotonicMs);
+        this.#engine.apply([result.change]);
+        if (this.#review(partition, result.id)) this.#writers[partition]?.wake();
+        this.#addTrace(record);
+        this.#noteChange(moment().monotonicMs);
         break;
       }
       case "unreadable":
@@ -196,23 +196,23 @@ export class RenderRun {
   }
 
   /** Records a change. Only the first change of a window wakes the render loop. */
-  #changed(nowMs: number): void {
+  #noteChange(nowMs: number): void {
     const first = this.#debounce.waitMs(nowMs) === undefined;
     this.#debounce.note(nowMs);
     if (first && this.#current) this.#context.tasks.signal(WAKE);
   }
 
   /** Adds a record's trace, starting from its store time so that spans leave no gap. */
-  #traced({ headers, timeUnixMs }: StoredRecord): void {
+  #addTrace({ headers, timeUnixMs }: StoredRecord): void {
     const { wallMs } = this.#context.moment();
     this.#traces.add(headers.traceparent, Math.min(timeUnixMs, wallMs));
   }
 
-  #folded(record: StoredRecord): void {
+  #handleConfigRecord(record: StoredRecord): void {
     const { tasks, moment } = this.#context;
-    this.#traced(record);
+    this.#addTrace(record);
     this.#debounce.note(moment().monotonicMs);
-    this.#tree.look();
+    this.#tree.refresh();
     tasks.signal(WAKE);
   }
 
@@ -226,21 +226,21 @@ export class RenderRun {
   *#run(): Task<never> {
     const { moment, options } = this.#context;
     while (!this.#registryRead || !this.#config.isCaughtUp || this.#config.log.pending) {
-      yield* signalled(WAKE, 60_000);
+      yield* waitForSignal(WAKE, 60_000);
     }
     this.#current = true;
-    this.#changed(moment().monotonicMs);
+    this.#noteChange(moment().monotonicMs);
     for (;;) {
-      if (!this.#gate.isFound) {
-        this.#say();
-        yield* this.#gate.judge();
+      if (!this.#gate.isConfirmed) {
+        this.#reportReadiness();
+        yield* this.#gate.confirmInputs();
       }
-      this.#say();
+      this.#reportReadiness();
       const waitMs = this.#debounce.waitMs(moment().monotonicMs);
       if (this.#gate.reason !== undefined) {
-        yield* signalled(WAKE, options.heldCheckMs);
+        yield* waitForSignal(WAKE, options.heldCheckMs);
       } else if (waitMs === undefined) {
-        yield* signalled(WAKE, 60_000);
+        yield* waitForSignal(WAKE, 60_000);
       } else if (waitMs > 0) {
         yield* pause(waitMs);
       } else if (this.#registry.takeGap()) {
@@ -271,29 +271,29 @@ export class RenderRun {
     const { state } = this.#tree;
     if (inputs === undefined || state.kind !== "admitted") return;
     const { monotonicMs: beganMs } = moment();
-    const joined = this.#traces.takeJoined();
+    const joined = this.#traces.take();
     this.#debounce.close(beganMs);
     const { configuration, edits } = state;
     if (configuration !== this.#applied) {
       this.#applied = configuration;
-      this.#source.apply([{ kind: "configuration", configuration, edits }]);
+      this.#engine.apply([{ kind: "configuration", configuration, edits }]);
     }
     const weakened = this.#config.log.takeWeakened();
     for (const [id, commit] of weakened) {
       const change = this.#registry.weaken(id, commit);
-      this.#source.apply(change === undefined ? [] : [change]);
+      this.#engine.apply(change === undefined ? [] : [change]);
     }
-    this.#source.begin();
-    let changes = this.#source.work();
+    this.#engine.begin();
+    let changes = this.#engine.work();
     while (changes === undefined) {
-      yield* slice();
-      changes = this.#source.work();
+      yield* yieldToMailbox();
+      changes = this.#engine.work();
     }
     // Accepting a state starts a new generation, which every partition must confirm with a batch.
     const isAccepted = inputs.generation !== this.#heads.inputs?.generation;
     // Update heads and pending marks before waking any writer, so that no body precedes its mark.
     const touched = this.#heads.apply(changes, inputs);
-    const oversized = this.#oversized.update(changes, this.#source);
+    const oversized = this.#oversized.update(changes, this.#engine);
     let changed = 0;
     for (const [partition, ids] of touched.entries()) {
       changed += ids.length;
@@ -302,11 +302,11 @@ export class RenderRun {
     for (const id of weakened.keys()) this.#review(partitionOf(id), id);
     const trace = joined === undefined ? undefined : this.#span(joined, inputs, changed);
     for (const [partition, writer] of this.#writers.entries()) {
-      writer.changed(touched[partition] ?? [], isAccepted, trace);
+      writer.enqueueChanges(touched[partition] ?? [], isAccepted, trace);
     }
     this.#revisit(oversized);
-    this.#unchanged.look();
-    this.#say();
+    this.#unchanged.wake();
+    this.#reportReadiness();
     const tookMs = moment().monotonicMs - beganMs;
     outbox.observe("ringwall_render_seconds", tookMs / 1000);
     outbox.gauge("ringwall_render_workloads", this.#registry.size);
@@ -317,12 +317,12 @@ export class RenderRun {
   /** Has the writers of these workloads check whether their logs are still up to date. */
   #revisit(workloads: readonly string[]): void {
     for (const [partition, ids] of groupBy(workloads, partitionOf)) {
-      this.#writers[partition]?.changed(ids, false);
+      this.#writers[partition]?.enqueueChanges(ids, false);
     }
   }
 
   /** Records a span for one window's render and returns its trace context. */
-  #span(joined: Joined, inputs: Inputs, workloads: number): string {
+  #span(joined: CoalescedTraces, inputs: Inputs, workloads: number): string {
     const { tasks, moment } = this.#context;
     const trace = childTrace(joined.parent, moment().random);
     const work = { ...joined, trace };
@@ -336,14 +336,14 @@ export class RenderRun {
   }
 
   /** Reports readiness, and wakes the writers if the gate is open. */
-  #say(): void {
-    this.#gate.say(this.#heads.inputs !== undefined);
+  #reportReadiness(): void {
+    this.#gate.reportReadiness(this.#heads.inputs !== undefined);
     if (this.#gate.reason === undefined) {
-      for (const writer of this.#writers) writer.look();
+      for (const writer of this.#writers) writer.wake();
     }
   }
 
-  *#putAgain(objects: ReadonlyMap<string, Uint8Array>): Task<void> {
+  *#rewriteContent(objects: ReadonlyMap<string, Uint8Array>): Task<void> {
     const failure = yield* attempt(this.#content.ensure(objects, WANTED_AGE_MS));
     if (failure instanceof EffectFailed) {
       this.#context.outbox.log("warn", `cannot rewrite requested content: ${failure.message}`);

@@ -19,17 +19,17 @@ import {
 } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { rendererService } from "./index.ts";
-import { ControlPlane, lastBody, type StoredBatch } from "./testing/control-plane.ts";
+import { lastBody, RendererHarness, type StoredBatch } from "./testing/renderer-harness.ts";
 
 let nats: NatsServer;
 let bus: Bus;
-let plane: ControlPlane;
+let plane: RendererHarness;
 let services: RunningService[] = [];
 
 beforeEach(async () => {
   nats = await startNats();
   bus = await connectBus({ ...nats.access, name: "test" });
-  plane = await new ControlPlane(bus).open();
+  plane = await new RendererHarness(bus).open();
 });
 
 afterEach(async () => {

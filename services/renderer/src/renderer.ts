@@ -1,5 +1,5 @@
 import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
-import { type Effect, type Message, type Moment, pause, type Task } from "@ringwall/actor";
+import { type Effect, type Message, pause, type StepClock, type Task } from "@ringwall/actor";
 import {
   partitionOfSlot,
   type ServiceEnv,
@@ -10,7 +10,7 @@ import {
 import { ALL_PARTITIONS } from "@ringwall/streams";
 import { ContentWantSchema, FullBatchWantSchema, type Inputs, readMessage } from "@ringwall/wire";
 import type { RendererContext } from "./context.ts";
-import type { RendererHistory } from "./held/gate.ts";
+import type { RendererHistory } from "./held/render-gate.ts";
 import { DEFAULT_OPTIONS, type RendererOptions } from "./options.ts";
 import { RenderRun } from "./render-run.ts";
 
@@ -26,7 +26,7 @@ class Renderer implements ServiceReducer {
   readonly #slots: Slots;
   readonly #history: RendererHistory = { hasSeenCommit: false };
   #run: RenderRun;
-  #moment: Moment = { wallMs: 0, monotonicMs: 0, random: () => 0 };
+  #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
   #sharing = false;
   #stopped = false;
 
@@ -43,23 +43,23 @@ class Renderer implements ServiceReducer {
     return { slots: [...this.#slots.owned].sort(), inputs: this.#run.inputs };
   }
 
-  step(message: Message, moment: Moment): readonly Effect[] {
+  step(message: Message, moment: StepClock): readonly Effect[] {
     this.#moment = moment;
     if (this.#stopped) return [];
-    this.#share(message, moment);
+    this.#stepSlots(message, moment);
     if (message.kind === "start") {
       this.#start();
     } else if (message.kind === "stop") {
       this.#run.end();
       this.#stopped = true;
     } else {
-      this.#context.tasks.takeMessage(message);
+      this.#context.tasks.handleMessage(message);
     }
     return this.#context.outbox.takeEffects();
   }
 
   /** Runs slot assignment. The instance competes for slots only once it has read the streams. */
-  #share(message: Message, moment: Moment): void {
+  #stepSlots(message: Message, moment: StepClock): void {
     if (this.#sharing) {
       this.#context.outbox.pass(this.#slots.step(message, moment));
     } else if (this.#run.isCurrent) {
@@ -73,16 +73,16 @@ class Renderer implements ServiceReducer {
 
   #start(): void {
     const { names } = this.#context;
-    this.#hear(names.internal("content.want"), ContentWantSchema, ({ digests }) =>
-      this.#run.wantContent(digests),
+    this.#listen(names.internal("content.want"), ContentWantSchema, ({ digests }) =>
+      this.#run.requestContent(digests),
     );
-    this.#hear(names.internal("batch.want"), FullBatchWantSchema, ({ partition }) =>
-      this.#run.wantFull(partition),
+    this.#listen(names.internal("batch.want"), FullBatchWantSchema, ({ partition }) =>
+      this.#run.requestFullBatch(partition),
     );
     this.#run.start();
   }
 
-  #hear<Schema extends DescMessage>(
+  #listen<Schema extends DescMessage>(
     subject: string,
     schema: Schema,
     take: (want: MessageShape<Schema>) => void,
@@ -103,13 +103,13 @@ class Renderer implements ServiceReducer {
   /**
    * Starts a new run after a stream was recreated or rolled back, re-reading and revalidating it.
    */
-  #begin(why: string): void {
+  #restartRun(why: string): void {
     this.#context.outbox.log("warn", `re-reading all streams: ${why}`);
     this.#context.outbox.count("ringwall_render_lives_total");
     this.#run.end();
     this.#run = this.#newRun();
     for (const slot of this.#slots.owned) this.#run.open(partitionOfSlot(slot));
-    this.#context.outbox.readiness("a stream was lost; re-reading all streams");
+    this.#context.outbox.setReadiness("a stream was lost; re-reading all streams");
     this.#context.tasks.start(this.#startLater());
   }
 
@@ -119,7 +119,7 @@ class Renderer implements ServiceReducer {
   }
 
   #newRun(): RenderRun {
-    return new RenderRun(this.#context, this.#history, (why) => this.#begin(why));
+    return new RenderRun(this.#context, this.#history, (why) => this.#restartRun(why));
   }
 }
 

@@ -1,6 +1,6 @@
 import { type StreamState, scan, streamState, type Task } from "@ringwall/actor";
 import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
-import { isLaterCommit, readWorkload, registryKey } from "@ringwall/streams";
+import { isLaterCommit, parseRegistryKey, readWorkload } from "@ringwall/streams";
 import type { CommitPlace, WorkloadRecord } from "@ringwall/wire";
 import type { KeeperLogs } from "./context.ts";
 
@@ -52,7 +52,7 @@ export class Fleet {
       from: "last-per-subject",
     } as const;
     yield* scan(tasks, workloads, (stored) => {
-      const key = registryKey(names, stored.subject);
+      const key = parseRegistryKey(names, stored.subject);
       const record = key?.kind === "workload" ? readWorkload(key.id, stored) : "removed";
       if (typeof record !== "string") records.push(record);
     });

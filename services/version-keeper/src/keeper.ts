@@ -1,4 +1,4 @@
-import type { Effect, Message, Moment, StoredRecord } from "@ringwall/actor";
+import type { Effect, Message, StepClock, StoredRecord } from "@ringwall/actor";
 import {
   type Operations,
   partitionOfSlot,
@@ -21,13 +21,13 @@ import { BlobStore } from "./config/blob-store.ts";
 import { Committer } from "./config/committer.ts";
 import { commitInputs } from "./config/summaries.ts";
 import { admitHead } from "./config/tree-digest.ts";
-import { ConfirmWatch } from "./confirm/confirm-watch.ts";
-import { Collector } from "./content/collector.ts";
+import { RollbackTimer } from "./confirm/rollback-timer.ts";
 import { ContentStore } from "./content/content-store.ts";
+import { GarbageCollector } from "./content/garbage-collector.ts";
 import type { KeeperLogs } from "./context.ts";
 import { Fleet } from "./fleet.ts";
 import { heldOperation } from "./held/held-service.ts";
-import { HeldWatch } from "./held/held-watch.ts";
+import { HoldMonitor } from "./held/hold-monitor.ts";
 import { keeperOperations } from "./operations.ts";
 import { DEFAULT_OPTIONS, type KeeperOptions } from "./options.ts";
 import { KeeperPartition } from "./versions/keeper-partition.ts";
@@ -41,7 +41,7 @@ const COLLECTOR_SLOT = "collector";
 /** Delay before retrying an unreadable head commit. */
 const HEAD_RETRY_MS = 10_000;
 
-const ALARMING = [
+const ALERT_COUNTERS = [
   "ringwall_epochs_begun_total",
   "ringwall_claims_overruled_total",
   "ringwall_versions_malformed_total",
@@ -63,14 +63,14 @@ class Keeper implements ServiceReducer {
   readonly #slots: Slots;
   readonly #head: HeadTree;
   readonly #logs: VersionReader<KeeperPartition>;
-  readonly #held: HeldWatch;
+  readonly #held: HoldMonitor;
   readonly #heldOperation: Operations;
   readonly #owners: readonly PartitionOwner[];
   readonly #operations: Operations;
   readonly #checkpoints: CheckpointWriter;
-  readonly #collector: Collector;
-  readonly #confirmWatch: ConfirmWatch;
-  #moment: Moment = { wallMs: 0, monotonicMs: 0, random: () => 0 };
+  readonly #collector: GarbageCollector;
+  readonly #confirmWatch: RollbackTimer;
+  #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
   /** True while the partitions of the owned slots are served. */
   #serves = false;
   #stopped = false;
@@ -82,7 +82,7 @@ class Keeper implements ServiceReducer {
     const { tasks, outbox } = service;
     const slots = [...ALL_PARTITIONS.map(partitionSlot), CONFIG_SLOT, COLLECTOR_SLOT];
     this.#slots = new Slots({ names, instance, service: "version-keeper", slots });
-    const touch = () => this.#held.touch();
+    const touch = () => this.#held.invalidate();
     const config = new ConfigReader({
       context: service,
       kept: "commits",
@@ -110,7 +110,7 @@ class Keeper implements ServiceReducer {
       checkpoints,
       from: "all",
       on: {
-        version: (record, taken) => this.#recorded(record, taken?.partition),
+        version: (record, taken) => this.#handleVersionRecord(record, taken?.partition),
         checkpoint: (isReadable) => {
           if (!isReadable) outbox.count("ringwall_checkpoints_malformed_total");
           touch();
@@ -123,23 +123,23 @@ class Keeper implements ServiceReducer {
         },
       },
     });
-    const held = new HeldWatch(context, head, () => this.#isCaughtUp);
+    const held = new HoldMonitor(context, head, () => this.#isCaughtUp);
     this.#held = held;
     this.#heldOperation = heldOperation(context, held);
     this.#owners = ALL_PARTITIONS.map(
-      (partition) => new PartitionOwner(context, partition, () => held.touchLazily()),
+      (partition) => new PartitionOwner(context, partition, () => held.invalidateSoon()),
     );
     this.#checkpoints = new CheckpointWriter(context, held, () => ({
       partitions: ALL_PARTITIONS.filter((partition) => this.#owners[partition]?.isRunning),
       config: this.#slots.owned.has(CONFIG_SLOT),
     }));
     const content = new ContentStore(context);
-    this.#collector = new Collector(context, content, held, () =>
+    this.#collector = new GarbageCollector(context, content, held, () =>
       this.#slots.owned.has(COLLECTOR_SLOT),
     );
     const fleet = new Fleet(context);
     const committer = new Committer({ context, blobs, admission, fleet, held, head });
-    const confirming = new ConfirmWatch(context, (waiting) => committer.takeBack(waiting));
+    const confirming = new RollbackTimer(context, (waiting) => committer.rollBack(waiting));
     this.#confirmWatch = confirming;
     const waitProblem = () => confirming.problem;
     const parts = { blobs, content, committer, held, waitProblem };
@@ -151,13 +151,13 @@ class Keeper implements ServiceReducer {
     return this.#context.config.isCaughtUp && this.#logs.isCaughtUp;
   }
 
-  step(message: Message, moment: Moment): readonly Effect[] {
+  step(message: Message, moment: StepClock): readonly Effect[] {
     const { outbox, tasks } = this.#context;
     this.#moment = moment;
     if (message.kind === "failed" && message.code === "full") this.#checkpoints.makeRoom();
     outbox.pass(this.#slots.step(message, moment));
-    if (!tasks.takeMessage(message)) this.#take(message);
-    if (!this.#stopped) this.#settle();
+    if (!tasks.handleMessage(message)) this.#handleMessage(message);
+    if (!this.#stopped) this.#afterUpdate();
     return outbox.takeEffects();
   }
 
@@ -166,10 +166,10 @@ class Keeper implements ServiceReducer {
     return { slots: [...this.#slots.owned], inputs: log.head && commitInputs(log, log.head) };
   }
 
-  #take(message: Message): void {
+  #handleMessage(message: Message): void {
     switch (message.kind) {
       case "start":
-        this.#showWatched();
+        this.#initAlertMetrics();
         this.#context.config.open();
         this.#logs.start();
         this.#held.start();
@@ -196,21 +196,21 @@ class Keeper implements ServiceReducer {
     }
   }
 
-  #recorded({ sequence }: StoredRecord, partition: number | undefined): void {
+  #handleVersionRecord({ sequence }: StoredRecord, partition: number | undefined): void {
     if (partition === undefined) {
       this.#context.outbox.count("ringwall_versions_malformed_total");
       this.#context.outbox.log("error", "a record of VERSIONS can't be read", { sequence });
     } else {
       this.#context.tasks.signal(versionSignal(partition));
     }
-    this.#held.touchLazily();
+    this.#held.invalidateSoon();
   }
 
   /** Runs after each step: updates the held verdict, the served partitions and readiness. */
-  #settle(): void {
+  #afterUpdate(): void {
     const { gained, lost } = this.#slots.takeChanges();
     for (const slot of lost) this.#owners[partitionOfSlot(slot)]?.stop();
-    this.#head.look();
+    this.#head.refresh();
     this.#held.evaluate();
     const caughtUp = this.#isCaughtUp;
     const serves = caughtUp && this.#held.isClear;
@@ -223,7 +223,9 @@ class Keeper implements ServiceReducer {
       this.#heldOperation.open();
     }
     const speaks = caughtUp && this.#operations.isOpen;
-    this.#context.outbox.readiness(speaks ? (this.#held.reason ?? "") : "the logs are being read");
+    this.#context.outbox.setReadiness(
+      speaks ? (this.#held.reason ?? "") : "the logs are being read",
+    );
   }
 
   /** Starts the partitions for which `wanted` returns true and stops all others. */
@@ -238,9 +240,9 @@ class Keeper implements ServiceReducer {
   }
 
   /** Initializes the metrics that alerts use, so that they exist from startup. */
-  #showWatched(): void {
+  #initAlertMetrics(): void {
     const { options, outbox } = this.#context;
-    for (const name of ALARMING) outbox.count(name, {}, 0);
+    for (const name of ALERT_COUNTERS) outbox.count(name, {}, 0);
     outbox.gauge("ringwall_guard_seconds", options.guard / 1_000);
   }
 }

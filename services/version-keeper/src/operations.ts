@@ -1,37 +1,37 @@
 import { Operations } from "@ringwall/bus";
-import { listAudit } from "./api/audit-reading.ts";
-import { senderOf } from "./api/rights.ts";
+import { listAudit } from "./api/list-audit.ts";
+import { senderOf } from "./api/permissions.ts";
 import { getBlob, putBlob } from "./config/blob-operations.ts";
 import type { BlobStore } from "./config/blob-store.ts";
 import type { Committer } from "./config/committer.ts";
 import { acceptState } from "./config/state-acceptance.ts";
-import { TreeReading } from "./config/tree-reading.ts";
+import { TreeReader } from "./config/tree-reader.ts";
 import type { ContentStore } from "./content/content-store.ts";
 import type { KeeperLogs } from "./context.ts";
-import type { HeldWatch } from "./held/held-watch.ts";
+import type { HoldMonitor } from "./held/hold-monitor.ts";
 import { traceCommit } from "./history/commit-trace.ts";
-import { PolicyReading } from "./history/policy-reading.ts";
+import { PolicyReader } from "./history/policy-reader.ts";
 import { listHistory } from "./history/version-history.ts";
 
 /** Dependencies of the operations, other than the logs. */
-interface OperationParts {
+interface OperationDeps {
   readonly blobs: BlobStore;
   readonly content: ContentStore;
   readonly committer: Committer;
-  readonly held: HeldWatch;
+  readonly held: HoldMonitor;
   /** Returns why the unconfirmed commit could not be rolled back. */
   readonly waitProblem: () => string;
 }
 
 /** Registers the keeper's API operations. They use a queue group, so any instance may respond. */
-export function keeperOperations(context: KeeperLogs, parts: OperationParts): Operations {
+export function keeperOperations(context: KeeperLogs, parts: OperationDeps): Operations {
   const { names, tasks, outbox } = context;
   const { blobs, content, committer, held } = parts;
   const failed = (operation: string, code: string) =>
     outbox.count("ringwall_api_failures_total", { operation, code });
   const operations = new Operations({ names, context: tasks, queue: "keeper", failed });
-  const trees = new TreeReading(context, parts.waitProblem);
-  const policies = new PolicyReading(context, content);
+  const trees = new TreeReader(context, parts.waitProblem);
+  const policies = new PolicyReader(context, content);
   operations.add("audit.list", (request) => listAudit(context, request));
   operations.add("config.accept", (request, delivery) =>
     acceptState(context, held, request, senderOf(delivery)),

@@ -6,11 +6,11 @@ const HOUR_MS = 3600 * SECOND_MS;
 const DAY_MS = 24 * HOUR_MS;
 const MIB = 1024 * 1024;
 
-const SOME = { least: 1 };
+const POSITIVE = { least: 1 };
 /** Ages are only compared, never used as delays, so they may exceed the maximum timer delay. */
 const AGE = { least: 1, most: Number.MAX_SAFE_INTEGER };
 /** Bounds for a delay that backs off to 16 times its value, which must still fit in a timer. */
-const DOUBLED = { least: 1, most: DAY_MS };
+const BACKOFF_BOUNDS = { least: 1, most: DAY_MS };
 
 const UNITS_MS: Readonly<Record<string, number>> = { h: HOUR_MS, d: DAY_MS };
 
@@ -25,20 +25,32 @@ function readGuard(given: string): number | undefined {
 }
 
 const SIZES_AND_TIMES = ownOptions("RINGWALL_KEEPER_", {
-  checkpointRecords: count(1000, SOME, "records of a partition after which a checkpoint is due"),
+  checkpointRecords: count(
+    1000,
+    POSITIVE,
+    "records of a partition after which a checkpoint is due",
+  ),
   checkpointMs: ms(10 * 60 * SECOND_MS, AGE, "time after which a checkpoint is due"),
-  checkpointLookMs: ms(10 * SECOND_MS, SOME, "how often to check whether a checkpoint is due"),
+  checkpointLookMs: ms(10 * SECOND_MS, POSITIVE, "how often to check whether a checkpoint is due"),
   trimAfterMs: ms(7 * DAY_MS, AGE, "age after which VERSIONS records are trimmed"),
-  versionsBytes: count(256 * MIB, SOME, "size above which VERSIONS is trimmed regardless of age"),
-  heldCheckMs: ms(10 * SECOND_MS, SOME, "how often the streams are checked for losses"),
-  wantFullMs: ms(2 * SECOND_MS, DOUBLED, "initial delay before requesting a full batch again"),
-  catchUpMs: ms(5 * SECOND_MS, SOME, "how long a reader may lag before a request fails"),
-  collectMs: ms(HOUR_MS, SOME, "interval of content garbage collection"),
+  versionsBytes: count(
+    256 * MIB,
+    POSITIVE,
+    "size above which VERSIONS is trimmed regardless of age",
+  ),
+  heldCheckMs: ms(10 * SECOND_MS, POSITIVE, "how often the streams are checked for losses"),
+  wantFullMs: ms(
+    2 * SECOND_MS,
+    BACKOFF_BOUNDS,
+    "initial delay before requesting a full batch again",
+  ),
+  catchUpMs: ms(5 * SECOND_MS, POSITIVE, "how long a reader may lag before a request fails"),
+  collectMs: ms(HOUR_MS, POSITIVE, "interval of content garbage collection"),
   collectAfterMs: ms(6 * HOUR_MS, AGE, "minimum age of content before it is deleted"),
   keepBodiesMs: ms(DAY_MS, AGE, "how long replaced policy bodies are kept"),
   contentBytes: count(
     1024 * MIB,
-    SOME,
+    POSITIVE,
     "size of CONTENT above which its retention times are shortened",
   ),
 });

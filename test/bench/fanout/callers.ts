@@ -32,7 +32,7 @@ export class Callers {
       return { reading, atS: nowS() };
     };
     return {
-      kernel: { read, make: async (nowS) => nowS(), open: async () => [] },
+      kernel: { read, recreate: async (nowS) => nowS(), listOpenFlows: async () => [] },
       file: {
         load: async (boot) => ({ journal: new FlowJournal(boot), fault: "" }),
         save: async () => 0,

@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { NatsServer } from "@ringwall/testkit";
-import { type ControlPlane, SERVICES } from "../../support/chaos/control-plane.ts";
+import { type ReplicatedControlPlane, SERVICES } from "../../support/chaos/control-plane.ts";
 import type { Fleet } from "./fleet.ts";
 
 const PROFILES = process.env.RINGWALL_BENCH_PROFILE;
@@ -9,7 +9,7 @@ const PROFILES = process.env.RINGWALL_BENCH_PROFILE;
 /** Everything that a change passes through. */
 export interface Processes {
   readonly server: NatsServer;
-  readonly plane: ControlPlane;
+  readonly plane: ReplicatedControlPlane;
   readonly fleet: Fleet;
 }
 

@@ -1,5 +1,5 @@
 import { Engine, type Head, type SourceChange } from "@ringwall/engine";
-import { flush, workOff } from "@ringwall/engine/testing";
+import { flush, runFlush } from "@ringwall/engine/testing";
 import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import {
   addressOf,
@@ -75,7 +75,7 @@ function measure(
     const changes = [change(step)];
     const startCpu = threadCpu();
     const start = performance.now();
-    const done = workOff(engine, changes);
+    const done = runFlush(engine, changes);
     taken = takeObjects(engine, done, stored);
     const duration = performance.now() - start;
     if (step >= warmUp) {
@@ -115,15 +115,18 @@ class LiveEstate {
 
   /** Toggles whether a workload of another application is a client of `app`. */
   relabel(app: number): SourceChange {
-    return this.#change(this.#memberOf(app + 7), ({ labels: { client, ...labels }, ...rest }) => ({
-      ...rest,
-      labels: client === undefined ? { ...labels, client: `app-${app}` } : labels,
-    }));
+    return this.#change(
+      this.#parseEntry(app + 7),
+      ({ labels: { client, ...labels }, ...rest }) => ({
+        ...rest,
+        labels: client === undefined ? { ...labels, client: `app-${app}` } : labels,
+      }),
+    );
   }
 
   /** Changes the address of a workload that `app` allows. */
   move(app: number): SourceChange {
-    return this.#change(this.#memberOf(app + 1), (workload) => ({
+    return this.#change(this.#parseEntry(app + 1), (workload) => ({
       ...workload,
       addresses: [this.#newAddress()],
     }));
@@ -174,7 +177,7 @@ class LiveEstate {
     }));
   }
 
-  #memberOf(app: number): number {
+  #parseEntry(app: number): number {
     return (app * WORKLOADS_PER_APP + 3) % this.#workloads.length;
   }
 

@@ -1,6 +1,6 @@
 import { api, type Bus, connectBus } from "@ringwall/bus";
 import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
-import { ControlPlane, SERVICES } from "../../support/chaos/control-plane.ts";
+import { ReplicatedControlPlane, SERVICES } from "../../support/chaos/control-plane.ts";
 import { cpuMs } from "../../support/process-figures.ts";
 import { group, reported, tree } from "../fanout/estate.ts";
 import { Fleet } from "../fanout/fleet.ts";
@@ -21,7 +21,7 @@ export class Variant implements AsyncDisposable {
   readonly name: string;
   readonly #agents: number;
   readonly #nats: NatsServer;
-  readonly #plane: ControlPlane;
+  readonly #plane: ReplicatedControlPlane;
   readonly #bus: Bus;
   readonly #fleet = new Fleet();
   #round = 0;
@@ -30,7 +30,7 @@ export class Variant implements AsyncDisposable {
     name: string,
     agents: number,
     nats: NatsServer,
-    plane: ControlPlane,
+    plane: ReplicatedControlPlane,
     bus: Bus,
   ) {
     this.name = name;
@@ -52,7 +52,7 @@ export class Variant implements AsyncDisposable {
     const nats = await startNats();
     // Child processes inherit the environment at the time they start.
     Object.assign(process.env, variables);
-    const plane = await ControlPlane.start({ url: nats.url, instances: 1 });
+    const plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
     for (const key of Object.keys(variables)) delete process.env[key];
     const bus = await connectBus({ ...nats.access, name: "bench" });
     const variant = new Variant(name, agents, nats, plane, bus);

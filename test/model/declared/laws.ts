@@ -9,7 +9,7 @@ import {
   MANIFEST_FILE,
   type Plan,
   type Profile,
-  type Pulled,
+  type PullResult,
   plan,
   pull,
   readLedger,
@@ -37,7 +37,7 @@ const ENVIRONMENT = "prod";
  * - No secret value appears in any output.
  */
 export function checkLaws(profile: Profile, side: LiveSide): void {
-  let pulled: Pulled;
+  let pulled: PullResult;
   try {
     pulled = pullSide(profile, side);
   } catch (error) {
@@ -52,7 +52,7 @@ export function checkLaws(profile: Profile, side: LiveSide): void {
   checkSecrecy(profile, side, pulled);
 }
 
-function pullSide(profile: Profile, { live, os, manifest }: LiveSide): Pulled {
+function pullSide(profile: Profile, { live, os, manifest }: LiveSide): PullResult {
   return pull({
     profile,
     gateway: GATEWAY,
@@ -71,7 +71,12 @@ function checkRefusal(error: unknown): void {
   assert.doesNotMatch(inspect(error, { depth: Infinity }), SECRET);
 }
 
-function checkRendered(profile: Profile, side: LiveSide, pulled: Pulled, scoped: LiveTrees): void {
+function checkRendered(
+  profile: Profile,
+  side: LiveSide,
+  pulled: PullResult,
+  scoped: LiveTrees,
+): void {
   const rendered = render({
     profile,
     manifest: pulled.manifest,
@@ -91,7 +96,7 @@ function checkRendered(profile: Profile, side: LiveSide, pulled: Pulled, scoped:
 }
 
 /** Returns the units that were skipped in both layers. */
-function wholly({ skipped }: Pulled) {
+function wholly({ skipped }: PullResult) {
   return skipped.filter(({ only }) => only === undefined);
 }
 
@@ -123,7 +128,7 @@ function effectiveUnits({ core, environment }: LiveTrees): Map<string, Map<strin
 
 function planOf(
   profile: Profile,
-  pulled: Pulled,
+  pulled: PullResult,
   live: LiveTrees,
   files?: readonly string[],
 ): Plan {
@@ -135,7 +140,7 @@ function planOf(
   });
 }
 
-function checkPlan(profile: Profile, pulled: Pulled, scoped: LiveTrees): void {
+function checkPlan(profile: Profile, pulled: PullResult, scoped: LiveTrees): void {
   const first = planOf(profile, pulled, scoped);
   assert.equal(first.hasChanges, false);
   assert.equal(first.destructive, false);
@@ -150,7 +155,7 @@ function checkPlan(profile: Profile, pulled: Pulled, scoped: LiveTrees): void {
   assert.equal(again.planSha256, first.planSha256);
 }
 
-function checkSecondPull(profile: Profile, side: LiveSide, pulled: Pulled): void {
+function checkSecondPull(profile: Profile, side: LiveSide, pulled: PullResult): void {
   const text = pulled.tree.get(MANIFEST_FILE)?.text();
   const manifest = text === undefined ? pulled.manifest : readManifest(text);
   assert.deepEqual(manifest, pulled.manifest);
@@ -163,7 +168,7 @@ function checkSecondPull(profile: Profile, side: LiveSide, pulled: Pulled): void
 /**
  * Applies the plan to an emptied environment with one unowned file, which must survive every plan.
  */
-function checkApplied(profile: Profile, pulled: Pulled, scoped: LiveTrees): void {
+function checkApplied(profile: Profile, pulled: PullResult, scoped: LiveTrees): void {
   const foreign = "ignition/database-connection/FOREIGN/config.json";
   const [, content] = [...scoped.core, ...scoped.environment][0] ?? [];
   if (content === undefined) return;
@@ -222,7 +227,7 @@ function carriedOut({ puts, deletes }: Plan, live: LiveTrees): LiveTrees {
   return { core: treeOf(layers.core), environment: treeOf(layers.environment) };
 }
 
-function checkSecrecy(profile: Profile, { live }: LiveSide, pulled: Pulled): void {
+function checkSecrecy(profile: Profile, { live }: LiveSide, pulled: PullResult): void {
   for (const [path, content] of pulled.tree) {
     assert.doesNotMatch(Buffer.from(content.bytes).toString("latin1"), SECRET, path);
   }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { SourceChange } from "@ringwall/engine";
-import { Chance, derivedSeed, HistoryWriter } from "@ringwall/testkit";
+import { derivedSeed, HistoryGenerator, SeededRandom } from "@ringwall/testkit";
 import { EngineRun } from "./engine-run.ts";
 import { expectedOf } from "./expected.ts";
 import { after, EMPTY_STATE, type SourceState } from "./source-state.ts";
@@ -14,9 +14,9 @@ const FLUSHES = 6;
  * head differs from the reference renderer's, or if the engine retains any state at the end.
  */
 export function checkChurn(seed: number): void {
-  const chance = new Chance(derivedSeed(seed, "churn"));
+  const chance = new SeededRandom(derivedSeed(seed, "churn"));
   const workloads = chance.pick([50, 200, 400, 1_500] as const);
-  const writer = new HistoryWriter(derivedSeed(seed, "churning history"), workloads);
+  const writer = new HistoryGenerator(derivedSeed(seed, "churning history"), workloads);
   const run = new EngineRun();
   let state: SourceState = EMPTY_STATE;
   let batch: SourceChange[] = writer.begin();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { SourceChange } from "@ringwall/engine";
 import type { Configuration } from "@ringwall/policy";
-import { Chance, derivedSeed, HistoryWriter } from "@ringwall/testkit";
+import { derivedSeed, HistoryGenerator, SeededRandom } from "@ringwall/testkit";
 import type { OracleResult } from "../../support/oracle/render.ts";
 import { EngineRun } from "./engine-run.ts";
 import { expectedOf } from "./expected.ts";
@@ -42,8 +42,8 @@ class Outcomes {
  * differs from the reference renderer.
  */
 export function checkHistory(seed: number): void {
-  const writer = new HistoryWriter(derivedSeed(seed, "history"));
-  const chance = new Chance(derivedSeed(seed, "expansion"));
+  const writer = new HistoryGenerator(derivedSeed(seed, "history"));
+  const chance = new SeededRandom(derivedSeed(seed, "expansion"));
   const history = writer.begin();
   const edits = chance.between(2, 8);
   for (let edit = 0; edit < edits; edit++) history.push(writer.next());
@@ -90,7 +90,7 @@ function unitsNotIn(one: Configuration, other: Configuration): Configuration {
   };
 }
 
-function expansionsOf(history: readonly SourceChange[], chance: Chance): Expansion[] {
+function expansionsOf(history: readonly SourceChange[], chance: SeededRandom): Expansion[] {
   const all = history.length;
   const each = history.map((change, index) => ({ changes: [change], end: index + 1 }));
   const net = new Map(history.map((change) => [keyOf(change), change]));
@@ -113,7 +113,7 @@ function expansionsOf(history: readonly SourceChange[], chance: Chance): Expansi
   ];
 }
 
-function cut(each: Expansion["batches"], chance: Chance): Expansion["batches"] {
+function cut(each: Expansion["batches"], chance: SeededRandom): Expansion["batches"] {
   const batches: { changes: SourceChange[]; end: number }[] = [];
   for (const { changes, end } of each) {
     const last = batches.at(-1);
@@ -127,7 +127,7 @@ function cut(each: Expansion["batches"], chance: Chance): Expansion["batches"] {
   return batches;
 }
 
-function runExpansion({ batches }: Expansion, outcomes: Outcomes, chance: Chance): void {
+function runExpansion({ batches }: Expansion, outcomes: Outcomes, chance: SeededRandom): void {
   const run = new EngineRun();
   const last = outcomes.states.length - 1;
   let changes = run.flush();
@@ -144,7 +144,7 @@ function runExpansion({ batches }: Expansion, outcomes: Outcomes, chance: Chance
 }
 
 /** Returns the same inputs as new objects in a different order. */
-function restated({ configuration, workloads }: SourceState, chance: Chance): SourceChange[] {
+function restated({ configuration, workloads }: SourceState, chance: SeededRandom): SourceChange[] {
   const copy = structuredClone(configuration);
   return [
     {

@@ -1,14 +1,14 @@
 import { connectBus } from "@ringwall/bus";
 import { startNats } from "@ringwall/testkit";
 import { describe, expect, it } from "vitest";
-import { ControlPlane } from "../../bench/pipeline/control-plane.ts";
+import { RenderPipeline } from "../../bench/pipeline/render-pipeline.ts";
 import { watchVersions } from "../../bench/pipeline/version-watch.ts";
 
 describe("a renderer that is killed during a rebuild", { timeout: 180_000 }, () => {
   it("creates no new versions: the next commit changes only the inputs", async () => {
     const nats = await startNats();
     const bus = await connectBus({ ...nats.access, name: "rebuild" });
-    const plane = new ControlPlane(bus, nats, { workloads: 2_000, classes: 20 });
+    const plane = new RenderPipeline(bus, nats, { workloads: 2_000, classes: 20 });
     try {
       await plane.start();
       const versions = await watchVersions(bus);

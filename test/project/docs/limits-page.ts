@@ -12,7 +12,7 @@ import {
   AUTHOR_BYTES,
   MESSAGE_BYTES,
   REVISION_BYTES,
-} from "../../../services/version-keeper/src/config/commit-answers.ts";
+} from "../../../services/version-keeper/src/config/commit-responses.ts";
 
 type Row = readonly [what: string, limit: string];
 

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { copyFile, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { accessOf, serviceOptions } from "@ringwall/bus";
+import { resolveAccess, serviceOptions } from "@ringwall/bus";
 import { eventually, freePort, startNats, testKeys } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import {
@@ -126,7 +126,7 @@ it("a host joins over mutual TLS, and its agent runs with --nats-creds alone", a
   start([MAIN, "agent", "run", ...flags, ...host("empty"), "--backend", "file"], {
     RUNTIME_DIRECTORY: file("run"),
   });
-  const { key } = accessOf("", "agents", {
+  const { key } = resolveAccess("", "agents", {
     natsCreds: file("host.creds"),
     natsCa: file("company-ca.pem"),
   }).keys();
@@ -140,7 +140,7 @@ it("a host joins over mutual TLS, and its agent runs with --nats-creds alone", a
 it("the URL defaults to the local server, and the CA to the one beside the credentials", async () => {
   const keys = nats.keysOf("renderer");
   const options = serviceOptions([], { RINGWALL_NATS_CREDS: join(keys, "control.creds") });
-  const access = accessOf(options.keys, "control", options);
+  const access = resolveAccess(options.keys, "control", options);
   expect(access.url).toBe("nats://127.0.0.1:4222");
   expect(access.keys().authority).toBe(await readFile(join(keys, "ca.pem"), "utf8"));
 });

@@ -1,6 +1,6 @@
 import { freePort, type NatsServer, startNats } from "@ringwall/testkit";
 import { AgentProcess } from "../../support/chaos/agent-process.ts";
-import { ControlPlane } from "../../support/chaos/control-plane.ts";
+import { ReplicatedControlPlane } from "../../support/chaos/control-plane.ts";
 import { Estate } from "../../support/chaos/estate.ts";
 import { FaultyProxy } from "../../support/chaos/faulty-proxy.ts";
 import { Fleet } from "../../support/chaos/fleet.ts";
@@ -42,7 +42,7 @@ export class Ground {
     const below = await buildBelow(kind);
     const { server, cluster, proxy } = below;
     const url = cluster?.url ?? server.url;
-    const plane = await ControlPlane.start({
+    const plane = await ReplicatedControlPlane.start({
       url,
       instances: INSTANCES,
       args: scenario.args ?? {},

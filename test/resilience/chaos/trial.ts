@@ -1,7 +1,7 @@
 import { eventually, type NatsServer } from "@ringwall/testkit";
 import { AgentState } from "@ringwall/wire";
 import type { AgentProcess } from "../../support/chaos/agent-process.ts";
-import type { ControlPlane } from "../../support/chaos/control-plane.ts";
+import type { ReplicatedControlPlane } from "../../support/chaos/control-plane.ts";
 import type { Estate } from "../../support/chaos/estate.ts";
 import type { FaultyProxy } from "../../support/chaos/faulty-proxy.ts";
 import type { Fleet } from "../../support/chaos/fleet.ts";
@@ -25,7 +25,7 @@ export interface TrialParts {
   /** The proxy between the server and the services or agents, if any. */
   readonly proxy?: FaultyProxy;
   readonly disk?: SmallDisk;
-  readonly plane: ControlPlane;
+  readonly plane: ReplicatedControlPlane;
   readonly estate: Estate;
   readonly witness: Witness;
   readonly writer: Writer;

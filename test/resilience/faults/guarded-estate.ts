@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { BUS_URLS, BusRelay, Netlab, Peer } from "@ringwall/devenv";
 import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
-import { ControlPlane } from "../../support/chaos/control-plane.ts";
+import { ReplicatedControlPlane } from "../../support/chaos/control-plane.ts";
 import { document } from "../../support/chaos/estate.ts";
 import type { Document } from "../../support/chaos/operator.ts";
 import { GuardedHost } from "./guarded-host.ts";
@@ -40,7 +40,7 @@ export interface Probe {
  */
 export class GuardedEstate implements AsyncDisposable {
   readonly nats: NatsServer;
-  readonly plane: ControlPlane;
+  readonly plane: ReplicatedControlPlane;
   readonly hosts: ReadonlyMap<HostState, GuardedHost>;
   readonly #callers: Readonly<Record<Probe["from"], Peer>>;
   readonly #rest: AsyncDisposableStack;
@@ -48,7 +48,7 @@ export class GuardedEstate implements AsyncDisposable {
 
   private constructor(
     nats: NatsServer,
-    plane: ControlPlane,
+    plane: ReplicatedControlPlane,
     hosts: ReadonlyMap<HostState, GuardedHost>,
     callers: Readonly<Record<Probe["from"], Peer>>,
     rest: AsyncDisposableStack,
@@ -70,7 +70,7 @@ export class GuardedEstate implements AsyncDisposable {
     made.defer(() => rm(directory, { recursive: true, force: true }));
     const nats = await startNats();
     made.defer(() => nats.stop());
-    const plane = await ControlPlane.start({ url: nats.url, instances: 1 });
+    const plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
     made.defer(() => plane.stop());
     const lab = made.use(await Netlab.open("f"));
     made.use(await BusRelay.open(lab, directory, nats.port));

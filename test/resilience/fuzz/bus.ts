@@ -7,7 +7,7 @@ import { HEADER } from "@ringwall/streams";
 import { AGENT_KEY, eventually, testKeys } from "@ringwall/testkit";
 import { DownSchema, JoinRequestSchema, SignedJoinSchema, UpSchema } from "@ringwall/wire";
 import { startCluster } from "../../support/plane/cluster.ts";
-import { ControlPlane, SERVICES } from "../../support/plane/control-plane.ts";
+import { CliControlPlane, SERVICES } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 import { statusKiB } from "../../support/process-figures.ts";
@@ -37,12 +37,12 @@ const CARRIED = ["rw.internal.agent.join", "rw.internal.pod.review"];
 export async function fuzzBus(seconds: number, random: Random): Promise<readonly string[]> {
   await using cluster = await startCluster();
   const { environment } = cluster;
-  await using plane = await ControlPlane.start({ workloads: [HOST], environment });
+  await using plane = await CliControlPlane.start({ workloads: [HOST], environment });
   return await fuzzPlane(plane, seconds, random);
 }
 
 async function fuzzPlane(
-  plane: ControlPlane,
+  plane: CliControlPlane,
   seconds: number,
   random: Random,
 ): Promise<readonly string[]> {
@@ -93,7 +93,7 @@ async function fuzzPlane(
  * Returns a snapshot of the host's status and the commit count. Producing it needs every service to
  * work.
  */
-async function pictureOf(plane: ControlPlane): Promise<string> {
+async function pictureOf(plane: CliControlPlane): Promise<string> {
   const { workloads } = JSON.parse(await plane.must(["get", "workloads", HOST, "--json"]));
   const { commits } = JSON.parse(await plane.must(["history", "--json"]));
   const [{ state, version, acked, labels }] = workloads;

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { AgentError, parseAlwaysAccept, parseAnnotations, parseEstate } from "@ringwall/agent";
+import { AgentError, parseAlwaysAccept, parseAnnotations, parseFleetFile } from "@ringwall/agent";
 import {
   DEFAULT_PORT,
   EndpointError,
@@ -12,14 +12,14 @@ import {
   accountToken,
   createUser,
   formatCredentials,
-  formatJoinText,
+  formatJoinToken,
   KeyPair,
   KeysError,
   parseCredentials,
-  parseJoinText,
+  parseJoinToken,
+  RequestAuthenticator,
   readToken,
   roles,
-  Senders,
   signRequest,
 } from "@ringwall/keys";
 import { admitTree, readTree } from "@ringwall/policy";
@@ -55,8 +55,8 @@ class Nothing extends Error {}
 export const READERS: readonly Reader[] = [
   {
     name: "join lines",
-    samples: [formatJoinText({ url: "nats://127.0.0.1", prefix: "rw", login: LOGIN })],
-    read: parseJoinText,
+    samples: [formatJoinToken({ url: "nats://127.0.0.1", prefix: "rw", login: LOGIN })],
+    read: parseJoinToken,
     expects: KeysError,
   },
   {
@@ -74,7 +74,7 @@ export const READERS: readonly Reader[] = [
   {
     name: "signatures of requests",
     samples: [signRequest(USER, REQUEST)],
-    read: (text) => new Senders(CONTROL, Date.now()).senderOf(text, REQUEST),
+    read: (text) => new RequestAuthenticator(CONTROL, Date.now()).authenticate(text, REQUEST),
     expects: KeysError,
   },
   {
@@ -108,7 +108,7 @@ export const READERS: readonly Reader[] = [
   {
     name: "estate files",
     samples: ['[{"workload":"a","services":["shop/a"],"addresses":["10.0.0.1"]}]'],
-    read: parseEstate,
+    read: parseFleetFile,
     expects: AgentError,
   },
   {

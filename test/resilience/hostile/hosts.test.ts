@@ -1,20 +1,20 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { api, type Bus, connectBus, joinHost } from "@ringwall/bus";
-import { parseJoinText } from "@ringwall/keys";
+import { parseJoinToken } from "@ringwall/keys";
 import { eventually } from "@ringwall/testkit";
 import { UpSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { ControlPlane, type ProcessName } from "../../support/plane/control-plane.ts";
+import { CliControlPlane, type ProcessName } from "../../support/plane/control-plane.ts";
 
 const FLOOD = 2000;
 
-let plane: ControlPlane;
+let plane: CliControlPlane;
 let looker: Bus;
 let victim: Bus;
 let host: Bus;
 let before: Awaited<ReturnType<typeof recordOf>>;
 beforeAll(async () => {
-  plane = await ControlPlane.start({ workloads: [] });
+  plane = await CliControlPlane.start({ workloads: [] });
   looker = await connectBus({ ...plane.nats.access, name: "looker" });
   victim = await hostOf("victim", "--subnets", "10.9.0.0/24");
   host = await hostOf("mine", "--subnets", "10.9.1.0/24");
@@ -33,7 +33,7 @@ beforeEach(async () => {
 /** Joins a host in the shop namespace and connects with its new key. */
 async function hostOf(id: string, ...options: string[]): Promise<Bus> {
   const line = await plane.must(["token", "create", "--id", id, "--namespace", "shop", ...options]);
-  const text = parseJoinText(line);
+  const text = parseJoinToken(line);
   const login = await joinHost({ text, workloads: [id] });
   return connectBus({ url: text.url, keys: () => login, name: id });
 }

@@ -1,18 +1,18 @@
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { api, type Bus, connectBus, joinHost } from "@ringwall/bus";
-import { type JoinText, KeyPair, parseJoinText, readSigners, readToken } from "@ringwall/keys";
+import { type JoinToken, KeyPair, parseJoinToken, readSigners, readToken } from "@ringwall/keys";
 import { eventually } from "@ringwall/testkit";
 import { JoinRequestSchema, JoinResponseSchema, SignedJoinSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
 
 const MINUTE_MS = 60_000;
 
-let plane: ControlPlane;
+let plane: CliControlPlane;
 let bus: Bus;
 let before: Awaited<ReturnType<typeof victim>>;
 beforeAll(async () => {
-  plane = await ControlPlane.start({ workloads: [] });
+  plane = await CliControlPlane.start({ workloads: [] });
   bus = await connectBus({ ...plane.nats.access, name: "looker" });
   await joinHost({ text: await token("--id", "victim"), workloads: ["victim"] });
   before = await victim();
@@ -22,8 +22,8 @@ afterAll(async () => {
   await plane?.[Symbol.asyncDispose]();
 });
 
-async function token(...options: string[]): Promise<JoinText> {
-  return parseJoinText(await plane.must(["token", "create", ...options]));
+async function token(...options: string[]): Promise<JoinToken> {
+  return parseJoinToken(await plane.must(["token", "create", ...options]));
 }
 
 /** Returns the keys, labels and namespace of the host that has already joined. */
@@ -37,7 +37,7 @@ async function victim() {
  * "joined".
  */
 async function ask(
-  text: JoinText,
+  text: JoinToken,
   wish: MessageInitShape<typeof JoinRequestSchema>,
   signers: { readonly token?: KeyPair; readonly host?: KeyPair } = {},
 ): Promise<string> {

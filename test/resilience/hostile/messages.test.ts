@@ -5,21 +5,21 @@ import { createUser, readRoot, signerOf } from "@ringwall/keys";
 import { eventually, type NatsServer, startNats, testKeys } from "@ringwall/testkit";
 import { type HelloSchema, StatusPageSchema, UpSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ControlPlane } from "../../support/chaos/control-plane.ts";
+import { ReplicatedControlPlane } from "../../support/chaos/control-plane.ts";
 import { document } from "../../support/chaos/estate.ts";
 
 /** Malformed headers, which nats-server forwards unchanged. */
 const BROKEN = [{ "two words": ["a"] }, { ünknown: ["a"] }, { name: ["one\nand another"] }];
 
 let nats: NatsServer;
-let plane: ControlPlane;
+let plane: ReplicatedControlPlane;
 let host: Bus;
 let bus: Bus;
 let key = "";
 
 beforeAll(async () => {
   nats = await startNats();
-  plane = await ControlPlane.start({ url: nats.url, instances: 1 });
+  plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
   const office = { kind: "AddressGroup", cidrs: ["10.0.0.0/8"] };
   await plane.operator.commit([document("address-group", "office", office)], "the tree");
   await plane.ready();

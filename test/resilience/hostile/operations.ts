@@ -1,4 +1,4 @@
-import { PEOPLE, type PersonRole } from "@ringwall/keys";
+import { PERSON_ROLES, type PersonRole } from "@ringwall/keys";
 
 /**
  * The lowest role that may call each operation, keyed by the subject after `<prefix>.api.`.
@@ -43,5 +43,5 @@ export const LEAST_ROLE: Readonly<Record<string, PersonRole>> = {
 /** Returns the user roles that may call an operation. */
 export function callersOf(operation: string): readonly PersonRole[] {
   const least = LEAST_ROLE[operation];
-  return least === undefined ? [] : PEOPLE.slice(PEOPLE.indexOf(least));
+  return least === undefined ? [] : PERSON_ROLES.slice(PERSON_ROLES.indexOf(least));
 }

@@ -3,20 +3,20 @@ import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { joinHost } from "@ringwall/bus";
-import { type JoinText, parseJoinText } from "@ringwall/keys";
+import { type JoinToken, parseJoinToken } from "@ringwall/keys";
 import { ClusterServer } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Cluster, startCluster } from "../../support/plane/cluster.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
 const AGENT = { namespace: "ringwall", account: "agent", pod: "agent-a" };
 
 let running: Cluster;
 let cluster: ClusterServer;
-let plane: ControlPlane;
+let plane: CliControlPlane;
 let line: string;
-let text: JoinText;
+let text: JoinToken;
 beforeAll(async () => {
   running = await startCluster();
   cluster = running.server;
@@ -24,12 +24,12 @@ beforeAll(async () => {
   cluster.put(pod("ringwall", "agent-b", "node-b"));
   cluster.put(pod("ringwall", "agent-c", "db-1"));
   cluster.put(pod("shop", "web-1", "node.a"));
-  plane = await ControlPlane.start({ workloads: [], environment: running.environment });
+  plane = await CliControlPlane.start({ workloads: [], environment: running.environment });
   const account = ["--service-account", "ringwall/agent", "--expires", "3650d"];
   line = await plane.must(["token", "create", "--ids", "*", "--namespace", "nodes", ...account]);
-  text = parseJoinText(line);
+  text = parseJoinToken(line);
   const shops = await plane.must(["token", "create", "--id", "db-1", "--namespace", "shop"]);
-  await joinHost({ text: parseJoinText(shops), workloads: ["db-1"] });
+  await joinHost({ text: parseJoinToken(shops), workloads: ["db-1"] });
 });
 afterAll(async () => {
   await plane?.[Symbol.asyncDispose]();
@@ -90,7 +90,7 @@ describe("the pod of a node's agent", () => {
     await joinHost({ text, workloads, podToken });
     await plane.must(["agent", "revoke", "node__a"]);
     await expect(joinHost({ text, workloads, podToken })).rejects.toThrow("was revoked; to rejoin");
-    const own = parseJoinText(await plane.must(["token", "create", "--id", "node__a"]));
+    const own = parseJoinToken(await plane.must(["token", "create", "--id", "node__a"]));
     await joinHost({ text: own, workloads });
   });
 });

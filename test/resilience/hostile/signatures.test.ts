@@ -6,18 +6,18 @@ import {
   createUser,
   KeyPair,
   type Login,
-  PEOPLE,
+  PERSON_ROLES,
   type PersonRole,
   type Root,
   readRoot,
   signRequest,
-  withoutUser,
+  withRevokedUser,
 } from "@ringwall/keys";
 import { partitionOf } from "@ringwall/streams";
 import { eventually, testKeys } from "@ringwall/testkit";
 import { AdmitWorkloadRequestSchema, CommitRequestSchema, Layer } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
 import { callersOf, LEAST_ROLE } from "./operations.ts";
 
 const DAY_MS = 86_400_000;
@@ -33,12 +33,12 @@ const SIGNED = Object.keys(LEAST_ROLE).filter(
   (operation) => !callersOf(operation).includes("observer"),
 );
 
-let plane: ControlPlane;
+let plane: CliControlPlane;
 let root: Root;
 /** NATS lets this connection publish anything, so every refusal comes from a service. */
 let bus: Bus;
 beforeAll(async () => {
-  plane = await ControlPlane.start({ workloads: [] });
+  plane = await CliControlPlane.start({ workloads: [] });
   bus = await connectBus({ ...plane.nats.access, name: "hostile" });
   const found = await readRoot(await testKeys());
   if (found === undefined) throw new Error("the test keys have no root");
@@ -89,7 +89,7 @@ describe("the services", () => {
     expect(strangers.filter((name) => !name.startsWith("watch.credit"))).toEqual([]);
   });
 
-  it.each(PEOPLE)(
+  it.each(PERSON_ROLES)(
     "allow the role %s exactly the signed operations that the role table grants",
     async (role) => {
       const who = person(role);
@@ -197,7 +197,11 @@ describe("a mutating request", () => {
     expect(await ask(revoke, payload, signed(revoke, thief, payload))).toBe("");
     // nats-server keeps the newer of two account tokens, and compares their times in whole seconds.
     const nowMs = Date.now() + 1000;
-    await pushAccounts(plane.nats.url, withoutUser(root, "rw", thief.key.publicKey, nowMs), nowMs);
+    await pushAccounts(
+      plane.nats.url,
+      withRevokedUser(root, "rw", thief.key.publicKey, nowMs),
+      nowMs,
+    );
     const answer = () => ask(revoke, payload, signed(revoke, thief, payload));
     const refused = await eventually(
       "the refusal",
@@ -211,7 +215,11 @@ describe("a mutating request", () => {
   it("cannot outlive a revocation made with a slow clock, because that revocation fails", async () => {
     const { publicKey } = person("admin").key;
     const nowMs = Date.now() - 3_600_000;
-    const pushed = pushAccounts(plane.nats.url, withoutUser(root, "rw", publicKey, nowMs), nowMs);
+    const pushed = pushAccounts(
+      plane.nats.url,
+      withRevokedUser(root, "rw", publicKey, nowMs),
+      nowMs,
+    );
     await expect(pushed).rejects.toThrow("clock is 3600 s behind the server's");
   });
 });

@@ -7,7 +7,7 @@
 import { eventually, freePort, startNats } from "@ringwall/testkit";
 import { AgentState } from "@ringwall/wire";
 import { AgentProcess } from "../../support/chaos/agent-process.ts";
-import { ControlPlane, SERVICES } from "../../support/chaos/control-plane.ts";
+import { ReplicatedControlPlane, SERVICES } from "../../support/chaos/control-plane.ts";
 import { readFlags } from "../../support/flags.ts";
 import { SoakEstate } from "./estate.ts";
 import { Sampler } from "./samples.ts";
@@ -78,7 +78,7 @@ async function run(soak: Soak): Promise<number> {
     jetstream: `max_file_store: ${STORE_MIB}MB`,
     config: `prof_port: ${profilePort}`,
   });
-  const plane = await ControlPlane.start({
+  const plane = await ReplicatedControlPlane.start({
     url: nats.url,
     instances: 1,
     args: { "version-keeper": KEEPER },
@@ -141,7 +141,7 @@ async function changeUntil(
 }
 
 /** Waits until every agent has its newest policy. */
-async function synced(plane: ControlPlane, estate: SoakEstate): Promise<void> {
+async function synced(plane: ReplicatedControlPlane, estate: SoakEstate): Promise<void> {
   await eventually(
     "every agent is synced",
     async () => {
@@ -160,7 +160,11 @@ async function synced(plane: ControlPlane, estate: SoakEstate): Promise<void> {
   );
 }
 
-async function storeSize(plane: ControlPlane, minute: number, changes: number): Promise<number> {
+async function storeSize(
+  plane: ReplicatedControlPlane,
+  minute: number,
+  changes: number,
+): Promise<number> {
   // Retry, so that one slow response does not end a run of several hours.
   const listed = await eventually(
     "the store tells its sizes",
@@ -177,7 +181,7 @@ async function storeSize(plane: ControlPlane, minute: number, changes: number): 
   return total;
 }
 
-async function listStreams(plane: ControlPlane) {
+async function listStreams(plane: ReplicatedControlPlane) {
   const listed = [];
   for await (const stream of plane.bus.jsm.streams.list()) listed.push(stream);
   return listed;

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { afterEach, describe, expect, it } from "vitest";
-import { ControlPlane, type ServiceName } from "../../support/chaos/control-plane.ts";
+import { ReplicatedControlPlane, type ServiceName } from "../../support/chaos/control-plane.ts";
 import { document } from "../../support/chaos/estate.ts";
 import { Fleet } from "../../support/chaos/fleet.ts";
 import type { Document } from "../../support/chaos/operator.ts";
@@ -20,7 +20,7 @@ const REJECTS_WRITES = /rejects writes/;
 
 interface Ground {
   readonly nats: NatsServer;
-  readonly plane: ControlPlane;
+  readonly plane: ReplicatedControlPlane;
   readonly fleet: Fleet;
   readonly witness: Witness;
   readonly folder: string;
@@ -35,7 +35,7 @@ afterEach(async () => {
 async function build(options: Parameters<typeof startNats>[0]): Promise<Ground> {
   const nats = await startNats(options);
   cleanUps.push(() => nats.stop());
-  const plane = await ControlPlane.start({ url: nats.url, instances: 1 });
+  const plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
   cleanUps.push(() => plane.stop());
   const witness = new Witness({ ever: new Set(CLIENTS) });
   await plane.operator.commit([lets(CLIENTS), ENFORCED], "both clients");

@@ -3,18 +3,18 @@ import { api, connectBus } from "@ringwall/bus";
 import { AGENT_KEY, accessTo, eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { HelloSchema, UpSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ControlPlane } from "../../support/chaos/control-plane.ts";
+import { ReplicatedControlPlane } from "../../support/chaos/control-plane.ts";
 import { document } from "../../support/chaos/estate.ts";
 
 const MANY = 300;
 const KNOWN = "passer-7";
 
 let nats: NatsServer;
-let plane: ControlPlane;
+let plane: ReplicatedControlPlane;
 beforeAll(async () => {
   nats = await startNats();
   const args = { "agent-gateway": ["--heartbeat-ms", "1000"] };
-  plane = await ControlPlane.start({ url: nats.url, instances: 1, args });
+  plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1, args });
   const inventory = { kind: "Inventory", selector: { app: ["db"] }, mode: "enforced" };
   await plane.operator.commit([document("inventory", "db", inventory)], "the estate");
   await plane.ready();

@@ -12,7 +12,7 @@ export type { ServiceName } from "@ringwall/keys";
 /** The services that deliver policy to hosts. */
 export const SERVICES = SERVICE_NAMES.filter((name) => name !== "flow-keeper");
 
-/** Options of `ControlPlane.start`. */
+/** Options of `ReplicatedControlPlane.start`. */
 export interface PlaneOptions {
   /** NATS URL for the test's own operator connection. */
   readonly url: string;
@@ -30,7 +30,7 @@ export interface PlaneOptions {
 const READY_DEADLINE_MS = 90_000;
 
 /** The four services as processes, with an operator's connection. */
-export class ControlPlane {
+export class ReplicatedControlPlane {
   readonly bus: Bus;
   readonly operator: Operator;
   readonly logDirectory: string;
@@ -43,10 +43,10 @@ export class ControlPlane {
   }
 
   /** Starts the services against a running NATS server. Does not wait for them to be ready. */
-  static async start(options: PlaneOptions): Promise<ControlPlane> {
+  static async start(options: PlaneOptions): Promise<ReplicatedControlPlane> {
     const { url, servicesUrl = url, instances, replicas = 1, args = {}, nodeArgs = {} } = options;
     const bus = await connectBus({ ...(await accessTo(url)), name: "chaos-operator" });
-    const plane = new ControlPlane(bus, await mkdtemp(join(tmpdir(), "ringwall-chaos-")));
+    const plane = new ReplicatedControlPlane(bus, await mkdtemp(join(tmpdir(), "ringwall-chaos-")));
     const keys = await testKeys();
     for (const service of SERVICES) {
       for (let index = 1; index <= instances; index += 1) {

@@ -66,7 +66,7 @@ export class Machine implements AsyncDisposable {
     if (!checked.ok) throw new Error(checked.detail);
     const result = await this.backend.install(policy, this.#installed);
     if (!result.ok) throw new Error(result.detail);
-    await this.backend.keep(policy);
+    await this.backend.persist(policy);
     this.#installed = policy;
     return result.detail;
   }

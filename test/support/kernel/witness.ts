@@ -4,8 +4,8 @@ import {
   AgentHost,
   type AgentTransport,
   type AlwaysAccept,
+  createFlowSource,
   FileStore,
-  flowSource,
 } from "@ringwall/agent";
 import { inNetns, runTool } from "@ringwall/devenv";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
@@ -62,7 +62,7 @@ export class Witness implements AgentTransport, AsyncDisposable {
     const store = new FileStore(workload, directory);
     const digest = bodyDigest(policy);
     await store.save({ workload, epoch: 1n, digest, inputs: undefined, policy });
-    const source = await flowSource({
+    const source = await createFlowSource({
       ...{ workload, alwaysAccept, stateDir: directory },
       nft: inNetns(host.netns, ["nft"]),
       conntrack: inNetns(host.netns, ["conntrack"]),

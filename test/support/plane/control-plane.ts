@@ -14,7 +14,7 @@ export { SERVICE_NAMES as SERVICES } from "@ringwall/keys";
 /** A process of the control plane: a service, or the agents. */
 export type ProcessName = ServiceName | "agent";
 
-/** Options of `ControlPlane.start`. */
+/** Options of `CliControlPlane.start`. */
 export interface PlaneOptions {
   /** Workloads to run agents for, with one address each. If empty, no agent process starts. */
   readonly workloads: readonly string[];
@@ -26,7 +26,7 @@ const READY_MS = 90_000;
 const STOP_MS = 10_000;
 
 /** A real nats-server, the services and one process of agents, each its own process. */
-export class ControlPlane implements AsyncDisposable {
+export class CliControlPlane implements AsyncDisposable {
   readonly nats: NatsServer;
   readonly directory: string;
   readonly #options: PlaneOptions;
@@ -42,10 +42,10 @@ export class ControlPlane implements AsyncDisposable {
   }
 
   /** Starts everything and waits until the services are up; nothing is committed yet. */
-  static async start(options: PlaneOptions): Promise<ControlPlane> {
+  static async start(options: PlaneOptions): Promise<CliControlPlane> {
     const nats = await startNats({ jetstream: "sync_interval: always" });
     const directory = await mkdtemp(join(tmpdir(), "ringwall-plane-"));
-    const plane = new ControlPlane(nats, directory, options);
+    const plane = new CliControlPlane(nats, directory, options);
     try {
       await plane.startAll();
       return plane;

@@ -4,12 +4,12 @@ import { inNetns, type LabHost, Netlab } from "@ringwall/devenv";
 import { renderPolicies } from "@ringwall/engine/testing";
 import {
   admitTree,
-  forWritten,
+  downgradeUnlessWritten,
+  hasErrors,
   isCidr,
   LIMITS,
   parsePorts,
   readTree,
-  refuses,
   type WorkloadSpec,
 } from "@ringwall/policy";
 import { EnforcementMode } from "@ringwall/wire";
@@ -131,7 +131,7 @@ kernelSuite("any configuration that passes admission", () => {
       file("address-group", "group", { kind: "AddressGroup", cidrs: group }),
     ]);
     // Existing trees may contain what admission refuses in new files. Hosts must load that too.
-    if (refuses(forWritten(admitTree(reading)))) return undefined;
+    if (hasErrors(downgradeUnlessWritten(admitTree(reading)))) return undefined;
     const workload: WorkloadSpec = {
       ...{ id: "w", labels: { app: "a" }, addresses: ["10.1.0.1"], rows: [], outbounds: [] },
       ...{ presence: "live", enforced: true },

@@ -162,7 +162,7 @@ kernelSuite("ringwall agent", () => {
     "status reports a mismatch with the stored policy after someone has %s its table",
     async (_, script) => {
       await server.enforce(policy());
-      await server.backend.drift(policy());
+      await server.backend.repairDrift(policy());
       expect(await read("status")).toMatchObject({ agrees: true });
       await server.nft(script);
       expect(await read("status")).toMatchObject({ inForce: digest(), agrees: false });

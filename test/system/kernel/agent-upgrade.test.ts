@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { SeenKernel } from "@ringwall/agent";
+import { KernelFlowTable } from "@ringwall/agent";
 import { inNetns, Netlab } from "@ringwall/devenv";
 import { expect, it } from "vitest";
 import { Machine } from "../../support/kernel/machine.ts";
@@ -48,7 +48,7 @@ kernelSuite("an agent that finds the tables of an earlier release", () => {
       answer: "UNSPECIFIED",
     });
     // The journal reports a gap whenever the table's name changes.
-    const kernel = new SeenKernel({ nft: inNetns(server.host.netns, ["nft"]) });
+    const kernel = new KernelFlowTable({ nft: inNetns(server.host.netns, ["nft"]) });
     expect((await kernel.list())?.table).toBe(RELEASED_SINCE);
     await friend.peer.try({ ...web, port: 81 }, 100);
     await witness.told(`${friend.cidr()} 6 81`);

@@ -1,10 +1,10 @@
 import { fileURLToPath } from "node:url";
 import { connectionChanges } from "@ringwall/analysis";
-import { announcements } from "@ringwall/analysis/testing";
+import { countCoveringChanges } from "@ringwall/analysis/testing";
 import { type Cell, cellsOf, Netlab, observe, type Target } from "@ringwall/devenv";
 import { renderPolicies } from "@ringwall/engine/testing";
 import { effectiveWorkloads, modeChange, parseProtocol, type WorkloadSpec } from "@ringwall/policy";
-import { Chance } from "@ringwall/testkit";
+import { SeededRandom } from "@ringwall/testkit";
 import { Protocol } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Machine } from "../../support/kernel/machine.ts";
@@ -64,7 +64,7 @@ kernelSuite("random changes to the shop example", () => {
   it(`open and close exactly the predicted connections, seed ${SEED}`, {
     timeout: 1_200_000,
   }, async () => {
-    const chance = new Chance(SEED);
+    const chance = new SeededRandom(SEED);
     const cells = cellsOf(example.workloads, () => TARGETS);
     let configuration = enforceAll(example.configuration);
     let workloads = marked(configuration, configuration, example.workloads);
@@ -75,7 +75,9 @@ kernelSuite("random changes to the shop example", () => {
       const { opens, closes } = connectionChanges(configuration, change.configuration, workloads);
       const announced = (changes: typeof opens, { source, to, protocol, port }: Cell) => {
         const target = parseProtocol(protocol) ?? Protocol.UNSPECIFIED;
-        return announcements(changes, { from: source, to, protocol: target, port }, true) > 0;
+        return (
+          countCoveringChanges(changes, { from: source, to, protocol: target, port }, true) > 0
+        );
       };
       workloads = marked(configuration, change.configuration, workloads);
       const now = await passing(change.configuration, workloads, cells);

@@ -103,7 +103,7 @@ kernelSuite("a policy change", () => {
     await server.nft("delete", "table", "inet", "ringwall");
     await other.peer.hold("meanwhile", to(server, 80));
     await friend.peer.hold("friend", to(server, 80));
-    await server.backend.drift(closed);
+    await server.backend.repairDrift(closed);
     expect(await other.peer.echo("meanwhile")).toBe("silent");
     expect(await other.peer.echo("before")).toBe("open");
     expect(await friend.peer.echo("friend")).toBe("open");
@@ -119,7 +119,7 @@ kernelSuite("a policy change", () => {
       chain input { type filter hook input priority 0; tcp sport 80 counter reject; }
     }`);
     await other.peer.echo("refuser", 100);
-    await server.backend.drift(closed);
+    await server.backend.repairDrift(closed);
     const refused = async () =>
       Number(/packets (\d+)/.exec(await other.nft("list", "table", "ip", "refusing"))?.[1]);
     const before = await refused();
@@ -140,7 +140,7 @@ kernelSuite("a policy change", () => {
     await cutter.enforce(closed);
     expect(await other.peer.echo(script)).toBe("silent");
     await cutter.nft(script);
-    await cutter.backend.drift(closed);
+    await cutter.backend.repairDrift(closed);
     expect(await other.peer.echo(script)).toBe("silent");
   });
 
@@ -201,7 +201,7 @@ kernelSuite("a policy change", () => {
       server.nft("delete table inet ringwall; add rule inet ringwall nochain accept"),
     ).rejects.toThrow();
     expect(await rulesOf(server)).toBe(before);
-    expect(await server.backend.drift(policy)).toEqual({ repaired: 0, detail: "" });
+    expect(await server.backend.repairDrift(policy)).toEqual({ repaired: 0, detail: "" });
   });
 
   it(`drops no allowed flow and passes no denied one while policies flip for ${FLIP_SECONDS} s`, {

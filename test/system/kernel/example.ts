@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { CliError, filesOfRepo } from "@ringwall/cli";
+import { filesOfRepo } from "@ringwall/cli";
+import { OperatorError } from "@ringwall/client";
 import { readEstateFile, type Target } from "@ringwall/devenv";
 import { readRow } from "@ringwall/endpointmeta";
 import {
@@ -25,7 +26,7 @@ export interface Example {
   readonly addresses: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Reads an example's declared repo and `estate.yaml`. Throws CliError if either is malformed. */
+/** Reads an example's declared repo and `estate.yaml`. Throws OperatorError if either is malformed. */
 export async function readExample(directory: string, environment: string): Promise<Example> {
   const files = await filesOfRepo(directory, environment);
   const { configuration, findings } = readTree(
@@ -37,7 +38,7 @@ export async function readExample(directory: string, environment: string): Promi
   );
   const [finding] = findings;
   if (finding !== undefined) {
-    throw new CliError("invalid", `${directory}: ${finding.path}: ${finding.message}`);
+    throw new OperatorError("invalid", `${directory}: ${finding.path}: ${finding.message}`);
   }
   const file = join(directory, "estate.yaml");
   const estate = readEstateFile(await readFile(file, "utf8"), file);

@@ -64,7 +64,7 @@ function monitored(launcher: readonly string[]): void {
 
   /** Changes a rule and returns whether the backend listed the table because of it. */
   async function isChangeListed(): Promise<boolean> {
-    await server.backend.drift(policy);
+    await server.backend.repairDrift(policy);
     await signal("-t", "SIGKILL");
     await eventually("nobody lists", async () => (await running("-t")).length === 0);
     port += 1;
@@ -92,10 +92,10 @@ function monitored(launcher: readonly string[]): void {
     stranger.peer.try({ protocol: "tcp", address: server.address(), port: 80 }, 700);
 
   async function expectRepair(): Promise<void> {
-    expect((await server.backend.drift(policy)).repaired).toBe(1);
+    expect((await server.backend.repairDrift(policy)).repaired).toBe(1);
     await server.forgetFlows();
     expect(await reach()).toBe("silent");
-    expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+    expect(await server.backend.repairDrift(policy)).toEqual(NO_DRIFT);
   }
 
   function watch(): void {
@@ -114,8 +114,8 @@ function monitored(launcher: readonly string[]): void {
   afterEach(() => unwatch());
 
   it("finds no drift in the agent's own changes", async () => {
-    expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
-    expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+    expect(await server.backend.repairDrift(policy)).toEqual(NO_DRIFT);
+    expect(await server.backend.repairDrift(policy)).toEqual(NO_DRIFT);
   });
 
   it("raises no notification for the agent's own changes", async () => {
@@ -125,26 +125,26 @@ function monitored(launcher: readonly string[]): void {
       await allow(MOST);
     }
     // The drift check confirms that the monitor has reported all three changes.
-    expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+    expect(await server.backend.repairDrift(policy)).toEqual(NO_DRIFT);
     expect(told).toBe(0);
   });
 
   it("treats a replay of the agent's script by another process as drift", async () => {
     port += 1;
     await allow(MOST);
-    expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+    expect(await server.backend.repairDrift(policy)).toEqual(NO_DRIFT);
     const script = await readFile(join(server.directory, "load.nft"), "utf8");
     expect(script).not.toContain(" by_");
     told = 0;
     await server.nft(script.slice(script.indexOf("table inet ringwall {")));
     await eventually("the monitor tells", () => told > 0);
-    expect((await server.backend.drift(policy)).repaired).toBe(1);
+    expect((await server.backend.repairDrift(policy)).repaired).toBe(1);
   });
 
   it.each(["at once", "later"])(
     "repairs a change made while no monitor ran (table read %s)",
     async (when) => {
-      await server.backend.drift(policy);
+      await server.backend.repairDrift(policy);
       unwatch();
       await tamper();
       if (when === "later") {
@@ -172,7 +172,7 @@ function monitored(launcher: readonly string[]): void {
       for (let each = 0; each < 2; each += 1) {
         port += 1;
         expect(await allow(MOST)).toBe("changed rules");
-        expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+        expect(await server.backend.repairDrift(policy)).toEqual(NO_DRIFT);
       }
     } finally {
       await rm(file, { recursive: true });
@@ -182,7 +182,7 @@ function monitored(launcher: readonly string[]): void {
 
   it("finds no drift after a large update that ran without the monitor", async () => {
     expect(await allow(CROWD)).toBe("changed peers");
-    expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+    expect(await server.backend.repairDrift(policy)).toEqual(NO_DRIFT);
   });
 
   it("repairs a change made before the agent read its rules back", async () => {
@@ -194,7 +194,7 @@ function monitored(launcher: readonly string[]): void {
   it.each(["unread", "read"])(
     "repairs a change made just before the agent's own (frame %s)",
     async (was) => {
-      if (was === "read") await server.backend.drift(policy);
+      if (was === "read") await server.backend.repairDrift(policy);
       await tamper();
       await eventually("the monitor tells", () => told > 0);
       port += 1;
@@ -204,10 +204,10 @@ function monitored(launcher: readonly string[]): void {
   );
 
   it("finds no drift when another process undoes its own change", async () => {
-    await server.backend.drift(policy);
+    await server.backend.repairDrift(policy);
     await server.nft("add chain inet ringwall other; delete chain inet ringwall other");
     await eventually("the monitor tells", () => told > 0);
-    expect(await server.backend.drift(policy)).toEqual(NO_DRIFT);
+    expect(await server.backend.repairDrift(policy)).toEqual(NO_DRIFT);
   });
 
   it.each(["SIGSTOP", "SIGKILL"] as const)("does not trust the monitor after %s", async (name) => {

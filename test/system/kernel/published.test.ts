@@ -151,7 +151,7 @@ kernelSuite("ports that a host publishes for a container", () => {
     await server.nft("delete", "table", "inet", "ringwall");
     await stranger.peer.hold("meanwhile", to(8080, 4));
     await friend.peer.hold("friend", to(8080, 4));
-    await backend.drift(policy);
+    await backend.repairDrift(policy);
     backend.close();
     expect(await stranger.peer.echo("meanwhile")).toBe("silent");
     expect(await friend.peer.echo("before")).toBe("open");

@@ -46,7 +46,7 @@ kernelSuite("updating peer sets", () => {
   };
   const noDrift = async (...from: string[]) => {
     const policy = enforced([{ to: "tcp 80", from }]);
-    expect(await server.backend.drift(policy)).toEqual({ repaired: 0, detail: "" });
+    expect(await server.backend.repairDrift(policy)).toEqual({ repaired: 0, detail: "" });
   };
 
   it.each([
@@ -149,7 +149,7 @@ kernelSuite("updating peer sets", () => {
     }
     expect(await server.packets("denied")).toBe(denied);
     expect(await section()).not.toBe(first);
-    expect(await server.backend.drift(policy(MOVES))).toEqual({ repaired: 0, detail: "" });
+    expect(await server.backend.repairDrift(policy(MOVES))).toEqual({ repaired: 0, detail: "" });
   });
 
   it("loads 65,536 peers, updates one incrementally, and removes them all", async () => {
@@ -179,7 +179,7 @@ kernelSuite("updating peer sets", () => {
     const both = enforced([rule(80), rule(81)]);
     expect(await server.enforce(both)).toBe(RULES);
     expect([await reach(4, 80), await reach(4, 81)]).toEqual(["open", "open"]);
-    expect(await server.backend.drift(both)).toEqual({ repaired: 0, detail: "" });
+    expect(await server.backend.repairDrift(both)).toEqual({ repaired: 0, detail: "" });
   });
 
   it("reads its rules back when another table of the arp family exists", async () => {
@@ -188,7 +188,7 @@ kernelSuite("updating peer sets", () => {
     await server.enforce(enforced([{ ...rule, id: "80/tcp", to: "tcp 80" }]));
     const policy = enforced([rule]);
     expect(await server.enforce(policy)).toBe(RULES);
-    expect(await server.backend.drift(policy)).toEqual({ repaired: 0, detail: "" });
+    expect(await server.backend.repairDrift(policy)).toEqual({ repaired: 0, detail: "" });
     expect([...(await server.counters()).rulePackets.keys()]).toEqual(["81/tcp"]);
     await server.nft("delete", "table", "arp", "theirs");
   });

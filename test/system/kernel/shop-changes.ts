@@ -1,5 +1,5 @@
 import type { Configuration, EntrySpec, InventorySpec, RulesetSpec } from "@ringwall/policy";
-import type { Chance } from "@ringwall/testkit";
+import type { SeededRandom } from "@ringwall/testkit";
 
 /** A changed configuration of the shop example, with a description of the change. */
 export interface ShopChange {
@@ -12,7 +12,7 @@ const CIDRS = ["0.0.0.0/0", "::/0", "10.20.0.0/16", "10.20.1.0/24"];
 const ROLES = ["web", "api", "cache", "db-primary"];
 
 /** Applies one random, realistic change to the configuration. */
-export function randomChange(configuration: Configuration, chance: Chance): ShopChange {
+export function randomChange(configuration: Configuration, chance: SeededRandom): ShopChange {
   const { rulesets } = configuration;
   const at = chance.below(rulesets.length);
   const name = rulesets[at]?.name ?? "";

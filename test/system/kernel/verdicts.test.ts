@@ -1,4 +1,4 @@
-import { Chance } from "@ringwall/testkit";
+import { SeededRandom } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { kernelSuite } from "./kernel-suite.ts";
 import {
@@ -95,7 +95,7 @@ kernelSuite("verdicts on random fleets, policies and host settings", () => {
     timeout: 1_200_000,
   }, async () => {
     process.stdout.write(`verdicts: RINGWALL_SEED=${SEED}\n`);
-    const chance = new Chance(SEED);
+    const chance = new SeededRandom(SEED);
     // Agents get no policy before the first commit.
     await fleet.read("apply", ...(await fleet.writeRepo("policy", drawPolicy(chance))));
     for (let round = 1; round <= ROUNDS; round += 1) {

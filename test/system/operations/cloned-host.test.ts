@@ -3,7 +3,7 @@ import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import { expect, it, onTestFinished } from "vitest";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
 const AGENT = join(ROOT, "services", "agent", "src", "main.ts");
@@ -20,7 +20,7 @@ function runAgent(stateDir: string, address: string): void {
 it(
   "a cloned host does not take its original's addresses, and status, doctor and a metric report it",
   async () => {
-    const plane = await ControlPlane.start({ workloads: [] });
+    const plane = await CliControlPlane.start({ workloads: [] });
     onTestFinished(() => plane[Symbol.asyncDispose](), DEADLINE_MS);
     await plane.must(["apply", "-f", join(ROOT, "deploy", "example", "rules.yaml")]);
     const [original, clone] = [join(plane.directory, "original"), join(plane.directory, "clone")];

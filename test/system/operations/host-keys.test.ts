@@ -4,17 +4,17 @@ import { join } from "node:path";
 import { keysIn, parseCredentials, readSigners, writeLogin } from "@ringwall/keys";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
 const OLD_MS = 40 * 24 * 3600 * 1000;
 const AGENT = join(ROOT, "services", "agent", "src", "main.ts");
 
-let plane: ControlPlane;
+let plane: CliControlPlane;
 const agents: ChildProcess[] = [];
 
 beforeAll(async () => {
-  plane = await ControlPlane.start({ workloads: [] });
+  plane = await CliControlPlane.start({ workloads: [] });
   await plane.must(["apply", "-f", join(ROOT, "deploy", "example", "rules.yaml")]);
 }, 120_000);
 

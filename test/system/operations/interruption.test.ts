@@ -5,17 +5,17 @@ import { join } from "node:path";
 import { type Bus, connectBus } from "@ringwall/bus/client";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
 
 const DOCUMENTS = 500;
 
-let plane: ControlPlane;
+let plane: CliControlPlane;
 let bus: Bus;
 let directory = "";
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ringwall-interruption-"));
-  plane = await ControlPlane.start({ workloads: ["web-1"] });
+  plane = await CliControlPlane.start({ workloads: ["web-1"] });
   bus = await connectBus({ ...plane.nats.access, name: "test", prefix: "rw" });
   await plane.must(["apply", "-f", "-"], group("first"));
 }, 240_000);

@@ -2,14 +2,14 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connectBus, joinHost } from "@ringwall/bus/client";
-import { KeyPair, parseJoinText } from "@ringwall/keys";
+import { KeyPair, parseJoinToken } from "@ringwall/keys";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED, ROLES, rules, settle, WORKLOADS } from "../../support/plane/estate.ts";
 import { Drill } from "./drill.ts";
 
-let plane: ControlPlane;
+let plane: CliControlPlane;
 let drill: Drill;
 let directory = "";
 let tree = "";
@@ -29,7 +29,7 @@ beforeAll(async () => {
   journal = join(directory, "revocations");
   await mkdir(journal);
   const environment = { RINGWALL_REVOCATIONS_DIR: journal };
-  plane = await ControlPlane.start({ workloads: WORKLOADS, environment });
+  plane = await CliControlPlane.start({ workloads: WORKLOADS, environment });
   const admit = Object.entries(ROLES).map(
     ([id, role]) => `ringwall workload admit ${id} ${ADMITTED.join(" ")} app=shop role=${role}`,
   );
@@ -132,7 +132,7 @@ describe("a restore after a revocation", { timeout: 240_000 }, () => {
   }
 
   it("revokes hosts and join tokens again, and needs no consent", async () => {
-    const text = parseJoinText(await plane.must(["token", "create", "--id", "new-1"]));
+    const text = parseJoinToken(await plane.must(["token", "create", "--id", "new-1"]));
     const accept = await revokeAndRestore("web-2", WEB_2, () =>
       plane.must(["token", "revoke", text.login.key.publicKey]),
     );
@@ -157,7 +157,7 @@ describe("a restore after a revocation", { timeout: 240_000 }, () => {
 
 describe("a join that is repeated with the same key", () => {
   it("needs no second use of the token, and does not undo a revocation", async () => {
-    const text = parseJoinText(await plane.must(["token", "create", "--id", "new-2"]));
+    const text = parseJoinToken(await plane.must(["token", "create", "--id", "new-2"]));
     const request = { text, workloads: ["new-2"], key: KeyPair.create("user") };
     await joinHost(request);
     await joinHost(request);

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
 import { settle, WORKLOADS } from "../../support/plane/estate.ts";
 
-let plane: ControlPlane;
+let plane: CliControlPlane;
 
 beforeAll(async () => {
-  plane = await ControlPlane.start({ workloads: WORKLOADS });
+  plane = await CliControlPlane.start({ workloads: WORKLOADS });
   await settle(plane);
 }, 240_000);
 

@@ -9,7 +9,7 @@ import { eventually, testKeys } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { document } from "../../support/chaos/estate.ts";
 import { Operator } from "../../support/chaos/operator.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
 const HOSTS = 20;
@@ -17,13 +17,13 @@ const ROLES = Object.keys(roles("rw"));
 /** Timeout for a change to reach every host on a busy machine. */
 const CHANGE_MS = 60_000;
 
-let plane: ControlPlane;
+let plane: CliControlPlane;
 let bus: Bus;
 let keys: string;
 let agents: ChildProcess;
 
 beforeAll(async () => {
-  plane = await ControlPlane.start({ workloads: [] });
+  plane = await CliControlPlane.start({ workloads: [] });
   keys = await testKeys();
   bus = await connectBus({ ...plane.nats.access, name: "load" });
   await plane.must(["apply", "-f", join(ROOT, "deploy", "example", "rules.yaml")]);

@@ -15,10 +15,10 @@ import {
   StoreFlowsResponseSchema,
 } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 
-let plane: ControlPlane;
+let plane: CliControlPlane;
 let bus: Bus;
 let directory = "";
 
@@ -53,7 +53,7 @@ async function record(days = 8): Promise<void> {
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ringwall-seen-"));
-  plane = await ControlPlane.start({
+  plane = await CliControlPlane.start({
     workloads: ["web-1", "db-1"],
     environment: { RINGWALL_GUARD: "7d" },
   });

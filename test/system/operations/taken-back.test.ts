@@ -3,15 +3,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
-let plane: ControlPlane;
+let plane: CliControlPlane;
 let directory = "";
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ringwall-back-"));
-  plane = await ControlPlane.start({
+  plane = await CliControlPlane.start({
     workloads: [],
     environment: { RINGWALL_ENVIRONMENT: "prod" },
   });

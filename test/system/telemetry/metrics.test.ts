@@ -5,18 +5,18 @@ import { metricsOf, PROCESSES, type ProcessName } from "@ringwall/telemetry";
 import { AGENT_KEY, accessTo, eventually } from "@ringwall/testkit";
 import { HelloSchema, UpSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
 import { settle, WORKLOADS } from "../../support/plane/estate.ts";
 import { type Family, parsePage } from "./prometheus-page.ts";
 
 const MANY = 5000;
 const AT_ONCE = 64;
 
-let plane: ControlPlane;
+let plane: CliControlPlane;
 let bus: Bus;
 
 beforeAll(async () => {
-  plane = await ControlPlane.start({ workloads: WORKLOADS });
+  plane = await CliControlPlane.start({ workloads: WORKLOADS });
   await settle(plane);
   bus = await connectBus({ ...plane.nats.access, name: "metrics-test", prefix: "rw" });
   // The duration histogram of flow checks has samples only after the first check.

@@ -1,12 +1,12 @@
 import { createTestPerson } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
 import { rules, settle, WORKLOADS } from "../../support/plane/estate.ts";
 
-let plane: ControlPlane;
+let plane: CliControlPlane;
 
 beforeAll(async () => {
-  plane = await ControlPlane.start({ workloads: WORKLOADS });
+  plane = await CliControlPlane.start({ workloads: WORKLOADS });
   await settle(plane);
 }, 240_000);
 

@@ -52,9 +52,9 @@ describe("Context", () => {
     context.follow({ stream: "B", from: "all" }, { record: () => heard.push("B") });
     const b = id();
     for (const message of [record(a, 1), record(b, 2), record(a, 3)]) {
-      expect(context.takeMessage(message)).toBe(true);
+      expect(context.handleMessage(message)).toBe(true);
     }
-    context.takeMessage({ kind: "caught-up", reader: a, sequence: 3 });
+    context.handleMessage({ kind: "caught-up", reader: a, sequence: 3 });
     expect(heard).toEqual([1, "B", 3, "up to 3"]);
   });
 
@@ -62,25 +62,25 @@ describe("Context", () => {
     const { out, context, heard, follower, id } = fixture();
     const end = context.follow({ stream: "A", from: "all" }, follower);
     const first = id();
-    context.takeMessage({ kind: "reader-lost", reader: first, detail: "created anew" });
+    context.handleMessage({ kind: "reader-lost", reader: first, detail: "created anew" });
     end();
     expect(out.takeEffects()).toEqual([]);
     const endAgain = context.follow({ stream: "A", from: "all" }, follower);
     const second = id();
     endAgain();
     expect(flat(out.takeEffects())).toEqual([{ kind: "unfollow", reader: second }]);
-    expect(context.takeMessage(record(first, 1))).toBe(true);
-    expect(context.takeMessage(record(second, 2))).toBe(true);
+    expect(context.handleMessage(record(first, 1))).toBe(true);
+    expect(context.handleMessage(record(second, 2))).toBe(true);
     expect(heard).toEqual(["created anew"]);
   });
 
   it("keepFollowing follows a stream again after it is lost", () => {
     const { out, context, heard, follower, id } = fixture();
     context.keepFollowing({ stream: "A", from: "all" }, follower);
-    context.takeMessage({ kind: "reader-lost", reader: id(), detail: "created anew" });
+    context.handleMessage({ kind: "reader-lost", reader: id(), detail: "created anew" });
     const timer = out.takeEffects().find((effect) => effect.kind === "timer");
-    context.takeMessage({ kind: "timer", id: timer?.id ?? "" });
-    context.takeMessage(record(id(), 1));
+    context.handleMessage({ kind: "timer", id: timer?.id ?? "" });
+    context.handleMessage(record(id(), 1));
     expect(heard).toEqual(["created anew", 1]);
   });
 
@@ -88,9 +88,9 @@ describe("Context", () => {
     const { context, heard, id } = fixture();
     const end = context.listen("a", ({ subject }) => heard.push(subject), "group");
     const listener = id();
-    context.takeMessage(delivery(listener));
+    context.handleMessage(delivery(listener));
     end();
-    expect(context.takeMessage(delivery(listener))).toBe(true);
+    expect(context.handleMessage(delivery(listener))).toBe(true);
     expect(heard).toEqual(["s"]);
   });
 
@@ -98,9 +98,9 @@ describe("Context", () => {
     const { context, follower, id } = fixture("life1");
     context.follow({ stream: "A", from: "all" }, follower);
     const reader = id();
-    expect(context.takeMessage(record("life2:1:A", 1))).toBe(false);
+    expect(context.handleMessage(record("life2:1:A", 1))).toBe(false);
     expect(
-      context.takeMessage({
+      context.handleMessage({
         kind: "failed",
         tag: reader,
         effect: "follow",

@@ -1,22 +1,22 @@
 import type { FollowEffect, SpanEffect } from "../effect.ts";
 import type { Message, StoredRecord } from "../message.ts";
-import type { Moment } from "../reducer.ts";
+import type { StepClock } from "../reducer.ts";
 import type { Outbox } from "./outbox.ts";
 import { pause, type Task } from "./task.ts";
 import { Tasks } from "./tasks.ts";
 
 /** Delay before a recreated or rolled-back stream is read again. */
-const AGAIN_MS = 500;
+const REFOLLOW_DELAY_MS = 500;
 
 /** A received core NATS message. */
 export type Delivery = Extract<Message, { readonly kind: "delivery" }>;
 
 /** The stream to follow and the position to start at. Without `filters`, all subjects are read. */
-export type Followed = Omit<FollowEffect, "kind" | "reader" | "filters"> &
+export type FollowOptions = Omit<FollowEffect, "kind" | "reader" | "filters"> &
   Partial<Pick<FollowEffect, "filters">>;
 
 /** Callbacks of a stream reader. */
-export interface Follower {
+export interface FollowCallbacks {
   readonly record: (record: StoredRecord) => void;
   /** Called once all records that existed at the start have been delivered, up to this sequence. */
   readonly caughtUp?: (sequence: number) => void;
@@ -34,14 +34,14 @@ export interface Follower {
 export class Context extends Tasks {
   readonly out: Outbox;
   /** Returns the clock readings and random source of the current step. */
-  readonly moment: () => Moment;
+  readonly moment: () => StepClock;
   readonly #name: string;
-  readonly #followers = new Map<string, Follower>();
+  readonly #followers = new Map<string, FollowCallbacks>();
   readonly #listeners = new Map<string, (delivery: Delivery) => void>();
   #ids = 0;
 
   /** `name` prefixes all ids. It must be unique among the contexts of one reducer. */
-  constructor(out: Outbox, moment: () => Moment, name = "task") {
+  constructor(out: Outbox, moment: () => StepClock, name = "task") {
     super(out, name);
     this.out = out;
     this.moment = moment;
@@ -51,7 +51,7 @@ export class Context extends Tasks {
   /**
    * Starts reading a stream. Returns a function that ends the reader; no callback runs after that.
    */
-  follow({ filters = [], ...what }: Followed, follower: Follower): () => void {
+  follow({ filters = [], ...what }: FollowOptions, follower: FollowCallbacks): () => void {
     const reader = this.#newId(what.stream);
     this.#followers.set(reader, follower);
     this.out.add({ kind: "follow", reader, filters, ...what });
@@ -61,21 +61,21 @@ export class Context extends Tasks {
   /**
    * Follows a stream indefinitely, restarting the reader after a short delay whenever it is lost.
    */
-  keepFollowing(what: Followed, follower: Follower): void {
+  keepFollowing(what: FollowOptions, follower: FollowCallbacks): void {
     this.follow(what, {
       ...follower,
       lost: (detail) => {
         const fields = { stream: what.stream, detail };
         this.out.log("warn", "stream was recreated or rolled back; re-reading it", fields);
-        this.start(this.#followAgain(what, follower));
+        this.start(this.#refollow(what, follower));
         // Call this last, because the callback may drop all tasks of this context.
         follower.lost?.(detail);
       },
     });
   }
 
-  *#followAgain(what: Followed, follower: Follower): Task<void> {
-    yield* pause(AGAIN_MS);
+  *#refollow(what: FollowOptions, follower: FollowCallbacks): Task<void> {
+    yield* pause(REFOLLOW_DELAY_MS);
     this.keepFollowing(what, follower);
   }
 
@@ -114,7 +114,7 @@ export class Context extends Tasks {
    * Routes a message to its task, reader or listener. Returns true if it belongs to this context,
    * even if its recipient has ended.
    */
-  override takeMessage(message: Message): boolean {
+  override handleMessage(message: Message): boolean {
     switch (message.kind) {
       case "record":
         this.#followers.get(message.reader)?.record(message.record);
@@ -133,9 +133,9 @@ export class Context extends Tasks {
         return this.#isOwn(message.listener);
       case "failed":
         this.#followers.get(message.tag)?.refused?.(message.detail);
-        return super.takeMessage(message);
+        return super.handleMessage(message);
       default:
-        return super.takeMessage(message);
+        return super.handleMessage(message);
     }
   }
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { Mutex } from "./mutex.ts";
 import { Outbox } from "./outbox.ts";
-import { slice, type Task } from "./task.ts";
+import { type Task, yieldToMailbox } from "./task.ts";
 import { Tasks } from "./tasks.ts";
 
 describe("Mutex", () => {
@@ -12,13 +12,13 @@ describe("Mutex", () => {
     const steps: string[] = [];
     function* body(name: string, fails: boolean): Task<void> {
       steps.push(`${name} in`);
-      yield* slice();
+      yield* yieldToMailbox();
       if (fails) throw new Error(name);
       steps.push(`${name} out`);
     }
     const goOn = () => {
       for (const effect of outbox.takeEffects()) {
-        if (effect.kind === "again") tasks.takeMessage({ kind: "again", tag: effect.tag });
+        if (effect.kind === "again") tasks.handleMessage({ kind: "again", tag: effect.tag });
       }
     };
     tasks.start(

@@ -1,4 +1,4 @@
-import { signalled, type Task } from "./task.ts";
+import { type Task, waitForSignal } from "./task.ts";
 import type { Tasks } from "./tasks.ts";
 
 /** A mutual exclusion lock for tasks. A task that may be dropped must not hold it. */
@@ -14,7 +14,7 @@ export class Mutex {
 
   /** Runs `body` while no other task holds the mutex. */
   *hold<Result>(body: () => Task<Result>): Task<Result> {
-    while (this.#held) yield* signalled(this.#signal);
+    while (this.#held) yield* waitForSignal(this.#signal);
     this.#held = true;
     try {
       return yield* body();

@@ -1,7 +1,7 @@
 import type { Effect } from "../effect.ts";
 
 /** Effects that cannot fail, or whose failure does not end the chain. They need no fork. */
-const HARMLESS: ReadonlySet<Effect["kind"]> = new Set([
+const UNFORKED_KINDS: ReadonlySet<Effect["kind"]> = new Set([
   "publish",
   "reply",
   "timer",
@@ -21,12 +21,14 @@ const HARMLESS: ReadonlySet<Effect["kind"]> = new Set([
  */
 export class Outbox {
   #effects: Effect[] = [];
-  /** The last reason passed to `readiness`. */
+  /** The last reason passed to `setReadiness`. */
   #reason: string | undefined;
 
   /** Adds one effect that depends on no other. */
   add(effect: Effect): void {
-    this.#effects.push(HARMLESS.has(effect.kind) ? effect : { kind: "fork", effects: [effect] });
+    this.#effects.push(
+      UNFORKED_KINDS.has(effect.kind) ? effect : { kind: "fork", effects: [effect] },
+    );
   }
 
   /** Adds effects that run in order, as one chain. */
@@ -50,7 +52,7 @@ export class Outbox {
   }
 
   /** Sets why the service is not ready, or "" if it is ready. Emits an effect only on a change. */
-  readiness(reason: string): void {
+  setReadiness(reason: string): void {
     if (reason === this.#reason) return;
     this.#reason = reason;
     this.#effects.push({ kind: "ready", ready: reason === "", ...(reason && { reason }) });

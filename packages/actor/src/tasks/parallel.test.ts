@@ -28,7 +28,7 @@ function rig(bad?: number) {
   const answer = (sequence: number): void => {
     const tag = asked.get(sequence) ?? "";
     asked.delete(sequence);
-    tasks.takeMessage({ kind: "read", tag, record: undefined });
+    tasks.handleMessage({ kind: "read", tag, record: undefined });
   };
   return { tasks, ends, reading, answer };
 }

@@ -1,4 +1,4 @@
-import { signalled, type Task } from "./task.ts";
+import { type Task, waitForSignal } from "./task.ts";
 import type { Tasks } from "./tasks.ts";
 
 /**
@@ -36,7 +36,7 @@ export function* parallel<Item, Result>(
   };
   startSome();
   while (running > 0) {
-    yield* signalled(signal);
+    yield* waitForSignal(signal);
     startSome();
   }
   if (errors.length > 0) throw errors[0];

@@ -1,10 +1,10 @@
 import type { StoredRecord } from "../message.ts";
-import type { Context, Followed } from "./context.ts";
+import type { Context, FollowOptions } from "./context.ts";
 import { EffectFailed } from "./effect-failed.ts";
-import { signalled, type Task } from "./task.ts";
+import { type Task, waitForSignal } from "./task.ts";
 
 /** A scan times out if no record arrives for this long. */
-const SILENT_MS = 30_000;
+const IDLE_TIMEOUT_MS = 30_000;
 
 /**
  * Reads a stream's current contents once, stopping early if `record` returns true. Returns the
@@ -12,7 +12,7 @@ const SILENT_MS = 30_000;
  */
 export function* scan(
   context: Context,
-  what: Followed,
+  what: FollowOptions,
   record: (record: StoredRecord) => unknown,
 ): Task<number> {
   const signal = context.newSignal();
@@ -36,7 +36,7 @@ export function* scan(
   try {
     while (seen.end === undefined) {
       const { records } = seen;
-      if (!(yield* signalled(signal, SILENT_MS)) && seen.records === records) {
+      if (!(yield* waitForSignal(signal, IDLE_TIMEOUT_MS)) && seen.records === records) {
         throw new EffectFailed("follow", "timeout", `${what.stream} sent no records`);
       }
     }

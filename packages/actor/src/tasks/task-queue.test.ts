@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { Outbox } from "./outbox.ts";
-import { signalled, type Task } from "./task.ts";
+import { type Task, waitForSignal } from "./task.ts";
 import { TaskQueue } from "./task-queue.ts";
 import { Tasks } from "./tasks.ts";
 
@@ -11,7 +11,7 @@ describe("TaskQueue", () => {
     const begun: string[] = [];
     function* work(name: string): Task<void> {
       begun.push(name);
-      yield* signalled(name, 1000);
+      yield* waitForSignal(name, 1000);
     }
     for (const name of ["a", "b", "c", "d"]) queue.add(() => work(name));
     expect(begun).toEqual(["a", "b"]);
@@ -34,7 +34,7 @@ describe("TaskQueue", () => {
       yield* nothing;
     }
     function* first(): Task<void> {
-      yield* signalled("go", 1000);
+      yield* waitForSignal("go", 1000);
     }
     queue.add(first);
     for (let index = 0; index < 20_000; index += 1) queue.add(short);

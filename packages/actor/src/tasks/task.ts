@@ -19,26 +19,26 @@ export type Wait =
   | { readonly kind: "signal"; readonly name: string; readonly timeoutMs: number };
 
 /** The value with which a task is resumed. */
-export type Resumed = Answer | "elapsed" | "signalled";
+export type ResumeValue = Answer | "elapsed" | "signalled";
 
 /**
  * A coroutine that spans several steps. It suspends at each `yield` and resumes in a later step. It
  * runs inside the reducer and does no I/O of its own.
  */
-export type Task<Result> = Generator<Wait, Result, Resumed>;
+export type Task<Result> = Generator<Wait, Result, ResumeValue>;
 
 /** Performs one effect and returns its answer; throws EffectFailed. */
 export function* ask(effect: (tag: string) => Effect): Task<Answer> {
-  return succeeded(yield { kind: "ask", effect });
+  return unwrapAnswer(yield { kind: "ask", effect });
 }
 
 /** Performs effects one after the other; throws EffectFailed at the first that fails. */
 export function* chain(effects: (tag: string) => readonly Effect[]): Task<void> {
-  succeeded(yield { kind: "chain", effects });
+  unwrapAnswer(yield { kind: "chain", effects });
 }
 
 /** Yields, so that the messages already in the mailbox are processed first. */
-export function* slice(): Task<void> {
+export function* yieldToMailbox(): Task<void> {
   yield { kind: "slice" };
 }
 
@@ -47,15 +47,15 @@ export function* pause(delayMs: number): Task<void> {
   yield { kind: "pause", delayMs };
 }
 
-/** Default timeout of `signalled`, after which the waiting task rechecks its condition. */
-const LOOK_MS = 60_000;
+/** Default timeout of `waitForSignal`, after which the waiting task rechecks its condition. */
+const DEFAULT_SIGNAL_TIMEOUT_MS = 60_000;
 
 /** Waits for a signal. Returns false if `timeoutMs` (default: one minute) passes first. */
-export function* signalled(name: string, timeoutMs = LOOK_MS): Task<boolean> {
+export function* waitForSignal(name: string, timeoutMs = DEFAULT_SIGNAL_TIMEOUT_MS): Task<boolean> {
   return (yield { kind: "signal", name, timeoutMs }) === "signalled";
 }
 
-function succeeded(resumed: Resumed): Answer {
+function unwrapAnswer(resumed: ResumeValue): Answer {
   if (typeof resumed === "string") {
     throw new TypeError(`a task that awaits an answer was resumed with "${resumed}"`);
   }

@@ -4,7 +4,7 @@ import type { Message } from "../message.ts";
 import { EffectFailed } from "./effect-failed.ts";
 import { Outbox } from "./outbox.ts";
 import { readLast } from "./reads.ts";
-import { ask, chain, pause, signalled, slice, type Task } from "./task.ts";
+import { ask, chain, pause, type Task, waitForSignal, yieldToMailbox } from "./task.ts";
 import { Tasks } from "./tasks.ts";
 
 function rig() {
@@ -39,8 +39,8 @@ describe("Tasks", () => {
     tasks.start(readLast("CONFIG", "rw.config.commit"), (outcome) => ends.push(outcome));
     const [effect] = asked();
     expect(effect).toMatchObject({ kind: "read-last", stream: "CONFIG" });
-    expect(tasks.takeMessage({ kind: "read", tag: "else", record: undefined })).toBe(false);
-    expect(tasks.takeMessage({ kind: "read", tag: tagOf(effect), record: undefined })).toBe(true);
+    expect(tasks.handleMessage({ kind: "read", tag: "else", record: undefined })).toBe(false);
+    expect(tasks.handleMessage({ kind: "read", tag: tagOf(effect), record: undefined })).toBe(true);
     expect(ends).toEqual([{ ok: true, value: undefined }]);
     expect(tasks.size).toBe(0);
   });
@@ -52,7 +52,7 @@ describe("Tasks", () => {
     tasks.start(work, (outcome) => {
       error = outcome.ok ? undefined : outcome.error;
     });
-    tasks.takeMessage(failed(tagOf(asked()[0])));
+    tasks.handleMessage(failed(tagOf(asked()[0])));
     expect(error).toBeInstanceOf(EffectFailed);
     expect(error).toMatchObject({ name: "EffectFailed", code: "unavailable" });
   });
@@ -61,17 +61,17 @@ describe("Tasks", () => {
     const { tasks, asked } = rig();
     tasks.start(readLast("CONFIG", "s"));
     const tag = tagOf(asked()[0]);
-    expect(() => tasks.takeMessage(failed(tag))).toThrow(EffectFailed);
+    expect(() => tasks.handleMessage(failed(tag))).toThrow(EffectFailed);
   });
 
   it("does not consume the answers of another Tasks instance", () => {
     const { outbox, tasks, asked } = rig();
     const others = new Tasks(outbox, "u");
     const steps: string[] = [];
-    tasks.start(noting(steps, slice()));
+    tasks.start(noting(steps, yieldToMailbox()));
     const tag = tagOf(asked()[0]);
-    expect(others.takeMessage({ kind: "again", tag })).toBe(false);
-    expect(tasks.takeMessage({ kind: "again", tag })).toBe(true);
+    expect(others.handleMessage({ kind: "again", tag })).toBe(false);
+    expect(tasks.handleMessage({ kind: "again", tag })).toBe(true);
     expect(steps).toEqual(["went on", "finally"]);
   });
 
@@ -92,10 +92,10 @@ describe("Tasks", () => {
     expect(outbox.takeEffects()).toEqual([
       { kind: "fork", effects: [read(tag, 1), read(tag, 2), again] },
     ]);
-    tasks.takeMessage({ kind: "read", tag, record: undefined });
-    tasks.takeMessage({ kind: "read", tag, record: undefined });
+    tasks.handleMessage({ kind: "read", tag, record: undefined });
+    tasks.handleMessage({ kind: "read", tag, record: undefined });
     expect(steps).toEqual([]);
-    tasks.takeMessage({ kind: "again", tag });
+    tasks.handleMessage({ kind: "again", tag });
     expect(steps).toEqual(["went on", "finally"]);
   });
 
@@ -104,7 +104,7 @@ describe("Tasks", () => {
     const ends: unknown[] = [];
     const work = chain((tag) => [{ kind: "read-at", tag, stream: "CONFIG", sequence: 1 }]);
     tasks.start(work, (outcome) => ends.push(outcome));
-    tasks.takeMessage(failed(tagOf(asked()[0])));
+    tasks.handleMessage(failed(tagOf(asked()[0])));
     expect(ends).toMatchObject([{ ok: false, error: { code: "unavailable" } }]);
   });
 
@@ -112,7 +112,7 @@ describe("Tasks", () => {
     const { tasks, asked } = rig();
     const steps: string[] = [];
     function* work(): Task<void> {
-      yield* signalled("news", 1_000);
+      yield* waitForSignal("news", 1_000);
       steps.push("woken");
       yield* pause(5);
       steps.push("paused");
@@ -122,17 +122,17 @@ describe("Tasks", () => {
     tasks.signal("news");
     const [cancel, timer] = asked();
     expect(cancel).toMatchObject({ kind: "cancel-timer", id: late });
-    tasks.takeMessage({ kind: "timer", id: late });
+    tasks.handleMessage({ kind: "timer", id: late });
     expect(steps).toEqual(["woken"]);
-    tasks.takeMessage({ kind: "timer", id: tagOf(timer) });
+    tasks.handleMessage({ kind: "timer", id: tagOf(timer) });
     expect(steps).toEqual(["woken", "paused", "done"]);
   });
 
-  it("returns false from `signalled` on a timeout", () => {
+  it("returns false from `waitForSignal` on a timeout", () => {
     const { tasks, asked } = rig();
     const ends: unknown[] = [];
-    tasks.start(signalled("news", 10), (outcome) => ends.push(outcome));
-    tasks.takeMessage({ kind: "timer", id: tagOf(asked()[0]) });
+    tasks.start(waitForSignal("news", 10), (outcome) => ends.push(outcome));
+    tasks.handleMessage({ kind: "timer", id: tagOf(asked()[0]) });
     expect(ends).toEqual([{ ok: true, value: false }]);
   });
 
@@ -140,7 +140,7 @@ describe("Tasks", () => {
     const { tasks, asked } = rig();
     const steps: string[] = [];
     tasks.start(noting(steps, pause(10)));
-    tasks.start(noting(steps, signalled("news", 10)));
+    tasks.start(noting(steps, waitForSignal("news", 10)));
     asked();
     tasks.signal("");
     tasks.signal(tasks.newSignal());
@@ -152,8 +152,8 @@ describe("Tasks", () => {
     const { tasks, asked } = rig();
     const steps: string[] = [];
     let second = 0;
-    tasks.start(signalled("news", 10), () => tasks.drop(second));
-    second = tasks.start(noting(steps, signalled("news", 10)));
+    tasks.start(waitForSignal("news", 10), () => tasks.drop(second));
+    second = tasks.start(noting(steps, waitForSignal("news", 10)));
     asked();
     tasks.signal("news");
     expect(steps).toEqual(["finally"]);
@@ -162,18 +162,18 @@ describe("Tasks", () => {
   it("runs only the finally blocks of a dropped task", () => {
     const { tasks, asked } = rig();
     const steps: string[] = [];
-    const id = tasks.start(noting(steps, slice()), () => steps.push("done"));
+    const id = tasks.start(noting(steps, yieldToMailbox()), () => steps.push("done"));
     const tag = tagOf(asked()[0]);
     tasks.drop(id);
     tasks.drop(id);
-    expect(tasks.takeMessage({ kind: "again", tag })).toBe(true);
+    expect(tasks.handleMessage({ kind: "again", tag })).toBe(true);
     expect(steps).toEqual(["finally"]);
     expect(asked()).toEqual([]);
   });
 
   it.each<[string, () => Task<unknown>]>([
     ["time", () => pause(10)],
-    ["a signal", () => signalled("news", 10)],
+    ["a signal", () => waitForSignal("news", 10)],
   ])("cancels the timer of a dropped task that waits for %s", (_what, work) => {
     const { tasks, asked } = rig();
     const id = tasks.start(noting([], work()));
@@ -185,13 +185,13 @@ describe("Tasks", () => {
   it("dropAll discards all tasks without running their finally blocks", () => {
     const { tasks, asked } = rig();
     const steps: string[] = [];
-    tasks.start(noting(steps, signalled("news", 10)));
-    tasks.start(noting(steps, slice()));
+    tasks.start(noting(steps, waitForSignal("news", 10)));
+    tasks.start(noting(steps, yieldToMailbox()));
     const [timer, again] = asked();
     tasks.dropAll();
     tasks.signal("news");
-    tasks.takeMessage({ kind: "timer", id: tagOf(timer) });
-    tasks.takeMessage({ kind: "again", tag: tagOf(again) });
+    tasks.handleMessage({ kind: "timer", id: tagOf(timer) });
+    tasks.handleMessage({ kind: "again", tag: tagOf(again) });
     expect(steps).toEqual([]);
     expect(tasks.size).toBe(0);
   });
@@ -199,12 +199,12 @@ describe("Tasks", () => {
   it("emits no more effects after a task calls dropAll on its own set", () => {
     const { tasks, asked } = rig();
     function* work(): Task<void> {
-      yield* slice();
+      yield* yieldToMailbox();
       tasks.dropAll();
-      yield* slice();
+      yield* yieldToMailbox();
     }
     tasks.start(work());
-    tasks.takeMessage({ kind: "again", tag: tagOf(asked()[0]) });
+    tasks.handleMessage({ kind: "again", tag: tagOf(asked()[0]) });
     expect(asked()).toEqual([]);
   });
 });

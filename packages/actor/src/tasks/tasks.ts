@@ -1,16 +1,16 @@
 import type { Message } from "../message.ts";
 import type { Outbox } from "./outbox.ts";
-import type { Resumed, Task, Wait } from "./task.ts";
+import type { ResumeValue, Task, Wait } from "./task.ts";
 
 /** How a task ended. */
 type TaskOutcome<Result> =
   | { readonly ok: true; readonly value: Result }
   | { readonly ok: false; readonly error: unknown };
 
-interface Running {
+interface RunningTask {
   readonly id: number;
   /** Resumes the task. Returns its next wait, or undefined if it has finished. */
-  readonly resume: (resumed: Resumed) => Wait | undefined;
+  readonly resume: (resumed: ResumeValue) => Wait | undefined;
   /** Terminates the task at its current `yield`, running its `finally` blocks. */
   readonly end: () => void;
   wait: Wait | undefined;
@@ -25,15 +25,15 @@ interface Running {
 export class Tasks {
   readonly #outbox: Outbox;
   /** The prefix of this scheduler's tags. */
-  readonly #head: string;
-  readonly #running = new Map<number, Running>();
-  readonly #waiting = new Map<string, Set<Running>>();
-  #last = 0;
+  readonly #tagPrefix: string;
+  readonly #running = new Map<number, RunningTask>();
+  readonly #waiting = new Map<string, Set<RunningTask>>();
+  #lastId = 0;
   #signals = 0;
 
   constructor(outbox: Outbox, name: string) {
     this.#outbox = outbox;
-    this.#head = `${name}/`;
+    this.#tagPrefix = `${name}/`;
   }
 
   /** Number of tasks that have not ended. */
@@ -52,8 +52,8 @@ export class Tasks {
    * returns. Without `done`, an exception from the task propagates out of the step.
    */
   start<Result>(task: Task<Result>, done?: (outcome: TaskOutcome<Result>) => void): number {
-    this.#last += 1;
-    const resume = (resumed: Resumed): Wait | undefined => {
+    this.#lastId += 1;
+    const resume = (resumed: ResumeValue): Wait | undefined => {
       let outcome: TaskOutcome<Result>;
       try {
         const next = task.next(resumed);
@@ -71,10 +71,10 @@ export class Tasks {
       // Nothing uses a dropped task's result, so `return` is called without a value.
       Reflect.apply(task.return, task, []);
     };
-    const running: Running = { id: this.#last, resume, end, wait: undefined, turn: 0 };
+    const running: RunningTask = { id: this.#lastId, resume, end, wait: undefined, turn: 0 };
     this.#running.set(running.id, running);
     // A generator ignores the argument of its first `next`.
-    this.#go(running, "signalled");
+    this.#resume(running, "signalled");
     return running.id;
   }
 
@@ -87,7 +87,7 @@ export class Tasks {
       if (running.wait?.kind === "pause" || running.wait?.kind === "signal") {
         this.#outbox.add({ kind: "cancel-timer", id: this.#tagOf(running) });
       }
-      this.#leave(running);
+      this.#clearWait(running);
       this.#running.delete(id);
       running.end();
     }
@@ -105,7 +105,7 @@ export class Tasks {
       // A task woken earlier in this loop may have woken or dropped this one.
       if (this.#waiting.get(name)?.has(running) === true) {
         this.#outbox.add({ kind: "cancel-timer", id: this.#tagOf(running) });
-        this.#go(running, "signalled");
+        this.#resume(running, "signalled");
       }
     }
   }
@@ -113,33 +113,33 @@ export class Tasks {
   /**
    * Routes a message to its task. Returns true if the tag is this scheduler's, even if it is stale.
    */
-  takeMessage(message: Message): boolean {
+  handleMessage(message: Message): boolean {
     const tag = "tag" in message ? message.tag : message.kind === "timer" ? message.id : "";
-    if (!tag.startsWith(this.#head)) return false;
-    const [id, turn] = tag.slice(this.#head.length).split("/");
+    if (!tag.startsWith(this.#tagPrefix)) return false;
+    const [id, turn] = tag.slice(this.#tagPrefix.length).split("/");
     const running = this.#running.get(Number(id));
     if (running === undefined || running.turn !== Number(turn)) return true;
     if (!("tag" in message)) {
-      this.#go(running, "elapsed");
+      this.#resume(running, "elapsed");
     } else if (
       // A chain's individual effects answer too. Only its end or a failure resumes the task.
       running.wait?.kind !== "chain" ||
       message.kind === "again" ||
       message.kind === "failed"
     ) {
-      this.#go(running, message);
+      this.#resume(running, message);
     }
     return true;
   }
 
-  #go(running: Running, resumed: Resumed): void {
-    this.#leave(running);
+  #resume(running: RunningTask, resumed: ResumeValue): void {
+    this.#clearWait(running);
     const wait = running.resume(resumed);
     // The task may have called `dropAll` while it ran.
     if (wait !== undefined && this.#running.has(running.id)) this.#wait(running, wait);
   }
 
-  #wait(running: Running, wait: Wait): void {
+  #wait(running: RunningTask, wait: Wait): void {
     running.wait = wait;
     running.turn += 1;
     const tag = this.#tagOf(running);
@@ -165,7 +165,7 @@ export class Tasks {
     }
   }
 
-  #leave(running: Running): void {
+  #clearWait(running: RunningTask): void {
     const { wait } = running;
     running.wait = undefined;
     if (wait?.kind === "signal") {
@@ -175,7 +175,7 @@ export class Tasks {
     }
   }
 
-  #tagOf({ id, turn }: Running): string {
-    return `${this.#head}${id}/${turn}`;
+  #tagOf({ id, turn }: RunningTask): string {
+    return `${this.#tagPrefix}${id}/${turn}`;
   }
 }

@@ -10,7 +10,7 @@ export type BackendResult =
   | { readonly ok: false; readonly detail: string };
 
 /** The installed policy, as read from the host. */
-export interface InForce {
+export interface InstalledPolicy {
   /** Undefined if the host has rules that carry no policy digest. */
   readonly digest: BodyDigest | undefined;
   /** Unspecified if the mode can't be determined. */
@@ -69,20 +69,20 @@ export interface EnforcementBackend {
    * successful install. Rejects with `store-unwritable`. Absent if the backend enforces nothing
    * without an agent.
    */
-  keep?(policy: Canonical<WorkloadPolicy>): Promise<void>;
+  persist?(policy: Canonical<WorkloadPolicy>): Promise<void>;
   /**
    * Identifies the software that validates rulesets, such as the nft and kernel versions. When the
    * string changes, refused bodies are retried.
    */
-  judge?(): Promise<string>;
+  validatorVersion?(): Promise<string>;
   /** Reads the installed policy's digest and mode from the host. Undefined if none is installed. */
-  current(): Promise<InForce | undefined>;
+  current(): Promise<InstalledPolicy | undefined>;
   /** Removes everything that this backend installed. */
   remove(): Promise<void>;
   /** Counters of the policy in force; undefined if the backend keeps none. */
   counters(): Promise<CounterReading | undefined>;
   /** Compares the live ruleset with `expected` and repairs any difference. */
-  drift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport>;
+  repairDrift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport>;
   /**
    * Calls `changed` when another process modifies the installed rules. Returns a function that
    * stops watching. Without this method, only the periodic comparison detects drift.

@@ -10,7 +10,7 @@ import { NftablesBackend } from "./nftables-backend.ts";
 export const BACKENDS = ["nftables", "file"] as const;
 
 /** Options and dependencies of `createBackend`. */
-export interface BackendParts {
+export interface BackendDeps {
   /** The workload's state directory. */
   readonly stateDir: string;
   readonly alwaysAccept: readonly AlwaysAccept[];
@@ -25,7 +25,7 @@ export interface BackendParts {
 }
 
 /** Creates a backend by name. Throws AgentError `option-invalid` for an unknown name. */
-export function createBackend(name: string, parts: BackendParts): EnforcementBackend {
+export function createBackend(name: string, parts: BackendDeps): EnforcementBackend {
   const { stateDir, alwaysAccept, logPerSecond } = parts;
   switch (name) {
     case "nftables":

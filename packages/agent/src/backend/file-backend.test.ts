@@ -7,7 +7,7 @@ import { EnforcementMode, Protocol, WorkloadPolicySchema } from "@ringwall/wire"
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { FileBackend } from "./file-backend.ts";
 import { nftChecker } from "./nft-check.ts";
-import { AGAIN_MS } from "./refusal-judge.ts";
+import { REFUSAL_CONFIRM_MS } from "./refusal-classifier.ts";
 
 let directory: string;
 
@@ -64,7 +64,7 @@ describe("FileBackend", () => {
     await writeFile(nft, script, { mode: 0o755 });
     const files = backend(nft);
     await expect(files.check(policy("10.0.0.1/32"))).rejects.toThrow("Error: no");
-    const laterMs = performance.now() + AGAIN_MS;
+    const laterMs = performance.now() + REFUSAL_CONFIRM_MS;
     vi.spyOn(performance, "now").mockImplementation(() => laterMs);
     const result = await files.check(policy("10.0.0.1/32"));
     vi.restoreAllMocks();
@@ -74,10 +74,10 @@ describe("FileBackend", () => {
   it("repairs a modified file and counts the repair", async () => {
     const files = backend();
     await files.install(policy("10.0.0.1/32"));
-    expect((await files.drift(policy("10.0.0.1/32"))).repaired).toBe(0);
+    expect((await files.repairDrift(policy("10.0.0.1/32"))).repaired).toBe(0);
     await writeFile(join(directory, "ringwall.nft"), "flush ruleset\n");
-    expect((await files.drift(policy("10.0.0.1/32"))).repaired).toBe(1);
-    expect((await files.drift(policy("10.0.0.1/32"))).repaired).toBe(0);
+    expect((await files.repairDrift(policy("10.0.0.1/32"))).repaired).toBe(1);
+    expect((await files.repairDrift(policy("10.0.0.1/32"))).repaired).toBe(0);
   });
 
   it("has no current policy after remove()", async () => {

@@ -10,10 +10,10 @@ import type {
   CounterReading,
   DriftReport,
   EnforcementBackend,
-  InForce,
+  InstalledPolicy,
 } from "./backend.ts";
 import type { NftChecker } from "./nft-check.ts";
-import { RefusalJudge } from "./refusal-judge.ts";
+import { RefusalClassifier } from "./refusal-classifier.ts";
 
 export interface FileBackendOptions {
   /** File that receives the script; its check result goes to `<path>.check`. */
@@ -34,14 +34,14 @@ const MODE_LINE = /^# mode (\d+)$/m;
 export class FileBackend implements EnforcementBackend {
   readonly name = "file";
   readonly #options: FileBackendOptions;
-  readonly #judge: RefusalJudge;
+  readonly #classifier: RefusalClassifier;
   #compiled: { readonly policy: Canonical<WorkloadPolicy>; readonly script: string } | undefined;
   #checked: { readonly script: string; readonly words: string } | undefined;
 
   constructor(options: FileBackendOptions) {
     this.#options = options;
-    this.#judge = new RefusalJudge(async (script) => {
-      const answer = await this.#ask(script);
+    this.#classifier = new RefusalClassifier(async (script) => {
+      const answer = await this.#runChecker(script);
       return "unavailable" in answer ? { ok: false, words: answer.unavailable } : answer;
     }, options.compile);
   }
@@ -56,11 +56,11 @@ export class FileBackend implements EnforcementBackend {
       }
       throw thrown;
     }
-    const answer = await this.#ask(script);
+    const answer = await this.#runChecker(script);
     if (!("unavailable" in answer) && !answer.ok) {
-      return this.#judge.refused(bodyDigest(policy), answer.words.slice(0, DETAIL_LIMIT));
+      return this.#classifier.classify(bodyDigest(policy), answer.words.slice(0, DETAIL_LIMIT));
     }
-    this.#judge.taken(bodyDigest(policy));
+    this.#classifier.recordAccepted(bodyDigest(policy));
     const words =
       "unavailable" in answer ? `not checked: ${answer.unavailable}` : "accepted by nft -c";
     this.#checked = { script, words };
@@ -83,7 +83,7 @@ export class FileBackend implements EnforcementBackend {
     return { ok: true, detail: words };
   }
 
-  async current(): Promise<InForce | undefined> {
+  async current(): Promise<InstalledPolicy | undefined> {
     const text = (await this.#read()) ?? "";
     // The pattern admits exactly the text form of a body digest.
     const digest = DIGEST_LINE.exec(text)?.[1] as BodyDigest | undefined;
@@ -102,13 +102,13 @@ export class FileBackend implements EnforcementBackend {
     return Promise.resolve(undefined);
   }
 
-  async drift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
+  async repairDrift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
     if ((await this.#read()) === this.#script(expected)) return { repaired: 0, detail: "" };
     await this.install(expected);
     return { repaired: 1, detail: `${this.#options.path} differed from the policy in force` };
   }
 
-  #ask(script: string): ReturnType<NftChecker["check"]> {
+  #runChecker(script: string): ReturnType<NftChecker["check"]> {
     const { checker } = this.#options;
     return checker?.check(script) ?? Promise.resolve({ unavailable: "no checker is configured" });
   }

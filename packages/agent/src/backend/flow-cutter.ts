@@ -3,7 +3,7 @@ import { AgentError } from "../errors.ts";
 import { listeningPorts } from "../flows/listening-ports.ts";
 import type { AlwaysAccept } from "../nftables/baseline.ts";
 import { cutScript, type Flow, flowsToCut, listFlows, readFlows } from "./nftables-cut.ts";
-import type { NftAnswer } from "./nftables-session.ts";
+import type { NftResponse } from "./nftables-session.ts";
 
 export interface FlowCutterOptions {
   /** Command that runs conntrack. */
@@ -13,7 +13,7 @@ export interface FlowCutterOptions {
   /** Returns the listening TCP ports. Default: those of this process's network namespace. */
   readonly listening?: () => Promise<ReadonlySet<number>>;
   /** Loads a script with nft. */
-  readonly load: (script: string) => Promise<NftAnswer>;
+  readonly load: (script: string) => Promise<NftResponse>;
 }
 
 /**

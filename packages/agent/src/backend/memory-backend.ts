@@ -5,7 +5,7 @@ import type {
   CounterReading,
   DriftReport,
   EnforcementBackend,
-  InForce,
+  InstalledPolicy,
 } from "./backend.ts";
 
 /** An in-memory backend that enforces nothing, for simulation and delivery benchmarks. */
@@ -23,11 +23,11 @@ export class MemoryBackend implements EnforcementBackend {
   }
 
   check(policy: Canonical<WorkloadPolicy>): Promise<BackendResult> {
-    return Promise.resolve(this.#judge(policy));
+    return Promise.resolve(this.#validate(policy));
   }
 
   install(policy: Canonical<WorkloadPolicy>): Promise<BackendResult> {
-    const result = this.#judge(policy);
+    const result = this.#validate(policy);
     if (result.ok) {
       this.#policy = policy;
       this.installs += 1;
@@ -35,7 +35,7 @@ export class MemoryBackend implements EnforcementBackend {
     return Promise.resolve(result);
   }
 
-  current(): Promise<InForce | undefined> {
+  current(): Promise<InstalledPolicy | undefined> {
     const policy = this.#policy;
     return Promise.resolve(policy && { digest: bodyDigest(policy), mode: policy.mode });
   }
@@ -49,7 +49,7 @@ export class MemoryBackend implements EnforcementBackend {
     return Promise.resolve(undefined);
   }
 
-  drift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
+  repairDrift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
     const same = this.#policy !== undefined && bodyDigest(this.#policy) === bodyDigest(expected);
     this.#policy = expected;
     return Promise.resolve(
@@ -57,7 +57,7 @@ export class MemoryBackend implements EnforcementBackend {
     );
   }
 
-  #judge(policy: Canonical<WorkloadPolicy>): BackendResult {
+  #validate(policy: Canonical<WorkloadPolicy>): BackendResult {
     if (this.refuses.size > 0 && this.refuses.has(bodyDigest(policy))) {
       return { ok: false, detail: "the memory backend is configured to refuse this policy" };
     }

@@ -3,33 +3,33 @@ import { join } from "node:path";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { AgentError } from "../errors.ts";
-import { differences } from "../nftables/compare.ts";
+import { findDifferences } from "../nftables/compare.ts";
 import { type CompileOptions, compileRuleset } from "../nftables/compile.ts";
+import { type IncrementalUpdate, planIncrementalUpdate } from "../nftables/incremental-update.ts";
 import { namesFile } from "../nftables/names-file.ts";
-import { countMembers, countRules, type Ruleset } from "../nftables/ruleset.ts";
+import { countElements, countRules, type Ruleset } from "../nftables/ruleset.ts";
 import {
-  firstScript,
-  frameText,
+  createOnlyScript,
   fullScript,
   removeScript,
   sampleScript,
+  serializeStructure,
 } from "../nftables/script.ts";
-import { type Step, stepTo } from "../nftables/step.ts";
 import type {
   BackendResult,
   CounterReading,
   DriftReport,
   EnforcementBackend,
-  InForce,
+  InstalledPolicy,
 } from "./backend.ts";
 import { DerivedFile } from "./derived-file.ts";
 import { FlowCutter } from "./flow-cutter.ts";
-import { LoadedFrame } from "./loaded-frame.ts";
 import { NftLister } from "./nftables-lister.ts";
 import { NftMonitor } from "./nftables-monitor.ts";
-import { nftOnce } from "./nftables-once.ts";
-import { type NftAnswer, NftSession } from "./nftables-session.ts";
-import { RefusalJudge } from "./refusal-judge.ts";
+import { type NftResponse, NftSession } from "./nftables-session.ts";
+import { ReferenceListing } from "./reference-listing.ts";
+import { RefusalClassifier } from "./refusal-classifier.ts";
+import { runNft } from "./run-nft.ts";
 
 export interface NftablesBackendOptions {
   /** Directory for temporary scripts, the boot script and the outbound service names file. */
@@ -52,7 +52,7 @@ const CHECK_SAMPLE = 128;
 /** The monitor is paused for loads with more set elements and rules than this. */
 const MONITORED_LOAD = 1000;
 /** Number of ruleset structures cached as already checked. */
-const CHECKED_KEPT = 4;
+const CHECK_CACHE_SIZE = 4;
 const WOULD_DROPS_LIMIT = 100;
 const DETAIL_LIMIT = 1024;
 
@@ -65,7 +65,7 @@ export const BOOT_FILE = "boot.nft";
 /** The ruleset that this backend loaded last, and its reference listing for drift checks. */
 interface Installed {
   readonly ruleset: Ruleset;
-  readonly frame: LoadedFrame;
+  readonly frame: ReferenceListing;
 }
 
 /** How a policy will be installed: by a full load or by an incremental update. */
@@ -75,7 +75,7 @@ interface Plan {
   readonly base: Installed | undefined;
   readonly ruleset: Ruleset;
   /** Undefined for a full load, whose script is generated at load time. */
-  readonly step: Step | undefined;
+  readonly step: IncrementalUpdate | undefined;
 }
 
 /**
@@ -89,7 +89,7 @@ export class NftablesBackend implements EnforcementBackend {
   readonly #checker: NftSession;
   readonly #loader: NftSession;
   readonly #lister: NftLister;
-  readonly #judge: RefusalJudge;
+  readonly #classifier: RefusalClassifier;
   readonly #names: DerivedFile;
   readonly #boot: DerivedFile;
   /** Undefined unless `cutEstablished` is set. */
@@ -106,16 +106,19 @@ export class NftablesBackend implements EnforcementBackend {
     this.#checker = new NftSession({ command: this.#nft, directory, purpose: "check" });
     this.#loader = new NftSession({ command: this.#nft, directory, purpose: "load" });
     this.#lister = new NftLister(this.#nft);
-    this.#judge = new RefusalJudge((script) => this.#checker.run(script), options.compile);
+    this.#classifier = new RefusalClassifier(
+      (script) => this.#checker.run(script),
+      options.compile,
+    );
     this.#names = new DerivedFile(join(directory, NAMES_FILE));
     this.#boot = new DerivedFile(join(directory, BOOT_FILE));
     if (options.cutEstablished === true) {
       this.#cutter = new FlowCutter({
         conntrack: options.conntrack ?? ["conntrack"],
         alwaysAccept: options.compile.alwaysAccept ?? [],
-        localAddresses: options.localAddresses ?? interfaceTexts,
+        localAddresses: options.localAddresses ?? localInterfaceAddresses,
         ...(options.listening && { listening: options.listening }),
-        load: (script) => this.#change(script),
+        load: (script) => this.#runSigned(script),
       });
     }
   }
@@ -126,9 +129,9 @@ export class NftablesBackend implements EnforcementBackend {
    * error and costs no more than a check.
    */
   async check(policy: Canonical<WorkloadPolicy>): Promise<BackendResult> {
-    return expressible(async () => {
-      const plan = this.#planStep(policy) ?? this.#planWhole(policy);
-      const result = await this.#checkFrame(plan);
+    return refuseIfInexpressible(async () => {
+      const plan = this.#planIncremental(policy) ?? this.#planFullLoad(policy);
+      const result = await this.#checkStructure(plan);
       this.#plan = result.ok ? plan : undefined;
       return result;
     });
@@ -139,19 +142,19 @@ export class NftablesBackend implements EnforcementBackend {
     previous?: Canonical<WorkloadPolicy>,
     isFirst = false,
   ): Promise<BackendResult> {
-    return expressible(async () => {
-      const plan = this.#planned(policy, previous !== undefined);
-      const checked = await this.#checkFrame(plan);
+    return refuseIfInexpressible(async () => {
+      const plan = this.#takePlan(policy, previous !== undefined);
+      const checked = await this.#checkStructure(plan);
       if (!checked.ok) return checked;
       const result = await this.#load(plan, isFirst);
-      if (!result.ok) return this.#judge.refused(plan.ruleset.body, result.detail);
-      this.#judge.taken(plan.ruleset.body);
+      if (!result.ok) return this.#classifier.classify(plan.ruleset.body, result.detail);
+      this.#classifier.recordAccepted(plan.ruleset.body);
       await this.#cutter?.cut(policy);
       return result;
     });
   }
 
-  async keep(policy: Canonical<WorkloadPolicy>): Promise<void> {
+  async persist(policy: Canonical<WorkloadPolicy>): Promise<void> {
     const known = this.#installed?.ruleset;
     const isKnown = known?.body === bodyDigest(policy);
     await this.#boot.write(
@@ -160,13 +163,13 @@ export class NftablesBackend implements EnforcementBackend {
     await this.#names.write(namesFile(policy.outboundRoutes));
   }
 
-  async judge(): Promise<string> {
-    const { output } = await nftOnce(this.#nft, ["--version"]);
+  async validatorVersion(): Promise<string> {
+    const { output } = await runNft(this.#nft, ["--version"]);
     return `${output.trim()} on ${release()}`;
   }
 
-  async current(): Promise<InForce | undefined> {
-    const live = await this.#lister.terse();
+  async current(): Promise<InstalledPolicy | undefined> {
+    const live = await this.#lister.listTerse();
     return live && { digest: live.body, mode: live.mode };
   }
 
@@ -198,16 +201,16 @@ export class NftablesBackend implements EnforcementBackend {
    * flows, cut flows and routes.
    */
   async chainPackets(): Promise<ReadonlyMap<string, bigint>> {
-    return (await this.#lister.terse())?.otherPackets ?? new Map();
+    return (await this.#lister.listTerse())?.otherPackets ?? new Map();
   }
 
-  async drift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
+  async repairDrift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
     const found = await this.#differences(expected);
     if (found.length === 0) {
       if (this.#cutter?.isCutting === true) await this.#cutter.cut(expected);
       return { repaired: 0, detail: "" };
     }
-    const result = await this.#load(this.#planWhole(expected));
+    const result = await this.#load(this.#planFullLoad(expected));
     if (!result.ok) {
       throw new AgentError("backend-unavailable", `drift can't be repaired: ${result.detail}`);
     }
@@ -242,48 +245,49 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   /** Returns the plan cached by `check` if it is still valid, or else a new plan. */
-  #planned(policy: Canonical<WorkloadPolicy>, mayStep: boolean): Plan {
+  #takePlan(policy: Canonical<WorkloadPolicy>, mayStep: boolean): Plan {
     const known = this.#plan;
     this.#plan = undefined;
     if (known?.policy === policy) {
       const holds = known.base === undefined || (mayStep && known.base === this.#installed);
       if (holds) return known;
     }
-    return (mayStep ? this.#planStep(policy) : undefined) ?? this.#planWhole(policy);
+    return (mayStep ? this.#planIncremental(policy) : undefined) ?? this.#planFullLoad(policy);
   }
 
-  #planWhole(policy: Canonical<WorkloadPolicy>): Plan {
+  #planFullLoad(policy: Canonical<WorkloadPolicy>): Plan {
     const ruleset = compileRuleset(policy, this.#options.compile);
     return { policy, base: undefined, ruleset, step: undefined };
   }
 
-  #planStep(policy: Canonical<WorkloadPolicy>): Plan | undefined {
+  #planIncremental(policy: Canonical<WorkloadPolicy>): Plan | undefined {
     const base = this.#installed;
     if (base === undefined) return undefined;
-    const step = stepTo(policy, this.#options.compile, base.ruleset);
+    const step = planIncrementalUpdate(policy, this.#options.compile, base.ruleset);
     return step === undefined ? undefined : { policy, base, ruleset: step.ruleset, step };
   }
 
-  async #checkFrame({ ruleset, base }: Plan): Promise<BackendResult> {
-    const frame = base === undefined ? frameText(ruleset) : undefined;
+  async #checkStructure({ ruleset, base }: Plan): Promise<BackendResult> {
+    const frame = base === undefined ? serializeStructure(ruleset) : undefined;
     if (frame === undefined || this.#checked.includes(frame)) return { ok: true, detail: "" };
     const answer = await this.#checker.run(sampleScript(ruleset, CHECK_SAMPLE));
-    if (!answer.ok) return this.#judge.refused(ruleset.body, answer.words.slice(0, DETAIL_LIMIT));
-    this.#checked = [...this.#checked, frame].slice(-CHECKED_KEPT);
+    if (!answer.ok)
+      return this.#classifier.classify(ruleset.body, answer.words.slice(0, DETAIL_LIMIT));
+    this.#checked = [...this.#checked, frame].slice(-CHECK_CACHE_SIZE);
     return { ok: true, detail: "" };
   }
 
   async #load(plan: Plan, isFirst = false): Promise<BackendResult> {
     const before = this.#installed;
     await before?.frame.reading;
-    const calm = this.#monitor?.calm;
+    const calm = this.#monitor?.tracker;
     // If nft does not answer, the table's state is unknown and the next load must be a full one.
     this.#installed = undefined;
     let done = plan;
     let answer = await this.#run(plan, before, isFirst);
     if (!answer.ok && plan.step !== undefined) {
       // The live table is not what the update expected, so fall back to a full load.
-      done = this.#planWhole(plan.policy);
+      done = this.#planFullLoad(plan.policy);
       answer = await this.#run(done, before);
     }
     if (!answer.ok) {
@@ -294,12 +298,12 @@ export class NftablesBackend implements EnforcementBackend {
       return { ok: false, detail: answer.words.slice(0, DETAIL_LIMIT) };
     }
     const { ruleset, base, step } = done;
-    const print = () => this.#lister.frameOf(ruleset);
+    const print = () => this.#lister.listStructure(ruleset);
     if (base === undefined || step === undefined) {
-      this.#installed = { ruleset, frame: new LoadedFrame(print, calm) };
+      this.#installed = { ruleset, frame: new ReferenceListing(print, calm) };
       return { ok: true, detail: "loaded whole" };
     }
-    const frame = step.isOfMembers ? base.frame : base.frame.afterStep(print, calm);
+    const frame = step.isOfMembers ? base.frame : base.frame.afterUpdate(print, calm);
     this.#installed = { ruleset, frame };
     return { ok: true, detail: step.isOfMembers ? "changed peers" : "changed rules" };
   }
@@ -309,9 +313,9 @@ export class NftablesBackend implements EnforcementBackend {
    * next time.
    */
   async #restore(ruleset: Ruleset): Promise<Installed | undefined> {
-    const { ok } = await this.#change(`${fullScript(ruleset)}${this.#cutter?.script ?? ""}`);
+    const { ok } = await this.#runSigned(`${fullScript(ruleset)}${this.#cutter?.script ?? ""}`);
     return ok
-      ? { ruleset, frame: new LoadedFrame(() => this.#lister.frameOf(ruleset)) }
+      ? { ruleset, frame: new ReferenceListing(() => this.#lister.listStructure(ruleset)) }
       : undefined;
   }
 
@@ -319,19 +323,20 @@ export class NftablesBackend implements EnforcementBackend {
    * Runs a plan's transactions, pausing the monitor for a large one. The next drift check finds
    * external changes made during the pause.
    */
-  async #run(plan: Plan, before: Installed | undefined, isFirst = false): Promise<NftAnswer> {
+  async #run(plan: Plan, before: Installed | undefined, isFirst = false): Promise<NftResponse> {
     const { ruleset, step } = plan;
     const monitor = isLarge(plan) ? this.#monitor : undefined;
     // Take any deferred listing now, while the monitor can still confirm it.
-    if (monitor !== undefined) await before?.frame.read(() => this.#lister.frameOf(before.ruleset));
+    if (monitor !== undefined)
+      await before?.frame.read(() => this.#lister.listStructure(before.ruleset));
     monitor?.pause();
     try {
       if (step === undefined) {
-        const whole = isFirst ? firstScript(ruleset) : fullScript(ruleset);
-        return await this.#change(`${whole}${this.#cutter?.script ?? ""}`);
+        const whole = isFirst ? createOnlyScript(ruleset) : fullScript(ruleset);
+        return await this.#runSigned(`${whole}${this.#cutter?.script ?? ""}`);
       }
-      const ahead = step.ahead === "" ? undefined : await this.#change(step.ahead);
-      return ahead?.ok === false ? ahead : await this.#change(step.script);
+      const ahead = step.ahead === "" ? undefined : await this.#runSigned(step.ahead);
+      return ahead?.ok === false ? ahead : await this.#runSigned(step.script);
     } finally {
       if (monitor === this.#monitor) monitor?.resume();
     }
@@ -341,21 +346,21 @@ export class NftablesBackend implements EnforcementBackend {
    * Runs a signed transaction. The table must exist after `script`, because the signature adds a
    * chain to it.
    */
-  #change(script: string): Promise<NftAnswer> {
+  #runSigned(script: string): Promise<NftResponse> {
     return this.#loader.run(script, this.#monitor?.sign());
   }
 
   async #differences(expected: Canonical<WorkloadPolicy>): Promise<readonly string[]> {
     const installed = this.#installed;
     if (installed?.ruleset.body !== bodyDigest(expected)) return ["the policy was not in force"];
-    const live = await this.#lister.whole();
+    const live = await this.#lister.listFull();
     const { ruleset, frame } = installed;
     const loaded = await frame.read(() => Promise.resolve(live && { ruleset, frame: live.frame }));
-    return differences(ruleset, loaded?.frame, live);
+    return findDifferences(ruleset, loaded?.frame, live);
   }
 
   async #count(ruleset: Ruleset): Promise<CounterReading | undefined> {
-    const live = await this.#lister.terse();
+    const live = await this.#lister.listTerse();
     if (live?.body !== ruleset.body) return undefined;
     const rulePackets = new Map<string, bigint>();
     for (const [comment, ruleId] of ruleset.ruleIds) {
@@ -366,12 +371,12 @@ export class NftablesBackend implements EnforcementBackend {
 }
 
 function isLarge({ ruleset, step }: Plan): boolean {
-  const size = step?.size ?? countMembers(ruleset.addressSets) + countRules(ruleset.chains);
+  const size = step?.size ?? countElements(ruleset.addressSets) + countRules(ruleset.chains);
   return size > MONITORED_LOAD;
 }
 
 /** Runs `work` and converts a `policy-not-expressible` error into a refusal. */
-async function expressible(work: () => Promise<BackendResult>): Promise<BackendResult> {
+async function refuseIfInexpressible(work: () => Promise<BackendResult>): Promise<BackendResult> {
   try {
     return await work();
   } catch (thrown) {
@@ -382,7 +387,7 @@ async function expressible(work: () => Promise<BackendResult>): Promise<BackendR
   }
 }
 
-function interfaceTexts(): readonly string[] {
+function localInterfaceAddresses(): readonly string[] {
   return Object.values(networkInterfaces())
     .flatMap((entries) => entries ?? [])
     .map(({ address }) => address);

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { EnforcementMode, FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
 import { AgentError } from "../errors.ts";
-import { judgeFlows } from "../flows/judge-flows.ts";
+import { evaluateFlows } from "../flows/evaluate-flows.ts";
 import type { AlwaysAccept } from "../nftables/baseline.ts";
 import { L4 } from "../nftables/l4-protocol.ts";
 import { CUT_SETS, TABLE } from "../nftables/ruleset.ts";
@@ -73,17 +73,17 @@ export function flowsToCut(
       protocol: L4[flow.protocol],
       port: portOf(flow),
     }));
-    const judged = judgeFlows(policy, alwaysAccept, keys);
+    const judged = evaluateFlows(policy, alwaysAccept, keys);
     return candidates.filter((_, at) => judged[at]?.verdict === FlowVerdict.NOT_ALLOWED);
   };
-  const denied = deniedBy(flows, ({ port }) => port).filter((flow) => !isLease(flow));
+  const denied = deniedBy(flows, ({ port }) => port).filter((flow) => !isDhcpClientFlow(flow));
   return deniedBy(denied, ({ dialledPort, port }) => dialledPort ?? port);
 }
 
 /**
  * True for a flow to the DHCP client port, which must stay open so that the lease can be renewed.
  */
-function isLease({ family, protocol, port }: Flow): boolean {
+function isDhcpClientFlow({ family, protocol, port }: Flow): boolean {
   return protocol === "udp" && port === (family === "ip" ? 68 : 546);
 }
 

@@ -1,14 +1,14 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError } from "../errors.ts";
-import { type Printed, sameRules } from "../nftables/compare.ts";
-import { DENIED_LISTINGS, type Denied, readDenied } from "../nftables/denied.ts";
+import { type RulesetListing, sameRules } from "../nftables/compare.ts";
+import { DENIED_LISTINGS, type DeniedFlow, readDenied } from "../nftables/denied.ts";
 import { LIST_TERSELY, type LiveTable, readLiveTable } from "../nftables/live-table.ts";
 import { type Ruleset, TABLE } from "../nftables/ruleset.ts";
-import { nftOnce } from "./nftables-once.ts";
 import { NftSession } from "./nftables-session.ts";
+import { runNft } from "./run-nft.ts";
 
 /**
- * Lists the agent's table. `terse` and `whole` return undefined if the table does not exist, and
+ * Lists the agent's table. `listTerse` and `listFull` return undefined if the table does not exist, and
  * reject with `backend-unavailable` on any other failure.
  */
 export class NftLister {
@@ -22,19 +22,19 @@ export class NftLister {
   }
 
   /** Lists the table without set elements. */
-  terse(): Promise<LiveTable | undefined> {
+  listTerse(): Promise<LiveTable | undefined> {
     return this.#list(`-t ${LIST_TERSELY}`);
   }
 
   /** Lists the table with set elements. */
-  whole(): Promise<LiveTable | undefined> {
+  listFull(): Promise<LiveTable | undefined> {
     return this.#list(`list table ${TABLE}`);
   }
 
   /** Flows that no rule allowed, newest last. */
-  async denied(): Promise<readonly Denied[]> {
+  async denied(): Promise<readonly DeniedFlow[]> {
     const listings = await Promise.all(
-      DENIED_LISTINGS.map((args) => nftOnce(this.#nft, ["-j", ...args])),
+      DENIED_LISTINGS.map((args) => runNft(this.#nft, ["-j", ...args])),
     );
     return readDenied(listings.filter(({ ok }) => ok).map(({ output }) => output));
   }
@@ -43,12 +43,12 @@ export class NftLister {
    * Lists the structure of a ruleset that was just loaded. Returns undefined if the live table does
    * not match it. Calls must not overlap.
    */
-  async frameOf(ruleset: Ruleset): Promise<Printed | undefined> {
+  async listStructure(ruleset: Ruleset): Promise<RulesetListing | undefined> {
     // Yield first, so that the listing does not delay the caller waiting for the load.
     await nextTurn();
     try {
       const json = await this.#session.list(LIST_TERSELY);
-      const live = json === undefined ? await this.terse() : readLiveTable(json);
+      const live = json === undefined ? await this.listTerse() : readLiveTable(json);
       const asLoaded = live?.body === ruleset.body && sameRules(ruleset, live);
       return asLoaded ? { ruleset, frame: live.frame } : undefined;
     } catch {
@@ -63,7 +63,7 @@ export class NftLister {
   }
 
   async #list(command: string): Promise<LiveTable | undefined> {
-    const { ok, output, words } = await nftOnce(this.#nft, ["-j", ...command.split(" ")]);
+    const { ok, output, words } = await runNft(this.#nft, ["-j", ...command.split(" ")]);
     if (ok) return readLiveTable(output);
     if (/No such file or directory/.test(words)) return undefined;
     throw new AgentError("backend-unavailable", `the table can't be listed: ${words}`);

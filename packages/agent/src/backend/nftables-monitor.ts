@@ -1,30 +1,30 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { TABLE } from "../nftables/ruleset.ts";
-import { Calm } from "./calm.ts";
-import type { NftAnswer } from "./nftables-session.ts";
+import { ExternalChangeTracker } from "./external-change-tracker.ts";
+import type { NftResponse } from "./nftables-session.ts";
 import { Signatures } from "./signatures.ts";
 
 export interface NftMonitorOptions {
   /** Command that runs nft. */
   readonly command: readonly string[];
   /** Runs an nft transaction as the agent. */
-  readonly load: (script: string) => Promise<NftAnswer>;
+  readonly load: (script: string) => Promise<NftResponse>;
   /** Called when another process changed the agent's table, or when events were lost. */
   readonly changed: () => void;
 }
 
-const RESTART_FIRST_MS = 1_000;
-const RESTART_LAST_MS = 60_000;
+const RESTART_MIN_MS = 1_000;
+const RESTART_MAX_MS = 60_000;
 /** Changes within this interval are coalesced into one notification. */
-const TELL_MS = 100;
+const NOTIFY_DELAY_MS = 100;
 /**
  * Matches a line about the agent's table, but not about a table whose name merely starts the same.
  */
 const OWN_TABLE = new RegExp(` ${TABLE}(?: |$)`);
 
 /** What the monitor's lines have shown so far for the current transaction. */
-type Shown = "other tables" | "the table" | "a signature";
+type TransactionState = "other tables" | "the table" | "a signature";
 
 /**
  * Follows `nft monitor` and reports transactions that other processes make on the agent's table. If
@@ -35,11 +35,11 @@ export class NftMonitor {
   readonly #options: NftMonitorOptions;
   #child: ChildProcess | undefined;
   #timer: NodeJS.Timeout | undefined;
-  #telling: NodeJS.Timeout | undefined;
-  #delayMs = RESTART_FIRST_MS;
+  #notifyTimer: NodeJS.Timeout | undefined;
+  #delayMs = RESTART_MIN_MS;
   readonly #signatures = new Signatures();
   #paused = false;
-  #calm: Calm | undefined;
+  #tracker: ExternalChangeTracker | undefined;
 
   constructor(options: NftMonitorOptions) {
     this.#options = options;
@@ -50,8 +50,8 @@ export class NftMonitor {
    * The latest period without external changes. A period starts when the monitor reports one of the
    * agent's own transactions, because only that proves it is listening.
    */
-  get calm(): Calm | undefined {
-    return this.#calm;
+  get tracker(): ExternalChangeTracker | undefined {
+    return this.#tracker;
   }
 
   /**
@@ -64,7 +64,7 @@ export class NftMonitor {
   /** Stops the monitor and cancels any pending notification. */
   stop(): void {
     this.pause();
-    clearTimeout(this.#telling);
+    clearTimeout(this.#notifyTimer);
   }
 
   /**
@@ -73,7 +73,7 @@ export class NftMonitor {
    */
   pause(): void {
     this.#paused = true;
-    this.#calm?.end();
+    this.#tracker?.end();
     clearTimeout(this.#timer);
     this.#timer = undefined;
     this.#child?.kill("SIGKILL");
@@ -94,10 +94,10 @@ export class NftMonitor {
       detached: true,
     });
     this.#child = child;
-    let shown: Shown = "other tables";
+    let shown: TransactionState = "other tables";
     createInterface({ input: child.stdout }).on("line", (line) => {
-      // Late output from a previous monitor process may end a `Calm`, but must not start one.
-      shown = this.#take(line, shown, child === this.#child);
+      // Late output from a previous monitor process may end a `ExternalChangeTracker`, but must not start one.
+      shown = this.#handleLine(line, shown, child === this.#child);
     });
     child.once("error", () => this.#restart(child));
     child.once("exit", () => this.#restart(child));
@@ -109,41 +109,41 @@ export class NftMonitor {
   #restart(ended: ChildProcess): void {
     if (this.#paused || this.#child !== ended || this.#timer !== undefined) return;
     this.#child = undefined;
-    this.#calm?.end();
+    this.#tracker?.end();
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
       this.#start();
     }, this.#delayMs);
     this.#timer.unref();
-    this.#delayMs = Math.min(this.#delayMs * 2, RESTART_LAST_MS);
+    this.#delayMs = Math.min(this.#delayMs * 2, RESTART_MAX_MS);
   }
 
-  #take(line: string, shown: Shown, isListening: boolean): Shown {
+  #handleLine(line: string, shown: TransactionState, isListening: boolean): TransactionState {
     if (line.startsWith("# new generation")) {
-      this.#delayMs = RESTART_FIRST_MS;
+      this.#delayMs = RESTART_MIN_MS;
       if (shown === "the table") {
-        this.#tell();
-      } else if (shown === "a signature" && isListening && this.#calm?.holds !== true) {
-        this.#calm = new Calm(this.#options.load, this.#signatures);
+        this.#notify();
+      } else if (shown === "a signature" && isListening && this.#tracker?.isUnchanged !== true) {
+        this.#tracker = new ExternalChangeTracker(this.#options.load, this.#signatures);
       }
       return "other tables";
     }
     if (line.startsWith("# ERROR")) {
-      this.#tell();
+      this.#notify();
       return "other tables";
     }
     if (shown === "a signature" || !OWN_TABLE.test(line)) return shown;
     const signature = this.#signatures.read(line);
     if (signature === undefined) return "the table";
-    this.#calm?.hear(signature);
+    this.#tracker?.observeSignature(signature);
     return "a signature";
   }
 
-  #tell(): void {
-    this.#calm?.end();
-    this.#telling ??= setTimeout(() => {
-      this.#telling = undefined;
+  #notify(): void {
+    this.#tracker?.end();
+    this.#notifyTimer ??= setTimeout(() => {
+      this.#notifyTimer = undefined;
       this.#options.changed();
-    }, TELL_MS);
+    }, NOTIFY_DELAY_MS);
   }
 }

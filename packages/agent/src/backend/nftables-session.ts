@@ -3,10 +3,10 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError } from "../errors.ts";
-import { hostFault, nftOnce } from "./nftables-once.ts";
+import { detectHostError, runNft } from "./run-nft.ts";
 
 /** nft's response to a script. */
-export interface NftAnswer {
+export interface NftResponse {
   readonly ok: boolean;
   /** nft's error output. Empty if there was none. */
   readonly words: string;
@@ -27,12 +27,12 @@ const FLAGS = { load: [], check: ["-c"], list: ["-j", "-t"] } as const;
  * A sentinel that is not a valid command. nft's syntax error for it marks the end of a response,
  * without a call to the kernel.
  */
-const MARK = "end_of_answer";
+const SENTINEL = "end_of_answer";
 const START_TIMEOUT_MS = 10_000;
-const ANSWER_TIMEOUT_MS = 120_000;
+const RESPONSE_TIMEOUT_MS = 120_000;
 /** The nft process is restarted after this many responses, to bound its resource use. */
-const ANSWERS_LIMIT = 2000;
-const WORDS_LIMIT = 64 * 1024;
+const MAX_RESPONSES = 2000;
+const STDERR_LIMIT = 64 * 1024;
 /** Number of trailing characters of a response that are searched for the sentinel. */
 const TAIL = 4096;
 /**
@@ -57,7 +57,7 @@ export class NftSession {
   readonly #options: NftSessionOptions;
   readonly #file: string;
   #state: State = { kind: "idle" };
-  #marks = 0;
+  #sentinelCount = 0;
 
   constructor(options: NftSessionOptions) {
     this.#options = options;
@@ -69,17 +69,17 @@ export class NftSession {
    * file. Rejects with `backend-unavailable` if nft is missing, lacks permission, or does not
    * respond within two minutes. The script may then have taken effect or not.
    */
-  async run(script: string, ending = ""): Promise<NftAnswer> {
+  async run(script: string, ending = ""): Promise<NftResponse> {
     const { directory } = this.#options;
     if (this.#state.kind === "idle") await this.#start();
     const state = this.#state;
-    if (state.kind !== "running") return this.#once(script + ending);
-    const tell = (text: string) => this.#tell(state, (text + ending).replaceAll("\n", ";"));
+    if (state.kind !== "running") return this.#runOneShot(script + ending);
+    const tell = (text: string) => this.#send(state, (text + ending).replaceAll("\n", ";"));
     if (SHORT_SCRIPT.test(script)) return tell(script);
     try {
       await writeFile(join(directory, this.#file), script, { mode: 0o600 });
     } catch {
-      return this.#once(script + ending);
+      return this.#runOneShot(script + ending);
     }
     return tell(`include "./${this.#file}"\n`);
   }
@@ -95,7 +95,7 @@ export class NftSession {
     const parts: Buffer[] = [];
     const collect = (part: Buffer) => parts.push(part);
     state.child.stdout.on("data", collect);
-    const answer = await this.#tell(state, line).catch(() => undefined);
+    const answer = await this.#send(state, line).catch(() => undefined);
     // The JSON was written before the sentinel, but to stdout instead of stderr. Let it arrive.
     await nextTurn();
     state.child.stdout.off("data", collect);
@@ -107,24 +107,24 @@ export class NftSession {
     return undefined;
   }
 
-  async #tell(state: Extract<State, { kind: "running" }>, line: string): Promise<NftAnswer> {
-    const answer = await this.#ask(state.child, line, ANSWER_TIMEOUT_MS).catch(
+  async #send(state: Extract<State, { kind: "running" }>, line: string): Promise<NftResponse> {
+    const answer = await this.#request(state.child, line, RESPONSE_TIMEOUT_MS).catch(
       (thrown: unknown) => {
         // Kill the process, or its late output would be mistaken for the next response.
         state.child.kill("SIGKILL");
-        this.#ended(state.child);
-        return hostError(thrown);
+        this.#onExit(state.child);
+        return throwHostError(thrown);
       },
     );
     state.answers += 1;
-    if (state.answers >= ANSWERS_LIMIT) this.close();
+    if (state.answers >= MAX_RESPONSES) this.close();
     return answer;
   }
 
   /** Runs a script in its own process through stdin, which also works when the disk is full. */
-  async #once(script: string): Promise<NftAnswer> {
+  async #runOneShot(script: string): Promise<NftResponse> {
     const { command, purpose } = this.#options;
-    const { ok, words } = await nftOnce(command, [...FLAGS[purpose], "-f", "-"], script);
+    const { ok, words } = await runNft(command, [...FLAGS[purpose], "-f", "-"], script);
     return { ok, words };
   }
 
@@ -158,30 +158,34 @@ export class NftSession {
     // Ignore write errors: the `exit` event reports a dead process.
     child.stdin.on("error", () => undefined);
     try {
-      await this.#ask(child, "", START_TIMEOUT_MS);
+      await this.#request(child, "", START_TIMEOUT_MS);
     } catch (thrown) {
       child.kill("SIGKILL");
-      if (!(thrown instanceof NoAnswer)) throw thrown;
+      if (!(thrown instanceof NoResponseError)) throw thrown;
       this.#state = { kind: "one-shot" };
       return;
     }
     this.#state = { kind: "running", child, answers: 0 };
-    child.once("exit", () => this.#ended(child));
+    child.once("exit", () => this.#onExit(child));
     setReferenced(child, false);
   }
 
-  #ended(child: ChildProcessWithoutNullStreams): void {
+  #onExit(child: ChildProcessWithoutNullStreams): void {
     if (this.#state.kind === "running" && this.#state.child === child) {
       this.#state = { kind: "idle" };
     }
   }
 
-  #ask(child: ChildProcessWithoutNullStreams, line: string, timeoutMs: number): Promise<NftAnswer> {
-    this.#marks += 1;
-    const mark = `${MARK}_${this.#marks}`;
+  #request(
+    child: ChildProcessWithoutNullStreams,
+    line: string,
+    timeoutMs: number,
+  ): Promise<NftResponse> {
+    this.#sentinelCount += 1;
+    const mark = `${SENTINEL}_${this.#sentinelCount}`;
     const end = new RegExp(`${mark}\\s*\\n\\s*\\^`);
     setReferenced(child, true);
-    return new Promise<NftAnswer>((resolve, reject) => {
+    return new Promise<NftResponse>((resolve, reject) => {
       let text = "";
       const settle = (act: () => void) => {
         clearTimeout(timer);
@@ -192,14 +196,16 @@ export class NftSession {
         act();
       };
       const fail = (why: string) => {
-        settle(() => reject(hostFault(this.#options.command, why) ?? new NoAnswer(why)));
+        settle(() =>
+          reject(detectHostError(this.#options.command, why) ?? new NoResponseError(why)),
+        );
       };
       const take = (part: string) => {
         text += part;
         if (end.test(text.slice(-TAIL))) {
           const words = text.slice(0, text.lastIndexOf("Error:", text.lastIndexOf(mark))).trim();
-          settle(() => resolve({ ok: words === "", words: words.slice(0, WORDS_LIMIT) }));
-        } else if (hostFault(this.#options.command, text.slice(-TAIL)) !== undefined) {
+          settle(() => resolve({ ok: words === "", words: words.slice(0, STDERR_LIMIT) }));
+        } else if (detectHostError(this.#options.command, text.slice(-TAIL)) !== undefined) {
           fail(text.slice(-TAIL));
         }
       };
@@ -218,11 +224,11 @@ export class NftSession {
 }
 
 /** The nft process exited or timed out before it responded. */
-class NoAnswer extends Error {}
+class NoResponseError extends Error {}
 
-function hostError(thrown: unknown): never {
+function throwHostError(thrown: unknown): never {
   const why = thrown instanceof Error ? thrown.message : String(thrown);
-  throw thrown instanceof NoAnswer
+  throw thrown instanceof NoResponseError
     ? new AgentError("backend-unavailable", `nft did not respond: ${why}`)
     : thrown;
 }

@@ -17,13 +17,13 @@ export interface Signature {
 export class Signatures {
   readonly #prefix = `by_${randomBytes(3).toString("hex")}_`;
   readonly #line = new RegExp(`^add chain ${TABLE} ${this.#prefix}(\\d+)`);
-  #given = 0;
+  #counter = 0;
 
   /** Returns a new, unique signature. */
   next(): Signature {
-    this.#given += 1;
-    const chain = `chain ${TABLE} ${this.#prefix}${this.#given}`;
-    return { number: this.#given, script: `add ${chain}\ndelete ${chain}\n` };
+    this.#counter += 1;
+    const chain = `chain ${TABLE} ${this.#prefix}${this.#counter}`;
+    return { number: this.#counter, script: `add ${chain}\ndelete ${chain}\n` };
   }
 
   /**

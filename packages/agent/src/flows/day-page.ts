@@ -1,12 +1,12 @@
 import { FlowAnswer, type FlowGapKind } from "@ringwall/wire";
-import { type SeenKey, seenText } from "./read-seen.ts";
+import { type FlowKey, formatFlowKey } from "./parse-flow-table.ts";
 
 /** Seconds in a day. Pages cover UTC days. */
 export const DAY_S = 86_400;
 
 /** The traffic from one source to one port on one day. */
-export interface SeenFlow {
-  readonly key: SeenKey;
+export interface ObservedFlow {
+  readonly key: FlowKey;
   /** Number of new connections. For unanswered traffic, every packet counts. */
   connections: number;
   /** Number of connections that were open at the last conntrack poll. */
@@ -42,7 +42,7 @@ export class DayPage {
   readonly day: number;
   readonly fromS: number;
   untilS: number;
-  readonly flows = new Map<string, SeenFlow>();
+  readonly flows = new Map<string, ObservedFlow>();
   #gaps: readonly Gap[] = [];
   /** A counter that increases with every change that the control plane needs promptly. */
   news = 1;
@@ -61,8 +61,8 @@ export class DayPage {
   }
 
   /** Returns the flow for a key, creating an empty one if needed. */
-  flow(key: SeenKey, firstS: number): SeenFlow {
-    const text = seenText(key);
+  flow(key: FlowKey, firstS: number): ObservedFlow {
+    const text = formatFlowKey(key);
     const known = this.flows.get(text);
     if (known !== undefined) return known;
     const answer = FlowAnswer.UNSPECIFIED;

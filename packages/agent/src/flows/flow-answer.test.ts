@@ -1,15 +1,15 @@
 import { FlowAnswer } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import type { SeenFlow } from "./day-page.ts";
-import { answerOf } from "./flow-answer.ts";
-import type { SeenReading } from "./read-seen.ts";
-import { sinceName } from "./seen-table.ts";
+import type { ObservedFlow } from "./day-page.ts";
+import { classifyAnswer } from "./flow-answer.ts";
+import { sinceName } from "./flow-table-script.ts";
+import type { FlowTableReading } from "./parse-flow-table.ts";
 
 const { ANSWERED, EPHEMERAL, UNANSWERED, UNSPECIFIED } = FlowAnswer;
 const TABLE_S = 1_700_000_000;
 const NOW_S = TABLE_S + 3_600;
 
-function answer(port: number, known: Partial<SeenReading>, more: Partial<SeenFlow> = {}) {
+function answer(port: number, known: Partial<FlowTableReading>, more: Partial<ObservedFlow> = {}) {
   const flow = {
     key: { source: "10.0.0.2", length: 32, protocol: 17, port },
     connections: 1,
@@ -27,10 +27,10 @@ function answer(port: number, known: Partial<SeenReading>, more: Partial<SeenFlo
     lostAnswers: 0,
     ...known,
   };
-  return answerOf(flow, { reading, nowS: NOW_S, answerLostS: 0 });
+  return classifyAnswer(flow, { reading, nowS: NOW_S, answerLostS: 0 });
 }
 
-describe("answerOf", () => {
+describe("classifyAnswer", () => {
   const closed = { openUdp: new Map<string, number>() };
   const past = { openUdp: new Map([["17 40000", 10]]), listening: new Set<string>() };
 

@@ -1,20 +1,20 @@
 import { FlowAnswer } from "@ringwall/wire";
 import { L4 } from "../nftables/l4-protocol.ts";
-import type { SeenFlow } from "./day-page.ts";
+import type { ObservedFlow } from "./day-page.ts";
+import { sinceOf } from "./flow-table-script.ts";
 import { FIRST_EPHEMERAL_PORT } from "./listening-ports.ts";
-import { portText, type SeenReading, seenText } from "./read-seen.ts";
-import { sinceOf } from "./seen-table.ts";
+import { type FlowTableReading, formatFlowKey, formatPortKey } from "./parse-flow-table.ts";
 
 /** How long a TCP answer may take, in seconds. */
-const ANSWER_S = 5;
+const ANSWER_TIMEOUT_S = 5;
 /** Times derived from the kernel's timeouts may be off by this many seconds. */
 const TOLERANCE_S = 2;
 /** A port that a caller has used for this many seconds belongs to a service, even while the service is down. */
-const LASTING_S = 600;
+const LONG_LIVED_S = 600;
 
-/** The data from which `answerOf` decides whether a flow was answered. */
+/** The data from which `classifyAnswer` decides whether a flow was answered. */
 export interface AnswerEvidence {
-  readonly reading: SeenReading;
+  readonly reading: FlowTableReading;
   /** Unix seconds of the reading. */
   readonly nowS: number;
   /** Unix seconds at which a full set last failed to record a TCP answer. */
@@ -25,35 +25,36 @@ export interface AnswerEvidence {
  * Decides whether a flow reached a service. Verdicts ignore unanswered and ephemeral flows, so a flow gets one of
  * those values only on complete evidence.
  */
-export function answerOf(flow: SeenFlow, evidence: AnswerEvidence): FlowAnswer {
-  const answer = deliveryOf(flow, evidence);
+export function classifyAnswer(flow: ObservedFlow, evidence: AnswerEvidence): FlowAnswer {
+  const answer = classifyDelivery(flow, evidence);
   const { listening, published } = evidence.reading;
   const isDelivered = answer === FlowAnswer.ANSWERED || answer === FlowAnswer.EPHEMERAL;
   if (!isDelivered || flow.key.port < FIRST_EPHEMERAL_PORT) return answer;
-  const port = portText(flow.key);
-  const isLasting = flow.open > 0 || flow.lastS - flow.firstS >= LASTING_S;
+  const port = formatPortKey(flow.key);
+  const isLasting = flow.open > 0 || flow.lastS - flow.firstS >= LONG_LIVED_S;
   if (isLasting || published?.has(port) === true) return FlowAnswer.ANSWERED;
   if (listening === undefined) return answer;
   return listening.has(port) ? FlowAnswer.ANSWERED : FlowAnswer.EPHEMERAL;
 }
 
-function deliveryOf(flow: SeenFlow, evidence: AnswerEvidence): FlowAnswer {
+function classifyDelivery(flow: ObservedFlow, evidence: AnswerEvidence): FlowAnswer {
   const { answer, key } = flow;
   if (answer === FlowAnswer.ANSWERED || answer === FlowAnswer.EPHEMERAL) return answer;
   if (key.protocol === L4.tcp) return tcpAnswer(flow, evidence);
   return key.protocol === L4.udp ? udpAnswer(flow, evidence) : answer;
 }
 
-function tcpAnswer(flow: SeenFlow, { reading, nowS, answerLostS }: AnswerEvidence): FlowAnswer {
-  if (isDuring(flow, reading.answered.get(seenText(flow.key)), nowS)) return FlowAnswer.ANSWERED;
+function tcpAnswer(flow: ObservedFlow, { reading, nowS, answerLostS }: AnswerEvidence): FlowAnswer {
+  if (isDuring(flow, reading.answered.get(formatFlowKey(flow.key)), nowS))
+    return FlowAnswer.ANSWERED;
   if (flow.firstS <= answerLostS) return FlowAnswer.UNSPECIFIED;
-  return nowS - flow.lastS >= ANSWER_S ? FlowAnswer.UNANSWERED : flow.answer;
+  return nowS - flow.lastS >= ANSWER_TIMEOUT_S ? FlowAnswer.UNANSWERED : flow.answer;
 }
 
 /** UDP needs no reply to be real traffic: syslog and statsd never send one. A socket at the port is enough. */
-function udpAnswer(flow: SeenFlow, { reading, nowS }: AnswerEvidence): FlowAnswer {
+function udpAnswer(flow: ObservedFlow, { reading, nowS }: AnswerEvidence): FlowAnswer {
   const { openUdp, published, table, upgraded } = reading;
-  const port = portText(flow.key);
+  const port = formatPortKey(flow.key);
   if (published?.has(port) === true) return FlowAnswer.ANSWERED;
   if (openUdp === undefined) return FlowAnswer.UNSPECIFIED;
   if (isDuring(flow, openUdp.get(port), nowS)) return FlowAnswer.ANSWERED;
@@ -64,6 +65,6 @@ function udpAnswer(flow: SeenFlow, { reading, nowS }: AnswerEvidence): FlowAnswe
 }
 
 /** True if an event `idleS` seconds ago happened after the flow began. */
-function isDuring({ firstS }: SeenFlow, idleS: number | undefined, nowS: number): boolean {
+function isDuring({ firstS }: ObservedFlow, idleS: number | undefined, nowS: number): boolean {
   return idleS !== undefined && nowS - idleS >= firstS - TOLERANCE_S;
 }

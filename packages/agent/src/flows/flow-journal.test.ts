@@ -2,14 +2,18 @@ import { FlowAnswer, FlowGapKind } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { DAY_S } from "./day-page.ts";
 import { FLOWS_LIMIT, FlowJournal } from "./flow-journal.ts";
-import type { SeenReading } from "./read-seen.ts";
-import { REMEMBERED_S, sinceName } from "./seen-table.ts";
+import { FLOW_TIMEOUT_S, sinceName } from "./flow-table-script.ts";
+import type { FlowTableReading } from "./parse-flow-table.ts";
 
 const MORNING_S = 20_000 * DAY_S + 36_000;
 const KEY = { source: "10.0.0.2", length: 32, protocol: 6, port: 80 };
 const TEXT = "10.0.0.2/32 6 80";
 
-function reading(packets: number, idleS = 0, more: Partial<SeenReading> = {}): SeenReading {
+function reading(
+  packets: number,
+  idleS = 0,
+  more: Partial<FlowTableReading> = {},
+): FlowTableReading {
   const members = packets === 0 ? [] : [{ ...KEY, packets, idleS }];
   const table = sinceName(MORNING_S, "a");
   return { table, members, answered: new Map(), lost: 0, lostAnswers: 0, ...more };
@@ -23,7 +27,7 @@ function gapsOf(journal: FlowJournal): readonly (readonly [FlowGapKind, number, 
 
 function begun(packets = 1): FlowJournal {
   const journal = new FlowJournal("boot-1");
-  journal.take(reading(packets), MORNING_S);
+  journal.addReading(reading(packets), MORNING_S);
   return journal;
 }
 
@@ -34,7 +38,7 @@ describe("FlowJournal", () => {
     const known = flows?.get(TEXT);
     if (flows === undefined || known === undefined) throw new Error("no flow was recorded");
     while (flows.size < FLOWS_LIMIT) flows.set(String(flows.size), known);
-    journal.look(
+    journal.recordOpenFlows(
       [
         { ...KEY, port: 81, count: 3 },
         { ...KEY, count: 2 },
@@ -48,7 +52,7 @@ describe("FlowJournal", () => {
 
   it("counts new connections since the last reading", () => {
     const journal = begun(2);
-    journal.take(reading(5, 10), MORNING_S + 60);
+    journal.addReading(reading(5, 10), MORNING_S + 60);
     const flow = journal.today?.flows.get(TEXT);
     expect(flow).toMatchObject({ connections: 5, firstS: MORNING_S, lastS: MORNING_S + 50 });
     expect(gapsOf(journal)).toEqual([]);
@@ -56,9 +60,9 @@ describe("FlowJournal", () => {
 
   it("adds the new count of a flow that expired from the kernel and reappeared", () => {
     const journal = begun(7);
-    const later = MORNING_S + REMEMBERED_S - 600;
-    journal.take(reading(7, REMEMBERED_S - 600), later);
-    journal.take(reading(2, 5), later + 1200);
+    const later = MORNING_S + FLOW_TIMEOUT_S - 600;
+    journal.addReading(reading(7, FLOW_TIMEOUT_S - 600), later);
+    journal.addReading(reading(2, 5), later + 1200);
     const sum = journal.pages.reduce(
       (total, page) => total + (page.flows.get(TEXT)?.connections ?? 0),
       0,
@@ -70,8 +74,8 @@ describe("FlowJournal", () => {
   it("starts a new page at midnight and extends the previous one to midnight", () => {
     const journal = begun(3);
     const midnightS = (Math.floor(MORNING_S / DAY_S) + 1) * DAY_S;
-    journal.take(reading(3, midnightS - 30 - MORNING_S), midnightS - 30);
-    journal.take(reading(4, 20), midnightS + 30);
+    journal.addReading(reading(3, midnightS - 30 - MORNING_S), midnightS - 30);
+    journal.addReading(reading(4, 20), midnightS + 30);
     expect(journal.pages.map(({ fromS, untilS }) => [fromS, untilS])).toEqual([
       [MORNING_S, midnightS],
       [midnightS, midnightS + 30],
@@ -82,23 +86,23 @@ describe("FlowJournal", () => {
   it("has no gap after an agent restart, because the kernel kept counting", () => {
     const before = begun(3);
     const journal = new FlowJournal("boot-1", before.last, before.pages);
-    journal.take(reading(9, 1), MORNING_S + 7200);
+    journal.addReading(reading(9, 1), MORNING_S + 7200);
     expect(journal.today?.flows.get(TEXT)?.connections).toBe(9);
     expect(gapsOf(journal)).toEqual([]);
   });
 
   it("has no gap when a new table is read one second before its start time", () => {
     const journal = new FlowJournal("boot-1");
-    journal.take(reading(0), MORNING_S - 1);
-    journal.take(reading(1), MORNING_S + 60);
+    journal.addReading(reading(0), MORNING_S - 1);
+    journal.addReading(reading(1), MORNING_S + 60);
     expect(journal.pages.map(({ fromS }) => fromS)).toEqual([MORNING_S]);
     expect(gapsOf(journal)).toEqual([]);
   });
 
   it("has a gap for the time that the kernel no longer remembers", () => {
     const journal = begun();
-    const backS = REMEMBERED_S + 5000;
-    journal.take(reading(4, 10), MORNING_S + backS);
+    const backS = FLOW_TIMEOUT_S + 5000;
+    journal.addReading(reading(4, 10), MORNING_S + backS);
     expect(gapsOf(journal)).toContainEqual([FlowGapKind.AGENT_SILENT, 0, 5000, 0]);
   });
 
@@ -109,36 +113,36 @@ describe("FlowJournal", () => {
     const before = begun();
     const journal = new FlowJournal(boot, before.last, before.pages);
     const table = sinceName(MORNING_S + 90, "b");
-    journal.take(reading(2, 5, { table }), MORNING_S + 100);
+    journal.addReading(reading(2, 5, { table }), MORNING_S + 100);
     expect(gapsOf(journal)).toEqual([[kind, 0, 90, 0]]);
     expect(journal.today?.flows.get(TEXT)?.connections).toBe(3);
   });
 
   it("records a gap and asks for a new table when a set was flushed", () => {
     const journal = begun();
-    expect(journal.take(reading(0), MORNING_S + 60)).toBe(false);
+    expect(journal.addReading(reading(0), MORNING_S + 60)).toBe(false);
     expect(gapsOf(journal)).toEqual([[FlowGapKind.TABLE_REMOVED, 0, 60, 0]]);
   });
 
   it("records how many entries a full set dropped", () => {
     const journal = begun();
-    journal.take(reading(1, 60, { lost: 5 }), MORNING_S + 60);
+    journal.addReading(reading(1, 60, { lost: 5 }), MORNING_S + 60);
     const { longer } = journal.today ?? {};
-    journal.take(reading(1, 120, { lost: 7 }), MORNING_S + 120);
+    journal.addReading(reading(1, 120, { lost: 7 }), MORNING_S + 120);
     expect(gapsOf(journal)).toEqual([[FlowGapKind.SET_FULL, 0, 120, 7]]);
     expect(journal.today?.longer).toBeGreaterThan(longer ?? 0);
   });
 
   it("has a gap where the clock was set back", () => {
     const journal = begun();
-    journal.take(reading(1), MORNING_S - 300);
+    journal.addReading(reading(1), MORNING_S - 300);
     expect(gapsOf(journal)).toEqual([[FlowGapKind.CLOCK_SET_BACK, -300, 0, 0]]);
   });
 
   it("has a gap for the time that a forward clock jump skipped", () => {
     const journal = begun();
     const midnightS = (Math.floor(MORNING_S / DAY_S) + 1) * DAY_S - MORNING_S;
-    journal.take(reading(1), MORNING_S + DAY_S, DAY_S - 60);
+    journal.addReading(reading(1), MORNING_S + DAY_S, DAY_S - 60);
     expect(gapsOf(journal)).toEqual([
       [FlowGapKind.AGENT_SILENT, 0, midnightS, 0],
       [FlowGapKind.AGENT_SILENT, midnightS, DAY_S, 0],
@@ -147,11 +151,11 @@ describe("FlowJournal", () => {
 
   it("has a gap while open connections cannot be listed", () => {
     const journal = begun();
-    journal.cannotLook("conntrack is not on this host", MORNING_S);
-    journal.take(reading(1, 60), MORNING_S + 60);
+    journal.recordPollFailure("conntrack is not on this host", MORNING_S);
+    journal.addReading(reading(1, 60), MORNING_S + 60);
     expect(gapsOf(journal)).toEqual([[FlowGapKind.NO_CONNTRACK, 0, 60, 0]]);
-    journal.look([{ ...KEY, port: 443, count: 2 }], MORNING_S + 60);
-    journal.take(reading(1, 120), MORNING_S + 120);
+    journal.recordOpenFlows([{ ...KEY, port: 443, count: 2 }], MORNING_S + 60);
+    journal.addReading(reading(1, 120), MORNING_S + 120);
     expect(gapsOf(journal)).toEqual([[FlowGapKind.NO_CONNTRACK, 0, 60, 0]]);
     expect(journal.today?.flows.get("10.0.0.2/32 6 443")).toMatchObject({
       open: 2,
@@ -161,14 +165,17 @@ describe("FlowJournal", () => {
 });
 
 describe("FlowJournal and answers", () => {
-  const answerAfter = (journal: FlowJournal, ...parameters: Parameters<FlowJournal["take"]>) => {
-    journal.take(...parameters);
+  const answerAfter = (
+    journal: FlowJournal,
+    ...parameters: Parameters<FlowJournal["addReading"]>
+  ) => {
+    journal.addReading(...parameters);
     return journal.today?.flows.get(TEXT)?.answer;
   };
 
   it("marks TCP as unanswered only after a reply was due", () => {
     const journal = begun();
-    journal.take(reading(2), MORNING_S + 60);
+    journal.addReading(reading(2), MORNING_S + 60);
     expect(journal.today?.flows.get(TEXT)?.answer).toBe(FlowAnswer.UNSPECIFIED);
     const { news = 0 } = journal.today ?? {};
     expect(answerAfter(journal, reading(2, 60), MORNING_S + 120)).toBe(FlowAnswer.UNANSWERED);

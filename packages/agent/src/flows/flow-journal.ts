@@ -1,11 +1,11 @@
 import { FlowAnswer, FlowGapKind } from "@ringwall/wire";
-import { DAY_S, DayPage, dayOf, type Gap, type SeenFlow } from "./day-page.ts";
-import { answerOf } from "./flow-answer.ts";
-import { type SeenKey, type SeenReading, seenText } from "./read-seen.ts";
-import { REMEMBERED_S, sinceOf } from "./seen-table.ts";
+import { DAY_S, DayPage, dayOf, type Gap, type ObservedFlow } from "./day-page.ts";
+import { classifyAnswer } from "./flow-answer.ts";
+import { FLOW_TIMEOUT_S, sinceOf } from "./flow-table-script.ts";
+import { type FlowKey, type FlowTableReading, formatFlowKey } from "./parse-flow-table.ts";
 
 /** Retention, in days, of pages that the control plane has not confirmed as stored. */
-export const KEPT_DAYS = 14;
+export const RETENTION_DAYS = 14;
 /**
  * Maximum flows over all days. Beyond it the oldest days are evicted. If today alone reaches it,
  * new flows are counted as lost.
@@ -17,13 +17,13 @@ const SLACK_S = 2;
 const EXPIRY_S = 60;
 
 /** A flow with the number of its connections that conntrack lists as open. */
-export interface OpenFlow extends SeenKey {
+export interface OpenFlow extends FlowKey {
   readonly count: number;
 }
 
 /** A flow's kernel counter at the last reading. */
-export interface Counted {
-  readonly key: SeenKey;
+export interface FlowCounter {
+  readonly key: FlowKey;
   readonly packets: number;
   readonly lastS: number;
 }
@@ -36,7 +36,7 @@ export interface LastReading {
   readonly readS: number;
   readonly lost: number;
   readonly lostAnswers: number;
-  readonly counted: ReadonlyMap<string, Counted>;
+  readonly counted: ReadonlyMap<string, FlowCounter>;
 }
 
 /**
@@ -50,9 +50,9 @@ export class FlowJournal {
   #last: LastReading | undefined;
   #today: DayPage | undefined;
   /** Unix seconds of the last successful conntrack poll. */
-  #lookedS: number | undefined;
+  #lastPollS: number | undefined;
   /** The error of the last conntrack poll. Empty if it succeeded. */
-  #blindWords = "";
+  #pollError = "";
   /** Unix seconds at which a full set last failed to record a TCP answer. */
   #answerLostS: number;
 
@@ -101,27 +101,27 @@ export class FlowJournal {
    * since the last reading. Returns false if entries were deleted from the table externally. The
    * caller must then recreate the table, because its name would still claim that it is complete.
    */
-  take(reading: SeenReading, nowS: number, aheadS = 0): boolean {
+  addReading(reading: FlowTableReading, nowS: number, aheadS = 0): boolean {
     const last = this.#last;
     const isSame = last?.table === reading.table;
-    const remembersS = Math.max(sinceOf(reading.table), nowS - REMEMBERED_S);
+    const remembersS = Math.max(sinceOf(reading.table), nowS - FLOW_TIMEOUT_S);
     const beganS = isSame ? Math.min(Math.max(last.readS, remembersS), nowS) : remembersS;
-    const today = this.#turnTo(nowS, beganS);
+    const today = this.#advanceTo(nowS, beganS);
     if (last !== undefined) this.#findGaps(last, reading, nowS, beganS);
     if (aheadS > SLACK_S) {
       // The skipped time was not observed. The host may also have been off, with its clock stopped.
       const detail = "the host's clock was set forward";
       const fromS = Math.min(last?.readS ?? beganS, nowS - aheadS);
-      this.#gap({ kind: FlowGapKind.AGENT_SILENT, fromS, toS: nowS, detail });
+      this.#addGap({ kind: FlowGapKind.AGENT_SILENT, fromS, toS: nowS, detail });
     }
-    const counted = new Map<string, Counted>();
+    const counted = new Map<string, FlowCounter>();
     let leftOut = 0;
     for (const member of reading.members) {
       const { packets, idleS, ...key } = member;
       const lastS = nowS - idleS;
-      const text = seenText(key);
+      const text = formatFlowKey(key);
       counted.set(text, { key, packets, lastS });
-      const grown = grownBy(isSame ? last.counted.get(text) : undefined, packets, lastS);
+      const grown = counterDelta(isSame ? last.counted.get(text) : undefined, packets, lastS);
       // On the first reading, the kernel may also hold flows from earlier days. Skip those.
       if (grown === 0 || (last === undefined && lastS < today.fromS)) continue;
       if (today.flows.size >= FLOWS_LIMIT && !today.flows.has(text)) {
@@ -132,32 +132,32 @@ export class FlowJournal {
       flow.connections += grown;
       flow.lastS = Math.max(flow.lastS, lastS);
     }
-    const isWhole = !isSame || !hasForgotten(last, counted, nowS);
-    if (!isWhole) this.#gap({ kind: FlowGapKind.TABLE_REMOVED, fromS: last.readS, toS: nowS });
+    const isWhole = !isSame || !hasMissingEntries(last, counted, nowS);
+    if (!isWhole) this.#addGap({ kind: FlowGapKind.TABLE_REMOVED, fromS: last.readS, toS: nowS });
     const { table, lost, lostAnswers } = reading;
     const missed = leftOut + lost - (isSame && last.lost <= lost ? last.lost : 0);
     if (missed > 0) {
       const fromS = Math.max(beganS, today.fromS);
-      this.#gap({ kind: FlowGapKind.SET_FULL, fromS, toS: nowS, lost: missed });
+      this.#addGap({ kind: FlowGapKind.SET_FULL, fromS, toS: nowS, lost: missed });
     }
     if (lostAnswers !== (isSame ? last.lostAnswers : 0)) this.#answerLostS = nowS;
     this.#findAnswers(today, reading, nowS);
     this.#last = { table, boot: this.#boot, readS: nowS, lost, lostAnswers, counted };
-    this.#isBlind(nowS);
+    this.#addPollGap(nowS);
     return isWhole;
   }
 
   /** Records the open connections, including those that predate the flow table. */
-  look(open: readonly OpenFlow[], nowS: number): void {
-    const formerS = this.#lookedS;
-    this.#lookedS = nowS;
-    this.#blindWords = "";
+  recordOpenFlows(open: readonly OpenFlow[], nowS: number): void {
+    const formerS = this.#lastPollS;
+    this.#lastPollS = nowS;
+    this.#pollError = "";
     const today = this.#today;
     if (today === undefined) return;
     for (const flow of today.flows.values()) flow.open = 0;
     let lost = 0;
     for (const { count, ...key } of open) {
-      if (today.flows.size >= FLOWS_LIMIT && !today.flows.has(seenText(key))) {
+      if (today.flows.size >= FLOWS_LIMIT && !today.flows.has(formatFlowKey(key))) {
         lost += count;
         continue;
       }
@@ -168,35 +168,35 @@ export class FlowJournal {
     }
     if (lost > 0) {
       const fromS = Math.max(formerS ?? today.fromS, today.fromS);
-      this.#gap({ kind: FlowGapKind.SET_FULL, fromS, toS: nowS, lost });
+      this.#addGap({ kind: FlowGapKind.SET_FULL, fromS, toS: nowS, lost });
     }
   }
 
   /** Records a failed conntrack poll, as a gap since the last successful one. */
-  cannotLook(words: string, nowS: number): void {
-    this.#blindWords = words;
-    this.#isBlind(nowS);
+  recordPollFailure(words: string, nowS: number): void {
+    this.#pollError = words;
+    this.#addPollGap(nowS);
   }
 
   /** Drops the page of a finished day once it is stored. Today's page is always kept. */
-  forget(day: number): void {
+  dropPage(day: number): void {
     if (day !== this.#today?.day) this.#pages.delete(day);
   }
 
-  #isBlind(nowS: number): void {
-    const detail = this.#blindWords;
-    const fromS = this.#lookedS ?? this.#today?.fromS ?? nowS;
-    if (detail !== "") this.#gap({ kind: FlowGapKind.NO_CONNTRACK, fromS, toS: nowS, detail });
+  #addPollGap(nowS: number): void {
+    const detail = this.#pollError;
+    const fromS = this.#lastPollS ?? this.#today?.fromS ?? nowS;
+    if (detail !== "") this.#addGap({ kind: FlowGapKind.NO_CONNTRACK, fromS, toS: nowS, detail });
   }
 
   /**
    * Returns the page for `nowS`. Days that ended since the last reading are extended to their end.
    */
-  #turnTo(nowS: number, beganS: number): DayPage {
+  #advanceTo(nowS: number, beganS: number): DayPage {
     const day = dayOf(nowS);
     const before = this.#today;
     if (before !== undefined && before.day < day) {
-      for (let over = Math.max(before.day, day - KEPT_DAYS); over < day; over += 1) {
+      for (let over = Math.max(before.day, day - RETENTION_DAYS); over < day; over += 1) {
         const page = this.#pages.get(over) ?? new DayPage(over, over * DAY_S);
         page.untilS = (over + 1) * DAY_S;
         page.news += 1;
@@ -218,37 +218,37 @@ export class FlowJournal {
     for (const page of [...this.pages].reverse()) {
       flows += page.flows.size;
       const isTooMuch = page !== this.#today && flows > FLOWS_LIMIT;
-      if (isTooMuch || page.day < day - KEPT_DAYS) this.#pages.delete(page.day);
+      if (isTooMuch || page.day < day - RETENTION_DAYS) this.#pages.delete(page.day);
     }
   }
 
-  #findGaps(last: LastReading, reading: SeenReading, nowS: number, beganS: number): void {
+  #findGaps(last: LastReading, reading: FlowTableReading, nowS: number, beganS: number): void {
     const { readS: fromS } = last;
-    const forgottenS = nowS - REMEMBERED_S;
+    const forgottenS = nowS - FLOW_TIMEOUT_S;
     if (nowS < fromS - SLACK_S) {
-      this.#gap({ kind: FlowGapKind.CLOCK_SET_BACK, fromS: nowS, toS: fromS });
+      this.#addGap({ kind: FlowGapKind.CLOCK_SET_BACK, fromS: nowS, toS: fromS });
     }
     if (last.table !== reading.table) {
       const isRestart = last.boot !== this.#boot;
       const kind = isRestart ? FlowGapKind.HOST_RESTARTED : FlowGapKind.TABLE_REMOVED;
-      this.#gap({ kind, fromS, toS: Math.max(beganS, fromS) });
+      this.#addGap({ kind, fromS, toS: Math.max(beganS, fromS) });
     } else if (forgottenS > fromS) {
-      this.#gap({ kind: FlowGapKind.AGENT_SILENT, fromS, toS: forgottenS });
+      this.#addGap({ kind: FlowGapKind.AGENT_SILENT, fromS, toS: forgottenS });
     }
   }
 
-  #gap(gap: Pick<Gap, "kind" | "fromS" | "toS"> & Partial<Gap>): void {
+  #addGap(gap: Pick<Gap, "kind" | "fromS" | "toS"> & Partial<Gap>): void {
     for (const page of this.#pages.values()) page.addGap({ lost: 0, detail: "", ...gap });
   }
 
-  #findAnswers(today: DayPage, reading: SeenReading, nowS: number): void {
+  #findAnswers(today: DayPage, reading: FlowTableReading, nowS: number): void {
     const evidence = { reading, nowS, answerLostS: this.#answerLostS };
-    for (const flow of today.flows.values()) setAnswer(today, flow, answerOf(flow, evidence));
+    for (const flow of today.flows.values()) setAnswer(today, flow, classifyAnswer(flow, evidence));
   }
 }
 
 /** Sets a flow's answer. A flow that becomes noise, or stops being noise, changes verdicts and so is news. */
-function setAnswer(page: DayPage, flow: SeenFlow, answer: FlowAnswer): void {
+function setAnswer(page: DayPage, flow: ObservedFlow, answer: FlowAnswer): void {
   const isNoise = (each: FlowAnswer) =>
     each === FlowAnswer.UNANSWERED || each === FlowAnswer.EPHEMERAL;
   if (answer !== flow.answer && (isNoise(answer) || isNoise(flow.answer))) page.news += 1;
@@ -259,22 +259,22 @@ function setAnswer(page: DayPage, flow: SeenFlow, answer: FlowAnswer): void {
  * Returns the number of connections since the last reading. The counter of an entry that expired
  * and was recreated restarts at 0.
  */
-function grownBy(before: Counted | undefined, packets: number, lastS: number): number {
+function counterDelta(before: FlowCounter | undefined, packets: number, lastS: number): number {
   if (before === undefined || packets < before.packets) return packets;
   const grown = packets - before.packets;
-  return grown === 0 && lastS > before.lastS + REMEMBERED_S / 2 ? 1 : grown;
+  return grown === 0 && lastS > before.lastS + FLOW_TIMEOUT_S / 2 ? 1 : grown;
 }
 
 /**
  * True if an entry is missing that can't have expired yet, which means it was deleted externally.
  */
-function hasForgotten(
+function hasMissingEntries(
   last: LastReading,
-  counted: ReadonlyMap<string, Counted>,
+  counted: ReadonlyMap<string, FlowCounter>,
   nowS: number,
 ): boolean {
   for (const [text, { lastS }] of last.counted) {
-    if (lastS + REMEMBERED_S > nowS + EXPIRY_S && !counted.has(text)) return true;
+    if (lastS + FLOW_TIMEOUT_S > nowS + EXPIRY_S && !counted.has(text)) return true;
   }
   return false;
 }

@@ -5,12 +5,12 @@ import { FlowGapKind, type FlowPage, FlowVerdict, WorkloadPolicySchema } from "@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { AgentError } from "../errors.ts";
 import type { PolicyRecord } from "../record.ts";
-import type { FlowReach } from "../session/contract.ts";
+import type { FlowWatermark } from "../session/contract.ts";
 import { DAY_S } from "./day-page.ts";
 import { FlowJournal } from "./flow-journal.ts";
 import { FlowRecorder, type FlowSource } from "./flow-recorder.ts";
-import type { SeenMember } from "./read-seen.ts";
-import { sinceName } from "./seen-table.ts";
+import { sinceName } from "./flow-table-script.ts";
+import type { FlowTableEntry } from "./parse-flow-table.ts";
 
 const MORNING_S = 20_000 * DAY_S + 36_000;
 const MINUTE_MS = 60_000;
@@ -62,10 +62,10 @@ class HandClock implements Clock {
 
 describe("FlowRecorder", () => {
   let clock: HandClock;
-  let members: SeenMember[];
+  let members: FlowTableEntry[];
   let fault: string;
   let pages: FlowPage[];
-  let reach: FlowReach;
+  let reach: FlowWatermark;
   let logged: string[];
   let recorder: FlowRecorder;
   let stored: FlowJournal;
@@ -88,8 +88,8 @@ describe("FlowRecorder", () => {
         const reading = { table, members, answered: new Map(), lost: 0, lostAnswers: 0 };
         return Promise.resolve({ reading, atS: nowS() });
       },
-      make: (nowS) => Promise.resolve(nowS()),
-      open: () => Promise.resolve([]),
+      recreate: (nowS) => Promise.resolve(nowS()),
+      listOpenFlows: () => Promise.resolve([]),
     };
     const file: FlowSource["file"] = {
       load: () => Promise.resolve({ journal: stored, fault: "" }),
@@ -114,7 +114,7 @@ describe("FlowRecorder", () => {
         reach = told;
         if (part === undefined) return;
         pages.push(part);
-        if (isStored) recorder.stored(part.day, part.id);
+        if (isStored) recorder.onStored(part.day, part.id);
       },
     });
     await clock.pass(0);

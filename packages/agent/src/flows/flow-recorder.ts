@@ -4,16 +4,16 @@ import { AgentError } from "../errors.ts";
 import type { AgentLog } from "../host/agent-log.ts";
 import type { AlwaysAccept } from "../nftables/baseline.ts";
 import type { PolicyRecord } from "../record.ts";
-import type { FlowReach } from "../session/contract.ts";
+import type { FlowWatermark } from "../session/contract.ts";
 import { DAY_S, DayPage, dayOf } from "./day-page.ts";
+import { evaluateFlows } from "./evaluate-flows.ts";
 import { FlowJournal } from "./flow-journal.ts";
+import { FLOW_TIMEOUT_S } from "./flow-table-script.ts";
 import type { JournalFile } from "./journal-file.ts";
-import { judgeFlows } from "./judge-flows.ts";
-import { pageParts } from "./page-messages.ts";
-import type { Redirects, SeenKey } from "./read-seen.ts";
+import type { KernelFlowTable } from "./kernel-flow-table.ts";
+import { encodePageParts } from "./page-messages.ts";
+import type { FlowKey, Redirects } from "./parse-flow-table.ts";
 import { withDialledPorts } from "./redirected-flows.ts";
-import type { SeenKernel } from "./seen-kernel.ts";
-import { REMEMBERED_S } from "./seen-table.ts";
 
 /** Normal interval between readings of the kernel's flow table. */
 const READ_MS = 60_000;
@@ -22,11 +22,11 @@ const READ_MS = 60_000;
  */
 const SLOWEST_READ_MS = 120_000;
 /** Interval between conntrack polls for open connections. */
-const LOOK_MS = 600_000;
+const CONNTRACK_POLL_MS = 600_000;
 /** Interval at which an unchanged page is resent. */
-const REPEAT_MS = 3_600_000;
+const RESEND_INTERVAL_MS = 3_600_000;
 /** Delay before a page is resent because a gap grew or the policy changed. */
-const OTHER_MS = 600_000;
+const UPDATE_RESEND_MS = 600_000;
 /** Initial backoff before an unacknowledged page is resent. It doubles with each attempt. */
 const RETRY_MS = 120_000;
 /** Delay between page parts, so that policies and acknowledgements are not held up. */
@@ -37,7 +37,7 @@ const SAVE_MS = 600_000;
  * Ratio of the reading interval to a reading's duration. It targets 1% of a core, so slow hosts are
  * read less often.
  */
-const REST = 100;
+const READ_INTERVAL_RATIO = 100;
 /** Average rate limit in bytes per second, which makes large pages be sent and saved less often. */
 const BYTES_PER_S = 2048;
 /** Maximum time that `stop` waits for a reading in progress. */
@@ -49,7 +49,7 @@ const FLOW_BYTES = 45;
 
 /** The kernel table that a host's flows are read from, and the file that they are saved to. */
 export interface FlowSource {
-  readonly kernel: Pick<SeenKernel, "read" | "make" | "open">;
+  readonly kernel: Pick<KernelFlowTable, "read" | "recreate" | "listOpenFlows">;
   readonly file: Pick<JournalFile, "load" | "save">;
   /** The kernel's boot id. A reboot loses everything that the kernel has recorded. */
   readonly boot: string;
@@ -59,7 +59,7 @@ export interface FlowSource {
 }
 
 /** The dependencies of a flow recorder. */
-export interface FlowRecorderParts {
+export interface FlowRecorderDeps {
   readonly workload: string;
   /**
    * Undefined if the backend does not use the kernel. Pages then report that there is no flow data.
@@ -73,11 +73,11 @@ export interface FlowRecorderParts {
   /** True while a session is open, so that pages can be sent. */
   readonly isOpen: () => boolean;
   /** Sets the watermark that heartbeats carry from now on, and sends `part` if given. */
-  readonly send: (reach: FlowReach, part?: FlowPage) => void;
+  readonly send: (reach: FlowWatermark, part?: FlowPage) => void;
 }
 
 /** The state of a page when it was last sent. */
-interface Sending {
+interface SentPage {
   readonly id: bigint;
   readonly atMs: number;
   readonly news: number;
@@ -93,27 +93,27 @@ interface Sending {
  * data, and never affects the policy.
  */
 export class FlowRecorder {
-  readonly #parts: FlowRecorderParts;
+  readonly #deps: FlowRecorderDeps;
   #journal = new FlowJournal("");
   #cancel: (() => void) | undefined;
   #running: Promise<void>;
   #isStopped = false;
   /** The components that are currently failing, so that each failure is logged once. */
-  readonly #troubles = new Set<string>();
-  readonly #sent = new Map<number, Sending>();
+  readonly #failing = new Set<string>();
+  readonly #sent = new Map<number, SentPage>();
   /**
    * Offset of the wall clock from the monotonic clock at the last reading, to detect clock jumps.
    */
   #offsetMs: number;
-  #looked = { atMs: Number.NEGATIVE_INFINITY, day: 0 };
+  #lastPoll = { atMs: Number.NEGATIVE_INFINITY, day: 0 };
   #saved = { atMs: Number.NEGATIVE_INFINITY, news: -1, bytes: 0 };
   #blank: DayPage | undefined;
   /** The local redirects of the last reading, and the Unix second from which that reading has all flows. */
   #redirects: { readonly flows: Redirects; readonly fromS: number } | undefined;
-  #reach: FlowReach = { id: 0n, untilS: 0 };
+  #watermark: FlowWatermark = { id: 0n, untilS: 0 };
 
-  constructor(parts: FlowRecorderParts) {
-    this.#parts = parts;
+  constructor(parts: FlowRecorderDeps) {
+    this.#deps = parts;
     this.#offsetMs = parts.clock.wallMs() - parts.clock.monotonicMs();
     this.#running = this.#start();
   }
@@ -122,12 +122,12 @@ export class FlowRecorder {
    * Handles the acknowledgement that a page is stored. Drops the page if it is final for a finished
    * day.
    */
-  stored(day: number, id: bigint): void {
+  onStored(day: number, id: bigint): void {
     const sent = this.#sent.get(day);
     if (sent?.id !== id) return;
-    this.#sent.set(day, { ...sent, againMs: REPEAT_MS });
+    this.#sent.set(day, { ...sent, againMs: RESEND_INTERVAL_MS });
     const page = this.#journal.pages.find((each) => each.day === day);
-    if (page !== undefined && this.#isSent(page)) this.#journal.forget(day);
+    if (page !== undefined && this.#isSent(page)) this.#journal.dropPage(day);
   }
 
   /**
@@ -138,7 +138,7 @@ export class FlowRecorder {
     this.#cancel?.();
     let isLate = false;
     await new Promise<void>((resolve) => {
-      const cancel = this.#parts.clock.after(STOP_MS, () => {
+      const cancel = this.#deps.clock.after(STOP_MS, () => {
         isLate = true;
         resolve();
       });
@@ -151,24 +151,24 @@ export class FlowRecorder {
   }
 
   async #start(): Promise<void> {
-    const { clock, send, source } = this.#parts;
+    const { clock, send, source } = this.#deps;
     if (source !== undefined) {
       const { journal, fault } = await source.file.load(source.boot);
       this.#journal = journal;
-      if (fault !== "") this.#failed("disk", fault);
+      if (fault !== "") this.#reportFailure("disk", fault);
     }
     // Start with a fresh watermark, so that pages sent by a previous process are not taken as
     // complete.
-    this.#reach = { id: this.#journal.nextId(clock.wallMs()), untilS: 0 };
-    send(this.#reach);
-    await this.#turn();
+    this.#watermark = { id: this.#journal.nextId(clock.wallMs()), untilS: 0 };
+    send(this.#watermark);
+    await this.#runCycle();
   }
 
-  async #turn(): Promise<void> {
-    const { clock, source } = this.#parts;
+  async #runCycle(): Promise<void> {
+    const { clock, source } = this.#deps;
     const beganMs = clock.monotonicMs();
     const day = this.#journal.today?.day;
-    if (source === undefined) this.#noteNoEvidence();
+    if (source === undefined) this.#recordNoKernelGap();
     else await this.#read(source);
     const tookMs = clock.monotonicMs() - beganMs;
     // All hosts start a new day at the same moment, so sending is deferred by a random delay.
@@ -176,46 +176,47 @@ export class FlowRecorder {
     if (!isNextDay) await this.#try("page", () => this.#sendDue());
     await this.#saveDue();
     if (this.#isStopped) return;
-    const restMs = source?.readMs ?? Math.min(Math.max(READ_MS, tookMs * REST), SLOWEST_READ_MS);
+    const restMs =
+      source?.readMs ?? Math.min(Math.max(READ_MS, tookMs * READ_INTERVAL_RATIO), SLOWEST_READ_MS);
     const pauseMs = isNextDay ? clock.random() * READ_MS : restMs;
     // Always take a reading at midnight, to close the day.
     const dayLeftMs = DAY_S * 1000 - (clock.wallMs() % (DAY_S * 1000)) + AFTER_MIDNIGHT_MS;
     this.#cancel = clock.after(Math.min(pauseMs, dayLeftMs), () => {
-      this.#running = this.#turn();
+      this.#running = this.#runCycle();
     });
   }
 
   async #read(source: FlowSource): Promise<void> {
     await this.#try("kernel", async () => {
       const { reading, atS } = await source.kernel.read(() => this.#nowS());
-      const { clock } = this.#parts;
+      const { clock } = this.#deps;
       const offsetMs = clock.wallMs() - clock.monotonicMs();
       const aheadS = (offsetMs - this.#offsetMs) / 1000;
       this.#offsetMs = offsetMs;
-      const isWhole = this.#journal.take(reading, atS, aheadS);
+      const isWhole = this.#journal.addReading(reading, atS, aheadS);
       this.#redirects = reading.redirects && {
         flows: reading.redirects,
-        fromS: atS - REMEMBERED_S,
+        fromS: atS - FLOW_TIMEOUT_S,
       };
-      if (!isWhole) await source.kernel.make(() => this.#nowS());
+      if (!isWhole) await source.kernel.recreate(() => this.#nowS());
     });
     const { today } = this.#journal;
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     if (today === undefined) return;
-    if (nowMs - this.#looked.atMs < LOOK_MS && today.day === this.#looked.day) return;
-    this.#looked = { atMs: nowMs, day: today.day };
+    if (nowMs - this.#lastPoll.atMs < CONNTRACK_POLL_MS && today.day === this.#lastPoll.day) return;
+    this.#lastPoll = { atMs: nowMs, day: today.day };
     const nowS = this.#nowS();
     const words = await this.#try("conntrack", async () => {
-      this.#journal.look(await source.kernel.open(), nowS);
+      this.#journal.recordOpenFlows(await source.kernel.listOpenFlows(), nowS);
     });
-    if (words !== "") this.#journal.cannotLook(words, nowS);
+    if (words !== "") this.#journal.recordPollFailure(words, nowS);
   }
 
   /**
    * Marks the day as a gap when no kernel counts flows, so that it is not mistaken for a day
    * without traffic.
    */
-  #noteNoEvidence(): void {
+  #recordNoKernelGap(): void {
     const nowS = this.#nowS();
     const day = dayOf(nowS);
     if (this.#blank?.day !== day) this.#blank = new DayPage(day, nowS);
@@ -225,7 +226,7 @@ export class FlowRecorder {
   }
 
   async #sendDue(): Promise<void> {
-    const { clock, isOpen, policy, send } = this.#parts;
+    const { clock, isOpen, policy, send } = this.#deps;
     if (!isOpen()) return;
     const judge = policy()?.digest;
     const atMs = clock.monotonicMs();
@@ -237,22 +238,23 @@ export class FlowRecorder {
       const { day, news, longer } = page;
       const sent = this.#sent.get(day);
       const isNews = sent?.news !== news;
-      const restMs = restFor(page.flows.size * FLOW_BYTES);
-      const againMs = sent?.longer === longer && sent.judge === judge ? sent.againMs : OTHER_MS;
+      const restMs = rateLimitDelayMs(page.flows.size * FLOW_BYTES);
+      const againMs =
+        sent?.longer === longer && sent.judge === judge ? sent.againMs : UPDATE_RESEND_MS;
       const pauseMs = isNews ? restMs : Math.max(restMs, againMs);
       if (sent !== undefined && atMs - sent.atMs < pauseMs) continue;
       const id = this.#journal.nextId(clock.wallMs());
-      const nextMs = isNews ? RETRY_MS : Math.min(againMs * 2, REPEAT_MS);
+      const nextMs = isNews ? RETRY_MS : Math.min(againMs * 2, RESEND_INTERVAL_MS);
       this.#sent.set(day, { id, atMs, news, longer, judge, againMs: nextMs });
-      if (isNews && page === today) this.#reach = { ...this.#reach, id };
-      parts.push(...this.#judged(page, id));
+      if (isNews && page === today) this.#watermark = { ...this.#watermark, id };
+      parts.push(...this.#encodeWithVerdicts(page, id));
     }
     if (pages.every((page) => this.#isSent(page)))
-      this.#reach = { ...this.#reach, untilS: today?.untilS ?? 0 };
-    send(this.#reach);
+      this.#watermark = { ...this.#watermark, untilS: today?.untilS ?? 0 };
+    send(this.#watermark);
     for (const part of parts) {
       if (this.#isStopped) return;
-      send(this.#reach, part);
+      send(this.#watermark, part);
       if (part !== parts.at(-1)) await this.#pause(PART_PAUSE_MS);
     }
   }
@@ -264,34 +266,34 @@ export class FlowRecorder {
   }
 
   #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.#parts.clock.after(delayMs, resolve));
+    return new Promise((resolve) => this.#deps.clock.after(delayMs, resolve));
   }
 
-  #judged(page: DayPage, id: bigint): readonly FlowPage[] {
-    const { policy, source } = this.#parts;
+  #encodeWithVerdicts(page: DayPage, id: bigint): readonly FlowPage[] {
+    const { policy, source } = this.#deps;
     const record = policy();
-    if (record === undefined) return pageParts(page, id);
-    const judge = (keys: readonly SeenKey[]) =>
-      judgeFlows(record.policy, source?.alwaysAccept ?? [], keys);
+    if (record === undefined) return encodePageParts(page, id);
+    const judge = (keys: readonly FlowKey[]) =>
+      evaluateFlows(record.policy, source?.alwaysAccept ?? [], keys);
     const redirects = this.#redirects;
     const isCovered = redirects !== undefined && page.fromS >= redirects.fromS;
     const sent = isCovered ? withDialledPorts(page, redirects.flows, judge) : page;
     const judgements = judge([...sent.flows.values()].map(({ key }) => key));
-    return pageParts(sent, id, { record, judgements });
+    return encodePageParts(sent, id, { record, judgements });
   }
 
   async #saveDue(): Promise<void> {
     const { atMs, news, bytes } = this.#saved;
-    const isNews = newsOf(this.#journal) !== news;
-    const restMs = this.#parts.clock.monotonicMs() - atMs;
-    if (restMs >= (isNews ? restFor(bytes) : SAVE_MS)) await this.#save(this.#journal);
+    const isNews = changeCountOf(this.#journal) !== news;
+    const restMs = this.#deps.clock.monotonicMs() - atMs;
+    if (restMs >= (isNews ? rateLimitDelayMs(bytes) : SAVE_MS)) await this.#save(this.#journal);
   }
 
   async #save(journal: FlowJournal): Promise<void> {
-    const { clock, source } = this.#parts;
+    const { clock, source } = this.#deps;
     if (source === undefined) return;
     await this.#try("disk", async () => {
-      const news = newsOf(journal);
+      const news = changeCountOf(journal);
       const bytes = await source.file.save(journal);
       this.#saved = { atMs: clock.monotonicMs(), news, bytes };
     });
@@ -299,36 +301,36 @@ export class FlowRecorder {
 
   /** Runs `work` and logs a failure. Returns the error message, or an empty string on success. */
   async #try(part: string, work: () => Promise<void>): Promise<string> {
-    const { log, workload } = this.#parts;
+    const { log, workload } = this.#deps;
     try {
       await work();
-      if (this.#troubles.delete(part)) log("info", "flow recording recovered", { workload, part });
+      if (this.#failing.delete(part)) log("info", "flow recording recovered", { workload, part });
       return "";
     } catch (thrown) {
       const { message } = AgentError.from(thrown, "backend-unavailable");
-      this.#failed(part, message);
+      this.#reportFailure(part, message);
       return message;
     }
   }
 
-  #failed(part: string, fault: string): void {
-    const { count, log, workload } = this.#parts;
+  #reportFailure(part: string, fault: string): void {
+    const { count, log, workload } = this.#deps;
     count("agent_flow_faults_total", 1, { part });
-    if (this.#troubles.has(part)) return;
-    this.#troubles.add(part);
+    if (this.#failing.has(part)) return;
+    this.#failing.add(part);
     log("warn", "flow recording failed; flow data may be incomplete", { workload, part, fault });
   }
 
   #nowS(): number {
-    return Math.floor(this.#parts.clock.wallMs() / 1000);
+    return Math.floor(this.#deps.clock.wallMs() / 1000);
   }
 }
 
 /** Returns the rate-limit delay in milliseconds after sending or saving this many bytes. */
-function restFor(bytes: number): number {
-  return Math.min((bytes * 1000) / BYTES_PER_S, REPEAT_MS);
+function rateLimitDelayMs(bytes: number): number {
+  return Math.min((bytes * 1000) / BYTES_PER_S, RESEND_INTERVAL_MS);
 }
 
-function newsOf({ pages }: FlowJournal): number {
+function changeCountOf({ pages }: FlowJournal): number {
   return pages.reduce((sum, { day, news }) => sum + day + news, 0);
 }

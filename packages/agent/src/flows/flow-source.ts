@@ -4,9 +4,9 @@ import { AgentError } from "../errors.ts";
 import type { AlwaysAccept } from "../nftables/baseline.ts";
 import type { FlowSource } from "./flow-recorder.ts";
 import { JournalFile } from "./journal-file.ts";
-import { SeenKernel, type SeenKernelOptions } from "./seen-kernel.ts";
+import { KernelFlowTable, type KernelFlowTableOptions } from "./kernel-flow-table.ts";
 
-export interface FlowSourceOptions extends SeenKernelOptions {
+export interface FlowSourceOptions extends KernelFlowTableOptions {
   readonly workload: string;
   /** The workload's state directory. */
   readonly stateDir: string;
@@ -16,10 +16,10 @@ export interface FlowSourceOptions extends SeenKernelOptions {
 /**
  * Creates a flow source that reads this host's kernel and keeps its journal in the state directory.
  */
-export async function flowSource(options: FlowSourceOptions): Promise<FlowSource> {
+export async function createFlowSource(options: FlowSourceOptions): Promise<FlowSource> {
   const { workload, stateDir, alwaysAccept } = options;
   const file = new JournalFile(workload, stateDir);
-  return { kernel: new SeenKernel(options), file, boot: await bootId(), alwaysAccept };
+  return { kernel: new KernelFlowTable(options), file, boot: await bootId(), alwaysAccept };
 }
 
 /** Parses a comma-separated list of prefixes and addresses. Throws AgentError `option-invalid`. */

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { FlowJournal } from "./flow-journal.ts";
+import { sinceName } from "./flow-table-script.ts";
 import { JournalFile } from "./journal-file.ts";
-import { sinceName } from "./seen-table.ts";
 
 const NOON_S = 1_728_043_200;
 
@@ -26,8 +26,8 @@ describe("JournalFile", () => {
     ];
     const answered = new Map([["10.0.0.2/32 6 80", 2]]);
     const table = sinceName(NOON_S, "a");
-    journal.take({ table, members, answered, lost: 3, lostAnswers: 1 }, NOON_S + 60);
-    journal.cannotLook("conntrack is missing", NOON_S + 60);
+    journal.addReading({ table, members, answered, lost: 3, lostAnswers: 1 }, NOON_S + 60);
+    journal.recordPollFailure("conntrack is missing", NOON_S + 60);
     journal.nextId(NOON_S * 1000);
     return journal;
   }

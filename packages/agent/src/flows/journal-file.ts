@@ -4,9 +4,9 @@ import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { FlowJournalSchema, FlowSchema } from "@ringwall/wire";
 import { replaceFile } from "../store/durable-file.ts";
 import { frame, unframe } from "../store/frame.ts";
-import { type Counted, FlowJournal, type LastReading } from "./flow-journal.ts";
-import { keyMessage, keyOf, pageOf, pageParts } from "./page-messages.ts";
-import { seenText } from "./read-seen.ts";
+import { type FlowCounter, FlowJournal, type LastReading } from "./flow-journal.ts";
+import { decodeFlowKey, decodePage, encodeFlowKey, encodePageParts } from "./page-messages.ts";
+import { formatFlowKey } from "./parse-flow-table.ts";
 
 const MAGIC = "RWFLOWS1";
 /** Name of the journal file in the state directory. */
@@ -37,11 +37,11 @@ export class JournalFile {
       if (message.workload !== this.#workload) {
         throw new Error(`it belongs to workload "${message.workload}"`);
       }
-      const counted = new Map<string, Counted>();
+      const counted = new Map<string, FlowCounter>();
       for (const flow of message.counted) {
-        const key = keyOf(flow);
+        const key = decodeFlowKey(flow);
         const { connections, lastUnixS } = flow;
-        counted.set(seenText(key), {
+        counted.set(formatFlowKey(key), {
           key,
           packets: Number(connections),
           lastS: Number(lastUnixS),
@@ -56,7 +56,7 @@ export class JournalFile {
         lostAnswers: Number(message.lostAnswers),
       };
       return {
-        journal: new FlowJournal(boot, last, message.pages.map(pageOf), message.lastId),
+        journal: new FlowJournal(boot, last, message.pages.map(decodePage), message.lastId),
         fault: "",
       };
     } catch (thrown) {
@@ -79,13 +79,13 @@ export class JournalFile {
       lostAnswers: BigInt(last.lostAnswers),
       counted: [...last.counted.values()].map(({ key, packets, lastS }) =>
         create(FlowSchema, {
-          ...keyMessage(key),
+          ...encodeFlowKey(key),
           connections: BigInt(packets),
           lastUnixS: BigInt(lastS),
         }),
       ),
       pages: pages.map((page) => {
-        const [first, ...others] = pageParts(page, 0n);
+        const [first, ...others] = encodePageParts(page, 0n);
         if (first === undefined) throw new Error("a flow page must have at least one part");
         return { ...first, flows: [first, ...others].flatMap(({ flows }) => flows) };
       }),

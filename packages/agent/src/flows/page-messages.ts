@@ -10,29 +10,33 @@ import {
 } from "@ringwall/wire";
 import { digestBytes } from "../digest.ts";
 import type { PolicyRecord } from "../record.ts";
-import { DayPage, type SeenFlow } from "./day-page.ts";
-import type { Judgement } from "./judge-flows.ts";
-import type { SeenKey } from "./read-seen.ts";
+import { DayPage, type ObservedFlow } from "./day-page.ts";
+import type { FlowEvaluation } from "./evaluate-flows.ts";
+import type { FlowKey } from "./parse-flow-table.ts";
 
 /** Target size of a part. It leaves room for the other fields within the 192 KiB limit. */
 const PART_BYTES = 160 * 1024;
 /** Upper bound for the encoded size of a flow, excluding its rule id. */
 const FLOW_BYTES = 80;
 const DETAIL_LIMIT = 256;
-const NOT_JUDGED: Judgement = { verdict: FlowVerdict.UNSPECIFIED, ruleId: "" };
+const NOT_EVALUATED: FlowEvaluation = { verdict: FlowVerdict.UNSPECIFIED, ruleId: "" };
 
 /** A policy and its verdicts on a page's flows, in page order. */
-export interface JudgedBy {
+export interface PageVerdicts {
   readonly record: PolicyRecord;
-  readonly judgements: readonly Judgement[];
+  readonly judgements: readonly FlowEvaluation[];
 }
 
 /** Encodes a page as one or more size-limited messages. Pass `judged` if a policy is installed. */
-export function pageParts(page: DayPage, id: bigint, judged?: JudgedBy): readonly FlowPage[] {
+export function encodePageParts(
+  page: DayPage,
+  id: bigint,
+  judged?: PageVerdicts,
+): readonly FlowPage[] {
   const parts: { flows: Flow[]; rules: Map<string, number>; bytes: number }[] = [];
   let index = 0;
   for (const flow of page.flows.values()) {
-    const { verdict, ruleId } = judged?.judgements[index] ?? NOT_JUDGED;
+    const { verdict, ruleId } = judged?.judgements[index] ?? NOT_EVALUATED;
     index += 1;
     let part = parts.at(-1);
     if (part === undefined || part.bytes > PART_BYTES) {
@@ -44,11 +48,11 @@ export function pageParts(page: DayPage, id: bigint, judged?: JudgedBy): readonl
       part.bytes += ruleId.length * 3;
     }
     part.bytes += FLOW_BYTES;
-    part.flows.push(flowMessage(flow, verdict, part.rules.get(ruleId) ?? 0));
+    part.flows.push(encodeFlow(flow, verdict, part.rules.get(ruleId) ?? 0));
   }
   if (parts.length === 0) parts.push({ flows: [], rules: new Map(), bytes: 0 });
   return parts.map(({ flows, rules }, part) => ({
-    ...frameOf(page, judged?.record),
+    ...encodePageHeader(page, judged?.record),
     id,
     part,
     parts: parts.length,
@@ -58,11 +62,11 @@ export function pageParts(page: DayPage, id: bigint, judged?: JudgedBy): readonl
 }
 
 /** Decodes a page from its message. */
-export function pageOf(message: FlowPage): DayPage {
+export function decodePage(message: FlowPage): DayPage {
   const { day, fromUnixS, untilUnixS, flows, gaps } = message;
   const page = new DayPage(day, Number(fromUnixS), Number(untilUnixS));
   for (const flow of flows) {
-    const seen = page.flow(keyOf(flow), Number(flow.firstUnixS));
+    const seen = page.flow(decodeFlowKey(flow), Number(flow.firstUnixS));
     seen.connections = Number(flow.connections);
     seen.open = flow.open;
     seen.lastS = Number(flow.lastUnixS);
@@ -75,19 +79,19 @@ export function pageOf(message: FlowPage): DayPage {
 }
 
 /** Converts a flow's source prefix, protocol and port to protobuf fields. */
-export function keyMessage({ source, length, protocol, port }: SeenKey) {
+export function encodeFlowKey({ source, length, protocol, port }: FlowKey) {
   return { source: bytesOfIp(parseIp(source) ?? []), prefixLength: length, protocol, port };
 }
 
 /** Reads a flow's source prefix, protocol and port from its protobuf message. */
-export function keyOf({ source, prefixLength, protocol, port }: Flow): SeenKey {
+export function decodeFlowKey({ source, prefixLength, protocol, port }: Flow): FlowKey {
   return { source: formatIp(ipOfBytes(source)), length: prefixLength, protocol, port };
 }
 
-function flowMessage(flow: SeenFlow, verdict: FlowVerdict, rule: number): Flow {
+function encodeFlow(flow: ObservedFlow, verdict: FlowVerdict, rule: number): Flow {
   const { key, connections, open, firstS, lastS, answer } = flow;
   return create(FlowSchema, {
-    ...keyMessage(key),
+    ...encodeFlowKey(key),
     connections: BigInt(connections),
     open,
     answer,
@@ -98,7 +102,7 @@ function flowMessage(flow: SeenFlow, verdict: FlowVerdict, rule: number): Flow {
   });
 }
 
-function frameOf({ day, fromS, untilS, gaps }: DayPage, record: PolicyRecord | undefined) {
+function encodePageHeader({ day, fromS, untilS, gaps }: DayPage, record: PolicyRecord | undefined) {
   return create(FlowPageSchema, {
     day,
     fromUnixS: BigInt(fromS),

@@ -1,22 +1,22 @@
 import { type AddressRange, parseV4, parseV6, rangeOf } from "@ringwall/addresses";
 
 /** Converts a canonical IP address to an integer. */
-export function numberOf(address: string): bigint {
+export function addressToInteger(address: string): bigint {
   return address.includes(":") ? (parseV6(address) ?? 0n) : BigInt(parseV4(address));
 }
 
 /** Returns the address range of a canonical prefix or a single address. */
-export function rangeOfText(text: string): AddressRange {
+export function parseRange(text: string): AddressRange {
   const bits = text.includes(":") ? 128 : 32;
   const [address = "", length = bits] = text.split("/");
-  return rangeOf(numberOf(address), Number(length), bits);
+  return rangeOf(addressToInteger(address), Number(length), bits);
 }
 
 /**
  * Binary search. Returns the first of `ranges` that overlaps the given range. `ranges` must be
  * disjoint and ascending.
  */
-export function overlapping(
+export function findOverlap(
   ranges: readonly AddressRange[],
   { first, last }: AddressRange,
 ): AddressRange | undefined {

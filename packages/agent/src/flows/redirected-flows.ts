@@ -1,7 +1,7 @@
 import { FlowAnswer, FlowVerdict } from "@ringwall/wire";
-import { DayPage, type SeenFlow } from "./day-page.ts";
-import type { Judgement } from "./judge-flows.ts";
-import { type Redirects, type SeenKey, seenText } from "./read-seen.ts";
+import { DayPage, type ObservedFlow } from "./day-page.ts";
+import type { FlowEvaluation } from "./evaluate-flows.ts";
+import { type FlowKey, formatFlowKey, type Redirects } from "./parse-flow-table.ts";
 
 /**
  * Returns the page with each locally redirected flow under the port that decides its verdict. Flows are recorded
@@ -11,7 +11,7 @@ import { type Redirects, type SeenKey, seenText } from "./read-seen.ts";
 export function withDialledPorts(
   page: DayPage,
   redirects: Redirects,
-  judge: (keys: readonly SeenKey[]) => readonly Judgement[],
+  judge: (keys: readonly FlowKey[]) => readonly FlowEvaluation[],
 ): DayPage {
   const redirected = [...redirects.keys()].flatMap((text) => page.flows.get(text) ?? []);
   if (redirected.length === 0) return page;
@@ -23,7 +23,7 @@ export function withDialledPorts(
   for (const gap of page.gaps) result.addGap(gap);
   for (const [text, flow] of page.flows) if (!moved.has(flow)) result.flows.set(text, { ...flow });
   for (const flow of moved) {
-    const dialled = redirects.get(seenText(flow.key)) ?? [];
+    const dialled = redirects.get(formatFlowKey(flow.key)) ?? [];
     const total = dialled.reduce((sum, { packets }) => sum + packets, 0);
     for (const { port, packets } of dialled) {
       // The day's counts are per delivered port. Several dialled ports share them as in the kernel's counters.
@@ -33,9 +33,9 @@ export function withDialledPorts(
   return result;
 }
 
-function addShare(page: DayPage, flow: SeenFlow, port: number, share: number): void {
+function addShare(page: DayPage, flow: ObservedFlow, port: number, share: number): void {
   const key = { ...flow.key, port };
-  const known = page.flows.get(seenText(key));
+  const known = page.flows.get(formatFlowKey(key));
   const target = page.flow(key, flow.firstS);
   // Two flows that merge and disagree get no answer, which verdicts count as real traffic.
   const agrees = known === undefined || known.answer === flow.answer;

@@ -14,8 +14,8 @@ const COALESCE_MS = 200;
  * to catch changes made during startup.
  */
 const STARTUP_MS = 1_000;
-const RESTART_FIRST_MS = 1_000;
-const RESTART_LAST_MS = 60_000;
+const RESTART_MIN_MS = 1_000;
+const RESTART_MAX_MS = 60_000;
 
 /**
  * Follows the kernel's address and link events through `ip monitor`, because Node has no netlink sockets. Link
@@ -28,7 +28,7 @@ export class AddressMonitor {
   /** Ends the start-up of a running monitor, or restarts one that has ended. */
   #timer: NodeJS.Timeout | undefined;
   #pending: NodeJS.Timeout | undefined;
-  #restartMs = RESTART_FIRST_MS;
+  #restartMs = RESTART_MIN_MS;
 
   constructor(options: AddressMonitorOptions) {
     this.#options = options;
@@ -61,7 +61,7 @@ export class AddressMonitor {
       );
       child.stdout.on("data", () => {
         if (this.#child !== child) return;
-        this.#restartMs = RESTART_FIRST_MS;
+        this.#restartMs = RESTART_MIN_MS;
         this.#notify();
       });
       this.#timer = setTimeout(() => this.#notify(), STARTUP_MS);
@@ -74,9 +74,9 @@ export class AddressMonitor {
   #restart(reason: string | undefined): void {
     this.#child = undefined;
     clearTimeout(this.#timer);
-    if (reason !== undefined && this.#restartMs === RESTART_FIRST_MS) this.#options.failed(reason);
+    if (reason !== undefined && this.#restartMs === RESTART_MIN_MS) this.#options.failed(reason);
     this.#timer = setTimeout(() => this.#start(), this.#restartMs);
-    this.#restartMs = Math.min(this.#restartMs * 2, RESTART_LAST_MS);
+    this.#restartMs = Math.min(this.#restartMs * 2, RESTART_MAX_MS);
   }
 
   #notify(): void {

@@ -1,4 +1,4 @@
-import type { Clock, Moment, SpanEffect } from "@ringwall/actor";
+import type { Clock, SpanEffect, StepClock } from "@ringwall/actor";
 import type { InventoryReport } from "@ringwall/wire";
 import { applyPolicy } from "../apply.ts";
 import type { EnforcementBackend } from "../backend/backend.ts";
@@ -17,11 +17,11 @@ import type { SessionStatus } from "../session/phase.ts";
 import { AgentSession } from "../session/session.ts";
 import type { PolicyStore } from "../store/policy-store.ts";
 import type { AgentLog } from "./agent-log.ts";
+import { Semaphore } from "./semaphore.ts";
 import type { AgentTransport } from "./transport.ts";
-import { Turnstile } from "./turnstile.ts";
 
 /** The dependencies of one agent. */
-export interface AgentParts {
+export interface AgentDeps {
   readonly env: AgentEnv;
   readonly store: PolicyStore;
   readonly backend: EnforcementBackend;
@@ -31,18 +31,18 @@ export interface AgentParts {
   /** Receives finished spans. If absent, spans are discarded. */
   readonly span?: (span: SpanEffect) => void;
   /** A semaphore shared by all agents in the process, which limits concurrent boots and applies. */
-  readonly turnstile: Turnstile;
+  readonly turnstile: Semaphore;
   /** The source of observed flows. If absent, flows are not recorded. */
   readonly flows?: FlowSource | "no kernel";
 }
 
 /** Runs one agent: performs its session's effects on the bus, the backend and the store. */
 export class AgentDriver {
-  readonly #parts: AgentParts;
+  readonly #deps: AgentDeps;
   readonly #session: AgentSession;
   readonly #timers = new Map<string, () => void>();
   /** A mutex, because calls to a backend must not overlap. */
-  readonly #host = new Turnstile(1);
+  readonly #hostMutex = new Semaphore(1);
   #transport: AgentTransport | undefined;
   #unsubscribe: (() => void) | undefined;
   #unwatch: (() => void) | undefined;
@@ -51,8 +51,8 @@ export class AgentDriver {
   /** Undefined until the first report, which clears the list of a previous run. */
   #reportedRefused: string | undefined;
 
-  private constructor(parts: AgentParts, state: BootState) {
-    this.#parts = parts;
+  private constructor(parts: AgentDeps, state: BootState) {
+    this.#deps = parts;
     this.#session = new AgentSession(parts.env, state);
   }
 
@@ -60,7 +60,7 @@ export class AgentDriver {
    * Installs the stored policy and returns the agent, which does not dial until `start`. Rejects
    * with `store-unwritable` if no policy is stored and the store is not writable.
    */
-  static async boot(parts: AgentParts): Promise<AgentDriver> {
+  static async boot(parts: AgentDeps): Promise<AgentDriver> {
     const state = await parts.turnstile.run(() => boot(parts.store, parts.backend));
     for (const fault of state.faults) {
       parts.log("error", "error while restoring the stored policy", {
@@ -69,10 +69,10 @@ export class AgentDriver {
       });
     }
     const driver = new AgentDriver(parts, state);
-    driver.#guard(state.outcome.kind === "applied" ? DRIFT_MS : RETRY_MS);
+    driver.#startDriftDetection(state.outcome.kind === "applied" ? DRIFT_MS : RETRY_MS);
     // The countdown must not wait for a connection: the stored policy may be what prevents one.
     if (state.rollback !== undefined) driver.#step({ kind: "timer", id: TIMERS.rollback });
-    if (parts.flows !== undefined) driver.#record(parts.flows);
+    if (parts.flows !== undefined) driver.#startFlowRecorder(parts.flows);
     return driver;
   }
 
@@ -82,12 +82,12 @@ export class AgentDriver {
   }
 
   get backend(): EnforcementBackend {
-    return this.#parts.backend;
+    return this.#deps.backend;
   }
 
   /** Starts dialling. A later call moves the agent to another transport. */
   start(transport: AgentTransport): void {
-    const { env } = this.#parts;
+    const { env } = this.#deps;
     const isFirst = this.#transport === undefined;
     this.#unsubscribe?.();
     this.#transport?.flush();
@@ -125,20 +125,20 @@ export class AgentDriver {
     for (const cancel of this.#timers.values()) cancel();
     this.#timers.clear();
     // Wait for any apply in progress, so that the kernel and the disk agree.
-    await this.#host.run(() => Promise.resolve());
+    await this.#hostMutex.run(() => Promise.resolve());
     await this.#recorder?.stop();
   }
 
   /** Starts drift detection, which does not depend on a NATS connection. */
-  #guard(delayMs: number): void {
+  #startDriftDetection(delayMs: number): void {
     this.#setTimer(TIMERS.drift, delayMs);
-    this.#unwatch = this.#parts.backend.watch?.(() => {
+    this.#unwatch = this.#deps.backend.watch?.(() => {
       this.#step({ kind: "timer", id: TIMERS.drift });
     });
   }
 
-  #record(flows: FlowSource | "no kernel"): void {
-    const { env, clock, log, count } = this.#parts;
+  #startFlowRecorder(flows: FlowSource | "no kernel"): void {
+    const { env, clock, log, count } = this.#deps;
     this.#recorder = new FlowRecorder({
       workload: env.workload,
       clock,
@@ -158,29 +158,33 @@ export class AgentDriver {
   }
 
   #reportRefused(): void {
-    const { store } = this.#parts;
+    const { store } = this.#deps;
     const { refused } = this.#session;
     if (store.reportRefused === undefined || refused.join() === this.#reportedRefused) return;
     this.#reportedRefused = refused.join();
-    this.#onDisk("cannot write the list of refused policies", () => store.reportRefused?.(refused));
+    this.#writeToStore("cannot write the list of refused policies", () =>
+      store.reportRefused?.(refused),
+    );
   }
 
   /** Writes to the store in order with applies. A failure is logged as `message`. */
-  #onDisk(message: string, write: () => Promise<void> | undefined): void {
-    this.#host.run(async () => write()).catch((thrown: unknown) => this.#fault(message, thrown));
+  #writeToStore(message: string, write: () => Promise<void> | undefined): void {
+    this.#hostMutex
+      .run(async () => write())
+      .catch((thrown: unknown) => this.#logError(message, thrown));
   }
 
   #perform(effect: AgentEffect): void {
-    const { backend, store, turnstile } = this.#parts;
+    const { backend, store, turnstile } = this.#deps;
     switch (effect.kind) {
       case "publish":
         // Treat a failed publish as a lost message, which the session detects by itself.
         this.#transport?.publish(effect.subject, effect.payload, effect.trace, (thrown) => {
-          this.#fault("a message could not be sent", thrown);
+          this.#logError("a message could not be sent", thrown);
         });
         break;
       case "span":
-        this.#parts.span?.(effect);
+        this.#deps.span?.(effect);
         break;
       case "timer":
         this.#setTimer(effect.id, effect.delayMs);
@@ -189,31 +193,31 @@ export class AgentDriver {
         this.#cancelTimer(effect.id);
         break;
       case "log":
-        this.#parts.log(effect.level, effect.message, effect.fields ?? {});
+        this.#deps.log(effect.level, effect.message, effect.fields ?? {});
         break;
       case "count":
-        this.#parts.count(effect.name, effect.by ?? 1, effect.labels ?? {});
+        this.#deps.count(effect.name, effect.by ?? 1, effect.labels ?? {});
         break;
       case "apply":
-        void this.#host
+        void this.#hostMutex
           .run(() => turnstile.run(() => applyPolicy(backend, store, effect)))
           .then((outcome) => this.#step({ kind: "applied", outcome }));
         break;
       case "save-rollback":
-        this.#onDisk("cannot store the pending rollback", () =>
+        this.#writeToStore("cannot store the pending rollback", () =>
           store.saveRollback?.(effect.rollback),
         );
         break;
       case "clear-rollback":
-        this.#onDisk("cannot remove the stored rollback", () =>
+        this.#writeToStore("cannot remove the stored rollback", () =>
           store.clearRollback?.(effect.wasDone),
         );
         break;
       case "check-drift":
-        this.#onHost(
+        this.#runOnBackend(
           async () => {
             if (this.#session.inForce?.policy === effect.policy) {
-              const { repaired, detail } = await backend.drift(effect.policy);
+              const { repaired, detail } = await backend.repairDrift(effect.policy);
               this.#step({ kind: "drift", repaired, detail });
             }
           },
@@ -221,40 +225,40 @@ export class AgentDriver {
         );
         break;
       case "name-judge":
-        this.#onHost(async () => {
-          const name = await backend.judge?.();
+        this.#runOnBackend(async () => {
+          const name = await backend.validatorVersion?.();
           if (name !== undefined) this.#step({ kind: "judge", name });
         });
         break;
       case "read-counters":
-        this.#onHost(async () => {
+        this.#runOnBackend(async () => {
           this.#step({ kind: "counters", reading: await backend.counters() });
         });
         break;
       case "flows-stored":
-        this.#recorder?.stored(effect.day, effect.id);
+        this.#recorder?.onStored(effect.day, effect.id);
         break;
       default:
         effect satisfies never;
     }
   }
 
-  #onHost(work: () => Promise<void>, failed?: (detail: string) => void): void {
-    this.#host.run(work).catch((thrown: unknown) => {
-      this.#parts.count("agent_host_faults_total", 1, { part: "kernel" });
-      failed?.(this.#fault("cannot query the enforcement backend", thrown));
+  #runOnBackend(work: () => Promise<void>, failed?: (detail: string) => void): void {
+    this.#hostMutex.run(work).catch((thrown: unknown) => {
+      this.#deps.count("agent_host_faults_total", 1, { part: "kernel" });
+      failed?.(this.#logError("cannot query the enforcement backend", thrown));
     });
   }
 
-  #fault(message: string, thrown: unknown): string {
-    const { log, env } = this.#parts;
+  #logError(message: string, thrown: unknown): string {
+    const { log, env } = this.#deps;
     const fault = AgentError.from(thrown, "backend-unavailable").message;
     log("error", message, { workload: env.workload, fault });
     return fault;
   }
 
-  #moment(): Moment {
-    const { clock } = this.#parts;
+  #moment(): StepClock {
+    const { clock } = this.#deps;
     return {
       wallMs: clock.wallMs(),
       monotonicMs: clock.monotonicMs(),
@@ -264,7 +268,7 @@ export class AgentDriver {
 
   #setTimer(id: string, delayMs: number): void {
     this.#cancelTimer(id);
-    const cancel = this.#parts.clock.after(delayMs, () => {
+    const cancel = this.#deps.clock.after(delayMs, () => {
       this.#timers.delete(id);
       this.#step({ kind: "timer", id });
     });

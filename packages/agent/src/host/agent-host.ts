@@ -8,12 +8,12 @@ import type { SessionStatus } from "../session/phase.ts";
 import type { PolicyStore } from "../store/policy-store.ts";
 import { AgentDriver } from "./agent-driver.ts";
 import type { AgentLog } from "./agent-log.ts";
+import { Semaphore } from "./semaphore.ts";
 import { systemClock } from "./system-clock.ts";
 import type { AgentTransport } from "./transport.ts";
-import { Turnstile } from "./turnstile.ts";
 
 /** Maximum number of concurrent applies and boots in one process. */
-const WIDTH = 16;
+const MAX_CONCURRENT_APPLIES = 16;
 
 export interface AgentHostOptions {
   /** Returns a workload's NATS subjects. */
@@ -47,7 +47,7 @@ export interface HostedWorkload {
  */
 export class AgentHost {
   readonly #options: AgentHostOptions;
-  readonly #turnstile = new Turnstile(WIDTH);
+  readonly #semaphore = new Semaphore(MAX_CONCURRENT_APPLIES);
   readonly #agents = new Map<string, AgentDriver>();
   readonly #clock: Clock;
   /** Each connection, with the agents that use it. */
@@ -81,7 +81,7 @@ export class AgentHost {
       clock: this.#clock,
       log: this.#options.log ?? (() => undefined),
       count: this.#options.count ?? (() => undefined),
-      turnstile: this.#turnstile,
+      turnstile: this.#semaphore,
       ...(this.#options.span === undefined ? {} : { span: this.#options.span }),
       ...(hosted.flows === undefined ? {} : { flows: hosted.flows }),
     });

@@ -52,7 +52,7 @@ export function natsTransport<Headers extends CoreHeaders>(
   traced?: (trace: string) => Headers | undefined,
 ): AgentTransport {
   const onReconnect: (() => void)[] = [];
-  void follow(connection, () => {
+  void watchReconnects(connection, () => {
     for (const call of onReconnect) call();
   });
   let buffered: (() => void)[] = [];
@@ -89,7 +89,7 @@ export function natsTransport<Headers extends CoreHeaders>(
   };
 }
 
-async function follow(
+async function watchReconnects(
   connection: Pick<CoreConnection<CoreHeaders>, "status">,
   onReconnect: () => void,
 ): Promise<void> {

@@ -1,5 +1,5 @@
+import { EVALUATED_CONNECTION_RULES } from "./conntrack-labels.ts";
 import { checkPort } from "./inexpressible.ts";
-import { JUDGED_RULES } from "./labels.ts";
 
 /** A port that stays open whatever the policy says. */
 export interface AlwaysAccept {
@@ -14,7 +14,7 @@ export interface AlwaysAccept {
  * those switches (RFC 4541), the ICMP errors that path MTU discovery needs, and DHCP replies. None
  * of these rules matches TCP.
  */
-export const VITAL: readonly { readonly match: string; readonly why: string }[] = [
+export const ESSENTIAL_TRAFFIC: readonly { readonly match: string; readonly why: string }[] = [
   {
     match:
       "ip6 hoplimit 255 icmpv6 type { nd-router-solicit, nd-router-advert, nd-neighbor-solicit, nd-neighbor-advert }",
@@ -36,7 +36,7 @@ export const VITAL: readonly { readonly match: string; readonly why: string }[] 
 ];
 
 /**
- * Returns the rules that accept traffic regardless of the policy: loopback, `VITAL` traffic and the
+ * Returns the rules that accept traffic regardless of the policy: loopback, `ESSENTIAL_TRAFFIC` traffic and the
  * always-accept ports. An established connection passes only if the host opened it or this table
  * admitted it. A connection that arrived while the table was missing is evaluated like a new one.
  */
@@ -44,8 +44,8 @@ export function baselineRules(alwaysAccept: readonly AlwaysAccept[]): readonly s
   return [
     accept('iif "lo"', "loopback"),
     accept("ct state established,related ct direction reply", "established"),
-    ...JUDGED_RULES,
-    ...VITAL.map(({ match, why }) => accept(match, why)),
+    ...EVALUATED_CONNECTION_RULES,
+    ...ESSENTIAL_TRAFFIC.map(({ match, why }) => accept(match, why)),
     ...alwaysAccept.map(({ protocol, port }) =>
       accept(`${protocol} dport ${checkPort(port)}`, "always accept"),
     ),

@@ -9,7 +9,7 @@ const HASH_LENGTH = 16;
  * escape the quoted string, becomes a sanitized prefix plus a hash of the full name, so that
  * distinct names get distinct comments.
  */
-export function commentOf(name: string): string {
+export function toNftComment(name: string): string {
   if (name.length <= COMMENT_LIMIT && /^[A-Za-z0-9 ._/:@-]*$/.test(name)) return name;
   const hash = createHash("sha256").update(name).digest("hex").slice(0, HASH_LENGTH);
   const beginning = name.replace(/[^A-Za-z0-9 ._/:@-]/g, "_");

@@ -1,7 +1,7 @@
 import { canonical } from "@ringwall/rendered";
 import { EnforcementMode, Protocol } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { differences } from "./compare.ts";
+import { findDifferences } from "./compare.ts";
 import { compileRuleset } from "./compile.ts";
 import { readLiveTable, ruleNames } from "./live-table.ts";
 import type { Ruleset } from "./ruleset.ts";
@@ -53,7 +53,7 @@ describe("differences", () => {
   const expected = ruleset(...PEERS);
   const { frame } = readLiveTable(printed(expected, {}));
   const look = (members: Readonly<Record<string, readonly unknown[]>>) =>
-    differences(expected, frame, readLiveTable(printed(expected, members, 7)));
+    findDifferences(expected, frame, readLiveTable(printed(expected, members, 7)));
 
   it("ignores order, address notation, handles and counters", () => {
     expect(look(MEMBERS)).toEqual([]);
@@ -88,12 +88,12 @@ describe("differences", () => {
   });
 
   it("detects a missing table, a different policy, and changed or unverified chains", () => {
-    expect(differences(expected, frame, undefined)).toEqual(["the table is missing"]);
+    expect(findDifferences(expected, frame, undefined)).toEqual(["the table is missing"]);
     const other = readLiveTable(printed(ruleset("10.0.0.9/32"), {}));
-    expect(differences(expected, frame, other)).toContain("another policy is in force");
-    expect(differences(expected, frame, other)).toContain("chains or rules differ");
+    expect(findDifferences(expected, frame, other)).toContain("another policy is in force");
+    expect(findDifferences(expected, frame, other)).toContain("chains or rules differ");
     const unread = readLiveTable(printed(expected, MEMBERS));
-    expect(differences(expected, undefined, unread)).toEqual([
+    expect(findDifferences(expected, undefined, unread)).toEqual([
       "chains or rules may have changed since they were loaded",
     ]);
   });
@@ -101,6 +101,6 @@ describe("differences", () => {
   it("detects a missing rule even if the listing matches the remembered frame", () => {
     const live = readLiveTable(printed(expected, MEMBERS));
     const short = { ...live, rules: live.rules.slice(1) };
-    expect(differences(expected, live.frame, short)).toEqual(["chains or rules differ"]);
+    expect(findDifferences(expected, live.frame, short)).toEqual(["chains or rules differ"]);
   });
 });

@@ -1,13 +1,13 @@
 import { type AddressRange, parseV4, parseV6, rangeOf } from "@ringwall/addresses";
-import { type Frame, isFields, type LiveTable, ruleNames } from "./live-table.ts";
+import { isJsonObject, type LiveTable, ruleNames, type TableStructure } from "./live-table.ts";
 import { type AddressSet, changedChains, type Ruleset } from "./ruleset.ts";
 
-const SHOWN = 3;
+const MAX_EXAMPLES = 3;
 
 /** A ruleset together with nft's listing of its structure. */
-export interface Printed {
+export interface RulesetListing {
   readonly ruleset: Ruleset;
-  readonly frame: Frame;
+  readonly frame: TableStructure;
 }
 
 /**
@@ -16,9 +16,9 @@ export interface Printed {
  * not print rules as they were written, and the format varies by release. Set elements are compared
  * by the address ranges they cover.
  */
-export function differences(
+export function findDifferences(
   expected: Ruleset,
-  frame: Frame | undefined,
+  frame: TableStructure | undefined,
   live: LiveTable | undefined,
 ): readonly string[] {
   if (live === undefined) return ["the table is missing"];
@@ -40,10 +40,10 @@ export function differences(
  * True if the two listings differ only in chains and sets that an incremental update between the
  * two rulesets has to write.
  */
-export function keepsTheRest(before: Printed, after: Printed): boolean {
+export function differsOnlyWhereUpdated(before: RulesetListing, after: RulesetListing): boolean {
   const written = new Set([
-    ...ownParts(before.ruleset, after.ruleset),
-    ...ownParts(after.ruleset, before.ruleset),
+    ...changedParts(before.ruleset, after.ruleset),
+    ...changedParts(after.ruleset, before.ruleset),
   ]);
   return differingParts(before.frame, after.frame).every((part) => written.has(part));
 }
@@ -51,7 +51,7 @@ export function keepsTheRest(before: Printed, after: Printed): boolean {
 /**
  * Returns the chains and sets of `ruleset` that `other` lacks, and the chains whose rules differ.
  */
-function ownParts(ruleset: Ruleset, other: Ruleset): readonly string[] {
+function changedParts(ruleset: Ruleset, other: Ruleset): readonly string[] {
   const known = new Set(other.addressSets.map(({ name }) => name));
   return [
     ...changedChains(other, ruleset).map(({ name }) => `chain ${name}`),
@@ -59,7 +59,7 @@ function ownParts(ruleset: Ruleset, other: Ruleset): readonly string[] {
   ];
 }
 
-function differingParts(one: Frame, other: Frame): readonly string[] {
+function differingParts(one: TableStructure, other: TableStructure): readonly string[] {
   return [...one.keys(), ...other.keys()].filter((part) => one.get(part) !== other.get(part));
 }
 
@@ -91,17 +91,17 @@ function memberDifference(set: AddressSet, members: readonly unknown[]): string 
     if (plain) return undefined;
   }
   const bits = set.type === "ipv4_addr" ? 32 : 128;
-  const wanted = merged([...set.elements].map((text) => rangeOfText(text, bits)));
-  const there = merged(members.map((member) => rangeOfMember(member, bits)));
+  const wanted = mergeRanges([...set.elements].map((text) => rangeOfText(text, bits)));
+  const there = mergeRanges(members.map((member) => rangeOfMember(member, bits)));
   if (wanted === there) return undefined;
   const texts = new Set(members.map((member) => JSON.stringify(member)));
   const missing = [...set.elements].filter((text) => !texts.has(JSON.stringify(text)));
-  const hint = missing.slice(0, SHOWN).join(", ");
+  const hint = missing.slice(0, MAX_EXAMPLES).join(", ");
   return `${members.length} members instead of ${set.elements.length}${set.interval || hint === "" ? "" : `, missing ${hint}`}`;
 }
 
 /** Merges adjacent and overlapping ranges, and serializes the result for comparison. */
-function merged(ranges: readonly (AddressRange | undefined)[]): string {
+function mergeRanges(ranges: readonly (AddressRange | undefined)[]): string {
   const sorted = ranges
     .filter((range) => range !== undefined)
     .sort((a, b) => (a.first < b.first ? -1 : a.first > b.first ? 1 : 0));
@@ -120,9 +120,9 @@ function merged(ranges: readonly (AddressRange | undefined)[]): string {
 
 function rangeOfMember(member: unknown, bits: number): AddressRange | undefined {
   if (typeof member === "string") return rangeOfText(member, bits);
-  if (!isFields(member)) return undefined;
-  if (isFields(member.elem)) return rangeOfMember(member.elem.val, bits);
-  if (isFields(member.prefix)) {
+  if (!isJsonObject(member)) return undefined;
+  if (isJsonObject(member.elem)) return rangeOfMember(member.elem.val, bits);
+  if (isJsonObject(member.prefix)) {
     const { addr, len } = member.prefix;
     return typeof addr === "string" && typeof len === "number"
       ? rangeOfText(`${addr}/${len}`, bits)

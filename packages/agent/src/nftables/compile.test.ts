@@ -11,7 +11,7 @@ import {
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { seenScript } from "../flows/seen-table.ts";
+import { flowTableScript } from "../flows/flow-table-script.ts";
 import { compileNftables, compileRuleset } from "./compile.ts";
 
 const NFT = process.getuid?.() === 0 && spawnSync("nft", ["--version"]).status === 0;
@@ -114,7 +114,7 @@ describe("compileNftables", () => {
   });
 
   it("writes no typed set or anonymous map, which crash an older nft on the same host", () => {
-    for (const script of [compile(ENFORCED, FULL, ROUTES), seenScript([])]) {
+    for (const script of [compile(ENFORCED, FULL, ROUTES), flowTableScript([])]) {
       expect(script).not.toMatch(/\btype ipv[46]_addr|\bv?map \{/);
     }
   });

@@ -1,17 +1,17 @@
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import { EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
 import { type AlwaysAccept, baselineRules } from "./baseline.ts";
-import { compileInbound, type Former } from "./inbound.ts";
-import { checkPort, inexpressible } from "./inexpressible.ts";
-import { L4 } from "./l4-protocol.ts";
 import {
   ADDRESSED_CHAIN,
   ADDRESSED_HERE,
-  JUDGED_NOW,
-  JUDGED_RULES,
+  EVALUATED_CONNECTION_RULES,
   REDIRECTED_HERE,
-} from "./labels.ts";
-import { madeOnce } from "./made-once.ts";
+  SET_EVALUATED_LABEL,
+} from "./conntrack-labels.ts";
+import { compileInbound, type PreviousCompilation } from "./inbound.ts";
+import { checkPort, inexpressible } from "./inexpressible.ts";
+import { L4 } from "./l4-protocol.ts";
+import { memoize } from "./memoize.ts";
 import { compileOutbound } from "./outbound.ts";
 import { DIALLED_PORT } from "./published.ts";
 import {
@@ -45,8 +45,8 @@ const REDIRECTED_CHAIN = "redirected";
 
 const FLOW_SETS = [...deniedSets(), ...cutSets()];
 
-const outboundOf = madeOnce(compileOutbound);
-const chainsByMode = madeOnce((_: CompileOptions) => new Map<EnforcementMode, readonly Chain[]>());
+const outboundOf = memoize(compileOutbound);
+const chainsByMode = memoize((_: CompileOptions) => new Map<EnforcementMode, readonly Chain[]>());
 
 /**
  * Compiles a policy. If `former` is given, surviving rules keep their set names. Throws AgentError
@@ -57,7 +57,7 @@ const chainsByMode = madeOnce((_: CompileOptions) => new Map<EnforcementMode, re
 export function compileRuleset(
   policy: Canonical<WorkloadPolicy>,
   options: CompileOptions,
-  former?: Former,
+  former?: PreviousCompilation,
 ): Ruleset {
   const inbound = compileInbound(policy.inboundRules, former);
   const outbound = outboundOf(policy.outboundRoutes);
@@ -115,8 +115,8 @@ function inputChain(mode: EnforcementMode, options: CompileOptions): Chain {
       ...baseline,
       `jump ${ALLOW_CHAIN} comment "rules"`,
       `${REDIRECTED_HERE} jump ${REDIRECTED_CHAIN} comment "redirected"`,
-      ...noteRules("ipv4", "ip", DENIED_SETS.ports4, DENIED_SETS.other4),
-      ...noteRules("ipv6", "ip6", DENIED_SETS.ports6, DENIED_SETS.other6),
+      ...recordDeniedRules("ipv4", "ip", DENIED_SETS.ports4, DENIED_SETS.other4),
+      ...recordDeniedRules("ipv6", "ip6", DENIED_SETS.ports6, DENIED_SETS.other6),
       ...logRules(options),
       `meta l4proto != { ${Object.values(L4).join(", ")} } counter comment "other protocols"`,
       lastRule(mode),
@@ -157,7 +157,7 @@ function publishedChains(mode: EnforcementMode, options: CompileOptions): Chain[
       name: "published",
       hook: "",
       rules: [
-        ...JUDGED_RULES,
+        ...EVALUATED_CONNECTION_RULES,
         ...dialledPortRules(options),
         ...each(
           (family, protocol) =>
@@ -185,7 +185,12 @@ function publishedChains(mode: EnforcementMode, options: CompileOptions): Chain[
  * Returns the rules that record the source of packets that no rule allows. When a set is full,
  * packets still continue to the next rule.
  */
-function noteRules(nfproto: string, family: string, ports: string, other: string): string[] {
+function recordDeniedRules(
+  nfproto: string,
+  family: string,
+  ports: string,
+  other: string,
+): string[] {
   return [
     `meta nfproto ${nfproto} meta l4proto { ${L4.tcp}, ${L4.udp} } update @${ports} { ${family} saddr . meta l4proto . th dport } comment "note ports"`,
     `meta nfproto ${nfproto} meta l4proto != { ${L4.tcp}, ${L4.udp} } update @${other} { ${family} saddr . meta l4proto } comment "note others"`,
@@ -232,9 +237,9 @@ function lastRule(mode: EnforcementMode): string {
     case EnforcementMode.ENFORCED:
       return `counter drop comment "${MODE_COMMENTS.enforced}"`;
     case EnforcementMode.SIMULATION:
-      return `${JUDGED_NOW} counter accept comment "${MODE_COMMENTS.simulation}"`;
+      return `${SET_EVALUATED_LABEL} counter accept comment "${MODE_COMMENTS.simulation}"`;
     case EnforcementMode.VISIBILITY:
-      return `${JUDGED_NOW} counter accept comment "${MODE_COMMENTS.visibility}"`;
+      return `${SET_EVALUATED_LABEL} counter accept comment "${MODE_COMMENTS.visibility}"`;
     default:
       // Fail closed: a missing or unknown mode must not open the host.
       throw inexpressible(`mode ${String(mode)} is not known to this agent`);

@@ -1,10 +1,10 @@
 import { Protocol } from "@ringwall/wire";
 import { L4 } from "./l4-protocol.ts";
-import { isFields } from "./live-table.ts";
+import { isJsonObject } from "./live-table.ts";
 import { DENIED_SETS, TABLE } from "./ruleset.ts";
 
 /** Packets of one flow that no rule allows. */
-export interface Denied {
+export interface DeniedFlow {
   readonly source: string;
   /** Unspecified for a protocol other than TCP, UDP and ICMP. */
   readonly protocol: Protocol;
@@ -24,17 +24,18 @@ export const DENIED_LISTINGS: readonly (readonly string[])[] = Object.values(DEN
 );
 
 /** Parses nft's JSON listings of the denied sets. Returns the flows, newest last. */
-export function readDenied(listings: readonly string[]): readonly Denied[] {
-  const found: { readonly denied: Denied; readonly left: number }[] = [];
+export function readDenied(listings: readonly string[]): readonly DeniedFlow[] {
+  const found: { readonly denied: DeniedFlow; readonly left: number }[] = [];
   for (const listing of listings) {
     const document: unknown = JSON.parse(listing);
-    const entries = isFields(document) && Array.isArray(document.nftables) ? document.nftables : [];
+    const entries =
+      isJsonObject(document) && Array.isArray(document.nftables) ? document.nftables : [];
     for (const entry of entries) {
-      const set = isFields(entry) ? entry.set : undefined;
-      for (const member of isFields(set) && Array.isArray(set.elem) ? set.elem : []) {
-        const elem = isFields(member) ? member.elem : undefined;
-        const denied = isFields(elem) ? readMember(elem) : undefined;
-        if (denied !== undefined && isFields(elem)) {
+      const set = isJsonObject(entry) ? entry.set : undefined;
+      for (const member of isJsonObject(set) && Array.isArray(set.elem) ? set.elem : []) {
+        const elem = isJsonObject(member) ? member.elem : undefined;
+        const denied = isJsonObject(elem) ? readMember(elem) : undefined;
+        if (denied !== undefined && isJsonObject(elem)) {
           found.push({ denied, left: typeof elem.expires === "number" ? elem.expires : 0 });
         }
       }
@@ -44,15 +45,15 @@ export function readDenied(listings: readonly string[]): readonly Denied[] {
   return found.sort((a, b) => a.left - b.left).map(({ denied }) => denied);
 }
 
-function readMember(elem: Readonly<Record<string, unknown>>): Denied | undefined {
+function readMember(elem: Readonly<Record<string, unknown>>): DeniedFlow | undefined {
   const { val, counter } = elem;
-  const parts: unknown = isFields(val) ? val.concat : undefined;
+  const parts: unknown = isJsonObject(val) ? val.concat : undefined;
   if (!Array.isArray(parts)) return undefined;
   const [source, ipProtocol, port]: readonly unknown[] = parts;
   // With -n, nft prints protocols as numbers even on a host that has a protocol database.
   if (typeof source !== "string" || typeof ipProtocol !== "number") return undefined;
   const protocol = protocolOf(ipProtocol);
-  const packets = isFields(counter) ? counter.packets : 0;
+  const packets = isJsonObject(counter) ? counter.packets : 0;
   return {
     source,
     protocol,

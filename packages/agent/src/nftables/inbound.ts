@@ -1,8 +1,8 @@
 import { Protocol, type ResolvedRule } from "@ringwall/wire";
-import { commentOf } from "./comment.ts";
+import { toNftComment } from "./comment.ts";
 import { inexpressible } from "./inexpressible.ts";
 import { L4 } from "./l4-protocol.ts";
-import { madeOnce } from "./made-once.ts";
+import { memoize } from "./memoize.ts";
 import { peerCover } from "./peer-cover.ts";
 import { portMatch } from "./port-cover.ts";
 import { dialledMatches } from "./published.ts";
@@ -34,7 +34,7 @@ export interface Inbound {
 }
 
 /** The previous compilation, used to keep the set names of surviving rules stable. */
-export interface Former {
+export interface PreviousCompilation {
   readonly allowed: ReadonlyMap<string, CompiledRule>;
   /**
    * Names of sets to keep even when empty, so that peers can be removed and added without changing
@@ -43,11 +43,11 @@ export interface Former {
   readonly keep?: ReadonlySet<string>;
 }
 
-const NOTHING: Former = { allowed: new Map() };
+const NO_PREVIOUS: PreviousCompilation = { allowed: new Map() };
 
 /** Returns a rule's comment and its protocol and port matches. Memoized per rule. */
-const textsOf = madeOnce((rule: ResolvedRule) => ({
-  comment: commentOf(rule.ruleId),
+const ruleFragments = memoize((rule: ResolvedRule) => ({
+  comment: toNftComment(rule.ruleId),
   matches: { ip: protocolMatch(rule, "icmp"), ip6: protocolMatch(rule, "ipv6-icmp") },
   published: publishedMatches(rule),
 }));
@@ -58,7 +58,7 @@ const textsOf = madeOnce((rule: ResolvedRule) => ({
  */
 export function compileInbound(
   inboundRules: readonly ResolvedRule[],
-  { allowed: before, keep }: Former = NOTHING,
+  { allowed: before, keep }: PreviousCompilation = NO_PREVIOUS,
 ): Inbound {
   const rules = new Sections(ALLOW_CHAIN);
   const publishedRules = new Sections(ALLOW_PUBLISHED_CHAIN);
@@ -69,7 +69,7 @@ export function compileInbound(
   for (const { number } of before.values()) next = Math.max(next, number + 1);
   for (const rule of inboundRules) {
     const { ruleId, peerCidrs: peers } = rule;
-    const { comment, matches, published } = textsOf(rule);
+    const { comment, matches, published } = ruleFragments(rule);
     ruleIds.set(comment, ruleId);
     const known = before.get(ruleId);
     const goesOn = known !== undefined && (keep !== undefined || isSame(known.peers, peers));

@@ -14,11 +14,11 @@ import {
  * A table's structure as nft lists it, without set elements, counter values and handles. Maps
  * `chain NAME`, `set NAME` and so on to the serialized listing.
  */
-export type Frame = ReadonlyMap<string, string>;
+export type TableStructure = ReadonlyMap<string, string>;
 
 /** The parsed output of `nft -j list table`. */
 export interface LiveTable {
-  readonly frame: Frame;
+  readonly frame: TableStructure;
   /** Digest of the installed policy body. Undefined if the table has no digest chain. */
   readonly body: BodyDigest | undefined;
   /**
@@ -43,7 +43,7 @@ export interface LiveTable {
  */
 export const LIST_TERSELY = `list ruleset arp ; list table ${TABLE}`;
 
-type Fields = Readonly<Record<string, unknown>>;
+type JsonObject = Readonly<Record<string, unknown>>;
 
 const FLOW_SETS: ReadonlySet<string> = new Set([
   ...Object.values(DENIED_SETS),
@@ -53,7 +53,7 @@ const FLOW_SETS: ReadonlySet<string> = new Set([
 /** Parses the last JSON listing in nft's output. Throws SyntaxError if it is not JSON. */
 export function readLiveTable(printed: string): LiveTable {
   const document: unknown = JSON.parse(printed.slice(printed.trimEnd().lastIndexOf("\n") + 1));
-  const list = isFields(document) && Array.isArray(document.nftables) ? document.nftables : [];
+  const list = isJsonObject(document) && Array.isArray(document.nftables) ? document.nftables : [];
   const frame = new Map<string, string>();
   const rules: string[] = [];
   const members = new Map<string, readonly unknown[]>();
@@ -63,9 +63,9 @@ export function readLiveTable(printed: string): LiveTable {
   let mode: EnforcementMode = EnforcementMode.UNSPECIFIED;
   let isChanged = false;
   for (const entry of list) {
-    const [[kind, value] = ["", undefined]] = isFields(entry) ? Object.entries(entry) : [];
-    if (!isFields(value) || kind === "metainfo") continue;
-    const name = textOf(value.name);
+    const [[kind, value] = ["", undefined]] = isJsonObject(entry) ? Object.entries(entry) : [];
+    if (!isJsonObject(value) || kind === "metainfo") continue;
+    const name = stringOrEmpty(value.name);
     if (kind === "chain" && name.startsWith(BODY_CHAIN)) {
       // The cast is safe: the value is only ever compared with a real digest.
       body = name.slice(BODY_CHAIN.length) as BodyDigest;
@@ -78,16 +78,16 @@ export function readLiveTable(printed: string): LiveTable {
     // differently.
     if (kind === "table") isChanged ||= value.flags !== undefined;
     if (kind === "rule") {
-      const comment = textOf(value.comment);
-      rules.push(`${textOf(value.chain)} ${comment}`);
+      const comment = stringOrEmpty(value.comment);
+      rules.push(`${stringOrEmpty(value.chain)} ${comment}`);
       // A rule without a comment is foreign, except in the agent's route chains.
-      isChanged ||= comment === "" && !/^route\d/.test(textOf(value.chain));
+      isChanged ||= comment === "" && !/^route\d/.test(stringOrEmpty(value.chain));
       if (value.chain === INPUT_CHAIN) mode = modeOfComment(comment);
-      const counts = textOf(value.chain).startsWith(ALLOW_CHAIN) ? packets : otherPackets;
+      const counts = stringOrEmpty(value.chain).startsWith(ALLOW_CHAIN) ? packets : otherPackets;
       counts.set(comment, (counts.get(comment) ?? 0n) + packetsOf(value.expr));
     }
-    const part = kind === "rule" ? `chain ${textOf(value.chain)}` : `${kind} ${name}`;
-    frame.set(part, `${frame.get(part) ?? ""}${JSON.stringify(value, withoutMoving)}`);
+    const part = kind === "rule" ? `chain ${stringOrEmpty(value.chain)}` : `${kind} ${name}`;
+    frame.set(part, `${frame.get(part) ?? ""}${JSON.stringify(value, omitVolatileFields)}`);
   }
   if (isChanged) mode = EnforcementMode.UNSPECIFIED;
   return { frame, body, mode, rules, members, packets, otherPackets };
@@ -104,24 +104,25 @@ export function ruleNames(ruleset: Ruleset): readonly string[] {
  * JSON replacer that drops handles, counter values and set elements, which change in normal
  * operation.
  */
-function withoutMoving(key: string, value: unknown): unknown {
+function omitVolatileFields(key: string, value: unknown): unknown {
   if (key === "handle" || key === "elem") return undefined;
-  return key === "counter" && isFields(value) ? null : value;
+  return key === "counter" && isJsonObject(value) ? null : value;
 }
 
 function packetsOf(expressions: unknown): bigint {
   for (const expression of Array.isArray(expressions) ? expressions : []) {
-    const counter = isFields(expression) ? expression.counter : undefined;
-    if (isFields(counter) && typeof counter.packets === "number") return BigInt(counter.packets);
+    const counter = isJsonObject(expression) ? expression.counter : undefined;
+    if (isJsonObject(counter) && typeof counter.packets === "number")
+      return BigInt(counter.packets);
   }
   return 0n;
 }
 
-function textOf(value: unknown): string {
+function stringOrEmpty(value: unknown): string {
   return typeof value === "string" ? value : "";
 }
 
 /** True for an object that is not an array. */
-export function isFields(value: unknown): value is Fields {
+export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }

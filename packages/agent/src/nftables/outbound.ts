@@ -1,11 +1,11 @@
 import { parseV4, parseV6 } from "@ringwall/addresses";
 import type { OutboundRoute, RouteSplit } from "@ringwall/wire";
-import { commentOf } from "./comment.ts";
-import { parseEndpoint, type Target } from "./endpoint-text.ts";
+import { toNftComment } from "./comment.ts";
 import { inexpressible } from "./inexpressible.ts";
 import { L4 } from "./l4-protocol.ts";
-import { Members } from "./members.ts";
+import { parseEndpoint, type Target } from "./parse-endpoint.ts";
 import type { AddressSet, Chain } from "./ruleset.ts";
+import { SetElements } from "./set-elements.ts";
 
 /** Largest modulus of nft's number generator. */
 const MODULUS_LIMIT = 0xffff_ffff;
@@ -52,7 +52,7 @@ export function compileOutbound(routes: readonly OutboundRoute[]): Outbound {
       virtual[family].push(address);
       for (const group of groupsOf(route, family)) {
         const name = `route${index}_${group.protocol}_${group.servicePort}_${family}`;
-        const comment = commentOf(`${route.outbound} ${group.protocol}/${group.servicePort}`);
+        const comment = toNftComment(`${route.outbound} ${group.protocol}/${group.servicePort}`);
         chains.push(...groupChains(name, group));
         entries.push(
           `${family} daddr ${address} ${group.protocol} dport ${group.servicePort} counter goto ${name} comment "${comment}"`,
@@ -110,7 +110,7 @@ function virtualSet(
   type: AddressSet["type"],
   addresses: readonly string[],
 ): AddressSet[] {
-  const elements = Members.of([...new Set(addresses)]);
+  const elements = SetElements.of([...new Set(addresses)]);
   return elements.length === 0 ? [] : [{ name, type, interval: false, elements }];
 }
 
@@ -171,7 +171,7 @@ function groupChains(name: string, group: Group): Chain[] {
   );
   const rules = weightedChoice(
     chains.map((chain) => `goto ${chain.name}`),
-    scaled(splits.map(({ weight }) => weight)),
+    scaleWeights(splits.map(({ weight }) => weight)),
   );
   return [...chains, { name, hook: "", rules }];
 }
@@ -192,7 +192,7 @@ function weightedChoice(statements: readonly string[], weights: readonly number[
 }
 
 /** Scales weights down so that their sum fits `MODULUS_LIMIT`. Every weight stays at least 1. */
-function scaled(weights: readonly number[]): readonly number[] {
+function scaleWeights(weights: readonly number[]): readonly number[] {
   const sum = weights.reduce((total, weight) => total + weight, 0);
   if (sum <= MODULUS_LIMIT) return weights;
   const factor = (MODULUS_LIMIT - weights.length) / sum;

@@ -9,7 +9,7 @@ import {
 import { knownDifference } from "@ringwall/rendered";
 import { inexpressible } from "./inexpressible.ts";
 import { listDifference } from "./list-difference.ts";
-import { Members } from "./members.ts";
+import { SetElements } from "./set-elements.ts";
 
 /**
  * A rule's peers as disjoint nftables sets, split by family and into hosts and prefixes. A peer
@@ -18,13 +18,13 @@ import { Members } from "./members.ts";
  */
 export interface PeerCover {
   /** Bare IPv4 addresses. */
-  readonly hosts4: Members;
+  readonly hosts4: SetElements;
   /** IPv4 prefixes, sorted by address. */
-  readonly nets4: Members;
+  readonly nets4: SetElements;
   /** Bare IPv6 addresses. */
-  readonly hosts6: Members;
+  readonly hosts6: SetElements;
   /** IPv6 prefixes, sorted by address. */
-  readonly nets6: Members;
+  readonly nets6: SetElements;
 }
 
 interface Net<Address> {
@@ -34,7 +34,7 @@ interface Net<Address> {
 }
 
 /** A cached cover, with the address ranges of its prefixes. */
-interface Known {
+interface CachedCover {
   readonly cover: PeerCover;
   readonly within4: readonly Net<number>[];
   readonly within6: readonly Net<bigint>[];
@@ -44,10 +44,10 @@ interface Known {
  * Maximum number of changed hosts for an incremental update, each of which copies one run of
  * elements. With more, the cover is recomputed.
  */
-const FEW = 64;
+const MAX_INCREMENTAL_CHANGES = 64;
 
 /** Cache of covers by list identity. Canonical peer lists are immutable and shared by rules. */
-const covers = new WeakMap<readonly string[], Known>();
+const covers = new WeakMap<readonly string[], CachedCover>();
 
 /**
  * Returns the disjoint cover of a canonical peer list. If only a few hosts changed since `former`,
@@ -65,45 +65,45 @@ export function peerCover(
 ): PeerCover {
   const known = covers.get(peers);
   if (known !== undefined) return known.cover;
-  const found = changedCover(peers, ruleId, former) ?? computeCover(peers, ruleId);
+  const found = updateCover(peers, ruleId, former) ?? computeCover(peers, ruleId);
   covers.set(peers, found);
   return found.cover;
 }
 
-function changedCover(
+function updateCover(
   peers: readonly string[],
   ruleId: string,
   former: readonly string[] | undefined,
-): Known | undefined {
+): CachedCover | undefined {
   const known = former === undefined ? undefined : covers.get(former);
   if (former === undefined || known === undefined) return undefined;
   const { removed, added } = knownDifference(former, peers) ?? listDifference(former, peers);
-  if (removed.length + added.length > FEW) return undefined;
-  const gone = sorted(removed, ruleId);
-  const come = sorted(added, ruleId);
+  if (removed.length + added.length > MAX_INCREMENTAL_CHANGES) return undefined;
+  const gone = partitionPeers(removed, ruleId);
+  const come = partitionPeers(added, ruleId);
   if ([gone, come].some(({ nets4, nets6 }) => nets4.length + nets6.length > 0)) return undefined;
   const { cover, within4, within6 } = known;
   // A host inside one of the prefixes is never an element, whether it is added or removed.
-  const hosts4 = cover.hosts4.changed(gone.hosts4, outside(within4, come.hosts4, parseV4));
-  const hosts6 = cover.hosts6.changed(gone.hosts6, outside(within6, come.hosts6, v6));
+  const hosts4 = cover.hosts4.withChanges(gone.hosts4, outside(within4, come.hosts4, parseV4));
+  const hosts6 = cover.hosts6.withChanges(gone.hosts6, outside(within6, come.hosts6, v6));
   return { cover: { ...cover, hosts4, hosts6 }, within4, within6 };
 }
 
-function computeCover(peers: readonly string[], ruleId: string): Known {
-  const { hosts4, hosts6, nets4, nets6 } = sorted(peers, ruleId);
+function computeCover(peers: readonly string[], ruleId: string): CachedCover {
+  const { hosts4, hosts6, nets4, nets6 } = partitionPeers(peers, ruleId);
   const within4 = outermost(nets4);
   const within6 = outermost(nets6);
   const cover = {
-    hosts4: Members.of(outside(within4, hosts4, parseV4)),
-    nets4: Members.of(within4.map(({ text }) => text)),
-    hosts6: Members.of(outside(within6, hosts6, v6)),
-    nets6: Members.of(within6.map(({ text }) => text)),
+    hosts4: SetElements.of(outside(within4, hosts4, parseV4)),
+    nets4: SetElements.of(within4.map(({ text }) => text)),
+    hosts6: SetElements.of(outside(within6, hosts6, v6)),
+    nets6: SetElements.of(within6.map(({ text }) => text)),
   };
   return { cover, within4, within6 };
 }
 
 /** Parses peers and partitions them by family and into hosts and prefixes. */
-function sorted(peers: readonly string[], ruleId: string) {
+function partitionPeers(peers: readonly string[], ruleId: string) {
   const hosts4: string[] = [];
   const hosts6: string[] = [];
   const nets4: Net<number>[] = [];

@@ -12,22 +12,22 @@ export function portMatch(
   ports: readonly PortRange[],
   ruleId: string,
 ): string {
-  const ranges = portCover(ports, ruleId);
+  const ranges = mergePortRanges(ports, ruleId);
   const [only] = ranges;
   if (only === undefined || (only.start === 0 && only.end === 65_535)) {
     return `meta l4proto ${L4[protocol]}`;
   }
-  const texts = ranges.map(({ start, end }) => rangeText(start, end));
+  const texts = ranges.map(({ start, end }) => formatPortRange(start, end));
   return `${protocol} dport ${texts.length === 1 ? texts[0] : `{ ${texts.join(", ")} }`}`;
 }
 
 /** Formats a port range in nft syntax. */
-export function rangeText(start: number, end: number): string {
+export function formatPortRange(start: number, end: number): string {
   return start === end ? `${start}` : `${start}-${end}`;
 }
 
 /** Merges port ranges into disjoint, ascending ranges. */
-export function portCover(
+export function mergePortRanges(
   ports: readonly PortRange[],
   ruleId: string,
 ): readonly { readonly start: number; readonly end: number }[] {

@@ -1,6 +1,6 @@
 import type { PortRange } from "@ringwall/wire";
 import { L4 } from "./l4-protocol.ts";
-import { portCover, rangeText } from "./port-cover.ts";
+import { formatPortRange, mergePortRanges } from "./port-cover.ts";
 
 /**
  * The nft expression for the destination port before NAT. The rule must match the protocol first.
@@ -24,7 +24,7 @@ export function dialledMatches(
   ruleId: string,
 ): readonly string[] {
   const ofProtocol = `meta l4proto ${L4[protocol]}`;
-  const ranges = portCover(ports, ruleId);
+  const ranges = mergePortRanges(ports, ruleId);
   const [only] = ranges;
   if (only === undefined || (only.start === 0 && only.end === 65_535)) return [ofProtocol];
   const matches: string[] = [];
@@ -33,10 +33,10 @@ export function dialledMatches(
     let { end } = first;
     let gaps = "";
     for (const next of more) {
-      gaps += ` ${DIALLED_PORT} != ${rangeText(end + 1, next.start - 1)}`;
+      gaps += ` ${DIALLED_PORT} != ${formatPortRange(end + 1, next.start - 1)}`;
       end = next.end;
     }
-    matches.push(`${ofProtocol} ${DIALLED_PORT} ${rangeText(first.start, end)}${gaps}`);
+    matches.push(`${ofProtocol} ${DIALLED_PORT} ${formatPortRange(first.start, end)}${gaps}`);
   }
   return matches;
 }

@@ -1,5 +1,5 @@
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
-import type { Members } from "./members.ts";
+import type { SetElements } from "./set-elements.ts";
 
 /** The table that holds the policy. Applying a policy changes no other table. */
 export const TABLE = "inet ringwall";
@@ -61,7 +61,7 @@ export interface AddressSet {
   /** True if it holds prefixes, false if it holds bare addresses. */
   readonly interval: boolean;
   /** The elements do not overlap. */
-  readonly elements: Members;
+  readonly elements: SetElements;
 }
 
 /** A chain with its rules in order. */
@@ -94,7 +94,7 @@ export interface Ruleset {
 }
 
 /** Returns the total number of elements in the sets. */
-export function countMembers(sets: readonly AddressSet[]): number {
+export function countElements(sets: readonly AddressSet[]): number {
   return sets.reduce((sum, { elements }) => sum + elements.length, 0);
 }
 

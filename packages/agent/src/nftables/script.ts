@@ -1,4 +1,4 @@
-import { madeOnce } from "./made-once.ts";
+import { memoize } from "./memoize.ts";
 import { type AddressSet, BODY_CHAIN, type Chain, type Ruleset, TABLE } from "./ruleset.ts";
 
 /**
@@ -13,7 +13,7 @@ export function fullScript(ruleset: Ruleset): string {
  * Like `fullScript`, for a host without the table. The script fails if another process has created
  * the table in the meantime.
  */
-export function firstScript(ruleset: Ruleset): string {
+export function createOnlyScript(ruleset: Ruleset): string {
   return `create table ${TABLE}\n${fullScript(ruleset)}`;
 }
 
@@ -46,7 +46,7 @@ export function tableScript(
     `table ${TABLE} {`,
     ...addressSets.map((set) => `  ${declaration(set, limit)}`),
     ...flowSets.map((set) => `  ${set}`),
-    ...chains.map(chainText),
+    ...chains.map(formatChain),
     "}",
     "",
   ].join("\n");
@@ -59,20 +59,20 @@ export function tableScript(
  */
 function declaration({ name, type, interval, elements }: AddressSet, limit: number): string {
   const flags = interval ? " flags interval;" : "";
-  const shown = elements.text(limit);
+  const shown = elements.format(limit);
   const list = shown === "" ? "" : ` elements = { ${shown} };`;
   const field = type === "ipv4_addr" ? "ip saddr" : "ip6 saddr";
   return `set ${name} { typeof ${field};${flags}${list} }`;
 }
 
-const chainText = madeOnce(({ name, hook, rules }: Chain) => {
+const formatChain = memoize(({ name, hook, rules }: Chain) => {
   const lines = hook === "" ? rules : [hook, ...rules];
   return `${[`  chain ${name} {`, ...lines].join("\n    ")}\n  }`;
 });
 
 /** Serializes a ruleset's structure: everything except address set elements and the body digest. */
-export function frameText(ruleset: Ruleset): string {
+export function serializeStructure(ruleset: Ruleset): string {
   const chains = ruleset.chains.filter(({ name }) => !name.startsWith(BODY_CHAIN));
   const sets = ruleset.addressSets.map(({ name, type, interval }) => `${name} ${type} ${interval}`);
-  return [...sets, ...ruleset.flowSets, ...chains.map(chainText)].join("\n");
+  return [...sets, ...ruleset.flowSets, ...chains.map(formatChain)].join("\n");
 }

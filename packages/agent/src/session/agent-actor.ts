@@ -1,18 +1,18 @@
-import type { Effect, Message, Moment, Reducer } from "@ringwall/actor";
+import type { Effect, Message, Reducer, StepClock } from "@ringwall/actor";
 import type { Canonical } from "@ringwall/rendered";
 import type { InventoryReport, WorkloadPolicy } from "@ringwall/wire";
-import type { ApplyOrder, ApplyOutcome } from "../apply.ts";
+import type { ApplyOutcome, ApplyRequest } from "../apply.ts";
 import type { BootState } from "../boot.ts";
 import type { AgentEnv, AgentMessage } from "./contract.ts";
 import type { SessionStatus } from "./phase.ts";
 import { AgentSession } from "./session.ts";
 
 /** A synchronous stand-in for a host's backend and store. Its state outlives the actor. */
-export interface InstantHost {
+export interface SynchronousHost {
   /** Installs the stored policy. */
   boot(): BootState;
   /** Installs a policy and stores it. */
-  apply(order: ApplyOrder): ApplyOutcome;
+  apply(order: ApplyRequest): ApplyOutcome;
   /** Repairs drift and returns the number of differences. */
   drift(expected: Canonical<WorkloadPolicy>): number;
 }
@@ -30,12 +30,12 @@ export interface AgentActor extends Reducer {
  */
 export function createAgentActor(
   env: AgentEnv,
-  host: InstantHost,
+  host: SynchronousHost,
   inventory?: InventoryReport,
 ): AgentActor {
   let session: AgentSession | undefined;
 
-  function take(message: AgentMessage, moment: Moment): Effect[] {
+  function take(message: AgentMessage, moment: StepClock): Effect[] {
     const effects: Effect[] = [];
     for (const effect of session?.step(message, moment) ?? []) {
       switch (effect.kind) {
@@ -66,7 +66,7 @@ export function createAgentActor(
     get status() {
       return session?.status;
     },
-    step: (message: Message, moment: Moment): readonly Effect[] => {
+    step: (message: Message, moment: StepClock): readonly Effect[] => {
       switch (message.kind) {
         case "start": {
           session = new AgentSession(env, host.boot());

@@ -18,7 +18,7 @@ export type ChunkResult =
  * Reassembles a snapshot from chunks that arrive in order. A chunk with index 0 starts a new
  * snapshot.
  */
-export class ChunkAssembly {
+export class ChunkAssembler {
   #id = 0n;
   #count = 0;
   #parts: Uint8Array[] = [];
@@ -31,17 +31,17 @@ export class ChunkAssembly {
       this.#count = chunk.count;
     }
     if (chunk.count === 0 || chunk.count > CHUNK_LIMIT) {
-      return this.#bad(`snapshot has ${chunk.count} parts; expected 1 to ${CHUNK_LIMIT}`);
+      return this.#reject(`snapshot has ${chunk.count} parts; expected 1 to ${CHUNK_LIMIT}`);
     }
     const expected = this.#parts.length;
     if (chunk.id !== this.#id || chunk.count !== this.#count || chunk.index !== expected) {
-      return this.#bad(
+      return this.#reject(
         `received part ${chunk.index} of snapshot ${chunk.id}, expected part ${expected}`,
       );
     }
     this.#bytes += chunk.data.length;
     if (this.#bytes > SNAPSHOT_LIMIT_BYTES) {
-      return this.#bad(`snapshot exceeds ${SNAPSHOT_LIMIT_BYTES} bytes`);
+      return this.#reject(`snapshot exceeds ${SNAPSHOT_LIMIT_BYTES} bytes`);
     }
     this.#parts.push(chunk.data);
     return this.#parts.length < this.#count ? { kind: "more" } : this.#finish(chunk.sha256);
@@ -58,7 +58,7 @@ export class ChunkAssembly {
   #finish(sha256: Uint8Array): ChunkResult {
     const whole = Buffer.concat(this.#parts);
     if (!createHash("sha256").update(whole).digest().equals(sha256)) {
-      return this.#bad("reassembled snapshot does not match its SHA-256 checksum");
+      return this.#reject("reassembled snapshot does not match its SHA-256 checksum");
     }
     this.clear();
     try {
@@ -68,7 +68,7 @@ export class ChunkAssembly {
     }
   }
 
-  #bad(detail: string): ChunkResult {
+  #reject(detail: string): ChunkResult {
     this.clear();
     return { kind: "bad", detail };
   }

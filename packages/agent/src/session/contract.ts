@@ -1,7 +1,7 @@
 import type { Effect, Message } from "@ringwall/actor";
 import type { Canonical } from "@ringwall/rendered";
 import type { FlowPage, InventoryReport, WorkloadPolicy } from "@ringwall/wire";
-import type { ApplyOrder, ApplyOutcome } from "../apply.ts";
+import type { ApplyOutcome, ApplyRequest } from "../apply.ts";
 import type { CounterReading } from "../backend/backend.ts";
 import type { PolicyRecord } from "../record.ts";
 import type { PendingRollback } from "../store/policy-store.ts";
@@ -27,7 +27,7 @@ export interface AgentEnv {
 }
 
 /** A watermark for the flow pages sent so far. */
-export interface FlowReach {
+export interface FlowWatermark {
   /** Id of the latest send that contained new flows for the current day. */
   readonly id: bigint;
   /** Unix time in seconds up to which every new flow is in that send or an earlier one. */
@@ -50,10 +50,10 @@ export type AgentMessage =
   /** The result of a `read-counters` effect. `reading` is undefined if there are no counters. */
   | { readonly kind: "counters"; readonly reading: CounterReading | undefined }
   /** Updates the flow watermark that heartbeats carry, optionally with part of a page to send. */
-  | { readonly kind: "flows"; readonly reach: FlowReach; readonly part: FlowPage | undefined };
+  | { readonly kind: "flows"; readonly reach: FlowWatermark; readonly part: FlowPage | undefined };
 
 /** Installs and stores a policy. The result is an `applied` message. At most one runs at a time. */
-export interface ApplyEffect extends ApplyOrder {
+export interface ApplyEffect extends ApplyRequest {
   readonly kind: "apply";
   /** Set if the push came with a deadline: the policy to return to, and when. */
   readonly rollback?: { readonly to: PolicyRecord; readonly afterMs: number };
@@ -81,7 +81,7 @@ export interface CheckDriftEffect {
  * Reads the identity of the host's ruleset validator, such as the nft and kernel versions. The
  * result is a `judge` message, if the backend provides one.
  */
-export interface NameJudgeEffect {
+export interface ReadValidatorVersionEffect {
   readonly kind: "name-judge";
 }
 
@@ -104,7 +104,7 @@ export type AgentEffect =
   | SaveRollbackEffect
   | ClearRollbackEffect
   | CheckDriftEffect
-  | NameJudgeEffect
+  | ReadValidatorVersionEffect
   | ReadCountersEffect
   | FlowsStoredEffect;
 
@@ -121,7 +121,7 @@ export const TIMERS = {
 export const HEARTBEAT_MS = 10_000;
 
 /** Delay before drift repairs are reported, so that several share one heartbeat. */
-export const REPAIRS_MS = 1000;
+export const REPAIR_REPORT_DELAY_MS = 1000;
 
 /** Number of heartbeat intervals without a gateway message after which a session is dead. */
 export const DEAD_INTERVALS = 3;
@@ -133,7 +133,7 @@ export const DRIFT_MS = 30_000;
 export const RETRY_MS = 1000;
 
 /** Interval at which bodies that the host refused are retried. */
-export const REFUSED_AGAIN_MS = 24 * 3600 * 1000;
+export const REFUSED_RETRY_INTERVAL_MS = 24 * 3600 * 1000;
 
 /** How often traffic counters are sent. */
 export const COUNTERS_MS = 60_000;

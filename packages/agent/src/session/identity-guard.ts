@@ -1,16 +1,16 @@
-import type { Moment } from "@ringwall/actor";
+import type { StepClock } from "@ringwall/actor";
 import type { Down, IdentityProbe, Seniority } from "@ringwall/wire";
 import { type AgentEffect, type AgentEnv, TIMERS } from "./contract.ts";
+import { encodeObjection } from "./encode-up.ts";
 import { nonce } from "./nonce.ts";
 import type { Phase } from "./phase.ts";
-import { encodeObjection } from "./up.ts";
 
 /** The status detail of an agent that gateways refuse as a duplicate. */
 export const DUPLICATE_STATUS =
   "DUPLICATE: another live agent has this identity; if this host is a clone, join it under its own id";
 
 /** Own nonces that are remembered, so that the agent does not object to its own delayed Hello. */
-const NONCES_KEPT = 8;
+const MAX_NONCES = 8;
 /** Wait before a Hello is repeated while a gateway is probing for objections to it. */
 const PROBED_RETRY_MS = 3000;
 /** Wait after the first refusal. The second refusal is the one that operators see. */
@@ -46,14 +46,14 @@ export class IdentityGuard {
   }
 
   /** Returns the nonce for a new Hello. */
-  newNonce(moment: Moment): bigint {
+  newNonce(moment: StepClock): bigint {
     const next = nonce(moment);
-    this.#nonces = [...this.#nonces, next].slice(-NONCES_KEPT);
+    this.#nonces = [...this.#nonces, next].slice(-MAX_NONCES);
     return next;
   }
 
   /** Returns the fields of a Hello that decide between two agents. */
-  claim({ monotonicMs }: Moment): { seniority: Seniority; displaced: boolean } {
+  claim({ monotonicMs }: StepClock): { seniority: Seniority; displaced: boolean } {
     return {
       seniority: {
         $typeName: "ringwall.v1.Seniority",
@@ -66,23 +66,25 @@ export class IdentityGuard {
   }
 
   /** Records that a gateway opened a session for this agent. */
-  opened(session: bigint, { monotonicMs }: Moment): void {
+  onSessionOpened(session: bigint, { monotonicMs }: StepClock): void {
     this.#firstSession ||= session;
     this.#lastSession = session;
     if (this.isRefused) this.#duplicateUntilMs = monotonicMs + PROBATION_MS;
   }
 
   /** Handles any message for the workload, whichever session it belongs to. */
-  receive({ session, body }: Down, phase: Phase, moment: Moment): readonly AgentEffect[] {
+  receive({ session, body }: Down, phase: Phase, moment: StepClock): readonly AgentEffect[] {
     if (session > this.#highestSession) this.#highestSession = session;
     if (body.case !== "identityProbe" && body.case !== "helloRefused") return NO_EFFECTS;
     if (phase.kind === "dialling" && body.value.nonce === phase.nonce) {
-      return body.case === "helloRefused" ? this.#refused() : [retryHello(PROBED_RETRY_MS)];
+      return body.case === "helloRefused" ? this.#onRefused() : [retryHello(PROBED_RETRY_MS)];
     }
-    return body.case === "identityProbe" ? this.#object(body.value, phase, moment) : NO_EFFECTS;
+    return body.case === "identityProbe"
+      ? this.#objectToProbe(body.value, phase, moment)
+      : NO_EFFECTS;
   }
 
-  #refused(): readonly AgentEffect[] {
+  #onRefused(): readonly AgentEffect[] {
     if (this.isRefused) return [retryHello(REFUSED_RETRY_MS)];
     this.#duplicateUntilMs = Number.POSITIVE_INFINITY;
     const fields = { workload: this.#env.workload };
@@ -90,7 +92,7 @@ export class IdentityGuard {
     return [{ kind: "log", level: "error", message, fields }, retryHello(FIRST_RETRY_MS)];
   }
 
-  #object(probe: IdentityProbe, phase: Phase, moment: Moment): readonly AgentEffect[] {
+  #objectToProbe(probe: IdentityProbe, phase: Phase, moment: StepClock): readonly AgentEffect[] {
     if (phase.kind === "closed" || this.#nonces.includes(probe.nonce)) return NO_EFFECTS;
     const { seniority } = this.claim(moment);
     if (probe.seniority === undefined || !outranks(seniority, probe.seniority)) return NO_EFFECTS;

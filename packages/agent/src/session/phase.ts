@@ -1,9 +1,9 @@
 import type { BodyDigest, Down, HelloAck } from "@ringwall/wire";
 import { HEARTBEAT_MS } from "./contract.ts";
-import type { Intake } from "./intake.ts";
+import type { PushProcessor } from "./push-processor.ts";
 
 /** The state of a session that is open with a gateway. */
-export interface Open {
+export interface OpenPhase {
   readonly kind: "open";
   readonly nonce: bigint;
   readonly session: bigint;
@@ -32,10 +32,10 @@ export interface Open {
 export type Phase =
   | { readonly kind: "closed" }
   | { readonly kind: "dialling"; readonly nonce: bigint }
-  | Open;
+  | OpenPhase;
 
 /** Creates the open state from a HelloAck. */
-export function openedBy(down: Down, ack: HelloAck, up: string, nowMs: number): Open {
+export function createOpenPhase(down: Down, ack: HelloAck, up: string, nowMs: number): OpenPhase {
   return {
     kind: "open",
     nonce: ack.nonce,
@@ -75,7 +75,7 @@ export interface SessionStatus {
 export function statusOf(
   workload: string,
   phase: Phase,
-  intake: Intake,
+  intake: PushProcessor,
   driftCount: number,
 ): SessionStatus {
   const { record, installed, refused, detail } = intake;

@@ -1,33 +1,33 @@
-import { childTrace, type Moment, type SpanEffect } from "@ringwall/actor";
+import { childTrace, type SpanEffect, type StepClock } from "@ringwall/actor";
 import { AckStatus, type Down } from "@ringwall/wire";
 
 /** Creates a tracing span for each traced push, from arrival to acknowledgement. */
 export class PushTraces {
   readonly #workload: string;
   /** Allocated lazily, because most pushes are not traced. */
-  #came: WeakMap<Down, { readonly trace: string; readonly unixMs: number }> | undefined;
+  #arrivals: WeakMap<Down, { readonly trace: string; readonly unixMs: number }> | undefined;
 
   constructor(workload: string) {
     this.#workload = workload;
   }
 
   /** Records the arrival of a push. Ignores a push without a trace. */
-  came(down: Down, trace: string | undefined, { wallMs }: Moment): void {
+  startSpan(down: Down, trace: string | undefined, { wallMs }: StepClock): void {
     if (trace !== undefined) {
-      this.#came ??= new WeakMap();
-      this.#came.set(down, { trace, unixMs: wallMs });
+      this.#arrivals ??= new WeakMap();
+      this.#arrivals.set(down, { trace, unixMs: wallMs });
     }
   }
 
   /** Returns the span for a push that is being acknowledged, or undefined if it was not traced. */
-  ended(
+  endSpan(
     down: Down,
     status: AckStatus,
     word: string,
     detail: string,
-    { wallMs, random }: Moment,
+    { wallMs, random }: StepClock,
   ): SpanEffect | undefined {
-    const came = this.#came?.get(down);
+    const came = this.#arrivals?.get(down);
     if (came === undefined) return undefined;
     return {
       kind: "span",

@@ -1,7 +1,7 @@
 import type { Down } from "@ringwall/wire";
 import type { PendingRollback } from "../store/policy-store.ts";
 import { type AgentEffect, type ApplyEffect, TIMERS } from "./contract.ts";
-import type { Intake } from "./intake.ts";
+import type { PushProcessor } from "./push-processor.ts";
 
 /** A message handled this soon after an install may have arrived before the new rules did. */
 const SETTLE_MS = 2000;
@@ -10,7 +10,7 @@ const RESTART_GRACE_MS = 10_000;
 /** Wait before a rollback that failed, or found an apply under way, is tried again. */
 const RETRY_MS = 2000;
 /** The longest confirmation time of a commit: 7 days. */
-const LONGEST_MS = 7 * 24 * 3600 * 1000;
+const MAX_CONFIRM_MS = 7 * 24 * 3600 * 1000;
 
 const NO_EFFECTS: readonly AgentEffect[] = [];
 
@@ -21,7 +21,7 @@ const NO_EFFECTS: readonly AgentEffect[] = [];
  */
 export class RollbackGuard {
   readonly #workload: string;
-  readonly #intake: Intake;
+  readonly #pushes: PushProcessor;
   #pending: PendingRollback | undefined;
   /** Undefined until the first `check` after a restart. */
   #deadlineMs: number | undefined;
@@ -29,9 +29,9 @@ export class RollbackGuard {
   #isApplying = false;
 
   /** `stored` is the rollback that was pending when the last process ended. */
-  constructor(workload: string, intake: Intake, stored: PendingRollback | undefined) {
+  constructor(workload: string, intake: PushProcessor, stored: PendingRollback | undefined) {
     this.#workload = workload;
-    this.#intake = intake;
+    this.#pushes = intake;
     this.#pending = stored;
   }
 
@@ -43,7 +43,7 @@ export class RollbackGuard {
   /** Returns the effects to perform before a pushed policy is applied. */
   beforePush({ record, rollback }: ApplyEffect, nowMs: number): readonly AgentEffect[] {
     if (rollback === undefined) return this.#disarm(false);
-    const afterMs = Math.min(rollback.afterMs, LONGEST_MS);
+    const afterMs = Math.min(rollback.afterMs, MAX_CONFIRM_MS);
     // After several pushes in a row, only the policy before the first is known to work.
     const to = this.#pending?.to ?? rollback.to;
     this.#pending = { to, from: { epoch: record.epoch, version: record.policy.version }, afterMs };
@@ -52,16 +52,16 @@ export class RollbackGuard {
   }
 
   /** Handles the end of any apply. */
-  applied(nowMs: number): readonly AgentEffect[] {
+  onApplied(nowMs: number): readonly AgentEffect[] {
     this.#isApplying = false;
     this.#installedMs = nowMs;
     return this.#isOnPrevious ? this.#disarm(true) : NO_EFFECTS;
   }
 
   /** Handles a message of the agent's own session. */
-  heard({ body }: Down, nowMs: number): readonly AgentEffect[] {
+  onGatewayMessage({ body }: Down, nowMs: number): readonly AgentEffect[] {
     if (this.#pending === undefined) return NO_EFFECTS;
-    const { inForce, applying } = this.#intake;
+    const { inForce, applying } = this.#pushes;
     if (applying || inForce === undefined || inForce.digest === this.#pending.to.digest) {
       return NO_EFFECTS;
     }
@@ -72,11 +72,11 @@ export class RollbackGuard {
   /** Handles the rollback timer. The first call after a restart resumes the countdown. */
   check(nowMs: number): readonly AgentEffect[] {
     if (this.#pending === undefined) return NO_EFFECTS;
-    if (this.#intake.applying) return [timer(RETRY_MS)];
+    if (this.#pushes.applying) return [timer(RETRY_MS)];
     if (this.#isOnPrevious) return this.#disarm(true);
     const { to, afterMs } = this.#pending;
     // The previous rules are back, and the regular retries will store them.
-    const { inForce, latest } = this.#intake;
+    const { inForce, latest } = this.#pushes;
     if (inForce === to && latest === to) return NO_EFFECTS;
     this.#deadlineMs ??= nowMs + Math.max(afterMs, RESTART_GRACE_MS);
     if (nowMs < this.#deadlineMs) return [timer(Math.ceil(this.#deadlineMs - nowMs))];
@@ -86,14 +86,14 @@ export class RollbackGuard {
     const fields = { workload: this.#workload, toVersion: String(to.policy.version) };
     return [
       { kind: "log", level: "warn", message, fields },
-      this.#intake.rollBack(to),
+      this.#pushes.rollBack(to),
       timer(RETRY_MS),
     ];
   }
 
   /** True if the previous rules are in force and stored, and no later policy awaits a retry. */
   get #isOnPrevious(): boolean {
-    const { record, latest, installed } = this.#intake;
+    const { record, latest, installed } = this.#pushes;
     return installed && latest === record && record?.digest === this.#pending?.to.digest;
   }
 

@@ -1,4 +1,4 @@
-import type { Moment } from "@ringwall/actor";
+import type { StepClock } from "@ringwall/actor";
 import {
   AckStatus,
   type Directive,
@@ -12,25 +12,20 @@ import type { ApplyOutcome } from "../apply.ts";
 import type { CounterReading } from "../backend/backend.ts";
 import type { BootState } from "../boot.ts";
 import type { PolicyRecord } from "../record.ts";
-import { ackWord } from "./ack-word.ts";
+import { ackLabel } from "./ack-label.ts";
 import { firstDelayMs, HEALTHY_MS, helloDelayMs } from "./backoff.ts";
-import { Caretaker } from "./caretaker.ts";
 import {
   type AgentEffect,
   type AgentEnv,
   type AgentMessage,
   COUNTERS_MS,
   DEAD_INTERVALS,
-  type FlowReach,
-  REPAIRS_MS,
+  type FlowWatermark,
+  REPAIR_REPORT_DELAY_MS,
   TIMERS,
 } from "./contract.ts";
-import { DUPLICATE_STATUS, IdentityGuard } from "./identity-guard.ts";
-import { Intake, type IntakeAction } from "./intake.ts";
-import { type Open, openedBy, type Phase, type SessionStatus, statusOf } from "./phase.ts";
-import { PushTraces } from "./push-traces.ts";
-import { readDown } from "./read-down.ts";
-import { RollbackGuard } from "./rollback-guard.ts";
+import { decodeDown } from "./decode-down.ts";
+import { DriftReconciler } from "./drift-reconciler.ts";
 import {
   encodeAck,
   encodeCounters,
@@ -39,11 +34,22 @@ import {
   encodeHeartbeat,
   encodeHello,
   encodeInventory,
-} from "./up.ts";
+} from "./encode-up.ts";
+import { DUPLICATE_STATUS, IdentityGuard } from "./identity-guard.ts";
+import {
+  createOpenPhase,
+  type OpenPhase,
+  type Phase,
+  type SessionStatus,
+  statusOf,
+} from "./phase.ts";
+import { type PushAction, PushProcessor } from "./push-processor.ts";
+import { PushTraces } from "./push-traces.ts";
+import { RollbackGuard } from "./rollback-guard.ts";
 
 /** Frozen placeholder for the effect list between steps. */
-const NOTHING: AgentEffect[] = [];
-Object.freeze(NOTHING);
+const NO_EFFECTS: AgentEffect[] = [];
+Object.freeze(NO_EFFECTS);
 
 /**
  * One agent's session with the gateways, as a state machine without I/O: `step` takes a message and
@@ -51,15 +57,15 @@ Object.freeze(NOTHING);
  */
 export class AgentSession {
   readonly #env: AgentEnv;
-  readonly #intake: Intake;
-  readonly #caretaker: Caretaker;
+  readonly #pushes: PushProcessor;
+  readonly #reconciler: DriftReconciler;
   readonly #traces: PushTraces;
   readonly #identity: IdentityGuard;
   readonly #rollback: RollbackGuard;
   #phase: Phase = { kind: "closed" };
   #attempt = 0;
   /** The mode reported in the last Hello. */
-  #saidMode: EnforcementMode = EnforcementMode.UNSPECIFIED;
+  #reportedMode: EnforcementMode = EnforcementMode.UNSPECIFIED;
   #lastSession = 0n;
   #inventory: InventoryReport | undefined;
   /**
@@ -68,19 +74,19 @@ export class AgentSession {
   #isInventoryLate = false;
   /** True until a gateway has been told that it may resend bodies that this host refused. */
   #retriesRefused = true;
-  #flows: FlowReach = { id: 0n, untilS: 0 };
+  #flows: FlowWatermark = { id: 0n, untilS: 0 };
   /** True if the next heartbeat has news and must not be skipped. */
-  #beatNow = false;
+  #isHeartbeatUrgent = false;
   /** Effects collected during the current step. */
-  #out: AgentEffect[] = NOTHING;
+  #out: AgentEffect[] = NO_EFFECTS;
 
   constructor(env: AgentEnv, boot: BootState) {
     this.#env = env;
-    this.#intake = new Intake(boot);
-    this.#caretaker = new Caretaker(env.workload, this.#intake);
+    this.#pushes = new PushProcessor(boot);
+    this.#reconciler = new DriftReconciler(env.workload, this.#pushes);
     this.#traces = new PushTraces(env.workload);
     this.#identity = new IdentityGuard(env);
-    this.#rollback = new RollbackGuard(env.workload, this.#intake, boot.rollback);
+    this.#rollback = new RollbackGuard(env.workload, this.#pushes, boot.rollback);
   }
 
   /** The session's status, for display. */
@@ -88,8 +94,8 @@ export class AgentSession {
     const status = statusOf(
       this.#env.workload,
       this.#phase,
-      this.#intake,
-      this.#caretaker.driftCount,
+      this.#pushes,
+      this.#reconciler.driftCount,
     );
     return this.#identity.isRefused
       ? { ...status, duplicate: true, detail: DUPLICATE_STATUS }
@@ -97,29 +103,29 @@ export class AgentSession {
   }
 
   /** Digests of the policies that the host refuses, oldest first. */
-  get refused(): Intake["refused"] {
-    return this.#intake.refused;
+  get refused(): PushProcessor["refused"] {
+    return this.#pushes.refused;
   }
 
   /** The installed policy, stored or not. Undefined if there is none or it is unknown. */
   get inForce(): PolicyRecord | undefined {
-    return this.#intake.inForce;
+    return this.#pushes.inForce;
   }
 
   /** Handles one message and returns effects, which must be performed in order. */
-  step(message: AgentMessage, moment: Moment): readonly AgentEffect[] {
+  step(message: AgentMessage, moment: StepClock): readonly AgentEffect[] {
     const out: AgentEffect[] = [];
     this.#out = out;
-    this.#take(message, moment);
+    this.#handleMessage(message, moment);
     // Drop the reference, so that an idle session does not retain the last message.
-    this.#out = NOTHING;
+    this.#out = NO_EFFECTS;
     return out;
   }
 
-  #take(message: AgentMessage, moment: Moment): void {
+  #handleMessage(message: AgentMessage, moment: StepClock): void {
     switch (message.kind) {
       case "start":
-        this.#timer(TIMERS.drift, Math.ceil(moment.random() * this.#intake.pauseMs));
+        this.#timer(TIMERS.drift, Math.ceil(moment.random() * this.#pushes.nextCheckDelayMs));
         this.#timer(TIMERS.counters, Math.ceil(moment.random() * COUNTERS_MS));
         this.#dial(moment);
         break;
@@ -128,7 +134,7 @@ export class AgentSession {
         this.#dialLater(moment);
         break;
       case "stop":
-        if (this.#phase.kind === "open") this.#up(encodeFarewell(this.#phase.session), moment);
+        if (this.#phase.kind === "open") this.#sendUp(encodeFarewell(this.#phase.session), moment);
         this.#phase = { kind: "closed" };
         for (const id of Object.values(TIMERS)) this.#out.push({ kind: "cancel-timer", id });
         break;
@@ -145,12 +151,12 @@ export class AgentSession {
         this.#onInventory(message.report, moment);
         break;
       case "drift":
-        this.#out.push(...this.#caretaker.compared(message.repaired, message.detail));
-        if (message.repaired > 0) this.#beatSoon();
+        this.#out.push(...this.#reconciler.onChecked(message.repaired, message.detail));
+        if (message.repaired > 0) this.#scheduleEarlyHeartbeat();
         break;
       case "drift-failed":
-        this.#out.push(...this.#caretaker.failed(message.detail));
-        this.#beatSoon();
+        this.#out.push(...this.#reconciler.onCheckFailed(message.detail));
+        this.#scheduleEarlyHeartbeat();
         break;
       case "judge":
         this.#retryRefused(moment, message.name);
@@ -161,7 +167,7 @@ export class AgentSession {
       case "flows":
         this.#flows = message.reach;
         if (message.part !== undefined && this.#phase.kind === "open") {
-          this.#up(encodeFlows(this.#phase.session, message.part), moment);
+          this.#sendUp(encodeFlows(this.#phase.session, message.part), moment);
         }
         break;
       default:
@@ -170,16 +176,16 @@ export class AgentSession {
   }
 
   /** Sends Hello with a new nonce, and repeats it until a HelloAck with that nonce arrives. */
-  #dial(moment: Moment): void {
-    this.#undial(moment);
+  #dial(moment: StepClock): void {
+    this.#leaveSession(moment);
     this.#phase = { kind: "dialling", nonce: this.#identity.newNonce(moment) };
-    this.#sayHello(moment);
+    this.#sendHello(moment);
   }
 
   /** Like `#dial`, but after a random delay to avoid a thundering herd. */
-  #dialLater(moment: Moment): void {
+  #dialLater(moment: StepClock): void {
     if (this.#phase.kind === "closed") return;
-    this.#undial(moment);
+    this.#leaveSession(moment);
     this.#phase = { kind: "dialling", nonce: this.#identity.newNonce(moment) };
     const { random } = moment;
     const delayMs =
@@ -188,26 +194,26 @@ export class AgentSession {
   }
 
   /** Leaves the current session and discards its queued pushes. */
-  #undial(moment: Moment): void {
+  #leaveSession(moment: StepClock): void {
     const phase = this.#phase;
     if (phase.kind === "open" && moment.monotonicMs - phase.sinceMs >= HEALTHY_MS) {
       this.#attempt = 0;
     }
-    this.#intake.forget();
+    this.#pushes.clearQueue();
   }
 
-  #sayHello(moment: Moment): void {
+  #sendHello(moment: StepClock): void {
     if (this.#phase.kind !== "dialling") return;
-    this.#saidMode = this.#intake.mode;
+    this.#reportedMode = this.#pushes.mode;
     const payload = encodeHello(this.#env, {
       nonce: this.#phase.nonce,
       lastSession: this.#lastSession,
-      ...this.#intake.claimed,
-      latest: this.#intake.latest,
-      mode: this.#saidMode,
-      isUnstored: this.#intake.hasFound,
-      refused: this.#intake.refused,
-      refusedDetail: this.#intake.refusedDetail,
+      ...this.#pushes.claimed,
+      latest: this.#pushes.latest,
+      mode: this.#reportedMode,
+      isUnstored: this.#pushes.hasUnstoredPolicy,
+      refused: this.#pushes.refused,
+      refusedDetail: this.#pushes.refusedDetail,
       retriesRefused: this.#retriesRefused,
       inventory: this.#inventory,
       ...this.#identity.claim(moment),
@@ -217,16 +223,16 @@ export class AgentSession {
     this.#attempt += 1;
   }
 
-  #onTimer(id: string, moment: Moment): void {
+  #onTimer(id: string, moment: StepClock): void {
     switch (id) {
       case TIMERS.hello:
-        this.#sayHello(moment);
+        this.#sendHello(moment);
         break;
       case TIMERS.heartbeat:
         this.#onHeartbeat(moment);
         break;
       case TIMERS.drift:
-        this.#out.push(...this.#caretaker.look(moment.monotonicMs));
+        this.#out.push(...this.#reconciler.onTimer(moment.monotonicMs));
         this.#retryRefused(moment);
         break;
       case TIMERS.rollback:
@@ -241,7 +247,7 @@ export class AgentSession {
     }
   }
 
-  #onHeartbeat(moment: Moment): void {
+  #onHeartbeat(moment: StepClock): void {
     const phase = this.#phase;
     if (phase.kind !== "open") return;
     if (moment.monotonicMs - phase.heardMs > phase.intervalMs * DEAD_INTERVALS) {
@@ -250,13 +256,15 @@ export class AgentSession {
       return;
     }
     // Any sent message proves liveness, so it postpones the heartbeat.
-    const dueMs = this.#beatNow ? 0 : phase.saidMs + phase.intervalMs - moment.monotonicMs;
+    const dueMs = this.#isHeartbeatUrgent
+      ? 0
+      : phase.saidMs + phase.intervalMs - moment.monotonicMs;
     if (dueMs <= 0) {
-      const { record, installed } = this.#intake.claimed;
+      const { record, installed } = this.#pushes.claimed;
       const { session, lastSeq } = phase;
-      const { driftCount } = this.#caretaker;
-      this.#beatNow = false;
-      this.#up(
+      const { driftCount } = this.#reconciler;
+      this.#isHeartbeatUrgent = false;
+      this.#sendUp(
         encodeHeartbeat(session, record, installed, lastSeq, driftCount, this.#flows),
         moment,
       );
@@ -264,10 +272,10 @@ export class AgentSession {
     this.#timer(TIMERS.heartbeat, dueMs <= 0 ? phase.intervalMs : Math.ceil(dueMs));
   }
 
-  #onDelivery(payload: Uint8Array, moment: Moment, trace: string | undefined): void {
+  #onDelivery(payload: Uint8Array, moment: StepClock, trace: string | undefined): void {
     let down: Down;
     try {
-      down = readDown(payload);
+      down = decodeDown(payload);
     } catch {
       this.#count("agent_malformed_downs_total");
       return;
@@ -288,7 +296,7 @@ export class AgentSession {
       return;
     }
     phase.heardMs = moment.monotonicMs;
-    this.#out.push(...this.#rollback.heard(down, moment.monotonicMs));
+    this.#out.push(...this.#rollback.onGatewayMessage(down, moment.monotonicMs));
     if (down.body.case === "pulse") {
       if (down.body.value.lastSeq > phase.lastSeq) {
         this.#count("agent_sequence_gaps_total");
@@ -305,22 +313,22 @@ export class AgentSession {
       this.#out.push({ kind: "flows-stored", day, id });
       return;
     }
-    this.#traces.came(down, trace, moment);
+    this.#traces.startSpan(down, trace, moment);
     this.#onSequenced(phase, down, moment);
   }
 
-  #onHelloAck(down: Down, ack: HelloAck, moment: Moment): void {
+  #onHelloAck(down: Down, ack: HelloAck, moment: StepClock): void {
     const expected = this.#phase.kind === "closed" ? undefined : this.#phase.nonce;
     if (ack.nonce !== expected || down.session <= this.#lastSession) {
       this.#count("agent_other_session_downs_total");
       return;
     }
-    this.#intake.forget();
+    this.#pushes.clearQueue();
     this.#lastSession = down.session;
-    this.#identity.opened(down.session, moment);
-    this.#out.push(...this.#rollback.heard(down, moment.monotonicMs));
+    this.#identity.onSessionOpened(down.session, moment);
+    this.#out.push(...this.#rollback.onGatewayMessage(down, moment.monotonicMs));
     this.#retriesRefused = false;
-    const open = openedBy(down, ack, this.#env.subjects.up(ack.gateway), moment.monotonicMs);
+    const open = createOpenPhase(down, ack, this.#env.subjects.up(ack.gateway), moment.monotonicMs);
     this.#phase = open;
     this.#out.push({ kind: "cancel-timer", id: TIMERS.hello });
     this.#timer(TIMERS.heartbeat, Math.ceil(open.intervalMs * (0.5 + moment.random() / 2)));
@@ -329,22 +337,22 @@ export class AgentSession {
     }
   }
 
-  #onSequenced(phase: Open, down: Down, moment: Moment): void {
+  #onSequenced(phase: OpenPhase, down: Down, moment: StepClock): void {
     if (down.seq <= phase.lastSeq) {
       this.#count("agent_repeated_downs_total");
       return;
     }
-    if (down.seq !== phase.lastSeq + 1n || this.#intake.full) {
+    if (down.seq !== phase.lastSeq + 1n || this.#pushes.full) {
       this.#count("agent_sequence_gaps_total");
       this.#dial(moment);
       return;
     }
     phase.lastSeq = down.seq;
     phase.state = "";
-    this.#perform(this.#intake.push(down), moment);
+    this.#perform(this.#pushes.push(down), moment);
   }
 
-  #onDirective(directive: Directive, moment: Moment): void {
+  #onDirective(directive: Directive, moment: StepClock): void {
     const fields = { workload: this.#env.workload, reason: directive.reason };
     switch (directive.kind) {
       case DirectiveKind.RECONNECT:
@@ -360,7 +368,7 @@ export class AgentSession {
     }
   }
 
-  #perform(actions: readonly IntakeAction[], moment: Moment): void {
+  #perform(actions: readonly PushAction[], moment: StepClock): void {
     for (const action of actions) {
       if (action.kind === "ack") {
         this.#onAck(action, moment);
@@ -370,10 +378,10 @@ export class AgentSession {
     }
   }
 
-  #onAck({ down, status, detail }: IntakeAction & { kind: "ack" }, moment: Moment): void {
-    const span = this.#traces.ended(down, status, ackWord(status), detail, moment);
+  #onAck({ down, status, detail }: PushAction & { kind: "ack" }, moment: StepClock): void {
+    const span = this.#traces.endSpan(down, status, ackLabel(status), detail, moment);
     if (span !== undefined) this.#out.push(span);
-    const labels = { status: ackWord(status) };
+    const labels = { status: ackLabel(status) };
     this.#out.push({ kind: "count", name: "agent_acks_total", labels });
     if (status !== AckStatus.APPLIED) {
       const fields = { workload: this.#env.workload, version: String(down.headVersion), detail };
@@ -382,28 +390,29 @@ export class AgentSession {
     }
     // An apply may outlive its session. The next Hello or Heartbeat then reports the result.
     if (this.#phase.kind === "open" && this.#phase.session === down.session) {
-      this.#up(encodeAck(down.session, down, status, detail), moment, span?.trace);
+      this.#sendUp(encodeAck(down.session, down, status, detail), moment, span?.trace);
     }
   }
 
-  #onInventory(report: InventoryReport, moment: Moment): void {
+  #onInventory(report: InventoryReport, moment: StepClock): void {
     this.#inventory = report;
     this.#isInventoryLate = this.#phase.kind === "dialling";
-    if (this.#phase.kind === "open") this.#up(encodeInventory(this.#phase.session, report), moment);
+    if (this.#phase.kind === "open")
+      this.#sendUp(encodeInventory(this.#phase.session, report), moment);
   }
 
-  #onApplied(outcome: ApplyOutcome, moment: Moment): void {
-    const actions = this.#intake.applied(outcome);
+  #onApplied(outcome: ApplyOutcome, moment: StepClock): void {
+    const actions = this.#pushes.onApplied(outcome);
     const isOwn = !actions.some(({ kind }) => kind === "ack");
     const wasRollback = this.#rollback.isApplying;
-    this.#out.push(...this.#rollback.applied(moment.monotonicMs));
+    this.#out.push(...this.#rollback.onApplied(moment.monotonicMs));
     this.#perform(actions, moment);
-    this.#out.push(...this.#caretaker.applied(outcome, isOwn && !wasRollback));
+    this.#out.push(...this.#reconciler.onApplied(outcome, isOwn && !wasRollback));
     if (wasRollback && (outcome.kind === "applied" || outcome.kind === "unstored")) {
       // Earlier Hellos claim the abandoned policy, and their backoff no longer applies.
       this.#attempt = 0;
       this.#dialLater(moment);
-    } else if (outcome.kind === "overtaken" && outcome.mode !== this.#saidMode) {
+    } else if (outcome.kind === "overtaken" && outcome.mode !== this.#reportedMode) {
       // The gateway has the wrong mode for this host, so start a new session immediately.
       if (this.#phase.kind !== "closed") this.#dial(moment);
     } else if (isOwn && outcome.kind === "applied" && this.#phase.kind === "open") {
@@ -413,30 +422,30 @@ export class AgentSession {
   }
 
   /** Sends a new Hello if it is time to retry the bodies that the host refused. */
-  #retryRefused(moment: Moment, judge?: string): void {
-    if (this.#caretaker.isDue(moment.monotonicMs, judge)) {
-      this.#intake.forgetRefused();
+  #retryRefused(moment: StepClock, judge?: string): void {
+    if (this.#reconciler.shouldRetryRefused(moment.monotonicMs, judge)) {
+      this.#pushes.clearRefused();
       this.#retriesRefused = true;
       this.#dialLater(moment);
     }
   }
 
   /** Schedules an early heartbeat to report changes on the host. Changes in a burst share one. */
-  #beatSoon(): void {
-    if (this.#phase.kind === "open" && !this.#beatNow) {
-      this.#beatNow = true;
-      this.#timer(TIMERS.heartbeat, Math.min(REPAIRS_MS, this.#phase.intervalMs));
+  #scheduleEarlyHeartbeat(): void {
+    if (this.#phase.kind === "open" && !this.#isHeartbeatUrgent) {
+      this.#isHeartbeatUrgent = true;
+      this.#timer(TIMERS.heartbeat, Math.min(REPAIR_REPORT_DELAY_MS, this.#phase.intervalMs));
     }
   }
 
-  #onCounters(reading: CounterReading | undefined, moment: Moment): void {
-    const record = this.#intake.latest;
+  #onCounters(reading: CounterReading | undefined, moment: StepClock): void {
+    const record = this.#pushes.latest;
     if (this.#phase.kind === "open" && reading !== undefined && record !== undefined) {
-      this.#up(encodeCounters(this.#phase.session, record, reading), moment);
+      this.#sendUp(encodeCounters(this.#phase.session, record, reading), moment);
     }
   }
 
-  #up(payload: Uint8Array, { monotonicMs }: Moment, trace?: string): void {
+  #sendUp(payload: Uint8Array, { monotonicMs }: StepClock, trace?: string): void {
     if (this.#phase.kind === "open") {
       this.#phase.saidMs = monotonicMs;
       this.#out.push({ kind: "publish", subject: this.#phase.up, payload, trace });

@@ -16,7 +16,7 @@ import { applyPolicy } from "../apply.ts";
 import { MemoryBackend } from "../backend/memory-backend.ts";
 import { boot } from "../boot.ts";
 import type { PolicyRecord } from "../record.ts";
-import { Intake } from "../session/intake.ts";
+import { PushProcessor } from "../session/push-processor.ts";
 import { ANY_WORKLOAD, FileStore } from "./file-store.ts";
 
 let directory: string;
@@ -55,7 +55,7 @@ describe("a host that loses power while it stores a new policy", () => {
 
     const rebooted = new MemoryBackend();
     await rebooted.install(later.policy);
-    const intake = new Intake(await boot(new FileStore("web-1", directory), rebooted));
+    const intake = new PushProcessor(await boot(new FileStore("web-1", directory), rebooted));
 
     const { epoch, inputs, digest, policy: value } = former;
     const push = create(DownSchema, {
@@ -206,7 +206,7 @@ describe("an unwritable store", () => {
 
   it("ignores a spare copy that is older than the stored policy", async () => {
     const [spare, home] = [join(directory, "spare"), join(directory, "home")];
-    await new FileStore("web-1", home, spare).remember(record(2n));
+    await new FileStore("web-1", home, spare).saveFallback(record(2n));
     await new FileStore("web-1", home).save(record(3n));
     const next = await boot(new FileStore("web-1", home, spare), new MemoryBackend());
     expect(next).toMatchObject({ record: record(3n), latest: record(3n) });

@@ -9,8 +9,8 @@ import { decodePolicyFile, encodePolicyFile, type ReadPolicy } from "./policy-fi
 import type { PendingRollback, PolicyStore, StoredState } from "./policy-store.ts";
 import { appliesTo, decodeRollbackFile, encodeRollbackFile } from "./rollback-file.ts";
 
-const LAST = "policy";
-const BEFORE = "policy.before";
+const POLICY_FILE = "policy";
+const PREVIOUS_POLICY_FILE = "policy.before";
 const PREPARED = "policy.tmp";
 const ROLLBACK = "rollback";
 const REFUSED = "refused.txt";
@@ -30,9 +30,9 @@ export const ANY_WORKLOAD = Symbol("any workload");
 export class FileStore implements PolicyStore {
   readonly #workload: string | typeof ANY_WORKLOAD;
   readonly #directory: string;
-  readonly #spare: string | undefined;
+  readonly #fallbackDirectory: string | undefined;
   /** True if `spare` holds a policy, which must be deleted after the next successful save. */
-  #spareUsed = false;
+  #isFallbackUsed = false;
   #lastDamaged = false;
   /** The last known content of `policy`. */
   #last: PolicyRecord | undefined;
@@ -43,11 +43,11 @@ export class FileStore implements PolicyStore {
   constructor(workload: string | typeof ANY_WORKLOAD, directory: string, spare?: string) {
     this.#workload = workload;
     this.#directory = directory;
-    this.#spare = spare;
+    this.#fallbackDirectory = spare;
   }
 
   async probe(): Promise<void> {
-    await this.#writing(async () => {
+    await this.#wrapWriteErrors(async () => {
       const path = this.#path("probe");
       await prepareFile(path, Buffer.from("probe"));
       await rm(`${path}.tmp`);
@@ -60,8 +60,8 @@ export class FileStore implements PolicyStore {
     let latest = record;
     // A truncated prepared file is not an error. Either file may be stale, so use it only if it is
     // newer.
-    for (const other of [await this.#loadPolicy(PREPARED, []), await this.#loadSpare()]) {
-      if (other !== undefined && (latest === undefined || isBehind(other, latest))) latest = other;
+    for (const other of [await this.#loadPolicy(PREPARED, []), await this.#loadFallback()]) {
+      if (other !== undefined && (latest === undefined || isNewer(other, latest))) latest = other;
     }
     const rollback = latest && (await this.#loadRollback(latest, faults));
     return {
@@ -77,7 +77,7 @@ export class FileStore implements PolicyStore {
     faults: string[],
   ): Promise<PendingRollback | undefined> {
     const bytes =
-      (await this.#spareWith((path) => readFile(path), ROLLBACK)) ??
+      (await this.#withFallback((path) => readFile(path), ROLLBACK)) ??
       (await this.#read(ROLLBACK, faults));
     if (bytes === undefined) return undefined;
     const read = decodeRollbackFile(bytes, uptime() * 1000);
@@ -88,11 +88,11 @@ export class FileStore implements PolicyStore {
 
   async saveRollback(rollback: PendingRollback): Promise<void> {
     const bytes = encodeRollbackFile(rollback, uptime() * 1000);
-    await this.#spareWith((path) => rm(path, { force: true }), ROLLBACK);
+    await this.#withFallback((path) => rm(path, { force: true }), ROLLBACK);
     try {
-      await this.#writing(() => replaceFile(this.#path(ROLLBACK), bytes));
+      await this.#wrapWriteErrors(() => replaceFile(this.#path(ROLLBACK), bytes));
     } catch (thrown) {
-      await this.#spareWith((path) => replaceFile(path, bytes), ROLLBACK);
+      await this.#withFallback((path) => replaceFile(path, bytes), ROLLBACK);
       throw thrown;
     }
   }
@@ -101,20 +101,22 @@ export class FileStore implements PolicyStore {
     if (wasDone) {
       // A leftover copy has the higher version, so the next start would install it again.
       this.#prepared = undefined;
-      await this.#spareWith((path) => rm(path, { force: true }));
-      await this.#writing(() => rm(this.#path(PREPARED), { force: true }));
+      await this.#withFallback((path) => rm(path, { force: true }));
+      await this.#wrapWriteErrors(() => rm(this.#path(PREPARED), { force: true }));
     }
-    await this.#spareWith((path) => rm(path, { force: true }), ROLLBACK);
-    await this.#writing(() => removeFile(this.#path(ROLLBACK)));
+    await this.#withFallback((path) => rm(path, { force: true }), ROLLBACK);
+    await this.#wrapWriteErrors(() => removeFile(this.#path(ROLLBACK)));
   }
 
   async #loadRecord(faults: string[]): Promise<PolicyRecord | undefined> {
-    this.#last = await this.#loadPolicy(LAST, faults);
+    this.#last = await this.#loadPolicy(POLICY_FILE, faults);
     this.#lastDamaged = faults.length > 0;
     if (this.#last !== undefined) return this.#last;
-    const before = await this.#loadPolicy(BEFORE, faults);
+    const before = await this.#loadPolicy(PREVIOUS_POLICY_FILE, faults);
     if (before !== undefined) {
-      faults.push(`version ${before.policy.version} of ${this.#path(BEFORE)} is used instead`);
+      faults.push(
+        `version ${before.policy.version} of ${this.#path(PREVIOUS_POLICY_FILE)} is used instead`,
+      );
     } else if (faults.length > 0) {
       faults.push("no stored policy can be used; the host is left as it is");
     }
@@ -124,7 +126,9 @@ export class FileStore implements PolicyStore {
   async prepare(record: PolicyRecord): Promise<void> {
     if (record === this.#last || record === this.#prepared) return;
     this.#prepared = undefined;
-    await this.#writing(() => prepareFile(this.#path(LAST), encodePolicyFile(record)));
+    await this.#wrapWriteErrors(() =>
+      prepareFile(this.#path(POLICY_FILE), encodePolicyFile(record)),
+    );
     this.#prepared = record;
   }
 
@@ -133,24 +137,24 @@ export class FileStore implements PolicyStore {
     await this.prepare(record);
     this.#prepared = undefined;
     // A damaged `policy` must not overwrite the good `policy.before`.
-    const keepAs = this.#lastDamaged ? undefined : this.#path(BEFORE);
-    await this.#writing(() => commitFile(this.#path(LAST), keepAs));
+    const keepAs = this.#lastDamaged ? undefined : this.#path(PREVIOUS_POLICY_FILE);
+    await this.#wrapWriteErrors(() => commitFile(this.#path(POLICY_FILE), keepAs));
     this.#lastDamaged = false;
     this.#last = record;
-    if (this.#spareUsed) {
-      this.#spareUsed = false;
-      await this.#spareWith((path) => rm(path, { force: true }));
+    if (this.#isFallbackUsed) {
+      this.#isFallbackUsed = false;
+      await this.#withFallback((path) => rm(path, { force: true }));
     }
   }
 
-  async remember(record: PolicyRecord): Promise<void> {
-    this.#spareUsed = true;
-    await this.#spareWith((path) => replaceFile(path, encodePolicyFile(record)));
+  async saveFallback(record: PolicyRecord): Promise<void> {
+    this.#isFallbackUsed = true;
+    await this.#withFallback((path) => replaceFile(path, encodePolicyFile(record)));
   }
 
   async reportRefused(digests: readonly BodyDigest[]): Promise<void> {
     const path = this.#path(REFUSED);
-    await this.#writing(() =>
+    await this.#wrapWriteErrors(() =>
       digests.length === 0
         ? rm(path, { force: true })
         : replaceFile(path, Buffer.from(`${digests.join("\n")}\n`)),
@@ -167,19 +171,22 @@ export class FileStore implements PolicyStore {
    * Runs `work` on a file in `spare`. Best effort: returns undefined on any error, or without
    * `spare`.
    */
-  async #spareWith<T>(work: (path: string) => Promise<T>, name = LAST): Promise<T | undefined> {
-    if (this.#spare === undefined) return undefined;
+  async #withFallback<T>(
+    work: (path: string) => Promise<T>,
+    name = POLICY_FILE,
+  ): Promise<T | undefined> {
+    if (this.#fallbackDirectory === undefined) return undefined;
     try {
-      await mkdir(this.#spare, { recursive: true, mode: 0o700 });
-      return await work(join(this.#spare, name));
+      await mkdir(this.#fallbackDirectory, { recursive: true, mode: 0o700 });
+      return await work(join(this.#fallbackDirectory, name));
     } catch {
       return undefined;
     }
   }
 
-  async #loadSpare(): Promise<PolicyRecord | undefined> {
-    const bytes = await this.#spareWith((path) => readFile(path));
-    this.#spareUsed = bytes !== undefined;
+  async #loadFallback(): Promise<PolicyRecord | undefined> {
+    const bytes = await this.#withFallback((path) => readFile(path));
+    this.#isFallbackUsed = bytes !== undefined;
     const read = bytes === undefined ? undefined : this.#decode(bytes);
     return read?.ok === true ? read.record : undefined;
   }
@@ -217,7 +224,7 @@ export class FileStore implements PolicyStore {
     }
   }
 
-  async #writing(write: () => Promise<void>): Promise<void> {
+  async #wrapWriteErrors(write: () => Promise<void>): Promise<void> {
     try {
       await write();
     } catch (thrown) {
@@ -232,7 +239,7 @@ export class FileStore implements PolicyStore {
 }
 
 /** True if `one` is newer than `other`, by epoch and then version. */
-function isBehind(one: PolicyRecord, other: PolicyRecord): boolean {
+function isNewer(one: PolicyRecord, other: PolicyRecord): boolean {
   return one.epoch === other.epoch
     ? one.policy.version > other.policy.version
     : one.epoch > other.epoch;

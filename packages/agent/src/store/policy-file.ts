@@ -1,7 +1,7 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { DownSchema } from "@ringwall/wire";
-import { digestBytes, digestText } from "../digest.ts";
+import { digestBytes, digestToHex } from "../digest.ts";
 import type { PolicyRecord } from "../record.ts";
 import { frame, unframe } from "./frame.ts";
 
@@ -37,7 +37,7 @@ export function decodePolicyFile(bytes: Uint8Array): ReadPolicy {
     if (message.body.case !== "snapshot") return { ok: false, why: "it holds no policy" };
     const policy = canonical(message.body.value);
     const digest = bodyDigest(policy);
-    if (digest !== digestText(message.digest)) {
+    if (digest !== digestToHex(message.digest)) {
       return { ok: false, why: "its body does not match its digest" };
     }
     const { workloadId, epoch, inputs } = message;

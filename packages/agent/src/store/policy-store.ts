@@ -14,7 +14,7 @@ export interface PendingRollback {
 export interface StoredState {
   /** The last good policy, or its predecessor if it is damaged. Undefined if neither is usable. */
   readonly record: PolicyRecord | undefined;
-  /** A newer policy that was installed, but only reached `prepare` or `remember`. */
+  /** A newer policy that was installed, but only reached `prepare` or `saveFallback`. */
   readonly unstored?: PolicyRecord;
   readonly rollback?: PendingRollback;
   /** One message per damaged file or fallback used. Empty on a healthy start. */
@@ -41,7 +41,7 @@ export interface PolicyStore {
    * Keeps a policy that could not be saved for the next process on this machine. Best effort; never
    * rejects.
    */
-  remember?(record: PolicyRecord): Promise<void>;
+  saveFallback?(record: PolicyRecord): Promise<void>;
   /** Keeps a pending rollback for the next process. Called before the new policy is installed. */
   saveRollback?(rollback: PendingRollback): Promise<void>;
   /** Removes the pending rollback and, if it `wasDone`, any unstored copy of the abandoned policy. */

@@ -67,7 +67,7 @@ describe("a stored rollback", () => {
 
   it("leaves no unstored copy of the abandoned policy behind", async () => {
     await store.prepare(record(2n));
-    await store.remember(record(2n));
+    await store.saveFallback(record(2n));
     await store.save(ROLLBACK.to);
     await store.clearRollback(true);
     expect(await open().load()).toEqual({ record: ROLLBACK.to, faults: [] });

@@ -1,6 +1,6 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { LockTaken, takeLock, type Unlock } from "@ringwall/lock-file";
+import { acquireLock, LockHeldError, type Unlock } from "@ringwall/lock-file";
 import { AgentError } from "../errors.ts";
 
 /**
@@ -25,9 +25,9 @@ export function lockRuleset(directory: string): Promise<Unlock> {
 async function lock(directory: string, what: string, otherwise: string): Promise<Unlock> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   try {
-    return await takeLock(join(directory, "lock"));
+    return await acquireLock(join(directory, "lock"));
   } catch (error) {
-    if (!(error instanceof LockTaken)) throw error;
+    if (!(error instanceof LockHeldError)) throw error;
     const by =
       error.holder === undefined ? "another agent that is starting" : `process ${error.holder}`;
     const todo = `stop that agent, or ${otherwise}`;

@@ -4,7 +4,7 @@ import { ALL_PORTS, groupBy, type PortRange, parseTarget } from "@ringwall/polic
 import { Protocol } from "@ringwall/wire";
 import { type Callers, routesOf } from "../connections/address-classes.ts";
 import { type BitSet, EMPTY } from "../connections/bit-set.ts";
-import { ComparedEstate } from "../connections/compared-estate.ts";
+import { ComparedFleet } from "../connections/compared-fleet.ts";
 import type { Grant } from "../connections/rule-grants.ts";
 import type { RuleSide } from "../connections/rule-side.ts";
 
@@ -33,7 +33,7 @@ export interface FailedTest {
 /** Ports that are open to everyone whatever the rules say, by workload id. */
 export type AlwaysAcceptPorts = ReadonlyMap<string, readonly PortRange[]>;
 
-type Called = ReadonlyMap<number, readonly WorkloadSpec[]>;
+type DestinationsByProfile = ReadonlyMap<number, readonly WorkloadSpec[]>;
 
 interface CalledGroup {
   readonly profile: number;
@@ -54,7 +54,7 @@ interface Violation {
   readonly port: number;
 }
 
-interface Judged extends Violation {
+interface ClassifiedViolation extends Violation {
   readonly isNew: boolean;
 }
 
@@ -76,16 +76,16 @@ export function failedTests(
 ): readonly FailedTest[] {
   const documents = configuration.connectionTests ?? [];
   if (documents.every(({ tests }) => tests.length === 0)) return [];
-  const evaluator = new TestJudge(configuration, workloads, before, alwaysAccept);
+  const evaluator = new TestEvaluator(configuration, workloads, before, alwaysAccept);
   return documents.flatMap(({ tests }, document) =>
     tests.flatMap((test, at) =>
-      evaluator.judge(test).map((failure) => ({ document, test: at, ...failure })),
+      evaluator.evaluate(test).map((failure) => ({ document, test: at, ...failure })),
     ),
   );
 }
 
-class TestJudge {
-  readonly #estate: ComparedEstate;
+class TestEvaluator {
+  readonly #fleet: ComparedFleet;
   /** The rules before the change, if there is one. */
   readonly #before: RuleSide | undefined;
   /** The tests that existed before the change, as JSON. */
@@ -107,15 +107,15 @@ class TestJudge {
     this.#alwaysAccept = alwaysAccept;
     const parties = testsOf(configuration).flatMap(({ from, to }) => [from, to]);
     const named = new Set(parties.flatMap(({ workload }) => workload ?? []));
-    this.#estate = new ComparedEstate(before ?? configuration, configuration, workloads, {
+    this.#fleet = new ComparedFleet(before ?? configuration, configuration, workloads, {
       selectors: parties.flatMap((party) => (party.workloads ? [party.workloads] : [])),
       prefixes: [
         ...parties.flatMap(({ cidr }) => cidr ?? []),
         ...workloads.filter(({ id }) => named.has(id)).flatMap(({ addresses }) => addresses),
       ],
     });
-    const { classes, profileOf, profiles } = this.#estate;
-    this.#before = before && this.#estate.before;
+    const { classes, profileOf, profiles } = this.#fleet;
+    this.#before = before && this.#fleet.before;
     this.#known = new Set(before && testsOf(before).map((test) => JSON.stringify(test)));
     this.#workloads = workloads;
     this.#positions = new Map(workloads.map(({ id }, at) => [id, at]));
@@ -123,9 +123,9 @@ class TestJudge {
     this.#outside = classes.all & ~classes.heldBy(profiles.keys());
   }
 
-  judge(test: ConnectionTestSpec): Omit<FailedTest, "document" | "test">[] {
+  evaluate(test: ConnectionTestSpec): Omit<FailedTest, "document" | "test">[] {
     const before = this.#known.has(JSON.stringify(test)) ? this.#before : undefined;
-    const { after, classes } = this.#estate;
+    const { after, classes } = this.#fleet;
     const called = this.#called(after, test.to);
     const calledBefore = before === undefined ? new Map() : this.#called(before, test.to);
     const callers = this.#callers(after, test.from);
@@ -136,12 +136,12 @@ class TestJudge {
     const groups = this.#splitByAlwaysAccept(called);
     return checksOf(test).flatMap((check) => {
       const ids: string[] = [];
-      let worst: Judged | undefined;
+      let worst: ClassifiedViolation | undefined;
       for (const { profile, workloads, open } of groups) {
         const then = calledBefore.has(profile)
-          ? violating(callersBefore, [...(before?.into(profile) ?? []), ...open], check)
+          ? violatingCallers(callersBefore, [...(before?.into(profile) ?? []), ...open], check)
           : EMPTY;
-        const found = judgedBy(callers, [...after.into(profile), ...open], check, then);
+        const found = findViolation(callers, [...after.into(profile), ...open], check, then);
         if (found === undefined) continue;
         const others = workloads.filter((workload) => !this.#isSelf(found, workload));
         if (others.length === 0) continue;
@@ -156,8 +156,8 @@ class TestJudge {
   }
 
   /** Splits each profile into groups with equal always-accept ports, expressed as grants. */
-  #splitByAlwaysAccept(called: Called): CalledGroup[] {
-    const callers = this.#estate.classes.all;
+  #splitByAlwaysAccept(called: DestinationsByProfile): CalledGroup[] {
+    const callers = this.#fleet.classes.all;
     const portsOf = (workload?: WorkloadSpec) => this.#alwaysAccept.get(workload?.id ?? "") ?? [];
     return [...called].flatMap(([profile, all]): CalledGroup[] => {
       if (this.#alwaysAccept.size === 0) return [{ profile, workloads: all, open: [] }];
@@ -180,7 +180,7 @@ class TestJudge {
   }
 
   /** Returns the workloads that a test's `to` matches, grouped by profile. */
-  #called({ peers }: RuleSide, { workloads = {}, workload }: PartySpec): Called {
+  #called({ peers }: RuleSide, { workloads = {}, workload }: PartySpec): DestinationsByProfile {
     const specsAt = (positions: readonly number[] = []) =>
       positions.flatMap((at) => this.#workloads[at] ?? []);
     if (workload === undefined) {
@@ -188,12 +188,12 @@ class TestJudge {
       return new Map(profiles.map((each) => [each, specsAt(this.#byProfile.get(each))]));
     }
     const at = this.#positions.get(workload);
-    return new Map(at === undefined ? [] : [[this.#estate.profileOf[at] ?? 0, specsAt([at])]]);
+    return new Map(at === undefined ? [] : [[this.#fleet.profileOf[at] ?? 0, specsAt([at])]]);
   }
 
   /** True if the violation only concerns a workload calling itself, which rules do not filter. */
   #isSelf({ callers }: Violation, { addresses }: WorkloadSpec): boolean {
-    const { classes } = this.#estate;
+    const { classes } = this.#fleet;
     if (classes.countHeld(callers) > addresses.length) return false;
     const { prefixes, addresses: theirs } = classes.callers(callers);
     const own = new Set(addresses.map(packetCidr));
@@ -223,12 +223,12 @@ function checksOf({ allowed, denied = [] }: ConnectionTestSpec): Check[] {
  * Returns the first new violation, or else the first one. `before` holds the callers that already
  * violated the check.
  */
-function judgedBy(
+function findViolation(
   callers: BitSet,
   grants: readonly Grant[],
   check: Check,
   before: BitSet,
-): Judged | undefined {
+): ClassifiedViolation | undefined {
   const found = [...violations(callers, grants, check)];
   const isNew = (each: Violation) => (each.callers & ~before) !== EMPTY;
   const first = found.find(isNew) ?? found[0];
@@ -236,7 +236,7 @@ function judgedBy(
 }
 
 /** Returns all callers that violate a check on any port. */
-function violating(callers: BitSet, grants: readonly Grant[], check: Check): BitSet {
+function violatingCallers(callers: BitSet, grants: readonly Grant[], check: Check): BitSet {
   let all = EMPTY;
   for (const each of violations(callers, grants, check)) all |= each.callers;
   return all;

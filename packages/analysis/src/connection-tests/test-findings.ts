@@ -11,7 +11,7 @@ import { explainConnection } from "../explain/explain-connection.ts";
 import { type AlwaysAcceptPorts, type FailedTest, failedTests } from "./failed-tests.ts";
 
 /** Maximum number of findings that name the responsible rule, which is slow on a large fleet. */
-const EXPLAINED = 20;
+const MAX_EXPLAINED = 20;
 
 /**
  * Runs the connection tests and returns failures as findings with file and line. Failures that the
@@ -30,14 +30,14 @@ export function testFindings(
     const path = `connectionTests[${failed.document}].tests[${failed.test}].${failed.path}`;
     const why =
       alwaysAcceptReason(alwaysAccept, failed) ??
-      (at < EXPLAINED ? reasonOf(configuration, enforced, failed) : "");
-    const message = `${textOf(configuration, workloads, failed)}${why}`;
+      (at < MAX_EXPLAINED ? reasonOf(configuration, enforced, failed) : "");
+    const message = `${describeFailure(configuration, workloads, failed)}${why}`;
     return { path, rule: "test-failed", message, ...(failed.isNew ? {} : { warning: true }) };
   });
   return locateFindings(findings, sources);
 }
 
-function textOf(
+function describeFailure(
   configuration: Configuration,
   workloads: readonly WorkloadSpec[],
   { document, test, path, connection }: FailedTest,
@@ -57,7 +57,7 @@ function textOf(
   ];
   const target = hasPorts(protocol) ? `${port}/${protocolText(protocol)}` : protocolText(protocol);
   const verb = path.startsWith("allowed[") ? "does not pass" : "passes";
-  return `${target} ${verb} from ${some(from)} to ${some(called)}`;
+  return `${target} ${verb} from ${summarizeNames(from)} to ${summarizeNames(called)}`;
 }
 
 /** Names the agent's setting as the cause, if the port that passes is an always-accept port. */
@@ -102,7 +102,7 @@ function partyText({ workloads, workload, cidr, outside }: PartySpec): string {
   return workload ?? cidr ?? (outside === true ? "outside" : "named");
 }
 
-function some(names: readonly string[]): string {
+function summarizeNames(names: readonly string[]): string {
   const [first = "nobody"] = names;
   return names.length > 1 ? `${first} and ${names.length - 1} more` : first;
 }

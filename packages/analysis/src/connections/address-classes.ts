@@ -40,7 +40,7 @@ interface HeldClass {
 
 const FAMILIES = ["0.0.0.0/0", "::/0"] as const;
 /** Greater than any prefix length. */
-const MOST_BITS = 129;
+const ABOVE_MAX_LENGTH = 129;
 
 /**
  * Partitions the IPv4 and IPv6 address space into equivalence classes that no rule can distinguish.
@@ -80,7 +80,7 @@ export class AddressClasses {
     held: Iterable<HeldRoute>,
     former: Iterable<HeldRoute> = [],
   ) {
-    this.#plant(prefixes);
+    this.#buildPrefixTree(prefixes);
     const holders = new Map<string, Set<number>>();
     for (const { route, profile } of held) {
       const profiles = holders.get(route);
@@ -94,7 +94,7 @@ export class AddressClasses {
     }
     this.#held = [];
     for (const [route, profiles] of holders) {
-      const node = this.#smallest(route, MOST_BITS);
+      const node = this.#longestMatch(route, ABOVE_MAX_LENGTH);
       free[node] = (free[node] ?? 0n) - 1n;
       const place = this.#classOf(
         node,
@@ -104,7 +104,7 @@ export class AddressClasses {
       this.#held[place]?.addresses.push(bareAddress(route));
     }
     for (const { route, profile } of former) {
-      this.#classOf(this.#smallest(route, MOST_BITS), [profile]);
+      this.#classOf(this.#longestMatch(route, ABOVE_MAX_LENGTH), [profile]);
     }
     for (const [at, count] of free.entries()) {
       if (count > 0n) this.#unheld.set(at, this.#unheld.size);
@@ -134,21 +134,21 @@ export class AddressClasses {
   /** Returns an address's current class. An unassigned address has the class of its prefix. */
   ofAddress(route: string): readonly number[] {
     const place = this.#placeOf.get(route);
-    return place === undefined ? this.ofNobody(route) : [this.#unheld.size + place];
+    return place === undefined ? this.ofUnassigned(route) : [this.#unheld.size + place];
   }
 
   /**
    * Returns the class of the unassigned addresses in the smallest known prefix that contains
    * `cidr`. Empty if workloads hold all of its addresses.
    */
-  ofNobody(cidr: string): readonly number[] {
-    const member = this.#unheld.get(this.#smallest(cidr, lengthOf(cidr) + 1));
+  ofUnassigned(cidr: string): readonly number[] {
+    const member = this.#unheld.get(this.#longestMatch(cidr, lengthOf(cidr) + 1));
     return member === undefined ? [] : [member];
   }
 
   /** The class of one of the `former` addresses. */
   ofFormer(route: string, profile: number): readonly number[] {
-    const place = this.#places.get(`${this.#smallest(route, MOST_BITS)}|${profile}`);
+    const place = this.#places.get(`${this.#longestMatch(route, ABOVE_MAX_LENGTH)}|${profile}`);
     return place === undefined ? [] : [this.#unheld.size + place];
   }
 
@@ -159,7 +159,7 @@ export class AddressClasses {
     const length = lengthOf(prefix);
     const inside = this.#within.get(length) ?? this.#groupBy(length);
     this.#within.set(length, inside);
-    return [...new Set([...this.ofNobody(prefix), ...(inside.get(prefix) ?? [])])];
+    return [...new Set([...this.ofUnassigned(prefix), ...(inside.get(prefix) ?? [])])];
   }
 
   /** Returns the unassigned addresses in a set. */
@@ -237,13 +237,13 @@ export class AddressClasses {
   }
 
   /** Builds the prefix tree, shortest prefixes first, so that parents precede their children. */
-  #plant(prefixes: Iterable<string>): void {
+  #buildPrefixTree(prefixes: Iterable<string>): void {
     const texts = new Set([...FAMILIES, ...Array.from(prefixes, packetCidr).filter(isCidr)]);
     const sorted = Array.from(texts, (text) => ({ text, length: lengthOf(text) })).sort(
       (a, b) => a.length - b.length,
     );
     for (const { text, length } of sorted) {
-      const parent = this.#smallest(text, length);
+      const parent = this.#longestMatch(text, length);
       this.#nodeOf.set(text, this.#nodes.length);
       this.#nodes.push({ text, length, parent });
       const lengths = this.#lengths.get(isV6(text)) ?? [];
@@ -253,7 +253,7 @@ export class AddressClasses {
   }
 
   /** Longest-prefix match for `inner` among prefixes shorter than `below`. Returns -1 if none. */
-  #smallest(inner: string, below: number): number {
+  #longestMatch(inner: string, below: number): number {
     const address = bareAddress(inner);
     for (const length of this.#lengths.get(isV6(inner)) ?? []) {
       if (length >= below) continue;

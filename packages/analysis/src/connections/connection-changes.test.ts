@@ -6,7 +6,7 @@ import { Protocol } from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { explainConnection } from "../explain/explain-connection.ts";
-import { announcements, type Probe } from "../testing/announced.ts";
+import { countCoveringChanges, type Probe } from "../testing/covering-changes.ts";
 import { type ConnectionChange, connectionChanges } from "./connection-changes.ts";
 import { SetNames } from "./set-names.ts";
 
@@ -36,7 +36,7 @@ const PORTS = [0, 21, 22, 23, 79, 80, 90, 91, 442, 443, 444, 65_535];
 const PROTOCOLS = [Protocol.TCP, Protocol.UDP, Protocol.ICMP];
 
 const isIn = (changes: readonly ConnectionChange[], probe: Probe, isHeld: boolean) => {
-  const count = announcements(changes, probe, isHeld);
+  const count = countCoveringChanges(changes, probe, isHeld);
   expect(count).toBeLessThan(2);
   return count === 1;
 };

@@ -1,7 +1,7 @@
 import type { Configuration, PortRange, RulesetSpec, WorkloadSpec } from "@ringwall/policy";
 import type { Callers } from "./address-classes.ts";
 import type { BitSet } from "./bit-set.ts";
-import { type CalledGroup, ComparedEstate } from "./compared-estate.ts";
+import { ComparedFleet, type DestinationGroup } from "./compared-fleet.ts";
 import type { Grant } from "./rule-grants.ts";
 import type { RuleSide } from "./rule-side.ts";
 import { type PortsByCallers, sweepPorts } from "./sweep-ports.ts";
@@ -34,7 +34,7 @@ export interface ConnectionChanges {
   readonly closes: readonly ConnectionChange[];
 }
 
-interface Found {
+interface PendingChange {
   readonly called: string[];
   readonly kind: ConnectionChange["kind"];
   readonly ports: PortsByCallers;
@@ -52,22 +52,22 @@ export function connectionChanges(
   workloads: readonly WorkloadSpec[],
   weakened: readonly string[] = [],
 ): ConnectionChanges {
-  const estate = new ComparedEstate(before, after, workloads, { weakened });
-  const difference = new Difference(estate);
-  for (const group of estate.called(workloads)) difference.add(group);
+  const estate = new ComparedFleet(before, after, workloads, { weakened });
+  const difference = new ConnectionDiff(estate);
+  for (const group of estate.destinationGroups(workloads)) difference.add(group);
   return difference.result();
 }
 
-class Difference {
-  readonly #estate: ComparedEstate;
+class ConnectionDiff {
+  readonly #fleet: ComparedFleet;
   /** Profiles in the scope of a ruleset whose effect changed. */
   readonly #touched: ReadonlySet<number>;
-  readonly #opens = new Map<string, Found>();
-  readonly #closes = new Map<string, Found>();
+  readonly #opens = new Map<string, PendingChange>();
+  readonly #closes = new Map<string, PendingChange>();
 
-  constructor(estate: ComparedEstate) {
+  constructor(estate: ComparedFleet) {
     const { before, after } = estate;
-    this.#estate = estate;
+    this.#fleet = estate;
     this.#touched = new Set(
       [...changedRulesets(before, after), ...changedRulesets(after, before)].flatMap(({ scope }) =>
         after.peers.profiles(scope),
@@ -76,8 +76,8 @@ class Difference {
   }
 
   /** Compares the inbound connections allowed before and after, for one destination group. */
-  add({ ids, profile, was, is }: CalledGroup): void {
-    const { profiles, before, after } = this.#estate;
+  add({ ids, profile, was, is }: DestinationGroup): void {
+    const { profiles, before, after } = this.#fleet;
     if (!(was || is)) return;
     if (was === is && !profiles[profile]?.isChanged && !this.#touched.has(profile)) return;
     const older = was ? before.into(profile) : [];
@@ -85,20 +85,20 @@ class Difference {
     if (was && is) {
       const opened = sweepPorts(older, newer, (then, now) => now & ~then);
       const closed = sweepPorts(older, newer, (then, now) => then & ~now);
-      for (const each of opened) note(this.#opens, ids, "these", new Map([each]));
-      for (const each of closed) note(this.#closes, ids, "these", new Map([each]));
+      for (const each of opened) recordChange(this.#opens, ids, "these", new Map([each]));
+      for (const each of closed) recordChange(this.#closes, ids, "these", new Map([each]));
       return;
     }
     const passing = sweepPorts(older, newer, (then, now) => then | now);
-    note(is ? this.#closes : this.#opens, ids, "all-but", passing);
+    recordChange(is ? this.#closes : this.#opens, ids, "all-but", passing);
   }
 
   result(): ConnectionChanges {
-    return { opens: this.#written(this.#opens), closes: this.#written(this.#closes) };
+    return { opens: this.#toChanges(this.#opens), closes: this.#toChanges(this.#closes) };
   }
 
-  #written(found: ReadonlyMap<string, Found>): ConnectionChange[] {
-    const { classes } = this.#estate;
+  #toChanges(found: ReadonlyMap<string, PendingChange>): ConnectionChange[] {
+    const { classes } = this.#fleet;
     return Array.from(found.values(), ({ called, kind, ports }): ConnectionChange => {
       const connections = Array.from(ports, ([callers, ranges]) => ({
         callers: classes.callers(callers),
@@ -152,10 +152,10 @@ function isSame(some: readonly Grant[], others: readonly Grant[]): boolean {
 }
 
 /** Records a change, merging destinations for which the same connections open or close. */
-function note(
-  into: Map<string, Found>,
+function recordChange(
+  into: Map<string, PendingChange>,
   called: readonly string[],
-  kind: Found["kind"],
+  kind: PendingChange["kind"],
   ports: PortsByCallers,
 ): void {
   const parts = Array.from(

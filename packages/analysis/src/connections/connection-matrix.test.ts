@@ -4,9 +4,9 @@ import { Protocol } from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { explainConnection } from "../explain/explain-connection.ts";
-import { prefixesOf } from "./compared-estate.ts";
+import { prefixesOf } from "./compared-fleet.ts";
 import { addressRow, connectionMatrix, type MatrixCell } from "./connection-matrix.ts";
-import { Reach } from "./reach.ts";
+import { Reachability } from "./reachability.ts";
 import { groupWorkloads } from "./workload-groups.ts";
 
 const PORTS = [0, 21, 22, 79, 80, 85, 90, 91, 443, 65_535];
@@ -27,7 +27,7 @@ describe("connectionMatrix", () => {
         workloadLists,
         fc.constantFrom("app", "env", "tier"),
         (configuration, workloads, key) => {
-          const reach = new Reach(configuration, workloads);
+          const reach = new Reachability(configuration, workloads);
           const groups = groupWorkloads(
             [...workloads.keys()],
             (at) => workloads[at]?.labels[key],
@@ -57,7 +57,7 @@ describe("connectionMatrix", () => {
   it("agrees with explainConnection for addresses that no workload has", () => {
     fc.assert(
       fc.property(configurations, workloadLists, (configuration, workloads) => {
-        const reach = new Reach(configuration, workloads);
+        const reach = new Reachability(configuration, workloads);
         // Of the generated prefixes, only 10.0.0.0/8 contains the probe address 10.200.0.1.
         if (!prefixesOf(configuration).includes("10.0.0.0/8")) return;
         const row = addressRow(

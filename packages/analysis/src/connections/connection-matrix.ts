@@ -1,7 +1,7 @@
 import type { PortRange } from "@ringwall/policy";
 import { groupBy } from "@ringwall/policy";
 import { type BitSet, EMPTY } from "./bit-set.ts";
-import type { Entrance, Reach } from "./reach.ts";
+import type { InboundAccess, Reachability } from "./reachability.ts";
 
 /** A port range with the number of source and destination pairs for which it is allowed. */
 export interface PortShare extends PortRange {
@@ -22,12 +22,12 @@ export interface MatrixCell {
   readonly ports: readonly PortShare[];
 }
 
-class Counter {
+class CellCounter {
   pairs = 0;
   partly = 0;
   readonly ports = new Map<number, { range: PortRange; pairs: number; partly: number }>();
 
-  take(ranges: readonly PortRange[], pairs: number, partly = 0): void {
+  addRanges(ranges: readonly PortRange[], pairs: number, partly = 0): void {
     if (pairs === 0) return;
     for (const range of ranges) {
       const key = (range.protocol * 65_536 + range.start) * 65_536 + range.end;
@@ -65,7 +65,7 @@ interface Callers {
  * itself.
  */
 export function connectionMatrix(
-  reach: Reach,
+  reach: Reachability,
   callers: readonly Members[],
   called: readonly Members[],
 ): readonly (readonly MatrixCell[])[] {
@@ -89,8 +89,8 @@ export function connectionMatrix(
     return result;
   };
   const columns = called.map((group) => {
-    const counters = callers.map(() => new Counter());
-    for (const [entrance, members] of byEntrance(reach, group)) {
+    const counters = callers.map(() => new CellCounter());
+    for (const [entrance, members] of groupByInboundAccess(reach, group)) {
       const pairsByRow = ({ counts, positions }: Callers) => {
         const pairs = new Map(Array.from(counts, ([row, count]) => [row, count * members.length]));
         if (positions.size === 0) return pairs;
@@ -114,7 +114,8 @@ export function connectionMatrix(
         counter.partly += partly;
       }
       for (const { callers: set, ports } of entrance.passing) {
-        for (const { counter, pairs, partly } of pairsOf(set)) counter?.take(ports, pairs, partly);
+        for (const { counter, pairs, partly } of pairsOf(set))
+          counter?.addRanges(ports, pairs, partly);
       }
     }
     const inside = new Set(group);
@@ -129,7 +130,7 @@ export function connectionMatrix(
 
 /** Counts the pairs of distinct workloads from two groups whose source has an address in `set`. */
 export function workloadPairs(
-  reach: Reach,
+  reach: Reachability,
   set: BitSet,
   callers: Members,
   called: Members,
@@ -145,14 +146,14 @@ export function workloadPairs(
  * prefixes must occur in the rules.
  */
 export function addressRow(
-  reach: Reach,
+  reach: Reachability,
   cidrs: readonly string[],
   called: readonly Members[],
 ): readonly MatrixCell[] {
   const addresses = reach.outside(cidrs);
   return called.map((group) => {
-    const counter = new Counter();
-    for (const [{ anybody, passing }, members] of byEntrance(reach, group)) {
+    const counter = new CellCounter();
+    for (const [{ anybody, passing }, members] of groupByInboundAccess(reach, group)) {
       const found = anybody & addresses;
       if (found === EMPTY) continue;
       counter.pairs += members.length;
@@ -160,13 +161,16 @@ export function addressRow(
       for (const { callers, ports } of passing) {
         const some = callers & addresses;
         const partly = some === addresses ? 0 : members.length;
-        if (some !== EMPTY) counter.take(ports, members.length, partly);
+        if (some !== EMPTY) counter.addRanges(ports, members.length, partly);
       }
     }
     return counter.cell(group.length);
   });
 }
 
-function byEntrance(reach: Reach, group: Members): ReadonlyMap<Entrance, Members> {
+function groupByInboundAccess(
+  reach: Reachability,
+  group: Members,
+): ReadonlyMap<InboundAccess, Members> {
   return groupBy(group, (at) => reach.into(at));
 }

@@ -25,7 +25,7 @@ export function profilesOf(
   const positions = new Map<string, number>();
   const list: Profile[] = [];
   const of = after.map(({ labels }, at) => {
-    const [older, newer] = [asked(before[at]?.labels ?? {}, keys), asked(labels, keys)];
+    const [older, newer] = [pickLabels(before[at]?.labels ?? {}, keys), pickLabels(labels, keys)];
     const [olderText, newerText] = [JSON.stringify(older), JSON.stringify(newer)];
     const key = `${olderText}${newerText}`;
     const known = positions.get(key);
@@ -37,7 +37,7 @@ export function profilesOf(
   return { list, of };
 }
 
-function asked(labels: Labels, keys: readonly string[]): Labels {
+function pickLabels(labels: Labels, keys: readonly string[]): Labels {
   const present = keys.filter((key) => Object.hasOwn(labels, key));
   return Object.fromEntries(present.map((key) => [key, labels[key] ?? ""]));
 }

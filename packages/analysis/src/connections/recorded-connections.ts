@@ -2,9 +2,9 @@ import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import type { Protocol } from "@ringwall/wire";
 import { hostRoute, routesOf } from "./address-classes.ts";
 import { type BitSet, EMPTY, type MemberTest, memberTest } from "./bit-set.ts";
-import { type CalledGroup, ComparedEstate } from "./compared-estate.ts";
+import { ComparedFleet, type DestinationGroup } from "./compared-fleet.ts";
 import type { Grant } from "./rule-grants.ts";
-import { passing } from "./sweep-ports.ts";
+import { allowedSources } from "./sweep-ports.ts";
 
 /** The source of a recorded flow. */
 export interface RecordedCaller {
@@ -24,14 +24,14 @@ export interface RecordedCaller {
  */
 export type RecordedOutcome = "same" | "closed" | "unclear";
 
-interface Called extends CalledGroup {
+interface CachedDestinationGroup extends DestinationGroup {
   /** Cache of the address classes that lose access, keyed by `protocol * PORTS + port`. */
   readonly closed: Map<number, MemberTest>;
 }
 
 const PORTS = 65_536;
-const NOBODY: MemberTest = () => false;
-const EVERYBODY: MemberTest = () => true;
+const MATCH_NONE: MemberTest = () => false;
+const MATCH_ALL: MemberTest = () => true;
 
 /**
  * Evaluates recorded connections against a change, with the same classes and grants as
@@ -40,8 +40,8 @@ const EVERYBODY: MemberTest = () => true;
  * FleetTooLargeError.
  */
 export class RecordedConnections {
-  readonly #estate: ComparedEstate;
-  readonly #called: ReadonlyMap<string, Called>;
+  readonly #fleet: ComparedFleet;
+  readonly #called: ReadonlyMap<string, CachedDestinationGroup>;
   readonly #members: readonly (readonly number[])[];
 
   /** `weakened` lists the workloads that the author explicitly takes out of enforced mode. */
@@ -53,9 +53,9 @@ export class RecordedConnections {
     weakened: readonly string[] = [],
   ) {
     const present = new Map(workloads.map((each, at) => [each.id, at]));
-    const ghosts = new Ghosts(workloads.length);
+    const ghosts = new PlaceholderWorkloads(workloads.length);
     const behind = callers.map(({ holders }) =>
-      holders.map((each) => present.get(each.id) ?? ghosts.place(each)),
+      holders.map((each) => present.get(each.id) ?? ghosts.indexOf(each)),
     );
     const routes = workloads.map(routesOf);
     const former = callers.flatMap(({ source }, at) =>
@@ -64,9 +64,11 @@ export class RecordedConnections {
         .map((holder) => ({ route: source, holder })),
     );
     const everybody = [...workloads, ...ghosts.list];
-    this.#estate = new ComparedEstate(before, after, everybody, { weakened, former });
+    this.#fleet = new ComparedFleet(before, after, everybody, { weakened, former });
     this.#members = callers.map((caller, at) => this.#membersOf(caller, behind[at] ?? [], routes));
-    const groups = this.#estate.called(workloads).map((group) => ({ ...group, closed: new Map() }));
+    const groups = this.#fleet
+      .destinationGroups(workloads)
+      .map((group) => ({ ...group, closed: new Map() }));
     this.#called = new Map(groups.flatMap((group) => group.ids.map((id) => [id, group])));
   }
 
@@ -86,28 +88,28 @@ export class RecordedConnections {
     // The destination is gone or is not enforced after the change, so nothing is newly denied.
     if (group === undefined || !group.is) return "same";
     const closed = this.#closed(group, protocol, port);
-    if (closed === NOBODY) return "same";
+    if (closed === MATCH_NONE) return "same";
     // For an unknown source, the outcome is certain only if every source loses access.
-    if (members.length === 0) return closed === EVERYBODY ? "closed" : "unclear";
+    if (members.length === 0) return closed === MATCH_ALL ? "closed" : "unclear";
     const lost = members.reduce((count, each) => count + (closed(each) ? 1 : 0), 0);
     return lost === 0 ? "same" : lost === members.length ? "closed" : "unclear";
   }
 
-  #closed(group: Called, protocol: Protocol | undefined, port: number): MemberTest {
-    if (protocol === undefined) return group.was ? NOBODY : EVERYBODY;
+  #closed(group: CachedDestinationGroup, protocol: Protocol | undefined, port: number): MemberTest {
+    if (protocol === undefined) return group.was ? MATCH_NONE : MATCH_ALL;
     const key = protocol * PORTS + port;
     const known = group.closed.get(key);
     if (known !== undefined) return known;
     const allowed = (grants: readonly Grant[]): BitSet =>
-      passing(
+      allowedSources(
         grants.filter((grant) => grant.protocol === protocol),
         port,
       );
-    const { after, before, classes } = this.#estate;
+    const { after, before, classes } = this.#fleet;
     const then = group.was ? allowed(before.into(group.profile)) : classes.all;
     const now = allowed(after.into(group.profile));
     const lost = then & ~now;
-    const closed = lost === EMPTY ? NOBODY : memberTest(lost);
+    const closed = lost === EMPTY ? MATCH_NONE : memberTest(lost);
     group.closed.set(key, closed);
     return closed;
   }
@@ -118,7 +120,7 @@ export class RecordedConnections {
     places: readonly number[],
     routesAt: readonly (readonly string[])[],
   ): readonly number[] {
-    const { classes, profileOf } = this.#estate;
+    const { classes, profileOf } = this.#fleet;
     if (!isHostRoute(source)) return classes.ofPrefix(source);
     const members = places.flatMap((place) => {
       const routes = routesFor(source, routesAt[place]);
@@ -126,7 +128,9 @@ export class RecordedConnections {
         ? classes.ofFormer(source, profileOf[place] ?? 0)
         : routes.flatMap((route) => classes.ofAddress(route));
     });
-    const nobody = isMaybeNobody ? [...classes.ofNobody(source), ...classes.ofAddress(source)] : [];
+    const nobody = isMaybeNobody
+      ? [...classes.ofUnassigned(source), ...classes.ofAddress(source)]
+      : [];
     return [...new Set([...members, ...nobody])];
   }
 }
@@ -134,7 +138,7 @@ export class RecordedConnections {
 /**
  * Placeholder workloads for removed sources. They have labels for rules to match, but no addresses.
  */
-class Ghosts {
+class PlaceholderWorkloads {
   readonly list: WorkloadSpec[] = [];
   readonly #first: number;
   readonly #places = new Map<string, number>();
@@ -144,7 +148,7 @@ class Ghosts {
   }
 
   /** Returns the placeholder's index. Placeholders are numbered after the registered workloads. */
-  place({ id, labels }: Pick<WorkloadSpec, "id" | "labels">): number {
+  indexOf({ id, labels }: Pick<WorkloadSpec, "id" | "labels">): number {
     const key = JSON.stringify([id, labels]);
     const known = this.#places.get(key);
     if (known !== undefined) return known;

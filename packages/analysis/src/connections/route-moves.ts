@@ -58,21 +58,21 @@ export function routeMoves(
 }
 
 class RoutedSide {
-  readonly #estate: readonly EffectiveWorkload[];
+  readonly #fleet: readonly EffectiveWorkload[];
   readonly #routes: RouteIndex;
   readonly #serving: ReadonlyMap<string, readonly Tags[]>;
   /** Cache keyed by service and split, shared by all callers of one route. */
   readonly #shares = new Map<string, readonly RouteShare[]>();
 
   constructor(configuration: Configuration, workloads: readonly WorkloadSpec[]) {
-    this.#estate = effectiveWorkloads(configuration, workloads);
+    this.#fleet = effectiveWorkloads(configuration, workloads);
     this.#routes = new RouteIndex(configuration.routes);
-    this.#serving = groupBy(servingTags(this.#estate), (tags) => serviceOf(tags) ?? "");
+    this.#serving = groupBy(servingTags(this.#fleet), (tags) => serviceOf(tags) ?? "");
   }
 
   /** Returns a caller's traffic split for each service that it calls. */
   sharesOf(at: number): ReadonlyMap<string, readonly RouteShare[]> {
-    const caller = this.#estate[at];
+    const caller = this.#fleet[at];
     if (caller === undefined || caller.outbounds.length === 0) return new Map();
     const { workload, labels, outbounds } = caller;
     const inbounds = workload.rows.map(({ service, metadata }) => ({

@@ -9,7 +9,7 @@ export class RuleSide {
   readonly grants: RuleGrants;
   readonly peers: PeerSets;
   /** Indexes of the rulesets whose scope matches each profile. Built lazily. */
-  #protecting: ReadonlyMap<number, readonly number[]> | undefined;
+  #rulesetsByProfile: ReadonlyMap<number, readonly number[]> | undefined;
   /** Cache of grants, keyed by the list of applicable rulesets, which many profiles share. */
   readonly #into = new Map<string, readonly Grant[]>();
 
@@ -21,8 +21,8 @@ export class RuleSide {
 
   /** Returns a profile's inbound grants. Profiles with the same rulesets share one array. */
   into(profile: number): readonly Grant[] {
-    this.#protecting ??= this.#protectors();
-    const positions = this.#protecting.get(profile) ?? [];
+    this.#rulesetsByProfile ??= this.#indexRulesetsByProfile();
+    const positions = this.#rulesetsByProfile.get(profile) ?? [];
     const key = positions.join();
     const known = this.#into.get(key);
     if (known !== undefined) return known;
@@ -34,7 +34,7 @@ export class RuleSide {
     return grants;
   }
 
-  #protectors(): Map<number, number[]> {
+  #indexRulesetsByProfile(): Map<number, number[]> {
     const protectors = new Map<number, number[]>();
     for (const [at, { scope }] of this.rulesets.entries()) {
       for (const profile of this.peers.profiles(scope)) append(protectors, profile, at);

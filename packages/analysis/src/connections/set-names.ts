@@ -20,7 +20,7 @@ export interface SetName {
 type Labels = Readonly<Record<string, string>>;
 
 /** Counts the workloads that have addresses in one family, or in any if `family` is undefined. */
-class CallersOf {
+class FamilyCounts {
   readonly family: SetName["family"];
   /** Number of matching addresses, by workload index. */
   readonly addresses = new Map<number, number>();
@@ -46,7 +46,11 @@ export class SetNames {
   readonly #positions: ReadonlyMap<string, number>;
   /** Positions of the workloads that have an address. */
   readonly #holders = new Map<string, number[]>();
-  readonly #callers = [new CallersOf(), new CallersOf("IPv4"), new CallersOf("IPv6")] as const;
+  readonly #callers = [
+    new FamilyCounts(),
+    new FamilyCounts("IPv4"),
+    new FamilyCounts("IPv6"),
+  ] as const;
   /** Number of workloads, by their set of labels. */
   readonly #sets = new Map<number, number>();
 

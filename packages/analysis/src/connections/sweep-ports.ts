@@ -27,7 +27,10 @@ export function sweepPorts(
     const sorted = [...cuts].sort((a, b) => a - b);
     for (const [at, start] of sorted.entries()) {
       const end = (sorted[at + 1] ?? start) - 1;
-      const callers = combine(passing(older ?? [], start), passing(newer ?? [], start));
+      const callers = combine(
+        allowedSources(older ?? [], start),
+        allowedSources(newer ?? [], start),
+      );
       if (end < start || callers === EMPTY) continue;
       const ranges = found.get(callers) ?? [];
       const last = ranges.at(-1);
@@ -41,7 +44,7 @@ export function sweepPorts(
 }
 
 /** Returns the sources that `grants` allow on a port. The grants must share one protocol. */
-export function passing(grants: readonly Grant[], port: number): BitSet {
+export function allowedSources(grants: readonly Grant[], port: number): BitSet {
   let callers = EMPTY;
   for (const grant of grants) {
     if (grant.start <= port && port <= grant.end) callers |= grant.callers;

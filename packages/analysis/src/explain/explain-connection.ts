@@ -56,7 +56,7 @@ export interface RuleVerdict {
 export interface ConnectionExplanation {
   /** True if a rule allows the connection, or the destination's mode denies nothing. */
   readonly allowed: boolean;
-  /** What allows the connection: a `rule`, a non-enforcing `mode`, or `none` if it is denied. */
+  /** What allows the connection: a `evaluate`, a non-enforcing `mode`, or `none` if it is denied. */
   readonly by: "rule" | "mode" | "none";
   /** Effective mode of the destination workload. */
   readonly mode: ModeName;
@@ -119,10 +119,10 @@ export function explainConnection(
     throw new ExplainError("address", `"${from}" is neither a workload nor an address`);
   }
   const connection: Connection = { caller, called, addresses, port, protocol };
-  const evaluator = new Judge(configuration, everyone, connection);
+  const evaluator = new RuleEvaluator(configuration, everyone, connection);
   const verdicts = [...configuration.rulesets]
     .sort((a, b) => compareBytes(a.name, b.name))
-    .flatMap((ruleset) => ruleset.rules.map((rule, at) => evaluator.rule(ruleset, rule, at)));
+    .flatMap((ruleset) => ruleset.rules.map((rule, at) => evaluator.evaluate(ruleset, rule, at)));
   return conclude(connection, verdicts);
 }
 
@@ -180,7 +180,7 @@ function hostRoutes({ workload }: EffectiveWorkload): string[] {
   return workload.presence === "expired" ? [] : workload.addresses.map(packetCidr);
 }
 
-class Judge {
+class RuleEvaluator {
   readonly #services: ReadonlyMap<string, readonly EntrySpec[]>;
   readonly #groups: ReadonlyMap<string, readonly string[]>;
   /** Workloads with one of the source addresses. A selector covers the source only through them. */
@@ -201,7 +201,7 @@ class Judge {
     );
   }
 
-  rule(ruleset: RulesetSpec, rule: RuleSpec, position: number): RuleVerdict {
+  evaluate(ruleset: RulesetSpec, rule: RuleSpec, position: number): RuleVerdict {
     const { called, protocol } = this.#connection;
     const misses: Miss[] = [];
     if (ruleset.enabled === false) {

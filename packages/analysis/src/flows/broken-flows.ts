@@ -1,18 +1,18 @@
 import { joinAnswers } from "./noise.ts";
-import type { SeenFlow } from "./stored-day.ts";
+import type { ObservedFlow } from "./stored-day.ts";
 
 /** Maximum number of flows that a check lists. The rest are only counted. */
-export const MOST_NAMED = 1_000;
+export const MAX_LISTED_FLOWS = 1_000;
 
 /** The flow from one source to one port of a workload, summed over all days. */
-export interface CalledFlow extends Omit<SeenFlow, "rule"> {
+export interface InboundFlow extends Omit<ObservedFlow, "rule"> {
   readonly workload: string;
 }
 
 interface Group {
   readonly workload: string;
   readonly total: number;
-  readonly flows: readonly SeenFlow[];
+  readonly flows: readonly ObservedFlow[];
 }
 
 /**
@@ -31,21 +31,21 @@ export class BrokenFlows {
     return this.#count;
   }
 
-  /** The top-ranked flows, at most `MOST_NAMED`. */
-  get named(): readonly CalledFlow[] {
+  /** The top-ranked flows, at most `MAX_LISTED_FLOWS`. */
+  get named(): readonly InboundFlow[] {
     return this.#groups
       .flatMap(({ workload, flows }) => flows.map((flow) => ({ ...flow, workload })))
-      .slice(0, MOST_NAMED);
+      .slice(0, MAX_LISTED_FLOWS);
   }
 
   /** Adds the denied flows to one workload. */
-  add(workload: string, flows: readonly SeenFlow[]): void {
+  add(workload: string, flows: readonly ObservedFlow[]): void {
     if (flows.length === 0) return;
     this.#count += flows.length;
     const total = flows.reduce((sum, flow) => sum + weight(flow), 0);
     const place = this.#groups.findIndex((group) => group.total < total);
-    if (place === -1 && this.#kept >= MOST_NAMED) return;
-    const first = [...flows].sort((a, b) => weight(b) - weight(a)).slice(0, MOST_NAMED);
+    if (place === -1 && this.#kept >= MAX_LISTED_FLOWS) return;
+    const first = [...flows].sort((a, b) => weight(b) - weight(a)).slice(0, MAX_LISTED_FLOWS);
     this.#groups.splice(place === -1 ? this.#groups.length : place, 0, {
       workload,
       total,
@@ -53,7 +53,7 @@ export class BrokenFlows {
     });
     this.#kept += first.length;
     for (let last = this.#groups.at(-1); last !== undefined; last = this.#groups.at(-1)) {
-      if (this.#kept - last.flows.length < MOST_NAMED) return;
+      if (this.#kept - last.flows.length < MAX_LISTED_FLOWS) return;
       this.#groups.pop();
       this.#kept -= last.flows.length;
     }
@@ -61,28 +61,28 @@ export class BrokenFlows {
 }
 
 /** Identifies a flow to one workload across days. */
-export function flowKey({ source, protocol, port }: SeenFlow): string {
+export function flowKey({ source, protocol, port }: ObservedFlow): string {
   return `${source.cidr} ${protocol} ${port}`;
 }
 
 /** Merges one workload's flows across days. */
-export function addUp(flows: readonly SeenFlow[]): readonly SeenFlow[] {
-  const sums = new Map<string, SeenFlow>();
+export function mergeAcrossDays(flows: readonly ObservedFlow[]): readonly ObservedFlow[] {
+  const sums = new Map<string, ObservedFlow>();
   for (const flow of flows) {
     const key = flowKey(flow);
     const known = sums.get(key);
-    sums.set(key, known === undefined ? flow : joined(known, flow));
+    sums.set(key, known === undefined ? flow : mergeFlow(known, flow));
   }
   return [...sums.values()];
 }
 
 /** Ranking weight. Includes open connections, which may predate the counting. */
-function weight({ connections, open }: SeenFlow): number {
+function weight({ connections, open }: ObservedFlow): number {
   return connections + open;
 }
 
 /** Merges two days of one flow. A flow that was answered on either day counts as answered. */
-function joined(one: SeenFlow, other: SeenFlow): SeenFlow {
+function mergeFlow(one: ObservedFlow, other: ObservedFlow): ObservedFlow {
   const newer = other.lastS >= one.lastS ? other : one;
   return {
     ...one,

@@ -4,7 +4,7 @@ import { configurations, workloadLists } from "@ringwall/policy/testing";
 import { FlowAnswer, FlowGapKind, FlowGapSchema, FlowVerdict } from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { checkFlowsAtOnce, type FlowCheck } from "./check-flows.ts";
+import { checkFlowsSync, type FlowCheck } from "./check-flows.ts";
 import { FlowTable } from "./flow-table.ts";
 import { DAY_S } from "./stored-day.ts";
 import { suggestRules } from "./suggest-rules.ts";
@@ -40,11 +40,11 @@ const enforced = (configuration: Configuration, workloads = WORKLOADS): Configur
 const check = (
   flows: readonly TestFlow[],
   after: Configuration,
-  missing: Parameters<typeof checkFlowsAtOnce>[0]["missing"] = () => [],
+  missing: Parameters<typeof checkFlowsSync>[0]["missing"] = () => [],
 ): FlowCheck => {
   const table = new FlowTable();
   table.put(dayRecord("db-1", DAY, flows));
-  return checkFlowsAtOnce({
+  return checkFlowsSync({
     before: EMPTY,
     after,
     workloads: WORKLOADS,
@@ -174,7 +174,7 @@ describe("suggested rules", () => {
           const after = enforced({ ...empty, rulesets }, workloads);
           const before = EMPTY;
           const free = workloads.map((each) => ({ ...each, enforced: false }));
-          const { broken } = checkFlowsAtOnce({
+          const { broken } = checkFlowsSync({
             before,
             after,
             workloads: free,

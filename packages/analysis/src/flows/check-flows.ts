@@ -11,12 +11,12 @@ import {
 } from "@ringwall/wire";
 import { connectionChanges } from "../connections/connection-changes.ts";
 import { RecordedConnections } from "../connections/recorded-connections.ts";
-import { addUp, BrokenFlows, type CalledFlow } from "./broken-flows.ts";
+import { BrokenFlows, type InboundFlow, mergeAcrossDays } from "./broken-flows.ts";
 import type { FlowTable, Span } from "./flow-table.ts";
 import { splitNoise } from "./noise.ts";
 import { protocolOf } from "./protocol.ts";
-import { candidatesOf, type Source, withLater } from "./source.ts";
-import type { SeenFlow, StoredDay } from "./stored-day.ts";
+import { candidatesOf, type Source, withLaterHolders } from "./source.ts";
+import type { ObservedFlow, StoredDay } from "./stored-day.ts";
 
 /** Number of workloads processed between two yields. */
 const WORKLOADS_PER_STEP = 500;
@@ -24,7 +24,7 @@ const WORKLOADS_PER_STEP = 500;
 /**
  * The input of `checkFlows`: a configuration change and the recorded flows to replay against it.
  */
-export interface FlowQuestion {
+export interface FlowCheckInput {
   readonly before: Configuration;
   readonly after: Configuration;
   readonly workloads: readonly WorkloadSpec[];
@@ -43,7 +43,7 @@ export interface FlowQuestion {
 }
 
 /** A period in which a workload may have received connections that were not recorded. */
-export interface UnknownTime {
+export interface WorkloadGap {
   readonly workload: string;
   readonly gap: FlowGap;
 }
@@ -54,15 +54,15 @@ export interface FlowCheck {
   /**
    * Up to 1,000 newly denied flows, ranked by connection count per destination, then per source.
    */
-  readonly broken: readonly CalledFlow[];
+  readonly broken: readonly InboundFlow[];
   /** Total number of newly denied flows, including those not in `broken`. */
   readonly brokenCount: number;
   /** Newly denied flows to closed TCP and UDP ports, such as scans. They make nothing unsafe. */
-  readonly unanswered: readonly CalledFlow[];
+  readonly unanswered: readonly InboundFlow[];
   /** Newly denied one-off flows to ephemeral ports that have since closed. They make nothing unsafe. */
-  readonly ephemeral: readonly CalledFlow[];
+  readonly ephemeral: readonly InboundFlow[];
   /** Gaps in the flow data of the workloads to which the draft closes any connection. */
-  readonly missing: readonly UnknownTime[];
+  readonly missing: readonly WorkloadGap[];
 }
 
 /**
@@ -70,7 +70,7 @@ export interface FlowCheck {
  * milliseconds on a large fleet. Complete flow data is required only for workloads to which the
  * draft closes a connection. Throws FleetTooLargeError.
  */
-export function* checkFlows(question: FlowQuestion): Generator<void, FlowCheck, void> {
+export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck, void> {
   const { before, after, workloads, weakened, table, span, missing } = question;
   const { closes } = connectionChanges(before, after, workloads, weakened);
   const called = [...new Set(closes.flatMap((change) => change.called))].sort(compareBytes);
@@ -91,12 +91,12 @@ export function* checkFlows(question: FlowQuestion): Generator<void, FlowCheck, 
   const recorded = new RecordedConnections(before, after, workloads, list, weakened);
   yield;
   const [broken, unanswered, ephemeral] = [new BrokenFlows(), new BrokenFlows(), new BrokenFlows()];
-  const unknown: UnknownTime[] = [];
+  const unknown: WorkloadGap[] = [];
   let next = 0;
   for (const [at, workload] of called.entries()) {
     if (at % WORKLOADS_PER_STEP === 0) yield;
-    const closed: SeenFlow[] = [];
-    for (const flow of seenIn(days[at] ?? [], span)) {
+    const closed: ObservedFlow[] = [];
+    for (const flow of flowsInSpan(days[at] ?? [], span)) {
       const caller = callers.places[next] ?? -1;
       next += 1;
       // Always-accept ports stay open whatever the policy says, so no draft can close them.
@@ -106,7 +106,7 @@ export function* checkFlows(question: FlowQuestion): Generator<void, FlowCheck, 
       if (outcome === "unclear") unknown.push({ workload, gap: unclearGap(flow) });
     }
     // Flows are unique within a day, so a single day needs no merging.
-    const flows = (days[at]?.length ?? 0) > 1 ? addUp(closed) : closed;
+    const flows = (days[at]?.length ?? 0) > 1 ? mergeAcrossDays(closed) : closed;
     const { needed, noise } = splitNoise(flows);
     broken.add(workload, needed);
     unanswered.add(workload, noise.filter(isUnanswered));
@@ -129,7 +129,7 @@ export function* checkFlows(question: FlowQuestion): Generator<void, FlowCheck, 
 }
 
 /** Runs `checkFlows` to completion without yielding. */
-export function checkFlowsAtOnce(question: FlowQuestion): FlowCheck {
+export function checkFlowsSync(question: FlowCheckInput): FlowCheck {
   const steps = checkFlows(question);
   for (;;) {
     const step = steps.next();
@@ -138,7 +138,7 @@ export function checkFlowsAtOnce(question: FlowQuestion): FlowCheck {
 }
 
 /** Yields a workload's flows that count for `span`. */
-function* seenIn(days: readonly StoredDay[], span: Span): Generator<SeenFlow, void, void> {
+function* flowsInSpan(days: readonly StoredDay[], span: Span): Generator<ObservedFlow, void, void> {
   for (const day of days) yield* day.flows(sinceOf(day, days, span));
 }
 
@@ -161,11 +161,11 @@ class Callers {
   readonly list: Source[] = [];
   readonly places: Uint32Array;
   #next = 0;
-  readonly #since: FlowQuestion["holdersSince"];
+  readonly #since: FlowCheckInput["holdersSince"];
   readonly #known = new Map<Source, Map<string, number>>();
 
   /** `most` is the maximum number of flows. */
-  constructor(since: FlowQuestion["holdersSince"], most: number) {
+  constructor(since: FlowCheckInput["holdersSince"], most: number) {
     this.#since = since;
     this.places = new Uint32Array(most);
   }
@@ -176,7 +176,7 @@ class Callers {
    */
   add(source: Source, untilS: number | undefined): void {
     const later = untilS === undefined ? [] : (this.#since?.(source.cidr, untilS) ?? []);
-    const party = withLater(source.party, later);
+    const party = withLaterHolders(source.party, later);
     const key = party === source.party ? "" : candidatesOf(party).map(idOf).join();
     const known = this.#known.get(source) ?? new Map<string, number>();
     this.#known.set(source, known);
@@ -193,7 +193,7 @@ function idOf({ workload }: FlowParty): string {
   return workload;
 }
 
-function isUnanswered({ answer }: Pick<SeenFlow, "answer">): boolean {
+function isUnanswered({ answer }: Pick<ObservedFlow, "answer">): boolean {
   return answer === FlowAnswer.UNANSWERED;
 }
 
@@ -208,7 +208,7 @@ function recordedCaller({ cidr, party }: Source) {
   };
 }
 
-function unclearGap({ source, port, firstS, lastS }: SeenFlow): FlowGap {
+function unclearGap({ source, port, firstS, lastS }: ObservedFlow): FlowGap {
   return create(FlowGapSchema, {
     kind: FlowGapKind.SOURCE_IN_PART,
     fromUnixS: BigInt(firstS),

@@ -1,7 +1,7 @@
 import { FlowGapKind } from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type HostWord, missingEvidence } from "./evidence.ts";
+import { type HostFlowStatus, missingEvidence } from "./evidence.ts";
 import { FlowTable } from "./flow-table.ts";
 import { DAY_S } from "./stored-day.ts";
 import { dayRecord } from "./testing/records.ts";
@@ -16,7 +16,7 @@ const days = (...records: ReturnType<typeof dayRecord>[]) => {
 };
 const today = (id: bigint, untilS: number) =>
   dayRecord("db", TODAY, [], { id, untilUnixS: BigInt(untilS) });
-const word = (pageId: number, untilS = NOON_S): HostWord => ({
+const word = (pageId: number, untilS = NOON_S): HostFlowStatus => ({
   isOnline: true,
   pageId,
   untilS,

@@ -4,7 +4,7 @@ import type { Span } from "./flow-table.ts";
 import { DAY_S, type StoredDay } from "./stored-day.ts";
 
 /** A host's flow reporting status, from its last heartbeat. */
-export interface HostWord {
+export interface HostFlowStatus {
   /** False if the host has no gateway session. */
   readonly isOnline: boolean;
   /** Id of today's newest page that contained a new flow. 0 if the host records no flows. */
@@ -28,7 +28,7 @@ export interface HostWord {
  */
 export function missingEvidence(
   days: readonly StoredDay[],
-  status: HostWord | undefined,
+  status: HostFlowStatus | undefined,
   { sinceS, untilS }: Span,
 ): readonly FlowGap[] {
   const gaps: FlowGap[] = [];
@@ -38,13 +38,13 @@ export function missingEvidence(
     const [fromS, toS] = [Math.max(sinceS, day * DAY_S), Math.min(untilS, (day + 1) * DAY_S)];
     const page = days.find((each) => each.day === day);
     if (page === undefined) {
-      addHole(gaps, fromS, toS, isLate(day, untilS) ? lateKind(status) : FlowGapKind.NO_PAGE);
+      addGap(gaps, fromS, toS, isLate(day, untilS) ? lateKind(status) : FlowGapKind.NO_PAGE);
       continue;
     }
-    addHole(gaps, fromS, Math.min(page.fromS, toS), FlowGapKind.NO_PAGE);
+    addGap(gaps, fromS, Math.min(page.fromS, toS), FlowGapKind.NO_PAGE);
     const claimedS = isNewest(page) ? Math.max(page.untilS, status?.untilS ?? 0) : page.untilS;
     const knownS = Math.min(claimedS, status?.heardS ?? claimedS);
-    addHole(
+    addGap(
       gaps,
       Math.max(fromS, knownS),
       toS,
@@ -56,7 +56,7 @@ export function missingEvidence(
   // A host whose clock is ahead may already have started the next day's page.
   const newest = days.at(-1);
   if (newest !== undefined && newest.day * DAY_S >= untilS && !isNewest(newest)) {
-    addHole(gaps, Math.max(sinceS, untilS - 1), untilS, lateKind(status));
+    addGap(gaps, Math.max(sinceS, untilS - 1), untilS, lateKind(status));
   }
   return gaps;
 }
@@ -67,20 +67,20 @@ function isLate(day: number, untilS: number): boolean {
 }
 
 /** Returns the reason why an expected page has not arrived. */
-function lateKind(status: HostWord | undefined): FlowGapKind {
+function lateKind(status: HostFlowStatus | undefined): FlowGapKind {
   if (status === undefined || !status.isOnline) return FlowGapKind.OFFLINE;
   return status.pageId === 0 ? FlowGapKind.NO_PAGE : FlowGapKind.ON_ITS_WAY;
 }
 
 /** Returns the reason why a host has reported nothing after its newest page. */
-function quietKind(status: HostWord | undefined): FlowGapKind {
+function quietKind(status: HostFlowStatus | undefined): FlowGapKind {
   return status?.isOnline === true ? FlowGapKind.AGENT_SILENT : FlowGapKind.OFFLINE;
 }
 
 /**
  * Appends an uncovered period, merging it into the previous gap if adjacent and of the same kind.
  */
-function addHole(gaps: FlowGap[], fromS: number, toS: number, kind: FlowGapKind): void {
+function addGap(gaps: FlowGap[], fromS: number, toS: number, kind: FlowGapKind): void {
   if (fromS >= toS) return;
   const last = gaps.at(-1);
   const isOne = last?.kind === kind && last.toUnixS === BigInt(fromS);

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { type FlowParty, FlowPartySchema, type FlowRecord } from "@ringwall/wire";
 import type { Source } from "./source.ts";
-import { type SeenFlow, StoredDay } from "./stored-day.ts";
+import { type ObservedFlow, StoredDay } from "./stored-day.ts";
 
 /**
  * Maximum size of the source intern table, about 60 MB. It may hold sources that no day uses any
@@ -9,7 +9,7 @@ import { type SeenFlow, StoredDay } from "./stored-day.ts";
  */
 const SHARED_SOURCES = 100_000;
 
-const NOBODY = create(FlowPartySchema);
+const EMPTY_PARTY = create(FlowPartySchema);
 const NO_DAYS: readonly StoredDay[] = [];
 
 /** An inclusive time range, in Unix seconds. */
@@ -37,7 +37,7 @@ export class FlowTable {
 
   /** Stores a workload's page for one day, replacing any earlier one. */
   put(record: FlowRecord): StoredDay {
-    const stored = new StoredDay(record, (cidr, party) => this.#intern(cidr, party ?? NOBODY));
+    const stored = new StoredDay(record, (cidr, party) => this.#intern(cidr, party ?? EMPTY_PARTY));
     this.remove(record.workload, stored.day);
     const days = [...this.days(record.workload), stored].sort((a, b) => a.day - b.day);
     this.#workloads.set(record.workload, days);
@@ -73,7 +73,10 @@ export class FlowTable {
   /**
    * Yields the flows to a workload seen since `sinceS`, once for each day on which they occurred.
    */
-  *into(workload: string, { sinceS }: Pick<Span, "sinceS">): Generator<SeenFlow, void, void> {
+  *flowsTo(
+    workload: string,
+    { sinceS }: Pick<Span, "sinceS">,
+  ): Generator<ObservedFlow, void, void> {
     for (const day of this.days(workload)) yield* day.flows(sinceS);
   }
 

@@ -1,7 +1,7 @@
 import { FlowVerdict } from "@ringwall/wire";
 import type { FlowTable, Span } from "./flow-table.ts";
 import type { Source } from "./source.ts";
-import type { SeenFlow } from "./stored-day.ts";
+import type { ObservedFlow } from "./stored-day.ts";
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -24,13 +24,13 @@ export function groupFlows(
   called: Iterable<{ readonly id: string; readonly labels: Labels }>,
   span: Span,
   keys: readonly string[],
-  isWanted: (flow: SeenFlow) => boolean = () => true,
+  isWanted: (flow: ObservedFlow) => boolean = () => true,
 ): readonly GroupedFlows[] {
   const groups = new Map<string, GroupedFlows>();
   const callers = new Map<Source, readonly string[]>();
   for (const { id, labels } of called) {
     const callee = valuesOf(labels, keys);
-    for (const flow of table.into(id, span)) {
+    for (const flow of table.flowsTo(id, span)) {
       if (!isWanted(flow)) continue;
       const { source, protocol, port, connections, verdict, lastS } = flow;
       const caller = callers.get(source) ?? nameOfSource(source, keys);

@@ -1,7 +1,7 @@
 import { groupBy } from "@ringwall/policy";
 import { FlowAnswer, Protocol } from "@ringwall/wire";
 import { protocolOf } from "./protocol.ts";
-import type { SeenFlow } from "./stored-day.ts";
+import type { ObservedFlow } from "./stored-day.ts";
 
 /** Combines the answers that one flow got on two days. A port that is used on two days is not ephemeral. */
 export function joinAnswers(one: FlowAnswer, other: FlowAnswer): FlowAnswer {
@@ -15,19 +15,19 @@ export function joinAnswers(one: FlowAnswer, other: FlowAnswer): FlowAnswer {
  * flows and past ephemeral ports. A caller that connected to several ephemeral TCP ports is not noise. That is how
  * passive FTP and RPC work, and the next connection would be denied.
  */
-export function splitNoise(flows: readonly SeenFlow[]): {
-  readonly needed: readonly SeenFlow[];
-  readonly noise: readonly SeenFlow[];
+export function splitNoise(flows: readonly ObservedFlow[]): {
+  readonly needed: readonly ObservedFlow[];
+  readonly noise: readonly ObservedFlow[];
 } {
   const bySource = groupBy(flows.filter(isEphemeralTcp), ({ source }) => source.cidr);
-  const isRecurring = (flow: SeenFlow) =>
+  const isRecurring = (flow: ObservedFlow) =>
     isEphemeralTcp(flow) && (bySource.get(flow.source.cidr)?.length ?? 0) > 1;
-  const isNoise = (flow: SeenFlow) =>
+  const isNoise = (flow: ObservedFlow) =>
     flow.answer === FlowAnswer.UNANSWERED ||
     (flow.answer === FlowAnswer.EPHEMERAL && !isRecurring(flow));
   return { needed: flows.filter((flow) => !isNoise(flow)), noise: flows.filter(isNoise) };
 }
 
-function isEphemeralTcp({ answer, protocol }: SeenFlow): boolean {
+function isEphemeralTcp({ answer, protocol }: ObservedFlow): boolean {
   return answer === FlowAnswer.EPHEMERAL && protocolOf(protocol) === Protocol.TCP;
 }

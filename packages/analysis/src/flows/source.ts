@@ -19,7 +19,7 @@ export function addressBytes(text: string): Uint8Array {
 }
 
 /** Adds later holders of an address to a party. Returns the same object if none is new. */
-export function withLater(party: FlowParty, later: readonly FlowParty[]): FlowParty {
+export function withLaterHolders(party: FlowParty, later: readonly FlowParty[]): FlowParty {
   const added = later.filter(({ workload }) =>
     candidatesOf(party).every((known) => known.workload !== workload),
   );

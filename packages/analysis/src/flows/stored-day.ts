@@ -16,7 +16,7 @@ import { addressBytes, cidrOf, type Source } from "./source.ts";
 export const DAY_S = 86_400;
 
 /** The connections from one source to one port of a workload on one day. */
-export interface SeenFlow {
+export interface ObservedFlow {
   readonly source: Source;
   /** IP protocol number. */
   readonly protocol: number;
@@ -35,8 +35,8 @@ export interface SeenFlow {
 
 /** Number of 32-bit integers that hold one flow's numeric fields. */
 const WIDTH = 6;
-const MOST = 0xffff_ffff;
-const MOST_OPEN = 0xff_ffff;
+const UINT32_MAX = 0xffff_ffff;
+const MAX_OPEN = 0xff_ffff;
 /** Indexed by enum value. Unknown values from a newer agent read as UNSPECIFIED. */
 const ANSWERS = [
   FlowAnswer.UNSPECIFIED,
@@ -85,10 +85,10 @@ export class StoredDay {
     for (const [at, flow] of flows.entries()) {
       const row = [
         (flow.protocol << 16) | flow.port,
-        Math.min(Number(flow.connections), MOST),
-        (Math.min(flow.open, MOST_OPEN) << 8) | (flow.answer << 4) | flow.verdict,
-        Math.min(Number(flow.firstUnixS), MOST),
-        Math.min(Number(flow.lastUnixS), MOST),
+        Math.min(Number(flow.connections), UINT32_MAX),
+        (Math.min(flow.open, MAX_OPEN) << 8) | (flow.answer << 4) | flow.verdict,
+        Math.min(Number(flow.firstUnixS), UINT32_MAX),
+        Math.min(Number(flow.lastUnixS), UINT32_MAX),
         flow.rule,
       ];
       this.#numbers.set(row, at * WIDTH);
@@ -104,7 +104,7 @@ export class StoredDay {
    * Yields the flows seen since `sinceS`. There is no upper bound, because a host whose clock is
    * ahead reports past flows with future timestamps.
    */
-  *flows(sinceS = 0): Generator<SeenFlow, void, void> {
+  *flows(sinceS = 0): Generator<ObservedFlow, void, void> {
     const numbers = this.#numbers;
     for (const [at, source] of this.#sources.entries()) {
       const row = at * WIDTH;
@@ -145,7 +145,7 @@ export class StoredDay {
   record(
     workload: string,
     sinceS: number,
-    isWanted: (flow: SeenFlow) => boolean = () => true,
+    isWanted: (flow: ObservedFlow) => boolean = () => true,
     partyOf: (source: Source) => FlowParty = ({ party }) => party,
   ): FlowRecord {
     const known = new Map<Source, Source>();
@@ -171,7 +171,7 @@ export class StoredDay {
         ruleIds: [...rules.keys()].slice(1),
         fromUnixS: BigInt(this.fromS),
         untilUnixS: BigInt(this.untilS),
-        flows: flows.map((flow) => ({ ...wireFlow(flow), rule: rules.get(flow.rule) ?? 0 })),
+        flows: flows.map((flow) => ({ ...encodeFlow(flow), rule: rules.get(flow.rule) ?? 0 })),
       },
     });
   }
@@ -183,7 +183,7 @@ export type Intern = (cidr: string, party: FlowRecord["parties"][number] | undef
 const NO_PAGE: FlowPage = create(FlowPageSchema);
 
 /** Converts a flow to its protobuf message, without the rule. */
-export function wireFlow(flow: Omit<SeenFlow, "rule">) {
+export function encodeFlow(flow: Omit<ObservedFlow, "rule">) {
   const [address = "", length = ""] = flow.source.cidr.split("/");
   return create(FlowSchema, {
     source: addressBytes(address),

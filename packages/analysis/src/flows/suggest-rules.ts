@@ -9,7 +9,7 @@ import {
   type SelectorSpec,
 } from "@ringwall/policy";
 import { FlowAnswer, FlowVerdict } from "@ringwall/wire";
-import { addUp, flowKey } from "./broken-flows.ts";
+import { flowKey, mergeAcrossDays } from "./broken-flows.ts";
 import { FleetIndex, type Labelled, type Labels } from "./fleet-index.ts";
 import type { FlowTable, Span } from "./flow-table.ts";
 import { protocolOf } from "./protocol.ts";
@@ -21,7 +21,7 @@ import {
   type Target,
 } from "./ruleset-draft.ts";
 import { candidatesOf, type Source } from "./source.ts";
-import type { SeenFlow } from "./stored-day.ts";
+import type { ObservedFlow } from "./stored-day.ts";
 
 /** The input of `suggestRules`. */
 export interface SuggestionRequest {
@@ -50,7 +50,7 @@ export interface RulePairs {
 /** A flow that got no rule. */
 export interface OmittedFlow {
   readonly workload: string;
-  readonly flow: SeenFlow;
+  readonly flow: ObservedFlow;
   readonly reason: "ephemeral-port" | "other-protocol" | "no-labels";
 }
 
@@ -87,9 +87,9 @@ export function suggestRules(request: SuggestionRequest): Suggestion {
     const scope = pickLabels(labels, scopeKeys);
     const key = JSON.stringify(scope);
     const draft = drafts.get(key) ?? new RulesetDraft(scope);
-    const [allowed, left]: [Call[], SeenFlow[]] = [[], []];
+    const [allowed, left]: [Call[], ObservedFlow[]] = [[], []];
     const allowedKeys = new Set<string>();
-    for (const flow of table.into(id, span)) {
+    for (const flow of table.flowsTo(id, span)) {
       if (flow.verdict === FlowVerdict.ALWAYS_ACCEPTED) continue;
       if (flow.answer === FlowAnswer.UNANSWERED) continue;
       const target = targetOf(flow);
@@ -105,7 +105,7 @@ export function suggestRules(request: SuggestionRequest): Suggestion {
       }
     }
     calls.set(id, allowed);
-    for (const flow of addUp(left.filter((each) => !allowedKeys.has(flowKey(each))))) {
+    for (const flow of mergeAcrossDays(left.filter((each) => !allowedKeys.has(flowKey(each))))) {
       omitted.push({ workload: id, flow, reason: omissionReason(flow, scope) });
     }
   }
@@ -225,13 +225,13 @@ function isEmpty(record: Labels | SelectorSpec): boolean {
   return Object.keys(record).length === 0;
 }
 
-function targetOf(flow: SeenFlow): Target | undefined {
+function targetOf(flow: ObservedFlow): Target | undefined {
   const protocol = protocolOf(flow.protocol);
   if (protocol === undefined) return undefined;
   return { protocol: protocolText(protocol), port: hasPorts(protocol) ? flow.port : undefined };
 }
 
-function omissionReason(flow: SeenFlow, scope: Labels): OmittedFlow["reason"] {
+function omissionReason(flow: ObservedFlow, scope: Labels): OmittedFlow["reason"] {
   if (targetOf(flow) === undefined) return "other-protocol";
   return isEmpty(scope) ? "no-labels" : "ephemeral-port";
 }

@@ -1,1 +1,1 @@
-export { announcements, type Probe } from "./announced.ts";
+export { countCoveringChanges, type Probe } from "./covering-changes.ts";

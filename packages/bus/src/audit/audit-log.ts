@@ -6,10 +6,10 @@ import { type AuditRecord, AuditRecordSchema } from "@ringwall/wire";
 import { sanitizeAuthor } from "../claimed-author.ts";
 import type { Bus } from "../connect.ts";
 import { append } from "../driver/append.ts";
-import { type Done, doneBy, KEY_SHOWN } from "./audited.ts";
+import { type AuditData, extractAuditData, KEY_PREFIX_LENGTH } from "./audited.ts";
 
 /** Maximum time that a response waits for its audit record. The write is retried for longer. */
-const ANSWER_MS = 1000;
+const RESPONSE_WAIT_MS = 1000;
 /**
  * Rate limit for refusal records, per instance. Without it, an attacker could flood AUDIT with
  * refused requests to hide earlier actions.
@@ -22,7 +22,7 @@ const TARGET_BYTES = 256;
 const DETAIL_BYTES = 320;
 
 /** A request that has been answered and may need an audit record. */
-export interface Answered {
+export interface AuditedRequest {
   /** Operation without prefix and partition, for example `config.commit`. */
   readonly operation: string;
   readonly payload: Uint8Array;
@@ -30,7 +30,7 @@ export interface Answered {
   readonly sender?: Sender;
 }
 
-interface AuditLogParts {
+interface AuditLogDeps {
   readonly bus: Bus;
   readonly clock: Clock;
   readonly telemetry: Pick<Telemetry, "perform">;
@@ -42,12 +42,12 @@ interface AuditLogParts {
  * record is written in full to the service's log, and increments a counter that an alert watches.
  */
 export class AuditLog {
-  readonly #parts: AuditLogParts;
+  readonly #deps: AuditLogDeps;
   #minute = 0;
   #refusals = 0;
 
-  constructor(parts: AuditLogParts) {
-    this.#parts = parts;
+  constructor(parts: AuditLogDeps) {
+    this.#deps = parts;
     // Create the counter at zero, so that an alert can see its first increase.
     parts.telemetry.perform({ kind: "count", name: "ringwall_audit_failed_total", by: 0 });
   }
@@ -55,36 +55,37 @@ export class AuditLog {
   /**
    * Writes a request's record, if it needs one. Resolves once it is stored, or after one second.
    */
-  async write(request: Answered, answer: Uint8Array): Promise<void> {
-    const record = this.#recordOf(request, answer);
-    if (record === undefined || (record.outcome !== "done" && !this.#hasRoom())) return;
+  async write(request: AuditedRequest, answer: Uint8Array): Promise<void> {
+    const record = this.#buildRecord(request, answer);
+    if (record === undefined || (record.outcome !== "done" && !this.#countRefusal())) return;
     const late = deferred<void>();
-    const timer = setTimeout(late.resolve, ANSWER_MS);
+    const timer = setTimeout(late.resolve, RESPONSE_WAIT_MS);
     await Promise.race([this.#store(record), late.promise]);
     clearTimeout(timer);
   }
 
-  #recordOf({ operation, sender, payload }: Answered, answer: Uint8Array) {
+  #buildRecord({ operation, sender, payload }: AuditedRequest, answer: Uint8Array) {
     const error = sender?.refused;
     const refused = error === undefined ? undefined : { target: "", error };
-    const done: Done | undefined = doneBy(operation, payload, answer) ?? refused;
+    const done: AuditData | undefined = extractAuditData(operation, payload, answer) ?? refused;
     const asked = done?.asked;
-    const who = asked === undefined ? sender?.name : `${asked.by} ${asked.key.slice(0, KEY_SHOWN)}`;
+    const who =
+      asked === undefined ? sender?.name : `${asked.by} ${asked.key.slice(0, KEY_PREFIX_LENGTH)}`;
     // The `--author` name is recorded only if a verified key signed the request. It uses part of
     // the space reserved for the detail.
     const claim = sender?.name ? (done?.claimedAuthor ?? "") : "";
-    const claimedAuthor = clip(sanitizeAuthor(claim), WHO_BYTES);
+    const claimedAuthor = truncate(sanitizeAuthor(claim), WHO_BYTES);
     return (
       done &&
       create(AuditRecordSchema, {
-        timeUnixMs: BigInt(Math.trunc(this.#parts.clock.wallMs())),
-        who: clip(who ?? "", WHO_BYTES),
+        timeUnixMs: BigInt(Math.trunc(this.#deps.clock.wallMs())),
+        who: truncate(who ?? "", WHO_BYTES),
         role: sender?.role ?? "",
-        key: clip(asked?.key ?? sender?.key ?? "", WHO_BYTES),
+        key: truncate(asked?.key ?? sender?.key ?? "", WHO_BYTES),
         verb: operation,
-        target: clip(done.target, TARGET_BYTES),
+        target: truncate(done.target, TARGET_BYTES),
         outcome: done.error?.code ?? "done",
-        detail: clip(done.error?.message ?? "", DETAIL_BYTES - (claim ? WHO_BYTES + 3 : 0)),
+        detail: truncate(done.error?.message ?? "", DETAIL_BYTES - (claim ? WHO_BYTES + 3 : 0)),
         claimedAuthor,
       })
     );
@@ -94,19 +95,19 @@ export class AuditLog {
    * Counts a refusal. Returns false if it exceeds this minute's limit; it then goes only to a
    * metric.
    */
-  #hasRoom(): boolean {
-    const minute = Math.floor(this.#parts.clock.monotonicMs() / MINUTE_MS);
+  #countRefusal(): boolean {
+    const minute = Math.floor(this.#deps.clock.monotonicMs() / MINUTE_MS);
     this.#refusals = minute === this.#minute ? this.#refusals + 1 : 1;
     this.#minute = minute;
     const hasRoom = this.#refusals <= REFUSALS_PER_MINUTE;
     if (!hasRoom) {
-      this.#parts.telemetry.perform({ kind: "count", name: "ringwall_audit_skipped_total" });
+      this.#deps.telemetry.perform({ kind: "count", name: "ringwall_audit_skipped_total" });
     }
     return hasRoom;
   }
 
   async #store(record: AuditRecord): Promise<void> {
-    const { bus, clock, telemetry } = this.#parts;
+    const { bus, clock, telemetry } = this.#deps;
     const effect = {
       kind: "append",
       tag: "",
@@ -137,7 +138,7 @@ export class AuditLog {
   }
 }
 
-function clip(text: string, bytes: number): string {
+function truncate(text: string, bytes: number): string {
   const whole = Buffer.from(text);
   // Drop a multi-byte character that the cut has split.
   return whole.length <= bytes

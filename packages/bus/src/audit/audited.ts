@@ -9,10 +9,10 @@ import {
 } from "@ringwall/wire";
 
 /** Length of a key's displayed prefix, as in `ringwall token list`. */
-export const KEY_SHOWN = 12;
+export const KEY_PREFIX_LENGTH = 12;
 
 /** A request's target and outcome, as recorded in AUDIT. */
-export interface Done {
+export interface AuditData {
   /** The object that the request changed, or tried to change. */
   readonly target: string;
   /** The name given with `--author`, as it was sent. */
@@ -24,21 +24,23 @@ export interface Done {
 }
 
 /**
- * Extracts the audit data from a request and its response. Returns just the target, a full `Done`,
+ * Extracts the audit data from a request and its response. Returns just the target, a full `AuditData`,
  * or undefined if nothing changed.
  */
-type Reading<Request, Response> = (
+type AuditExtractor<Request, Response> = (
   request: Request,
   response: Response,
-) => string | Done | undefined;
+) => string | AuditData | undefined;
 
 /**
  * The audit data extractor of each audited operation. The other operations only read, or store data
  * that is not in force yet; for those, AUDIT records only refusals.
  */
-const READINGS: { readonly [Name in CallName]?: Reading<CallRequest<Name>, CallResponse<Name>> } = {
+const EXTRACTORS: {
+  readonly [Name in CallName]?: AuditExtractor<CallRequest<Name>, CallResponse<Name>>;
+} = {
   "config.commit": (request, response) => {
-    const done = commit(request, response);
+    const done = extractCommitData(request, response);
     return done && { ...done, claimedAuthor: request.author };
   },
   "config.accept": ({ author }, { inputs, error }) => ({
@@ -53,7 +55,7 @@ const READINGS: { readonly [Name in CallName]?: Reading<CallRequest<Name>, CallR
   "agent.revoke": ({ id }) => id,
   "lease.lift": ({ reason }) => reason,
   "token.create": ({ token }) =>
-    `${token?.key.slice(0, KEY_SHOWN)} for ${token?.ids.join(" ") ?? ""}`,
+    `${token?.key.slice(0, KEY_PREFIX_LENGTH)} for ${token?.ids.join(" ") ?? ""}`,
   "token.revoke": ({ key }) => key,
   "agent.join": ({ request }, { error }) => {
     const join = fromBinary(JoinRequestSchema, request);
@@ -64,14 +66,14 @@ const READINGS: { readonly [Name in CallName]?: Reading<CallRequest<Name>, CallR
 };
 
 /** Returns the audit data of an answered request, or undefined if there is none. */
-export function doneBy(
+export function extractAuditData(
   operation: string,
   request: Uint8Array,
   answer: Uint8Array,
-): Done | undefined {
-  if (!Object.hasOwn(READINGS, operation)) return undefined;
+): AuditData | undefined {
+  if (!Object.hasOwn(EXTRACTORS, operation)) return undefined;
   const name = operation as CallName; // READINGS has only CallName keys.
-  const read = READINGS[name] as Reading<Message, Message>; // Its types are those in CALLS[name].
+  const read = EXTRACTORS[name] as AuditExtractor<Message, Message>; // Its types are those in CALLS[name].
   try {
     const response = fromBinary(CALLS[name].response, answer);
     const said = read(fromBinary(CALLS[name].request, request), response);
@@ -83,10 +85,10 @@ export function doneBy(
   }
 }
 
-function commit(
+function extractCommitData(
   { dryRun, puts, deletes, weakens }: CallRequest<"config.commit">,
   { result }: CallResponse<"config.commit">,
-): Done | undefined {
+): AuditData | undefined {
   const paths = [...puts, ...deletes].map(({ path }) => path);
   const target = [...paths, ...weakens].slice(0, 3).join(" ");
   switch (result.case) {

@@ -2,16 +2,16 @@ import { randomUUID } from "node:crypto";
 import { type Msg, TimeoutError } from "@nats-io/nats-core";
 import { type AppendEffect, type BatchedRecord, failure, type Outcome } from "@ringwall/actor";
 import { HEADER } from "@ringwall/streams";
-import { ACKNOWLEDGED_MS } from "../acknowledgements.ts";
-import { type Bus, isAtLeast } from "../connect.ts";
+import { ACK_TIMEOUT_MS } from "../acknowledgements.ts";
+import { type Bus, isServerAtLeast } from "../connect.ts";
 import { isDenied } from "../errors.ts";
-import type { StoreWatch } from "../store-watch.ts";
+import type { StoreMonitor } from "../store-monitor.ts";
 import { headerLines, linesToWire } from "./headers.ts";
 import { readOne } from "./read.ts";
 
 /** How long an append is retried before it fails with `unavailable`. */
-const RESOLVE_MS = 30_000;
-const PAUSE_MS = 200;
+const RETRY_DEADLINE_MS = 30_000;
+const RETRY_DELAY_MS = 200;
 /** Bytes reserved per message for header framing and the batch headers. */
 const HEADER_MARGIN = 128;
 
@@ -19,7 +19,7 @@ const HEADER_MARGIN = 128;
  * The first nats-server release whose atomic batches can be trusted. Older ones sync each record
  * separately, and may acknowledge a batch in which a record failed.
  */
-export const WHOLE_BATCH_SERVER = "2.15";
+export const ATOMIC_BATCH_MIN_VERSION = "2.15";
 
 const WRONG_LAST_SEQUENCE = 10071;
 /**
@@ -57,7 +57,7 @@ type Attempt =
 const NOT_REPEATED: Attempt = { kind: "fence", detail: "not acknowledged, and not sent again" };
 
 /** Receives each attempt's result, to track which streams accept writes. */
-export type WriteWitness = Pick<StoreWatch, "refused" | "stored">;
+export type WriteObserver = Pick<StoreMonitor, "refused" | "stored">;
 
 /**
  * Appends a message to a stream, retrying transient failures. An attempt whose answer is lost may
@@ -72,25 +72,25 @@ export async function append(
   bus: Bus,
   effect: AppendEffect,
   monotonicMs: () => number,
-  witness?: WriteWitness,
+  witness?: WriteObserver,
 ): Promise<Outcome> {
-  const messages = messagesOf(bus, effect);
+  const messages = buildMessages(bus, effect);
   for (const { subject, payload, headers } of messages) {
-    const problem = tooLarge(bus, subject, payload.length + headers.length + HEADER_MARGIN);
+    const problem = checkPayloadSize(bus, subject, payload.length + headers.length + HEADER_MARGIN);
     if (problem !== undefined) return problem;
   }
-  const until = monotonicMs() + RESOLVE_MS;
+  const until = monotonicMs() + RETRY_DEADLINE_MS;
   for (let isRepeat = false; ; isRepeat = true) {
     const attempt = isRepeat && effect.once ? NOT_REPEATED : await attemptOnce(bus, messages);
-    if (witness !== undefined) tell(witness, effect, attempt, bus.connected);
-    if (attempt.kind === "stored") return stored(bus, effect, attempt.sequence);
+    if (witness !== undefined) reportAttempt(witness, effect, attempt, bus.connected);
+    if (attempt.kind === "stored") return confirmStored(bus, effect, attempt.sequence);
     if (attempt.kind === "failed") return attempt.outcome;
     const { kind, detail } = attempt satisfies { kind: "fence" | "again" | "in-flight" };
     const resolved = kind === "fence" ? await resolveFence(bus, effect, detail) : undefined;
     if (resolved !== undefined) return resolved;
     const leftMs = until - monotonicMs();
     if (leftMs <= 0) return failure("unavailable", `append to ${effect.subject}: ${detail}`);
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
     await bus.whenConnected(leftMs);
   }
 }
@@ -99,8 +99,8 @@ export async function append(
  * Makes one attempt to store single-record appends to one stream as an atomic batch. Returns the
  * first record's sequence, or undefined on failure.
  */
-export async function appendTogether(bus: Bus, effects: readonly AppendEffect[]) {
-  const messages = effects.flatMap((effect) => messagesOf(bus, effect));
+export async function appendBatch(bus: Bus, effects: readonly AppendEffect[]) {
+  const messages = effects.flatMap((effect) => buildMessages(bus, effect));
   const attempt = await attemptOnce(bus, messages);
   return attempt.kind === "stored" ? attempt.sequence - effects.length + 1 : undefined;
 }
@@ -109,8 +109,8 @@ export async function appendTogether(bus: Bus, effects: readonly AppendEffect[])
  * Reports an attempt's result to the store monitor. A fence conflict or a lost connection is not
  * reported, because neither means that the stream refuses writes.
  */
-function tell(
-  witness: WriteWitness,
+function reportAttempt(
+  witness: WriteObserver,
   { stream, payload }: AppendEffect,
   attempt: Attempt,
   isConnected: boolean,
@@ -135,7 +135,7 @@ interface StoreMessage extends Pick<BatchedRecord, "subject" | "payload"> {
  * Builds an append's messages: the `before` records, then its own. The first message carries the
  * fence, and the last one carries the write id.
  */
-function messagesOf(bus: Bus, effect: AppendEffect): readonly StoreMessage[] {
+function buildMessages(bus: Bus, effect: AppendEffect): readonly StoreMessage[] {
   const { stream, expect, write, before = [] } = effect;
   const first = headerLines({
     [HEADER.expectStream]: bus.names.stream(stream),
@@ -154,7 +154,7 @@ function messagesOf(bus: Bus, effect: AppendEffect): readonly StoreMessage[] {
 /**
  * Returns a `too-large` failure if the size exceeds the server's maximum payload, else undefined.
  */
-export function tooLarge(bus: Bus, subject: string, size: number): Outcome | undefined {
+export function checkPayloadSize(bus: Bus, subject: string, size: number): Outcome | undefined {
   const limit = bus.nc.info?.max_payload ?? Number.POSITIVE_INFINITY;
   return size <= limit
     ? undefined
@@ -169,7 +169,7 @@ function send(bus: Bus, messages: readonly StoreMessage[]): Promise<Msg> {
   const last = messages.at(-1);
   if (last === undefined) throw new TypeError("an append has at least one message");
   if (messages.length === 1) {
-    return bus.acknowledgements.store(last.subject, last.payload, linesToWire(last.headers));
+    return bus.acknowledgements.publish(last.subject, last.payload, linesToWire(last.headers));
   }
   const batch = headerLines({ [HEADER.batchId]: randomUUID() });
   const headersOf = ({ headers }: StoreMessage, place: number, more = "") =>
@@ -178,7 +178,7 @@ function send(bus: Bus, messages: readonly StoreMessage[]): Promise<Msg> {
     bus.nc.publish(message.subject, message.payload, headersOf(message, index + 1));
   }
   const headers = headersOf(last, messages.length, headerLines({ [HEADER.batchCommit]: "1" }));
-  return bus.acknowledgements.store(last.subject, last.payload, headers);
+  return bus.acknowledgements.publish(last.subject, last.payload, headers);
 }
 
 async function attemptOnce(bus: Bus, messages: readonly StoreMessage[]): Promise<Attempt> {
@@ -187,7 +187,7 @@ async function attemptOnce(bus: Bus, messages: readonly StoreMessage[]): Promise
   try {
     ack = (await send(bus, messages)).json<PubAck>();
   } catch (error) {
-    return classifyLost(error);
+    return classifyPublishError(error);
   }
   if (ack.error === undefined && ack.seq !== undefined) {
     return { kind: "stored", sequence: ack.seq };
@@ -205,11 +205,11 @@ async function attemptOnce(bus: Bus, messages: readonly StoreMessage[]): Promise
     : { kind: "failed", outcome: failure("unavailable", detail) };
 }
 
-function classifyLost(error: unknown): Attempt {
+function classifyPublishError(error: unknown): Attempt {
   const detail = error instanceof Error ? error.message : String(error);
   if (isDenied(error)) return { kind: "failed", outcome: failure("denied", detail) };
   if (error instanceof TimeoutError) {
-    return { kind: "again", detail: `no acknowledgement within ${ACKNOWLEDGED_MS} ms` };
+    return { kind: "again", detail: `no acknowledgement within ${ACK_TIMEOUT_MS} ms` };
   }
   // No responders, or a lost connection. The stream may come back before the deadline.
   return { kind: "again", detail };
@@ -231,7 +231,7 @@ async function resolveFence(
       record.headers[HEADER.write] === effect.write &&
       record.sequence > (effect.expect?.sequence ?? 0);
     return mine
-      ? stored(bus, effect, record.sequence)
+      ? confirmStored(bus, effect, record.sequence)
       : failure("fence-lost", `${effect.subject}: ${detail}`);
   }
   return undefined;
@@ -242,21 +242,21 @@ async function resolveFence(
  * record out of the batch, so there the first record is read back at its expected sequence. The
  * writer relies on every record being stored, and derives their sequences from the last one.
  */
-async function stored(bus: Bus, effect: AppendEffect, sequence: number): Promise<Outcome> {
+async function confirmStored(bus: Bus, effect: AppendEffect, sequence: number): Promise<Outcome> {
   const { stream, subject, before = [] } = effect;
   const [first] = before;
-  if (first === undefined || isAtLeast(bus.nc, WHOLE_BATCH_SERVER)) {
-    return appended(effect, sequence);
+  if (first === undefined || isServerAtLeast(bus.nc, ATOMIC_BATCH_MIN_VERSION)) {
+    return appendedOutcome(effect, sequence);
   }
   const seq = sequence - before.length;
   if (seq > (effect.expect?.sequence ?? 0)) {
     const read = await readOne(bus, stream, { seq });
     const record = read.ok && read.message?.kind === "read" ? read.message.record : undefined;
-    if (record?.subject === first.subject) return appended(effect, sequence);
+    if (record?.subject === first.subject) return appendedOutcome(effect, sequence);
   }
   return failure("fence-lost", `${subject}: the server may have stored only a part of its batch`);
 }
 
-export function appended(effect: AppendEffect, sequence: number): Outcome {
+export function appendedOutcome(effect: AppendEffect, sequence: number): Outcome {
   return { ok: true, message: { kind: "appended", tag: effect.tag, sequence } };
 }

@@ -1,12 +1,12 @@
 import type { AppendEffect } from "@ringwall/actor";
 import { type StreamSettings, streamSettings } from "@ringwall/streams";
-import { type Bus, isAtLeast } from "../connect.ts";
-import { appendTogether, WHOLE_BATCH_SERVER } from "./append.ts";
+import { type Bus, isServerAtLeast } from "../connect.ts";
+import { ATOMIC_BATCH_MIN_VERSION, appendBatch } from "./append.ts";
 
 /**
  * Minimum number of appends per batch. An atomic batch takes as long as 17 single synced appends.
  */
-const GROUP_LEAST = 20;
+const MIN_GROUP_SIZE = 20;
 
 interface Member {
   readonly effect: AppendEffect;
@@ -46,10 +46,9 @@ export class GroupCommit {
   async #send(stream: string, group: readonly Member[]): Promise<void> {
     this.#groups.delete(stream);
     const effects = group.map(({ effect }) => effect);
-    const pays = group.length >= GROUP_LEAST && isAtLeast(this.#bus.nc, WHOLE_BATCH_SERVER);
-    const first = pays
-      ? await appendTogether(this.#bus, effects).catch(() => undefined)
-      : undefined;
+    const pays =
+      group.length >= MIN_GROUP_SIZE && isServerAtLeast(this.#bus.nc, ATOMIC_BATCH_MIN_VERSION);
+    const first = pays ? await appendBatch(this.#bus, effects).catch(() => undefined) : undefined;
     for (const [place, { resolve }] of group.entries()) resolve(first && first + place);
   }
 }

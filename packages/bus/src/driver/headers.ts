@@ -25,7 +25,7 @@ export function toWire(plain: Readonly<Record<string, string | undefined>>): Hea
 
 /** Builds the NATS client's `headers` option from the output of `headerLines`. */
 export function linesToWire(lines: string): HeadersOption {
-  return lines === "" ? {} : { headers: new WrittenHeaders(lines) };
+  return lines === "" ? {} : { headers: new PreformattedHeaders(lines) };
 }
 
 /** Formats headers as wire lines. Throws RangeError if a value contains a line break. */
@@ -41,7 +41,7 @@ export function headerLines(plain: Readonly<Record<string, string | undefined>> 
 }
 
 /** Preformatted, send-only headers. Lookups and additions do not work on them. */
-class WrittenHeaders extends MsgHdrsImpl {
+class PreformattedHeaders extends MsgHdrsImpl {
   readonly #lines: string;
 
   constructor(lines: string) {

@@ -1,16 +1,16 @@
 import type { Msg, Subscription } from "@nats-io/nats-core";
 import type { Inbox, ListenEffect } from "@ringwall/actor";
 import { HEADER } from "@ringwall/streams";
-import type { Answered, AuditLog } from "../audit/audit-log.ts";
+import type { AuditedRequest, AuditLog } from "../audit/audit-log.ts";
 import type { Bus } from "../connect.ts";
 import type { Discovery, Endpoint } from "../discovery.ts";
 import { isDenied } from "../errors.ts";
 import { isInbox } from "../inbox.ts";
 import { fromWire } from "./headers.ts";
-import { SenderCheck } from "./sender-check.ts";
+import { SenderVerifier } from "./sender-verifier.ts";
 
 /** Maximum number of unanswered requests. Beyond it, the oldest is dropped without a response. */
-const OPEN_REQUESTS = 65_536;
+const MAX_OPEN_REQUESTS = 65_536;
 
 /** Delay before a denied subscription is retried. Permissions can be fixed without a restart. */
 const RELISTEN_MS = 5000;
@@ -24,17 +24,17 @@ interface OpenRequest {
   readonly count: Endpoint | undefined;
   readonly sinceMs: number;
   /** Set if the request may need an audit record. */
-  audited?: Answered;
+  audited?: AuditedRequest;
 }
 
 /** A service's connections: to its own NATS account and, optionally, to the agents' account. */
-export interface Sides {
+export interface Connections {
   readonly bus: Bus;
   readonly agents?: Bus | undefined;
 }
 
 /** Selects the connection for a subject. Agent and enrolment subjects use the agents' account. */
-export function busOf({ bus, agents }: Sides, subject: string): Bus {
+export function selectBus({ bus, agents }: Connections, subject: string): Bus {
   if (agents === undefined || !subject.startsWith(bus.names.prefix)) return bus;
   const { length } = bus.names.prefix;
   return subject.startsWith(".agent.", length) || subject.startsWith(".enrol.", length)
@@ -44,7 +44,7 @@ export function busOf({ bus, agents }: Sides, subject: string): Bus {
 
 /** Manages one actor's core NATS subscriptions and its unanswered requests. */
 export class Listeners {
-  readonly #sides: Sides;
+  readonly #connections: Connections;
   readonly #inbox: Inbox;
   readonly #discovery: Discovery | undefined;
   readonly #listeners = new Map<string, Listener>();
@@ -56,18 +56,18 @@ export class Listeners {
   readonly #open = new Map<string, OpenRequest>();
   readonly #apiPrefix: string;
   readonly #agentPrefix: string;
-  readonly #joins: string;
-  readonly #senders: SenderCheck;
+  readonly #joinSubject: string;
+  readonly #senders: SenderVerifier;
   readonly #audit: AuditLog;
 
-  constructor(sides: Sides, inbox: Inbox, discovery: Discovery | undefined, audit: AuditLog) {
-    this.#sides = sides;
+  constructor(sides: Connections, inbox: Inbox, discovery: Discovery | undefined, audit: AuditLog) {
+    this.#connections = sides;
     this.#inbox = inbox;
     this.#discovery = discovery;
     this.#apiPrefix = `${sides.bus.names.prefix}.api.`;
     this.#agentPrefix = `${sides.bus.names.prefix}.agent.`;
-    this.#joins = sides.bus.names.internal("agent.join");
-    this.#senders = new SenderCheck(sides.bus);
+    this.#joinSubject = sides.bus.names.internal("agent.join");
+    this.#senders = new SenderVerifier(sides.bus);
     this.#audit = audit;
   }
 
@@ -79,7 +79,7 @@ export class Listeners {
   /** Starts a listener, replacing any with the same id. */
   listen(effect: ListenEffect): void {
     this.unlisten(effect.listener);
-    if (this.#senders.concerns(effect.subject)) this.#senders.startPolling();
+    if (this.#senders.requiresSignature(effect.subject)) this.#senders.startPolling();
     this.#subscribe(effect, true);
   }
 
@@ -87,7 +87,7 @@ export class Listeners {
     const count = effect.subject.startsWith(this.#apiPrefix)
       ? this.#discovery?.add(effect.subject, effect.queue)
       : undefined;
-    const subscription = busOf(this.#sides, effect.subject).nc.subscribe(effect.subject, {
+    const subscription = selectBus(this.#connections, effect.subject).nc.subscribe(effect.subject, {
       ...(effect.queue === undefined ? {} : { queue: effect.queue }),
       callback: (error, message) => {
         if (error === null) {
@@ -98,13 +98,16 @@ export class Listeners {
       },
     });
     this.#listeners.set(effect.listener, { subscription, count });
-    if (!first) void this.#heal(effect, subscription);
+    if (!first) void this.#confirmSubscribed(effect, subscription);
   }
 
   // Clears a retried subscription's problem if the server accepted it. A denial would arrive before
   // the answer to the flush.
-  async #heal({ listener: id, subject }: ListenEffect, subscription: Subscription): Promise<void> {
-    await busOf(this.#sides, subject)
+  async #confirmSubscribed(
+    { listener: id, subject }: ListenEffect,
+    subscription: Subscription,
+  ): Promise<void> {
+    await selectBus(this.#connections, subject)
       .nc.flush()
       .catch(() => undefined);
     if (this.#listeners.get(id)?.subscription === subscription) this.#refused.delete(id);
@@ -112,7 +115,7 @@ export class Listeners {
 
   /** Ends a listener. Ignores unknown ids. */
   unlisten(id: string): void {
-    this.#forgive(id);
+    this.#clearDenial(id);
     const listener = this.#listeners.get(id);
     this.#listeners.delete(id);
     this.#discovery?.remove(listener?.count);
@@ -126,7 +129,7 @@ export class Listeners {
     const request = this.#open.get(to);
     if (request === undefined) return false;
     this.#open.delete(to);
-    request.count?.answered(performance.now() - request.sinceMs);
+    request.count?.recordDuration(performance.now() - request.sinceMs);
     const { audited } = request;
     if (audited === undefined) {
       this.#answer(to, payload);
@@ -137,14 +140,14 @@ export class Listeners {
   }
 
   #answer(to: string, payload: Uint8Array): void {
-    const { bus } = this.#sides;
+    const { bus } = this.#connections;
     if (bus.connected) bus.nc.publish(to, payload);
   }
 
   /** Drains all subscriptions. Messages that were already received are still delivered. */
   drain(): void {
     this.#senders.stopPolling();
-    for (const id of [...this.#refused.keys()]) this.#forgive(id);
+    for (const id of [...this.#refused.keys()]) this.#clearDenial(id);
     for (const [id, { subscription, count }] of this.#listeners) {
       this.#listeners.delete(id);
       this.#discovery?.remove(count);
@@ -160,18 +163,18 @@ export class Listeners {
     // service's permissions, to a subject of the agent's choice.
     const replyTo = message.subject.startsWith(this.#agentPrefix) ? "" : (message.reply ?? "");
     if (replyTo !== "") {
-      count?.requested();
+      count?.countRequest();
       // A reply subject may belong to only one open request. Otherwise a caller could hide one
       // request's outcome behind another's answer.
       if (!isInbox(replyTo) || this.#open.has(replyTo)) {
-        count?.failed("the reply subject is not an inbox, or is already in use");
+        count?.countError("the reply subject is not an inbox, or is already in use");
         return;
       }
       this.#open.set(replyTo, { count, sinceMs: performance.now() });
-      if (this.#open.size > OPEN_REQUESTS) {
+      if (this.#open.size > MAX_OPEN_REQUESTS) {
         const [oldest] = this.#open.keys();
         if (oldest !== undefined) {
-          this.#open.get(oldest)?.count?.failed("not answered");
+          this.#open.get(oldest)?.count?.countError("not answered");
           this.#open.delete(oldest);
         }
       }
@@ -187,29 +190,30 @@ export class Listeners {
       ...(replyTo === "" ? {} : { replyTo }),
       ...(trace === undefined ? {} : { trace }),
     } as const;
-    if (!this.#senders.concerns(subject)) {
-      if (subject === this.#joins) this.#toAudit(replyTo, { operation: "agent.join", payload });
+    if (!this.#senders.requiresSignature(subject)) {
+      if (subject === this.#joinSubject)
+        this.#markForAudit(replyTo, { operation: "agent.join", payload });
       this.#inbox.deliver(delivery);
     } else if (replyTo === "") {
       // Drop a change request without a reply subject. The audit record is written with the answer,
       // so the change would go unaudited.
-      count?.failed("the request has no reply subject");
+      count?.countError("the request has no reply subject");
     } else {
       const signed = { subject, payload, auth: headers[HEADER.auth] ?? "" };
       this.#senders.check(signed, (sender) => {
         const operation = subject.slice(this.#apiPrefix.length).replace(/\.\d+$/, "");
-        this.#toAudit(replyTo, { operation, payload, sender });
+        this.#markForAudit(replyTo, { operation, payload, sender });
         this.#inbox.deliver({ ...delivery, sender });
       });
     }
   }
 
-  #toAudit(replyTo: string, request: Answered): void {
+  #markForAudit(replyTo: string, request: AuditedRequest): void {
     const open = this.#open.get(replyTo);
     if (open !== undefined) open.audited = request;
   }
 
-  #forgive(id: string): void {
+  #clearDenial(id: string): void {
     clearTimeout(this.#refused.get(id)?.retry);
     this.#refused.delete(id);
   }
@@ -222,10 +226,10 @@ export class Listeners {
     const { listener, subject } = effect;
     this.#discovery?.remove(this.#listeners.get(listener)?.count);
     this.#listeners.delete(listener);
-    this.#forgive(listener);
+    this.#clearDenial(listener);
     const retry = setTimeout(() => {
       // A connection that was closed meanwhile takes no subscription.
-      if (!busOf(this.#sides, subject).nc.isClosed()) this.#subscribe(effect, false);
+      if (!selectBus(this.#connections, subject).nc.isClosed()) this.#subscribe(effect, false);
     }, RELISTEN_MS);
     this.#refused.set(listener, { reason: `listening on ${subject}: ${error.message}`, retry });
     if (first) {

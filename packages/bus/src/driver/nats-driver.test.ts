@@ -1,6 +1,6 @@
 import { setTimeout as wait } from "node:timers/promises";
 import { type Effect, type Message, newTrace } from "@ringwall/actor";
-import { CLOCK_MS } from "@ringwall/streams";
+import { CLOCK_SKEW_MS } from "@ringwall/streams";
 import { eventually, type NatsServer, startNats } from "@ringwall/test-server";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { type Bus, connectBus, ensureTopology } from "../index.ts";
@@ -439,7 +439,7 @@ describe("an ordered reader", () => {
     await put("5", "a");
     await nats.kill();
     const late = await nats.backup();
-    await wait(CLOCK_MS);
+    await wait(CLOCK_SKEW_MS);
     await restarted(early);
     await put("other 2", "a");
     await put("other 3", "a");

@@ -4,10 +4,10 @@ import {
   type Clock,
   DONE,
   type Driver,
+  type DriverEffect,
   failure,
   type Inbox,
   type Outcome,
-  type OutsideEffect,
   type PublishEffect,
   type ReplyEffect,
   type RequestEffect,
@@ -18,10 +18,10 @@ import { AuditLog } from "../audit/audit-log.ts";
 import type { Bus } from "../connect.ts";
 import type { Discovery } from "../discovery.ts";
 import { isDenied } from "../errors.ts";
-import { append, appended, tooLarge, type WriteWitness } from "./append.ts";
+import { append, appendedOutcome, checkPayloadSize, type WriteObserver } from "./append.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { headerLines, linesToWire, toWire } from "./headers.ts";
-import { busOf, Listeners } from "./listeners.ts";
+import { Listeners, selectBus } from "./listeners.ts";
 import { readOne, readStreamInfo } from "./read.ts";
 import { Readers } from "./readers.ts";
 import { trim } from "./trim.ts";
@@ -30,7 +30,7 @@ import { trim } from "./trim.ts";
 const UNFLUSHED_BYTES = 8 * 1024 * 1024;
 
 /** Dependencies of one actor's driver. */
-export interface NatsDriverParts {
+export interface NatsDriverDeps {
   readonly bus: Bus;
   /** The connection to the agents' account, for a service that talks to agents. */
   readonly agents?: Bus;
@@ -43,7 +43,7 @@ export interface NatsDriverParts {
   readonly onReady?: (ready: boolean, reason: string) => void;
   readonly discovery?: Discovery;
   /** Notified of the result of each write. */
-  readonly writes?: WriteWitness;
+  readonly writes?: WriteObserver;
   /**
    * Called on a lost reader before the actor is notified, because the stream may need recreating.
    */
@@ -52,25 +52,25 @@ export interface NatsDriverParts {
 
 /** Performs an actor's effects on a real NATS connection. */
 export class NatsDriver implements Driver {
-  readonly #parts: NatsDriverParts;
+  readonly #deps: NatsDriverDeps;
   readonly #groups: GroupCommit;
   #inbox: Inbox | undefined;
   #readers: Readers | undefined;
   #listeners: Listeners | undefined;
   #unflushedBytes = 0;
   #flush: Promise<void> | undefined;
-  #isQuiet = false;
+  #isQuiesced = false;
 
-  constructor(parts: NatsDriverParts) {
-    this.#parts = parts;
+  constructor(parts: NatsDriverDeps) {
+    this.#deps = parts;
     this.#groups = new GroupCommit(parts.bus);
   }
 
   attach(inbox: Inbox): void {
-    const { bus, agents, owner, discovery } = this.#parts;
+    const { bus, agents, owner, discovery } = this.#deps;
     this.#inbox = inbox;
-    this.#readers = new Readers(bus, inbox, owner, this.#parts.onReaderLost);
-    const audit = new AuditLog(this.#parts);
+    this.#readers = new Readers(bus, inbox, owner, this.#deps.onReaderLost);
+    const audit = new AuditLog(this.#deps);
     this.#listeners = new Listeners({ bus, agents }, inbox, discovery, audit);
   }
 
@@ -87,18 +87,18 @@ export class NatsDriver implements Driver {
   }
 
   /** Call after a reconnect, once the streams exist. Resumes each reader at its position. */
-  readAgain(): void {
+  restartReaders(): void {
     this.#readers?.restartAll();
   }
 
   quiesce(): void {
-    this.#isQuiet = true;
+    this.#isQuiesced = true;
     this.#readers?.close();
     this.#listeners?.drain();
   }
 
-  perform(effect: OutsideEffect, done: (outcome: Outcome) => void): void {
-    const { bus, telemetry } = this.#parts;
+  perform(effect: DriverEffect, done: (outcome: Outcome) => void): void {
+    const { bus, telemetry } = this.#deps;
     switch (effect.kind) {
       case "append":
         settle(this.#append(effect), done);
@@ -127,19 +127,19 @@ export class NatsDriver implements Driver {
       case "follow":
         // A reader started during shutdown would retry indefinitely on the closed connection and
         // keep the process alive.
-        if (!this.#isQuiet) this.#readers?.follow(effect);
+        if (!this.#isQuiesced) this.#readers?.follow(effect);
         break;
       case "unfollow":
         this.#readers?.unfollow(effect.reader);
         break;
       case "listen":
-        if (!this.#isQuiet) this.#listeners?.listen(effect);
+        if (!this.#isQuiesced) this.#listeners?.listen(effect);
         break;
       case "unlisten":
         this.#listeners?.unlisten(effect.listener);
         break;
       case "ready":
-        this.#parts.onReady?.(effect.ready, effect.reason ?? "");
+        this.#deps.onReady?.(effect.ready, effect.reason ?? "");
         break;
       default:
         telemetry.perform(effect);
@@ -148,18 +148,18 @@ export class NatsDriver implements Driver {
   }
 
   async #append(effect: AppendEffect): Promise<Outcome> {
-    const { bus, clock, writes } = this.#parts;
+    const { bus, clock, writes } = this.#deps;
     const grouped = this.#groups.store(effect);
     const sequence = grouped && (await grouped);
     if (sequence === undefined) return append(bus, effect, () => clock.monotonicMs(), writes);
     writes?.stored(effect.stream);
-    return appended(effect, sequence);
+    return appendedOutcome(effect, sequence);
   }
 
   #publish(effect: PublishEffect, done: (outcome: Outcome) => void): void {
-    const { telemetry } = this.#parts;
-    const bus = busOf(this.#parts, effect.subject);
-    const problem = tooLarge(bus, effect.subject, effect.payload.length);
+    const { telemetry } = this.#deps;
+    const bus = selectBus(this.#deps, effect.subject);
+    const problem = checkPayloadSize(bus, effect.subject, effect.payload.length);
     if (problem !== undefined) {
       done(problem);
       return;
@@ -187,15 +187,15 @@ export class NatsDriver implements Driver {
   }
 
   async #flushAll(): Promise<void> {
-    const { bus, agents } = this.#parts;
+    const { bus, agents } = this.#deps;
     await Promise.all([bus.nc.flush(), agents?.nc.flush()]).catch(() => undefined);
     this.#unflushedBytes = 0;
     this.#flush = undefined;
   }
 
   async #request(effect: RequestEffect): Promise<Outcome> {
-    const { bus } = this.#parts;
-    const problem = tooLarge(bus, effect.subject, effect.payload.length);
+    const { bus } = this.#deps;
+    const problem = checkPayloadSize(bus, effect.subject, effect.payload.length);
     if (problem !== undefined) return problem;
     try {
       const answer = await bus.nc.request(effect.subject, effect.payload, {
@@ -217,7 +217,7 @@ export class NatsDriver implements Driver {
   }
 
   #reply(effect: ReplyEffect): Outcome {
-    const problem = tooLarge(this.#parts.bus, effect.to, effect.payload.length);
+    const problem = checkPayloadSize(this.#deps.bus, effect.to, effect.payload.length);
     if (problem !== undefined) return problem;
     return this.#listeners?.reply(effect.to, effect.payload) === true
       ? DONE

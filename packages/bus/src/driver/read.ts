@@ -6,7 +6,7 @@ import { fromWire } from "./headers.ts";
 import { leaderInfo } from "./leader.ts";
 
 const ATTEMPTS = 3;
-const PAUSE_MS = 200;
+const RETRY_DELAY_MS = 200;
 const CONNECT_MS = 5000;
 
 /** Reads one message from the stream's leader: a subject's last, or the one at a sequence. */
@@ -16,7 +16,7 @@ export function readOne(
   which: { readonly last_by_subj: string } | { readonly seq: number },
   tag = "",
 ): Promise<Outcome> {
-  return attempt(bus, async () => {
+  return readWithRetry(bus, async () => {
     const message = await bus.jsm.streams.getMessage(bus.names.stream(stream), which);
     return { kind: "read", tag, record: message === null ? undefined : toRecord(message) };
   });
@@ -24,7 +24,7 @@ export function readOne(
 
 /** Reads a stream's creation time, sequences and size from its leader. */
 export function readStreamInfo(bus: Bus, stream: string, tag: string): Promise<Outcome> {
-  return attempt(bus, async () => ({
+  return readWithRetry(bus, async () => ({
     kind: "stream-info",
     tag,
     ...toStreamState(await leaderInfo(bus, bus.names.stream(stream))),
@@ -60,20 +60,20 @@ export function failureOf(error: unknown): Outcome {
   return failure("unavailable", detail);
 }
 
-async function attempt(
+async function readWithRetry(
   bus: Bus,
   read: () => Promise<NonNullable<Extract<Outcome, { ok: true }>["message"]>>,
 ): Promise<Outcome> {
   for (let tries = 1; ; tries += 1) {
     await bus.whenConnected(CONNECT_MS);
     try {
-      return { ok: true, message: await bus.answered(read()) };
+      return { ok: true, message: await bus.rejectOnReconnect(read()) };
     } catch (error) {
       const outcome = failureOf(error);
       // An error response from the server is final. A lost response is retried.
       if (error instanceof JetStreamApiError || tries === ATTEMPTS) return outcome;
       if (!outcome.ok && outcome.code === "denied") return outcome;
-      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS * tries));
+      await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS * tries));
     }
   }
 }

@@ -7,7 +7,7 @@ import { isDenied, isStreamNotFound } from "../errors.ts";
 import { fromWire } from "./headers.ts";
 import { hasMessageFrom, isReplicated, leaderInfo } from "./leader.ts";
 import { toStreamState } from "./read.ts";
-import { Trail } from "./trail.ts";
+import { RollbackDetector } from "./rollback-detector.ts";
 
 const HEARTBEAT_MS = 1000;
 /** The consumer is recreated after this long without a message or heartbeat. */
@@ -16,7 +16,7 @@ const INACTIVE_MS = 30_000;
 const RETRY_MIN_MS = 50;
 const RETRY_MAX_MS = 2000;
 /** Delay before a denied request is retried. Permissions can be fixed without a restart. */
-const REFUSED_MS = 5000;
+const DENIED_RETRY_MS = 5000;
 
 /**
  * Prefix of the server's flow control subjects. The reader replies to no others, so a forged
@@ -59,7 +59,7 @@ export class OrderedReader {
   #state: State = { kind: "starting" };
   /** The stream's state at the first successful check. */
   #origin: StreamState | undefined;
-  readonly #trail = new Trail();
+  readonly #rollbackDetector = new RollbackDetector();
   #delivered = 0;
   /**
    * The next sequence to read. Undefined until the first message, unless `from` is a number or
@@ -70,12 +70,12 @@ export class OrderedReader {
   #caughtUp = false;
   #isReplicated = false;
   #isConfirming = false;
-  #heardMs = 0;
+  #lastReceivedMs = 0;
   #retryMs = RETRY_MIN_MS;
   #timer: NodeJS.Timeout | undefined;
   /** Incremented on each start, so that a superseded start can detect it and stop. */
-  #life = 0;
-  #heldBack = false;
+  #startCount = 0;
+  #isFlowControlPending = false;
   #problem: string | undefined;
 
   constructor(bus: Bus, effect: FollowEffect, host: ReaderHost) {
@@ -95,7 +95,7 @@ export class OrderedReader {
   /** Replaces the consumer, resuming after the last delivered message. */
   restart(): void {
     if (this.#state.kind !== "ended") {
-      this.#leaveConsumer();
+      this.#deleteConsumer();
       clearTimeout(this.#timer);
       this.#state = { kind: "starting" };
       this.#retryMs = RETRY_MIN_MS;
@@ -105,52 +105,53 @@ export class OrderedReader {
 
   /** Replaces the consumer if it has been silent for longer than `SILENCE_MS`. */
   checkSilence(nowMs: number): void {
-    if (this.#state.kind === "following" && nowMs - this.#heardMs > SILENCE_MS) this.restart();
+    if (this.#state.kind === "following" && nowMs - this.#lastReceivedMs > SILENCE_MS)
+      this.restart();
   }
 
   /** Ends the reader without notifying the actor. */
   end(): void {
-    this.#leaveConsumer();
+    this.#deleteConsumer();
     clearTimeout(this.#timer);
     this.#state = { kind: "ended" };
   }
 
   async #start(): Promise<void> {
-    this.#life += 1;
-    const life = this.#life;
-    const overtaken = () => this.#state.kind === "ended" || this.#life !== life;
+    this.#startCount += 1;
+    const life = this.#startCount;
+    const overtaken = () => this.#state.kind === "ended" || this.#startCount !== life;
     try {
       const problem = await this.#open(overtaken);
       if (overtaken()) return;
       this.#problem = undefined;
-      if (problem !== undefined) this.#lose(problem);
+      if (problem !== undefined) this.#reportLost(problem);
     } catch (error) {
       if (overtaken()) return;
       if (isStreamNotFound(error)) {
-        this.#lose(`stream ${this.#stream} does not exist`);
+        this.#reportLost(`stream ${this.#stream} does not exist`);
         return;
       }
       if (isDenied(error)) {
-        this.#refused(error);
+        this.#handleDenied(error);
         return;
       }
       this.#retryMs = Math.min(RETRY_MAX_MS, this.#retryMs * 2);
-      this.#again(this.#retryMs * (0.5 + Math.random() / 2));
+      this.#scheduleRestart(this.#retryMs * (0.5 + Math.random() / 2));
     }
   }
 
-  #again(afterMs: number): void {
-    this.#leaveConsumer();
+  #scheduleRestart(afterMs: number): void {
+    this.#deleteConsumer();
     clearTimeout(this.#timer);
     this.#state = { kind: "starting" };
     // Invalidate any start that is still in progress.
-    this.#life += 1;
+    this.#startCount += 1;
     this.#timer = setTimeout(() => void this.#start(), afterMs);
   }
 
   /** Opens a consumer. Returns a reason if the stream was recreated or rolled back. */
   async #open(overtaken: () => boolean): Promise<string | undefined> {
-    const { state: before, problem } = await this.#look();
+    const { state: before, problem } = await this.#checkStream();
     if (problem !== undefined || overtaken()) return problem;
     const first = this.#origin === undefined;
     this.#origin ??= before;
@@ -158,14 +159,14 @@ export class OrderedReader {
     const name = this.#host.consumerName();
     const deliver = createInbox(this.#bus.inboxPrefix);
     this.#deliveryCount = 0;
-    this.#heardMs = performance.now();
+    this.#lastReceivedMs = performance.now();
     const subscription = this.#bus.nc.subscribe(deliver, {
       callback: (error, message) => {
         if (this.#state.kind === "ended" || subscription.isClosed()) return;
         if (error === null) {
-          this.#take(message);
+          this.#handleMessage(message);
         } else {
-          this.#refused(error);
+          this.#handleDenied(error);
         }
       },
     });
@@ -173,10 +174,10 @@ export class OrderedReader {
     const info = await this.#bus.jsm.consumers.add(this.#stream, this.#config(name, deliver));
     if (overtaken()) return undefined;
     this.#retryMs = RETRY_MIN_MS;
-    if (info.num_pending === 0 && info.delivered.consumer_seq === 0) this.#drained();
+    if (info.num_pending === 0 && info.delivered.consumer_seq === 0) this.#handleDrained();
     if (!first) {
       // The stream may have been replaced between the check and the consumer's creation.
-      return (await this.#look()).problem;
+      return (await this.#checkStream()).problem;
     }
     return undefined;
   }
@@ -185,12 +186,12 @@ export class OrderedReader {
    * Fetches the stream's state and checks it for a rollback. The reader's position is captured
    * first, because messages delivered during the request may lie beyond the reported end.
    */
-  async #look(): Promise<{ state: StreamState; problem: string | undefined }> {
+  async #checkStream(): Promise<{ state: StreamState; problem: string | undefined }> {
     const wanted = (this.#next ?? 1) - 1;
     const info = await leaderInfo(this.#bus, this.#stream);
     this.#isReplicated = isReplicated(info);
     const state = toStreamState(info);
-    return { state, problem: await this.#problemWith(state, wanted) };
+    return { state, problem: await this.#detectRollback(state, wanted) };
   }
 
   #config(name: string, deliver: string): Partial<ConsumerConfig> {
@@ -207,7 +208,7 @@ export class OrderedReader {
       inactive_threshold: nanos(INACTIVE_MS),
       ...(this.#next !== undefined
         ? { deliver_policy: DeliverPolicy.StartSequence, opt_start_seq: this.#next }
-        : beginOf(from)),
+        : deliverPolicyFor(from)),
       ...(this.#effect.headersOnly === true ? { headers_only: true } : {}),
       ...(filters.length === 1 && filters[0] !== undefined ? { filter_subject: filters[0] } : {}),
       ...(filters.length > 1 ? { filter_subjects: [...filters] } : {}),
@@ -215,7 +216,7 @@ export class OrderedReader {
     };
   }
 
-  async #problemWith(now: StreamState, wanted: number): Promise<string | undefined> {
+  async #detectRollback(now: StreamState, wanted: number): Promise<string | undefined> {
     if (now.lastSequence < wanted) {
       return `stream ${this.#stream} ends at ${now.lastSequence}, before the expected sequence ${wanted}`;
     }
@@ -227,7 +228,7 @@ export class OrderedReader {
       return `stream ${this.#stream} ends at ${now.lastSequence}, but had reached ${this.#origin.lastSequence}`;
     }
     const { streams } = this.#bus.jsm;
-    const problem = await this.#trail.check(
+    const problem = await this.#rollbackDetector.check(
       {
         timeAt: async (seq) => (await streams.getMessage(this.#stream, { seq }))?.time.getTime(),
         lastOf: async (subject) =>
@@ -238,21 +239,21 @@ export class OrderedReader {
     return problem === undefined ? undefined : `stream ${this.#stream}: ${problem}`;
   }
 
-  #take(message: Msg): void {
-    this.#heardMs = performance.now();
+  #handleMessage(message: Msg): void {
+    this.#lastReceivedMs = performance.now();
     const status = message.headers?.code ?? 0;
     if (status !== 0) {
-      this.#takeStatus(message, status);
+      this.#handleStatus(message, status);
       return;
     }
-    const place = placeOf(message.reply);
+    const place = parseDeliveryInfo(message.reply);
     if (place === undefined) return;
     if (place.delivery !== this.#deliveryCount + 1) {
       this.restart();
       return;
     }
-    if (place.delivery === 1 && this.#trail.isLaterThan(place.unixMs)) {
-      this.#lose(
+    if (place.delivery === 1 && this.#rollbackDetector.isLaterThan(place.unixMs)) {
+      this.#reportLost(
         `stream ${this.#stream}: message ${place.sequence} is older than the last one read`,
       );
       return;
@@ -267,7 +268,7 @@ export class OrderedReader {
       timeUnixMs: place.unixMs,
     };
     this.#delivered = place.sequence;
-    this.#trail.add({
+    this.#rollbackDetector.add({
       sequence: place.sequence,
       subject: message.subject,
       unixMs: record.timeUnixMs,
@@ -276,13 +277,13 @@ export class OrderedReader {
     this.#next = place.sequence + 1;
     this.#host.inbox.deliver({ kind: "record", reader: this.#effect.reader, record });
     if (place.sequence >= (this.#origin?.lastSequence ?? 0)) {
-      this.#catchUp();
+      this.#reportCaughtUp();
     } else if (place.pending === 0) {
-      this.#drained();
+      this.#handleDrained();
     }
   }
 
-  #takeStatus(message: Msg, status: number): void {
+  #handleStatus(message: Msg, status: number): void {
     if (status !== 100) {
       // The consumer was deleted, or its server is shutting down.
       this.restart();
@@ -298,23 +299,23 @@ export class OrderedReader {
     if (respondTo?.startsWith(FLOW_CONTROL)) {
       // Backpressure: the server resumes sending only after this reply, so delay the reply while
       // the mailbox is full.
-      if (this.#heldBack) return;
-      this.#heldBack = true;
+      if (this.#isFlowControlPending) return;
+      this.#isFlowControlPending = true;
       this.#host.inbox.whenRoom(() => {
-        this.#heldBack = false;
+        this.#isFlowControlPending = false;
         if (this.#bus.connected) this.#bus.nc.publish(respondTo);
       });
     } else if (last === this.#deliveryCount) {
-      this.#drained({ isIdle: true });
+      this.#handleDrained({ isIdle: true });
     }
   }
 
   /**
    * Handles a consumer with nothing pending. `isIdle` means that it was idle for a whole heartbeat.
    */
-  #drained({ isIdle } = { isIdle: false }): void {
+  #handleDrained({ isIdle } = { isIdle: false }): void {
     if (!this.#isReplicated) {
-      this.#catchUp();
+      this.#reportCaughtUp();
     } else if (!this.#caughtUp && !this.#isConfirming) {
       void this.#confirmWithLeader(isIdle);
     }
@@ -336,19 +337,19 @@ export class OrderedReader {
         (await hasMessageFrom(this.#bus, this.#stream, filters, { sequence, unixMs }));
       if (this.#state !== state) return;
       if (!isBehind) {
-        this.#catchUp();
+        this.#reportCaughtUp();
       } else if (isIdle && sequence === (this.#next ?? 1)) {
         // The replica makes no progress. The server may place the next consumer on another one.
         this.restart();
       }
     } catch (error) {
-      if (this.#state === state && isDenied(error)) this.#refused(error);
+      if (this.#state === state && isDenied(error)) this.#handleDenied(error);
     } finally {
       this.#isConfirming = false;
     }
   }
 
-  #catchUp(): void {
+  #reportCaughtUp(): void {
     if (!this.#caughtUp) {
       this.#caughtUp = true;
       const sequence = Math.max(this.#origin?.lastSequence ?? 0, this.#delivered);
@@ -356,7 +357,7 @@ export class OrderedReader {
     }
   }
 
-  #lose(detail: string): void {
+  #reportLost(detail: string): void {
     this.end();
     this.#host.lost();
     this.#host.inbox.deliver({ kind: "reader-lost", reader: this.#effect.reader, detail });
@@ -366,11 +367,11 @@ export class OrderedReader {
    * Handles a denied reader: notifies the actor once, and retries. The service reports itself as
    * not ready until the server accepts the reader.
    */
-  #refused(error: unknown): void {
+  #handleDenied(error: unknown): void {
     const detail = error instanceof Error ? error.message : String(error);
     const known = this.#problem !== undefined;
     this.#problem = `following ${this.#stream}: ${detail}`;
-    this.#again(REFUSED_MS);
+    this.#scheduleRestart(DENIED_RETRY_MS);
     if (!known) {
       this.#host.inbox.deliver({
         kind: "failed",
@@ -382,7 +383,7 @@ export class OrderedReader {
     }
   }
 
-  #leaveConsumer(): void {
+  #deleteConsumer(): void {
     if (this.#state.kind !== "following") return;
     const { consumer, subscription } = this.#state;
     subscription.unsubscribe();
@@ -393,14 +394,14 @@ export class OrderedReader {
   }
 }
 
-interface Place {
+interface DeliveryInfo {
   readonly sequence: number;
   readonly delivery: number;
   readonly unixMs: number;
   readonly pending: number;
 }
 
-function beginOf(from: FollowEffect["from"]): Partial<ConsumerConfig> {
+function deliverPolicyFor(from: FollowEffect["from"]): Partial<ConsumerConfig> {
   if (typeof from === "object") {
     const start = new Date(from.sinceUnixMs).toISOString();
     return { deliver_policy: DeliverPolicy.StartTime, opt_start_time: start };
@@ -411,7 +412,7 @@ function beginOf(from: FollowEffect["from"]): Partial<ConsumerConfig> {
 
 // Parses a delivered message's position from its reply subject:
 // $JS.ACK[.<domain>.<account>].<stream>.<consumer>.<times>.<stream seq>.<delivery seq>.<ns>.<pending>[.<token>]
-function placeOf(reply: string | undefined): Place | undefined {
+function parseDeliveryInfo(reply: string | undefined): DeliveryInfo | undefined {
   const tokens = reply?.split(".") ?? [];
   if (tokens[0] !== "$JS" || tokens[1] !== "ACK") return undefined;
   const offset = tokens.length === 9 ? 5 : 7;

@@ -47,7 +47,7 @@ export async function scriptActor(bus: Bus, owner = "test-a"): Promise<ScriptAct
   const driver = new NatsDriver({ bus, clock: systemClock, telemetry, owner });
   bus.onReconnect(() => {
     driver.reconnected();
-    driver.readAgain();
+    driver.restartReaders();
   });
   const actor = runActor(reducer, driver, systemClock);
   return {

@@ -1,7 +1,7 @@
 // A standalone service for slot ownership tests. For each slot `writer.<p>` that it owns, it writes
 // a counter to `rw.version.<p>` with fenced appends. It prints its slots to standard output.
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import type { Effect, Message, Moment } from "@ringwall/actor";
+import type { Effect, Message, StepClock } from "@ringwall/actor";
 import { WorkloadPolicySchema } from "@ringwall/wire";
 import { runService, type ServiceEnv, type ServiceReducer, Slots } from "../index.ts";
 
@@ -83,7 +83,7 @@ function createWriter(env: ServiceEnv): ServiceReducer {
   };
   return {
     status: () => ({ slots: [...slots.owned] }),
-    step(message: Message, moment: Moment) {
+    step(message: Message, moment: StepClock) {
       const effects = [...slots.step(message, moment)];
       const { gained, lost } = slots.takeChanges();
       for (const slot of lost) heads.delete(slot);

@@ -1,4 +1,4 @@
-import { runTogether, type ServiceMain, type ServiceReducer, servicePart } from "../index.ts";
+import { runServices, type ServiceMain, type ServiceReducer, servicePart } from "../index.ts";
 
 /** Creates a reducer that echoes requests on one subject, and throws on the payload "throw". */
 function answering(subject: string): ServiceReducer {
@@ -25,7 +25,7 @@ const service = (name: string, subject: string): ServiceMain<object> => ({
   create: () => answering(subject),
 });
 
-await runTogether("both", [
+await runServices("both", [
   servicePart(service("version-keeper", "rw.api.config.say")),
   servicePart(service("registrar", "rw.api.workload.say")),
 ]);

@@ -1,10 +1,9 @@
-import { accepted, count, listed } from "@ringwall/client";
+import { count, formatIdList, OperatorError, unwrapResponse } from "@ringwall/client";
 import { toHex } from "@ringwall/wire";
 import { Command, Option } from "commander";
-import { CliError } from "../errors.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { authorOption, readCount } from "./options.ts";
-import { findRegained, type Regained } from "./regained-access.ts";
+import { findRegainedHosts, type RegainedHost } from "./regained-access.ts";
 
 interface AcceptStateOptions {
   readonly expect: number;
@@ -41,9 +40,9 @@ export function acceptStateCommand(context: CommandContext): Command {
 
 async function acceptState(session: Session, options: AcceptStateOptions): Promise<void> {
   const operator = await session.operator();
-  const regained = await findRegained(operator, session.interrupted);
-  requireConsent(regained, options.expectRegained);
-  const { inputs } = accepted(
+  const regained = await findRegainedHosts(operator, session.interrupted);
+  requireRegainedConfirmation(regained, options.expectRegained);
+  const { inputs } = unwrapResponse(
     "config.accept",
     await operator.call("config.accept", {
       expect: BigInt(options.expect),
@@ -61,12 +60,15 @@ async function acceptState(session: Session, options: AcceptStateOptions): Promi
   ]);
 }
 
-function requireConsent(regained: readonly Regained[], expected: number | undefined): void {
+function requireRegainedConfirmation(
+  regained: readonly RegainedHost[],
+  expected: number | undefined,
+): void {
   if (regained.length === 0 || regained.length === expected) return;
   const hosts = count(regained.length, "host");
   const message = `revocations since the backup are unknown, and ${hosts} may regain access; nothing was accepted`;
-  throw new CliError("refused", message, {
-    lines: regained.map(({ workload, peers }) => `${workload} would reach ${listed(peers)}`),
+  throw new OperatorError("refused", message, {
+    lines: regained.map(({ workload, peers }) => `${workload} would reach ${formatIdList(peers)}`),
     hint: `run \`ringwall agent revoke ID\` for each host that was revoked; to let all of these in, add --expect-regained ${regained.length}`,
     data: { regained },
   });

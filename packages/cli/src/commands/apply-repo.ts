@@ -1,18 +1,24 @@
 import { randomUUID } from "node:crypto";
-import { confirmClosed, looseEnds, modeLines, NO_EFFECT, submit } from "@ringwall/client";
+import {
+  confirmClosed,
+  findDanglingReferences,
+  modeLines,
+  NO_EFFECT,
+  submit,
+} from "@ringwall/client";
 import { type Ledger, sortPaths, writeLedger } from "@ringwall/declared";
 import { writeDataDirectory } from "@ringwall/declared/fs";
 import type { CommitSummary } from "@ringwall/wire";
 import type { Command } from "commander";
 import { stopIfInterrupted } from "../connection/interruption.ts";
 import { readDeclaredRepo } from "../declared/declared-repo.ts";
-import { asCliError } from "../declared/failure.ts";
-import { passGates } from "../declared/gates.ts";
-import { runIdAfter } from "../declared/live-reading.ts";
-import { makePlan, type Planned } from "../declared/make-plan.ts";
+import { asOperatorError } from "../declared/failure.ts";
+import { checkGates } from "../declared/gates.ts";
+import { runIdAfter } from "../declared/live-snapshot.ts";
+import { makePlan, type PlanResult } from "../declared/make-plan.ts";
 import {
   addGateOptions,
-  chosenProfile,
+  chooseProfile,
   dataDirectoryOption,
   type GateOptions,
   gatewayOption,
@@ -22,26 +28,26 @@ import {
 } from "../declared/options.ts";
 import { planChange } from "../declared/plan-change.ts";
 import { countsText } from "../declared/plan-view.ts";
-import { confirmUndone } from "../input/undone.ts";
+import { confirmReverts } from "../input/reverted-commits.ts";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
 import type { Session } from "../session.ts";
 import {
-  type Committed,
+  type CommitOptions,
+  type CommitResult,
   commitJson,
   commitText,
   confirmLines,
   convergedLines,
-  settle,
+  requireAccepted,
   showWarnings,
-  type TermsOptions,
-  termsOf,
-  waitIfAsked,
+  toChangeOptions,
+  waitIfRequested,
 } from "./commit-result.ts";
-import { foreseeConnections } from "./judge-connections.ts";
-import { documentOf, linesOf } from "./plan.ts";
+import { formatPlanned, plannedToJson } from "./plan.ts";
+import { previewConnectionChanges } from "./preview-connections.ts";
 
 /** Options of `ringwall apply --repo`, including those shared with `--file`. */
-export interface ApplyRepoOptions extends Omit<RepoOptions, "repo">, GateOptions, TermsOptions {
+export interface ApplyRepoOptions extends Omit<RepoOptions, "repo">, GateOptions, CommitOptions {
   readonly repo?: string;
   readonly base?: string;
   readonly message?: string;
@@ -76,32 +82,32 @@ export async function applyRepo(
   options: ApplyRepoOptions & { readonly repo: string },
 ): Promise<void> {
   const { out } = session;
-  const chosen = chosenProfile(options);
+  const chosen = chooseProfile(options);
   const repo = await readDeclaredRepo(session, chosen.profile, options);
   showWarnings(session, repo.warnings);
   const planned = await makePlan(session, chosen, repo, options);
   const { checkout, undone } = planned;
-  await confirmUndone(checkout, undone, options);
-  const document = { ...documentOf(planned, options), dryRun: options.dryRun === true };
+  await confirmReverts(checkout, undone, options);
+  const document = { ...plannedToJson(planned, options), dryRun: options.dryRun === true };
   if (options.dryRun === true) {
     const isLive = planned.reading.config !== undefined;
     const modes = isLive ? (await commit(session, planned, options)).modes : NO_EFFECT;
     const change = planChange(planned.plan);
-    const flows = isLive ? await foreseeConnections(session, change) : undefined;
+    const flows = isLive ? await previewConnectionChanges(session, change) : undefined;
     const connections = flows === undefined ? {} : { connections: connectionsJson(flows) };
     out.result({ ...document, modes, ...connections, commit: null }, () => [
-      ...linesOf(planned, out, options),
+      ...formatPlanned(planned, out, options),
       ...modeLines(modes),
       ...(flows === undefined ? [] : connectionLines(flows, out.paint, options)),
       "nothing was written (--dry-run)",
     ]);
     return;
   }
-  passGates(planned.plan, options, undone);
-  const isSettled = !planned.plan.hasChanges && isLedgerRight(planned);
+  checkGates(planned.plan, options, undone);
+  const isSettled = !planned.plan.hasChanges && isLedgerCurrent(planned);
   if (isSettled) {
     const head = planned.reading.config?.commit;
-    const converged = await waitIfAsked(session, head, options.wait);
+    const converged = await waitIfRequested(session, head, options.wait);
     const data = { ...document, unchanged: true, commit: null, ...(converged && { converged }) };
     out.result(data, () => [
       `nothing changed: ${countsText(planned.plan)}`,
@@ -113,20 +119,20 @@ export async function applyRepo(
     await stopIfInterrupted(session.interrupted);
     await writeData(chosen.dataDirectory, planned);
     out.result({ ...document, unchanged: false }, () => [
-      ...linesOf(planned, out, options),
+      ...formatPlanned(planned, out, options),
       `applied to ${chosen.dataDirectory}`,
     ]);
     return;
   }
   const committed = await commit(session, planned, options);
   const { puts } = planChange(planned.plan);
-  const warnings = await looseEnds(await session.operator(), puts, (unit) => {
+  const warnings = await findDanglingReferences(await session.operator(), puts, (unit) => {
     const { sources } = repo.rendered;
     const source = sources.get(`environment/${unit}`) ?? sources.get(`core/${unit}`);
     return source === undefined ? undefined : { file: `${repo.folder}${source}`, line: 0 };
   });
   showWarnings(session, [...committed.warnings, ...warnings]);
-  const converged = await waitIfAsked(session, committed.commit, options.wait);
+  const converged = await waitIfRequested(session, committed.commit, options.wait);
   const data = {
     ...document,
     unchanged: false,
@@ -136,7 +142,7 @@ export async function applyRepo(
     ...(converged === undefined ? {} : { converged }),
   };
   out.result(data, () => [
-    ...linesOf(planned, out, options),
+    ...formatPlanned(planned, out, options),
     `${commitText(committed.commit)} in ${repo.target.environment}`,
     ...modeLines(committed.modes),
     ...confirmLines(committed.commit),
@@ -145,7 +151,7 @@ export async function applyRepo(
 }
 
 /** Returns the ledger (the list of files that the repo owns) as it will be after the apply. */
-function nextLedger({ repo, plan, ownedOutOfScope }: Planned, runId: string): Ledger {
+function nextLedger({ repo, plan, ownedOutOfScope }: PlanResult, runId: string): Ledger {
   return {
     gateway: repo.target.gateway,
     mode: repo.target.environment,
@@ -156,7 +162,7 @@ function nextLedger({ repo, plan, ownedOutOfScope }: Planned, runId: string): Le
 }
 
 /** True if applying would leave the ledger's render digest and file list unchanged. */
-function isLedgerRight(planned: Planned): boolean {
+function isLedgerCurrent(planned: PlanResult): boolean {
   const { ledger } = planned.reading;
   if (ledger === undefined) return false;
   const next = nextLedger(planned, ledger.runId);
@@ -167,9 +173,9 @@ function isLedgerRight(planned: Planned): boolean {
   );
 }
 
-async function writeData(dataDirectory: string, planned: Planned): Promise<void> {
+async function writeData(dataDirectory: string, planned: PlanResult): Promise<void> {
   const { repo, plan, reading } = planned;
-  await asCliError("", () =>
+  await asOperatorError("", () =>
     writeDataDirectory(dataDirectory, repo.target.environment, {
       plan,
       ledger: nextLedger(planned, randomUUID()),
@@ -181,14 +187,16 @@ async function writeData(dataDirectory: string, planned: Planned): Promise<void>
 /** Submits the plan's writes, deletions and updated ledger as a single commit. */
 async function commit(
   session: Session,
-  planned: Planned,
+  planned: PlanResult,
   options: ApplyRepoOptions,
-): Promise<Committed> {
+): Promise<CommitResult> {
   const { repo, plan, reading } = planned;
   const head: CommitSummary | undefined = reading.config?.commit;
   const { environment } = repo.target;
   const why = options.allowDrift === undefined ? "" : ` (drift allowed: ${options.allowDrift})`;
-  const ledger = await asCliError("", () => writeLedger(nextLedger(planned, runIdAfter(head))));
+  const ledger = await asOperatorError("", () =>
+    writeLedger(nextLedger(planned, runIdAfter(head))),
+  );
   const outcome = await submit(await session.operator(), {
     base: { head, environment, files: [] },
     ...planChange(plan),
@@ -197,10 +205,10 @@ async function commit(
     dryRun: options.dryRun === true,
     ledger: ledger.bytes,
     ...(planned.checkout === undefined ? {} : { revision: planned.checkout.revision }),
-    ...termsOf(options),
+    ...toChangeOptions(options),
     judgeModes: (effect) => confirmClosed(effect, options.expectClosed),
   });
-  return settle(outcome, (file) => {
+  return requireAccepted(outcome, (file) => {
     const source = repo.rendered.sources.get(file);
     return source === undefined ? undefined : { file: `${repo.folder}${source}`, lineOffset: 0 };
   });

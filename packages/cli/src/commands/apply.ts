@@ -3,41 +3,41 @@ import {
   confirmClosed,
   effectivePuts,
   environmentFor,
+  findDanglingReferences,
   type LayerName,
   type LiveTree,
-  looseEnds,
   type ModeEffect,
   modeLines,
+  OperatorError,
   type Put,
-  putBack,
   readLiveTree,
+  restoreLostBlobs,
   submit,
   wireFindings,
 } from "@ringwall/client";
 import { Command, Option } from "commander";
-import { CliError, type FindingLine } from "../errors.ts";
+import type { FindingLine } from "../errors.ts";
 import { Checkout } from "../input/checkout.ts";
 import { filesOf, filesOfRepo, type InputFile, isDeclaredRepo } from "../input/find-files.ts";
 import { readSources, type Sources } from "../input/read-sources.ts";
+import { confirmReverts, findRevertedCommits } from "../input/reverted-commits.ts";
 import { readStandardInput } from "../input/standard-input.ts";
-import { confirmUndone, findUndone } from "../input/undone.ts";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { type ApplyRepoOptions, addApplyRepoOptions, applyRepo } from "./apply-repo.ts";
 import {
-  type Converged,
+  type ConvergenceResult,
   commitJson,
   commitText,
   confirmLines,
   convergedLines,
-  countFindings,
-  type Locate,
-  settle,
+  formatFindingCounts,
+  requireAccepted,
+  type SourceLocator,
   showWarnings,
-  termsOf,
-  waitIfAsked,
+  toChangeOptions,
+  waitIfRequested,
 } from "./commit-result.ts";
-import { foreseeConnections } from "./judge-connections.ts";
 import {
   authorOption,
   confirmWithinOption,
@@ -45,6 +45,7 @@ import {
   overrideOption,
   waitOption,
 } from "./options.ts";
+import { previewConnectionChanges } from "./preview-connections.ts";
 
 interface ApplyOptions extends ApplyRepoOptions {
   readonly file?: readonly string[];
@@ -84,11 +85,14 @@ export function applyCommand(context: CommandContext): Command {
     withSession(context, invoked, (session) => {
       const { file, repo } = options;
       if (options.all === true && options.dryRun !== true) {
-        throw new CliError("usage", "--all requires --dry-run");
+        throw new OperatorError("usage", "--all requires --dry-run");
       }
       if (file !== undefined && repo === undefined) return apply(session, { ...options, file });
       if (file === undefined && repo !== undefined) return applyRepo(session, { ...options, repo });
-      throw new CliError("usage", "pass either --file (documents) or --repo (a declared repo)");
+      throw new OperatorError(
+        "usage",
+        "pass either --file (documents) or --repo (a declared repo)",
+      );
     }),
   );
 }
@@ -112,7 +116,7 @@ async function apply(
     for (const file of await filesOfRepo(repo, environment)) files.push(file);
   }
   const sources = readSources(files, { layer: options.layer, environment });
-  const locate: Locate = (file) => sources.origins.get(file);
+  const locate: SourceLocator = (file) => sources.origins.get(file);
   const puts = effectivePuts(tree, sources.puts);
   const checkout = options.file.includes("-") ? undefined : await Checkout.of(options.file);
   const change = {
@@ -123,36 +127,36 @@ async function apply(
     environment,
     dryRun: options.dryRun === true,
     ...(checkout === undefined ? {} : { revision: checkout.revision }),
-    ...termsOf(options),
+    ...toChangeOptions(options),
     judgeModes: (effect: ModeEffect) => confirmClosed(effect, options.expectClosed),
   };
   if (sources.findings.some((finding) => !finding.warning)) {
     const outcome = await submit(operator, { ...change, dryRun: true });
     const further = outcome.kind === "rejected" ? wireFindings(outcome.findings, locate) : [];
-    throw unreadable([
+    throw invalidDocumentsError([
       ...sources.findings,
       ...further.filter((finding) => !FOLLOW_UP_RULES.has(finding.rule)),
     ]);
   }
   if (sources.puts.length === 0) {
-    throw new CliError("usage", `no documents in ${options.file.join(", ")}`, {
+    throw new OperatorError("usage", `no documents in ${options.file.join(", ")}`, {
       hint: "pass YAML files, a folder of them, or a declared repo with targets/ and gateways/",
     });
   }
   const undone =
-    checkout === undefined ? [] : await findUndone(operator, checkout, change, tree.files);
-  await confirmUndone(checkout, undone, options);
+    checkout === undefined ? [] : await findRevertedCommits(operator, checkout, change, tree.files);
+  await confirmReverts(checkout, undone, options);
   const changed = new Set(puts);
   const same = sources.puts.filter((put) => !changed.has(put)).map(({ bytes }) => bytes);
-  const restored = change.dryRun ? 0 : await putBack(operator, same);
-  const committed = settle(await submit(operator, change), locate);
+  const restored = change.dryRun ? 0 : await restoreLostBlobs(operator, same);
+  const committed = requireAccepted(await submit(operator, change), locate);
   const origins = new Map(
     [...sources.origins].map(([key, origin]) => [key.slice(key.indexOf("/") + 1), origin]),
   );
   const warnings = [
     ...sources.findings,
     ...committed.warnings,
-    ...(await looseEnds(operator, sources.puts, (unit, path) => {
+    ...(await findDanglingReferences(operator, sources.puts, (unit, path) => {
       const origin = origins.get(unit);
       return (
         origin && { file: origin.file, line: origin.lineOffset + (origin.lines.get(path) ?? 1) }
@@ -162,16 +166,20 @@ async function apply(
   showWarnings(session, warnings);
   const waited = change.dryRun
     ? undefined
-    : await waitIfAsked(session, committed.commit, options.wait);
-  const flows = change.dryRun ? await foreseeConnections(session, change) : undefined;
+    : await waitIfRequested(session, committed.commit, options.wait);
+  const flows = change.dryRun ? await previewConnectionChanges(session, change) : undefined;
   const applied = { tree, sources, puts, restored, committed, warnings, waited, change, flows };
   report(session, applied, options);
 }
 
-function unreadable(findings: readonly FindingLine[]): CliError {
-  return new CliError("invalid", `refused: ${countFindings(findings)}; nothing was written`, {
-    findings,
-  });
+function invalidDocumentsError(findings: readonly FindingLine[]): OperatorError {
+  return new OperatorError(
+    "invalid",
+    `refused: ${formatFindingCounts(findings)}; nothing was written`,
+    {
+      findings,
+    },
+  );
 }
 
 interface Applied {
@@ -180,9 +188,9 @@ interface Applied {
   readonly puts: readonly Put[];
   /** Number of unchanged files uploaded again because the blob store had lost them. */
   readonly restored: number;
-  readonly committed: ReturnType<typeof settle>;
+  readonly committed: ReturnType<typeof requireAccepted>;
   readonly warnings: readonly FindingLine[];
-  readonly waited: Converged | undefined;
+  readonly waited: ConvergenceResult | undefined;
   readonly change: { readonly dryRun: boolean; readonly environment: string };
   /** Connections that would open or close. Set only in a dry run that could read the registry. */
   readonly flows: ConnectionEffect | undefined;

@@ -1,4 +1,4 @@
-import { accepted, authorText, timeText } from "@ringwall/client";
+import { authorText, timeText, unwrapResponse } from "@ringwall/client";
 import type { AuditRecord } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -69,7 +69,7 @@ async function readRecords(session: Session, options: AuditOptions): Promise<Aud
   const records: AuditRecord[] = [];
   let beforeSequence = 0n;
   while (records.length < limit) {
-    const answer = accepted(
+    const answer = unwrapResponse(
       "audit.list",
       await operator.call("audit.list", {
         who,

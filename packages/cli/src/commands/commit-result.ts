@@ -6,36 +6,41 @@ import {
   isoTime,
   listServices,
   type ModeEffect,
+  OperatorError,
   OVERRIDE_HINT,
   shortHex,
   timeText,
   wireFindings,
 } from "@ringwall/client";
 import { type CommitAccepted, type Inputs, toHex } from "@ringwall/wire";
-import { CliError, type FindingLine } from "../errors.ts";
+import type { FindingLine } from "../errors.ts";
 import { findingLines } from "../output/findings.ts";
 import type { Session } from "../session.ts";
 import { DEFAULT_WAIT_SECONDS, waitConverged } from "./wait-converged.ts";
 
 /** Validation rules that `--override` can bypass. */
-const OVERRIDDEN: ReadonlySet<string> = new Set(["test-failed", "flow-denied", "flow-unknown"]);
+const OVERRIDABLE_RULES: ReadonlySet<string> = new Set([
+  "test-failed",
+  "flow-denied",
+  "flow-unknown",
+]);
 
 const UNREADY_WAIT_MS = 150;
 
 /** Maps a live tree path (`<layer>/<path>`) to the local file that it came from. */
-export type Locate = (
+export type SourceLocator = (
   file: string,
 ) => { readonly file: string; readonly lineOffset: number } | undefined;
 
 /** An accepted commit, with its warnings and mode changes. */
-export interface Committed {
+export interface CommitResult {
   readonly commit: CommitAccepted;
   readonly warnings: readonly FindingLine[];
   readonly modes: ModeEffect;
 }
 
-/** Returns the accepted commit, or throws the CliError for a conflict or rejection. */
-export function settle(outcome: CommitOutcome, locate: Locate): Committed {
+/** Returns the accepted commit, or throws the OperatorError for a conflict or rejection. */
+export function requireAccepted(outcome: CommitOutcome, locate: SourceLocator): CommitResult {
   switch (outcome.kind) {
     case "accepted": {
       const { commit, warnings, modes } = outcome;
@@ -45,18 +50,22 @@ export function settle(outcome: CommitOutcome, locate: Locate): Committed {
       throw conflictError(outcome.head);
     case "rejected": {
       const findings = wireFindings(outcome.findings, locate);
-      throw new CliError("invalid", `refused: ${countFindings(findings)}; nothing was written`, {
-        findings,
-        ...(findings.some(({ rule, warning }) => OVERRIDDEN.has(rule) && !warning)
-          ? { hint: OVERRIDE_HINT }
-          : {}),
-      });
+      throw new OperatorError(
+        "invalid",
+        `refused: ${formatFindingCounts(findings)}; nothing was written`,
+        {
+          findings,
+          ...(findings.some(({ rule, warning }) => OVERRIDABLE_RULES.has(rule) && !warning)
+            ? { hint: OVERRIDE_HINT }
+            : {}),
+        },
+      );
     }
   }
 }
 
 /** Formats finding counts, such as "2 errors" or "1 error and 3 warnings". */
-export function countFindings(findings: readonly FindingLine[]): string {
+export function formatFindingCounts(findings: readonly FindingLine[]): string {
   const warnings = findings.filter((finding) => finding.warning).length;
   const errors = findings.length - warnings;
   return warnings === 0
@@ -83,15 +92,15 @@ export function commitText(commit: CommitAccepted): string {
 }
 
 /** The `--author`, `--confirm-within` and `--override` options of a commit. */
-export interface TermsOptions {
+export interface CommitOptions {
   readonly author?: string;
   readonly confirmWithin?: number;
   readonly override?: string;
 }
 
 /** Converts `--author`, `--confirm-within` and `--override` to fields of a Change. */
-export function termsOf(
-  options: TermsOptions,
+export function toChangeOptions(
+  options: CommitOptions,
 ): Pick<Change, "claimedAuthor" | "confirmWithinMs" | "override"> {
   const { author, confirmWithin, override } = options;
   return {
@@ -118,7 +127,7 @@ export function showWarnings(session: Session, warnings: readonly FindingLine[])
  * Warns about each service instance that is not ready, because it can delay the rollout of a stored
  * commit. The wait is short, since running services reply within milliseconds.
  */
-async function warnOfUnready(session: Session): Promise<void> {
+async function warnAboutUnreadyServices(session: Session): Promise<void> {
   if (session.interrupted.aborted) return;
   const services = await listServices(await session.operator(), UNREADY_WAIT_MS);
   for (const { instance, reason } of services.filter(({ ready }) => !ready)) {
@@ -127,7 +136,7 @@ async function warnOfUnready(session: Session): Promise<void> {
 }
 
 /** Result of `--wait`: how many workloads the commit changed, and how long they took. */
-export interface Converged {
+export interface ConvergenceResult {
   readonly agents: number;
   readonly seconds: number;
 }
@@ -136,13 +145,13 @@ export interface Converged {
  * Warns about unready services and, with `--wait`, waits for the commit to converge. When nothing
  * changed, callers pass the head commit, so rerunning a command cannot hide a failed rollout.
  */
-export async function waitIfAsked(
+export async function waitIfRequested(
   session: Session,
   commit: { readonly inputs?: Inputs | undefined } | undefined,
   wait: number | true | undefined,
-): Promise<Converged | undefined> {
+): Promise<ConvergenceResult | undefined> {
   if (commit?.inputs === undefined) return undefined;
-  await warnOfUnready(session);
+  await warnAboutUnreadyServices(session);
   if (wait === undefined) return undefined;
   const seconds = wait === true ? DEFAULT_WAIT_SECONDS : wait;
   const started = performance.now();
@@ -153,7 +162,7 @@ export async function waitIfAsked(
 }
 
 /** Formats the result of `--wait`. Returns no lines if the option was not given. */
-export function convergedLines(converged: Converged | undefined): string[] {
+export function convergedLines(converged: ConvergenceResult | undefined): string[] {
   if (converged === undefined) return [];
   const { agents, seconds } = converged;
   return [

@@ -4,14 +4,14 @@ import {
   idOf,
   type LiveTree,
   type Operator,
+  OperatorError,
   readLiveTree,
   submit,
 } from "@ringwall/client";
 import type { WaitingCommit } from "@ringwall/wire";
 import { Command } from "commander";
-import { CliError } from "../errors.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
-import { commitJson, commitText, settle } from "./commit-result.ts";
+import { commitJson, commitText, requireAccepted } from "./commit-result.ts";
 import { authorOption } from "./options.ts";
 
 interface ConfirmOptions {
@@ -45,18 +45,18 @@ async function confirm(
   const operator = await session.operator();
   for (let attempt = 1; ; attempt += 1) {
     const tree = await readLiveTree(operator);
-    const waiting = waitingFor(tree, wanted);
+    const waiting = requirePendingCommit(tree, wanted);
     const outcome = await submitConfirmation(operator, session, tree, waiting, options);
     if (outcome.kind === "conflict") {
       if (attempt === ATTEMPTS) throw conflictError(outcome.head);
       continue;
     }
-    const { commit } = settle(outcome, () => undefined);
+    const { commit } = requireAccepted(outcome, () => undefined);
     // A version-keeper too old to support confirmation sees an empty change. Retry, in case a newer
     // instance answers.
     if (commit.unchanged && attempt < ATTEMPTS) continue;
     if (commit.unchanged) {
-      throw new CliError("refused", "nothing was confirmed: the version-keeper is too old", {
+      throw new OperatorError("refused", "nothing was confirmed: the version-keeper is too old", {
         hint: "stop the old instances, then run the command again",
       });
     }
@@ -68,7 +68,7 @@ async function confirm(
   }
 }
 
-function waitingFor(
+function requirePendingCommit(
   tree: LiveTree,
   wanted: string | undefined,
 ): NonNullable<WaitingCommit["commit"]> {
@@ -77,7 +77,7 @@ function waitingFor(
   if (commit === undefined || (wanted !== undefined && wanted !== `${sequence}`)) {
     const subject = wanted === undefined ? "no commit is" : `commit ${wanted} is not`;
     const other = commit === undefined ? "" : `; commit ${sequence} is`;
-    throw new CliError("refused", `${subject} awaiting confirmation${other}`, {
+    throw new OperatorError("refused", `${subject} awaiting confirmation${other}`, {
       hint: "`ringwall history` shows whether it was confirmed or rolled back",
     });
   }

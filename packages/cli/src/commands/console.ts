@@ -9,7 +9,7 @@ import { CONSOLE_PORT, serveConsole } from "../console/serve-console.ts";
 import { connectionArguments, type Globals } from "../globals.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { readPort } from "./options.ts";
-import { commandVersion } from "./version.ts";
+import { cliVersion } from "./version.ts";
 
 interface ConsoleOptions {
   readonly port: number;
@@ -43,34 +43,34 @@ async function serve(session: Session, { port, open }: ConsoleOptions): Promise<
   const pages = await readPages(await findBundle());
   await using operator = await connectOperator(globals, out, interrupted);
   await checkEnvironment(operator, globals.environment);
-  const options = reachOptions(globals);
+  const options = formatConnectionOptions(globals);
   const about = (taken: number) => ({
     ringwall: `ringwall${options}`,
     command: `ringwall${options} console${taken === CONSOLE_PORT ? "" : ` --port ${taken}`}`,
-    version: commandVersion(),
+    version: cliVersion(),
   });
   await using served = await serveConsole({ operator, pages, port, about });
   const { url } = served;
   out.event({ event: "listening", url }, () => [out.paint.bold(url), "press Ctrl-C to stop"]);
   // Pass a single-use invitation instead of the real URL, because every local user can read process
   // arguments.
-  if (open === true) openBrowser(served.invite(), (text) => out.warn(text));
+  if (open === true) openBrowser(served.createOneTimeUrl(), (text) => out.warn(text));
   if (!interrupted.aborted) await once(interrupted, "abort");
 }
 
 /** Returns the CLI options that another command needs to reach the same control plane. */
-function reachOptions(globals: Globals): string {
+function formatConnectionOptions(globals: Globals): string {
   const { context, prefix } = globals;
   const options = [
     ...(context === undefined ? [] : ["--context", context]),
     ...connectionArguments(globals),
     ...(prefix === "rw" ? [] : ["--prefix", prefix]),
   ];
-  return options.map((word) => ` ${quoted(word)}`).join("");
+  return options.map((word) => ` ${shellQuote(word)}`).join("");
 }
 
 /** Quotes a shell argument if necessary. */
-function quoted(word: string): string {
+function shellQuote(word: string): string {
   return /^[\w./:,@=+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 

@@ -1,13 +1,13 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { accepted, type Operator } from "@ringwall/client";
-import { formatJoinText, KeyPair } from "@ringwall/keys";
+import { type Operator, unwrapResponse } from "@ringwall/client";
+import { formatJoinToken, KeyPair } from "@ringwall/keys";
 import type { TokenRecordSchema } from "@ringwall/wire";
 
 /** What a join token allows. */
 export type TokenSpec = Omit<MessageInitShape<typeof TokenRecordSchema>, "key" | "$typeName">;
 
 /** Connection details in a join line: the control plane's address and trusted CA. */
-export interface JoinPlace {
+export interface JoinEndpoint {
   readonly url: string;
   readonly prefix: string;
   /** CA certificate in PEM format. */
@@ -21,14 +21,14 @@ export interface JoinPlace {
 export async function createToken(
   operator: Operator,
   spec: TokenSpec,
-  { url, prefix, authority }: JoinPlace,
+  { url, prefix, authority }: JoinEndpoint,
 ): Promise<string> {
   const key = KeyPair.create("user");
-  const { credential } = accepted(
+  const { credential } = unwrapResponse(
     "token.create",
     await operator.call("token.create", {
       token: { ...spec, key: key.publicKey },
     }),
   );
-  return formatJoinText({ url, prefix, login: { key, token: credential, authority } });
+  return formatJoinToken({ url, prefix, login: { key, token: credential, authority } });
 }

@@ -1,18 +1,24 @@
-import { confirmClosed, environmentFor, modeLines, readLiveTree, submit } from "@ringwall/client";
+import {
+  confirmClosed,
+  environmentFor,
+  modeLines,
+  OperatorError,
+  readLiveTree,
+  submit,
+} from "@ringwall/client";
 import { DOCUMENT_TYPES, type DocumentKind, folderOf, isDocumentKind } from "@ringwall/policy";
 import { Argument, Command } from "commander";
-import { CliError } from "../errors.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
+import type { EditOptions } from "./commit-edit.ts";
 import {
   commitJson,
   commitText,
   convergedLines,
-  settle,
+  requireAccepted,
   showWarnings,
-  termsOf,
-  waitIfAsked,
+  toChangeOptions,
+  waitIfRequested,
 } from "./commit-result.ts";
-import type { EditOptions } from "./edit.ts";
 import { authorOption, expectClosedOption, overrideOption, waitOption } from "./options.ts";
 
 interface DeleteOptions extends EditOptions {
@@ -26,7 +32,7 @@ const KINDS = new Map(
 );
 
 /** The subcommand that lists each document type, for error hints. */
-const LISTS: Readonly<Record<string, string>> = {
+const LIST_COMMANDS: Readonly<Record<string, string>> = {
   ruleset: "get rulesets",
   service: "get services",
   "address-group": "get groups",
@@ -71,11 +77,11 @@ async function remove(
   const removals = tree.files.filter(({ path }) => paths.has(path));
   const missing = [...paths].filter(([path]) => !removals.some((file) => file.path === path));
   if (missing.length > 0) {
-    throw new CliError(
+    throw new OperatorError(
       "refused",
       `there is no ${type} ${missing.map(([, name]) => name).join(", ")}`,
       {
-        hint: `nothing was deleted; \`ringwall ${LISTS[type] ?? "history"}\` lists the existing ones`,
+        hint: `nothing was deleted; \`ringwall ${LIST_COMMANDS[type] ?? "history"}\` lists the existing ones`,
       },
     );
   }
@@ -86,13 +92,13 @@ async function remove(
     message: options.message ?? `delete ${type} ${names.join(" ")}`,
     environment: await environmentFor(operator, tree, session.globals.environment),
     dryRun: options.dryRun === true,
-    ...termsOf(options),
+    ...toChangeOptions(options),
     judgeModes: (effect) => confirmClosed(effect, options.expectClosed),
   });
-  const { commit, warnings, modes } = settle(outcome, () => undefined);
+  const { commit, warnings, modes } = requireAccepted(outcome, () => undefined);
   showWarnings(session, warnings);
   const dryRun = options.dryRun === true;
-  const converged = dryRun ? undefined : await waitIfAsked(session, commit, options.wait);
+  const converged = dryRun ? undefined : await waitIfRequested(session, commit, options.wait);
   const deleted = removals.map(({ layer, path }) => `${layer}/${path}`);
   const data = { dryRun, commit: dryRun ? null : commitJson(commit), deleted, modes, warnings };
   out.result({ ...data, ...(converged && { converged }) }, () => [

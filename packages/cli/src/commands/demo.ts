@@ -1,10 +1,11 @@
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
+import { OperatorError } from "@ringwall/client";
 import { readEstateFile } from "@ringwall/devenv";
 import { INSTALLATION_ROOT, SHOP_EXAMPLE } from "@ringwall/installation";
 import { Command, Option } from "commander";
-import { CliError, messageOf } from "../errors.ts";
+import { messageOf } from "../errors.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { runDemo } from "./demo/run-demo.ts";
 import { readSeconds } from "./options.ts";
@@ -43,19 +44,23 @@ export function demoCommand(context: CommandContext): Command {
 
 async function demo(session: Session, options: DemoCommandOptions): Promise<void> {
   if (options.kernel !== true) {
-    throw new CliError("usage", "--kernel is required: the demo creates network namespaces here", {
-      hint: "`ringwall dev` shows the example without touching a kernel",
-    });
+    throw new OperatorError(
+      "usage",
+      "--kernel is required: the demo creates network namespaces here",
+      {
+        hint: "`ringwall dev` shows the example without touching a kernel",
+      },
+    );
   }
   if (process.platform !== "linux" || process.getuid?.() !== 0) {
-    throw new CliError("denied", "network namespaces need root on Linux", {
+    throw new OperatorError("denied", "network namespaces need root on Linux", {
       hint: "`ringwall dev` shows the example without them",
     });
   }
   const example = options.example ?? SHOP_EXAMPLE;
   const file = join(example, "estate.yaml");
   const text = await readFile(file, "utf8").catch((error: unknown) => {
-    throw new CliError("usage", `${file} can't be read: ${messageOf(error)}`);
+    throw new OperatorError("usage", `${file} can't be read: ${messageOf(error)}`);
   });
   await runDemo(session, {
     root: INSTALLATION_ROOT,

@@ -1,9 +1,10 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { OperatorError } from "@ringwall/client";
 import { type EstateWorkload, readEstateFile } from "@ringwall/devenv";
 import { INSTALLATION_ROOT, SHOP_EXAMPLE } from "@ringwall/installation";
 import { Command, Option } from "commander";
-import { CliError, messageOf, systemCode } from "../errors.ts";
+import { messageOf, systemCode } from "../errors.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { runDev } from "./dev/run-dev.ts";
 import { readPort, readSeconds } from "./options.ts";
@@ -76,7 +77,7 @@ async function readEstate(file: string): Promise<EstateWorkload[]> {
     text = await readFile(file, "utf8");
   } catch (error) {
     const reason = systemCode(error) === "ENOENT" ? "does not exist" : messageOf(error);
-    throw new CliError("usage", `${file} ${reason}`, {
+    throw new OperatorError("usage", `${file} ${reason}`, {
       hint: "pass --example a directory with an estate.yaml and a declared repo",
     });
   }

@@ -1,16 +1,17 @@
 import { readExpiries } from "@ringwall/bus/client";
+import { OperatorError } from "@ringwall/client";
 import { Command } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { findContext } from "../connection/context.ts";
 import { busChecks } from "../doctor/bus-checks.ts";
 import { type Check, fail, type Verdict } from "../doctor/check.ts";
+import { controlPlaneChecks } from "../doctor/control-plane-checks.ts";
 import { expiryChecks } from "../doctor/expiry-checks.ts";
 import { hostChecks } from "../doctor/host-checks.ts";
-import { planeChecks } from "../doctor/plane-checks.ts";
-import { CliError, EXIT_CODES, ExitStatus } from "../errors.ts";
+import { EXIT_CODES, ExitStatus } from "../errors.ts";
 import type { Paint } from "../output/paint.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
-import { commandVersion } from "./version.ts";
+import { cliVersion } from "./version.ts";
 
 /** `ringwall doctor`. */
 export function doctorCommand(context: CommandContext): Command {
@@ -53,10 +54,10 @@ async function remoteChecks({ globals, out, interrupted, context }: Session): Pr
     await using operator = await connectOperator({ ...globals, retry: false }, out, interrupted);
     return [
       ...(await busChecks(operator.bus, context.environment.RINGWALL_NATS_MONITOR_URL)),
-      ...(await planeChecks(operator, commandVersion(), globals.environment)),
+      ...(await controlPlaneChecks(operator, cliVersion(), globals.environment)),
     ];
   } catch (error) {
-    if (!(error instanceof CliError) || error.code === "usage") throw error;
+    if (!(error instanceof OperatorError) || error.code === "usage") throw error;
     return [fail("NATS", error.message, error.details.hint ?? "start NATS")];
   }
 }

@@ -1,4 +1,4 @@
-import { count, rankText, readEstate, routeView } from "@ringwall/client";
+import { count, rankText, readFleet, routeView } from "@ringwall/client";
 import { type Route, type RouteVerdict, routeName, type SplitShare } from "@ringwall/routes";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -18,7 +18,7 @@ export function explainRouteCommand(context: CommandContext): Command {
 async function explain(session: Session, id: string, service: string): Promise<void> {
   const { out } = session;
   const { paint } = out;
-  const estate = await readEstate(await session.operator());
+  const estate = await readFleet(await session.operator());
   const { outbounds, isDeclared, selected, shares, verdicts } = routeView(estate, id, service);
   const document = {
     workload: id,

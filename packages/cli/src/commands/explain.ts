@@ -3,13 +3,14 @@ import {
   type ConnectionVerdict,
   connectionVerdict,
   findWorkload,
-  readEstate,
+  OperatorError,
+  readFleet,
   tryListStatus,
 } from "@ringwall/client";
 import { hasPorts, parseTarget } from "@ringwall/policy";
 import type { Protocol } from "@ringwall/wire";
 import { Command, Option } from "commander";
-import { CliError, ExitStatus } from "../errors.ts";
+import { ExitStatus } from "../errors.ts";
 import type { Out } from "../output/out.ts";
 import { paintMode } from "../output/states.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -27,13 +28,13 @@ interface ExplainOptions {
 }
 
 /** Exit code when the verdict differs from `--expect`. */
-const UNEXPECTED = 1;
+const EXIT_UNEXPECTED_VERDICT = 1;
 
-/** Parses `5432/tcp`, `53/udp` or `icmp`. Throws CliError `usage` for anything else. */
+/** Parses `5432/tcp`, `53/udp` or `icmp`. Throws OperatorError `usage` for anything else. */
 export function readTarget(text: string): ConnectionTarget {
   const range = parseTarget(text);
   if (range === undefined || (hasPorts(range.protocol) && range.start !== range.end)) {
-    throw new CliError("usage", `"${text}" is not a valid port and protocol`, {
+    throw new OperatorError("usage", `"${text}" is not a valid port and protocol`, {
       hint: "write 5432/tcp, 53/udp or icmp; the highest port is 65535",
     });
   }
@@ -60,7 +61,7 @@ export function explainCommand(context: CommandContext): Command {
     )
     .hook("preSubcommand", (explain) => {
       if (explain.opts().expect !== undefined)
-        throw new CliError("usage", "--expect applies only to connections");
+        throw new OperatorError("usage", "--expect applies only to connections");
     })
     .addCommand(explainRouteCommand(context))
     .action((from: string, to: string, target: string, options: ExplainOptions, command: Command) =>
@@ -68,7 +69,7 @@ export function explainCommand(context: CommandContext): Command {
         const { allowed } = await explain(session, from, to, target);
         const { expect } = options;
         if (expect !== undefined && (expect === "allowed") !== allowed) {
-          throw new ExitStatus(UNEXPECTED);
+          throw new ExitStatus(EXIT_UNEXPECTED_VERDICT);
         }
       }),
     );
@@ -82,7 +83,7 @@ async function explain(
 ): Promise<ConnectionVerdict> {
   const { port, protocol } = readTarget(text);
   const operator = await session.operator();
-  const estate = await readEstate(operator);
+  const estate = await readFleet(operator);
   findWorkload(estate, to);
   if (!/[.:]/.test(from)) findWorkload(estate, from);
   const [status] = (await tryListStatus(operator, [to])) ?? [];
@@ -91,14 +92,14 @@ async function explain(
     explanation = connectionVerdict(estate, status, { from, to, port, protocol });
   } catch (error) {
     if (!(error instanceof ExplainError)) throw error;
-    throw new CliError("usage", error.message);
+    throw new OperatorError("usage", error.message);
   }
   const document = { from, to, target: text.toLowerCase(), ...explanation };
-  session.out.result(document, () => humanExplanation(session.out, document));
+  session.out.result(document, () => formatExplanation(session.out, document));
   return explanation;
 }
 
-function humanExplanation(
+function formatExplanation(
   out: Out,
   document: ConnectionVerdict & { readonly from: string; readonly to: string; target: string },
 ): string[] {
@@ -116,7 +117,7 @@ function humanExplanation(
   if (by === "mode") {
     lines.push(`  no rule allows it: it passes only because ${mode} mode denies nothing`);
   }
-  for (const rule of rules) lines.push(...allowingLines(out, rule));
+  for (const rule of rules) lines.push(...formatAllowingRule(out, rule));
   lines.push(...document.notes.map((note) => paint.yellow(`  ${note}`)));
   if (document.uncovered.length > 0) {
     lines.push(paint.yellow(`  not from ${document.uncovered.join(", ")}`));
@@ -129,7 +130,7 @@ function humanExplanation(
   return lines;
 }
 
-function allowingLines({ paint }: Out, rule: RuleVerdict): string[] {
+function formatAllowingRule({ paint }: Out, rule: RuleVerdict): string[] {
   return [
     `  ${paint.green("✓")} ${paint.bold(`${rule.ruleset}/${ruleName(rule)}`)}: ` +
       `${rule.peers.join(", ")} by ${rule.entries.join(", ")}`,

@@ -1,16 +1,22 @@
 import { writeFile } from "node:fs/promises";
 import { create, toJsonString } from "@bufbuild/protobuf";
-import { FlowTable, type SeenFlow, type Source, targetText } from "@ringwall/analysis";
-import { accepted, count, enumName, listFlows, timeText } from "@ringwall/client";
+import { FlowTable, type ObservedFlow, type Source, targetText } from "@ringwall/analysis";
+import {
+  count,
+  enumName,
+  listFlows,
+  OperatorError,
+  timeText,
+  unwrapResponse,
+} from "@ringwall/client";
 import { FlowAnswer, FlowFileSchema, FlowVerdict, type MissingEvidence } from "@ringwall/wire";
 import { Command } from "commander";
-import { CliError } from "../errors.ts";
 import type { Out } from "../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { sinceOption } from "./options.ts";
 
 /** Maximum number of workloads listed as having gaps in their flow data. */
-const SHOWN_MISSING = 10;
+const MAX_GAPS_SHOWN = 10;
 
 interface FlowsOptions {
   readonly since: number;
@@ -42,11 +48,11 @@ async function flows(session: Session, selector: string, options: FlowsOptions):
   const sinceMs = Date.now() - options.since;
   if (options.export !== undefined) {
     if (options.notAllowed === true || options.group !== undefined) {
-      throw new CliError("usage", "--export cannot be combined with --not-allowed or --group");
+      throw new OperatorError("usage", "--export cannot be combined with --not-allowed or --group");
     }
     await exportFlows(session, selector, sinceMs, options.export);
   } else if (options.group !== undefined) {
-    await groups(session, selector, sinceMs, options.group, options.notAllowed === true);
+    await listFlowGroups(session, selector, sinceMs, options.group, options.notAllowed === true);
   } else {
     await list(session, selector, sinceMs, options.notAllowed === true);
   }
@@ -72,14 +78,14 @@ async function exportFlows(
   ]);
 }
 
-async function groups(
+async function listFlowGroups(
   { out, operator }: Session,
   selector: string,
   sinceMs: number,
   keys: string,
   onlyNotAllowed: boolean,
 ): Promise<void> {
-  const answer = accepted(
+  const answer = unwrapResponse(
     "flow.groups",
     await (await operator()).call("flow.groups", {
       filter: { selector },
@@ -94,7 +100,7 @@ async function groups(
     target: targetText(group.protocol, group.port),
     connections: group.connections,
     notAllowed: group.notAllowed,
-    last: isoOf(Number(group.lastUnixS)),
+    last: secondsToIso(Number(group.lastUnixS)),
   }));
   const names = (values: readonly string[]) => values.map((value) => value || "-").join(" ");
   out.result({ groups: rows, more: answer.more, withoutEvidence: answer.missing }, () => [
@@ -147,29 +153,29 @@ async function list(
   for (const record of found.records) table.put(record);
   const span = { sinceS: Math.floor(sinceMs / 1000), untilS: Math.ceil(Date.now() / 1000) };
   const rows = [...table.workloads].flatMap((workload) =>
-    rowsOf(
+    toFlowRows(
       workload,
-      [...table.into(workload, span)].filter(({ lastS }) => lastS >= span.sinceS),
+      [...table.flowsTo(workload, span)].filter(({ lastS }) => lastS >= span.sinceS),
     ),
   );
   const missing = found.missing.map(({ workload, gap, reason }) => ({
     workload,
-    from: isoOf(Number(gap?.fromUnixS ?? 0)),
-    until: isoOf(Number(gap?.toUnixS ?? 0)),
+    from: secondsToIso(Number(gap?.fromUnixS ?? 0)),
+    until: secondsToIso(Number(gap?.toUnixS ?? 0)),
     reason,
   }));
   out.result({ flows: rows, missing }, () => [
-    ...(rows.length === 0 ? [nobodyText(selector)] : flowTable(out, rows)),
-    ...missingLines(out, found.missing),
+    ...(rows.length === 0 ? [formatNoFlows(selector)] : flowTable(out, rows)),
+    ...formatFlowGaps(out, found.missing),
   ]);
 }
 
 /** Groups a workload's inbound flows by source and port, sorted by most connections first. */
-function rowsOf(workload: string, flows: readonly SeenFlow[]): readonly FlowRow[] {
+function toFlowRows(workload: string, flows: readonly ObservedFlow[]): readonly FlowRow[] {
   const rows = new Map<string, FlowRow>();
   for (const flow of [...flows].sort((a, b) => a.lastS - b.lastS)) {
     const target = targetText(flow.protocol, flow.port);
-    const from = callerText(flow.source);
+    const from = formatSource(flow.source);
     const key = `${from} ${target}`;
     const { addresses = [], connections = 0 } = rows.get(key) ?? {};
     rows.set(key, {
@@ -179,7 +185,7 @@ function rowsOf(workload: string, flows: readonly SeenFlow[]): readonly FlowRow[
       addresses: [...new Set([...addresses, flow.source.cidr])],
       connections: connections + flow.connections,
       open: flow.open,
-      last: isoOf(flow.lastS),
+      last: secondsToIso(flow.lastS),
       verdict: enumName(FlowVerdict, flow.verdict),
       answer: enumName(FlowAnswer, flow.answer),
     });
@@ -211,7 +217,7 @@ function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[] {
   );
 }
 
-function nobodyText(selector: string): string {
+function formatNoFlows(selector: string): string {
   return selector === ""
     ? "no flows observed"
     : `no flows observed; \`ringwall get workloads -l "${selector}"\` lists the matches`;
@@ -222,17 +228,17 @@ function connectionsText({ connections, open }: FlowRow): string {
 }
 
 /** Formats a flow's source as a workload id, an address group and address, or a bare address. */
-function callerText({ cidr, party }: Source): string {
+function formatSource({ cidr, party }: Source): string {
   if (party.workload !== "") return party.workload;
   const address = cidr.replace(/\/(?:32|128)$/, "");
   return party.addressGroup === "" ? address : `${party.addressGroup} (${address})`;
 }
 
-function missingLines({ paint }: Out, missing: readonly MissingEvidence[]): readonly string[] {
+function formatFlowGaps({ paint }: Out, missing: readonly MissingEvidence[]): readonly string[] {
   const reasons = new Map<string, string>();
   for (const { workload, reason } of missing) reasons.set(workload, reason);
   if (reasons.size === 0) return [];
-  const shown = [...reasons].slice(0, SHOWN_MISSING);
+  const shown = [...reasons].slice(0, MAX_GAPS_SHOWN);
   return [
     "",
     paint.yellow(`flow data is incomplete for ${count(reasons.size, "workload")}:`),
@@ -241,6 +247,6 @@ function missingLines({ paint }: Out, missing: readonly MissingEvidence[]): read
   ];
 }
 
-function isoOf(seconds: number): string {
+function secondsToIso(seconds: number): string {
   return new Date(seconds * 1000).toISOString();
 }

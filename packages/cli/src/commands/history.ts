@@ -1,5 +1,4 @@
 import {
-  accepted,
   authorText,
   isoTime,
   type Operator,
@@ -7,6 +6,7 @@ import {
   ruleNames,
   shortHex,
   timeText,
+  unwrapResponse,
   withRuleNames,
 } from "@ringwall/client";
 import { type CommitSummary, type HistoryEntry, toHex } from "@ringwall/wire";
@@ -18,7 +18,7 @@ interface HistoryOptions {
   readonly limit: number;
 }
 
-const PAGE = 200;
+const PAGE_SIZE = 200;
 
 /** `ringwall history`. */
 export function historyCommand(context: CommandContext): Command {
@@ -36,7 +36,9 @@ export function historyCommand(context: CommandContext): Command {
     )
     .action((id: string | undefined, options: HistoryOptions, command: Command) =>
       withSession(context, command, (session) =>
-        id === undefined ? commits(session, options.limit) : versions(session, id, options.limit),
+        id === undefined
+          ? showCommits(session, options.limit)
+          : showVersions(session, id, options.limit),
       ),
     );
 }
@@ -45,11 +47,11 @@ async function listCommits(operator: Operator, limit: number): Promise<CommitSum
   const found: CommitSummary[] = [];
   let beforeSequence = 0n;
   while (found.length < limit) {
-    const answer = accepted(
+    const answer = unwrapResponse(
       "config.commits",
       await operator.call("config.commits", {
         beforeSequence,
-        limit: Math.min(PAGE, limit - found.length),
+        limit: Math.min(PAGE_SIZE, limit - found.length),
       }),
     );
     found.push(...answer.commits);
@@ -60,7 +62,7 @@ async function listCommits(operator: Operator, limit: number): Promise<CommitSum
   return found;
 }
 
-async function commits(session: Session, limit: number): Promise<void> {
+async function showCommits(session: Session, limit: number): Promise<void> {
   const { out } = session;
   const found = await listCommits(await session.operator(), limit);
   const rows = found.map((commit) => ({
@@ -86,14 +88,14 @@ async function commits(session: Session, limit: number): Promise<void> {
             { title: "TIME", cell: (row) => timeText(row.time) },
             { title: "AUTHOR", cell: authorText },
             { title: "FILES", cell: (row) => `+${row.puts} -${row.deletes}` },
-            { title: "MESSAGE", cell: (row) => messageOf(row), flexible: true },
+            { title: "MESSAGE", cell: (row) => formatCommitMessage(row), flexible: true },
           ],
           rows,
         ),
   );
 }
 
-function messageOf(row: {
+function formatCommitMessage(row: {
   readonly message: string;
   readonly confirmBy?: string;
   readonly override?: string;
@@ -103,10 +105,10 @@ function messageOf(row: {
   return `${waits}${row.message}${breaks}`;
 }
 
-async function versions(session: Session, workload: string, limit: number): Promise<void> {
+async function showVersions(session: Session, workload: string, limit: number): Promise<void> {
   const { out } = session;
   const operator = await session.operator();
-  const { entries } = accepted(
+  const { entries } = unwrapResponse(
     "policy.history",
     await operator.call("policy.history", {
       workload,

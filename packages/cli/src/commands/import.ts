@@ -1,4 +1,10 @@
-import { accepted, listWorkloads, mapParallel, type Operator } from "@ringwall/client";
+import {
+  listWorkloads,
+  mapParallel,
+  type Operator,
+  OperatorError,
+  unwrapResponse,
+} from "@ringwall/client";
 import { type KubernetesProblem, kubernetesReports } from "@ringwall/sources";
 import { partitionOf } from "@ringwall/streams";
 import {
@@ -7,7 +13,7 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import { Command } from "commander";
-import { CliError, type FindingLine, messageOf } from "../errors.ts";
+import { type FindingLine, messageOf } from "../errors.ts";
 import { readInput } from "../input/read-input.ts";
 import { readStandardInput } from "../input/standard-input.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -15,7 +21,7 @@ import { type CommandContext, type Session, withSession } from "../session.ts";
 /** Maximum input file size in bytes: about 20,000 pods in kubectl's JSON output. */
 const CLUSTER_LIMIT_BYTES = 256 * 1024 * 1024;
 
-const MAKE_ONE = "write it with: kubectl get pods,svc -A -o json";
+const KUBECTL_HINT = "write it with: kubectl get pods,svc -A -o json";
 
 interface ImportOptions {
   readonly file: readonly string[];
@@ -24,7 +30,7 @@ interface ImportOptions {
   readonly dryRun?: true;
 }
 
-interface Imported {
+interface ImportResult {
   readonly workloads: number;
   readonly changed: number;
   readonly removed: readonly string[];
@@ -61,7 +67,7 @@ async function importKubernetes(session: Session, options: ImportOptions): Promi
     { strict: options.strict ?? false },
   );
   const findings = problems.map(problemFinding);
-  if (options.prune) demandWhole(reports.length, problems);
+  if (options.prune) requireCompleteInput(reports.length, problems);
   if (options.dryRun) {
     const shown = reports.map(({ id, services, addresses }) => ({ id, services, addresses }));
     session.out.result({ workloads: shown, findings }, () => [
@@ -72,7 +78,7 @@ async function importKubernetes(session: Session, options: ImportOptions): Promi
   }
   const operator = await session.operator();
   const answers = await mapParallel(reports, (report) => register(operator, report));
-  const imported: Imported = {
+  const imported: ImportResult = {
     workloads: reports.length,
     changed: answers.filter(({ changed }) => changed).length,
     removed: options.prune ? await prune(operator, reports) : [],
@@ -81,33 +87,33 @@ async function importKubernetes(session: Session, options: ImportOptions): Promi
       ...answers.flatMap((answer, index) => answerFindings(reports[index], answer)),
     ],
   };
-  finish(session, imported);
+  reportImport(session, imported);
 }
 
 /**
- * Guards `--prune`. Throws CliError `refused` if the input has unreadable objects or no running
+ * Guards `--prune`. Throws OperatorError `refused` if the input has unreadable objects or no running
  * pods, because a pod missing from such input may still be running.
  */
-function demandWhole(pods: number, problems: readonly KubernetesProblem[]): void {
+function requireCompleteInput(pods: number, problems: readonly KubernetesProblem[]): void {
   const unread = problems.filter(({ code }) => code !== "labels-dropped");
   if (pods > 0 && unread.length === 0) return;
   const why =
     unread.length > 0
       ? `${unread.length} objects in the files can't be read`
       : "the files contain no running pods";
-  throw new CliError("refused", `${why}, so --prune could remove running pods`, {
+  throw new OperatorError("refused", `${why}, so --prune could remove running pods`, {
     findings: unread.map(problemFinding),
     hint: "import a complete list, or remove single pods with ringwall workload deregister",
   });
 }
 
-function finish({ out }: Session, imported: Imported): void {
+function reportImport({ out }: Session, imported: ImportResult): void {
   const refused = imported.findings.filter((finding) => !finding.warning);
   const summary =
     `${imported.workloads} workloads, ${imported.changed} changed, ` +
     `${imported.removed.length} removed`;
   if (refused.length > 0) {
-    throw new CliError("invalid", `${summary}; rejected entries: ${refused.length}`, {
+    throw new OperatorError("invalid", `${summary}; rejected entries: ${refused.length}`, {
       findings: imported.findings,
       data: { ...imported },
     });
@@ -125,14 +131,20 @@ async function readDocument(file: string, interrupted: AbortSignal): Promise<unk
   try {
     document = JSON.parse(Buffer.from(bytes).toString("utf8"));
   } catch (error) {
-    throw new CliError("invalid", `${file}: invalid JSON: ${messageOf(error)}`, { hint: MAKE_ONE });
+    throw new OperatorError("invalid", `${file}: invalid JSON: ${messageOf(error)}`, {
+      hint: KUBECTL_HINT,
+    });
   }
   if (typeof document === "object" && document !== null) {
     if ("kind" in document || "items" in document) return document;
   }
-  throw new CliError("invalid", `${file}: not a Kubernetes object or list: "kind" is missing`, {
-    hint: MAKE_ONE,
-  });
+  throw new OperatorError(
+    "invalid",
+    `${file}: not a Kubernetes object or list: "kind" is missing`,
+    {
+      hint: KUBECTL_HINT,
+    },
+  );
 }
 
 function register(
@@ -152,7 +164,7 @@ async function prune(
     .filter(({ source, id }) => source === WorkloadSource.KUBERNETES && !present.has(id))
     .map(({ id }) => id);
   await mapParallel(gone, async (id) =>
-    accepted(
+    unwrapResponse(
       "workload.deregister",
       await operator.call("workload.deregister", { id }, { partition: partitionOf(id) }),
     ),

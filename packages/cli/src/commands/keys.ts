@@ -7,11 +7,11 @@ import {
   type RoleName,
   readContext,
   roles,
-  withNewKey,
+  withRotatedKey,
   writeKeys,
 } from "@ringwall/keys";
 import { Argument, Command, Option } from "commander";
-import { onKeys } from "../input/on-keys.ts";
+import { withKeyErrors } from "../input/key-errors.ts";
 import { requireRoot } from "../input/root-keys.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 
@@ -44,7 +44,7 @@ export function keysCommand(context: CommandContext): Command {
         .default("folders"),
     )
     .action((path: string, options: InitCommandOptions, command: Command) =>
-      withSession(context, command, (session) => onKeys(() => init(session, path, options))),
+      withSession(context, command, (session) => withKeyErrors(() => init(session, path, options))),
     );
   keys
     .command("apply")
@@ -55,7 +55,7 @@ export function keysCommand(context: CommandContext): Command {
     )
     .addArgument(directory())
     .action((path: string, _options: unknown, command: Command) =>
-      withSession(context, command, (session) => onKeys(() => apply(session, path))),
+      withSession(context, command, (session) => withKeyErrors(() => apply(session, path))),
     );
   const rotate = keys
     .command("rotate")
@@ -68,7 +68,7 @@ export function keysCommand(context: CommandContext): Command {
     .option("--at-once", "invalidate the old key immediately, such as after a leak")
     .action((path: string, role: RoleName, options: { atOnce?: boolean }, command: Command) =>
       withSession(context, command, (session) =>
-        onKeys(() => rotateRole(session, path, role, options.atOnce === true)),
+        withKeyErrors(() => rotateRole(session, path, role, options.atOnce === true)),
       ),
     );
   rotate
@@ -76,13 +76,13 @@ export function keysCommand(context: CommandContext): Command {
     .summary("create a new NATS server certificate in the folder `nats`")
     .addArgument(directory())
     .action((path: string, _options: unknown, command: Command) =>
-      withSession(context, command, (session) => onKeys(() => rotateTls(session, path))),
+      withSession(context, command, (session) => withKeyErrors(() => rotateTls(session, path))),
     );
   return keys;
 }
 
 /** Returns the NATS URL from `--nats-url`, or else from the admin context in the keys directory. */
-function urlOf({ globals }: Session, directory: string): string {
+function resolveNatsUrl({ globals }: Session, directory: string): string {
   return globals.natsUrl ?? readContext(contextFile(join(directory, "admin"))).url;
 }
 
@@ -106,7 +106,7 @@ async function init(
 }
 
 async function apply(session: Session, directory: string): Promise<void> {
-  const url = urlOf(session, directory);
+  const url = resolveNatsUrl(session, directory);
   const accounts = await pushAccounts(
     url,
     await requireRoot(directory),
@@ -123,10 +123,10 @@ async function rotateRole(
   atOnce: boolean,
 ): Promise<void> {
   const { prefix } = session.globals;
-  const options = { prefix, url: urlOf(session, directory), nowMs: Date.now() };
+  const options = { prefix, url: resolveNatsUrl(session, directory), nowMs: Date.now() };
   await writeKeys(
     directory,
-    withNewKey(await requireRoot(directory), prefix, role, atOnce),
+    withRotatedKey(await requireRoot(directory), prefix, role, atOnce),
     options,
   );
   await initKeys(directory, options);
@@ -137,7 +137,7 @@ async function rotateRole(
 }
 
 async function rotateTls(session: Session, directory: string): Promise<void> {
-  const url = urlOf(session, directory);
+  const url = resolveNatsUrl(session, directory);
   await writeKeys(directory, await requireRoot(directory), { url, nowMs: Date.now() });
   session.out.result({ directory }, () => [
     `${directory}/nats has a new certificate: distribute it and reload the servers, one at a time`,

@@ -1,10 +1,16 @@
-import { confirmClosed, type Estate, findWorkload, readEstate, readTexts } from "@ringwall/client";
+import {
+  confirmClosed,
+  type FleetSnapshot,
+  findWorkload,
+  OperatorError,
+  readFleet,
+  readTexts,
+} from "@ringwall/client";
 import { isLabelKey, isLabelValue } from "@ringwall/labels";
 import { Command } from "commander";
-import { CliError } from "../errors.ts";
 import { editUnit, newUnit, type OwnUnit, ownUnit, unitPut } from "../input/inventory-unit.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
-import { commitEdit, type EditOptions, reportEdit } from "./edit.ts";
+import { commitEdit, type EditOptions, reportEdit } from "./commit-edit.ts";
 import {
   authorOption,
   confirmWithinOption,
@@ -23,7 +29,7 @@ export interface LabelChanges {
   readonly remove: readonly string[];
 }
 
-/** Parses `key=value` and `key-` arguments. Throws one CliError that lists every problem. */
+/** Parses `key=value` and `key-` arguments. Throws one OperatorError that lists every problem. */
 export function readLabelChanges(texts: readonly string[]): LabelChanges {
   const set: Record<string, string> = {};
   const remove: string[] = [];
@@ -51,7 +57,7 @@ export function readLabelChanges(texts: readonly string[]): LabelChanges {
     }
   }
   if (problems.length > 0) {
-    throw new CliError("invalid", "invalid labels; nothing was written", {
+    throw new OperatorError("invalid", "invalid labels; nothing was written", {
       lines: problems,
       data: { problems },
     });
@@ -90,7 +96,7 @@ async function label(
   const changes = readLabelChanges(texts);
   const message = options.message ?? `label ${id} ${texts.join(" ")}`;
   const edited = await commitEdit(session, { ...options, message }, async (operator) => {
-    const estate = await readEstate(operator);
+    const estate = await readFleet(operator);
     findWorkload(estate, id);
     const unit = ownUnit(estate.tree, estate.configuration, id);
     checkRemovals(estate, unit, id, changes.remove);
@@ -108,7 +114,12 @@ async function label(
   await reportEdit(session, edited, options, () => `labelled ${id} ${texts.join(" ")}`);
 }
 
-function checkRemovals(estate: Estate, unit: OwnUnit, id: string, remove: readonly string[]): void {
+function checkRemovals(
+  estate: FleetSnapshot,
+  unit: OwnUnit,
+  id: string,
+  remove: readonly string[],
+): void {
   const { labels, labelOrigins } = findWorkload(estate, id);
   const foreign = remove.filter((key) => unit.spec?.labels?.[key] === undefined);
   if (foreign.length === 0) return;
@@ -119,7 +130,7 @@ function checkRemovals(estate: Estate, unit: OwnUnit, id: string, remove: readon
       ? `${key}=${labels[key]} comes from inventory unit ${origin.unit}`
       : `${key}=${labels[key]} comes from the workload's source`;
   });
-  throw new CliError("refused", `${id}'s own unit does not set ${foreign.join(", ")}`, {
+  throw new OperatorError("refused", `${id}'s own unit does not set ${foreign.join(", ")}`, {
     lines,
     hint: "set another value with key=value, or change it where it comes from",
   });

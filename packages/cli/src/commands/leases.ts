@@ -1,4 +1,4 @@
-import { accepted } from "@ringwall/client";
+import { unwrapResponse } from "@ringwall/client";
 import { presenceName } from "@ringwall/policy";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -29,7 +29,7 @@ export function leasesCommand(context: CommandContext): Command {
 
 async function show(session: Session): Promise<void> {
   const operator = await session.operator();
-  const answer = accepted("lease.get", await operator.call("lease.get", {}));
+  const answer = unwrapResponse("lease.get", await operator.call("lease.get", {}));
   const { leased, stale, expired } = answer;
   const frozen = answer.frozen.map((freeze) => ({
     stage: presenceName(freeze.stage),
@@ -49,7 +49,7 @@ async function show(session: Session): Promise<void> {
 
 async function lift(session: Session, reason: string): Promise<void> {
   const operator = await session.operator();
-  const { lifted } = accepted(
+  const { lifted } = unwrapResponse(
     "lease.lift",
     await operator.call("lease.lift", {
       reason,

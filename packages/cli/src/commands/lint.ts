@@ -1,5 +1,5 @@
 import { parseAnnotations } from "@ringwall/agent";
-import { count, countTests, runHostTests, runTests } from "@ringwall/client";
+import { count, countTests, OperatorError, runHostTests, runTests } from "@ringwall/client";
 import { RINGWALL } from "@ringwall/declared";
 import { readEstateFile } from "@ringwall/devenv";
 import { type Problem, strictCheck } from "@ringwall/endpointmeta";
@@ -8,15 +8,15 @@ import { Command } from "commander";
 import { parse } from "yaml";
 import { readDeclaredRepo, testedRepo } from "../declared/declared-repo.ts";
 import { gatewayOption } from "../declared/options.ts";
-import { CliError, type FindingLine, messageOf } from "../errors.ts";
+import { type FindingLine, messageOf } from "../errors.ts";
 import { filesOf, type InputFile } from "../input/find-files.ts";
 import { readStandardInput } from "../input/standard-input.ts";
-import { type CommandContext, type Session, withEstate, withSession } from "../session.ts";
-import { countFindings, showWarnings } from "./commit-result.ts";
+import { type CommandContext, type Session, withSession, withSnapshot } from "../session.ts";
+import { formatFindingCounts, showWarnings } from "./commit-result.ts";
 import { estateOption } from "./options.ts";
 
 /** One workload's annotations and the file that they came from. */
-interface Annotated {
+interface AnnotationSet {
   readonly file: string;
   readonly workload: string;
   readonly annotations: Readonly<Record<string, string>>;
@@ -66,12 +66,13 @@ async function lintRepo(
   const tree = testedRepo(repo);
   const tests = countTests(tree.documents);
   const operator =
-    estate === undefined ? undefined : await (await withEstate(session, estate)).operator();
+    estate === undefined ? undefined : await (await withSnapshot(session, estate)).operator();
   // As in a commit, only the rules can fail a test here; always-accept ports warn.
   const failed = operator === undefined ? [] : await runTests(operator, tree);
   const warnings = operator === undefined ? [] : (await runHostTests(operator, tree)).warnings;
   const findings = [...repo.warnings, ...warnings, ...failed];
-  if (failed.length > 0) throw new CliError("invalid", countFindings(findings), { findings });
+  if (failed.length > 0)
+    throw new OperatorError("invalid", formatFindingCounts(findings), { findings });
   showWarnings(session, findings);
   const isOpen = estate === undefined && tests > 0;
   session.out.result({ tests, ran: !isOpen, findings }, () => [
@@ -89,15 +90,16 @@ async function lintAnnotations(session: Session, paths: readonly string[]): Prom
       files.push({ file: "stdin", bytes: await readStandardInput(session.interrupted) });
     else for (const file of await filesOf(path)) files.push(file);
   }
-  const sets = files.flatMap(annotationsOf);
+  const sets = files.flatMap(readAnnotationSets);
   const findings = sets.flatMap((set) => strictCheck(set.annotations).map((p) => finding(set, p)));
-  if (findings.length > 0) throw new CliError("invalid", countFindings(findings), { findings });
+  if (findings.length > 0)
+    throw new OperatorError("invalid", formatFindingCounts(findings), { findings });
   session.out.result({ files: files.length, workloads: sets.length, findings }, () => [
     `${sets.length} sets of annotations in ${files.length} files: no problems found`,
   ]);
 }
 
-function finding(set: Annotated, problem: Problem): FindingLine {
+function finding(set: AnnotationSet, problem: Problem): FindingLine {
   const entry = problem.entry === "" ? "" : `[${problem.entry}]`;
   const prefix = set.workload === "" ? "" : `${set.workload}: `;
   return {
@@ -110,7 +112,7 @@ function finding(set: Annotated, problem: Problem): FindingLine {
   };
 }
 
-function annotationsOf(input: InputFile): Annotated[] {
+function readAnnotationSets(input: InputFile): AnnotationSet[] {
   const { file } = input;
   const text = Buffer.from(input.bytes).toString("utf8");
   let value: unknown;
@@ -118,10 +120,12 @@ function annotationsOf(input: InputFile): Annotated[] {
     if (isNestedTooDeeply(text)) throw new RangeError(DEPTH_MESSAGE);
     value = parse(text);
   } catch (error) {
-    throw new CliError("invalid", `${file}: ${messageOf(error)}`);
+    throw new OperatorError("invalid", `${file}: ${messageOf(error)}`);
   }
-  if (typeof value === "string") return [{ file, workload: "", annotations: lines(file, text) }];
-  if (!isRecord(value)) throw new CliError("invalid", `${file}: expected a map of annotations`);
+  if (typeof value === "string")
+    return [{ file, workload: "", annotations: parseAnnotationLines(file, text) }];
+  if (!isRecord(value))
+    throw new OperatorError("invalid", `${file}: expected a map of annotations`);
   if (Array.isArray(value.workloads)) {
     return readEstateFile(text, file).map(({ id, annotations }) => ({
       file,
@@ -131,14 +135,14 @@ function annotationsOf(input: InputFile): Annotated[] {
   }
   const { metadata } = value;
   const nested = isRecord(metadata) ? metadata.annotations : undefined;
-  return [{ file, workload: "", annotations: strings(file, nested ?? value) }];
+  return [{ file, workload: "", annotations: requireStringMap(file, nested ?? value) }];
 }
 
-function lines(file: string, text: string): Readonly<Record<string, string>> {
+function parseAnnotationLines(file: string, text: string): Readonly<Record<string, string>> {
   try {
     return parseAnnotations(text);
   } catch (error) {
-    throw new CliError("invalid", `${file}: ${messageOf(error)}`);
+    throw new OperatorError("invalid", `${file}: ${messageOf(error)}`);
   }
 }
 
@@ -146,11 +150,11 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-function strings(file: string, value: unknown): Readonly<Record<string, string>> {
+function requireStringMap(file: string, value: unknown): Readonly<Record<string, string>> {
   const entries = isRecord(value) ? Object.entries(value) : [];
   const odd = entries.filter(([, entry]) => typeof entry !== "string").map(([key]) => key);
   if (!isRecord(value) || odd.length > 0) {
-    throw new CliError(
+    throw new OperatorError(
       "invalid",
       `${file}: annotations must be a map of strings${odd.length > 0 ? `; not strings: ${odd.join(", ")}` : ""}`,
       { hint: "write numbers in quotes" },

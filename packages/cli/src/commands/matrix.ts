@@ -1,4 +1,4 @@
-import { type MatrixCell, Reach } from "@ringwall/analysis";
+import { type MatrixCell, Reachability } from "@ringwall/analysis";
 import {
   type AlwaysAcceptPort,
   alwaysAcceptPorts,
@@ -9,13 +9,13 @@ import {
   type MatrixView,
   matrixView,
   readAlwaysAccept,
-  readEstate,
+  readFleet,
   unknownPortsText,
 } from "@ringwall/client";
 import { protocolText } from "@ringwall/policy";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";
-import { checkedFilter, filteredWorkloads } from "./workload-filter.ts";
+import { parseFilterOption, toFilterInput } from "./workload-filter.ts";
 
 interface MatrixOptions {
   readonly by: string;
@@ -43,13 +43,13 @@ export function matrixCommand(context: CommandContext): Command {
 }
 
 async function matrix(session: Session, query: MatrixQuery): Promise<void> {
-  for (const filter of [query.callers, query.called]) checkedFilter(filter);
+  for (const filter of [query.callers, query.called]) parseFilterOption(filter);
   const operator = await session.operator();
-  const estate = await readEstate(operator);
+  const estate = await readFleet(operator);
   const report = await readAlwaysAccept(operator, estate.registry.workloads);
   const workloads = estate.workloads.map(({ workload }) => workload);
-  const reach = new Reach(estate.configuration, workloads);
-  const view = matrixView(reach, estate.configuration, filteredWorkloads(estate), query);
+  const reach = new Reachability(estate.configuration, workloads);
+  const view = matrixView(reach, estate.configuration, toFilterInput(estate), query);
   const idsOf = ({ members }: MatrixSide) => members.flatMap((at) => workloads[at]?.id ?? []);
   const enforced = (side: MatrixSide) =>
     side.members.filter((at) => reach.modes[at] === "enforced").length;
@@ -69,7 +69,7 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
     alwaysAcceptUnknown: unknown,
   };
   session.out.result(document, () => [
-    ...human(session, view, query.by, enforced, alwaysOpen),
+    ...formatMatrix(session, view, query.by, enforced, alwaysOpen),
     ...(unknown.length === 0 ? [] : [session.out.paint.yellow(unknownPortsText(unknown))]),
   ]);
 }
@@ -95,7 +95,7 @@ interface Line {
 }
 
 /** Lists only the cells that allow traffic, because a full matrix rarely fits a terminal. */
-function human(
+function formatMatrix(
   { out }: Session,
   { rows, columns, cells }: MatrixView,
   by: string,
@@ -109,9 +109,9 @@ function human(
       if (cell === undefined || cell.pairs === 0) return [];
       return [
         {
-          caller: nameOf(row, by),
-          called: nameOf(column, by),
-          pairs: shareOf(cell),
+          caller: formatGroupName(row, by),
+          called: formatGroupName(column, by),
+          pairs: formatPairCount(cell),
           ports: cellPorts(cell),
         },
       ];
@@ -121,7 +121,7 @@ function human(
     alwaysOpen(side).map(
       ({ target, workloads: { length } }): Line => ({
         caller: "(anyone)",
-        called: nameOf(side, by),
+        called: formatGroupName(side, by),
         pairs: length === side.members.length ? "all" : `${length} of ${side.members.length}`,
         ports: `${target} (always-accept)`,
       }),
@@ -144,17 +144,19 @@ function human(
     ...open.map((side) => {
       const { length } = side.members;
       const who = `${length - enforced(side)} of ${count(length, "workload")}`;
-      return paint.yellow(`${nameOf(side, by)}: ${who} not enforced, so all traffic passes`);
+      return paint.yellow(
+        `${formatGroupName(side, by)}: ${who} not enforced, so all traffic passes`,
+      );
     }),
   ];
 }
 
-function nameOf({ key, kind, groups }: MatrixSide, by: string): string {
+function formatGroupName({ key, kind, groups }: MatrixSide, by: string): string {
   if (kind === "without") return `no ${by}`;
   return kind === "rest" ? `others (${groups})` : key;
 }
 
-function shareOf({ pairs, of, partly }: MatrixCell): string {
+function formatPairCount({ pairs, of, partly }: MatrixCell): string {
   if (pairs === of && partly === 0) return "all";
   return `${pairs} of ${of}${partly === 0 ? "" : ", in part"}`;
 }

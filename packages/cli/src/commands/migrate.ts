@@ -1,10 +1,10 @@
 import { join, resolve } from "node:path";
 import { BusError, CopyRefused, copyStreams } from "@ringwall/bus/client";
-import { count } from "@ringwall/client";
+import { count, OperatorError } from "@ringwall/client";
 import { Command, Option } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
-import { CliError, messageOf, systemCode } from "../errors.ts";
-import { onKeys } from "../input/on-keys.ts";
+import { messageOf, systemCode } from "../errors.ts";
+import { withKeyErrors } from "../input/key-errors.ts";
 import { readControlAccount } from "../migrate/control-account.ts";
 import { migrateStore } from "../migrate/migrate-store.ts";
 import { accountDirectory, listDirectory, listStreams } from "../migrate/store-layout.ts";
@@ -45,14 +45,17 @@ async function migrate(session: Session, options: MigrateOptions): Promise<void>
   const { store, keys, from } = options;
   if (from !== undefined) return copy(session, from, options.dryRun === true);
   if (store === undefined || keys === undefined) {
-    throw new CliError("usage", "pass --store and --keys for one server, or --from for a cluster");
+    throw new OperatorError(
+      "usage",
+      "pass --store and --keys for one server, or --from for a cluster",
+    );
   }
   try {
-    await onKeys(() => move(session, resolve(store), keys, options));
+    await withKeyErrors(() => move(session, resolve(store), keys, options));
   } catch (error) {
-    if (error instanceof CliError || systemCode(error) === undefined) throw error;
+    if (error instanceof OperatorError || systemCode(error) === undefined) throw error;
     const denied = ["EACCES", "EPERM"].includes(systemCode(error) ?? "");
-    throw new CliError(denied ? "denied" : "refused", messageOf(error), {
+    throw new OperatorError(denied ? "denied" : "refused", messageOf(error), {
       hint: denied
         ? "run this command as root or as the owner of the store"
         : "no data was lost; fix the cause and run this command again",
@@ -85,14 +88,18 @@ async function checkCurrent(store: string, account: string, prefix: string): Pro
   }
   if (holders.includes(account)) return;
   if (holders.length === 0) {
-    throw new CliError("usage", `${store} has no streams with the prefix "${prefix}"`, {
+    throw new OperatorError("usage", `${store} has no streams with the prefix "${prefix}"`, {
       hint: "pass the store_dir from nats.conf, which contains the folder jetstream",
     });
   }
-  throw new CliError("refused", "the streams belong to an account that these keys don't have", {
-    lines: holders,
-    hint: "pass that account's keys, or copy the streams with --from",
-  });
+  throw new OperatorError(
+    "refused",
+    "the streams belong to an account that these keys don't have",
+    {
+      lines: holders,
+      hint: "pass that account's keys, or copy the streams with --from",
+    },
+  );
 }
 
 async function copy(session: Session, from: string, dryRun: boolean): Promise<void> {
@@ -111,16 +118,16 @@ async function copy(session: Session, from: string, dryRun: boolean): Promise<vo
   ]);
 }
 
-function copyFailure(error: unknown): CliError {
+function copyFailure(error: unknown): OperatorError {
   if (error instanceof CopyRefused) {
-    return new CliError("refused", error.message, {
+    return new OperatorError("refused", error.message, {
       hint: "stop all Ringwall services, and copy into a NATS with an empty store",
     });
   }
   const code = error instanceof BusError ? error.code : undefined;
-  if (code === "invalid-option") return new CliError("usage", messageOf(error));
+  if (code === "invalid-option") return new OperatorError("usage", messageOf(error));
   const denied = code === "denied" || /permissions violation/i.test(messageOf(error));
-  return new CliError(denied ? "denied" : "transport", messageOf(error), {
+  return new OperatorError(denied ? "denied" : "transport", messageOf(error), {
     hint: denied
       ? "you need the services' user on the source and an admin's --context"
       : "the source is unchanged; run this command again to continue",

@@ -2,8 +2,9 @@ import {
   confirmClosed,
   count,
   findWorkload,
-  listed,
-  readEstate,
+  formatIdList,
+  OperatorError,
+  readFleet,
   readTexts,
   unmatchedText,
 } from "@ringwall/client";
@@ -11,10 +12,9 @@ import { LabelsError, matches, parseBoundedSelector } from "@ringwall/labels";
 import type { EffectiveWorkload, ModeName, SelectorSpec } from "@ringwall/policy";
 import { isWorkloadId } from "@ringwall/wire";
 import { Argument, Command, Option } from "commander";
-import { CliError } from "../errors.ts";
 import { editUnit, newUnit, ownUnit, unitPut } from "../input/inventory-unit.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
-import { commitEdit, type EditOptions, reportEdit } from "./edit.ts";
+import { commitEdit, type EditOptions, reportEdit } from "./commit-edit.ts";
 import { flowWindowOption } from "./flow-window.ts";
 import {
   authorOption,
@@ -30,13 +30,13 @@ interface ModeOptions extends EditOptions {
   readonly expectClosed?: number;
 }
 
-/** Parses a label selector. Throws CliError `usage` if it is invalid. */
+/** Parses a label selector. Throws OperatorError `usage` if it is invalid. */
 export function readSelector(text: string): SelectorSpec {
   try {
     return parseBoundedSelector(text);
   } catch (error) {
     if (!(error instanceof LabelsError)) throw error;
-    throw new CliError("usage", error.message, {
+    throw new OperatorError("usage", error.message, {
       hint: "write a selector such as 'app=web|api env=prod'; all keys must match",
     });
   }
@@ -81,7 +81,7 @@ async function setMode(
   options: ModeOptions,
 ): Promise<void> {
   if (options.since !== undefined && mode !== "enforced") {
-    throw new CliError(
+    throw new OperatorError(
       "usage",
       `--since applies only to the mode enforced: ${mode} denies nothing`,
     );
@@ -91,13 +91,13 @@ async function setMode(
   const message = options.message ?? `mode '${selectorText}' ${mode}`;
   let matched: readonly string[] = [];
   const edited = await commitEdit(session, { ...options, message }, async (operator) => {
-    const estate = await readEstate(operator);
+    const estate = await readFleet(operator);
     const chosen = isId
       ? [findWorkload(estate, selectorText)]
       : estate.workloads.filter(({ labels }) => matches(selector, labels));
     if (chosen.length === 0) {
       const message = unmatchedText(selector, estate.workloads);
-      throw new CliError("refused", `${message}; nothing was written`);
+      throw new OperatorError("refused", `${message}; nothing was written`);
     }
     if (!isId || options.expect !== undefined) {
       checkExpected(chosen, options.expect, `ringwall mode '${selectorText}' ${mode}`);
@@ -131,7 +131,7 @@ async function setMode(
     session,
     edited,
     options,
-    () => `set ${mode} on ${count(matched.length, "workload")} (${listed(matched)})`,
+    () => `set ${mode} on ${count(matched.length, "workload")} (${formatIdList(matched)})`,
     { mode, workloads: matched },
   );
 }
@@ -144,7 +144,7 @@ function checkExpected(
   const ids = chosen.map(({ workload }) => workload.id);
   const data = { workloads: ids };
   if (expected === undefined) {
-    throw new CliError(
+    throw new OperatorError(
       "usage",
       `this matches ${count(ids.length, "workload")}; confirm with --expect`,
       {
@@ -155,7 +155,7 @@ function checkExpected(
     );
   }
   if (expected !== ids.length) {
-    throw new CliError(
+    throw new OperatorError(
       "refused",
       `${count(expected, "workload")} expected, ${ids.length} matched; nothing was written`,
       { lines: ids, hint: "check the selector, or correct --expect", data },

@@ -1,23 +1,23 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pushAccounts } from "@ringwall/bus/client";
+import { OperatorError } from "@ringwall/client";
 import {
   contextFile,
   createPerson,
   isKeysDirectory,
   isPublicKey,
   listPeople,
-  PEOPLE,
+  PERSON_ROLES,
   type PersonRole,
   readContext,
   recordPerson,
-  withoutUser,
+  withRevokedUser,
   writeKeys,
   writeLogin,
 } from "@ringwall/keys";
 import { Command, Option } from "commander";
-import { CliError } from "../errors.ts";
-import { onKeys } from "../input/on-keys.ts";
+import { withKeyErrors } from "../input/key-errors.ts";
 import { notKeysDirectory, requireRoot } from "../input/root-keys.ts";
 import { findDefaultKeys } from "../server/default-keys.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -52,7 +52,7 @@ export function operatorCommand(context: CommandContext): Command {
     )
     .argument("<name>", "the person's name, as the history will show it")
     .addOption(
-      new Option("--role <role>", "the person's role").choices([...PEOPLE]).default("viewer"),
+      new Option("--role <role>", "the person's role").choices([...PERSON_ROLES]).default("viewer"),
     )
     .addOption(
       new Option("--days <days>", "days until the credentials expire")
@@ -62,7 +62,7 @@ export function operatorCommand(context: CommandContext): Command {
     .addOption(keys())
     .option("--out <folder>", "folder to write (default: the name)")
     .action((name: string, options: AddOptions, command: Command) =>
-      withSession(context, command, (session) => onKeys(() => add(session, name, options))),
+      withSession(context, command, (session) => withKeyErrors(() => add(session, name, options))),
     );
   operator
     .command("list")
@@ -70,7 +70,9 @@ export function operatorCommand(context: CommandContext): Command {
     .description("Lists the credentials recorded in the keys directory. Needs no root keys.")
     .addOption(keys())
     .action((options: KeysOption, command: Command) =>
-      withSession(context, command, (session) => onKeys(() => list(session, keysOf(options)))),
+      withSession(context, command, (session) =>
+        withKeyErrors(() => list(session, resolveKeysDirectory(options))),
+      ),
     );
   operator
     .command("revoke")
@@ -79,26 +81,26 @@ export function operatorCommand(context: CommandContext): Command {
     .addOption(keys())
     .action((key: string, options: KeysOption, command: Command) =>
       withSession(context, command, (session) =>
-        onKeys(() => revoke(session, key, keysOf(options))),
+        withKeyErrors(() => revoke(session, key, resolveKeysDirectory(options))),
       ),
     );
   return operator;
 }
 
-function keysOf({ keys }: KeysOption): string {
+function resolveKeysDirectory({ keys }: KeysOption): string {
   return keys ?? (existsSync("keys") ? undefined : findDefaultKeys()) ?? "keys";
 }
 
 async function add(session: Session, name: string, options: AddOptions): Promise<void> {
   if (!/^[\w@.-]{1,64}$/.test(name)) {
-    throw new CliError(
+    throw new OperatorError(
       "usage",
       `"${name}" is not a valid name: 1 to 64 letters, digits and @ . _ -`,
     );
   }
   const { out, globals } = session;
   const { role, days } = options;
-  const keys = keysOf(options);
+  const keys = resolveKeysDirectory(options);
   const root = await requireRoot(keys);
   const nowMs = Date.now();
   const person = createPerson(root, globals.prefix, {
@@ -121,9 +123,10 @@ async function add(session: Session, name: string, options: AddOptions): Promise
 }
 
 async function revoke(session: Session, key: string, keys: string): Promise<void> {
-  if (!isPublicKey("user", key)) throw new CliError("usage", `"${key}" is not a user's public key`);
+  if (!isPublicKey("user", key))
+    throw new OperatorError("usage", `"${key}" is not a user's public key`);
   const nowMs = Date.now();
-  const root = withoutUser(await requireRoot(keys), session.globals.prefix, key, nowMs);
+  const root = withRevokedUser(await requireRoot(keys), session.globals.prefix, key, nowMs);
   const url = session.globals.natsUrl ?? readContext(contextFile(join(keys, "admin"))).url;
   await writeKeys(keys, root, { url, nowMs });
   await pushAccounts(url, root, nowMs, session.globals);

@@ -1,42 +1,43 @@
 import {
+  type BeforeAfter,
   type ConnectionEffect,
-  connectionsOf,
+  checkRecordedFlowImpact,
+  computeConnectionEffect,
+  computeModeEffect,
+  type FlowImpact,
   isSafe,
   type ModeEffect,
   modeLines,
-  modesOf,
   NO_EFFECT,
-  recordedEffect,
-  type SeenEffect,
-  type Sides,
-  testsOf,
+  OperatorError,
+  testChange,
   touchesInventory,
 } from "@ringwall/client";
 import { Command, Option } from "commander";
 import { readFlowFile } from "../connection/flow-file.ts";
 import { readDeclaredRepo, testedRepo } from "../declared/declared-repo.ts";
-import { makePlan, type Planned } from "../declared/make-plan.ts";
+import { makePlan, type PlanResult } from "../declared/make-plan.ts";
 import {
   addRepoOptions,
-  chosenProfile,
+  chooseProfile,
   type RepoOptions,
   undoOption,
 } from "../declared/options.ts";
+import { planBeforeAfter } from "../declared/plan-before-after.ts";
 import { planChange } from "../declared/plan-change.ts";
-import { planSides } from "../declared/plan-sides.ts";
 import { countsText, driftLines, planJson, planLines, scopeLines } from "../declared/plan-view.ts";
-import { CliError, ExitStatus, exitCodeOf } from "../errors.ts";
-import { confirmUndone } from "../input/undone.ts";
+import { ExitStatus, exitCodeOf } from "../errors.ts";
+import { confirmReverts } from "../input/reverted-commits.ts";
 import { connectionLines, connectionParts, connectionsJson } from "../output/connections.ts";
 import { markdownLines } from "../output/markdown.ts";
+import { flowVerdictJson, verdictLines } from "../output/observed-flows.ts";
 import type { Out } from "../output/out.ts";
 import { PLAIN } from "../output/paint.ts";
-import { seenJson, verdictLines } from "../output/seen.ts";
-import { type CommandContext, type Session, withEstate, withSession } from "../session.ts";
+import { type CommandContext, type Session, withSession, withSnapshot } from "../session.ts";
 import { showWarnings } from "./commit-result.ts";
 import { flowWindowOption } from "./flow-window.ts";
-import { foreseeSeen, refuseBroken } from "./judge-connections.ts";
 import { estateOption } from "./options.ts";
+import { previewDeniedFlows, requirePassingTests } from "./preview-connections.ts";
 
 interface PlanCommandOptions extends RepoOptions {
   readonly base?: string;
@@ -54,7 +55,7 @@ interface PlanCommandOptions extends RepoOptions {
 }
 
 /** Exit code when `--check` finds a change or drift, or a `--fail-on` condition is met. */
-const FOUND = 1;
+const EXIT_CHECK_FAILED = 1;
 
 /** `ringwall plan`: previews what applying a declared repo would change. */
 export function planCommand(context: CommandContext): Command {
@@ -85,7 +86,7 @@ export function planCommand(context: CommandContext): Command {
     .option("--check", "exit with 1 if there is a change or drift")
     .addOption(
       new Option("--fail-on <what...>", "exit with 1 if the plan has one of these effects")
-        .choices(Object.keys(FAILS))
+        .choices(Object.keys(FAIL_ON_CONDITIONS))
         .implies({ flows: true }),
     )
     .addOption(
@@ -97,7 +98,7 @@ export function planCommand(context: CommandContext): Command {
     .addOption(undoOption())
     .action((options: PlanCommandOptions, invoked: Command) =>
       withSession(context, invoked, async (session) =>
-        planRepo(await withEstate(session, options.estate), options),
+        planRepo(await withSnapshot(session, options.estate), options),
       ),
     );
 }
@@ -109,48 +110,53 @@ async function planRepo(session: Session, options: PlanCommandOptions): Promise<
     options.estate !== undefined &&
     options.recorded === undefined
   ) {
-    throw new CliError("usage", "--since needs flows, and the file of --estate has none", {
+    throw new OperatorError("usage", "--since needs flows, and the file of --estate has none", {
       hint: "add --recorded with a file from `ringwall flows --export`",
     });
   }
-  const chosen = chosenProfile(options);
+  const chosen = chooseProfile(options);
   const repo = await readDeclaredRepo(session, chosen.profile, options);
   showWarnings(session, repo.warnings);
   const planned = await makePlan(session, chosen, repo, options);
-  const sides = await planSides(session, planned, options.flows);
+  const sides = await planBeforeAfter(session, planned, options.flows);
   const hasModes = touchesInventory(planChange(planned.plan));
-  const modes = sides === undefined || !hasModes ? NO_EFFECT : modesOf(sides);
-  const broken = sides === undefined ? [] : testsOf(sides, testedRepo(repo).locate);
-  const flows = sides && options.flows === true ? connectionsOf(sides) : undefined;
+  const modes = sides === undefined || !hasModes ? NO_EFFECT : computeModeEffect(sides);
+  const broken = sides === undefined ? [] : testChange(sides, testedRepo(repo).locate);
+  const flows = sides && options.flows === true ? computeConnectionEffect(sides) : undefined;
   const closes = flows !== undefined && flows.closes.length > 0;
-  const seen = sides && closes ? await seenOfPlan(session, planned, sides, options) : undefined;
+  const seen =
+    sides && closes ? await findDeniedFlows(session, planned, sides, options) : undefined;
   const data = {
-    ...documentOf(planned, options),
+    ...plannedToJson(planned, options),
     modes,
     tests: broken,
     ...(flows === undefined ? {} : { connections: connectionsJson(flows) }),
-    ...(seen === undefined ? {} : { seen: seenJson(seen) }),
+    ...(seen === undefined ? {} : { seen: flowVerdictJson(seen) }),
   };
   out.result(data, () =>
     options.markdown === true
-      ? markdownOf(planned, modes, flows, seen)
+      ? formatPlanMarkdown(planned, modes, flows, seen)
       : [
-          ...linesOf(planned, out, options),
+          ...formatPlanned(planned, out, options),
           ...modeLines(modes),
           ...(flows === undefined ? [] : connectionLines(flows, out.paint, options, seen)),
           ...(seen === undefined ? [] : verdictLines(seen, out.paint, options)),
         ],
   );
   await confirmPlan(session, planned, options);
-  refuseBroken(session, broken);
+  requirePassingTests(session, broken);
   const { hasChanges, drift } = planned.plan;
   const isDifferent = options.check === true && (hasChanges || drift.length > 0);
-  const isFound = (options.failOn ?? []).some((what) => flows && FAILS[what]?.(flows, seen));
-  if (isDifferent || isFound) throw new ExitStatus(FOUND);
+  const isFound = (options.failOn ?? []).some(
+    (what) => flows && FAIL_ON_CONDITIONS[what]?.(flows, seen),
+  );
+  if (isDifferent || isFound) throw new ExitStatus(EXIT_CHECK_FAILED);
 }
 
 /** The conditions that `--fail-on` accepts, each with its predicate. */
-const FAILS: Readonly<Record<string, (flows: ConnectionEffect, seen?: SeenEffect) => boolean>> = {
+const FAIL_ON_CONDITIONS: Readonly<
+  Record<string, (flows: ConnectionEffect, seen?: FlowImpact) => boolean>
+> = {
   opens: ({ opens }) => opens.length > 0,
   "opens-outside": ({ opens }) => opens.some(({ outside }) => outside),
   closes: ({ closes }) => closes.length > 0,
@@ -159,26 +165,27 @@ const FAILS: Readonly<Record<string, (flows: ConnectionEffect, seen?: SeenEffect
 };
 
 /** Returns the observed flows that a plan would deny, or undefined if flow data is unavailable. */
-async function seenOfPlan(
+async function findDeniedFlows(
   session: Session,
-  { repo, reading, plan }: Planned,
-  sides: Sides,
+  { repo, reading, plan }: PlanResult,
+  sides: BeforeAfter,
   { recorded, estate, since }: PlanCommandOptions,
-): Promise<SeenEffect | undefined> {
-  if (recorded !== undefined) return recordedEffect(sides, await readFlowFile(recorded), since);
+): Promise<FlowImpact | undefined> {
+  if (recorded !== undefined)
+    return checkRecordedFlowImpact(sides, await readFlowFile(recorded), since);
   // An `--estate` snapshot contains no flows.
   if (estate !== undefined) return undefined;
   const { environment } = repo.target;
   const base = { head: reading.config?.commit, environment, files: [] };
   const terms = { message: "", environment, dryRun: true };
-  return foreseeSeen(session, { base, ...planChange(plan), ...terms }, [], since);
+  return previewDeniedFlows(session, { base, ...planChange(plan), ...terms }, [], since);
 }
 
-function markdownOf(
-  { repo, plan }: Planned,
+function formatPlanMarkdown(
+  { repo, plan }: PlanResult,
   modes: ModeEffect,
   flows: ConnectionEffect | undefined,
-  seen: SeenEffect | undefined,
+  seen: FlowImpact | undefined,
 ): string[] {
   const { gateway, environment } = repo.target;
   const files = plan.entries
@@ -197,19 +204,21 @@ function markdownOf(
 /** Fails as `apply` would if a stale checkout would revert commits that `--undo` does not name. */
 async function confirmPlan(
   session: Session,
-  { checkout, undone }: Planned,
+  { checkout, undone }: PlanResult,
   options: PlanCommandOptions,
 ): Promise<void> {
   try {
-    await confirmUndone(checkout, undone, options);
+    await confirmReverts(checkout, undone, options);
   } catch (error) {
     // With --json, the single result document already lists those commits.
-    throw session.out.json && error instanceof CliError ? new ExitStatus(exitCodeOf(error)) : error;
+    throw session.out.json && error instanceof OperatorError
+      ? new ExitStatus(exitCodeOf(error))
+      : error;
   }
 }
 
 /** Converts a plan, with its target and scope, to the `--json` form. */
-export function documentOf(planned: Planned, options: { readonly diff?: boolean }) {
+export function plannedToJson(planned: PlanResult, options: { readonly diff?: boolean }) {
   const { repo, reading, plan, scope, ownedOutOfScope } = planned;
   return {
     gateway: repo.target.gateway,
@@ -227,8 +236,8 @@ export function documentOf(planned: Planned, options: { readonly diff?: boolean 
 }
 
 /** Formats a plan, with its target, drift and scope, for the terminal. */
-export function linesOf(
-  planned: Planned,
+export function formatPlanned(
+  planned: PlanResult,
   out: Out,
   options: { readonly diff?: boolean },
 ): string[] {

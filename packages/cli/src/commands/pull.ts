@@ -1,32 +1,32 @@
+import { OperatorError } from "@ringwall/client";
 import {
   environmentProblem,
   leaveOutProblem,
   type Manifest,
-  type Pulled,
+  type PullResult,
   pull as pullLive,
   type Target,
   type Tree,
 } from "@ringwall/declared";
-import { holdsDeclared, readRepo, readRepoManifest, writeRepo } from "@ringwall/declared/fs";
+import { hasDeclaredFiles, readRepo, readRepoManifest, writeRepo } from "@ringwall/declared/fs";
 import { Command } from "commander";
 import { stopIfInterrupted } from "../connection/interruption.ts";
 import {
   contentsByDigest,
   folderOf,
-  placeInRepo,
-  wantedEnvironment,
+  locateTarget,
+  requireEnvironment,
 } from "../declared/declared-repo.ts";
-import { asCliError } from "../declared/failure.ts";
-import { type LiveReading, readLive } from "../declared/live-reading.ts";
+import { asOperatorError } from "../declared/failure.ts";
+import { type LiveSnapshot, readLive } from "../declared/live-snapshot.ts";
 import {
   addRepoOptions,
   type ChosenProfile,
-  chosenProfile,
+  chooseProfile,
   type RepoOptions,
 } from "../declared/options.ts";
 import { Progress } from "../declared/progress.ts";
 import { changesOf, reportPull } from "../declared/pull-view.ts";
-import { CliError } from "../errors.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 
 interface PullOptions extends RepoOptions {
@@ -60,23 +60,26 @@ export function pullCommand(context: CommandContext): Command {
 }
 
 async function pull(session: Session, options: PullOptions): Promise<void> {
-  const chosen = chosenProfile(options);
-  const { target, isNew } = await targetOf(session, options);
+  const chosen = chooseProfile(options);
+  const { target, isNew } = await resolveTarget(session, options);
   const { gateway, environment } = target;
   const root = options.repo;
   const folder = folderOf(root, gateway);
-  const holds = await asCliError(folder, () => holdsDeclared(root, gateway, environment));
+  const holds = await asOperatorError(folder, () => hasDeclaredFiles(root, gateway, environment));
   if (holds && options.yes !== true && options.dryRun !== true) {
-    throw new CliError("usage", `${folder} already has declarations for ${environment}`, {
+    throw new OperatorError("usage", `${folder} already has declarations for ${environment}`, {
       hint: "commit them, then add --yes to overwrite them, or preview with --dry-run",
     });
   }
-  const manifest = await asCliError(folder, () => readRepoManifest(root, gateway));
+  const manifest = await asOperatorError(folder, () => readRepoManifest(root, gateway));
   checkLeaveOut(options.leaveOut, manifest, folder);
-  const present = holds ? await presentTree(session, root, target, folder) : EMPTY;
+  const present = holds ? await readExistingTree(session, root, target, folder) : EMPTY;
   const reading = await readLive(session, chosen, environment, contentsByDigest(present));
   if (reading.config !== undefined && reading.config.commit === undefined) {
-    throw new CliError("refused", "the control plane has no commit yet: there is nothing to pull");
+    throw new OperatorError(
+      "refused",
+      "the control plane has no commit yet: there is nothing to pull",
+    );
   }
   const pulled = await pullTree(chosen, target, manifest, reading, folder, options.leaveOut);
   const changes = changesOf(present, pulled.tree);
@@ -92,9 +95,9 @@ function checkLeaveOut(
   folder: string,
 ): void {
   const problem = folders.map(leaveOutProblem).find((each) => each !== undefined);
-  if (problem !== undefined) throw new CliError("usage", `--leave-out: ${problem}`);
+  if (problem !== undefined) throw new OperatorError("usage", `--leave-out: ${problem}`);
   if (manifest === undefined || folders.every((each) => manifest.leaveOut.includes(each))) return;
-  throw new CliError(
+  throw new OperatorError(
     "usage",
     `${folder}manifest.yaml already exists and defines which folders are left out`,
     {
@@ -103,14 +106,14 @@ function checkLeaveOut(
   );
 }
 
-async function targetOf(
+async function resolveTarget(
   session: Session,
   options: PullOptions,
 ): Promise<{ readonly target: Target; readonly isNew: boolean }> {
-  const environment = wantedEnvironment(session);
+  const environment = requireEnvironment(session);
   const problem = environmentProblem(environment);
-  if (problem !== undefined) throw new CliError("usage", problem);
-  const place = await placeInRepo(options.repo, environment, options.gateway);
+  if (problem !== undefined) throw new OperatorError("usage", problem);
+  const place = await locateTarget(options.repo, environment, options.gateway);
   if (place !== undefined) return { target: place.target, isNew: false };
   const gateway = options.gateway ?? "";
   if (!/^[A-Za-z0-9_][A-Za-z0-9_.-]*$/.test(gateway)) {
@@ -118,7 +121,7 @@ async function targetOf(
       options.gateway === undefined
         ? `${options.repo} has no targets/${environment}.yaml`
         : `--gateway "${gateway}" is not a valid folder name: use letters, digits, _ . and -`;
-    throw new CliError("usage", message, {
+    throw new OperatorError("usage", message, {
       hint: "pass --gateway NAME, the folder under gateways/ to write to",
     });
   }
@@ -126,14 +129,14 @@ async function targetOf(
   return { target, isNew: true };
 }
 
-async function presentTree(
+async function readExistingTree(
   session: Session,
   root: string,
   target: Target,
   folder: string,
 ): Promise<Tree> {
   const progress = new Progress(session);
-  const { tree } = await asCliError(folder, () =>
+  const { tree } = await asOperatorError(folder, () =>
     readRepo(root, target, (files) => progress.show("reading the repo", files)),
   );
   progress.clear();
@@ -144,11 +147,11 @@ function pullTree(
   { profile }: ChosenProfile,
   target: Target,
   manifest: Manifest | undefined,
-  { live }: LiveReading,
+  { live }: LiveSnapshot,
   folder: string,
   leaveOut: readonly string[] = [],
-): Promise<Pulled> {
-  return asCliError(folder, () =>
+): Promise<PullResult> {
+  return asOperatorError(folder, () =>
     pullLive({
       ...target,
       profile,
@@ -164,13 +167,13 @@ async function write(
   root: string,
   target: Target,
   isNew: boolean,
-  pulled: Pulled,
+  pulled: PullResult,
   folder: string,
 ): Promise<void> {
   await stopIfInterrupted(session.interrupted);
   const progress = new Progress(session);
   let written = 0;
-  await asCliError(folder, () =>
+  await asOperatorError(folder, () =>
     writeRepo(root, {
       ...target,
       tree: pulled.tree,

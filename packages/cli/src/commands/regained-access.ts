@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import {
-  accepted,
   listStatus,
   listWorkloads,
   type Operator,
   OperatorError,
   readConfiguration,
+  unwrapResponse,
 } from "@ringwall/client";
 import { Engine, type Head } from "@ringwall/engine";
 import { type Configuration, workloadSpec } from "@ringwall/policy";
@@ -23,7 +23,7 @@ const SETTLE_MS = 30_000;
 const RETRY_MS = 500;
 
 /** A host that may have been revoked in the lost part of the registry. */
-export interface Regained {
+export interface RegainedHost {
   readonly workload: string;
   /** The held hosts whose restored policy lets it in. */
   readonly peers: readonly string[];
@@ -33,13 +33,16 @@ export interface Regained {
  * Returns the hosts that may regain access if the present state is accepted. The list is empty
  * when the registrar knows every revocation that the store has lost; it has applied them by then.
  */
-export async function findRegained(operator: Operator, signal: AbortSignal): Promise<Regained[]> {
+export async function findRegainedHosts(
+  operator: Operator,
+  signal: AbortSignal,
+): Promise<RegainedHost[]> {
   const deadline = performance.now() + SETTLE_MS;
   for (;;) {
     const isLast = performance.now() >= deadline;
     try {
       const held = await listStatus(operator, [], [AgentState.HELD]);
-      return await admittedBy(operator, await withUnknownLoss(operator, held, isLast));
+      return await findAdmittedHosts(operator, await withUnknownLoss(operator, held, isLast));
     } catch (error) {
       if (isLast || !isOutage(error)) throw error;
       await sleep(RETRY_MS, undefined, { signal }).catch(() => undefined);
@@ -63,7 +66,7 @@ async function withUnknownLoss(
   }));
   try {
     const verb = "agent.revocations";
-    const { unknown } = accepted(verb, await operator.call(verb, { inputs }));
+    const { unknown } = unwrapResponse(verb, await operator.call(verb, { inputs }));
     return held.filter((_status, index) => unknown[index] !== false);
   } catch (error) {
     // A registrar of an earlier release never answers, and knows no lost revocation.
@@ -72,10 +75,10 @@ async function withUnknownLoss(
   }
 }
 
-async function admittedBy(
+async function findAdmittedHosts(
   operator: Operator,
   held: readonly WorkloadStatus[],
-): Promise<Regained[]> {
+): Promise<RegainedHost[]> {
   if (held.length === 0) return [];
   const { workloads } = await listWorkloads(operator);
   const hosts = workloads.filter(

@@ -1,7 +1,7 @@
 import { keepsLayers, layeredTree } from "@ringwall/declared";
 import { Command } from "commander";
 import { readDeclaredRepo } from "../declared/declared-repo.ts";
-import { gatewayOption, profileNamed, profileOption } from "../declared/options.ts";
+import { gatewayOption, profileOption, requireProfile } from "../declared/options.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { showWarnings } from "./commit-result.ts";
 
@@ -29,7 +29,7 @@ export function renderCommand(context: CommandContext): Command {
 
 async function render(session: Session, options: RenderOptions): Promise<void> {
   const { out } = session;
-  const profile = profileNamed(options.profile);
+  const profile = requireProfile(options.profile);
   const repo = await readDeclaredRepo(session, profile, options);
   const { rendered, target } = repo;
   showWarnings(session, repo.warnings);

@@ -4,11 +4,12 @@ import {
   count,
   environmentFor,
   findCommit,
+  formatIdList,
   idOf,
-  listed,
   type ModeEffect,
   modeLines,
   type Operator,
+  OperatorError,
   readConfigTree,
   submit,
 } from "@ringwall/client";
@@ -23,26 +24,29 @@ import {
 import type { CommitSummary } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { contentsByDigest } from "../declared/declared-repo.ts";
-import { asCliError } from "../declared/failure.ts";
-import { passGates } from "../declared/gates.ts";
-import { commitName, type LiveReading, readCommit, runIdAfter } from "../declared/live-reading.ts";
+import { asOperatorError } from "../declared/failure.ts";
+import { checkGates } from "../declared/gates.ts";
+import {
+  commitName,
+  type LiveSnapshot,
+  readCommit,
+  runIdAfter,
+} from "../declared/live-snapshot.ts";
 import { planChange } from "../declared/plan-change.ts";
 import { countsText, planJson, planLines } from "../declared/plan-view.ts";
-import { CliError } from "../errors.ts";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import {
+  type CommitOptions,
   commitJson,
   commitText,
   confirmLines,
   convergedLines,
-  settle,
+  requireAccepted,
   showWarnings,
-  type TermsOptions,
-  termsOf,
-  waitIfAsked,
+  toChangeOptions,
+  waitIfRequested,
 } from "./commit-result.ts";
-import { foreseeConnections } from "./judge-connections.ts";
 import {
   authorOption,
   confirmWithinOption,
@@ -51,8 +55,9 @@ import {
   readCount,
   waitOption,
 } from "./options.ts";
+import { previewConnectionChanges } from "./preview-connections.ts";
 
-interface RollbackOptions extends TermsOptions {
+interface RollbackOptions extends CommitOptions {
   readonly to?: string;
   readonly yes?: boolean;
   readonly planSha256?: string;
@@ -99,7 +104,7 @@ async function rollback(session: Session, options: RollbackOptions): Promise<voi
   const view = { ...options, sides: ["live", "restored"] } as const;
   const operator = await session.operator();
   const now = await readCommit(session, await readConfigTree(operator), new Map());
-  const target = await targetOf(operator, options.to);
+  const target = await findRollbackTarget(operator, options.to);
   const known = contentsByDigest(now.live.core, now.live.environment);
   const then = await readCommit(session, await readConfigTree(operator, idOf(target)), known);
   const restored = planTrees({
@@ -120,7 +125,7 @@ async function rollback(session: Session, options: RollbackOptions): Promise<voi
     `${countsText(restored)}; plan ${restored.planSha256}`,
   ];
   if (!restored.hasChanges) {
-    const converged = await waitIfAsked(session, now.config?.commit, options.wait);
+    const converged = await waitIfRequested(session, now.config?.commit, options.wait);
     out.result(
       { ...document, unchanged: true, commit: null, ...(converged && { converged }) },
       () => [...lines(), "nothing to restore", ...convergedLines(converged)],
@@ -130,12 +135,12 @@ async function rollback(session: Session, options: RollbackOptions): Promise<voi
   const isConfirmed = options.yes === true || options.planSha256 !== undefined;
   if (!isConfirmed && options.dryRun !== true) {
     out.lines(out.json ? [] : lines());
-    throw new CliError("usage", "nothing was restored", {
+    throw new OperatorError("usage", "nothing was restored", {
       hint: "add --yes to roll back, or --plan-sha256 with the plan's digest",
       data: document,
     });
   }
-  passGates(restored, { ...options, allowDestructive: true });
+  checkGates(restored, { ...options, allowDestructive: true });
   const committed = await commit(session, options, now, then, restored);
   showWarnings(session, committed.warnings);
   if (options.dryRun === true) {
@@ -145,18 +150,20 @@ async function rollback(session: Session, options: RollbackOptions): Promise<voi
       weakened: [...committed.modes.weakened, ...kept],
       kept: [],
     };
-    const flows = await foreseeConnections(session, planChange(restored), kept);
+    const flows = await previewConnectionChanges(session, planChange(restored), kept);
     const connections = flows === undefined ? {} : { connections: connectionsJson(flows) };
     out.result({ ...document, modes, ...connections, commit: null }, () => [
       ...lines(),
       ...modeLines(modes),
-      ...(kept.length === 0 ? [] : [`this requires --expect ${kept.length}: ${listed(kept)}`]),
+      ...(kept.length === 0
+        ? []
+        : [`this requires --expect ${kept.length}: ${formatIdList(kept)}`]),
       ...(flows === undefined ? [] : connectionLines(flows, out.paint)),
       "nothing was written (--dry-run)",
     ]);
     return;
   }
-  const converged = await waitIfAsked(session, committed.commit, options.wait);
+  const converged = await waitIfRequested(session, committed.commit, options.wait);
   out.result(
     {
       ...document,
@@ -176,13 +183,16 @@ async function rollback(session: Session, options: RollbackOptions): Promise<voi
 }
 
 /** Returns the named commit, or the head's parent if no name is given. */
-async function targetOf(operator: Operator, name: string | undefined): Promise<CommitSummary> {
+async function findRollbackTarget(
+  operator: Operator,
+  name: string | undefined,
+): Promise<CommitSummary> {
   if (name !== undefined) return (await findCommit(operator, name)).commit;
   const newest = commitsNewestFirst(operator);
   await newest.next();
   const { value: before } = await newest.next();
   if (before) return before;
-  throw new CliError("usage", "there is no commit before this one", {
+  throw new OperatorError("usage", "there is no commit before this one", {
     hint: "`ringwall history` lists them",
   });
 }
@@ -201,7 +211,7 @@ function restoredModes(
   const { kept } = effect;
   if (kept.length === (options.expect ?? 0)) return kept;
   const said = options.expect === undefined ? "" : `, ${options.expect} expected`;
-  throw new CliError(
+  throw new OperatorError(
     "refused",
     `${count(kept.length, "host")} enforced since ${then}${said}; nothing was restored`,
     {
@@ -213,7 +223,7 @@ function restoredModes(
 }
 
 /** Returns the restored commit's ledger. If that commit had none, the repo owns no files. */
-function ledgerAfter(now: LiveReading, then: LiveReading): Ledger | undefined {
+function ledgerAfter(now: LiveSnapshot, then: LiveSnapshot): Ledger | undefined {
   const ledger = then.ledger ?? now.ledger;
   if (ledger === undefined) return undefined;
   const files = then.ledger === undefined ? [] : ledger.files;
@@ -223,15 +233,15 @@ function ledgerAfter(now: LiveReading, then: LiveReading): Ledger | undefined {
 async function commit(
   session: Session,
   options: RollbackOptions,
-  now: LiveReading,
-  then: LiveReading,
+  now: LiveSnapshot,
+  then: LiveSnapshot,
   restored: Plan,
 ) {
   const operator = await session.operator();
   const head = now.config?.commit;
   const base = { head, environment: now.config?.environment ?? "", files: [] };
   const ledger = ledgerAfter(now, then);
-  const bytes = ledger && (await asCliError("", () => writeLedger(ledger).bytes));
+  const bytes = ledger && (await asOperatorError("", () => writeLedger(ledger).bytes));
   const to = then.config?.commit;
   const outcome = await submit(operator, {
     base,
@@ -240,8 +250,8 @@ async function commit(
     environment: await environmentFor(operator, base, session.globals.environment),
     dryRun: options.dryRun === true,
     ...(bytes === undefined ? {} : { ledger: bytes }),
-    ...termsOf(options),
+    ...toChangeOptions(options),
     judgeModes: (effect) => restoredModes(effect, then.name, options),
   });
-  return settle(outcome, () => undefined);
+  return requireAccepted(outcome, () => undefined);
 }

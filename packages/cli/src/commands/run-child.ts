@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
-import { CliError, messageOf } from "../errors.ts";
+import { OperatorError } from "@ringwall/client";
+import { messageOf } from "../errors.ts";
 
 /**
  * Preloaded into the child. The kernel closes the IPC channel however the parent ends, even by SIGKILL,
@@ -35,7 +36,7 @@ export async function runChild(
   interrupted.addEventListener("abort", stop);
   try {
     return await new Promise((resolve, reject) => {
-      child.once("error", (error) => reject(new CliError("refused", messageOf(error))));
+      child.once("error", (error) => reject(new OperatorError("refused", messageOf(error))));
       child.once("exit", (code, signal) => resolve(code ?? signal ?? "no code"));
     });
   } finally {

@@ -1,8 +1,8 @@
-import { findProgram, TOGETHER_NODE_OPTIONS } from "@ringwall/installation";
+import { ALL_IN_ONE_NODE_OPTIONS, findProgram } from "@ringwall/installation";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { execProgram } from "./exec-program.ts";
-import { passedOn } from "./own-program.ts";
+import { forwardedArguments } from "./forwarded-arguments.ts";
 
 /** `ringwall serve`. */
 export function serveCommand(context: CommandContext): Command {
@@ -23,7 +23,7 @@ export function serveCommand(context: CommandContext): Command {
 function serve({ globals }: Session, options: readonly string[]): Promise<never> {
   return execProgram({
     file: findProgram("control-plane"),
-    args: [...passedOn(globals), ...options],
-    nodeOptions: TOGETHER_NODE_OPTIONS,
+    args: [...forwardedArguments(globals), ...options],
+    nodeOptions: ALL_IN_ONE_NODE_OPTIONS,
   });
 }

@@ -1,9 +1,10 @@
 import { realpath } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { OperatorError } from "@ringwall/client";
 import { findProgram, provideNatsServer } from "@ringwall/installation";
 import { Command } from "commander";
-import { CliError, messageOf } from "../errors.ts";
-import { onKeys } from "../input/on-keys.ts";
+import { messageOf } from "../errors.ts";
+import { withKeyErrors } from "../input/key-errors.ts";
 import { type Address, natsUrl, parseAddress, parseCluster } from "../server/address.ts";
 import { SERVER_DIRECTORY, setDefaultKeys } from "../server/default-keys.ts";
 import { folderOf, requireEmpty, writeInstallation } from "../server/installation.ts";
@@ -40,7 +41,7 @@ export function serverCommand(context: CommandContext): Command {
     )
     .option("--no-systemd", "write no units, and keep the store in the server's folder")
     .action((options: InitOptions, command: Command) =>
-      withSession(context, command, (session) => onKeys(() => init(session, options))),
+      withSession(context, command, (session) => withKeyErrors(() => init(session, options))),
     );
   return server;
 }
@@ -93,7 +94,7 @@ function readAddresses({ url, cluster }: InitOptions): { addresses: Address[]; u
     return { addresses, url: natsUrl(url?.split(",").map(parseAddress) ?? addresses) };
   }
   if (url === undefined) {
-    throw new CliError("usage", "either --url or --cluster is required", {
+    throw new OperatorError("usage", "either --url or --cluster is required", {
       hint: "example: ringwall server init --url ringwall.example.com",
     });
   }
@@ -107,7 +108,7 @@ async function checkNames(prefix: string, environment: string | undefined): Prom
   try {
     serviceOptions([`--prefix=${prefix}`, ...(environment ? [`--env=${environment}`] : [])], {});
   } catch (error) {
-    throw new CliError("usage", messageOf(error));
+    throw new OperatorError("usage", messageOf(error));
   }
 }
 

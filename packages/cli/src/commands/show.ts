@@ -17,7 +17,7 @@ import {
 import { toHex } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { contentsByDigest, treeFiles } from "../declared/declared-repo.ts";
-import { commitName, type LiveReading, readCommit } from "../declared/live-reading.ts";
+import { commitName, type LiveSnapshot, readCommit } from "../declared/live-snapshot.ts";
 import { diffColour, diffLines } from "../declared/plan-view.ts";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -29,7 +29,7 @@ interface ShowOptions {
 }
 
 /** The empty trees that precede the first commit. */
-const NOTHING: LiveTrees = { core: EMPTY_TREE, environment: EMPTY_TREE };
+const EMPTY_LIVE_TREES: LiveTrees = { core: EMPTY_TREE, environment: EMPTY_TREE };
 
 /** `ringwall show`: one commit, with what it changed. */
 export function showCommand(context: CommandContext): Command {
@@ -62,7 +62,11 @@ async function show(session: Session, name: string, options: ShowOptions): Promi
   const diff = options.diff ? diffLines(RINGWALL, change, ["before", "after"]) : [];
   const flows =
     options.flows === true
-      ? await pastEffect(operator, treeFiles(before?.live ?? NOTHING), treeFiles(after.live))
+      ? await pastEffect(
+          operator,
+          treeFiles(before?.live ?? EMPTY_LIVE_TREES),
+          treeFiles(after.live),
+        )
       : undefined;
   const time = new Date(Number(commit.timeUnixMs)).toISOString();
   const isApply = after.ledger !== undefined && after.ledger.runId !== before?.ledger?.runId;
@@ -96,8 +100,8 @@ async function show(session: Session, name: string, options: ShowOptions): Promi
 }
 
 /** Expresses a commit as a plan from its parent's tree to its own. */
-function changeBetween(before: LiveReading | undefined, after: LiveReading): Plan {
-  const live = before?.live ?? NOTHING;
+function changeBetween(before: LiveSnapshot | undefined, after: LiveSnapshot): Plan {
+  const live = before?.live ?? EMPTY_LIVE_TREES;
   return planTrees({
     profile: RINGWALL,
     desired: after.live,

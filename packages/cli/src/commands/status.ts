@@ -2,21 +2,21 @@ import {
   authorText,
   convergenceOf,
   countStates,
-  keptLines,
+  keptEnforcedLines,
   listServices,
   type Operator,
-  readEstate,
+  OperatorError,
+  pendingCommitJson,
+  pendingCommitText,
+  readFleet,
   readLiveTree,
   shortHex,
   timeText,
-  waitingJson,
-  waitingText,
   workloadViews,
 } from "@ringwall/client";
 import type { ServiceStatusResponse } from "@ringwall/wire";
 import { Command } from "commander";
-import { type CopiedHost, copiedHosts, copiedLines } from "../copied-hosts.ts";
-import { CliError } from "../errors.ts";
+import { type CopiedHost, copiedLines, listCopiedHosts } from "../copied-hosts.ts";
 import { paintState } from "../output/states.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { checkStatus } from "./status-check.ts";
@@ -40,7 +40,7 @@ async function status(session: Session): Promise<void> {
   const operator = await session.operator();
   const services = await listServices(operator);
   if (services.length === 0) {
-    throw new CliError("transport", "no control plane service is responding", {
+    throw new OperatorError("transport", "no control plane service is responding", {
       hint: "start it (`ringwall dev`), or check --context and --prefix",
     });
   }
@@ -50,7 +50,7 @@ async function status(session: Session): Promise<void> {
     countStates(operator),
     keptHosts(operator),
     convergenceOf(operator),
-    copiedHosts(operator),
+    listCopiedHosts(operator),
   ]);
   const document = {
     environment: tree.environment,
@@ -67,7 +67,7 @@ async function status(session: Session): Promise<void> {
             time: new Date(Number(tree.head.timeUnixMs)).toISOString(),
             files: tree.files.length,
           },
-    waiting: waitingJson(tree.waiting),
+    waiting: pendingCommitJson(tree.waiting),
     convergence:
       tree.head === undefined
         ? null
@@ -84,8 +84,8 @@ async function status(session: Session): Promise<void> {
     copied,
     kept,
   };
-  const waits = waitingText(tree.waiting);
-  out.result(document, () => humanStatus(session, services, document, waits));
+  const waits = pendingCommitText(tree.waiting);
+  out.result(document, () => formatStatus(session, services, document, waits));
 }
 
 /**
@@ -94,12 +94,12 @@ async function status(session: Session): Promise<void> {
  */
 async function keptHosts(operator: Operator) {
   try {
-    const views = workloadViews(await readEstate(operator), []);
+    const views = workloadViews(await readFleet(operator), []);
     return views
       .filter((view) => view.keptThough !== "")
       .map(({ id, keptThough }) => ({ id, keptThough }));
   } catch (error) {
-    if (error instanceof CliError) return undefined;
+    if (error instanceof OperatorError) return undefined;
     throw error;
   }
 }
@@ -140,7 +140,7 @@ interface StatusDocument {
   readonly kept: readonly { readonly id: string; readonly keptThough: string }[] | undefined;
 }
 
-function humanStatus(
+function formatStatus(
   session: Session,
   services: readonly ServiceStatusResponse[],
   { environment, head, convergence, heldReason, agents, copied, kept }: StatusDocument,
@@ -173,7 +173,9 @@ function humanStatus(
   lines.push(`agents         ${text || "none"}`);
   lines.push(...copiedLines(copied).map((line) => `copied         ${paint.red(line)}`));
   const modes =
-    kept === undefined ? ["unknown: the registry or the tree can't be read"] : keptLines(kept);
+    kept === undefined
+      ? ["unknown: the registry or the tree can't be read"]
+      : keptEnforcedLines(kept);
   lines.push(...modes.map((line) => `modes          ${line}`));
   if (head === null) lines.push("", ...nextSteps(heldReason !== "", counts.length > 0));
   return lines;

@@ -1,8 +1,7 @@
 import { FlowTable, suggestRules } from "@ringwall/analysis";
-import { count, listFlows, readEstate } from "@ringwall/client";
+import { count, listFlows, OperatorError, readFleet } from "@ringwall/client";
 import { isLabelKey } from "@ringwall/labels";
 import { Command, InvalidArgumentError, Option } from "commander";
-import { CliError } from "../errors.ts";
 import { omittedJson, omittedLines, suggestionLines } from "../output/suggestion.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { readSelector } from "./mode.ts";
@@ -52,7 +51,7 @@ async function suggest(
   const nowMs = Date.now();
   const sinceMs = nowMs - since;
   const [{ workloads, configuration }, found] = await Promise.all([
-    readEstate(operator),
+    readFleet(operator),
     listFlows(operator, { selector, sinceMs }),
   ]);
   const fleet = workloads.map(({ workload: { id, addresses }, labels }) => ({
@@ -62,7 +61,7 @@ async function suggest(
   }));
   const unknown = groupBy?.find((key) => !fleet.some(({ labels }) => Object.hasOwn(labels, key)));
   if (unknown !== undefined) {
-    throw new CliError("usage", `--group-by: no workload has the label "${unknown}"`, {
+    throw new OperatorError("usage", `--group-by: no workload has the label "${unknown}"`, {
       hint: "`ringwall get workloads` shows the labels",
     });
   }
@@ -79,10 +78,14 @@ async function suggest(
   const { rulesets, pairs, omitted } = suggestion;
   for (const line of omittedLines(omitted)) out.note(line);
   if (rulesets.length === 0) {
-    throw new CliError("refused", `no flow to "${selector}" was seen that a rule should allow`, {
-      hint: "`ringwall flows` lists all flows, and the workloads that have no flow data",
-      data: { omitted: omittedJson(omitted) },
-    });
+    throw new OperatorError(
+      "refused",
+      `no flow to "${selector}" was seen that a rule should allow`,
+      {
+        hint: "`ringwall flows` lists all flows, and the workloads that have no flow data",
+        data: { omitted: omittedJson(omitted) },
+      },
+    );
   }
   const gaps = new Set(found.missing.map(({ workload }) => workload)).size;
   if (gaps > 0) out.note(`flow data is incomplete for ${count(gaps, "workload")}`);

@@ -14,7 +14,7 @@ import { Command } from "commander";
 import { readDeclaredRepo, testedRepo } from "../declared/declared-repo.ts";
 import { ExitStatus, type FindingLine } from "../errors.ts";
 import { findingLines } from "../output/findings.ts";
-import { type CommandContext, type Session, withEstate, withSession } from "../session.ts";
+import { type CommandContext, type Session, withSession, withSnapshot } from "../session.ts";
 import { estateOption } from "./options.ts";
 
 interface TestOptions {
@@ -24,7 +24,7 @@ interface TestOptions {
 }
 
 /** Exit code if a test fails. */
-const FAILED = 1;
+const EXIT_TEST_FAILED = 1;
 
 /** `ringwall test`: runs the connection tests of the live tree or a declared repo. */
 export function testCommand(context: CommandContext): Command {
@@ -41,7 +41,7 @@ export function testCommand(context: CommandContext): Command {
     .addOption(estateOption())
     .action((options: TestOptions, command: Command) =>
       withSession(context, command, async (session) =>
-        test(await withEstate(session, options.estate), options),
+        test(await withSnapshot(session, options.estate), options),
       ),
     );
 }
@@ -63,7 +63,7 @@ async function test(session: Session, { repo, ...options }: TestOptions): Promis
         ? `${count(tests, "test")}: all passed`
         : `${count(tests, "test")}, findings: ${failed.length}`,
   ]);
-  if (failed.length > 0) throw new ExitStatus(FAILED);
+  if (failed.length > 0) throw new ExitStatus(EXIT_TEST_FAILED);
 }
 
 async function liveTree(operator: Operator): Promise<TestedTree> {

@@ -1,9 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { accepted, timeText } from "@ringwall/client";
+import { OperatorError, timeText, unwrapResponse } from "@ringwall/client";
 import type { TokenRecord } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { findContext } from "../connection/context.ts";
-import { CliError } from "../errors.ts";
 import { labelText } from "../output/labels.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { createToken } from "./create-token.ts";
@@ -22,7 +21,7 @@ interface CreateOptions {
   readonly agentsUrl?: string;
 }
 
-const SHOWN_KEY = 12;
+const KEY_PREFIX_LENGTH = 12;
 const STARTUP_WAIT_MS = 30_000;
 const POLL_INTERVAL_MS = 250;
 
@@ -81,7 +80,7 @@ async function create(session: Session, options: CreateOptions): Promise<void> {
   const { globals, out } = session;
   const ids = [...(options.id === undefined ? [] : [options.id]), ...options.ids];
   if (ids.length === 0) {
-    throw new CliError("usage", "specify which hosts may join: --id web-1, or --ids 'web-*'");
+    throw new OperatorError("usage", "specify which hosts may join: --id web-1, or --ids 'web-*'");
   }
   const { set } = readLabelChanges(options.labels);
   const { url, keys } = findContext(globals);
@@ -108,11 +107,11 @@ async function waitForRegistrar(session: Session): Promise<void> {
   const deadline = Date.now() + STARTUP_WAIT_MS;
   for (let attempt = 0; Date.now() < deadline; attempt++) {
     try {
-      accepted("token.list", await operator.call("token.list", {}));
+      unwrapResponse("token.list", await operator.call("token.list", {}));
       return;
     } catch (error) {
       // The request that follows reports any other failure.
-      if (!(error instanceof CliError) || error.code !== "transport") return;
+      if (!(error instanceof OperatorError) || error.code !== "transport") return;
     }
     if (attempt === 0) session.out.note("waiting for the control plane to start");
     await delay(POLL_INTERVAL_MS);
@@ -139,7 +138,7 @@ async function list(session: Session): Promise<void> {
       ? ["no join token; `ringwall token create` makes one"]
       : out.table<Row>(
           [
-            { title: "TOKEN", cell: (row) => row.key.slice(0, SHOWN_KEY) },
+            { title: "TOKEN", cell: (row) => row.key.slice(0, KEY_PREFIX_LENGTH) },
             { title: "IDS", cell: (row) => row.ids.join(" "), flexible: true },
             { title: "LABELS", cell: (row) => labelText(row.labels), flexible: true },
             { title: "USED", cell: usedText, align: "right" },
@@ -156,10 +155,12 @@ async function revoke(session: Session, keyPrefix: string): Promise<void> {
   const [token, another] = found;
   if (token === undefined || another !== undefined) {
     const what = token === undefined ? "no join token begins" : `${found.length} join tokens begin`;
-    throw new CliError("refused", `${what} with ${keyPrefix}`, { hint: "`ringwall token list`" });
+    throw new OperatorError("refused", `${what} with ${keyPrefix}`, {
+      hint: "`ringwall token list`",
+    });
   }
   const operator = await session.operator();
-  accepted(
+  unwrapResponse(
     "token.revoke",
     await operator.call("token.revoke", {
       key: token.key,
@@ -170,7 +171,7 @@ async function revoke(session: Session, keyPrefix: string): Promise<void> {
 
 async function readTokens(session: Session): Promise<readonly TokenRecord[]> {
   const operator = await session.operator();
-  const answer = accepted("token.list", await operator.call("token.list", {}));
+  const answer = unwrapResponse("token.list", await operator.call("token.list", {}));
   return answer.tokens;
 }
 

@@ -1,9 +1,9 @@
 import { applyTopology, diffTopology, isDenied, type TopologyChange } from "@ringwall/bus/client";
+import { OperatorError } from "@ringwall/client";
 import { Command, Option } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { checkEnvironment } from "../connection/environment.ts";
 import { stopIfInterrupted } from "../connection/interruption.ts";
-import { CliError } from "../errors.ts";
 import type { Out } from "../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { readCount } from "./options.ts";
@@ -40,7 +40,7 @@ export function topologyCommand(context: CommandContext): Command {
 
 async function run(session: Session, options: TopologyOptions, apply: boolean): Promise<void> {
   if (![1, 3, 5].includes(options.replicas)) {
-    throw new CliError("usage", `--replicas must be 1, 3 or 5, not ${options.replicas}`);
+    throw new OperatorError("usage", `--replicas must be 1, 3 or 5, not ${options.replicas}`);
   }
   await using operator = await connectOperator(session.globals, session.out, session.interrupted);
   await checkEnvironment(operator, session.globals.environment);
@@ -48,7 +48,7 @@ async function run(session: Session, options: TopologyOptions, apply: boolean): 
   const work = apply ? applyTopology : diffTopology;
   const changes = await work(operator.bus, options).catch((error: unknown) => {
     if (!isDenied(error)) throw error;
-    throw new CliError("denied", "your role is not allowed to inspect streams", {
+    throw new OperatorError("denied", "your role is not allowed to inspect streams", {
       hint: "use an admin's credentials",
     });
   });
@@ -57,7 +57,7 @@ async function run(session: Session, options: TopologyOptions, apply: boolean): 
     return changes.map((change) => changeText(session.out, change, apply));
   });
   if (apply && changes.some((change) => change.kind === "update" && !change.possible)) {
-    throw new CliError("refused", "some settings can't be changed on existing streams", {
+    throw new OperatorError("refused", "some settings can't be changed on existing streams", {
       hint: "back the stream up, delete it and restore it under the new settings",
     });
   }

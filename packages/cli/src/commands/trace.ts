@@ -2,6 +2,7 @@ import {
   authorText,
   type CommitTrace,
   findCommit,
+  OperatorError,
   readLiveTree,
   shortHex,
   stateName,
@@ -11,7 +12,6 @@ import {
 } from "@ringwall/client";
 import { AgentState, toHex } from "@ringwall/wire";
 import { Command } from "commander";
-import { CliError } from "../errors.ts";
 import type { Out } from "../output/out.ts";
 import { paintState } from "../output/states.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -41,10 +41,12 @@ async function trace(session: Session, name: string | undefined, all: boolean): 
   const head = name === undefined ? (await readLiveTree(operator)).head : undefined;
   const commit = name === undefined ? head : (await findCommit(operator, name)).commit;
   if (commit?.inputs === undefined) {
-    throw new CliError("refused", "no commit yet", { hint: "`ringwall apply` makes the first" });
+    throw new OperatorError("refused", "no commit yet", {
+      hint: "`ringwall apply` makes the first",
+    });
   }
   const found = await traceCommit(operator, commit.inputs.configSequence);
-  const hops = hopsOf(found);
+  const hops = computeHops(found);
   out.result(
     {
       commit: {
@@ -53,12 +55,12 @@ async function trace(session: Session, name: string | undefined, all: boolean): 
         author: found.author,
         claimedAuthor: found.claimedAuthor,
         message: found.message,
-        storedAt: isoOf(found.storedUnixMs),
+        storedAt: toIsoOrNull(found.storedUnixMs),
       },
       hops,
       workloads: found.workloads.map((workload) => workloadJson(workload)),
     },
-    () => human(out, found, hops, all),
+    () => formatTrace(out, found, hops, all),
   );
 }
 
@@ -74,7 +76,7 @@ interface Hop {
   readonly tookMs: number | null;
 }
 
-function hopsOf(found: CommitTrace): readonly Hop[] {
+function computeHops(found: CommitTrace): readonly Hop[] {
   const acked = found.workloads.map(({ ackedUnixMs }) => ackedUnixMs).filter((at) => at > 0);
   const hops: Hop[] = [];
   const add = (hop: Hop["hop"], times: readonly number[], of: number, done = times.length) => {
@@ -106,9 +108,9 @@ function workloadJson(workload: TracedWorkload) {
     partition,
     fromVersion,
     version,
-    renderedAt: isoOf(workload.renderedUnixMs),
-    versionedAt: isoOf(workload.versionedUnixMs),
-    ackedAt: isoOf(workload.ackedUnixMs),
+    renderedAt: toIsoOrNull(workload.renderedUnixMs),
+    versionedAt: toIsoOrNull(workload.versionedUnixMs),
+    ackedAt: toIsoOrNull(workload.ackedUnixMs),
     ackedVersion: status?.ackedVersion ?? 0n,
     state: stateName(status?.state ?? AgentState.OFFLINE),
     detail: status?.detail ?? "",
@@ -116,15 +118,15 @@ function workloadJson(workload: TracedWorkload) {
 }
 
 /** Formats a timestamp as ISO 8601. Returns null for 0, which means "not yet". */
-function isoOf(unixMs: number): string | null {
+function toIsoOrNull(unixMs: number): string | null {
   return unixMs === 0 ? null : new Date(unixMs).toISOString();
 }
 
-function human(out: Out, found: CommitTrace, hops: readonly Hop[], all: boolean): string[] {
+function formatTrace(out: Out, found: CommitTrace, hops: readonly Hop[], all: boolean): string[] {
   const { paint } = out;
   const time = new Date(found.storedUnixMs).toISOString();
   const shown = all ? found.workloads : found.workloads.slice(0, SHOWN_WORKLOADS);
-  const after = (at: number) => (at === 0 ? "-" : milliseconds(at - found.storedUnixMs));
+  const after = (at: number) => (at === 0 ? "-" : formatMilliseconds(at - found.storedUnixMs));
   const lines = [
     `${paint.bold(`commit ${found.sequence}`)} ${shortHex(found.commitId)} by ${authorText(found)}, ` +
       `stored ${timeText(time)}${time.slice(19)}: ${found.message}`,
@@ -133,9 +135,9 @@ function human(out: Out, found: CommitTrace, hops: readonly Hop[], all: boolean)
       [
         { title: "HOP", cell: (row) => row.hop },
         { title: "DONE", cell: (row) => `${row.done}/${row.of}`, align: "right" },
-        { title: "FIRST", cell: (row) => milliseconds(row.firstMs), align: "right" },
-        { title: "LAST", cell: (row) => milliseconds(row.lastMs), align: "right" },
-        { title: "TOOK", cell: (row) => milliseconds(row.tookMs), align: "right" },
+        { title: "FIRST", cell: (row) => formatMilliseconds(row.firstMs), align: "right" },
+        { title: "LAST", cell: (row) => formatMilliseconds(row.lastMs), align: "right" },
+        { title: "TOOK", cell: (row) => formatMilliseconds(row.tookMs), align: "right" },
       ],
       hops,
     ),
@@ -153,7 +155,7 @@ function human(out: Out, found: CommitTrace, hops: readonly Hop[], all: boolean)
         title: "STATE",
         cell: (row) => paintState(stateName(row.status?.state ?? AgentState.OFFLINE), paint),
       },
-      { title: "", cell: noteOf, flexible: true },
+      { title: "", cell: formatAckNote, flexible: true },
     ],
     shown,
   );
@@ -168,7 +170,7 @@ function versionText({ fromVersion, version }: TracedWorkload): string {
 }
 
 /** Explains why a workload has no acknowledgement time. Empty if it has one. */
-function noteOf({ status, version, hasIt, ackedUnixMs }: TracedWorkload): string {
+function formatAckNote({ status, version, hasIt, ackedUnixMs }: TracedWorkload): string {
   if (ackedUnixMs > 0) return "";
   const acked = status?.ackedVersion ?? 0n;
   if (hasIt && acked > version) return `now at version ${acked}`;
@@ -176,6 +178,6 @@ function noteOf({ status, version, hasIt, ackedUnixMs }: TracedWorkload): string
   return status?.detail || "not acknowledged yet";
 }
 
-function milliseconds(value: number | null): string {
+function formatMilliseconds(value: number | null): string {
   return value === null ? "-" : `${Math.round(value)} ms`;
 }

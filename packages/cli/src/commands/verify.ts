@@ -1,10 +1,9 @@
-import { count } from "@ringwall/client";
+import { count, OperatorError } from "@ringwall/client";
 import { isSame } from "@ringwall/declared";
 import { Command } from "commander";
 import { readDeclaredRepo } from "../declared/declared-repo.ts";
-import { makePlan, type Planned } from "../declared/make-plan.ts";
-import { addRepoOptions, chosenProfile, type RepoOptions } from "../declared/options.ts";
-import { CliError } from "../errors.ts";
+import { makePlan, type PlanResult } from "../declared/make-plan.ts";
+import { addRepoOptions, chooseProfile, type RepoOptions } from "../declared/options.ts";
 import { type CommandContext, withSession } from "../session.ts";
 import { showWarnings } from "./commit-result.ts";
 
@@ -19,11 +18,11 @@ export function verifyCommand(context: CommandContext): Command {
     );
   return addRepoOptions(command).action((options: RepoOptions, invoked: Command) =>
     withSession(context, invoked, async (session) => {
-      const chosen = chosenProfile(options);
+      const chosen = chooseProfile(options);
       const repo = await readDeclaredRepo(session, chosen.profile, options);
       showWarnings(session, repo.warnings);
       const planned = await makePlan(session, chosen, repo, {});
-      const problems = problemsOf(planned);
+      const problems = findMismatches(planned);
       const { plan, reading } = planned;
       const verified = plan.entries.filter(({ status }) => status === "same").length;
       const document = {
@@ -35,7 +34,7 @@ export function verifyCommand(context: CommandContext): Command {
         renderSha256: repo.rendered.renderSha256,
       };
       if (problems.length > 0) {
-        throw new CliError(
+        throw new OperatorError(
           "refused",
           `the live configuration differs from the repo: ${count(problems.length, "problem")}`,
           {
@@ -55,7 +54,7 @@ export function verifyCommand(context: CommandContext): Command {
   );
 }
 
-function problemsOf({ repo, reading, plan, ownedOutOfScope }: Planned): string[] {
+function findMismatches({ repo, reading, plan, ownedOutOfScope }: PlanResult): string[] {
   const problems = plan.entries.flatMap(({ key, status, files }) => {
     if (status === "same" || status === "unmanaged") return [];
     const places = files.filter((file) => !isSame(file)).map(({ path }) => path);

@@ -1,16 +1,16 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { convergenceOf, count, type Operator } from "@ringwall/client";
+import { convergenceOf, count, type Operator, OperatorError } from "@ringwall/client";
 import type { ConvergenceResponse } from "@ringwall/wire";
-import { CliError, messageOf } from "../errors.ts";
+import { messageOf } from "../errors.ts";
 
 /** Timeout in seconds for `--wait` without a value. */
 export const DEFAULT_WAIT_SECONDS = 30;
 const POLL_INTERVAL_MS = 150;
-const SHOWN_MISSING = 50;
+const MAX_PENDING_SHOWN = 50;
 
 /**
  * Polls until a commit has converged, retrying while the control plane is unreachable. Throws
- * CliError `not-converged` on timeout or `interrupted` on Ctrl-C, listing the pending workloads and
+ * OperatorError `not-converged` on timeout or `interrupted` on Ctrl-C, listing the pending workloads and
  * their reasons.
  */
 export async function waitConverged(
@@ -28,39 +28,39 @@ export async function waitConverged(
       if (state.converged) return state;
       lastError = "";
     } catch (error) {
-      const isUnreachable = error instanceof CliError && error.code === "transport";
+      const isUnreachable = error instanceof OperatorError && error.code === "transport";
       if (!isUnreachable && !interrupted.aborted) throw error;
       lastError = isUnreachable ? messageOf(error) : lastError;
     }
     const tookMs = performance.now() - started;
     if (interrupted.aborted || tookMs >= seconds * 1_000) {
       const what = interrupted.aborted ? "interrupted" : "not-converged";
-      throw stillMissing(what, configSequence, tookMs / 1_000, state, lastError);
+      throw notConvergedError(what, configSequence, tookMs / 1_000, state, lastError);
     }
     await delay(POLL_INTERVAL_MS, undefined, { signal: interrupted }).catch(() => undefined);
   }
 }
 
-function stillMissing(
+function notConvergedError(
   code: "interrupted" | "not-converged",
   configSequence: bigint,
   seconds: number,
   state: ConvergenceResponse | undefined,
   lastError: string,
-): CliError {
+): OperatorError {
   const missing = (state?.missing ?? []).map(({ workload, reason, detail }) => ({
     workload,
     reason,
     detail,
   }));
   const lines = missing
-    .slice(0, SHOWN_MISSING)
+    .slice(0, MAX_PENDING_SHOWN)
     .map(({ workload, reason, detail }) => `${workload}: ${reason}${detail && ` (${detail})`}`);
   const more = (state?.agents ?? 0) - (state?.acked ?? 0) - lines.length;
-  return new CliError(
+  return new OperatorError(
     code,
     `commit ${configSequence} is stored, but has not converged after ${seconds.toFixed(1)} s: ` +
-      `${progressOf(state)}${lastError && `; ${lastError}`}`,
+      `${formatProgress(state)}${lastError && `; ${lastError}`}`,
     {
       lines: more > 0 ? [...lines, `and ${more} more`] : lines,
       hint: "`ringwall get workloads` shows the states, `ringwall watch` the progress",
@@ -77,7 +77,7 @@ function stillMissing(
   );
 }
 
-function progressOf(state: ConvergenceResponse | undefined): string {
+function formatProgress(state: ConvergenceResponse | undefined): string {
   if (state === undefined) return "no progress was reported";
   if (state.heldReason !== "") return `the control plane is held: ${state.heldReason}`;
   return state.rendered

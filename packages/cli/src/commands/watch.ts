@@ -39,8 +39,8 @@ async function watch(
 ): Promise<void> {
   const { out } = session;
   const operator = await session.operator();
-  await warnOfUnknown(session, ids);
-  const names = new RuleNames(out.json, operator);
+  await warnAboutUnknownIds(session, ids);
+  const names = new RuleNameCache(out.json, operator);
   const request = (inbox: string) => ({ inbox, ids: [...ids] });
   let follows = false;
   for await (const { body } of operator.follow("version.watch", request, session.interrupted)) {
@@ -55,14 +55,14 @@ async function watch(
     if (body.case !== "versions") continue;
     for (const event of body.value.events) {
       if (event.ack !== "" && !options.acks) continue;
-      const known = await names.for(event);
+      const known = await names.namesFor(event);
       out.event(eventJson(event), () => eventLines(out, event, known));
     }
   }
 }
 
 /** Warns about unregistered ids. They may register later, but a typo would wait forever. */
-async function warnOfUnknown(session: Session, ids: readonly string[]): Promise<void> {
+async function warnAboutUnknownIds(session: Session, ids: readonly string[]): Promise<void> {
   if (ids.length === 0) return;
   const { workloads } = await listWorkloads(await session.operator());
   const known = new Set(workloads.map(({ id }) => id));
@@ -72,18 +72,18 @@ async function warnOfUnknown(session: Session, ids: readonly string[]): Promise<
 }
 
 /** Cache of rule names, reloaded when an event mentions an unknown rule. */
-class RuleNames {
-  readonly #off: boolean;
+class RuleNameCache {
+  readonly #disabled: boolean;
   readonly #operator: Operator;
   #names: ReadonlyMap<string, string> | undefined;
 
   constructor(off: boolean, operator: Operator) {
-    this.#off = off;
+    this.#disabled = off;
     this.#operator = operator;
   }
 
-  async for(event: VersionEvent): Promise<ReadonlyMap<string, string>> {
-    if (this.#off || event.changes.length === 0) return new Map();
+  async namesFor(event: VersionEvent): Promise<ReadonlyMap<string, string>> {
+    if (this.#disabled || event.changes.length === 0) return new Map();
     const known = this.#names;
     if (known === undefined || event.changes.some((change) => isUnnamed(change, known))) {
       this.#names = ruleNames((await readConfiguration(this.#operator)).configuration);

@@ -1,6 +1,6 @@
 import {
-  type Estate,
-  type Filtered,
+  type FilterableWorkload,
+  type FleetSnapshot,
   OperatorError,
   parseFilter,
   type WorkloadFilter,
@@ -8,7 +8,7 @@ import {
 import { LabelsError } from "@ringwall/labels";
 
 /** Parses a workload filter. Throws OperatorError `usage` if it is invalid. */
-export function checkedFilter(text: string): WorkloadFilter {
+export function parseFilterOption(text: string): WorkloadFilter {
   try {
     return parseFilter(text);
   } catch (error) {
@@ -20,7 +20,7 @@ export function checkedFilter(text: string): WorkloadFilter {
 }
 
 /** Converts workloads to filter input, with an empty agent state because none was fetched. */
-export function filteredWorkloads(estate: Estate): readonly Filtered[] {
+export function toFilterInput(estate: FleetSnapshot): readonly FilterableWorkload[] {
   return estate.workloads.map(({ workload: { id }, labels, mode }) => ({
     id,
     labels,

@@ -1,8 +1,7 @@
-import { accepted, missingWorkload } from "@ringwall/client";
+import { missingWorkload, OperatorError, unwrapResponse } from "@ringwall/client";
 import { partitionOf } from "@ringwall/streams";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command } from "commander";
-import { CliError } from "../errors.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { readLabelChanges } from "./label.ts";
 
@@ -47,7 +46,7 @@ export function workloadCommand(context: CommandContext): Command {
 
 function checkId(id: string): void {
   if (!isWorkloadId(id)) {
-    throw new CliError("usage", `"${id}" is not a valid workload id: 1 to 64 of [a-z0-9_-]`);
+    throw new OperatorError("usage", `"${id}" is not a valid workload id: 1 to 64 of [a-z0-9_-]`);
   }
 }
 
@@ -60,10 +59,13 @@ async function admit(
   checkId(id);
   const { set, remove } = readLabelChanges(texts);
   if (remove.length > 0) {
-    throw new CliError("usage", "`workload admit` cannot remove labels with key-; use --replace");
+    throw new OperatorError(
+      "usage",
+      "`workload admit` cannot remove labels with key-; use --replace",
+    );
   }
   const operator = await session.operator();
-  const { revision } = accepted(
+  const { revision } = unwrapResponse(
     "workload.admit",
     await operator.call(
       "workload.admit",
@@ -85,7 +87,7 @@ async function admit(
 async function deregister(session: Session, id: string): Promise<void> {
   checkId(id);
   const operator = await session.operator();
-  const { revision } = accepted(
+  const { revision } = unwrapResponse(
     "workload.deregister",
     await operator.call("workload.deregister", { id }, { partition: partitionOf(id) }),
   );

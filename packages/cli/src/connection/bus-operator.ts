@@ -1,14 +1,14 @@
 import { type Api, api, type Bus, BusError, connectBus, watch } from "@ringwall/bus/client";
-import { ByteOperator, type CallOptions, listServices } from "@ringwall/client";
+import { ByteOperator, type CallOptions, listServices, OperatorError } from "@ringwall/client";
 import type { CallRequestInit, WatchFrame, WatchName } from "@ringwall/wire";
-import { CliError, messageOf } from "../errors.ts";
+import { messageOf } from "../errors.ts";
 import type { Globals } from "../globals.ts";
 import type { Out } from "../output/out.ts";
 import { serviceProblems } from "../service-problems.ts";
 import { findContext } from "./context.ts";
 
 /** How long to retry connecting to NATS: enough for a restart, but a wrong address still fails. */
-const PATIENCE_MS = 30_000;
+const CONNECT_TIMEOUT_MS = 30_000;
 
 /**
  * Connects to the control plane that the global options name. While NATS is unreachable, prints a
@@ -25,7 +25,7 @@ export async function connectOperator(
       name: "ringwall-command",
       prefix: globals.prefix,
       failFast: !globals.retry,
-      patienceMs: PATIENCE_MS,
+      patienceMs: CONNECT_TIMEOUT_MS,
       endIfDenied: true,
       signal,
       log: {
@@ -40,20 +40,20 @@ export async function connectOperator(
 }
 
 function connectFailure(error: unknown): Error {
-  if (error instanceof RangeError) return new CliError("usage", error.message);
+  if (error instanceof RangeError) return new OperatorError("usage", error.message);
   if (!(error instanceof BusError))
     return error instanceof Error ? error : new Error(String(error));
   switch (error.code) {
     case "denied":
-      return new CliError("denied", error.message, {
+      return new OperatorError("denied", error.message, {
         hint:
           error.hint ??
           "the credentials have expired, were revoked, or belong to another control plane: check --context, or ask an admin for new ones (ringwall operator add)",
       });
     case "invalid-option":
-      return new CliError("usage", error.message);
+      return new OperatorError("usage", error.message);
     default:
-      return new CliError("transport", error.message, {
+      return new OperatorError("transport", error.message, {
         hint: error.hint ?? "start NATS, or select another control plane with --context",
       });
   }
@@ -76,14 +76,14 @@ export class BusOperator extends ByteOperator {
     options: CallOptions = {},
   ): Promise<Uint8Array> {
     try {
-      return await this.#api.ask(verb, request, options);
+      return await this.#api.callRaw(verb, request, options);
     } catch (error) {
       if (!(error instanceof BusError && error.code === "no-responders"))
         throw callFailure(verb, error);
       // A running service stops answering when it cannot work, for example with a full store.
       const services = await listServices(this).catch(() => []);
       if (services.length === 0) throw callFailure(verb, error);
-      throw new CliError("transport", error.message, {
+      throw new OperatorError("transport", error.message, {
         lines: serviceProblems(services),
         hint: "the control plane runs but cannot serve this now: see `ringwall doctor`",
       });
@@ -92,7 +92,7 @@ export class BusOperator extends ByteOperator {
 
   override async askAll(verb: string, request: Uint8Array, waitMs: number): Promise<Uint8Array[]> {
     try {
-      return await this.#api.askAll(verb, request, { timeoutMs: waitMs });
+      return await this.#api.callAllRaw(verb, request, { timeoutMs: waitMs });
     } catch (error) {
       if (error instanceof BusError && error.code === "no-responders") return [];
       throw callFailure(verb, error);
@@ -118,24 +118,24 @@ export class BusOperator extends ByteOperator {
 
 function callFailure(verb: string, error: unknown): Error {
   if (!(error instanceof BusError)) {
-    return new CliError("transport", `${verb}: ${messageOf(error)}`, {
+    return new OperatorError("transport", `${verb}: ${messageOf(error)}`, {
       hint: "the CLI and the control plane may run different versions: update the older one",
     });
   }
   switch (error.code) {
     case "denied":
-      return new CliError("denied", `your role may not call ${verb}`, {
+      return new OperatorError("denied", `your role may not call ${verb}`, {
         hint: "ask an admin for credentials with another role (ringwall operator add --role)",
       });
     case "no-responders":
-      return new CliError("transport", error.message, {
+      return new OperatorError("transport", error.message, {
         hint: "start the control plane (`ringwall dev` runs one), or check --context and --prefix",
       });
     case "timeout":
-      return new CliError("transport", error.message, {
+      return new OperatorError("transport", error.message, {
         hint: "`ringwall status` shows the services; check whether a change took effect before you repeat it",
       });
     default:
-      return new CliError("transport", error.message);
+      return new OperatorError("transport", error.message);
   }
 }

@@ -44,7 +44,7 @@ export async function startTrace(
     warn,
   });
   const parent = environment.TRACEPARENT || undefined;
-  const trace = telemetry.begin(parent);
+  const trace = telemetry.startTrace(parent);
   if (trace === undefined) {
     await telemetry.shutdown();
     return undefined;

@@ -1,8 +1,8 @@
 import type { Operator } from "@ringwall/client";
-import { CliError } from "../errors.ts";
+import { OperatorError } from "@ringwall/client";
 
 /**
- * Throws CliError `refused` if the control plane serves an environment other than `wanted`. Call it
+ * Throws OperatorError `refused` if the control plane serves an environment other than `wanted`. Call it
  * before printing any results. If the request fails, the check is skipped and the command's own
  * requests report the failure.
  */
@@ -14,12 +14,12 @@ export async function checkEnvironment(
   const environment = await operator.call("config.tree", { limit: 1 }).then(
     (answer) => answer.environment,
     (error: unknown) => {
-      if (error instanceof CliError) return "";
+      if (error instanceof OperatorError) return "";
       throw error;
     },
   );
   if (environment === "" || environment === wanted) return;
-  throw new CliError(
+  throw new OperatorError(
     "refused",
     `this control plane serves environment "${environment}", not "${wanted}"`,
     { hint: "select another control plane with --context or --prefix, or change --env" },

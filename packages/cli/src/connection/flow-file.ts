@@ -1,16 +1,21 @@
 import { readFile } from "node:fs/promises";
 import { fromJsonString } from "@bufbuild/protobuf";
+import { OperatorError } from "@ringwall/client";
 import { type FlowFile, FlowFileSchema } from "@ringwall/wire";
-import { CliError, messageOf } from "../errors.ts";
+import { messageOf } from "../errors.ts";
 
-/** Reads exported flows, stored as a `FlowFile` in JSON. Throws CliError `usage`. */
+/** Reads exported flows, stored as a `FlowFile` in JSON. Throws OperatorError `usage`. */
 export async function readFlowFile(file: string): Promise<FlowFile> {
   try {
     const text = await readFile(file, "utf8");
     return fromJsonString(FlowFileSchema, text, { ignoreUnknownFields: true });
   } catch (error) {
-    throw new CliError("usage", `${file} can't be read as recorded flows: ${messageOf(error)}`, {
-      hint: "write one with: ringwall flows --export FILE",
-    });
+    throw new OperatorError(
+      "usage",
+      `${file} can't be read as recorded flows: ${messageOf(error)}`,
+      {
+        hint: "write one with: ringwall flows --export FILE",
+      },
+    );
   }
 }

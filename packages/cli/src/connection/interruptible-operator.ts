@@ -1,4 +1,4 @@
-import { type CallOptions, type Operator, READING_VERBS } from "@ringwall/client";
+import { type CallOptions, type Operator, OperatorError, READ_ONLY_VERBS } from "@ringwall/client";
 import type {
   CallName,
   CallRequestInit,
@@ -6,14 +6,17 @@ import type {
   WatchFrame,
   WatchName,
 } from "@ringwall/wire";
-import { CliError } from "../errors.ts";
 import { interruptedError, stopIfInterrupted } from "./interruption.ts";
 
 /** API verbs that leave the live state unchanged. Every other verb counts as a write. */
-const HARMLESS: ReadonlySet<string> = new Set([...READING_VERBS, "audit.list", "config.blob"]);
+const NON_MUTATING_VERBS: ReadonlySet<string> = new Set([
+  ...READ_ONLY_VERBS,
+  "audit.list",
+  "config.blob",
+]);
 
 /** How long to wait after Ctrl-C for the response to an in-flight write. */
-const ANSWER_MS = 5_000;
+const WRITE_GRACE_MS = 5_000;
 
 /**
  * Wraps an Operator to handle Ctrl-C: no new call starts, and reads fail immediately. An in-flight
@@ -24,8 +27,8 @@ export class InterruptibleOperator implements Operator {
   readonly #interrupted: AbortSignal;
   readonly #note: (text: string) => void;
   readonly #stopped: Promise<void>;
-  #done = 0;
-  #isSaid = false;
+  #completedWrites = 0;
+  #hasNotified = false;
 
   constructor(inner: Operator, interrupted: AbortSignal, note: (text: string) => void) {
     this.#inner = inner;
@@ -42,13 +45,13 @@ export class InterruptibleOperator implements Operator {
     body: CallRequestInit<Name>,
     options?: CallOptions,
   ): Promise<CallResponse<Name>> {
-    const isChange = !HARMLESS.has(verb) && !("dryRun" in body && body.dryRun === true);
-    if (isChange) await stopIfInterrupted(this.#interrupted, this.#done);
-    if (this.#interrupted.aborted) throw interruptedError(this.#done);
+    const isChange = !NON_MUTATING_VERBS.has(verb) && !("dryRun" in body && body.dryRun === true);
+    if (isChange) await stopIfInterrupted(this.#interrupted, this.#completedWrites);
+    if (this.#interrupted.aborted) throw interruptedError(this.#completedWrites);
     const answer = this.#inner.call(verb, body, options);
-    if (!isChange) return this.#unlessStopped(answer);
-    const answered = await this.#answerOf(verb, answer);
-    if (isDone(answered)) this.#done += 1;
+    if (!isChange) return this.#raceInterrupt(answer);
+    const answered = await this.#awaitWrite(verb, answer);
+    if (tookEffect(answered)) this.#completedWrites += 1;
     return answered;
   }
 
@@ -57,7 +60,7 @@ export class InterruptibleOperator implements Operator {
     body: CallRequestInit<Name>,
     waitMs: number,
   ): Promise<CallResponse<Name>[]> {
-    return this.#unlessStopped(this.#inner.callAll(verb, body, waitMs));
+    return this.#raceInterrupt(this.#inner.callAll(verb, body, waitMs));
   }
 
   follow<Name extends WatchName>(
@@ -72,28 +75,28 @@ export class InterruptibleOperator implements Operator {
     await this.#inner[Symbol.asyncDispose]();
   }
 
-  #unlessStopped<Answer>(answer: Promise<Answer>): Promise<Answer> {
+  #raceInterrupt<Answer>(answer: Promise<Answer>): Promise<Answer> {
     const stopped = this.#stopped.then(() => {
-      throw interruptedError(this.#done);
+      throw interruptedError(this.#completedWrites);
     });
     return Promise.race([answer, stopped]);
   }
 
-  /** Awaits the response to a write. After Ctrl-C, gives up after `ANSWER_MS`. */
-  async #answerOf<Answer>(verb: string, answer: Promise<Answer>): Promise<Answer> {
+  /** Awaits the response to a write. After Ctrl-C, gives up after `WRITE_GRACE_MS`. */
+  async #awaitWrite<Answer>(verb: string, answer: Promise<Answer>): Promise<Answer> {
     let timer: NodeJS.Timeout | undefined;
     let expect = () => {};
     const tooLate = new Promise<never>((_resolve, reject) => {
       expect = () => {
-        this.#sayOnce("interrupted after the change was sent; waiting for its answer");
-        timer = setTimeout(() => reject(unansweredError(verb)), ANSWER_MS);
+        this.#notifyOnce("interrupted after the change was sent; waiting for its answer");
+        timer = setTimeout(() => reject(unansweredError(verb)), WRITE_GRACE_MS);
       };
     });
     this.#interrupted.addEventListener("abort", expect, { once: true });
     try {
       return await Promise.race([answer, tooLate]);
     } catch (error) {
-      const isSilence = error instanceof CliError && error.code === "transport";
+      const isSilence = error instanceof OperatorError && error.code === "transport";
       throw isSilence && this.#interrupted.aborted ? unansweredError(verb) : error;
     } finally {
       clearTimeout(timer);
@@ -101,15 +104,15 @@ export class InterruptibleOperator implements Operator {
     }
   }
 
-  #sayOnce(text: string): void {
-    if (!this.#isSaid) this.#note(text);
-    this.#isSaid = true;
+  #notifyOnce(text: string): void {
+    if (!this.#hasNotified) this.#note(text);
+    this.#hasNotified = true;
   }
 }
 
-function unansweredError(verb: string): CliError {
+function unansweredError(verb: string): OperatorError {
   const where = verb.startsWith("config.") ? "ringwall history" : "ringwall get workloads";
-  return new CliError(
+  return new OperatorError(
     "interrupted",
     `interrupted: ${verb} was sent but not answered; it may have taken effect`,
     { hint: `\`${where}\` shows the current state`, data: { unanswered: verb } },
@@ -117,7 +120,7 @@ function unansweredError(verb: string): CliError {
 }
 
 /** False if the response is an error or a rejection, so the write had no effect. */
-function isDone(answer: object): boolean {
+function tookEffect(answer: object): boolean {
   if ("error" in answer && answer.error !== undefined) return false;
   const result = "result" in answer ? answer.result : undefined;
   const isRefused =

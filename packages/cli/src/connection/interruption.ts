@@ -1,12 +1,11 @@
 import { setImmediate as turn } from "node:timers/promises";
-import { count } from "@ringwall/client";
-import { CliError } from "../errors.ts";
+import { count, OperatorError } from "@ringwall/client";
 
 /** Builds the error for an interrupted command. `done` is the number of completed writes. */
-export function interruptedError(done = 0): CliError {
+export function interruptedError(done = 0): OperatorError {
   return done === 0
-    ? new CliError("interrupted", "interrupted; nothing was changed")
-    : new CliError("interrupted", `interrupted after ${count(done, "change")}`, {
+    ? new OperatorError("interrupted", "interrupted; nothing was changed")
+    : new OperatorError("interrupted", `interrupted after ${count(done, "change")}`, {
         hint: "completed changes are kept; run the command again for the rest",
         data: { changes: done },
       });

@@ -3,8 +3,9 @@ import { existsSync } from "node:fs";
 import { mkdir, readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { OperatorError } from "@ringwall/client";
 import { INSTALLATION_ROOT, IS_CHECKOUT } from "@ringwall/installation";
-import { CliError, systemCode } from "../errors.ts";
+import { systemCode } from "../errors.ts";
 
 /** The exports of `scripts/bundle-console.ts`. */
 interface Bundler {
@@ -35,19 +36,19 @@ export async function findBundle(): Promise<string> {
     // A concurrently started console has already built the same bundle.
     if (systemCode(error) !== "ENOTEMPTY" && systemCode(error) !== "EEXIST") throw error;
   });
-  await removeOthers(bundles, digest);
+  await removeStaleBundles(bundles, digest);
   return folder;
 }
 
 function installedBundle(folder: string): string {
   if (existsSync(join(folder, "index.html"))) return folder;
-  throw new CliError("refused", `the console is not installed: ${folder} has no index.html`, {
+  throw new OperatorError("refused", `the console is not installed: ${folder} has no index.html`, {
     hint: "the npm package `ringwall` and the container image have it",
   });
 }
 
 /** Deletes outdated bundles. A console that still serves one has it in memory. */
-async function removeOthers(bundles: string, digest: string): Promise<void> {
+async function removeStaleBundles(bundles: string, digest: string): Promise<void> {
   const others = (await readdir(bundles)).filter((name) => !name.startsWith(digest));
   // `force`, because a concurrently started console may be deleting them too.
   await Promise.all(

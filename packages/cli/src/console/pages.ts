@@ -1,7 +1,7 @@
 import { readdir, readFile } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { extname, join } from "node:path";
-import { type Admission, isOwn } from "./admission.ts";
+import { type ConsoleAuth, isSameOriginLoopback } from "./auth.ts";
 
 const TYPES: Readonly<Record<string, string>> = {
   ".html": "text/html; charset=utf-8",
@@ -37,18 +37,18 @@ export async function readPages(folder: string): Promise<Pages> {
 }
 
 /** Serves a static file, after checking the request's Host, Origin, method and token. */
-export function answerPage(
+export function servePage(
   request: IncomingMessage,
   response: ServerResponse,
   pages: Pages,
-  admission: Admission,
+  admission: ConsoleAuth,
 ): void {
   const end = (status: number, text: string, more = {}) => {
     const type = "text/plain; charset=utf-8";
     response.writeHead(status, { ...HEADERS, "Content-Type": type, ...more });
     response.end(request.method === "HEAD" ? undefined : text);
   };
-  if (!isOwn(request.headers)) {
+  if (!isSameOriginLoopback(request.headers)) {
     end(403, "This console accepts only same-origin requests to 127.0.0.1 or localhost.\n");
     return;
   }
@@ -63,7 +63,7 @@ export function answerPage(
     end(204, "");
     return;
   }
-  if (url?.pathname === "/" && admission.admits(url.searchParams.get("token") ?? "")) {
+  if (url?.pathname === "/" && admission.redeemToken(url.searchParams.get("token") ?? "")) {
     url.searchParams.delete("token");
     // Use Refresh, not a 3xx redirect. In a redirect chain that began on another site, the browser
     // would not send the SameSite=Strict cookie.
@@ -74,7 +74,7 @@ export function answerPage(
     end(200, "Opening the console …\n", on);
     return;
   }
-  if (!admission.isAdmitted(request.headers)) {
+  if (!admission.isAuthenticated(request.headers)) {
     end(403, "Open the URL that `ringwall console` printed. It contains the access token.\n");
     return;
   }

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { WebSocket as NodeSocket } from "ws";
 import { BusOperator } from "../connection/bus-operator.ts";
 import { findContext } from "../connection/context.ts";
-import { type ServedConsole, serveConsole } from "./serve-console.ts";
+import { type ConsoleServer, serveConsole } from "./serve-console.ts";
 
 const PAGES = new Map([["/", { type: "text/html", bytes: Buffer.from("<title>page</title>") }]]);
 const ABOUT = (port: number) => ({
@@ -20,7 +20,7 @@ const ABOUT = (port: number) => ({
 
 let nats: NatsServer;
 let services: Bus;
-let served: ServedConsole;
+let served: ConsoleServer;
 let operator: BusOperator;
 let host: string;
 let cookie: string;
@@ -93,7 +93,7 @@ describe("the console server", () => {
   });
 
   it("accepts an invitation only once", async () => {
-    const invitation = served.invite();
+    const invitation = served.createOneTimeUrl();
     expect((await get("/", invitation)).headers["set-cookie"]).toHaveLength(1);
     expect(await get("/", invitation)).toMatchObject({ status: 403 });
   });

@@ -2,59 +2,58 @@ import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Duplex } from "node:stream";
+import { OperatorError } from "@ringwall/client";
 import { WebSocketServer } from "ws";
 import type { BusOperator } from "../connection/bus-operator.ts";
-import { CliError, systemCode } from "../errors.ts";
-import { Admission, isOwn } from "./admission.ts";
-import { answerPage, type Pages } from "./pages.ts";
+import { systemCode } from "../errors.ts";
+import { ConsoleAuth, isSameOriginLoopback } from "./auth.ts";
+import { type Pages, servePage } from "./pages.ts";
 import { Tab } from "./tab.ts";
-import { type About, Tabs } from "./tabs.ts";
+import { type ConsoleInfo, Tabs } from "./tabs.ts";
 
 /** Default port of the console. */
 export const CONSOLE_PORT = 4280;
 
 /** Dependencies and options of `serveConsole`. */
-export interface ConsoleParts {
+export interface ConsoleDeps {
   readonly operator: BusOperator;
   readonly pages: Pages;
   /** Port on 127.0.0.1; 0 picks a free one. */
   readonly port: number;
   /** Builds the information for browser tabs once the actual port is known. */
-  readonly about: (port: number) => About;
+  readonly about: (port: number) => ConsoleInfo;
 }
 
 /** A running console server. */
-export interface ServedConsole extends AsyncDisposable {
+export interface ConsoleServer extends AsyncDisposable {
   /** The URL to open, including the access token. */
   readonly url: string;
   /** Returns a single-use URL, for places that other users can read, such as process arguments. */
-  invite(): string;
+  createOneTimeUrl(): string;
 }
 
-const REQUEST_BYTES = 1024 * 1024;
-const MOST_TABS = 64;
+const MAX_REQUEST_BYTES = 1024 * 1024;
+const MAX_TABS = 64;
 /** Timeout for the WebSocket close handshake, which a tab behind a dead tunnel never completes. */
-const GOODBYE_MS = 1_000;
+const CLOSE_TIMEOUT_MS = 1_000;
 
-/** Serves the console on loopback until disposed. Throws CliError `usage` if the port is in use. */
-export async function serveConsole(parts: ConsoleParts): Promise<ServedConsole> {
+/** Serves the console on loopback until disposed. Throws OperatorError `usage` if the port is in use. */
+export async function serveConsole(parts: ConsoleDeps): Promise<ConsoleServer> {
   const server = createServer();
   const port = await listen(server, parts.port);
-  const admission = new Admission();
+  const admission = new ConsoleAuth();
   const address = (token: string) => `http://127.0.0.1:${port}/?token=${token}`;
   const tabs = new Tabs(parts.operator, parts.about(port));
-  server.on("request", (request, response) =>
-    answerPage(request, response, parts.pages, admission),
-  );
+  server.on("request", (request, response) => servePage(request, response, parts.pages, admission));
   const sockets = new WebSocketServer({
     // Spread because the `ws` types lack `closeTimeout`, after which a closing socket is destroyed.
-    ...{ noServer: true, maxPayload: REQUEST_BYTES, closeTimeout: GOODBYE_MS },
+    ...{ noServer: true, maxPayload: MAX_REQUEST_BYTES, closeTimeout: CLOSE_TIMEOUT_MS },
   });
   server.on("upgrade", (request, socket: Duplex, head) => {
     const { headers, url } = request;
-    const isPage = headers.origin !== undefined && isOwn(headers);
-    const mayOpen = isPage && url === "/socket" && admission.isAdmitted(headers);
-    if (!mayOpen || sockets.clients.size >= MOST_TABS) {
+    const isPage = headers.origin !== undefined && isSameOriginLoopback(headers);
+    const mayOpen = isPage && url === "/socket" && admission.isAuthenticated(headers);
+    if (!mayOpen || sockets.clients.size >= MAX_TABS) {
       const status = mayOpen ? "503 Service Unavailable" : "403 Forbidden";
       socket.on("error", () => undefined);
       socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`);
@@ -66,7 +65,7 @@ export async function serveConsole(parts: ConsoleParts): Promise<ServedConsole> 
   });
   return {
     url: address(admission.token),
-    invite: () => address(admission.invite()),
+    createOneTimeUrl: () => address(admission.createOneTimeToken()),
     async [Symbol.asyncDispose]() {
       tabs.end();
       const gone = Array.from(sockets.clients, (socket) => {
@@ -86,7 +85,7 @@ async function listen(server: Server, port: number): Promise<number> {
     await once(server, "listening");
   } catch (error) {
     if (systemCode(error) !== "EADDRINUSE") throw error;
-    throw new CliError("usage", `port ${port} on 127.0.0.1 is already in use`, {
+    throw new OperatorError("usage", `port ${port} on 127.0.0.1 is already in use`, {
       hint: "a console may already be running; --port 0 picks a free port",
     });
   }

@@ -3,7 +3,7 @@ import type { BusOperator } from "../connection/bus-operator.ts";
 import type { Tab } from "./tab.ts";
 
 /** Information about the serving CLI process, sent to each browser tab. */
-export interface About {
+export interface ConsoleInfo {
   /** CLI invocation, with options, that reaches the same control plane. */
   readonly ringwall: string;
   /** Command that restarts the console at the same address. */
@@ -12,7 +12,7 @@ export interface About {
 }
 
 /** Heartbeat interval. A tab that receives nothing assumes that its connection is dead. */
-const BEAT_MS = 5_000;
+const HEARTBEAT_MS = 5_000;
 
 /**
  * Tracks open tabs and sends each the NATS connection status: when the tab connects, when the
@@ -20,13 +20,13 @@ const BEAT_MS = 5_000;
  */
 export class Tabs {
   readonly #operator: BusOperator;
-  readonly #about: About;
+  readonly #about: ConsoleInfo;
   readonly #open = new Set<Tab>();
-  readonly #beat = setInterval(() => this.#tell(), BEAT_MS);
+  readonly #heartbeat = setInterval(() => this.#broadcastStatus(), HEARTBEAT_MS);
   #connected: boolean;
   #sinceUnixMs = Date.now();
 
-  constructor(operator: BusOperator, about: About) {
+  constructor(operator: BusOperator, about: ConsoleInfo) {
     this.#operator = operator;
     this.#about = about;
     this.#connected = operator.bus.connected;
@@ -36,11 +36,11 @@ export class Tabs {
   add(tab: Tab, socket: WebSocket): void {
     this.#open.add(tab);
     socket.on("close", () => this.#open.delete(tab));
-    this.#say(tab);
+    this.#sendStatus(tab);
   }
 
   end(): void {
-    clearInterval(this.#beat);
+    clearInterval(this.#heartbeat);
   }
 
   async #watch(): Promise<void> {
@@ -50,17 +50,17 @@ export class Tabs {
       if (connected === this.#connected) continue;
       this.#connected = connected;
       this.#sinceUnixMs = Date.now();
-      this.#tell();
+      this.#broadcastStatus();
     }
   }
 
-  #tell(): void {
-    for (const tab of this.#open) this.#say(tab);
+  #broadcastStatus(): void {
+    for (const tab of this.#open) this.#sendStatus(tab);
   }
 
-  #say(tab: Tab): void {
+  #sendStatus(tab: Tab): void {
     const [connected, sinceUnixMs] = [this.#connected, BigInt(this.#sinceUnixMs)];
     const value = { connected, sinceUnixMs, ...this.#about };
-    void tab.say(0, { case: "link", value });
+    void tab.send(0, { case: "link", value });
   }
 }

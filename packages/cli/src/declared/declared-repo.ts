@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import type { TestedTree } from "@ringwall/client";
+import { OperatorError } from "@ringwall/client";
 import {
   type Content,
   type LiveTrees,
@@ -16,19 +17,19 @@ import { readRepo, readRepoTarget } from "@ringwall/declared/fs";
 import {
   admitTree,
   type Finding,
+  type ParsedTree,
   PolicyTree,
   type TreeFile,
-  type TreeReading,
 } from "@ringwall/policy";
-import { countFindings } from "../commands/commit-result.ts";
-import { CliError, type FindingLine } from "../errors.ts";
-import { missingTarget } from "../input/missing-target.ts";
+import { formatFindingCounts } from "../commands/commit-result.ts";
+import type { FindingLine } from "../errors.ts";
+import { missingTargetError } from "../input/missing-target.ts";
 import type { Session } from "../session.ts";
-import { asCliError } from "./failure.ts";
+import { asOperatorError } from "./failure.ts";
 import { Progress } from "./progress.ts";
 
 /** Location of a declared repo and of the target that serves the chosen environment. */
-export interface RepoPlace {
+export interface RepoLocation {
   readonly root: string;
   readonly target: Target;
   /** Path of the gateway's folder as shown in findings, with a trailing slash. */
@@ -36,37 +37,37 @@ export interface RepoPlace {
 }
 
 /** A declared repo that was read and rendered without errors. */
-export interface DeclaredRepo extends RepoPlace {
+export interface DeclaredRepo extends RepoLocation {
   readonly profile: Profile;
   readonly manifest: Manifest;
   readonly tree: Tree;
   readonly rendered: Rendered;
   /** The parsed policy documents. Empty unless the profile is `ringwall`. */
   readonly policy: PolicyTree;
-  readonly documents: TreeReading;
+  readonly documents: ParsedTree;
   /** Non-fatal validation findings. */
   readonly warnings: readonly FindingLine[];
 }
 
-/** Returns the environment given with `--env`. Throws CliError `usage` if there is none. */
-export function wantedEnvironment(session: Session): string {
+/** Returns the environment given with `--env`. Throws OperatorError `usage` if there is none. */
+export function requireEnvironment(session: Session): string {
   const { environment } = session.globals;
   if (environment !== undefined) return environment;
-  throw new CliError("usage", "no environment was given", {
+  throw new OperatorError("usage", "no environment was given", {
     hint: "add --env, for example --env prod",
   });
 }
 
 /** Finds the gateway that serves an environment. Undefined if the repo has no such target. */
-export async function placeInRepo(
+export async function locateTarget(
   root: string,
   environment: string,
   gateway: string | undefined,
-): Promise<RepoPlace | undefined> {
-  const target = await asCliError("", () => readRepoTarget(root, environment));
+): Promise<RepoLocation | undefined> {
+  const target = await asOperatorError("", () => readRepoTarget(root, environment));
   if (target === undefined) return undefined;
   if (gateway !== undefined && gateway !== target.gateway) {
-    throw new CliError(
+    throw new OperatorError(
       "usage",
       `targets/${environment}.yaml names gateway "${target.gateway}", --gateway is "${gateway}"`,
     );
@@ -79,30 +80,30 @@ export function folderOf(root: string, gateway: string): string {
   return `${join(root, "gateways", gateway)}/`;
 }
 
-/** Reads, renders and validates a declared repo. Throws CliError `invalid` with all findings. */
+/** Reads, renders and validates a declared repo. Throws OperatorError `invalid` with all findings. */
 export async function readDeclaredRepo(
   session: Session,
   profile: Profile,
   options: { readonly repo: string; readonly gateway?: string },
 ): Promise<DeclaredRepo> {
-  const environment = wantedEnvironment(session);
-  const place = await placeInRepo(options.repo, environment, options.gateway);
+  const environment = requireEnvironment(session);
+  const place = await locateTarget(options.repo, environment, options.gateway);
   if (place === undefined) {
     const hint = "select the repo with --repo, or create one with `ringwall pull --gateway G`";
-    throw await missingTarget(options.repo, environment, hint);
+    throw await missingTargetError(options.repo, environment, hint);
   }
   const progress = new Progress(session);
   const { root, target, folder } = place;
-  const { manifest, tree } = await asCliError(folder, () =>
+  const { manifest, tree } = await asOperatorError(folder, () =>
     readRepo(root, target, (files) => progress.show("reading the repo", files)),
   );
   progress.clear();
   if (manifest === undefined) {
-    throw new CliError("invalid", `${folder}manifest.yaml does not exist`, {
+    throw new OperatorError("invalid", `${folder}manifest.yaml does not exist`, {
       hint: "write one, or generate it with `ringwall pull`",
     });
   }
-  const rendered = await asCliError(folder, () =>
+  const rendered = await asOperatorError(folder, () =>
     render({ ...target, profile, manifest, environment, tree }),
   );
   const policy = new PolicyTree();
@@ -110,12 +111,16 @@ export async function readDeclaredRepo(
     policy.put(layer, path, text);
   }
   const documents = policy.effective();
-  const findings = located(admitTree(documents), rendered, folder);
+  const findings = locateFindings(admitTree(documents), rendered, folder);
   const refused = findings.filter(({ warning }) => !warning);
   if (refused.length > 0) {
-    throw new CliError("invalid", `the configuration is invalid: ${countFindings(findings)}`, {
-      findings,
-    });
+    throw new OperatorError(
+      "invalid",
+      `the configuration is invalid: ${formatFindingCounts(findings)}`,
+      {
+        findings,
+      },
+    );
   }
   return {
     ...place,
@@ -131,7 +136,7 @@ export async function readDeclaredRepo(
 
 /** Adapts a declared repo as input for running its connection tests. */
 export function testedRepo({ documents, rendered, folder }: DeclaredRepo): TestedTree {
-  return { documents, locate: (findings) => located(findings, rendered, folder) };
+  return { documents, locate: (findings) => locateFindings(findings, rendered, folder) };
 }
 
 /** Lists the files of both layers with their text. */
@@ -142,7 +147,11 @@ export function treeFiles(trees: LiveTrees): TreeFile[] {
 }
 
 /** Maps findings from rendered paths back to the repo's source files. */
-function located(findings: readonly Finding[], rendered: Rendered, folder: string): FindingLine[] {
+function locateFindings(
+  findings: readonly Finding[],
+  rendered: Rendered,
+  folder: string,
+): FindingLine[] {
   return findings.map(({ file, line, path, rule, message, warning }) => {
     const source = file === undefined ? undefined : rendered.sources.get(file);
     return {

@@ -1,6 +1,7 @@
 import type { OperatorErrorCode } from "@ringwall/client";
+import { OperatorError } from "@ringwall/client";
 import { DeclaredError, type DeclaredErrorCode, type Finding } from "@ringwall/declared";
-import { CliError, type FindingLine } from "../errors.ts";
+import type { FindingLine } from "../errors.ts";
 
 const EXIT_OF: Readonly<Record<DeclaredErrorCode, OperatorErrorCode>> = {
   deploy_tree_invalid: "invalid",
@@ -19,9 +20,9 @@ const HINT_OF: Partial<Record<DeclaredErrorCode, string>> = {
 };
 
 /**
- * Runs `work` and converts a DeclaredError to a CliError, prefixing finding paths with `folder`.
+ * Runs `work` and converts a DeclaredError to an OperatorError, prefixing finding paths with `folder`.
  */
-export async function asCliError<Result>(
+export async function asOperatorError<Result>(
   folder: string,
   work: () => Result | Promise<Result>,
 ): Promise<Result> {
@@ -30,7 +31,7 @@ export async function asCliError<Result>(
   } catch (error) {
     if (!(error instanceof DeclaredError)) throw error;
     const hint = HINT_OF[error.code];
-    throw new CliError(EXIT_OF[error.code], error.message, {
+    throw new OperatorError(EXIT_OF[error.code], error.message, {
       ...(hint === undefined ? {} : { hint }),
       ...(error.findings.length === 0
         ? {}

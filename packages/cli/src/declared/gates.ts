@@ -1,20 +1,23 @@
-import { count } from "@ringwall/client";
+import { count, OperatorError } from "@ringwall/client";
 import type { Plan } from "@ringwall/declared";
-import { CliError } from "../errors.ts";
-import type { Undone } from "../input/undone.ts";
+import type { RevertedCommit } from "../input/reverted-commits.ts";
 import type { GateOptions } from "./options.ts";
 
-const SHOWN = 10;
+const MAX_LISTED = 10;
 
 /**
- * Runs the safety checks before a plan is applied. Throws CliError `refused` if the plan digest
+ * Runs the safety checks before a plan is applied. Throws OperatorError `refused` if the plan digest
  * differs or live changes would be overwritten, and `usage` if deletions lack
  * `--allow-destructive`.
  */
-export function passGates(plan: Plan, options: GateOptions, undone: readonly Undone[] = []): void {
+export function checkGates(
+  plan: Plan,
+  options: GateOptions,
+  undone: readonly RevertedCommit[] = [],
+): void {
   const { planSha256, drift, deletes } = plan;
   if (options.planSha256 !== undefined && options.planSha256.toLowerCase() !== planSha256) {
-    throw new CliError(
+    throw new OperatorError(
       "refused",
       `the plan digest is ${planSha256}, but --plan-sha256 expects ${options.planSha256}`,
       {
@@ -27,22 +30,26 @@ export function passGates(plan: Plan, options: GateOptions, undone: readonly Und
   const named = new Set(undone.flatMap(({ files }) => files));
   const lost = drift.filter(({ overwritten, path }) => overwritten && !named.has(path));
   if (lost.length > 0 && (options.allowDrift ?? "") === "") {
-    throw new CliError("refused", `this would replace ${count(lost.length, "file")} changed live`, {
-      hint: "`ringwall pull` imports the changes; --allow-drift REASON overwrites them",
-      lines: someOf(lost.map(({ path }) => path)),
-      data: { drift: lost },
-    });
+    throw new OperatorError(
+      "refused",
+      `this would replace ${count(lost.length, "file")} changed live`,
+      {
+        hint: "`ringwall pull` imports the changes; --allow-drift REASON overwrites them",
+        lines: truncateList(lost.map(({ path }) => path)),
+        data: { drift: lost },
+      },
+    );
   }
   if (plan.destructive && options.allowDestructive !== true) {
-    throw new CliError("usage", `this would delete ${count(deletes.length, "file")}`, {
+    throw new OperatorError("usage", `this would delete ${count(deletes.length, "file")}`, {
       hint: "add --allow-destructive to confirm",
-      lines: someOf(deletes),
+      lines: truncateList(deletes),
       data: { deletes },
     });
   }
 }
 
-function someOf(names: readonly string[]): string[] {
-  const rest = names.length - SHOWN;
-  return rest > 0 ? [...names.slice(0, SHOWN), `and ${rest} more`] : [...names];
+function truncateList(names: readonly string[]): string[] {
+  const rest = names.length - MAX_LISTED;
+  return rest > 0 ? [...names.slice(0, MAX_LISTED), `and ${rest} more`] : [...names];
 }

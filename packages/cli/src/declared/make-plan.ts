@@ -1,3 +1,4 @@
+import { OperatorError } from "@ringwall/client";
 import {
   inScope,
   keepsLayers,
@@ -8,25 +9,24 @@ import {
   type Scoped,
   typeOf,
 } from "@ringwall/declared";
-import { CliError } from "../errors.ts";
 import { Checkout } from "../input/checkout.ts";
-import { findUndone, type Undone } from "../input/undone.ts";
+import { findRevertedCommits, type RevertedCommit } from "../input/reverted-commits.ts";
 import type { Session } from "../session.ts";
 import { contentsByDigest, type DeclaredRepo, readDeclaredRepo } from "./declared-repo.ts";
 import {
   digestsOf,
   type LastApply,
-  type LiveReading,
+  type LiveSnapshot,
   readLastApply,
   readLive,
-} from "./live-reading.ts";
+} from "./live-snapshot.ts";
 import type { ChosenProfile } from "./options.ts";
 import { planChange } from "./plan-change.ts";
 
 /** A plan together with its inputs. */
-export interface Planned {
+export interface PlanResult {
   readonly repo: DeclaredRepo;
-  readonly reading: LiveReading;
+  readonly reading: LiveSnapshot;
   readonly scope: Scoped;
   readonly plan: Plan;
   /** The last time a declared tree was applied to the control plane. */
@@ -36,7 +36,7 @@ export interface Planned {
   /** The Git checkout that contains the repo, if any. */
   readonly checkout?: Checkout;
   /** Commits that applying would undo, because the checkout does not contain them. */
-  readonly undone: readonly Undone[];
+  readonly undone: readonly RevertedCommit[];
 }
 
 /** Options of `makePlan`. */
@@ -51,7 +51,7 @@ export async function makePlan(
   chosen: ChosenProfile,
   repo: DeclaredRepo,
   options: PlanOptions,
-): Promise<Planned> {
+): Promise<PlanResult> {
   const { profile, target, manifest, rendered } = repo;
   const { layers } = rendered;
   const known = contentsByDigest(layers.core, layers.environment);
@@ -80,23 +80,23 @@ export async function makePlan(
     reading,
     scope,
     plan: made,
-    ...(await undoneBy(session, repo, reading, made)),
+    ...(await findRevertedByPlan(session, repo, reading, made)),
     ...(lastApply === undefined ? {} : { lastApply }),
     ownedOutOfScope: outOfScope(reading.ledger, reading.live, scope.live, keepsLayers(profile)),
   };
 }
 
-async function undoneBy(
+async function findRevertedByPlan(
   session: Session,
   { root }: DeclaredRepo,
-  { config }: LiveReading,
+  { config }: LiveSnapshot,
   made: Plan,
-): Promise<Pick<Planned, "checkout" | "undone">> {
+): Promise<Pick<PlanResult, "checkout" | "undone">> {
   const checkout = config === undefined ? undefined : await Checkout.of([root]);
   if (config === undefined || checkout === undefined) return { undone: [] };
   const operator = await session.operator();
-  const undone = await findUndone(operator, checkout, planChange(made), config.files);
-  // Commits without a Git revision are drift, which `passGates` checks separately.
+  const undone = await findRevertedCommits(operator, checkout, planChange(made), config.files);
+  // Commits without a Git revision are drift, which `checkGates` checks separately.
   return { checkout, undone: undone.filter(({ revision }) => revision !== "") };
 }
 
@@ -110,7 +110,7 @@ function checkLedger(ledger: Ledger | undefined, { target }: DeclaredRepo): void
   if (ledger === undefined) return;
   const { gateway, environment } = target;
   if (ledger.gateway === gateway && ledger.mode === environment) return;
-  throw new CliError(
+  throw new OperatorError(
     "refused",
     `the live configuration was applied for gateway "${ledger.gateway}" and environment "${ledger.mode}", ` +
       `not for "${gateway}" and "${environment}"`,

@@ -1,6 +1,6 @@
+import { OperatorError } from "@ringwall/client";
 import { IGNITION, PROFILES, type Profile } from "@ringwall/declared";
 import { type Command, Option } from "commander";
-import { CliError } from "../errors.ts";
 
 /** Options of every command that works on a declared repo. */
 export interface RepoOptions {
@@ -10,7 +10,7 @@ export interface RepoOptions {
   readonly dataDir?: string;
 }
 
-/** Options that satisfy the safety checks in `passGates`. */
+/** Options that satisfy the safety checks in `checkGates`. */
 export interface GateOptions {
   readonly planSha256?: string;
   readonly allowDestructive?: boolean;
@@ -64,17 +64,17 @@ export type ChosenProfile =
   | { readonly kind: "ringwall"; readonly profile: Profile }
   | { readonly kind: "ignition"; readonly profile: Profile; readonly dataDirectory: string };
 
-/** Reads `--profile` and `--data-dir`. Throws CliError `usage` for an invalid combination. */
-export function chosenProfile(options: Pick<RepoOptions, "profile" | "dataDir">): ChosenProfile {
-  const profile = profileNamed(options.profile);
+/** Reads `--profile` and `--data-dir`. Throws OperatorError `usage` for an invalid combination. */
+export function chooseProfile(options: Pick<RepoOptions, "profile" | "dataDir">): ChosenProfile {
+  const profile = requireProfile(options.profile);
   if (profile !== IGNITION) {
     if (options.dataDir !== undefined) {
-      throw new CliError("usage", `--data-dir requires --profile ignition`);
+      throw new OperatorError("usage", `--data-dir requires --profile ignition`);
     }
     return { kind: "ringwall", profile };
   }
   if (options.dataDir === undefined) {
-    throw new CliError(
+    throw new OperatorError(
       "usage",
       "--profile ignition needs --data-dir, the gateway's data directory",
     );
@@ -82,9 +82,9 @@ export function chosenProfile(options: Pick<RepoOptions, "profile" | "dataDir">)
   return { kind: "ignition", profile, dataDirectory: options.dataDir.replace(/(.)\/+$/, "$1") };
 }
 
-/** Looks up a profile by name. Throws CliError `usage` if it is unknown. */
-export function profileNamed(name: string): Profile {
+/** Looks up a profile by name. Throws OperatorError `usage` if it is unknown. */
+export function requireProfile(name: string): Profile {
   const profile = PROFILES.get(name);
   if (profile !== undefined) return profile;
-  throw new CliError("usage", `unknown profile "${name}"; use one of ${[...PROFILES.keys()]}`);
+  throw new OperatorError("usage", `unknown profile "${name}"; use one of ${[...PROFILES.keys()]}`);
 }

@@ -13,17 +13,17 @@ import {
 import type { CommitSummary } from "@ringwall/wire";
 import type { Out } from "../output/out.ts";
 import type { Paint } from "../output/paint.ts";
-import { commitName } from "./live-reading.ts";
+import { commitName } from "./live-snapshot.ts";
 
 /** Display options for a plan. */
 export interface PlanViewOptions {
   readonly diff?: boolean;
   /** Labels for the two sides of a diff. Default: "live" and "declared". */
-  readonly sides?: Sides;
+  readonly sides?: DiffLabels;
 }
 
 /** Labels for the old and the new side of a diff. */
-export type Sides = readonly [older: string, newer: string];
+export type DiffLabels = readonly [older: string, newer: string];
 
 const STATUSES: readonly PlanStatus[] = ["added", "changed", "removed", "same", "unmanaged"];
 
@@ -127,7 +127,7 @@ function sign(status: PlanStatus, paint: Paint): string {
 }
 
 /** Returns a unified diff of every file to be written or deleted, with secrets redacted. */
-export function diffLines(profile: Profile, plan: Plan, sides?: Sides): string[] {
+export function diffLines(profile: Profile, plan: Plan, sides?: DiffLabels): string[] {
   const deletes = new Set(plan.deletes);
   return plan.entries.flatMap((entry) =>
     entry.files
@@ -141,7 +141,7 @@ export function diffLines(profile: Profile, plan: Plan, sides?: Sides): string[]
 function fileDiff(
   profile: Profile,
   { path, live, desired }: PlannedFile,
-  sides: Sides = ["live", "declared"],
+  sides: DiffLabels = ["live", "declared"],
 ): string[] {
   return unifiedDiff(profile, {
     name: path,

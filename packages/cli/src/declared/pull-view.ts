@@ -2,7 +2,7 @@ import { count } from "@ringwall/client";
 import {
   collectionPath,
   MANIFEST_FILE,
-  type Pulled,
+  type PullResult,
   type Target,
   type Tree,
   unifiedDiff,
@@ -10,7 +10,7 @@ import {
 } from "@ringwall/declared";
 import type { Paint } from "../output/paint.ts";
 import type { Session } from "../session.ts";
-import type { LiveReading } from "./live-reading.ts";
+import type { LiveSnapshot } from "./live-snapshot.ts";
 import type { ChosenProfile } from "./options.ts";
 import { diffColour, scopeLines, splitDiffLine } from "./plan-view.ts";
 
@@ -41,8 +41,8 @@ export interface PullReport {
   readonly options: { readonly diff?: boolean; readonly dryRun?: boolean };
   readonly chosen: ChosenProfile;
   readonly target: Target;
-  readonly reading: LiveReading;
-  readonly pulled: Pulled;
+  readonly reading: LiveSnapshot;
+  readonly pulled: PullResult;
   readonly present: Tree;
   readonly changes: Changes;
 }
@@ -81,7 +81,7 @@ export function reportPull(session: Session, report: PullReport): void {
     ...skippedLines(session, pulled),
     ...warnings.map((warning) => paint.dim(warning)),
     ...scopeLines(notInScope, excludedProviders, paint, reading.unread),
-    ...amountLines(pulled, paint),
+    ...coverageLines(pulled, paint),
     `${options.dryRun === true ? "would write" : "wrote"} ${count(pulled.tree.size, "file")} from ` +
       `${reading.name}: ${changes.added.length} added, ${changes.changed.length} changed, ` +
       `${changes.removed.length} removed, ${skipped.length} left out; manifest ${manifestIs}`,
@@ -102,7 +102,7 @@ function pathLines(sign: string, paths: readonly string[]): string[] {
 }
 
 /** Summarises how much of the live configuration was pulled, and which files are stock files. */
-function amountLines({ taken, present, stock, manifestIs }: Pulled, paint: Paint): string[] {
+function coverageLines({ taken, present, stock, manifestIs }: PullResult, paint: Paint): string[] {
   const share = present.files === 0 ? 100 : Math.floor((taken.files / present.files) * 100);
   return [
     ...[...stock].map(([folder, files]) => {
@@ -116,7 +116,7 @@ function amountLines({ taken, present, stock, manifestIs }: Pulled, paint: Paint
   ];
 }
 
-function skippedLines({ out }: Session, { skipped }: Pulled): string[] {
+function skippedLines({ out }: Session, { skipped }: PullResult): string[] {
   const { paint } = out;
   return skipped.flatMap(({ path, reason, detail, fix, only }) => [
     `${paint.yellow("left out")} ${path}${only === undefined ? "" : ` in ${only} alone`}: ${reason}`,

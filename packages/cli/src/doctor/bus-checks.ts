@@ -1,17 +1,17 @@
 import {
   type Bus,
   diffTopology,
+  fetchStoreUsage,
   isDenied,
-  STORE_WARN_SHARE,
-  storeUse,
+  STORE_WARN_RATIO,
   syncWarning,
 } from "@ringwall/bus/client";
 import { STREAMS } from "@ringwall/streams";
 import { messageOf } from "../errors.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
-import { serverVersion } from "./server-version.ts";
+import { checkServerVersion } from "./server-version.ts";
 
-const LEAST_PAYLOAD_BYTES = 1024 * 1024;
+const MIN_PAYLOAD_BYTES = 1024 * 1024;
 const SLOW_MS = 50;
 const SKEW_WARN_MS = 500;
 const SKEW_FAIL_MS = 5000;
@@ -22,10 +22,10 @@ export async function busChecks(
   monitorUrl: string | undefined,
 ): Promise<readonly Check[]> {
   return [
-    serverVersion(bus.nc.info?.version ?? "unknown", bus.nc.getServer()),
-    payload(bus),
-    await distance(bus),
-    await durability(monitorUrl),
+    checkServerVersion(bus.nc.info?.version ?? "unknown", bus.nc.getServer()),
+    checkMaxPayload(bus),
+    await checkLatency(bus),
+    await checkDurability(monitorUrl),
     ...(await storeChecks(bus, monitorUrl)),
   ];
 }
@@ -40,17 +40,21 @@ async function storeChecks(bus: Bus, monitorUrl: string | undefined): Promise<re
       return [warn("store", found, "ask an admin to run ringwall doctor")];
     }
   }
-  return [await clock(bus), await room(bus, monitorUrl), ...(await topology(bus))];
+  return [
+    await checkClockSkew(bus),
+    await checkStorage(bus, monitorUrl),
+    ...(await checkStreams(bus)),
+  ];
 }
 
-function payload(bus: Bus): Check {
+function checkMaxPayload(bus: Bus): Check {
   const bytes = bus.nc.info?.max_payload ?? 0;
-  return bytes >= LEAST_PAYLOAD_BYTES
+  return bytes >= MIN_PAYLOAD_BYTES
     ? ok("max_payload", `${bytes} bytes`)
-    : fail("max_payload", `${bytes} bytes`, `set it to ${LEAST_PAYLOAD_BYTES} or more`);
+    : fail("max_payload", `${bytes} bytes`, `set it to ${MIN_PAYLOAD_BYTES} or more`);
 }
 
-async function distance(bus: Bus): Promise<Check> {
+async function checkLatency(bus: Bus): Promise<Check> {
   const rttMs = Math.min(await bus.nc.rtt(), await bus.nc.rtt());
   const found = `${rttMs.toFixed(1)} ms round trip`;
   return rttMs > SLOW_MS
@@ -59,7 +63,7 @@ async function distance(bus: Bus): Promise<Check> {
 }
 
 /** Estimates clock skew from the timestamp in a JetStream response, taken at mid round trip. */
-async function clock(bus: Bus): Promise<Check> {
+async function checkClockSkew(bus: Bus): Promise<Check> {
   const subject = "clock";
   try {
     const askedMs = Date.now();
@@ -69,7 +73,7 @@ async function clock(bus: Bus): Promise<Check> {
       { timeout: 3000 },
     );
     const answeredMs = Date.now();
-    const serverMs = Date.parse(timeIn(answer.json()) ?? "");
+    const serverMs = Date.parse(readTimestamp(answer.json()) ?? "");
     if (Number.isNaN(serverMs)) return ok(subject, "the server does not report its time");
     const skewMs = Math.abs(serverMs - (askedMs + answeredMs) / 2);
     const found = `${Math.round(skewMs)} ms from the server's`;
@@ -81,12 +85,12 @@ async function clock(bus: Bus): Promise<Check> {
   }
 }
 
-function timeIn(answer: unknown): string | undefined {
+function readTimestamp(answer: unknown): string | undefined {
   const known = typeof answer === "object" && answer !== null && "ts" in answer;
   return known && typeof answer.ts === "string" ? answer.ts : undefined;
 }
 
-async function durability(monitorUrl: string | undefined): Promise<Check> {
+async function checkDurability(monitorUrl: string | undefined): Promise<Check> {
   const subject = "durability";
   if (monitorUrl === undefined || monitorUrl === "") {
     const todo = "set RINGWALL_NATS_MONITOR_URL to check that nats-server syncs every write";
@@ -98,15 +102,15 @@ async function durability(monitorUrl: string | undefined): Promise<Check> {
     : warn(subject, warning, "set sync_interval: always in the server's jetstream block");
 }
 
-async function room(bus: Bus, monitorUrl: string | undefined): Promise<Check> {
+async function checkStorage(bus: Bus, monitorUrl: string | undefined): Promise<Check> {
   const subject = "room";
   try {
-    const use = await storeUse(bus, monitorUrl);
+    const use = await fetchStoreUsage(bus, monitorUrl);
     if (use === undefined) return ok(subject, "no storage limit is visible to this client");
     const { what, share, usedBytes, limitBytes } = use;
     const found = `${mib(usedBytes)} of ${mib(limitBytes)} MiB of ${what} are used`;
     const todo = "raise its limit: a full store rejects all changes";
-    return share < STORE_WARN_SHARE ? ok(subject, found) : warn(subject, found, todo);
+    return share < STORE_WARN_RATIO ? ok(subject, found) : warn(subject, found, todo);
   } catch (error) {
     return warn(subject, messageOf(error), "`ringwall status` shows whether NATS is reachable");
   }
@@ -116,7 +120,7 @@ function mib(bytes: number): string {
   return (bytes / 2 ** 20).toFixed(0);
 }
 
-async function topology(bus: Bus): Promise<readonly Check[]> {
+async function checkStreams(bus: Bus): Promise<readonly Check[]> {
   const subject = "streams";
   try {
     const replicas = await replicasOf(bus);

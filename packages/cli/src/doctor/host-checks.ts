@@ -47,18 +47,18 @@ export async function hostChecks(
     ...(platform() === "linux"
       ? [
           versionCheck("kernel", release()),
-          ...systemdVersion(),
-          nftVersion(),
-          await nftStatements(),
+          ...checkSystemdVersion(),
+          checkNftVersion(),
+          await checkNftStatements(),
           conntrackCheck(conntrackUsage()),
           addressCheck(environment),
         ]
-      : [noLinux()]),
-    stateDirectory(environment.RINGWALL_STATE_DIR || STATE_DIRECTORY),
+      : [nonLinuxWarning()]),
+    checkStateDirectory(environment.RINGWALL_STATE_DIR || STATE_DIRECTORY),
   ];
 }
 
-function noLinux(): Check {
+function nonLinuxWarning(): Check {
   return warn(
     "kernel",
     `${platform()} ${release()}: no nftables`,
@@ -67,20 +67,20 @@ function noLinux(): Check {
 }
 
 /** Checks systemd only where it is the running init system; see sd_booted(3). */
-function systemdVersion(): Check[] {
+function checkSystemdVersion(): Check[] {
   if (!existsSync("/run/systemd/system")) return [];
   const run = spawnSync("systemctl", ["--version"], { encoding: "utf8" });
   return run.status === 0 ? [versionCheck("systemd", run.stdout.split("\n")[0] ?? "")] : [];
 }
 
-function nftVersion(): Check {
+function checkNftVersion(): Check {
   const run = spawnSync("nft", ["--version"], { encoding: "utf8" });
   return run.status === 0
     ? versionCheck("nft", run.stdout.trim())
     : warn("nft", "not installed", "install the package nftables on hosts that enforce policies");
 }
 
-async function nftStatements(): Promise<Check> {
+async function checkNftStatements(): Promise<Check> {
   const subject = "nft statements";
   const result = await nftChecker().check(PROBE);
   if ("unavailable" in result) {
@@ -96,7 +96,7 @@ async function nftStatements(): Promise<Check> {
 }
 
 /** Checks the permissions of the agent's state directory, if it exists. */
-function stateDirectory(path: string): Check {
+function checkStateDirectory(path: string): Check {
   const subject = "state directory";
   try {
     const { mode } = statSync(path);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { serverVersion } from "./server-version.ts";
+import { checkServerVersion } from "./server-version.ts";
 
 describe("doctor's nats-server version check", () => {
   it.each([
@@ -13,7 +13,7 @@ describe("doctor's nats-server version check", () => {
     ["3.0.0", "ok"],
     ["unknown", "fail"],
   ])("rates %s as %s", (version, verdict) => {
-    const check = serverVersion(version, "here");
+    const check = checkServerVersion(version, "here");
     expect(check.verdict).toBe(verdict);
     expect(check.todo).toMatch(verdict === "ok" ? /^$/ : /2\.12\.12, 2\.14\.3, or newer$/);
   });

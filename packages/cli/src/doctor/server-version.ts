@@ -12,7 +12,7 @@ const SAFE = [
 ] as const;
 
 /** Checks that a nats-server version is supported and has no known vulnerability. */
-export function serverVersion(version: string, place: string): Check {
+export function checkServerVersion(version: string, place: string): Check {
   const subject = "nats-server";
   const [major = 0, minor = 0, patch = 0] = version.split(/[.-]/).map(Number);
   const isLater = (than: readonly [number, number]) =>

@@ -1,15 +1,15 @@
 import { spawn } from "node:child_process";
 import { stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
-import { CliError } from "../errors.ts";
+import { OperatorError } from "@ringwall/client";
 
 const DIRTY = "-dirty";
-const GIT_MS = 60_000;
+const GIT_TIMEOUT_MS = 60_000;
 /** Stands in for the exit code if Git did not start, timed out or was killed. */
 const NO_EXIT = -1;
 
 /** Result of a Git command: exit code, stdout (`text`) and stderr, both trimmed. */
-interface Answer {
+interface GitResult {
   readonly code: number;
   readonly text: string;
   readonly stderr: string;
@@ -29,7 +29,7 @@ export class Checkout {
 
   /**
    * Returns the checkout that contains all `paths`, or undefined if there is none or it has no
-   * commit. Throws CliError `usage` if Git finds a repository but cannot read it, because staleness
+   * commit. Throws OperatorError `usage` if Git finds a repository but cannot read it, because staleness
    * cannot be checked without its history.
    */
   static async of(paths: readonly string[]): Promise<Checkout | undefined> {
@@ -39,7 +39,7 @@ export class Checkout {
       const place = resolve(isFolder ? path : dirname(path));
       const { code, text, stderr } = await git(place, ["rev-parse", "--show-toplevel"]);
       if (code !== 0 && !/not a git repository|^$/i.test(stderr)) {
-        throw new CliError("usage", `the Git checkout of ${path} can't be read: ${stderr}`);
+        throw new OperatorError("usage", `the Git checkout of ${path} can't be read: ${stderr}`);
       }
       roots.add(code === 0 ? text : "");
     }
@@ -47,7 +47,7 @@ export class Checkout {
     if (roots.size !== 1 || root === "") return undefined;
     const head = await git(root, ["rev-parse", "--verify", "--quiet", "HEAD"]);
     if (head.code === NO_EXIT) {
-      throw new CliError("usage", `the Git checkout of ${root} can't be read: ${head.stderr}`);
+      throw new OperatorError("usage", `the Git checkout of ${root} can't be read: ${head.stderr}`);
     }
     if (head.code !== 0) return undefined;
     const files = paths.map((path) => resolve(path));
@@ -75,7 +75,7 @@ export class Checkout {
   }
 
   /** True if any commit in HEAD's history contains a file with exactly these bytes. */
-  async hasSeen(bytes: Uint8Array): Promise<boolean> {
+  async hasContentInHistory(bytes: Uint8Array): Promise<boolean> {
     const { text: id } = await git(this.#root, ["hash-object", "--stdin"], bytes);
     const found = await git(this.#root, ["log", "-1", "--format=%H", `--find-object=${id}`]);
     return found.code === 0 && found.text !== "";
@@ -88,12 +88,12 @@ export class Checkout {
 }
 
 /** Runs Git. If Git is not installed, the result is treated as "not a checkout". */
-function git(folder: string, args: readonly string[], stdin?: Uint8Array): Promise<Answer> {
+function git(folder: string, args: readonly string[], stdin?: Uint8Array): Promise<GitResult> {
   return new Promise((done) => {
     const child = spawn("git", ["-C", folder, ...args], {
       env: { ...process.env, LC_ALL: "C" },
       // The `timeout` option would keep this process alive when Git is not installed.
-      signal: AbortSignal.timeout(GIT_MS),
+      signal: AbortSignal.timeout(GIT_TIMEOUT_MS),
     });
     let text = "";
     let stderr = "";
@@ -105,7 +105,7 @@ function git(folder: string, args: readonly string[], stdin?: Uint8Array): Promi
     });
     const fail = (reason: string) => done({ code: NO_EXIT, text: "", stderr: reason });
     child.once("error", ({ name }) =>
-      fail(name === "AbortError" ? `git did not finish within ${GIT_MS / 1000} s` : ""),
+      fail(name === "AbortError" ? `git did not finish within ${GIT_TIMEOUT_MS / 1000} s` : ""),
     );
     child.once("close", (code, signal) => {
       if (code === null) fail(`git was killed by ${signal}`);

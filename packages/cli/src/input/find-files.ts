@@ -2,11 +2,12 @@ import type { Dirent } from "node:fs";
 import { readdir, realpath, stat } from "node:fs/promises";
 import { join, posix, relative, sep } from "node:path";
 import type { LayerName } from "@ringwall/client";
+import { OperatorError } from "@ringwall/client";
 import { readRepoTarget } from "@ringwall/declared/fs";
-import { asCliError } from "../declared/failure.ts";
-import { CliError, systemCode } from "../errors.ts";
-import { missingTarget } from "./missing-target.ts";
-import { readInput, readProblem } from "./read-input.ts";
+import { asOperatorError } from "../declared/failure.ts";
+import { systemCode } from "../errors.ts";
+import { missingTargetError } from "./missing-target.ts";
+import { readInput, toReadError } from "./read-input.ts";
 
 /** An input file and its contents. */
 export interface InputFile {
@@ -38,7 +39,7 @@ async function walk(
       const kind = entry.isSymbolicLink()
         ? "a symbolic link, which is not followed"
         : "not a regular file";
-      throw new CliError("invalid", `${path} is ${kind}`, {
+      throw new OperatorError("invalid", `${path} is ${kind}`, {
         hint: "replace it with a regular file, or remove it; nothing was written",
       });
     }
@@ -47,14 +48,14 @@ async function walk(
       .map((entry) => join(entry.parentPath, entry.name))
       .sort();
     if (files.length > FILES_LIMIT) {
-      throw new CliError(
+      throw new OperatorError(
         "invalid",
         `${directory} holds ${files.length} files, at most ${FILES_LIMIT} are allowed`,
       );
     }
     return files;
   } catch (error) {
-    throw error instanceof CliError ? error : readProblem(directory, error);
+    throw error instanceof OperatorError ? error : toReadError(directory, error);
   }
 }
 
@@ -63,11 +64,11 @@ async function isDirectory(path: string): Promise<boolean> {
     return (await stat(path)).isDirectory();
   } catch (error) {
     if (systemCode(error) === "ENOENT" || systemCode(error) === "ENOTDIR") return false;
-    throw readProblem(path, error);
+    throw toReadError(path, error);
   }
 }
 
-function leadsOutOf(directory: string): (entry: Dirent, path: string) => Promise<boolean> {
+function escapesDirectory(directory: string): (entry: Dirent, path: string) => Promise<boolean> {
   return async ({ name }, path) => {
     if (!YAML_NAME.test(name)) return false;
     const inside = `${await realpath(directory)}${sep}`;
@@ -85,10 +86,10 @@ export async function isDeclaredRepo(directory: string): Promise<boolean> {
 }
 
 async function gatewayOf(directory: string, environment: string): Promise<string> {
-  const target = await asCliError("", () => readRepoTarget(directory, environment));
+  const target = await asOperatorError("", () => readRepoTarget(directory, environment));
   if (target !== undefined) return target.gateway;
   const hint = `write one that names a gateway for ${environment}, or apply the files themselves`;
-  throw await missingTarget(directory, environment, hint);
+  throw await missingTargetError(directory, environment, hint);
 }
 
 /**
@@ -121,7 +122,7 @@ export async function filesOfRepo(directory: string, environment: string): Promi
  */
 export async function filesOf(path: string): Promise<InputFile[]> {
   const files = (await isDirectory(path))
-    ? (await walk(path, leadsOutOf(path))).filter((file) => YAML_NAME.test(file))
+    ? (await walk(path, escapesDirectory(path))).filter((file) => YAML_NAME.test(file))
     : [path];
   const found: InputFile[] = [];
   for (const file of files) found.push({ file, bytes: await readInput(file) });

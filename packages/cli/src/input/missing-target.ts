@@ -1,19 +1,19 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { CliError } from "../errors.ts";
+import { OperatorError } from "@ringwall/client";
 
 /**
  * Builds the error for a repo that has no target for `environment`. Lists the targets that exist,
  * or uses `hint` if there are none.
  */
-export async function missingTarget(
+export async function missingTargetError(
   root: string,
   environment: string,
   hint: string,
-): Promise<CliError> {
+): Promise<OperatorError> {
   const names = await readdir(join(root, "targets")).catch(() => []);
   const declared = names.flatMap((name) => /^(.+)\.yaml$/.exec(name)?.[1] ?? []).sort();
-  return new CliError("usage", `${join(root, "targets", environment)}.yaml does not exist`, {
+  return new OperatorError("usage", `${join(root, "targets", environment)}.yaml does not exist`, {
     hint:
       declared.length === 0
         ? hint

@@ -1,26 +1,27 @@
 import { open } from "node:fs/promises";
-import { CliError, messageOf, systemCode } from "../errors.ts";
+import { OperatorError } from "@ringwall/client";
+import { messageOf, systemCode } from "../errors.ts";
 
 /** Maximum input file size in bytes, equal to the size limit of one commit. */
 export const INPUT_FILE_LIMIT_BYTES = 16 * 1024 * 1024;
 
-const TAKE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
-/** Converts a file system error to a CliError. */
-export function readProblem(file: string, error: unknown): CliError {
+/** Converts a file system error to an OperatorError. */
+export function toReadError(file: string, error: unknown): OperatorError {
   switch (systemCode(error)) {
     case "ENOENT":
-      return new CliError("usage", `${file}: no such file or directory`);
+      return new OperatorError("usage", `${file}: no such file or directory`);
     case "EACCES":
     case "EPERM":
-      return new CliError("denied", `${file}: no permission to read it`);
+      return new OperatorError("denied", `${file}: no permission to read it`);
     default:
-      return new CliError("usage", `${file}: can't be read: ${messageOf(error)}`);
+      return new OperatorError("usage", `${file}: can't be read: ${messageOf(error)}`);
   }
 }
 
 /**
- * Reads a file, pipe or device. Throws CliError `invalid` beyond `limitBytes` (default 16 MiB).
+ * Reads a file, pipe or device. Throws OperatorError `invalid` beyond `limitBytes` (default 16 MiB).
  * Bytes are counted while reading, because pipes and devices report no size.
  */
 export async function readInput(
@@ -30,24 +31,24 @@ export async function readInput(
   try {
     await using handle = await open(file);
     const { size } = await handle.stat();
-    if (size > limitBytes) throw tooLarge(file, limitBytes, size);
+    if (size > limitBytes) throw tooLargeError(file, limitBytes, size);
     const parts: Buffer[] = [];
     let total = 0;
     for (;;) {
-      const { buffer, bytesRead } = await handle.read({ buffer: Buffer.alloc(TAKE_BYTES) });
+      const { buffer, bytesRead } = await handle.read({ buffer: Buffer.alloc(CHUNK_BYTES) });
       if (bytesRead === 0) return Buffer.concat(parts);
       total += bytesRead;
-      if (total > limitBytes) throw tooLarge(file, limitBytes);
+      if (total > limitBytes) throw tooLargeError(file, limitBytes);
       parts.push(buffer.subarray(0, bytesRead));
     }
   } catch (error) {
-    throw error instanceof CliError ? error : readProblem(file, error);
+    throw error instanceof OperatorError ? error : toReadError(file, error);
   }
 }
 
 /** Builds the error for oversized input. `size` is in bytes, and omitted if unknown. */
-export function tooLarge(file: string, limitBytes: number, size?: number): CliError {
+export function tooLargeError(file: string, limitBytes: number, size?: number): OperatorError {
   const has = size === undefined ? "too many bytes" : `${size} bytes`;
   const message = `${file} has ${has}, at most ${limitBytes} are allowed; split it`;
-  return new CliError("invalid", message);
+  return new OperatorError("invalid", message);
 }

@@ -1,15 +1,16 @@
 import type { LayerName, Put } from "@ringwall/client";
+import { OperatorError } from "@ringwall/client";
 import { relPathProblem } from "@ringwall/declared";
 import {
-  type DocumentReading,
+  type DocumentResult,
   documentCostFinding,
   LIMITS,
   pathOf,
   readDocument,
 } from "@ringwall/policy";
-import { CliError, type FindingLine } from "../errors.ts";
+import type { FindingLine } from "../errors.ts";
+import { locateInRepo } from "./file-location.ts";
 import type { InputFile } from "./find-files.ts";
-import { placeOf } from "./place.ts";
 import { eachDocument, splitDocuments } from "./split-documents.ts";
 
 /** The input file and position that a document was read from. */
@@ -46,7 +47,7 @@ interface Collected {
 
 /**
  * Parses the documents of all files, collecting every finding instead of stopping at the first.
- * Throws CliError `invalid` before parsing if there are more documents than a tree can hold.
+ * Throws OperatorError `invalid` before parsing if there are more documents than a tree can hold.
  */
 export function readSources(files: readonly InputFile[], options: SourceOptions): Sources {
   checkDocumentCount(files);
@@ -63,7 +64,7 @@ function checkDocumentCount(files: readonly InputFile[]): void {
       count += 1;
       if (count > LIMITS.treeFiles) {
         const message = `the input has more than the ${LIMITS.treeFiles} documents that a tree can hold`;
-        throw new CliError("invalid", message, { hint: "nothing was uploaded" });
+        throw new OperatorError("invalid", message, { hint: "nothing was uploaded" });
       }
     }
   }
@@ -81,7 +82,7 @@ function readFileInto(input: InputFile, options: SourceOptions, collected: Colle
     return;
   }
   const place =
-    input.layer === undefined ? placeOf(file) : { layer: input.layer, path: input.path };
+    input.layer === undefined ? locateInRepo(file) : { layer: input.layer, path: input.path };
   if (place?.environment !== undefined && place.environment !== options.environment) {
     refuse(
       "environment",
@@ -93,7 +94,7 @@ function readFileInto(input: InputFile, options: SourceOptions, collected: Colle
   const documents = place === undefined ? splitDocuments(text) : [{ text, lineOffset: 0 }];
   for (const document of documents) {
     const tooCostly = documentCostFinding(document.text, file);
-    const found: DocumentReading =
+    const found: DocumentResult =
       tooCostly === undefined ? readDocument(document.text, file) : { findings: [tooCostly] };
     for (const { line, path, rule, message, warning } of found.findings) {
       const shown = line === undefined ? 0 : line + document.lineOffset;
@@ -124,7 +125,7 @@ function readFileInto(input: InputFile, options: SourceOptions, collected: Colle
       );
       continue;
     }
-    keep(
+    addUnlessDuplicate(
       { layer: place?.layer ?? options.layer, path, bytes: Buffer.from(document.text) },
       origin,
       collected,
@@ -132,7 +133,11 @@ function readFileInto(input: InputFile, options: SourceOptions, collected: Colle
   }
 }
 
-function keep(put: Put, origin: Origin, { puts, origins, findings }: Collected): void {
+function addUnlessDuplicate(
+  put: Put,
+  origin: Origin,
+  { puts, origins, findings }: Collected,
+): void {
   const key = `${put.layer}/${put.path}`;
   const earlier = origins.get(key);
   if (earlier !== undefined) {

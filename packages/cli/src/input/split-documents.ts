@@ -8,7 +8,7 @@ export interface DocumentText {
 
 const MARKER = /^---(?=[ \t\r\n]|$)/;
 const END = /^\.\.\.(?=[ \t\r\n]|$)/;
-const NOTHING = /^[ \t]*(#.*)?\r?\n?$/;
+const BLANK_OR_COMMENT = /^[ \t]*(#.*)?\r?\n?$/;
 
 /**
  * Splits a YAML file at its document markers, dropping empty documents. No content line may begin
@@ -31,11 +31,11 @@ export function* eachDocument(text: string): Generator<DocumentText> {
     if (isMarker || END.test(line)) {
       if (hasContent) yield { text: text.slice(start, at), lineOffset };
       const rest = line.slice(3);
-      hasContent = isMarker && !NOTHING.test(rest);
+      hasContent = isMarker && !BLANK_OR_COMMENT.test(rest);
       start = hasContent ? end - rest.trimStart().length : end;
       lineOffset = hasContent ? index : index + 1;
     } else {
-      hasContent ||= !NOTHING.test(line);
+      hasContent ||= !BLANK_OR_COMMENT.test(line);
     }
     at = end;
   }

@@ -1,9 +1,9 @@
 import { addAbortSignal } from "node:stream";
 import { interruptedError } from "../connection/interruption.ts";
-import { INPUT_FILE_LIMIT_BYTES, tooLarge } from "./read-input.ts";
+import { INPUT_FILE_LIMIT_BYTES, tooLargeError } from "./read-input.ts";
 
 /**
- * Reads all of stdin. Throws CliError `invalid` beyond `limitBytes` (default 16 MiB), and
+ * Reads all of stdin. Throws OperatorError `invalid` beyond `limitBytes` (default 16 MiB), and
  * `interrupted` on Ctrl-C.
  */
 export async function readStandardInput(
@@ -16,7 +16,7 @@ export async function readStandardInput(
     for await (const part of addAbortSignal(interrupted, process.stdin)) {
       const bytes = Buffer.from(part);
       size += bytes.length;
-      if (size > limitBytes) throw tooLarge("stdin", limitBytes);
+      if (size > limitBytes) throw tooLargeError("stdin", limitBytes);
       parts.push(bytes);
     }
   } catch (error) {

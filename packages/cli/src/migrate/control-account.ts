@@ -1,7 +1,8 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { OperatorError } from "@ringwall/client";
 import { readToken } from "@ringwall/keys";
-import { CliError, systemCode } from "../errors.ts";
+import { systemCode } from "../errors.ts";
 
 const ACCOUNT_TOKEN = /^\s*A[A-Z2-7]{55}: "([^"]+)"/gm;
 
@@ -20,11 +21,11 @@ export async function readControlAccount(keys: string, prefix: string): Promise<
       const { name, sub } = readToken(token, Date.now());
       if (name === `${prefix}-control`) return sub;
     }
-    throw new CliError("usage", `${file} has no account for the prefix "${prefix}"`, {
+    throw new OperatorError("usage", `${file} has no account for the prefix "${prefix}"`, {
       hint: "pass the same --prefix that you created the keys with",
     });
   }
-  throw new CliError("usage", `found no accounts.conf in ${keys} or its folder nats`, {
+  throw new OperatorError("usage", `found no accounts.conf in ${keys} or its folder nats`, {
     hint: "create the keys first with `ringwall keys init`",
   });
 }

@@ -1,7 +1,7 @@
 import { chown, mkdir, open, rename, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { LockTaken, takeLock } from "@ringwall/lock-file";
-import { CliError } from "../errors.ts";
+import { OperatorError } from "@ringwall/client";
+import { acquireLock, LockHeldError } from "@ringwall/lock-file";
 import {
   accountDirectory,
   GLOBAL_ACCOUNT,
@@ -34,7 +34,7 @@ export interface StoreMigration {
 }
 
 /** Both formats hold a configuration, and only the operator can decide which one to keep. */
-export class StoreConflict extends CliError {}
+export class StoreConflict extends OperatorError {}
 
 /** Names the streams of a control plane that are still in format 1. */
 export async function listUnmigratedStreams(store: string, prefix: string): Promise<string[]> {
@@ -50,9 +50,9 @@ export async function listUnmigratedStreams(store: string, prefix: string): Prom
 export async function migrateStore(options: MigrateStoreOptions): Promise<StoreMigration> {
   const plan = await planMigration(options);
   if (options.dryRun || plan.streams.length === 0) return plan;
-  const unlock = await takeLock(join(options.store, "migrate.lock")).catch((error: unknown) => {
-    if (!(error instanceof LockTaken)) throw error;
-    throw new CliError("refused", `another migration is running: ${error.message}`);
+  const unlock = await acquireLock(join(options.store, "migrate.lock")).catch((error: unknown) => {
+    if (!(error instanceof LockHeldError)) throw error;
+    throw new OperatorError("refused", `another migration is running: ${error.message}`);
   });
   try {
     // Another migration may have finished before this one got the lock.
@@ -93,20 +93,24 @@ async function planMigration(options: MigrateStoreOptions): Promise<StoreMigrati
 async function checkMovable(store: string, prefix: string, streams: readonly string[]) {
   // A clustered server deletes streams that its Raft log does not assign to their account.
   if (await isClusterStore(store)) {
-    throw new CliError("refused", "the store belongs to a NATS cluster and can't be moved", {
+    throw new OperatorError("refused", "the store belongs to a NATS cluster and can't be moved", {
       hint: "copy its streams to a new cluster with `ringwall migrate --from`",
     });
   }
   const { source, staging } = formatOneDirectories(store, prefix);
   if (new Set(streams).size < streams.length) {
-    throw new CliError("refused", "the old release was started after an interrupted migration", {
-      lines: [`original streams: ${staging}`, `recreated streams: ${source}`],
-      hint: "move the recreated copies of the original streams out of the store",
-    });
+    throw new OperatorError(
+      "refused",
+      "the old release was started after an interrupted migration",
+      {
+        lines: [`original streams: ${staging}`, `recreated streams: ${source}`],
+        hint: "move the recreated copies of the original streams out of the store",
+      },
+    );
   }
   for (const stream of streams) {
     if (await isEncrypted(join(source, stream))) {
-      throw new CliError("refused", `${stream} is encrypted and can't be moved`, {
+      throw new OperatorError("refused", `${stream} is encrypted and can't be moved`, {
         hint: "copy the streams to a new server with `ringwall migrate --from`",
       });
     }
@@ -117,15 +121,19 @@ async function checkStopped({ store, assumeStopped }: MigrateStoreOptions): Prom
   const users = await findStoreUsers(store);
   const user = users.find(({ certain }) => certain);
   if (user !== undefined) {
-    throw new CliError("refused", `nats-server (process ${user.pid}) is using the store`, {
+    throw new OperatorError("refused", `nats-server (process ${user.pid}) is using the store`, {
       hint: "stop the server, then run this command again",
     });
   }
   if (users.length > 0 && !assumeStopped) {
     const pids = users.map(({ pid }) => pid).join(", ");
-    throw new CliError("refused", `can't tell which store nats-server (process ${pids}) uses`, {
-      hint: "stop the server, or pass --assume-stopped if it uses another store",
-    });
+    throw new OperatorError(
+      "refused",
+      `can't tell which store nats-server (process ${pids}) uses`,
+      {
+        hint: "stop the server, or pass --assume-stopped if it uses another store",
+      },
+    );
   }
 }
 

@@ -11,15 +11,15 @@ import type {
 import {
   type AlwaysAcceptPort,
   type ConnectionEffect,
-  type SeenEffect,
-  seenOf,
+  type FlowImpact,
+  observedTraffic,
 } from "@ringwall/client";
 import { formatSelector } from "@ringwall/labels";
 import { hasPorts, type PortRange, protocolText } from "@ringwall/policy";
 import { tagsText } from "@ringwall/routes";
 import type { MarkdownPart } from "./markdown.ts";
+import { observedText } from "./observed-flows.ts";
 import type { Paint } from "./paint.ts";
-import { seenText } from "./seen.ts";
 
 const LINES_SHOWN = 20;
 const NAMES_SHOWN = 3;
@@ -33,7 +33,7 @@ export function connectionLines(
   { opens, closes, moves, names, alwaysAccept = [] }: ConnectionEffect,
   paint: Paint,
   { all = false }: { readonly all?: boolean } = {},
-  seen?: SeenEffect,
+  seen?: FlowImpact,
 ): string[] {
   const section = <Line>(title: string, lines: readonly Line[], write: (line: Line) => string) => {
     const shown = all ? lines : lines.slice(0, LINES_SHOWN);
@@ -52,7 +52,7 @@ export function connectionLines(
           ...section(paint.red(`opens ${opens.length}`), opens, write),
           ...section(
             paint.yellow(`closes ${closes.length}`),
-            seenFirst(closes, seen),
+            sortByTraffic(closes, seen),
             ({ change, text }) => `${write(change)}${text === "" ? "" : `  ${paint.bold(text)}`}`,
           ),
         ]),
@@ -71,11 +71,11 @@ function openText({ target, workloads }: AlwaysAcceptPort, names: SetNames): str
 }
 
 /** Annotates closed connections with their observed traffic and sorts the busiest first. */
-function seenFirst(closes: readonly ConnectionChange[], effect: SeenEffect | undefined) {
+function sortByTraffic(closes: readonly ConnectionChange[], effect: FlowImpact | undefined) {
   return closes
     .map((change) => {
-      const seen = effect && seenOf(effect, change);
-      const text = effect === undefined || seen === undefined ? "" : seenText(seen, effect);
+      const seen = effect && observedTraffic(effect, change);
+      const text = effect === undefined || seen === undefined ? "" : observedText(seen, effect);
       return { change, text, often: seen?.connections ?? 0 };
     })
     .sort((a, b) => b.often - a.often);
@@ -99,10 +99,10 @@ function shareText({ tags, share }: RouteShare): string {
 /** Formats a change's effect on connections as Markdown sections. */
 export function connectionParts(
   { opens, closes, moves, names, alwaysAccept = [] }: ConnectionEffect,
-  effect?: SeenEffect,
+  effect?: FlowImpact,
 ): MarkdownPart[] {
-  const part = (title: string, changes: readonly ConnectionChange[], seen?: SeenEffect) => {
-    const lines = seenFirst(changes, seen).map(({ change, text }) =>
+  const part = (title: string, changes: readonly ConnectionChange[], seen?: FlowImpact) => {
+    const lines = sortByTraffic(changes, seen).map(({ change, text }) =>
       `${changeText(change, names)}  ${text}`.trimEnd(),
     );
     return changes.length === 0 ? [] : [{ title, lines }];
@@ -142,11 +142,11 @@ function changeText({ called, kind, connections }: ConnectionChange, names: SetN
     return connections.map((set) => `${from(set)} → ${to}  ${portsText(set.ports)}`).join("; ");
   }
   const passing = connections.map((set) => `${from(set)} on ${portsText(set.ports)}`);
-  return `everything → ${to}${passing.length === 0 ? "" : `, except ${some(passing, "; ")}`}`;
+  return `everything → ${to}${passing.length === 0 ? "" : `, except ${joinTruncated(passing, "; ")}`}`;
 }
 
 function callersText({ prefixes, whole, addresses }: Callers, names: SetNames): string {
-  const parts = some(prefixes.map(prefixText));
+  const parts = joinTruncated(prefixes.map(prefixText));
   if (whole) return parts;
   const outside = prefixes.length === 0 ? [] : [`${parts} outside the fleet`];
   const inside = addresses.length === 0 ? [] : [nameText(names.ofAddresses(addresses))];
@@ -154,18 +154,18 @@ function callersText({ prefixes, whole, addresses }: Callers, names: SetNames): 
 }
 
 function prefixText({ prefix, without }: PrefixPart): string {
-  return without.length === 0 ? prefix : `${prefix} without ${some(without)}`;
+  return without.length === 0 ? prefix : `${prefix} without ${joinTruncated(without)}`;
 }
 
 function nameText({ selector, members, family }: SetName): string {
   const over = family === undefined ? "" : ` over ${family}`;
-  if (selector === undefined) return `${some(members)}${over}`;
+  if (selector === undefined) return `${joinTruncated(members)}${over}`;
   const text = selector === "every" ? "every workload" : formatSelector(selector);
   return `${text} (${members.length})${over}`;
 }
 
 function portsText(ports: readonly PortRange[]): string {
-  return some(
+  return joinTruncated(
     ports.map(({ protocol, start, end }) => {
       const name = protocolText(protocol);
       if (!hasPorts(protocol) || (start === 0 && end === 65_535)) return name;
@@ -175,7 +175,7 @@ function portsText(ports: readonly PortRange[]): string {
 }
 
 /** Joins up to three items and appends a count of the rest. */
-function some(texts: readonly string[], separator = ", "): string {
+function joinTruncated(texts: readonly string[], separator = ", "): string {
   const shown = texts.slice(0, NAMES_SHOWN).join(separator);
   const rest = texts.length - NAMES_SHOWN;
   return rest > 0 ? `${shown} and ${rest} more` : shown;

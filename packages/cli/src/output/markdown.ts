@@ -1,7 +1,7 @@
 import { markdownCode, markdownText } from "./escape.ts";
 
 /** Size limit of a pull request comment, less some room for text that other tools add. */
-const MOST_CHARACTERS = 60_000;
+const MAX_CHARACTERS = 60_000;
 
 /** A Markdown section: a heading and a list of lines. */
 export interface MarkdownPart {
@@ -14,8 +14,7 @@ export interface MarkdownPart {
  * that do not fit are replaced by a count.
  */
 export function markdownLines(title: string, parts: readonly MarkdownPart[]): string[] {
-  const share =
-    Math.floor((MOST_CHARACTERS - title.length - 100) / Math.max(1, parts.length)) - 200;
+  const share = Math.floor((MAX_CHARACTERS - title.length - 100) / Math.max(1, parts.length)) - 200;
   return [
     `### ${markdownText(title)}`,
     ...parts.flatMap((part) => {

@@ -1,5 +1,5 @@
+import { OperatorError } from "@ringwall/client";
 import { describe, expect, it } from "vitest";
-import { CliError } from "../errors.ts";
 import { Out } from "./out.ts";
 
 function capture(json: boolean) {
@@ -14,7 +14,7 @@ function capture(json: boolean) {
   return { out, written };
 }
 
-const REFUSED = new CliError("invalid", "refused: 2 errors", {
+const REFUSED = new OperatorError("invalid", "refused: 2 errors", {
   hint: "mend them",
   findings: [
     { file: "b.yaml", line: 2, path: "name", rule: "type", message: "no", warning: false },

@@ -1,4 +1,5 @@
-import { CliError, exitCodeOf, messageOf } from "../errors.ts";
+import { OperatorError } from "@ringwall/client";
+import { exitCodeOf, messageOf } from "../errors.ts";
 import { escapeJson, escapeTerminalLine } from "./escape.ts";
 import { findingLines } from "./findings.ts";
 import { choosePaint, type Paint } from "./paint.ts";
@@ -99,7 +100,7 @@ export class Out {
 
   /** Prints an error and returns its exit code. */
   failure(error: unknown): number {
-    const known = error instanceof CliError ? error : undefined;
+    const known = error instanceof OperatorError ? error : undefined;
     if (this.json) {
       this.#stdout.write(`${toJson(errorDocument(error), 2)}\n`);
       return exitCodeOf(error);
@@ -123,7 +124,7 @@ function writeLines(sink: TextSink, lines: readonly string[]): void {
 }
 
 function errorDocument(error: unknown): unknown {
-  if (!(error instanceof CliError)) {
+  if (!(error instanceof OperatorError)) {
     return { error: { code: "internal", exitCode: 1, message: messageOf(error) } };
   }
   const { hint, findings, data } = error.details;

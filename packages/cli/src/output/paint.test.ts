@@ -1,4 +1,4 @@
-import { harmless } from "@ringwall/client";
+import { sanitizeControlCharacters } from "@ringwall/client";
 import { describe, expect, it } from "vitest";
 import { choosePaint, visibleLength } from "./paint.ts";
 
@@ -30,7 +30,7 @@ describe("choosePaint", () => {
 
 describe("harmless", () => {
   it("replaces control characters, so that escape sequences have no effect", () => {
-    expect(harmless("a\u001b[2Jb\u0007\u009b")).toBe("a\ufffd[2Jb\ufffd\ufffd");
-    expect(harmless("plain ünïcode\ttab")).toBe("plain ünïcode\ttab");
+    expect(sanitizeControlCharacters("a\u001b[2Jb\u0007\u009b")).toBe("a\ufffd[2Jb\ufffd\ufffd");
+    expect(sanitizeControlCharacters("plain ünïcode\ttab")).toBe("plain ünïcode\ttab");
   });
 });

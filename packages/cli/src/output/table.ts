@@ -13,12 +13,12 @@ export interface Column<Row> {
 }
 
 const GAP = 2;
-const SMALLEST_FLEXIBLE = 12;
+const MIN_FLEXIBLE_WIDTH = 12;
 /** Words longer than this may be broken to narrow a column. */
-const LARGEST_WORD = 24;
+const MAX_WORD_LENGTH = 24;
 const WORD_ENDS = /\s|(?<=[,|])/;
 /** Maximum number of lines that a row wraps to. */
-const MOST_LINES = 4;
+const MAX_LINES = 4;
 
 function pad(text: string, width: number, align: "left" | "right"): string {
   const fill = " ".repeat(Math.max(0, width - visibleLength(text)));
@@ -26,7 +26,7 @@ function pad(text: string, width: number, align: "left" | "right"): string {
 }
 
 /** Truncates plain text to `width` with an ellipsis. Coloured text is returned unchanged. */
-export function cut(text: string, width: number): string {
+export function truncate(text: string, width: number): string {
   const length = visibleLength(text);
   if (length <= width || length !== [...text].length) return text;
   return `${[...text].slice(0, Math.max(0, width - 1)).join("")}…`;
@@ -51,9 +51,9 @@ function fit(widths: number[], least: readonly number[], available: number): voi
 }
 
 /** Returns a flexible column's minimum width: its longest word, clamped to 12 to 24 characters. */
-function leastWidth(cells: readonly string[]): number {
+function minWidth(cells: readonly string[]): number {
   const words = cells.flatMap((cell) => cell.split(WORD_ENDS));
-  return Math.min(LARGEST_WORD, Math.max(SMALLEST_FLEXIBLE, longestLength(words)));
+  return Math.min(MAX_WORD_LENGTH, Math.max(MIN_FLEXIBLE_WIDTH, longestLength(words)));
 }
 
 function longestLength(texts: readonly string[]): number {
@@ -82,7 +82,7 @@ function wrap(text: string, width: number, most: number): string[] {
   }
   if (line.trim() !== "") lines.push(line.trimEnd());
   if (lines.length <= most) return lines;
-  const last = cut(`${lines[most - 1]} ${lines[most]}`, width);
+  const last = truncate(`${lines[most - 1]} ${lines[most]}`, width);
   return [...lines.slice(0, most - 1), last.endsWith("…") ? last : `${last.slice(0, width - 1)}…`];
 }
 
@@ -107,7 +107,7 @@ export function renderTable<Row>(
   if (Number.isFinite(availableColumns)) {
     const least = columns.map((column, index) =>
       column.flexible === true
-        ? leastWidth(cells.map((row) => row[index] ?? ""))
+        ? minWidth(cells.map((row) => row[index] ?? ""))
         : Number.POSITIVE_INFINITY,
     );
     fit(widths, least, availableColumns);
@@ -120,7 +120,7 @@ export function renderTable<Row>(
   const lines = (row: readonly string[]) => {
     const parts = row.map((text, index) => {
       const { flexible, whole } = columns[index] ?? {};
-      const most = whole === true ? Number.POSITIVE_INFINITY : MOST_LINES;
+      const most = whole === true ? Number.POSITIVE_INFINITY : MAX_LINES;
       return flexible === true ? wrap(text, widths[index] ?? 0, most) : [text];
     });
     const count = parts.reduce((most, { length }) => Math.max(most, length), 1);

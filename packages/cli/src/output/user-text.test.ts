@@ -1,8 +1,8 @@
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { OperatorError } from "@ringwall/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliError } from "../errors.ts";
 import { run } from "../run.ts";
 import { markdownLines } from "./markdown.ts";
 import { Out } from "./out.ts";
@@ -34,7 +34,11 @@ function capture(options: { readonly json?: boolean; readonly isTTY?: boolean })
 describe("Out", () => {
   const finding = { file: HOSTILE, path: HOSTILE, rule: HOSTILE, message: HOSTILE };
   const findings = [{ ...finding, line: 1, warning: false }];
-  const failure = new CliError("invalid", HOSTILE, { hint: HOSTILE, lines: [HOSTILE], findings });
+  const failure = new OperatorError("invalid", HOSTILE, {
+    hint: HOSTILE,
+    lines: [HOSTILE],
+    findings,
+  });
   const writers: Readonly<Record<string, (out: Out) => unknown>> = {
     result: (out) => out.result({ text: HOSTILE }, () => [HOSTILE]),
     event: (out) => out.event({ text: HOSTILE }, () => HOSTILE),

@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { CliError } from "../errors.ts";
+import { OperatorError } from "@ringwall/client";
 
 /** Where clients reach a NATS server. An IPv6 `host` has no brackets. */
 export interface Address {
@@ -19,42 +19,49 @@ const HOST_NAME = /^(?![\d.]+$)\w[\w-]*(?:\.\w[\w-]*)*$/;
 /** The purpose of one of a server's ports. */
 export type PortName = keyof typeof PORT_OFFSETS;
 
-/** Parses `HOST`, `HOST:PORT` or `nats://HOST:PORT`. Throws CliError `usage`. */
+/** Parses `HOST`, `HOST:PORT` or `nats://HOST:PORT`. Throws OperatorError `usage`. */
 export function parseAddress(text: string): Address {
   const input = text.trim().toLowerCase();
   const [, ipv6, name, digits] = ADDRESS.exec(isIP(input) === 6 ? `[${input}]` : input) ?? [];
   const host = ipv6 ?? name ?? "";
   if (isIP(host) === 0 && !HOST_NAME.test(host)) {
-    throw new CliError("usage", `"${text}" is not a host name or an IP address`, {
+    throw new OperatorError("usage", `"${text}" is not a host name or an IP address`, {
       hint: "examples: ringwall.example.com, 10.0.0.5:4222, [fd00::5]:4222",
     });
   }
   if (/^[0.:]+$/.test(host)) {
-    throw new CliError("usage", `hosts cannot connect to ${host}`, {
+    throw new OperatorError("usage", `hosts cannot connect to ${host}`, {
       hint: "give the name or address at which your hosts reach this server",
     });
   }
   const port = digits === undefined ? DEFAULT_PORT : Number(digits);
   if (port < PORT_RANGE.min || port > PORT_RANGE.max) {
-    throw new CliError("usage", `port ${digits} is outside ${PORT_RANGE.min} to ${PORT_RANGE.max}`);
+    throw new OperatorError(
+      "usage",
+      `port ${digits} is outside ${PORT_RANGE.min} to ${PORT_RANGE.max}`,
+    );
   }
   return { host, port };
 }
 
-/** Parses the three comma-separated servers of a cluster. Throws CliError `usage`. */
+/** Parses the three comma-separated servers of a cluster. Throws OperatorError `usage`. */
 export function parseCluster(text: string): Address[] {
   const servers = text.split(",").map(parseAddress);
   if (servers.length !== CLUSTER_SIZE) {
-    throw new CliError("usage", `--cluster needs ${CLUSTER_SIZE} servers, not ${servers.length}`, {
-      hint: "example: --cluster a.example.com,b.example.com,c.example.com",
-    });
+    throw new OperatorError(
+      "usage",
+      `--cluster needs ${CLUSTER_SIZE} servers, not ${servers.length}`,
+      {
+        hint: "example: --cluster a.example.com,b.example.com,c.example.com",
+      },
+    );
   }
   const used = servers.flatMap(({ host, port }) =>
     Object.values(PORT_OFFSETS).map((offset) => hostPort(host, port + offset)),
   );
   const duplicate = used.find((address, index) => used.indexOf(address) !== index);
   if (duplicate !== undefined) {
-    throw new CliError("usage", `two servers of --cluster would use ${duplicate}`);
+    throw new OperatorError("usage", `two servers of --cluster would use ${duplicate}`);
   }
   return servers;
 }

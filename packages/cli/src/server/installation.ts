@@ -1,7 +1,8 @@
 import { cp, mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { OperatorError } from "@ringwall/client";
 import { initKeys, SERVICE_NAMES } from "@ringwall/keys";
-import { CliError, systemCode } from "../errors.ts";
+import { systemCode } from "../errors.ts";
 import { type Server, writeServerFolder } from "./server-folder.ts";
 
 /** Everything that `ringwall server init` writes. */
@@ -22,14 +23,14 @@ export function folderOf({ directory }: Installation, server: Server): string {
   return server.peers.length > 0 ? join(directory, server.name) : directory;
 }
 
-/** Throws CliError `refused` unless `directory` is missing or empty. */
+/** Throws OperatorError `refused` unless `directory` is missing or empty. */
 export async function requireEmpty(directory: string, hint: string): Promise<void> {
   const entries = await readdir(directory).catch((error: unknown) => {
     if (systemCode(error) === "ENOENT") return [];
     throw writeError(directory, error);
   });
   if (entries.length > 0) {
-    throw new CliError("refused", `${directory} is not empty; nothing was changed`, { hint });
+    throw new OperatorError("refused", `${directory} is not empty; nothing was changed`, { hint });
   }
 }
 
@@ -75,7 +76,11 @@ function writeError(directory: string, error: unknown): unknown {
   const code = systemCode(error);
   if (code === undefined) return error;
   const isDenied = code === "EACCES" || code === "EPERM";
-  return new CliError(isDenied ? "denied" : "refused", `cannot write to ${directory} (${code})`, {
-    hint: `${isDenied ? "run this command as root, or " : ""}choose another directory with --dir`,
-  });
+  return new OperatorError(
+    isDenied ? "denied" : "refused",
+    `cannot write to ${directory} (${code})`,
+    {
+      hint: `${isDenied ? "run this command as root, or " : ""}choose another directory with --dir`,
+    },
+  );
 }

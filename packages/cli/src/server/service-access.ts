@@ -1,7 +1,7 @@
 import { realpathSync, statSync } from "node:fs";
 import { dirname } from "node:path";
+import { OperatorError } from "@ringwall/client";
 import { INSTALLATION_ROOT } from "@ringwall/installation";
-import { CliError } from "../errors.ts";
 
 /** Directories that ProtectHome= and PrivateTmp= hide from a service. */
 const HIDDEN = /^\/(?:home|root|run\/user|tmp|var\/tmp)\//;
@@ -21,7 +21,7 @@ export function isVisibleToServices(file: string): boolean {
   return !HIDDEN.test(file) && findPrivatePath(file, "/") === undefined;
 }
 
-/** Resolves Node and the script for a service. Throws CliError `refused` if it cannot read them. */
+/** Resolves Node and the script for a service. Throws OperatorError `refused` if it cannot read them. */
 export function serviceProgram(nodePath: string, scriptPath: string): ServiceProgram {
   const node = realpathSync(nodePath);
   const script = realpathSync(scriptPath);
@@ -33,7 +33,7 @@ function mountsFor(file: string, tree: string): string[] {
   const isHidden = HIDDEN.test(file);
   const blocked = findPrivatePath(file, isHidden ? tree : "/");
   if (blocked !== undefined) {
-    throw new CliError("refused", `an unprivileged service cannot read ${blocked}`, {
+    throw new OperatorError("refused", `an unprivileged service cannot read ${blocked}`, {
       hint: "allow access with `chmod o+rX`, or install Ringwall and Node system-wide",
     });
   }

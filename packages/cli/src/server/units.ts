@@ -1,4 +1,4 @@
-import { TOGETHER_NODE_OPTIONS } from "@ringwall/installation";
+import { ALL_IN_ONE_NODE_OPTIONS } from "@ringwall/installation";
 import { SERVICE_NAMES } from "@ringwall/keys";
 import type { ServiceProgram } from "./service-access.ts";
 
@@ -87,7 +87,7 @@ After=${NATS}.service
 Type=exec
 EnvironmentFile=${escapeSpecifiers(`${directory}/${ENVIRONMENT_FILE}`)}
 ${privateCopy(CONTROL_PLANE, directory, keys)}
-ExecStart=${quote(node)} ${TOGETHER_NODE_OPTIONS.join(" ")} ${quote(script)}
+ExecStart=${quote(node)} ${ALL_IN_ONE_NODE_OPTIONS.join(" ")} ${quote(script)}
 Restart=always
 RestartSec=2
 # Revocations are kept here, where a restore of the NATS store does not reach.

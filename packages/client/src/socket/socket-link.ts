@@ -23,30 +23,30 @@ export type Link =
   | { readonly state: "closed"; readonly reason: "gone" | "refused" };
 
 /** Dependencies and callbacks of a `SocketLink`. */
-export interface SocketLinkParts {
+export interface SocketLinkDeps {
   readonly url: string;
   readonly open: (url: string) => WebSocket;
-  readonly hear: (link: Link) => void;
-  readonly take: (bytes: Uint8Array) => void;
+  readonly onStateChange: (link: Link) => void;
+  readonly onMessage: (bytes: Uint8Array) => void;
   /** Called when the socket closes. Its in-flight calls will get no response. */
-  readonly lost: () => void;
+  readonly onClose: () => void;
 }
 
 const RETRY_MS = 500;
 /** Idle timeout that detects a dead tunnel. The server sends a heartbeat every 5 s. */
-const SILENCE_MS = 15_000;
+const IDLE_TIMEOUT_MS = 15_000;
 
 /** A WebSocket connection to the console process that reconnects until `end` is called. */
 export class SocketLink {
-  readonly #parts: SocketLinkParts;
+  readonly #deps: SocketLinkDeps;
   #socket: WebSocket | undefined;
   #link: Link = { state: "connecting" };
   #waiting: (() => void)[] = [];
-  #silence: ReturnType<typeof setTimeout> | undefined;
+  #idleTimer: ReturnType<typeof setTimeout> | undefined;
   #ended = false;
 
-  constructor(parts: SocketLinkParts) {
-    this.#parts = parts;
+  constructor(parts: SocketLinkDeps) {
+    this.#deps = parts;
     this.#connect();
   }
 
@@ -67,71 +67,71 @@ export class SocketLink {
   }
 
   /** Handles a status frame from the server. */
-  stands({ connected, sinceUnixMs, command, ringwall, version }: ConsoleLink): void {
+  handleStatus({ connected, sinceUnixMs, command, ringwall, version }: ConsoleLink): void {
     const known = this.#link;
     const since = Number(sinceUnixMs);
     if (known.state === "open" && known.nats === connected && known.sinceUnixMs === since) return;
     const more = { command, ringwall, version };
-    this.#become({ state: "open", nats: connected, sinceUnixMs: since, ...more });
+    this.#setState({ state: "open", nats: connected, sinceUnixMs: since, ...more });
   }
 
   end(): void {
     this.#ended = true;
     this.#socket?.close();
-    this.#lose();
+    this.#dropSocket();
   }
 
   #connect(): void {
-    const socket = this.#parts.open(this.#parts.url);
+    const socket = this.#deps.open(this.#deps.url);
     this.#socket = socket;
     socket.binaryType = "arraybuffer";
     socket.onmessage = ({ data }) => {
-      this.#expect(socket);
-      if (data instanceof ArrayBuffer) this.#parts.take(new Uint8Array(data));
+      this.#resetIdleTimer(socket);
+      if (data instanceof ArrayBuffer) this.#deps.onMessage(new Uint8Array(data));
     };
     socket.onclose = () => void this.#closed(socket);
     // A close event always follows an error.
     socket.onerror = () => undefined;
-    this.#expect(socket);
+    this.#resetIdleTimer(socket);
   }
 
-  #expect(socket: WebSocket): void {
-    clearTimeout(this.#silence);
-    this.#silence = setTimeout(() => {
+  #resetIdleTimer(socket: WebSocket): void {
+    clearTimeout(this.#idleTimer);
+    this.#idleTimer = setTimeout(() => {
       socket.close();
       void this.#closed(socket);
-    }, SILENCE_MS);
+    }, IDLE_TIMEOUT_MS);
   }
 
   async #closed(socket: WebSocket): Promise<void> {
     if (socket !== this.#socket || this.#ended) return;
-    this.#lose();
+    this.#dropSocket();
     const reason = (await this.#isRefused()) ? "refused" : "gone";
     if (this.#ended) return;
     const known = this.#link;
     if (known.state !== "closed" || known.reason !== reason)
-      this.#become({ state: "closed", reason });
+      this.#setState({ state: "closed", reason });
     setTimeout(() => this.#ended || this.#connect(), RETRY_MS);
   }
 
-  #lose(): void {
-    clearTimeout(this.#silence);
+  #dropSocket(): void {
+    clearTimeout(this.#idleTimer);
     this.#socket = undefined;
-    this.#parts.lost();
+    this.#deps.onClose();
     this.#wake();
   }
 
   /** Detects a 403 with an HTTP request, because the WebSocket API hides why a handshake failed. */
   async #isRefused(): Promise<boolean> {
-    const page = new URL("/", this.#parts.url.replace(/^ws/, "http"));
-    const signal = AbortSignal.timeout(SILENCE_MS);
+    const page = new URL("/", this.#deps.url.replace(/^ws/, "http"));
+    const signal = AbortSignal.timeout(IDLE_TIMEOUT_MS);
     const answer = await fetch(page, { method: "HEAD", signal }).catch(() => undefined);
     return answer?.status === 403;
   }
 
-  #become(link: Link): void {
+  #setState(link: Link): void {
     this.#link = link;
-    this.#parts.hear(link);
+    this.#deps.onStateChange(link);
     this.#wake();
   }
 

@@ -13,7 +13,7 @@ import {
 import { ByteOperator } from "../byte-operator.ts";
 import { OperatorError, type OperatorErrorCode } from "../errors.ts";
 import type { CallOptions } from "../operator.ts";
-import { Answers } from "./answers.ts";
+import { ResponseQueue } from "./response-queue.ts";
 import { type Link, SocketLink } from "./socket-link.ts";
 
 export type { Link } from "./socket-link.ts";
@@ -36,7 +36,7 @@ const CODES: ReadonlySet<string> = new Set<OperatorErrorCode>([
  */
 export class SocketOperator extends ByteOperator {
   readonly #link: SocketLink;
-  readonly #calls = new Map<number, Answers>();
+  readonly #calls = new Map<number, ResponseQueue>();
   #last = 0;
 
   /** `open` creates the socket. Default: the browser's WebSocket. */
@@ -48,10 +48,10 @@ export class SocketOperator extends ByteOperator {
     super();
     this.#link = new SocketLink({
       url,
-      hear,
+      onStateChange: hear,
       open,
-      take: (bytes) => this.#take(bytes),
-      lost: () => this.#lose(),
+      onMessage: (bytes) => this.#handleFrame(bytes),
+      onClose: () => this.#failPendingCalls(),
     });
   }
 
@@ -107,7 +107,7 @@ export class SocketOperator extends ByteOperator {
     await this.#link.opened();
     this.#last += 1;
     const call = this.#last;
-    const answers = new Answers();
+    const answers = new ResponseQueue();
     const stop = () => answers.end();
     signal?.addEventListener("abort", stop, { once: true });
     this.#calls.set(call, answers);
@@ -127,9 +127,9 @@ export class SocketOperator extends ByteOperator {
     this.#link.send(toBinary(PageFrameSchema, frame));
   }
 
-  #take(bytes: Uint8Array): void {
+  #handleFrame(bytes: Uint8Array): void {
     const { call, body } = fromBinary(ConsoleFrameSchema, bytes);
-    if (body.case === "link") this.#link.stands(body.value);
+    if (body.case === "link") this.#link.handleStatus(body.value);
     const answers = this.#calls.get(call);
     if (answers === undefined) return;
     if (body.case === "answer") {
@@ -145,7 +145,7 @@ export class SocketOperator extends ByteOperator {
     }
   }
 
-  #lose(): void {
+  #failPendingCalls(): void {
     const lost = [...this.#calls.values()];
     this.#calls.clear();
     for (const answers of lost) {

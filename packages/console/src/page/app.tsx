@@ -1,16 +1,16 @@
 import { useRef } from "preact/hooks";
-import { place, type View } from "./address.ts";
 import { link } from "./client.ts";
-import { followKeys, KEYS } from "./keys.ts";
 import { Notices } from "./notices.tsx";
-import { PlaceLink } from "./parts/place-link.tsx";
-import { AskScreen } from "./screens/ask.tsx";
+import { ViewLink } from "./parts/view-link.tsx";
 import { ChangesScreen } from "./screens/changes.tsx";
 import { CommitScreen } from "./screens/commit.tsx";
+import { ExplainScreen } from "./screens/explain.tsx";
 import { MatrixScreen } from "./screens/matrix.tsx";
-import { NowScreen } from "./screens/now.tsx";
+import { OverviewScreen } from "./screens/overview.tsx";
 import { WorkloadScreen } from "./screens/workload.tsx";
 import { WorkloadsScreen } from "./screens/workloads.tsx";
+import { installShortcuts, SHORTCUTS } from "./shortcuts.ts";
+import { type View, viewState } from "./view-state.ts";
 
 const NAMES: readonly (readonly [view: View, name: string])[] = [
   ["now", "Overview"],
@@ -24,25 +24,25 @@ const NAMES: readonly (readonly [view: View, name: string])[] = [
 export function App() {
   const keys = useRef<HTMLDialogElement>(null);
   const showKeys = () => keys.current?.showModal();
-  const { view } = place.value;
+  const { view } = viewState.value;
   return (
     <>
       <a class="skip" href="#main">
         Skip to content
       </a>
       <header class="top">
-        <PlaceLink to={{ view: "now" }} class="brand">
+        <ViewLink to={{ view: "now" }} class="brand">
           <img src="/icon.svg" alt="" width="22" height="22" />
           <span>Ringwall</span>
-        </PlaceLink>
+        </ViewLink>
         <nav aria-label="Screens">
           {NAMES.map(([each, name]) => (
-            <PlaceLink key={each} to={{ view: each }} isCurrent={each === view}>
+            <ViewLink key={each} to={{ view: each }} isCurrent={each === view}>
               {name}
-            </PlaceLink>
+            </ViewLink>
           ))}
         </nav>
-        <LinkState />
+        <ConnectionIndicator />
         <button type="button" class="plain" onClick={showKeys} aria-label="Keyboard shortcuts">
           <kbd>?</kbd>
         </button>
@@ -51,16 +51,16 @@ export function App() {
       <main id="main" tabIndex={-1}>
         <Screen />
       </main>
-      <KeyList dialog={keys} show={showKeys} />
+      <ShortcutDialog dialog={keys} show={showKeys} />
     </>
   );
 }
 
 function Screen() {
-  const { view, id = "", commit = "" } = place.value;
+  const { view, id = "", commit = "" } = viewState.value;
   switch (view) {
     case "now":
-      return <NowScreen />;
+      return <OverviewScreen />;
     case "talk":
       return <MatrixScreen />;
     case "workloads":
@@ -72,11 +72,11 @@ function Screen() {
         <CommitScreen key={commit} sequence={Number(commit)} />
       );
     case "ask":
-      return <AskScreen />;
+      return <ExplainScreen />;
   }
 }
 
-function LinkState() {
+function ConnectionIndicator() {
   const now = link.value;
   const isLive = now?.state === "live";
   return (
@@ -96,23 +96,23 @@ function LinkState() {
   );
 }
 
-interface KeyListProps {
+interface ShortcutDialogProps {
   readonly dialog: { current: HTMLDialogElement | null };
   readonly show: () => void;
 }
 
-function KeyList({ dialog, show }: KeyListProps) {
+function ShortcutDialog({ dialog, show }: ShortcutDialogProps) {
   const follows = useRef(false);
   const take = (element: HTMLDialogElement | null) => {
     dialog.current = element;
-    if (element !== null && !follows.current) followKeys(show);
+    if (element !== null && !follows.current) installShortcuts(show);
     follows.current ||= element !== null;
   };
   return (
     <dialog ref={take} aria-labelledby="keys-title">
       <h2 id="keys-title">Keyboard shortcuts</h2>
       <dl class="keys">
-        {KEYS.map(([key, does]) => (
+        {SHORTCUTS.map(([key, does]) => (
           <div key={key}>
             <dt>
               <kbd>{key}</kbd>

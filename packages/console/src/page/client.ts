@@ -4,22 +4,22 @@ import type {
   FromWorker,
   LinkAnswer,
   Problem,
-  QuestionName,
-  Questions,
+  Queries,
+  QueryName,
   ToWorker,
-} from "../shared/questions.ts";
+} from "../shared/queries.ts";
 
 /** The current state of a subscription. */
-export interface Answered<Answer> {
+export interface QueryState<Answer> {
   /** The latest answer. It stays available while a new one is pending. */
   readonly answer: Answer | undefined;
   readonly problem: Problem | undefined;
 }
 
-type Hear = (message: FromWorker) => void;
+type MessageHandler = (message: FromWorker) => void;
 
 const worker = new Worker("/worker.js", { type: "module", name: "estate" });
-const open = new Map<number, Hear>();
+const open = new Map<number, MessageHandler>();
 let last = 0;
 
 worker.addEventListener("message", ({ data }: MessageEvent<FromWorker>) => {
@@ -29,10 +29,10 @@ worker.addEventListener("message", ({ data }: MessageEvent<FromWorker>) => {
 /**
  * Subscribes to a worker query and calls `hear` on each update. Returns an unsubscribe function.
  */
-function follow<Name extends QuestionName>(
+function subscribe<Name extends QueryName>(
   name: Name,
-  ask: Questions[Name]["ask"],
-  hear: Hear,
+  ask: Queries[Name]["ask"],
+  hear: MessageHandler,
 ): () => void {
   last += 1;
   const id = last;
@@ -45,26 +45,26 @@ function follow<Name extends QuestionName>(
   };
 }
 
-const NOTHING: Answered<never> = { answer: undefined, problem: undefined };
+const INITIAL_STATE: QueryState<never> = { answer: undefined, problem: undefined };
 
 /**
  * Subscribes to a worker query while the component is mounted. When the query changes, the previous
  * answer stays until the new one arrives. If that would mislead, give the component a `key`.
  */
-export function useAnswer<Name extends QuestionName>(
+export function useQuery<Name extends QueryName>(
   name: Name,
-  ask: Questions[Name]["ask"],
-): Answered<Questions[Name]["answer"]> {
-  const [answered, setAnswered] = useState<Answered<Questions[Name]["answer"]>>(NOTHING);
+  ask: Queries[Name]["ask"],
+): QueryState<Queries[Name]["answer"]> {
+  const [answered, setAnswered] = useState<QueryState<Queries[Name]["answer"]>>(INITIAL_STATE);
   const key = JSON.stringify(ask);
   useEffect(
     () =>
-      follow(name, ask, (message) => {
+      subscribe(name, ask, (message) => {
         // The cast is safe because the worker replies with the answer type of `name`.
         setAnswered((before) =>
           "problem" in message
             ? { ...before, problem: message.problem }
-            : { answer: message.answer as Questions[Name]["answer"], problem: undefined },
+            : { answer: message.answer as Queries[Name]["answer"], problem: undefined },
         );
       }),
     [name, key],
@@ -75,6 +75,6 @@ export function useAnswer<Name extends QuestionName>(
 /** The connection status. Undefined until the worker first reports it. */
 export const link = signal<LinkAnswer | undefined>(undefined);
 
-follow("link", {}, (message) => {
+subscribe("link", {}, (message) => {
   if ("answer" in message) link.value = message.answer as LinkAnswer;
 });

@@ -1,6 +1,6 @@
 import { render } from "preact";
-import { followHistory } from "./address.ts";
 import { App } from "./app.tsx";
+import { listenToHistory } from "./view-state.ts";
 
-followHistory();
+listenToHistory();
 render(<App />, document.body);

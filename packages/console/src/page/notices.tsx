@@ -1,11 +1,11 @@
 import type { ComponentChildren } from "preact";
-import type { LinkAnswer } from "../shared/questions.ts";
+import type { LinkAnswer } from "../shared/queries.ts";
 import { link } from "./client.ts";
 import { Command } from "./parts/command.tsx";
-import { clockText } from "./parts/time.tsx";
+import { formatClock } from "./parts/time.tsx";
 
 /** The data that is unavailable while each service is down. */
-const KNOWS: Readonly<Record<string, string>> = {
+const DATA_BY_SERVICE: Readonly<Record<string, string>> = {
   registrar: "the list of workloads",
   renderer: "policies for new commits",
   "version-keeper": "configuration, commits and versions",
@@ -18,34 +18,34 @@ export function Notices() {
   if (now === undefined) return null;
   return (
     <section class="notices" aria-label="Problems" aria-live="polite">
-      <LinkNotice now={now} />
+      <ConnectionNotice now={now} />
       {now.held === "" ? null : <HeldNotice now={now} />}
-      {now.state === "live" && (now.away?.length ?? 0) > 0 ? <AwayNotice now={now} /> : null}
+      {now.state === "live" && (now.away?.length ?? 0) > 0 ? <ServiceDownNotice now={now} /> : null}
     </section>
   );
 }
 
-function LinkNotice({ now }: { readonly now: LinkAnswer }) {
+function ConnectionNotice({ now }: { readonly now: LinkAnswer }) {
   const asOf = now.heardUnixMs === 0 ? null : <AsOf unixMs={now.heardUnixMs} />;
   switch (now.state) {
     case "nats-away":
       return (
-        <Bar tone="warn" title="NATS is unreachable">
+        <Banner tone="warn" title="NATS is unreachable">
           {asOf} Updates resume when NATS is back. Hosts keep their policy.
-        </Bar>
+        </Banner>
       );
     case "gone":
       return (
-        <Bar tone="warn" title="The console has stopped">
+        <Banner tone="warn" title="The console has stopped">
           {asOf} To reconnect, restart it and open the URL that it prints:{" "}
           <code>{now.command}</code>
-        </Bar>
+        </Banner>
       );
     case "refused":
       return (
-        <Bar tone="warn" title="This page's session has expired">
+        <Banner tone="warn" title="This page's session has expired">
           The console was restarted. Open the new URL that it printed.
-        </Bar>
+        </Banner>
       );
     default:
       return null;
@@ -55,39 +55,39 @@ function LinkNotice({ now }: { readonly now: LinkAnswer }) {
 function AsOf({ unixMs }: { readonly unixMs: number }) {
   return (
     <strong class="as-of">
-      Showing data as of <time>{clockText(unixMs)}</time>.
+      Showing data as of <time>{formatClock(unixMs)}</time>.
     </strong>
   );
 }
 
 function HeldNotice({ now }: { readonly now: LinkAnswer }) {
   return (
-    <Bar tone="bad" title="The control plane is held">
+    <Banner tone="bad" title="The control plane is held">
       {now.held}. Nothing new is sent, and hosts keep their policy. To recover, restore the missing
       stream or accept the current state: <Command command={now.acceptCommand} />
-    </Bar>
+    </Banner>
   );
 }
 
-function AwayNotice({ now }: { readonly now: LinkAnswer }) {
+function ServiceDownNotice({ now }: { readonly now: LinkAnswer }) {
   return (
     <>
       {now.away?.map((service) => (
-        <Bar key={service} tone="warn" title={`The ${service} is not responding`}>
-          Unavailable: {KNOWS[service]}. Hosts keep their policy.
-        </Bar>
+        <Banner key={service} tone="warn" title={`The ${service} is not responding`}>
+          Unavailable: {DATA_BY_SERVICE[service]}. Hosts keep their policy.
+        </Banner>
       ))}
     </>
   );
 }
 
-interface BarProps {
+interface BannerProps {
   readonly tone: "warn" | "bad";
   readonly title: string;
   readonly children: ComponentChildren;
 }
 
-function Bar({ tone, title, children }: BarProps) {
+function Banner({ tone, title, children }: BannerProps) {
   return (
     <div class={`bar ${tone}`}>
       <span class="sign" aria-hidden="true">

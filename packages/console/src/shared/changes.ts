@@ -1,5 +1,5 @@
 /** A commit's rollout progress. `nobody` means that it changed no host's policy. */
-export type Reached =
+export type RolloutProgress =
   | { readonly state: "everywhere"; readonly hosts: number; readonly tookMs: number | undefined }
   | { readonly state: "under-way"; readonly hosts: number; readonly acked: number }
   /** Every online host has the commit; the remaining hosts are offline. */
@@ -27,7 +27,7 @@ export interface CommitsAnswer {
 }
 
 /** One stage of a commit's rollout. */
-export interface Hop {
+export interface RolloutStage {
   readonly name: "stored" | "rendered" | "versioned" | "acknowledged";
   readonly done: number;
   readonly of: number;
@@ -54,8 +54,8 @@ export interface CommitAnswer {
     readonly diff: readonly string[];
   }[];
   readonly moreFiles: number;
-  readonly hops: readonly Hop[];
-  readonly reached: Reached;
+  readonly hops: readonly RolloutStage[];
+  readonly reached: RolloutProgress;
   readonly hosts: number;
   readonly missing: readonly MissingHost[];
   readonly moreMissing: number;

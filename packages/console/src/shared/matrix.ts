@@ -44,23 +44,23 @@ export interface MatrixAnswer {
 }
 
 /** Connections that hosts have counted between two groups. */
-export interface Seen {
+export interface FlowCounts {
   readonly connections: number;
   /** How many of these connections no rule allows. */
   readonly notAllowed: number;
 }
 
-/** Returns a cell's key in `SeenAnswer.cells`. */
-export function seenKey(row: MatrixGroup, column: MatrixGroup): string {
+/** Returns a cell's key in `FlowsAnswer.cells`. */
+export function flowCellKey(row: MatrixGroup, column: MatrixGroup): string {
   return JSON.stringify([row.key, column.key]);
 }
 
 /** Flows observed in the last 24 hours. */
-export interface SeenAnswer {
-  /** The `matrixName` of the matrix that this data is valid for. */
+export interface FlowsAnswer {
+  /** The `matrixKey` of the matrix that this data is valid for. */
   readonly matrix: string;
-  /** Keyed by `seenKey`. Cells without flows have no entry. */
-  readonly cells: ReadonlyMap<string, Seen>;
+  /** Keyed by `flowCellKey`. Cells without flows have no entry. */
+  readonly cells: ReadonlyMap<string, FlowCounts>;
   /** Number of observed sources (addresses and address groups) that match no row. */
   readonly strangers: number;
   /** True if the flow data is complete. Only then does a missing entry prove no traffic. */

@@ -78,13 +78,13 @@ export interface WorkloadAnswer {
   readonly reachNote: string;
   readonly services: readonly { readonly service: string; readonly ports: string }[];
   readonly facts: readonly (readonly [name: string, value: string])[];
-  readonly rules: Part<readonly RuleRow[]>;
-  readonly routes: Part<readonly RouteRow[]>;
-  readonly versions: Part<readonly VersionRow[]>;
+  readonly rules: Loadable<readonly RuleRow[]>;
+  readonly routes: Loadable<readonly RouteRow[]>;
+  readonly versions: Loadable<readonly VersionRow[]>;
 }
 
 /** A value that may be loading, loaded or failed. */
-export type Part<Value> =
+export type Loadable<Value> =
   | { readonly state: "loading" }
   | { readonly state: "known"; readonly value: Value }
-  | { readonly state: "problem"; readonly problem: import("./questions.ts").Problem };
+  | { readonly state: "problem"; readonly problem: import("./queries.ts").Problem };

@@ -1,22 +1,24 @@
 import { lineDiff as compareLines } from "@ringwall/declared/line-diff";
 
 /** Number of context lines around a change. */
-const AROUND = 2;
+const CONTEXT_LINES = 2;
 const SIGNS = { both: " ", old: "-", new: "+" } as const;
 
 /** Returns a line diff. Each line is prefixed with `+`, `-` or a space; `…` marks omitted lines. */
 export function lineDiff(before: string, after: string): readonly string[] {
   const lines = compareLines(linesOf(before), linesOf(after));
-  return shortened(lines.map(({ kind, text }) => `${SIGNS[kind]}${text}`));
+  return collapseUnchanged(lines.map(({ kind, text }) => `${SIGNS[kind]}${text}`));
 }
 
 function linesOf(text: string): string[] {
   return text === "" ? [] : text.replace(/\n$/, "").split("\n");
 }
 
-function shortened(lines: readonly string[]): string[] {
+function collapseUnchanged(lines: readonly string[]): string[] {
   const isNear = (at: number) =>
-    lines.slice(Math.max(0, at - AROUND), at + AROUND + 1).some((line) => !line.startsWith(" "));
+    lines
+      .slice(Math.max(0, at - CONTEXT_LINES), at + CONTEXT_LINES + 1)
+      .some((line) => !line.startsWith(" "));
   const shown: string[] = [];
   for (const [at, line] of lines.entries()) {
     if (isNear(at)) shown.push(line);

@@ -8,7 +8,7 @@ import {
   WatchFrameSchema,
 } from "@ringwall/wire";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { Fact } from "./fact.ts";
+import { CachedValue } from "./cached-value.ts";
 import { StateReader, type States } from "./live-states.ts";
 
 /** Fake gateways that report every agent in `versions` as SYNCED. */
@@ -38,7 +38,7 @@ class Gateways {
 }
 
 function read(gateways: Gateways) {
-  const states = new Fact<States>(() => undefined);
+  const states = new CachedValue<States>(() => undefined);
   // StateReader uses only status.list and version.watch.
   const operator = gateways as unknown as Operator;
   return { states, reader: new StateReader(operator, states, new AbortController().signal) };

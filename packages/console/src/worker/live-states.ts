@@ -1,14 +1,14 @@
 import { ALWAYS_ACCEPT_FACT, listStatus, type Operator } from "@ringwall/client";
 import { AgentState, type WorkloadStatus } from "@ringwall/wire";
-import type { Fact } from "./fact.ts";
+import type { CachedValue } from "./cached-value.ts";
 
 export type States = ReadonlyMap<string, WorkloadStatus>;
 
 /** Maximum ids per request. Further changed workloads go into the next request. */
-const ASKED_AT_ONCE = 500;
+const MAX_IDS_PER_REQUEST = 500;
 /** Window for batching version and acknowledgement events. */
-const GATHER_MS = 60;
-const PAUSE_MS = 2_000;
+const BATCH_MS = 60;
+const POLL_INTERVAL_MS = 2_000;
 /** Polls between two full reads. An agent can restart with other settings between two polls. */
 const POLLS_PER_FULL_READ = 30;
 /** Every state except SYNCED, which is the state of nearly all agents. */
@@ -27,40 +27,40 @@ const NOT_SYNCED = [
  */
 export class StateReader {
   readonly #operator: Operator;
-  readonly #fact: Fact<States>;
+  readonly #cache: CachedValue<States>;
   readonly #signal: AbortSignal;
   readonly #dirty = new Set<string>();
   #timer: ReturnType<typeof setTimeout> | undefined;
   /** State of the full read. It is reset to `unread` whenever events may have been missed. */
-  #everybody: "unread" | "being-read" | "read" = "unread";
+  #fullRead: "unread" | "being-read" | "read" = "unread";
   #polls = 0;
 
-  constructor(operator: Operator, fact: Fact<States>, signal: AbortSignal) {
+  constructor(operator: Operator, fact: CachedValue<States>, signal: AbortSignal) {
     this.#operator = operator;
-    this.#fact = fact;
+    this.#cache = fact;
     this.#signal = signal;
   }
 
   /** Polls all agents, or only those not SYNCED. Returns the next delay in milliseconds. */
   async read(): Promise<number> {
-    const known = this.#fact.value;
+    const known = this.#cache.value;
     this.#polls += 1;
-    if (known === undefined || this.#everybody !== "read" || this.#polls > POLLS_PER_FULL_READ) {
+    if (known === undefined || this.#fullRead !== "read" || this.#polls > POLLS_PER_FULL_READ) {
       this.#polls = 0;
-      this.#everybody = "being-read";
-      this.#fact.set(byWorkload(await listStatus(this.#operator)));
-      if (this.#everybody === "being-read") this.#everybody = "read";
-      return PAUSE_MS;
+      this.#fullRead = "being-read";
+      this.#cache.set(byWorkload(await listStatus(this.#operator)));
+      if (this.#fullRead === "being-read") this.#fullRead = "read";
+      return POLL_INTERVAL_MS;
     }
     const others = byWorkload(await listStatus(this.#operator, [], NOT_SYNCED));
     const hasChanged = [...others].some(([id, status]) => !isSame(status, known.get(id)));
     for (const [id, { state }] of known) {
-      if (state !== AgentState.SYNCED && !others.has(id)) this.#touch(id);
+      if (state !== AgentState.SYNCED && !others.has(id)) this.#markDirty(id);
     }
-    if (hasChanged || this.#fact.problem !== undefined) {
-      this.#fact.set(new Map([...(this.#fact.value ?? known), ...others]));
+    if (hasChanged || this.#cache.problem !== undefined) {
+      this.#cache.set(new Map([...(this.#cache.value ?? known), ...others]));
     }
-    return PAUSE_MS;
+    return POLL_INTERVAL_MS;
   }
 
   /** Watches version and acknowledgement events. Throws OperatorError if the role may not. */
@@ -68,38 +68,39 @@ export class StateReader {
     const frames = this.#operator.follow("version.watch", (inbox) => ({ inbox }), this.#signal);
     try {
       for await (const { seq, body } of frames) {
-        if (seq === 1n) this.#everybody = "unread";
+        if (seq === 1n) this.#fullRead = "unread";
         if (body.case !== "versions") continue;
-        for (const { workload } of body.value.events) this.#touch(workload);
+        for (const { workload } of body.value.events) this.#markDirty(workload);
       }
     } finally {
-      this.#everybody = "unread";
+      this.#fullRead = "unread";
     }
   }
 
-  #touch(workload: string): void {
+  #markDirty(workload: string): void {
     this.#dirty.add(workload);
-    this.#timer ??= setTimeout(() => void this.#readDirty(), GATHER_MS);
+    this.#timer ??= setTimeout(() => void this.#readDirty(), BATCH_MS);
   }
 
   async #readDirty(): Promise<void> {
     // Wait for any full read in progress: its result may be older and would overwrite ours.
-    if (this.#everybody === "read") await this.#readSome([...this.#dirty].slice(0, ASKED_AT_ONCE));
+    if (this.#fullRead === "read")
+      await this.#readSome([...this.#dirty].slice(0, MAX_IDS_PER_REQUEST));
     this.#timer =
-      this.#dirty.size === 0 ? undefined : setTimeout(() => void this.#readDirty(), GATHER_MS);
+      this.#dirty.size === 0 ? undefined : setTimeout(() => void this.#readDirty(), BATCH_MS);
   }
 
   async #readSome(ids: readonly string[]): Promise<void> {
     for (const id of ids) this.#dirty.delete(id);
     try {
       const read = await listStatus(this.#operator, ids);
-      const states = new Map(this.#fact.value);
+      const states = new Map(this.#cache.value);
       for (const id of ids) states.delete(id);
       for (const status of read) states.set(status.workload, status);
-      this.#fact.set(states);
+      this.#cache.set(states);
     } catch (error) {
-      this.#everybody = "unread";
-      this.#fact.fail(error);
+      this.#fullRead = "unread";
+      this.#cache.fail(error);
     }
   }
 }

@@ -1,23 +1,24 @@
 import { SocketOperator } from "@ringwall/client/socket";
-import type { ToWorker } from "../shared/questions.ts";
-import { answerers } from "./answerers.ts";
-import { Link } from "./link.ts";
-import { LiveEstate } from "./live-estate.ts";
-import { Picture } from "./picture.ts";
+import type { ToWorker } from "../shared/queries.ts";
+import { ConnectionTracker } from "./connection-tracker.ts";
+import { FleetView } from "./fleet-view.ts";
+import { LiveFleet } from "./live-fleet.ts";
+import { createQueryHandlers } from "./query-handlers.ts";
 import { Subscriptions } from "./subscriptions.ts";
 
-const link = new Link(() => {
+const link = new ConnectionTracker(() => {
   picture.isOld = link.isLost;
-  if (!link.isLost) live.forgive();
+  if (!link.isLost) live.resetGracePeriods();
   subscriptions.changed();
 });
 const address = new URL("/socket", location.href);
 address.protocol = address.protocol.replace("http", "ws");
-const operator = new SocketOperator(address.href, (state) => link.take(state));
-const live = new LiveEstate(operator, () => subscriptions.changed(), new AbortController().signal);
-const picture = new Picture(live);
-const subscriptions = new Subscriptions(answerers({ operator, live, picture, link }), (message) =>
-  postMessage(message),
+const operator = new SocketOperator(address.href, (state) => link.update(state));
+const live = new LiveFleet(operator, () => subscriptions.changed(), new AbortController().signal);
+const picture = new FleetView(live);
+const subscriptions = new Subscriptions(
+  createQueryHandlers({ operator, live, picture, link }),
+  (message) => postMessage(message),
 );
 
 addEventListener("message", ({ data }: MessageEvent<ToWorker>) => {

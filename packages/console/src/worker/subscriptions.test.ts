@@ -1,7 +1,7 @@
 import { OperatorError } from "@ringwall/client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import type { FromWorker, QuestionName } from "../shared/questions.ts";
-import { type Answerer, Subscriptions } from "./subscriptions.ts";
+import type { FromWorker, QueryName } from "../shared/queries.ts";
+import { type QueryHandler, Subscriptions } from "./subscriptions.ts";
 
 const SILENT = new OperatorError("transport", "nobody answers");
 
@@ -12,7 +12,7 @@ const SILENT = new OperatorError("transport", "nobody answers");
 function ask(answers: unknown[]) {
   const told: unknown[] = [];
   const state = { stamp: "1" as string | undefined, asked: 0 };
-  const answerer: Answerer = {
+  const answerer: QueryHandler = {
     stamp: () => state.stamp,
     answer: async () => {
       state.asked += 1;
@@ -22,7 +22,7 @@ function ask(answers: unknown[]) {
     },
   };
   // Only `commits` is subscribed to.
-  const answerers = { commits: answerer } as unknown as Record<QuestionName, Answerer>;
+  const answerers = { commits: answerer } as unknown as Record<QueryName, QueryHandler>;
   const subscriptions = new Subscriptions(answerers, (message: FromWorker) =>
     told.push("answer" in message ? message.answer : message.problem.message),
   );

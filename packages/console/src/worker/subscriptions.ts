@@ -1,8 +1,8 @@
-import type { FromWorker, Problem, QuestionName } from "../shared/questions.ts";
-import { problemOf } from "./fact.ts";
+import type { FromWorker, Problem, QueryName } from "../shared/queries.ts";
+import { problemOf } from "./cached-value.ts";
 
 /** Computes the answer to one kind of query. */
-export interface Answerer {
+export interface QueryHandler {
   /**
    * Returns a cache key that changes whenever the answer may have changed. Undefined while
    * disconnected, so that subscriptions keep their last answer.
@@ -13,7 +13,7 @@ export interface Answerer {
 }
 
 interface Subscription {
-  readonly name: QuestionName;
+  readonly name: QueryName;
   readonly ask: unknown;
   /** The stamp of the last computation. An empty string forces a refresh. */
   stamp: string | undefined;
@@ -25,28 +25,28 @@ interface Subscription {
 }
 
 /** Throttles refreshes: the pause before one is this multiple of the previous one's duration. */
-const SHARE = 4;
+const THROTTLE_FACTOR = 4;
 const SHORTEST_PAUSE_MS = 30;
 /** Delay before retrying a query whose service was unreachable. */
-const AGAIN_MS = 700;
+const RETRY_MS = 700;
 
 /** The page's open queries. Each is recomputed when its inputs change. */
 export class Subscriptions {
   readonly #open = new Map<number, Subscription>();
-  readonly #answerers: Readonly<Record<QuestionName, Answerer>>;
+  readonly #handlers: Readonly<Record<QueryName, QueryHandler>>;
   readonly #send: (message: FromWorker) => void;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #tookMs = 0;
 
   constructor(
-    answerers: Readonly<Record<QuestionName, Answerer>>,
+    answerers: Readonly<Record<QueryName, QueryHandler>>,
     send: (message: FromWorker) => void,
   ) {
-    this.#answerers = answerers;
+    this.#handlers = answerers;
     this.#send = send;
   }
 
-  open(id: number, name: QuestionName, ask: unknown): void {
+  open(id: number, name: QueryName, ask: unknown): void {
     const subscription: Subscription = {
       name,
       ask,
@@ -55,7 +55,7 @@ export class Subscriptions {
       last: "nothing",
     };
     this.#open.set(id, subscription);
-    void this.#answer(id, subscription);
+    void this.#refresh(id, subscription);
   }
 
   close(id: number): void {
@@ -65,17 +65,17 @@ export class Subscriptions {
   /** Schedules one batched refresh of all subscriptions whose inputs have changed. */
   changed(): void {
     if (this.#timer !== undefined) return;
-    const pauseMs = Math.max(SHORTEST_PAUSE_MS, this.#tookMs * SHARE);
+    const pauseMs = Math.max(SHORTEST_PAUSE_MS, this.#tookMs * THROTTLE_FACTOR);
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
       const began = performance.now();
-      for (const [id, subscription] of this.#open) void this.#answer(id, subscription);
+      for (const [id, subscription] of this.#open) void this.#refresh(id, subscription);
       this.#tookMs = performance.now() - began;
     }, pauseMs);
   }
 
-  async #answer(id: number, subscription: Subscription): Promise<void> {
-    const answerer = this.#answerers[subscription.name];
+  async #refresh(id: number, subscription: Subscription): Promise<void> {
+    const answerer = this.#handlers[subscription.name];
     if (subscription.isBusy) return;
     // The cast is safe because the page sends the parameter type that matches the name.
     const ask = subscription.ask as never;
@@ -93,7 +93,7 @@ export class Subscriptions {
         subscription.last = "answer";
       }
     } catch (error) {
-      message = this.#missed(id, subscription, problemOf(error));
+      message = this.#handleFailure(id, subscription, problemOf(error));
     }
     subscription.isBusy = false;
     if (this.#open.get(id) !== subscription) return;
@@ -105,13 +105,13 @@ export class Subscriptions {
    * Returns the message to send for a failure. The first "unreachable" failure after an answer is
    * suppressed, so that a brief outage does not blank the page.
    */
-  #missed(id: number, subscription: Subscription, problem: Problem): FromWorker | undefined {
+  #handleFailure(id: number, subscription: Subscription, problem: Problem): FromWorker | undefined {
     const isAway = problem.kind === "away";
     if (isAway) {
       setTimeout(() => {
         subscription.stamp = "";
-        if (this.#open.get(id) === subscription) void this.#answer(id, subscription);
-      }, AGAIN_MS);
+        if (this.#open.get(id) === subscription) void this.#refresh(id, subscription);
+      }, RETRY_MS);
     }
     const isFirst = isAway && subscription.last === "answer";
     subscription.last = isFirst ? "silence" : "problem";

@@ -1,9 +1,9 @@
-import { parseFilter, passesFilter, type WorkloadFilter } from "@ringwall/client";
-import { NotKnown } from "./fact.ts";
-import type { Member } from "./picture.ts";
+import { matchesFilter, parseFilter, type WorkloadFilter } from "@ringwall/client";
+import { DataUnavailableError } from "./cached-value.ts";
+import type { FleetMember } from "./fleet-view.ts";
 
 /** Maximum number of workloads in a list or matrix. */
-export const MOST_AT_ONCE = 25_000;
+export const MAX_WORKLOADS = 25_000;
 
 /** A filter parsed from possibly incomplete input. */
 export interface TypedFilter {
@@ -14,7 +14,7 @@ export interface TypedFilter {
   readonly problem: string;
 }
 
-const EVERYBODY: WorkloadFilter = { selector: {}, words: [], without: [] };
+const MATCH_ALL: WorkloadFilter = { selector: {}, words: [], without: [] };
 
 /** Parses a filter as the user types, dropping trailing terms until the rest is valid. */
 export function readFilter(text: string): TypedFilter {
@@ -23,24 +23,24 @@ export function readFilter(text: string): TypedFilter {
   } catch (error) {
     const problem = error instanceof Error ? error.message : String(error);
     const whole = text.replace(/\s*\S*$/, "");
-    if (whole === text || whole === "") return { text: "", filter: EVERYBODY, problem };
+    if (whole === text || whole === "") return { text: "", filter: MATCH_ALL, problem };
     return { ...readFilter(whole), problem };
   }
 }
 
 /** Returns the members that match a filter. */
-export function passing<Each extends Member>(
+export function filterMembers<Each extends FleetMember>(
   members: readonly Each[],
   filter: WorkloadFilter,
 ): Each[] {
-  return members.filter((member) => passesFilter(filter, member));
+  return members.filter((member) => matchesFilter(filter, member));
 }
 
-/** Throws NotKnown `too-large` if the count exceeds `MOST_AT_ONCE`. */
-export function checkFew(workloads: number): void {
-  if (workloads <= MOST_AT_ONCE) return;
-  const [many, most] = [workloads, MOST_AT_ONCE].map((each) => each.toLocaleString("en"));
-  throw new NotKnown({
+/** Throws DataUnavailableError `too-large` if the count exceeds `MAX_WORKLOADS`. */
+export function checkWorkloadLimit(workloads: number): void {
+  if (workloads <= MAX_WORKLOADS) return;
+  const [many, most] = [workloads, MAX_WORKLOADS].map((each) => each.toLocaleString("en"));
+  throw new DataUnavailableError({
     kind: "too-large",
     message: `${many} workloads match; the console shows at most ${most}.`,
     hint: "Narrow the filter, for example with env=prod role=web.",

@@ -1,6 +1,6 @@
 import { readJsonFile } from "../json/json-format.ts";
 import { writeJson } from "../json/write-json.ts";
-import { withoutSecrets } from "../lints/secrets.ts";
+import { redactSecrets } from "../lints/secrets.ts";
 import { isText } from "../lints/text.ts";
 import type { Profile } from "../profile/profile.ts";
 import type { Content } from "../tree/content.ts";
@@ -36,7 +36,7 @@ export class MaskedText {
     const read = readJsonFile(content);
     if (typeof read === "string") return undefined;
     const rule = profile.types.get(typeOf(path) ?? "");
-    const shown = withoutSecrets(read.value, lastOf(path), rule);
+    const shown = redactSecrets(read.value, lastOf(path), rule);
     return new MaskedText(shown === read.value ? text : writeJson(shown));
   }
 }

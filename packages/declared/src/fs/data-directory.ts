@@ -5,7 +5,7 @@ import type { Plan } from "../plan/plan.ts";
 import type { Content } from "../tree/content.ts";
 import { sortPaths } from "../tree/path.ts";
 import type { LiveTrees } from "../tree/tree.ts";
-import { presentFolder, replaceFolder, type SwappedFolder, type SwapStep } from "./folder-swap.ts";
+import { currentFolder, replaceFolder, type SwappedFolder, type SwapStep } from "./folder-swap.ts";
 import { transportError } from "./fs-errors.ts";
 import { folderFingerprint, readContentIfAny, readFolder } from "./read-folder.ts";
 
@@ -13,7 +13,7 @@ import { folderFingerprint, readContentIfAny, readFolder } from "./read-folder.t
 export const LEDGER_FILE = ".ringwall-ledger.json";
 
 /** A snapshot of the configuration in a gateway's data directory. */
-export interface DataReading {
+export interface DataSnapshot {
   readonly live: LiveTrees;
   readonly ledger?: Ledger;
   /** Names of all collections, in byte order. Only core and the environment's are read. */
@@ -36,13 +36,13 @@ export class DataDirectoryReader {
    * Reads both collections and the ledger. A missing collection counts as empty. Throws
    * DeclaredError `transport` for any other read failure, and `ledger` for an invalid ledger.
    */
-  async read(observe?: (files: number) => void): Promise<DataReading> {
+  async read(observe?: (files: number) => void): Promise<DataSnapshot> {
     const resources = `${this.#root}/config/resources`;
     await checkFolder(resources);
     const collections = await foldersIn(resources);
     const options = observe === undefined ? {} : { observe };
     const core = await readFolder(`${resources}/core`, options);
-    const place = await presentFolder(collectionFolder(this.#root, this.#environment));
+    const place = await currentFolder(collectionFolder(this.#root, this.#environment));
     const environment = await readFolder(place, { ...options, leaveOut: isLedger });
     const ledger = readContentIfAny(`${place}/${LEDGER_FILE}`);
     return {
@@ -84,7 +84,7 @@ async function checkFolder(path: string): Promise<void> {
 export interface DataWrite {
   readonly plan: Plan;
   readonly ledger: Ledger;
-  /** Fingerprint of the `DataReading` that the plan was computed from. */
+  /** Fingerprint of the `DataSnapshot` that the plan was computed from. */
   readonly fingerprint: string;
   readonly observe?: (step: SwapStep) => void;
 }

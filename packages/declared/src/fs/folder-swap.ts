@@ -11,7 +11,7 @@ import {
   symlink,
 } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
-import { LockTaken, takeLock, type Unlock } from "@ringwall/lock-file";
+import { acquireLock, LockHeldError, type Unlock } from "@ringwall/lock-file";
 import { DeclaredError } from "../errors.ts";
 import type { Content } from "../tree/content.ts";
 import { parentOf } from "../tree/path.ts";
@@ -59,14 +59,14 @@ const nameOf = {
  * Returns the path that holds the folder's current contents. After a crash between the two renames
  * of a swap, this is the `.old` folder until the next replacement restores it.
  */
-export async function presentFolder(folder: SwappedFolder): Promise<string> {
+export async function currentFolder(folder: SwappedFolder): Promise<string> {
   if (await exists(folder.target)) return folder.target;
   return (await exists(nameOf.old(folder))) ? nameOf.old(folder) : folder.target;
 }
 
 /**
  * Replaces a folder by staging and fsyncing a copy, then swapping it in with two renames. A failed
- * swap restores the old folder. Readers that use `presentFolder` see either the old or the new
+ * swap restores the old folder. Readers that use `currentFolder` see either the old or the new
  * contents, even after a crash at any step. Throws DeclaredError `transport`.
  */
 export async function replaceFolder(
@@ -109,9 +109,9 @@ async function exists(path: string): Promise<boolean> {
 /** Acquires the lock file, taking over a stale lock whose process has exited. */
 async function lock(path: string): Promise<Unlock> {
   try {
-    return await takeLock(path);
+    return await acquireLock(path);
   } catch (error) {
-    if (!(error instanceof LockTaken)) throw writeError(path, error);
+    if (!(error instanceof LockHeldError)) throw writeError(path, error);
     throw new DeclaredError(
       "transport",
       error.holder === undefined
@@ -146,30 +146,32 @@ async function stage(
   await makeFolder("");
   observe("staging");
   const kept = new Set<string>();
-  for (const path of await presentFiles(folder.target)) {
+  for (const path of await listFiles(folder.target)) {
     const content = files.get(path);
     const isKept =
-      content === undefined ? !leaveOut(path) : await holds(`${folder.target}/${path}`, content);
+      content === undefined
+        ? !leaveOut(path)
+        : await hasContent(`${folder.target}/${path}`, content);
     if (!isKept) continue;
     await makeFolder(parentOf(path));
-    await keep(`${folder.target}/${path}`, `${root}/${path}`);
+    await linkFile(`${folder.target}/${path}`, `${root}/${path}`);
     kept.add(path);
     observe("kept");
   }
-  await inLanes([...files], async ([path, content]) => {
+  await runConcurrently([...files], async ([path, content]) => {
     if (kept.has(path)) return;
     await makeFolder(parentOf(path));
     await writeSynced(`${root}/${path}`, content);
     observe("written");
   });
-  await inLanes([...made], (path) => syncFolder(path === "" ? root : `${root}/${path}`));
+  await runConcurrently([...made], (path) => syncFolder(path === "" ? root : `${root}/${path}`));
   observe("synced");
 }
 
 /** Number of concurrent file writes. Waiting for fsync dominates the total time. */
-const LANES = 16;
+const CONCURRENCY = 16;
 
-async function inLanes<Item>(
+async function runConcurrently<Item>(
   items: readonly Item[],
   work: (item: Item) => Promise<void>,
 ): Promise<void> {
@@ -178,13 +180,13 @@ async function inLanes<Item>(
     for (const item of rest) await work(item);
   };
   // Wait for all workers before throwing, so that none is still writing during cleanup.
-  const ended = await Promise.allSettled(Array.from({ length: LANES }, lane));
+  const ended = await Promise.allSettled(Array.from({ length: CONCURRENCY }, lane));
   const failed = ended.find((each) => each.status === "rejected");
   if (failed !== undefined) throw failed.reason;
 }
 
 /** Lists the relative paths of all non-directories under `root`. Empty if `root` is missing. */
-async function presentFiles(root: string): Promise<string[]> {
+async function listFiles(root: string): Promise<string[]> {
   try {
     const entries = await readdir(root, { recursive: true, withFileTypes: true });
     return entries
@@ -196,14 +198,14 @@ async function presentFiles(root: string): Promise<string[]> {
   }
 }
 
-async function holds(path: string, content: Content): Promise<boolean> {
+async function hasContent(path: string, content: Content): Promise<boolean> {
   const status = await lstat(path);
   if (!status.isFile() || status.size !== content.size) return false;
   return content.bytes.length === 0 || Buffer.compare(await readFile(path), content.bytes) === 0;
 }
 
 /** Hard-links a file, which preserves times and modes without copying. Recreates a symlink. */
-async function keep(from: string, to: string): Promise<void> {
+async function linkFile(from: string, to: string): Promise<void> {
   if ((await lstat(from)).isSymbolicLink()) await symlink(await readlink(from), to);
   else await link(from, to);
 }

@@ -1,15 +1,15 @@
 export {
   DataDirectoryReader,
-  type DataReading,
+  type DataSnapshot,
   type DataWrite,
   LEDGER_FILE,
   writeDataDirectory,
 } from "./data-directory.ts";
 export type { SwapStep } from "./folder-swap.ts";
-export { type FolderReading, readFolder } from "./read-folder.ts";
+export { type FolderSnapshot, readFolder } from "./read-folder.ts";
 export {
-  holdsDeclared,
-  type RepoReading,
+  hasDeclaredFiles,
+  type RepoSnapshot,
   type RepoWrite,
   readRepo,
   readRepoManifest,

@@ -26,20 +26,20 @@ export interface ReadOptions {
 }
 
 /** A consistent snapshot of a folder. */
-export interface FolderReading {
+export interface FolderSnapshot {
   readonly tree: Tree;
   /** Changes when a file is added, removed, replaced or written. */
   readonly fingerprint: string;
 }
 
-interface Found {
+interface ScannedFile {
   readonly path: string;
   readonly stamp: string;
   readonly size: number;
 }
 
 /** Number of files to read before yielding to the event loop. */
-const PAUSE_EVERY = 1_000;
+const YIELD_EVERY = 1_000;
 const ATTEMPTS = 3;
 
 /**
@@ -47,7 +47,7 @@ const ATTEMPTS = 3;
  * `transport` for a symbolic link, a special file, a name that is not UTF-8, anything unreadable,
  * an exceeded limit, or a folder that keeps changing.
  */
-export async function readFolder(root: string, options: ReadOptions = {}): Promise<FolderReading> {
+export async function readFolder(root: string, options: ReadOptions = {}): Promise<FolderSnapshot> {
   for (let attempt = 1; attempt <= ATTEMPTS; attempt += 1) {
     const found = scan(root, options);
     try {
@@ -67,7 +67,7 @@ export function folderFingerprint(root: string, options: ReadOptions = {}): stri
   return fingerprintOf(scan(root, options));
 }
 
-function fingerprintOf(found: readonly Found[]): string {
+function fingerprintOf(found: readonly ScannedFile[]): string {
   const digest = createHash("sha256");
   for (const { path, stamp } of found) digest.update(`${path}\0${stamp}\n`);
   return digest.digest("hex");
@@ -77,12 +77,12 @@ function fingerprintOf(found: readonly Found[]): string {
  * Lists every file under `root`, in byte order of the paths. Synchronous, to minimize the window in
  * which the folder can change.
  */
-function scan(root: string, options: ReadOptions): Found[] {
-  const found = new Map<string, Found>();
+function scan(root: string, options: ReadOptions): ScannedFile[] {
+  const found = new Map<string, ScannedFile>();
   let bytes = 0;
   const enter = (folder: string, depth: number): void => {
     if (depth > LIMITS.folderDepth) {
-      throw limit(`${root}/${folder}`, `folders nested ${depth} deep`, LIMITS.folderDepth);
+      throw limitError(`${root}/${folder}`, `folders nested ${depth} deep`, LIMITS.folderDepth);
     }
     for (const entry of entriesOf(root, folder)) {
       const path = childOf(root, folder, entry.name);
@@ -93,7 +93,7 @@ function scan(root: string, options: ReadOptions): Found[] {
         bytes += file.size;
         found.set(path, file);
         checkLimits(root, path, file.size, found.size, bytes);
-      } else throw refused(root, path, entry);
+      } else throw unsupportedFileError(root, path, entry);
     }
   };
   enter("", 0);
@@ -124,7 +124,7 @@ function childOf(root: string, folder: string, name: Buffer): string {
   return folder === "" ? name.toString("utf8") : `${folder}/${name.toString("utf8")}`;
 }
 
-function stampOf(root: string, path: string): Found {
+function stampOf(root: string, path: string): ScannedFile {
   try {
     const { size, mtimeNs, ino } = lstatSync(`${root}/${path}`, { bigint: true });
     return { path, size: Number(size), stamp: `${size} ${mtimeNs} ${ino}` };
@@ -133,7 +133,7 @@ function stampOf(root: string, path: string): Found {
   }
 }
 
-function refused(root: string, path: string, entry: Dirent<Buffer>): DeclaredError {
+function unsupportedFileError(root: string, path: string, entry: Dirent<Buffer>): DeclaredError {
   const kind = entry.isSymbolicLink() ? "a symbolic link" : "a special file";
   return new DeclaredError(
     "transport",
@@ -142,26 +142,27 @@ function refused(root: string, path: string, entry: Dirent<Buffer>): DeclaredErr
 }
 
 function checkLimits(root: string, path: string, size: number, files: number, all: number): void {
-  if (size > LIMITS.fileBytes) throw limit(`${root}/${path}`, `${size} bytes`, LIMITS.fileBytes);
-  if (files > LIMITS.files) throw limit(root, `more than ${LIMITS.files} files`, LIMITS.files);
+  if (size > LIMITS.fileBytes)
+    throw limitError(`${root}/${path}`, `${size} bytes`, LIMITS.fileBytes);
+  if (files > LIMITS.files) throw limitError(root, `more than ${LIMITS.files} files`, LIMITS.files);
   if (all > LIMITS.treeBytes)
-    throw limit(root, `more than ${all} bytes in total`, LIMITS.treeBytes);
+    throw limitError(root, `more than ${all} bytes in total`, LIMITS.treeBytes);
 }
 
-function limit(path: string, what: string, most: number): DeclaredError {
+function limitError(path: string, what: string, most: number): DeclaredError {
   return new DeclaredError("transport", `${path}: ${what}; at most ${most} are allowed`);
 }
 
 /** Reads the files synchronously, because awaited asynchronous reads cost four times as much. */
 async function readAll(
   root: string,
-  found: readonly Found[],
+  found: readonly ScannedFile[],
   { observe }: ReadOptions,
 ): Promise<Tree> {
   const files = new Map<string, Content>();
   for (const { path } of found) {
     files.set(path, readContent(`${root}/${path}`));
-    if (files.size % PAUSE_EVERY === 0) {
+    if (files.size % YIELD_EVERY === 0) {
       observe?.(files.size);
       await setImmediate();
     }
@@ -181,7 +182,7 @@ export function readContent(path: string): Content {
       const status = fstatSync(file);
       if (!status.isFile()) throw new DeclaredError("transport", `${path} is not a file`);
       if (status.size > LIMITS.fileBytes) {
-        throw limit(path, `${status.size} bytes`, LIMITS.fileBytes);
+        throw limitError(path, `${status.size} bytes`, LIMITS.fileBytes);
       }
       return new Content(readFileSync(file));
     } finally {

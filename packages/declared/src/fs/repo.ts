@@ -6,7 +6,7 @@ import { isKeepFile } from "../render/collect.ts";
 import { Content } from "../tree/content.ts";
 import type { Tree } from "../tree/tree.ts";
 import {
-  presentFolder,
+  currentFolder,
   replaceFolder,
   type SwappedFolder,
   type SwapStep,
@@ -16,7 +16,7 @@ import { systemCode, transportError, writeError } from "./fs-errors.ts";
 import { readContentIfAny, readFolder } from "./read-folder.ts";
 
 /** The declared tree for one environment, as read from a repo. */
-export interface RepoReading {
+export interface RepoSnapshot {
   readonly target: Target;
   /** Absent if the gateway's folder has no manifest. */
   readonly manifest?: Manifest;
@@ -54,9 +54,9 @@ export async function readRepo(
   root: string,
   target: Target,
   observe?: (files: number) => void,
-): Promise<RepoReading> {
+): Promise<RepoSnapshot> {
   const { environment, gateway } = target;
-  const folder = await presentFolder(gatewayFolder(root, gateway));
+  const folder = await currentFolder(gatewayFolder(root, gateway));
   if (!(await isFolder(folder))) {
     const message = `${root}/gateways/${gateway} does not exist, but targets/${environment}.yaml refers to it`;
     throw new DeclaredError("transport", message);
@@ -86,7 +86,7 @@ export async function readRepoManifest(
   root: string,
   gateway: string,
 ): Promise<Manifest | undefined> {
-  const folder = await presentFolder(gatewayFolder(root, gateway));
+  const folder = await currentFolder(gatewayFolder(root, gateway));
   const content = readContentIfAny(`${folder}/${MANIFEST_FILE}`);
   return content === undefined
     ? undefined
@@ -106,12 +106,12 @@ async function isFolder(path: string): Promise<boolean> {
  * True if writing a gateway's tree for an environment would replace something: files of the base or
  * of the environment's overlay, or a manifest.
  */
-export async function holdsDeclared(
+export async function hasDeclaredFiles(
   root: string,
   gateway: string,
   environment: string,
 ): Promise<boolean> {
-  const folder = await presentFolder(gatewayFolder(root, gateway));
+  const folder = await currentFolder(gatewayFolder(root, gateway));
   for (const part of ["resources", "tags", `modes/${environment}`, MANIFEST_FILE]) {
     try {
       if ((await readdir(`${folder}/${part}`)).length > 0) return true;

@@ -33,7 +33,7 @@ export function lintWindowsNames(
   budget: number,
   findings: Findings,
 ): void {
-  const twins = caseTwins(files);
+  const twins = findCaseCollisions(files);
   for (const { path, source } of files) {
     const parts = path.split("/");
     const problem = parts.map(nameProblem).find((each) => each !== undefined);
@@ -56,7 +56,7 @@ export function lintWindowsNames(
 }
 
 /** Returns the file and folder paths that differ from another path only in case. */
-function caseTwins(files: readonly NamedFile[]): ReadonlySet<string> {
+function findCaseCollisions(files: readonly NamedFile[]): ReadonlySet<string> {
   const spellings = new Map<string, string>();
   const seen = new Set<string>();
   const twins = new Set<string>();

@@ -5,7 +5,7 @@ import type { TypeRule } from "../profile/profile.ts";
 export type SecretKind = "embedded" | "plaintext";
 
 /** The location of a secret. It deliberately has no field that could hold the value. */
-export interface SecretPlace {
+export interface SecretLocation {
   /** JSON path, such as `$.extra[0].a`. */
   readonly path: string;
   readonly kind: SecretKind;
@@ -23,8 +23,8 @@ export type SecretRule = Pick<TypeRule, "secretPaths" | "secretPathsAreAll"> | u
  * - unless `secretPathsAreAll` is set, a non-empty string whose key contains "password" or
  *   "secret".
  */
-export function scanSecrets(root: JsonValue, file: string, rule: SecretRule): SecretPlace[] {
-  const found: SecretPlace[] = [];
+export function scanSecrets(root: JsonValue, file: string, rule: SecretRule): SecretLocation[] {
+  const found: SecretLocation[] = [];
   const byName = rule?.secretPathsAreAll !== true;
   walk(root, "$", (value, path, key) => {
     if (isEmbedded(value)) {
@@ -40,7 +40,7 @@ export function scanSecrets(root: JsonValue, file: string, rule: SecretRule): Se
   for (const { file: name, keys } of rule?.secretPaths ?? []) {
     if (name !== file) continue;
     const place = atKeys(root, keys);
-    if (place === undefined || isEmbedded(place.value) || isHarmless(place.value)) continue;
+    if (place === undefined || isEmbedded(place.value) || isNullOrReference(place.value)) continue;
     if (found.some(({ path }) => path === place.path)) continue;
     found.push({ path: place.path, kind: "plaintext" });
   }
@@ -74,7 +74,7 @@ function atKeys(root: JsonValue, keys: readonly string[]) {
   return value === undefined ? undefined : { value, path };
 }
 
-function isHarmless(value: JsonValue): boolean {
+function isNullOrReference(value: JsonValue): boolean {
   return (value.kind === "literal" && value.word === "null") || isReference(value);
 }
 
@@ -102,7 +102,7 @@ function hasKeys(value: JsonValue | undefined, count: number): boolean {
 }
 
 /** Returns the value with every secret redacted, for display. */
-export function withoutSecrets(root: JsonValue, file: string, rule: SecretRule): JsonValue {
+export function redactSecrets(root: JsonValue, file: string, rule: SecretRule): JsonValue {
   // Apply the key-name heuristic to every type here: redacting too much is harmless.
   const places = [...scanSecrets(root, file, rule), ...scanSecrets(root, file, undefined)];
   const hidden = new Set(places.map(({ path }) => path));

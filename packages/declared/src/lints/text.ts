@@ -4,11 +4,11 @@ const CARRIAGE_RETURN = 0x0d;
 const NUL = 0;
 
 /** Extensions of hand-edited files. All other files are treated as uploaded binary data. */
-const WRITTEN = /\.(?:json|ya?ml|txt|md)$/i;
+const TEXT_EXTENSION = /\.(?:json|ya?ml|txt|md)$/i;
 
 /** True if a hand-edited text file contains a carriage return. Other files are not checked. */
 export function hasCarriageReturn(path: string, content: Content): boolean {
-  return WRITTEN.test(path) && content.bytes.includes(CARRIAGE_RETURN) && isText(content);
+  return TEXT_EXTENSION.test(path) && content.bytes.includes(CARRIAGE_RETURN) && isText(content);
 }
 
 /** True for UTF-8 without NUL. */

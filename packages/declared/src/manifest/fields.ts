@@ -1,7 +1,7 @@
 import type { FieldReader } from "./strict-yaml.ts";
 
 const NAME = /^[A-Za-z0-9_][A-Za-z0-9_.-]*$/;
-const LONGEST_NAME = 255;
+const MAX_NAME_LENGTH = 255;
 
 /** Accepts only 1, the only schema version. */
 export const versionOne: FieldReader<1> = (value) =>
@@ -15,12 +15,12 @@ export const label: FieldReader<string> = (value) =>
 
 /** Accepts a string that is safe as a folder name. */
 export const folderName: FieldReader<string> = (value) =>
-  typeof value === "string" && NAME.test(value) && value.length <= LONGEST_NAME
+  typeof value === "string" && NAME.test(value) && value.length <= MAX_NAME_LENGTH
     ? { value }
     : "must be a name of letters, digits, _, . and -";
 
 /** Accepts one of the given strings. */
-export function word<Word extends string>(words: readonly Word[]): FieldReader<Word> {
+export function oneOf<Word extends string>(words: readonly Word[]): FieldReader<Word> {
   return (value) => {
     const found = words.find((each) => each === value);
     return found === undefined ? `must be ${words.join(" or ")}` : { value: found };
@@ -36,7 +36,9 @@ export function wholeNumber(least: number, most: number): FieldReader<number> {
 }
 
 /** Accepts a list of unique strings. `problem` returns an error message for an invalid one. */
-export function texts(problem: (text: string) => string | undefined): FieldReader<string[]> {
+export function uniqueStrings(
+  problem: (text: string) => string | undefined,
+): FieldReader<string[]> {
   return (value) => {
     if (!Array.isArray(value)) return "must be a list";
     const seen = new Set<string>();

@@ -2,7 +2,7 @@ import { stringify } from "yaml";
 import { DeclaredError } from "../errors.ts";
 import { isTagType, type Profile, type TypeRule } from "../profile/profile.ts";
 import { relPathProblem, sortPaths } from "../tree/path.ts";
-import { label, texts, versionOne } from "./fields.ts";
+import { label, uniqueStrings, versionOne } from "./fields.ts";
 import { type Fields, readFields } from "./strict-yaml.ts";
 import { typeRules } from "./type-rules.ts";
 
@@ -43,7 +43,7 @@ interface ManifestKeys {
   read_only_tag_providers?: string[];
 }
 
-const provider = texts((text) =>
+const provider = uniqueStrings((text) =>
   text.includes("/") || relPathProblem(text) !== undefined
     ? `"${text}" is not a valid provider name`
     : undefined,
@@ -64,9 +64,9 @@ export function leaveOutProblem(text: string): string | undefined {
 const FIELDS: Fields<Required<ManifestKeys>> = {
   schema_version: versionOne,
   standards_version: label,
-  types: texts(typeProblem),
+  types: uniqueStrings(typeProblem),
   type_rules: typeRules(typeProblem),
-  leave_out: texts(leaveOutProblem),
+  leave_out: uniqueStrings(leaveOutProblem),
   tag_providers: provider,
   exclude_tag_providers: provider,
   read_only_tag_providers: provider,

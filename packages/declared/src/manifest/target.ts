@@ -1,7 +1,7 @@
 import { DeclaredError } from "../errors.ts";
 import { LIMITS } from "../limits.ts";
 import type { Os } from "../lints/names.ts";
-import { folderName, texts, versionOne, wholeNumber, word } from "./fields.ts";
+import { folderName, oneOf, uniqueStrings, versionOne, wholeNumber } from "./fields.ts";
 import { type Fields, readFields } from "./strict-yaml.ts";
 
 /** A parsed `targets/<env>.yaml`: which gateway serves the environment, and where it runs. */
@@ -34,13 +34,13 @@ interface TargetKeys {
   exclude_tag_providers?: string[];
 }
 
-const anyText = texts((text) => (text === "" ? "an element is empty" : undefined));
+const anyText = uniqueStrings((text) => (text === "" ? "an element is empty" : undefined));
 
 const FIELDS: Fields<Required<TargetKeys>> = {
   schema_version: versionOne,
   gateway: folderName,
   environment: folderName,
-  os: word(["linux", "windows"]),
+  os: oneOf(["linux", "windows"]),
   nodes: anyText,
   path_budget: wholeNumber(1, LIMITS.windowsPath),
   exclude_tag_providers: anyText,

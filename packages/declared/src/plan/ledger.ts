@@ -17,7 +17,7 @@ export interface Ledger {
 }
 
 const KEYS = ["schema_version", "gateway", "mode", "render_sha256", "run_id", "files"] as const;
-const LEAST_COMPONENTS = 3;
+const MIN_COMPONENTS = 3;
 const DIGEST = /^[0-9a-f]{64}$/;
 const RUN = /^[A-Za-z0-9_-]{1,128}$/;
 
@@ -99,8 +99,8 @@ function checkFiles(files: readonly string[]): void {
   files.forEach((path, index) => {
     const problem = relPathProblem(path);
     if (problem !== undefined) throw new DeclaredError("ledger", `file "${path}": ${problem}`);
-    if (path.split("/").length < LEAST_COMPONENTS) {
-      const message = `file "${path}" has fewer than ${LEAST_COMPONENTS} components`;
+    if (path.split("/").length < MIN_COMPONENTS) {
+      const message = `file "${path}" has fewer than ${MIN_COMPONENTS} components`;
       throw new DeclaredError("ledger", message);
     }
     const before = files[index - 1];

@@ -135,15 +135,15 @@ export function plan(input: PlanInput): Plan {
 }
 
 /** Removes excluded providers, even if the reader returned them or an old ledger lists them. */
-function planned(profile: Profile, tree: Tree): Tree {
+function withoutExcludedProviders(profile: Profile, tree: Tree): Tree {
   const excluded = new ExcludedProviders(profile, undefined);
   return new Map([...tree].filter(([path]) => !excluded.hasPath(profile, path)));
 }
 
 function sidesOf({ profile, ...input }: PlanInput): Side[] {
   const trees = ({ core, environment }: LiveTrees): LiveTrees => ({
-    core: planned(profile, core),
-    environment: planned(profile, environment),
+    core: withoutExcludedProviders(profile, core),
+    environment: withoutExcludedProviders(profile, environment),
   });
   const desired = trees(input.desired);
   const live = trees(input.live);

@@ -11,10 +11,10 @@ import { collectionPath, repoPath } from "../tree/mapping.ts";
 import { compareBytes, parentOf, sortPaths } from "../tree/path.ts";
 import { type LiveTrees, orderedTree, type Tree } from "../tree/tree.ts";
 import { keyAbove, type Unit, unitsOf } from "../tree/units.ts";
-import { type Amount, amountOf, stockOf, typed } from "./amount.ts";
+import { inferTypeClass } from "./infer-class.ts";
 import { type KeptUnits, mismatches } from "./round-trip.ts";
 import { generateManifest, inScope } from "./scope.ts";
-import { classOfShape } from "./shape.ts";
+import { countStockFiles, countUnits, typedFiles, type UnitCounts } from "./unit-counts.ts";
 
 export interface PullInput {
   readonly profile: Profile;
@@ -40,7 +40,7 @@ export type SkipReason =
   | "type_without_rule";
 
 /** A unit or type that was not pulled. An apply never touches it. */
-export interface Skipped {
+export interface SkippedUnit {
   /** Unit key, or `module/type`. */
   readonly path: string;
   readonly reason: SkipReason;
@@ -53,26 +53,26 @@ export interface Skipped {
 }
 
 /** The result of a pull. */
-export interface Pulled {
+export interface PullResult {
   /** Files relative to the gateway's folder, including the manifest if it was generated. */
   readonly tree: Tree;
   readonly rendered: Rendered;
   readonly manifest: Manifest;
   readonly manifestIs: "kept" | "generated";
   /** In byte order of the paths. */
-  readonly skipped: readonly Skipped[];
+  readonly skipped: readonly SkippedUnit[];
   /** Live types that the existing manifest does not cover, in byte order. */
   readonly notInScope: readonly string[];
   readonly excludedProviders: readonly string[];
   readonly warnings: readonly string[];
   /** The amount pulled. `present` is the total in both layers, including excluded providers. */
-  readonly taken: Amount;
-  readonly present: Amount;
+  readonly taken: UnitCounts;
+  readonly present: UnitCounts;
   /** Number of files pulled from each folder that ships with the live system. */
   readonly stock: ReadonlyMap<string, number>;
 }
 
-type Drops = Map<string, Omit<Skipped, "path">>;
+type Drops = Map<string, Omit<SkippedUnit, "path">>;
 
 /**
  * Converts the live configuration to a declared tree, byte for byte: core files become the base and
@@ -81,7 +81,7 @@ type Drops = Map<string, Omit<Skipped, "path">>;
  * remaining unit. Throws DeclaredError `deploy_tree_invalid` if the findings belong to no unit, and
  * `rounds` if the pull does not converge.
  */
-export function pull(input: PullInput): Pulled {
+export function pull(input: PullInput): PullResult {
   const { profile } = input;
   const generated =
     input.manifest === undefined
@@ -90,7 +90,7 @@ export function pull(input: PullInput): Pulled {
   const manifest = input.manifest ?? generated?.manifest;
   if (manifest === undefined) throw new DeclaredError("manifest", "there is no manifest");
   const scope = inScope(input.live, { ...input, manifest });
-  const skipped: Skipped[] = [...(generated?.leftOut ?? [])].map(([path, reason]) => ({
+  const skipped: SkippedUnit[] = [...(generated?.leftOut ?? [])].map(([path, reason]) => ({
     path,
     reason,
     detail: LEFT_OUT[reason],
@@ -117,21 +117,24 @@ export function pull(input: PullInput): Pulled {
     warnings: rendered.opaque
       .filter((path) => !isOneLine(rendered.tree.get(path) ?? NOTHING))
       .map((path) => `${path} is not in the gateway's JSON format; kept unchanged`),
-    taken: amountOf(candidates.core, candidates.environment),
-    present: amountOf(unitsOf(typed(input.live.core)), unitsOf(typed(input.live.environment))),
-    stock: stockOf(profile, candidates.core, candidates.environment),
+    taken: countUnits(candidates.core, candidates.environment),
+    present: countUnits(
+      unitsOf(typedFiles(input.live.core)),
+      unitsOf(typedFiles(input.live.environment)),
+    ),
+    stock: countStockFiles(profile, candidates.core, candidates.environment),
   };
 }
 
 const NOTHING = Content.ofText("");
 
 function ruleFix(type: string, live: LiveTrees): string {
-  const rule = `${type}: { class: ${classOfShape(type, live)} }`;
+  const rule = `${type}: { class: ${inferTypeClass(type, live)} }`;
   return `to declare it, add to ${MANIFEST_FILE}: type_rules: { ${rule} }`;
 }
 
 /** Reports a unit once, even if both of its copies were skipped. */
-function withoutRepeats(skipped: readonly Skipped[]): Skipped[] {
+function withoutRepeats(skipped: readonly SkippedUnit[]): SkippedUnit[] {
   const whole = new Set(skipped.filter(({ only }) => only === undefined).map(({ path }) => path));
   return skipped
     .filter(({ path, only }) => only === undefined || !whole.has(path))
@@ -153,7 +156,7 @@ function fixpoint(
   input: PullInput,
   manifest: Manifest,
   kept: Candidates,
-  skipped: Skipped[],
+  skipped: SkippedUnit[],
 ): { rendered: Rendered; tree: Tree } {
   for (let round = 1; round <= LIMITS.pullRounds; round += 1) {
     const { tree, owners } = repoTree(input, kept);

@@ -1,5 +1,5 @@
 import { MANIFEST_FILE } from "../manifest/manifest.ts";
-import { placeOf } from "../tree/mapping.ts";
+import { parseRepoPath } from "../tree/mapping.ts";
 import { lastOf, relPathProblem, sortPaths } from "../tree/path.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { RenderContext, Source, Sources } from "./source.ts";
@@ -41,7 +41,7 @@ export function collect(tree: Tree, context: RenderContext): Collected {
       continue;
     }
     if (source === MANIFEST_FILE || isForeign(source, environment) || isKeepFile(source)) continue;
-    const place = placeOf(context.profile, source);
+    const place = parseRepoPath(context.profile, source);
     if (place === undefined) {
       findings.add(source, "bad-path", patternText(context));
       continue;
@@ -52,7 +52,7 @@ export function collect(tree: Tree, context: RenderContext): Collected {
     if (other === undefined) layer.set(place.path, file);
     else {
       collides = true;
-      noteCollision(other, file, context);
+      reportCollision(other, file, context);
     }
   }
   return { base: ordered(base), overlay: ordered(overlay), collides };
@@ -67,7 +67,7 @@ function patternText({ profile }: RenderContext): string {
   return `the path is not valid here; use resources/<module>/<type>/…${tags}`;
 }
 
-function noteCollision(first: Source, second: Source, { findings }: RenderContext): void {
+function reportCollision(first: Source, second: Source, { findings }: RenderContext): void {
   for (const [file, other] of [
     [first, second],
     [second, first],
@@ -88,6 +88,6 @@ export function ordered(sources: ReadonlyMap<string, Source>): Map<string, Sourc
 }
 
 /** Merges the overlay onto the base. Each overlay file is added or replaces a whole file. */
-export function overlaid({ base, overlay }: Omit<Collected, "collides">): Sources {
+export function applyOverlay({ base, overlay }: Omit<Collected, "collides">): Sources {
   return overlay.size === 0 ? base : ordered(new Map([...base, ...overlay]));
 }

@@ -2,7 +2,7 @@ import type { TypeRule } from "../profile/profile.ts";
 import { nameOf, typeOf } from "../tree/mapping.ts";
 import { parentOf, sortPaths } from "../tree/path.ts";
 import { mintUuid } from "../uuid/mint.ts";
-import { synthesised, withUuid } from "../uuid/resource-json.ts";
+import { createResourceJson, withUuid } from "../uuid/resource-json.ts";
 import { ordered } from "./collect.ts";
 import type { Inspection } from "./inspect.ts";
 import type { RenderContext, Source, Sources } from "./source.ts";
@@ -52,7 +52,7 @@ export function identify(
       minted.push(resource.key);
     }
   }
-  noteDuplicates(byUuid, context);
+  reportDuplicateUuids(byUuid, context);
   if (given.size === 0) return { sources, minted };
   return { sources: ordered(new Map([...sources, ...given])), minted: sortPaths(minted) };
 }
@@ -105,7 +105,7 @@ function withNewUuid(
     return {
       source: `${source}resource.json`,
       path,
-      content: synthesised(members, uuid),
+      content: createResourceJson(members, uuid),
       misplaced: false,
     };
   }
@@ -118,7 +118,7 @@ function withNewUuid(
   return undefined;
 }
 
-function noteDuplicates(
+function reportDuplicateUuids(
   byUuid: ReadonlyMap<string, readonly Source[]>,
   { findings }: RenderContext,
 ): void {

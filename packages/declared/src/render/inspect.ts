@@ -1,6 +1,6 @@
 import { readJsonFile } from "../json/json-format.ts";
 import { type JsonValue, member, stringOf } from "../json/json-value.ts";
-import { type SecretPlace, scanSecrets } from "../lints/secrets.ts";
+import { type SecretLocation, scanSecrets } from "../lints/secrets.ts";
 import { typeOf } from "../tree/mapping.ts";
 import { lastOf, parentOf } from "../tree/path.ts";
 import type { RenderContext, Source, Sources } from "./source.ts";
@@ -38,7 +38,7 @@ export function inspect(sources: Sources, context: RenderContext): Inspection {
       continue;
     }
     if (read.format === "opaque") opaque.push(source.path);
-    noteSecrets(source, read.value, context);
+    reportSecrets(source, read.value, context);
     const name = lastOf(source.path);
     if (name === RESOURCE_FILE) {
       resources.set(source.path, resourceFile(source, read.value, read.format, context));
@@ -55,11 +55,11 @@ export function inspectReplaced(base: Sources, merged: Sources, context: RenderC
   for (const [path, source] of base) {
     if (merged.get(path) === source || !path.endsWith(".json")) continue;
     const read = readJsonFile(source.content);
-    if (typeof read !== "string") noteSecrets(source, read.value, context);
+    if (typeof read !== "string") reportSecrets(source, read.value, context);
   }
 }
 
-function noteSecrets(source: Source, root: JsonValue, context: RenderContext): void {
+function reportSecrets(source: Source, root: JsonValue, context: RenderContext): void {
   const rule = context.profile.types.get(typeOf(source.path) ?? "");
   const places = scanSecrets(root, lastOf(source.path), rule);
   for (const kind of ["embedded", "plaintext"] as const) {
@@ -72,7 +72,7 @@ function noteSecrets(source: Source, root: JsonValue, context: RenderContext): v
 
 const PLACES_SHOWN = 5;
 
-function secretText(places: readonly SecretPlace[]): string {
+function secretText(places: readonly SecretLocation[]): string {
   const shown = places.slice(0, PLACES_SHOWN).map(({ path, kind }) => `${path} (${kind})`);
   const rest = places.length - shown.length;
   return `a secret at ${shown.join(", ")}${rest > 0 ? ` and ${rest} more places` : ""}`;

@@ -7,7 +7,7 @@ import { withTypeRules } from "../manifest/type-rules.ts";
 import { keepsLayers, type Profile } from "../profile/profile.ts";
 import { sortPaths } from "../tree/path.ts";
 import { orderedTree, type Tree, treeDigest, treeOf } from "../tree/tree.ts";
-import { collect, overlaid } from "./collect.ts";
+import { applyOverlay, collect } from "./collect.ts";
 import { identify } from "./identify.ts";
 import { inspect, inspectReplaced } from "./inspect.ts";
 import { checkManifest, checkPolicy } from "./policy.ts";
@@ -60,7 +60,10 @@ export function render(input: RenderInput): Rendered {
   if (collected.collides) failIfAny(context);
   checkManifest(context);
   const rendered = keepsLayers(input.profile)
-    ? renderLayers(judge(collected.base, context), judge(collected.overlay, context))
+    ? renderLayers(
+        validateLayer(collected.base, context),
+        validateLayer(collected.overlay, context),
+      )
     : renderMerged(collected, context);
   failIfAny(context);
   return rendered;
@@ -89,7 +92,7 @@ function failIfAny({ findings }: RenderContext): void {
   throw new DeclaredError("deploy_tree_invalid", message, all);
 }
 
-function judge(sources: Sources, context: RenderContext): View {
+function validateLayer(sources: Sources, context: RenderContext): View {
   checkPolicy(sources, context);
   const inspection = inspect(sources, context);
   const identified = identify(sources, inspection, context);
@@ -108,9 +111,9 @@ function renderMerged(
   collected: { readonly base: Sources; readonly overlay: Sources },
   context: RenderContext,
 ): Rendered {
-  const merged = overlaid(collected);
+  const merged = applyOverlay(collected);
   inspectReplaced(collected.base, merged, context);
-  const view = judge(merged, context);
+  const view = validateLayer(merged, context);
   const tree = treeOfView(view);
   return {
     tree,

@@ -2,7 +2,7 @@ import { isTagType, type Profile } from "../profile/profile.ts";
 import { isRelPath } from "./path.ts";
 
 /** The layer and collection path that a repo file maps to. */
-export interface Place {
+export interface RepoLocation {
   /** Environment of an overlay; absent in the base. */
   readonly environment?: string;
   /** Path within a collection on the live system. */
@@ -16,7 +16,7 @@ const RESOURCE = /^resources\/([^/]+\/[^/]+)\/(.+)$/s;
 const TAG = /^tags\/([^/]+)\/([^/]+)\/(.+)$/s;
 
 /** Reads a path below `gateways/<gateway>/`; undefined if it fits no pattern. */
-export function placeOf(profile: Profile, path: string): Place | undefined {
+export function parseRepoPath(profile: Profile, path: string): RepoLocation | undefined {
   if (!isRelPath(path)) return undefined;
   const overlay = OVERLAY.exec(path);
   const [, environment, inside = path] = overlay ?? [];
@@ -33,7 +33,7 @@ export function placeOf(profile: Profile, path: string): Place | undefined {
 
 /** Maps a base or overlay path to its collection path. Undefined if it matches no pattern. */
 export function collectionPath(profile: Profile, path: string): string | undefined {
-  return placeOf(profile, path)?.path;
+  return parseRepoPath(profile, path)?.path;
 }
 
 /** Exact inverse of `collectionPath` for the base; undefined where a path has no type. */

@@ -24,7 +24,7 @@ export function withUuid(root: JsonValue, uuid: string): Content {
 }
 
 /** Generates a `resource.json` for a resource without one. `files` must be in byte order. */
-export function synthesised(files: readonly string[], uuid: string): Content {
+export function createResourceJson(files: readonly string[], uuid: string): Content {
   return Content.ofText(
     writeJson({
       kind: "object",

@@ -1,5 +1,5 @@
 import type { FindingLine } from "@ringwall/client";
-import { LabError } from "@ringwall/installation";
+import { SetupError } from "@ringwall/installation";
 import { isLabelKey, isLabelValue } from "@ringwall/labels";
 import { DEPTH_MESSAGE, isNestedTooDeeply } from "@ringwall/policy";
 import { isWorkloadId } from "@ringwall/wire";
@@ -29,14 +29,14 @@ const MAPS = ["labels", "annotations", "attributes"] as const;
 const LISTS = ["addresses", "services", "outbounds"] as const;
 const KEYS: ReadonlySet<string> = new Set(["id", "namespace", ...MAPS, ...LISTS]);
 
-type Fault = (path: string, rule: string, message: string) => void;
+type ReportFinding = (path: string, rule: string, message: string) => void;
 
 /**
  * Reads an estate file: `workloads`, a list of `{id, namespace?, labels?, addresses?, services?,
  * annotations?, outbounds?, attributes?}`. Throws LabError `invalid` with all findings at once.
  */
 export function readEstateFile(text: string, file: string): EstateWorkload[] {
-  if (isNestedTooDeeply(text)) throw new LabError("invalid", `${file}: ${DEPTH_MESSAGE}`);
+  if (isNestedTooDeeply(text)) throw new SetupError("invalid", `${file}: ${DEPTH_MESSAGE}`);
   const counter = new LineCounter();
   const document = parseDocument(text, { lineCounter: counter });
   const findings: FindingLine[] = document.errors.map((error) => ({
@@ -58,11 +58,11 @@ export function readEstateFile(text: string, file: string): EstateWorkload[] {
   const root: unknown = document.toJS();
   const list = isRecord(root) ? root.workloads : undefined;
   if (!Array.isArray(list)) {
-    throw new LabError("invalid", `${file}: the file must contain a list "workloads"`);
+    throw new SetupError("invalid", `${file}: the file must contain a list "workloads"`);
   }
   const seen = new Set<string>();
   const workloads = list.map((entry: unknown, index) => {
-    const fault: Fault = (path, rule, message) => {
+    const fault: ReportFinding = (path, rule, message) => {
       const at = ["workloads", index, ...(path === "" ? [] : path.split("\0"))];
       const shown = `workloads[${index}]${path === "" ? "" : `.${path.replaceAll("\0", ".")}`}`;
       findings.push({ file, line: lineOf(at), path: shown, rule, message, warning: false });
@@ -76,11 +76,11 @@ export function readEstateFile(text: string, file: string): EstateWorkload[] {
   return workloads;
 }
 
-function invalid(file: string, findings: readonly FindingLine[]): LabError {
-  return new LabError("invalid", `${file}: ${findings.length} findings`, { findings });
+function invalid(file: string, findings: readonly FindingLine[]): SetupError {
+  return new SetupError("invalid", `${file}: ${findings.length} findings`, { findings });
 }
 
-function readWorkload(entry: unknown, fault: Fault): EstateWorkload {
+function readWorkload(entry: unknown, fault: ReportFinding): EstateWorkload {
   const fields = isRecord(entry) ? entry : {};
   if (!isRecord(entry)) fault("", "type", "must be a map");
   for (const key of Object.keys(fields)) {
@@ -99,7 +99,7 @@ function readWorkload(entry: unknown, fault: Fault): EstateWorkload {
   if (namespace !== undefined && typeof namespace !== "string") {
     fault("namespace", "type", "must be a string");
   }
-  const labels = texts(fields, "labels", fault);
+  const labels = readStringMap(fields, "labels", fault);
   for (const [key, value] of Object.entries(labels)) {
     if (!isLabelKey(key)) fault(`labels\0${key}`, "label-key", `"${key}" is not a valid label key`);
     if (!isLabelValue(value))
@@ -111,9 +111,9 @@ function readWorkload(entry: unknown, fault: Fault): EstateWorkload {
     labels,
     addresses: list(fields, "addresses", fault),
     services: list(fields, "services", fault),
-    annotations: texts(fields, "annotations", fault),
+    annotations: readStringMap(fields, "annotations", fault),
     outbounds: list(fields, "outbounds", fault),
-    attributes: texts(fields, "attributes", fault),
+    attributes: readStringMap(fields, "attributes", fault),
   };
 }
 
@@ -124,7 +124,7 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
 function list(
   fields: Readonly<Record<string, unknown>>,
   key: (typeof LISTS)[number],
-  fault: Fault,
+  fault: ReportFinding,
 ): readonly string[] {
   const value = fields[key] ?? [];
   if (Array.isArray(value) && value.every((item): item is string => typeof item === "string")) {
@@ -134,10 +134,10 @@ function list(
   return [];
 }
 
-function texts(
+function readStringMap(
   fields: Readonly<Record<string, unknown>>,
   key: (typeof MAPS)[number],
-  fault: Fault,
+  fault: ReportFinding,
 ): Readonly<Record<string, string>> {
   const value = fields[key] ?? {};
   if (!isRecord(value)) {

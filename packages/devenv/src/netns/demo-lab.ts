@@ -1,9 +1,9 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { LabError } from "@ringwall/installation";
+import type { SetupError } from "@ringwall/installation";
 import { findProgram } from "@ringwall/installation";
 import type { EstateWorkload } from "../estate/read-estate.ts";
-import { Child } from "../stack/child.ts";
+import { SupervisedProcess } from "../stack/supervised-process.ts";
 import { BUS_URLS, BusRelay } from "./bus-relay.ts";
 import { inNetns, Netlab } from "./netlab.ts";
 import { Peer } from "./peer.ts";
@@ -21,7 +21,7 @@ export interface DemoLabOptions {
   readonly prefix: string;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly say: (text: string) => void;
-  readonly giveUp: (error: LabError) => void;
+  readonly giveUp: (error: SetupError) => void;
 }
 
 /** Fallback address, so that the agent of a workload without addresses can still reach NATS. */
@@ -32,7 +32,7 @@ export class DemoLab implements AsyncDisposable {
   readonly peers = new Map<string, Peer>();
   readonly #options: DemoLabOptions;
   readonly #lab: Netlab;
-  readonly #agents: Child[] = [];
+  readonly #agents: SupervisedProcess[] = [];
   #bus: BusRelay | undefined;
 
   private constructor(options: DemoLabOptions, lab: Netlab) {
@@ -88,7 +88,7 @@ export class DemoLab implements AsyncDisposable {
         prefix,
       ]);
       this.#agents.push(
-        new Child({
+        new SupervisedProcess({
           name: `agent ${workload.id}`,
           command,
           args,

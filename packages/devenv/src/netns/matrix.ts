@@ -21,8 +21,8 @@ export interface Cell extends Target {
 
 const PROTOCOLS = { tcp: Protocol.TCP, udp: Protocol.UDP, icmp: Protocol.ICMP } as const;
 /** Number of source hosts that probe concurrently. */
-const CALLERS_AT_ONCE = 6;
-const MOST_ROUNDS = 6;
+const SOURCE_CONCURRENCY = 6;
+const MAX_ROUNDS = 6;
 
 /**
  * Returns one cell per pair of distinct workloads, shared address family and destination target.
@@ -76,7 +76,7 @@ export async function observe(
       const peer = peers.get(caller);
       let left = cells.filter(({ from }) => from === caller);
       let opened = left.length;
-      for (let round = 0; round < 2 || (opened > 0 && round < MOST_ROUNDS); round += 1) {
+      for (let round = 0; round < 2 || (opened > 0 && round < MAX_ROUNDS); round += 1) {
         const results = (await peer?.tryAll(left, timeoutMs * (round + 1))) ?? [];
         for (const [index, cell] of left.entries()) {
           outcomes.set(cell, results[index]?.outcome ?? "silent");
@@ -87,7 +87,7 @@ export async function observe(
       }
     }
   };
-  await Promise.all(Array.from({ length: CALLERS_AT_ONCE }, lane));
+  await Promise.all(Array.from({ length: SOURCE_CONCURRENCY }, lane));
   return outcomes;
 }
 

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
 import { readdir } from "node:fs/promises";
-import { LabError } from "@ringwall/installation";
+import { SetupError } from "@ringwall/installation";
 import { runTool } from "./tool.ts";
 
 /** One host of a lab. */
@@ -29,17 +29,17 @@ export class Netlab implements AsyncDisposable {
   readonly #hosts = new Map<string, LabHost>();
   #ports = 0;
   // Cleans up on a forced exit, such as a second Ctrl-C.
-  readonly #endAtOnce = () => removeAtOnce(this.#prefix);
+  readonly #cleanUpOnExit = () => removeNamespacesSync(this.#prefix);
 
   private constructor(prefix: string) {
     this.#prefix = prefix;
-    process.once("exit", this.#endAtOnce);
+    process.once("exit", this.#cleanUpOnExit);
   }
 
   /** Creates an empty lab and removes those of dead processes. Throws LabError without root. */
   static async open(tag = ""): Promise<Netlab> {
     if (process.platform !== "linux" || process.getuid?.() !== 0) {
-      throw new LabError("denied", "network namespaces need root on Linux");
+      throw new SetupError("denied", "network namespaces need root on Linux");
     }
     await removeOrphans();
     const lab = new Netlab(`${PREFIX}${process.pid}${tag}`);
@@ -103,7 +103,7 @@ export class Netlab implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await removeNamespaces((name) => name.startsWith(`${this.#prefix}-`));
     this.#hosts.clear();
-    process.off("exit", this.#endAtOnce);
+    process.off("exit", this.#cleanUpOnExit);
   }
 
   async #batch(netns: string, lines: readonly string[]): Promise<void> {
@@ -137,7 +137,7 @@ async function removeNamespaces(wanted: (name: string) => boolean): Promise<void
   const names = (await readdir(NETNS_DIRECTORY).catch(() => [])).filter(wanted);
   for (const name of names) {
     const pids = await runTool("ip", ["netns", "pids", name]).catch(() => "");
-    for (const pid of pids.split("\n").filter((text) => text !== "")) end(Number(pid));
+    for (const pid of pids.split("\n").filter((text) => text !== "")) killProcess(Number(pid));
     await runTool("ip", ["netns", "del", name]).catch(() => undefined);
   }
 }
@@ -145,16 +145,17 @@ async function removeNamespaces(wanted: (name: string) => boolean): Promise<void
 /**
  * Synchronously kills the lab's processes and deletes its namespaces, for use in an exit handler.
  */
-function removeAtOnce(prefix: string): void {
+function removeNamespacesSync(prefix: string): void {
   const names = existsSync(NETNS_DIRECTORY) ? readdirSync(NETNS_DIRECTORY) : [];
   for (const name of names.filter((each) => each.startsWith(`${prefix}-`))) {
     const { stdout } = spawnSync("ip", ["netns", "pids", name], { encoding: "utf8" });
-    for (const pid of (stdout ?? "").split("\n").filter((text) => text !== "")) end(Number(pid));
+    for (const pid of (stdout ?? "").split("\n").filter((text) => text !== ""))
+      killProcess(Number(pid));
     spawnSync("ip", ["netns", "del", name]);
   }
 }
 
-function end(pid: number): void {
+function killProcess(pid: number): void {
   try {
     process.kill(pid, "SIGKILL");
   } catch {

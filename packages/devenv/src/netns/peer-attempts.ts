@@ -52,7 +52,7 @@ function tryTcp(what: Attempt, timeoutMs: number): Promise<AttemptResult> {
       else socket.resetAndDestroy();
       resolve({ outcome, name });
     };
-    const stop = afterLastLook(timeoutMs, () => end("silent"));
+    const stop = afterTimeoutAndPoll(timeoutMs, () => end("silent"));
     socket.once("data", (bytes) => end("open", bytes.toString("utf8").trim()));
     socket.once("error", () => end("refused"));
     socket.once("end", () => end("refused"));
@@ -69,7 +69,7 @@ function tryUdp(what: Attempt, timeoutMs: number): Promise<AttemptResult> {
       socket.close();
       resolve({ outcome, name });
     };
-    const stop = afterLastLook(timeoutMs, () => end("silent"));
+    const stop = afterTimeoutAndPoll(timeoutMs, () => end("silent"));
     socket.once("message", (bytes) => end("open", bytes.toString("utf8").trim()));
     socket.once("error", () => end("refused"));
     const { source } = what;
@@ -87,7 +87,7 @@ function tryUdp(what: Attempt, timeoutMs: number): Promise<AttemptResult> {
  * Calls `then` after a timeout and one more I/O poll, so that data that has already arrived is read
  * first. Returns a function that cancels the call.
  */
-function afterLastLook(timeoutMs: number, then: () => void): () => void {
+function afterTimeoutAndPoll(timeoutMs: number, then: () => void): () => void {
   let immediate: NodeJS.Immediate | undefined;
   const timer = setTimeout(() => {
     immediate = setImmediate(then);

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { attempt, openTcp } from "./peer-attempts.ts";
 import type { Attempt, AttemptResult, PeerAnswer, PeerPort, PeerRequest } from "./peer-messages.ts";
 
-const PINGS_AT_ONCE = 16;
+const PING_CONCURRENCY = 16;
 /** Pause between pings. Spawning `ping` blocks the event loop, which also serves connections. */
 const BETWEEN_PINGS_MS = 25;
 
@@ -32,7 +32,7 @@ async function perform(request: PeerRequest): Promise<PeerAnswer> {
       return { kind: "results", results: await tryAll(request) };
     case "spread": {
       const attempts = new Array<Attempt>(request.count).fill(request.attempt);
-      const results = await mapWidth(attempts, request.width, (each) =>
+      const results = await mapConcurrently(attempts, request.width, (each) =>
         attempt(each, request.timeoutMs),
       );
       return { kind: "counts", counts: count(results, (each) => each.name || each.outcome) };
@@ -58,7 +58,7 @@ async function tryAll(request: PeerRequest & { kind: "try" }): Promise<readonly 
   const results: AttemptResult[] = [];
   let pause = Promise.resolve();
   const tryThem = (indices: readonly number[], lanes: number) =>
-    mapWidth(indices, lanes, async (index) => {
+    mapConcurrently(indices, lanes, async (index) => {
       const each = attempts[index];
       if (each?.protocol === "icmp") {
         const turn = pause;
@@ -70,7 +70,7 @@ async function tryAll(request: PeerRequest & { kind: "try" }): Promise<readonly 
   const [pings, others] = [true, false].map((isPing) =>
     [...attempts.keys()].filter((index) => (attempts[index]?.protocol === "icmp") === isPing),
   );
-  await Promise.all([tryThem(pings ?? [], PINGS_AT_ONCE), tryThem(others ?? [], width)]);
+  await Promise.all([tryThem(pings ?? [], PING_CONCURRENCY), tryThem(others ?? [], width)]);
   return results;
 }
 
@@ -133,7 +133,7 @@ function count(results: readonly AttemptResult[], keyOf: (result: AttemptResult)
   return counts;
 }
 
-async function mapWidth<In, Result>(
+async function mapConcurrently<In, Result>(
   list: readonly In[],
   width: number,
   work: (each: In) => Promise<Result>,

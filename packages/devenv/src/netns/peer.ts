@@ -1,6 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { findProgram, LabError } from "@ringwall/installation";
+import { findProgram, SetupError } from "@ringwall/installation";
 import { inNetns, type LabHost } from "./netlab.ts";
 import type {
   Attempt,
@@ -11,9 +11,9 @@ import type {
   PeerRequest,
 } from "./peer-messages.ts";
 
-const WIDTH = 256;
+const PROBE_CONCURRENCY = 256;
 
-interface Waiting {
+interface PendingRequest {
   readonly resolve: (answer: PeerAnswer) => void;
   readonly reject: (error: Error) => void;
 }
@@ -22,7 +22,7 @@ interface Waiting {
 export class Peer implements AsyncDisposable {
   readonly host: LabHost;
   readonly #child: ChildProcessWithoutNullStreams;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new Map<number, PendingRequest>();
   #next = 0;
 
   private constructor(host: LabHost) {
@@ -35,30 +35,35 @@ export class Peer implements AsyncDisposable {
     // A separate process group keeps Ctrl-C from reaching the peer, so shutdown stays ordered.
     this.#child = spawn(binary, args, { detached: true });
     this.#child.stdin.on("error", () => undefined);
-    createInterface({ input: this.#child.stdout }).on("line", (line) => this.#take(line));
+    createInterface({ input: this.#child.stdout }).on("line", (line) => this.#handleResponse(line));
     let words = "";
     this.#child.stderr.setEncoding("utf8").on("data", (part: string) => {
       words = (words + part).slice(-2000);
     });
-    this.#child.once("close", () => this.#gone(words));
-    this.#child.once("error", (error) => this.#gone(error.message));
+    this.#child.once("close", () => this.#handleExit(words));
+    this.#child.once("error", (error) => this.#handleExit(error.message));
   }
 
   /** Starts a peer that serves these ports on all addresses of the host. */
   static async start(host: LabHost, ports: readonly PeerPort[]): Promise<Peer> {
     const peer = new Peer(host);
-    await peer.#ask({ kind: "serve", ports });
+    await peer.#request({ kind: "serve", ports });
     return peer;
   }
 
   /** Listens on additional ports. */
   async serve(ports: readonly PeerPort[]): Promise<void> {
-    await this.#ask({ kind: "serve", ports });
+    await this.#request({ kind: "serve", ports });
   }
 
   /** Probes connections and returns the results in the same order. */
   async tryAll(attempts: readonly Attempt[], timeoutMs = 1000): Promise<readonly AttemptResult[]> {
-    const answer = await this.#ask({ kind: "try", attempts, timeoutMs, width: WIDTH });
+    const answer = await this.#request({
+      kind: "try",
+      attempts,
+      timeoutMs,
+      width: PROBE_CONCURRENCY,
+    });
     return answer.kind === "results" ? answer.results : [];
   }
 
@@ -70,7 +75,7 @@ export class Peer implements AsyncDisposable {
 
   /** Opens `count` connections to one destination and returns the reply counts by peer name. */
   async spread(attempt: Attempt, count: number, width = 64, timeoutMs = 5000): Promise<Counts> {
-    return counts(await this.#ask({ kind: "spread", attempt, count, width, timeoutMs }));
+    return counts(await this.#request({ kind: "spread", attempt, count, width, timeoutMs }));
   }
 
   /** Probes one destination repeatedly for `durationMs` and returns the counts by outcome. */
@@ -78,18 +83,18 @@ export class Peer implements AsyncDisposable {
     attempt: Attempt,
     options: { readonly durationMs: number; readonly timeoutMs: number; readonly width: number },
   ): Promise<Counts> {
-    return counts(await this.#ask({ kind: "hammer", attempt, ...options }));
+    return counts(await this.#request({ kind: "hammer", attempt, ...options }));
   }
 
   /** Opens a TCP connection, keeps it open under `key` and returns the remote peer's name. */
   async hold(key: string, attempt: Attempt, timeoutMs = 5000): Promise<string> {
-    const answer = await this.#ask({ kind: "hold", key, attempt, timeoutMs });
+    const answer = await this.#request({ kind: "hold", key, attempt, timeoutMs });
     return answer.kind === "results" ? (answer.results[0]?.name ?? "") : "";
   }
 
   /** Sends data on a held connection and waits for the echo. */
   async echo(key: string, timeoutMs = 2000): Promise<AttemptResult["outcome"]> {
-    const answer = await this.#ask({ kind: "echo", key, timeoutMs });
+    const answer = await this.#request({ kind: "echo", key, timeoutMs });
     return answer.kind === "results" ? (answer.results[0]?.outcome ?? "silent") : "silent";
   }
 
@@ -102,7 +107,7 @@ export class Peer implements AsyncDisposable {
     await gone;
   }
 
-  #ask(request: PeerRequest): Promise<PeerAnswer> {
+  #request(request: PeerRequest): Promise<PeerAnswer> {
     const id = this.#next++;
     return new Promise((resolve, reject) => {
       this.#waiting.set(id, { resolve, reject });
@@ -110,7 +115,7 @@ export class Peer implements AsyncDisposable {
     });
   }
 
-  #take(line: string): void {
+  #handleResponse(line: string): void {
     // The cast is safe: peer-main.ts writes this type.
     const { id, answer, error } = JSON.parse(line) as {
       id: number;
@@ -120,12 +125,12 @@ export class Peer implements AsyncDisposable {
     const waiting = this.#waiting.get(id);
     this.#waiting.delete(id);
     if (answer !== undefined) waiting?.resolve(answer);
-    else waiting?.reject(new LabError("refused", `${this.host.name}: ${error}`));
+    else waiting?.reject(new SetupError("refused", `${this.host.name}: ${error}`));
   }
 
-  #gone(words: string): void {
+  #handleExit(words: string): void {
     for (const { reject } of this.#waiting.values()) {
-      reject(new LabError("refused", `the peer in ${this.host.netns} exited: ${words.trim()}`));
+      reject(new SetupError("refused", `the peer in ${this.host.netns} exited: ${words.trim()}`));
     }
     this.#waiting.clear();
   }

@@ -13,7 +13,7 @@ export function servedPorts({ services, annotations }: EstateWorkload): readonly
 }
 
 /** Returns the targets to probe on a workload: its service ports, SSH and ICMP ping. */
-export function triedTargets({ rows }: WorkloadSpec): readonly Target[] {
+export function probeTargets({ rows }: WorkloadSpec): readonly Target[] {
   return [...portsOf(rows), { protocol: "icmp", port: 0 }];
 }
 

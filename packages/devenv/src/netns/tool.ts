@@ -1,5 +1,5 @@
 import { spawn } from "node:child_process";
-import { LabError } from "@ringwall/installation";
+import { SetupError } from "@ringwall/installation";
 
 /** Runs a system tool and returns its stdout. On failure, throws a LabError with its stderr. */
 export function runTool(binary: string, args: readonly string[], input = ""): Promise<string> {
@@ -15,7 +15,7 @@ export function runTool(binary: string, args: readonly string[], input = ""): Pr
     });
     child.once("error", (error) => {
       reject(
-        new LabError("refused", `${binary} can't be run: ${error.message}`, {
+        new SetupError("refused", `${binary} can't be run: ${error.message}`, {
           hint: "install the packages iproute2, nftables and iputils-ping",
         }),
       );
@@ -25,7 +25,7 @@ export function runTool(binary: string, args: readonly string[], input = ""): Pr
       else {
         const what = `${binary} ${args.join(" ")}: ${words.trim() || `exit ${code}`}`;
         reject(
-          new LabError(/not permitted|denied/i.test(words) ? "denied" : "refused", what, {
+          new SetupError(/not permitted|denied/i.test(words) ? "denied" : "refused", what, {
             hint: "network namespaces need root",
           }),
         );

@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join, relative } from "node:path";
-import { LabError, systemCode } from "@ringwall/installation";
+import { SetupError, systemCode } from "@ringwall/installation";
 import { formatServerConfig } from "@ringwall/keys";
 
 /** Throws LabError if the port is in use or needs more privileges. */
@@ -15,7 +15,7 @@ export async function checkPort(host: string, port: number): Promise<void> {
   } catch (error) {
     switch (systemCode(error)) {
       case "EADDRINUSE":
-        throw new LabError(
+        throw new SetupError(
           "refused",
           `port ${port} is in use, perhaps by another NATS or \`dev\``,
           {
@@ -23,7 +23,7 @@ export async function checkPort(host: string, port: number): Promise<void> {
           },
         );
       case "EACCES":
-        throw new LabError("denied", `port ${port} is a privileged port`, {
+        throw new SetupError("denied", `port ${port} is a privileged port`, {
           hint: "choose a port above 1023 with --port",
         });
       default:

@@ -4,17 +4,17 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ProgramName } from "@ringwall/installation";
 import {
+  ALL_IN_ONE_NODE_OPTIONS,
   compileCacheDirectory,
   findProgram,
-  LabError,
   provideNatsServer,
-  TOGETHER_NODE_OPTIONS,
+  SetupError,
 } from "@ringwall/installation";
 import { initKeys, SERVICE_NAMES } from "@ringwall/keys";
 import type { EstateWorkload } from "../estate/read-estate.ts";
-import { Child } from "./child.ts";
 import { checkPort, writeNatsConfiguration } from "./nats-server.ts";
 import type { StateDirectory } from "./state-directory.ts";
+import { SupervisedProcess } from "./supervised-process.ts";
 
 /** Options of a development control plane. */
 export interface StackOptions {
@@ -32,14 +32,14 @@ export interface StackOptions {
   /** Called with the process id of every child that starts. */
   readonly started: (name: string, pid: number, command: string) => void;
   /** Called when a process can't be kept running. */
-  readonly giveUp: (error: LabError) => void;
+  readonly giveUp: (error: SetupError) => void;
 }
 
 const HOST = "127.0.0.1";
 const NATS_DEADLINE_MS = 15_000;
 const NATS_POLL_MS = 25;
 /** The program that runs all services in one process. */
-const TOGETHER = "control-plane";
+const ALL_IN_ONE = "control-plane";
 
 /** Runs nats-server, the services and the agents as supervised child processes. */
 export class Stack implements AsyncDisposable {
@@ -47,9 +47,9 @@ export class Stack implements AsyncDisposable {
   /** Folder with an admin's keys. */
   readonly adminKeys: string;
   readonly #options: StackOptions;
-  #nats: Child | undefined;
-  readonly #services: Child[] = [];
-  #agents: Child | undefined;
+  #nats: SupervisedProcess | undefined;
+  readonly #services: SupervisedProcess[] = [];
+  #agents: SupervisedProcess | undefined;
 
   constructor(options: StackOptions) {
     this.#options = options;
@@ -71,9 +71,9 @@ export class Stack implements AsyncDisposable {
     });
     this.#nats = this.#child("nats-server", binary.path, ["-c", configuration]);
     const until = performance.now() + NATS_DEADLINE_MS;
-    while (!(await greets(port))) {
+    while (!(await sendsInfoLine(port))) {
       if (performance.now() > until) {
-        throw new LabError("transport", `nats-server does not answer on port ${port}`, {
+        throw new SetupError("transport", `nats-server does not answer on port ${port}`, {
           hint: `its log is ${this.#logOf("nats-server")}`,
         });
       }
@@ -84,7 +84,7 @@ export class Stack implements AsyncDisposable {
 
   /** Starts the services. They need no particular start order. */
   startServices(): void {
-    const programs: readonly ProgramName[] = this.#options.separate ? SERVICE_NAMES : [TOGETHER];
+    const programs: readonly ProgramName[] = this.#options.separate ? SERVICE_NAMES : [ALL_IN_ONE];
     for (const program of programs) this.#services.push(this.#node(program, []));
   }
 
@@ -110,11 +110,11 @@ export class Stack implements AsyncDisposable {
     await this.#nats?.stop();
   }
 
-  #node(service: ProgramName, args: readonly string[]): Child {
+  #node(service: ProgramName, args: readonly string[]): SupervisedProcess {
     const { state, prefix, environment } = this.#options;
-    const own = service === TOGETHER ? state.keys : join(state.keys, service);
+    const own = service === ALL_IN_ONE ? state.keys : join(state.keys, service);
     return this.#child(service, process.execPath, [
-      ...(service === TOGETHER ? TOGETHER_NODE_OPTIONS : []),
+      ...(service === ALL_IN_ONE ? ALL_IN_ONE_NODE_OPTIONS : []),
       findProgram(service),
       "--keys",
       service === "agent" ? state.agentKeys : own,
@@ -125,9 +125,9 @@ export class Stack implements AsyncDisposable {
     ]);
   }
 
-  #child(name: string, command: string, args: readonly string[]): Child {
+  #child(name: string, command: string, args: readonly string[]): SupervisedProcess {
     const { root, processEnvironment, say, started, giveUp } = this.#options;
-    return new Child({
+    return new SupervisedProcess({
       name,
       command,
       args,
@@ -155,7 +155,7 @@ function agentEntry(workload: EstateWorkload) {
 }
 
 /** True once a server on the port sends its INFO line. */
-function greets(port: number): Promise<boolean> {
+function sendsInfoLine(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = createConnection({ host: HOST, port, timeout: 1_000 });
     const end = (answer: boolean) => {

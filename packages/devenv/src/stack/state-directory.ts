@@ -1,8 +1,8 @@
 import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { messageOf } from "@ringwall/client";
-import { LabError, systemCode } from "@ringwall/installation";
-import { LockTaken, takeLock, type Unlock } from "@ringwall/lock-file";
+import { SetupError, systemCode } from "@ringwall/installation";
+import { acquireLock, LockHeldError, type Unlock } from "@ringwall/lock-file";
 
 /** Where one development control plane keeps its state. */
 export interface StateDirectory extends AsyncDisposable {
@@ -47,7 +47,7 @@ export async function openStateDirectory(path: string, fresh: boolean): Promise<
       await mkdir(each, { recursive: true });
     }
   } catch (error) {
-    throw error instanceof LabError ? error : directoryFailure(root, error);
+    throw error instanceof SetupError ? error : directoryFailure(root, error);
   }
   return {
     ...directory,
@@ -66,33 +66,33 @@ export async function holdsPolicies(agents: string): Promise<boolean> {
  */
 async function lock(root: string): Promise<Unlock> {
   try {
-    return await takeLock(join(root, LOCK));
+    return await acquireLock(join(root, LOCK));
   } catch (error) {
-    if (!(error instanceof LockTaken)) throw error;
+    if (!(error instanceof LockHeldError)) throw error;
     if (error.holder === process.pid) return () => Promise.resolve();
     const by = error.holder === undefined ? "" : ` (process ${error.holder})`;
-    throw new LabError("refused", `${root} is in use by another \`ringwall dev\`${by}`, {
+    throw new SetupError("refused", `${root} is in use by another \`ringwall dev\`${by}`, {
       hint: "stop it with Ctrl-C, or use another --state-dir and --port",
     });
   }
 }
 
-function directoryFailure(root: string, error: unknown): LabError {
+function directoryFailure(root: string, error: unknown): SetupError {
   switch (systemCode(error)) {
     case "EACCES":
     case "EPERM":
     case "EROFS":
-      return new LabError("denied", `no permission to write to the state directory ${root}`, {
+      return new SetupError("denied", `no permission to write to the state directory ${root}`, {
         hint: "choose another with --state-dir, or change its owner",
       });
     case "ENOTDIR":
     case "EEXIST":
-      return new LabError("usage", `the state directory ${root} is not a directory`, {
+      return new SetupError("usage", `the state directory ${root} is not a directory`, {
         hint: "choose another with --state-dir",
       });
     case "ENOSPC":
-      return new LabError("refused", `no space left for the state directory ${root}`);
+      return new SetupError("refused", `no space left for the state directory ${root}`);
     default:
-      return new LabError("refused", `state directory ${root}: ${messageOf(error)}`);
+      return new SetupError("refused", `state directory ${root}: ${messageOf(error)}`);
   }
 }

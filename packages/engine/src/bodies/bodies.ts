@@ -2,10 +2,10 @@ import { hash } from "node:crypto";
 import { WireWriter } from "@ringwall/rendered";
 import type { ContentObject } from "../body-source.ts";
 import type { EngineState } from "../state.ts";
-import { Interned } from "../store/interned.ts";
+import { Interner } from "../store/interner.ts";
 import { Membership, NO_LIST } from "../store/membership.ts";
-import type { Moment } from "../store/text-sets.ts";
-import { BodyHead, KnownHead } from "./known-head.ts";
+import type { FlushPhase } from "../store/string-sets.ts";
+import { BodyHead, InternedHead } from "./interned-head.ts";
 import { writeManifest } from "./manifest.ts";
 import type { PolicyClass } from "./policy-class.ts";
 import { type Refusal, refusalText } from "./refusal.ts";
@@ -26,7 +26,7 @@ export class Bodies {
   readonly #sets: BodySets;
   readonly #writer = new WireWriter();
   /** Interned heads. Unused ones survive until the next flush, so equal heads stay one object. */
-  readonly #heads = new Interned<KnownHead>(DIGITS_HASHED);
+  readonly #heads = new Interner<InternedHead>(DIGITS_HASHED);
   /** Classes by their head. */
   readonly #holders = new Membership();
   #flush = 1;
@@ -43,12 +43,12 @@ export class Bodies {
     policyClass.renderedIn = this.#flush;
     policyClass.head = head;
     if (head !== before) this.#holders.move(policyClass.index, head.id);
-    if (before !== undefined) this.#letGo(before, policyClass);
+    if (before !== undefined) this.#releaseHead(before, policyClass);
     return head !== before;
   }
 
   /** Discards the class state from before the last flush. */
-  settle(): void {
+  discardPrevious(): void {
     this.#flush += 1;
     this.#heads.sweep();
   }
@@ -56,7 +56,7 @@ export class Bodies {
   /** Forgets a class. */
   drop(policyClass: PolicyClass): void {
     this.#holders.move(policyClass.index, NO_LIST);
-    if (policyClass.head !== undefined) this.#letGo(policyClass.head, policyClass);
+    if (policyClass.head !== undefined) this.#releaseHead(policyClass.head, policyClass);
   }
 
   /**
@@ -81,7 +81,7 @@ export class Bodies {
     writeManifest(policyClass, "now", this.#sets, this.#writer);
   }
 
-  #objects(digest: string, policyClass: PolicyClass, moment: Moment): readonly ContentObject[] {
+  #objects(digest: string, policyClass: PolicyClass, moment: FlushPhase): readonly ContentObject[] {
     const { peers, endpoints } = this.#sets;
     const encode = () => {
       this.#writer.reset();
@@ -110,7 +110,7 @@ export class Bodies {
     return found;
   }
 
-  #find(digest: string): { policyClass: PolicyClass; moment: Moment } | undefined {
+  #find(digest: string): { policyClass: PolicyClass; moment: FlushPhase } | undefined {
     const known = this.#heads.find(digest);
     if (known === undefined) return undefined;
     const isHeld = this.#holders.count(known.id) > 0;
@@ -122,7 +122,7 @@ export class Bodies {
   }
 
   /** Computes a class's current head and takes a reference to it. */
-  #headOf(policyClass: PolicyClass): KnownHead {
+  #headOf(policyClass: PolicyClass): InternedHead {
     const tooMany = countRefusal(policyClass, this.#sets);
     if (tooMany !== undefined) return this.#holdRefused(tooMany, policyClass);
     this.#writeHashed(policyClass);
@@ -131,19 +131,19 @@ export class Bodies {
     const digest = hash("sha256", this.#writer.view(), "hex");
     return this.#heads.hold(
       digest,
-      (id) => new KnownHead(id, new BodyHead(digest, policyClass.mode)),
+      (id) => new InternedHead(id, new BodyHead(digest, policyClass.mode)),
     );
   }
 
-  #holdRefused(refusal: Refusal, { mode }: PolicyClass): KnownHead {
+  #holdRefused(refusal: Refusal, { mode }: PolicyClass): InternedHead {
     const reason = refusalText(refusal);
     return this.#heads.hold(
       `${mode} ${reason}`,
-      (id) => new KnownHead(id, { kind: "refused", reason, mode }),
+      (id) => new InternedHead(id, { kind: "refused", reason, mode }),
     );
   }
 
-  #letGo(known: KnownHead, policyClass: PolicyClass): void {
+  #releaseHead(known: InternedHead, policyClass: PolicyClass): void {
     if (this.#holders.count(known.id) === 0) known.former = policyClass;
     this.#heads.release(known.id);
   }

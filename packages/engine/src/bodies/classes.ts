@@ -2,27 +2,27 @@ import type { ModeName } from "@ringwall/policy";
 import type { RouteList } from "../routes/decisions.ts";
 import type { RuleList } from "../rules/rule-lists.ts";
 import type { EngineState } from "../state.ts";
-import { Gathered } from "../store/gathered.ts";
+import { DirtySet } from "../store/dirty-set.ts";
 import { itemAt } from "../store/item-at.ts";
 import { Links } from "../store/links.ts";
-import type { Marks } from "../store/marks.ts";
+import type { MarkSet } from "../store/mark-set.ts";
 import { Membership, NO_LIST } from "../store/membership.ts";
-import { Sequences } from "../store/sequences.ts";
+import { SequenceInterner } from "../store/sequence-interner.ts";
 import { MODES } from "./modes.ts";
 import type { PolicyClass } from "./policy-class.ts";
 
 /** The policy classes and the workloads that are in each. */
-export class Classes {
+export class PolicyClasses {
   readonly #state: EngineState;
-  readonly #keys = new Sequences();
+  readonly #keys = new SequenceInterner();
   readonly #classes: (PolicyClass | undefined)[] = [];
   readonly #members = new Membership();
   /** Reverse index from rulesets to the classes that use them. */
   readonly #byRuleset = new Links();
   readonly #byRoutes = new Links();
   /** Classes that need rendering. `#emptied` holds those that lost their last workload. */
-  readonly #dirty = new Gathered();
-  readonly #emptied = new Gathered();
+  readonly #dirty = new DirtySet();
+  readonly #emptied = new DirtySet();
   readonly #key = new Int32Array(3);
 
   constructor(state: EngineState) {
@@ -43,7 +43,7 @@ export class Classes {
   }
 
   /** Assigns a workload to its class. Returns true if the class changed. */
-  place(workload: number): boolean {
+  assign(workload: number): boolean {
     const { lists, roles, routes } = this.#state;
     const before = this.of(workload);
     const set = roles.sets.of(workload);
@@ -55,7 +55,7 @@ export class Classes {
     this.#members.move(workload, after?.index ?? NO_LIST);
     if (before !== undefined) {
       before.names = undefined;
-      if (!this.isInhabited(before)) this.#emptied.add(before.index);
+      if (!this.hasWorkloads(before)) this.#emptied.add(before.index);
     }
     if (after !== undefined) {
       after.names = undefined;
@@ -72,7 +72,7 @@ export class Classes {
   /**
    * Returns the ids of a class's workloads, omitting `except`, which have just joined the class.
    */
-  names(policyClass: PolicyClass, except: Marks): readonly string[] {
+  names(policyClass: PolicyClass, except: MarkSet): readonly string[] {
     if (policyClass.names !== undefined) return policyClass.names;
     const names = new Array<string>(this.count(policyClass));
     let found = 0;
@@ -86,7 +86,7 @@ export class Classes {
   }
 
   /** True if there is a workload in the class. */
-  isInhabited(policyClass: PolicyClass): boolean {
+  hasWorkloads(policyClass: PolicyClass): boolean {
     return this.count(policyClass) > 0;
   }
 
@@ -114,7 +114,7 @@ export class Classes {
    */
   sweep(): readonly PolicyClass[] {
     const emptied = this.#emptied.take().flatMap((index) => this.#classes[index] ?? []);
-    const gone = emptied.filter((each) => !this.isInhabited(each));
+    const gone = emptied.filter((each) => !this.hasWorkloads(each));
     for (const policyClass of gone) this.#drop(policyClass);
     return gone;
   }

@@ -1,8 +1,8 @@
 import type { PortSpan } from "@ringwall/policy";
 import type { WireWriter } from "@ringwall/rendered";
 import type { Decision } from "../routes/decisions.ts";
-import { type PlannedRule, plannedId } from "../rules/ruleset.ts";
-import type { Moment } from "../store/text-sets.ts";
+import { type CompiledRule, renderedRuleId } from "../rules/ruleset.ts";
+import type { FlushPhase } from "../store/string-sets.ts";
 import { MODES } from "./modes.ts";
 import type { PolicyClass } from "./policy-class.ts";
 import type { BodySets } from "./sizes.ts";
@@ -17,7 +17,7 @@ const PORT = { start: 0x08, end: 0x10 };
 /** Writes the BodyManifest of a class as it is now or was before the present flush. */
 export function writeManifest(
   { list, mode, routes }: PolicyClass,
-  moment: Moment,
+  moment: FlushPhase,
   sets: BodySets,
   writer: WireWriter,
 ): void {
@@ -40,7 +40,7 @@ function writePorts(tag: number, ports: readonly PortSpan[], writer: WireWriter)
  * Writes one rule. Most rules are written only once, so the encoded bytes are cached only when a
  * rule is written a second time with the same peers.
  */
-function writeRule(rule: PlannedRule, peers: string, writer: WireWriter): void {
+function writeRule(rule: CompiledRule, peers: string, writer: WireWriter): void {
   const isRepeated = rule.writtenWith === peers;
   if (isRepeated && rule.encoded !== undefined) {
     writer.fields(rule.encoded);
@@ -48,7 +48,7 @@ function writeRule(rule: PlannedRule, peers: string, writer: WireWriter): void {
   }
   const start = writer.length;
   const begun = writer.begin(BODY.rule);
-  writer.text(RULE.id, plannedId(rule));
+  writer.text(RULE.id, renderedRuleId(rule));
   writer.uint32(RULE.protocol, rule.protocol);
   writePorts(RULE.port, rule.ports, writer);
   writer.hex(RULE.peers, peers);
@@ -57,7 +57,12 @@ function writeRule(rule: PlannedRule, peers: string, writer: WireWriter): void {
   rule.encoded = isRepeated ? writer.copy(start) : undefined;
 }
 
-function writeRoute(decision: Decision, moment: Moment, sets: BodySets, writer: WireWriter): void {
+function writeRoute(
+  decision: Decision,
+  moment: FlushPhase,
+  sets: BodySets,
+  writer: WireWriter,
+): void {
   if (moment === "before") {
     encodeRoute(decision, moment, sets, writer);
   } else if (decision.encoded === undefined) {
@@ -69,7 +74,12 @@ function writeRoute(decision: Decision, moment: Moment, sets: BodySets, writer: 
   }
 }
 
-function encodeRoute(decision: Decision, moment: Moment, sets: BodySets, writer: WireWriter): void {
+function encodeRoute(
+  decision: Decision,
+  moment: FlushPhase,
+  sets: BodySets,
+  writer: WireWriter,
+): void {
   const { outbound, provenance, splits } = decision;
   const { v4, v6 } = moment === "now" ? decision.shown : decision.shownBefore;
   const begun = writer.begin(BODY.route);

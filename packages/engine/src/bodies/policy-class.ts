@@ -1,7 +1,7 @@
 import type { ModeName } from "@ringwall/policy";
 import type { RouteList } from "../routes/decisions.ts";
 import type { RuleList } from "../rules/rule-lists.ts";
-import type { KnownHead } from "./known-head.ts";
+import type { InternedHead } from "./interned-head.ts";
 
 /** Workloads that share one body: same rules, same mode, same routes. */
 export interface PolicyClass {
@@ -10,7 +10,7 @@ export interface PolicyClass {
   readonly mode: ModeName;
   readonly routes: RouteList;
   /** Undefined until the class is first rendered. */
-  head: KnownHead | undefined;
+  head: InternedHead | undefined;
   /** Number of the flush that last rendered the class. */
   renderedIn: number;
   /** Cached workload ids. Cleared when a workload joins or leaves. */

@@ -19,7 +19,7 @@ export function readRefusal(reason: string): { readonly limit: string; readonly 
 }
 
 /** Makes a refusal if the actual value is above the limit. */
-export function above(limit: LimitName, actual: number): Refusal | undefined {
+export function refuseIfAbove(limit: LimitName, actual: number): Refusal | undefined {
   const allowed = LIMITS[limit];
   return actual > allowed ? { limit, actual, allowed } : undefined;
 }

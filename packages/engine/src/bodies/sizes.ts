@@ -3,15 +3,15 @@ import type { PortSpan } from "@ringwall/policy";
 import { LIMITS } from "@ringwall/policy";
 import { varintBytes } from "@ringwall/rendered";
 import type { Decision } from "../routes/decisions.ts";
-import { type PlannedRule, plannedId } from "../rules/ruleset.ts";
-import type { TextSets } from "../store/text-sets.ts";
+import { type CompiledRule, renderedRuleId } from "../rules/ruleset.ts";
+import type { StringSets } from "../store/string-sets.ts";
 import type { PolicyClass } from "./policy-class.ts";
-import { above, type Refusal } from "./refusal.ts";
+import { type Refusal, refuseIfAbove } from "./refusal.ts";
 
 /** The peer and endpoint sets that manifests refer to. */
 export interface BodySets {
-  readonly peers: TextSets;
-  readonly endpoints: TextSets;
+  readonly peers: StringSets;
+  readonly endpoints: StringSets;
 }
 
 /**
@@ -24,7 +24,7 @@ export function countRefusal(
 ): Refusal | undefined {
   let count = 0;
   for (const { rules } of rulesets) count += rules.length;
-  if (count > LIMITS.rulesPerPolicy) return above("rulesPerPolicy", count);
+  if (count > LIMITS.rulesPerPolicy) return refuseIfAbove("rulesPerPolicy", count);
   let total = 0;
   let first: { readonly name: string; readonly size: number } | undefined;
   for (const { rules, spec } of rulesets) {
@@ -35,8 +35,8 @@ export function countRefusal(
       total += size;
     }
   }
-  if (first !== undefined) return above("peersPerRule", first.size);
-  return total > LIMITS.peersPerPolicy ? above("peersPerPolicy", total) : undefined;
+  if (first !== undefined) return refuseIfAbove("peersPerRule", first.size);
+  return total > LIMITS.peersPerPolicy ? refuseIfAbove("peersPerPolicy", total) : undefined;
 }
 
 /** Returns a refusal if the encoded policy is too large. `manifestBytes` is the manifest's size. */
@@ -53,7 +53,7 @@ export function sizeRefusal(
   }
   return most <= LIMITS.policyBytes
     ? undefined
-    : above("policyBytes", policyBytes(policyClass, sets));
+    : refuseIfAbove("policyBytes", policyBytes(policyClass, sets));
 }
 
 /** Bytes of the marshalled policy, with version 0. */
@@ -66,11 +66,11 @@ function policyBytes({ list, routes }: PolicyClass, sets: BodySets): number {
 }
 
 /** Bytes of a rule as part of a policy, without tag and length. */
-function ruleBytes(rule: PlannedRule, { peers }: BodySets): number {
+function ruleBytes(rule: CompiledRule, { peers }: BodySets): number {
   const protocol = 2;
   const { ports, source } = rule;
   return (
-    textFieldBytes(plannedId(rule)) +
+    textFieldBytes(renderedRuleId(rule)) +
     peers.bytes(source) +
     protocol +
     ports.reduce((sum, span) => sum + framed(spanBytes(span)), 0)

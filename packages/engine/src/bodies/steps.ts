@@ -1,24 +1,24 @@
 import type { BodyChanges, BodyStep } from "../body-source.ts";
 import type { EngineState } from "../state.ts";
 import { Column } from "../store/column.ts";
-import { Marks } from "../store/marks.ts";
-import type { Pause } from "../store/pause.ts";
-import type { KnownHead } from "./known-head.ts";
+import { MarkSet } from "../store/mark-set.ts";
+import type { YieldBudget } from "../store/yield-budget.ts";
+import type { InternedHead } from "./interned-head.ts";
 import type { PolicyClass } from "./policy-class.ts";
 
 /**
  * Collects the result of a flush: which workloads got which head. A re-rendered class is reported
  * as a whole, so the cost of a wide change depends on the number of classes, not of workloads.
  */
-export class Steps {
+export class StepCollector {
   readonly #state: EngineState;
   /** Workloads that changed class or were removed. `#formerHeads` has their previous heads. */
   #moved: number[] = [];
-  #formerHeads: (KnownHead | undefined)[] = [];
+  #formerHeads: (InternedHead | undefined)[] = [];
   #rendered: PolicyClass[] = [];
-  readonly #isRendered = new Marks();
+  readonly #isRendered = new MarkSet();
   /** Workloads that changed class but kept the same head. */
-  readonly #unchanged = new Marks();
+  readonly #unchanged = new MarkSet();
   #steps: BodyStep[] = [];
   /** Index into `#steps`, by head id. */
   readonly #stepOf = new Column();
@@ -30,7 +30,7 @@ export class Steps {
   }
 
   /** Records that a workload joined, left or changed its class. `former` is its previous head. */
-  moved(workload: number, former: KnownHead | undefined): void {
+  moved(workload: number, former: InternedHead | undefined): void {
     this.#moved.push(workload);
     this.#formerHeads.push(former);
   }
@@ -42,7 +42,7 @@ export class Steps {
   }
 
   /** Returns the changes of the flush and resets the collector. */
-  *gather(pause: Pause): Generator<void, BodyChanges> {
+  *collect(pause: YieldBudget): Generator<void, BodyChanges> {
     const { buckets, classes, fleet } = this.#state;
     const removed: string[] = [];
     for (let at = 0; at < this.#moved.length; at++) {
@@ -59,11 +59,11 @@ export class Steps {
       if (policyClass.head !== undefined && names.length > 0) this.#add(policyClass.head, names);
     }
     const steps = this.#steps;
-    this.#forget();
+    this.#reset();
     return { steps, removed, skippedRows: buckets.skipped };
   }
 
-  #add({ id, head }: KnownHead, workloads: readonly string[]): void {
+  #add({ id, head }: InternedHead, workloads: readonly string[]): void {
     const place = this.#stepOf.at(id);
     const step = this.#steps[place];
     // The index may be left over from an earlier flush and point to another head's step.
@@ -77,7 +77,7 @@ export class Steps {
     this.#steps[place] = { to: head, workloads: joined };
   }
 
-  #forget(): void {
+  #reset(): void {
     this.#moved = [];
     this.#formerHeads = [];
     this.#rendered = [];

@@ -1,9 +1,9 @@
 import type { SelectorSpec } from "@ringwall/policy";
 import { IntLists } from "../store/int-lists.ts";
 import { Links } from "../store/links.ts";
-import { References } from "../store/references.ts";
-import { Scratch } from "../store/scratch.ts";
-import { Sequences } from "../store/sequences.ts";
+import { RefCounts } from "../store/ref-counts.ts";
+import { ScratchBuffer } from "../store/scratch-buffer.ts";
+import { SequenceInterner } from "../store/sequence-interner.ts";
 import { LabelPairs } from "./label-pairs.ts";
 import { SelectorAnchors } from "./selector-anchors.ts";
 
@@ -18,11 +18,11 @@ import { SelectorAnchors } from "./selector-anchors.ts";
 export class LabelIndex {
   readonly #pairs = new LabelPairs();
   /** Each label set as a sorted sequence of key-value pair ids. */
-  readonly #sets = new Sequences();
-  readonly #setHolders = new References();
+  readonly #sets = new SequenceInterner();
+  readonly #setHolders = new RefCounts();
   /** Each selector as a sequence of clauses. A clause is a pair count followed by the pair ids. */
-  readonly #selectors = new Sequences();
-  readonly #selectorHolders = new References();
+  readonly #selectors = new SequenceInterner();
+  readonly #selectorHolders = new RefCounts();
   /** Inverted index: the label sets that contain each pair. */
   readonly #holders = new IntLists("in heads");
   /** For each set, its position in the `#holders` list of each of its pairs, in pair order. */
@@ -33,20 +33,20 @@ export class LabelIndex {
     clauses: this.#selectors,
     holders: (pair) => this.#holders.length(pair),
   });
-  readonly #scratch = new Scratch();
+  readonly #scratch = new ScratchBuffer();
 
   /** Interns a label set, takes a reference to it and returns its id. */
   holdSet(labels: Readonly<Record<string, string>>): number {
     this.#readPairs(labels);
     const set = this.#sets.intern(this.#scratch.items, this.#scratch.length);
     if (this.#sets.created) this.#addSet(set);
-    this.#setHolders.keep(set);
+    this.#setHolders.retain(set);
     return set;
   }
 
   /** Takes one more reference to a set. */
   keepSet(set: number): void {
-    this.#setHolders.keep(set);
+    this.#setHolders.retain(set);
   }
 
   releaseSet(set: number): void {
@@ -68,7 +68,7 @@ export class LabelIndex {
     this.#readClauses(spec);
     const selector = this.#selectors.intern(this.#scratch.items, this.#scratch.length);
     if (this.#selectors.created) this.#addSelector(selector);
-    this.#selectorHolders.keep(selector);
+    this.#selectorHolders.retain(selector);
     return selector;
   }
 
@@ -134,7 +134,7 @@ export class LabelIndex {
     for (let index = 0; index < length; index++) {
       const pair = this.#sets.at(set, index);
       this.#places.push(set, this.#holders.push(pair, set));
-      this.#anchors.review(pair);
+      this.#anchors.rebalance(pair);
     }
     for (let index = 0; index < length; index++) {
       const pair = this.#sets.at(set, index);
@@ -155,7 +155,7 @@ export class LabelIndex {
       this.#places.put(moved, this.#indexOf(moved, pair), place);
       if (this.#holders.length(pair) === 0) {
         this.#holders.clear(pair);
-        if (!this.#pairs.isNamed(pair)) this.#pairs.forget(pair);
+        if (!this.#pairs.isReferenced(pair)) this.#pairs.free(pair);
       }
     }
     this.#places.clear(set);
@@ -170,7 +170,7 @@ export class LabelIndex {
         this.#pairs.hold(items[at + index] ?? 0);
       }
     }
-    this.#anchors.hang(selector);
+    this.#anchors.anchor(selector);
     const anchored = this.#anchors.clauseOf(selector);
     for (let index = 1; anchored >= 0 && index <= this.#selectors.at(selector, anchored); index++) {
       const pair = this.#selectors.at(selector, anchored + index);
@@ -184,13 +184,13 @@ export class LabelIndex {
 
   #dropSelector(selector: number): void {
     this.#matches.dropLeft(selector);
-    this.#anchors.takeDown(selector);
+    this.#anchors.unanchor(selector);
     const { items } = this.#selectors;
     const end = this.#selectors.start(selector) + this.#selectors.length(selector);
     for (let at = this.#selectors.start(selector); at < end; at += 1 + (items[at] ?? 0)) {
       for (let index = 1; index <= (items[at] ?? 0); index++) {
         const pair = items[at + index] ?? 0;
-        if (this.#pairs.release(pair) && this.#holders.length(pair) === 0) this.#pairs.forget(pair);
+        if (this.#pairs.release(pair) && this.#holders.length(pair) === 0) this.#pairs.free(pair);
       }
     }
     this.#selectors.remove(selector);

@@ -1,15 +1,15 @@
 import { LIMITS } from "@ringwall/policy";
 import { Column } from "../store/column.ts";
-import { Ids } from "../store/ids.ts";
-import { TextIds } from "../store/text-ids.ts";
+import { IdAllocator } from "../store/id-allocator.ts";
+import { StringIndex } from "../store/string-index.ts";
 
 /** Interns label key-value pairs as small integers. */
 export class LabelPairs {
-  readonly #ids = new Ids();
+  readonly #ids = new IdAllocator();
   readonly #references = new Column();
   readonly #keys: string[] = [];
   readonly #values: string[] = [];
-  readonly #byKey = new Map<string, TextIds>();
+  readonly #byKey = new Map<string, StringIndex>();
 
   key(pair: number): string {
     return this.#keys[pair] ?? "";
@@ -23,7 +23,7 @@ export class LabelPairs {
   intern(key: string, value: string): number {
     let byValue = this.#byKey.get(key);
     if (byValue === undefined) {
-      byValue = new TextIds({
+      byValue = new StringIndex({
         textOf: (pair) => this.#values[pair],
         hashed: LIMITS.labelBytes,
       });
@@ -31,7 +31,7 @@ export class LabelPairs {
     }
     let pair = byValue.find(value);
     if (pair < 0) {
-      pair = this.#ids.takeFree();
+      pair = this.#ids.allocate();
       this.#keys[pair] = key;
       this.#values[pair] = value;
       this.#references.put(pair, 0);
@@ -51,16 +51,16 @@ export class LabelPairs {
   }
 
   /** True if a selector refers to the pair. */
-  isNamed(pair: number): boolean {
+  isReferenced(pair: number): boolean {
     return this.#references.at(pair) > 0;
   }
 
   /** Frees a pair. No set or selector may still use it. */
-  forget(pair: number): void {
+  free(pair: number): void {
     const key = this.key(pair);
     const byValue = this.#byKey.get(key);
     byValue?.remove(this.value(pair), pair);
     if (byValue?.size === 0) this.#byKey.delete(key);
-    this.#ids.give(pair);
+    this.#ids.free(pair);
   }
 }

@@ -1,11 +1,11 @@
 import { Column } from "../store/column.ts";
 import { IntLists } from "../store/int-lists.ts";
-import type { Sequences } from "../store/sequences.ts";
+import type { SequenceInterner } from "../store/sequence-interner.ts";
 
 /** The index data needed to choose anchors. */
-interface AnchorBase {
+interface AnchorDeps {
   /** Each selector as a sequence of clauses. A clause is a pair count followed by the pair ids. */
-  readonly clauses: Sequences;
+  readonly clauses: SequenceInterner;
   /** Number of label sets that have a pair. */
   readonly holders: (pair: number) => number;
 }
@@ -19,24 +19,24 @@ const SHORT_LIST = 16;
  * re-anchored whenever its number of sets doubles. Each selector thus moves O(log n) times.
  */
 export class SelectorAnchors {
-  readonly #base: AnchorBase;
+  readonly #base: AnchorDeps;
   /** The selectors anchored on each pair. */
-  readonly #hanging = new IntLists("in heads");
+  readonly #anchored = new IntLists("in heads");
   /** Offset of each selector's anchor clause, plus 1. Zero if it has none. */
   readonly #clause = new Column();
   /** Number of sets at which each pair's selectors are next rebalanced. */
-  readonly #reviewAt = new Column();
+  readonly #rebalanceAt = new Column();
 
-  constructor(base: AnchorBase) {
+  constructor(base: AnchorDeps) {
     this.#base = base;
   }
 
   count(pair: number): number {
-    return this.#hanging.length(pair);
+    return this.#anchored.length(pair);
   }
 
   at(pair: number, index: number): number {
-    return this.#hanging.at(pair, index);
+    return this.#anchored.at(pair, index);
   }
 
   /** Returns the offset of a selector's anchor clause, or -1 if it has none. */
@@ -45,38 +45,38 @@ export class SelectorAnchors {
   }
 
   /** Anchors a selector on its rarest clause. */
-  hang(selector: number): void {
+  anchor(selector: number): void {
     const clause = this.#rarest(selector);
     this.#clause.put(selector, clause + 1);
     const { clauses } = this.#base;
     for (let index = 1; clause >= 0 && index <= clauses.at(selector, clause); index++) {
-      this.#hanging.push(clauses.at(selector, clause + index), selector);
+      this.#anchored.push(clauses.at(selector, clause + index), selector);
     }
   }
 
   /** Removes a selector's anchors. */
-  takeDown(selector: number): void {
+  unanchor(selector: number): void {
     const { clauses } = this.#base;
     const clause = this.clauseOf(selector);
     for (let index = 1; clause >= 0 && index <= clauses.at(selector, clause); index++) {
       const pair = clauses.at(selector, clause + index);
-      this.#hanging.remove(pair, selector);
-      if (this.#hanging.length(pair) === 0) this.#reviewAt.put(pair, 0);
+      this.#anchored.remove(pair, selector);
+      if (this.#anchored.length(pair) === 0) this.#rebalanceAt.put(pair, 0);
     }
     this.#clause.put(selector, 0);
   }
 
   /** Rebalances a pair's selectors if due. Call it whenever the pair gains a label set. */
-  review(pair: number): void {
-    const length = this.#hanging.length(pair);
+  rebalance(pair: number): void {
+    const length = this.#anchored.length(pair);
     if (length < SHORT_LIST) return;
     const holders = this.#base.holders(pair);
-    if (holders < this.#reviewAt.at(pair)) return;
-    this.#reviewAt.put(pair, Math.max(SHORT_LIST, holders * 2));
-    for (const selector of this.#hanging.toArray(pair)) {
+    if (holders < this.#rebalanceAt.at(pair)) return;
+    this.#rebalanceAt.put(pair, Math.max(SHORT_LIST, holders * 2));
+    for (const selector of this.#anchored.toArray(pair)) {
       if (this.#rarest(selector) + 1 !== this.#clause.at(selector)) {
-        this.takeDown(selector);
-        this.hang(selector);
+        this.unanchor(selector);
+        this.anchor(selector);
       }
     }
   }

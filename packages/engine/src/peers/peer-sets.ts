@@ -1,11 +1,11 @@
 import type { EngineState } from "../state.ts";
 import { Column } from "../store/column.ts";
 import { IntLists } from "../store/int-lists.ts";
-import { Marks } from "../store/marks.ts";
-import { Pause } from "../store/pause.ts";
-import { Scratch } from "../store/scratch.ts";
-import { insertionSort, RUN_LENGTH, sortTexts } from "../store/sort-texts.ts";
-import { TextSets } from "../store/text-sets.ts";
+import { MarkSet } from "../store/mark-set.ts";
+import { ScratchBuffer } from "../store/scratch-buffer.ts";
+import { insertionSort, RUN_LENGTH, sortStringIds } from "../store/sort-strings.ts";
+import { StringSets } from "../store/string-sets.ts";
+import { YieldBudget } from "../store/yield-budget.ts";
 
 /** Domain-separation byte that precedes a PeerSet when it is hashed. */
 const PEER_SET_TYPE = 1;
@@ -21,20 +21,20 @@ const PER_STEP = 8_192;
  * changes cancel out.
  */
 export class PeerSets {
-  readonly sets: TextSets;
+  readonly sets: StringSets;
   readonly #state: EngineState;
   /** 1 if a source's set must be rebuilt from scratch. */
   readonly #isStale = new Column();
   /** Addresses to recheck, per source. */
   readonly #touched = new IntLists("in heads");
   #dirty: number[] = [];
-  readonly #seen = new Marks();
+  readonly #seen = new MarkSet();
   /** Addresses found so far for the source being rebuilt. */
-  readonly #found = new Scratch();
+  readonly #found = new ScratchBuffer();
 
   constructor(state: EngineState) {
     this.#state = state;
-    this.sets = new TextSets({ type: PEER_SET_TYPE, texts: state.texts, writer: state.writer });
+    this.sets = new StringSets({ type: PEER_SET_TYPE, texts: state.texts, writer: state.writer });
   }
 
   /** Frees unreferenced sources and their sets. */
@@ -75,14 +75,14 @@ export class PeerSets {
     const changed: number[] = [];
     const dirty = this.#dirty;
     this.#dirty = [];
-    const pause = new Pause(PER_STEP);
+    const pause = new YieldBudget(PER_STEP);
     for (const source of this.#state.sources.takeCreated()) {
-      yield* this.#collectAnew(source);
+      yield* this.#rebuild(source);
       if (pause.isDue(1 + this.sets.size(source))) yield;
     }
     for (const source of dirty) {
       const isStale = this.#isStale.at(source) === 1;
-      const isOther = isStale ? yield* this.#collectAnew(source) : this.#look(source);
+      const isOther = isStale ? yield* this.#rebuild(source) : this.#recheck(source);
       if (isOther) changed.push(source);
       if (pause.isDue(1 + (isStale ? this.sets.size(source) : 0))) yield;
     }
@@ -90,19 +90,19 @@ export class PeerSets {
   }
 
   /** Rebuilds a source's set from scratch. Returns true if it changed. */
-  *#collectAnew(source: number): Generator<void, boolean> {
+  *#rebuild(source: number): Generator<void, boolean> {
     this.#isStale.put(source, 0);
     const { texts } = this.#state;
     const { items, length } = this.#collect(source);
     if (length > RUN_LENGTH) {
-      return this.sets.fill(source, yield* sortTexts(items.slice(0, length), texts));
+      return this.sets.fill(source, yield* sortStringIds(items.slice(0, length), texts));
     }
     insertionSort(items, 0, length, texts);
     return this.sets.fill(source, items, length);
   }
 
   /** Rechecks a source's touched addresses. Returns true if its set changed. */
-  #look(source: number): boolean {
+  #recheck(source: number): boolean {
     const moved: number[] = [];
     this.#seen.clear();
     for (let index = this.#touched.length(source) - 1; index >= 0; index--) {
@@ -132,14 +132,14 @@ export class PeerSets {
   }
 
   /** Returns all addresses and prefixes of a source, unsorted. */
-  #collect(source: number): Scratch {
+  #collect(source: number): ScratchBuffer {
     const { fleet, labels, roles, sources } = this.#state;
     this.#seen.clear();
     this.#found.clear();
     for (let term = sources.termCount(source) - 1; term >= 0; term--) {
       const selector = sources.selectorAt(source, term);
       if (selector < 0) {
-        for (const text of sources.prefixesAt(source, term)) this.#see(text);
+        for (const text of sources.prefixesAt(source, term)) this.#addFound(text);
         continue;
       }
       for (let at = labels.setCount(selector) - 1; at >= 0; at--) {
@@ -147,7 +147,7 @@ export class PeerSets {
         for (let member = roles.sets.count(set) - 1; member >= 0; member--) {
           const workload = roles.sets.at(set, member);
           for (let address = fleet.addressCount(workload) - 1; address >= 0; address--) {
-            this.#see(fleet.addressAt(workload, address));
+            this.#addFound(fleet.addressAt(workload, address));
           }
         }
       }
@@ -155,7 +155,7 @@ export class PeerSets {
     return this.#found;
   }
 
-  #see(text: number): void {
+  #addFound(text: number): void {
     if (this.#seen.add(text)) this.#found.push(text);
   }
 }

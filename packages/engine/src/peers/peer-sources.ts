@@ -1,10 +1,10 @@
 import type { PeerSpec } from "@ringwall/policy";
 import type { LabelIndex } from "../labels/label-index.ts";
 import { Links } from "../store/links.ts";
-import { References } from "../store/references.ts";
-import { Scratch } from "../store/scratch.ts";
-import { Sequences } from "../store/sequences.ts";
-import type { TextTable } from "../store/text-table.ts";
+import { RefCounts } from "../store/ref-counts.ts";
+import { ScratchBuffer } from "../store/scratch-buffer.ts";
+import { SequenceInterner } from "../store/sequence-interner.ts";
+import type { StringInterner } from "../store/string-interner.ts";
 
 /** Term kinds. A term encodes a selector id or string id as `id * KINDS + kind`. */
 const SELECTOR = 0;
@@ -23,19 +23,19 @@ const NOTHING: ReadonlySet<number> = new Set();
  */
 export class PeerSources {
   readonly #labels: LabelIndex;
-  readonly #texts: TextTable;
+  readonly #texts: StringInterner;
   /** The sorted terms of each source. */
-  readonly #terms = new Sequences();
+  readonly #terms = new SequenceInterner();
   /** Scratch buffer for the terms of the source being interned. */
-  readonly #held = new Scratch();
-  readonly #references = new References();
+  readonly #held = new ScratchBuffer();
+  readonly #references = new RefCounts();
   #created: number[] = [];
   /** Reverse index from selector and group terms to the sources that contain them. */
   readonly #byTerm = new Links();
   /** Prefixes of each defined address group, keyed by the string id of its name. */
   readonly #groups = new Map<number, ReadonlySet<number>>();
 
-  constructor(labels: LabelIndex, texts: TextTable) {
+  constructor(labels: LabelIndex, texts: StringInterner) {
     this.#labels = labels;
     this.#texts = texts;
   }
@@ -59,10 +59,10 @@ export class PeerSources {
     if (isNew) this.#created.push(source);
     for (let at = 0; at < terms.length; at++) {
       const term = terms.items[at] ?? 0;
-      if (!isNew) this.#letGo(term);
+      if (!isNew) this.#releaseTerm(term);
       else if (term % KINDS !== PREFIX) this.#byTerm.link(term, source);
     }
-    this.#references.keep(source);
+    this.#references.retain(source);
     return source;
   }
 
@@ -82,7 +82,7 @@ export class PeerSources {
     const gone = this.#references.takeUnused();
     for (const source of gone) {
       for (let at = this.#terms.length(source) - 1; at >= 0; at--) {
-        this.#letGo(this.#terms.at(source, at));
+        this.#releaseTerm(this.#terms.at(source, at));
       }
       this.#byTerm.dropRight(source);
       this.#terms.remove(source);
@@ -148,11 +148,11 @@ export class PeerSources {
   /** Adds a term for an id that the caller holds. For a duplicate, releases that reference. */
   #add(kind: Kind, id: number): void {
     const term = id * KINDS + kind;
-    if (this.#held.has(term)) this.#letGo(term);
+    if (this.#held.has(term)) this.#releaseTerm(term);
     else this.#held.push(term);
   }
 
-  #letGo(term: number): void {
+  #releaseTerm(term: number): void {
     const kind = term % KINDS;
     const id = (term - kind) / KINDS;
     if (kind === SELECTOR) this.#labels.releaseSelector(id);

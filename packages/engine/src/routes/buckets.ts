@@ -1,9 +1,9 @@
 import type { WorkloadSpec } from "@ringwall/policy";
 import { inboundTags, SERVICE_TAG, selectorMatches, type Tags, tagsText } from "@ringwall/routes";
 import type { EngineState } from "../state.ts";
-import { Interned } from "../store/interned.ts";
-import { SetsByKey } from "../store/sets-by-key.ts";
-import { TextSets } from "../store/text-sets.ts";
+import { Interner } from "../store/interner.ts";
+import { SetMultimap } from "../store/set-multimap.ts";
+import { StringSets } from "../store/string-sets.ts";
 import { isIpv6Endpoint, readServed } from "./served.ts";
 
 /** The endpoints that match one set of tags. */
@@ -30,19 +30,19 @@ const ENDPOINT_SET_TYPE = 2;
  * Maintains an endpoint set for each set of tags that routes point to. Adding or removing an
  * endpoint touches only the matching buckets.
  */
-export class Buckets {
-  readonly sets: TextSets;
+export class EndpointBuckets {
+  readonly sets: StringSets;
   readonly #state: EngineState;
-  readonly #buckets = new Interned<Entry>();
-  readonly #byService = new SetsByKey<string, Entry>();
+  readonly #buckets = new Interner<Entry>();
+  readonly #byService = new SetMultimap<string, Entry>();
   /** Workloads that serve a service. */
-  readonly #servers = new SetsByKey<string, number>();
+  readonly #servers = new SetMultimap<string, number>();
   #dirty = new Set<Entry>();
   #skipped = 0;
 
   constructor(state: EngineState) {
     this.#state = state;
-    this.sets = new TextSets({
+    this.sets = new StringSets({
       type: ENDPOINT_SET_TYPE,
       texts: state.texts,
       writer: state.writer,
@@ -102,7 +102,7 @@ export class Buckets {
   update(): readonly Bucket[] {
     const changed: Bucket[] = [];
     for (const entry of this.#dirty) {
-      if (this.#look(entry)) changed.push(entry);
+      if (this.#recheck(entry)) changed.push(entry);
     }
     this.#dirty = new Set();
     return changed;
@@ -154,7 +154,7 @@ export class Buckets {
     }
   }
 
-  #look(entry: Entry): boolean {
+  #recheck(entry: Entry): boolean {
     const moved: number[] = [];
     for (const text of entry.touched) {
       const isServed = entry.counts.has(text);

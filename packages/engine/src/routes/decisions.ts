@@ -1,12 +1,12 @@
 import { effectiveSplits, routeName, type Selection } from "@ringwall/routes";
 import type { EngineState } from "../state.ts";
-import { Interned } from "../store/interned.ts";
+import { Interner } from "../store/interner.ts";
 import { Links } from "../store/links.ts";
-import { SetsByKey } from "../store/sets-by-key.ts";
+import { SetMultimap } from "../store/set-multimap.ts";
 import type { Bucket } from "./buckets.ts";
 
 /** The virtual addresses rendered into a body. Empty for a family that has no endpoints. */
-interface ShownAddresses {
+interface RenderedAddresses {
   readonly v4: string;
   readonly v6: string;
 }
@@ -26,9 +26,9 @@ export interface Decision {
   readonly provenance: string;
   /** In byte order of their keys. */
   readonly splits: readonly DecidedSplit[];
-  shown: ShownAddresses;
+  shown: RenderedAddresses;
   /** The value of `shown` before the current flush. */
-  shownBefore: ShownAddresses;
+  shownBefore: RenderedAddresses;
   /** Cached encoding of the route as a BodyManifest field. Cleared when the route changes. */
   encoded: Uint8Array | undefined;
 }
@@ -39,18 +39,18 @@ export interface RouteList {
   readonly decisions: readonly Decision[];
 }
 
-const NOTHING_SHOWN: ShownAddresses = { v4: "", v6: "" };
+const NO_ADDRESSES: RenderedAddresses = { v4: "", v6: "" };
 
 /** Interns decisions and route lists, and propagates bucket and virtual address changes to them. */
-export class Decisions {
+export class RouteDecisions {
   readonly #state: EngineState;
-  readonly #decisions = new Interned<Decision>();
-  readonly #byOutbound = new SetsByKey<string, Decision>();
+  readonly #decisions = new Interner<Decision>();
+  readonly #byOutbound = new SetMultimap<string, Decision>();
   /** Reverse index from endpoint sets to the decisions that use them. */
   readonly #byBucket = new Links();
   #dirty = new Set<Decision>();
   #shownChanged = new Set<Decision>();
-  readonly #lists = new Interned<RouteList>();
+  readonly #lists = new Interner<RouteList>();
   /** Reverse index from decisions to the lists that contain them. */
   readonly #byDecision = new Links();
 
@@ -72,8 +72,8 @@ export class Decisions {
           weight,
           bucket: this.#state.buckets.hold(tags),
         })),
-        shown: NOTHING_SHOWN,
-        shownBefore: NOTHING_SHOWN,
+        shown: NO_ADDRESSES,
+        shownBefore: NO_ADDRESSES,
         encoded: undefined,
       };
       this.#byOutbound.add(outbound, decision);
@@ -122,7 +122,7 @@ export class Decisions {
       for (const decision of this.#byOutbound.of(name)) this.#dirty.add(decision);
     }
     for (const decision of this.#dirty) {
-      if (this.#show(decision)) changed.add(decision);
+      if (this.#updateAddresses(decision)) changed.add(decision);
     }
     this.#dirty = new Set();
     const lists = new Set<number>();
@@ -153,8 +153,8 @@ export class Decisions {
     }
   }
 
-  #show(decision: Decision): boolean {
-    const { v4, v6 } = this.#state.names.of(decision.outbound) ?? NOTHING_SHOWN;
+  #updateAddresses(decision: Decision): boolean {
+    const { v4, v6 } = this.#state.names.of(decision.outbound) ?? NO_ADDRESSES;
     const shown = {
       v4: decision.splits.some(({ bucket }) => bucket.v4 > 0) ? v4 : "",
       v6: decision.splits.some(({ bucket }) => bucket.v6 > 0) ? v6 : "",

@@ -9,7 +9,7 @@ export interface EntryPorts {
   readonly ports: readonly PortSpan[];
 }
 
-interface Gathered {
+interface ProtocolPorts {
   readonly protocol: Protocol;
   readonly ports: PortSpan[];
   everyPort: boolean;
@@ -23,7 +23,7 @@ const NONE: readonly PortSpan[] = [];
  * an empty list would open every port.
  */
 export function portsOfEntries(entries: readonly EntrySpec[]): readonly EntryPorts[] {
-  const found: Gathered[] = [];
+  const found: ProtocolPorts[] = [];
   for (const { protocol: name, ports: texts = [] } of entries) {
     const protocol = parseProtocol(name);
     if (protocol === undefined) continue;
@@ -39,7 +39,7 @@ export function portsOfEntries(entries: readonly EntrySpec[]): readonly EntryPor
   }
   return found.map(({ protocol, ports, everyPort }) => ({
     protocol,
-    ports: everyPort ? NONE : inOrder(ports),
+    ports: everyPort ? NONE : sortSpans(ports),
   }));
 }
 
@@ -55,7 +55,7 @@ function isSpan(parsed: PortSpan | string): parsed is PortSpan {
 }
 
 /** Sorts ranges by start and end and removes duplicates. Overlapping ranges are not merged. */
-function inOrder(ports: readonly PortSpan[]): readonly PortSpan[] {
+function sortSpans(ports: readonly PortSpan[]): readonly PortSpan[] {
   if (ports.length < 2) return ports;
   const sorted = ports.toSorted((a, b) => a.start - b.start || a.end - b.end);
   return sorted.filter(({ start, end }, index) => {

@@ -1,32 +1,32 @@
 import type { LabelIndex } from "../labels/label-index.ts";
 import { Column } from "../store/column.ts";
 import { itemAt } from "../store/item-at.ts";
-import { References } from "../store/references.ts";
-import { Scratch } from "../store/scratch.ts";
-import { Sequences } from "../store/sequences.ts";
-import type { RuleBook } from "./rule-book.ts";
-import { joinRules, type PlannedRule, type Ruleset } from "./ruleset.ts";
+import { RefCounts } from "../store/ref-counts.ts";
+import { ScratchBuffer } from "../store/scratch-buffer.ts";
+import { SequenceInterner } from "../store/sequence-interner.ts";
+import { type CompiledRule, joinRules, type Ruleset } from "./ruleset.ts";
+import type { RulesetStore } from "./ruleset-store.ts";
 
 /** An interned list of the rulesets whose scope matches a workload. */
 export interface RuleList {
   readonly index: number;
   readonly rulesets: readonly Ruleset[];
   /** The rules of all these rulesets, sorted by id in byte order, without duplicate ids. */
-  readonly rules: readonly PlannedRule[];
+  readonly rules: readonly CompiledRule[];
 }
 
 /** Finds the rule list of each label set. */
 export class RuleLists {
   readonly #labels: LabelIndex;
-  readonly #book: RuleBook;
-  readonly #keys = new Sequences();
+  readonly #book: RulesetStore;
+  readonly #keys = new SequenceInterner();
   readonly #lists: (RuleList | undefined)[] = [];
-  readonly #references = new References();
+  readonly #references = new RefCounts();
   /** Cached list index of each label set, plus 1. Zero if not cached. */
   readonly #ofSet = new Column();
-  readonly #indexes = new Scratch();
+  readonly #indexes = new ScratchBuffer();
 
-  constructor(labels: LabelIndex, book: RuleBook) {
+  constructor(labels: LabelIndex, book: RulesetStore) {
     this.#labels = labels;
     this.#book = book;
   }
@@ -41,13 +41,13 @@ export class RuleLists {
     if (known !== undefined) return known;
     const list = this.#intern(set);
     this.#ofSet.put(set, list.index + 1);
-    this.#references.keep(list.index);
+    this.#references.retain(list.index);
     return list;
   }
 
   /** Takes one more reference to a list. */
   keep(list: RuleList): void {
-    this.#references.keep(list.index);
+    this.#references.retain(list.index);
   }
 
   release(list: RuleList): void {
@@ -89,7 +89,7 @@ export class RuleLists {
     return list;
   }
 
-  #rulesets({ items, length }: Scratch): readonly Ruleset[] {
+  #rulesets({ items, length }: ScratchBuffer): readonly Ruleset[] {
     const first = this.#book.ruleset(items[0] ?? 0);
     // Most lists have one ruleset, and an array literal allocates no spare capacity.
     if (length === 1 && first !== undefined) return [first];

@@ -7,7 +7,7 @@ import type { PeerSources } from "../peers/peer-sources.ts";
 import { type EntryPorts, portsOfEntries } from "./entry-ports.ts";
 
 /** A rule compiled for one protocol. Its peers are resolved separately, through `source`. */
-export interface PlannedRule {
+export interface CompiledRule {
   /** Id of the authored rule. The rendered id is derived from this and the protocol. */
   readonly authored: string;
   readonly protocol: Protocol;
@@ -28,11 +28,11 @@ export interface Ruleset {
   /** Id of the scope selector. */
   readonly scope: number;
   /** In authored order. */
-  readonly rules: readonly PlannedRule[];
+  readonly rules: readonly CompiledRule[];
 }
 
 /** The shared state needed to compile rules. */
-export interface PlanBase {
+export interface CompileDeps {
   readonly services: ReadonlyMap<string, readonly EntrySpec[]>;
   readonly sources: PeerSources;
   /** Cache of parsed ports, keyed by `keyOf(entries)`, since many rules have the same entries. */
@@ -40,25 +40,25 @@ export interface PlanBase {
 }
 
 /** Returns a rule's id in the rendered policy. */
-export function plannedId({ authored, protocol }: PlannedRule): string {
+export function renderedRuleId({ authored, protocol }: CompiledRule): string {
   return ruleId(authored, protocol);
 }
 
 /** Compiles a ruleset's rules, taking a reference to each peer source. Empty if it is disabled. */
-export function planRules(spec: RulesetSpec, base: PlanBase): readonly PlannedRule[] {
+export function compileRules(spec: RulesetSpec, base: CompileDeps): readonly CompiledRule[] {
   if (spec.enabled === false) return NO_RULES;
   const only = spec.rules.length === 1 ? spec.rules[0] : undefined;
-  if (only !== undefined) return planRule(spec, only, base);
+  if (only !== undefined) return compileRule(spec, only, base);
   // `slice` trims the spare capacity of this long-lived array.
-  return spec.rules.flatMap((rule) => planRule(spec, rule, base)).slice();
+  return spec.rules.flatMap((rule) => compileRule(spec, rule, base)).slice();
 }
 
-/** Compiles a rule into one `PlannedRule` per protocol. */
-function planRule(
+/** Compiles a rule into one `CompiledRule` per protocol. */
+function compileRule(
   { name }: RulesetSpec,
   rule: RuleSpec,
-  { services, sources, ports: known }: PlanBase,
-): readonly PlannedRule[] {
+  { services, sources, ports: known }: CompileDeps,
+): readonly CompiledRule[] {
   if (!isRendered(rule)) return NO_RULES;
   const entries = entriesOf(rule, services);
   const key = keyOf(entries);
@@ -75,7 +75,7 @@ function planRule(
   });
 }
 
-const NO_RULES: readonly PlannedRule[] = [];
+const NO_RULES: readonly CompiledRule[] = [];
 
 /** True for a rule that is rendered: enabled and inbound. */
 function isRendered({ enabled, direction }: RuleSpec): boolean {
@@ -112,7 +112,7 @@ function keyOf(entries: readonly EntrySpec[]): string {
  * Merges the rules of several rulesets, sorted by id in byte order. If two rules share an id, the
  * one whose ruleset name sorts last wins.
  */
-export function joinRules(rulesets: readonly Ruleset[]): readonly PlannedRule[] {
+export function joinRules(rulesets: readonly Ruleset[]): readonly CompiledRule[] {
   const only = rulesets.length === 1 ? rulesets[0] : undefined;
   if (only?.rules.length === 1) return only.rules;
   const sorted = sortedRules(rulesets);
@@ -121,18 +121,18 @@ export function joinRules(rulesets: readonly Ruleset[]): readonly PlannedRule[] 
   return sortedRules(byName).filter(isLastOfId);
 }
 
-function sortedRules(rulesets: readonly Ruleset[]): PlannedRule[] {
-  const rules: PlannedRule[] = [];
+function sortedRules(rulesets: readonly Ruleset[]): CompiledRule[] {
+  const rules: CompiledRule[] = [];
   for (const ruleset of rulesets) rules.push(...ruleset.rules);
   return rules.sort(compareRules);
 }
 
 /** Byte order of the rendered ids. */
-function compareRules(a: PlannedRule, b: PlannedRule): number {
+function compareRules(a: CompiledRule, b: CompiledRule): number {
   const order = a.authored.length === b.authored.length ? compareBytes(a.authored, b.authored) : 0;
-  return order || compareBytes(plannedId(a), plannedId(b));
+  return order || compareBytes(renderedRuleId(a), renderedRuleId(b));
 }
 
-function isLastOfId(rule: PlannedRule, at: number, sorted: readonly PlannedRule[]): boolean {
+function isLastOfId(rule: CompiledRule, at: number, sorted: readonly CompiledRule[]): boolean {
   return rule.authored !== sorted[at + 1]?.authored || rule.protocol !== sorted[at + 1]?.protocol;
 }

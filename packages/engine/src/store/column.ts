@@ -1,4 +1,4 @@
-import { grown } from "./int-lists.ts";
+import { growArray } from "./int-lists.ts";
 
 const INITIAL_LENGTH = 64;
 
@@ -11,7 +11,7 @@ export class Column {
   }
 
   put(index: number, value: number): void {
-    if (index >= this.#values.length) this.#values = grown(this.#values, index + 1);
+    if (index >= this.#values.length) this.#values = growArray(this.#values, index + 1);
     this.#values[index] = value;
   }
 

@@ -150,7 +150,7 @@ export class IntLists {
   /** Ensures that a list has capacity for `needed` values. */
   #reserve(list: number, needed: number): void {
     const head = list * HEAD;
-    if (head + HEAD > this.#heads.length) this.#heads = grown(this.#heads, head + HEAD);
+    if (head + HEAD > this.#heads.length) this.#heads = growArray(this.#heads, head + HEAD);
     const room = this.#room(list);
     if (room !== NO_ROOM && needed <= 1 << (room - 1)) return;
     const power = needed === 1 ? 0 : 32 - Math.clz32(needed - 1);
@@ -171,7 +171,7 @@ export class IntLists {
     }
     const start = this.#end;
     this.#end += 1 << power;
-    if (this.#end > this.#items.length) this.#items = grown(this.#items, this.#end);
+    if (this.#end > this.#items.length) this.#items = growArray(this.#items, this.#end);
     return start;
   }
 
@@ -189,7 +189,10 @@ export class IntLists {
  * pages use no memory, whereas a `transfer` to a longer buffer writes all of them. Node 20 lacks
  * `transfer`, so there the garbage collector frees the old buffer.
  */
-export function grown(values: Int32Array<ArrayBuffer>, needed: number): Int32Array<ArrayBuffer> {
+export function growArray(
+  values: Int32Array<ArrayBuffer>,
+  needed: number,
+): Int32Array<ArrayBuffer> {
   const longer = new Int32Array(Math.max(needed, values.length * 2));
   longer.set(values);
   values.buffer.transfer?.(0);

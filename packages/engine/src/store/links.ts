@@ -1,4 +1,4 @@
-import { grown, IntLists } from "./int-lists.ts";
+import { growArray, IntLists } from "./int-lists.ts";
 
 /** A link is four integers: its two ids, and its position in each id's list of links. */
 const LINK = 4;
@@ -41,7 +41,7 @@ export class Links {
   link(left: number, right: number): void {
     const link = this.#free.pop() ?? this.#next++;
     const at = link * LINK;
-    if (at + LINK > this.#links.length) this.#links = grown(this.#links, at + LINK);
+    if (at + LINK > this.#links.length) this.#links = growArray(this.#links, at + LINK);
     this.#links[at + LEFT] = left;
     this.#links[at + RIGHT] = right;
     this.#links[at + LEFT_PLACE] = this.#ofLeft.push(left, link);

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { IntLists } from "./int-lists.ts";
 import { Links } from "./links.ts";
-import { Sequences } from "./sequences.ts";
+import { SequenceInterner } from "./sequence-interner.ts";
 
 const id = fc.integer({ min: 0, max: 200 });
 const value = fc.integer({ min: -5, max: 1_000_000 });
@@ -51,13 +51,13 @@ describe("IntLists", () => {
   );
 });
 
-describe("Sequences", () => {
+describe("SequenceInterner", () => {
   it("gives equal sequences the same id, also after removals", () => {
     const sequence = fc.array(fc.integer({ min: 0, max: 3 }), { maxLength: 4 });
     const step = fc.record({ sequence, remove: fc.boolean() });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 400 }), (steps) => {
-        const sequences = new Sequences();
+        const sequences = new SequenceInterner();
         const model = new Map<string, number>();
         for (const { sequence: each, remove } of steps) {
           const key = each.join();

@@ -1,1 +1,1 @@
-export { flush, renderPolicies, workOff } from "./render-policies.ts";
+export { flush, renderPolicies, runFlush } from "./render-policies.ts";

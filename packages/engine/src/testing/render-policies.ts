@@ -11,13 +11,13 @@ interface Flushed extends BodyChanges {
 
 /** Applies changes, runs one flush to completion and indexes the new heads by workload. */
 export function flush(engine: Engine, changes: readonly SourceChange[] = []): Flushed {
-  const done = workOff(engine, changes);
+  const done = runFlush(engine, changes);
   const heads = done.steps.flatMap(({ to, workloads }) => workloads.map((id) => [id, to] as const));
   return { ...done, heads: new Map(heads) };
 }
 
 /** Applies changes, runs one flush to completion and returns the engine's raw result. */
-export function workOff(engine: Engine, changes: readonly SourceChange[]): BodyChanges {
+export function runFlush(engine: Engine, changes: readonly SourceChange[]): BodyChanges {
   engine.apply(changes);
   engine.begin();
   for (;;) {

@@ -1,11 +1,11 @@
 import type { WorkloadSpec } from "@ringwall/policy";
 import type { EngineState } from "../state.ts";
-import { Ids } from "../store/ids.ts";
+import { deepEqual } from "../store/deep-equal.ts";
+import { IdAllocator } from "../store/id-allocator.ts";
 import { IntLists } from "../store/int-lists.ts";
 import { itemAt } from "../store/item-at.ts";
-import { Pause } from "../store/pause.ts";
-import { sameValue } from "../store/same-value.ts";
-import { TextIds } from "../store/text-ids.ts";
+import { StringIndex } from "../store/string-index.ts";
+import { YieldBudget } from "../store/yield-budget.ts";
 
 /** Maximum length of a workload id. */
 const ID_LENGTH = 64;
@@ -13,9 +13,9 @@ const ID_LENGTH = 64;
 /** Assigns each workload a number, and indexes workloads by id and by address. */
 export class Fleet {
   readonly #state: EngineState;
-  readonly #ids = new Ids();
+  readonly #ids = new IdAllocator();
   readonly #specs: (WorkloadSpec | undefined)[] = [];
-  readonly #byName = new TextIds({
+  readonly #byName = new StringIndex({
     textOf: (workload) => this.#specs[workload]?.id,
     hashed: ID_LENGTH,
   });
@@ -71,11 +71,11 @@ export class Fleet {
     const isReturning = workload >= 0 && this.#departed.delete(workload);
     const former = isReturning ? undefined : itemAt(this.#specs, workload);
     if (workload < 0) {
-      workload = this.#ids.takeFree();
+      workload = this.#ids.allocate();
       this.#byName.add(spec.id, workload);
     }
     this.#specs[workload] = spec;
-    this.#follow(workload, former, spec);
+    this.#applyChange(workload, former, spec);
   }
 
   /** Removes a workload, if present. */
@@ -84,7 +84,7 @@ export class Fleet {
     const former = itemAt(this.#specs, workload);
     if (former === undefined || this.#departed.has(workload)) return;
     this.#departed.add(workload);
-    this.#follow(workload, former, undefined);
+    this.#applyChange(workload, former, undefined);
   }
 
   /**
@@ -94,33 +94,33 @@ export class Fleet {
     for (const workload of this.#departed) {
       this.#byName.remove(this.name(workload), workload);
       this.#specs[workload] = undefined;
-      this.#ids.give(workload);
+      this.#ids.free(workload);
     }
     if (this.#departed.size > 0) this.#departed = new Set();
   }
 
   /** Re-evaluates the workloads that inventory edits may affect. */
-  *followInventory(perStep: number): Generator<void, void> {
+  *applyInventory(perStep: number): Generator<void, void> {
     const { inventory, roles } = this.#state;
     const { workloads, sets } = inventory.takeTouched();
     const touched = Array.from(workloads, (name) => this.#byName.find(name));
     for (let workload = 0; sets.size > 0 && workload < this.#ids.bound; workload++) {
       if (sets.has(roles.baseOf(workload))) touched.push(workload);
     }
-    const pause = new Pause(perStep);
+    const pause = new YieldBudget(perStep);
     for (const workload of touched) {
       if (pause.isDue(1)) yield;
       const spec = itemAt(this.#specs, workload);
-      if (spec !== undefined) this.#follow(workload, spec, spec);
+      if (spec !== undefined) this.#applyChange(workload, spec, spec);
     }
   }
 
   /** Applies one workload's change, and marks the peer sets and buckets that it may affect. */
-  #follow(workload: number, former?: WorkloadSpec, spec?: WorkloadSpec): void {
+  #applyChange(workload: number, former?: WorkloadSpec, spec?: WorkloadSpec): void {
     const { buckets, peers, roles, texts } = this.#state;
     const before = roles.sets.of(workload);
-    if (spec === undefined) roles.takeOut(workload);
-    else roles.place(workload, spec);
+    if (spec === undefined) roles.remove(workload);
+    else roles.assign(workload, spec);
     const after = roles.sets.of(workload);
     if (before === after && isSameToOthers(former, spec)) return;
     if (former !== undefined) {
@@ -148,7 +148,7 @@ export class Fleet {
 function isSameToOthers(former?: WorkloadSpec, spec?: WorkloadSpec): boolean {
   return (
     former?.presence === spec?.presence &&
-    sameValue(former?.addresses, spec?.addresses) &&
-    sameValue(former?.rows, spec?.rows)
+    deepEqual(former?.addresses, spec?.addresses) &&
+    deepEqual(former?.rows, spec?.rows)
   );
 }

@@ -2,7 +2,7 @@ import { compareBytes } from "@ringwall/byte-order";
 import type { InventorySpec, ModeName } from "@ringwall/policy";
 import { effectiveMode, overlaidLabels } from "@ringwall/policy";
 import type { LabelIndex } from "../labels/label-index.ts";
-import { SetsByKey } from "../store/sets-by-key.ts";
+import { SetMultimap } from "../store/set-multimap.ts";
 
 /** The combined effect of inventory units on workloads with the same base labels. */
 interface Overlay {
@@ -19,9 +19,9 @@ export class Inventory {
   readonly #labels: LabelIndex;
   readonly #units = new Map<string, InventorySpec>();
   /** Units that name a workload id, by that id. Nearly always one per workload. */
-  readonly #own = new SetsByKey<string, InventorySpec>();
+  readonly #own = new SetMultimap<string, InventorySpec>();
   /** Selector units, by selector id. */
-  readonly #selecting = new SetsByKey<number, InventorySpec>();
+  readonly #selecting = new SetMultimap<number, InventorySpec>();
   /** Cached overlays by base label set. Cleared at every flush. */
   readonly #overlays = new Map<number, Overlay>();
   /** Workloads whose own unit changed since `takeTouched`. */
@@ -37,7 +37,7 @@ export class Inventory {
   ownOf(workload: string): InventorySpec | undefined {
     if (this.#own.size === 0) return undefined;
     const own = this.#own.of(workload);
-    return own.size === 0 ? undefined : inOrder(own)[0];
+    return own.size === 0 ? undefined : sortByName(own)[0];
   }
 
   /** Adds or replaces a unit. */
@@ -107,7 +107,7 @@ export class Inventory {
       for (const unit of this.#selecting.of(this.#labels.selectorAt(base, index)))
         selecting.push(unit);
     }
-    const units = inOrder(selecting);
+    const units = sortByName(selecting);
     if (own === undefined && units.length === 0) return NO_OVERLAY;
     const before = this.#labels.labels(base);
     const after = overlaidLabels(before, own, units);
@@ -130,6 +130,6 @@ export class Inventory {
 }
 
 /** Units in byte order of their names. */
-function inOrder(units: Iterable<InventorySpec>): InventorySpec[] {
+function sortByName(units: Iterable<InventorySpec>): InventorySpec[] {
   return [...units].sort((a, b) => compareBytes(a.name, b.name));
 }

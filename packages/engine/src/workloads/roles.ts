@@ -33,7 +33,7 @@ export class Roles {
   }
 
   /** Computes and stores a workload's role. */
-  place(workload: number, { id, labels, enforced, outbounds, rows }: WorkloadSpec): void {
+  assign(workload: number, { id, labels, enforced, outbounds, rows }: WorkloadSpec): void {
     const { inventory, labels: index, routes } = this.#state;
     const own = inventory.ownOf(id);
     const base = index.holdSet(own?.labels === undefined ? labels : { ...labels, ...own.labels });
@@ -41,7 +41,7 @@ export class Roles {
     const set = overlay.set ?? base;
     const mode = enforced ? "enforced" : (overlay.mode ?? "visibility");
     index.keepSet(set);
-    const called = routes.enter(workload, set, joined(outbounds, overlay.outbounds), rows);
+    const called = routes.enter(workload, set, mergeOutbounds(outbounds, overlay.outbounds), rows);
     if (called || set !== this.sets.of(workload) || mode !== this.#modes[workload]) {
       this.#touched.push(workload);
     }
@@ -50,7 +50,7 @@ export class Roles {
   }
 
   /** Removes a workload. */
-  takeOut(workload: number): void {
+  remove(workload: number): void {
     this.#state.routes.leave(workload);
     this.#move(workload, NO_LIST, NO_LIST);
     this.#modes[workload] = undefined;
@@ -91,7 +91,7 @@ export class Roles {
 }
 
 /** Returns the union of a workload's own and inventory-declared outbounds, in byte order. */
-function joined(own: readonly string[], declared: readonly string[]): readonly string[] {
+function mergeOutbounds(own: readonly string[], declared: readonly string[]): readonly string[] {
   if (own.length < 2 && declared.length === 0) return own;
   return [...new Set([...own, ...declared])].sort(compareBytes);
 }

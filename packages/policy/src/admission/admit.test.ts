@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { assembleConfiguration, locateFindings } from "../documents/assemble.ts";
 import { readDocuments } from "../documents/read-document.ts";
-import { forWritten, refuses } from "../finding.ts";
+import { downgradeUnlessWritten, hasErrors } from "../finding.ts";
 import type { Configuration, RuleSpec } from "../model.ts";
 import { admit } from "./admit.ts";
 import { findInUse } from "./in-use.ts";
@@ -63,8 +63,8 @@ describe("admit", () => {
       ...NONE,
       addressGroups: [{ name: "office", cidrs: ["10.1.2.3/8"] }],
     }).map((finding) => ({ ...finding, file }));
-    expect(refuses(forWritten(found))).toBe(false);
-    expect(refuses(forWritten(found, new Set([file])))).toBe(true);
+    expect(hasErrors(downgradeUnlessWritten(found))).toBe(false);
+    expect(hasErrors(downgradeUnlessWritten(found, new Set([file])))).toBe(true);
   });
 
   it("derives missing rule ids, which clash only for the same name or the same content", () => {

@@ -1,15 +1,15 @@
 import { validateRoute } from "@ringwall/routes";
 import { locateFindings } from "../documents/assemble.ts";
 import { DOCUMENT_TYPES, POLICY_MODULE } from "../documents/document.ts";
-import type { TreeReading } from "../documents/policy-tree.ts";
+import type { ParsedTree } from "../documents/policy-tree.ts";
 import { type Finding, sortFindings } from "../finding.ts";
 import type { Configuration, TrafficRouteSpec } from "../model.ts";
+import type { AddFinding } from "./add-finding.ts";
 import { checkAlertSinks } from "./alert-sinks.ts";
 import { checkConnectionTests } from "./connection-tests.ts";
 import { checkEntries } from "./entries.ts";
 import { checkName } from "./grammar.ts";
 import { checkInventory } from "./inventory.ts";
-import type { Note } from "./note.ts";
 import { checkCidr, checkRuleset } from "./ruleset.ts";
 
 /** Options of `admit`. */
@@ -27,14 +27,14 @@ export interface AdmitOptions {
  */
 export function admit(configuration: Configuration, options: AdmitOptions = {}): Finding[] {
   const findings: Finding[] = [];
-  const note: Note = (path, rule, message) => {
+  const note: AddFinding = (path, rule, message) => {
     findings.push({ path, rule, message });
   };
   const { rulesets, services, addressGroups, routes, inventory } = configuration;
   const { alertSinks = [], connectionTests = [] } = configuration;
   const known = {
-    hasService: nameTest("Service", services, options.unreadable),
-    hasAddressGroup: nameTest("AddressGroup", addressGroups, options.unreadable),
+    hasService: createNameLookup("Service", services, options.unreadable),
+    hasAddressGroup: createNameLookup("AddressGroup", addressGroups, options.unreadable),
   };
   const prefixOf = (index: number) =>
     rulesets.length === 1 && !options.fullPaths ? "" : `rulesets[${index}]`;
@@ -73,12 +73,12 @@ export function admit(configuration: Configuration, options: AdmitOptions = {}):
 }
 
 /** Returns a tree's parse findings and admission findings, each with file, line and path. */
-export function admitTree(tree: TreeReading): Finding[] {
+export function admitTree(tree: ParsedTree): Finding[] {
   const found = admit(tree.configuration, { fullPaths: true, unreadable: tree.unreadable });
   return sortFindings([...tree.findings, ...locateFindings(found, tree.sources)]);
 }
 
-function nameTest(
+function createNameLookup(
   kind: "Service" | "AddressGroup",
   specs: readonly { readonly name: string }[],
   unreadable: ReadonlySet<string> = new Set(),
@@ -90,7 +90,7 @@ function nameTest(
     (names.has(name) || unreadable.has(`${POLICY_MODULE}/${type}/${name}/${type}.yaml`));
 }
 
-function checkRoute(route: TrafficRouteSpec, prefix: string, note: Note): void {
+function checkRoute(route: TrafficRouteSpec, prefix: string, note: AddFinding): void {
   checkName(route.name, `${prefix}.name`, note);
   if (route.namespace) checkName(route.namespace, `${prefix}.namespace`, note);
   for (const { path, code, message } of validateRoute(route)) {
@@ -105,7 +105,7 @@ interface Named {
 }
 
 /** Reports documents of one kind that share a name. Routes are compared by namespace and name. */
-function checkDuplicates(list: string, specs: readonly Named[], note: Note): void {
+function checkDuplicates(list: string, specs: readonly Named[], note: AddFinding): void {
   const first = new Map<string, number>();
   specs.forEach(({ namespace = "", name }, index) => {
     const key = `${namespace}/${name}`;

@@ -1,11 +1,11 @@
 import type { AlertSinkSpec } from "../model.ts";
+import type { AddFinding } from "./add-finding.ts";
 import { checkName } from "./grammar.ts";
-import type { Note } from "./note.ts";
 
 const EVENT = /^[a-z][a-z0-9-]{0,62}$/;
 
 /** Validates the name, URL and event list of each alert sink. */
-export function checkAlertSinks(sinks: readonly AlertSinkSpec[], note: Note): void {
+export function checkAlertSinks(sinks: readonly AlertSinkSpec[], note: AddFinding): void {
   sinks.forEach((sink, index) => {
     const prefix = `alertSinks[${index}]`;
     checkName(sink.name, `${prefix}.name`, note);

@@ -1,12 +1,15 @@
 import { LIMITS } from "../limits.ts";
 import type { ConnectionTestsSpec, PartySpec } from "../model.ts";
 import { parseTarget } from "../ports.ts";
+import type { AddFinding } from "./add-finding.ts";
 import { checkName, checkSelector } from "./grammar.ts";
-import type { Note } from "./note.ts";
 import { checkCidr } from "./ruleset.ts";
 
 /** Validates the structure of connection tests without running them. */
-export function checkConnectionTests(documents: readonly ConnectionTestsSpec[], note: Note): void {
+export function checkConnectionTests(
+  documents: readonly ConnectionTestsSpec[],
+  note: AddFinding,
+): void {
   const count = documents.reduce((sum, { tests }) => sum + tests.length, 0);
   if (count > LIMITS.connectionTests) {
     const message = `there are ${count} tests in all documents, but the limit is ${LIMITS.connectionTests}`;
@@ -33,12 +36,12 @@ export function checkConnectionTests(documents: readonly ConnectionTestsSpec[], 
   });
 }
 
-function checkParty({ workloads, cidr }: PartySpec, path: string, note: Note): void {
+function checkParty({ workloads, cidr }: PartySpec, path: string, note: AddFinding): void {
   if (workloads !== undefined) checkSelector(workloads, path, note);
   if (cidr?.includes("/")) checkCidr(cidr, path, note);
 }
 
-function checkTargets(texts: readonly string[] = [], path: string, note: Note): void {
+function checkTargets(texts: readonly string[] = [], path: string, note: AddFinding): void {
   texts.forEach((text, index) => {
     if (parseTarget(text) !== undefined) return;
     const message = `"${text}" is not a port and protocol, such as 8444/tcp, 6000-6010/udp or icmp`;

@@ -1,10 +1,10 @@
 import { LIMITS } from "../limits.ts";
 import type { EntrySpec } from "../model.ts";
 import { hasPorts, parsePorts, parseProtocol } from "../ports.ts";
-import type { Note } from "./note.ts";
+import type { AddFinding } from "./add-finding.ts";
 
 /** Validates the protocols and ports of a service or rule. `path` is the path of the entry list. */
-export function checkEntries(entries: readonly EntrySpec[], path: string, note: Note): void {
+export function checkEntries(entries: readonly EntrySpec[], path: string, note: AddFinding): void {
   entries.forEach((entry, index) => {
     const at = `${path}[${index}]`;
     const protocol = parseProtocol(entry.protocol);

@@ -1,13 +1,17 @@
 import { isLabelKey, isLabelValue, selectorSizeProblem } from "@ringwall/labels";
 import { LIMITS } from "../limits.ts";
 import type { SelectorSpec } from "../model.ts";
-import type { Note } from "./note.ts";
+import type { AddFinding } from "./add-finding.ts";
 
 const KEY = "use 1 to 63 characters of [A-Za-z0-9._/-], alphanumeric at both ends";
 const VALUE = "use 1 to 63 characters of [A-Za-z0-9._-], alphanumeric at both ends";
 
 /** Validates a selector's size, keys and values. An empty selector is an error. */
-export function checkSelector(selector: SelectorSpec | undefined, path: string, note: Note): void {
+export function checkSelector(
+  selector: SelectorSpec | undefined,
+  path: string,
+  note: AddFinding,
+): void {
   const entries = Object.entries(selector ?? {});
   if (entries.length === 0) {
     note(path, "selector-empty", "an empty selector matches nothing; name at least one label");
@@ -28,7 +32,7 @@ export function checkSelector(selector: SelectorSpec | undefined, path: string, 
 export function checkLabels(
   labels: Readonly<Record<string, string>>,
   path: string,
-  note: Note,
+  note: AddFinding,
 ): void {
   const entries = Object.entries(labels);
   if (entries.length > LIMITS.labelsPerWorkload) {
@@ -42,7 +46,7 @@ export function checkLabels(
 }
 
 /** Validates a document name, which is also used as a directory name in the config tree. */
-export function checkName(name: string, path: string, note: Note): void {
+export function checkName(name: string, path: string, note: AddFinding): void {
   if (name === "") {
     note(path, "name-required", "a name is missing");
   } else if (!isLabelValue(name)) {
@@ -50,7 +54,7 @@ export function checkName(name: string, path: string, note: Note): void {
   }
 }
 
-function checkKey(key: string, path: string, note: Note): void {
+function checkKey(key: string, path: string, note: AddFinding): void {
   if (key === "") {
     note(path, "label-key-required", "a label key is empty");
   } else if (!isLabelKey(key)) {
@@ -58,7 +62,7 @@ function checkKey(key: string, path: string, note: Note): void {
   }
 }
 
-function checkValue(value: string, path: string, note: Note): void {
+function checkValue(value: string, path: string, note: AddFinding): void {
   if (!isLabelValue(value)) {
     note(path, "label-value", `label value "${value}" is invalid; ${VALUE}`);
   }

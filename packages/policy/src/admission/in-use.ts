@@ -7,8 +7,8 @@ import type { Configuration } from "../model.ts";
  * the document is gone.
  */
 export function findInUse(before: Configuration, after: Configuration): Finding[] {
-  const services = gone(before.services, after.services);
-  const groups = gone(before.addressGroups, after.addressGroups);
+  const services = removedNames(before.services, after.services);
+  const groups = removedNames(before.addressGroups, after.addressGroups);
   const findings = new Map<string, Finding>();
   const note = (what: string, user: string) => {
     if (findings.has(what)) return;
@@ -32,7 +32,7 @@ export function findInUse(before: Configuration, after: Configuration): Finding[
 }
 
 /** Returns the names that are in `before` but not in `after`. */
-function gone(before: readonly { name: string }[], after: readonly { name: string }[]) {
+function removedNames(before: readonly { name: string }[], after: readonly { name: string }[]) {
   const kept = new Set(after.map(({ name }) => name));
   return new Set(before.flatMap(({ name }) => (kept.has(name) ? [] : [name])));
 }

@@ -1,13 +1,13 @@
 import { isServiceKey } from "@ringwall/endpointmeta";
 import { isWorkloadId } from "@ringwall/wire";
 import type { InventorySpec } from "../model.ts";
+import type { AddFinding } from "./add-finding.ts";
 import { checkLabels, checkName, checkSelector } from "./grammar.ts";
-import type { Note } from "./note.ts";
 
 const MODES: ReadonlySet<string> = new Set(["visibility", "simulation", "enforced"]);
 
 /** Validates inventory units. No two units may name the same workload id. */
-export function checkInventory(units: readonly InventorySpec[], note: Note): void {
+export function checkInventory(units: readonly InventorySpec[], note: AddFinding): void {
   const owners = new Map<string, string>();
   units.forEach((unit, index) => {
     const prefix = `inventory[${index}]`;
@@ -23,7 +23,7 @@ export function checkInventory(units: readonly InventorySpec[], note: Note): voi
   });
 }
 
-function checkUnit(unit: InventorySpec, prefix: string, note: Note): void {
+function checkUnit(unit: InventorySpec, prefix: string, note: AddFinding): void {
   checkName(unit.name, `${prefix}.name`, note);
   if ((unit.workload === undefined) === (unit.selector === undefined)) {
     note(
@@ -47,7 +47,7 @@ function checkUnit(unit: InventorySpec, prefix: string, note: Note): void {
   });
 }
 
-function checkServiceKey(key: string, path: string, note: Note): void {
+function checkServiceKey(key: string, path: string, note: AddFinding): void {
   if (!isServiceKey(key)) {
     const message = `"${key}" is not a service key; use <namespace>/<service>`;
     note(path, "service-key", message);

@@ -2,9 +2,9 @@ import { isCidr, readCidr } from "../cidr.ts";
 import { LIMITS } from "../limits.ts";
 import type { PeerSpec, RuleSpec, RulesetSpec } from "../model.ts";
 import { authoredRuleId } from "../rule-id.ts";
+import { type AddFinding, joinPath } from "./add-finding.ts";
 import { checkEntries } from "./entries.ts";
 import { checkName, checkSelector } from "./grammar.ts";
-import { below, type Note } from "./note.ts";
 
 /** Lookups for the services and address groups that rules may refer to. */
 interface KnownNames {
@@ -20,18 +20,18 @@ export function checkRuleset(
   prefix: string,
   known: KnownNames,
   seenIds: Map<string, string>,
-  note: Note,
+  note: AddFinding,
 ): void {
-  checkName(ruleset.name, below(prefix, "name"), note);
-  checkSelector(ruleset.scope, below(prefix, "scope"), note);
+  checkName(ruleset.name, joinPath(prefix, "name"), note);
+  checkSelector(ruleset.scope, joinPath(prefix, "scope"), note);
   if (ruleset.rules.length > LIMITS.rulesPerRuleset) {
     const message = `${ruleset.rules.length} rules, but the limit is ${LIMITS.rulesPerRuleset}`;
-    note(below(prefix, "rules"), "limit", `${message}; split the ruleset`);
+    note(joinPath(prefix, "rules"), "limit", `${message}; split the ruleset`);
   }
   ruleset.rules.forEach((rule, index) => {
-    const path = below(prefix, `rules[${index}]`);
-    if (!isStillSound(rule, known)) {
-      const findings: Parameters<Note>[] = [];
+    const path = joinPath(prefix, `rules[${index}]`);
+    if (!isStillValid(rule, known)) {
+      const findings: Parameters<AddFinding>[] = [];
       checkRule(rule, path, known, (...finding) => findings.push(finding));
       for (const finding of findings) note(...finding);
       if (findings.length === 0) validRules.add(rule);
@@ -46,7 +46,7 @@ export function checkRuleset(
  */
 const validRules = new WeakSet<RuleSpec>();
 
-function isStillSound(rule: RuleSpec, known: KnownNames): boolean {
+function isStillValid(rule: RuleSpec, known: KnownNames): boolean {
   return (
     validRules.has(rule) &&
     (rule.services ?? []).every(known.hasService) &&
@@ -54,7 +54,7 @@ function isStillSound(rule: RuleSpec, known: KnownNames): boolean {
   );
 }
 
-function checkRule(rule: RuleSpec, path: string, known: KnownNames, note: Note): void {
+function checkRule(rule: RuleSpec, path: string, known: KnownNames, note: AddFinding): void {
   checkDirection(rule.direction, `${path}.direction`, note);
   if (rule.peers.length === 0) {
     note(`${path}.peers`, "peers-required", "a rule must have at least one peer");
@@ -79,7 +79,7 @@ function checkRule(rule: RuleSpec, path: string, known: KnownNames, note: Note):
   checkEntries(entries, `${path}.entries`, note);
 }
 
-function checkDirection(direction: string | undefined, path: string, note: Note): void {
+function checkDirection(direction: string | undefined, path: string, note: AddFinding): void {
   const name = direction?.trim().toLowerCase();
   if (name === "") {
     note(path, "direction-required", "the direction is empty; use inbound");
@@ -90,7 +90,7 @@ function checkDirection(direction: string | undefined, path: string, note: Note)
   }
 }
 
-function checkPeer(peer: PeerSpec, path: string, known: KnownNames, note: Note): void {
+function checkPeer(peer: PeerSpec, path: string, known: KnownNames, note: AddFinding): void {
   const { workloads, addressGroup, cidr } = peer;
   const named = [workloads, addressGroup, cidr].filter((member) => member !== undefined).length;
   if (named !== 1) {
@@ -107,7 +107,7 @@ function checkPeer(peer: PeerSpec, path: string, known: KnownNames, note: Note):
 }
 
 /** Checks a prefix such as `10.0.0.0/8`. */
-export function checkCidr(text: string, path: string, note: Note): void {
+export function checkCidr(text: string, path: string, note: AddFinding): void {
   if (!isCidr(text)) {
     note(path, "cidr", `"${text}" is not a CIDR prefix such as 10.0.0.0/8 or 10.0.0.1/32`);
     return;
@@ -124,7 +124,7 @@ function checkRuleId(
   rule: RuleSpec,
   path: string,
   seenIds: Map<string, string>,
-  note: Note,
+  note: AddFinding,
 ): void {
   if (rule.id !== undefined && !UUID.test(rule.id)) {
     note(`${path}.id`, "id", `"${rule.id}" is not a UUID; use a UUID or omit the id`);

@@ -49,7 +49,7 @@ const LISTS: Readonly<Record<DocumentKind, keyof Configuration>> = {
   ConnectionTests: "connectionTests",
 };
 
-const PLACE = /^([a-zA-Z]+\[\d+\])\.?(.*)$/s;
+const DOCUMENT_PATH = /^([a-zA-Z]+\[\d+\])\.?(.*)$/s;
 
 /**
  * Adds the source file and line to findings of `admit(…, { fullPaths: true })`, and makes their
@@ -60,7 +60,7 @@ export function locateFindings(
   sources: ReadonlyMap<string, LocatedDocument>,
 ): Finding[] {
   return findings.map((finding) => {
-    const match = PLACE.exec(finding.path);
+    const match = DOCUMENT_PATH.exec(finding.path);
     const located = match === null ? undefined : sources.get(match[1] ?? "");
     if (match === null || located === undefined) return finding;
     const path = match[2] ?? "";

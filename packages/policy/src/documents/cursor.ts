@@ -2,7 +2,7 @@ import { isAlias, isMap, isScalar, isSeq, type LineCounter, type ParsedNode } fr
 import type { Finding, FindingRule } from "../finding.ts";
 
 /** State accumulated while one document is parsed. */
-export interface Reading {
+export interface ParseState {
   readonly file: string;
   readonly counter: LineCounter;
   readonly findings: Finding[];
@@ -14,7 +14,7 @@ export interface Reading {
 export type Reader<Value> = (cursor: Cursor) => Value | undefined;
 
 /** Wraps a reader to mark its key as required. */
-interface Needed<Value> {
+interface RequiredField<Value> {
   readonly read: Reader<Value>;
 }
 
@@ -22,17 +22,17 @@ interface Needed<Value> {
 export type Shape<Spec> = {
   readonly [Key in keyof Spec]-?: object extends Pick<Spec, Key>
     ? Reader<Exclude<Spec[Key], undefined>>
-    : Needed<Spec[Key]>;
+    : RequiredField<Spec[Key]>;
 };
 
 /** A position in a YAML document. Reads values strictly and records mismatches as findings. */
 export class Cursor {
-  readonly #reading: Reading;
+  readonly #reading: ParseState;
   readonly #node: ParsedNode | null;
   readonly path: string;
   readonly #offset: number;
 
-  constructor(reading: Reading, node: ParsedNode | null, path: string, offset: number) {
+  constructor(reading: ParseState, node: ParsedNode | null, path: string, offset: number) {
     this.#reading = reading;
     this.#node = node;
     this.path = path;
@@ -41,7 +41,7 @@ export class Cursor {
   }
 
   /** Records a finding at this position, or at `path` if given. */
-  fault(rule: FindingRule, message: string, path: string = this.path): undefined {
+  report(rule: FindingRule, message: string, path: string = this.path): undefined {
     const line = this.#reading.lines.get(path) ?? this.#reading.counter.linePos(this.#offset).line;
     this.#reading.findings.push({ file: this.#reading.file, line, path, rule, message });
     return undefined;
@@ -54,7 +54,7 @@ export class Cursor {
     const place = (key: string) => (this.path === "" ? key : `${this.path}.${key}`);
     const entries = this.#entries(place);
     if (entries === undefined) return undefined;
-    const fields = Object.entries<Reader<unknown> | Needed<unknown>>(shape);
+    const fields = Object.entries<Reader<unknown> | RequiredField<unknown>>(shape);
     const known = fields.map(([key]) => key);
     const found = new Map<string, Cursor>();
     for (const { key, node, offset } of entries) {
@@ -63,7 +63,7 @@ export class Cursor {
         found.set(key, cursor);
       } else {
         const message = `unknown key "${key}"; valid keys are ${known.join(", ")}`;
-        cursor.fault("key-unknown", message);
+        cursor.report("key-unknown", message);
       }
     }
     const values: [string, unknown][] = [];
@@ -73,7 +73,7 @@ export class Cursor {
       if (value !== undefined) {
         values.push([key, value]);
       } else if (cursor === undefined && typeof field !== "function") {
-        this.fault("key-required", `key "${key}" is missing`);
+        this.report("key-required", `key "${key}" is missing`);
       }
     }
     // The cast is safe: a missing required key has a finding, so the document is discarded.
@@ -167,7 +167,7 @@ export class Cursor {
       const offset = pair.key.range[0];
       if (!isScalar(pair.key) || typeof pair.key.value !== "string") {
         const cursor = new Cursor(this.#reading, pair.key, this.path, offset);
-        return cursor.fault("type", "a key must be text; write it in quotes") ?? [];
+        return cursor.report("type", "a key must be text; write it in quotes") ?? [];
       }
       const key = pair.key.value;
       if (seen.has(key)) {
@@ -187,7 +187,7 @@ export class Cursor {
   }
 
   #mismatch(wanted: string, hint = ""): undefined {
-    return this.fault("type", `must be ${wanted}, but is ${describeNode(this.#node)}${hint}`);
+    return this.report("type", `must be ${wanted}, but is ${describeNode(this.#node)}${hint}`);
   }
 }
 

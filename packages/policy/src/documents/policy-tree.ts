@@ -18,7 +18,7 @@ export interface TreeFile {
 }
 
 /** The effective configuration of a tree, after its layers are merged. */
-export interface TreeReading extends AssembledConfiguration {
+export interface ParsedTree extends AssembledConfiguration {
   readonly findings: readonly Finding[];
   /** Paths of unreadable documents, so that admission does not also report them as missing. */
   readonly unreadable: ReadonlySet<string>;
@@ -40,9 +40,9 @@ export class PolicyTree {
     core: new Map(),
     environment: new Map(),
   };
-  /** The last effective configuration. `#formers` has its documents at paths changed since. */
+  /** The last effective configuration. `#previousDocuments` has its documents at paths changed since. */
   #last: Configuration | undefined;
-  #formers = new Map<string, LocatedDocument | undefined>();
+  #previousDocuments = new Map<string, LocatedDocument | undefined>();
 
   /** Number of files over both layers. */
   get size(): number {
@@ -70,7 +70,7 @@ export class PolicyTree {
   }
 
   /** The effective configuration with the findings of every effective file. */
-  effective(): TreeReading {
+  effective(): ParsedTree {
     const { core, environment } = this.#layers;
     const documents: LocatedDocument[] = [];
     const findings: Finding[] = [];
@@ -95,16 +95,16 @@ export class PolicyTree {
   }
 
   #touch(path: string): void {
-    if (this.#last !== undefined && !this.#formers.has(path)) {
-      this.#formers.set(path, this.#documentAt(path));
+    if (this.#last !== undefined && !this.#previousDocuments.has(path)) {
+      this.#previousDocuments.set(path, this.#documentAt(path));
     }
   }
 
   #takeEdits(configuration: Configuration): ConfigurationEdits | undefined {
     const since = this.#last;
-    const formers = this.#formers;
+    const formers = this.#previousDocuments;
     this.#last = configuration;
-    this.#formers = new Map();
+    this.#previousDocuments = new Map();
     if (since === undefined) return undefined;
     const before = [...formers.values()].flatMap((located) => located ?? []);
     const after = [...formers.keys()].flatMap((path) => this.#documentAt(path) ?? []);
@@ -123,7 +123,7 @@ export class PolicyTree {
 }
 
 /** Reads all files of a tree at once: the effective configuration and every finding. */
-export function readTree(files: Iterable<TreeFile>): TreeReading {
+export function readTree(files: Iterable<TreeFile>): ParsedTree {
   const tree = new PolicyTree();
   for (const file of files) tree.put(file.layer, file.path, file.text);
   return tree.effective();

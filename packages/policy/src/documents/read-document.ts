@@ -1,7 +1,7 @@
 import { Composer, type CST, LineCounter, type Document as YamlDocument } from "yaml";
 import type { Finding, FindingRule } from "../finding.ts";
 import { LIMITS } from "../limits.ts";
-import { Cursor, type Reading } from "./cursor.ts";
+import { Cursor, type ParseState } from "./cursor.ts";
 import { DOCUMENT_TYPES, type Document, isDocumentKind } from "./document.ts";
 import { readShape } from "./shapes.ts";
 import { DEPTH_MESSAGE, parseShallow } from "./yaml-cost.ts";
@@ -23,14 +23,14 @@ export interface LocatedDocument {
 }
 
 /** The result of parsing one document: the document, or at least one finding. */
-export interface DocumentReading {
+export interface DocumentResult {
   readonly document?: Document;
   readonly located?: LocatedDocument;
   readonly findings: readonly Finding[];
 }
 
 /** The result of parsing a file with any number of documents. */
-export interface DocumentsReading {
+export interface DocumentsResult {
   readonly documents: readonly LocatedDocument[];
   readonly findings: readonly Finding[];
 }
@@ -40,7 +40,7 @@ export interface DocumentsReading {
  * wrong types, aliases, tags, and excessive size or depth are reported as findings with file, line
  * and path.
  */
-export function readDocument(text: string, file: string): DocumentReading {
+export function readDocument(text: string, file: string): DocumentResult {
   const size = sizeOf(text);
   if (size > LIMITS.documentBytes) {
     const message = sizeMessage("document", size, LIMITS.documentBytes);
@@ -58,8 +58,8 @@ export function readDocument(text: string, file: string): DocumentReading {
 }
 
 /** Reads a file that may hold several documents, separated by `---`; empty ones are skipped. */
-export function readDocuments(text: string, file: string): DocumentsReading {
-  const refuse = (rule: FindingRule, message: string, line = 1): DocumentsReading => ({
+export function readDocuments(text: string, file: string): DocumentsResult {
+  const refuse = (rule: FindingRule, message: string, line = 1): DocumentsResult => ({
     documents: [],
     findings: [{ file, line, path: "", rule, message }],
   });
@@ -85,7 +85,7 @@ export function readDocuments(text: string, file: string): DocumentsReading {
   // `Cursor` detects duplicate keys instead, because the library's check takes quadratic time.
   const composer = new Composer({ lineCounter: counter, uniqueKeys: false, prettyErrors: false });
   for (const parsed of withoutStackTraces(() => [...composer.compose(tokens)])) {
-    const reading: Reading = { file, counter, findings: [], lines: new Map() };
+    const reading: ParseState = { file, counter, findings: [], lines: new Map() };
     const document = readParsed(parsed, text, reading);
     for (const finding of firstFindings(reading.findings)) findings.push(finding);
     if (document !== undefined && reading.findings.length === 0) {
@@ -119,12 +119,12 @@ function firstFindings(findings: readonly Finding[]): readonly Finding[] {
 function readParsed(
   parsed: YamlDocument.Parsed,
   text: string,
-  reading: Reading,
+  reading: ParseState,
 ): Document | undefined {
   const root = new Cursor(reading, parsed.contents, "", parsed.range[0]);
   const size = sizeOf(text.slice(parsed.range[0], parsed.range[1]));
   if (size > LIMITS.documentBytes) {
-    return root.fault("document-size", sizeMessage("document", size, LIMITS.documentBytes));
+    return root.report("document-size", sizeMessage("document", size, LIMITS.documentBytes));
   }
   for (const problem of [...parsed.errors, ...parsed.warnings]) {
     const { line } = reading.counter.linePos(problem.pos[0]);
@@ -143,8 +143,8 @@ function readKind(root: Cursor) {
   if (written !== undefined && isDocumentKind(written)) return written;
   const known = Object.keys(DOCUMENT_TYPES).join(", ");
   return written === undefined
-    ? root.fault("kind", `key "kind" is missing or not text; known kinds are ${known}`)
-    : root.fault("kind", `unknown kind "${written}"; known kinds are ${known}`, "kind");
+    ? root.report("kind", `key "kind" is missing or not text; known kinds are ${known}`)
+    : root.report("kind", `unknown kind "${written}"; known kinds are ${known}`, "kind");
 }
 
 /** Returns the maximum nesting depth. Iterative, so untrusted input cannot overflow the stack. */

@@ -17,7 +17,7 @@ import type { Document, DocumentKind, DocumentSpecs } from "./document.ts";
 const text = (cursor: Cursor) => cursor.text();
 const boolean = (cursor: Cursor) => cursor.boolean();
 const tags = (cursor: Cursor) => cursor.record(text);
-const must = <Value>(read: Reader<Value>) => ({ read });
+const requiredKey = <Value>(read: Reader<Value>) => ({ read });
 const list =
   <Value>(read: Reader<Value>): Reader<Value[]> =>
   (cursor) =>
@@ -39,7 +39,7 @@ function selector(cursor: Cursor): SelectorSpec | undefined {
   try {
     return parseSelector(cursor.text() ?? "");
   } catch (error) {
-    if (error instanceof LabelsError) return cursor.fault("selector-syntax", error.message);
+    if (error instanceof LabelsError) return cursor.report("selector-syntax", error.message);
     throw error;
   }
 }
@@ -48,7 +48,7 @@ function mode(cursor: Cursor): ModeName | undefined {
   const value = cursor.text();
   if (value === "visibility" || value === "simulation" || value === "enforced") return value;
   const message = `unknown mode "${value}"; use visibility, simulation or enforced`;
-  return value === undefined ? undefined : cursor.fault("mode", message);
+  return value === undefined ? undefined : cursor.report("mode", message);
 }
 
 /** Reads a test's `from` or `to`: `outside`, a workload id, a prefix, an address or a selector. */
@@ -62,7 +62,7 @@ function party(cursor: Cursor): PartySpec | undefined {
 }
 
 const ports = list((port) => port.textOrDigits());
-const entries = list(map<EntrySpec>({ protocol: must(text), ports }));
+const entries = list(map<EntrySpec>({ protocol: requiredKey(text), ports }));
 const peer = map<PeerSpec>({ workloads: selector, addressGroup: text, cidr: text });
 
 const rule = map<RuleSpec>({
@@ -70,16 +70,19 @@ const rule = map<RuleSpec>({
   name: text,
   enabled: boolean,
   direction: text,
-  peers: must(list(peer)),
+  peers: requiredKey(list(peer)),
   services: list(text),
   entries,
 });
 
-const split = map<SplitSpec>({ weight: must((weight) => weight.unsigned()), tags: must(tags) });
+const split = map<SplitSpec>({
+  weight: requiredKey((weight) => weight.unsigned()),
+  tags: requiredKey(tags),
+});
 
 const test = map<ConnectionTestSpec>({
-  from: must(party),
-  to: must(party),
+  from: requiredKey(party),
+  to: requiredKey(party),
   allowed: list(text),
   denied: list(text),
 });
@@ -87,36 +90,39 @@ const test = map<ConnectionTestSpec>({
 /** Schema of each document kind, without the `kind` key. */
 const SHAPES: { readonly [Kind in DocumentKind]: Shape<DocumentSpecs[Kind]> } = {
   Ruleset: {
-    name: must(text),
+    name: requiredKey(text),
     enabled: boolean,
-    scope: must(selector),
-    rules: must(list(rule)),
+    scope: requiredKey(selector),
+    rules: requiredKey(list(rule)),
   },
-  Service: { name: must(text), entries: must(entries) },
-  AddressGroup: { name: must(text), cidrs: must(list(text)) },
+  Service: { name: requiredKey(text), entries: requiredKey(entries) },
+  AddressGroup: { name: requiredKey(text), cidrs: requiredKey(list(text)) },
   TrafficRoute: {
     mesh: text,
     namespace: text,
-    name: must(text),
-    sources: must(list(tags)),
-    destinations: must(list(tags)),
-    split: must(list(split)),
+    name: requiredKey(text),
+    sources: requiredKey(list(tags)),
+    destinations: requiredKey(list(tags)),
+    split: requiredKey(list(split)),
   },
   Inventory: {
-    name: must(text),
+    name: requiredKey(text),
     workload: text,
     selector,
     labels: tags,
     mode,
     outbounds: list(text),
   },
-  AlertSink: { name: must(text), url: must(text), events: list(text) },
-  ConnectionTests: { name: must(text), tests: must(list(test)) },
+  AlertSink: { name: requiredKey(text), url: requiredKey(text), events: list(text) },
+  ConnectionTests: { name: requiredKey(text), tests: requiredKey(list(test)) },
 };
 
 /** Reads a document of the given kind. Returns undefined, with a finding, if it is not a map. */
 export function readShape(kind: DocumentKind, cursor: Cursor): Document | undefined {
-  const read = cursor.fields<{ readonly kind: string }>({ kind: must(text), ...SHAPES[kind] });
+  const read = cursor.fields<{ readonly kind: string }>({
+    kind: requiredKey(text),
+    ...SHAPES[kind],
+  });
   if (read === undefined) return undefined;
   const { kind: _, ...spec } = read;
   return { kind, spec } as Document; // `SHAPES[kind]` yields the spec of that kind.

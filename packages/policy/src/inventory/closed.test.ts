@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { Configuration, PeerSpec, WorkloadSpec } from "../model.ts";
-import { closedBy } from "./closed.ts";
+import { findLockedOutWorkloads } from "./closed.ts";
 
 function workload(id: string, address = "10.0.0.1"): WorkloadSpec {
   const rest = { rows: [], outbounds: [], presence: "live", enforced: false } as const;
@@ -22,9 +22,12 @@ function configuration(peer: PeerSpec, mode?: "enforced"): Configuration {
   };
 }
 
-describe("closedBy", () => {
+describe("findLockedOutWorkloads", () => {
   const closed = (peer: PeerSpec, others: readonly WorkloadSpec[] = []) =>
-    closedBy(configuration(peer), configuration(peer, "enforced"), [workload("db"), ...others]);
+    findLockedOutWorkloads(configuration(peer), configuration(peer, "enforced"), [
+      workload("db"),
+      ...others,
+    ]);
 
   it("reports a newly enforced host whose rules match no other peer", () => {
     expect(closed({ workloads: { role: ["web"] } })).toEqual(["db"]);
@@ -41,6 +44,6 @@ describe("closedBy", () => {
     expect(closed({ addressGroup: "office" })).toEqual([]);
     expect(closed({ cidr: "10.9.0.1/32" })).toEqual([]);
     const enforced = configuration({ addressGroup: "nobody" }, "enforced");
-    expect(closedBy(enforced, enforced, [workload("db")])).toEqual([]);
+    expect(findLockedOutWorkloads(enforced, enforced, [workload("db")])).toEqual([]);
   });
 });

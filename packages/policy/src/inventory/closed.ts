@@ -3,7 +3,7 @@ import type { Configuration, PeerSpec, RuleSpec, WorkloadSpec } from "../model.t
 import { type EffectiveWorkload, effectiveWorkloads } from "./effective.ts";
 
 /** Returns the workloads that a change starts to enforce although no rule allows any source in. */
-export function closedBy(
+export function findLockedOutWorkloads(
   before: Configuration,
   after: Configuration,
   workloads: readonly WorkloadSpec[],
@@ -12,11 +12,11 @@ export function closedBy(
   const estate = effectiveWorkloads(after, workloads);
   return estate
     .filter(({ mode }, index) => mode === "enforced" && former[index]?.mode !== "enforced")
-    .filter((workload) => !letsAnybodyIn(after, estate, workload))
+    .filter((workload) => !allowsAnySource(after, estate, workload))
     .map(({ workload: { id } }) => id);
 }
 
-function letsAnybodyIn(
+function allowsAnySource(
   configuration: Configuration,
   estate: readonly EffectiveWorkload[],
   workload: EffectiveWorkload,

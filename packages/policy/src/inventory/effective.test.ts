@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { InventorySpec, WorkloadSpec } from "../model.ts";
-import { configurations, workloadLists } from "../testing/estate-arbitrary.ts";
+import { configurations, workloadLists } from "../testing/fleet-arbitrary.ts";
 import { effectiveWorkloads, workloadRoles } from "./effective.ts";
 
 const WORKLOAD: WorkloadSpec = {

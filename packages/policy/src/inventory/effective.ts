@@ -52,7 +52,7 @@ export function indexInventory(configuration: Configuration): InventoryIndex {
 }
 
 /** The inventory units that apply to one workload. `own` is the unit that names its id. */
-interface Speaking {
+interface ApplicableUnits {
   readonly own: InventorySpec | undefined;
   /** Source labels overlaid by those of the own unit. */
   readonly base: Labels;
@@ -68,7 +68,7 @@ interface Speaking {
 export function unitsOf(
   { own: owned, selecting }: InventoryIndex,
   workload: WorkloadSpec,
-): Speaking {
+): ApplicableUnits {
   const own = owned.get(workload.id);
   const base = own?.labels === undefined ? workload.labels : { ...workload.labels, ...own.labels };
   return { own, base, units: selecting.filter((unit) => matches(unit.selector, base)) };
@@ -90,10 +90,10 @@ export function effectiveWorkload(
   }
   return {
     workload,
-    labels: inOrder(overlaidLabels(base, own, units)),
-    labelOrigins: inOrder(Object.fromEntries(origins)),
+    labels: sortByKey(overlaidLabels(base, own, units)),
+    labelOrigins: sortByKey(Object.fromEntries(origins)),
     ...effectiveMode(workload, own, units),
-    outbounds: joined([workload.outbounds, ...applicable.map((unit) => unit.outbounds ?? [])]),
+    outbounds: sortedUnion([workload.outbounds, ...applicable.map((unit) => unit.outbounds ?? [])]),
   };
 }
 
@@ -165,12 +165,12 @@ export function effectiveMode(
   return { mode: mode ?? "visibility", modeOrigin, declaredMode: mode };
 }
 
-function joined(lists: readonly (readonly string[])[]): readonly string[] {
+function sortedUnion(lists: readonly (readonly string[])[]): readonly string[] {
   const filled = lists.filter((list) => list.length > 0);
   return filled.length === 0 ? NOTHING : [...new Set(filled.flat())].sort(compareBytes);
 }
 
-function inOrder<Value>(record: Readonly<Record<string, Value>>): Record<string, Value> {
+function sortByKey<Value>(record: Readonly<Record<string, Value>>): Record<string, Value> {
   return Object.fromEntries(Object.entries(record).sort(([a], [b]) => compareBytes(a, b)));
 }
 

@@ -31,9 +31,9 @@ export function modeChange(
   const kept: string[] = [];
   const [then, now] = [indexInventory(before), indexInventory(after)];
   for (const workload of workloads) {
-    const former = verdict(then, workload);
+    const former = declaredModes(then, workload);
     if (!workload.enforced && former.mode !== "enforced") continue;
-    const next = verdict(now, workload);
+    const next = declaredModes(now, workload);
     const newlyWeaker = next.weaker.filter((name) => !former.weaker.includes(name));
     const isOwn = next.own !== undefined && newlyWeaker.includes(next.own);
     const isWeaker = next.mode !== undefined && next.mode !== "enforced";
@@ -46,7 +46,7 @@ export function modeChange(
   return { weakened, kept };
 }
 
-interface Verdict {
+interface DeclaredModes {
   /** The mode that the applicable units declare together. */
   readonly mode: ModeName | undefined;
   /** Name of the workload's own unit, if that unit sets a mode. */
@@ -55,7 +55,7 @@ interface Verdict {
   readonly weaker: readonly string[];
 }
 
-function verdict(index: InventoryIndex, workload: WorkloadSpec): Verdict {
+function declaredModes(index: InventoryIndex, workload: WorkloadSpec): DeclaredModes {
   const { own, units } = unitsOf(index, workload);
   const applicable = own === undefined ? units : [own, ...units];
   return {

@@ -1,1 +1,1 @@
-export { configurations, workloadLists } from "./estate-arbitrary.ts";
+export { configurations, workloadLists } from "./fleet-arbitrary.ts";

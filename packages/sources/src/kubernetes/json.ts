@@ -17,12 +17,12 @@ export function asArray(value: unknown): readonly unknown[] {
 }
 
 /** Returns the value if it is a string, or else an empty string. */
-export function asText(value: unknown): string {
+export function asString(value: unknown): string {
   return typeof value === "string" ? value : "";
 }
 
 /** Returns the string-valued members of an object. */
-export function textMap(value: unknown): Record<string, string> {
+export function stringMap(value: unknown): Record<string, string> {
   return Object.fromEntries(
     Object.entries(asObject(value)).filter(
       (entry): entry is [string, string] => typeof entry[1] === "string",

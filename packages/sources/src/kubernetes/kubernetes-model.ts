@@ -1,6 +1,6 @@
 import { equals } from "@bufbuild/protobuf";
 import { type ReportWorkloadRequest, ReportWorkloadRequestSchema } from "@ringwall/wire";
-import { asArray, asText, isObject, type Json } from "./json.ts";
+import { asArray, asString, isObject, type Json } from "./json.ts";
 import { isOlder } from "./meta.ts";
 import { type Pod, readPod } from "./pod.ts";
 import { podLabels } from "./pod-labels.ts";
@@ -57,7 +57,7 @@ export class KubernetesModel {
       this.#problem(place, "not-an-object", "expected a Kubernetes object");
       return;
     }
-    const kind = asText(value.kind);
+    const kind = asString(value.kind);
     if (kind.endsWith("List") || Array.isArray(value.items)) {
       const itemKind = kind === "List" ? "" : kind.slice(0, -"List".length);
       for (const [index, item] of asArray(value.items).entries()) {

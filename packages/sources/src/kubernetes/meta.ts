@@ -1,4 +1,4 @@
-import { asObject, asText, type Json } from "./json.ts";
+import { asObject, asString, type Json } from "./json.ts";
 
 /** The metadata common to all Kubernetes objects. */
 export interface Meta {
@@ -14,14 +14,14 @@ export interface Meta {
  */
 export function readMeta(value: Json): Meta | undefined {
   const metadata = asObject(value.metadata);
-  const name = asText(metadata.name);
+  const name = asString(metadata.name);
   if (name === "") return undefined;
-  const namespace = asText(metadata.namespace) || "default";
+  const namespace = asString(metadata.namespace) || "default";
   return {
     namespace,
     name,
-    uid: asText(metadata.uid) || `${namespace}/${name}`,
-    resourceVersion: asText(metadata.resourceVersion),
+    uid: asString(metadata.uid) || `${namespace}/${name}`,
+    resourceVersion: asString(metadata.resourceVersion),
   };
 }
 

@@ -1,4 +1,4 @@
-import { asArray, asObject, asText, type Json, textMap } from "./json.ts";
+import { asArray, asObject, asString, type Json, stringMap } from "./json.ts";
 import { type Meta, readMeta } from "./meta.ts";
 
 /** A container's port. */
@@ -34,17 +34,17 @@ export function readPod(value: Json): Pod | undefined {
   const metadata = asObject(value.metadata);
   const spec = asObject(value.spec);
   const status = asObject(value.status);
-  const phase = asText(status.phase);
+  const phase = asString(status.phase);
   return {
     ...meta,
     kind: "pod",
-    labels: textMap(metadata.labels),
-    annotations: textMap(metadata.annotations),
-    node: asText(spec.nodeName),
-    serviceAccount: asText(spec.serviceAccountName) || asText(spec.serviceAccount) || "default",
+    labels: stringMap(metadata.labels),
+    annotations: stringMap(metadata.annotations),
+    node: asString(spec.nodeName),
+    serviceAccount: asString(spec.serviceAccountName) || asString(spec.serviceAccount) || "default",
     hostNetwork: spec.hostNetwork === true,
-    createdUnixMs: Date.parse(asText(metadata.creationTimestamp)) || 0,
-    deleting: asText(metadata.deletionTimestamp) !== "",
+    createdUnixMs: Date.parse(asString(metadata.creationTimestamp)) || 0,
+    deleting: asString(metadata.deletionTimestamp) !== "",
     finished: phase === "Succeeded" || phase === "Failed",
     ready: isReady(status),
     ips: podIps(status),
@@ -59,8 +59,8 @@ function isReady(status: Json): boolean {
 }
 
 function podIps(status: Json): string[] {
-  const listed = asArray(status.podIPs).map((each) => asText(asObject(each).ip));
-  return [...new Set([asText(status.podIP), ...listed])].filter((ip) => ip !== "");
+  const listed = asArray(status.podIPs).map((each) => asString(asObject(each).ip));
+  return [...new Set([asString(status.podIP), ...listed])].filter((ip) => ip !== "");
 }
 
 /**
@@ -75,7 +75,7 @@ function containerPorts(spec: Json): ContainerPort[] {
     .flatMap((container) => asArray(container.ports).map(asObject))
     .flatMap((port) =>
       typeof port.containerPort === "number"
-        ? [{ name: asText(port.name), port: port.containerPort }]
+        ? [{ name: asString(port.name), port: port.containerPort }]
         : [],
     );
 }

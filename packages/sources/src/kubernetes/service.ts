@@ -1,4 +1,4 @@
-import { asArray, asObject, asText, type Json, textMap } from "./json.ts";
+import { asArray, asObject, asString, type Json, stringMap } from "./json.ts";
 import { type Meta, readMeta } from "./meta.ts";
 
 /** One port of a service. */
@@ -32,7 +32,7 @@ export function readService(value: Json): Service | undefined {
   return {
     ...meta,
     kind: "service",
-    selector: external ? {} : textMap(spec.selector),
+    selector: external ? {} : stringMap(spec.selector),
     ports: asArray(spec.ports)
       .map(asObject)
       .flatMap((port) => readPort(port)),
@@ -57,11 +57,11 @@ function readPort(port: Json): ServicePort[] {
       : port.port;
   return [
     {
-      name: asText(port.name),
+      name: asString(port.name),
       port: port.port,
       target: typeof target === "string" && /^\d+$/.test(target) ? Number(target) : target,
-      protocol: asText(port.protocol) || "TCP",
-      appProtocol: asText(port.appProtocol),
+      protocol: asString(port.protocol) || "TCP",
+      appProtocol: asString(port.appProtocol),
     },
   ];
 }

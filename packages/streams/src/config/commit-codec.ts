@@ -29,12 +29,12 @@ interface StoredChange {
 }
 
 /** Converts a tree change to protobuf messages. */
-export function storedChange(change: TreeChange): StoredChange {
-  return { puts: change.puts.map(storedFile), deletes: change.deletes.map(storedDelete) };
+export function encodeChange(change: TreeChange): StoredChange {
+  return { puts: change.puts.map(encodeFilePut), deletes: change.deletes.map(encodeFileDelete) };
 }
 
 /** Converts a file entry to a protobuf message. */
-export function storedFile(file: FileEntry): FilePut {
+export function encodeFilePut(file: FileEntry): FilePut {
   const { layer, path, size } = file;
   return create(FilePutSchema, { layer, path, sha256: fromHex(file.sha256), size: BigInt(size) });
 }
@@ -54,7 +54,7 @@ export function readChange(stored: StoredChange): TreeChange {
 }
 
 /** Encodes a change list for storage as a blob. */
-export function changeListBytes(stored: StoredChange): Uint8Array<ArrayBuffer> {
+export function encodeChangeList(stored: StoredChange): Uint8Array<ArrayBuffer> {
   return toBinary(ChangeListSchema, create(ChangeListSchema, stored));
 }
 
@@ -63,7 +63,7 @@ export function readChangeList(bytes: Uint8Array): ChangeList {
   return fromBinary(ChangeListSchema, bytes);
 }
 
-function storedDelete(key: string): FileDelete {
+function encodeFileDelete(key: string): FileDelete {
   const layer = key.startsWith(`${Layer.CORE}/`) ? Layer.CORE : Layer.ENVIRONMENT;
   return create(FileDeleteSchema, { layer, path: key.slice(key.indexOf("/") + 1) });
 }

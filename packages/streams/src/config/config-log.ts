@@ -37,7 +37,7 @@ export interface CommitEntry {
 }
 
 /** A commit that is rolled back unless it is confirmed in time. */
-export interface WaitingEntry {
+export interface UnconfirmedCommit {
   readonly commit: CommitEntry;
   readonly storedUnixMs: number;
   /** Time allowed for the confirmation, counted from `storedUnixMs`. */
@@ -45,7 +45,7 @@ export interface WaitingEntry {
 }
 
 /** The sequences of an unconfirmed commit and of the commit that rolled it back. */
-interface TakenBack {
+interface Rollback {
   readonly sequence: number;
   readonly by: number;
 }
@@ -54,7 +54,7 @@ interface TakenBack {
  * How much a `ConfigLog` retains: every commit with its changes (`commits`), the live tree at the
  * head (`tree`), or only the commit ids (`ids`).
  */
-export type Kept = "commits" | "tree" | "ids";
+export type Retention = "commits" | "tree" | "ids";
 
 const NO_CHANGE: TreeChange = { puts: [], deletes: [] };
 
@@ -67,15 +67,18 @@ const NO_CHANGE: TreeChange = { puts: [], deletes: [] };
 export class ConfigLog {
   readonly tree = new LiveTree();
   readonly commits: CommitEntry[] = [];
-  readonly #kept: Kept;
+  readonly #retention: Retention;
   readonly #folded: (record: StoredRecord, counts: boolean) => void;
   /** Id and storage time of each commit, by sequence. */
-  readonly #places = new Map<number, { readonly id: string; readonly storedUnixMs: number }>();
+  readonly #commitsBySequence = new Map<
+    number,
+    { readonly id: string; readonly storedUnixMs: number }
+  >();
   readonly #overruled = new Set<string>();
   readonly #queue: StoredRecord[] = [];
   #weakened = new Map<string, CommitPlace>();
-  #unconfirmed: WaitingEntry | undefined;
-  #takenBack: TakenBack | undefined;
+  #unconfirmed: UnconfirmedCommit | undefined;
+  #rollback: Rollback | undefined;
   #head: CommitEntry | undefined;
   #generation = 0n;
   #environment = "";
@@ -89,10 +92,10 @@ export class ConfigLog {
    * that was rolled back and grew again; the commit that is already there wins.
    */
   constructor(
-    kept: Kept,
+    kept: Retention,
     folded: (record: StoredRecord, counts: boolean) => void = () => undefined,
   ) {
-    this.#kept = kept;
+    this.#retention = kept;
     this.#folded = folded;
   }
 
@@ -127,13 +130,13 @@ export class ConfigLog {
   }
 
   /** The commit that awaits confirmation. There is at most one. */
-  get unconfirmed(): WaitingEntry | undefined {
+  get unconfirmed(): UnconfirmedCommit | undefined {
     return this.#unconfirmed;
   }
 
   /** The last commit of this generation that was rolled back because it was not confirmed. */
-  get takenBack(): TakenBack | undefined {
-    return this.#takenBack;
+  get takenBack(): Rollback | undefined {
+    return this.#rollback;
   }
 
   /** The commit whose change list must be passed to `supply` before the replay continues. */
@@ -154,12 +157,12 @@ export class ConfigLog {
 
   /** Id of the commit at a sequence. */
   idAt(sequence: number): string | undefined {
-    return this.#places.get(sequence)?.id;
+    return this.#commitsBySequence.get(sequence)?.id;
   }
 
   /** When the commit at a sequence was stored, Unix milliseconds. */
   storedAt(sequence: number): number | undefined {
-    return this.#places.get(sequence)?.storedUnixMs;
+    return this.#commitsBySequence.get(sequence)?.storedUnixMs;
   }
 
   /** True if CONFIG has the commit that `inputs` refer to, or an accepted state overrules it. */
@@ -217,7 +220,7 @@ export class ConfigLog {
         break;
       case "acceptState":
         this.#foldAccept(record.value);
-        this.#end(stored, true);
+        this.#finishRecord(stored, true);
         break;
       default:
         this.#problem = `CONFIG record ${stored.sequence} can't be read by this build`;
@@ -227,20 +230,20 @@ export class ConfigLog {
   #foldCommit(commit: ConfigCommit, stored: StoredRecord): void {
     const id = toHex(commit.id);
     // Readers that track only ids skip the hash check. Version-keepers and renderers perform it.
-    if (this.#kept !== "ids" && id !== toHex(commitId(commit))) {
+    if (this.#retention !== "ids" && id !== toHex(commitId(commit))) {
       this.#problem = `CONFIG record ${stored.sequence} is damaged: its hash does not match its id ${id}`;
     } else if (toHex(commit.parent) !== (this.#head?.id ?? "")) {
-      this.#end(stored, false);
-    } else if (commit.changesBlob.length > 0 && this.#kept !== "ids") {
+      this.#finishRecord(stored, false);
+    } else if (commit.changesBlob.length > 0 && this.#retention !== "ids") {
       this.#waiting = { commit, record: stored };
     } else {
-      this.#append(commit, stored, this.#kept === "ids" ? NO_CHANGE : readChange(commit));
+      this.#append(commit, stored, this.#retention === "ids" ? NO_CHANGE : readChange(commit));
     }
   }
 
   #append(commit: ConfigCommit, stored: StoredRecord, change: TreeChange): void {
     if (this.#head === undefined) this.#environment = commit.environment;
-    this.#raise(commit.generation);
+    this.#raiseGeneration(commit.generation);
     const { sequence } = stored;
     const entry: CommitEntry = {
       id: toHex(commit.id),
@@ -259,12 +262,12 @@ export class ConfigLog {
     };
     this.tree.apply(change);
     this.#head = entry;
-    if (this.#kept === "commits") this.commits.push(entry);
-    this.#places.set(sequence, { id: entry.id, storedUnixMs: stored.timeUnixMs });
+    if (this.#retention === "commits") this.commits.push(entry);
+    this.#commitsBySequence.set(sequence, { id: entry.id, storedUnixMs: stored.timeUnixMs });
     const settled = [toHex(commit.confirms), toHex(commit.takesBack)];
     if (this.#unconfirmed !== undefined && settled.includes(this.#unconfirmed.commit.id)) {
       if (commit.takesBack.length > 0) {
-        this.#takenBack = { sequence: this.#unconfirmed.commit.sequence, by: sequence };
+        this.#rollback = { sequence: this.#unconfirmed.commit.sequence, by: sequence };
       }
       this.#unconfirmed = undefined;
     }
@@ -275,10 +278,10 @@ export class ConfigLog {
     const generation = this.#generation;
     const place = create(CommitPlaceSchema, { generation, configSequence: BigInt(sequence) });
     for (const workload of commit.weakens) this.#weakened.set(workload, place);
-    this.#end(stored, true);
+    this.#finishRecord(stored, true);
   }
 
-  #end(record: StoredRecord, counts: boolean): void {
+  #finishRecord(record: StoredRecord, counts: boolean): void {
     this.#lastSequence = record.sequence;
     this.#folded(record, counts);
   }
@@ -288,13 +291,13 @@ export class ConfigLog {
    * lost.
    */
   #foldAccept(accept: AcceptState): void {
-    this.#raise(accept.generation);
+    this.#raiseGeneration(accept.generation);
     this.#unconfirmed = undefined;
-    this.#takenBack = undefined;
+    this.#rollback = undefined;
     for (const commit of accept.overruled) this.#overruled.add(commitName(commit));
   }
 
-  #raise(generation: bigint): void {
+  #raiseGeneration(generation: bigint): void {
     this.#generation = generation > this.#generation ? generation : this.#generation;
   }
 }

@@ -3,13 +3,13 @@ import {
   pause,
   readLast,
   type StoredRecord,
-  signalled,
   type Task,
+  waitForSignal,
 } from "@ringwall/actor";
 import { type Inputs, toHex } from "@ringwall/wire";
 import type { LogContext } from "../context.ts";
 import { readChange, readChangeList } from "./commit-codec.ts";
-import { ConfigLog, type Kept } from "./config-log.ts";
+import { ConfigLog, type Retention } from "./config-log.ts";
 import type { TreeChange } from "./live-tree.ts";
 import { readBlob } from "./read-blob.ts";
 
@@ -20,10 +20,10 @@ export const CONFIG_SIGNAL = "config";
 const RETRY_MS = 1_000;
 
 /** Dependencies and callbacks of a `ConfigReader`. */
-interface ConfigReaderParts {
+interface ConfigReaderDeps {
   readonly context: LogContext;
-  readonly kept: Kept;
-  /** How long `catchUp` and `reach` wait without progress before they fail. Default: 5 s. */
+  readonly kept: Retention;
+  /** How long `catchUp` and `waitForSequence` wait without progress before they fail. Default: 5 s. */
   readonly catchUpMs?: number;
   /** Called for each record after it is replayed. */
   readonly folded?: (record: StoredRecord) => void;
@@ -37,14 +37,14 @@ interface ConfigReaderParts {
 
 /** Follows the CONFIG stream and keeps a `ConfigLog` up to date. */
 export class ConfigReader {
-  readonly #parts: ConfigReaderParts;
+  readonly #deps: ConfigReaderDeps;
   #log: ConfigLog;
   #loading: number | undefined;
   #loadProblem: string | undefined;
   #caughtUp = false;
 
-  constructor(parts: ConfigReaderParts) {
-    this.#parts = parts;
+  constructor(parts: ConfigReaderDeps) {
+    this.#deps = parts;
     this.#log = this.#newLog();
   }
 
@@ -65,32 +65,32 @@ export class ConfigReader {
 
   /** Starts following the stream. Restarts from the beginning if the stream is recreated. */
   open(): void {
-    const { context, caughtUp, lost } = this.#parts;
+    const { context, caughtUp, lost } = this.#deps;
     context.tasks.keepFollowing(
       { stream: "CONFIG", filters: [context.names.configCommit], from: "all" },
       {
         record: (record) => {
           this.#log.fold(record);
-          this.#moved();
+          this.#handleProgress();
         },
         caughtUp: () => {
           this.#caughtUp = true;
-          this.#moved();
+          this.#handleProgress();
           caughtUp?.();
         },
         lost: (detail) => {
-          this.#forget();
+          this.#reset();
           lost?.(detail);
         },
       },
     );
   }
 
-  #forget(): void {
+  #reset(): void {
     this.#caughtUp = false;
     this.#loadProblem = undefined;
     this.#log = this.#newLog();
-    if (this.#loading !== undefined) this.#parts.context.tasks.drop(this.#loading);
+    if (this.#loading !== undefined) this.#deps.context.tasks.drop(this.#loading);
     this.#loading = undefined;
   }
 
@@ -100,20 +100,20 @@ export class ConfigReader {
    */
   *catchUp(): Task<void> {
     const before = this.#log.lastSequence;
-    const last = yield* readLast("CONFIG", this.#parts.context.names.configCommit);
+    const last = yield* readLast("CONFIG", this.#deps.context.names.configCommit);
     const wanted = last?.sequence ?? 0;
     // Compare with `before`: records that arrived during the query may be newer than its result.
     if (before > wanted) {
       const message = `CONFIG ends at ${wanted}, this instance has read ${before}`;
       throw new EffectFailed("follow", "unavailable", message);
     }
-    yield* this.reach(wanted);
+    yield* this.waitForSequence(wanted);
   }
 
   /** Waits until the log has reached a sequence. Throws EffectFailed on timeout. */
-  *reach(sequence: number): Task<void> {
+  *waitForSequence(sequence: number): Task<void> {
     while (this.#log.lastSequence < sequence) {
-      if (!(yield* signalled(CONFIG_SIGNAL, this.#parts.catchUpMs ?? 5_000))) {
+      if (!(yield* waitForSignal(CONFIG_SIGNAL, this.#deps.catchUpMs ?? 5_000))) {
         const detail = this.problem ?? "the reader lags";
         const message = `CONFIG is read up to ${this.#log.lastSequence} of ${sequence}: ${detail}`;
         throw new EffectFailed("follow", "timeout", message);
@@ -131,19 +131,19 @@ export class ConfigReader {
   }
 
   #newLog(): ConfigLog {
-    const { outbox } = this.#parts.context;
-    return new ConfigLog(this.#parts.kept, (record, counts) => {
+    const { outbox } = this.#deps.context;
+    return new ConfigLog(this.#deps.kept, (record, counts) => {
       if (!counts) {
         outbox.count("ringwall_config_strays_total");
         const { sequence } = record;
         outbox.log("error", "ignored a commit whose parent is not the head", { sequence });
       }
-      this.#parts.folded?.(record);
+      this.#deps.folded?.(record);
     });
   }
 
-  #moved(): void {
-    const { tasks } = this.#parts.context;
+  #handleProgress(): void {
+    const { tasks } = this.#deps.context;
     const pending = this.#log.pending;
     if (pending !== undefined && this.#loading === undefined) {
       this.#loading = tasks.start(this.#load(pending.changesBlob, pending.sequence));
@@ -155,32 +155,32 @@ export class ConfigReader {
     for (;;) {
       const change = yield* this.#tryLoad(changesBlob);
       if (typeof change !== "string") {
-        this.#say(undefined);
+        this.#setLoadProblem(undefined);
         this.#loading = undefined;
         this.#log.supply(change);
-        this.#moved();
+        this.#handleProgress();
         return;
       }
-      this.#say(`the change list of CONFIG record ${sequence} ${change}`);
+      this.#setLoadProblem(`the change list of CONFIG record ${sequence} ${change}`);
       yield* pause(RETRY_MS);
     }
   }
 
-  #say(problem: string | undefined): void {
+  #setLoadProblem(problem: string | undefined): void {
     if (problem === this.#loadProblem) return;
-    const { outbox, tasks } = this.#parts.context;
+    const { outbox, tasks } = this.#deps.context;
     this.#loadProblem = problem;
     if (problem !== undefined) {
       outbox.count("ringwall_config_unreadable_total");
       outbox.log("error", problem);
     }
-    this.#parts.changed?.();
+    this.#deps.changed?.();
     tasks.signal(CONFIG_SIGNAL);
   }
 
   *#tryLoad(changesBlob: string): Task<TreeChange | string> {
     try {
-      const reading = yield* readBlob(this.#parts.context.names, changesBlob);
+      const reading = yield* readBlob(this.#deps.context.names, changesBlob);
       return reading.ok ? readChange(readChangeList(reading.bytes)) : reading.problem;
     } catch (error) {
       return `can't be read: ${error instanceof Error ? error.message : String(error)}`;

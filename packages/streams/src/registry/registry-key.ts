@@ -11,7 +11,7 @@ export type RegistryKey =
   | { readonly kind: "workload"; readonly partition: number; readonly id: string };
 
 /** Parses a REGISTRY subject. Returns undefined if it is not one that a registrar would write. */
-export function registryKey(names: Names, subject: string): RegistryKey | undefined {
+export function parseRegistryKey(names: Names, subject: string): RegistryKey | undefined {
   const head = names.registryAll.slice(0, -1);
   if (!subject.startsWith(head)) return undefined;
   const [kind, number, key, ...rest] = subject.slice(head.length).split(".");

@@ -21,11 +21,11 @@ export interface BatchContent {
 }
 
 /** Bytes reserved in each part for inputs, flags and part numbers. */
-const HEAD_BYTES = 256;
+const HEADER_BYTES = 256;
 /** Overhead of a BodyAssignment: digest and framing. */
 const ASSIGNMENT_BYTES = 48;
 /** Framing overhead of one string. */
-const TEXT_BYTES = 6;
+const STRING_OVERHEAD_BYTES = 6;
 /** Longer refusal reasons are truncated to this length. */
 const REASON_CHARS = 1_024;
 
@@ -34,14 +34,14 @@ export function encodeBatch(batch: BatchContent): Uint8Array[] {
   const { inputs, full, set, removed, refused } = batch;
   let part = create(RenderBatchSchema, { inputs, full });
   const parts = [part];
-  let bytes = HEAD_BYTES;
+  let bytes = HEADER_BYTES;
   /** Reserves space for an entry. Returns true if that started a new part. */
   const reserve = (wanted: number): boolean => {
     const isFull = bytes + wanted > PART_BYTES;
     if (isFull) {
       part = create(RenderBatchSchema, { inputs, full, index: parts.length });
       parts.push(part);
-      bytes = HEAD_BYTES;
+      bytes = HEADER_BYTES;
     }
     bytes += wanted;
     return isFull;
@@ -51,7 +51,7 @@ export function encodeBatch(batch: BatchContent): Uint8Array[] {
     let assignment: BodyAssignment | undefined;
     for (const workload of set.get(hex)?.toSorted() ?? []) {
       const head = assignment === undefined ? ASSIGNMENT_BYTES : 0;
-      const began = reserve(workload.length + TEXT_BYTES + head);
+      const began = reserve(workload.length + STRING_OVERHEAD_BYTES + head);
       if (assignment === undefined || began) {
         assignment = { $typeName: "ringwall.v1.BodyAssignment", digest, workloads: [] };
         part.set.push(assignment);
@@ -61,12 +61,12 @@ export function encodeBatch(batch: BatchContent): Uint8Array[] {
     }
   }
   for (const workload of [...removed].sort()) {
-    reserve(workload.length + TEXT_BYTES);
+    reserve(workload.length + STRING_OVERHEAD_BYTES);
     part.removed.push(workload);
   }
   for (const workload of [...refused.keys()].sort()) {
     const text = refused.get(workload)?.slice(0, REASON_CHARS) ?? "";
-    reserve(workload.length + text.length * 3 + 2 * TEXT_BYTES);
+    reserve(workload.length + text.length * 3 + 2 * STRING_OVERHEAD_BYTES);
     part.refused.push(create(RefusedWorkloadSchema, { workload, reason: text }));
   }
   return parts.map((each) => {

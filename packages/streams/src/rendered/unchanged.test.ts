@@ -10,13 +10,13 @@ function inputs(commit: number, revision = 1): Inputs {
 }
 
 function taken(log: UnchangedLog, payload: Uint8Array, sequence: number): UnchangedLog {
-  log.take({ subject: "", sequence, timeUnixMs: 0, headers: {}, payload });
+  log.apply({ subject: "", sequence, timeUnixMs: 0, headers: {}, payload });
   return log;
 }
 
 describe("UnchangedLog", () => {
   it("returns the inputs up to which a partition's last batch is still current", () => {
-    const first = new UnchangedLog().record(
+    const first = new UnchangedLog().encodeRecord(
       inputs(5),
       new Map([
         [0, inputs(3)],
@@ -33,7 +33,7 @@ describe("UnchangedLog", () => {
   it("returns nothing for a batch with different inputs, as after a stream loss", () => {
     const log = taken(
       new UnchangedLog(),
-      new UnchangedLog().record(inputs(5), new Map([[0, inputs(3)]])),
+      new UnchangedLog().encodeRecord(inputs(5), new Map([[0, inputs(3)]])),
       1,
     );
     expect(log.upTo(0, inputs(3, 2))).toBeUndefined();
@@ -43,7 +43,7 @@ describe("UnchangedLog", () => {
   it("keeps other renderers' entries and never moves backwards", () => {
     const log = taken(
       new UnchangedLog(),
-      new UnchangedLog().record(
+      new UnchangedLog().encodeRecord(
         inputs(5),
         new Map([
           [0, inputs(3)],
@@ -52,8 +52,8 @@ describe("UnchangedLog", () => {
       ),
       1,
     );
-    taken(log, log.record(inputs(4), new Map([[0, inputs(3)]])), 2);
-    taken(log, log.record(inputs(6), new Map([[1, inputs(3)]])), 3);
+    taken(log, log.encodeRecord(inputs(4), new Map([[0, inputs(3)]])), 2);
+    taken(log, log.encodeRecord(inputs(6), new Map([[1, inputs(3)]])), 3);
     expect([0, 1].map((partition) => log.upTo(partition, inputs(3)))).toEqual([
       inputs(5),
       inputs(6),

@@ -36,7 +36,7 @@ export class UnchangedLog {
   }
 
   /** Applies a record of the `rendered.unchanged` subject. Each record replaces the whole state. */
-  take(record: StoredRecord): void {
+  apply(record: StoredRecord): void {
     const all = new Map<number, Unchanged>();
     for (const { batch, inputs, partitions } of readBatch(record)?.unchanged ?? []) {
       if (batch !== undefined && inputs !== undefined) {
@@ -63,7 +63,7 @@ export class UnchangedLog {
    * Encodes the next record: the current state, plus `partitions` marked as unchanged up to
    * `inputs`. `partitions` maps each partition to the inputs of its last batch.
    */
-  record(inputs: Inputs, partitions: ReadonlyMap<number, Inputs>): Uint8Array {
+  encodeRecord(inputs: Inputs, partitions: ReadonlyMap<number, Inputs>): Uint8Array {
     const all = new Map(this.#partitions);
     for (const [partition, batch] of partitions) {
       if (!isBelow(inputs, this.upTo(partition, batch))) all.set(partition, { batch, inputs });

@@ -3,9 +3,9 @@ import type { Task } from "@ringwall/actor";
 import { LogPositionSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { names } from "../names.ts";
+import { encodeCheckpointParts } from "./checkpoint-parts.ts";
 import { Checkpoints } from "./checkpoints.ts";
-import { configCheckpointBytes, readConfigCheckpoint } from "./config-checkpoint.ts";
-import { checkpointParts } from "./version-parts.ts";
+import { encodeConfigCheckpoint, readConfigCheckpoint } from "./config-checkpoint.ts";
 
 const NAMES = names();
 const A = "a".repeat(64);
@@ -31,7 +31,7 @@ function partsOf(covered: number, heads: number, epoch = 1n): Uint8Array[] {
     (_, n) =>
       [`workload-with-a-long-name-${n}`, { version: n + 1, digest: n === 0 ? "" : A }] as const,
   );
-  return finish(checkpointParts(frame, list));
+  return finish(encodeCheckpointParts(frame, list));
 }
 
 function record(slot: "a" | "b", index: number, payload: Uint8Array, sequence: number) {
@@ -88,7 +88,7 @@ describe("Checkpoints", () => {
     damaged[damaged.length - 1] = (damaged.at(-1) ?? 0) ^ 1;
     book.fold(record("a", 0, damaged, 1));
     expect(book.ofPartition(3)).toEqual([]);
-    const config = configCheckpointBytes({
+    const config = encodeConfigCheckpoint({
       streamCreatedUnixNs: 1n,
       coveredSequence: 2n,
       inputs: {

@@ -9,8 +9,8 @@ import {
   VersionCheckpointSchema,
 } from "@ringwall/wire";
 import type { Names } from "../names.ts";
+import { isCompleteCheckpoint, isSameCheckpoint } from "./checkpoint-parts.ts";
 import { readConfigCheckpoint } from "./config-checkpoint.ts";
-import { areOneCheckpoint, isWhole } from "./version-parts.ts";
 import type { HeadState } from "./version-records.ts";
 
 /** Checkpoints are written alternately to these two slots. */
@@ -18,7 +18,7 @@ const SLOTS = ["a", "b"] as const;
 type Slot = (typeof SLOTS)[number];
 
 /** A partition checkpoint that has all its parts and a valid digest. */
-export interface WholeCheckpoint {
+export interface CompleteCheckpoint {
   readonly slot: Slot;
   readonly epoch: bigint;
   readonly coveredSequence: number;
@@ -31,13 +31,13 @@ export interface WholeCheckpoint {
 
 /** The state of one partition in a checkpoint. */
 export interface PartitionSnapshot
-  extends Pick<WholeCheckpoint, "epoch" | "coveredSequence" | "inputs" | "rendered"> {
+  extends Pick<CompleteCheckpoint, "epoch" | "coveredSequence" | "inputs" | "rendered"> {
   readonly heads: Iterable<readonly [string, HeadState]>;
 }
 
-interface Place {
+interface SlotState {
   parts: Map<number, VersionCheckpoint>;
-  whole: WholeCheckpoint | undefined;
+  whole: CompleteCheckpoint | undefined;
   /** Parts of the complete checkpoint, kept until start-up has restored their heads. */
   heads: readonly VersionCheckpoint[];
 }
@@ -45,7 +45,7 @@ interface Place {
 /** The state of CHECKPOINTS: the complete checkpoints, and the last sequence of each subject. */
 export class Checkpoints {
   readonly #prefix: string;
-  readonly #places = new Map<string, Place>();
+  readonly #slots = new Map<string, SlotState>();
   readonly #configs = new Map<Slot, ConfigCheckpoint>();
   readonly #sequences = new Map<string, number>();
   readonly #completed: (partition: number) => void;
@@ -69,7 +69,7 @@ export class Checkpoints {
     }
     const part = readMessage(VersionCheckpointSchema, record.payload);
     if (kind !== "version" || part === undefined) return false;
-    this.#takePart(Number(partition), slot, Number(index), part);
+    this.#addPart(Number(partition), slot, Number(index), part);
     return true;
   }
 
@@ -84,10 +84,8 @@ export class Checkpoints {
   }
 
   /** Returns a partition's complete checkpoints, newest first. */
-  ofPartition(partition: number): readonly WholeCheckpoint[] {
-    const found = SLOTS.flatMap(
-      (slot) => this.#places.get(placeName(partition, slot))?.whole ?? [],
-    );
+  ofPartition(partition: number): readonly CompleteCheckpoint[] {
+    const found = SLOTS.flatMap((slot) => this.#slots.get(slotKey(partition, slot))?.whole ?? []);
     return found.sort((x, y) =>
       x.epoch === y.epoch ? y.coveredSequence - x.coveredSequence : x.epoch < y.epoch ? 1 : -1,
     );
@@ -97,17 +95,17 @@ export class Checkpoints {
    * Returns a partition's newest complete checkpoint with its heads. Returns undefined if there is
    * none, or after `dropHeads`.
    */
-  snapshot(partition: number): (WholeCheckpoint & PartitionSnapshot) | undefined {
+  snapshot(partition: number): (CompleteCheckpoint & PartitionSnapshot) | undefined {
     const newest = this.ofPartition(partition)[0];
     if (newest === undefined || !this.#keepsHeads) return undefined;
-    const parts = this.#places.get(placeName(partition, newest.slot))?.heads ?? [];
+    const parts = this.#slots.get(slotKey(partition, newest.slot))?.heads ?? [];
     return { ...newest, heads: headsOf(parts) };
   }
 
   /** Frees the heads after start-up, and stops retaining them. */
   dropHeads(): void {
     this.#keepsHeads = false;
-    for (const place of this.#places.values()) place.heads = [];
+    for (const place of this.#slots.values()) place.heads = [];
   }
 
   /**
@@ -115,35 +113,35 @@ export class Checkpoints {
    */
   clear(keepsHeads: boolean): void {
     this.#keepsHeads = keepsHeads;
-    this.#places.clear();
+    this.#slots.clear();
     this.#configs.clear();
     this.#sequences.clear();
   }
 
-  #takePart(partition: number, slot: Slot, index: number, part: VersionCheckpoint): void {
-    const name = placeName(partition, slot);
-    const nothing: Place = { parts: new Map(), whole: undefined, heads: [] };
-    const place = this.#places.get(name) ?? nothing;
-    this.#places.set(name, place);
+  #addPart(partition: number, slot: Slot, index: number, part: VersionCheckpoint): void {
+    const name = slotKey(partition, slot);
+    const nothing: SlotState = { parts: new Map(), whole: undefined, heads: [] };
+    const place = this.#slots.get(name) ?? nothing;
+    this.#slots.set(name, place);
     const [other] = place.parts.values();
-    if (other !== undefined && !areOneCheckpoint(other, part)) place.parts = new Map();
+    if (other !== undefined && !isSameCheckpoint(other, part)) place.parts = new Map();
     place.parts.set(index, part);
     if (place.parts.size < part.count) return;
     const parts = [...place.parts].sort(([a], [b]) => a - b).map(([, one]) => one);
     place.parts = new Map();
-    if (isWhole(parts)) {
-      place.whole = wholeOf(slot, part);
+    if (isCompleteCheckpoint(parts)) {
+      place.whole = toCompleteCheckpoint(slot, part);
       place.heads = this.#keepsHeads ? parts : [];
       this.#completed(partition);
     }
   }
 }
 
-function placeName(partition: number, slot: Slot): string {
+function slotKey(partition: number, slot: Slot): string {
   return `${partition}.${slot}`;
 }
 
-function wholeOf(slot: Slot, part: VersionCheckpoint): WholeCheckpoint {
+function toCompleteCheckpoint(slot: Slot, part: VersionCheckpoint): CompleteCheckpoint {
   return {
     slot,
     epoch: part.epoch,

@@ -3,7 +3,7 @@ import { clone, create, type MessageInitShape, toBinary } from "@bufbuild/protob
 import { type ConfigCheckpoint, ConfigCheckpointSchema, readMessage } from "@ringwall/wire";
 
 /** Encodes a configuration checkpoint, including its digest. */
-export function configCheckpointBytes(
+export function encodeConfigCheckpoint(
   said: MessageInitShape<typeof ConfigCheckpointSchema>,
 ): Uint8Array<ArrayBuffer> {
   const checkpoint = create(ConfigCheckpointSchema, said);

@@ -11,7 +11,7 @@ import type { PartitionSnapshot } from "./checkpoints.ts";
 import type { Advance, HeadState } from "./version-records.ts";
 
 /** The sequence of a record and the time it was stored. */
-export type StoredPlace = Pick<StoredRecord, "sequence" | "timeUnixMs">;
+export type RecordPosition = Pick<StoredRecord, "sequence" | "timeUnixMs">;
 
 /** The effect of one VERSIONS record on a partition. */
 export interface VersionChange {
@@ -81,7 +81,7 @@ export class PartitionLog {
   }
 
   /** Records that the stream was recreated or rolled back. */
-  suspect(reason: string): void {
+  markSuspect(reason: string): void {
     this.#suspicion ??= reason;
   }
 
@@ -97,7 +97,7 @@ export class PartitionLog {
   }
 
   reset(): void {
-    this.restore(NOTHING);
+    this.restore(EMPTY_SNAPSHOT);
     this.refused.clear();
     this.#isEpochOpen = false;
     this.#unread = 0n;
@@ -105,18 +105,18 @@ export class PartitionLog {
   }
 
   /** Applies a record and returns its effect, or undefined if the record was ignored. */
-  fold(record: VersionRecord["record"], { sequence }: StoredPlace): VersionChange | undefined {
+  fold(record: VersionRecord["record"], { sequence }: RecordPosition): VersionChange | undefined {
     switch (record.case) {
       case "batch":
-        return this.#takeBatch(record.value, sequence);
+        return this.#applyBatch(record.value, sequence);
       case "epochBegin":
-        return this.#takeEpoch(record.value, sequence);
+        return this.#applyEpoch(record.value, sequence);
       case undefined:
         return undefined;
     }
   }
 
-  #takeBatch(batch: VersionBatch, sequence: number): VersionChange | undefined {
+  #applyBatch(batch: VersionBatch, sequence: number): VersionChange | undefined {
     if (batch.epoch > this.#unread) this.#unread = batch.epoch;
     if (batch.epoch !== this.#epoch || sequence <= this.#lastSequence) return undefined;
     const advances: Advance[] = [];
@@ -147,7 +147,7 @@ export class PartitionLog {
     if (this.refused.size > 0) this.refused.delete(workload);
   }
 
-  #takeEpoch(begin: EpochBegin, sequence: number): VersionChange | undefined {
+  #applyEpoch(begin: EpochBegin, sequence: number): VersionChange | undefined {
     const continues = begin.epoch === this.#epoch && this.#isEpochOpen;
     if (!continues && begin.epoch <= this.#epoch) return undefined;
     if (!continues) {
@@ -168,7 +168,7 @@ export class PartitionLog {
   }
 }
 
-const NOTHING: PartitionSnapshot = {
+const EMPTY_SNAPSHOT: PartitionSnapshot = {
   epoch: 0n,
   coveredSequence: 0,
   inputs: undefined,

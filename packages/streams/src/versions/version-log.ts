@@ -4,7 +4,7 @@ import { readVersionRecord } from "../records.ts";
 import type { PartitionLog, VersionChange } from "./partition-log.ts";
 
 /** The result of applying one VERSIONS record. */
-export interface TakenVersion<Log> {
+export interface AppliedVersionRecord<Log> {
   readonly partition: number;
   readonly log: Log;
   /** Undefined if the record was ignored. */
@@ -32,7 +32,7 @@ export class VersionLog<Log extends PartitionLog> {
   }
 
   /** Applies a record. Idempotent. Returns undefined if the record is unreadable. */
-  fold(record: StoredRecord): TakenVersion<Log> | undefined {
+  fold(record: StoredRecord): AppliedVersionRecord<Log> | undefined {
     const partition = Number(record.subject.slice(this.#prefix.length));
     const log = this.partitions[partition];
     const read = readVersionRecord(record);

@@ -4,21 +4,21 @@ import {
   pause,
   type StoredRecord,
   type StreamState,
-  signalled,
-  slice,
   streamState,
   type Task,
+  waitForSignal,
+  yieldToMailbox,
 } from "@ringwall/actor";
 import type { LogContext } from "../context.ts";
 import type { Checkpoints } from "./checkpoints.ts";
 import type { PartitionLog } from "./partition-log.ts";
-import type { TakenVersion, VersionLog } from "./version-log.ts";
+import type { AppliedVersionRecord, VersionLog } from "./version-log.ts";
 
 /** Delay before re-reading a lost stream or retrying a failed request. */
-const AGAIN_MS = 500;
+const RETRY_DELAY_MS = 500;
 
 /** Dependencies and options of a `VersionReader`. */
-interface VersionReaderParts<Log extends PartitionLog> {
+interface VersionReaderDeps<Log extends PartitionLog> {
   readonly context: LogContext;
   readonly versions: VersionLog<Log>;
   readonly checkpoints: Checkpoints;
@@ -30,7 +30,7 @@ interface VersionReaderParts<Log extends PartitionLog> {
 /** Callbacks of a `VersionReader`. */
 export interface VersionEvents<Log extends PartitionLog> {
   /** Called for each VERSIONS record. `taken` is undefined if the record is unreadable. */
-  readonly version: (record: StoredRecord, taken: TakenVersion<Log> | undefined) => void;
+  readonly version: (record: StoredRecord, taken: AppliedVersionRecord<Log> | undefined) => void;
   /** Called for each part of a checkpoint. */
   readonly checkpoint?: (isReadable: boolean) => void;
   /** Called once both streams have been read up to where they ended at the start. */
@@ -47,15 +47,15 @@ export interface VersionEvents<Log extends PartitionLog> {
  * more than the stream has, the partition is marked as suspect until a higher epoch starts.
  */
 export class VersionReader<Log extends PartitionLog> {
-  readonly #parts: VersionReaderParts<Log>;
+  readonly #deps: VersionReaderDeps<Log>;
   readonly #signal: string;
   #checkpoints: "reading" | "read" | "used" = "reading";
   #isCaughtUp = false;
   #lost: string | undefined;
   #endCheckpoints: () => void = () => undefined;
 
-  constructor(parts: VersionReaderParts<Log>) {
-    this.#parts = parts;
+  constructor(parts: VersionReaderDeps<Log>) {
+    this.#deps = parts;
     this.#signal = parts.context.tasks.newSignal();
   }
 
@@ -65,22 +65,22 @@ export class VersionReader<Log extends PartitionLog> {
   }
 
   start(): void {
-    this.#parts.context.tasks.start(this.#run());
+    this.#deps.context.tasks.start(this.#run());
   }
 
   /** Invalidates what was read and re-reads both streams, VERSIONS from its beginning. */
-  readAgain(detail: string): void {
+  reload(detail: string): void {
     this.#lost ??= detail;
-    this.#parts.context.tasks.signal(this.#signal);
+    this.#deps.context.tasks.signal(this.#signal);
   }
 
   *#run(): Task<never> {
-    const { from, on } = this.#parts;
+    const { from, on } = this.#deps;
     yield* this.#read(from === "all");
     for (;;) {
       this.#isCaughtUp = false;
       on.lost(this.#lost ?? "");
-      yield* pause(AGAIN_MS);
+      yield* pause(RETRY_DELAY_MS);
       // Re-read from the start: the new stream may already have grown past the old position.
       yield* this.#read(true);
     }
@@ -88,7 +88,7 @@ export class VersionReader<Log extends PartitionLog> {
 
   /** Follows both streams until VERSIONS is recreated or rolled back. */
   *#read(isWhole: boolean): Task<void> {
-    const { context, versions, on } = this.#parts;
+    const { context, versions, on } = this.#deps;
     this.#lost = undefined;
     this.#checkpoints = "reading";
     this.#followCheckpoints();
@@ -106,14 +106,14 @@ export class VersionReader<Log extends PartitionLog> {
           context.tasks.signal(this.#signal);
           on.caughtUp();
         },
-        lost: (detail) => this.readAgain(detail),
+        lost: (detail) => this.reload(detail),
       },
     );
     yield* this.#until(() => this.#isCaughtUp);
     if (this.#lost === undefined) {
       const after = yield* this.#state();
-      if (isAnother(after, before))
-        this.readAgain("the stream was replaced while it was being read");
+      if (wasReplaced(after, before))
+        this.reload("the stream was replaced while it was being read");
     }
     yield* this.#until(() => false);
     end();
@@ -121,24 +121,24 @@ export class VersionReader<Log extends PartitionLog> {
 
   /** Waits until `holds` returns true or the stream is lost. */
   *#until(holds: () => boolean): Task<void> {
-    while (this.#lost === undefined && !holds()) yield* signalled(this.#signal);
+    while (this.#lost === undefined && !holds()) yield* waitForSignal(this.#signal);
   }
 
   /** Restores each partition from its newest checkpoint. */
   *#restore({ createdUnixNs, lastSequence }: StreamState): Task<void> {
-    const { versions, checkpoints } = this.#parts;
+    const { versions, checkpoints } = this.#deps;
     for (const [partition, log] of versions.partitions.entries()) {
       const newest = checkpoints.snapshot(partition);
       // Within an epoch, the state in memory is ahead of the checkpoint. Only a higher epoch wins.
       if (newest === undefined || newest.epoch <= log.epoch) continue;
       log.restore(newest);
       if (newest.streamCreatedUnixNs !== createdUnixNs) {
-        log.suspect("VERSIONS was recreated after the checkpoint");
+        log.markSuspect("VERSIONS was recreated after the checkpoint");
       } else if (newest.coveredSequence > lastSequence) {
         const covered = newest.coveredSequence;
-        log.suspect(`VERSIONS ends at ${lastSequence}, the checkpoint covers ${covered}`);
+        log.markSuspect(`VERSIONS ends at ${lastSequence}, the checkpoint covers ${covered}`);
       }
-      yield* slice();
+      yield* yieldToMailbox();
     }
     checkpoints.dropHeads();
     this.#checkpoints = "used";
@@ -148,12 +148,12 @@ export class VersionReader<Log extends PartitionLog> {
     for (;;) {
       const state = yield* attempt(streamState("VERSIONS"));
       if (!(state instanceof EffectFailed)) return state;
-      yield* pause(AGAIN_MS);
+      yield* pause(RETRY_DELAY_MS);
     }
   }
 
   #followCheckpoints(): void {
-    const { context, checkpoints, on } = this.#parts;
+    const { context, checkpoints, on } = this.#deps;
     this.#endCheckpoints();
     checkpoints.clear(this.#checkpoints === "reading");
     this.#endCheckpoints = context.tasks.follow(
@@ -176,15 +176,15 @@ export class VersionReader<Log extends PartitionLog> {
 
   #checkpointsLost(detail: string): void {
     if (this.#checkpoints === "used") {
-      this.#parts.on.checkpointsLost?.(detail);
+      this.#deps.on.checkpointsLost?.(detail);
     } else {
-      this.readAgain(`CHECKPOINTS was lost while it was read: ${detail}`);
+      this.reload(`CHECKPOINTS was lost while it was read: ${detail}`);
     }
-    if (this.#lost === undefined) this.#parts.context.tasks.start(this.#checkpointsAgain());
+    if (this.#lost === undefined) this.#deps.context.tasks.start(this.#refollowCheckpoints());
   }
 
-  *#checkpointsAgain(): Task<void> {
-    yield* pause(AGAIN_MS);
+  *#refollowCheckpoints(): Task<void> {
+    yield* pause(RETRY_DELAY_MS);
     // Otherwise `#read` follows CHECKPOINTS again as part of re-reading VERSIONS.
     if (this.#lost === undefined && this.#checkpoints === "used") this.#followCheckpoints();
   }
@@ -202,6 +202,6 @@ function firstUncovered(
     : Math.min(covered + 1, lastSequence);
 }
 
-function isAnother(now: StreamState, before: StreamState): boolean {
+function wasReplaced(now: StreamState, before: StreamState): boolean {
   return now.createdUnixNs !== before.createdUnixNs || now.lastSequence < before.lastSequence;
 }

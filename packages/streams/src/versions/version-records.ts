@@ -57,7 +57,7 @@ interface BatchFrame {
 }
 
 /** Builds the VERSIONS records of one batch: several if it does not fit in one message. */
-export function batchRecords(
+export function buildBatchRecords(
   { epoch, inputs, ...frame }: BatchFrame,
   said: Omit<Advances, "strangers">,
 ): VersionRecord[] {
@@ -113,7 +113,7 @@ export function batchRecords(
 }
 
 /** Builds the records that start an epoch: several if the heads do not fit in one message. */
-export function epochRecords(
+export function buildEpochRecords(
   epoch: bigint,
   reason: string,
   heads: Iterable<readonly [string, HeadState]>,
@@ -135,18 +135,18 @@ export function splitHeads(heads: Iterable<readonly [string, HeadState]>): Head[
       parts.push([]);
       bytes = ENTRY_BYTES + workload.length;
     }
-    parts.at(-1)?.push(storedHead(workload, head));
+    parts.at(-1)?.push(encodeHead(workload, head));
   }
   return parts;
 }
 
 /** Converts a head to a protobuf message. */
-export function storedHead(workload: string, head: HeadState): Head {
+export function encodeHead(workload: string, head: HeadState): Head {
   const { version, digest } = head;
   return create(HeadSchema, { workload, version: BigInt(version), digest: fromHex(digest) });
 }
 
 /** Encodes a VERSIONS record. */
-export function recordBytes(record: VersionRecord): Uint8Array<ArrayBuffer> {
+export function encodeVersionRecord(record: VersionRecord): Uint8Array<ArrayBuffer> {
   return toBinary(VersionRecordSchema, record);
 }

@@ -1,7 +1,7 @@
 import { counter, FAILURES, gauge, type MetricDescription } from "./metric.ts";
 
 const ROW_REASONS = ["no_port_protocols", "port_not_typed", "port_not_listed"] as const;
-const LAPSES = ["stale", "expired"] as const;
+const LAPSED_LEASE_STAGES = ["stale", "expired"] as const;
 
 /** Metrics of the registrar. */
 export const REGISTRAR_METRICS: readonly MetricDescription[] = [
@@ -42,7 +42,7 @@ export const REGISTRAR_METRICS: readonly MetricDescription[] = [
     stage: ["live", "stale", "expired"],
   }),
   counter("ringwall_registrar_lapses_total", "Leases that became stale or expired", {
-    stage: LAPSES,
+    stage: LAPSED_LEASE_STAGES,
   }),
   counter(
     "ringwall_registrar_lease_regrants_total",
@@ -55,7 +55,7 @@ export const REGISTRAR_METRICS: readonly MetricDescription[] = [
     "ringwall_mass_expiry",
     "1 while lease expiry is suspended because too many workloads are silent",
     {
-      stage: LAPSES,
+      stage: LAPSED_LEASE_STAGES,
     },
   ),
   counter("ringwall_registrar_failed_writes_total", "Failed registry writes", {

@@ -1,6 +1,6 @@
 import type { SourceChange } from "@ringwall/engine";
 import type { Configuration, WorkloadSpec } from "@ringwall/policy";
-import { Chance } from "./chance.ts";
+import { SeededRandom } from "./seeded-random.ts";
 import {
   GROUP_NAMES,
   type Pool,
@@ -22,8 +22,8 @@ import {
 type Lists = { -readonly [List in keyof Configuration]: Configuration[List] };
 
 /** Generates a random change history for a small fleet: workload changes and document edits. */
-export class HistoryWriter {
-  readonly #chance: Chance;
+export class HistoryGenerator {
+  readonly #chance: SeededRandom;
   readonly #pool: Pool;
   readonly #workloads = new Map<string, WorkloadSpec>();
   #configuration: Configuration = {
@@ -36,7 +36,7 @@ export class HistoryWriter {
 
   /** `workloads` is the maximum number of workloads. */
   constructor(seed: number, workloads = 8) {
-    this.#chance = new Chance(seed);
+    this.#chance = new SeededRandom(seed);
     this.#pool = poolOf(workloads);
   }
 
@@ -129,8 +129,8 @@ export class HistoryWriter {
 function edited<T extends { readonly name: string }>(
   units: readonly T[],
   names: readonly [string, ...string[]],
-  chance: Chance,
-  make: (name: string, chance: Chance) => T,
+  chance: SeededRandom,
+  make: (name: string, chance: SeededRandom) => T,
 ): readonly T[] {
   const name = chance.pick(names);
   const others = units.filter((unit) => unit.name !== name);

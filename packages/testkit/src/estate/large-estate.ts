@@ -5,7 +5,7 @@ import type {
   TrafficRouteSpec,
   WorkloadSpec,
 } from "@ringwall/policy";
-import { Chance } from "./chance.ts";
+import { SeededRandom } from "./seeded-random.ts";
 
 /** A generated fleet: its configuration and workloads. */
 export interface Estate {
@@ -25,7 +25,7 @@ export interface NamespacedOptions {
 /** Generates a fleet of isolated namespaces: each ruleset's scope and peers share a namespace. */
 export function namespacedEstate(options: NamespacedOptions): Estate {
   const { seed, namespaces, workloadsPerNamespace, rulesetsPerNamespace } = options;
-  const chance = new Chance(seed);
+  const chance = new SeededRandom(seed);
   // Shuffle, so that the workloads of a namespace are not adjacent.
   const order = chance.shuffled(Array.from({ length: namespaces * workloadsPerNamespace }, at));
   const workloads = order.map((index) => {
@@ -57,7 +57,7 @@ export interface SelectingOptions {
 /** Generates a fleet with a few common and many rare label sets, and two-clause selectors. */
 export function selectingEstate(options: SelectingOptions): Estate {
   const { seed, rulesets, inScope = options.workloads } = options;
-  const chance = new Chance(seed);
+  const chance = new SeededRandom(seed);
   const apps = Math.max(8, Math.ceil(options.workloads / 50));
   const workloads = Array.from({ length: options.workloads }, (_, index) => {
     const app = chance.skewed(apps);
@@ -130,7 +130,7 @@ export const WORKLOADS_PER_APP = 20;
  * One more ruleset lets workloads labelled as monitors reach the `shared` workloads.
  */
 export function changingEstate({ seed, workloads, shared }: ChangingOptions): Estate {
-  const chance = new Chance(seed);
+  const chance = new SeededRandom(seed);
   const apps = Math.ceil(workloads / WORKLOADS_PER_APP);
   const rulesets = Array.from({ length: apps }, (_, app) =>
     makeRuleset(

@@ -11,7 +11,7 @@ import type {
   TrafficRouteSpec,
   WorkloadSpec,
 } from "@ringwall/policy";
-import type { Chance } from "./chance.ts";
+import type { SeededRandom } from "./seeded-random.ts";
 
 /** The vocabulary of small fleets. It is small so that random references often match. */
 export const RULESET_NAMES = ["alpha", "beta", "gamma", "delta"] as const;
@@ -61,7 +61,11 @@ export function poolOf(workloads: number): Pool {
   };
 }
 
-export function randomWorkload(id: string, { addresses }: Pool, chance: Chance): WorkloadSpec {
+export function randomWorkload(
+  id: string,
+  { addresses }: Pool,
+  chance: SeededRandom,
+): WorkloadSpec {
   return {
     id,
     labels: randomLabels(chance),
@@ -73,7 +77,7 @@ export function randomWorkload(id: string, { addresses }: Pool, chance: Chance):
   };
 }
 
-export function randomLabels(chance: Chance): Record<string, string> {
+export function randomLabels(chance: SeededRandom): Record<string, string> {
   const labels: Record<string, string> = {};
   for (const [key, values] of Object.entries(LABELS)) {
     if (chance.happens(0.8)) labels[key] = chance.pick(values);
@@ -81,7 +85,7 @@ export function randomLabels(chance: Chance): Record<string, string> {
   return labels;
 }
 
-export function randomRow(chance: Chance): RowSpec {
+export function randomRow(chance: SeededRandom): RowSpec {
   const port = chance.pick([0, 80, 8_080] as const);
   const ports = chance.some([80, 443, 8_080], 2);
   const listed = [...new Set([...(port === 0 ? [] : [port]), ...ports])];
@@ -99,7 +103,7 @@ export function randomRow(chance: Chance): RowSpec {
   };
 }
 
-export function randomRuleset(name: string, chance: Chance): RulesetSpec {
+export function randomRuleset(name: string, chance: SeededRandom): RulesetSpec {
   return {
     name,
     ...(chance.happens(0.15) ? { enabled: false } : {}),
@@ -114,15 +118,15 @@ export function randomRuleset(name: string, chance: Chance): RulesetSpec {
   };
 }
 
-export function randomService(name: string, chance: Chance): ServiceSpec {
+export function randomService(name: string, chance: SeededRandom): ServiceSpec {
   return { name, entries: randomEntries(chance, 1) };
 }
 
-export function randomGroup(name: string, chance: Chance): AddressGroupSpec {
+export function randomGroup(name: string, chance: SeededRandom): AddressGroupSpec {
   return { name, cidrs: chance.some(CIDRS, 4) };
 }
 
-export function randomRoute(name: string, chance: Chance): TrafficRouteSpec {
+export function randomRoute(name: string, chance: SeededRandom): TrafficRouteSpec {
   return {
     ...(chance.happens(0.1) ? { mesh: "other" } : {}),
     ...(chance.happens(0.5) ? { namespace: "shop" } : {}),
@@ -145,7 +149,7 @@ export function randomRoute(name: string, chance: Chance): TrafficRouteSpec {
 }
 
 /** Returns a random inventory unit that targets one workload or a selector. */
-export function randomUnit(name: string, chance: Chance): InventorySpec {
+export function randomUnit(name: string, chance: SeededRandom): InventorySpec {
   // Each unit name maps to its own workload, so that no two units name the same workload.
   const own = `w${(UNIT_NAMES as readonly string[]).indexOf(name)}`;
   return {
@@ -160,7 +164,7 @@ export function randomUnit(name: string, chance: Chance): InventorySpec {
 }
 
 /** Returns a random selector, usually one that matches some workload. */
-function randomSelector(chance: Chance): SelectorSpec {
+function randomSelector(chance: SeededRandom): SelectorSpec {
   const selector: Record<string, readonly string[]> = {};
   const clauses = chance.pick([0, 1, 1, 1, 1, 1, 1, 2, 2, 3] as const);
   for (const [key, values] of chance.shuffled(Object.entries(LABELS)).slice(0, clauses)) {
@@ -169,7 +173,7 @@ function randomSelector(chance: Chance): SelectorSpec {
   return selector;
 }
 
-function randomPeer(chance: Chance): PeerSpec {
+function randomPeer(chance: SeededRandom): PeerSpec {
   switch (chance.below(4)) {
     case 0:
       return { addressGroup: chance.pick([...GROUP_NAMES, "missing"]) };
@@ -180,7 +184,7 @@ function randomPeer(chance: Chance): PeerSpec {
   }
 }
 
-function randomEntries(chance: Chance, least: number): EntrySpec[] {
+function randomEntries(chance: SeededRandom, least: number): EntrySpec[] {
   return Array.from({ length: chance.between(least, 2) }, () => ({
     protocol: chance.pick(["tcp", "TCP", "udp", "icmp"] as const),
     ...(chance.happens(0.7)
@@ -189,7 +193,7 @@ function randomEntries(chance: Chance, least: number): EntrySpec[] {
   }));
 }
 
-function randomTags(chance: Chance, share: number): Tags {
+function randomTags(chance: SeededRandom, share: number): Tags {
   return chance.happens(share)
     ? { [chance.pick(["app", "track", "env"])]: chance.pick(["web", "canary", "prod", "*"]) }
     : {};

@@ -1,6 +1,6 @@
 import type { Headers } from "@ringwall/actor";
+import type { EventQueue } from "./event-queue.ts";
 import type { Faults } from "./faults.ts";
-import type { Schedule } from "./schedule.ts";
 import { isWild, subjectMatches } from "./subject.ts";
 
 /** A core NATS message. */
@@ -22,7 +22,7 @@ export interface Subscription {
 
 /** The simulation state that core messaging needs. */
 export interface CoreHost {
-  readonly schedule: Schedule;
+  readonly schedule: EventQueue;
   readonly faults: Faults;
   random(): number;
 }

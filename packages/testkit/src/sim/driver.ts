@@ -1,12 +1,12 @@
 import {
   DONE,
   type Driver,
+  type DriverEffect,
   failure,
   type Headers,
   type Inbox,
   type ListenEffect,
   type Outcome,
-  type OutsideEffect,
   type ReadLastEffect,
   type RequestEffect,
 } from "@ringwall/actor";
@@ -32,10 +32,7 @@ const RELISTEN_MS = 5000;
 
 /** Where an actor's telemetry goes. */
 export type TelemetrySink = (
-  effect: Extract<
-    OutsideEffect,
-    { kind: "log" | "span" | "count" | "gauge" | "observe" | "ready" }
-  >,
+  effect: Extract<DriverEffect, { kind: "log" | "span" | "count" | "gauge" | "observe" | "ready" }>,
 ) => void;
 
 /** One actor's simulated connection. Performs its effects in virtual time, with injected faults. */
@@ -107,7 +104,7 @@ export class SimDriver implements Driver {
     }
   }
 
-  perform(effect: OutsideEffect, done: (outcome: Outcome) => void): void {
+  perform(effect: DriverEffect, done: (outcome: Outcome) => void): void {
     switch (effect.kind) {
       case "append": {
         const refusal = [...(effect.before ?? []), effect]
@@ -271,7 +268,7 @@ export class SimDriver implements Driver {
     return DONE;
   }
 
-  #follow(effect: Extract<OutsideEffect, { kind: "follow" }>): void {
+  #follow(effect: Extract<DriverEffect, { kind: "follow" }>): void {
     this.#readers.get(effect.reader)?.end();
     const inbox = this.#inbox;
     if (inbox === undefined || this.#quiet) return;

@@ -1,5 +1,5 @@
 import type { FollowEffect, Inbox, StoredRecord } from "@ringwall/actor";
-import { CLOCK_MS, HEADER } from "@ringwall/streams";
+import { CLOCK_SKEW_MS, HEADER } from "@ringwall/streams";
 import { chance } from "./append.ts";
 import type { CoreHost } from "./core.ts";
 import type { SimStream } from "./stream.ts";
@@ -38,7 +38,7 @@ export class SimReader {
   /**
    * True until the first record after a reconnect, which must not be older than its predecessor.
    */
-  #isBack = false;
+  #isRevived = false;
   /**
    * For last-per-subject reads: up to this sequence, only each subject's last record is delivered.
    */
@@ -111,7 +111,7 @@ export class SimReader {
   reconnect(): void {
     this.#away = false;
     this.#suspicious = true;
-    this.#isBack = true;
+    this.#isRevived = true;
     this.#passed = 0;
     this.wake();
   }
@@ -161,11 +161,14 @@ export class SimReader {
       if (record.sequence > (this.#replicated ?? Number.POSITIVE_INFINITY)) return;
       this.#next = record.sequence + 1;
       if (record.sequence <= this.#lastOnlyUpTo && !this.#stream.isLast(record)) continue;
-      if (this.#isBack && (this.#trail.at(-1)?.timeUnixMs ?? 0) > record.timeUnixMs + CLOCK_MS) {
+      if (
+        this.#isRevived &&
+        (this.#trail.at(-1)?.timeUnixMs ?? 0) > record.timeUnixMs + CLOCK_SKEW_MS
+      ) {
         this.#lose(`message ${record.sequence} is older than what was read`);
         return;
       }
-      this.#isBack = false;
+      this.#isRevived = false;
       this.#trail.push(record);
       if (this.#trail.length > 2 * TRAIL) this.#trail = this.#trail.slice(-TRAIL);
       this.#inbox.deliver({

@@ -1,4 +1,4 @@
-import type { Effect, Message, Moment, Reducer } from "@ringwall/actor";
+import type { Effect, Message, Reducer, StepClock } from "@ringwall/actor";
 import { Slots } from "@ringwall/bus";
 import { HEADER, purgeHeaders } from "@ringwall/streams";
 import fc from "fast-check";
@@ -40,7 +40,7 @@ class Counter implements Reducer {
     this.slots = new Slots({ names: bus.names, instance, service: "counter", slots });
   }
 
-  step(message: Message, moment: Moment): Effect[] {
+  step(message: Message, moment: StepClock): Effect[] {
     const effects = this.slots.step(message, moment);
     const { gained, lost } = this.slots.takeChanges();
     for (const slot of lost) this.#heads.delete(slot);

@@ -1,9 +1,9 @@
 import type { Headers, Message, Reducer, StoredRecord } from "@ringwall/actor";
 import { type Names, names, STREAMS, type StreamName, streamSettings } from "@ringwall/streams";
 import { type CoreMessage, SimCore } from "./core.ts";
+import { EventQueue } from "./event-queue.ts";
 import { type Faults, NO_FAULTS } from "./faults.ts";
 import { seededRandom } from "./random.ts";
-import { Schedule } from "./schedule.ts";
 import { type ActorHost, SimActor, type SimActorOptions } from "./sim-actor.ts";
 import { SimStream, type StreamCopy } from "./stream.ts";
 
@@ -42,7 +42,7 @@ export class SimBus {
   readonly seed: number;
   readonly names: Names;
   readonly core: SimCore;
-  readonly #schedule = new Schedule();
+  readonly #schedule = new EventQueue();
   readonly #random: () => number;
   readonly #streams = new Map<string, SimStream>();
   readonly #streamNames = new Map<SimStream, StreamName>();

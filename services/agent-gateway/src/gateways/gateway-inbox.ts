@@ -3,68 +3,68 @@ import { readMessage, type SessionTaken, SessionTakenSchema } from "@ringwall/wi
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Sessions } from "../session/sessions.ts";
-import type { GatewayWatch } from "./gateway-watch.ts";
+import type { GatewayFailureDetector } from "./failure-detector.ts";
 import type { OtherGateways } from "./other-gateways.ts";
 import type { UnansweredHellos } from "./unanswered-hellos.ts";
 import { UnlistedSessions } from "./unlisted-sessions.ts";
 
-const SIGN_MS = 1000;
+const BEACON_INTERVAL_MS = 1000;
 
-interface GatewayInboxParts extends Sessions {
+interface GatewayInboxDeps extends Sessions {
   readonly context: GatewayContext;
   readonly logs: Logs;
   readonly others: OtherGateways;
-  readonly watch: GatewayWatch;
+  readonly watch: GatewayFailureDetector;
   readonly unanswered: UnansweredHellos;
 }
 
 /** Handles messages between gateways: session announcements and liveness beacons. */
 export class GatewayInbox {
-  readonly #parts: GatewayInboxParts;
+  readonly #deps: GatewayInboxDeps;
   readonly #unlisted = new UnlistedSessions();
 
-  constructor(parts: GatewayInboxParts) {
-    this.#parts = parts;
+  constructor(parts: GatewayInboxDeps) {
+    this.#deps = parts;
   }
 
   /** Subscribes to the announcements, and starts publishing a beacon every second. */
   start(): void {
-    const { tasks, names } = this.#parts.context;
-    tasks.every(SIGN_MS, () => this.#giveSign());
-    tasks.listen(names.gatewaySession, ({ payload }) => this.#takeWord(payload));
+    const { tasks, names } = this.#deps.context;
+    tasks.every(BEACON_INTERVAL_MS, () => this.#sendBeacon());
+    tasks.listen(names.gatewaySession, ({ payload }) => this.#handleAnnouncement(payload));
   }
 
   /**
    * Publishes a beacon: an announcement without a workload. This gateway receives it too, which
    * proves that its connection works.
    */
-  #giveSign(): void {
-    const { outbox, names, instance } = this.#parts.context;
+  #sendBeacon(): void {
+    const { outbox, names, instance } = this.#deps.context;
     const sign = create(SessionTakenSchema, { gateway: instance });
     const payload = toBinary(SessionTakenSchema, sign);
     outbox.add({ kind: "publish", subject: names.gatewaySession, payload });
   }
 
-  #takeWord(payload: Uint8Array): void {
-    const { context, unanswered, watch } = this.#parts;
+  #handleAnnouncement(payload: Uint8Array): void {
+    const { context, unanswered, watch } = this.#deps;
     const taken = readMessage(SessionTakenSchema, payload);
     if (taken === undefined) {
       context.outbox.count("ringwall_malformed_ups_total");
       return;
     }
     if (taken.workload === "") {
-      this.#takeSign(taken.gateway);
+      this.#handleBeacon(taken.gateway);
       return;
     }
-    unanswered.taken(taken.workload, context.moment().monotonicMs);
+    unanswered.markAnswered(taken.workload, context.moment().monotonicMs);
     if (taken.gateway === context.instance) return;
-    watch.listed(taken.gateway);
+    watch.monitor(taken.gateway);
     this.#unlisted.add(taken.workload, taken.gateway, Number(taken.session));
-    this.#giveWay(taken);
+    this.#dropSupersededSession(taken);
   }
 
-  #giveWay({ workload, session: number, gateway }: SessionTaken): void {
-    const { context, table, downs } = this.#parts;
+  #dropSupersededSession({ workload, session: number, gateway }: SessionTaken): void {
+    const { context, table, downs } = this.#deps;
     const session = table.get(workload);
     if (session === undefined) {
       table.forget(workload);
@@ -72,7 +72,11 @@ export class GatewayInbox {
     }
     const mine = BigInt(session.agent.session);
     if (number > mine) {
-      downs.redial(session.agent, session.agent.session, "a newer session was opened elsewhere");
+      downs.requestReconnect(
+        session.agent,
+        session.agent.session,
+        "a newer session was opened elsewhere",
+      );
     }
     // Equal numbers mean that two gateways accepted the same Hello in the same millisecond. The
     // gateway whose name sorts last keeps the session.
@@ -86,10 +90,10 @@ export class GatewayInbox {
    * Handles a beacon. If a gateway turns out to be dead, tells its agents to reconnect, because
    * their own timeout would take much longer.
    */
-  #takeSign(gateway: string): void {
-    const { context, watch, others, table, logs, downs } = this.#parts;
+  #handleBeacon(gateway: string): void {
+    const { context, watch, others, table, logs, downs } = this.#deps;
     if (gateway === context.instance) this.#unlisted.prune((id) => others.sessionOf(id));
-    for (const gone of watch.heard(gateway, context.moment().monotonicMs)) {
+    for (const gone of watch.recordBeacon(gateway, context.moment().monotonicMs)) {
       context.outbox.count("ringwall_gateways_gone_total");
       const sessions = this.#unlisted.take(gone);
       for (const [workload, { session }] of others.entriesOf(gone)) {
@@ -98,7 +102,9 @@ export class GatewayInbox {
       for (const [workload, session] of sessions) {
         if (table.get(workload) === undefined) {
           for (const key of logs.registry.keysOf(workload)) {
-            downs.redial({ key, workload }, session, "its gateway is gone", { gatewayGone: true });
+            downs.requestReconnect({ key, workload }, session, "its gateway is gone", {
+              gatewayGone: true,
+            });
           }
         }
       }

@@ -1,19 +1,19 @@
 import type { Delivery } from "@ringwall/actor";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
+import type { AgentAuthorizer } from "../session/agent-authorizer.ts";
 import type { AgentInbox } from "../session/agent-inbox.ts";
-import type { Speakers } from "../session/speakers.ts";
-import type { GatewayWatch } from "./gateway-watch.ts";
+import type { GatewayFailureDetector } from "./failure-detector.ts";
 import type { UnansweredHellos } from "./unanswered-hellos.ts";
 
-const CARE_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 
-interface HelloListenerParts {
+interface HelloListenerDeps {
   readonly context: GatewayContext;
   readonly logs: Logs;
-  readonly speakers: Speakers;
+  readonly speakers: AgentAuthorizer;
   readonly inbox: AgentInbox;
-  readonly watch: GatewayWatch;
+  readonly watch: GatewayFailureDetector;
   readonly unanswered: UnansweredHellos;
 }
 
@@ -22,19 +22,19 @@ interface HelloListenerParts {
  * routed to a dead gateway.
  */
 export class HelloListener {
-  readonly #parts: HelloListenerParts;
+  readonly #deps: HelloListenerDeps;
   /** Unsubscribe functions, for the queue group and for the subscription to all Hellos. */
-  #endOwn: (() => void) | undefined;
-  #endOthers: (() => void) | undefined;
+  #unsubscribeQueue: (() => void) | undefined;
+  #unsubscribeAll: (() => void) | undefined;
   #isStopped = false;
 
-  constructor(parts: HelloListenerParts) {
-    this.#parts = parts;
+  constructor(parts: HelloListenerDeps) {
+    this.#deps = parts;
   }
 
   /** Starts the periodic check for unanswered Hellos. */
   start(): void {
-    this.#parts.context.tasks.every(CARE_MS, () => this.#care());
+    this.#deps.context.tasks.every(CHECK_INTERVAL_MS, () => this.#answerOrphanedHellos());
   }
 
   /** Stops accepting new sessions. */
@@ -48,46 +48,45 @@ export class HelloListener {
    * or if the logs belong to another environment.
    */
   update(): void {
-    if (this.#isStopped || this.#parts.logs.wrongEnvironment !== "") {
-      this.#endOwn?.();
-      this.#endOwn = undefined;
-    } else if (this.#endOwn === undefined && this.#parts.logs.loading === "") {
-      this.#endOwn = this.#listen((hello) => this.#parts.inbox.hello(hello), "gateway");
+    if (this.#isStopped || this.#deps.logs.wrongEnvironment !== "") {
+      this.#unsubscribeQueue?.();
+      this.#unsubscribeQueue = undefined;
+    } else if (this.#unsubscribeQueue === undefined && this.#deps.logs.loading === "") {
+      this.#unsubscribeQueue = this.#listen(
+        (hello) => this.#deps.inbox.handleHello(hello),
+        "gateway",
+      );
     }
   }
 
   /**
    * While this gateway stands in for a dead one, watches all Hellos and accepts unanswered ones.
    */
-  #care(): void {
-    const { context, watch, unanswered, inbox } = this.#parts;
+  #answerOrphanedHellos(): void {
+    const { context, watch, unanswered, inbox } = this.#deps;
     const { monotonicMs } = context.moment();
-    if (this.#endOwn !== undefined && watch.cares(monotonicMs)) {
-      this.#endOthers ??= this.#listen((hello) => this.#overhear(hello));
+    if (this.#unsubscribeQueue !== undefined && watch.isStandIn(monotonicMs)) {
+      this.#unsubscribeAll ??= this.#listen((hello) => this.#trackHello(hello));
     } else {
-      this.#endOthers?.();
-      this.#endOthers = undefined;
+      this.#unsubscribeAll?.();
+      this.#unsubscribeAll = undefined;
       unanswered.clear();
     }
-    for (const hello of unanswered.due(monotonicMs)) {
+    for (const hello of unanswered.takeOverdue(monotonicMs)) {
       context.outbox.count("ringwall_orphaned_hellos_total");
-      inbox.hello(hello, true);
+      inbox.handleHello(hello, true);
     }
   }
 
-  #overhear(hello: Delivery): void {
-    const speaker = this.#parts.speakers.admit(hello);
+  #trackHello(hello: Delivery): void {
+    const speaker = this.#deps.speakers.authorize(hello);
     if (speaker !== undefined) {
-      this.#parts.unanswered.heard(
-        speaker.workload,
-        hello,
-        this.#parts.context.moment().monotonicMs,
-      );
+      this.#deps.unanswered.track(speaker.workload, hello, this.#deps.context.moment().monotonicMs);
     }
   }
 
   #listen(hear: (hello: Delivery) => void, queue?: string): () => void {
-    const { tasks, names } = this.#parts.context;
+    const { tasks, names } = this.#deps.context;
     return tasks.listen(names.agent("*", "*").hello, hear, queue);
   }
 }

@@ -10,13 +10,13 @@ const NO_DIGESTS: readonly string[] = [];
 const DEAD_PAGE_MS = 24 * 3600 * 1000;
 
 /** Interval at which decoded pages are dropped from memory. */
-const RELAX_MS = 5000;
-const TIDY_MS = 10 * 60_000;
+const DECODED_PAGE_TTL_MS = 5000;
+const CLEANUP_INTERVAL_MS = 10 * 60_000;
 
 /** Callbacks for changes in STATUS. */
 interface OtherGatewaysEvents {
   /** Called when another gateway has written a page. */
-  readonly heard: (gateway: string, listed: readonly Listed[]) => void;
+  readonly onPage: (gateway: string, listed: readonly StatusUpdate[]) => void;
   /** Called when STATUS was recreated or rolled back, which loses this gateway's pages. */
   readonly lost: () => void;
 }
@@ -35,12 +35,12 @@ export interface ListedAgent {
 }
 
 /** A workload's status on a newly read page, with its previous entry. */
-export interface Listed {
+export interface StatusUpdate {
   readonly status: WorkloadStatus;
   readonly former: ListedAgent | undefined;
 }
 
-interface KeptPage {
+interface CachedPage {
   readonly payload: Uint8Array;
   readonly ids: readonly string[];
   /** Estimated time at which the page was written, on this process's monotonic clock. */
@@ -59,7 +59,7 @@ export class OtherGateways {
   readonly #events: OtherGatewaysEvents;
   /** The common prefix of STATUS subjects. */
   readonly #prefix: string;
-  readonly #pages = new Map<string, KeptPage>();
+  readonly #pages = new Map<string, CachedPage>();
   readonly #entries = new Map<string, ListedAgent>();
 
   constructor(context: GatewayContext, logs: Logs, events: OtherGatewaysEvents) {
@@ -78,15 +78,15 @@ export class OtherGateways {
       from: "last-per-subject",
     } as const;
     this.#logs.read(what, "STATUS", {
-      record: (record) => this.#takePage(record),
+      record: (record) => this.#handlePage(record),
       lost: () => {
         this.#pages.clear();
         this.#entries.clear();
         this.#events.lost();
       },
     });
-    tasks.every(RELAX_MS, () => this.#relax());
-    tasks.every(TIDY_MS, () => this.#tidy());
+    tasks.every(DECODED_PAGE_TTL_MS, () => this.#dropDecodedPages());
+    tasks.every(CLEANUP_INTERVAL_MS, () => this.#purgeDeadPages());
   }
 
   /** The entries of all other gateways, by workload. */
@@ -106,7 +106,7 @@ export class OtherGateways {
     }
   }
 
-  #takePage(record: StoredRecord): void {
+  #handlePage(record: StoredRecord): void {
     const key = record.subject.slice(this.#prefix.length);
     const [gateway = "", page = ""] = key.split(".");
     if (gateway === this.#context.instance || page === "") return;
@@ -129,7 +129,7 @@ export class OtherGateways {
     const writtenMs = monotonicMs - Math.max(0, wallMs - record.timeUnixMs);
     const payload = new Uint8Array(record.payload);
     this.#pages.set(key, { payload, ids, writtenMs, decoded: undefined });
-    this.#events.heard(read.gateway, listed);
+    this.#events.onPage(read.gateway, listed);
   }
 
   /** Returns the workload's highest session number on another gateway, or 0 if there is none. */
@@ -163,12 +163,12 @@ export class OtherGateways {
   }
 
   /** Drops the decoded form of every page. */
-  #relax(): void {
+  #dropDecodedPages(): void {
     for (const page of this.#pages.values()) page.decoded = undefined;
   }
 
   /** Purges the pages of long-dead gateways from STATUS. */
-  #tidy(): void {
+  #purgeDeadPages(): void {
     const { tasks, moment } = this.#context;
     for (const [key, page] of this.#pages) {
       if (moment().monotonicMs - page.writtenMs > DEAD_PAGE_MS) {

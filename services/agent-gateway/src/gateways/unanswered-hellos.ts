@@ -1,7 +1,7 @@
 import type { Delivery } from "@ringwall/actor";
 
 /** How long to wait for a gateway to announce a session for a Hello. */
-const PATIENCE_MS = 500;
+const ANSWER_TIMEOUT_MS = 500;
 
 /** How long after a session's announcement its Hello may still arrive here. */
 const LATE_MS = 2000;
@@ -20,7 +20,7 @@ export class UnansweredHellos {
   readonly #taken = new Map<string, number>();
 
   /** Starts tracking a Hello, unless its session has just been announced. */
-  heard(workload: string, hello: Delivery, nowMs: number): void {
+  track(workload: string, hello: Delivery, nowMs: number): void {
     if (nowMs - (this.#taken.get(workload) ?? Number.NEGATIVE_INFINITY) < LATE_MS) return;
     // Delete first, so that the map stays ordered by time.
     this.#hellos.delete(workload);
@@ -28,21 +28,21 @@ export class UnansweredHellos {
   }
 
   /** Records that a gateway has announced a session for the workload. */
-  taken(workload: string, nowMs: number): void {
+  markAnswered(workload: string, nowMs: number): void {
     this.#hellos.delete(workload);
     this.#taken.delete(workload);
     this.#taken.set(workload, nowMs);
   }
 
   /** Removes and returns the Hellos that no gateway answered in time. */
-  due(nowMs: number): readonly Delivery[] {
+  takeOverdue(nowMs: number): readonly Delivery[] {
     for (const [workload, sinceMs] of this.#taken) {
       if (nowMs - sinceMs < LATE_MS) break;
       this.#taken.delete(workload);
     }
     const due: Delivery[] = [];
     for (const [workload, { hello, sinceMs }] of this.#hellos) {
-      if (nowMs - sinceMs < PATIENCE_MS) break;
+      if (nowMs - sinceMs < ANSWER_TIMEOUT_MS) break;
       this.#hellos.delete(workload);
       due.push(hello);
     }

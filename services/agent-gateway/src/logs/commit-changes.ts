@@ -7,7 +7,7 @@ const COMMITS_KEPT = 32;
 const WORKLOADS_KEPT = 10_000;
 
 /** The version changes caused by the commits in the sequence range (`after`, `upTo`]. */
-interface Taken {
+interface CommitRange {
   readonly after: bigint;
   readonly upTo: bigint;
   /** Each changed workload's new version. */
@@ -16,7 +16,7 @@ interface Taken {
 
 /** Tracks which workloads of one partition the recent commits changed, according to VERSIONS. */
 export class CommitChanges {
-  #taken: Taken[] = [];
+  #ranges: CommitRange[] = [];
   #generation = 0n;
   /** The changes of commits up to and including this sequence are unknown. */
   #forgotten = 0n;
@@ -24,13 +24,13 @@ export class CommitChanges {
   /** Returns the versions that a commit produced, by workload, or undefined if it is too old. */
   of(sequence: bigint): ReadonlyMap<string, number> | undefined {
     if (sequence <= this.#forgotten) return undefined;
-    const taken = this.#taken.find(({ after, upTo }) => after < sequence && sequence <= upTo);
-    return taken?.versions ?? NOBODY;
+    const taken = this.#ranges.find(({ after, upTo }) => after < sequence && sequence <= upTo);
+    return taken?.versions ?? NO_CHANGES;
   }
 
   /** Resets the tracker. The changes of all commits up to `inputs` become unknown. */
-  begin(inputs: Inputs | undefined): void {
-    this.#taken = [];
+  reset(inputs: Inputs | undefined): void {
+    this.#ranges = [];
     this.#generation = inputs?.generation ?? 0n;
     this.#forgotten = inputs?.configSequence ?? 0n;
   }
@@ -39,7 +39,7 @@ export class CommitChanges {
    * Records version advances rendered from `inputs`, and attributes them to the commits after
    * `reached`. If there are no such commits, a registry change caused them and they are ignored.
    */
-  takeAdvances(
+  recordAdvances(
     reached: Inputs | undefined,
     inputs: Inputs | undefined,
     advances: readonly { readonly workload: string; readonly toVersion: number }[],
@@ -47,17 +47,17 @@ export class CommitChanges {
     if (inputs === undefined || advances.length === 0) return;
     if (inputs.generation !== this.#generation) {
       // Sequences are not comparable across generations: CONFIG may have been replaced.
-      this.#taken = [];
+      this.#ranges = [];
       this.#generation = inputs.generation;
       this.#forgotten = 0n;
     }
     const isSameLife = reached?.generation === inputs.generation;
     const after = isSameLife ? reached.configSequence : 0n;
     if (inputs.configSequence <= after) return;
-    let last = this.#taken.at(-1);
+    let last = this.#ranges.at(-1);
     if (last?.upTo !== inputs.configSequence) {
       last = { after, upTo: inputs.configSequence, versions: new Map() };
-      this.#taken.push(last);
+      this.#ranges.push(last);
     }
     for (const { workload, toVersion } of advances) last.versions.set(workload, toVersion);
     this.#trim();
@@ -65,16 +65,16 @@ export class CommitChanges {
 
   #trim(): void {
     let workloads = 0;
-    for (const { versions } of this.#taken) workloads += versions.size;
+    for (const { versions } of this.#ranges) workloads += versions.size;
     while (
-      this.#taken.length > 1 &&
-      (this.#taken.length > COMMITS_KEPT || workloads > WORKLOADS_KEPT)
+      this.#ranges.length > 1 &&
+      (this.#ranges.length > COMMITS_KEPT || workloads > WORKLOADS_KEPT)
     ) {
-      const oldest = this.#taken.shift();
+      const oldest = this.#ranges.shift();
       workloads -= oldest?.versions.size ?? 0;
       this.#forgotten = oldest?.upTo ?? this.#forgotten;
     }
   }
 }
 
-const NOBODY: ReadonlyMap<string, number> = new Map();
+const NO_CHANGES: ReadonlyMap<string, number> = new Map();

@@ -1,20 +1,26 @@
-import { type Followed, type Follower, pause, type StoredRecord, type Task } from "@ringwall/actor";
 import {
+  type FollowCallbacks,
+  type FollowOptions,
+  pause,
+  type StoredRecord,
+  type Task,
+} from "@ringwall/actor";
+import {
+  type AppliedVersionRecord,
   Checkpoints,
   ConfigLog,
-  type TakenVersion,
   UnchangedLog,
   VersionLog,
   VersionReader,
 } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
-import { KeepersWord } from "./keepers-word.ts";
+import { HoldStatusPoller } from "./hold-status-poller.ts";
 import { Partition } from "./partition.ts";
-import { RegistryIds } from "./registry-ids.ts";
+import { WorkloadKeyIndex } from "./workload-key-index.ts";
 
 /** Delay before searching again for an epoch's first record. A checkpoint may cover it by then. */
-const LOOK_AGAIN_MS = 5000;
+const REREAD_DELAY_MS = 5000;
 
 /** Callbacks for changes in the logs. */
 interface LogEvents {
@@ -25,7 +31,7 @@ interface LogEvents {
   /** Called when REGISTRY was recreated or rolled back. */
   readonly registryLost: () => void;
   /** Called after a VERSIONS record has been applied. */
-  readonly recorded: (record: StoredRecord, taken: TakenVersion<Partition>) => void;
+  readonly recorded: (record: StoredRecord, taken: AppliedVersionRecord<Partition>) => void;
 }
 
 /**
@@ -33,23 +39,23 @@ interface LogEvents {
  * push from. A stream that was recreated or rolled back is read again.
  */
 export class Logs {
-  readonly registry: RegistryIds;
+  readonly registry: WorkloadKeyIndex;
   readonly #context: GatewayContext;
   readonly #environment: string;
   readonly #events: LogEvents;
-  readonly #keepers: KeepersWord;
+  readonly #keepers: HoldStatusPoller;
   readonly #versions: VersionLog<Partition>;
   readonly #reader: VersionReader<Partition>;
   /** Names of the logs that have not been read to the end yet. */
   readonly #unread = new Set(["VERSIONS"]);
   /** The latest epoch per partition whose missing first record has triggered a re-read. */
-  readonly #lookedFor = new Map<number, bigint>();
+  readonly #rereadEpochs = new Map<number, bigint>();
   readonly #unchanged = new UnchangedLog();
   /**
-   * Cache of positive `isThere` results. Cleared on each CONFIG record and REGISTRY owner record.
+   * Cache of positive `hasInputs` results. Cleared on each CONFIG record and REGISTRY owner record.
    */
-  #there = new WeakSet<Inputs>();
-  #isLooking = false;
+  #knownInputs = new WeakSet<Inputs>();
+  #isRereading = false;
   #config = new ConfigLog("ids");
   /** Evidence that a commit once existed, which tells a lost store from a new one; empty if none. */
   #commitEvidence = "";
@@ -59,8 +65,8 @@ export class Logs {
     this.#context = context;
     this.#environment = environment;
     this.#events = events;
-    this.registry = new RegistryIds(context.names);
-    this.#keepers = new KeepersWord(context, events.moved);
+    this.registry = new WorkloadKeyIndex(context.names);
+    this.#keepers = new HoldStatusPoller(context, events.moved);
     this.#versions = new VersionLog(
       context.names,
       (partition) => new Partition(partition, this.#unchanged),
@@ -71,8 +77,8 @@ export class Logs {
       checkpoints: new Checkpoints(context.names),
       from: "checkpoints",
       on: {
-        version: (record, taken) => this.#takeVersion(record, taken),
-        caughtUp: () => this.#isRead("VERSIONS"),
+        version: (record, taken) => this.#handleVersionRecord(record, taken),
+        caughtUp: () => this.#markCaughtUp("VERSIONS"),
         lost: (detail) => this.#versionsLost(detail),
         checkpointsLost: (detail) => this.#checkpointsLost(detail),
       },
@@ -84,18 +90,18 @@ export class Logs {
     const { names } = this.#context;
     this.#keepers.start();
     this.read({ stream: "CONFIG", from: "all" }, "CONFIG", {
-      record: (record) => this.#takeConfig(record),
+      record: (record) => this.#handleConfigRecord(record),
       lost: () => {
         if (this.#config.head !== undefined)
           this.#commitEvidence = "this gateway has read one before";
         this.#config = new ConfigLog("ids");
-        this.#there = new WeakSet();
+        this.#knownInputs = new WeakSet();
       },
     });
     const registry = { stream: "REGISTRY", from: "last-per-subject" } as const;
     this.read({ ...registry, filters: [names.registryAll], headersOnly: true }, "REGISTRY", {
       record: (record) => {
-        const changed = this.registry.takeRecord(record);
+        const changed = this.registry.applyRecord(record);
         if (changed !== undefined) this.#events.registered(changed);
       },
       lost: () => {
@@ -106,7 +112,7 @@ export class Logs {
     this.read({ ...registry, filters: [names.registryOwners] }, "owners of REGISTRY", {
       record: (record) => {
         this.registry.owners.add(record);
-        this.#there = new WeakSet();
+        this.#knownInputs = new WeakSet();
       },
       lost: () => this.registry.owners.clear(),
     });
@@ -115,18 +121,18 @@ export class Logs {
     this.#context.tasks.keepFollowing(
       { stream: "RENDERED", filters: [names.renderedUnchanged], from: "last-per-subject" },
       {
-        record: (record) => this.#unchanged.take(record),
+        record: (record) => this.#unchanged.apply(record),
         lost: () => this.#unchanged.clear(),
       },
     );
   }
 
   /** Follows a stream indefinitely. Nothing is pushed until the reader has caught up. */
-  read(what: Followed, name: string, follower: Omit<Follower, "caughtUp">): void {
+  read(what: FollowOptions, name: string, follower: Omit<FollowCallbacks, "caughtUp">): void {
     this.#unread.add(name);
     this.#context.tasks.keepFollowing(what, {
       ...follower,
-      caughtUp: () => this.#isRead(name),
+      caughtUp: () => this.#markCaughtUp(name),
       lost: (detail) => {
         this.#unread.add(name);
         follower.lost?.(detail);
@@ -189,10 +195,10 @@ export class Logs {
    * True if CONFIG contains the commit that `inputs` name and REGISTRY does not contradict them.
    * Inputs that fail this check may come from another control plane whose log has replaced ours.
    */
-  isThere(inputs: Inputs | undefined): boolean {
-    if (inputs === undefined || this.#there.has(inputs)) return true;
+  hasInputs(inputs: Inputs | undefined): boolean {
+    if (inputs === undefined || this.#knownInputs.has(inputs)) return true;
     const isThere = this.#config.has(inputs) && this.mayHaveRegistry(inputs);
-    if (isThere) this.#there.add(inputs);
+    if (isThere) this.#knownInputs.add(inputs);
     return isThere;
   }
 
@@ -201,7 +207,7 @@ export class Logs {
    */
   mayHaveRegistry(inputs: Inputs): boolean {
     return (
-      inputs.generation !== this.#config.generation || !this.registry.owners.contradict(inputs)
+      inputs.generation !== this.#config.generation || !this.registry.owners.contradicts(inputs)
     );
   }
 
@@ -213,51 +219,54 @@ export class Logs {
     return (inputs?.generation ?? 0n) < this.#config.generation;
   }
 
-  #isRead(name: string): void {
+  #markCaughtUp(name: string): void {
     this.#unread.delete(name);
     this.#events.moved();
   }
 
-  #takeConfig(record: StoredRecord): void {
+  #handleConfigRecord(record: StoredRecord): void {
     this.#config.fold(record);
-    this.#there = new WeakSet();
+    this.#knownInputs = new WeakSet();
     if (this.#config.problem !== undefined) {
       this.#context.outbox.count("ringwall_malformed_records_total", { log: "config" });
     }
     this.#events.moved();
   }
 
-  #takeVersion(record: StoredRecord, taken: TakenVersion<Partition> | undefined): void {
+  #handleVersionRecord(
+    record: StoredRecord,
+    taken: AppliedVersionRecord<Partition> | undefined,
+  ): void {
     if (taken === undefined) {
       this.#context.outbox.count("ringwall_malformed_records_total", { log: "versions" });
       return;
     }
     const { partition, log } = taken;
     const { unreadEpoch } = log;
-    if (unreadEpoch > (this.#lookedFor.get(partition) ?? 0n)) {
+    if (unreadEpoch > (this.#rereadEpochs.get(partition) ?? 0n)) {
       // The record is in an epoch whose start was not read: the log was rolled back and grew again
       // within the range that a checkpoint covers.
-      this.#lookedFor.set(partition, unreadEpoch);
-      this.#lookFor(unreadEpoch);
+      this.#rereadEpochs.set(partition, unreadEpoch);
+      this.#rereadForEpoch(unreadEpoch);
     } else {
       this.#events.recorded(record, taken);
     }
   }
 
-  #lookFor(epoch: bigint): void {
-    this.#reader.readAgain(`the beginning of epoch ${epoch} was not read`);
-    if (!this.#isLooking) this.#context.tasks.start(this.#lookAgain());
+  #rereadForEpoch(epoch: bigint): void {
+    this.#reader.reload(`the beginning of epoch ${epoch} was not read`);
+    if (!this.#isRereading) this.#context.tasks.start(this.#rereadUntilComplete());
   }
 
   /** Keeps re-reading VERSIONS until the log or a checkpoint contains the start of every epoch. */
-  *#lookAgain(): Task<void> {
-    this.#isLooking = true;
+  *#rereadUntilComplete(): Task<void> {
+    this.#isRereading = true;
     do {
-      yield* pause(LOOK_AGAIN_MS);
+      yield* pause(REREAD_DELAY_MS);
       const unread = this.partitions.find(({ unreadEpoch }) => unreadEpoch > 0n);
-      this.#isLooking = unread !== undefined || !this.#reader.isCaughtUp;
-      if (unread !== undefined && this.#reader.isCaughtUp) this.#lookFor(unread.unreadEpoch);
-    } while (this.#isLooking);
+      this.#isRereading = unread !== undefined || !this.#reader.isCaughtUp;
+      if (unread !== undefined && this.#reader.isCaughtUp) this.#rereadForEpoch(unread.unreadEpoch);
+    } while (this.#isRereading);
   }
 
   #versionsLost(detail: string): void {
@@ -275,7 +284,7 @@ export class Logs {
   #checkpointsLost(detail: string): void {
     const isInDoubt =
       this.loading !== "" ||
-      this.partitions.some(({ blocked, inputs }) => blocked !== "" || !this.isThere(inputs));
-    if (isInDoubt) this.#reader.readAgain(`CHECKPOINTS was recreated or rolled back: ${detail}`);
+      this.partitions.some(({ blocked, inputs }) => blocked !== "" || !this.hasInputs(inputs));
+    if (isInDoubt) this.#reader.reload(`CHECKPOINTS was recreated or rolled back: ${detail}`);
   }
 }

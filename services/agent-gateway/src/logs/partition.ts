@@ -3,7 +3,7 @@ import {
   isBelow,
   PartitionLog,
   type PartitionSnapshot,
-  type StoredPlace,
+  type RecordPosition,
   type UnchangedLog,
   type VersionChange,
 } from "@ringwall/streams";
@@ -56,18 +56,18 @@ export class Partition extends PartitionLog {
 
   override restore(snapshot: PartitionSnapshot): void {
     super.restore(snapshot);
-    this.changes.begin(snapshot.inputs);
+    this.changes.reset(snapshot.inputs);
   }
 
-  override fold(record: VersionRecord["record"], place: StoredPlace): VersionChange | undefined {
+  override fold(record: VersionRecord["record"], place: RecordPosition): VersionChange | undefined {
     const { reached } = this;
     const change = super.fold(record, place);
     const commit = this.inputs?.configSequence ?? 0n;
     this.newCommit = commit > (reached?.configSequence ?? 0n) ? Number(commit) : undefined;
     if (change?.all === true) {
-      this.changes.begin(this.inputs);
+      this.changes.reset(this.inputs);
     } else if (change !== undefined) {
-      this.changes.takeAdvances(reached, this.inputs, change.advances);
+      this.changes.recordAdvances(reached, this.inputs, change.advances);
     }
     return change;
   }

@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import type { Delivery, Moment } from "@ringwall/actor";
-import { keptInputs, keptText, partitionOf } from "@ringwall/streams";
+import type { Delivery, StepClock } from "@ringwall/actor";
+import { copyInputs, copyString, partitionOf } from "@ringwall/streams";
 import {
   AgentState,
   EnforcementMode,
@@ -15,16 +15,16 @@ import type { GatewayContext } from "../context.ts";
 import type { OtherGateways } from "../gateways/other-gateways.ts";
 import { DEAD_INTERVALS, SESSION_LIMIT } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
-import { Shown } from "../status/shown.ts";
+import { SessionStatus } from "../status/session-status.ts";
 import type { VersionEvents } from "../watch/version-events.ts";
+import type { AgentAuthorizer, AgentIdentity } from "./agent-authorizer.ts";
 import { IdentityProbes } from "./identity-probes.ts";
 import { Presence } from "./presence.ts";
 import { profileOf } from "./profile.ts";
-import { NO_REFUSALS, parked, parkedOf, toldByHello } from "./refusals.ts";
+import { markParked, mergeHelloRefusals, NO_REFUSALS, parkedOf } from "./refusals.ts";
 import type { Session } from "./session.ts";
 import type { Sessions } from "./sessions.ts";
-import type { Speaker, Speakers } from "./speakers.ts";
-import { pointOf, type Settled, Sync } from "./sync.ts";
+import { type PushOutcome, SyncState, toPolicyVersion } from "./sync-state.ts";
 
 /**
  * A Hello repeated within this time is not answered again: during a reconnect storm, the repeat is
@@ -33,37 +33,37 @@ import { pointOf, type Settled, Sync } from "./sync.ts";
  */
 const REPEAT_MS = 3000;
 
-interface AgentInboxParts extends Sessions {
+interface AgentInboxDeps extends Sessions {
   readonly context: GatewayContext;
   readonly logs: Logs;
-  readonly speakers: Speakers;
+  readonly speakers: AgentAuthorizer;
   readonly others: OtherGateways;
   readonly events: VersionEvents;
 }
 
 /** Handles messages from agents: opens sessions and dispatches each Up message. */
 export class AgentInbox {
-  readonly #parts: AgentInboxParts;
+  readonly #deps: AgentInboxDeps;
   readonly #probes: IdentityProbes;
 
-  constructor(parts: AgentInboxParts) {
-    this.#parts = parts;
+  constructor(parts: AgentInboxDeps) {
+    this.#deps = parts;
     this.#probes = new IdentityProbes(parts);
   }
 
   /** Subscribes to messages from the agents whose sessions are on this gateway. */
   start(): void {
-    const { tasks, names, instance } = this.#parts.context;
-    tasks.listen(names.agent("*", "*").up(instance), (delivery) => this.#up(delivery));
+    const { tasks, names, instance } = this.#deps.context;
+    tasks.listen(names.agent("*", "*").up(instance), (delivery) => this.#handleUp(delivery));
   }
 
   /**
    * Handles a Hello, which asks this gateway to open a session. `isLate` marks a Hello that may
    * have been routed to a dead gateway and went unanswered.
    */
-  hello(delivery: Delivery, isLate = false): void {
-    const { context, logs, speakers, table } = this.#parts;
-    const speaker = speakers.listenTo(delivery);
+  handleHello(delivery: Delivery, isLate = false): void {
+    const { context, logs, speakers, table } = this.#deps;
+    const speaker = speakers.authorizeWithRateLimit(delivery);
     if (speaker === undefined) return;
     if (!table.hasRoomFor(speaker.workload) && !logs.registry.has(speaker.workload)) {
       context.outbox.count("ringwall_dropped_ups_total");
@@ -90,8 +90,8 @@ export class AgentInbox {
   }
 
   /** Opens a session, replacing the workload's existing one. */
-  #admit(speaker: Speaker, hello: Hello, lastSession: bigint, isLate: boolean): void {
-    const { context, table, downs } = this.#parts;
+  #admit(speaker: AgentIdentity, hello: Hello, lastSession: bigint, isLate: boolean): void {
+    const { context, table, downs } = this.#deps;
     const former = table.get(speaker.workload);
     const number = this.#sessionNumber(speaker.workload, hello);
     if (number > SESSION_LIMIT) {
@@ -105,15 +105,15 @@ export class AgentInbox {
     ) {
       // The former agent raised no objection: it is gone, outranked, or too old to answer probes.
       context.outbox.count("ringwall_superseded_sessions_total");
-      downs.redial(former.agent, former.agent.session, "a newer session was opened");
+      downs.requestReconnect(former.agent, former.agent.session, "a newer session was opened");
     }
     this.#open(speaker, number, hello, isLate);
   }
 
   /** Handles an Up message addressed to this gateway. */
-  #up(delivery: Delivery): void {
-    const { context, speakers, table, downs } = this.#parts;
-    const speaker = speakers.listenTo(delivery);
+  #handleUp(delivery: Delivery): void {
+    const { context, speakers, table, downs } = this.#deps;
+    const speaker = speakers.authorizeWithRateLimit(delivery);
     if (speaker === undefined) return;
     const up = readUp(delivery.payload);
     if (up === undefined || up.session > SESSION_LIMIT) {
@@ -121,7 +121,7 @@ export class AgentInbox {
       return;
     }
     if (up.body.case === "objection") {
-      this.#probes.objected(speaker, up.session, up.body.value);
+      this.#probes.handleObjection(speaker, up.session, up.body.value);
       return;
     }
     const said = Number(up.session);
@@ -129,17 +129,17 @@ export class AgentInbox {
     if (session?.agent.session !== said || session.agent.key !== speaker.key) {
       context.outbox.count("ringwall_other_session_ups_total");
       if (session === undefined || said > session.agent.session) {
-        downs.redial(speaker, said, "this gateway has no such session");
+        downs.requestReconnect(speaker, said, "this gateway has no such session");
       }
       return;
     }
     const moment = context.moment();
-    session.presence.heard(moment);
-    this.#takeBody(session, up.body, moment);
+    session.presence.recordMessage(moment);
+    this.#dispatch(session, up.body, moment);
   }
 
   #sessionNumber(workload: string, hello: Hello): number {
-    const { context, table, others } = this.#parts;
+    const { context, table, others } = this.#deps;
     return Math.max(
       Math.trunc(context.moment().wallMs),
       Number(hello.lastSession) + 1,
@@ -152,21 +152,21 @@ export class AgentInbox {
    * Opens the session, reads the head and sends it, all in one step, so that no version is missed
    * or delivered out of order.
    */
-  #open({ key, workload }: Speaker, number: number, hello: Hello, isLate: boolean): void {
-    const { context, logs, table, reports, reconciler } = this.#parts;
+  #open({ key, workload }: AgentIdentity, number: number, hello: Hello, isLate: boolean): void {
+    const { context, logs, table, reports, reconciler } = this.#deps;
     const { names, instance, outbox, moment } = context;
     const last = table.last(workload)?.agent;
     const agent = {
       key,
-      workload: last?.workload ?? keptText(workload),
+      workload: last?.workload ?? copyString(workload),
       partition: last?.partition ?? partitionOf(workload),
       session: number,
       nonce: hello.nonce,
       profile: profileOf(hello),
     };
-    const sync = this.#sync(workload, hello, isLate);
+    const sync = this.#createSyncState(workload, hello, isLate);
     if (sync.has.version > 0 || sync.enforces) logs.noteAgentPolicy(agent.workload);
-    const session = { agent, sync, presence: new Presence(moment()), shown: new Shown() };
+    const session = { agent, sync, presence: new Presence(moment()), shown: new SessionStatus() };
     table.open(session, logs.registry.has(workload));
     this.#acknowledge(session);
     const taken = create(SessionTakenSchema, {
@@ -189,20 +189,20 @@ export class AgentInbox {
    * previous session and other gateways, which may have served the agent in between. With
    * `retriesRefused`, only the refusals in the Hello count.
    */
-  #sync(workload: string, hello: Hello, isLate: boolean): Sync {
-    const { table, others } = this.#parts;
-    const has = pointOf(hello.epoch, hello.appliedVersion, hello.digest);
+  #createSyncState(workload: string, hello: Hello, isLate: boolean): SyncState {
+    const { table, others } = this.#deps;
+    const has = toPolicyVersion(hello.epoch, hello.appliedVersion, hello.digest);
     const listed = parkedOf(table.last(workload)?.sync.refusals ?? NO_REFUSALS);
     const known = hello.retriesRefused
       ? NO_REFUSALS
-      : parked([...others.parkedOf(workload), ...listed]);
+      : markParked([...others.parkedOf(workload), ...listed]);
     const enforces = hello.mode === EnforcementMode.ENFORCED;
-    return new Sync({
+    return new SyncState({
       has,
-      inputs: keptInputs(hello.inputs),
+      inputs: copyInputs(hello.inputs),
       enforces,
       isPlaceLost: enforces && (hello.unstoredInForce || hello.inputs === undefined),
-      refusals: toldByHello(known, hello, has.digest),
+      refusals: mergeHelloRefusals(known, hello, has.digest),
       lastError: hello.refusedDetail,
       // The gateway that first got a late Hello may have pushed, and the host may have refused.
       // Send a snapshot, because a refused snapshot is not retried.
@@ -211,8 +211,8 @@ export class AgentInbox {
   }
 
   #acknowledge(session: Session): void {
-    const { context, reconciler, downs } = this.#parts;
-    const decision = reconciler.foresee(session);
+    const { context, reconciler, downs } = this.#deps;
+    const decision = reconciler.preview(session);
     const withheld = decision.kind === "silent" ? WITHHELD[decision.state] : undefined;
     const ack = create(HelloAckSchema, {
       nonce: session.agent.nonce,
@@ -225,36 +225,36 @@ export class AgentInbox {
     downs.send(session, "helloAck", toBinary(HelloAckSchema, ack));
   }
 
-  #takeAck(session: Session, ack: PolicyAck, moment: Moment): void {
-    this.#settle(session, session.sync.takeAck(ack, moment));
+  #handleAck(session: Session, ack: PolicyAck, moment: StepClock): void {
+    this.#recordOutcome(session, session.sync.handleAck(ack, moment));
     session.shown.touch();
-    this.#parts.events.acked(session.agent.workload, ack);
-    this.#parts.reconciler.reconcile(session);
+    this.#deps.events.acked(session.agent.workload, ack);
+    this.#deps.reconciler.reconcile(session);
   }
 
-  #settle(session: Session, { applied, dropped, counters }: Settled): void {
-    const { context, traces, downs } = this.#parts;
+  #recordOutcome(session: Session, { applied, dropped, counters }: PushOutcome): void {
+    const { context, traces, downs } = this.#deps;
     traces.dropped(session, dropped);
     if (applied !== undefined) traces.acked(session, applied);
     // The agent keeps an unconfirmed policy only if it hears from a gateway in time, and the next
     // regular pulse may be too late.
-    if (applied?.rollbackAtMs !== undefined) downs.pulse(session, applied.head.version);
+    if (applied?.rollbackAtMs !== undefined) downs.sendPulse(session, applied.head.version);
     for (const counter of counters) context.outbox.count(counter);
   }
 
-  #takeBody(session: Session, body: Up["body"], moment: Moment): void {
-    const { context, logs, reconciler, reports, flows } = this.#parts;
+  #dispatch(session: Session, body: Up["body"], moment: StepClock): void {
+    const { context, logs, reconciler, reports, flows } = this.#deps;
     const { sync, shown } = session;
     const patienceMs = context.heartbeatMs * DEAD_INTERVALS;
     switch (body.case) {
       case "ack":
-        this.#takeAck(session, body.value, moment);
+        this.#handleAck(session, body.value, moment);
         return;
       case "heartbeat": {
         const { version } = sync.has;
-        this.#settle(session, sync.takeHeartbeat(body.value, moment, patienceMs));
-        shown.drifted(body.value.driftCount);
-        shown.knowsFlows(body.value);
+        this.#recordOutcome(session, sync.handleHeartbeat(body.value, moment, patienceMs));
+        shown.setDriftCount(body.value.driftCount);
+        shown.setFlowPosition(body.value);
         if (sync.has.version !== version) shown.touch();
         reconciler.reconcile(session);
         return;
@@ -272,8 +272,8 @@ export class AgentInbox {
       }
       case "farewell":
         // Backdate the last message, so that the next liveness check ends the session.
-        session.presence.left(moment.monotonicMs - patienceMs - 1);
-        shown.show(AgentState.OFFLINE, "stopped");
+        session.presence.recordShutdown(moment.monotonicMs - patienceMs - 1);
+        shown.setState(AgentState.OFFLINE, "stopped");
         return;
       default:
         context.outbox.count("ringwall_malformed_ups_total");

@@ -1,6 +1,6 @@
-import { type Moment, type Outbox, SPAN_LINKS_LIMIT, type SpanEffect } from "@ringwall/actor";
+import { type Outbox, SPAN_LINKS_LIMIT, type SpanEffect, type StepClock } from "@ringwall/actor";
 import type { Session } from "./session.ts";
-import type { PendingPush } from "./sync.ts";
+import type { PendingPush } from "./sync-state.ts";
 import type { ChangeTrace, DueChange } from "./trace-state.ts";
 
 const NO_TRACES: readonly string[] = [];
@@ -10,11 +10,11 @@ const NO_TRACES: readonly string[] = [];
  */
 export class ChangeTraces {
   readonly #out: Outbox;
-  readonly #moment: () => Moment;
+  readonly #moment: () => StepClock;
   /** Each session's change that has not been sent yet. */
   readonly #due = new Map<Session, DueChange>();
 
-  constructor(out: Outbox, moment: () => Moment) {
+  constructor(out: Outbox, moment: () => StepClock) {
     this.#out = out;
     this.#moment = moment;
   }

@@ -1,14 +1,14 @@
-import type { Moment } from "@ringwall/actor";
+import type { StepClock } from "@ringwall/actor";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Session } from "./session.ts";
 
 /** The minimum time that an agent gets to install a policy and hear from a gateway again. */
-const LEAST_MS = 5000;
+const MIN_ROLLBACK_MS = 5000;
 
 /** Returns Down.rollback_after_ms. It is a duration, so the host's wall clock does not matter. */
-export function rollbackAfterMs(deadlineMs: number, { monotonicMs }: Moment): number {
-  return Math.max(LEAST_MS, Math.ceil(deadlineMs - monotonicMs));
+export function rollbackAfterMs(deadlineMs: number, { monotonicMs }: StepClock): number {
+  return Math.max(MIN_ROLLBACK_MS, Math.ceil(deadlineMs - monotonicMs));
 }
 
 /** Applies the deadline of a commit made with `--confirm-within` to the pushes that deliver it. */

@@ -1,6 +1,6 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
 import type { Effect } from "@ringwall/actor";
-import { createAgentActor, type InstantHost } from "@ringwall/agent";
+import { createAgentActor, type SynchronousHost } from "@ringwall/agent";
 import { AGENT_KEY, SimBus } from "@ringwall/testkit";
 import {
   AgentState,
@@ -15,7 +15,7 @@ import { A } from "../testing/scenes.ts";
 
 const [ORIGINAL, CLONE] = ["10.0.0.1", "10.0.0.2"];
 
-const HOST: InstantHost = {
+const HOST: SynchronousHost = {
   boot: () => ({ record: undefined, outcome: { kind: "applied" }, faults: [] }),
   apply: () => ({ kind: "applied" }),
   drift: () => 0,

@@ -4,10 +4,10 @@ import type { GatewayContext } from "../context.ts";
 import type { OtherGateways } from "../gateways/other-gateways.ts";
 import { DEAD_INTERVALS } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
-import type { Downs } from "./downs.ts";
+import type { AgentIdentity } from "./agent-authorizer.ts";
+import type { DownSender } from "./down-sender.ts";
 import type { Session } from "./session.ts";
 import type { SessionTable } from "./session-table.ts";
-import type { Speaker } from "./speakers.ts";
 
 const PROBE_INTERVAL_MS = 500;
 /** How long a Hello waits for an objection. A late original still wins with its next Hello. */
@@ -24,12 +24,12 @@ interface IdentityProbesDeps {
   readonly logs: Logs;
   readonly table: SessionTable;
   readonly others: OtherGateways;
-  readonly downs: Downs;
+  readonly downs: DownSender;
 }
 
 /** A Hello that waits for objections. */
 interface Waiting {
-  readonly speaker: Speaker;
+  readonly speaker: AgentIdentity;
   readonly hello: Hello;
   readonly admit: () => void;
 }
@@ -51,7 +51,7 @@ export class IdentityProbes {
   }
 
   /** Calls `admit` now if the Hello is uncontested, and later if no agent objects to it. */
-  check(speaker: Speaker, hello: Hello, admit: () => void): void {
+  check(speaker: AgentIdentity, hello: Hello, admit: () => void): void {
     if (!this.#isContested(speaker.workload, hello)) {
       admit();
       return;
@@ -65,7 +65,7 @@ export class IdentityProbes {
   }
 
   /** Handles an objection from the agent whose last session is `sessionNumber`. */
-  objected(speaker: Speaker, sessionNumber: bigint, { probe }: Objection): void {
+  handleObjection(speaker: AgentIdentity, sessionNumber: bigint, { probe }: Objection): void {
     if (probe === undefined) return;
     const { table, downs } = this.#deps;
     const slot = slotOf(speaker, probe);
@@ -123,14 +123,14 @@ export class IdentityProbes {
     this.#waiting.delete(slot);
     // A session opened in the meantime is newer than this Hello, and the key may have been revoked.
     const isCurrent = (table.get(workload) ?? before) === before;
-    if (isCurrent && logs.registry.admitted(workload, key) !== undefined) waiting.admit();
+    if (isCurrent && logs.registry.authorizeKey(workload, key) !== undefined) waiting.admit();
   }
 
   #report(session: Session, addresses: string): void {
     const { outbox, tasks, moment } = this.#deps.context;
     const isNew = !this.#refusedMs.has(session);
     this.#refusedMs.set(session, moment().monotonicMs);
-    session.shown.showDuplicate(addresses);
+    session.shown.setDuplicate(addresses);
     if (isNew) {
       const { workload } = session.agent;
       outbox.log("error", "a second agent with the same identity is refused", {
@@ -148,12 +148,12 @@ export class IdentityProbes {
       leftMs = (this.#refusedMs.get(session) ?? 0) + REPORTED_MS - moment().monotonicMs;
     }
     this.#refusedMs.delete(session);
-    session.shown.showDuplicate(undefined);
+    session.shown.setDuplicate(undefined);
   }
 }
 
 /** Duplicates wait long, so they get their own slot and never hold up a restarted original. */
-function slotOf({ workload }: Speaker, { seniority }: Pick<Hello, "seniority">): string {
+function slotOf({ workload }: AgentIdentity, { seniority }: Pick<Hello, "seniority">): string {
   return seniority?.duplicate === true ? `${workload}/duplicate` : workload;
 }
 

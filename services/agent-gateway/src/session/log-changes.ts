@@ -1,5 +1,5 @@
 import { childTrace, type StoredRecord } from "@ringwall/actor";
-import { HEADER, type TakenVersion } from "@ringwall/streams";
+import { type AppliedVersionRecord, HEADER } from "@ringwall/streams";
 import { toHex } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
@@ -10,7 +10,7 @@ import type { ChangeTrace } from "./trace-state.ts";
 
 const NO_BYTES = new Uint8Array();
 
-interface LogChangesParts extends Sessions {
+interface LogChangesDeps extends Sessions {
   readonly context: GatewayContext;
   readonly logs: Logs;
   readonly events: VersionEvents;
@@ -18,43 +18,46 @@ interface LogChangesParts extends Sessions {
 
 /** Queues the sessions affected by a REGISTRY or VERSIONS record for reconciliation. */
 export class LogChanges {
-  readonly #parts: LogChangesParts;
+  readonly #deps: LogChangesDeps;
 
-  constructor(parts: LogChangesParts) {
-    this.#parts = parts;
+  constructor(parts: LogChangesDeps) {
+    this.#deps = parts;
   }
 
   /** Handles a workload that was added to or removed from the registry, or whose keys changed. */
-  registered(workload: string): void {
-    const { context, logs, table, reports, queue, downs } = this.#parts;
+  onRegistryChange(workload: string): void {
+    const { context, logs, table, reports, queue, downs } = this.#deps;
     const session = table.get(workload);
     const isKnown = logs.registry.has(workload);
-    if (isKnown) table.registered(workload);
+    if (isKnown) table.markRegistered(workload);
     if (session === undefined) {
       // Stop listing the offline agent of a removed workload.
       if (!isKnown) table.forget(workload);
-    } else if (logs.registry.admitted(workload, session.agent.key) === undefined) {
+    } else if (logs.registry.authorizeKey(workload, session.agent.key) === undefined) {
       table.forget(workload);
       context.outbox.count("ringwall_revoked_sessions_total");
-    } else if (isKnown && !reports.known(session)) {
+    } else if (isKnown && !reports.onRegistered(session)) {
       // End the session too. If this directive is lost, the agent's next message finds no session
       // and triggers another.
       table.forget(workload);
-      downs.redialAll([session], "the gateway did not keep the agent's inventory report");
+      downs.requestReconnectAll([session], "the gateway did not keep the agent's inventory report");
     } else {
       queue.add(session);
     }
   }
 
   /** Handles a recreated or rolled-back REGISTRY: makes all agents reconnect and report again. */
-  registryLost(): void {
-    const { table, downs } = this.#parts;
-    downs.redialAll(table.sessions, "the registry lost the agent's inventory report");
+  onRegistryLost(): void {
+    const { table, downs } = this.#deps;
+    downs.requestReconnectAll(table.sessions, "the registry lost the agent's inventory report");
   }
 
   /** Handles a VERSIONS record that has been applied to its partition. */
-  recorded(record: StoredRecord, { partition, log, change }: TakenVersion<Partition>): void {
-    const { table, traces, reconciler, queue, events } = this.#parts;
+  onVersionRecord(
+    record: StoredRecord,
+    { partition, log, change }: AppliedVersionRecord<Partition>,
+  ): void {
+    const { table, traces, reconciler, queue, events } = this.#deps;
     events.reached(record.sequence);
     if (change === undefined) return;
     const trace = this.#trace(record, partition, log);
@@ -64,7 +67,7 @@ export class LogChanges {
         traces.assign(session, trace);
         queue.add(session);
       }
-      events.step(advance, log.epoch);
+      events.addAdvance(advance, log.epoch);
     }
     for (const workload of change.touched) {
       const session = table.get(workload);
@@ -76,7 +79,7 @@ export class LogChanges {
   }
 
   #trace(record: StoredRecord, partition: number, log: Partition): ChangeTrace {
-    const { context, logs } = this.#parts;
+    const { context, logs } = this.#deps;
     const { monotonicMs, wallMs, random } = context.moment();
     const parent = record.headers[HEADER.trace];
     return {

@@ -1,4 +1,4 @@
-import type { Moment } from "@ringwall/actor";
+import type { StepClock } from "@ringwall/actor";
 
 /** Tracks when an agent's last message arrived, and whether its session is open. */
 export class Presence {
@@ -7,22 +7,22 @@ export class Presence {
   seenUnixMs: number;
   /** True until the session ends. */
   isOpen = true;
-  #isNews = true;
+  #hasActivity = true;
 
-  constructor({ monotonicMs, wallMs }: Moment) {
+  constructor({ monotonicMs, wallMs }: StepClock) {
     this.seenMs = monotonicMs;
     this.seenUnixMs = wallMs;
   }
 
   /** Records a message from the agent. */
-  heard({ monotonicMs, wallMs }: Moment): void {
+  recordMessage({ monotonicMs, wallMs }: StepClock): void {
     this.seenMs = monotonicMs;
     this.seenUnixMs = wallMs;
-    this.#isNews = true;
+    this.#hasActivity = true;
   }
 
   /** Records a clean shutdown of the agent by backdating its last message to `sinceMs`. */
-  left(sinceMs: number): void {
+  recordShutdown(sinceMs: number): void {
     this.seenMs = sinceMs;
   }
 
@@ -32,9 +32,9 @@ export class Presence {
   }
 
   /** True if a message has arrived since the previous call. */
-  takeNews(): boolean {
-    const isNews = this.#isNews;
-    this.#isNews = false;
+  takeActivity(): boolean {
+    const isNews = this.#hasActivity;
+    this.#hasActivity = false;
     return isNews;
   }
 }

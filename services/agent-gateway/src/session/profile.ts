@@ -1,4 +1,4 @@
-import { Recent } from "@ringwall/streams";
+import { GenerationalCache } from "@ringwall/streams";
 import type { Hello } from "@ringwall/wire";
 import { FACTS_LIMIT } from "../limits.ts";
 
@@ -10,7 +10,7 @@ export interface Profile {
   readonly facts: Readonly<Record<string, string>>;
 }
 
-const profiles = new Recent<Profile>(1024, () => 1);
+const profiles = new GenerationalCache<Profile>(1024, () => 1);
 
 /** Extracts the profile from a Hello. Profiles are interned, so equal ones share one object. */
 export function profileOf({ schemaLevel, agentVersion, facts: said }: Hello): Profile {

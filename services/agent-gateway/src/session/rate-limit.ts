@@ -4,7 +4,7 @@ import { pause, type Task, type Tasks } from "@ringwall/actor";
 export class RateLimit {
   readonly #tasks: Tasks;
   readonly #perSecond: number;
-  readonly #said = new Map<string, number>();
+  readonly #counts = new Map<string, number>();
 
   constructor(tasks: Tasks, perSecond: number) {
     this.#tasks = tasks;
@@ -13,14 +13,14 @@ export class RateLimit {
 
   /** Counts one message. Returns true if the sender has exceeded the limit in this window. */
   isExceededBy(speaker: string): boolean {
-    if (this.#said.size === 0) this.#tasks.start(this.#forget());
-    const said = (this.#said.get(speaker) ?? 0) + 1;
-    this.#said.set(speaker, said);
+    if (this.#counts.size === 0) this.#tasks.start(this.#resetAfterWindow());
+    const said = (this.#counts.get(speaker) ?? 0) + 1;
+    this.#counts.set(speaker, said);
     return said > this.#perSecond;
   }
 
-  *#forget(): Task<void> {
+  *#resetAfterWindow(): Task<void> {
     yield* pause(1000);
-    this.#said.clear();
+    this.#counts.clear();
   }
 }

@@ -1,4 +1,4 @@
-import { slice, type Task, type Tasks } from "@ringwall/actor";
+import { type Task, type Tasks, yieldToMailbox } from "@ringwall/actor";
 import type { Session } from "./session.ts";
 
 /** Maximum number of sessions reconciled in one step. */
@@ -35,12 +35,12 @@ export class ReconcileQueue {
 
   *#run(): Task<void> {
     this.#isRunning = true;
-    while (this.#judgeSlice()) yield* slice();
+    while (this.#reconcileSlice()) yield* yieldToMailbox();
     this.#isRunning = false;
   }
 
   /** Reconciles one slice of the queue. Returns true if sessions remain. */
-  #judgeSlice(): boolean {
+  #reconcileSlice(): boolean {
     let budget = SLICE;
     for (const session of this.#waiting) {
       if (budget === 0) return true;

@@ -1,21 +1,21 @@
 import { childTrace } from "@ringwall/actor";
-import { isLaterCommit, type PlaceInCommits } from "@ringwall/streams";
+import { type CommitPosition, isLaterCommit } from "@ringwall/streams";
 import { AgentState, EnforcementMode } from "@ringwall/wire";
-import type { Bodies, Body } from "../content/bodies.ts";
-import type { Deltas } from "../content/deltas.ts";
+import type { Body, BodyCache } from "../content/body-cache.ts";
+import type { DeltaCache } from "../content/delta-cache.ts";
 import type { GatewayContext } from "../context.ts";
 import { MESSAGE_BYTES, WINDOW } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
-import { numbers } from "../wire/down-bytes.ts";
+import { encodeVarintFields } from "../wire/down-encoder.ts";
 import type { ChangeTraces } from "./change-traces.ts";
+import type { ChunkedSender } from "./chunked-sender.ts";
 import { ConfirmDeadline } from "./confirm-deadline.ts";
-import type { Downs } from "./downs.ts";
-import { type Decision, judge, pendingState } from "./judge.ts";
+import { type Decision, decideAction, pendingState } from "./decision.ts";
+import type { DownSender } from "./down-sender.ts";
+import type { EnforcementReporter } from "./enforcement-reporter.ts";
 import type { Session } from "./session.ts";
-import type { PendingPush, Point } from "./sync.ts";
-import type { Transfers } from "./transfers.ts";
+import type { PendingPush, PolicyVersion } from "./sync-state.ts";
 import type { VersionConflicts } from "./version-conflicts.ts";
-import type { Witnesses } from "./witnesses.ts";
 
 const NO_BYTES = new Uint8Array();
 
@@ -25,18 +25,18 @@ const WEAKER: ReadonlySet<EnforcementMode> = new Set([
 ]);
 
 /** Minimum delay between two requests that an agent reconnect. */
-const ASK_AGAIN_MS = 2000;
+const RECONNECT_DELAY_MS = 2000;
 
-interface ReconcilerParts {
+interface ReconcilerDeps {
   readonly context: GatewayContext;
   readonly logs: Logs;
-  readonly bodies: Bodies;
-  readonly deltas: Deltas;
-  readonly downs: Downs;
-  readonly transfers: Transfers;
+  readonly bodies: BodyCache;
+  readonly deltas: DeltaCache;
+  readonly downs: DownSender;
+  readonly transfers: ChunkedSender;
   readonly traces: ChangeTraces;
   readonly conflicts: VersionConflicts;
-  readonly witnesses: Witnesses;
+  readonly witnesses: EnforcementReporter;
 }
 
 /**
@@ -44,15 +44,15 @@ interface ReconcilerParts {
  * `WINDOW` unacknowledged pushes per agent.
  */
 export class Reconciler {
-  readonly #parts: ReconcilerParts;
+  readonly #deps: ReconcilerDeps;
   /** Sessions that are waiting for a body to load, by digest. */
   readonly #awaiting = new Map<string, Set<Session>>();
   readonly #blocked = new Set<Session>();
   readonly #deadline: ConfirmDeadline;
   #isStopped = false;
 
-  constructor(parts: ReconcilerParts) {
-    this.#parts = parts;
+  constructor(parts: ReconcilerDeps) {
+    this.#deps = parts;
     this.#deadline = new ConfirmDeadline(parts.context, parts.logs);
   }
 
@@ -70,7 +70,7 @@ export class Reconciler {
   takeAwaiting(digest: string): Iterable<Session> {
     const sessions = this.#awaiting.get(digest) ?? [];
     this.#awaiting.delete(digest);
-    if (this.#parts.bodies.modeOf(digest) !== EnforcementMode.UNSPECIFIED) {
+    if (this.#deps.bodies.modeOf(digest) !== EnforcementMode.UNSPECIFIED) {
       // STATUS shows the mode, and the page may have been written before the mode was known.
       for (const { shown } of sessions) shown.touch();
     }
@@ -79,7 +79,7 @@ export class Reconciler {
 
   /** Forgets a session that has ended. */
   forget(session: Session): void {
-    const { traces } = this.#parts;
+    const { traces } = this.#deps;
     this.#blocked.delete(session);
     traces.dropped(session, session.sync.end());
     traces.unassign(session);
@@ -95,22 +95,22 @@ export class Reconciler {
   }
 
   /** Returns the session's next action without performing it. */
-  foresee(session: Session): Decision {
-    return judge(session, this.#parts.logs);
+  preview(session: Session): Decision {
+    return decideAction(session, this.#deps.logs);
   }
 
   /** Decides the session's next action, performs it and updates the status. */
   reconcile(session: Session): void {
-    const { logs, traces, bodies, conflicts } = this.#parts;
+    const { logs, traces, bodies, conflicts } = this.#deps;
     const { sync, shown } = session;
-    const decision = judge(session, logs);
+    const decision = decideAction(session, logs);
     this.#blocked.delete(session);
     switch (decision.kind) {
       case "silent":
         if (sync.pending.length === 0 && decision.state !== AgentState.DEGRADED) {
           this.#blocked.add(session);
         }
-        shown.show(decision.state, decision.detail);
+        shown.setState(decision.state, decision.detail);
         return;
       case "synced":
         traces.unassign(session);
@@ -120,13 +120,13 @@ export class Reconciler {
         return;
       case "contradiction":
         this.#blocked.add(session);
-        shown.show(
+        shown.setState(
           AgentState.PENDING,
-          `the agent's version conflicts with VERSIONS ${conflicts.settle(session)}`,
+          `the agent's version conflicts with VERSIONS ${conflicts.resolve(session)}`,
         );
         return;
       case "push":
-        this.#bring(session, decision);
+        this.#pushIfAllowed(session, decision);
         return;
       default:
         decision satisfies never;
@@ -137,12 +137,15 @@ export class Reconciler {
    * Pushes the head, unless a safety check, an unloaded body, a backoff or a full window prevents
    * it.
    */
-  #bring(session: Session, { head, as }: Extract<Decision, { readonly kind: "push" }>): void {
+  #pushIfAllowed(
+    session: Session,
+    { head, as }: Extract<Decision, { readonly kind: "push" }>,
+  ): void {
     if (this.#isStopped) return;
-    const { context, bodies, witnesses } = this.#parts;
+    const { context, bodies, witnesses } = this.#deps;
     const { sync, shown } = session;
     if (this.#deadline.isMissed(session)) {
-      shown.show(
+      shown.setState(
         AgentState.PENDING,
         "the new policy is from a commit that was not confirmed in time",
       );
@@ -151,8 +154,11 @@ export class Reconciler {
     }
     const body = bodies.get(head.digest);
     if (body !== undefined && this.#wouldWeaken(session, body)) {
-      witnesses.tell(session, this.#enforcedAt(session));
-      shown.show(AgentState.PENDING, "the host is enforced, and no commit has weakened its mode");
+      witnesses.report(session, this.#enforcedAt(session));
+      shown.setState(
+        AgentState.PENDING,
+        "the host is enforced, and no commit has weakened its mode",
+      );
       this.#blocked.add(session);
       return;
     }
@@ -166,19 +172,19 @@ export class Reconciler {
     }
   }
 
-  #push(session: Session, head: Point, body: Body, as: "any" | "snapshot"): void {
-    const { bodies, downs, transfers } = this.#parts;
+  #push(session: Session, head: PolicyVersion, body: Body, as: "any" | "snapshot"): void {
+    const { bodies, downs, transfers } = this.#deps;
     if (session.sync.refusals.get(head.digest) === "tried") {
-      this.#askAgain(session);
+      this.#forceReconnect(session);
       return;
     }
     const from = session.sync.sent;
     const hasBase = as === "any" && from.version > 0 && from.digest !== "";
-    const step = hasBase ? this.#stepBetween(session, from.digest, head.digest) : "none";
+    const step = hasBase ? this.#deltaBetween(session, from.digest, head.digest) : "none";
     if (step === "wait") return;
     if (step !== "none" && step.length <= MESSAGE_BYTES) {
       const { trace } = this.#track(session, head, body, "delta");
-      downs.send(session, "delta", numbers(from.version, head.version), step, trace);
+      downs.send(session, "delta", encodeVarintFields(from.version, head.version), step, trace);
       return;
     }
     const bytes = bodies.snapshot(body);
@@ -187,7 +193,7 @@ export class Reconciler {
     if (isChunked) {
       transfers.begin(session, push, bytes);
     } else {
-      downs.send(session, "snapshot", numbers(head.version), bytes, push.trace);
+      downs.send(session, "snapshot", encodeVarintFields(head.version), bytes, push.trace);
     }
   }
 
@@ -199,14 +205,14 @@ export class Reconciler {
   #wouldWeaken(session: Session, { policy }: Body): boolean {
     const { agent, sync } = session;
     const enforces = sync.enforces || sync.pending.some((push) => push.enforces);
-    const weakened = this.#parts.logs.config.weakenedBy(agent.workload);
+    const weakened = this.#deps.logs.config.weakenedBy(agent.workload);
     return (
       enforces && WEAKER.has(policy.mode) && !isLaterCommit(weakened, this.#enforcedAt(session))
     );
   }
 
-  #enforcedAt({ sync }: Session): PlaceInCommits | undefined {
-    const { generation, head } = this.#parts.logs.config;
+  #enforcedAt({ sync }: Session): CommitPosition | undefined {
+    const { generation, head } = this.#deps.logs.config;
     return sync.enforcedAt(head && { generation, configSequence: BigInt(head.sequence) });
   }
 
@@ -214,20 +220,24 @@ export class Reconciler {
    * Makes the agent reconnect after two pushes of a body had no known outcome. The host may have
    * refused the body, which may be resent only once. The next Hello lists the refusals.
    */
-  #askAgain(session: Session): void {
-    const { context, downs } = this.#parts;
-    session.sync.putOff(context.moment().monotonicMs + ASK_AGAIN_MS);
+  #forceReconnect(session: Session): void {
+    const { context, downs } = this.#deps;
+    session.sync.suspendUntil(context.moment().monotonicMs + RECONNECT_DELAY_MS);
     this.#blocked.add(session);
-    downs.redial(session.agent, session.agent.session, "the outcome of a policy push is unknown");
+    downs.requestReconnect(
+      session.agent,
+      session.agent.session,
+      "the outcome of a policy push is unknown",
+    );
   }
 
   /**
    * Returns the encoded delta, "wait" if a body must be loaded first, or "none" if the base body is
    * missing from CONTENT.
    */
-  #stepBetween(session: Session, from: string, to: string): Uint8Array | "wait" | "none" {
+  #deltaBetween(session: Session, from: string, to: string): Uint8Array | "wait" | "none" {
     if (from === to) return NO_BYTES;
-    const { bodies, deltas } = this.#parts;
+    const { bodies, deltas } = this.#deps;
     const shared = deltas.between(from, to);
     if (shared !== undefined) return shared;
     if (bodies.isMissing(from)) {
@@ -245,12 +255,12 @@ export class Reconciler {
    */
   #track(
     session: Session,
-    head: Point,
+    head: PolicyVersion,
     { policy }: Body,
     kind: PendingPush["kind"],
     isChunked = false,
   ): PendingPush {
-    const { context, logs, traces } = this.#parts;
+    const { context, logs, traces } = this.#deps;
     const { monotonicMs, random } = context.moment();
     const due = traces.send(session);
     const trace = due?.change.trace;
@@ -277,11 +287,11 @@ export class Reconciler {
   }
 
   #showHead({ agent, shown }: Session, state: AgentState, detail: string): void {
-    const refused = this.#parts.logs.partition(agent.partition).refused.get(agent.workload);
+    const refused = this.#deps.logs.partition(agent.partition).refused.get(agent.workload);
     if (refused === undefined) {
-      shown.show(state, detail);
+      shown.setState(state, detail);
     } else {
-      shown.show(AgentState.DEGRADED, `not rendered: ${refused}`);
+      shown.setState(AgentState.DEGRADED, `not rendered: ${refused}`);
     }
   }
 }

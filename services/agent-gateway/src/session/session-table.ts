@@ -1,9 +1,9 @@
-import { DEPARTED_MS, UNREGISTERED_LIMIT } from "../limits.ts";
-import type { Pages } from "../status/pages.ts";
+import { OFFLINE_RETENTION_MS, UNREGISTERED_LIMIT } from "../limits.ts";
+import type { StatusPageWriter } from "../status/page-writer.ts";
 import type { Session } from "./session.ts";
 
 /** Number of groups that the liveness sweep splits the sessions into, per heartbeat interval. */
-const TURNS = 10;
+const SWEEP_GROUPS = 10;
 
 /**
  * This gateway's sessions, by workload. An offline agent's last session stays listed until the
@@ -11,15 +11,15 @@ const TURNS = 10;
  * refused.
  */
 export class SessionTable {
-  readonly #pages: Pages;
+  readonly #pages: StatusPageWriter;
   readonly #ended: (session: Session) => void;
   readonly #listed = new Map<string, Session>();
   /** Workloads with an open session that have been unregistered since their Hello. */
   readonly #unregistered = new Set<string>();
-  #turn = 0;
+  #sweepGroup = 0;
 
   /** `ended` is called for each session when it ends. */
-  constructor(pages: Pages, ended: (session: Session) => void) {
+  constructor(pages: StatusPageWriter, ended: (session: Session) => void) {
     this.#pages = pages;
     this.#ended = ended;
   }
@@ -51,7 +51,7 @@ export class SessionTable {
   }
 
   /** Stops counting a workload against the limit for unregistered workloads. */
-  registered(workload: string): void {
+  markRegistered(workload: string): void {
     this.#unregistered.delete(workload);
   }
 
@@ -66,7 +66,7 @@ export class SessionTable {
   }
 
   /** Ends a session but keeps it listed. */
-  depart(session: Session): void {
+  markOffline(session: Session): void {
     if (session.presence.isOpen) {
       session.presence.end();
       this.#unregistered.delete(session.agent.workload);
@@ -84,19 +84,19 @@ export class SessionTable {
   #unlist(session: Session | undefined): void {
     if (session === undefined) return;
     this.#pages.remove(session);
-    this.depart(session);
+    this.markOffline(session);
   }
 
   /** Returns the next tenth of the open sessions, round-robin. */
-  nextTurn(): readonly Session[] {
-    this.#turn = (this.#turn + 1) % TURNS;
-    return this.sessions.filter(({ shown }) => shown.place % TURNS === this.#turn);
+  nextSweepGroup(): readonly Session[] {
+    this.#sweepGroup = (this.#sweepGroup + 1) % SWEEP_GROUPS;
+    return this.sessions.filter(({ shown }) => shown.place % SWEEP_GROUPS === this.#sweepGroup);
   }
 
-  /** Removes ended sessions whose agents have been silent for longer than `DEPARTED_MS`. */
-  tidy(nowMs: number): void {
+  /** Removes ended sessions whose agents have been silent for longer than `OFFLINE_RETENTION_MS`. */
+  pruneOffline(nowMs: number): void {
     for (const [workload, { presence }] of this.#listed) {
-      if (!presence.isOpen && nowMs - presence.seenMs > DEPARTED_MS) this.forget(workload);
+      if (!presence.isOpen && nowMs - presence.seenMs > OFFLINE_RETENTION_MS) this.forget(workload);
     }
   }
 }

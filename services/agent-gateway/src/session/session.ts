@@ -1,7 +1,7 @@
-import type { Shown } from "../status/shown.ts";
+import type { SessionStatus } from "../status/session-status.ts";
 import type { Presence } from "./presence.ts";
 import type { Profile } from "./profile.ts";
-import type { Sync } from "./sync.ts";
+import type { SyncState } from "./sync-state.ts";
 
 /** The agent's identity and the session's number, fixed when the Hello is accepted. */
 interface Agent {
@@ -22,9 +22,9 @@ interface Agent {
 export interface Session {
   readonly agent: Agent;
   /** The version that the agent has, and the pushes in flight. */
-  readonly sync: Readonly<Sync>;
+  readonly sync: Readonly<SyncState>;
   /** When the agent's last message arrived. */
   readonly presence: Readonly<Presence>;
   /** The session's state as shown in STATUS. */
-  readonly shown: Readonly<Shown>;
+  readonly shown: Readonly<SessionStatus>;
 }

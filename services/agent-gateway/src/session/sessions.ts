@@ -1,18 +1,18 @@
-import type { Content } from "../content/content.ts";
+import type { PolicyCaches } from "../content/policy-caches.ts";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
-import type { Pages } from "../status/pages.ts";
+import type { StatusPageWriter } from "../status/page-writer.ts";
 import { ChangeTraces } from "./change-traces.ts";
-import { Downs } from "./downs.ts";
-import { FlowPages } from "./flow-pages.ts";
+import { ChunkedSender } from "./chunked-sender.ts";
+import { DownSender } from "./down-sender.ts";
+import { EnforcementReporter } from "./enforcement-reporter.ts";
+import { FlowForwarder } from "./flow-forwarder.ts";
 import { ReconcileQueue } from "./reconcile-queue.ts";
 import { Reconciler } from "./reconciler.ts";
-import { Reports } from "./reports.ts";
+import { ReportForwarder } from "./report-forwarder.ts";
 import type { Session } from "./session.ts";
 import { SessionTable } from "./session-table.ts";
-import { Transfers } from "./transfers.ts";
 import { VersionConflicts } from "./version-conflicts.ts";
-import { Witnesses } from "./witnesses.ts";
 
 /** The components that store and serve sessions. */
 export type Sessions = ReturnType<typeof createSessions>;
@@ -21,8 +21,8 @@ export type Sessions = ReturnType<typeof createSessions>;
 export function createSessions(
   context: GatewayContext,
   logs: Logs,
-  { bodies, deltas }: Content,
-  pages: Pages,
+  { bodies, deltas }: PolicyCaches,
+  pages: StatusPageWriter,
 ) {
   const table = new SessionTable(pages, (session) => {
     reconciler.forget(session);
@@ -32,9 +32,9 @@ export function createSessions(
     if (session.presence.isOpen) reconciler.reconcile(session);
   });
   const judgeAgain = (session: Session) => queue.add(session);
-  const reports: Reports = new Reports(context, logs.registry, judgeAgain);
+  const reports: ReportForwarder = new ReportForwarder(context, logs.registry, judgeAgain);
   const traces = new ChangeTraces(context.outbox, context.moment);
-  const downs = new Downs(context, logs);
+  const downs = new DownSender(context, logs);
   const reconciler: Reconciler = new Reconciler({
     context,
     logs,
@@ -42,10 +42,10 @@ export function createSessions(
     deltas,
     downs,
     traces,
-    transfers: new Transfers(context, downs),
+    transfers: new ChunkedSender(context, downs),
     conflicts: new VersionConflicts(context, logs, judgeAgain),
-    witnesses: new Witnesses(context),
+    witnesses: new EnforcementReporter(context),
   });
-  const flows = new FlowPages(context, downs);
+  const flows = new FlowForwarder(context, downs);
   return { table, queue, reports, flows, traces, downs, reconciler };
 }

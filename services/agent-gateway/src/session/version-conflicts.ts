@@ -1,5 +1,5 @@
 import { attempt, EffectFailed, readLast, type Task } from "@ringwall/actor";
-import { askService } from "@ringwall/bus";
+import { callService } from "@ringwall/bus";
 import { fromHex } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
@@ -38,26 +38,26 @@ export class VersionConflicts {
    * Starts resolving a session's conflict, unless that was tried within `RETRY_MS`. Returns the
    * previous attempt's error, or an empty string.
    */
-  settle(session: Session): string {
+  resolve(session: Session): string {
     const answer = this.#answers.get(session);
     if (answer === undefined || this.#context.moment().monotonicMs >= answer.untilMs) {
       const { partition } = session.agent;
       const isOpen = this.#open.has(partition);
       const conflicts = this.#open.get(partition) ?? new Set();
       this.#open.set(partition, conflicts.add(session));
-      if (!isOpen) this.#context.tasks.start(this.#settleAll(partition, conflicts));
+      if (!isOpen) this.#context.tasks.start(this.#resolveAll(partition, conflicts));
     }
     return answer?.problem ?? "";
   }
 
-  *#settleAll(partition: number, conflicts: ReadonlySet<Session>): Task<void> {
+  *#resolveAll(partition: number, conflicts: ReadonlySet<Session>): Task<void> {
     const last = yield* attempt(readLast("VERSIONS", this.#context.names.version(partition)));
     // A lagging reader will catch up, and the sessions are re-evaluated when it does.
     const isBehind = (sequence: number) => sequence > this.#logs.partition(partition).lastSequence;
     if (!(last instanceof EffectFailed) && !isBehind(last?.sequence ?? 0)) {
       for (const session of conflicts) {
         if (!session.presence.isOpen) continue;
-        const problem = yield* this.#ask(session);
+        const problem = yield* this.#sendClaim(session);
         const untilMs = this.#context.moment().monotonicMs + RETRY_MS;
         this.#answers.set(session, { problem, untilMs });
         this.#reconcile(session);
@@ -67,7 +67,7 @@ export class VersionConflicts {
   }
 
   /** Sends the agent's version to the partition's version-keeper. Returns the error, or "". */
-  *#ask({ agent, sync }: Session): Task<string> {
+  *#sendClaim({ agent, sync }: Session): Task<string> {
     const { names, outbox } = this.#context;
     const { epoch, version, digest } = sync.has;
     const claim = {
@@ -78,7 +78,7 @@ export class VersionConflicts {
       ...(sync.inputs && { inputs: sync.inputs }),
     };
     const { partition } = agent;
-    const answer = yield* attempt(askService(names, "version.claim", claim, { partition }));
+    const answer = yield* attempt(callService(names, "version.claim", claim, { partition }));
     if (answer instanceof EffectFailed) return "no version-keeper responded";
     const { error, moved } = answer;
     const result = error === undefined ? (moved ? "moved" : "fits") : "refused";

@@ -1,5 +1,5 @@
 import type { EnforcementMode } from "@ringwall/wire";
-import type { Bodies } from "../content/bodies.ts";
+import type { BodyCache } from "../content/body-cache.ts";
 import type { Logs } from "../logs/logs.ts";
 
 /** A summary of a workload's head (newest version) in VERSIONS. */
@@ -11,10 +11,10 @@ export interface HeadView {
 }
 
 /** Looks up a workload's head. */
-export type Heads = (workload: string, partition: number) => HeadView;
+export type HeadLookup = (workload: string, partition: number) => HeadView;
 
 /** Returns a head lookup over the logs. The mode is UNSPECIFIED until the body has been loaded. */
-export function headsOf(logs: Logs, bodies: Bodies): Heads {
+export function createHeadLookup(logs: Logs, bodies: BodyCache): HeadLookup {
   return (workload, partition) => {
     const { epoch, heads } = logs.partition(partition);
     const { version, digest } = heads.get(workload) ?? { version: 0, digest: "" };

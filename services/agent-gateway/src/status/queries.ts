@@ -20,40 +20,43 @@ import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
 import type { Session } from "../session/session.ts";
 import type { SessionTable } from "../session/session-table.ts";
-import type { Heads, HeadView } from "./head-view.ts";
-import { offlineStatus, statusOf } from "./pages.ts";
+import type { HeadLookup, HeadView } from "./head-view.ts";
+import { offlineStatus, statusOf } from "./page-writer.ts";
 
 const LIST_DEFAULT = 500;
 const LIST_LIMIT = 1000;
 const MISSING_LIMIT = 1000;
 
 /** States of agents that run a policy of which the control plane has no record. */
-const STRANGE: ReadonlySet<AgentState> = new Set([AgentState.UNKNOWN, AgentState.HELD]);
+const UNKNOWN_POLICY_STATES: ReadonlySet<AgentState> = new Set([
+  AgentState.UNKNOWN,
+  AgentState.HELD,
+]);
 
 /** Added to the agents' silence timeout, because another gateway's page can be this stale. */
 const PAGE_SLACK_MS = 12_000;
 
-interface QueryParts {
+interface QueryDeps {
   readonly context: GatewayContext;
   readonly logs: Logs;
   readonly table: SessionTable;
   readonly others: OtherGateways;
-  readonly heads: Heads;
+  readonly heads: HeadLookup;
 }
 
 /** The latest known delivery state of a workload's agent. */
-interface Standing {
+interface DeliveryState {
   readonly state: AgentState;
   readonly detail: string;
   readonly ackedVersion: number;
 }
 
 /** Answers delivery status queries from this gateway's sessions and the other gateways' pages. */
-export class Queries {
-  readonly #parts: QueryParts;
+export class StatusQueries {
+  readonly #deps: QueryDeps;
 
-  constructor(parts: QueryParts) {
-    this.#parts = parts;
+  constructor(parts: QueryDeps) {
+    this.#deps = parts;
   }
 
   /** Lists delivery states, sorted bytewise by workload id. */
@@ -64,7 +67,7 @@ export class Queries {
     const ids: string[] = [];
     for (const id of asked) {
       if (id <= request.after || !this.#isListed(id)) continue;
-      const { state } = this.#standing(id);
+      const { state } = this.#deliveryState(id);
       counts.set(state, (counts.get(state) ?? 0) + 1);
       if (wanted.size === 0 || wanted.has(state)) ids.push(id);
     }
@@ -84,25 +87,25 @@ export class Queries {
    * be known.
    */
   convergence({ configSequence }: ConvergenceRequest): ConvergenceResponse {
-    const { generation, head } = this.#parts.logs.config;
+    const { generation, head } = this.#deps.logs.config;
     const sequence = configSequence === 0n ? BigInt(head?.sequence ?? 0) : configSequence;
-    const rendered = this.#parts.logs.partitions.every(
+    const rendered = this.#deps.logs.partitions.every(
       ({ reached }) =>
         reached !== undefined &&
         reached.generation === generation &&
         reached.configSequence >= sequence,
     );
-    const due = this.#due(configSequence);
+    const due = this.#affectedWorkloads(configSequence);
     const missing: { workload: string; reason: string; detail: string }[] = [];
     for (const [workload, version] of due) {
-      const standing = this.#standing(workload);
+      const standing = this.#deliveryState(workload);
       const refusal = this.#partition(workload).refused.get(workload);
       const reason = refusal === undefined ? missingReason(standing, version) : "refused";
       if (reason !== undefined) {
         missing.push({ workload, reason, detail: refusal ?? standing.detail });
       }
     }
-    const heldReason = this.#parts.logs.held;
+    const heldReason = this.#deps.logs.held;
     return create(ConvergenceResponseSchema, {
       rendered,
       heldReason,
@@ -122,9 +125,9 @@ export class Queries {
    * includes workloads whose policy cannot be rendered or whose agent runs an unknown policy,
    * because the commit may affect them.
    */
-  #due(configSequence: bigint): ReadonlyMap<string, number> {
+  #affectedWorkloads(configSequence: bigint): ReadonlyMap<string, number> {
     const due = new Map<string, number>();
-    for (const { heads, refused, changes } of this.#parts.logs.partitions) {
+    for (const { heads, refused, changes } of this.#deps.logs.partitions) {
       const changed = configSequence === 0n ? undefined : changes.of(configSequence);
       for (const workload of changed?.keys() ?? heads.keys()) {
         const head = heads.get(workload);
@@ -136,33 +139,34 @@ export class Queries {
     }
     for (const workload of this.#agents()) {
       const isKnown = this.#partition(workload).heads.has(workload);
-      if (!isKnown && STRANGE.has(this.#standing(workload).state)) due.set(workload, 0);
+      if (!isKnown && UNKNOWN_POLICY_STATES.has(this.#deliveryState(workload).state))
+        due.set(workload, 0);
     }
     return due;
   }
 
   #head(workload: string): HeadView {
-    return this.#parts.heads(workload, partitionOf(workload));
+    return this.#deps.heads(workload, partitionOf(workload));
   }
 
   #partition(workload: string): Partition {
-    const { logs, table } = this.#parts;
+    const { logs, table } = this.#deps;
     return logs.partition(table.last(workload)?.agent.partition ?? partitionOf(workload));
   }
 
-  #standing(workload: string): Standing {
+  #deliveryState(workload: string): DeliveryState {
     const session = this.#session(workload);
     if (session !== undefined) {
       const { state, detail } = session.presence.isOpen ? session.shown : OFFLINE;
       return { state, detail, ackedVersion: session.sync.has.version };
     }
-    const entry = this.#parts.others.entries.get(workload);
+    const entry = this.#deps.others.entries.get(workload);
     if (entry === undefined) return { ...OFFLINE, ackedVersion: 0 };
     return this.#isSilent(entry) ? { ...entry, ...OFFLINE } : entry;
   }
 
   #status(workload: string): WorkloadStatus {
-    const { context, others } = this.#parts;
+    const { context, others } = this.#deps;
     const head = this.#head(workload);
     const session = this.#session(workload);
     if (session !== undefined) {
@@ -180,13 +184,13 @@ export class Queries {
 
   /** Returns our open or ended session of a workload, unless another gateway has a newer one. */
   #session(workload: string): Session | undefined {
-    const { table, others } = this.#parts;
+    const { table, others } = this.#deps;
     const session = table.last(workload);
     return others.sessionOf(workload) > (session?.agent.session ?? 0) ? undefined : session;
   }
 
   #isSilent(entry: ListedAgent): boolean {
-    const { context, others } = this.#parts;
+    const { context, others } = this.#deps;
     return others.silentMs(entry) > context.heartbeatMs * DEAD_INTERVALS + PAGE_SLACK_MS;
   }
 
@@ -195,19 +199,19 @@ export class Queries {
    */
   #isListed(workload: string): boolean {
     return (
-      this.#head(workload).version > 0 || this.#standing(workload).state !== AgentState.OFFLINE
+      this.#head(workload).version > 0 || this.#deliveryState(workload).state !== AgentState.OFFLINE
     );
   }
 
   /** Returns the workloads that any gateway lists a session for. */
   #agents(): Set<string> {
-    const { table, others } = this.#parts;
+    const { table, others } = this.#deps;
     return new Set([...others.entries.keys(), ...table.workloads]);
   }
 
   #known(): ReadonlySet<string> {
     const ids = this.#agents();
-    for (const partition of this.#parts.logs.partitions) {
+    for (const partition of this.#deps.logs.partitions) {
       for (const [workload, head] of partition.heads) {
         if (head.digest !== "") ids.add(workload);
       }
@@ -226,7 +230,7 @@ function offline(status: WorkloadStatus): WorkloadStatus {
 
 /** Returns why an agent does not count as having `version`, or undefined if it has it. */
 function missingReason(
-  { state, detail, ackedVersion }: Standing,
+  { state, detail, ackedVersion }: DeliveryState,
   version: number,
 ): string | undefined {
   if (state === AgentState.HELD) return "held";

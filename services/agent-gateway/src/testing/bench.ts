@@ -4,7 +4,7 @@ import type {
   FollowEffect,
   ListenEffect,
   Message,
-  Moment,
+  StepClock,
   StoredRecord,
 } from "@ringwall/actor";
 import type { ServiceReducer } from "@ringwall/bus";
@@ -111,7 +111,7 @@ export class Bench {
   }
 
   step(message: Message): readonly Effect[] {
-    const moment: Moment = {
+    const moment: StepClock = {
       wallMs: this.wallMs,
       monotonicMs: this.monotonicMs,
       random: () => 0.5,

@@ -10,20 +10,20 @@ import {
   type VersionEvent,
   VersionEventSchema,
 } from "@ringwall/wire";
-import type { Bodies } from "../content/bodies.ts";
-import type { Content } from "../content/content.ts";
-import type { Deltas } from "../content/deltas.ts";
+import type { BodyCache } from "../content/body-cache.ts";
+import type { DeltaCache } from "../content/delta-cache.ts";
+import type { PolicyCaches } from "../content/policy-caches.ts";
 import type { GatewayContext } from "../context.ts";
-import type { Listed } from "../gateways/other-gateways.ts";
+import type { StatusUpdate } from "../gateways/other-gateways.ts";
 
 /** Maximum number of events buffered for slow watchers. */
-const KEPT = 20_000;
+const MAX_EVENTS = 20_000;
 
 /** Maximum number of changes described per event. */
-const WORDS = 100;
+const MAX_CHANGES_DESCRIBED = 100;
 
 /** How long an event waits for its bodies before it is sent without a description. */
-const PATIENCE_MS = 5000;
+const DESCRIBE_TIMEOUT_MS = 5000;
 
 interface Entry {
   readonly event: VersionEvent;
@@ -35,7 +35,7 @@ interface Entry {
   readonly sinceMs: number;
 }
 
-const ACK_WORDS: Readonly<Partial<Record<number, string>>> = {
+const ACK_NAMES: Readonly<Partial<Record<number, string>>> = {
   [AckStatus.APPLIED]: "APPLIED",
   [AckStatus.REFUSED]: "REFUSED",
 };
@@ -54,14 +54,14 @@ interface VersionCursor {
  */
 export class VersionEvents {
   readonly #context: GatewayContext;
-  readonly #deltas: Deltas;
-  readonly #bodies: Bodies;
+  readonly #deltas: DeltaCache;
+  readonly #bodies: BodyCache;
   readonly server: WatchServer<VersionCursor>;
   #entries: Entry[] = [];
   #first = 0;
   #sequence = 0;
 
-  constructor(context: GatewayContext, { deltas, bodies }: Content) {
+  constructor(context: GatewayContext, { deltas, bodies }: PolicyCaches) {
     this.#context = context;
     this.#deltas = deltas;
     this.#bodies = bodies;
@@ -83,7 +83,7 @@ export class VersionEvents {
   }
 
   /** Adds an event for a workload's new version. */
-  step(advance: Advance, epoch: bigint): void {
+  addAdvance(advance: Advance, epoch: bigint): void {
     if (this.#isWatched) {
       const { workload, fromVersion, toVersion, fromDigest, toDigest } = advance;
       const versions = { fromVersion: BigInt(fromVersion), toVersion: BigInt(toVersion) };
@@ -94,15 +94,15 @@ export class VersionEvents {
   /** Adds an event for an acknowledgement that this gateway received. */
   acked(workload: string, { epoch, version, status, detail }: PolicyAck): void {
     if (this.#isWatched) {
-      const ack = ACK_WORDS[status] ?? "OUT_OF_STEP";
-      this.#tell(workload, epoch, version, ack, detail);
+      const ack = ACK_NAMES[status] ?? "OUT_OF_STEP";
+      this.#addAck(workload, epoch, version, ack, detail);
     }
   }
 
   /** Adds events for the acknowledgements implied by another gateway's STATUS page. */
-  listed(workloads: readonly Listed[]): void {
+  addStatusUpdates(workloads: readonly StatusUpdate[]): void {
     if (this.#isWatched) {
-      for (const listed of workloads) this.#takeListed(listed);
+      for (const listed of workloads) this.#handleStatusUpdate(listed);
     }
   }
 
@@ -110,13 +110,13 @@ export class VersionEvents {
     return this.server.size > 0;
   }
 
-  #takeListed({ status, former }: Listed): void {
+  #handleStatusUpdate({ status, former }: StatusUpdate): void {
     const { workload, state, epoch, ackedVersion, ackedUnixMs, detail } = status;
     if (state === AgentState.DEGRADED) {
-      if (former?.state !== state) this.#tell(workload, epoch, ackedVersion, "REFUSED", detail);
+      if (former?.state !== state) this.#addAck(workload, epoch, ackedVersion, "REFUSED", detail);
       // A version that the agent already had at its Hello is not an acknowledgement.
     } else if (ackedUnixMs > 0n && former?.ackedVersion !== Number(ackedVersion)) {
-      this.#tell(workload, epoch, ackedVersion, "APPLIED", detail);
+      this.#addAck(workload, epoch, ackedVersion, "APPLIED", detail);
     }
   }
 
@@ -133,7 +133,7 @@ export class VersionEvents {
     }
   }
 
-  #tell(workload: string, epoch: bigint, toVersion: bigint, ack: string, detail: string): void {
+  #addAck(workload: string, epoch: bigint, toVersion: bigint, ack: string, detail: string): void {
     const changes = detail === "" ? [] : [detail];
     this.#add({ workload, epoch, toVersion, ack, changes }, "", "");
   }
@@ -144,8 +144,8 @@ export class VersionEvents {
     const entry = { event, fromDigest, toDigest, sinceMs: monotonicMs };
     if (toDigest !== "") this.#describe(entry);
     this.#entries.push(entry);
-    if (this.#entries.length > KEPT) {
-      const gone = this.#entries.length - KEPT / 2;
+    if (this.#entries.length > MAX_EVENTS) {
+      const gone = this.#entries.length - MAX_EVENTS / 2;
       this.#entries = this.#entries.slice(gone);
       this.#first += gone;
     }
@@ -156,16 +156,16 @@ export class VersionEvents {
    */
   #describe(entry: Entry): void {
     const { event } = entry;
-    const words = this.#words(entry.fromDigest, entry.toDigest);
+    const words = this.#describeChanges(entry.fromDigest, entry.toDigest);
     const waitedMs = this.#context.moment().monotonicMs - entry.sinceMs;
-    if (words === undefined && waitedMs < PATIENCE_MS) return;
+    if (words === undefined && waitedMs < DESCRIBE_TIMEOUT_MS) return;
     event.changes = [...(words ?? ["the list of changes is temporarily unavailable"])];
     event.mode = this.#bodies.modeOf(entry.toDigest);
     entry.fromDigest = "";
     entry.toDigest = "";
   }
 
-  #words(fromDigest: string, toDigest: string): readonly string[] | undefined {
+  #describeChanges(fromDigest: string, toDigest: string): readonly string[] | undefined {
     if (fromDigest === toDigest) return [];
     if (fromDigest === "") {
       const body = this.#bodies.get(toDigest);
@@ -176,8 +176,10 @@ export class VersionEvents {
     const step = this.#deltas.between(fromDigest, toDigest);
     if (step === undefined) return undefined;
     const { changes } = fromBinary(PolicyDeltaSchema, step);
-    const words = changes.slice(0, WORDS).map((change) => describe(change));
-    return changes.length > WORDS ? [...words, `and ${changes.length - WORDS} more`] : words;
+    const words = changes.slice(0, MAX_CHANGES_DESCRIBED).map((change) => describe(change));
+    return changes.length > MAX_CHANGES_DESCRIBED
+      ? [...words, `and ${changes.length - MAX_CHANGES_DESCRIBED} more`]
+      : words;
   }
 
   #next(cursor: VersionCursor, maxBytes: number): WatchNext | undefined {

@@ -1,6 +1,6 @@
 import { missingEvidence, type Span } from "@ringwall/analysis";
 import type { FlowGap } from "@ringwall/wire";
-import type { HostWords } from "../estate/host-words.ts";
+import type { HostStatuses } from "../estate/host-statuses.ts";
 import type { FlowLog } from "../pages/flow-log.ts";
 
 /**
@@ -10,9 +10,9 @@ import type { FlowLog } from "../pages/flow-log.ts";
 export const LAG_S = 180;
 
 /** Returns a function that lists the gaps in a workload's flow data, from one STATUS snapshot. */
-export function evidenceOf(
+export function createGapLookup(
   log: FlowLog,
-  hosts: HostWords,
+  hosts: HostStatuses,
   { sinceS, untilS }: Span,
 ): (workload: string) => readonly FlowGap[] {
   const reports = hosts.read();

@@ -1,6 +1,11 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { slice, type Task } from "@ringwall/actor";
-import { missingOf, type SeenFlow, type Span, withLater } from "@ringwall/analysis";
+import { type Task, yieldToMailbox } from "@ringwall/actor";
+import {
+  encodeMissingEvidence,
+  type ObservedFlow,
+  type Span,
+  withLaterHolders,
+} from "@ringwall/analysis";
 import {
   type FlowRecord,
   FlowRecordSchema,
@@ -8,17 +13,17 @@ import {
   type ListFlowsResponseSchema,
   type MissingEvidence,
 } from "@ringwall/wire";
-import { evidenceOf } from "./evidence.ts";
+import { createGapLookup } from "./evidence.ts";
 import type { QueryDeps } from "./query-deps.ts";
-import type { Selected } from "./selection.ts";
+import type { SelectedWorkload } from "./selection.ts";
 
 /** A response ends with the record that takes it past this size. A record is at most 512 KiB. */
-const ANSWER_BYTES = 400_000;
+const RESPONSE_BYTES = 400_000;
 const WORKLOADS_PER_STEP = 500;
 
 /** Parameters of `listFlows`. */
 export interface Listing {
-  readonly selected: readonly Selected[];
+  readonly selected: readonly SelectedWorkload[];
   readonly span: Span;
   /** List only the flows that no rule allows. */
   readonly onlyNotAllowed: boolean;
@@ -34,8 +39,8 @@ export function* listFlows(
   { log, hosts, estate }: QueryDeps,
   { selected, span, onlyNotAllowed, after }: Listing,
 ): Task<MessageInitShape<typeof ListFlowsResponseSchema>> {
-  const evidence = evidenceOf(log, hosts, span);
-  const isWanted = wantedFlows(onlyNotAllowed);
+  const evidence = createGapLookup(log, hosts, span);
+  const isWanted = flowFilter(onlyNotAllowed);
   const [first = "", day = ""] = after.split(" ");
   const records: FlowRecord[] = [];
   const missing: MissingEvidence[] = [];
@@ -45,7 +50,7 @@ export function* listFlows(
     const isSplit = id === first && day !== "";
     if (id < first || (id === first && day === "")) continue;
     // Report a workload's gaps only once, with its first record.
-    if (!isSplit) missing.push(...evidence(id).map((gap) => missingOf(id, gap)));
+    if (!isSplit) missing.push(...evidence(id).map((gap) => encodeMissingEvidence(id, gap)));
     const days = log.table.days(id);
     for (const stored of days) {
       const isNewest = stored === days.at(-1);
@@ -53,25 +58,25 @@ export function* listFlows(
       if (stored.untilS < span.sinceS && !isNewest) continue;
       const sinceS = isNewest ? 0 : span.sinceS;
       const record = stored.record(id, sinceS, isWanted, ({ cidr, party }) =>
-        isNewest ? withLater(party, estate.holdersSince(cidr, stored.untilS)) : party,
+        isNewest ? withLaterHolders(party, estate.holdersSince(cidr, stored.untilS)) : party,
       );
       // In an unfiltered list, keep empty pages: they show that there was no traffic.
       if (onlyNotAllowed && record.page?.flows.length === 0) continue;
       records.push(create(FlowRecordSchema, { ...record, labels: { ...labels } }));
       bytes += toBinary(FlowRecordSchema, record).length;
-      if (bytes > ANSWER_BYTES) return { records, missing, next: `${id} ${stored.day}` };
+      if (bytes > RESPONSE_BYTES) return { records, missing, next: `${id} ${stored.day}` };
     }
     looked += 1;
-    if (missing.length > MOST_MISSING) return { records, missing, next: id };
-    if (looked % WORKLOADS_PER_STEP === 0) yield* slice();
+    if (missing.length > MAX_GAPS) return { records, missing, next: id };
+    if (looked % WORKLOADS_PER_STEP === 0) yield* yieldToMailbox();
   }
   return { records, missing, next: "" };
 }
 
 /** A response ends once it has more gaps than this. Each takes about 100 bytes. */
-const MOST_MISSING = 1_000;
+const MAX_GAPS = 1_000;
 
 /** Returns a filter that keeps all flows, or only those that no rule allows. */
-export function wantedFlows(onlyNotAllowed: boolean): (flow: SeenFlow) => boolean {
+export function flowFilter(onlyNotAllowed: boolean): (flow: ObservedFlow) => boolean {
   return ({ verdict }) => !onlyNotAllowed || verdict === FlowVerdict.NOT_ALLOWED;
 }

@@ -1,17 +1,17 @@
-import { slice, type Task } from "@ringwall/actor";
+import { type Task, yieldToMailbox } from "@ringwall/actor";
 import { groupFlows, type Span } from "@ringwall/analysis";
 import { ApiFailure, type Operations } from "@ringwall/bus";
 import type { WorkloadFilter } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
-import { evidenceOf } from "./evidence.ts";
-import { judgeDraft } from "./judge-draft.ts";
-import { listFlows, wantedFlows } from "./list-flows.ts";
+import { checkDraft } from "./check-draft.ts";
+import { createGapLookup } from "./evidence.ts";
+import { flowFilter, listFlows } from "./list-flows.ts";
 import type { QueryDeps } from "./query-deps.ts";
-import { type Selected, selectWorkloads } from "./selection.ts";
+import { type SelectedWorkload, selectWorkloads } from "./selection.ts";
 
 const DAY_MS = 86_400_000;
-const MOST_GROUPS = 2_000;
-const MOST_KEYS = 8;
+const MAX_GROUPS = 2_000;
+const MAX_KEYS = 8;
 
 /** Registers the `flow.*` operations. */
 export function addFlowOperations(operations: Operations, parts: QueryDeps): void {
@@ -22,14 +22,14 @@ export function addFlowOperations(operations: Operations, parts: QueryDeps): voi
   });
   operations.add("flow.groups", function* (request) {
     const { filter, callers, sinceUnixMs, onlyNotAllowed, keys } = request;
-    if (keys.length === 0 || keys.length > MOST_KEYS) {
-      throw new ApiFailure("invalid", `got ${keys.length} label keys; expected 1 to ${MOST_KEYS}`);
+    if (keys.length === 0 || keys.length > MAX_KEYS) {
+      throw new ApiFailure("invalid", `got ${keys.length} label keys; expected 1 to ${MAX_KEYS}`);
     }
     const selected = yield* select(parts, filter);
     const span = spanSince(parts.context, sinceUnixMs);
     const { log, hosts } = parts;
     const calling = callers && new Set((yield* select(parts, callers)).map(({ id }) => id));
-    const isWanted = wantedFlows(onlyNotAllowed);
+    const isWanted = flowFilter(onlyNotAllowed);
     const groups = groupFlows(
       log.table,
       selected,
@@ -37,10 +37,10 @@ export function addFlowOperations(operations: Operations, parts: QueryDeps): voi
       keys,
       (flow) => isWanted(flow) && calling?.has(flow.source.party.workload) !== false,
     );
-    yield* slice();
-    const evidence = evidenceOf(log, hosts, span);
+    yield* yieldToMailbox();
+    const evidence = createGapLookup(log, hosts, span);
     return {
-      groups: groups.slice(0, MOST_GROUPS).map((group) => ({
+      groups: groups.slice(0, MAX_GROUPS).map((group) => ({
         caller: [...group.caller],
         callee: [...group.callee],
         protocol: group.protocol,
@@ -49,17 +49,17 @@ export function addFlowOperations(operations: Operations, parts: QueryDeps): voi
         connections: BigInt(group.connections),
         notAllowed: BigInt(group.notAllowed),
       })),
-      more: groups.length > MOST_GROUPS,
+      more: groups.length > MAX_GROUPS,
       missing: selected.filter(({ id }) => evidence(id).length > 0).length,
     };
   });
-  operations.add("flow.check", (request) => judgeDraft(parts, request));
+  operations.add("flow.check", (request) => checkDraft(parts, request));
 }
 
 function* select(
   { drafts, estate }: QueryDeps,
   filter: WorkloadFilter | undefined,
-): Task<readonly Selected[]> {
+): Task<readonly SelectedWorkload[]> {
   const configuration = yield* drafts.head();
   return selectWorkloads(configuration, estate.members(drafts.log), filter);
 }

@@ -5,7 +5,7 @@ import { type Configuration, type WorkloadSpec, workloadRoles } from "@ringwall/
 import type { WorkloadFilter } from "@ringwall/wire";
 
 /** A workload with its effective labels. */
-export interface Selected {
+export interface SelectedWorkload {
   readonly id: string;
   readonly labels: Readonly<Record<string, string>>;
 }
@@ -15,13 +15,13 @@ export function selectWorkloads(
   configuration: Configuration,
   workloads: readonly WorkloadSpec[],
   filter: WorkloadFilter | undefined,
-): readonly Selected[] {
+): readonly SelectedWorkload[] {
   const { ids = [], selector = "", services = [] } = filter ?? {};
   const wanted = selector === "" ? undefined : readSelector(selector);
   const known = new Set(ids);
   const roles = workloadRoles(configuration, workloads);
   return workloads
-    .flatMap(({ id, rows }, at): Selected[] => {
+    .flatMap(({ id, rows }, at): SelectedWorkload[] => {
       const labels = roles[at]?.labels ?? {};
       const isOne =
         (known.size === 0 || known.has(id)) &&

@@ -3,8 +3,8 @@ import { ApiFailure } from "@ringwall/bus";
 import {
   Admission,
   type BlobSource,
-  proposedChange,
-  requestedChanges,
+  readRequestedChanges,
+  validateProposedChange,
 } from "@ringwall/config-tree";
 import type { Configuration } from "@ringwall/policy";
 import { ConfigReader, type FileEntry, readBlob } from "@ringwall/streams";
@@ -12,7 +12,7 @@ import { type CommitRequest, toHex } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 
 /** The empty configuration that applies before the first commit. */
-const NOTHING: Configuration = {
+const EMPTY_CONFIGURATION: Configuration = {
   rulesets: [],
   services: [],
   addressGroups: [],
@@ -27,7 +27,7 @@ export class Drafts {
   readonly #admission: Admission;
   #head: { readonly id: string; readonly configuration: Configuration } = {
     id: "",
-    configuration: NOTHING,
+    configuration: EMPTY_CONFIGURATION,
   };
 
   /** `caughtUp` is called once CONFIG has been read. */
@@ -64,22 +64,22 @@ export class Drafts {
     const { head, tree } = this.#reader.log;
     const id = head?.id ?? "";
     if (id !== this.#head.id) {
-      const configuration = id === "" ? NOTHING : yield* this.#admit(tree.sorted());
+      const configuration = id === "" ? EMPTY_CONFIGURATION : yield* this.#admit(tree.sorted());
       this.#head = { id, configuration };
     }
     return this.#head.configuration;
   }
 
   /** Returns the configurations before and after a draft. Throws ApiFailure and EffectFailed. */
-  *sides(draft: CommitRequest): Task<{ before: Configuration; after: Configuration }> {
+  *beforeAndAfter(draft: CommitRequest): Task<{ before: Configuration; after: Configuration }> {
     yield* this.#reader.catchUp();
     const { head, tree } = this.#reader.log;
     if (toHex(draft.expectedParent) !== (head?.id ?? "")) {
       throw new ApiFailure("conflict", "the draft is not based on the current head commit");
     }
     const before = yield* this.head();
-    const { puts, deletes } = yield* requestedChanges(this.#blobs, draft);
-    const { files } = proposedChange(puts, deletes, tree);
+    const { puts, deletes } = yield* readRequestedChanges(this.#blobs, draft);
+    const { files } = validateProposedChange(puts, deletes, tree);
     return { before, after: yield* this.#admit(files) };
   }
 

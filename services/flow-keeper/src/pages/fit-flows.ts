@@ -14,7 +14,7 @@ import {
 } from "@ringwall/wire";
 
 /** A flow with the party that its source address belonged to. */
-export interface NamedFlow {
+export interface AttributedFlow {
   readonly flow: Flow;
   readonly party: FlowParty;
 }
@@ -26,7 +26,7 @@ const STEPS: ReadonlyMap<number, readonly number[]> = new Map([
 ]);
 const STEP_COUNT = 4;
 const DAY = BigInt(DAY_S);
-const NOBODY = create(FlowPartySchema);
+const UNKNOWN_PARTY = create(FlowPartySchema);
 
 /**
  * Reduces flows to at most `most`. First aggregates non-workload sources into ever shorter
@@ -35,12 +35,12 @@ const NOBODY = create(FlowPartySchema);
  * because the host would not promptly report a dropped flow that recurs.
  */
 export function fitFlows(
-  flows: readonly NamedFlow[],
+  flows: readonly AttributedFlow[],
   most: number,
-): { readonly flows: readonly NamedFlow[]; readonly gap: FlowGap | undefined } {
+): { readonly flows: readonly AttributedFlow[]; readonly gap: FlowGap | undefined } {
   let fitting = flows;
   for (let step = 0; step < STEP_COUNT && fitting.length > most; step += 1) {
-    fitting = shortened(fitting, step);
+    fitting = aggregateSources(fitting, step);
   }
   if (fitting.length <= most) return { flows: fitting, gap: undefined };
   const sorted = [...fitting].sort((a, b) => Number(b.flow.lastUnixS - a.flow.lastUnixS));
@@ -55,8 +55,11 @@ export function fitFlows(
   return { flows: sorted.slice(0, most), gap };
 }
 
-function shortened(flows: readonly NamedFlow[], step: number): readonly NamedFlow[] {
-  const joined = new Map<string, NamedFlow>();
+function aggregateSources(
+  flows: readonly AttributedFlow[],
+  step: number,
+): readonly AttributedFlow[] {
+  const joined = new Map<string, AttributedFlow>();
   for (const { flow, party } of flows) {
     const length = STEPS.get(flow.source.length)?.[step] ?? flow.prefixLength;
     const isShorter = party.workload === "" && party.others.length === 0;
@@ -66,15 +69,15 @@ function shortened(flows: readonly NamedFlow[], step: number): readonly NamedFlo
     const cut = { ...flow, source, prefixLength };
     const known = joined.get(key);
     joined.set(key, {
-      flow: known === undefined ? cut : add(known.flow, cut),
+      flow: known === undefined ? cut : mergeFlows(known.flow, cut),
       // Drop the address group, which may not contain the whole shorter prefix.
-      party: prefixLength < flow.prefixLength ? NOBODY : party,
+      party: prefixLength < flow.prefixLength ? UNKNOWN_PARTY : party,
     });
   }
   return [...joined.values()];
 }
 
-function add(one: Flow, other: Flow): Flow {
+function mergeFlows(one: Flow, other: Flow): Flow {
   const isOne = one.verdict === other.verdict;
   return create(FlowSchema, {
     ...one,

@@ -4,7 +4,7 @@ import { FLOW_DAYS, readFlowRecord } from "@ringwall/streams";
 import type { FlowContext } from "../context.ts";
 
 /** A page's position in FLOWS and its stored size. */
-interface Place {
+interface PagePosition {
   readonly workload: string;
   readonly day: number;
   readonly sequence: number;
@@ -17,7 +17,7 @@ export class FlowLog {
   readonly #context: FlowContext;
   readonly #caughtUp: () => void;
   /** By subject. */
-  readonly #places = new Map<string, Place>();
+  readonly #positions = new Map<string, PagePosition>();
   #bytes = 0;
   #isCurrent = false;
 
@@ -42,14 +42,14 @@ export class FlowLog {
     tasks.keepFollowing(
       { stream: "FLOWS", filters: [names.flows], from: "last-per-subject" },
       {
-        record: (record) => this.#take(record),
+        record: (record) => this.#applyRecord(record),
         caughtUp: () => {
           this.#isCurrent = true;
           this.#caughtUp();
         },
         lost: () => {
           this.table.clear();
-          this.#places.clear();
+          this.#positions.clear();
           this.#bytes = 0;
         },
       },
@@ -57,10 +57,10 @@ export class FlowLog {
   }
 
   /** Returns the sequence below which to purge so that FLOWS fits in `mostBytes`. 0 if it fits. */
-  endOfExcess(mostBytes: number): number {
+  purgeBoundary(mostBytes: number): number {
     let excess = this.#bytes - mostBytes;
     if (excess <= 0) return 0;
-    const places = [...this.#places.values()].sort((a, b) => a.sequence - b.sequence);
+    const places = [...this.#positions.values()].sort((a, b) => a.sequence - b.sequence);
     const end = places.find(({ bytes }) => {
       excess -= bytes;
       return excess <= 0;
@@ -69,19 +69,19 @@ export class FlowLog {
   }
 
   /** Evicts pages that the stream has dropped: those below its first sequence, or expired. */
-  forget(firstSequence: number): void {
+  evict(firstSequence: number): void {
     const { wallMs } = this.#context.moment();
     const oldest = Math.floor(wallMs / 1_000 / DAY_S) - FLOW_DAYS;
-    for (const [subject, place] of this.#places) {
+    for (const [subject, place] of this.#positions) {
       if (place.sequence < firstSequence || place.day < oldest) {
-        this.#places.delete(subject);
+        this.#positions.delete(subject);
         this.#bytes -= place.bytes;
         this.table.remove(place.workload, place.day);
       }
     }
   }
 
-  #take(stored: StoredRecord): void {
+  #applyRecord(stored: StoredRecord): void {
     const { outbox } = this.#context;
     const { subject, sequence } = stored;
     const record = readFlowRecord(stored);
@@ -92,8 +92,8 @@ export class FlowLog {
     }
     // The server also stores the subject and headers.
     const bytes = stored.payload.length + subject.length + 128;
-    this.#bytes += bytes - (this.#places.get(subject)?.bytes ?? 0);
-    this.#places.set(subject, { workload: record.workload, day: page.day, sequence, bytes });
+    this.#bytes += bytes - (this.#positions.get(subject)?.bytes ?? 0);
+    this.#positions.set(subject, { workload: record.workload, day: page.day, sequence, bytes });
     this.table.put(record);
   }
 }

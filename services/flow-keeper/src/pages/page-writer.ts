@@ -1,17 +1,17 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { EffectFailed, readLast, slice, type Task } from "@ringwall/actor";
+import { EffectFailed, readLast, type Task, yieldToMailbox } from "@ringwall/actor";
 import { DAY_S } from "@ringwall/analysis";
 import { ApiFailure } from "@ringwall/bus";
 import { append, FLOW_DAYS, PART_BYTES, partitionOf, readFlowRecord } from "@ringwall/streams";
 import { type FlowPage, type FlowRecord, FlowRecordSchema } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import { type Drafts, refreshHead } from "../estate/drafts.ts";
-import type { Estate } from "../estate/estate.ts";
+import type { RegistryView } from "../estate/registry-view.ts";
 import { fitFlows } from "./fit-flows.ts";
-import { SourceNames } from "./name-sources.ts";
+import { SourceAttributor } from "./source-attributor.ts";
 
 /** Initial limit on flows per record. It is halved until the record fits in one message. */
-const MOST_FLOWS = 8_192;
+const MAX_FLOWS = 8_192;
 const ATTEMPTS = 4;
 
 /**
@@ -19,12 +19,12 @@ const ATTEMPTS = 4;
  */
 export class PageWriter {
   readonly #context: FlowContext;
-  readonly #estate: Estate;
+  readonly #registry: RegistryView;
   readonly #drafts: Drafts;
 
-  constructor(context: FlowContext, estate: Estate, drafts: Drafts) {
+  constructor(context: FlowContext, estate: RegistryView, drafts: Drafts) {
     this.#context = context;
-    this.#estate = estate;
+    this.#registry = estate;
     this.#drafts = drafts;
   }
 
@@ -71,14 +71,14 @@ export class PageWriter {
   }
 
   *#encode(workload: string, page: FlowPage, before: FlowRecord | undefined): Task<Uint8Array> {
-    this.#estate.checkCurrent();
-    const names = new SourceNames(this.#estate, this.#drafts.known, before);
-    const parties = names.name(page.flows);
+    this.#registry.checkCurrent();
+    const names = new SourceAttributor(this.#registry, this.#drafts.known, before);
+    const parties = names.attribute(page.flows);
     const named = page.flows.flatMap((flow, at) => {
       const party = parties[at];
       return party === undefined ? [] : [{ flow, party }];
     });
-    for (let most = MOST_FLOWS; ; most = Math.floor(most / 2)) {
+    for (let most = MAX_FLOWS; ; most = Math.floor(most / 2)) {
       const { flows, gap } = fitFlows(named, most);
       const places = new Map(
         [...new Set(flows.map(({ party }) => party))].map((each, at) => [each, at]),
@@ -96,7 +96,7 @@ export class PageWriter {
       });
       const payload = toBinary(FlowRecordSchema, record);
       if (payload.length <= PART_BYTES || most === 0) return payload;
-      yield* slice();
+      yield* yieldToMailbox();
     }
   }
 }

@@ -3,7 +3,7 @@ import type { FlowContext } from "../context.ts";
 import type { FlowLog } from "./flow-log.ts";
 
 /** How often the size of FLOWS is checked. */
-const LOOK_MS = 60_000;
+const CHECK_INTERVAL_MS = 60_000;
 
 /** Keeps FLOWS within its size limit by purging the oldest pages, and evicts them from memory. */
 export class FlowTrimmer {
@@ -21,14 +21,14 @@ export class FlowTrimmer {
   /** Starts the periodic check. */
   start(): void {
     const { tasks } = this.#context;
-    tasks.every(LOOK_MS, () => {
-      tasks.start(this.#look());
+    tasks.every(CHECK_INTERVAL_MS, () => {
+      tasks.start(this.#trim());
     });
   }
 
-  *#look(): Task<void> {
+  *#trim(): Task<void> {
     const { names, options, outbox } = this.#context;
-    const below = this.#isOwner() ? this.#log.endOfExcess(options.flowBytes) : 0;
+    const below = this.#isOwner() ? this.#log.purgeBoundary(options.flowBytes) : 0;
     if (below > 0) {
       const subject = names.flows;
       const trim = ask((tag) => ({ kind: "trim", tag, stream: "FLOWS", subject, below }));
@@ -39,6 +39,6 @@ export class FlowTrimmer {
       }
     }
     const state = yield* attempt(streamState("FLOWS"));
-    if (!(state instanceof EffectFailed)) this.#log.forget(state.firstSequence);
+    if (!(state instanceof EffectFailed)) this.#log.evict(state.firstSequence);
   }
 }

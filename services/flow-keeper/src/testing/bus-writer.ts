@@ -2,9 +2,9 @@ import {
   Context,
   type Effect,
   type Message,
-  type Moment,
   Outbox,
   type Reducer,
+  type StepClock,
 } from "@ringwall/actor";
 import type { StreamName } from "@ringwall/streams";
 import type { SimBus } from "@ringwall/testkit";
@@ -25,7 +25,7 @@ export class BusWriter implements Reducer {
   readonly #out = new Outbox();
   readonly #context = new Context(this.#out, () => this.#moment);
   readonly #waiting: Stored[] = [];
-  #moment: Moment = { wallMs: 0, monotonicMs: 0, random: () => 0 };
+  #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
 
   private constructor(bus: SimBus) {
     this.#bus = bus;
@@ -44,7 +44,7 @@ export class BusWriter implements Reducer {
     this.#bus.publish(POKE, new Uint8Array());
   }
 
-  step(message: Message, moment: Moment): readonly Effect[] {
+  step(message: Message, moment: StepClock): readonly Effect[] {
     this.#moment = moment;
     if (message.kind === "start") {
       this.#context.listen(POKE, () => this.#store());
@@ -54,7 +54,7 @@ export class BusWriter implements Reducer {
         this.#out.add({ kind: "reply", to: replyTo ?? "", payload: new Uint8Array() });
       });
     } else {
-      this.#context.takeMessage(message);
+      this.#context.handleMessage(message);
     }
     return this.#out.takeEffects();
   }

@@ -6,7 +6,7 @@ import type { JournalEntry, RevocationJournal } from "../revocations/journal.ts"
  * Returns the journal in a directory: `revocations.jsonl`, one entry per line, and
  * `revocations.until`. Both hold public keys only. Its methods throw file system errors.
  */
-export function journalIn(directory: string): RevocationJournal {
+export function openJournal(directory: string): RevocationJournal {
   const file = join(directory, "revocations.jsonl");
   const untilFile = join(directory, "revocations.until");
   return {

@@ -3,7 +3,7 @@ import { BusError, type ServiceEnv } from "@ringwall/bus";
 import { readSigners } from "@ringwall/keys";
 import type { RegistrarEnv, RegistrarFlags, Scope } from "../options.ts";
 import { Scopes } from "../reports/scopes.ts";
-import { journalIn } from "./journal-file.ts";
+import { openJournal } from "./journal-file.ts";
 
 /**
  * Builds the registrar's environment from flags and files. Throws BusError `invalid-option` for
@@ -21,7 +21,7 @@ export function registrarEnv(env: ServiceEnv<RegistrarFlags>): RegistrarEnv {
   const read = scopes === "" ? {} : { scopes: readScopes(scopes) };
   const signers = env.keys === undefined ? {} : { signers: readSigners(env.keys) };
   const directory = revocationsDir || env.keys;
-  const journal = directory ? { journal: journalIn(directory) } : {};
+  const journal = directory ? { journal: openJournal(directory) } : {};
   return { ...env, options: { ...given, ...read }, ...signers, ...journal };
 }
 

@@ -1,6 +1,12 @@
-import { accessOf, api, connectBus, type ServiceOptions, type ServiceReducer } from "@ringwall/bus";
+import {
+  api,
+  connectBus,
+  resolveAccess,
+  type ServiceOptions,
+  type ServiceReducer,
+} from "@ringwall/bus";
 import { LEASE_SLOT } from "../registrar.ts";
-import { clusterOf, defaultConfig } from "../sources/cluster.ts";
+import { createClusterClient, defaultConfig } from "../sources/cluster.ts";
 import { runKubernetes } from "../sources/kubernetes.ts";
 import { answerPodReviews, podReviewer } from "../sources/pod-review.ts";
 
@@ -16,7 +22,7 @@ export async function runAdapter(
 ): Promise<void> {
   const base = { service: "registrar", instance: options.instance };
   const bus = await connectBus({
-    ...accessOf(options.keys, "control", options),
+    ...resolveAccess(options.keys, "control", options),
     name: `${options.prefix}-kubernetes-${options.instance}`,
     prefix: options.prefix,
     signal,
@@ -25,7 +31,7 @@ export async function runAdapter(
     const config = await defaultConfig();
     answerPodReviews(bus, await podReviewer(config));
     const parts = {
-      cluster: await clusterOf(config),
+      cluster: await createClusterClient(config),
       api: api(bus),
       isActive: () => registrar.status?.().slots?.includes(LEASE_SLOT) === true,
       // Use the same format as the services' logs.

@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { attempt, EffectFailed, parallel, type Task } from "@ringwall/actor";
-import { askService, Operations } from "@ringwall/bus";
+import { callService, Operations } from "@ringwall/bus";
 import type { AgentSigners } from "@ringwall/keys";
 import { partitionOf } from "@ringwall/streams";
 import {
@@ -17,22 +17,28 @@ import {
 import type { RegistrarContext } from "../context.ts";
 import { READ_QUEUE } from "../reads/read-operations.ts";
 import type { RevocationList } from "../revocations/revocation-list.ts";
-import { tokenFaults } from "./token-check.ts";
-import { namesExactly, podFault, type Refused, signatureFault, tokenFault } from "./token-rules.ts";
-import { Tokens } from "./tokens.ts";
+import { validateToken } from "./token-check.ts";
+import {
+  checkJoiningPod,
+  checkJoinSignature,
+  checkJoinToken,
+  type JoinRefusal,
+  listsExactId,
+} from "./token-rules.ts";
+import { TokenStore } from "./token-store.ts";
 
 /** Timeout for a pod review, which takes two Kubernetes API calls: the token, then its pod. */
 const REVIEW_TIMEOUT_MS = 7000;
 /** Maximum workloads that one host may join for. */
 const WORKLOADS_MAX = 1000;
 /** Maximum concurrent record writes for one joining host, which waits for all of them. */
-const ENROLLED_AT_ONCE = 64;
+const ENROL_CONCURRENCY = 64;
 
 /** Creates and revokes join tokens, and enrols the hosts that present one. */
 export class Enrolment {
   readonly #context: RegistrarContext;
   readonly #signers: AgentSigners | undefined;
-  readonly #tokens: Tokens;
+  readonly #tokens: TokenStore;
   readonly #revoked: RevocationList;
 
   /** Without `signers`, this registrar cannot enrol hosts. */
@@ -43,7 +49,7 @@ export class Enrolment {
   ) {
     this.#context = context;
     this.#signers = signers;
-    this.#tokens = new Tokens(context, revoked);
+    this.#tokens = new TokenStore(context, revoked);
     this.#revoked = revoked;
   }
 
@@ -66,7 +72,7 @@ export class Enrolment {
   }: CreateTokenRequest): Task<MessageInitShape<typeof CreateTokenResponseSchema>> {
     const nowMs = this.#context.moment().wallMs;
     const faults =
-      token === undefined ? ["the request contains no token"] : tokenFaults(token, nowMs);
+      token === undefined ? ["the request contains no token"] : validateToken(token, nowMs);
     if (token === undefined || faults.length > 0) {
       return { error: { code: "invalid", message: `join token: ${faults.join("; ")}` } };
     }
@@ -100,21 +106,21 @@ export class Enrolment {
         error: { code: "invalid", message: "a join request must list at least one workload" },
       };
     }
-    return { key: request.key, ...(yield* this.#letIn(signed, request)) };
+    return { key: request.key, ...(yield* this.#admitHost(signed, request)) };
   }
 
-  *#letIn(
+  *#admitHost(
     signed: SignedJoin,
     request: JoinRequest,
   ): Task<MessageInitShape<typeof JoinResponseSchema>> {
     const nowMs = this.#context.moment().wallMs;
-    const unsigned = signatureFault(signed, request, nowMs);
+    const unsigned = checkJoinSignature(signed, request, nowMs);
     if (unsigned !== undefined) return { error: unsigned };
     if (this.#signers === undefined) return { error: NO_SIGNERS };
     if (this.#usesRevokedKey(request)) return { error: KEY_REVOKED };
     const { token, fault } = request.renews
       ? { token: undefined, fault: undefined }
-      : yield* this.#use(request, nowMs);
+      : yield* this.#useToken(request, nowMs);
     const refused = fault ?? (yield* this.#enrol(token, request));
     if (refused !== undefined) return { error: refused };
     const name = request.workloads[0] ?? "";
@@ -135,15 +141,15 @@ export class Enrolment {
    * Validates the token and records the host's key as one use. Idempotent, so a host can retry
    * after a lost response.
    */
-  *#use(
+  *#useToken(
     request: JoinRequest,
     nowMs: number,
-  ): Task<{ readonly token: TokenRecord | undefined; readonly fault: Refused | undefined }> {
+  ): Task<{ readonly token: TokenRecord | undefined; readonly fault: JoinRefusal | undefined }> {
     let token: TokenRecord | undefined;
-    let fault: Refused | undefined;
+    let fault: JoinRefusal | undefined;
     yield* this.#tokens.change(request.token, (stored) => {
       token = stored;
-      fault = tokenFault(stored, request, nowMs);
+      fault = checkJoinToken(stored, request, nowMs);
       const isCounted = stored?.serviceAccount === "" && !stored.usedBy.includes(request.key);
       return fault === undefined && isCounted
         ? { ...stored, usedBy: [...stored.usedBy, request.key] }
@@ -156,7 +162,10 @@ export class Enrolment {
   }
 
   /** Asks Kubernetes to authenticate the requesting pod. Fails closed if there is no response. */
-  *#review(token: TokenRecord, { podToken, workloads }: JoinRequest): Task<Refused | undefined> {
+  *#review(
+    token: TokenRecord,
+    { podToken, workloads }: JoinRequest,
+  ): Task<JoinRefusal | undefined> {
     if (podToken === "") {
       const account = token.serviceAccount;
       return {
@@ -166,20 +175,20 @@ export class Enrolment {
     }
     const { names } = this.#context;
     const options = { timeoutMs: REVIEW_TIMEOUT_MS };
-    const answer = yield* attempt(askService(names, "pod.review", { token: podToken }, options));
-    return answer instanceof EffectFailed ? NO_CLUSTER : podFault(token, answer, workloads);
+    const answer = yield* attempt(callService(names, "pod.review", { token: podToken }, options));
+    return answer instanceof EffectFailed ? NO_CLUSTER : checkJoiningPod(token, answer, workloads);
   }
 
   /**
    * Asks each workload's partition owner to add the key to its record. No `token` means a renewal.
    */
-  *#enrol(token: TokenRecord | undefined, request: JoinRequest): Task<Refused | undefined> {
+  *#enrol(token: TokenRecord | undefined, request: JoinRequest): Task<JoinRefusal | undefined> {
     const { tasks, names } = this.#context;
     const { key, workloads } = request;
-    const errors = yield* parallel(tasks, workloads, ENROLLED_AT_ONCE, function* (id) {
+    const errors = yield* parallel(tasks, workloads, ENROL_CONCURRENCY, function* (id) {
       const terms = token === undefined ? { renews: request.token } : termsOf(token, id);
       const place = { partition: partitionOf(id) };
-      const { error } = yield* askService(names, "workload.enrol", { id, key, ...terms }, place);
+      const { error } = yield* callService(names, "workload.enrol", { id, key, ...terms }, place);
       return error;
     });
     return errors.find((error) => error !== undefined);
@@ -190,21 +199,21 @@ function termsOf(token: TokenRecord, id: string) {
   const { namespace, labels, subnets } = token;
   // Kubernetes has verified the node's identity, so it counts as exact even if a pattern matched.
   const vouched = token.serviceAccount !== "";
-  return { namespace, labels, subnets, exact: vouched || namesExactly(token, id), vouched };
+  return { namespace, labels, subnets, exact: vouched || listsExactId(token, id), vouched };
 }
 
-const KEY_REVOKED: Refused = {
+const KEY_REVOKED: JoinRefusal = {
   code: "key-revoked",
   message: "this host's key was revoked; run `ringwall agent join` with a new token for its id",
 };
 
-const NO_CLUSTER: Refused = {
+const NO_CLUSTER: JoinRefusal = {
   code: "unavailable",
   message:
     "pods can't join: no registrar with Kubernetes access responded; see RINGWALL_KUBERNETES",
 };
 
-const NO_SIGNERS: Refused = {
+const NO_SIGNERS: JoinRefusal = {
   code: "unavailable",
   message: "this registrar has no host signing keys; create them with `ringwall keys init`",
 };

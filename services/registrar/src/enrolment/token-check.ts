@@ -1,6 +1,6 @@
 import { isPublicKey } from "@ringwall/keys";
 import type { TokenRecord } from "@ringwall/wire";
-import { labelFaults, namespaceFaults } from "../reports/report-check.ts";
+import { validateLabels, validateNamespace } from "../reports/report-check.ts";
 import { isSubnet } from "../reports/scopes.ts";
 
 const DAY_MS = 24 * 3600 * 1000;
@@ -18,7 +18,7 @@ const SERVICE_ACCOUNT = /^[a-z0-9-]{1,63}\/[a-z0-9.-]{1,253}$/;
 const ID_PATTERN = /^[a-z0-9_*-]{1,64}$/;
 
 /** Validates a new join token and returns all errors. */
-export function tokenFaults(token: TokenRecord, wallMs: number): string[] {
+export function validateToken(token: TokenRecord, wallMs: number): string[] {
   const { key, ids, uses, subnets, serviceAccount } = token;
   const isForPods = serviceAccount !== "";
   const mostDays = isForPods ? CLUSTER_DAYS : TOKEN_LIMITS.days;
@@ -27,10 +27,10 @@ export function tokenFaults(token: TokenRecord, wallMs: number): string[] {
   const badSubnet = subnets.find((subnet) => !isSubnet(subnet));
   return [
     ...(isPublicKey("user", key) ? [] : ["its key is not a NATS user public key"]),
-    ...namespaceFaults(token.namespace),
-    ...labelFaults(token.labels),
-    ...between("ids", ids.length, TOKEN_LIMITS.ids),
-    ...(isForPods ? podFaults(token) : between("uses", uses, TOKEN_LIMITS.uses)),
+    ...validateNamespace(token.namespace),
+    ...validateLabels(token.labels),
+    ...validateCount("ids", ids.length, TOKEN_LIMITS.ids),
+    ...(isForPods ? validatePodToken(token) : validateCount("uses", uses, TOKEN_LIMITS.uses)),
     ...(badId === undefined
       ? []
       : [`id ${JSON.stringify(badId.slice(0, 80))} is not allowed: 1 to 64 of [a-z0-9_-] and *`]),
@@ -40,7 +40,7 @@ export function tokenFaults(token: TokenRecord, wallMs: number): string[] {
   ];
 }
 
-function podFaults({ namespace, serviceAccount, uses }: TokenRecord): string[] {
+function validatePodToken({ namespace, serviceAccount, uses }: TokenRecord): string[] {
   return [
     ...(SERVICE_ACCOUNT.test(serviceAccount)
       ? []
@@ -54,6 +54,6 @@ function podFaults({ namespace, serviceAccount, uses }: TokenRecord): string[] {
   ];
 }
 
-function between(what: string, count: number, most: number): string[] {
+function validateCount(what: string, count: number, most: number): string[] {
   return count >= 1 && count <= most ? [] : [`${count} ${what}; 1 to ${most} are allowed`];
 }

@@ -3,7 +3,7 @@ import { nodeWorkloadId } from "@ringwall/sources";
 import type { JoinRequest, ReviewPodResponse, SignedJoin, TokenRecord } from "@ringwall/wire";
 
 /** Why a join request was refused, and how to fix it. */
-export interface Refused {
+export interface JoinRefusal {
   readonly code: string;
   readonly message: string;
 }
@@ -15,11 +15,11 @@ const SKEW_MS = 10 * 60_000;
  * Checks that a join request is recent and signed by both the token's key and the host's key.
  * Returns the refusal, or undefined if it is valid.
  */
-export function signatureFault(
+export function checkJoinSignature(
   signed: SignedJoin,
   { token, key, timeUnixMs }: JoinRequest,
   wallMs: number,
-): Refused | undefined {
+): JoinRefusal | undefined {
   const { request, tokenSignature, keySignature } = signed;
   if (!isSignedBy(token, request, tokenSignature) || !isSignedBy(key, request, keySignature)) {
     return { code: "unsigned", message: "the request is not signed by the keys that it names" };
@@ -30,11 +30,11 @@ export function signatureFault(
 }
 
 /** Returns why the token does not admit this host, or undefined if it does. */
-export function tokenFault(
+export function checkJoinToken(
   token: TokenRecord | undefined,
   { key, workloads }: JoinRequest,
   wallMs: number,
-): Refused | undefined {
+): JoinRefusal | undefined {
   const again = "ask an admin for a new one";
   if (token === undefined) {
     return { code: "token-unknown", message: `the join token is unknown; ${again}` };
@@ -68,11 +68,11 @@ export function tokenFault(
  * Checks a reviewed pod: it must use the token's service account and may join only as its own node.
  * Returns the refusal, or undefined if it may join.
  */
-export function podFault(
+export function checkJoiningPod(
   token: TokenRecord,
   { error, serviceAccount, node }: ReviewPodResponse,
   workloads: readonly string[],
-): Refused | undefined {
+): JoinRefusal | undefined {
   if (error !== undefined) return error;
   if (serviceAccount !== token.serviceAccount) {
     const message = `the join token is for pods of ${token.serviceAccount}, not of ${serviceAccount}`;
@@ -89,7 +89,7 @@ export function podFault(
 }
 
 /** Returns whether the token lists this exact id, rather than only a matching pattern. */
-export function namesExactly(token: TokenRecord, id: string): boolean {
+export function listsExactId(token: TokenRecord, id: string): boolean {
   return token.ids.includes(id);
 }
 

@@ -5,9 +5,9 @@ import {
   WorkloadRecordSchema,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import type { Judgement } from "../reports/report.ts";
+import type { WriteDecision } from "../reports/report.ts";
 import { Scopes } from "../reports/scopes.ts";
-import { enrolled, spokenUnder } from "./workload-key.ts";
+import { enrolKey, retireReplacedKeys } from "./workload-key.ts";
 
 const CONTEXT = { scopes: new Scopes(), wallMs: 1, removedMark: undefined };
 
@@ -15,8 +15,8 @@ function hostWith(keys: string[], retiredKeys: string[] = []): WorkloadRecord {
   return create(WorkloadRecordSchema, { id: "web-1", keys, retiredKeys });
 }
 
-function renewal(record: WorkloadRecord | undefined, renews: string, key = "NEW"): Judgement {
-  return enrolled(
+function renewal(record: WorkloadRecord | undefined, renews: string, key = "NEW"): WriteDecision {
+  return enrolKey(
     create(EnrolWorkloadRequestSchema, { id: "web-1", key, renews }),
     record,
     CONTEXT,
@@ -28,8 +28,11 @@ describe("a host's key", () => {
     const both = renewal(hostWith(["OLD"]), "OLD");
     expect(both).toMatchObject({ record: { keys: ["OLD", "NEW"], retiredKeys: [] } });
     const record = hostWith(["OLD", "NEW"]);
-    expect(spokenUnder("OLD", record)).toBe(record);
-    expect(spokenUnder("NEW", record)).toMatchObject({ keys: ["NEW"], retiredKeys: ["OLD"] });
+    expect(retireReplacedKeys("OLD", record)).toBe(record);
+    expect(retireReplacedKeys("NEW", record)).toMatchObject({
+      keys: ["NEW"],
+      retiredKeys: ["OLD"],
+    });
   });
 
   it("has at most one pending replacement, even if a renewal reply is lost", () => {
@@ -53,6 +56,6 @@ describe("a host's key", () => {
 
   it("is kept among the last four retired keys after it is replaced", () => {
     const record = hostWith(["E", "F"], ["A", "B", "C", "D"]);
-    expect(spokenUnder("F", record).retiredKeys).toEqual(["B", "C", "D", "E"]);
+    expect(retireReplacedKeys("F", record).retiredKeys).toEqual(["B", "C", "D", "E"]);
   });
 });

@@ -7,14 +7,14 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import {
-  boundTo,
   enforcedMark,
-  type Judgement,
   type ReportContext,
   refused,
+  restrictToNamespace,
   sortedMap,
+  type WriteDecision,
 } from "../reports/report.ts";
-import { idFaults } from "../reports/report-check.ts";
+import { validateWorkloadId } from "../reports/report-check.ts";
 
 /**
  * Number of replaced keys to remember. A host that uses one was cloned from the original's disk.
@@ -26,18 +26,18 @@ const RETIRED_KEPT = 4;
  * for exactly that id, or a node verified by Kubernetes whose record is in the token's namespace.
  * The workload keeps its mode and history.
  */
-export function enrolled(
+export function enrolKey(
   request: EnrolWorkloadRequest,
   existing: WorkloadRecord | undefined,
   context: ReportContext,
-): Judgement {
+): WriteDecision {
   const { id, key, namespace, labels, subnets, exact, renews, vouched } = request;
-  const faults = idFaults(id);
+  const faults = validateWorkloadId(id);
   if (faults.length > 0) return refused("invalid", faults.join("; "));
   if (existing?.keys.includes(key) === true) {
     return { kind: "record", record: existing, problems: [] };
   }
-  if (renews !== "") return renewed(existing, key, renews);
+  if (renews !== "") return renewKey(existing, key, renews);
   // A cluster's administrator can name nodes freely, so a node could impersonate a host outside the
   // cluster. Limit it to the token's namespace.
   const isForeign = vouched && existing?.namespace !== namespace;
@@ -48,7 +48,7 @@ export function enrolled(
       `workload ${id} already exists; to take it over, join with a token from ${how}`,
     );
   }
-  if (vouched && existing !== undefined && isShutOut(existing)) {
+  if (vouched && existing !== undefined && isRevoked(existing)) {
     const how = `ringwall token create --id ${id}`;
     return refused("key-revoked", `workload ${id} was revoked; to rejoin, use a token from ${how}`);
   }
@@ -73,7 +73,7 @@ export function enrolled(
     ...existing,
     ...own,
     ...(says ? { labels: sortedMap(labels) } : {}),
-    ...boundTo(home, existing, context.scopes),
+    ...restrictToNamespace(home, existing, context.scopes),
     presence: Presence.LIVE,
     leased: true,
   };
@@ -84,7 +84,11 @@ export function enrolled(
  * Renews a key. Both keys stay valid until the host uses the new one, because the response may be
  * lost or the host may stop.
  */
-function renewed(existing: WorkloadRecord | undefined, key: string, former: string): Judgement {
+function renewKey(
+  existing: WorkloadRecord | undefined,
+  key: string,
+  former: string,
+): WriteDecision {
   if (existing?.keys.includes(former) === true) {
     return { kind: "record", record: { ...existing, keys: [former, key] }, problems: [] };
   }
@@ -95,7 +99,7 @@ function renewed(existing: WorkloadRecord | undefined, key: string, former: stri
 }
 
 /** Returns the record after its agent has used `key`. Any keys that `key` replaced are retired. */
-export function spokenUnder(key: string, record: WorkloadRecord): WorkloadRecord {
+export function retireReplacedKeys(key: string, record: WorkloadRecord): WorkloadRecord {
   const at = record.keys.indexOf(key);
   return at <= 0
     ? record
@@ -110,7 +114,7 @@ export function spokenUnder(key: string, record: WorkloadRecord): WorkloadRecord
  * True if the workload's agent was revoked. A host from store format 1 has no key either until it
  * joins, but it stays a peer until its lease expires.
  */
-export function isShutOut({ leased, keys, presence }: WorkloadRecord): boolean {
+export function isRevoked({ leased, keys, presence }: WorkloadRecord): boolean {
   return leased && keys.length === 0 && presence === Presence.EXPIRED;
 }
 
@@ -118,6 +122,6 @@ export function isShutOut({ leased, keys, presence }: WorkloadRecord): boolean {
  * Returns the record with its agent revoked: it has no keys, and is expired so that it is not a
  * peer.
  */
-export function revoked(record: WorkloadRecord): WorkloadRecord {
+export function revokeKeys(record: WorkloadRecord): WorkloadRecord {
   return { ...record, keys: [], presence: Presence.EXPIRED, leased: true };
 }

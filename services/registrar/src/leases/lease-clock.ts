@@ -5,10 +5,10 @@ export const TICK_MS = 1_000;
 const TICK_GAP_MAX_MS = 5_000;
 
 /** After this long without any NATS traffic, missing heartbeats say nothing about the workloads. */
-const BLIND_AFTER_MS = 10_000;
+const OUTAGE_AFTER_MS = 10_000;
 
 /** Whether heartbeats could have been received since the previous tick. */
-type TickJudgement =
+type TickResult =
   | { readonly kind: "usual" }
   /** NATS is silent, so no lease may lapse. */
   | { readonly kind: "blind" }
@@ -18,24 +18,24 @@ type TickJudgement =
 /** Detects periods in which heartbeats could not be received: process pauses and NATS outages. */
 export class LeaseClock {
   #tickMs: number;
-  #evidenceMs: number;
+  #lastTrafficMs: number;
   #blind = false;
 
   constructor(nowMs: number) {
     this.#tickMs = nowMs;
-    this.#evidenceMs = nowMs;
+    this.#lastTrafficMs = nowMs;
   }
 
   /** Records that a message arrived from NATS. */
-  evidence(nowMs: number): void {
-    this.#evidenceMs = nowMs;
+  recordTraffic(nowMs: number): void {
+    this.#lastTrafficMs = nowMs;
   }
 
-  tick(nowMs: number): TickJudgement {
+  tick(nowMs: number): TickResult {
     const paused = nowMs - this.#tickMs > TICK_GAP_MAX_MS;
     const wasBlind = this.#blind;
     this.#tickMs = nowMs;
-    this.#blind = nowMs - this.#evidenceMs > BLIND_AFTER_MS;
+    this.#blind = nowMs - this.#lastTrafficMs > OUTAGE_AFTER_MS;
     if (this.#blind) return { kind: "blind" };
     if (wasBlind) return { kind: "regrant", reason: "blind" };
     return paused ? { kind: "regrant", reason: "pause" } : { kind: "usual" };

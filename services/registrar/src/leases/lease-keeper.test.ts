@@ -31,7 +31,7 @@ class Fleet {
   constructor(size: number) {
     for (const id of ids(size)) this.store(id, Presence.LIVE);
     this.keeper = this.#newKeeper();
-    this.keeper.gain(this.nowMs);
+    this.keeper.acquire(this.nowMs);
   }
 
   store(id: string, presence: Presence, keys = ["key"], leased = true): void {
@@ -45,13 +45,13 @@ class Fleet {
 
   takeOver(): LeaseKeeper {
     const next = this.#newKeeper();
-    next.gain(this.nowMs);
+    next.acquire(this.nowMs);
     return next;
   }
 
   hear(workloads: readonly string[], keeper = this.keeper): void {
     const batch = create(LeaseBatchSchema, { gateway: "g1", workloads: [...workloads] });
-    keeper.heard(toBinary(LeaseBatchSchema, batch), this.nowMs);
+    keeper.handleHeartbeats(toBinary(LeaseBatchSchema, batch), this.nowMs);
   }
 
   /** Advances time in one-second ticks. The workloads in `alive` send a heartbeat every 10 s. */
@@ -59,7 +59,7 @@ class Fleet {
     for (let passed = 0; passed < forMs; passed += SECOND) {
       this.nowMs += SECOND;
       this.wallMs += SECOND;
-      keeper.evidence(this.nowMs);
+      keeper.recordTraffic(this.nowMs);
       const second = Math.floor(this.nowMs / SECOND) % 10;
       this.hear(
         alive.filter((_, index) => index % 10 === second),
@@ -110,7 +110,7 @@ class Fleet {
       if (effect.kind === "request") {
         this.#mark(effect.payload);
         const payload = new Uint8Array();
-        this.context.tasks.takeMessage({ kind: "response", tag: effect.tag, payload });
+        this.context.tasks.handleMessage({ kind: "response", tag: effect.tag, payload });
       }
     }
   }
@@ -161,8 +161,8 @@ describe("the lease keeper", () => {
   it("gives a migrated host without a key a full lease in which to join", () => {
     const fleet = new Fleet(10);
     fleet.store("w-0003", Presence.LIVE, []);
-    fleet.keeper.lose();
-    fleet.keeper.gain(fleet.nowMs);
+    fleet.keeper.release();
+    fleet.keeper.acquire(fleet.nowMs);
     const joined = ids(10).filter((id) => id !== "w-0003");
     fleet.run(9 * MINUTE, joined);
     expect(fleet.expired()).toEqual([]);
@@ -297,7 +297,7 @@ describe("the lease keeper", () => {
 
   it("ignores malformed batches and unknown workloads", () => {
     const fleet = new Fleet(1);
-    expect(fleet.keeper.heard(new Uint8Array([255, 255]), fleet.nowMs)).toBe(false);
+    expect(fleet.keeper.handleHeartbeats(new Uint8Array([255, 255]), fleet.nowMs)).toBe(false);
     fleet.hear(["nobody"]);
     expect(fleet.keeper.report(fleet.nowMs, fleet.wallMs).leased).toBe(1);
   });

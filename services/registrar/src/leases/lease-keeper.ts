@@ -11,15 +11,15 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
-import { isShutOut } from "../enrolment/workload-key.ts";
+import { isRevoked } from "../enrolment/workload-key.ts";
 import type { Registry, RegistryChange } from "../registry/registry.ts";
 import { LeaseClock, TICK_MS } from "./lease-clock.ts";
 import { type LeaseStage, LeaseTable } from "./lease-table.ts";
-import { MassGuard, WINDOW_MS } from "./mass-guard.ts";
-import { PresenceMarks } from "./presence-marks.ts";
+import { MassExpiryGuard, WINDOW_MS } from "./mass-expiry-guard.ts";
+import { PresenceReconciler } from "./presence-reconciler.ts";
 
 /** Maximum workload ids listed for each freeze in a response. */
-const HELD_NAMED = 100;
+const MAX_FROZEN_LISTED = 100;
 
 interface LeaseSettings {
   readonly context: RegistrarContext;
@@ -39,21 +39,24 @@ const LAPSES: readonly Lapse[] = ["stale", "expired"];
 export class LeaseKeeper {
   readonly #settings: LeaseSettings;
   readonly #table = new LeaseTable();
-  readonly #guards: Record<Lapse, MassGuard> = { stale: new MassGuard(), expired: new MassGuard() };
-  readonly #marks: PresenceMarks;
+  readonly #guards: Record<Lapse, MassExpiryGuard> = {
+    stale: new MassExpiryGuard(),
+    expired: new MassExpiryGuard(),
+  };
+  readonly #marks: PresenceReconciler;
   #clock: LeaseClock | undefined;
   #ticking: number | undefined;
   #nowMs = 0;
 
   constructor(settings: LeaseSettings) {
     this.#settings = settings;
-    this.#marks = new PresenceMarks(settings.context, settings.registry, (id) =>
+    this.#marks = new PresenceReconciler(settings.context, settings.registry, (id) =>
       this.#table.stage(id),
     );
   }
 
   /** Takes over lease tracking. Every lease restarts, regardless of earlier heartbeats. */
-  gain(nowMs: number): void {
+  acquire(nowMs: number): void {
     if (this.#clock !== undefined) return;
     this.#nowMs = nowMs;
     this.#clock = new LeaseClock(nowMs);
@@ -63,13 +66,13 @@ export class LeaseKeeper {
     this.#ticking = this.#settings.context.tasks.start(this.#watch());
   }
 
-  lose(): void {
+  release(): void {
     this.#clock = undefined;
     this.#table.clear();
     this.#marks.clear();
     for (const stage of LAPSES) {
       this.#guards[stage].reset();
-      this.#alarm(stage, 0);
+      this.#setFreezeGauge(stage, 0);
     }
     if (this.#ticking !== undefined) {
       this.#settings.context.tasks.drop(this.#ticking);
@@ -85,8 +88,8 @@ export class LeaseKeeper {
   }
 
   /** Records that a message arrived from NATS. */
-  evidence(nowMs: number): void {
-    this.#clock?.evidence(nowMs);
+  recordTraffic(nowMs: number): void {
+    this.#clock?.recordTraffic(nowMs);
   }
 
   /** Updates a workload's lease after its REGISTRY record changed. */
@@ -94,24 +97,24 @@ export class LeaseKeeper {
     if (this.#clock === undefined) return;
     if (after === undefined || after.record.source === WorkloadSource.KUBERNETES) {
       this.#table.drop(id);
-    } else if (isShutOut(after.record)) {
+    } else if (isRevoked(after.record)) {
       this.#table.grant(id, "expired", nowMs);
     } else if (this.#table.stage(id) === undefined) {
       if (after.record.leased) this.#table.grant(id, stageOf(after.record), nowMs);
-    } else if (before !== undefined && isBack(before.record, after.record)) {
-      this.#table.hear(id, nowMs);
+    } else if (before !== undefined && isRevived(before.record, after.record)) {
+      this.#table.renew(id, nowMs);
     }
     this.#marks.check(id);
   }
 
   /** Applies a batch of heartbeats from a gateway. Returns false if the payload is malformed. */
-  heard(payload: Uint8Array, nowMs: number): boolean {
+  handleHeartbeats(payload: Uint8Array, nowMs: number): boolean {
     const batch = readMessage(LeaseBatchSchema, payload);
     if (batch === undefined) return false;
     for (const id of batch.workloads) {
       const before = this.#table.stage(id);
       if (before === "live") {
-        this.#table.hear(id, nowMs);
+        this.#table.renew(id, nowMs);
       } else {
         this.#begin(id, nowMs);
         this.#marks.check(id);
@@ -128,7 +131,7 @@ export class LeaseKeeper {
     if (judgement.kind === "blind") return;
     if (judgement.kind === "regrant") {
       outbox.count("ringwall_registrar_lease_regrants_total", { reason: judgement.reason });
-      this.#table.forgive(nowMs, 0);
+      this.#table.capSilence(nowMs, 0);
     }
     this.#lapse("stale", this.#settings.staleAfterMs);
     this.#lapse("expired", this.#settings.expireAfterMs);
@@ -136,7 +139,7 @@ export class LeaseKeeper {
     for (const stage of ["live", "stale", "expired"] as const) {
       outbox.gauge("ringwall_registrar_leases", this.#table.count(stage), { stage });
     }
-    for (const stage of LAPSES) this.#alarm(stage, this.#guards[stage].frozen ? 1 : 0);
+    for (const stage of LAPSES) this.#setFreezeGauge(stage, this.#guards[stage].frozen ? 1 : 0);
   }
 
   /**
@@ -145,7 +148,7 @@ export class LeaseKeeper {
    */
   lift(reason: string, nowMs: number): number | undefined {
     if (!LAPSES.some((stage) => this.#guards[stage].frozen)) return undefined;
-    const silenceMs = this.#settings.staleAfterMs - nearOf(this.#settings.staleAfterMs);
+    const silenceMs = this.#settings.staleAfterMs - imminentWindowMs(this.#settings.staleAfterMs);
     const gone = [...this.#table.silent(nowMs, silenceMs)].map(([id]) => id);
     for (const id of gone) this.#move(id, "expired");
     const lifted = gone.length;
@@ -168,7 +171,7 @@ export class LeaseKeeper {
           stage: stage === "stale" ? Presence.STALE : Presence.EXPIRED,
           sinceUnixMs: BigInt(Math.round(wallMs - (nowMs - sinceMs))),
           held: held.length,
-          workloads: held.sort().slice(0, HELD_NAMED),
+          workloads: held.sort().slice(0, MAX_FROZEN_LISTED),
         });
       }),
     });
@@ -189,7 +192,10 @@ export class LeaseKeeper {
     const guard = this.#guards[stage];
     const due: string[] = [];
     let near = 0;
-    for (const [id, lease] of this.#table.silent(this.#nowMs, afterMs - nearOf(afterMs))) {
+    for (const [id, lease] of this.#table.silent(
+      this.#nowMs,
+      afterMs - imminentWindowMs(afterMs),
+    )) {
       if (stage === "expired" || lease.stage === "live") {
         near += 1;
         if (this.#nowMs - lease.heardMs > afterMs) due.push(id);
@@ -197,10 +203,10 @@ export class LeaseKeeper {
     }
     const live = this.#table.count("live");
     const population = stage === "stale" ? live : live + this.#table.count("stale");
-    const change = guard.judge(this.#nowMs, { due: due.length, near, population });
-    this.#announce(stage, change, due.length);
+    const change = guard.evaluate(this.#nowMs, { due: due.length, near, population });
+    this.#handleFreezeChange(stage, change, due.length);
     if (change === "thawed" || LAPSES.some((each) => this.#guards[each].frozen)) return;
-    guard.lapsed(this.#nowMs, due.length);
+    guard.recordLapses(this.#nowMs, due.length);
     for (const id of due) this.#move(id, stage);
   }
 
@@ -210,21 +216,21 @@ export class LeaseKeeper {
     this.#settings.context.outbox.count("ringwall_registrar_lapses_total", { stage });
   }
 
-  #announce(stage: Lapse, change: "froze" | "thawed" | "same", held: number): void {
+  #handleFreezeChange(stage: Lapse, change: "froze" | "thawed" | "same", held: number): void {
     if (change === "same") return;
     const froze = change === "froze";
     if (!froze) {
       // Workloads that are still silent have just been through an outage, so restart their timers.
-      this.#table.forgive(this.#nowMs, stage === "stale" ? 0 : this.#settings.staleAfterMs);
+      this.#table.capSilence(this.#nowMs, stage === "stale" ? 0 : this.#settings.staleAfterMs);
     }
-    this.#alarm(stage, froze ? 1 : 0);
+    this.#setFreezeGauge(stage, froze ? 1 : 0);
     const message = froze
       ? "too many workloads stopped sending heartbeats; expiry is frozen until they return or an operator lifts the freeze"
       : "the mass expiry freeze has ended";
     this.#settings.context.outbox.log(froze ? "error" : "info", message, { stage, held });
   }
 
-  #alarm(stage: Lapse, value: number): void {
+  #setFreezeGauge(stage: Lapse, value: number): void {
     this.#settings.context.outbox.gauge("ringwall_mass_expiry", value, { stage });
   }
 
@@ -240,12 +246,12 @@ export class LeaseKeeper {
 /**
  * Returns how early a lapse counts as imminent: the window, or half the timeout if that is shorter.
  */
-function nearOf(afterMs: number): number {
+function imminentWindowMs(afterMs: number): number {
   return Math.min(WINDOW_MS, Math.floor(afterMs / 2));
 }
 
 function stageOf(record: WorkloadRecord): LeaseStage {
-  if (isShutOut(record)) return "expired";
+  if (isRevoked(record)) return "expired";
   switch (record.presence) {
     case Presence.STALE:
       return "stale";
@@ -257,6 +263,6 @@ function stageOf(record: WorkloadRecord): LeaseStage {
 }
 
 /** Returns whether a report made a lapsed workload live again, which counts as a heartbeat. */
-function isBack(before: WorkloadRecord, after: WorkloadRecord): boolean {
+function isRevived(before: WorkloadRecord, after: WorkloadRecord): boolean {
   return stageOf(before) !== "live" && stageOf(after) === "live";
 }

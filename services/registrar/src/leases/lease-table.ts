@@ -41,7 +41,7 @@ export class LeaseTable {
   }
 
   /** Records a heartbeat: the lease becomes live and restarts. */
-  hear(id: string, nowMs: number): void {
+  renew(id: string, nowMs: number): void {
     this.grant(id, "live", nowMs);
   }
 
@@ -78,7 +78,7 @@ export class LeaseTable {
   }
 
   /** Caps every lease's elapsed silence at `silenceMs`. With 0, all leases restart. */
-  forgive(nowMs: number, silenceMs: number): void {
+  capSilence(nowMs: number, silenceMs: number): void {
     const heardMs = nowMs - silenceMs;
     for (const [id, lease] of this.silent(nowMs, silenceMs)) {
       this.#leases.set(id, { ...lease, heardMs });

@@ -1,4 +1,4 @@
-import { signalled, type Task } from "@ringwall/actor";
+import { type Task, waitForSignal } from "@ringwall/actor";
 import { ApiFailure, Operations } from "@ringwall/bus";
 import type { RegistrarContext } from "../context.ts";
 import type { Registry } from "../registry/registry.ts";
@@ -6,19 +6,19 @@ import { firstAfter } from "../registry/sorted-ids.ts";
 import { listWorkloads } from "./list-workloads.ts";
 import { pageLimit } from "./page.ts";
 import { serviceSummary, serviceView } from "./service-view.ts";
-import { filterFault } from "./workload-filter.ts";
+import { filterErrorMessage } from "./workload-filter.ts";
 
 /** Queue group for the operations that any instance can serve. */
 export const READ_QUEUE = "registrar";
 
 /** Signal raised when the in-memory registry advances. */
-export const FOLDED = "registry.folded";
+export const REGISTRY_ADVANCED = "registry.folded";
 
 /** How long a read waits for its requested revision. */
 export const REVISION_WAIT_MS = 5_000;
 
 /** Maximum pending reads. */
-const MOST_WAITING = 10_000;
+const MAX_PENDING_READS = 10_000;
 
 /**
  * Maximum contested addresses per response, so that they and their workloads fit in one message.
@@ -34,7 +34,7 @@ export function readOperations(context: RegistrarContext, registry: Registry): O
     names: context.names,
     context: context.tasks,
     queue: READ_QUEUE,
-    most: MOST_WAITING,
+    most: MAX_PENDING_READS,
   });
   const reached = (revision: bigint) => reachRevision(context, registry, Number(revision));
   operations.add("workload.list", function* (request) {
@@ -42,7 +42,7 @@ export function readOperations(context: RegistrarContext, registry: Registry): O
     try {
       return listWorkloads(registry, request);
     } catch (error) {
-      throw new ApiFailure("invalid", filterFault(error));
+      throw new ApiFailure("invalid", filterErrorMessage(error));
     }
   });
   operations.addDirect("workload.claims", ({ after, limit }, reply) => {
@@ -91,7 +91,7 @@ function* reachRevision(
   const untilMs = moment().monotonicMs + REVISION_WAIT_MS;
   while (registry.revision < revision) {
     const leftMs = untilMs - moment().monotonicMs;
-    if (leftMs <= 0 || !(yield* signalled(FOLDED, leftMs))) {
+    if (leftMs <= 0 || !(yield* waitForSignal(REGISTRY_ADVANCED, leftMs))) {
       const message = `revision ${revision} was not reached in time, the registry is at ${registry.revision}`;
       throw new ApiFailure("unavailable", message);
     }

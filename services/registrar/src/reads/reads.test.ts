@@ -17,7 +17,7 @@ import { Registry } from "../registry/registry.ts";
 import { storedRecord } from "../testing/stored.ts";
 import { takeEffects, testContext } from "../testing/test-context.ts";
 import { listWorkloads } from "./list-workloads.ts";
-import { FOLDED, readOperations } from "./read-operations.ts";
+import { REGISTRY_ADVANCED, readOperations } from "./read-operations.ts";
 
 const NAMES = names("t");
 
@@ -131,7 +131,7 @@ class Reads {
     const subject = NAMES.api(`${noun}.${verb}`);
     const listener = this.#listeners.get(subject) ?? "";
     const request = { kind: "delivery", subject, payload, headers: {}, replyTo: "me" } as const;
-    expect(this.context.tasks.takeMessage({ ...request, listener })).toBe(true);
+    expect(this.context.tasks.handleMessage({ ...request, listener })).toBe(true);
   }
 
   /** Returns the reply payloads sent since the last call. */
@@ -224,10 +224,10 @@ describe("a read at a revision", () => {
     const reads = new Reads(fold);
     reads.ask("workload", "list", request);
     fold.apply(storedRecord(NAMES, 11, { id: "x" }));
-    reads.context.tasks.signal(FOLDED);
+    reads.context.tasks.signal(REGISTRY_ADVANCED);
     expect(reads.answers()).toEqual([]);
     fold.apply(storedRecord(NAMES, 12, { id: "y" }));
-    reads.context.tasks.signal(FOLDED);
+    reads.context.tasks.signal(REGISTRY_ADVANCED);
     const [answer = new Uint8Array()] = reads.answers();
     expect(fromBinary(ListWorkloadsResponseSchema, answer)).toMatchObject({ revision: 12n });
   });
@@ -238,7 +238,10 @@ describe("a read at a revision", () => {
     const [timer] = takeEffects(reads.context);
     expect(timer).toMatchObject({ kind: "timer", delayMs: 5_000 });
     reads.nowMs = 5_000;
-    reads.context.tasks.takeMessage({ kind: "timer", id: timer?.kind === "timer" ? timer.id : "" });
+    reads.context.tasks.handleMessage({
+      kind: "timer",
+      id: timer?.kind === "timer" ? timer.id : "",
+    });
     const [answer = new Uint8Array()] = reads.answers();
     expect(fromBinary(ListWorkloadsResponseSchema, answer).error).toMatchObject({
       code: "unavailable",

@@ -9,7 +9,7 @@ import { candidates } from "./candidates.ts";
 import { type CompiledFilter, inFilter } from "./workload-filter.ts";
 
 /** Maximum workloads examined per frame, to keep each step short. */
-const LOOKED_AT_PER_FRAME = 10_000;
+const MAX_SCANNED_PER_FRAME = 10_000;
 
 /** Bytes reserved in a frame for fields other than its workloads. */
 const FRAME_MARGIN = 4_096;
@@ -51,7 +51,7 @@ type Phase =
 /** Tracks one watching client's position in the registry and produces its next frames. */
 export class WatchCursor {
   readonly #registry: Registry;
-  readonly #life: number;
+  readonly #incarnation: number;
   readonly #filter: CompiledFilter;
   readonly #untilMs: number;
   /** The revision after which to continue reading the change log. */
@@ -60,7 +60,7 @@ export class WatchCursor {
    * The revision from which the client can resume after a disconnect. It has at least this state of
    * every workload, and possibly a later one. 0 until a snapshot is complete.
    */
-  #settled: number;
+  #resumeRevision: number;
   #phase: Phase;
   /** All of the client's workload state is at least as new as this revision. */
   #oldest: number;
@@ -70,18 +70,18 @@ export class WatchCursor {
    * Workloads that the client may hold even if they have left the filter. Each stays here until its
    * latest change is sent.
    */
-  readonly #doubtful = new Set<string>();
+  readonly #possiblyHeld = new Set<string>();
 
   constructor(registry: Registry, start: WatchStart) {
     const { filter, resumeRevision, resumeFilter, untilMs } = start;
     this.#registry = registry;
-    this.#life = registry.life;
+    this.#incarnation = registry.incarnation;
     this.#filter = filter;
     this.#untilMs = untilMs;
     const snapshot = resumeRevision === 0;
     this.#position = snapshot ? registry.revision : resumeRevision;
     this.#oldest = this.#position;
-    this.#settled = resumeRevision;
+    this.#resumeRevision = resumeRevision;
     const former = snapshot || resumeFilter?.key === filter.key ? undefined : resumeFilter;
     this.#filters = former === undefined ? [filter] : [filter, former];
     this.#phase = snapshot || former !== undefined ? { kind: "start", former } : { kind: "follow" };
@@ -89,8 +89,9 @@ export class WatchCursor {
 
   /** Returns the next frame, or undefined if there is nothing to send yet. */
   next(maxBytes: number, nowMs: number): WatchNext | undefined {
-    const { revision, life } = this.#registry;
-    if (life !== this.#life || (this.#position > revision && nowMs > this.#untilMs)) return RESYNC;
+    const { revision, incarnation: life } = this.#registry;
+    if (life !== this.#incarnation || (this.#position > revision && nowMs > this.#untilMs))
+      return RESYNC;
     if (this.#position > revision) return undefined;
     switch (this.#phase.kind) {
       case "start":
@@ -117,13 +118,13 @@ export class WatchCursor {
     const all = phase.ids ?? this.#registry.indexes.ids.all();
     const start = firstAfter(all, phase.after);
     let index = start;
-    for (; index < all.length && index - start < LOOKED_AT_PER_FRAME; index += 1) {
+    for (; index < all.length && index - start < MAX_SCANNED_PER_FRAME; index += 1) {
       const stored = this.#registry.get(all[index] ?? "");
       if (stored !== undefined && !this.#scanOne(stored, phase.former, frame)) break;
       phase.after = all[index] ?? "";
     }
     if (index >= all.length) this.#phase = { kind: "end" };
-    return frame.next(this.#settled);
+    return frame.next(this.#resumeRevision);
   }
 
   /**
@@ -144,16 +145,16 @@ export class WatchCursor {
     if (changes === undefined) return RESYNC;
     let looked = 0;
     for (const change of changes) {
-      if (looked === LOOKED_AT_PER_FRAME || !this.#followOne(change, frame)) {
-        return frame.next(this.#settled);
+      if (looked === MAX_SCANNED_PER_FRAME || !this.#followOne(change, frame)) {
+        return frame.next(this.#resumeRevision);
       }
       looked += 1;
       this.#position = change.sequence;
     }
     this.#position = this.#registry.revision;
     this.#oldest = this.#position;
-    if (this.#phase.kind === "follow") this.#settled = this.#position;
-    return frame.empty ? undefined : frame.next(this.#settled);
+    if (this.#phase.kind === "follow") this.#resumeRevision = this.#position;
+    return frame.empty ? undefined : frame.next(this.#resumeRevision);
   }
 
   /** Returns the changes made during the scan, and after those the end-of-snapshot marker. */
@@ -161,25 +162,25 @@ export class WatchCursor {
     const missed = this.#follow(frame);
     if (missed !== undefined) return missed;
     this.#phase = { kind: "follow" };
-    this.#settled = this.#position;
+    this.#resumeRevision = this.#position;
     this.#filters = [this.#filter];
-    return { body: { case: "endOfSnapshot", value: true }, revision: BigInt(this.#settled) };
+    return { body: { case: "endOfSnapshot", value: true }, revision: BigInt(this.#resumeRevision) };
   }
 
   /** Adds a change to the frame if the client needs it. Returns false if the frame is full. */
   #followOne(change: LoggedChange, frame: Frame): boolean {
     const { id } = change;
-    if (this.#mayHave(change)) this.#doubtful.add(id);
+    if (this.#mayBeInstalled(change)) this.#possiblyHeld.add(id);
     if (!this.#registry.log.isLatest(change)) return true;
     const stored = this.#registry.get(id);
     const isIn = stored !== undefined && inFilter(this.#filter, stored.record);
-    const fits = isIn ? frame.upsert(stored) : !this.#doubtful.has(id) || frame.remove(id);
-    if (fits) this.#doubtful.delete(id);
+    const fits = isIn ? frame.upsert(stored) : !this.#possiblyHeld.has(id) || frame.remove(id);
+    if (fits) this.#possiblyHeld.delete(id);
     return fits;
   }
 
   /** Returns false only if the client certainly lacks the record that this change replaced. */
-  #mayHave({ former }: LoggedChange): boolean {
+  #mayBeInstalled({ former }: LoggedChange): boolean {
     return (
       this.#oldest < this.#registry.log.wholeFrom ||
       (former !== undefined && this.#filters.some((filter) => inFilter(filter, former)))

@@ -38,7 +38,7 @@ export function inFilter(filter: CompiledFilter, record: Filterable): boolean {
 }
 
 /** Returns the message of a filter syntax error. Rethrows any other error. */
-export function filterFault(error: unknown): string {
+export function filterErrorMessage(error: unknown): string {
   if (error instanceof LabelsError) return error.message;
   throw error;
 }

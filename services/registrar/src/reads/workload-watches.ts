@@ -4,13 +4,13 @@ import type { RegistrarContext } from "../context.ts";
 import type { Registry } from "../registry/registry.ts";
 import { READ_QUEUE, REVISION_WAIT_MS } from "./read-operations.ts";
 import { WatchCursor } from "./watch-cursor.ts";
-import { compileFilter, filterFault } from "./workload-filter.ts";
+import { compileFilter, filterErrorMessage } from "./workload-filter.ts";
 
 /** Maximum watches per instance. Each costs a cursor and one bit per workload. */
 const STREAMS_MAX = 4_096;
 
 /** Changes within this interval are sent together. */
-const GATHER_MS = 5;
+const BATCH_WINDOW_MS = 5;
 
 /** Serves workload watches from this instance's in-memory registry. */
 export class WorkloadWatches {
@@ -18,7 +18,7 @@ export class WorkloadWatches {
   readonly operations: Operations;
   readonly #context: RegistrarContext;
   readonly #server: WatchServer<WatchCursor>;
-  #gathering = false;
+  #isSendScheduled = false;
 
   constructor(context: RegistrarContext, registry: Registry) {
     const { names, tasks, moment } = context;
@@ -42,7 +42,7 @@ export class WorkloadWatches {
           });
           this.#server.open(inbox, cursor, reply);
         } catch (error) {
-          reply({ error: { code: "invalid", message: filterFault(error) } });
+          reply({ error: { code: "invalid", message: filterErrorMessage(error) } });
         }
       },
     );
@@ -60,15 +60,15 @@ export class WorkloadWatches {
 
   /** Schedules an update to all watches. Call when the registry changes. */
   changed(): void {
-    if (!this.#gathering && this.#server.size > 0) {
-      this.#gathering = true;
+    if (!this.#isSendScheduled && this.#server.size > 0) {
+      this.#isSendScheduled = true;
       this.#context.tasks.start(this.#send());
     }
   }
 
   *#send(): Task<void> {
-    yield* pause(GATHER_MS);
-    this.#gathering = false;
+    yield* pause(BATCH_WINDOW_MS);
+    this.#isSendScheduled = false;
     this.#server.send();
   }
 }

@@ -1,6 +1,6 @@
 import { Presence, type WorkloadRecord } from "@ringwall/wire";
-import { once } from "./parts.ts";
-import { Postings } from "./postings.ts";
+import { memoizeByIdentity } from "./interner.ts";
+import { InvertedIndex } from "./inverted-index.ts";
 import { SortedIds } from "./sorted-ids.ts";
 import type { StoredWorkload } from "./stored-workload.ts";
 
@@ -17,10 +17,10 @@ export class RegistryIndexes {
    * Unexpired workloads by address. Several can share an address, and each gives it up
    * independently.
    */
-  readonly addresses = new Postings();
-  readonly #servers = new Postings();
-  readonly #callers = new Postings();
-  readonly #labels = new Postings();
+  readonly addresses = new InvertedIndex();
+  readonly #servers = new InvertedIndex();
+  readonly #callers = new InvertedIndex();
+  readonly #labels = new InvertedIndex();
   readonly #withRefused = new Set<string>();
   readonly #refusedByReason = new Map<string, number>();
 
@@ -98,7 +98,7 @@ function labelTerm(key: string, value: string): string {
 }
 
 /** Memoized, because replicas share one interned label set. */
-const termsOf = once((labels: WorkloadRecord["labels"]) =>
+const termsOf = memoizeByIdentity((labels: WorkloadRecord["labels"]) =>
   Object.entries(labels).map(([key, value]) => labelTerm(key, value)),
 );
 

@@ -1,9 +1,15 @@
 import type { StoredRecord } from "@ringwall/actor";
-import { type Names, PARTITIONS, partitionOf, readWorkload, registryKey } from "@ringwall/streams";
+import {
+  type Names,
+  PARTITIONS,
+  parseRegistryKey,
+  partitionOf,
+  readWorkload,
+} from "@ringwall/streams";
 import type { WorkloadRecord } from "@ringwall/wire";
 import { ChangeLog } from "./change-log.ts";
 import { type OwnWrite, OwnWrites } from "./own-writes.ts";
-import { RecordParts } from "./record-parts.ts";
+import { RecordInterner } from "./record-interner.ts";
 import { RegistryIndexes } from "./registry-indexes.ts";
 import {
   type StoredOwner,
@@ -21,7 +27,7 @@ export const MARKER_TTL_MS = 24 * 3_600_000;
  * A removal younger than this still has its marker, allowing for clock skew between server and
  * reader.
  */
-const MARKER_SURE_MS = MARKER_TTL_MS - 3_600_000;
+const MARKER_SAFE_AGE_MS = MARKER_TTL_MS - 3_600_000;
 
 /** A change of one workload. */
 export interface RegistryChange {
@@ -33,7 +39,7 @@ export interface RegistryChange {
 }
 
 /** The effect of applying one record. */
-interface Folded {
+interface AppliedRecord {
   readonly partition: number;
   /** Undefined if no workload changed. */
   readonly change: RegistryChange | undefined;
@@ -52,14 +58,14 @@ export class Registry {
   /** This instance's writes that have not been read back yet. */
   readonly writes = new OwnWrites();
   readonly #names: Names;
-  readonly #parts = new RecordParts();
+  readonly #interner = new RecordInterner();
   readonly #workloads = new Map<string, StoredWorkload>();
   readonly #partitions: Set<string>[] = Array.from({ length: PARTITIONS }, () => new Set());
   readonly #fences: number[] = new Array(PARTITIONS).fill(0);
   readonly #owners = new Map<number, StoredOwner>();
   readonly #unreadable = new Set<string>();
   #foreign = 0;
-  #life = 0;
+  #incarnation = 0;
   #revision = 0;
   #scan: StreamScan | undefined;
   #contradiction: string | undefined;
@@ -74,8 +80,8 @@ export class Registry {
   }
 
   /** The stream's incarnation number. Revisions from different incarnations are not comparable. */
-  get life(): number {
-    return this.#life;
+  get incarnation(): number {
+    return this.#incarnation;
   }
 
   /** How a full scan contradicted the earlier in-memory state, or undefined if it did not. */
@@ -120,10 +126,10 @@ export class Registry {
   }
 
   /** Applies a record. Returns undefined if its key is not one that a registrar writes. */
-  apply(stored: StoredRecord): Folded | undefined {
+  apply(stored: StoredRecord): AppliedRecord | undefined {
     this.#revision = Math.max(this.#revision, stored.sequence);
     const own = this.writes.take(stored);
-    const key = own?.key ?? registryKey(this.#names, stored.subject);
+    const key = own?.key ?? parseRegistryKey(this.#names, stored.subject);
     if (key === undefined) {
       this.#foreign += 1;
       return undefined;
@@ -143,7 +149,7 @@ export class Registry {
    * Starts a full scan of the stream. `endScan` removes the workloads that the scan did not see.
    */
   beginScan(wallMs: number): void {
-    this.#scan = new StreamScan(wallMs - MARKER_SURE_MS);
+    this.#scan = new StreamScan(wallMs - MARKER_SAFE_AGE_MS);
   }
 
   /** Ends the scan at `sequence` and removes the workloads that the stream does not have. */
@@ -177,7 +183,7 @@ export class Registry {
     this.indexes.clear();
     this.log.clear();
     this.#foreign = 0;
-    this.#life += 1;
+    this.#incarnation += 1;
     this.#revision = 0;
     this.#scan = undefined;
     this.#contradiction = undefined;
@@ -204,7 +210,7 @@ export class Registry {
     }
     this.#unreadable.delete(id);
     const { sequence } = stored;
-    const after = storedWorkload(this.#parts.share(record), sequence, stored.payload);
+    const after = storedWorkload(this.#interner.intern(record), sequence, stored.payload);
     this.#workloads.set(id, after);
     return this.#changed({ id, partition, before, after, sequence });
   }

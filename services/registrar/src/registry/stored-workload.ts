@@ -14,9 +14,9 @@ import {
   type WorkloadRecord,
   WorkloadRecordSchema,
 } from "@ringwall/wire";
-import { once } from "./parts.ts";
+import { memoizeByIdentity } from "./interner.ts";
 
-const problemOf = once<EndpointRow, string>(rowProblem);
+const problemOf = memoizeByIdentity<EndpointRow, string>(rowProblem);
 
 /** A workload as stored in REGISTRY, plus the form served to readers. */
 export interface StoredWorkload {
@@ -58,11 +58,11 @@ export interface StoredOwner {
 /** Decodes an OWNER record, or returns undefined if it is unreadable. */
 export function storedOwner(stored: StoredRecord): StoredOwner | undefined {
   const owner = readOwner(stored);
-  return owner && { owner, place: registryPlace(stored.sequence, stored.timeUnixMs) };
+  return owner && { owner, place: registryPosition(stored.sequence, stored.timeUnixMs) };
 }
 
 /** Builds a REGISTRY position from a revision and its server timestamp, in whole milliseconds. */
-export function registryPlace(revision: number, timeUnixMs: number): RegistryPlace {
+export function registryPosition(revision: number, timeUnixMs: number): RegistryPlace {
   return create(RegistryPlaceSchema, {
     revision: BigInt(revision),
     timeUnixMs: BigInt(Math.trunc(timeUnixMs)),

@@ -10,31 +10,31 @@ const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const SOURCES: readonly WorkloadSource[] = Object.values(WorkloadSource);
 
 /** Returns all validation errors that cause a report to be refused entirely. */
-export function reportFaults(request: ReportWorkloadRequest): string[] {
-  const faults = [...idFaults(request.id), ...namespaceFaults(request.namespace)];
+export function validateReport(request: ReportWorkloadRequest): string[] {
+  const faults = [...validateWorkloadId(request.id), ...validateNamespace(request.namespace)];
   if (request.source === WorkloadSource.UNSPECIFIED || !SOURCES.includes(request.source)) {
     faults.push(
       `source ${request.source} is unknown; name agent, inventory, kubernetes or operator`,
     );
   }
   if (request.source !== WorkloadSource.AGENT) {
-    for (const fault of [...labelFaults(request.labels), ...keyFaults(request.keys)])
+    for (const fault of [...validateLabels(request.labels), ...validateKeys(request.keys)])
       faults.push(fault);
   }
   faults.push(
-    ...countFault("services", request.services.length, REPORT_LIMITS.services),
-    ...countFault("outbounds", request.outbounds.length, REPORT_LIMITS.outbounds),
-    ...countFault("addresses", request.addresses.length, REPORT_LIMITS.addresses),
-    ...countFault("service addresses", request.serviceAddresses.length, REPORT_LIMITS.addresses),
+    ...validateCount("services", request.services.length, REPORT_LIMITS.services),
+    ...validateCount("outbounds", request.outbounds.length, REPORT_LIMITS.outbounds),
+    ...validateCount("addresses", request.addresses.length, REPORT_LIMITS.addresses),
+    ...validateCount("service addresses", request.serviceAddresses.length, REPORT_LIMITS.addresses),
   );
-  for (const fault of attributeFaults(request.attributes)) faults.push(fault);
+  for (const fault of validateAttributes(request.attributes)) faults.push(fault);
   const annotations = Object.entries(request.annotations);
   // These annotations are copied into every row. Refuse an excessive total before allocating it.
   const copied = bytesOf(annotations.filter(([key]) => key.includes("endpoint.aether.io/")));
   const rows = request.services.length * Math.max(1, request.serviceAddresses.length);
   faults.push(
-    ...countFault("rows", rows, REPORT_LIMITS.rows),
-    ...countFault("bytes of annotations in rows", copied * rows, 8 * REPORT_LIMITS.recordBytes),
+    ...validateCount("rows", rows, REPORT_LIMITS.rows),
+    ...validateCount("bytes of annotations in rows", copied * rows, 8 * REPORT_LIMITS.recordBytes),
   );
   const bytes = bytesOf(annotations);
   if (bytes > LIMITS.annotationsBytes) {
@@ -44,22 +44,22 @@ export function reportFaults(request: ReportWorkloadRequest): string[] {
 }
 
 /** Returns the validation errors of a workload id. */
-export function idFaults(id: string): string[] {
+export function validateWorkloadId(id: string): string[] {
   return isWorkloadId(id)
     ? []
     : [`workload id ${JSON.stringify(id.slice(0, 80))} is not allowed: 1 to 64 of [a-z0-9_-]`];
 }
 
 /** Returns the validation errors of a label set. */
-export function labelFaults(labels: Readonly<Record<string, string>>): string[] {
+export function validateLabels(labels: Readonly<Record<string, string>>): string[] {
   return labelProblems(labels).map((problem) => problem.message);
 }
 
 /** Returns the validation errors of a list of agent public keys. */
-export function keyFaults(keys: readonly string[]): string[] {
+export function validateKeys(keys: readonly string[]): string[] {
   const foreign = keys.filter((key) => !isPublicKey("user", key));
   return [
-    ...countFault("keys", keys.length, REPORT_LIMITS.keys),
+    ...validateCount("keys", keys.length, REPORT_LIMITS.keys),
     ...foreign.map(
       (key) => `key ${JSON.stringify(key.slice(0, 80))} is not a NATS user public key`,
     ),
@@ -67,22 +67,22 @@ export function keyFaults(keys: readonly string[]): string[] {
 }
 
 /** Returns the validation errors of a namespace. The empty namespace is valid. */
-export function namespaceFaults(namespace: string): string[] {
+export function validateNamespace(namespace: string): string[] {
   return namespace === "" || NAMESPACE.test(namespace)
     ? []
     : [`namespace ${JSON.stringify(namespace.slice(0, 80))} is not allowed: an RFC 1123 label`];
 }
 
-function countFault(what: string, actual: number, allowed: number): string[] {
+function validateCount(what: string, actual: number, allowed: number): string[] {
   return actual > allowed ? [`${actual} ${what}, at most ${allowed} are allowed`] : [];
 }
 
-function attributeFaults(attributes: Readonly<Record<string, string>>): string[] {
+function validateAttributes(attributes: Readonly<Record<string, string>>): string[] {
   const entries = Object.entries(attributes);
   const long = entries
     .filter((entry) => entry.some((text) => text.length > REPORT_LIMITS.attributeBytes))
     .map(([key]) => `attribute ${key.slice(0, 80)} is longer than ${REPORT_LIMITS.attributeBytes}`);
-  return [...countFault("attributes", entries.length, REPORT_LIMITS.attributes), ...long];
+  return [...validateCount("attributes", entries.length, REPORT_LIMITS.attributes), ...long];
 }
 
 function bytesOf(entries: readonly (readonly [string, string])[]): number {

@@ -9,7 +9,7 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { type EnforcedMark, judgeReport, sameRecord } from "./report.ts";
+import { type EnforcedMark, evaluateReport, sameRecord } from "./report.ts";
 import { Scopes } from "./scopes.ts";
 
 type Init = MessageInitShape<typeof ReportWorkloadRequestSchema>;
@@ -24,7 +24,7 @@ function judge(request: Init, existing?: WorkloadRecord, removedMark?: EnforcedM
     source: WorkloadSource.KUBERNETES,
     ...request,
   });
-  return judgeReport(message, existing, { scopes: SCOPES, wallMs: 1_000, removedMark });
+  return evaluateReport(message, existing, { scopes: SCOPES, wallMs: 1_000, removedMark });
 }
 
 function stored(request: Init, existing?: WorkloadRecord, removedMark?: EnforcedMark) {

@@ -10,12 +10,12 @@ import {
 } from "@ringwall/wire";
 import type { ParsedServices } from "./parse-result.ts";
 import { readAddresses } from "./report-addresses.ts";
-import { reportFaults } from "./report-check.ts";
+import { validateReport } from "./report-check.ts";
 import { readServices } from "./report-rows.ts";
 import type { Scopes } from "./scopes.ts";
 
 /** The outcome of a write request: the workload's next record, or a refusal. */
-export type Judgement =
+export type WriteDecision =
   | {
       readonly kind: "record";
       readonly record: WorkloadRecord;
@@ -62,12 +62,12 @@ export function presenceOf(lease: Presence, draining: boolean): Presence {
  * never replaces the labels or namespace set by an adapter or operator. Addresses and services come
  * from the adapter, else from a declaration, else from the agent. The `enforced` mark is kept.
  */
-export function judgeReport(
+export function evaluateReport(
   request: ReportWorkloadRequest,
   existing: WorkloadRecord | undefined,
   context: ReportContext,
-): Judgement {
-  const faults = reportFaults(request);
+): WriteDecision {
+  const faults = validateReport(request);
   if (faults.length > 0) return refused("invalid", faults.join("; "));
   if (existing === undefined && request.existingOnly) {
     const how = "an adapter, an enrolment or `ringwall workload admit` creates it";
@@ -83,7 +83,7 @@ export function judgeReport(
   if (existing?.source === WorkloadSource.KUBERNETES && request.source !== existing.source) {
     return { kind: "record", record: existing, problems: [ownedBy("Kubernetes", request)] };
   }
-  const { record, problems } = make(request, existing, { namespace, services, ...context });
+  const { record, problems } = buildRecord(request, existing, { namespace, services, ...context });
   const refusedFirst = [...problems, ...strict].sort((a, b) => +b.refused - +a.refused);
   return { kind: "record", record, problems: refusedFirst };
 }
@@ -113,12 +113,12 @@ export function refused(
   return { kind: "refused", code, message, problems };
 }
 
-interface Made {
+interface BuiltRecord {
   readonly record: WorkloadRecord;
   readonly problems: readonly RowProblem[];
 }
 
-interface MakeContext extends ReportContext {
+interface BuildContext extends ReportContext {
   /** The workload's namespace after this report. */
   readonly namespace: string;
   readonly services: ParsedServices;
@@ -128,27 +128,27 @@ interface MakeContext extends ReportContext {
  * Builds the record according to source precedence: an adapter sets everything, a declaration the
  * fields it declares, and an agent the rest.
  */
-function make(
+function buildRecord(
   request: ReportWorkloadRequest,
   existing: WorkloadRecord | undefined,
-  context: MakeContext,
-): Made {
+  context: BuildContext,
+): BuiltRecord {
   const fromAgent = request.source === WorkloadSource.AGENT;
   if (existing !== undefined && fromAgent && isDeclared(existing)) {
-    return signOfLife(request, existing, context);
+    return applyLiveness(request, existing, context);
   }
   const declares = request.addresses.length > 0 || request.services.length > 0;
   if (existing?.source === WorkloadSource.AGENT && !fromAgent && !declares) {
-    return describeAnew(request, existing, context);
+    return applyMetadata(request, existing, context);
   }
-  return takeInventory(request, existing, context);
+  return applyInventory(request, existing, context);
 }
 
-function takeInventory(
+function applyInventory(
   request: ReportWorkloadRequest,
   existing: WorkloadRecord | undefined,
-  context: MakeContext,
-): Made {
+  context: BuildContext,
+): BuiltRecord {
   const fromAgent = request.source === WorkloadSource.AGENT;
   const { namespace, services } = context;
   const addresses = readAddresses(
@@ -189,11 +189,11 @@ function takeInventory(
 }
 
 /** Applies an agent's report to a declared workload. Only liveness and draining change. */
-function signOfLife(
+function applyLiveness(
   request: ReportWorkloadRequest,
   existing: WorkloadRecord,
-  context: MakeContext,
-): Made {
+  context: BuildContext,
+): BuiltRecord {
   const record = {
     ...existing,
     presence: presenceOf(Presence.LIVE, request.draining),
@@ -209,24 +209,24 @@ function signOfLife(
  * Replaces labels, namespace and attributes, and keeps the addresses and services that the agent
  * reported.
  */
-function describeAnew(
+function applyMetadata(
   request: ReportWorkloadRequest,
   existing: WorkloadRecord,
-  context: MakeContext,
-): Made {
+  context: BuildContext,
+): BuiltRecord {
   const record = {
     ...existing,
     labels: sortedMap(request.labels),
     attributes: sortedMap(request.attributes),
     timeUnixMs: BigInt(context.wallMs),
     keys: keysAfter(request.keys, existing),
-    ...boundTo(context.namespace, existing, context.scopes),
+    ...restrictToNamespace(context.namespace, existing, context.scopes),
   };
   return { record, problems: [] };
 }
 
 /** Returns the rows and addresses that a workload may keep when it moves to `namespace`. */
-export function boundTo(
+export function restrictToNamespace(
   namespace: string,
   existing: WorkloadRecord,
   scopes: Scopes,

@@ -1,7 +1,7 @@
 import { isServiceKey } from "@ringwall/endpointmeta";
 import { containsCidr, isAddress, isCidr } from "@ringwall/policy";
 import type { Scope } from "../options.ts";
-import { Parts } from "../registry/parts.ts";
+import { Interner } from "../registry/interner.ts";
 import type { ParsedServices } from "./parse-result.ts";
 
 /** Maximum distinct service declarations cached. */
@@ -21,7 +21,7 @@ export class Scopes {
   /**
    * Cache of parsed service declarations. It lives here because the result depends on the scopes.
    */
-  readonly services = new Parts<ParsedServices>(READ_MAX);
+  readonly services = new Interner<ParsedServices>(READ_MAX);
   readonly #scopes = new Map<string, ReadScope>();
 
   /** Throws RangeError on a service pattern or subnet that does not parse. */

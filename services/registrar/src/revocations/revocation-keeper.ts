@@ -1,6 +1,6 @@
 import { attempt, pause, type StoredRecord, type Task } from "@ringwall/actor";
-import { askService, Operations } from "@ringwall/bus";
-import { ALL_PARTITIONS, partitionOf, registryKey, TakeOvers } from "@ringwall/streams";
+import { callService, Operations } from "@ringwall/bus";
+import { ALL_PARTITIONS, parseRegistryKey, partitionOf, TakeoverHistory } from "@ringwall/streams";
 import { type Inputs, Presence } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import { READ_QUEUE } from "../reads/read-operations.ts";
@@ -14,7 +14,7 @@ export class RevocationKeeper {
   readonly #context: RegistrarContext;
   readonly #registry: Registry;
   readonly #list: RevocationList;
-  readonly #takeOvers = new TakeOvers();
+  readonly #takeOvers = new TakeoverHistory();
   /** Workloads whose stored record has a revoked key. */
   readonly #pending = new Set<string>();
 
@@ -43,10 +43,10 @@ export class RevocationKeeper {
 
   /** Call for each REGISTRY record, after `changed`. */
   record(record: StoredRecord): void {
-    if (registryKey(this.#context.names, record.subject)?.kind === "owner") {
+    if (parseRegistryKey(this.#context.names, record.subject)?.kind === "owner") {
       this.#takeOvers.add(record);
     }
-    this.#list.watched(record.timeUnixMs);
+    this.#list.markWatched(record.timeUnixMs);
   }
 
   changed(change: RegistryChange): void {
@@ -77,7 +77,7 @@ export class RevocationKeeper {
       const revision = BigInt(stored.sequence);
       const marks = [{ workload, revision, presence: Presence.EXPIRED, revoke: true }];
       const place = { partition: partitionOf(workload) };
-      yield* attempt(askService(this.#context.names, "workload.presence", { marks }, place));
+      yield* attempt(callService(this.#context.names, "workload.presence", { marks }, place));
       yield* pause(RETRY_MS);
     }
     this.#pending.delete(workload);
@@ -91,7 +91,7 @@ export class RevocationKeeper {
   #isUnknown(inputs: Inputs, takeOverTimes: readonly number[]): boolean {
     const isLost =
       inputs.registryRevision > BigInt(this.#registry.revision) ||
-      this.#takeOvers.contradict(inputs);
+      this.#takeOvers.contradicts(inputs);
     if (!isLost) return false;
     const lostMs = Number(inputs.registryTimeUnixMs);
     const copiedMs = takeOverTimes.findLast((timeMs) => timeMs < lostMs);

@@ -6,7 +6,7 @@ import { serviceContext } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { Presence, WorkloadRecordSchema } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { journalIn } from "../edge/journal-file.ts";
+import { openJournal } from "../edge/journal-file.ts";
 import { type StoredWorkload, storedWorkload } from "../registry/stored-workload.ts";
 import { RevocationList } from "./revocation-list.ts";
 
@@ -19,7 +19,7 @@ afterEach(() => rmSync(directory, { recursive: true }));
 function startAt(wallMs: number, place = directory): RevocationList {
   const env = { names: names(), instance: "a", environment: "prod" };
   const context = serviceContext(env, {}, () => ({ wallMs, monotonicMs: 0, random: () => 0 }));
-  const list = new RevocationList(context, journalIn(place));
+  const list = new RevocationList(context, openJournal(place));
   list.start();
   return list;
 }
@@ -54,7 +54,7 @@ describe("the revocation list", () => {
   });
 
   it("knows the periods in which it did not watch the registry", () => {
-    startAt(1000).watched(5000);
+    startAt(1000).markWatched(5000);
     const list = startAt(60_000);
     const watched = [500, 5000, 30_000, 61_000].map((timeMs) => list.wasWatching(timeMs, timeMs));
     expect(watched).toEqual([false, true, false, true]);
@@ -66,10 +66,10 @@ describe("the revocation list", () => {
   it("keeps the readable entries of a damaged journal, and begins its coverage again", () => {
     const first = startAt(1000);
     first.addToken("T");
-    first.watched(5000);
+    first.markWatched(5000);
     appendFileSync(join(directory, "revocations.jsonl"), '\n{"kind":"revo');
     expect(startAt(60_000).hasToken("T")).toBe(true);
-    startAt(60_000).watched(65_000);
+    startAt(60_000).markWatched(65_000);
     const list = startAt(90_000);
     expect([list.wasWatching(1000, 5000), list.wasWatching(60_000, 65_000)]).toEqual([false, true]);
   });

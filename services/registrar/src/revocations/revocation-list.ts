@@ -1,5 +1,5 @@
 import type { RegistrarContext } from "../context.ts";
-import { isShutOut } from "../enrolment/workload-key.ts";
+import { isRevoked } from "../enrolment/workload-key.ts";
 import type { RegistryChange } from "../registry/registry.ts";
 import type { StoredWorkload } from "../registry/stored-workload.ts";
 import type { JournalEntry, RevocationJournal } from "./journal.ts";
@@ -63,7 +63,7 @@ export class RevocationList {
   }
 
   /** Notes that a REGISTRY record with this storage time has been handled. */
-  watched(timeMs: number): void {
+  markWatched(timeMs: number): void {
     if (timeMs <= this.#completeUntilMs) return;
     this.#completeUntilMs = Math.ceil(timeMs) + MARK_AHEAD_MS;
     this.#useJournal((journal) => journal.markComplete(this.#completeUntilMs));
@@ -74,7 +74,7 @@ export class RevocationList {
     if (after === undefined) return;
     const { record, sequence } = after;
     const timeMs = Number(record.timeUnixMs);
-    if (before !== undefined && before.record.keys.length > 0 && isShutOut(record)) {
+    if (before !== undefined && before.record.keys.length > 0 && isRevoked(record)) {
       const keys = [...before.record.keys, ...before.record.retiredKeys];
       this.#add({ kind: "revoked", workload, keys, revision: sequence, timeMs });
       return;
@@ -87,7 +87,7 @@ export class RevocationList {
       if (keys.some((key) => !known.keys.has(key))) {
         this.#add({ ...known, kind: "revoked", workload, keys });
       }
-    } else if (before !== undefined && isShutOut(before.record) && this.isUndoneBy(after)) {
+    } else if (before !== undefined && isRevoked(before.record) && this.isUndoneBy(after)) {
       this.#add({ kind: "readmitted", workload, keys });
     }
   }

@@ -73,12 +73,12 @@ class KindFeed {
       case "failed":
         this.#events.failed(this.#kind, end.detail);
         await this.#pause(signal);
-        return this.#unlessBack(version);
+        return this.#versionUnlessRestored(version);
       case "closed":
         if (heard) return end.resourceVersion;
         // Back off, to avoid a busy loop against a server that closes immediately.
         await this.#pause(signal);
-        return this.#unlessBack(end.resourceVersion);
+        return this.#versionUnlessRestored(end.resourceVersion);
       default:
         return end satisfies never;
     }
@@ -88,7 +88,7 @@ class KindFeed {
    * Returns `version`, or undefined if the cluster's current version is older. Such a cluster was
    * restored from a backup, and a watch would deliver nothing until it reached `version` again.
    */
-  async #unlessBack(version: string): Promise<string | undefined> {
+  async #versionUnlessRestored(version: string): Promise<string | undefined> {
     return isOlder(await this.#cluster.version(this.#kind), version) ? undefined : version;
   }
 

@@ -55,7 +55,7 @@ export async function defaultConfig(): Promise<KubeConfig> {
 }
 
 /** Creates a client for the cluster in `config`. */
-export async function clusterOf(config: KubeConfig): Promise<Cluster> {
+export async function createClusterClient(config: KubeConfig): Promise<Cluster> {
   const { CoreV1Api, Watch } = await import("@kubernetes/client-node");
   const api = config.makeApiClient(CoreV1Api);
   const watch = new Watch(config);

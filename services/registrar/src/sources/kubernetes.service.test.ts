@@ -5,7 +5,7 @@ import { WorkloadSource } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { kubernetesEstate, podJson } from "../testing/kubernetes-estate.ts";
 import { freshPrefix, registrarClient, startRegistrar } from "../testing/registrar-client.ts";
-import { clusterOf } from "./cluster.ts";
+import { createClusterClient } from "./cluster.ts";
 import { runKubernetes } from "./kubernetes.ts";
 
 let nats: NatsServer;
@@ -37,7 +37,7 @@ async function startAdapter(isActive = () => true): Promise<void> {
   config.loadFromString(kubeconfig);
   const stop = new AbortController();
   const parts = {
-    cluster: await clusterOf(config),
+    cluster: await createClusterClient(config),
     api: api(service.bus),
     isActive,
     log: (level: string, message: string) => lines.push(`${level}: ${message}`),

@@ -8,10 +8,10 @@ import { MissingPods } from "./missing-pods.ts";
 import { RegistryWriter } from "./registry-writer.ts";
 
 /** Changes within this time are written together. */
-const GATHER_MS = 50;
+const BATCH_WINDOW_MS = 50;
 
 /** How often to check whether this instance is the active one. */
-const LOOK_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 /**
  * Pods missing from a list are kept if they exceed both this count and this fraction of stored
@@ -22,7 +22,7 @@ const REMOVE_SHARE = 0.3;
 
 const LIST_RETRY_MS = 1_000;
 
-interface KubernetesAdapterParts {
+interface KubernetesAdapterDeps {
   readonly cluster: Cluster;
   readonly api: Api;
   /** Returns true while this instance is the one that syncs the cluster. */
@@ -37,35 +37,35 @@ interface KubernetesAdapterParts {
  * removed as soon as another pod takes its address.
  */
 export async function runKubernetes(
-  parts: KubernetesAdapterParts,
+  parts: KubernetesAdapterDeps,
   signal: AbortSignal,
 ): Promise<void> {
   while (!signal.aborted) {
     if (parts.isActive()) {
       const turn = new AbortController();
       const ended = AbortSignal.any([signal, turn.signal]);
-      const running = new KubernetesTurn(parts, ended).run();
-      while (!ended.aborted && parts.isActive()) await pause(LOOK_MS, ended);
+      const running = new KubernetesSync(parts, ended).run();
+      while (!ended.aborted && parts.isActive()) await pause(POLL_INTERVAL_MS, ended);
       turn.abort();
       await running;
     } else {
-      await pause(LOOK_MS, signal);
+      await pause(POLL_INTERVAL_MS, signal);
     }
   }
 }
 
 /** The adapter's state for one period in which this instance is active. */
-class KubernetesTurn {
-  readonly #parts: KubernetesAdapterParts;
+class KubernetesSync {
+  readonly #deps: KubernetesAdapterDeps;
   readonly #signal: AbortSignal;
   readonly #model = new KubernetesModel();
   readonly #writer: RegistryWriter;
   readonly #unlisted = new Set<Kind>(KINDS);
   readonly #missing = new MissingPods();
-  #gathering: NodeJS.Timeout | undefined;
+  #flushTimer: NodeJS.Timeout | undefined;
 
-  constructor(parts: KubernetesAdapterParts, signal: AbortSignal) {
-    this.#parts = parts;
+  constructor(parts: KubernetesAdapterDeps, signal: AbortSignal) {
+    this.#deps = parts;
     this.#signal = signal;
     this.#writer = new RegistryWriter(parts.api, signal, ({ id, error, problems }) => {
       if (error !== undefined || problems.length > 0) {
@@ -78,16 +78,16 @@ class KubernetesTurn {
 
   async run(): Promise<void> {
     await followCluster(
-      this.#parts.cluster,
+      this.#deps.cluster,
       {
         listed: (kind, items) => this.#listed(kind, items),
         changed: (event) => this.#changed(event),
         failed: (kind, detail) =>
-          this.#parts.log("warn", "Kubernetes can't be read; trying again", { kind, detail }),
+          this.#deps.log("warn", "Kubernetes can't be read; trying again", { kind, detail }),
       },
       this.#signal,
     );
-    clearTimeout(this.#gathering);
+    clearTimeout(this.#flushTimer);
   }
 
   /**
@@ -100,22 +100,22 @@ class KubernetesTurn {
     this.#model.replace(kind === "Pod" ? "pod" : "service", items);
     this.#unlisted.delete(kind);
     if (this.#unlisted.size > 0) return;
-    // Removals are left to `#compare`, which guards against mass removal.
+    // Removals are left to `#removeMissingPods`, which guards against mass removal.
     this.#report(this.#model.takeChanges().reports);
-    if (kind === "Pod" || !isComplete) void this.#compare();
+    if (kind === "Pod" || !isComplete) void this.#removeMissingPods();
   }
 
   #changed({ type, object }: ClusterEvent): void {
     if (type === "DELETED") this.#model.delete(object);
     else this.#model.put(object);
-    if (this.#unlisted.size === 0 && this.#gathering === undefined && !this.#signal.aborted) {
-      this.#gathering = setTimeout(() => this.#flush(), GATHER_MS);
+    if (this.#unlisted.size === 0 && this.#flushTimer === undefined && !this.#signal.aborted) {
+      this.#flushTimer = setTimeout(() => this.#flush(), BATCH_WINDOW_MS);
     }
   }
 
   #flush(): void {
-    clearTimeout(this.#gathering);
-    this.#gathering = undefined;
+    clearTimeout(this.#flushTimer);
+    this.#flushTimer = undefined;
     const { reports, removes } = this.#model.takeChanges();
     this.#report(reports);
     for (const id of removes) this.#writer.remove(id);
@@ -128,7 +128,7 @@ class KubernetesTurn {
     }
   }
 
-  async #compare(): Promise<void> {
+  async #removeMissingPods(): Promise<void> {
     const stored = await this.#storedPods();
     if (this.#signal.aborted) return;
     const present = this.#model.reports();
@@ -139,7 +139,7 @@ class KubernetesTurn {
     const missing = gone.length - replaced.length;
     const isMass = missing > REMOVE_FLOOR && missing > REMOVE_SHARE * stored.length;
     if (isMass) {
-      this.#parts.log("error", "too many pods disappeared at once; keeping their workloads", {
+      this.#deps.log("error", "too many pods disappeared at once; keeping their workloads", {
         gone: missing,
         stored: stored.length,
         what_to_do: "deregister them, or check why the cluster lists so few pods",
@@ -149,7 +149,7 @@ class KubernetesTurn {
     }
     const removed = isMass ? replaced : gone.map(({ id }) => id);
     for (const id of removed) this.#writer.remove(id);
-    this.#parts.log("info", "Kubernetes was read", { pods: ids.size, removed: removed.length });
+    this.#deps.log("info", "Kubernetes was read", { pods: ids.size, removed: removed.length });
   }
 
   async #storedPods(): Promise<WorkloadRecord[]> {
@@ -157,14 +157,14 @@ class KubernetesTurn {
     let after = "";
     while (!this.#signal.aborted) {
       try {
-        const page = await this.#parts.api.call("workload.list", { after, limit: 5_000 });
+        const page = await this.#deps.api.call("workload.list", { after, limit: 5_000 });
         pods.push(...page.workloads.filter(({ source }) => source === WorkloadSource.KUBERNETES));
         const last = page.workloads.at(-1);
         if (!page.more || last === undefined) return pods;
         after = last.id;
       } catch (error) {
         const detail = error instanceof Error ? error.message : String(error);
-        this.#parts.log("warn", "the registry can't be listed; trying again", { detail });
+        this.#deps.log("warn", "the registry can't be listed; trying again", { detail });
         await pause(LIST_RETRY_MS, this.#signal);
       }
     }

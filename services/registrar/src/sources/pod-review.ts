@@ -1,7 +1,7 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { KubeConfig, V1TokenReviewStatus } from "@kubernetes/client-node";
 import { deferred } from "@ringwall/actor";
-import { answer, type Bus } from "@ringwall/bus";
+import { type Bus, respondToInbox } from "@ringwall/bus";
 import { ReviewPodRequestSchema, ReviewPodResponseSchema, readMessage } from "@ringwall/wire";
 import { AUDIENCE, podTokenFault } from "./pod-token.ts";
 
@@ -28,7 +28,7 @@ export function answerPodReviews(bus: Bus, review: PodReviewer): void {
       const { token = "" } = readMessage(ReviewPodRequestSchema, message.data) ?? {};
       void review(token).then((reviewed) => {
         const response = create(ReviewPodResponseSchema, reviewed);
-        answer(message, toBinary(ReviewPodResponseSchema, response));
+        respondToInbox(message, toBinary(ReviewPodResponseSchema, response));
       });
     },
   });
@@ -44,22 +44,22 @@ export async function podReviewer(config: KubeConfig): Promise<PodReviewer> {
     if (fault !== undefined) return { error: fault };
     try {
       const body = { spec: { token, audiences: [AUDIENCE] } };
-      const { status } = await inTime(tokens.createTokenReview({ body }));
-      const pod = reviewed(status);
+      const { status } = await withTimeout(tokens.createTokenReview({ body }));
+      const pod = authenticatedPod(status);
       if ("error" in pod) return pod;
       const { namespace, account, name, uid } = pod;
-      const { metadata, spec } = await inTime(pods.readNamespacedPod({ namespace, name }));
+      const { metadata, spec } = await withTimeout(pods.readNamespacedPod({ namespace, name }));
       const node = spec?.nodeName ?? "";
       return metadata?.uid === uid && node !== ""
         ? { serviceAccount: `${namespace}/${account}`, node }
         : denied(`pod ${namespace}/${name} was replaced or is not scheduled on a node`);
     } catch (error) {
-      return { error: { code: "unavailable", message: `${NOT_ASKED}: ${reasonOf(error)}` } };
+      return { error: { code: "unavailable", message: `${REVIEW_FAILED}: ${reasonOf(error)}` } };
     }
   };
 }
 
-const NOT_ASKED = "the pod can't join because the Kubernetes API could not verify it";
+const REVIEW_FAILED = "the pod can't join because the Kubernetes API could not verify it";
 
 interface Pod {
   readonly namespace: string;
@@ -69,7 +69,9 @@ interface Pod {
 }
 
 /** Extracts the authenticated pod from a TokenReview. Fails closed: a missing field is a denial. */
-function reviewed(status: V1TokenReviewStatus | undefined): Pod | (Answer & { error: object }) {
+function authenticatedPod(
+  status: V1TokenReviewStatus | undefined,
+): Pod | (Answer & { error: object }) {
   const { authenticated, audiences = [], user, error = "" } = status ?? {};
   if (authenticated !== true) {
     const why = error === "" ? "" : `: ${error.slice(0, 200)}`;
@@ -91,7 +93,7 @@ function denied(message: string) {
 }
 
 /** Adds a timeout, because the Kubernetes client has none. */
-async function inTime<Value>(asked: Promise<Value>): Promise<Value> {
+async function withTimeout<Value>(asked: Promise<Value>): Promise<Value> {
   const late = deferred<never>();
   const timer = setTimeout(() => late.reject(new Error("no answer in time")), TIMEOUT_MS);
   return Promise.race([asked, late.promise]).finally(() => clearTimeout(timer));

@@ -1,4 +1,4 @@
-import type { Refused } from "../enrolment/token-rules.ts";
+import type { JoinRefusal } from "../enrolment/token-rules.ts";
 
 /**
  * The audience required of pod tokens. A token for the API server's own audience would give its
@@ -12,7 +12,7 @@ const TOKEN_LIMIT = 16 * 1024;
  * Checks a pod token's format, audience and expiry, and returns an actionable error or undefined.
  * Does not verify the signature: the cluster does that.
  */
-export function podTokenFault(token: string, nowMs: number): Refused | undefined {
+export function podTokenFault(token: string, nowMs: number): JoinRefusal | undefined {
   const claims = token.length > TOKEN_LIMIT ? undefined : claimsOf(token);
   if (claims === undefined) {
     return { code: "denied", message: "this is not a Kubernetes service account token" };

@@ -13,13 +13,13 @@ import {
 const CONCURRENCY = 8;
 
 /** A request is full once it reaches this many workloads or this many bytes. */
-const REPORTED_MOST = 256;
-const REPORTED_BYTES = 256 * 1024;
+const MAX_BATCH_REPORTS = 256;
+const MAX_BATCH_BYTES = 256 * 1024;
 
 const RETRY_MS = 500;
 
 /** The outcome of a write. */
-export interface Written {
+export interface WriteResult {
   readonly id: string;
   /** Set if the registrar refused the write permanently. */
   readonly error: ApiError | undefined;
@@ -27,7 +27,7 @@ export interface Written {
 }
 
 /** A workload's desired state: a report, or undefined to remove it. */
-type Wish = ReportWorkloadRequest | undefined;
+type DesiredState = ReportWorkloadRequest | undefined;
 
 /**
  * Writes each workload's latest desired state, retrying until the registrar responds. A newer state
@@ -35,30 +35,34 @@ type Wish = ReportWorkloadRequest | undefined;
  */
 export class RegistryWriter {
   readonly #api: Pick<Api, "call">;
-  readonly #onWritten: (written: Written) => void;
+  readonly #onWritten: (written: WriteResult) => void;
   readonly #signal: AbortSignal;
-  readonly #wishes = new Map<number, Map<string, Wish>>();
+  readonly #pending = new Map<number, Map<string, DesiredState>>();
   readonly #busy = new Set<number>();
   #running = 0;
 
-  constructor(api: Pick<Api, "call">, signal: AbortSignal, onWritten: (written: Written) => void) {
+  constructor(
+    api: Pick<Api, "call">,
+    signal: AbortSignal,
+    onWritten: (written: WriteResult) => void,
+  ) {
     this.#api = api;
     this.#signal = signal;
     this.#onWritten = onWritten;
   }
 
   report(request: ReportWorkloadRequest): void {
-    this.#wish(request.id, request);
+    this.#enqueue(request.id, request);
   }
 
   remove(id: string): void {
-    this.#wish(id, undefined);
+    this.#enqueue(id, undefined);
   }
 
-  #wish(id: string, wish: Wish): void {
+  #enqueue(id: string, wish: DesiredState): void {
     const partition = partitionOf(id);
-    const wishes = this.#wishes.get(partition) ?? new Map<string, Wish>();
-    this.#wishes.set(partition, wishes);
+    const wishes = this.#pending.get(partition) ?? new Map<string, DesiredState>();
+    this.#pending.set(partition, wishes);
     wishes.delete(id);
     wishes.set(id, wish);
     if (this.#running < CONCURRENCY) {
@@ -70,13 +74,13 @@ export class RegistryWriter {
 
   async #work(): Promise<void> {
     for (;;) {
-      const partition = [...this.#wishes.keys()].find((each) => !this.#busy.has(each));
+      const partition = [...this.#pending.keys()].find((each) => !this.#busy.has(each));
       if (partition === undefined || this.#signal.aborted) {
         this.#running -= 1;
         return;
       }
       this.#busy.add(partition);
-      const taken = this.#take(partition);
+      const taken = this.#dequeueBatch(partition);
       const written = await this.#write(partition, taken);
       for (const each of written) {
         taken.delete(each.id);
@@ -84,8 +88,8 @@ export class RegistryWriter {
       }
       if (taken.size > 0) {
         // Requeue the unanswered writes. A newer state for the same workload takes precedence.
-        const newer = this.#wishes.get(partition) ?? [];
-        this.#wishes.set(partition, new Map([...taken, ...newer]));
+        const newer = this.#pending.get(partition) ?? [];
+        this.#pending.set(partition, new Map([...taken, ...newer]));
         await delay(RETRY_MS, undefined, { signal: this.#signal }).catch(() => undefined);
       }
       this.#busy.delete(partition);
@@ -93,24 +97,27 @@ export class RegistryWriter {
   }
 
   /** Dequeues one request's worth of writes for a partition: several reports, or one removal. */
-  #take(partition: number): Map<string, Wish> {
-    const wishes = this.#wishes.get(partition) ?? new Map<string, Wish>();
-    const taken = new Map<string, Wish>();
+  #dequeueBatch(partition: number): Map<string, DesiredState> {
+    const wishes = this.#pending.get(partition) ?? new Map<string, DesiredState>();
+    const taken = new Map<string, DesiredState>();
     let bytes = 0;
     for (const [id, wish] of wishes) {
-      if (taken.size > 0 && (wish === undefined || bytes >= REPORTED_BYTES)) break;
+      if (taken.size > 0 && (wish === undefined || bytes >= MAX_BATCH_BYTES)) break;
       taken.set(id, wish);
       wishes.delete(id);
-      if (wish === undefined || taken.size === REPORTED_MOST) break;
+      if (wish === undefined || taken.size === MAX_BATCH_REPORTS) break;
       bytes += toBinary(ReportWorkloadRequestSchema, wish).length;
     }
-    this.#wishes.delete(partition);
-    if (wishes.size > 0) this.#wishes.set(partition, wishes);
+    this.#pending.delete(partition);
+    if (wishes.size > 0) this.#pending.set(partition, wishes);
     return taken;
   }
 
   /** Sends the writes and returns those with a final outcome. The rest must be retried. */
-  async #write(partition: number, wishes: ReadonlyMap<string, Wish>): Promise<Written[]> {
+  async #write(
+    partition: number,
+    wishes: ReadonlyMap<string, DesiredState>,
+  ): Promise<WriteResult[]> {
     const ids = [...wishes.keys()];
     const [first, ...more] = [...wishes.values()].filter((wish) => wish !== undefined);
     try {

@@ -1,4 +1,4 @@
-import type { Effect, Moment } from "@ringwall/actor";
+import type { Effect, StepClock } from "@ringwall/actor";
 import { serviceContext } from "@ringwall/bus";
 import type { Names } from "@ringwall/streams";
 import type { RegistrarContext } from "../context.ts";
@@ -6,7 +6,7 @@ import type { RegistrarContext } from "../context.ts";
 /** Creates a context for testing one registrar component in isolation. */
 export function testContext(
   names: Names,
-  moment: () => Moment,
+  moment: () => StepClock,
   instance = "one",
 ): RegistrarContext {
   return serviceContext({ names, instance, environment: "prod" }, {}, moment);

@@ -9,7 +9,7 @@ import {
 } from "@ringwall/wire";
 import { Registry } from "../registry/registry.ts";
 import { Scopes } from "../reports/scopes.ts";
-import type { Settlement } from "../writes/job.ts";
+import type { JobOutcome } from "../writes/job.ts";
 import type { Operation } from "../writes/operation.ts";
 import { PartitionWriter } from "../writes/partition-writer.ts";
 import { MemoryStream } from "./memory-stream.ts";
@@ -22,7 +22,7 @@ export class WriterInstance {
   readonly registry = new Registry(NAMES);
   readonly context;
   readonly writer: PartitionWriter;
-  readonly settled: Settlement[] = [];
+  readonly settled: JobOutcome[] = [];
   readonly pending: Effect[] = [];
   readonly contradictions: string[] = [];
   serving = false;
@@ -47,7 +47,7 @@ export class WriterInstance {
         },
         contradicted: (detail) => {
           this.contradictions.push(detail);
-          this.writer.lose();
+          this.writer.release();
         },
       },
       7,
@@ -59,7 +59,7 @@ export class WriterInstance {
     for (const record of this.stream.lastPerSubject(NAMES.registryAll)) {
       if (record.sequence > this.#read) {
         this.registry.apply(record);
-        this.writer.folded(record);
+        this.writer.onRecordApplied(record);
       }
     }
     this.#read = this.stream.sequence;
@@ -114,7 +114,7 @@ export class WriterInstance {
   }
 
   #tell(message: Message): void {
-    this.context.tasks.takeMessage(message);
+    this.context.tasks.handleMessage(message);
   }
 
   settle(): void {
@@ -164,6 +164,6 @@ const WAITED = new Set(["append", "read-last", "follow", "again", "timer"]);
 export function instance(stream = new MemoryStream(), name = "one"): WriterInstance {
   const made = new WriterInstance(stream, name);
   made.fold();
-  made.writer.gain();
+  made.writer.acquire();
   return made;
 }

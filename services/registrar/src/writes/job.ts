@@ -9,7 +9,7 @@ import type { Operation, Result } from "./operation.ts";
 export const JOB_AGE_MAX_MS = 5_000;
 
 /** How a job ended. */
-export type Settlement =
+export type JobOutcome =
   | {
       readonly kind: "done";
       /** The revision of the workload's record, or 0 if there is none. */
@@ -29,11 +29,11 @@ export interface Job {
   /** Monotonic time of arrival. */
   readonly sinceMs: number;
   /** Called exactly once. */
-  readonly settle: (settlement: Settlement) => void;
+  readonly settle: (settlement: JobOutcome) => void;
 }
 
 /** Completes jobs with their results, which are valid as of `revision`. */
-export function answerJobs(
+export function completeJobs(
   jobs: readonly Job[],
   results: readonly Result[],
   revision: number,

@@ -20,7 +20,7 @@ export class LatestWorkloads {
   }
 
   /** Records a stored write. Calls must be in sequence order. */
-  stored(id: string, current: Current): void {
+  recordWrite(id: string, current: Current): void {
     if (current.sequence > this.#registry.revision) {
       this.#ahead.delete(id);
       this.#ahead.set(id, current);
@@ -28,7 +28,7 @@ export class LatestWorkloads {
   }
 
   /** Drops the writes that the registry has applied. Call when the registry advances. */
-  folded(): void {
+  pruneApplied(): void {
     for (const [id, { sequence }] of this.#ahead) {
       if (sequence > this.#registry.revision) return;
       this.#ahead.delete(id);

@@ -6,18 +6,20 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { revoked } from "../enrolment/workload-key.ts";
+import { revokeKeys } from "../enrolment/workload-key.ts";
 import { Scopes } from "../reports/scopes.ts";
-import { operate } from "./operation.ts";
+import { applyOperation } from "./operation.ts";
 
 describe("operate", () => {
   it("ignores an agent's report that arrives after the agent was revoked", () => {
     const host = { id: "web-1", source: WorkloadSource.AGENT };
-    const record = revoked(create(WorkloadRecordSchema, { ...host, keys: ["key"] }));
+    const record = revokeKeys(create(WorkloadRecordSchema, { ...host, keys: ["key"] }));
     const request = create(ReportWorkloadRequestSchema, { ...host, speaker: "key" });
     const context = { scopes: new Scopes(), wallMs: 1, removedMark: undefined };
 
-    expect(operate({ record, sequence: 1 }, { kind: "report", request }, context)).toMatchObject({
+    expect(
+      applyOperation({ record, sequence: 1 }, { kind: "report", request }, context),
+    ).toMatchObject({
       changed: false,
       record: { presence: Presence.EXPIRED, keys: [] },
     });

@@ -12,21 +12,26 @@ import {
   WorkloadRecordSchema,
   WorkloadSource,
 } from "@ringwall/wire";
-import { enrolled, isShutOut, revoked, spokenUnder } from "../enrolment/workload-key.ts";
+import { enrolKey, isRevoked, retireReplacedKeys, revokeKeys } from "../enrolment/workload-key.ts";
 import {
-  boundTo,
   enforcedMark,
-  type Judgement,
-  judgeReport,
+  evaluateReport,
   keysAfter,
   presenceOf,
   type Refusal,
   type ReportContext,
   refused,
+  restrictToNamespace,
   sameRecord,
   sortedMap,
+  type WriteDecision,
 } from "../reports/report.ts";
-import { idFaults, keyFaults, labelFaults, namespaceFaults } from "../reports/report-check.ts";
+import {
+  validateKeys,
+  validateLabels,
+  validateNamespace,
+  validateWorkloadId,
+} from "../reports/report-check.ts";
 
 /** A requested change to one workload. */
 export type Operation =
@@ -57,16 +62,20 @@ export type Result =
   | Refusal;
 
 /** Computes the result of one operation on a workload, without writing anything. */
-export function operate(current: Current, operation: Operation, context: ReportContext): Result {
+export function applyOperation(
+  current: Current,
+  operation: Operation,
+  context: ReportContext,
+): Result {
   switch (operation.kind) {
     case "report":
-      return judged(current, reported(operation.request, current.record, context));
+      return toResult(current, applyReport(operation.request, current.record, context));
     case "admit":
       return admit(operation.request, current, context);
     case "enrol":
-      return judged(current, enrolled(operation.request, current.record, context));
+      return toResult(current, enrolKey(operation.request, current.record, context));
     case "revoke":
-      return amend(current, context, revoked);
+      return amend(current, context, revokeKeys);
     case "deregister":
       return next(current, undefined);
     case "enforced":
@@ -76,7 +85,9 @@ export function operate(current: Current, operation: Operation, context: ReportC
     case "presence":
       return operation.mark.revision === BigInt(current.sequence)
         ? amend(current, context, (record) =>
-            operation.mark.revoke ? revoked(record) : marked(record, operation.mark.presence),
+            operation.mark.revoke
+              ? revokeKeys(record)
+              : withPresence(record, operation.mark.presence),
           )
         : next(current, current.record);
     default:
@@ -84,18 +95,18 @@ export function operate(current: Current, operation: Operation, context: ReportC
   }
 }
 
-function reported(
+function applyReport(
   request: ReportWorkloadRequest,
   existing: WorkloadRecord | undefined,
   context: ReportContext,
-): Judgement {
+): WriteDecision {
   // A report that was in flight during a revocation must not bring the host back.
-  if (request.speaker !== "" && existing !== undefined && isShutOut(existing)) {
+  if (request.speaker !== "" && existing !== undefined && isRevoked(existing)) {
     return { kind: "record", record: existing, problems: [] };
   }
-  const judgement = judgeReport(request, existing, context);
+  const judgement = evaluateReport(request, existing, context);
   return judgement.kind === "record" && request.source === WorkloadSource.AGENT
-    ? { ...judgement, record: spokenUnder(request.speaker, judgement.record) }
+    ? { ...judgement, record: retireReplacedKeys(request.speaker, judgement.record) }
     : judgement;
 }
 
@@ -104,10 +115,10 @@ function admit(request: AdmitWorkloadRequest, current: Current, context: ReportC
   const kept = request.keepLabels ? (existing?.labels ?? {}) : {};
   const labels = sortedMap({ ...kept, ...request.labels });
   const faults = [
-    ...idFaults(request.id),
-    ...namespaceFaults(request.namespace),
-    ...labelFaults(labels),
-    ...keyFaults(request.keys),
+    ...validateWorkloadId(request.id),
+    ...validateNamespace(request.namespace),
+    ...validateLabels(labels),
+    ...validateKeys(request.keys),
   ];
   if (faults.length > 0) return refused("invalid", faults.join("; "));
   if (existing?.source === WorkloadSource.KUBERNETES) {
@@ -135,11 +146,17 @@ function admit(request: AdmitWorkloadRequest, current: Current, context: ReportC
           namespace,
           keys,
         })
-      : { ...existing, labels, keys, timeUnixMs, ...boundTo(namespace, existing, context.scopes) };
+      : {
+          ...existing,
+          labels,
+          keys,
+          timeUnixMs,
+          ...restrictToNamespace(namespace, existing, context.scopes),
+        };
   return next(current, record);
 }
 
-function marked(record: WorkloadRecord, lease: Presence): WorkloadRecord {
+function withPresence(record: WorkloadRecord, lease: Presence): WorkloadRecord {
   return { ...record, presence: presenceOf(lease, record.draining), leased: true };
 }
 
@@ -173,7 +190,7 @@ function amend(
     : next(current, { ...change(current.record), timeUnixMs: BigInt(context.wallMs) });
 }
 
-function judged(current: Current, judgement: Judgement): Result {
+function toResult(current: Current, judgement: WriteDecision): Result {
   return judgement.kind === "refused"
     ? judgement
     : next(current, judgement.record, judgement.problems);

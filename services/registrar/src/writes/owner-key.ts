@@ -7,7 +7,7 @@ import {
   type RegistryPlace,
   type WorkloadRecord,
 } from "@ringwall/wire";
-import { registryPlace, type StoredOwner } from "../registry/stored-workload.ts";
+import { registryPosition, type StoredOwner } from "../registry/stored-workload.ts";
 import type { EnforcedMark } from "../reports/report.ts";
 
 /** Maximum enforced marks of removed workloads kept per partition. The oldest are dropped. */
@@ -52,7 +52,7 @@ export class OwnerKey {
   }
 
   /** Marks the key as due for a write. */
-  demand(): void {
+  markDue(): void {
     this.#due = true;
   }
 
@@ -88,7 +88,7 @@ export class OwnerKey {
    * Prepares a takeover. The takeover history is replaced by the stored one, so that it only
    * contains takeovers of this log.
    */
-  succeed(stored: StoredOwner | undefined): void {
+  prepareTakeover(stored: StoredOwner | undefined): void {
     this.adopt(stored?.owner);
     this.#takenAt = undefined;
     this.#lacksTakeOver = false;
@@ -96,7 +96,7 @@ export class OwnerKey {
   }
 
   /** Call once the takeover has been stored at `revision`. */
-  takenOver(revision: number): void {
+  recordTakeover(revision: number): void {
     this.#takenAt = revision;
   }
 
@@ -104,10 +104,10 @@ export class OwnerKey {
    * Call for each record read from the partition. Adds this instance's takeover to the history when
    * its record arrives.
    */
-  folded(revision: number, timeUnixMs: number): void {
+  onRecordApplied(revision: number, timeUnixMs: number): void {
     if (revision !== this.#takenAt) return;
     this.#takenAt = undefined;
-    this.#takeOvers = [...this.#takeOvers, registryPlace(revision, timeUnixMs)];
+    this.#takeOvers = [...this.#takeOvers, registryPosition(revision, timeUnixMs)];
     this.#due ||= this.#lacksTakeOver;
     this.#lacksTakeOver = false;
   }

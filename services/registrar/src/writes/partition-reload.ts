@@ -1,6 +1,6 @@
 import { equals } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
-import { type Names, readWorkload, registryKey } from "@ringwall/streams";
+import { type Names, parseRegistryKey, readWorkload } from "@ringwall/streams";
 import { type WorkloadRecord, WorkloadRecordSchema } from "@ringwall/wire";
 import type { Registry } from "../registry/registry.ts";
 import { type StoredOwner, storedOwner } from "../registry/stored-workload.ts";
@@ -12,7 +12,7 @@ export class PartitionReload {
   readonly #found = new Map<string, Current>();
   readonly #seen = new Set<string>();
   #last = 0;
-  #foldEnd = 0;
+  #appliedEnd = 0;
   #owner: StoredOwner | undefined;
 
   constructor(names: Names) {
@@ -44,10 +44,10 @@ export class PartitionReload {
    * which the reload must have reached. Removals do not count, because their markers may have
    * expired.
    */
-  ended(registry: Registry, partition: number): void {
-    this.#foldEnd = Number(registry.owner(partition)?.place.revision ?? 0n);
+  finish(registry: Registry, partition: number): void {
+    this.#appliedEnd = Number(registry.owner(partition)?.place.revision ?? 0n);
     for (const id of registry.idsOf(partition)) {
-      this.#foldEnd = Math.max(this.#foldEnd, registry.get(id)?.sequence ?? 0);
+      this.#appliedEnd = Math.max(this.#appliedEnd, registry.get(id)?.sequence ?? 0);
     }
   }
 
@@ -57,8 +57,8 @@ export class PartitionReload {
    * between.
    */
   contradiction(registry: Registry, partition: number, sequence: number): string | undefined {
-    if (this.#foldEnd > this.#last) {
-      return `the partition was read up to ${this.#foldEnd}, it ends at ${this.#last}`;
+    if (this.#appliedEnd > this.#last) {
+      return `the partition was read up to ${this.#appliedEnd}, it ends at ${this.#last}`;
     }
     const isOlder = (place: number) => place <= Math.min(registry.revision, sequence);
     for (const [id, { record, sequence: place }] of this.#found) {
@@ -79,7 +79,7 @@ export class PartitionReload {
 
   add(stored: StoredRecord): void {
     this.#last = Math.max(this.#last, stored.sequence);
-    const key = registryKey(this.#names, stored.subject);
+    const key = parseRegistryKey(this.#names, stored.subject);
     if (key?.kind === "owner") this.#owner = storedOwner(stored);
     if (key?.kind !== "workload") return;
     this.#seen.add(key.id);

@@ -12,7 +12,7 @@ import { describe, expect, it } from "vitest";
 import { MemoryStream } from "../testing/memory-stream.ts";
 import { takeEffects } from "../testing/test-context.ts";
 import { instance, NAMES, WriterInstance } from "../testing/writer-instance.ts";
-import type { Settlement } from "./job.ts";
+import type { JobOutcome } from "./job.ts";
 import { JOBS_MAX } from "./job-queue.ts";
 
 /** Workload ids that all hash to partition 7. */
@@ -217,7 +217,7 @@ describe("the partition writer", () => {
     const two = new WriterInstance(one.stream, "two");
     two.fold();
     one.stream.expire(NAMES.registryWorkload(7, A));
-    two.writer.gain();
+    two.writer.acquire();
     two.settle();
     expect(two.serving).toBe(true);
     two.report(B, "1");
@@ -344,7 +344,7 @@ describe("the partition writer", () => {
     const reader = follow?.kind === "follow" ? follow.reader : undefined;
     expect(reader).toBeDefined();
     const refusal = { kind: "failed", effect: "follow", code: "denied", detail: "" } as const;
-    one.context.tasks.takeMessage({ ...refusal, tag: reader ?? "" });
+    one.context.tasks.handleMessage({ ...refusal, tag: reader ?? "" });
     expect(takeEffects(one.context)).toContainEqual({ kind: "unfollow", reader });
   });
 
@@ -389,7 +389,7 @@ describe("the partition writer", () => {
     one.settle();
     for (let count = 0; count < JOBS_MAX + 2; count += 1) one.report(A, "1");
     expect(one.settled).toMatchObject([{ kind: "refused", code: "unavailable" }]);
-    one.writer.lose();
+    one.writer.release();
     expect(one.serving).toBe(false);
     expect(one.settled).toHaveLength(JOBS_MAX + 2);
     one.report(A, "1");
@@ -442,7 +442,7 @@ describe("the partition writer", () => {
         const both = [instance(stream, "one"), instance(stream, "two")];
         const acknowledged = new Map<string, { revision: number; app: string | undefined }>();
         let count = 0;
-        const keep = (id: string, app: string | undefined) => (settlement: Settlement) => {
+        const keep = (id: string, app: string | undefined) => (settlement: JobOutcome) => {
           const before = acknowledged.get(id)?.revision ?? 0;
           if (settlement.kind === "done" && settlement.revision >= before) {
             acknowledged.set(id, { revision: settlement.revision, app });
@@ -468,8 +468,8 @@ describe("the partition writer", () => {
           } else if (what === "fold") {
             each?.fold();
           } else {
-            each?.writer.lose();
-            each?.writer.gain();
+            each?.writer.release();
+            each?.writer.acquire();
           }
         }
         for (let round = 0; round < 50; round += 1) {

@@ -4,20 +4,20 @@ import {
   readLast,
   type StoredRecord,
   scan,
-  signalled,
-  slice,
   type Task,
+  waitForSignal,
+  yieldToMailbox,
 } from "@ringwall/actor";
 import { append, HEADER, type Write } from "@ringwall/streams";
 import { PartitionOwnerSchema } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import type { Registry } from "../registry/registry.ts";
-import { registryPlace } from "../registry/stored-workload.ts";
+import { registryPosition } from "../registry/stored-workload.ts";
 import { refused } from "../reports/report.ts";
 import type { Scopes } from "../reports/scopes.ts";
-import { answerJobs, JOB_AGE_MAX_MS, type Job, refuseJobs } from "./job.ts";
+import { evaluateJobs } from "./evaluate-jobs.ts";
+import { completeJobs, JOB_AGE_MAX_MS, type Job, refuseJobs } from "./job.ts";
 import { JobQueue } from "./job-queue.ts";
-import { judgeJobs } from "./judge-jobs.ts";
 import { LatestWorkloads } from "./latest-workloads.ts";
 import { OwnerKey } from "./owner-key.ts";
 import { PartitionReload } from "./partition-reload.ts";
@@ -25,25 +25,25 @@ import { traceWrite } from "./write-trace.ts";
 import { recordOf, type WrittenWorkload } from "./written-workload.ts";
 
 /** Maximum workloads evaluated per step. */
-const JUDGED_PER_STEP = 64;
+const WORKLOADS_PER_STEP = 64;
 
 /**
  * Minimum queued requests for a batch to pay off. A batch costs the store about as much as this
  * many single records.
  */
-const BATCH_LEAST = 16;
+const MIN_BATCH_SIZE = 16;
 
 /** Maximum workloads per batch. The NATS server allows 1,000. */
-const BATCH_MOST = 256;
+const MAX_BATCH_SIZE = 256;
 
 /** Maximum batches in flight per instance. The NATS server allows 50 per stream. */
-const BATCHES_MOST = 12;
+const MAX_BATCHES_IN_FLIGHT = 12;
 
 /** Minimum delay after NATS fails to store a write. */
 const RETRY_MS = 1_000;
 
 /** Maximum sleep while idle. */
-const LOOK_MS = 60_000;
+const MAX_IDLE_MS = 60_000;
 
 const OWNER_HEADERS = { [HEADER.type]: PartitionOwnerSchema.typeName };
 
@@ -82,7 +82,7 @@ export class PartitionWriter {
   readonly #ownerKey: OwnerKey;
   #isOwned = false;
   /** True while the store may have been replaced since it was last verified. */
-  #isDoubted = false;
+  #needsVerification = false;
   #task: number | undefined;
   /** True while backing off after a storage failure. New requests are refused meanwhile. */
   #isWaiting = false;
@@ -101,7 +101,7 @@ export class PartitionWriter {
   }
 
   /** Takes over the partition. Call when this instance gains its slot. */
-  gain(): void {
+  acquire(): void {
     if (this.#isOwned) return;
     const { context, registry, contradicted } = this.#host;
     this.#isOwned = true;
@@ -116,7 +116,7 @@ export class PartitionWriter {
   }
 
   /** Stops writing and refuses all pending requests. Call when this instance loses the slot. */
-  lose(): void {
+  release(): void {
     if (!this.#isOwned) return;
     this.#isOwned = false;
     if (this.#task !== undefined) {
@@ -150,22 +150,22 @@ export class PartitionWriter {
    */
   reconnected(): void {
     if (this.#isOwned) {
-      this.#isDoubted = true;
-      this.#ownerKey.demand();
+      this.#needsVerification = true;
+      this.#ownerKey.markDue();
       this.#host.context.tasks.signal(this.#signal);
     }
   }
 
   /** Call after the registry has applied a record of this partition. */
-  folded(record: StoredRecord): void {
+  onRecordApplied(record: StoredRecord): void {
     const { context, registry } = this.#host;
     // The fence moves past another instance's writes, so that instance's enforced marks must be
     // merged in.
     const owner = registry.owner(this.#partition)?.owner;
     if (this.#isOwned && owner?.instance !== context.instance) this.#ownerKey.adopt(owner);
     this.#fence = Math.max(this.#fence, record.sequence);
-    this.#ownerKey.folded(record.sequence, record.timeUnixMs);
-    this.#latest.folded();
+    this.#ownerKey.onRecordApplied(record.sequence, record.timeUnixMs);
+    this.#latest.pruneApplied();
     if (this.#ownerKey.due) context.tasks.signal(this.#signal);
   }
 
@@ -191,26 +191,26 @@ export class PartitionWriter {
     const { registry, serving } = this.#host;
     const folded = registry.owner(this.#partition);
     this.#ownerKey.adopt(folded?.owner);
-    this.#ownerKey.succeed(reload === undefined ? folded : reload.owner);
+    this.#ownerKey.prepareTakeover(reload === undefined ? folded : reload.owner);
     const sequence = yield* this.#writeOwner();
     const contradiction = reload?.contradiction(registry, this.#partition, sequence);
     if (contradiction !== undefined) throw new Contradiction(contradiction);
-    this.#ownerKey.takenOver(sequence);
+    this.#ownerKey.recordTakeover(sequence);
     serving(this.#partition, true);
   }
 
   *#serve(): Task<never> {
     for (;;) {
-      if (this.#isDoubted) yield* this.#lookAtOwner();
+      if (this.#needsVerification) yield* this.#verifyOwnerKey();
       if (this.#ownerKey.due) yield* this.#writeOwner();
       // Capture the fence before evaluating, so that any write by another instance fails the
       // append.
       const fence = this.#fence;
-      const written = yield* this.#judgeSome(this.#most());
+      const written = yield* this.#evaluateBatch(this.#nextBatchSize());
       if (written.length > 0) {
         yield* this.#store(written, fence);
       } else if (this.#queue.size === 0 && !this.#ownerKey.due) {
-        yield* signalled(this.#signal, LOOK_MS);
+        yield* waitForSignal(this.#signal, MAX_IDLE_MS);
       }
     }
   }
@@ -220,29 +220,30 @@ export class PartitionWriter {
    * the log, the fence could match by coincidence. The write would then put this incarnation's
    * takeovers into that copy, and they would contradict it permanently.
    */
-  *#lookAtOwner(): Task<void> {
+  *#verifyOwnerKey(): Task<void> {
     const { context, registry } = this.#host;
     const stored = yield* readLast("REGISTRY", context.names.registryOwner(this.#partition));
     const read = registry.owner(this.#partition)?.place;
-    const place = stored && registryPlace(stored.sequence, stored.timeUnixMs);
+    const place = stored && registryPosition(stored.sequence, stored.timeUnixMs);
     if (place?.revision !== read?.revision || place?.timeUnixMs !== read?.timeUnixMs) {
       throw new EffectFailed("append", "fence-lost", "the owner key changed since it was read");
     }
-    this.#isDoubted = false;
+    this.#needsVerification = false;
   }
 
   /** Returns the maximum number of workloads for the next append. */
-  #most(): number {
+  #nextBatchSize(): number {
     if (this.#alone > 0) {
       this.#alone -= 1;
       return 1;
     }
-    const pays = this.#queue.size >= BATCH_LEAST && this.#host.batching.size < BATCHES_MOST;
-    return pays ? BATCH_MOST : 1;
+    const pays =
+      this.#queue.size >= MIN_BATCH_SIZE && this.#host.batching.size < MAX_BATCHES_IN_FLIGHT;
+    return pays ? MAX_BATCH_SIZE : 1;
   }
 
   /** Evaluates queued requests in order until `most` workloads need to be written. */
-  *#judgeSome(most: number): Task<readonly WrittenWorkload[]> {
+  *#evaluateBatch(most: number): Task<readonly WrittenWorkload[]> {
     const written = new Map<string, WrittenWorkload>();
     for (let judged = 1; written.size < most && !this.#ownerKey.due; judged += 1) {
       const jobs = this.#queue.takeNext();
@@ -255,13 +256,13 @@ export class PartitionWriter {
         this.#queue.putBack(jobs);
         break;
       }
-      const next = this.#judge(this.#fresh(jobs));
+      const next = this.#evaluate(this.#refuseExpired(jobs));
       if (next !== undefined) {
         written.set(next.id, next);
         this.#writing.push(...next.jobs);
         if (next.record === undefined) break;
       }
-      if (judged % JUDGED_PER_STEP === 0) yield* slice();
+      if (judged % WORKLOADS_PER_STEP === 0) yield* yieldToMailbox();
     }
     return [...written.values()];
   }
@@ -280,7 +281,7 @@ export class PartitionWriter {
     }
   }
 
-  #fresh(jobs: readonly Job[]): readonly Job[] {
+  #refuseExpired(jobs: readonly Job[]): readonly Job[] {
     const oldestMs = this.#host.context.moment().monotonicMs - JOB_AGE_MAX_MS;
     const late = jobs.filter((job) => job.sinceMs < oldestMs);
     refuseJobs(late, "the request timed out in the queue");
@@ -291,7 +292,7 @@ export class PartitionWriter {
    * Evaluates the requests for one workload. Returns the write needed before they can be
    * acknowledged, if any.
    */
-  #judge(jobs: readonly Job[]): WrittenWorkload | undefined {
+  #evaluate(jobs: readonly Job[]): WrittenWorkload | undefined {
     const [first] = jobs;
     if (first === undefined) return undefined;
     const { context, scopes } = this.#host;
@@ -299,11 +300,11 @@ export class PartitionWriter {
     const before = this.#latest.get(id);
     const moment = context.moment();
     const judging = { scopes, wallMs: moment.wallMs, ownerKey: this.#ownerKey };
-    const { record, payload, results } = judgeJobs(before, jobs, judging);
+    const { record, payload, results } = evaluateJobs(before, jobs, judging);
     const judged = jobs.slice(0, results.length);
     this.#queue.putBack(jobs.slice(results.length));
     if (record === before.record) {
-      answerJobs(judged, results, before.sequence);
+      completeJobs(judged, results, before.sequence);
       return undefined;
     }
     if (this.#ownerKey.due) {
@@ -332,7 +333,7 @@ export class PartitionWriter {
     } catch (error) {
       if (!(error instanceof EffectFailed)) throw error;
       this.#writing = [];
-      this.#notStored(written, error);
+      this.#handleWriteFailure(written, error);
     } finally {
       batching.delete(this.#partition);
     }
@@ -352,7 +353,7 @@ export class PartitionWriter {
     return subject;
   }
 
-  #notStored(written: readonly WrittenWorkload[], error: EffectFailed): void {
+  #handleWriteFailure(written: readonly WrittenWorkload[], error: EffectFailed): void {
     const jobs = written.flatMap((each) => each.jobs);
     if (error.code === "too-large") {
       if (written.length > 1) {
@@ -412,9 +413,9 @@ export class PartitionWriter {
   }
 
   #stored({ id, record, jobs, results }: WrittenWorkload, sequence: number): void {
-    this.#latest.stored(id, { record, sequence });
-    if (record === undefined) this.#ownerKey.demand();
-    answerJobs(jobs, results, sequence);
+    this.#latest.recordWrite(id, { record, sequence });
+    if (record === undefined) this.#ownerKey.markDue();
+    completeJobs(jobs, results, sequence);
   }
 
   /** Re-reads the partition from the stream, retrying until it succeeds. */
@@ -427,7 +428,7 @@ export class PartitionWriter {
         const last = { stream: "REGISTRY", filters, from: "last-per-subject" } as const;
         const sequence = yield* scan(tasks, last, (record) => reload.add(record));
         this.#adopt(reload, sequence);
-        this.#isDoubted = false;
+        this.#needsVerification = false;
         return reload;
       } catch (error) {
         yield* this.#recover(error);
@@ -439,10 +440,10 @@ export class PartitionWriter {
     const { registry, vanished } = this.#host;
     this.#fence = reload.last;
     this.#latest.clear();
-    for (const [id, current] of reload.found) this.#latest.stored(id, current);
+    for (const [id, current] of reload.found) this.#latest.recordWrite(id, current);
     for (const id of [...registry.idsOf(this.#partition)]) {
       if (!reload.seen(id) && (registry.get(id)?.sequence ?? 0) <= sequence) vanished(id);
     }
-    reload.ended(registry, this.#partition);
+    reload.finish(registry, this.#partition);
   }
 }

@@ -9,8 +9,8 @@ import {
   RowProblemSchema,
 } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
-import type { Postings } from "../registry/postings.ts";
-import type { Job, Settlement } from "./job.ts";
+import type { InvertedIndex } from "../registry/inverted-index.ts";
+import type { Job, JobOutcome } from "./job.ts";
 import type { Operation } from "./operation.ts";
 
 /** Maximum other workloads listed for a contested address. */
@@ -22,7 +22,7 @@ const OTHERS_NAMED = 5;
 export function writeOperations(
   context: RegistrarContext,
   partition: number,
-  addresses: Postings,
+  addresses: InvertedIndex,
   submit: (job: Omit<Job, "sinceMs">) => void,
 ): Operations {
   const { names, tasks } = context;
@@ -31,7 +31,7 @@ export function writeOperations(
     { trace }: Delivery,
     id: string,
     operation: Operation,
-    settle: (settlement: Settlement) => void,
+    settle: (settlement: JobOutcome) => void,
   ) => {
     if (partitionOf(id) === partition) {
       submit({ id, operation, settle, ...(trace === undefined ? {} : { trace }) });
@@ -43,9 +43,9 @@ export function writeOperations(
   const writeAll = (
     delivery: Delivery,
     each: readonly (readonly [string, Operation])[],
-    done: (settlements: readonly Settlement[]) => void,
+    done: (settlements: readonly JobOutcome[]) => void,
   ) => {
-    const settlements: Settlement[] = [];
+    const settlements: JobOutcome[] = [];
     let open = each.length;
     if (open === 0) done(settlements);
     for (const [index, [id, operation]] of each.entries()) {
@@ -102,9 +102,9 @@ export function writeOperations(
 
 function reportAnswer(
   { outbox }: RegistrarContext,
-  addresses: Postings,
+  addresses: InvertedIndex,
   id: string,
-  settlement: Settlement,
+  settlement: JobOutcome,
 ): ReportWorkloadResponse {
   const { problems } = settlement;
   for (const { code } of problems.filter((problem) => problem.refused)) {
@@ -125,7 +125,7 @@ function reportAnswer(
 /**
  * Returns a problem for each of a workload's addresses that others also claim. All of them keep it.
  */
-function contested(index: Postings, id: string, own: readonly string[] = []): RowProblem[] {
+function contested(index: InvertedIndex, id: string, own: readonly string[] = []): RowProblem[] {
   return own.flatMap((value) => {
     const others = index.shared.has(value) ? someOthers(index.of(value), id) : [];
     if (others.length === 0) return [];
@@ -148,21 +148,21 @@ function someOthers(workloads: ReadonlySet<string>, id: string): string[] {
   return others;
 }
 
-function answer(settlement: Settlement) {
+function answer(settlement: JobOutcome) {
   return settlement.kind === "done"
     ? { revision: BigInt(settlement.revision) }
     : { error: { code: settlement.code, message: settlement.message } };
 }
 
 /** Returns the last refusal if there is one, or else the highest revision. */
-function joinedAnswer(settlements: readonly Settlement[]) {
+function joinedAnswer(settlements: readonly JobOutcome[]) {
   const refusal = settlements.findLast(({ kind }) => kind === "refused");
   if (refusal !== undefined) return answer(refusal);
   const revisions = settlements.map((each) => (each.kind === "done" ? each.revision : 0));
   return { revision: BigInt(revisions.reduce((a, b) => Math.max(a, b), 0)) };
 }
 
-function misplaced(id: string, partition: number): Settlement {
+function misplaced(id: string, partition: number): JobOutcome {
   const message = `workload ${JSON.stringify(id.slice(0, 80))} is in partition ${partitionOf(id)}, the request came for ${partition}`;
   return { kind: "refused", code: "invalid", message, problems: [] };
 }

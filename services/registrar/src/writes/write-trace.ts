@@ -1,4 +1,4 @@
-import { type Moment, type SpanEffect, sampledTrace, TraceJoin } from "@ringwall/actor";
+import { type SpanEffect, type StepClock, sampledTrace, TraceCoalescer } from "@ringwall/actor";
 import type { Job } from "./job.ts";
 
 /** The trace of one append. */
@@ -18,11 +18,11 @@ export function traceWrite(
   jobs: readonly Job[],
   partition: number,
   ratio: number,
-  { wallMs, monotonicMs, random }: Moment,
+  { wallMs, monotonicMs, random }: StepClock,
 ): WriteTrace | undefined {
-  const join = new TraceJoin();
+  const join = new TraceCoalescer();
   for (const { trace, sinceMs } of jobs) join.add(trace, wallMs - (monotonicMs - sinceMs));
-  const { parent, links, sinceUnixMs } = join.takeJoined() ?? {};
+  const { parent, links, sinceUnixMs } = join.take() ?? {};
   const asked = jobs.some(({ operation: { kind } }) => kind !== "presence" && kind !== "enforced");
   const trace = sampledTrace(parent, asked ? ratio : 0, random);
   if (trace === undefined) return undefined;

@@ -1,4 +1,4 @@
-import { slice, type Task } from "@ringwall/actor";
+import { type Task, yieldToMailbox } from "@ringwall/actor";
 import { assemble, type Content, content, RenderedError, references } from "@ringwall/rendered";
 import { readObject } from "@ringwall/streams";
 import type { WorkloadPolicy } from "@ringwall/wire";
@@ -34,7 +34,7 @@ export class OversizedBody {
         this.#narrowed.get(last) ??
         content(narrowPolicy(policyOf(last, stored), policyOf(this.digest, this.objects)));
       this.#narrowed.set(last, narrowed).set(narrowed.digest, narrowed);
-      yield* slice();
+      yield* yieldToMailbox();
       return narrowed;
     } catch (error) {
       if (!(error instanceof RenderedError)) throw error;

@@ -1,11 +1,11 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { connectBus, type RunningService, serviceOptions, startService } from "@ringwall/bus";
-import { epochRecords, partitionOf } from "@ringwall/streams";
+import { buildEpochRecords, partitionOf } from "@ringwall/streams";
 import { eventually, startNats } from "@ringwall/testkit";
 import { Presence, VersionRecordSchema } from "@ringwall/wire";
 import { expect, it, onTestFinished } from "vitest";
 import { rendererService } from "../index.ts";
-import { ControlPlane, lastBody } from "../testing/control-plane.ts";
+import { lastBody, RendererHarness } from "../testing/renderer-harness.ts";
 
 const rule = (name: string) =>
   `  - {name: ${name}, peers: [{workloads: app=${name}}], entries: [{protocol: tcp}]}\n`;
@@ -20,7 +20,7 @@ it("delivers removals to a workload whose policy exceeds a limit, also after a r
     await bus.close();
     await nats.stop();
   });
-  const plane = await new ControlPlane(bus).open();
+  const plane = await new RendererHarness(bus).open();
   const start = () => {
     const flags = [...nats.flags, "--instance", "one", "--env", "prod"];
     const options = serviceOptions(flags, { RINGWALL_LOG_LEVEL: "silent" }, rendererService.own);
@@ -67,7 +67,7 @@ it("delivers removals to a workload whose policy exceeds a limit, also after a r
   // A new instance finds the last body in VERSIONS.
   await service.stop();
   await web(3, Presence.EXPIRED);
-  for (const record of epochRecords(1n, "test", [["db", { version: 2, digest }]], undefined)) {
+  for (const record of buildEpochRecords(1n, "test", [["db", { version: 2, digest }]], undefined)) {
     const subject = bus.names.version(partitionOf("db"));
     await bus.nc.request(subject, toBinary(VersionRecordSchema, record), { timeout: 30_000 });
   }

@@ -3,7 +3,7 @@ import { ALL_PARTITIONS, partitionOf } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 
 /** Minimum number of workloads in a class for which caching their partitions pays off. */
-const MANY = 8;
+const MIN_CACHED_CLASS_SIZE = 8;
 
 /** Every workload's head after the last flush, by partition, and the inputs of that flush. */
 export class Heads {
@@ -12,7 +12,7 @@ export class Heads {
    * Caches the partitions of a workload list, since each costs a SHA-256. The engine reuses the
    * same array for a class whose members have not changed.
    */
-  readonly #spread = new WeakMap<readonly string[], readonly number[]>();
+  readonly #partitionCache = new WeakMap<readonly string[], readonly number[]>();
   #inputs: Inputs | undefined;
 
   /** Inputs of the last flush; undefined before the first. */
@@ -33,8 +33,8 @@ export class Heads {
       return this.#partitions[partition];
     };
     for (const { to, workloads } of changes.steps) {
-      const spread = this.#spread.get(workloads) ?? workloads.map(partitionOf);
-      if (workloads.length >= MANY) this.#spread.set(workloads, spread);
+      const spread = this.#partitionCache.get(workloads) ?? workloads.map(partitionOf);
+      if (workloads.length >= MIN_CACHED_CLASS_SIZE) this.#partitionCache.set(workloads, spread);
       for (const [at, id] of workloads.entries()) touch(id, spread[at])?.set(id, to);
     }
     for (const id of changes.removed) touch(id)?.delete(id);

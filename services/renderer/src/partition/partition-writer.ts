@@ -4,9 +4,9 @@ import {
   EffectFailed,
   pause,
   readLast,
-  signalled,
   type Task,
-  TraceJoin,
+  TraceCoalescer,
+  waitForSignal,
 } from "@ringwall/actor";
 import type { Engine } from "@ringwall/engine";
 import {
@@ -20,28 +20,28 @@ import {
 import { type Inputs, toHex } from "@ringwall/wire";
 import type { ContentStore } from "../content-store.ts";
 import type { RendererContext } from "../context.ts";
-import type { Gate } from "../held/gate.ts";
+import type { RenderGate } from "../held/render-gate.ts";
 import type { OversizedBody } from "../oversized/oversized-body.ts";
 import type { OversizedWorkloads } from "../oversized/oversized-workloads.ts";
 import type { RegistryFeed } from "../registry/registry-feed.ts";
+import { type EnforcementMarks, type MarkRequest, requestMarks } from "./enforcement-marks.ts";
 import type { Heads } from "./heads.ts";
-import { type MarkOrder, type Marks, requestMarks } from "./marks.ts";
 
 /** Signalled when a partition's log is up to date. */
 export const COMPLETE_SIGNAL = "complete";
 
 /** How often an idle writer checks that its last batch is still the last record in the log. */
-const LOOK_MS = 30_000;
+const POLL_INTERVAL_MS = 30_000;
 
 /** Dependencies shared by all partition writers. */
-interface PartitionHost {
+interface PartitionWriterDeps {
   readonly context: RendererContext;
   readonly source: Engine;
   readonly heads: Heads;
-  readonly marks: Marks;
+  readonly marks: EnforcementMarks;
   readonly registry: RegistryFeed;
   readonly content: ContentStore;
-  readonly gate: Gate;
+  readonly gate: RenderGate;
   readonly oversized: OversizedWorkloads;
 }
 
@@ -82,80 +82,80 @@ interface Position {
  * meanwhile go into the next batch. After any failure it discards its position and starts over.
  */
 export class PartitionWriter {
-  readonly #host: PartitionHost;
+  readonly #deps: PartitionWriterDeps;
   readonly #partition: number;
   readonly #signal: string;
   readonly #dirty = new Set<string>();
   /** Traces of the renders that have not been emitted yet. */
-  readonly #traces = new TraceJoin();
+  readonly #traces = new TraceCoalescer();
   #moveInputs = false;
-  #wantFull = false;
+  #requestFullBatch = false;
   /** The end of the log, set while the writer has nothing to emit. */
-  #rest: Readonly<Position> | undefined;
+  #idlePosition: Readonly<Position> | undefined;
   #task: number | undefined;
 
-  constructor(host: PartitionHost, partition: number) {
-    this.#host = host;
+  constructor(host: PartitionWriterDeps, partition: number) {
+    this.#deps = host;
     this.#partition = partition;
     this.#signal = `partition.${partition}`;
   }
 
   /** The inputs of the last batch if the partition's log is up to date, otherwise undefined. */
   get complete(): Inputs | undefined {
-    return this.#isDue ? undefined : this.#rest?.inputs;
+    return this.#isDue ? undefined : this.#idlePosition?.inputs;
   }
 
   get #isDue(): boolean {
-    return this.#wantFull || this.#moveInputs || this.#dirty.size > 0;
+    return this.#requestFullBatch || this.#moveInputs || this.#dirty.size > 0;
   }
 
   /** Starts emitting. */
   open(): void {
-    this.#task ??= this.#host.context.tasks.start(this.#run());
+    this.#task ??= this.#deps.context.tasks.start(this.#run());
   }
 
   /** Stops at once, abandoning work in flight. The fence makes that safe. */
   close(): void {
     if (this.#task !== undefined) {
-      this.#host.context.tasks.drop(this.#task);
+      this.#deps.context.tasks.drop(this.#task);
       this.#task = undefined;
       this.#dirty.clear();
-      this.#traces.takeJoined();
+      this.#traces.take();
       this.#moveInputs = false;
-      this.#wantFull = false;
-      this.#rest = undefined;
-      this.#host.gate.forget(this.#partition);
+      this.#requestFullBatch = false;
+      this.#idlePosition = undefined;
+      this.#deps.gate.clearHold(this.#partition);
     }
   }
 
   /** Queues the workloads that a flush changed. `moveInputs` forces a batch even if none did. */
-  changed(workloads: readonly string[], moveInputs: boolean, trace?: string): void {
+  enqueueChanges(workloads: readonly string[], moveInputs: boolean, trace?: string): void {
     if (this.#task === undefined) return;
     for (const id of workloads) this.#dirty.add(id);
     if (moveInputs || workloads.length > 0) {
-      this.#traces.add(trace, this.#host.context.moment().wallMs);
+      this.#traces.add(trace, this.#deps.context.moment().wallMs);
     }
     this.#moveInputs ||= moveInputs;
-    this.look();
+    this.wake();
   }
 
   /** Requests a full batch. */
-  wantFull(): void {
+  requestFullBatch(): void {
     if (this.#task !== undefined) {
-      this.#wantFull = true;
-      this.look();
+      this.#requestFullBatch = true;
+      this.wake();
     }
   }
 
   /** Wakes the writer unless it is idle. A small change thus wakes only the affected partitions. */
-  look(): void {
-    const { context, marks } = this.#host;
-    const isIdle = this.complete !== undefined && !marks.isWanted(this.#partition);
+  wake(): void {
+    const { context, marks } = this.#deps;
+    const isIdle = this.complete !== undefined && !marks.hasPending(this.#partition);
     if (!isIdle) context.tasks.signal(this.#signal);
   }
 
   *#run(): Task<void> {
-    const { context } = this.#host;
+    const { context } = this.#deps;
     for (;;) {
       try {
         yield* this.#emitFrom(yield* this.#load());
@@ -173,19 +173,19 @@ export class PartitionWriter {
   }
 
   *#load(): Task<Position> {
-    const { context, gate } = this.#host;
-    this.#rest = undefined;
+    const { context, gate } = this.#deps;
+    this.#idlePosition = undefined;
     // The keepers must confirm this run's inputs before the log is compared with them.
-    while (!gate.isFound) yield* this.#wait();
+    while (!gate.isConfirmed) yield* this.#wait();
     for (;;) {
       const record = yield* readLast("RENDERED", context.names.rendered(this.#partition));
       // An unreadable record still provides the fence sequence, and a full batch supersedes it.
       const inputs = record === undefined ? undefined : readBatch(record)?.inputs;
       if (inputs === undefined) {
         // The batch that referred to lost inputs may itself be gone, so clear its hold.
-        gate.forget(this.#partition);
+        gate.clearHold(this.#partition);
       }
-      if (inputs === undefined || (yield* gate.finds(this.#partition, inputs))) {
+      if (inputs === undefined || (yield* gate.confirmPartition(this.#partition, inputs))) {
         const seenMs = context.moment().monotonicMs;
         return { sequence: record?.sequence ?? 0, inputs, emitted: undefined, seenMs };
       }
@@ -193,7 +193,7 @@ export class PartitionWriter {
   }
 
   *#emitFrom(position: Position): Task<never> {
-    const { marks, gate, heads } = this.#host;
+    const { marks, gate, heads } = this.#deps;
     for (;;) {
       const inputs = heads.inputs;
       const due = position.emitted === undefined || this.#isDue;
@@ -208,27 +208,27 @@ export class PartitionWriter {
       } else if (!due && ended !== undefined) {
         yield* this.#mark({ ...ended, enforced: false });
       } else {
-        if (!due && this.#rest !== position) {
-          this.#rest = position;
-          this.#host.context.tasks.signal(COMPLETE_SIGNAL);
+        if (!due && this.#idlePosition !== position) {
+          this.#idlePosition = position;
+          this.#deps.context.tasks.signal(COMPLETE_SIGNAL);
         }
         yield* this.#wait();
-        if (!due && !this.#isDue) yield* this.#lookAtEnd(position);
+        if (!due && !this.#isDue) yield* this.#checkLogEnd(position);
       }
     }
   }
 
   *#wait(): Task<void> {
-    yield* signalled(this.#signal, LOOK_MS);
+    yield* waitForSignal(this.#signal, POLL_INTERVAL_MS);
   }
 
   /**
    * Checks that no other instance has appended to the partition while briefly owning it. An idle
    * writer never hits the fence, and would otherwise keep reporting a superseded batch as current.
    */
-  *#lookAtEnd(position: Position): Task<void> {
-    const { names, moment } = this.#host.context;
-    if (moment().monotonicMs - position.seenMs < LOOK_MS) return;
+  *#checkLogEnd(position: Position): Task<void> {
+    const { names, moment } = this.#deps.context;
+    if (moment().monotonicMs - position.seenMs < POLL_INTERVAL_MS) return;
     position.seenMs = moment().monotonicMs;
     const last = yield* attempt(readLast("RENDERED", names.rendered(this.#partition)));
     // An unreachable store proves nothing about the log, so check again later.
@@ -243,12 +243,12 @@ export class PartitionWriter {
   }
 
   #mayEmit(position: Position, inputs: Inputs): boolean {
-    const { registry, context } = this.#host;
+    const { registry, context } = this.#deps;
     if (position.inputs !== undefined && isBelow(inputs, position.inputs)) return false;
     // An enforced body must cite a registry revision that includes its mark, so that a registry
     // which lost the mark cannot pass for that revision.
     if (inputs.registryRevision < BigInt(registry.markedAt(this.#partition))) return false;
-    const full = position.emitted === undefined || this.#wantFull;
+    const full = position.emitted === undefined || this.#requestFullBatch;
     // A full batch would report a workload with an unreadable record as removed.
     const blocked = full && registry.unreadableIn(this.#partition).length > 0;
     if (blocked) context.outbox.count("ringwall_render_blocked_total");
@@ -256,8 +256,8 @@ export class PartitionWriter {
   }
 
   /** Requests a mark change, then waits until the registry shows it or a retry is due. */
-  *#mark(order: Omit<MarkOrder, "trace">): Task<void> {
-    const { context } = this.#host;
+  *#mark(order: Omit<MarkRequest, "trace">): Task<void> {
+    const { context } = this.#deps;
     const traced = { ...order, trace: this.#traces.newest };
     const problem = yield* attempt(requestMarks(context.names, this.#partition, traced));
     if (problem instanceof EffectFailed) {
@@ -266,30 +266,30 @@ export class PartitionWriter {
       const fields = { partition: this.#partition };
       context.outbox.log("warn", `cannot store enforcement marks: ${problem}`, fields);
     }
-    const { marks } = this.#host;
+    const { marks } = this.#deps;
     const isOpen = order.enforced
       ? marks.marks(this.#partition).length > 0
       : marks.clears(this.#partition) !== undefined;
-    if (isOpen) yield* signalled(this.#signal, context.options.retryMs);
+    if (isOpen) yield* waitForSignal(this.#signal, context.options.retryMs);
   }
 
   *#emit(position: Position, inputs: Inputs): Task<void> {
-    const { context, content } = this.#host;
-    const full = position.emitted === undefined || this.#wantFull;
+    const { context, content } = this.#deps;
+    const full = position.emitted === undefined || this.#requestFullBatch;
     // Mutating `emitted` early is safe: if the batch fails, the whole position is discarded.
     const emitted = full ? new Map<string, string>() : (position.emitted ?? new Map());
     const { batch, refused } = this.#assemble(inputs, full, emitted, position.emitted);
     const objects = this.#objectsOf(batch);
     const beganMs = context.moment().monotonicMs;
     const moves = this.#moveInputs && inputs !== position.inputs;
-    const joined = this.#traces.takeJoined();
+    const joined = this.#traces.take();
     this.#dirty.clear();
     this.#moveInputs = false;
-    this.#wantFull = false;
-    if (refused.length > 0) this.#rest = undefined;
+    this.#requestFullBatch = false;
+    if (refused.length > 0) this.#idlePosition = undefined;
     for (const each of refused) yield* this.#addRefused(each, batch, objects, emitted);
     if (!full && !moves && isEmpty(batch)) return;
-    this.#rest = undefined;
+    this.#idlePosition = undefined;
     const trace =
       joined === undefined ? undefined : childTrace(joined.parent, context.moment().random);
     yield* content.ensure(objects);
@@ -323,8 +323,8 @@ export class PartitionWriter {
     emitted: Map<string, string>,
     before: ReadonlyMap<string, string> | undefined,
   ): { batch: DraftBatch; refused: readonly Refused[] } {
-    const { oversized } = this.#host;
-    const heads = this.#host.heads.of(this.#partition);
+    const { oversized } = this.#deps;
+    const heads = this.#deps.heads.of(this.#partition);
     const set = new Map<string, string[]>();
     const refused: Refused[] = [];
     const removed: string[] = [];
@@ -355,7 +355,7 @@ export class PartitionWriter {
     const narrowed =
       wanted === undefined || last === undefined
         ? undefined
-        : yield* wanted.narrow(this.#host.context, last);
+        : yield* wanted.narrow(this.#deps.context, last);
     const said = `${narrowed?.digest ?? ""} ${reason}`;
     if (emitted.get(id) === said) return;
     emitted.set(id, said);
@@ -373,7 +373,7 @@ export class PartitionWriter {
    * partitions share is encoded once.
    */
   #objectsOf(batch: BatchContent): Map<string, Uint8Array> {
-    const { source, content } = this.#host;
+    const { source, content } = this.#deps;
     const objects = new Map<string, Uint8Array>();
     for (const body of batch.set.keys()) {
       for (const { digest, encode } of source.objectsOf(body)) {
@@ -386,7 +386,7 @@ export class PartitionWriter {
   }
 
   #append(sequence: number, payload: Uint8Array, trace: string | undefined): Task<number> {
-    const { context } = this.#host;
+    const { context } = this.#deps;
     return append({
       stream: "RENDERED",
       subject: context.names.rendered(this.#partition),

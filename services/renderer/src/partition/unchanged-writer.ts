@@ -1,15 +1,15 @@
-import { EffectFailed, pause, signalled, type Task } from "@ringwall/actor";
+import { EffectFailed, pause, type Task, waitForSignal } from "@ringwall/actor";
 import { append, HEADER, isLaterCommit, UnchangedLog } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import type { RendererContext } from "../context.ts";
-import type { Gate } from "../held/gate.ts";
+import type { RenderGate } from "../held/render-gate.ts";
 import type { Heads } from "./heads.ts";
 import { COMPLETE_SIGNAL, type PartitionWriter } from "./partition-writer.ts";
 
-interface UnchangedParts {
+interface UnchangedWriterDeps {
   readonly context: RendererContext;
   readonly heads: Heads;
-  readonly gate: Gate;
+  readonly gate: RenderGate;
   readonly writers: readonly PartitionWriter[];
 }
 
@@ -18,28 +18,28 @@ interface UnchangedParts {
  * unchanged. It reads the record back, and rewrites it if it was lost or superseded.
  */
 export class UnchangedWriter {
-  readonly #parts: UnchangedParts;
+  readonly #deps: UnchangedWriterDeps;
   readonly #log = new UnchangedLog();
   #isRead = false;
 
-  constructor(parts: UnchangedParts) {
-    this.#parts = parts;
+  constructor(parts: UnchangedWriterDeps) {
+    this.#deps = parts;
   }
 
   /** Starts the reader and the writer task. */
   start(): void {
-    const { context } = this.#parts;
+    const { context } = this.#deps;
     const filters = [context.names.renderedUnchanged];
     context.tasks.keepFollowing(
       { stream: "RENDERED", filters, from: "last-per-subject" },
       {
         record: (record) => {
-          this.#log.take(record);
-          this.look();
+          this.#log.apply(record);
+          this.wake();
         },
         caughtUp: () => {
           this.#isRead = true;
-          this.look();
+          this.wake();
         },
         lost: () => {
           this.#log.clear();
@@ -51,16 +51,16 @@ export class UnchangedWriter {
   }
 
   /** Wakes the writer task to check for unreported partitions. */
-  look(): void {
-    this.#parts.context.tasks.signal(COMPLETE_SIGNAL);
+  wake(): void {
+    this.#deps.context.tasks.signal(COMPLETE_SIGNAL);
   }
 
   *#run(): Task<never> {
-    const { context, heads } = this.#parts;
+    const { context, heads } = this.#deps;
     for (;;) {
-      const news = this.#news();
+      const news = this.#unreportedPartitions();
       if (heads.inputs === undefined || news.size === 0) {
-        yield* signalled(COMPLETE_SIGNAL, 60_000);
+        yield* waitForSignal(COMPLETE_SIGNAL, 60_000);
         continue;
       }
       const { sequence } = this.#log;
@@ -68,12 +68,12 @@ export class UnchangedWriter {
         const stored = yield* append({
           stream: "RENDERED",
           subject: context.names.renderedUnchanged,
-          payload: this.#log.record(heads.inputs, news),
+          payload: this.#log.encodeRecord(heads.inputs, news),
           headers: { [HEADER.type]: "RenderBatch" },
           fence: { sequence, write: context.nextWrite() },
         });
         while (this.#isRead && this.#log.sequence < stored) {
-          yield* signalled(COMPLETE_SIGNAL, context.options.retryMs);
+          yield* waitForSignal(COMPLETE_SIGNAL, context.options.retryMs);
         }
       } catch (error) {
         if (!(error instanceof EffectFailed)) throw error;
@@ -84,8 +84,8 @@ export class UnchangedWriter {
   }
 
   /** Returns the up-to-date partitions for which no batch or record yet reports the head commit. */
-  #news(): ReadonlyMap<number, Inputs> {
-    const { heads, gate, writers } = this.#parts;
+  #unreportedPartitions(): ReadonlyMap<number, Inputs> {
+    const { heads, gate, writers } = this.#deps;
     const news = new Map<number, Inputs>();
     if (!this.#isRead || gate.reason !== undefined) return news;
     for (const [partition, { complete }] of writers.entries()) {

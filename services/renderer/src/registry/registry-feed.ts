@@ -1,7 +1,7 @@
 import type { StoredRecord } from "@ringwall/actor";
 import type { SourceChange } from "@ringwall/engine";
 import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
-import { isLaterCommit, type Names, readWorkload, registryKey } from "@ringwall/streams";
+import { isLaterCommit, type Names, parseRegistryKey, readWorkload } from "@ringwall/streams";
 import type { CommitPlace } from "@ringwall/wire";
 
 /** The effect of one REGISTRY record. */
@@ -62,7 +62,7 @@ export class RegistryFeed {
   }
 
   /** Returns the commit that voided a workload's mark, if that mark is still stored. */
-  endOfMark(id: string): CommitPlace | undefined {
+  markVoidedBy(id: string): CommitPlace | undefined {
     return this.#marks.has(id) && !this.#isEnforced(id) ? this.#weakened.get(id) : undefined;
   }
 
@@ -81,7 +81,7 @@ export class RegistryFeed {
   }
 
   /** Notes that everything up to a sequence has been delivered. */
-  reached(sequence: number): void {
+  advanceTo(sequence: number): void {
     this.#revision = Math.max(this.#revision, sequence);
   }
 
@@ -97,9 +97,9 @@ export class RegistryFeed {
 
   fold(record: StoredRecord): RegistryChange {
     this.#hasGap ||= record.sequence > this.#revision + 1;
-    this.reached(record.sequence);
+    this.advanceTo(record.sequence);
     this.#last = { sequence: record.sequence, timeUnixMs: record.timeUnixMs };
-    const key = registryKey(this.#names, record.subject);
+    const key = parseRegistryKey(this.#names, record.subject);
     if (key?.kind !== "workload") return { kind: "none" };
     const { id, partition } = key;
     const unreadable = this.#unreadable.get(partition);

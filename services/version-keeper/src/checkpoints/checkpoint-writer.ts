@@ -1,9 +1,9 @@
 import { attempt, EffectFailed, pause, streamState, type Task } from "@ringwall/actor";
-import { append, checkpointParts, configCheckpointBytes } from "@ringwall/streams";
+import { append, encodeCheckpointParts, encodeConfigCheckpoint } from "@ringwall/streams";
 import { fromHex } from "@ringwall/wire";
 import { commitInputs } from "../config/summaries.ts";
 import type { KeeperLogs } from "../context.ts";
-import type { HeldWatch } from "../held/held-watch.ts";
+import type { HoldMonitor } from "../held/hold-monitor.ts";
 import type { KeeperPartition } from "../versions/keeper-partition.ts";
 import { LogTrimmer } from "./log-trimmer.ts";
 
@@ -13,7 +13,7 @@ interface Owned {
   readonly config: boolean;
 }
 
-interface Seen {
+interface CheckpointProgress {
   covered: number;
   records: number;
   atMs: number;
@@ -26,13 +26,13 @@ interface Seen {
  */
 export class CheckpointWriter {
   readonly #context: KeeperLogs;
-  readonly #held: HeldWatch;
+  readonly #held: HoldMonitor;
   readonly #owned: () => Owned;
-  readonly #seen = new Map<number, Seen>();
+  readonly #progress = new Map<number, CheckpointProgress>();
   readonly #trimmer: LogTrimmer;
   #configAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: KeeperLogs, held: HeldWatch, owned: () => Owned) {
+  constructor(context: KeeperLogs, held: HoldMonitor, owned: () => Owned) {
     this.#context = context;
     this.#held = held;
     this.#owned = owned;
@@ -53,7 +53,7 @@ export class CheckpointWriter {
     const { options, outbox } = this.#context;
     for (;;) {
       yield* pause(options.checkpointLookMs);
-      const failure = yield* attempt(this.#look());
+      const failure = yield* attempt(this.#runPass());
       if (failure instanceof EffectFailed) {
         outbox.count("ringwall_checkpoints_failed_total");
         outbox.log("warn", `a checkpoint was not written: ${failure.message}`);
@@ -62,7 +62,7 @@ export class CheckpointWriter {
   }
 
   /** Runs one pass. Trims first, because a full store would reject the checkpoints. */
-  *#look(): Task<void> {
+  *#runPass(): Task<void> {
     const { versions } = this.#context;
     yield* this.#trimmer.measure();
     for (const partition of this.#owned().partitions) {
@@ -100,7 +100,7 @@ export class CheckpointWriter {
     if (head === undefined || registry === undefined) return;
     const inputs = commitInputs(config.log, head);
     inputs.registryRevision = BigInt(registry.lastSequence);
-    const payload = configCheckpointBytes({
+    const payload = encodeConfigCheckpoint({
       streamCreatedUnixNs: created.createdUnixNs,
       coveredSequence: BigInt(lastSequence),
       inputs,
@@ -125,14 +125,14 @@ export class CheckpointWriter {
     const nowMs = moment().monotonicMs;
     const newest = checkpoints.ofPartition(partition)[0];
     if (newest === undefined || newest.epoch < epoch) return true;
-    const seen = this.#seen.get(partition);
+    const seen = this.#progress.get(partition);
     if (seen === undefined || seen.covered !== newest.coveredSequence) {
       const { coveredSequence } = newest;
-      this.#seen.set(partition, { covered: coveredSequence, records, atMs: nowMs });
+      this.#progress.set(partition, { covered: coveredSequence, records, atMs: nowMs });
       return false;
     }
     const { checkpointRecords, checkpointMs } = options;
-    const waited = nowMs - seen.atMs >= checkpointMs || this.#trimmer.isPressed;
+    const waited = nowMs - seen.atMs >= checkpointMs || this.#trimmer.isOverLimit;
     return records - seen.records >= checkpointRecords || (waited && lastSequence > seen.covered);
   }
 
@@ -154,12 +154,12 @@ export class CheckpointWriter {
     };
     // Use the empty slot, or overwrite the older checkpoint.
     const slot = checkpoints.ofPartition(partition)[0]?.slot === "a" ? "b" : "a";
-    const parts = yield* checkpointParts(frame, [...partitionLog.heads]);
+    const parts = yield* encodeCheckpointParts(frame, [...partitionLog.heads]);
     for (const [index, payload] of parts.entries()) {
       yield* this.#store(names.checkpoint("version", partition, slot, index), payload);
     }
     // Records appended during the write count towards the next checkpoint.
-    this.#seen.set(partition, { covered, records, atMs: moment().monotonicMs });
+    this.#progress.set(partition, { covered, records, atMs: moment().monotonicMs });
     outbox.count("ringwall_checkpoints_total", { kind: "version" });
   }
 

@@ -3,7 +3,7 @@ import type { KeeperLogs } from "../context.ts";
 import type { KeeperPartition } from "../versions/keeper-partition.ts";
 
 /** Fraction of the size limit to trim down to, so that the next trim is not due immediately. */
-const LEFT = 0.75;
+const TRIM_TARGET = 0.75;
 
 /**
  * Trims VERSIONS and RENDERED. VERSIONS loses records that are too old or exceed the size limit,
@@ -27,7 +27,7 @@ export class LogTrimmer {
   }
 
   /** True if the logs exceed their size limit. Newer checkpoints then allow more trimming. */
-  get isPressed(): boolean {
+  get isOverLimit(): boolean {
     return this.#sizeCut > 0;
   }
 
@@ -55,17 +55,17 @@ export class LogTrimmer {
     const { names, checkpoints } = this.#context;
     const whole = checkpoints.ofPartition(partition);
     const older = whole.some(({ epoch }) => epoch !== log.epoch) ? undefined : whole[1];
-    const taken = this.isPressed ? log.rendered : older?.rendered;
+    const taken = this.isOverLimit ? log.rendered : older?.rendered;
     if (taken !== undefined && taken.streamCreatedUnixNs === log.rendered?.streamCreatedUnixNs) {
-      yield* this.#below("RENDERED", names.rendered(partition), Number(taken.sequence));
+      yield* this.#trimBelow("RENDERED", names.rendered(partition), Number(taken.sequence));
     }
     if (older !== undefined) {
       const below = Math.min(older.coveredSequence, Math.max(this.#ageCut, this.#sizeCut));
-      yield* this.#below("VERSIONS", names.version(partition), below);
+      yield* this.#trimBelow("VERSIONS", names.version(partition), below);
     }
   }
 
-  *#below(stream: "VERSIONS" | "RENDERED", subject: string, below: number): Task<void> {
+  *#trimBelow(stream: "VERSIONS" | "RENDERED", subject: string, below: number): Task<void> {
     if (below > (this.#trimmed.get(subject) ?? 0)) {
       yield* ask((tag) => ({ kind: "trim", tag, stream, subject, below }));
       this.#trimmed.set(subject, below);
@@ -81,6 +81,6 @@ export class LogTrimmer {
 export function sizeCut({ lastSequence, size }: StreamState, limitBytes: number): number {
   if (size === undefined || size.bytes <= limitBytes) return 0;
   // Keeping the last `kept` sequences keeps at most that many messages, even if trimming left gaps.
-  const kept = Math.floor((size.messages * limitBytes * LEFT) / size.bytes);
+  const kept = Math.floor((size.messages * limitBytes * TRIM_TARGET) / size.bytes);
   return Math.max(0, lastSequence - kept);
 }

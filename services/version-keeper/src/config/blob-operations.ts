@@ -11,7 +11,7 @@ import {
 } from "@ringwall/wire";
 import type { BlobStore } from "./blob-store.ts";
 
-const MOST_PARTS = LIMITS.treeFileBytes / PART_BYTES;
+const MAX_PARTS = LIMITS.treeFileBytes / PART_BYTES;
 
 /**
  * Handles `config.blob`: stores one part of a file. The digest of a multi-part file is verified at
@@ -27,8 +27,8 @@ export function* putBlob(blobs: BlobStore, request: PutBlobRequest): Task<object
   if (count < 1 || index >= count) {
     throw new ApiFailure("invalid", `part ${index} is out of range for ${count} parts`);
   }
-  if (count > MOST_PARTS) {
-    const message = `the file has ${count} parts, the limit is ${MOST_PARTS} (16 MiB)`;
+  if (count > MAX_PARTS) {
+    const message = `the file has ${count} parts, the limit is ${MAX_PARTS} (16 MiB)`;
     throw new ApiFailure("too_large", message);
   }
   if (count === 1) {

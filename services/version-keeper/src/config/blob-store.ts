@@ -2,11 +2,11 @@ import { createHash } from "node:crypto";
 import { readLast, type Task } from "@ringwall/actor";
 import {
   append,
-  type BlobReading,
+  type BlobReadResult,
+  GenerationalCache,
   HEADER,
   type Names,
   partCount,
-  Recent,
   readBlob,
   splitObject,
 } from "@ringwall/streams";
@@ -17,14 +17,14 @@ const CACHE_BYTES = 64 * 1024 * 1024;
 /** Reads and writes the files of the live tree in BLOBS. A blob's name is its hex SHA-256. */
 export class BlobStore {
   readonly #names: Names;
-  readonly #cache = new Recent<Uint8Array>(CACHE_BYTES, ({ length }) => length);
+  readonly #cache = new GenerationalCache<Uint8Array>(CACHE_BYTES, ({ length }) => length);
 
   constructor(names: Names) {
     this.#names = names;
   }
 
   /** Reads a whole blob and verifies its digest. Throws EffectFailed if NATS does not respond. */
-  *read(sha256: string): Task<BlobReading> {
+  *read(sha256: string): Task<BlobReadResult> {
     const cached = this.#cache.get(sha256);
     if (cached !== undefined) return { ok: true, bytes: cached };
     const reading = yield* readBlob(this.#names, sha256);

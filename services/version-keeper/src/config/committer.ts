@@ -1,23 +1,23 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { EffectFailed, Mutex, type Sender, sampledTrace, type Task } from "@ringwall/actor";
-import { EstateTooLargeError, testFindings } from "@ringwall/analysis";
+import { FleetTooLargeError, testFindings } from "@ringwall/analysis";
 import { ApiFailure, readClaimedAuthor } from "@ringwall/bus";
 import {
   type Admission,
   type HeadTree,
   type ProposedChange,
-  proposedChange,
-  requestedChanges,
+  readRequestedChanges,
+  validateProposedChange,
 } from "@ringwall/config-tree";
-import { type Configuration, type Finding, refuses } from "@ringwall/policy";
+import { type Configuration, type Finding, hasErrors } from "@ringwall/policy";
 import {
   append,
   type CommitEntry,
-  changeListBytes,
   commitId,
+  encodeChange,
+  encodeChangeList,
   PART_BYTES,
-  storedChange,
-  type WaitingEntry,
+  type UnconfirmedCommit,
 } from "@ringwall/streams";
 import {
   type CommitRequest,
@@ -30,28 +30,28 @@ import {
   InputsSchema,
   toHex,
 } from "@ringwall/wire";
-import { checkConfirmRight, checkInventoryRight } from "../api/rights.ts";
-import { checkConfirming, type Proposal, takingBack } from "../confirm/proposal.ts";
+import { checkConfirmPermission, checkInventoryPermission } from "../api/permissions.ts";
+import { checkConfirmFields, type Proposal, proposeRollback } from "../confirm/proposal.ts";
 import { checkRestorable, releasedHosts } from "../confirm/released-hosts.ts";
 import { checkRollback } from "../confirm/rollback-guard.ts";
 import type { KeeperLogs } from "../context.ts";
 import type { Fleet } from "../fleet.ts";
-import type { HeldWatch } from "../held/held-watch.ts";
+import type { HoldMonitor } from "../held/hold-monitor.ts";
 import { highestOf } from "../highest.ts";
 import type { BlobStore } from "./blob-store.ts";
-import { accepted, checkRequest, conflict, rejected } from "./commit-answers.ts";
+import { accepted, checkRequest, conflict, rejected } from "./commit-responses.ts";
 import { guardFindings } from "./flow-guard.ts";
-import type { Judged } from "./judged.ts";
 import { RenderCheck } from "./render-check.ts";
 import { checkStored } from "./stored-content.ts";
 import { commitInputs, confirmBy } from "./summaries.ts";
 import { treeDigest } from "./tree-digest.ts";
+import type { TreeValidation } from "./tree-validation.ts";
 
 /** Maximum attempts when concurrent CONFIG records that are not commits keep moving the fence. */
 const ATTEMPTS = 8;
 
 /** The empty configuration, in effect before the first commit. */
-const NOTHING: Configuration = {
+const EMPTY_CONFIGURATION: Configuration = {
   rulesets: [],
   services: [],
   addressGroups: [],
@@ -59,12 +59,12 @@ const NOTHING: Configuration = {
   inventory: [],
 };
 
-interface CommitterParts {
+interface CommitterDeps {
   readonly context: KeeperLogs;
   readonly blobs: BlobStore;
   readonly admission: Admission;
   readonly fleet: Fleet;
-  readonly held: HeldWatch;
+  readonly held: HoldMonitor;
   readonly head: HeadTree;
 }
 
@@ -77,7 +77,7 @@ function runTests(...given: Parameters<typeof testFindings>): readonly Finding[]
   try {
     return testFindings(...given);
   } catch (error) {
-    if (error instanceof EstateTooLargeError) {
+    if (error instanceof FleetTooLargeError) {
       throw new ApiFailure("too_large", `connection tests can't run: ${error.message}`);
     }
     throw error;
@@ -103,12 +103,12 @@ interface Base {
  * author, time and message.
  */
 export class Committer {
-  readonly #parts: CommitterParts;
+  readonly #deps: CommitterDeps;
   readonly #mutex: Mutex;
   readonly #renderCheck: RenderCheck;
 
-  constructor(parts: CommitterParts) {
-    this.#parts = parts;
+  constructor(parts: CommitterDeps) {
+    this.#deps = parts;
     this.#renderCheck = new RenderCheck(parts.fleet);
     this.#mutex = new Mutex(parts.context.tasks);
   }
@@ -123,22 +123,22 @@ export class Committer {
       checkRequest(request);
       return { request, sender, claimedAuthor: readClaimedAuthor(asked.author) };
     };
-    return this.#make(propose, trace);
+    return this.#commitExclusively(propose, trace);
   }
 
   /**
    * Rolls back an unconfirmed commit, unless it has already been confirmed or rolled back. Throws
    * ApiFailure and EffectFailed.
    */
-  takeBack({ commit }: WaitingEntry): Task<CommitResponse> {
-    const { context, blobs, fleet } = this.#parts;
-    return this.#make(() => {
+  rollBack({ commit }: UnconfirmedCommit): Task<CommitResponse> {
+    const { context, blobs, fleet } = this.#deps;
+    return this.#commitExclusively(() => {
       const { log } = context.config;
       const waiting = log.unconfirmed;
       if (waiting?.commit.id !== commit.id) return undefined;
       const { generation, sequence } = commit;
       const place = { generation, configSequence: BigInt(sequence) };
-      return takingBack(log, waiting, blobs, function* (before, after) {
+      return proposeRollback(log, waiting, blobs, function* (before, after) {
         return releasedHosts(before, after, yield* fleet.members(), place);
       });
     });
@@ -148,13 +148,13 @@ export class Committer {
    * Commits under the mutex. Each attempt catches up with CONFIG and calls `propose`, which returns
    * undefined if nothing is left to do.
    */
-  #make(propose: () => Proposal | undefined, trace?: string): Task<CommitResponse> {
-    const origin = { trace, sinceUnixMs: this.#parts.context.moment().wallMs };
+  #commitExclusively(propose: () => Proposal | undefined, trace?: string): Task<CommitResponse> {
+    const origin = { trace, sinceUnixMs: this.#deps.context.moment().wallMs };
     return this.#mutex.hold(() => this.#commit(propose, origin));
   }
 
   *#commit(propose: () => Proposal | undefined, origin: Origin): Task<CommitResponse> {
-    const { context } = this.#parts;
+    const { context } = this.#deps;
     for (let attempt = 1; attempt <= ATTEMPTS; attempt += 1) {
       yield* context.config.catchUp();
       try {
@@ -173,7 +173,7 @@ export class Committer {
 
   *#attempt(proposal: Proposal, origin: Origin): Task<CommitResponse> {
     const { request, sender, takesBack, claimedAuthor = "" } = proposal;
-    const { context, blobs, fleet } = this.#parts;
+    const { context, blobs, fleet } = this.#deps;
     const config = context.config.log;
     const base: Base = {
       head: config.head,
@@ -185,24 +185,28 @@ export class Committer {
       context.outbox.count("ringwall_commit_conflicts_total");
       return conflict(config, request);
     }
-    const held = this.#parts.held.reasonAgainstCommits;
+    const held = this.#deps.held.reasonAgainstCommits;
     if (held !== undefined) throw new ApiFailure("held", `the control plane is held: ${held}`);
-    checkConfirming(config, request);
-    const list = yield* requestedChanges(blobs, request);
+    checkConfirmFields(config, request);
+    const list = yield* readRequestedChanges(blobs, request);
     const isOwn = takesBack !== undefined;
-    const proposed = proposedChange(list.puts, list.deletes, config.tree, isOwn);
+    const proposed = validateProposedChange(list.puts, list.deletes, config.tree, isOwn);
     if (sender !== undefined) {
       const paths = [...list.puts, ...list.deletes].map(({ path }) => path);
-      checkInventoryRight(context.names, sender, paths, request.weakens);
+      checkInventoryPermission(context.names, sender, paths, request.weakens);
       if (request.confirms.length > 0 && config.unconfirmed !== undefined) {
-        checkConfirmRight(context.names, sender, config.unconfirmed.commit);
+        checkConfirmPermission(context.names, sender, config.unconfirmed.commit);
       }
     }
     const { puts, deletes } = proposed.change;
     const before = base.head?.ledgerSha256 ?? "";
     const ledger = isOwn ? yield* takesBack.ledger() : toHex(request.ledgerSha256) || before;
     yield* checkStored(context.tasks, blobs, proposed.change, ledger === before ? "" : ledger);
-    const judged = yield* this.#judge(proposed, isOwn ? request.message : request.override, isOwn);
+    const judged = yield* this.#validate(
+      proposed,
+      isOwn ? request.message : request.override,
+      isOwn,
+    );
     if (judged.kind === "rejected") return judged.response;
     const { configuration } = judged;
     const changesTree = puts.length > 0 || deletes.length > 0 || ledger !== before;
@@ -211,7 +215,7 @@ export class Committer {
     if (sender !== undefined && changesTree) {
       const next = { change: proposed.change, ledgerSha256: ledger };
       yield* checkRollback(context, blobs, sender, next, (rollback) =>
-        this.#judge(rollback, "rollback", true, configuration),
+        this.#validate(rollback, "rollback", true, configuration),
       );
     }
     if (request.confirmWithinMs > 0n && !unchanged) {
@@ -245,13 +249,13 @@ export class Committer {
    * `override` lets a failed test pass, but never an exceeded limit. If the commit `restores` an
    * earlier tree, admission rules that apply only to new files produce warnings instead of errors.
    */
-  *#judge(
+  *#validate(
     { files, change }: ProposedChange,
     override: string,
     restores: boolean,
-    head = this.#parts.head.configuration,
-  ): Task<Judged> {
-    const { admission, fleet } = this.#parts;
+    head = this.#deps.head.configuration,
+  ): Task<TreeValidation> {
+    const { admission, fleet } = this.#deps;
     const result = yield* admission.check(files, restores ? [] : change.puts, head);
     if (result.kind === "unreadable") {
       throw new ApiFailure("unavailable", `the tree can't be read: ${result.detail}`);
@@ -259,25 +263,29 @@ export class Committer {
     if (result.kind === "refused") return { kind: "rejected", response: rejected(result.findings) };
     const { configuration } = result;
     const mustFit = !restores && change.puts.length + change.deletes.length > 0;
-    const oversized = mustFit ? yield* this.#renderCheck.findings(result, head ?? NOTHING) : [];
+    const oversized = mustFit
+      ? yield* this.#renderCheck.findings(result, head ?? EMPTY_CONFIGURATION)
+      : [];
     const warnings = [...oversized, ...result.warnings];
-    if (refuses(oversized)) return { kind: "rejected", response: rejected(warnings) };
+    if (hasErrors(oversized)) return { kind: "rejected", response: rejected(warnings) };
     const hasTests = (configuration.connectionTests ?? []).length > 0;
-    const broken = hasTests ? runTests(result, yield* fleet.members(), head ?? NOTHING) : [];
-    if (refuses(broken) && override === "") {
+    const broken = hasTests
+      ? runTests(result, yield* fleet.members(), head ?? EMPTY_CONFIGURATION)
+      : [];
+    if (hasErrors(broken) && override === "") {
       return { kind: "rejected", response: rejected([...broken, ...warnings]) };
     }
     return {
       kind: "admitted",
       configuration,
       warnings: [...warnings, ...broken.map(asWarning)],
-      override: refuses(broken) ? override : "",
+      override: hasErrors(broken) ? override : "",
     };
   }
 
   /** Returns the flow guard's reasons to reject the commit, if any. */
   *#guard(request: CommitRequest, base: Base, after: Configuration): Task<readonly Finding[]> {
-    const { context, fleet } = this.#parts;
+    const { context, fleet } = this.#deps;
     if (context.options.guard === 0) return [];
     const workloads = yield* fleet.members();
     return yield* guardFindings(context, { request, before: this.#before(base), after, workloads });
@@ -288,7 +296,7 @@ export class Committer {
    * yet.
    */
   #before({ head }: Base): Configuration {
-    const configuration = head === undefined ? NOTHING : this.#parts.head.configuration;
+    const configuration = head === undefined ? EMPTY_CONFIGURATION : this.#deps.head.configuration;
     if (configuration === undefined) {
       const message = "the head commit is still loading; try again";
       throw new ApiFailure("unavailable", message);
@@ -297,7 +305,7 @@ export class Committer {
   }
 
   *#store(commit: ConfigCommit, base: Base, admitted: Configuration, origin: Origin): Task<Inputs> {
-    const { context } = this.#parts;
+    const { context } = this.#deps;
     const { config } = context;
     const own = sampledTrace(origin.trace, context.traceRatio, context.moment().random);
     const record = create(ConfigRecordSchema, { record: { case: "commit", value: commit } });
@@ -311,12 +319,12 @@ export class Committer {
     });
     // If the log was rolled back and grew again, the fence can match by coincidence. Read the
     // record back to verify that it follows the head.
-    yield* config.reach(sequence);
+    yield* config.waitForSequence(sequence);
     if (config.log.idAt(sequence) !== toHex(commit.id)) {
       const detail = `CONFIG was rolled back: its record ${sequence} does not follow the head`;
       throw new EffectFailed("append", "fence-lost", detail);
     }
-    this.#parts.head.admitted(toHex(commit.id), admitted);
+    this.#deps.head.setAdmitted(toHex(commit.id), admitted);
     if (own !== undefined) this.#span(commit, sequence, origin, own);
     context.outbox.count("ringwall_commits_total");
     context.outbox.log("info", "a commit is stored", { sequence, author: commit.author }, own);
@@ -329,7 +337,7 @@ export class Committer {
 
   #span(commit: ConfigCommit, sequence: number, origin: Origin, trace: string): void {
     const work = { trace, parent: origin.trace, sinceUnixMs: origin.sinceUnixMs };
-    this.#parts.context.tasks.span("commit", work, {
+    this.#deps.context.tasks.span("commit", work, {
       "ringwall.commit": toHex(commit.id),
       "ringwall.config_sequence": sequence,
       "ringwall.puts": commit.puts.length,
@@ -338,7 +346,7 @@ export class Committer {
   }
 
   #checkEnvironment(wanted: string): void {
-    const { context } = this.#parts;
+    const { context } = this.#deps;
     const served = context.config.log.environment || context.environment;
     if (served !== context.environment) {
       const message = `this control plane serves environment "${served}", this service was started for "${context.environment}"`;
@@ -356,7 +364,7 @@ export class Committer {
     ledger: string,
     base: Base,
   ): Task<ConfigCommit> {
-    const { context, blobs } = this.#parts;
+    const { context, blobs } = this.#deps;
     const { wallMs } = context.moment();
     const treeSha256 = yield* treeDigest(proposed.files);
     const commit = create(ConfigCommitSchema, {
@@ -366,7 +374,7 @@ export class Committer {
       timeUnixMs: BigInt(Math.trunc(wallMs)),
       treeSha256,
       ledgerSha256: fromHex(ledger),
-      ...storedChange(proposed.change),
+      ...encodeChange(proposed.change),
       weakens: request.weakens,
       revision: request.revision,
       confirmWithinMs: request.confirmWithinMs,
@@ -377,7 +385,7 @@ export class Committer {
       commit.environment = context.environment;
     }
     if (toBinary(ConfigCommitSchema, commit).length > PART_BYTES - 1_024) {
-      const list = changeListBytes({ puts: commit.puts, deletes: commit.deletes });
+      const list = encodeChangeList({ puts: commit.puts, deletes: commit.deletes });
       commit.changesBlob = fromHex(yield* blobs.write(list));
       commit.puts = [];
       commit.deletes = [];

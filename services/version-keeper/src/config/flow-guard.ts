@@ -1,6 +1,6 @@
 import { attempt, EffectFailed, type Task } from "@ringwall/actor";
-import { connectionChanges, EstateTooLargeError } from "@ringwall/analysis";
-import { askService } from "@ringwall/bus";
+import { connectionChanges, FleetTooLargeError } from "@ringwall/analysis";
+import { callService } from "@ringwall/bus";
 import type { Configuration, Finding, WorkloadSpec } from "@ringwall/policy";
 import { type CheckFlowsResponse, type CommitRequest, FlowCheckVerdict } from "@ringwall/wire";
 import type { KeeperContext } from "../context.ts";
@@ -8,7 +8,7 @@ import type { KeeperContext } from "../context.ts";
 const TIMEOUT_MS = 20_000;
 const HOUR_MS = 3_600_000;
 /** Maximum findings of each kind listed in a rejection. */
-const MOST_LISTED = 50;
+const MAX_LISTED = 50;
 
 /** A proposed commit for the flow guard to check. */
 export interface GuardedDraft {
@@ -31,7 +31,7 @@ export function* guardFindings(
   if (options.guard === 0 || !closesAnything(draft)) return [];
   const question = { draft: draft.request, withinMs: BigInt(options.guard) };
   const answer = yield* attempt(
-    askService(names, "flow.check", question, { timeoutMs: TIMEOUT_MS }),
+    callService(names, "flow.check", question, { timeoutMs: TIMEOUT_MS }),
   );
   if (answer instanceof EffectFailed) {
     return [
@@ -55,13 +55,13 @@ function windowText(guardMs: number): string {
 export function findingsOf(answer: CheckFlowsResponse): readonly Finding[] {
   const { verdict, broken, missing, brokenCount, missingCount } = answer;
   if (verdict === FlowCheckVerdict.SAFE) return [];
-  const seen = broken.slice(0, MOST_LISTED).map(({ workload, caller, flow }) => {
+  const seen = broken.slice(0, MAX_LISTED).map(({ workload, caller, flow }) => {
     const who = caller?.workload || caller?.addressGroup || "an address outside the fleet";
     const port = flow?.port ? `port ${flow.port}` : `protocol ${flow?.protocol}`;
     return denied(`${who} called ${workload} at ${port} ${flow?.connections} times`);
   });
   const gaps = missing
-    .slice(0, MOST_LISTED)
+    .slice(0, MAX_LISTED)
     .map(({ workload, reason }) => unknown(`flow data for ${workload} is incomplete: ${reason}`));
   const findings = [
     ...seen,
@@ -78,7 +78,7 @@ function closesAnything({ request, before, after, workloads }: GuardedDraft): bo
   try {
     return connectionChanges(before, after, workloads, request.weakens).closes.length > 0;
   } catch (error) {
-    if (error instanceof EstateTooLargeError) return true;
+    if (error instanceof FleetTooLargeError) return true;
     throw error;
   }
 }

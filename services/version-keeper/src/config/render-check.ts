@@ -1,4 +1,4 @@
-import { attempt, EffectFailed, slice, type Task } from "@ringwall/actor";
+import { attempt, EffectFailed, type Task, yieldToMailbox } from "@ringwall/actor";
 import { compareBytes } from "@ringwall/byte-order";
 import { Engine, readRefusal } from "@ringwall/engine";
 import {
@@ -7,8 +7,8 @@ import {
   type Configuration,
   type Finding,
   groupBy,
+  hasErrors,
   locateFindings,
-  refuses,
   workloadSpec,
 } from "@ringwall/policy";
 import type { WorkloadRecord } from "@ringwall/wire";
@@ -39,7 +39,7 @@ export class RenderCheck {
   *findings(after: AssembledConfiguration, before: Configuration): Task<readonly Finding[]> {
     const { configuration, sources } = after;
     const authored = locateFindings(authoredPeerFindings(configuration, before), sources);
-    if (refuses(authored)) return authored;
+    if (hasErrors(authored)) return authored;
     const rendered = yield* attempt(this.#renderFindings(configuration, before));
     if (!(rendered instanceof EffectFailed)) return [...authored, ...rendered];
     // Operators must be able to commit without REGISTRY, and the renderer enforces the limits too.
@@ -82,7 +82,7 @@ export class RenderCheck {
     engine.begin();
     let changes = engine.work();
     while (changes === undefined) {
-      yield* slice();
+      yield* yieldToMailbox();
       changes = engine.work();
     }
     for (const { to, workloads } of changes.steps) {

@@ -10,18 +10,18 @@ import {
   InputsSchema,
 } from "@ringwall/wire";
 import type { KeeperContext, KeeperLogs } from "../context.ts";
-import type { HeldWatch } from "../held/held-watch.ts";
+import type { HoldMonitor } from "../held/hold-monitor.ts";
 import { highestOf } from "../highest.ts";
 import { commitInputs } from "./summaries.ts";
 
 /** Maximum commits that one acceptance overrules. Any others need a further acceptance. */
-const MOST_OVERRULED = 4_096;
+const MAX_OVERRULED = 4_096;
 
 /**
  * Generations are timestamps. One that an agent reports more than a century ahead is ignored, or a
  * host could leave no higher generation available.
  */
-const MOST_MS_AHEAD = 100 * 365 * 24 * 3600 * 1000;
+const MAX_MS_AHEAD = 100 * 365 * 24 * 3600 * 1000;
 
 /**
  * Handles `config.accept`, with which an operator accepts the current state of the streams as the
@@ -30,7 +30,7 @@ const MOST_MS_AHEAD = 100 * 365 * 24 * 3600 * 1000;
  */
 export function* acceptState(
   context: KeeperLogs,
-  held: HeldWatch,
+  held: HoldMonitor,
   request: AcceptStateRequest,
   { name }: Sender,
 ): Task<CallResponseInit<"config.accept">> {
@@ -43,10 +43,10 @@ export function* acceptState(
     throw new ApiFailure("conflict", message);
   }
   const rendered = yield* renderedInputs(context);
-  const named = held.named().map(({ inputs }) => inputs);
+  const named = held.referencedStates().map(({ inputs }) => inputs);
   const agents = yield* agentInputs(context);
   for (const inputs of [...agents, ...rendered.all]) named.push(inputs);
-  const overruled = missingCommits(config, named).slice(0, MOST_OVERRULED);
+  const overruled = missingCommits(config, named).slice(0, MAX_OVERRULED);
   const others = [...rendered.last, ...agents].map((inputs) => ({
     where: "RENDERED or an agent",
     inputs,
@@ -93,7 +93,7 @@ export function* acceptState(
 
 function* agentInputs({ names, tasks, moment }: KeeperContext): Task<Inputs[]> {
   const found: Inputs[] = [];
-  const believed = moment().wallMs + MOST_MS_AHEAD;
+  const believed = moment().wallMs + MAX_MS_AHEAD;
   const pages = { stream: "STATUS", filters: [names.statusAll], from: "last-per-subject" } as const;
   yield* scan(tasks, pages, (record) => {
     for (const { inputs } of readStatusPage(record)?.workloads ?? []) {

@@ -2,10 +2,10 @@ import { parallel, type Task, type Tasks } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import type { TreeChange } from "@ringwall/streams";
 import type { BlobStore } from "./blob-store.ts";
-import { fileName } from "./commit-answers.ts";
+import { fileName } from "./commit-responses.ts";
 
 /** Maximum concurrent blob reads. */
-const READS_AT_ONCE = 32;
+const READ_CONCURRENCY = 32;
 
 /** Checks that every file and the ledger are in BLOBS. Throws ApiFailure `invalid`. */
 export function* checkStored(
@@ -14,7 +14,7 @@ export function* checkStored(
   { puts }: TreeChange,
   ledger: string,
 ): Task<void> {
-  yield* parallel(tasks, puts, READS_AT_ONCE, function* (file) {
+  yield* parallel(tasks, puts, READ_CONCURRENCY, function* (file) {
     const reading = yield* blobs.read(file.sha256);
     if (!reading.ok) {
       const message = `blob ${file.sha256} of ${fileName(file)} ${reading.problem}`;

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { slice, type Task } from "@ringwall/actor";
+import { type Task, yieldToMailbox } from "@ringwall/actor";
 import type { Admission, AdmissionResult } from "@ringwall/config-tree";
 import type { CommitEntry, ConfigReader, FileEntry } from "@ringwall/streams";
 import { toHex } from "@ringwall/wire";
@@ -14,7 +14,7 @@ const FILES_PER_STEP = 5_000;
 export function* treeDigest(files: readonly FileEntry[]): Task<Uint8Array<ArrayBuffer>> {
   const hash = createHash("sha256");
   for (let start = 0; start < files.length; start += FILES_PER_STEP) {
-    if (start > 0) yield* slice();
+    if (start > 0) yield* yieldToMailbox();
     const lines: string[] = [];
     for (const file of files.slice(start, start + FILES_PER_STEP)) {
       lines.push(file.key, "\0", file.sha256, "\n");

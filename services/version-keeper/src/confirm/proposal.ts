@@ -4,20 +4,20 @@ import { ApiFailure } from "@ringwall/bus";
 import type { Configuration } from "@ringwall/policy";
 import {
   type ConfigLog,
+  encodeChange,
   layerName,
-  restoring,
-  storedChange,
-  type WaitingEntry,
+  planRevert,
+  type UnconfirmedCommit,
 } from "@ringwall/streams";
 import { type CommitRequest, CommitRequestSchema, fromHex, Layer, toHex } from "@ringwall/wire";
 import type { BlobStore } from "../config/blob-store.ts";
 import { restoredLedger } from "./restored-ledger.ts";
 
 /** Maximum confirmation timeout: 7 days. */
-const LONGEST_MS = 7 * 24 * 60 * 60 * 1_000;
+const MAX_CONFIRM_MS = 7 * 24 * 60 * 60 * 1_000;
 
 /** Maximum files listed in a message. The rest are only counted. */
-const NAMED = 5;
+const MAX_LISTED = 5;
 
 /** A proposed commit. */
 export interface Proposal {
@@ -27,11 +27,11 @@ export interface Proposal {
   /** The name that the sender gave with `--author`. */
   readonly claimedAuthor?: string;
   /** Set if this is the keeper's rollback of another commit. */
-  readonly takesBack?: TakingBack;
+  readonly takesBack?: Rollback;
 }
 
 /** Rollback fields, which only the keeper may set on a commit. */
-interface TakingBack {
+interface Rollback {
   readonly id: string;
   /** Returns the digest of the ledger after the rollback, or an empty string if there is none. */
   readonly ledger: () => Task<string>;
@@ -40,33 +40,33 @@ interface TakingBack {
 }
 
 /** Builds the commit that rolls back the unconfirmed commit, on top of the current head. */
-export function takingBack(
+export function proposeRollback(
   log: ConfigLog,
-  { commit, withinMs }: WaitingEntry,
+  { commit, withinMs }: UnconfirmedCommit,
   blobs: BlobStore,
-  releases: TakingBack["releases"],
+  releases: Rollback["releases"],
 ): Proposal {
-  const restored = restoring(log, commit);
+  const restored = planRevert(log, commit);
   const { change, left } = restored;
   const why = `nobody confirmed it within ${durationText(withinMs)}`;
   const stays =
     left.length === 0
       ? ""
-      : `; left as later commits wrote them: ${left.slice(0, NAMED).map(nameOfKey).join(", ")}`;
-  const more = left.length > NAMED ? ` and ${left.length - NAMED} more` : "";
+      : `; left as later commits wrote them: ${left.slice(0, MAX_LISTED).map(nameOfKey).join(", ")}`;
+  const more = left.length > MAX_LISTED ? ` and ${left.length - MAX_LISTED} more` : "";
   const request = create(CommitRequestSchema, {
     expectedParent: fromHex(log.head?.id ?? ""),
     author: "ringwall",
     message: `take back commit ${commit.sequence} by ${commit.author}: ${why}${stays}${more}`,
     environment: log.environment,
-    ...storedChange(change),
+    ...encodeChange(change),
   });
   const ledger = () => restoredLedger(blobs, restored);
   return { request, takesBack: { id: commit.id, ledger, releases } };
 }
 
 /** Validates a request's `confirms` and `confirmWithinMs` fields. Throws ApiFailure. */
-export function checkConfirming(log: ConfigLog, request: CommitRequest): void {
+export function checkConfirmFields(log: ConfigLog, request: CommitRequest): void {
   const waiting = log.unconfirmed?.commit;
   const confirms = toHex(request.confirms);
   if (confirms !== "" && confirms !== waiting?.id) {
@@ -79,8 +79,8 @@ export function checkConfirming(log: ConfigLog, request: CommitRequest): void {
     throw new ApiFailure("invalid", "a confirmation can't include other changes");
   }
   const withinMs = Number(request.confirmWithinMs);
-  if (withinMs > LONGEST_MS) {
-    const message = `the confirmation timeout is ${withinMs} ms, the limit is ${LONGEST_MS}`;
+  if (withinMs > MAX_CONFIRM_MS) {
+    const message = `the confirmation timeout is ${withinMs} ms, the limit is ${MAX_CONFIRM_MS}`;
     throw new ApiFailure("invalid", message);
   }
   if (withinMs > 0 && waiting !== undefined) {

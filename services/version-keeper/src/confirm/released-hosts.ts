@@ -1,6 +1,6 @@
 import { ApiFailure } from "@ringwall/bus";
 import { type Configuration, effectiveWorkloads, LIMITS, modeChange } from "@ringwall/policy";
-import { isLaterCommit, type PlaceInCommits } from "@ringwall/streams";
+import { type CommitPosition, isLaterCommit } from "@ringwall/streams";
 import type { FleetMember } from "../fleet.ts";
 
 /**
@@ -12,7 +12,7 @@ export function releasedHosts(
   present: Configuration,
   restored: Configuration,
   fleet: readonly FleetMember[],
-  commit: PlaceInCommits,
+  commit: CommitPosition,
 ): readonly string[] {
   const wasEnforced = ({ enforced, enforcedAt }: FleetMember) =>
     enforced && isLaterCommit(commit, enforcedAt);

@@ -2,7 +2,7 @@ import type { Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { sortBytes } from "@ringwall/byte-order";
 import { Content, type Ledger, readLedger, writeLedger } from "@ringwall/declared/ledger";
-import { layerName, type Restoring } from "@ringwall/streams";
+import { layerName, type RevertPlan } from "@ringwall/streams";
 import type { BlobStore } from "../config/blob-store.ts";
 
 /**
@@ -10,7 +10,7 @@ import type { BlobStore } from "../config/blob-store.ts";
  * commit, unless a later apply wrote one. In that case the restored files that the earlier ledger
  * declared are added to the later one, or no future apply would delete them.
  */
-export function* restoredLedger(blobs: BlobStore, restored: Restoring): Task<string> {
+export function* restoredLedger(blobs: BlobStore, restored: RevertPlan): Task<string> {
   const merged = yield* mergedLedger(blobs, restored);
   if (merged === undefined) return restored.laterLedgerSha256 || restored.formerLedgerSha256;
   return yield* blobs.write(new Uint8Array(merged.bytes));
@@ -22,7 +22,7 @@ export function* restoredLedger(blobs: BlobStore, restored: Restoring): Task<str
  */
 export function* mergedLedger(
   blobs: BlobStore,
-  { change, formerLedgerSha256: former, laterLedgerSha256: later }: Restoring,
+  { change, formerLedgerSha256: former, laterLedgerSha256: later }: RevertPlan,
 ): Task<Content | undefined> {
   if (former === "" || later === "") return undefined;
   const [then, now] = [yield* read(blobs, former), yield* read(blobs, later)];

@@ -1,11 +1,11 @@
 import type { Sender, Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
-import { type ProposedChange, proposedChange } from "@ringwall/config-tree";
+import { type ProposedChange, validateProposedChange } from "@ringwall/config-tree";
 import { DeclaredError } from "@ringwall/declared/ledger";
-import { type CommitEntry, restoring, storedChange } from "@ringwall/streams";
-import { mayConfirm } from "../api/rights.ts";
+import { type CommitEntry, encodeChange, planRevert } from "@ringwall/streams";
+import { mayConfirm } from "../api/permissions.ts";
 import type { BlobStore } from "../config/blob-store.ts";
-import type { Judged } from "../config/judged.ts";
+import type { TreeValidation } from "../config/tree-validation.ts";
 import type { KeeperLogs } from "../context.ts";
 import { mergedLedger } from "./restored-ledger.ts";
 
@@ -19,19 +19,19 @@ export function* checkRollback(
   blobs: BlobStore,
   sender: Sender,
   next: Pick<CommitEntry, "change" | "ledgerSha256">,
-  validate: (rollback: ProposedChange) => Task<Judged>,
+  validate: (rollback: ProposedChange) => Task<TreeValidation>,
 ): Task<void> {
   const waiting = log.unconfirmed?.commit;
   if (waiting === undefined || mayConfirm(names, sender, waiting)) return;
-  const restored = restoring(log, waiting, next);
+  const restored = planRevert(log, waiting, next);
   // A rollback skips the files that later commits wrote, so the two changes never overlap.
-  const { puts, deletes } = storedChange({
+  const { puts, deletes } = encodeChange({
     puts: [...next.change.puts, ...restored.change.puts],
     deletes: [...next.change.deletes, ...restored.change.deletes],
   });
   let reason: string;
   try {
-    const rollback = proposedChange(puts, deletes, log.tree, true);
+    const rollback = validateProposedChange(puts, deletes, log.tree, true);
     yield* mergedLedger(blobs, restored);
     const judged = yield* validate(rollback);
     if (judged.kind === "admitted") return;

@@ -7,7 +7,7 @@ import {
   RenderedError,
   references,
 } from "@ringwall/rendered";
-import { Recent, readObject } from "@ringwall/streams";
+import { GenerationalCache, readObject } from "@ringwall/streams";
 import { ContentWantSchema, fromHex, type WorkloadPolicy } from "@ringwall/wire";
 import type { KeeperContext } from "../context.ts";
 
@@ -18,20 +18,23 @@ const CACHE_BYTES = 64 * 1024 * 1024;
 const OBJECT_BYTES = 500;
 
 /** Maximum concurrent object reads. */
-const READS_AT_ONCE = 32;
+const READ_CONCURRENCY = 32;
 
 /** Delays between retries after requesting a missing object. */
 const WANT_WAITS_MS = [100, 400, 1_500] as const;
 
 /** A policy, or the digests of its missing objects. */
-export type PolicyReading =
+export type PolicyReadResult =
   | { readonly ok: true; readonly policy: Canonical<WorkloadPolicy> }
   | { readonly ok: false; readonly missing: readonly string[] };
 
 /** Reads policy bodies from CONTENT. Digests are hex strings. */
 export class ContentStore {
   readonly #context: KeeperContext;
-  readonly #cache = new Recent<Uint8Array>(CACHE_BYTES, ({ length }) => length + OBJECT_BYTES);
+  readonly #cache = new GenerationalCache<Uint8Array>(
+    CACHE_BYTES,
+    ({ length }) => length + OBJECT_BYTES,
+  );
 
   constructor(context: KeeperContext) {
     this.#context = context;
@@ -42,11 +45,11 @@ export class ContentStore {
    * up to 2 s for them. Content that does not match its digest counts as missing. Throws
    * EffectFailed if NATS does not respond.
    */
-  *policy(digest: string, version: number, want: boolean): Task<PolicyReading> {
+  *policy(digest: string, version: number, want: boolean): Task<PolicyReadResult> {
     let reading = yield* this.#read(digest, version);
     for (const waitMs of want ? WANT_WAITS_MS : []) {
       if (reading.ok) break;
-      this.#want(reading.missing);
+      this.#requestMissing(reading.missing);
       yield* pause(waitMs);
       reading = yield* this.#read(digest, version);
     }
@@ -68,18 +71,18 @@ export class ContentStore {
       return references(manifest);
     } catch (error) {
       if (!(error instanceof RenderedError)) throw error;
-      this.#distrust([digest]);
+      this.#invalidate([digest]);
       return undefined;
     }
   }
 
-  *#read(digest: string, version: number): Task<PolicyReading> {
+  *#read(digest: string, version: number): Task<PolicyReadResult> {
     const manifest = yield* this.#object(digest);
     const sets = manifest && this.setsIn(digest, manifest);
     if (manifest === undefined || sets === undefined) return { ok: false, missing: [digest] };
     const objects = new Map<string, Uint8Array>();
     const missing: string[] = [];
-    const read = yield* parallel(this.#context.tasks, sets, READS_AT_ONCE, (set) =>
+    const read = yield* parallel(this.#context.tasks, sets, READ_CONCURRENCY, (set) =>
       this.#object(set),
     );
     for (const [index, set] of sets.entries()) {
@@ -97,11 +100,11 @@ export class ContentStore {
     } catch (error) {
       if (!(error instanceof RenderedError)) throw error;
     }
-    return { ok: false, missing: this.#distrust([digest, ...objects.keys()]) };
+    return { ok: false, missing: this.#invalidate([digest, ...objects.keys()]) };
   }
 
   /** Evicts objects, at least one of which is damaged, so that they are read again. */
-  #distrust(digests: readonly string[]): readonly string[] {
+  #invalidate(digests: readonly string[]): readonly string[] {
     this.#context.outbox.count("ringwall_content_damaged_total");
     for (const digest of digests) this.#cache.delete(digest);
     return digests;
@@ -120,7 +123,7 @@ export class ContentStore {
     return bytes;
   }
 
-  #want(digests: readonly string[]): void {
+  #requestMissing(digests: readonly string[]): void {
     const { names, outbox } = this.#context;
     this.#context.outbox.count("ringwall_content_wanted_total");
     const want = create(ContentWantSchema, { digests: digests.map(fromHex) });

@@ -1,11 +1,11 @@
 import { Operations } from "@ringwall/bus";
 import type { HeldRequest } from "@ringwall/wire";
 import type { KeeperContext } from "../context.ts";
-import type { HeldWatch } from "./held-watch.ts";
-import type { NamedState } from "./named-state.ts";
+import type { HoldMonitor } from "./hold-monitor.ts";
+import type { StateReference } from "./state-reference.ts";
 
 /** Maximum pending queries. Further ones are dropped, and their callers retry. */
-const MOST_QUESTIONS = 1_024;
+const MAX_PENDING_QUERIES = 1_024;
 
 /**
  * Tells renderers and gateways whether the control plane is held. Does not use a queue group,
@@ -14,7 +14,7 @@ const MOST_QUESTIONS = 1_024;
  */
 export function heldOperation(
   { names, tasks, outbox }: KeeperContext,
-  held: HeldWatch,
+  held: HoldMonitor,
 ): Operations {
   const unreadable = () => outbox.count("ringwall_held_questions_malformed_total");
   const operations = new Operations({ names, context: tasks, unreadable });
@@ -23,7 +23,7 @@ export function heldOperation(
     const asked = named(request);
     if (asked.length === 0) {
       reply({ reason: held.reasonAgainstCommits ?? "" });
-    } else if (open < MOST_QUESTIONS) {
+    } else if (open < MAX_PENDING_QUERIES) {
       open += 1;
       tasks.start(held.answer(asked), (outcome) => {
         open -= 1;
@@ -35,7 +35,7 @@ export function heldOperation(
   return operations;
 }
 
-function named({ read, rendered }: HeldRequest): NamedState[] {
+function named({ read, rendered }: HeldRequest): StateReference[] {
   return [
     ...(read === undefined ? [] : [{ where: "a renderer's input", inputs: read }]),
     ...(rendered === undefined ? [] : [{ where: "RENDERED", inputs: rendered }]),

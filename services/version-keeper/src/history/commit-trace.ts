@@ -6,7 +6,7 @@ import type { CallResponseInit, Inputs, TraceCommitRequest } from "@ringwall/wir
 import type { KeeperContext } from "../context.ts";
 
 /** Maximum workloads per response. */
-const MOST_WORKLOADS = 10_000;
+const MAX_WORKLOADS = 10_000;
 
 interface Step {
   readonly workload: string;
@@ -43,8 +43,8 @@ export function* traceCommit(
       renderedUnixMs: BigInt(rendered.get(partition) ?? 0),
       versionedUnixMs: BigInt(versioned.get(partition) ?? 0),
     })),
-    workloads: workloads.slice(0, MOST_WORKLOADS),
-    more: workloads.length > MOST_WORKLOADS,
+    workloads: workloads.slice(0, MAX_WORKLOADS),
+    more: workloads.length > MAX_WORKLOADS,
   };
 }
 

@@ -1,4 +1,4 @@
-import { readAt, slice, type Task } from "@ringwall/actor";
+import { readAt, type Task, yieldToMailbox } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { describe, diff } from "@ringwall/rendered";
 import { PART_BYTES, partitionOf } from "@ringwall/streams";
@@ -51,7 +51,7 @@ export function* listHistory(
       version: BigInt(version),
       digest: fromHex(digest),
     });
-    yield* slice();
+    yield* yieldToMailbox();
   }
   return { entries };
 }

@@ -1,5 +1,5 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import type { Effect, Message, Moment, Reducer } from "@ringwall/actor";
+import type { Effect, Message, Reducer, StepClock } from "@ringwall/actor";
 import type { Names } from "@ringwall/streams";
 import {
   type BodyAssignment,
@@ -33,7 +33,7 @@ export class Feeder implements Reducer {
     this.#workloads = workloads;
   }
 
-  step(message: Message, moment: Moment): Effect[] {
+  step(message: Message, moment: StepClock): Effect[] {
     switch (message.kind) {
       case "start": {
         const subject = this.#names.internal("batch.want");
@@ -56,11 +56,11 @@ export class Feeder implements Reducer {
     }
   }
 
-  #again({ random }: Moment): Effect {
+  #again({ random }: StepClock): Effect {
     return { kind: "timer", id: "next", delayMs: 40 + random() * 150 };
   }
 
-  #emit({ random }: Moment): Effect[] {
+  #emit({ random }: StepClock): Effect[] {
     if (this.#busy !== undefined || !(this.#wanted || this.changes)) return [];
     const { changed, removed } = this.#change(random);
     const full = this.#wanted || random() < 0.1;

@@ -2,11 +2,11 @@ import { create, fromBinary } from "@bufbuild/protobuf";
 import type { Task } from "@ringwall/actor";
 import {
   type Advances,
-  BatchParts,
-  batchRecords,
-  epochRecords,
-  recordBytes,
-  type WholeBatch,
+  BatchAssembler,
+  buildBatchRecords,
+  buildEpochRecords,
+  type CompleteBatch,
+  encodeVersionRecord,
 } from "@ringwall/streams";
 import {
   type Inputs,
@@ -52,7 +52,7 @@ function part(
   });
 }
 
-function whole(...parts: RenderBatch[]): WholeBatch {
+function whole(...parts: RenderBatch[]): CompleteBatch {
   return { inputs: inputs(1), full: parts[0]?.full ?? false, parts, sequence: 1 };
 }
 
@@ -95,9 +95,9 @@ function store(log: KeeperPartition, advances: Advances, sequence: number): numb
     timeUnixMs: 1,
   };
   let next = log.lastSequence;
-  for (const record of batchRecords(frame, advances)) {
+  for (const record of buildBatchRecords(frame, advances)) {
     next += 1;
-    log.fold(fromBinary(VersionRecordSchema, recordBytes(record)).record, {
+    log.fold(fromBinary(VersionRecordSchema, encodeVersionRecord(record)).record, {
       sequence: next,
       timeUnixMs: 1,
     });
@@ -174,10 +174,10 @@ describe("advancesOf", () => {
       rendered: positionAt(9),
       timeUnixMs: 1,
     };
-    const records = batchRecords(frame, advances);
+    const records = buildBatchRecords(frame, advances);
     expect(records.length).toBeGreaterThan(2);
     for (const record of records) {
-      expect(recordBytes(record).length).toBeLessThanOrEqual(512 * 1024);
+      expect(encodeVersionRecord(record).length).toBeLessThanOrEqual(512 * 1024);
     }
     const [first] = records;
     log.fold(first?.record ?? { case: undefined }, { sequence: 2, timeUnixMs: 1 });
@@ -218,12 +218,12 @@ describe("advancesOf", () => {
   });
 });
 
-describe("BatchParts", () => {
+describe("BatchAssembler", () => {
   const piece = (index: number, count: number, revision = 1) =>
     create(RenderBatchSchema, { inputs: inputs(revision), index, count });
 
   it("returns a batch on its last part, and starts over on every first part", () => {
-    const parts = new BatchParts();
+    const parts = new BatchAssembler();
     expect(parts.add(piece(0, 1), 1)?.sequence).toBe(1);
     expect(parts.add(piece(0, 2), 2)).toBeUndefined();
     expect(parts.add(piece(0, 2), 3)).toBeUndefined();
@@ -231,7 +231,7 @@ describe("BatchParts", () => {
   });
 
   it("drops parts that are out of sequence", () => {
-    const parts = new BatchParts();
+    const parts = new BatchAssembler();
     parts.add(piece(0, 3), 1);
     expect(parts.add(piece(2, 3), 2)).toBeUndefined();
     expect(parts.add(piece(1, 3), 3)).toBeUndefined();
@@ -247,10 +247,10 @@ describe("KeeperPartition", () => {
       { length: 9_000 },
       (_, n) => [`workload-with-a-long-name-${n}`, { version: 3, digest: A }] as const,
     );
-    const records = epochRecords(5n, "test", heads, inputs(1));
+    const records = buildEpochRecords(5n, "test", heads, inputs(1));
     expect(records.length).toBeGreaterThan(1);
     const log = logWith({ old: [1, A] });
-    log.suspect("went back");
+    log.markSuspect("went back");
     records.forEach((record, index) => {
       expect(log.isEpochOpen).toBe(index > 0);
       expect(log.fold(record.record, { sequence: index + 10, timeUnixMs: 1 })).toBeDefined();
@@ -258,7 +258,7 @@ describe("KeeperPartition", () => {
     expect(log.isEpochOpen).toBe(false);
     expect(log.suspicion).toBeUndefined();
     expect(log.heads.size).toBe(9_000);
-    const [lower] = epochRecords(4n, "late", [], undefined);
+    const [lower] = buildEpochRecords(4n, "late", [], undefined);
     expect(
       log.fold(lower?.record ?? { case: undefined }, { sequence: 99, timeUnixMs: 1 }),
     ).toBeUndefined();
@@ -269,7 +269,7 @@ describe("KeeperPartition", () => {
     const log = new KeeperPartition();
     const heads = [["one", { version: 9, digest: A }]] as const;
     log.restore({ epoch: 3n, coveredSequence: 150, inputs: inputs(1), rendered: undefined, heads });
-    const [begin] = epochRecords(4n, "went back", heads, inputs(1));
+    const [begin] = buildEpochRecords(4n, "went back", heads, inputs(1));
     expect(
       log.fold(begin?.record ?? { case: undefined }, { sequence: 101, timeUnixMs: 1 }),
     ).toBeDefined();
@@ -288,7 +288,10 @@ describe("KeeperPartition", () => {
       rendered: undefined,
       timeUnixMs: 1,
     };
-    const [record] = batchRecords(frame, finish(advancesOf(whole(part({ one: A })), source, all)));
+    const [record] = buildBatchRecords(
+      frame,
+      finish(advancesOf(whole(part({ one: A })), source, all)),
+    );
     log.restore({
       epoch: 1n,
       coveredSequence: 50,

@@ -1,5 +1,5 @@
-import { slice, type Task } from "@ringwall/actor";
-import type { Advance, Advances, HeadState, PartitionLog, WholeBatch } from "@ringwall/streams";
+import { type Task, yieldToMailbox } from "@ringwall/actor";
+import type { Advance, Advances, CompleteBatch, HeadState, PartitionLog } from "@ringwall/streams";
 import { type RenderBatch, toHex } from "@ringwall/wire";
 
 /** Workloads processed per step: about 2 ms of work. */
@@ -12,7 +12,7 @@ const WORKLOADS_PER_STEP = 5_000;
  * partition.
  */
 export function* advancesOf(
-  batch: WholeBatch,
+  batch: CompleteBatch,
   log: PartitionLog,
   belongs: (workload: string) => boolean,
 ): Task<Advances> {
@@ -22,7 +22,7 @@ export function* advancesOf(
   let looked = 0;
   for (const [workload, digest] of named.set) {
     looked += 1;
-    if (looked % WORKLOADS_PER_STEP === 0) yield* slice();
+    if (looked % WORKLOADS_PER_STEP === 0) yield* yieldToMailbox();
     const advance = advanceOf(workload, log.heads.get(workload), digest);
     if (advance !== undefined) {
       advances.push(advance);
@@ -30,7 +30,7 @@ export function* advancesOf(
       accepted.push(workload);
     }
   }
-  const gone = batch.full ? yield* unnamed(log, named) : named.removed;
+  const gone = batch.full ? yield* findUnlisted(log, named) : named.removed;
   const tombstones: { workload: string; version: number }[] = [];
   for (const workload of gone) {
     const head = log.heads.get(workload);
@@ -49,7 +49,7 @@ export function* advancesOf(
   return { advances, tombstones, refused, accepted, strangers: named.strangers };
 }
 
-interface Named {
+interface BatchEntries {
   readonly set: Map<string, string>;
   readonly removed: Set<string>;
   readonly refused: Map<string, string>;
@@ -59,15 +59,20 @@ interface Named {
 function* collect(
   parts: readonly RenderBatch[],
   belongs: (workload: string) => boolean,
-): Task<Named> {
-  const named: Named = { set: new Map(), removed: new Set(), refused: new Map(), strangers: 0 };
+): Task<BatchEntries> {
+  const named: BatchEntries = {
+    set: new Map(),
+    removed: new Set(),
+    refused: new Map(),
+    strangers: 0,
+  };
   let looked = 0;
   for (const part of parts) {
     for (const { digest, workloads } of part.set) {
       const body = toHex(digest);
       for (const workload of workloads) {
         looked += 1;
-        if (looked % WORKLOADS_PER_STEP === 0) yield* slice();
+        if (looked % WORKLOADS_PER_STEP === 0) yield* yieldToMailbox();
         if (digest.length === 32 && belongs(workload)) {
           named.set.set(workload, body);
         } else {
@@ -87,12 +92,12 @@ function* collect(
   return named;
 }
 
-function* unnamed(log: PartitionLog, named: Named): Task<string[]> {
+function* findUnlisted(log: PartitionLog, named: BatchEntries): Task<string[]> {
   const gone: string[] = [];
   let looked = 0;
   for (const workload of new Set([...log.heads.keys(), ...log.refused.keys()])) {
     looked += 1;
-    if (looked % WORKLOADS_PER_STEP === 0) yield* slice();
+    if (looked % WORKLOADS_PER_STEP === 0) yield* yieldToMailbox();
     if (!named.set.has(workload) && !named.refused.has(workload)) gone.push(workload);
   }
   return gone;

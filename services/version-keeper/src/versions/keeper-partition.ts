@@ -1,7 +1,7 @@
 import {
   PartitionLog,
   type PartitionSnapshot,
-  type StoredPlace,
+  type RecordPosition,
   type VersionChange,
 } from "@ringwall/streams";
 import type { Inputs, VersionRecord } from "@ringwall/wire";
@@ -56,7 +56,7 @@ export class KeeperPartition extends PartitionLog {
     this.#seen = 0;
     if (this.#isConfirmed) {
       this.#remembered = this.inputs;
-      this.suspect(reason);
+      this.markSuspect(reason);
     } else {
       this.reset();
     }
@@ -68,7 +68,7 @@ export class KeeperPartition extends PartitionLog {
   }
 
   /** Applies a record. Records already covered by a checkpoint only update the history index. */
-  override fold(record: VersionRecord["record"], place: StoredPlace): VersionChange | undefined {
+  override fold(record: VersionRecord["record"], place: RecordPosition): VersionChange | undefined {
     const { sequence } = place;
     this.#seen = Math.max(this.#seen, sequence);
     if (record.case === "batch" && record.value.epoch <= this.epoch) {

@@ -7,11 +7,11 @@ import type { KeeperContext } from "../context.ts";
 import { DEFAULT_OPTIONS } from "../options.ts";
 import { KeeperPartition } from "./keeper-partition.ts";
 import {
-  type CoveredPlace,
+  type CoveredPosition,
   catchUpVersions,
   epochReason,
+  findCheckpointMismatch,
   renderedStart,
-  strayCheckpoint,
 } from "./open-partition.ts";
 
 function contextOf(): KeeperContext {
@@ -132,33 +132,33 @@ function versionAt10(epoch: bigint, inputs: Inputs) {
 }
 
 describe("checking a partition's newest checkpoint against its log", () => {
-  const covered: CoveredPlace = { epoch: 3n, coveredSequence: 10, inputs: inputsOf(67n) };
+  const covered: CoveredPosition = { epoch: 3n, coveredSequence: 10, inputs: inputsOf(67n) };
 
   it.each([
     ["nothing", { kind: "read", tag: "", record: undefined } as const],
     ["other inputs", versionAt10(3n, inputsOf(66n))],
     ["another epoch", versionAt10(2n, inputsOf(67n))],
   ])("starts an epoch when the log has %s at the covered sequence", (_what, answer) => {
-    const task = strayCheckpoint(contextOf(), 0, logAt185(), () => covered);
+    const task = findCheckpointMismatch(contextOf(), 0, logAt185(), () => covered);
     task.next();
 
     expect(task.next(answer).value).toContain("up to sequence 10, which the log does not have");
   });
 
   it("passes when the log has the covered record, or a newer checkpoint arrived meanwhile", () => {
-    const fits = strayCheckpoint(contextOf(), 0, logAt185(), () => covered);
+    const fits = findCheckpointMismatch(contextOf(), 0, logAt185(), () => covered);
     fits.next();
     expect(fits.next(versionAt10(3n, inputsOf(67n)))).toEqual({ done: true, value: undefined });
 
     const places = [covered, { ...covered, coveredSequence: 12 }];
-    const late = strayCheckpoint(contextOf(), 0, logAt185(), () => places.shift());
+    const late = findCheckpointMismatch(contextOf(), 0, logAt185(), () => places.shift());
     late.next();
     expect(late.next({ kind: "read", tag: "", record: undefined }).value).toBeUndefined();
   });
 
   it("skips a checkpoint of an earlier epoch", () => {
     const former = { ...covered, epoch: 2n };
-    const task = strayCheckpoint(contextOf(), 0, logAt185(), () => former);
+    const task = findCheckpointMismatch(contextOf(), 0, logAt185(), () => former);
     expect(task.next()).toEqual({ done: true, value: undefined });
   });
 });

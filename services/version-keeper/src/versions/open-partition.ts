@@ -3,16 +3,16 @@ import {
   readAt,
   readLast,
   type StoredRecord,
-  signalled,
   streamState,
   type Task,
+  waitForSignal,
 } from "@ringwall/actor";
 import {
+  type CompleteCheckpoint,
   HEADER,
   readBatch,
   readVersionRecord,
   sameInputs,
-  type WholeCheckpoint,
 } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import type { KeeperContext } from "../context.ts";
@@ -50,7 +50,7 @@ export function* catchUpVersions(
     const { seen } = log;
     const end = endOf(yield* readLast("VERSIONS", subject));
     while (log.seen < end.sequence) {
-      if (!(yield* signalled(versionSignal(partition), options.catchUpMs))) {
+      if (!(yield* waitForSignal(versionSignal(partition), options.catchUpMs))) {
         const detail = `this instance has read ${subject} up to ${log.seen}, the leader has ${end.sequence}`;
         throw new EffectFailed("follow", "timeout", detail);
       }
@@ -58,7 +58,7 @@ export function* catchUpVersions(
     // A rolled-back log may have different records at the same sequences, and the last may be a
     // stray from any epoch. Give the reader time to detect that.
     if (seen <= end.sequence && end.epoch <= log.epoch) return end;
-    if (!(yield* signalled(versionSignal(partition), options.catchUpMs))) return end;
+    if (!(yield* waitForSignal(versionSignal(partition), options.catchUpMs))) return end;
   }
 }
 
@@ -74,18 +74,18 @@ function endOf(record: StoredRecord | undefined): LogEnd {
 }
 
 /** The log position that a partition's newest checkpoint covers. */
-export type CoveredPlace = Pick<WholeCheckpoint, "epoch" | "coveredSequence" | "inputs">;
+export type CoveredPosition = Pick<CompleteCheckpoint, "epoch" | "coveredSequence" | "inputs">;
 
 /**
  * Returns why the partition's newest checkpoint does not match the log, or undefined if it matches
  * or there is none. A keeper that had not yet noticed a rollback of the log may have written it,
  * and a reader that started from it would load heads that the log lacks. Throws EffectFailed.
  */
-export function* strayCheckpoint(
+export function* findCheckpointMismatch(
   context: KeeperContext,
   partition: number,
   log: KeeperPartition,
-  newest: () => CoveredPlace | undefined,
+  newest: () => CoveredPosition | undefined,
 ): Task<string | undefined> {
   const checkpoint = newest();
   // A checkpoint from an earlier epoch is never used.

@@ -4,20 +4,20 @@ import {
   EffectFailed,
   pause,
   type StoredRecord,
-  signalled,
   type Task,
+  waitForSignal,
 } from "@ringwall/actor";
 import { Operations } from "@ringwall/bus";
 import {
   type Advances,
-  BatchParts,
-  batchRecords,
-  epochRecords,
+  BatchAssembler,
+  buildBatchRecords,
+  buildEpochRecords,
+  type CompleteBatch,
+  encodeVersionRecord,
   isBelow,
   partitionOf,
   readBatch,
-  recordBytes,
-  type WholeBatch,
 } from "@ringwall/streams";
 import {
   FullBatchWantSchema,
@@ -31,18 +31,18 @@ import {
 import type { KeeperLogs } from "../context.ts";
 import { highestOf } from "../highest.ts";
 import { advancesOf } from "./advance.ts";
-import { FencedEnd } from "./fenced-end.ts";
+import { FencedAppender } from "./fenced-appender.ts";
 import type { KeeperPartition } from "./keeper-partition.ts";
 import {
-  type CoveredPlace,
+  type CoveredPosition,
   catchUpVersions,
   epochReason,
+  findCheckpointMismatch,
   renderedStart,
-  strayCheckpoint,
   versionSignal,
 } from "./open-partition.ts";
 import { RenderedQueue } from "./rendered-queue.ts";
-import { answerSettled, VersionConflicts } from "./version-conflicts.ts";
+import { replyToClaims, VersionConflicts } from "./version-conflicts.ts";
 
 /** Mean delay before reopening the partition after a failure. */
 const REOPEN_MS = 500;
@@ -54,7 +54,7 @@ const FENCE_LOST_MS = 20;
 const CONFLICT_EPOCH_MS = 60_000;
 
 /** Cap on the backoff between full batch requests, as a multiple of `wantFullMs`. */
-const MOST_WAIT_FACTOR = 16;
+const MAX_BACKOFF_FACTOR = 16;
 
 /**
  * The single writer of a partition's log while this instance owns it. It first opens the partition:
@@ -71,16 +71,16 @@ export class PartitionOwner {
   readonly #conflicts = new VersionConflicts();
   /** Receives claims for agents whose versions contradict the log. */
   readonly #claims: Operations;
-  readonly #end: FencedEnd;
+  readonly #end: FencedAppender;
   #task: number | undefined;
-  #parts = new BatchParts();
+  #parts = new BatchAssembler();
   #renderedCreated = 0n;
   #needsFull = false;
-  #askAtMs = 0;
-  #askWaitMs = 0;
+  #nextRequestMs = 0;
+  #requestBackoffMs = 0;
   #conflictEpochAtMs = Number.NEGATIVE_INFINITY;
   /** The checkpoint most recently verified against the log. */
-  #checked: CoveredPlace | undefined;
+  #checked: CoveredPosition | undefined;
 
   /** `stored` is called after each record that this owner appends. */
   constructor(context: KeeperLogs, partition: number, stored: () => void) {
@@ -90,8 +90,8 @@ export class PartitionOwner {
     this.#stored = stored;
     this.#queue = new RenderedQueue(context, partition, () => this.wake());
     const { names, tasks, outbox } = context;
-    this.#end = new FencedEnd(context, names.version(partition), (reason) =>
-      this.#log.suspect(reason),
+    this.#end = new FencedAppender(context, names.version(partition), (reason) =>
+      this.#log.markSuspect(reason),
     );
     const unreadable = () => outbox.count("ringwall_claims_malformed_total");
     this.#claims = new Operations({ names, context: tasks, partition, unreadable });
@@ -128,7 +128,7 @@ export class PartitionOwner {
 
   /** Call after a NATS reconnect, because the store may have been replaced. */
   reconnected(): void {
-    this.#end.doubt();
+    this.#end.requireVerification();
   }
 
   /** Wakes the owner's task after something about the partition has changed. */
@@ -158,9 +158,9 @@ export class PartitionOwner {
 
   *#open(): Task<void> {
     const context = this.#context;
-    this.#end.trust();
+    this.#end.skipVerification();
     const end = yield* catchUpVersions(context, this.#partition, this.#log);
-    this.#end.opened(end);
+    this.#end.setTail(end);
     yield* this.#checkCheckpoint();
     const reason = epochReason(this.#log, end);
     if (reason !== undefined) {
@@ -174,26 +174,26 @@ export class PartitionOwner {
   *#readRendered(): Task<void> {
     const start = yield* renderedStart(this.#context, this.#partition, this.#log);
     this.#renderedCreated = start.createdUnixNs;
-    this.#parts = new BatchParts();
-    this.#wantFull(start.needsFull);
+    this.#parts = new BatchAssembler();
+    this.#setNeedsFull(start.needsFull);
     this.#queue.open(start.from);
   }
 
   /**
    * Returns the newest complete checkpoint. Its object identity is stable until it is superseded.
    */
-  #newest(): CoveredPlace | undefined {
+  #newest(): CoveredPosition | undefined {
     return this.#context.checkpoints.ofPartition(this.#partition)[0];
   }
 
   /** Marks the log as suspect if its newest checkpoint was taken from a different log. */
   *#checkCheckpoint(): Task<void> {
     const checkpoint = this.#newest();
-    const reason = yield* strayCheckpoint(this.#context, this.#partition, this.#log, () =>
+    const reason = yield* findCheckpointMismatch(this.#context, this.#partition, this.#log, () =>
       this.#newest(),
     );
     this.#checked = checkpoint;
-    if (reason !== undefined) this.#log.suspect(reason);
+    if (reason !== undefined) this.#log.markSuspect(reason);
   }
 
   *#serve(): Task<void> {
@@ -203,25 +203,25 @@ export class PartitionOwner {
         yield* this.#checkCheckpoint();
         continue;
       }
-      if (this.#conflicts.waits) yield* this.#settleConflicts();
+      if (this.#conflicts.hasPending) yield* this.#resolveConflicts();
       const record = this.#queue.next();
       if (record !== undefined) {
-        yield* this.#takePart(record);
+        yield* this.#handleBatchPart(record);
         continue;
       }
       const nowMs = moment().monotonicMs;
-      if (this.#needsFull && nowMs >= this.#askAtMs) this.#askForFull(nowMs);
-      const sleepMs = this.#needsFull ? Math.max(1, this.#askAtMs - nowMs) : undefined;
-      yield* signalled(`owner:${this.#partition}`, sleepMs);
+      if (this.#needsFull && nowMs >= this.#nextRequestMs) this.#requestFullBatch(nowMs);
+      const sleepMs = this.#needsFull ? Math.max(1, this.#nextRequestMs - nowMs) : undefined;
+      yield* waitForSignal(`owner:${this.#partition}`, sleepMs);
     }
   }
 
-  *#takePart(record: StoredRecord): Task<void> {
+  *#handleBatchPart(record: StoredRecord): Task<void> {
     const part = readBatch(record);
     if (part === undefined) {
       this.#context.outbox.count("ringwall_keeper_batches_ignored_total", { reason: "malformed" });
-      this.#parts = new BatchParts();
-      this.#wantFull(true);
+      this.#parts = new BatchAssembler();
+      this.#setNeedsFull(true);
       return;
     }
     const batch = this.#parts.add(part, record.sequence, record.headers.traceparent);
@@ -229,23 +229,23 @@ export class PartitionOwner {
     const reason = yield* this.#whyIgnored(batch);
     if (reason !== undefined) {
       this.#context.outbox.count("ringwall_keeper_batches_ignored_total", { reason });
-      this.#wantFull(true);
+      this.#setNeedsFull(true);
       return;
     }
-    this.#wantFull(false);
+    this.#setNeedsFull(false);
     // Start the span when the batch was stored, so that the trace has no gap between spans.
     const { wallMs } = this.#context.moment();
     yield* this.#accept(batch, Math.min(record.timeUnixMs, wallMs));
   }
 
-  *#whyIgnored(batch: WholeBatch): Task<string | undefined> {
+  *#whyIgnored(batch: CompleteBatch): Task<string | undefined> {
     const last = this.#log.inputs;
     if (last !== undefined && isBelow(batch.inputs, last)) return "below";
     if (this.#needsFull && !batch.full) return "not-full";
     return (yield* this.#context.config.hasCommit(batch.inputs)) ? undefined : "unknown-commit";
   }
 
-  *#accept(batch: WholeBatch, sinceUnixMs: number): Task<void> {
+  *#accept(batch: CompleteBatch, sinceUnixMs: number): Task<void> {
     const { moment } = this.#context;
     const belongs = (workload: string) =>
       this.#log.heads.has(workload) ||
@@ -286,14 +286,21 @@ export class PartitionOwner {
   ): Task<void> {
     const { epoch, rendered: before } = this.#log;
     const timeUnixMs = this.#context.moment().wallMs;
-    for (const record of batchRecords({ epoch, inputs, before, rendered, timeUnixMs }, advances)) {
+    for (const record of buildBatchRecords(
+      { epoch, inputs, before, rendered, timeUnixMs },
+      advances,
+    )) {
       yield* this.#store(record, trace);
     }
   }
 
   *#store(record: VersionRecord, trace?: string): Task<void> {
     const headers = { "Rw-Type": "VersionRecord" };
-    const sequence = yield* this.#end.store({ payload: recordBytes(record), headers, trace });
+    const sequence = yield* this.#end.store({
+      payload: encodeVersionRecord(record),
+      headers,
+      trace,
+    });
     const timeUnixMs = this.#context.moment().wallMs;
     this.#log.fold(record.record, { sequence, timeUnixMs });
     this.#context.tasks.signal(versionSignal(this.#partition));
@@ -309,7 +316,7 @@ export class PartitionOwner {
     const now = BigInt(Math.trunc(wallMs));
     const epoch = highestOf([now, this.#log.epoch + 1n, above + 1n]);
     const first = this.#log.epoch === 0n;
-    for (const record of epochRecords(epoch, reason, [...this.#log.heads], this.#log.inputs)) {
+    for (const record of buildEpochRecords(epoch, reason, [...this.#log.heads], this.#log.inputs)) {
       yield* this.#store(record);
     }
     this.#context.outbox.count("ringwall_epochs_begun_total");
@@ -317,11 +324,11 @@ export class PartitionOwner {
     this.#context.outbox.log(first ? "info" : "warn", "a new epoch begins", fields);
   }
 
-  *#settleConflicts(): Task<void> {
+  *#resolveConflicts(): Task<void> {
     const context = this.#context;
     const { wallMs, monotonicMs } = context.moment();
     const mayBegin = monotonicMs - this.#conflictEpochAtMs >= CONFLICT_EPOCH_MS;
-    const settled = this.#conflicts.judge(this.#log, wallMs, mayBegin);
+    const settled = this.#conflicts.evaluate(this.#log, wallMs, mayBegin);
     if (settled.above !== undefined) {
       this.#conflictEpochAtMs = monotonicMs;
       yield* this.#beginEpoch("an agent has a policy of a later epoch", settled.above);
@@ -341,23 +348,26 @@ export class PartitionOwner {
         );
       }
     }
-    answerSettled(this.#log, settled);
+    replyToClaims(this.#log, settled);
   }
 
-  #wantFull(needed: boolean): void {
+  #setNeedsFull(needed: boolean): void {
     if (needed && !this.#needsFull) {
-      this.#askAtMs = 0;
-      this.#askWaitMs = this.#context.options.wantFullMs;
+      this.#nextRequestMs = 0;
+      this.#requestBackoffMs = this.#context.options.wantFullMs;
     }
     this.#needsFull = needed;
   }
 
-  #askForFull(nowMs: number): void {
+  #requestFullBatch(nowMs: number): void {
     const { names, options, outbox, moment } = this.#context;
     const want = create(FullBatchWantSchema, { partition: this.#partition });
     const payload = toBinary(FullBatchWantSchema, want);
     outbox.add({ kind: "publish", subject: names.internal("batch.want"), payload });
-    this.#askAtMs = nowMs + this.#askWaitMs * (0.5 + moment().random());
-    this.#askWaitMs = Math.min(this.#askWaitMs * 2, options.wantFullMs * MOST_WAIT_FACTOR);
+    this.#nextRequestMs = nowMs + this.#requestBackoffMs * (0.5 + moment().random());
+    this.#requestBackoffMs = Math.min(
+      this.#requestBackoffMs * 2,
+      options.wantFullMs * MAX_BACKOFF_FACTOR,
+    );
   }
 }

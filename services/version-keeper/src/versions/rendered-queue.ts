@@ -2,10 +2,10 @@ import type { StoredRecord } from "@ringwall/actor";
 import type { KeeperContext } from "../context.ts";
 
 /** Maximum queued batches per partition. Further ones are read later. */
-const MOST_RECORDS = 1_000;
+const MAX_RECORDS = 1_000;
 
 /** Maximum total size of the queued batches. */
-const MOST_BYTES = 8 * 1024 * 1024;
+const MAX_BYTES = 8 * 1024 * 1024;
 
 /**
  * A bounded queue over one partition of RENDERED. When the queue is full, reading pauses and
@@ -78,7 +78,7 @@ export class RenderedQueue {
   #add(record: StoredRecord): void {
     this.#records.push(record);
     this.#bytes += record.payload.length;
-    if (this.#records.length >= MOST_RECORDS || this.#bytes >= MOST_BYTES) {
+    if (this.#records.length >= MAX_RECORDS || this.#bytes >= MAX_BYTES) {
       this.#stop();
       this.#resumeAt = record.sequence + 1;
     }

@@ -1,9 +1,9 @@
-import { type Advance, type PartitionLog, storedHead } from "@ringwall/streams";
+import { type Advance, encodeHead, type PartitionLog } from "@ringwall/streams";
 import type { CallResponseInit, ClaimRequest } from "@ringwall/wire";
-import { judgeConflict } from "./judge-conflict.ts";
+import { evaluateConflict } from "./conflict-verdict.ts";
 
 /** Maximum pending conflicts per partition. */
-const MOST_WAITING = 4_096;
+const MAX_PENDING = 4_096;
 
 /** Maximum conflicts resolved in one record. */
 const CONFLICTS_PER_RECORD = 500;
@@ -16,7 +16,7 @@ interface Waiting {
 }
 
 /** The outcome of evaluating a group of conflicts. */
-export interface Settled {
+export interface ConflictResolution {
   readonly moves: readonly Advance[];
   /**
    * The highest claimed epoch that is newer than the log's. Such claims are evaluated again once a
@@ -32,14 +32,14 @@ export class VersionConflicts {
   #waiting: Waiting[] = [];
 
   /** True if any conflict is pending. */
-  get waits(): boolean {
+  get hasPending(): boolean {
     return this.#waiting.length > 0;
   }
 
   /** Queues a claim, or rejects it if the queue is full. */
   add(request: ClaimRequest, reply: Reply): void {
-    if (this.#waiting.length >= MOST_WAITING) {
-      const message = `${MOST_WAITING} claims are already queued; try again later`;
+    if (this.#waiting.length >= MAX_PENDING) {
+      const message = `${MAX_PENDING} claims are already queued; try again later`;
       reply({ error: { code: "unavailable", message } });
       return;
     }
@@ -57,14 +57,14 @@ export class VersionConflicts {
    * immediately. If `mayBegin` is false, claims that need a new epoch are rejected as
    * `unavailable`.
    */
-  judge(log: PartitionLog, nowUnixMs: number, mayBegin: boolean): Settled {
+  evaluate(log: PartitionLog, nowUnixMs: number, mayBegin: boolean): ConflictResolution {
     const moves = new Map<string, Advance>();
     const decided: (Waiting & { moved: boolean })[] = [];
     const again: Waiting[] = [];
     let above: bigint | undefined;
     for (const waiting of this.#waiting.splice(0, CONFLICTS_PER_RECORD)) {
       const { workload } = waiting.request;
-      const verdict = judgeConflict(waiting.request, log, nowUnixMs);
+      const verdict = evaluateConflict(waiting.request, log, nowUnixMs);
       switch (verdict.kind) {
         case "fits":
           decided.push({ ...waiting, moved: false });
@@ -103,9 +103,9 @@ export class VersionConflicts {
 }
 
 /** Replies to resolved claims with their workloads' current heads. */
-export function answerSettled(log: PartitionLog, { decided }: Settled): void {
+export function replyToClaims(log: PartitionLog, { decided }: ConflictResolution): void {
   for (const { request, reply, moved } of decided) {
     const head = log.heads.get(request.workload);
-    reply({ epoch: log.epoch, moved, head: head && storedHead(request.workload, head) });
+    reply({ epoch: log.epoch, moved, head: head && encodeHead(request.workload, head) });
   }
 }

@@ -1,7 +1,13 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
-import { admitTree, type Configuration, readTree, refuses, type TreeFile } from "@ringwall/policy";
-import type { PlaceInCommits } from "@ringwall/streams";
+import {
+  admitTree,
+  type Configuration,
+  hasErrors,
+  readTree,
+  type TreeFile,
+} from "@ringwall/policy";
+import type { CommitPosition } from "@ringwall/streams";
 import {
   type ConfigCommit,
   type ConfigRecord,
@@ -18,7 +24,7 @@ export interface TreeState {
   readonly files: ReadonlyMap<string, TreeFile>;
   readonly configuration: Configuration;
   /** For each workload, the latest commit up to this one that took it out of enforced mode. */
-  readonly weakened: ReadonlyMap<string, PlaceInCommits>;
+  readonly weakened: ReadonlyMap<string, CommitPosition>;
 }
 
 /**
@@ -157,7 +163,7 @@ export class ConfigOracle {
     }
     const reading = readTree(files.values());
     const findings = admitTree(reading);
-    if (refuses(findings)) {
+    if (hasErrors(findings)) {
       const words = findings.map(({ file, message }) => `${file}: ${message}`).join("; ");
       throw new Violation("I4", `commit ${short(id)} holds what admission refuses: ${words}`);
     }

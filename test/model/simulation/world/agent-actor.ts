@@ -1,4 +1,4 @@
-import type { Clock, Effect, Message, Moment, Reducer } from "@ringwall/actor";
+import type { Clock, Effect, Message, Reducer, StepClock } from "@ringwall/actor";
 import {
   AgentHost,
   type AgentTransport,
@@ -40,7 +40,7 @@ export class AgentActor implements Reducer, HostProcess {
   readonly #calls = new Map<string, () => void>();
   readonly #reconnected: (() => void)[] = [];
   #take: ((payload: Uint8Array) => void) | undefined;
-  #moment: Moment | undefined;
+  #moment: StepClock | undefined;
   #tags = 0;
   #out: Effect[] = [];
   #isStepping = false;
@@ -57,7 +57,7 @@ export class AgentActor implements Reducer, HostProcess {
     });
   }
 
-  step(message: Message, moment: Moment): readonly Effect[] {
+  step(message: Message, moment: StepClock): readonly Effect[] {
     this.#moment = moment;
     this.#isStepping = true;
     switch (message.kind) {

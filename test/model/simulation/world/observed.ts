@@ -1,4 +1,4 @@
-import type { Effect, Message, Moment, Reducer } from "@ringwall/actor";
+import type { Effect, Message, Reducer, StepClock } from "@ringwall/actor";
 
 /** Read-only hooks for an actor's incoming messages (`takes`) and outgoing effects (`wants`). */
 export interface Observer {
@@ -16,7 +16,7 @@ export class Observed<R extends Reducer> implements Reducer {
     this.#observer = observer;
   }
 
-  step(message: Message, moment: Moment): readonly Effect[] {
+  step(message: Message, moment: StepClock): readonly Effect[] {
     this.#observer.takes?.(message);
     const effects = this.inner.step(message, moment);
     if (this.#observer.wants !== undefined) {

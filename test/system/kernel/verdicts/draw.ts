@@ -1,5 +1,5 @@
 // Draws the random parts of verdicts.test.ts: host settings and policies.
-import type { Chance } from "@ringwall/testkit";
+import type { SeededRandom } from "@ringwall/testkit";
 
 /** A protocol and port that every host serves. ICMP has port 0. */
 export interface Target {
@@ -60,7 +60,7 @@ export function targetText({ protocol, port }: Target): string {
 }
 
 /** Draws the settings of one host. */
-export function drawSettings(chance: Chance, host: string): HostSettings {
+export function drawSettings(chance: SeededRandom, host: string): HostSettings {
   const number = MACHINES.indexOf(host) + 1;
   const translations = chance.some(PORTS, 3).flatMap((dialled): Translation[] => {
     const others = PORTS.filter((each) => each.protocol === dialled.protocol && each !== dialled);
@@ -80,7 +80,7 @@ export function drawSettings(chance: Chance, host: string): HostSettings {
 }
 
 /** Draws labels, modes and rules. Every policy has the same documents, so none is ever deleted. */
-export function drawPolicy(chance: Chance): Document[] {
+export function drawPolicy(chance: SeededRandom): Document[] {
   const units = HOSTS.map(
     (host, at): Document => ({
       ...{ kind: "Inventory", name: host, workload: host },
@@ -127,7 +127,7 @@ const ENTRIES = [
   { protocol: "icmp" },
 ];
 
-function drawPeer(chance: Chance): object {
+function drawPeer(chance: SeededRandom): object {
   return chance.pick<object>([
     { workloads: `role=${chance.pick(ROLES)}` },
     { workloads: `role=${chance.shuffled(ROLES).slice(0, 2).join("|")}` },

@@ -1,6 +1,6 @@
 // Reads the --json output of each command as a prediction for single connections.
 import type { ConnectionChange } from "@ringwall/analysis";
-import { announcements } from "@ringwall/analysis/testing";
+import { countCoveringChanges } from "@ringwall/analysis/testing";
 import { containsCidr, parseProtocol } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
 import { type Document, OUTSIDER, TARGETS, type Target, targetText } from "./draw.ts";
@@ -151,7 +151,7 @@ export function byPlan(
     if (isAlwaysOpen) return true;
     const probe = { from: source, to, protocol: protocolOf(target.protocol), port: target.port };
     const lists = (changes: readonly ChangeJson[]) =>
-      announcements(changes.map(parseChange), probe, from !== OUTSIDER) > 0;
+      countCoveringChanges(changes.map(parseChange), probe, from !== OUTSIDER) > 0;
     if (lists(opens)) return side === "after";
     if (lists(closes)) return side === "before";
     return otherSide(path, target);

@@ -1,5 +1,5 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import type { Moment } from "@ringwall/actor";
+import type { StepClock } from "@ringwall/actor";
 import { bodyDigest, canonical, delta } from "@ringwall/rendered";
 import {
   DownSchema,
@@ -70,7 +70,7 @@ export class Bench {
   }
 
   step(message: AgentMessage): readonly AgentEffect[] {
-    const moment: Moment = {
+    const moment: StepClock = {
       wallMs: 1_700_000_000_000 + this.monotonicMs,
       monotonicMs: this.monotonicMs,
       random: () => this.chance,

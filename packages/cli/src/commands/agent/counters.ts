@@ -1,15 +1,27 @@
 import { MODE_COMMENTS, type WouldDropReading } from "@ringwall/agent";
-import { count, enumName, readConfiguration, ruleNames, withRuleNames } from "@ringwall/client";
+import {
+  count,
+  enumName,
+  OperatorError,
+  readConfiguration,
+  ruleNames,
+  withRuleNames,
+} from "@ringwall/client";
 import { Protocol, type ResolvedRule } from "@ringwall/wire";
 import { Command } from "commander";
 import { connectOperator } from "../../connection/bus-operator.ts";
-import { CliError } from "../../errors.ts";
 import { portsText } from "../../output/policy.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
-import { addLocalOptions, type LocalOptions, localBackend, onHost, storedRecord } from "./local.ts";
+import {
+  addLocalOptions,
+  type LocalOptions,
+  loadStoredPolicy,
+  localBackend,
+  withAgentErrors,
+} from "./local.ts";
 
 /** Timeout for fetching rule names from the control plane. */
-const NAMES_MS = 2_000;
+const RULE_NAMES_TIMEOUT_MS = 2_000;
 const SILENT = { note: () => undefined };
 
 /** `ringwall agent counters`. */
@@ -28,17 +40,17 @@ export function agentCountersCommand(context: CommandContext): Command {
 
 async function counters(session: Session, options: LocalOptions): Promise<void> {
   const { out } = session;
-  const { policy } = await storedRecord(options);
+  const { policy } = await loadStoredPolicy(options);
   const backend = localBackend(options);
   // Read before the senders, so that a packet that arrives in between is not reported as unlisted.
-  const chainPackets = await onHost(() => backend.chainPackets());
-  const reading = await onHost(() => backend.countersOf(policy));
+  const chainPackets = await withAgentErrors(() => backend.chainPackets());
+  const reading = await withAgentErrors(() => backend.countersOf(policy));
   if (reading === undefined) {
-    throw new CliError("refused", "the stored policy is not in force", {
+    throw new OperatorError("refused", "the stored policy is not in force", {
       hint: "run `ringwall agent status` to see which policy is in force",
     });
   }
-  const names = await namesOfRules(session);
+  const names = await fetchRuleNames(session);
   const allowed = new Map(policy.inboundRules.map((rule) => [rule.ruleId, allowedText(rule)]));
   const rules = [...reading.rulePackets].map(([id, packets]) => ({
     id,
@@ -107,16 +119,16 @@ function summaryLines(listed: readonly WouldDropReading[], unlisted: bigint): re
  * Fetches rule names from the control plane, because hosts store only rule ids. Returns an empty
  * map if the control plane is unreachable or denies the request.
  */
-async function namesOfRules({
+async function fetchRuleNames({
   globals,
   interrupted,
 }: Session): Promise<ReadonlyMap<string, string>> {
-  const signal = AbortSignal.any([interrupted, AbortSignal.timeout(NAMES_MS)]);
+  const signal = AbortSignal.any([interrupted, AbortSignal.timeout(RULE_NAMES_TIMEOUT_MS)]);
   try {
     await using operator = await connectOperator({ ...globals, retry: false }, SILENT, signal);
     return ruleNames((await readConfiguration(operator)).configuration);
   } catch (error) {
-    if (error instanceof CliError) return new Map();
+    if (error instanceof OperatorError) return new Map();
     throw error;
   }
 }

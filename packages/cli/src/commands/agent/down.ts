@@ -1,8 +1,8 @@
-import { SeenKernel } from "@ringwall/agent";
+import { KernelFlowTable } from "@ringwall/agent";
 import { Command } from "commander";
 import { stopIfInterrupted } from "../../connection/interruption.ts";
 import { type CommandContext, withSession } from "../../session.ts";
-import { addLocalOptions, type LocalOptions, localBackend, onHost } from "./local.ts";
+import { addLocalOptions, type LocalOptions, localBackend, withAgentErrors } from "./local.ts";
 
 /** `ringwall agent down`. */
 export function agentDownCommand(context: CommandContext): Command {
@@ -16,10 +16,10 @@ export function agentDownCommand(context: CommandContext): Command {
   return addLocalOptions(command).action((options: LocalOptions, invoked: Command) =>
     withSession(context, invoked, async ({ out, interrupted }) => {
       const backend = localBackend(options);
-      const before = await onHost(() => backend.current());
+      const before = await withAgentErrors(() => backend.current());
       await stopIfInterrupted(interrupted);
-      await onHost(() => backend.remove());
-      await onHost(() => new SeenKernel({ nft: [options.nft] }).remove());
+      await withAgentErrors(() => backend.remove());
+      await withAgentErrors(() => new KernelFlowTable({ nft: [options.nft] }).remove());
       out.result({ removed: before !== undefined, body: before?.digest ?? "" }, () => [
         before === undefined
           ? "no rules were in force"

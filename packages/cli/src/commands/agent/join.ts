@@ -2,10 +2,10 @@ import { existsSync, readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { BusError, joinHost } from "@ringwall/bus/client";
-import { KeysError, parseJoinText, withPendingKey, writeLogin } from "@ringwall/keys";
+import { OperatorError } from "@ringwall/client";
+import { KeysError, parseJoinToken, withPendingKey, writeLogin } from "@ringwall/keys";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command, Option } from "commander";
-import { CliError } from "../../errors.ts";
 import { readStandardInput } from "../../input/standard-input.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 
@@ -15,7 +15,7 @@ interface JoinCommandOptions {
   readonly file?: string;
 }
 
-const TEXT_LIMIT = 64 * 1024;
+const JOIN_LINE_LIMIT_BYTES = 64 * 1024;
 
 /** `ringwall agent join`. */
 export function agentJoinCommand(context: CommandContext): Command {
@@ -46,7 +46,7 @@ export function agentJoinCommand(context: CommandContext): Command {
 async function joinThisHost(session: Session, options: JoinCommandOptions): Promise<void> {
   const workload = options.workload ?? hostname().split(".")[0]?.toLowerCase() ?? "";
   if (!isWorkloadId(workload)) {
-    throw new CliError(
+    throw new OperatorError(
       "usage",
       `"${workload}" is not a valid workload id: use 1 to 64 of [a-z0-9_-]`,
       {
@@ -56,8 +56,8 @@ async function joinThisHost(session: Session, options: JoinCommandOptions): Prom
   }
   const folder = join(options.stateDir, "keys");
   try {
-    const text = parseJoinText(await joinLine(session, options.file));
-    const log = { info: noteOf(session), warn: noteOf(session) };
+    const text = parseJoinToken(await readJoinLine(session, options.file));
+    const log = { info: noteLogger(session), warn: noteLogger(session) };
     const signal = session.interrupted;
     const request = { text, workloads: [workload], flags: session.globals, log, signal };
     const login = await withPendingKey(folder, request, async (key) => {
@@ -74,25 +74,25 @@ async function joinThisHost(session: Session, options: JoinCommandOptions): Prom
   }
 }
 
-function noteOf(session: Session) {
+function noteLogger(session: Session) {
   return (_fields: object, message: string) => session.out.note(message);
 }
 
-async function joinLine(session: Session, file: string | undefined): Promise<string> {
+async function readJoinLine(session: Session, file: string | undefined): Promise<string> {
   if (file !== undefined) {
-    if (!existsSync(file)) throw new CliError("usage", `${file} does not exist`);
+    if (!existsSync(file)) throw new OperatorError("usage", `${file} does not exist`);
     return readFileSync(file, "utf8");
   }
   return (
     session.context.environment.RINGWALL_JOIN ||
-    String(await readStandardInput(session.interrupted, TEXT_LIMIT))
+    String(await readStandardInput(session.interrupted, JOIN_LINE_LIMIT_BYTES))
   );
 }
 
 function joinFailure(error: unknown): unknown {
-  if (error instanceof KeysError) return new CliError("usage", error.message);
+  if (error instanceof KeysError) return new OperatorError("usage", error.message);
   if (!(error instanceof BusError)) return error;
-  if (error.code === "invalid-option") return new CliError("usage", error.message);
+  if (error.code === "invalid-option") return new OperatorError("usage", error.message);
   const denied = error.code === "denied";
-  return new CliError(denied ? "denied" : "transport", error.message);
+  return new OperatorError(denied ? "denied" : "transport", error.message);
 }

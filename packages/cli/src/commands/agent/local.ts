@@ -6,8 +6,8 @@ import {
   type PolicyRecord,
   type StoredState,
 } from "@ringwall/agent";
+import { OperatorError } from "@ringwall/client";
 import { type Command, Option } from "commander";
-import { CliError } from "../../errors.ts";
 
 /** Options shared by the `agent` subcommands that inspect this host. */
 export interface LocalOptions {
@@ -38,27 +38,30 @@ export function localBackend({ stateDir, nft }: LocalOptions): NftablesBackend {
 }
 
 /** Loads the state that this host's agent has stored on disk. */
-export function storedState({ workload, stateDir }: LocalOptions): Promise<StoredState> {
+export function loadStoredState({ workload, stateDir }: LocalOptions): Promise<StoredState> {
   return new FileStore(workload ?? ANY_WORKLOAD, stateDir).load();
 }
 
-/** Loads the stored policy. Throws CliError `refused` if there is none. */
-export async function storedRecord(options: LocalOptions): Promise<PolicyRecord> {
-  const { record, faults } = await storedState(options);
+/** Loads the stored policy. Throws OperatorError `refused` if there is none. */
+export async function loadStoredPolicy(options: LocalOptions): Promise<PolicyRecord> {
+  const { record, faults } = await loadStoredState(options);
   if (record !== undefined) return record;
   const of = options.workload === undefined ? "" : ` of ${options.workload}`;
-  throw new CliError("refused", `${options.stateDir} holds no policy${of}`, {
+  throw new OperatorError("refused", `${options.stateDir} holds no policy${of}`, {
     lines: faults,
     hint: "start the agent to fetch a policy: ringwall agent run",
   });
 }
 
-/** Runs a host operation and converts an AgentError to a CliError. */
-export async function onHost<T>(work: () => Promise<T>): Promise<T> {
+/** Runs a host operation and converts an AgentError to an OperatorError. */
+export async function withAgentErrors<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
-    throw new CliError(/CAP_NET_ADMIN/.test(error.message) ? "denied" : "refused", error.message);
+    throw new OperatorError(
+      /CAP_NET_ADMIN/.test(error.message) ? "denied" : "refused",
+      error.message,
+    );
   }
 }

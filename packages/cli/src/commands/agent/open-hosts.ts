@@ -4,7 +4,7 @@ import {
   mapParallel,
   type Operator,
   OperatorError,
-  readEstate,
+  readFleet,
   readPolicy,
   stateName,
 } from "@ringwall/client";
@@ -43,7 +43,7 @@ export class OpenHosts {
 
   /** Reads the rules and the registry once. Throws OperatorError. */
   static async of(operator: Operator, id: string): Promise<OpenHosts> {
-    const estate = await readEstate(operator);
+    const estate = await readFleet(operator);
     const revoked = findWorkload(estate, id);
     const rulesets = rulesetsAllowing(estate.configuration, revoked);
     const allowing = estate.workloads

@@ -1,11 +1,10 @@
-import { accepted, missingWorkload } from "@ringwall/client";
+import { missingWorkload, OperatorError, unwrapResponse } from "@ringwall/client";
 import { partitionOf } from "@ringwall/streams";
 import { Command } from "commander";
-import { CliError } from "../../errors.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { readSeconds } from "../options.ts";
 import { DEFAULT_WAIT_SECONDS } from "../wait-converged.ts";
-import { closureLines, waitClosed } from "./wait-closed.ts";
+import { revocationLines, waitClosed } from "./wait-closed.ts";
 
 interface RevokeOptions {
   readonly wait?: number | true;
@@ -39,7 +38,7 @@ export function agentRevokeCommand(context: CommandContext): Command {
 
 async function revoke(session: Session, id: string, { wait }: RevokeOptions): Promise<void> {
   const operator = await session.operator();
-  const { revision } = accepted(
+  const { revision } = unwrapResponse(
     "agent.revoke",
     await operator.call("agent.revoke", { id }, { partition: partitionOf(id) }),
   );
@@ -48,11 +47,11 @@ async function revoke(session: Session, id: string, { wait }: RevokeOptions): Pr
   const closure = await waitClosed(operator, id, seconds, session.interrupted);
   const result = { workload: id, revoked: true, revision, ...closure };
   if (wait !== undefined && !closure.closed) {
-    throw new CliError(
+    throw new OperatorError(
       session.interrupted.aborted ? "interrupted" : "not-converged",
       `${id} is revoked, but not every host has removed it from its rules`,
       {
-        lines: closureLines(id, closure),
+        lines: revocationLines(id, closure),
         hint: "`ringwall get workloads` shows the states; run this command again to keep waiting",
         data: { revocation: result },
       },
@@ -60,6 +59,6 @@ async function revoke(session: Session, id: string, { wait }: RevokeOptions): Pr
   }
   session.out.result(result, () => [
     `${id} is revoked: registry revision ${revision}`,
-    ...closureLines(id, closure),
+    ...revocationLines(id, closure),
   ]);
 }

@@ -1,7 +1,7 @@
-import { namesFile, outboundName, type RoutePart, routeParts } from "@ringwall/agent";
+import { namesFile, outboundName, type RouteShare, routeShares } from "@ringwall/agent";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
-import { addLocalOptions, type LocalOptions, storedRecord } from "./local.ts";
+import { addLocalOptions, type LocalOptions, loadStoredPolicy } from "./local.ts";
 
 interface RoutesOptions extends LocalOptions {
   readonly hosts?: boolean;
@@ -18,13 +18,13 @@ export function agentRoutesCommand(context: CommandContext): Command {
 }
 
 async function routes({ out }: Session, options: RoutesOptions): Promise<void> {
-  const { policy } = await storedRecord(options);
+  const { policy } = await loadStoredPolicy(options);
   if (options.hosts === true) {
     const text = namesFile(policy.outboundRoutes);
     out.result({ hosts: text }, () => text.trimEnd().split("\n"));
     return;
   }
-  const parts = routeParts(policy.outboundRoutes);
+  const parts = routeShares(policy.outboundRoutes);
   out.result(
     parts.map((part) => ({ ...part, name: outboundName(part.outbound) })),
     () =>
@@ -32,7 +32,7 @@ async function routes({ out }: Session, options: RoutesOptions): Promise<void> {
         ? ["no outbound service has a route"]
         : out.table(
             [
-              { title: "SERVICE", cell: ({ outbound }: RoutePart) => outbound },
+              { title: "SERVICE", cell: ({ outbound }: RouteShare) => outbound },
               { title: "ADDRESS", cell: ({ virtualAddress }) => virtualAddress },
               { title: "PORT", cell: ({ servicePort }) => servicePort },
               {

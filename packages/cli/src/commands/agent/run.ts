@@ -1,8 +1,8 @@
+import { OperatorError } from "@ringwall/client";
 import { findProgram } from "@ringwall/installation";
 import { Command } from "commander";
-import { CliError } from "../../errors.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
-import { passedOn } from "../own-program.ts";
+import { forwardedArguments } from "../forwarded-arguments.ts";
 import { runChild } from "../run-child.ts";
 
 /** `ringwall agent run`. */
@@ -30,8 +30,8 @@ async function run(session: Session, options: readonly string[]): Promise<void> 
     );
   }
   // A child, not execProgram(): a failed agent must give the exit codes of the CLI.
-  const args = [program, ...passedOn(globals), ...options];
+  const args = [program, ...forwardedArguments(globals), ...options];
   const code = await runChild(args, context.environment, session.interrupted);
   if (code === 0) return;
-  throw new CliError(code === 2 ? "usage" : "refused", `the agent exited with code ${code}`);
+  throw new OperatorError(code === 2 ? "usage" : "refused", `the agent exited with code ${code}`);
 }

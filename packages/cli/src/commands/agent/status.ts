@@ -3,7 +3,13 @@ import { modeName } from "@ringwall/client";
 import { Command } from "commander";
 import type { Out } from "../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
-import { addLocalOptions, type LocalOptions, localBackend, onHost, storedState } from "./local.ts";
+import {
+  addLocalOptions,
+  type LocalOptions,
+  loadStoredState,
+  localBackend,
+  withAgentErrors,
+} from "./local.ts";
 
 /** `ringwall agent status`. */
 export function agentStatusCommand(context: CommandContext): Command {
@@ -16,11 +22,11 @@ export function agentStatusCommand(context: CommandContext): Command {
 }
 
 async function status({ out }: Session, options: LocalOptions): Promise<void> {
-  const { record, ...state } = await storedState(options);
+  const { record, ...state } = await loadStoredState(options);
   const faults = [...state.faults];
   const refused = await new FileStore(ANY_WORKLOAD, options.stateDir).loadRefused(faults);
   const backend = localBackend(options);
-  const found = await onHost(() => backend.current());
+  const found = await withAgentErrors(() => backend.current());
   const document = {
     workload: record?.workload ?? options.workload,
     stored: record === undefined ? null : describe(record),
@@ -29,7 +35,7 @@ async function status({ out }: Session, options: LocalOptions): Promise<void> {
     refused,
     faults,
   };
-  out.result(document, () => human(out, document, record));
+  out.result(document, () => statusLines(out, document, record));
 }
 
 function describe({ epoch, digest, policy }: PolicyRecord) {
@@ -44,7 +50,7 @@ function describe({ epoch, digest, policy }: PolicyRecord) {
   };
 }
 
-function human(
+function statusLines(
   { paint }: Out,
   document: {
     readonly inForce: string;

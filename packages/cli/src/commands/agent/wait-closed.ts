@@ -1,12 +1,11 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { count, type Operator } from "@ringwall/client";
-import { CliError } from "../../errors.ts";
+import { count, type Operator, OperatorError } from "@ringwall/client";
 import { type OpenHost, OpenHosts } from "./open-hosts.ts";
 
 const POLL_INTERVAL_MS = 300;
 
 /** Whether other hosts have removed a revoked workload from their rules. */
-export interface Closure {
+export interface RevocationProgress {
   /** True if every host is known to have removed the workload. */
   readonly closed: boolean;
   readonly open: readonly OpenHost[];
@@ -23,7 +22,7 @@ export async function waitClosed(
   id: string,
   seconds: number,
   interrupted: AbortSignal,
-): Promise<Closure> {
+): Promise<RevocationProgress> {
   const deadlineMs = performance.now() + seconds * 1_000;
   let hosts: OpenHosts | undefined;
   let open: readonly OpenHost[] = [];
@@ -34,7 +33,7 @@ export async function waitClosed(
       open = await hosts.list();
       if (open.length === 0) return { closed: true, open, problem };
     } catch (error) {
-      if (!(error instanceof CliError)) throw error;
+      if (!(error instanceof OperatorError)) throw error;
       problem = error.message;
       if (error.code !== "transport") return { closed: false, open, problem };
     }
@@ -46,7 +45,10 @@ export async function waitClosed(
 }
 
 /** Formats a summary and one line for each host that may still allow the workload. */
-export function closureLines(id: string, { closed, open, problem }: Closure): string[] {
+export function revocationLines(
+  id: string,
+  { closed, open, problem }: RevocationProgress,
+): string[] {
   if (closed) return [`no host lists ${id} as a peer`];
   const hosts = open.map(({ workload, state, detail }) => `  ${workload}: ${state} (${detail})`);
   return [

@@ -3,7 +3,7 @@ import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { listServices } from "@ringwall/client";
+import { listServices, OperatorError } from "@ringwall/client";
 import {
   DemoLab,
   type EstateWorkload,
@@ -13,12 +13,11 @@ import {
 } from "@ringwall/devenv";
 import { keysIn, SERVICE_NAMES } from "@ringwall/keys";
 import { type BusOperator, connectOperator } from "../../connection/bus-operator.ts";
-import { CliError } from "../../errors.ts";
 import { localGlobals } from "../../globals.ts";
 import type { Session } from "../../session.ts";
-import { registerEstate } from "../dev/adapter.ts";
 import { commitExample } from "../dev/commit-example.ts";
-import { joinEstate } from "../dev/join-estate.ts";
+import { joinFleet } from "../dev/join-fleet.ts";
+import { registerFleet } from "../dev/register-workloads.ts";
 import { watchMatrix } from "./watch-matrix.ts";
 
 /** Options of `ringwall demo`. */
@@ -88,12 +87,12 @@ export async function runDemo(session: Session, options: DemoOptions): Promise<v
     say(`${options.workloads.length} network namespaces, each with a server`);
     const globals = localGlobals(session.globals, adminKeys);
     await using operator = await connectOperator(globals, out, signal);
-    await servicesUp(operator, signal);
+    await waitForServices(operator, signal);
     await commitExample(operator, options.example, options.environment);
     const place = { url: natsUrl, prefix, authority: keysIn(adminKeys)().authority };
     const ids = options.workloads.map(({ id }) => id);
-    const key = await joinEstate(operator, place, state.agentKeys, ids);
-    await registerEstate(operator, options.workloads, key);
+    const key = await joinFleet(operator, place, state.agentKeys, ids);
+    await registerFleet(operator, options.workloads, key);
     await lab.startAgents(options.workloads);
     say("an agent installs the rules in each namespace; probing every connection");
     await watchMatrix(operator, session, lab.peers, {
@@ -110,11 +109,11 @@ export async function runDemo(session: Session, options: DemoOptions): Promise<v
   }
 }
 
-async function servicesUp(operator: BusOperator, signal: AbortSignal): Promise<void> {
+async function waitForServices(operator: BusOperator, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     const services = await listServices(operator);
     if (new Set(services.map(({ service }) => service)).size >= SERVICE_NAMES.length) return;
     await delay(100);
   }
-  throw new CliError("transport", "stopped before the services were up");
+  throw new OperatorError("transport", "stopped before the services were up");
 }

@@ -1,33 +1,38 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { type Estate, listStatus, readEstate, workloadViews } from "@ringwall/client";
+import {
+  type FleetSnapshot,
+  listStatus,
+  OperatorError,
+  readFleet,
+  workloadViews,
+} from "@ringwall/client";
 import {
   type Cell,
   cellsOf,
   isDeclared,
   observe,
   type Peer,
+  probeTargets,
   targetText,
-  triedTargets,
 } from "@ringwall/devenv";
 import type { BusOperator } from "../../connection/bus-operator.ts";
-import { CliError } from "../../errors.ts";
 import type { Session } from "../../session.ts";
-import { type Reach, reachingCommand } from "../dev/try-commands.ts";
-import { mismatches, type Picture, pictureLines } from "./picture.ts";
+import { cliInvocation, type DevAccess } from "../dev/try-commands.ts";
+import { mismatches, type ProbeMatrix, probeMatrixLines } from "./probe-matrix.ts";
 
 /** Options of `watchMatrix`. */
 export interface WatchOptions {
   /** Returns after the first round of probes with every workload SYNCED. */
   readonly once: boolean;
   readonly timeoutMs: number;
-  readonly reach: Reach;
+  readonly reach: DevAccess;
   readonly signal: AbortSignal;
 }
 
-const LOOK_MS = 3_000;
-const ATTEMPT_MS = 400;
+const PROBE_INTERVAL_MS = 3_000;
+const PROBE_TIMEOUT_MS = 400;
 /** Retries before a mismatch is reported, because a policy change may still be rolling out. */
-const SECOND_LOOKS = 5;
+const MISMATCH_RETRIES = 5;
 
 /** Repeatedly probes every connection and shows the results against the policy. */
 export async function watchMatrix(
@@ -42,62 +47,69 @@ export async function watchMatrix(
   while (!options.signal.aborted) {
     const synced = await isSynced(operator);
     if (synced) {
-      const picture = await look(operator, peers);
-      const lines = pictureLines(out, picture);
+      const picture = await probeConnections(operator, peers);
+      const lines = probeMatrixLines(out, picture);
       const text = lines.join("\n");
       if (text !== shown) {
-        out.event(documentOf(picture), () => ["", ...lines]);
+        out.event(matrixEvent(picture), () => ["", ...lines]);
         if (shown === "" && !options.once) out.note(tryLines(options.reach));
       }
       shown = text;
       if (options.once) {
-        finish(picture);
+        throwOnMismatch(picture);
         return;
       }
     } else if (shown === "" && performance.now() > until) {
       const seconds = options.timeoutMs / 1000;
-      throw new CliError("not-converged", `not every workload is SYNCED after ${seconds} s`);
+      throw new OperatorError("not-converged", `not every workload is SYNCED after ${seconds} s`);
     }
-    await delay(synced ? LOOK_MS : 300, undefined, { signal: options.signal }).catch(
+    await delay(synced ? PROBE_INTERVAL_MS : 300, undefined, { signal: options.signal }).catch(
       () => undefined,
     );
   }
 }
 
-function finish(picture: Picture): void {
+function throwOnMismatch(picture: ProbeMatrix): void {
   const wrong = mismatches(picture);
   if (wrong.length === 0) return;
-  throw new CliError("refused", `${wrong.length} connections do not match the policy`);
+  throw new OperatorError("refused", `${wrong.length} connections do not match the policy`);
 }
 
 async function isSynced(operator: BusOperator): Promise<boolean> {
-  const [estate, statuses] = await Promise.all([readEstate(operator), listStatus(operator)]);
+  const [estate, statuses] = await Promise.all([readFleet(operator), listStatus(operator)]);
   return workloadViews(estate, statuses).every(({ state }) => state === "SYNCED");
 }
 
 /** Probes every connection once, then retries mismatches against the latest configuration. */
-async function look(operator: BusOperator, peers: ReadonlyMap<string, Peer>): Promise<Picture> {
-  const estate = await readEstate(operator);
+async function probeConnections(
+  operator: BusOperator,
+  peers: ReadonlyMap<string, Peer>,
+): Promise<ProbeMatrix> {
+  const estate = await readFleet(operator);
   const workloads = estate.workloads.map(({ workload }) => workload);
-  const cells = cellsOf(workloads, triedTargets);
+  const cells = cellsOf(workloads, probeTargets);
   const observed = new Set<Cell>();
-  let picture = pictureOf(estate, cells, observed);
+  let picture = buildProbeMatrix(estate, cells, observed);
   let left = cells;
-  for (let round = 0; round <= SECOND_LOOKS && left.length > 0; round += 1) {
-    const outcomes = await observe(peers, left, ATTEMPT_MS * (round + 1));
+  for (let round = 0; round <= MISMATCH_RETRIES && left.length > 0; round += 1) {
+    const outcomes = await observe(peers, left, PROBE_TIMEOUT_MS * (round + 1));
     for (const [cell, outcome] of outcomes) {
       if (outcome === "open") observed.add(cell);
       else observed.delete(cell);
     }
     if (mismatches(picture).length > 0) {
-      picture = pictureOf(await readEstate(operator), cells, observed);
+      picture = buildProbeMatrix(await readFleet(operator), cells, observed);
     }
     left = mismatches(picture);
   }
   return picture;
 }
 
-function pictureOf(estate: Estate, cells: readonly Cell[], observed: ReadonlySet<Cell>): Picture {
+function buildProbeMatrix(
+  estate: FleetSnapshot,
+  cells: readonly Cell[],
+  observed: ReadonlySet<Cell>,
+): ProbeMatrix {
   const workloads = estate.workloads.map(({ workload }) => workload);
   return {
     workloads,
@@ -108,7 +120,7 @@ function pictureOf(estate: Estate, cells: readonly Cell[], observed: ReadonlySet
   };
 }
 
-function documentOf(picture: Picture) {
+function matrixEvent(picture: ProbeMatrix) {
   const wrong = mismatches(picture);
   return {
     event: "matrix",
@@ -125,8 +137,8 @@ function documentOf(picture: Picture) {
   };
 }
 
-function tryLines(reach: Reach): string[] {
-  const ringwall = reachingCommand(reach);
+function tryLines(reach: DevAccess): string[] {
+  const ringwall = cliInvocation(reach);
   return [
     "",
     "Change something in a second terminal and watch the effect:",

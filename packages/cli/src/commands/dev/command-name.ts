@@ -3,7 +3,7 @@ import { delimiter, dirname, join } from "node:path";
 import { IS_CHECKOUT } from "@ringwall/installation";
 
 /** How this process was started. */
-export interface Start {
+export interface Invocation {
   /** The file that Node runs. */
   readonly script: string;
   readonly cwd: string;
@@ -24,7 +24,7 @@ export function commandName(): string {
  * Returns `ringwall` for an installation on PATH, `npx ringwall` for a dependency of the current project,
  * and otherwise the script's path. Elsewhere `npx ringwall` would download a package from the registry.
  */
-export function installedCommandName({ script, cwd, path }: Start): string {
+export function installedCommandName({ script, cwd, path }: Invocation): string {
   const finds = (folders: readonly string[]) => {
     const first = folders.map((folder) => join(folder, "ringwall")).find(existsSync);
     return first !== undefined && realpathSync(first) === realpathSync(script);

@@ -1,8 +1,7 @@
-import { type Operator, readLiveTree, submit } from "@ringwall/client";
-import { CliError } from "../../errors.ts";
+import { type Operator, OperatorError, readLiveTree, submit } from "@ringwall/client";
 import { filesOfRepo } from "../../input/find-files.ts";
 import { readSources } from "../../input/read-sources.ts";
-import { settle } from "../commit-result.ts";
+import { requireAccepted } from "../commit-result.ts";
 
 /** Commits the example to an empty configuration and returns the number of documents. */
 export async function commitExample(
@@ -14,7 +13,9 @@ export async function commitExample(
   const files = await filesOfRepo(directory, environment);
   const sources = readSources(files, { layer: "core", environment });
   if (sources.findings.some((finding) => !finding.warning)) {
-    throw new CliError("invalid", `${directory} can't be applied`, { findings: sources.findings });
+    throw new OperatorError("invalid", `${directory} can't be applied`, {
+      findings: sources.findings,
+    });
   }
   const outcome = await submit(operator, {
     base,
@@ -24,6 +25,6 @@ export async function commitExample(
     environment,
     dryRun: false,
   });
-  settle(outcome, (file) => sources.origins.get(file));
+  requireAccepted(outcome, (file) => sources.origins.get(file));
   return sources.puts.length;
 }

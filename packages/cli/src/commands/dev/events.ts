@@ -2,10 +2,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import {
   type LiveConfiguration,
   type Operator,
+  OperatorError,
   readConfiguration,
   ruleNames,
 } from "@ringwall/client";
-import { CliError } from "../../errors.ts";
 import type { Out } from "../../output/out.ts";
 import { eventLines } from "../watch.ts";
 
@@ -35,7 +35,7 @@ export async function followEvents(
         for (const event of steps) say(eventLines(out, event, names)[0] ?? "");
       }
     } catch (error) {
-      if (!(error instanceof CliError)) throw error;
+      if (!(error instanceof OperatorError)) throw error;
     }
     await delay(RETRY_MS, undefined, { signal }).catch(() => undefined);
   }

@@ -3,7 +3,7 @@ import { contextFile, readContextFiles } from "@ringwall/keys";
 import type { Paint } from "../../output/paint.ts";
 import type { Session } from "../../session.ts";
 import { devTable, LiveScreen } from "./screen.ts";
-import { type Reach, tryCommands } from "./try-commands.ts";
+import { type DevAccess, tryCommands } from "./try-commands.ts";
 
 /** Displays the progress and state of `ringwall dev`. */
 export interface Presenter {
@@ -12,9 +12,9 @@ export interface Presenter {
   /** Reports that a child process has started. */
   started(name: string, pid: number): void;
   /** Reports an event, such as a new policy version. */
-  say(text: string): void;
+  report(text: string): void;
   /** Shows every workload's state. `waits` describes an unconfirmed commit, or is empty. */
-  show(views: readonly WorkloadView[], synced: boolean, reach: Reach, waits: string): void;
+  show(views: readonly WorkloadView[], synced: boolean, reach: DevAccess, waits: string): void;
   /** Reports that shutdown has begun. */
   stopping(): void;
 }
@@ -23,7 +23,7 @@ export interface Presenter {
  * Picks a presenter: a live screen on a terminal, JSON lines with `--json`, otherwise plain lines.
  * `stays` is false with `--exit-when-synced`, which omits the suggested commands.
  */
-export function presenterFor(session: Session, stays: boolean): Presenter {
+export function createPresenter(session: Session, stays: boolean): Presenter {
   if (session.out.json) return new JsonPresenter(session);
   return session.out.isTerminal && stays
     ? new ScreenPresenter(session)
@@ -59,12 +59,12 @@ class ScreenPresenter implements Presenter {
     this.#session.out.lines([`${this.#session.out.paint.green("✓")} ${text}`]);
   }
 
-  say(text: string): void {
-    if (this.#shown) this.#screen.say(text);
+  report(text: string): void {
+    if (this.#shown) this.#screen.addEvent(text);
     else this.#session.out.lines([text]);
   }
 
-  show(views: readonly WorkloadView[], synced: boolean, reach: Reach, waits: string): void {
+  show(views: readonly WorkloadView[], synced: boolean, reach: DevAccess, waits: string): void {
     const { paint } = this.#session.out;
     if (!this.#shown) this.#session.out.lines([""]);
     this.#shown = true;
@@ -111,12 +111,12 @@ class LinePresenter implements Presenter {
     this.#session.out.lines([text]);
   }
 
-  say(text: string): void {
+  report(text: string): void {
     // Suppress events until the first table is printed, because the table shows their result.
     if (this.#announced) this.#session.out.lines([text]);
   }
 
-  show(views: readonly WorkloadView[], synced: boolean, reach: Reach, waits: string): void {
+  show(views: readonly WorkloadView[], synced: boolean, reach: DevAccess, waits: string): void {
     const { out } = this.#session;
     if (waits !== "" && waits !== this.#waits) out.lines([waits]);
     this.#waits = waits;
@@ -169,11 +169,11 @@ class JsonPresenter implements Presenter {
     this.#session.out.event({ event: "step", text }, () => text);
   }
 
-  say(text: string): void {
+  report(text: string): void {
     this.#session.out.event({ event: "said", text }, () => text);
   }
 
-  show(views: readonly WorkloadView[], synced: boolean, reach: Reach, waits: string): void {
+  show(views: readonly WorkloadView[], synced: boolean, reach: DevAccess, waits: string): void {
     const workloads = views.map(({ id, mode, version, acked, state, detail }) => ({
       id,
       mode,

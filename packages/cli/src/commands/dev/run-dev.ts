@@ -2,37 +2,38 @@ import { relative } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import {
   count,
-  type Estate,
+  type FleetSnapshot,
   listServices,
   listStatus,
-  readEstate,
+  OperatorError,
+  pendingCommitText,
+  readFleet,
   readLiveTree,
   type WorkloadView,
-  waitingText,
   workloadViews,
 } from "@ringwall/client";
 import {
   type EstateWorkload,
-  endLeftovers,
   holdsPolicies,
   openStateDirectory,
-  ProcessNotes,
+  ProcessRecords,
   Stack,
+  stopOrphanedProcesses,
 } from "@ringwall/devenv";
 import { keysIn, SERVICE_NAMES } from "@ringwall/keys";
 import { type BusOperator, connectOperator } from "../../connection/bus-operator.ts";
-import { CliError, messageOf } from "../../errors.ts";
+import { messageOf } from "../../errors.ts";
 import { localGlobals } from "../../globals.ts";
 import type { Session } from "../../session.ts";
-import { registerEstate } from "./adapter.ts";
 import { commitExample } from "./commit-example.ts";
 import { serveDevConsole } from "./dev-console.ts";
 import { followEvents } from "./events.ts";
-import { joinEstate } from "./join-estate.ts";
+import { joinFleet } from "./join-fleet.ts";
 import { migrateState } from "./migrate-state.ts";
-import { patiently } from "./patience.ts";
-import { type Presenter, presenterFor } from "./presenter.ts";
-import { type Reach, reachingCommand } from "./try-commands.ts";
+import { createPresenter, type Presenter } from "./presenter.ts";
+import { registerFleet } from "./register-workloads.ts";
+import { withRetry } from "./retry.ts";
+import { cliInvocation, type DevAccess } from "./try-commands.ts";
 
 /** Options of `ringwall dev`. */
 export interface DevOptions {
@@ -55,10 +56,10 @@ const REFRESH_MS = 500;
 /** Runs the local stack until Ctrl-C or, with `exitWhenSynced`, until every workload is SYNCED. */
 export async function runDev(session: Session, options: DevOptions): Promise<void> {
   await using state = await openStateDirectory(options.stateDirectory, options.fresh);
-  const presenter = presenterFor(session, !options.exitWhenSynced);
-  const left = await endLeftovers(state.root);
+  const presenter = createPresenter(session, !options.exitWhenSynced);
+  const left = await stopOrphanedProcesses(state.root);
   if (left > 0) presenter.step(`stopped ${left} processes left over from the previous run`);
-  const notes = new ProcessNotes(state.root);
+  const notes = new ProcessRecords(state.root);
   await using _cleared = { [Symbol.asyncDispose]: () => notes.clear() };
   const failure = new AbortController();
   const signal = AbortSignal.any([session.interrupted, failure.signal]);
@@ -70,9 +71,9 @@ export async function runDev(session: Session, options: DevOptions): Promise<voi
     environment: options.environment,
     separate: options.separate,
     processEnvironment: session.context.environment,
-    say: (text) => presenter.say(text),
+    say: (text) => presenter.report(text),
     started: (name, pid, command) => {
-      notes.note(name, pid, command);
+      notes.record(name, pid, command);
       presenter.started(name, pid);
     },
     giveUp: (error) => failure.abort(error),
@@ -92,7 +93,7 @@ export async function runDev(session: Session, options: DevOptions): Promise<voi
     const { authority } = keysIn(reach.keys)();
     const place = { url: stack.natsUrl, prefix, authority };
     const ids = options.workloads.map(({ id }) => id);
-    const key = await joinEstate(operator, place, state.agentKeys, ids);
+    const key = await joinFleet(operator, place, state.agentKeys, ids);
     await register(operator, presenter, options.workloads, key);
     await stack.startAgents(options.workloads);
     presenter.step(`${options.workloads.length} agents are connecting`);
@@ -111,7 +112,7 @@ export async function runDev(session: Session, options: DevOptions): Promise<voi
 }
 
 /** Starts the console. A failure is only reported, since everything else works without it. */
-async function openConsole(operator: BusOperator, reach: Reach, presenter: Presenter) {
+async function openConsole(operator: BusOperator, reach: DevAccess, presenter: Presenter) {
   try {
     return await serveDevConsole(operator, reach);
   } catch (error) {
@@ -126,17 +127,17 @@ async function prepare(
   options: DevOptions,
   signal: AbortSignal,
   agentsHavePolicies: boolean,
-  reach: Reach,
+  reach: DevAccess,
 ): Promise<void> {
-  await servicesUp(operator, signal);
+  await waitForServices(operator, signal);
   presenter.step(`${new Intl.ListFormat("en-GB").format(SERVICE_NAMES)} are up`);
-  const { head } = await patiently(() => readLiveTree(operator));
+  const { head } = await withRetry(() => readLiveTree(operator));
   if (head !== undefined) {
     presenter.step("keeping the configuration of the previous run (--fresh resets it)");
   } else if (agentsHavePolicies) {
     // Agents hold policies from commits that the streams have lost. Committing the example again
     // would hide that data loss.
-    const ringwall = reachingCommand(reach);
+    const ringwall = cliInvocation(reach);
     presenter.step(
       "the streams are empty, but agents have policies: the control plane is held and pushes nothing",
     );
@@ -157,32 +158,32 @@ async function register(
   workloads: readonly EstateWorkload[],
   key: string,
 ): Promise<void> {
-  const { changed, problems } = await registerEstate(operator, workloads, key);
+  const { changed, problems } = await registerFleet(operator, workloads, key);
   presenter.step(
     changed === 0
       ? `${workloads.length} workloads are registered`
       : `registered ${changed} of ${workloads.length} workloads`,
   );
   for (const { workload, problem } of problems) {
-    presenter.say(`${workload}: ${problem.code} ${problem.annotation}: ${problem.message}`);
+    presenter.report(`${workload}: ${problem.code} ${problem.annotation}: ${problem.message}`);
   }
 }
 
-async function servicesUp(operator: BusOperator, signal: AbortSignal): Promise<void> {
+async function waitForServices(operator: BusOperator, signal: AbortSignal): Promise<void> {
   const until = performance.now() + SERVICES_DEADLINE_MS;
   let names: ReadonlySet<string> = new Set();
   while (!signal.aborted) {
     names = new Set((await listServices(operator)).map(({ service }) => service));
     if (names.size >= SERVICE_NAMES.length) return;
     if (performance.now() > until) {
-      throw new CliError("transport", "the services did not come up", {
+      throw new OperatorError("transport", "the services did not come up", {
         lines: [`up: ${[...names].join(", ") || "none"}`],
         hint: "their logs are in the state directory's log/",
       });
     }
     await delay(100);
   }
-  throw new CliError("transport", "stopped before the services were up");
+  throw new OperatorError("transport", "stopped before the services were up");
 }
 
 async function present(
@@ -190,24 +191,25 @@ async function present(
   session: Session,
   presenter: Presenter,
   options: DevOptions,
-  reach: Reach,
+  reach: DevAccess,
   signal: AbortSignal,
 ): Promise<void> {
   const ending = new AbortController();
   const stop = AbortSignal.any([signal, ending.signal]);
-  const events = followEvents(operator, session.out, stop, (text) => presenter.say(text));
+  const events = followEvents(operator, session.out, stop, (text) => presenter.report(text));
   const until = performance.now() + options.timeoutSeconds * 1_000;
-  let estate: Estate | undefined;
+  let estate: FleetSnapshot | undefined;
   try {
     while (!signal.aborted) {
-      const statuses = await listStatus(operator).catch(ignorePassing);
-      estate = (await readEstate(operator, estate).catch(ignorePassing)) ?? estate;
+      const statuses = await listStatus(operator).catch(ignoreTransient);
+      estate = (await readFleet(operator, estate).catch(ignoreTransient)) ?? estate;
       if (estate !== undefined && statuses !== undefined) {
         const views = workloadViews(estate, statuses);
         const synced = isSynced(views, options.workloads);
-        presenter.show(views, synced, reach, waitingText(estate.tree.waiting));
+        presenter.show(views, synced, reach, pendingCommitText(estate.tree.waiting));
         if (synced && options.exitWhenSynced) return;
-        if (options.exitWhenSynced && performance.now() > until) throw notSynced(views, options);
+        if (options.exitWhenSynced && performance.now() > until)
+          throw notSyncedError(views, options);
       }
       await delay(REFRESH_MS, undefined, { signal }).catch(() => undefined);
     }
@@ -218,8 +220,8 @@ async function present(
 }
 
 // Transport errors are transient here: a restarting service will answer a later poll.
-function ignorePassing(error: unknown): undefined {
-  if (error instanceof CliError && error.code === "transport") return undefined;
+function ignoreTransient(error: unknown): undefined {
+  if (error instanceof OperatorError && error.code === "transport") return undefined;
   throw error;
 }
 
@@ -228,9 +230,9 @@ function isSynced(views: readonly WorkloadView[], workloads: readonly EstateWork
   return workloads.every(({ id }) => byId.get(id)?.state === "SYNCED");
 }
 
-function notSynced(views: readonly WorkloadView[], options: DevOptions): CliError {
+function notSyncedError(views: readonly WorkloadView[], options: DevOptions): OperatorError {
   const late = views.filter((view) => view.state !== "SYNCED");
-  return new CliError(
+  return new OperatorError(
     "not-converged",
     `${late.length} of ${views.length} workloads are not SYNCED after ${options.timeoutSeconds} s`,
     { lines: late.map((view) => `${view.id}: ${view.state} ${view.detail}`) },

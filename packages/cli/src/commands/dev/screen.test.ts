@@ -48,7 +48,7 @@ describe("LiveScreen", () => {
   it("shows everything when the terminal is tall enough", () => {
     const { screen, lines } = screenOf(60);
     screen.show({ heading: ["title"], workloads: WORKLOADS, footer: FOOTER });
-    screen.say("web-1 changed");
+    screen.addEvent("web-1 changed");
     expect(lines()).toHaveLength(2 + 19 + 3 + FOOTER.length);
     expect(lines().join("\n")).toContain("web-1 changed");
   });
@@ -56,7 +56,7 @@ describe("LiveScreen", () => {
   it.each([30, 25, 16, 8])("stays within %i rows, table first", (rows) => {
     const { screen, lines } = screenOf(rows);
     screen.show({ heading: ["title"], workloads: WORKLOADS, footer: FOOTER });
-    screen.say("web-1 changed");
+    screen.addEvent("web-1 changed");
     expect(lines().length).toBeLessThanOrEqual(Math.max(12, rows - 1));
     expect(lines()[2]).toContain("WORKLOAD");
   });

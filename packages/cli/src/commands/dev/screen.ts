@@ -3,7 +3,7 @@ import { escapeTerminalLine } from "../../output/escape.ts";
 import { labelText } from "../../output/labels.ts";
 import type { Out } from "../../output/out.ts";
 import { paintMode, paintState } from "../../output/states.ts";
-import { cut } from "../../output/table.ts";
+import { truncate } from "../../output/table.ts";
 import { labelsOf, versionText } from "../get/workloads.ts";
 
 const UP = (lines: number) => (lines === 0 ? "" : `\u001b[${lines}A`);
@@ -12,7 +12,7 @@ const CLEAR_BELOW = "\u001b[J";
 const WRAP_OFF = "\u001b[?7l";
 const WRAP_ON = "\u001b[?7h";
 const EVENTS_SHOWN = 5;
-const SMALLEST_ROWS = 12;
+const MIN_ROWS = 12;
 
 /** Contents of the live screen. */
 export interface ScreenState {
@@ -28,7 +28,7 @@ export class LiveScreen {
   readonly #out: Out;
   readonly #rows: () => number;
   #drawn = 0;
-  #picture = "";
+  #frame = "";
   #events: string[] = [];
   #last: ScreenState | undefined;
 
@@ -42,15 +42,15 @@ export class LiveScreen {
     this.#last = state;
     const lines = this.#compose(state);
     const picture = lines.join("\n");
-    if (picture === this.#picture) return;
-    this.#picture = picture;
+    if (picture === this.#frame) return;
+    this.#frame = picture;
     const body = lines.map((line) => `${CLEAR_LINE}${escapeTerminalLine(line)}\n`).join("");
     this.#out.raw(`${WRAP_OFF}${UP(this.#drawn)}\r${body}${CLEAR_BELOW}${WRAP_ON}`);
     this.#drawn = lines.length;
   }
 
   /** Adds a line to the events. */
-  say(text: string): void {
+  addEvent(text: string): void {
     this.#events = [...this.#events, text].slice(-EVENTS_SHOWN);
     if (this.#last !== undefined) this.show(this.#last);
   }
@@ -58,14 +58,14 @@ export class LiveScreen {
   /** Leaves the last frame on screen, so later output appears below it. */
   close(): void {
     this.#drawn = 0;
-    this.#picture = "";
+    this.#frame = "";
     this.#last = undefined;
   }
 
   #compose({ heading, workloads, footer }: ScreenState): string[] {
     const above = [...heading, ""];
     const { paint } = this.#out;
-    const rows = Math.max(SMALLEST_ROWS, this.#rows() - 1);
+    const rows = Math.max(MIN_ROWS, this.#rows() - 1);
     const table = devTable(this.#out, workloads);
     const events =
       this.#events.length === 0
@@ -93,7 +93,7 @@ export function devTable(out: Out, workloads: readonly WorkloadView[]): string[]
       { title: "STATE", cell: (view) => paintState(view.state, paint) },
       {
         title: "",
-        cell: (view) => (view.state === "SYNCED" ? "" : cut(view.detail, 60)),
+        cell: (view) => (view.state === "SYNCED" ? "" : truncate(view.detail, 60)),
       },
     ],
     workloads,

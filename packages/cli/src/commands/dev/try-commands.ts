@@ -10,7 +10,7 @@ export interface TryCommand {
 }
 
 /** How to reach the local control plane from a second terminal or a browser. */
-export interface Reach {
+export interface DevAccess {
   /** Directory with the admin credentials. */
   readonly keys: string;
   readonly prefix: string;
@@ -19,7 +19,7 @@ export interface Reach {
 }
 
 /** Returns the CLI invocation, with options, that reaches this control plane. */
-export function reachingCommand({ keys, prefix }: Reach): string {
+export function cliInvocation({ keys, prefix }: DevAccess): string {
   const context = keys === resolve(DEV_KEYS) ? "" : ` --context ${relative("", keys)}`;
   return `${commandName()}${context}${prefix === "rw" ? "" : ` --prefix ${prefix}`}`;
 }
@@ -28,13 +28,13 @@ export function reachingCommand({ keys, prefix }: Reach): string {
 const SHOP = ["batch-1", "cart-1", "stg-api-1", "payments-1"];
 
 /** Suggests up to three commands for this fleet. They work as printed, in any order, repeatedly. */
-export function tryCommands(reach: Reach, views: readonly WorkloadView[]): TryCommand[] {
-  const ringwall = reachingCommand(reach);
+export function tryCommands(reach: DevAccess, views: readonly WorkloadView[]): TryCommand[] {
+  const ringwall = cliInvocation(reach);
   const isShop = SHOP.every((id) => views.some((view) => view.id === id));
-  return isShop ? shopCommands(ringwall) : estateCommands(ringwall, views);
+  return isShop ? shopCommands(ringwall) : genericCommands(ringwall, views);
 }
 
-function estateCommands(ringwall: string, views: readonly WorkloadView[]): TryCommand[] {
+function genericCommands(ringwall: string, views: readonly WorkloadView[]): TryCommand[] {
   const [one, other = one] = views;
   if (one === undefined || other === undefined) {
     return [{ what: "list the workloads", command: `${ringwall} get workloads` }];

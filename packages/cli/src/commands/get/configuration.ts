@@ -1,4 +1,10 @@
-import { count, effectiveFile, type LiveTree, readConfiguration } from "@ringwall/client";
+import {
+  count,
+  effectiveFile,
+  type LiveTree,
+  OperatorError,
+  readConfiguration,
+} from "@ringwall/client";
 import { formatSelector } from "@ringwall/labels";
 import type {
   AddressGroupSpec,
@@ -13,7 +19,6 @@ import type {
 } from "@ringwall/policy";
 import { SERVICE_TAG } from "@ringwall/routes";
 import { Command } from "commander";
-import { CliError } from "../../errors.ts";
 import { labelText } from "../../output/labels.ts";
 import type { Column } from "../../output/table.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
@@ -160,7 +165,7 @@ async function list<Spec>(
   );
   const missing = names.filter((name) => !all.some((spec) => listing.key(spec) === name));
   if (missing.length > 0) {
-    throw new CliError("refused", `no such ${listing.name}: ${missing.join(", ")}`, {
+    throw new OperatorError("refused", `no such ${listing.name}: ${missing.join(", ")}`, {
       hint: `\`ringwall get ${listing.name}\` lists them`,
     });
   }

@@ -1,8 +1,7 @@
-import { count, enumName, listWorkloads } from "@ringwall/client";
+import { count, enumName, listWorkloads, OperatorError } from "@ringwall/client";
 import { presenceName } from "@ringwall/policy";
 import { type EndpointRow, PortClass } from "@ringwall/wire";
 import { Command } from "commander";
-import { CliError } from "../../errors.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 
 interface EndpointView {
@@ -42,7 +41,7 @@ async function getEndpoints(session: Session, services: readonly string[]): Prom
   const all = [...used, ...refused];
   const missing = services.filter((name) => !all.some(({ service }) => service === name));
   if (missing.length > 0) {
-    throw new CliError("refused", `no workload serves ${missing.join(", ")}`, {
+    throw new OperatorError("refused", `no workload serves ${missing.join(", ")}`, {
       hint: "`ringwall get endpoints` lists the services",
     });
   }

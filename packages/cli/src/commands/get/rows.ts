@@ -1,4 +1,4 @@
-import { accepted } from "@ringwall/client";
+import { unwrapResponse } from "@ringwall/client";
 import type { RefusedRow } from "@ringwall/wire";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
@@ -21,7 +21,7 @@ async function getRows(session: Session): Promise<void> {
   let after = "";
   let revision = 0n;
   for (;;) {
-    const answer = accepted(
+    const answer = unwrapResponse(
       "workload.list",
       await operator.call("workload.list", { onlyRefused: true, after }),
     );

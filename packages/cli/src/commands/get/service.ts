@@ -1,8 +1,7 @@
-import { accepted, enumName } from "@ringwall/client";
+import { enumName, OperatorError, unwrapResponse } from "@ringwall/client";
 import { presenceName } from "@ringwall/policy";
 import { type ClassVotes, PortClass, type ServicePort, type ServiceView } from "@ringwall/wire";
 import { Command } from "commander";
-import { CliError } from "../../errors.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 
 /** `ringwall get service`. */
@@ -21,18 +20,18 @@ export function getServiceCommand(context: CommandContext): Command {
 
 async function getService(session: Session, key: string): Promise<void> {
   const operator = await session.operator();
-  const { revision, service } = accepted(
+  const { revision, service } = unwrapResponse(
     "service.get",
     await operator.call("service.get", {
       service: key,
     }),
   );
   if (service === undefined)
-    throw new CliError("refused", `the control plane returned no data for ${key}`);
-  session.out.result({ revision, ...document(service) }, () => human(session, service));
+    throw new OperatorError("refused", `the control plane returned no data for ${key}`);
+  session.out.result({ revision, ...serviceJson(service) }, () => serviceLines(session, service));
 }
 
-function document(service: ServiceView) {
+function serviceJson(service: ServiceView) {
   return {
     service: service.service,
     ports: service.ports.map((port) => ({
@@ -58,7 +57,7 @@ function document(service: ServiceView) {
   };
 }
 
-function human({ out }: Session, service: ServiceView): string[] {
+function serviceLines({ out }: Session, service: ServiceView): string[] {
   return [
     ...service.ports.flatMap((port) => portLines(port, out.paint.yellow)),
     ...out.table(
@@ -84,11 +83,11 @@ function portLines(port: ServicePort, paint: (text: string) => string): string[]
   const lost = port.votes.filter(({ portClass }) => portClass !== port.elected);
   return [
     `port ${port.port}  ${className(port.elected)}  ${won} votes`,
-    ...lost.map((vote) => paint(`  lost: ${loser(vote)}`)),
+    ...lost.map((vote) => paint(`  lost: ${losingVoteText(vote)}`)),
   ];
 }
 
-function loser({ portClass, votes, workloads }: ClassVotes): string {
+function losingVoteText({ portClass, votes, workloads }: ClassVotes): string {
   const more = votes > workloads.length ? " …" : "";
   return `${className(portClass)} with ${votes} votes: ${workloads.join(" ")}${more}`;
 }

@@ -1,21 +1,21 @@
 import {
   count,
-  keptLines,
+  keptEnforcedLines,
   listStatus,
-  passesFilter,
-  readEstate,
-  strangers,
+  matchesFilter,
+  OperatorError,
+  readFleet,
+  unregisteredAgentViews,
   type WorkloadView,
   workloadViews,
 } from "@ringwall/client";
 import { Command } from "commander";
-import { writeEstateFile } from "../../connection/estate-file.ts";
-import { CliError } from "../../errors.ts";
+import { writeSnapshotFile } from "../../connection/snapshot-file.ts";
 import { labelText } from "../../output/labels.ts";
 import type { Out } from "../../output/out.ts";
 import { paintMode, paintState } from "../../output/states.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
-import { checkedFilter } from "../workload-filter.ts";
+import { parseFilterOption } from "../workload-filter.ts";
 
 interface WorkloadsOptions {
   readonly selector?: string;
@@ -37,7 +37,11 @@ export function getWorkloadsCommand(context: CommandContext): Command {
       withSession(context, command, (session) =>
         options.export === undefined
           ? getWorkloads(session, ids, options)
-          : exportEstate(session, options.export, ids.length > 0 || options.selector !== undefined),
+          : exportSnapshot(
+              session,
+              options.export,
+              ids.length > 0 || options.selector !== undefined,
+            ),
       ),
     );
 }
@@ -50,15 +54,15 @@ async function getWorkloads(
   const ids = words.filter((word) => !word.includes("="));
   const selectors = words.filter((word) => word.includes("="));
   const operator = await session.operator();
-  const [estate, statuses] = await Promise.all([readEstate(operator), listStatus(operator)]);
-  const all = [...workloadViews(estate, statuses), ...strangers(estate, statuses)];
-  const filter = checkedFilter([options.selector, ...selectors].join(" "));
+  const [estate, statuses] = await Promise.all([readFleet(operator), listStatus(operator)]);
+  const all = [...workloadViews(estate, statuses), ...unregisteredAgentViews(estate, statuses)];
+  const filter = parseFilterOption([options.selector, ...selectors].join(" "));
   const chosen = all
     .filter((view) => ids.length === 0 || ids.includes(view.id))
-    .filter((view) => passesFilter(filter, { ...view, labels: labelsOf(view) }));
+    .filter((view) => matchesFilter(filter, { ...view, labels: labelsOf(view) }));
   const missing = ids.filter((id) => !all.some((view) => view.id === id));
   if (missing.length > 0) {
-    throw new CliError("refused", `not in the registry: ${missing.join(", ")}`, {
+    throw new OperatorError("refused", `not in the registry: ${missing.join(", ")}`, {
       hint: "`ringwall get workloads` lists all of them",
     });
   }
@@ -70,10 +74,13 @@ async function getWorkloads(
   );
 }
 
-async function exportEstate(session: Session, file: string, isPart: boolean): Promise<void> {
+async function exportSnapshot(session: Session, file: string, isPart: boolean): Promise<void> {
   if (isPart)
-    throw new CliError("usage", "--export writes every workload; remove the ids and selectors");
-  const workloads = await writeEstateFile(await session.operator(), file);
+    throw new OperatorError(
+      "usage",
+      "--export writes every workload; remove the ids and selectors",
+    );
+  const workloads = await writeSnapshotFile(await session.operator(), file);
   session.out.result({ file, workloads }, () => [
     `wrote ${count(workloads, "workload")} and the live tree to ${file}`,
   ]);
@@ -102,7 +109,7 @@ export function workloadTable(out: Out, views: readonly WorkloadView[]): string[
       views,
     ),
     paint.dim(`${count(views.length, "workload")}, ${synced} synced`),
-    ...keptLines(views),
+    ...keptEnforcedLines(views),
   ];
 }
 
@@ -117,7 +124,7 @@ function describeWorkload(out: Out, view: WorkloadView): string[] {
   const fields: readonly [string, string][] = [
     ["state", `${paintState(view.state, paint)}${view.detail === "" ? "" : ` ${view.detail}`}`],
     ["mode", `${paintMode(view.mode, paint)} ${paint.dim(`from ${view.modeSource}`)}`],
-    ...keptLines([view]).map((line): [string, string] => ["", line]),
+    ...keptEnforcedLines([view]).map((line): [string, string] => ["", line]),
     ["version", versionText(view)],
     ["addresses", view.addresses.join(" ") || "none"],
     ["services", view.services.join(" ") || "none"],

@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
 import { link } from "../client.ts";
 
-const SAID_MS = 1_600;
+const FEEDBACK_MS = 1_600;
 const NAME = "ringwall";
 
 /** Quotes a shell argument if necessary. */
-export function quoted(text: string): string {
+export function shellQuote(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
@@ -30,7 +30,7 @@ export function Command({ command, label }: CommandProps) {
       () => false,
     );
     setFeedback(isCopied ? "Copied" : "Copy failed");
-    setTimeout(() => setFeedback(""), SAID_MS);
+    setTimeout(() => setFeedback(""), FEEDBACK_MS);
   };
   return (
     <button type="button" class="command" onClick={copy} title={text} data-command={text}>

@@ -1,11 +1,11 @@
 const numbers = new Intl.NumberFormat("en-GB");
 
 /** 10000 as `10,000`. */
-export function grouped(number: number): string {
+export function formatNumber(number: number): string {
   return numbers.format(number);
 }
 
 /** `1 workload`, `2 workloads`, `10,000 workloads`. */
-export function counted(number: number, word: string): string {
-  return `${grouped(number)} ${word}${number === 1 ? "" : "s"}`;
+export function formatCount(number: number, word: string): string {
+  return `${formatNumber(number)} ${word}${number === 1 ? "" : "s"}`;
 }

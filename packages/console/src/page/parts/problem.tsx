@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
-import type { Problem } from "../../shared/questions.ts";
-import type { Answered } from "../client.ts";
+import type { Problem } from "../../shared/queries.ts";
+import type { QueryState } from "../client.ts";
 
 const TITLES: Readonly<Record<Problem["kind"], string>> = {
   away: "Unavailable",
@@ -20,15 +20,15 @@ export function ProblemNote({ problem }: { readonly problem: Problem }) {
   );
 }
 
-interface AnsweredProps<Answer> {
-  readonly of: Answered<Answer>;
+interface QueryResultProps<Answer> {
+  readonly of: QueryState<Answer>;
   /** Name of the data, for the loading message. */
   readonly what: string;
   readonly children: (answer: Answer) => ComponentChildren;
 }
 
 /** Renders a query's answer, its error, or a loading indicator. */
-export function Show<Answer>({ of, what, children }: AnsweredProps<Answer>) {
+export function QueryResult<Answer>({ of, what, children }: QueryResultProps<Answer>) {
   if (of.problem !== undefined) return <ProblemNote problem={of.problem} />;
   if (of.answer === undefined) return <Loading what={what} />;
   return <>{children(of.answer)}</>;

@@ -13,12 +13,12 @@ const clock = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium" });
 const day = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium" });
 
 /** Time of day, to the second. */
-export function clockText(unixMs: number): string {
+export function formatClock(unixMs: number): string {
   return clock.format(unixMs);
 }
 
 /** Formats a relative time such as "5 min ago", or the date after 24 hours. */
-export function agoText(unixMs: number, nowMs: number): string {
+export function formatRelativeTime(unixMs: number, nowMs: number): string {
   const ago = nowMs - unixMs;
   if (ago < MINUTE_MS) return "just now";
   if (ago < HOUR_MS) return `${Math.floor(ago / MINUTE_MS)} min ago`;
@@ -30,14 +30,14 @@ export function agoText(unixMs: number, nowMs: number): string {
 export function Time({ unixMs }: { readonly unixMs: number }) {
   const exact = new Date(unixMs);
   return (
-    <time dateTime={exact.toISOString()} title={`${day.format(unixMs)}, ${clockText(unixMs)}`}>
-      {agoText(unixMs, now.value)}
+    <time dateTime={exact.toISOString()} title={`${day.format(unixMs)}, ${formatClock(unixMs)}`}>
+      {formatRelativeTime(unixMs, now.value)}
     </time>
   );
 }
 
 /** Formats a duration in milliseconds, seconds or minutes. */
-export function spanText(ms: number): string {
+export function formatDuration(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;
   if (ms < MINUTE_MS) return `${(ms / 1_000).toFixed(1)} s`;
   return `${Math.round(ms / MINUTE_MS)} min`;

@@ -1,28 +1,28 @@
 import { useEffect, useRef } from "preact/hooks";
 import type { CellAnswer, MatrixGroup } from "../../shared/matrix.ts";
-import type { MatrixAsk } from "../../shared/questions.ts";
-import { change, place } from "../address.ts";
-import { useAnswer } from "../client.ts";
+import type { MatrixParams } from "../../shared/queries.ts";
+import { useQuery } from "../client.ts";
 import { Command } from "../parts/command.tsx";
-import { counted, grouped } from "../parts/numbers.ts";
-import { PlaceLink } from "../parts/place-link.tsx";
-import { Show } from "../parts/problem.tsx";
+import { formatCount, formatNumber } from "../parts/numbers.ts";
+import { QueryResult } from "../parts/problem.tsx";
+import { ViewLink } from "../parts/view-link.tsx";
+import { updateViewState, viewState } from "../view-state.ts";
 import { groupName } from "./matrix-table.tsx";
 
 interface CellPanelProps {
-  readonly query: MatrixAsk;
+  readonly query: MatrixParams;
   readonly from: string;
   readonly to: string;
 }
 
 /** Closes the panel beside the matrix. */
 export function closePanel(): void {
-  change({ from: "", to: "", group: "" });
+  updateViewState({ from: "", to: "", group: "" });
 }
 
 /** Side panel for a matrix cell: the rules that allow its traffic, and drill-down links. */
 export function CellPanel({ query, from, to }: CellPanelProps) {
-  const answered = useAnswer("cell", { ...query, from, to });
+  const answered = useQuery("cell", { ...query, from, to });
   const panel = useRef<HTMLElement>(null);
   // Move keyboard focus into the panel, and restore it when the panel closes.
   useEffect(() => {
@@ -38,14 +38,14 @@ export function CellPanel({ query, from, to }: CellPanelProps) {
       <button type="button" class="plain close" onClick={closePanel} aria-label="Close">
         ×
       </button>
-      <Show of={answered} what="rules">
+      <QueryResult of={answered} what="rules">
         {(cell) => <CellRules cell={cell} query={query} />}
-      </Show>
+      </QueryResult>
     </aside>
   );
 }
 
-function CellRules({ cell, query }: { readonly cell: CellAnswer; readonly query: MatrixAsk }) {
+function CellRules({ cell, query }: { readonly cell: CellAnswer; readonly query: MatrixParams }) {
   const { callers, called, rules, verdict, pairs, of, isPartly, ports, next } = cell;
   const { by } = query;
   const what = callers.kind === "addresses" ? "workload" : "pair";
@@ -60,13 +60,13 @@ function CellRules({ cell, query }: { readonly cell: CellAnswer; readonly query:
           ? "No rule allows this traffic."
           : verdict === "nobody"
             ? "There are no pairs of workloads."
-            : `${verdict === "all" ? "Every" : `${grouped(pairs)} of ${grouped(of)}`} ${what}${verdict === "all" ? " is" : "s are"} allowed${isPartly ? ", from some of the addresses" : ""}, on ${ports}.`}
+            : `${verdict === "all" ? "Every" : `${formatNumber(pairs)} of ${formatNumber(of)}`} ${what}${verdict === "all" ? " is" : "s are"} allowed${isPartly ? ", from some of the addresses" : ""}, on ${ports}.`}
       </p>
-      <OpenNote called={called} />
+      <NotEnforcedNote called={called} />
       <AlwaysAcceptNotes notes={cell.alwaysAccept} />
       {rules.length === 0 ? null : (
         <h3>
-          {counted(rules.length, "rule")} {rules.length === 1 ? "allows" : "allow"} it
+          {formatCount(rules.length, "rule")} {rules.length === 1 ? "allows" : "allow"} it
         </h3>
       )}
       <ul class="cell-rules">
@@ -77,12 +77,12 @@ function CellRules({ cell, query }: { readonly cell: CellAnswer; readonly query:
               {peers} on {on}
             </span>
             <span class="caption">
-              {counted(allowed, what)} · {document}
+              {formatCount(allowed, what)} · {document}
             </span>
           </li>
         ))}
       </ul>
-      <Further callers={callers} called={called} query={query} next={next} />
+      <DrillDown callers={callers} called={called} query={query} next={next} />
     </>
   );
 }
@@ -92,33 +92,33 @@ export function AlwaysAcceptNotes({ notes }: { readonly notes: readonly string[]
   return notes.length === 0 ? null : <p class="note warn">{notes.join(" ")}</p>;
 }
 
-function OpenNote({ called: { open, size } }: { readonly called: MatrixGroup }) {
+function NotEnforcedNote({ called: { open, size } }: { readonly called: MatrixGroup }) {
   if (open === 0) return null;
   const who =
     open === size
       ? "The destinations are not enforced"
-      : `${grouped(open)} of ${grouped(size)} destinations are not enforced`;
+      : `${formatNumber(open)} of ${formatNumber(size)} destinations are not enforced`;
   return <p class="note warn">{who}: they accept all traffic, regardless of the rules.</p>;
 }
 
-interface FurtherProps {
+interface DrillDownProps {
   readonly callers: MatrixGroup;
   readonly called: MatrixGroup;
-  readonly query: MatrixAsk;
+  readonly query: MatrixParams;
   readonly next: string;
 }
 
 /** Drill-down links: to finer groups, to single workloads, and then to a single connection. */
-function Further({ callers, called, query, next }: FurtherProps) {
+function DrillDown({ callers, called, query, next }: DrillDownProps) {
   const { by } = query;
   if (by === "id") {
     if (callers.kind !== "label") return null;
     const port = "443/tcp";
     return (
       <p>
-        <PlaceLink to={{ view: "ask", from: callers.key, to: called.key, target: port }}>
+        <ViewLink to={{ view: "ask", from: callers.key, to: called.key, target: port }}>
           Explain one port
-        </PlaceLink>
+        </ViewLink>
         <Command command={`explain ${callers.key} ${called.key} ${port}`} />
       </p>
     );
@@ -130,18 +130,18 @@ function Further({ callers, called, query, next }: FurtherProps) {
   const narrowed = {
     callers: isOutside ? query.callers : inside(query.callers, callers),
     called: inside(query.called, called),
-    ...(place.value.hide === undefined ? {} : { hide: place.value.hide }),
+    ...(viewState.value.hide === undefined ? {} : { hide: viewState.value.hide }),
   };
   return (
     <p class="further">
       {next === "" || next === "id" ? null : (
-        <PlaceLink class="button" to={{ view: "talk", by: next, ...narrowed }}>
+        <ViewLink class="button" to={{ view: "talk", by: next, ...narrowed }}>
           Split by {next}
-        </PlaceLink>
+        </ViewLink>
       )}
-      <PlaceLink class="button" to={{ view: "talk", by: "id", ...narrowed }}>
+      <ViewLink class="button" to={{ view: "talk", by: "id", ...narrowed }}>
         Show individual workloads
-      </PlaceLink>
+      </ViewLink>
     </p>
   );
 }

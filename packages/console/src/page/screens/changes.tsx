@@ -1,26 +1,26 @@
 import { useState } from "preact/hooks";
-import type { CommitRow, Reached } from "../../shared/changes.ts";
-import { useAnswer } from "../client.ts";
-import { moved } from "../move.ts";
+import type { CommitRow, RolloutProgress } from "../../shared/changes.ts";
+import { useQuery } from "../client.ts";
+import { nextPosition } from "../grid-navigation.ts";
 import { Command } from "../parts/command.tsx";
-import { counted, grouped } from "../parts/numbers.ts";
-import { opensOnEnter, PlaceLink } from "../parts/place-link.tsx";
-import { Show } from "../parts/problem.tsx";
-import { spanText, Time } from "../parts/time.tsx";
+import { formatCount, formatNumber } from "../parts/numbers.ts";
+import { QueryResult } from "../parts/problem.tsx";
+import { formatDuration, Time } from "../parts/time.tsx";
+import { opensOnEnter, ViewLink } from "../parts/view-link.tsx";
 
 const PAGE = 50;
 /** Rollout progress costs one lookup per commit, so only this many recent commits show it. */
-const FOLLOWED = 12;
+const ROLLOUTS_SHOWN = 12;
 
 /** Lists commits and their rollout progress. */
 export function ChangesScreen() {
   const [most, setMost] = useState(PAGE);
-  const answered = useAnswer("commits", { most });
+  const answered = useQuery("commits", { most });
   const press = (event: KeyboardEvent) => {
     const row = event.target instanceof Element ? event.target.closest("tr") : null;
     const rows = row?.parentElement?.children;
     if (!row || !rows) return;
-    const next = moved(event.key, [row.sectionRowIndex, 0], [rows.length, 1]);
+    const next = nextPosition(event.key, [row.sectionRowIndex, 0], [rows.length, 1]);
     const target = next === undefined ? undefined : rows[next[0]];
     if (!(target instanceof HTMLElement)) return;
     event.preventDefault();
@@ -32,7 +32,7 @@ export function ChangesScreen() {
         <h1>Changes</h1>
         <Command command="history" />
       </div>
-      <Show of={answered} what="commits">
+      <QueryResult of={answered} what="commits">
         {({ commits, more }) =>
           commits.length === 0 ? (
             <p class="empty">No commits yet. Create one with: ringwall apply</p>
@@ -60,7 +60,7 @@ export function ChangesScreen() {
                       key={commit.id}
                       commit={commit}
                       isFirst={at === 0}
-                      isFollowed={at < FOLLOWED}
+                      isFollowed={at < ROLLOUTS_SHOWN}
                     />
                   ))}
                 </tbody>
@@ -73,7 +73,7 @@ export function ChangesScreen() {
             </>
           )
         }
-      </Show>
+      </QueryResult>
     </div>
   );
 }
@@ -88,14 +88,14 @@ function Row({ commit, isFirst, isFollowed }: RowProps) {
   const { sequence, message, author, timeUnixMs, puts, deletes, weakens, isWaiting } = commit;
   const to = { view: "changes", commit: `${sequence}` } as const;
   const files = [
-    ...(puts === 0 ? [] : [`${counted(puts, "file")} written`]),
-    ...(deletes === 0 ? [] : [`${counted(deletes, "file")} removed`]),
-    ...(weakens === 0 ? [] : [`${counted(weakens, "host")} no longer enforced`]),
+    ...(puts === 0 ? [] : [`${formatCount(puts, "file")} written`]),
+    ...(deletes === 0 ? [] : [`${formatCount(deletes, "file")} removed`]),
+    ...(weakens === 0 ? [] : [`${formatCount(weakens, "host")} no longer enforced`]),
   ];
   return (
     <tr tabIndex={isFirst ? 0 : -1} onKeyDown={opensOnEnter(to)}>
       <td class="number">
-        <PlaceLink to={to}>{sequence}</PlaceLink>
+        <ViewLink to={to}>{sequence}</ViewLink>
       </td>
       <th scope="row">
         <span class="message">{message || "no message"}</span>
@@ -112,14 +112,14 @@ function Row({ commit, isFirst, isFollowed }: RowProps) {
         <Time unixMs={timeUnixMs} />
       </td>
       <td>
-        {isFollowed ? <Follow sequence={sequence} /> : <PlaceLink to={to}>details</PlaceLink>}
+        {isFollowed ? <LiveRollout sequence={sequence} /> : <ViewLink to={to}>details</ViewLink>}
       </td>
     </tr>
   );
 }
 
-function Follow({ sequence }: { readonly sequence: number }) {
-  const { answer, problem } = useAnswer("reached", { sequence });
+function LiveRollout({ sequence }: { readonly sequence: number }) {
+  const { answer, problem } = useQuery("reached", { sequence });
   if (problem !== undefined) {
     return (
       <span class="quiet" title={problem.message}>
@@ -127,11 +127,11 @@ function Follow({ sequence }: { readonly sequence: number }) {
       </span>
     );
   }
-  return answer === undefined ? <span class="quiet">…</span> : <Arrived reached={answer} />;
+  return answer === undefined ? <span class="quiet">…</span> : <RolloutStatus reached={answer} />;
 }
 
 /** Shows a commit's rollout progress. */
-export function Arrived({ reached }: { readonly reached: Reached }) {
+export function RolloutStatus({ reached }: { readonly reached: RolloutProgress }) {
   switch (reached.state) {
     case "nobody":
       return <span class="quiet">changed no host's policy</span>;
@@ -141,7 +141,7 @@ export function Arrived({ reached }: { readonly reached: Reached }) {
           <span class="sign" aria-hidden="true">
             ◐
           </span>
-          {grouped(reached.acked)} of {counted(reached.hosts, "host")}
+          {formatNumber(reached.acked)} of {formatCount(reached.hosts, "host")}
         </span>
       );
     case "online":
@@ -150,7 +150,8 @@ export function Arrived({ reached }: { readonly reached: Reached }) {
           <span class="sign" aria-hidden="true">
             ●
           </span>
-          {grouped(reached.acked)} of {counted(reached.hosts, "host")}; the others are offline
+          {formatNumber(reached.acked)} of {formatCount(reached.hosts, "host")}; the others are
+          offline
         </span>
       );
     case "everywhere":
@@ -159,8 +160,8 @@ export function Arrived({ reached }: { readonly reached: Reached }) {
           <span class="sign" aria-hidden="true">
             ●
           </span>
-          {counted(reached.hosts, "host")}
-          {reached.tookMs === undefined ? "" : ` after ${spanText(reached.tookMs)}`}
+          {formatCount(reached.hosts, "host")}
+          {reached.tookMs === undefined ? "" : ` after ${formatDuration(reached.tookMs)}`}
         </span>
       );
   }

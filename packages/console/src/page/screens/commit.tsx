@@ -1,14 +1,14 @@
-import type { CommitAnswer, Hop } from "../../shared/changes.ts";
-import { useAnswer } from "../client.ts";
+import type { CommitAnswer, RolloutStage } from "../../shared/changes.ts";
+import { useQuery } from "../client.ts";
+import { StateBadge } from "../parts/badges.tsx";
 import { Command } from "../parts/command.tsx";
-import { grouped } from "../parts/numbers.ts";
-import { PlaceLink, WorkloadLink } from "../parts/place-link.tsx";
-import { Show } from "../parts/problem.tsx";
-import { State } from "../parts/signs.tsx";
-import { spanText, Time } from "../parts/time.tsx";
-import { Arrived } from "./changes.tsx";
+import { formatNumber } from "../parts/numbers.ts";
+import { QueryResult } from "../parts/problem.tsx";
+import { formatDuration, Time } from "../parts/time.tsx";
+import { ViewLink, WorkloadLink } from "../parts/view-link.tsx";
+import { RolloutStatus } from "./changes.tsx";
 
-const HOP_UNITS: Readonly<Record<Hop["name"], string>> = {
+const STAGE_UNITS: Readonly<Record<RolloutStage["name"], string>> = {
   stored: "",
   rendered: "partitions",
   versioned: "partitions",
@@ -17,19 +17,19 @@ const HOP_UNITS: Readonly<Record<Hop["name"], string>> = {
 
 /** Shows one commit's diff and its rollout to the hosts. */
 export function CommitScreen({ sequence }: { readonly sequence: number }) {
-  const answered = useAnswer("commit", { sequence });
+  const answered = useQuery("commit", { sequence });
   return (
     <div class="screen commit">
       <p class="path">
-        <PlaceLink to={{ view: "changes" }}>Changes</PlaceLink> /
+        <ViewLink to={{ view: "changes" }}>Changes</ViewLink> /
       </p>
       <div class="head">
         <h1>Commit {sequence}</h1>
         <Command command={`trace ${sequence}`} />
       </div>
-      <Show of={answered} what={`commit ${sequence}`}>
+      <QueryResult of={answered} what={`commit ${sequence}`}>
         {(answer) => <Commit answer={answer} />}
-      </Show>
+      </QueryResult>
     </div>
   );
 }
@@ -45,17 +45,17 @@ function Commit({ answer }: { readonly answer: CommitAnswer }) {
       </p>
       <section>
         <h2>
-          Rollout <Arrived reached={reached} />
+          Rollout <RolloutStatus reached={reached} />
         </h2>
         <ol class="hops">
           {hops.map((hop) => (
-            <HopStep key={hop.name} hop={hop} />
+            <StageItem key={hop.name} hop={hop} />
           ))}
         </ol>
         {missing.length === 0 ? null : (
           <>
             <h3>
-              Missing: {grouped(missing.length + moreMissing)} of {grouped(hosts)}
+              Missing: {formatNumber(missing.length + moreMissing)} of {formatNumber(hosts)}
             </h3>
             <table class="plain-table">
               <thead>
@@ -72,14 +72,14 @@ function Commit({ answer }: { readonly answer: CommitAnswer }) {
                       <WorkloadLink id={id} />
                     </th>
                     <td>
-                      <State name={state} />
+                      <StateBadge name={state} />
                     </td>
                     <td>{why}</td>
                   </tr>
                 ))}
               </tbody>
             </table>
-            {moreMissing > 0 ? <p class="caption">and {grouped(moreMissing)} more</p> : null}
+            {moreMissing > 0 ? <p class="caption">and {formatNumber(moreMissing)} more</p> : null}
           </>
         )}
       </section>
@@ -96,13 +96,13 @@ function Commit({ answer }: { readonly answer: CommitAnswer }) {
             <Diff lines={diff} />
           </details>
         ))}
-        {moreFiles > 0 ? <p class="caption">and {grouped(moreFiles)} more files</p> : null}
+        {moreFiles > 0 ? <p class="caption">and {formatNumber(moreFiles)} more files</p> : null}
       </section>
     </>
   );
 }
 
-function HopStep({ hop: { name, done, of, lastMs } }: { readonly hop: Hop }) {
+function StageItem({ hop: { name, done, of, lastMs } }: { readonly hop: RolloutStage }) {
   const isDone = done >= of;
   return (
     <li class={isDone ? "done" : "open"}>
@@ -115,8 +115,10 @@ function HopStep({ hop: { name, done, of, lastMs } }: { readonly hop: Hop }) {
           ? ""
           : of === 0
             ? "no hosts affected"
-            : `${grouped(done)} of ${grouped(of)} ${HOP_UNITS[name]}`}
-        {lastMs === undefined || name === "stored" || of === 0 ? "" : `, after ${spanText(lastMs)}`}
+            : `${formatNumber(done)} of ${formatNumber(of)} ${STAGE_UNITS[name]}`}
+        {lastMs === undefined || name === "stored" || of === 0
+          ? ""
+          : `, after ${formatDuration(lastMs)}`}
       </span>
     </li>
   );

@@ -1,17 +1,17 @@
 import { useEffect, useRef } from "preact/hooks";
 import {
   type Cell,
+  type FlowsAnswer,
+  flowCellKey,
   type MatrixAnswer,
   type MatrixGroup,
-  type SeenAnswer,
-  seenKey,
 } from "../../shared/matrix.ts";
-import { change, place } from "../address.ts";
-import { moved } from "../move.ts";
-import { counted, grouped } from "../parts/numbers.ts";
-import { type SeenMark, seenMark } from "./seen.tsx";
+import { nextPosition } from "../grid-navigation.ts";
+import { formatCount, formatNumber } from "../parts/numbers.ts";
+import { updateViewState, viewState } from "../view-state.ts";
+import { type FlowMark, flowMark } from "./flow-marks.tsx";
 
-const WORDS: Readonly<Record<Cell["verdict"], string>> = {
+const VERDICT_LABELS: Readonly<Record<Cell["verdict"], string>> = {
   all: "all",
   some: "some",
   none: "none",
@@ -35,13 +35,13 @@ export function groupName({ key, kind, groups }: MatrixGroup, by: string): strin
 interface MatrixTableProps {
   readonly answer: MatrixAnswer;
   /** Observed flows. Undefined if unavailable. */
-  readonly seen: SeenAnswer | undefined;
+  readonly seen: FlowsAnswer | undefined;
 }
 
 /** The matrix: rows are sources, columns are destinations. Arrow keys move a roving focus. */
 export function MatrixTable({ answer, seen }: MatrixTableProps) {
   const body = useRef<HTMLTableSectionElement>(null);
-  const { from = "", to = "", hide = "" } = place.value;
+  const { from = "", to = "", hide = "" } = viewState.value;
   const { columns, by } = answer;
   // Scroll the selected cell into view, for users who arrive through a link.
   useEffect(() => {
@@ -57,7 +57,7 @@ export function MatrixTable({ answer, seen }: MatrixTableProps) {
     const row = cell?.parentElement;
     if (!cell || !(row instanceof HTMLTableRowElement)) return;
     const at = [row.sectionRowIndex, cell.cellIndex - 1] as const;
-    const next = moved(event.key, at, [rows.length, columns.length]);
+    const next = nextPosition(event.key, at, [rows.length, columns.length]);
     if (next === undefined) return;
     event.preventDefault();
     focused.current = next;
@@ -83,7 +83,7 @@ export function MatrixTable({ answer, seen }: MatrixTableProps) {
             {columns.map((group) => (
               <th key={group.key} scope="col">
                 <GroupButton group={group} by={by} />
-                <Openness group={group} />
+                <NotEnforcedLabel group={group} />
               </th>
             ))}
           </tr>
@@ -98,11 +98,11 @@ export function MatrixTable({ answer, seen }: MatrixTableProps) {
                 <MatrixCell
                   key={column.key}
                   cell={cells[at]}
-                  mark={seenIn(seen, group, column, cells[at])}
+                  mark={cellFlowMark(seen, group, column, cells[at])}
                   label={`${groupName(group, by)} to ${groupName(column, by)}`}
                   isOpen={from === group.key && to === column.key}
                   takesFocus={row === Math.min(first, rows.length - 1) && at === second}
-                  open={() => change({ from: group.key, to: column.key, group: "" })}
+                  open={() => updateViewState({ from: group.key, to: column.key, group: "" })}
                 />
               ))}
             </tr>
@@ -114,11 +114,13 @@ export function MatrixTable({ answer, seen }: MatrixTableProps) {
 }
 
 /** Warns that some or all workloads of a destination group do not enforce their rules. */
-function Openness({ group: { open, size } }: { readonly group: MatrixGroup }) {
+function NotEnforcedLabel({ group: { open, size } }: { readonly group: MatrixGroup }) {
   if (open === 0) return null;
   return (
     <span class="open">
-      {open === size ? "not enforced" : `${grouped(open)} of ${grouped(size)} not enforced`}
+      {open === size
+        ? "not enforced"
+        : `${formatNumber(open)} of ${formatNumber(size)} not enforced`}
     </span>
   );
 }
@@ -138,29 +140,29 @@ function GroupButton({ group, by }: { readonly group: MatrixGroup; readonly by: 
     <button
       type="button"
       class="group"
-      onClick={() => change({ group: key, from: "", to: "" })}
-      title={`${counted(size, "workload")}; show neighbours`}
+      onClick={() => updateViewState({ group: key, from: "", to: "" })}
+      title={`${formatCount(size, "workload")}; show neighbours`}
     >
       {name}
-      {by === "id" ? null : <span class="caption">{grouped(size)}</span>}
+      {by === "id" ? null : <span class="caption">{formatNumber(size)}</span>}
     </button>
   );
 }
 
-function seenIn(
-  seen: SeenAnswer | undefined,
+function cellFlowMark(
+  seen: FlowsAnswer | undefined,
   row: MatrixGroup,
   column: MatrixGroup,
   cell: Cell | undefined,
-): SeenMark | undefined {
+): FlowMark | undefined {
   // If no flows were recorded at all, "never seen" would reflect missing data, not unused rules.
   if (seen === undefined || cell === undefined || seen.cells.size === 0) return undefined;
-  return seenMark(cell.verdict, seen.cells.get(seenKey(row, column)), seen.isWhole);
+  return flowMark(cell.verdict, seen.cells.get(flowCellKey(row, column)), seen.isWhole);
 }
 
 interface MatrixCellProps {
   readonly cell: Cell | undefined;
-  readonly mark: SeenMark | undefined;
+  readonly mark: FlowMark | undefined;
   readonly label: string;
   readonly isOpen: boolean;
   readonly takesFocus: boolean;
@@ -170,8 +172,8 @@ interface MatrixCellProps {
 function MatrixCell({ cell, mark, label, isOpen, takesFocus, open }: MatrixCellProps) {
   if (cell === undefined) return <td />;
   const { verdict, pairs, of, ports } = cell;
-  const some = `${grouped(pairs)} of ${grouped(of)}${cell.isPartly ? ", in part" : ""}`;
-  const words = verdict === "some" ? some : WORDS[verdict];
+  const some = `${formatNumber(pairs)} of ${formatNumber(of)}${cell.isPartly ? ", in part" : ""}`;
+  const words = verdict === "some" ? some : VERDICT_LABELS[verdict];
   return (
     <td class={verdict}>
       <button

@@ -1,26 +1,26 @@
-import type { MatrixAnswer, MatrixGroup, SeenAnswer } from "../../shared/matrix.ts";
-import { type MatrixAsk, matrixName } from "../../shared/questions.ts";
-import { change, place } from "../address.ts";
-import { type Answered, useAnswer } from "../client.ts";
-import { Command, quoted } from "../parts/command.tsx";
+import type { FlowsAnswer, MatrixAnswer, MatrixGroup } from "../../shared/matrix.ts";
+import { type MatrixParams, matrixKey } from "../../shared/queries.ts";
+import { type QueryState, useQuery } from "../client.ts";
+import { Command, shellQuote } from "../parts/command.tsx";
 import { FilterField } from "../parts/filter-field.tsx";
-import { counted } from "../parts/numbers.ts";
-import { Show } from "../parts/problem.tsx";
+import { formatCount } from "../parts/numbers.ts";
+import { QueryResult } from "../parts/problem.tsx";
+import { updateViewState, viewState } from "../view-state.ts";
 import { AlwaysAcceptNotes, CellPanel } from "./cell-panel.tsx";
+import { FlowLegend } from "./flow-marks.tsx";
 import { MatrixTable } from "./matrix-table.tsx";
 import { Neighbours } from "./neighbours.tsx";
-import { SeenLegend } from "./seen.tsx";
 
 /** The connectivity matrix screen. */
 export function MatrixScreen() {
-  const { by = "", callers = "", called = "", from = "", to = "", group = "" } = place.value;
-  const query: MatrixAsk = { by, callers, called };
-  const answered = useAnswer("matrix", query);
+  const { by = "", callers = "", called = "", from = "", to = "", group = "" } = viewState.value;
+  const query: MatrixParams = { by, callers, called };
+  const answered = useQuery("matrix", query);
   const key = by || (answered.answer?.by ?? "");
   // Flow data is aggregated by label, so it is not available per workload.
   const seenQuery = { ...query, by: key === "id" ? "" : key };
-  const { answer: lastSeen, problem } = useAnswer("seen", seenQuery);
-  const isOwn = lastSeen?.matrix === matrixName(seenQuery);
+  const { answer: lastSeen, problem } = useQuery("seen", seenQuery);
+  const isOwn = lastSeen?.matrix === matrixKey(seenQuery);
   const seen = key === "id" ? undefined : { answer: isOwn ? lastSeen : undefined, problem };
   const isPanelOpen = (from !== "" && to !== "") || group !== "";
   return (
@@ -30,7 +30,7 @@ export function MatrixScreen() {
         <Command command={matrixCommand({ ...query, by: key || "role" })} />
       </div>
       <Controls answer={answered.answer} query={query} />
-      <Show of={answered} what="rules">
+      <QueryResult of={answered} what="rules">
         {(answer) => (
           <>
             <Legend seen={seen} />
@@ -50,28 +50,29 @@ export function MatrixScreen() {
             </div>
           </>
         )}
-      </Show>
+      </QueryResult>
     </div>
   );
 }
 
 /** Returns the CLI arguments that print the same matrix. */
-export function matrixCommand({ by, callers, called }: MatrixAsk): string {
-  const option = (name: string, text: string) => (text === "" ? "" : ` --${name} ${quoted(text)}`);
-  return `matrix --by ${quoted(by)}${option("callers", callers)}${option("called", called)}`;
+export function matrixCommand({ by, callers, called }: MatrixParams): string {
+  const option = (name: string, text: string) =>
+    text === "" ? "" : ` --${name} ${shellQuote(text)}`;
+  return `matrix --by ${shellQuote(by)}${option("callers", callers)}${option("called", called)}`;
 }
 
 interface ControlsProps {
   /** Undefined until the first matrix loads, or if the fleet is too large for an unfiltered one. */
   readonly answer: MatrixAnswer | undefined;
-  readonly query: MatrixAsk;
+  readonly query: MatrixParams;
 }
 
 function Controls({ answer, query }: ControlsProps) {
-  const isHidden = place.value.hide === "everywhere";
+  const isHidden = viewState.value.hide === "everywhere";
   const everywhere = answer?.rows.filter(isEverywhere) ?? [];
   const set = (parts: Readonly<Record<string, string>>) =>
-    change({ from: "", to: "", group: "", ...parts }, true);
+    updateViewState({ from: "", to: "", group: "", ...parts }, true);
   return (
     <div class="controls">
       {answer === undefined ? null : (
@@ -108,10 +109,10 @@ function Controls({ answer, query }: ControlsProps) {
             type="checkbox"
             checked={isHidden}
             onChange={(event) =>
-              change({ hide: event.currentTarget.checked ? "everywhere" : "" }, true)
+              updateViewState({ hide: event.currentTarget.checked ? "everywhere" : "" }, true)
             }
           />
-          Hide {counted(everywhere.length, "source")} that{" "}
+          Hide {formatCount(everywhere.length, "source")} that{" "}
           {everywhere.length === 1 ? "reaches" : "reach"} every group
         </label>
       )}
@@ -124,7 +125,7 @@ export function isEverywhere({ isEverywhere: is }: MatrixGroup): boolean {
   return is;
 }
 
-function Legend({ seen }: { readonly seen: Answered<SeenAnswer> | undefined }) {
+function Legend({ seen }: { readonly seen: QueryState<FlowsAnswer> | undefined }) {
   return (
     <p class="legend caption">
       <span>Rows are sources; columns are destinations.</span>
@@ -137,7 +138,7 @@ function Legend({ seen }: { readonly seen: Answered<SeenAnswer> | undefined }) {
       <span>
         <b class="sign none" aria-hidden="true" /> none
       </span>
-      <SeenLegend of={seen} />
+      <FlowLegend of={seen} />
     </p>
   );
 }

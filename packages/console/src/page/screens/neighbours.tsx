@@ -1,5 +1,5 @@
 import type { Cell, MatrixAnswer, MatrixGroup } from "../../shared/matrix.ts";
-import { change } from "../address.ts";
+import { updateViewState } from "../view-state.ts";
 import { closePanel } from "./cell-panel.tsx";
 import { groupName } from "./matrix-table.tsx";
 
@@ -38,7 +38,7 @@ export function Neighbours({ answer, group: key }: NeighboursProps) {
           title="Allowed sources"
           neighbours={callers}
           by={by}
-          open={(each) => change({ from: each, to: key, group: "" })}
+          open={(each) => updateViewState({ from: each, to: key, group: "" })}
         />
         <Lines count={callers.length} height={height} isLeft={true} />
         <strong class="middle">{groupName(group, by)}</strong>
@@ -47,7 +47,7 @@ export function Neighbours({ answer, group: key }: NeighboursProps) {
           title="Allowed destinations"
           neighbours={called}
           by={by}
-          open={(each) => change({ from: key, to: each, group: "" })}
+          open={(each) => updateViewState({ from: key, to: each, group: "" })}
         />
       </div>
     </aside>

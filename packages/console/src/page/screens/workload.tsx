@@ -1,18 +1,18 @@
 import type { ComponentChildren } from "preact";
 import type {
-  Part,
+  Loadable,
   RouteRow,
   RuleRow,
   VersionRow,
   WorkloadAnswer,
 } from "../../shared/workloads.ts";
-import { useAnswer } from "../client.ts";
+import { useQuery } from "../client.ts";
+import { ModeBadge, StateBadge } from "../parts/badges.tsx";
 import { Command } from "../parts/command.tsx";
-import { counted } from "../parts/numbers.ts";
-import { PlaceLink, WorkloadLink } from "../parts/place-link.tsx";
-import { Loading, ProblemNote, Show } from "../parts/problem.tsx";
-import { Mode, State } from "../parts/signs.tsx";
+import { formatCount } from "../parts/numbers.ts";
+import { Loading, ProblemNote, QueryResult } from "../parts/problem.tsx";
 import { Time } from "../parts/time.tsx";
+import { ViewLink, WorkloadLink } from "../parts/view-link.tsx";
 import { versionText } from "./workloads.tsx";
 
 const VERSIONS_SHOWN = 12;
@@ -20,19 +20,19 @@ const MODES = ["enforced", "simulation", "visibility"];
 
 /** The detail screen of one workload. */
 export function WorkloadScreen({ id }: { readonly id: string }) {
-  const answered = useAnswer("workload", { id });
+  const answered = useQuery("workload", { id });
   return (
     <div class="screen one">
       <p class="path">
-        <PlaceLink to={{ view: "workloads" }}>Workloads</PlaceLink> /
+        <ViewLink to={{ view: "workloads" }}>Workloads</ViewLink> /
       </p>
       <div class="head">
         <h1>{id}</h1>
         <Command command={`get workloads ${id}`} />
       </div>
-      <Show of={answered} what={id}>
+      <QueryResult of={answered} what={id}>
         {(answer) => <Workload answer={answer} />}
-      </Show>
+      </QueryResult>
     </div>
   );
 }
@@ -43,10 +43,10 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
     <>
       <dl class="figures">
         <Figure name="State">
-          <State name={row.state} /> <span class="caption">{row.detail}</span>
+          <StateBadge name={row.state} /> <span class="caption">{row.detail}</span>
         </Figure>
         <Figure name="Mode">
-          <Mode name={row.mode} /> <span class="caption">from {modeSource}</span>
+          <ModeBadge name={row.mode} /> <span class="caption">from {modeSource}</span>
         </Figure>
         <Figure name="Version">{versionText(row.version, row.acked)}</Figure>
         <Figure name="Addresses">
@@ -59,9 +59,9 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
         </div>
       )}
       <Section title="Inbound rules" aside={answer.reachNote}>
-        <PartOf part={answer.rules} what="rules">
+        <LoadableContent part={answer.rules} what="rules">
           {(rules) => <Rules rules={rules} />}
-        </PartOf>
+        </LoadableContent>
       </Section>
       <div class="columns">
         <Section title="Labels">
@@ -89,9 +89,9 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
         </Section>
       </div>
       <Section title="Versions">
-        <PartOf part={answer.versions} what="versions">
+        <LoadableContent part={answer.versions} what="versions">
           {(versions) => <Versions versions={versions} />}
-        </PartOf>
+        </LoadableContent>
       </Section>
       <div class="columns">
         <Section title="Details">
@@ -152,13 +152,13 @@ function Section({ title, aside = "", children }: SectionProps) {
   );
 }
 
-interface PartProps<Value> {
-  readonly part: Part<Value>;
+interface LoadableContentProps<Value> {
+  readonly part: Loadable<Value>;
   readonly what: string;
   readonly children: (value: Value) => ComponentChildren;
 }
 
-function PartOf<Value>({ part, what, children }: PartProps<Value>) {
+function LoadableContent<Value>({ part, what, children }: LoadableContentProps<Value>) {
   switch (part.state) {
     case "loading":
       return <Loading what={what} />;
@@ -208,10 +208,10 @@ interface CallersProps {
 function Callers({ callers, more, prefixes }: CallersProps) {
   const all = callers.length + more;
   const parts = [
-    ...(all === 0 ? [] : [counted(all, "workload")]),
+    ...(all === 0 ? [] : [formatCount(all, "workload")]),
     ...(prefixes.length === 0
       ? []
-      : [`${counted(prefixes.length, "prefix").replace("prefixs", "prefixes")}`]),
+      : [`${formatCount(prefixes.length, "prefix").replace("prefixs", "prefixes")}`]),
   ];
   if (parts.length === 0) return <span class="caption">no matching workloads</span>;
   return (
@@ -232,7 +232,7 @@ function Callers({ callers, more, prefixes }: CallersProps) {
 
 interface RoutesProps {
   readonly services: WorkloadAnswer["services"];
-  readonly routes: Part<readonly RouteRow[]>;
+  readonly routes: Loadable<readonly RouteRow[]>;
 }
 
 function Routes({ services, routes }: RoutesProps) {
@@ -246,7 +246,7 @@ function Routes({ services, routes }: RoutesProps) {
           </span>
         ))}
       </p>
-      <PartOf part={routes} what="routes">
+      <LoadableContent part={routes} what="routes">
         {(rows) =>
           rows.length === 0 ? (
             <p class="quiet">Declares no outbound services.</p>
@@ -262,7 +262,7 @@ function Routes({ services, routes }: RoutesProps) {
                   {splits.map(({ tags, percent, endpoints }) => (
                     <span key={tags} class="split">
                       <span class="number">{percent} %</span> {tags}{" "}
-                      <span class="caption">{counted(endpoints, "endpoint")}</span>
+                      <span class="caption">{formatCount(endpoints, "endpoint")}</span>
                     </span>
                   ))}
                 </li>
@@ -270,7 +270,7 @@ function Routes({ services, routes }: RoutesProps) {
             </ul>
           )
         }
-      </PartOf>
+      </LoadableContent>
     </>
   );
 }
@@ -286,8 +286,7 @@ function Versions({ versions }: { readonly versions: readonly VersionRow[] }) {
             <Time unixMs={timeUnixMs} />
             {commit === 0 ? null : (
               <>
-                ,{" "}
-                <PlaceLink to={{ view: "changes", commit: `${commit}` }}>commit {commit}</PlaceLink>
+                , <ViewLink to={{ view: "changes", commit: `${commit}` }}>commit {commit}</ViewLink>
               </>
             )}
           </span>

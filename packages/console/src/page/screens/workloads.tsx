@@ -1,32 +1,33 @@
 import { useRef } from "preact/hooks";
 import type { WorkloadRow, WorkloadsAnswer } from "../../shared/workloads.ts";
-import { change, place } from "../address.ts";
-import { useAnswer } from "../client.ts";
-import { Command, quoted } from "../parts/command.tsx";
+import { useQuery } from "../client.ts";
+import { ModeBadge, StateBadge } from "../parts/badges.tsx";
+import { Command, shellQuote } from "../parts/command.tsx";
 import { FilterField } from "../parts/filter-field.tsx";
-import { useLongList } from "../parts/long-list.ts";
-import { counted, grouped } from "../parts/numbers.ts";
-import { opensOnEnter, WorkloadLink } from "../parts/place-link.tsx";
-import { Show } from "../parts/problem.tsx";
-import { Mode, State } from "../parts/signs.tsx";
+import { formatCount, formatNumber } from "../parts/numbers.ts";
+import { QueryResult } from "../parts/problem.tsx";
+import { opensOnEnter, WorkloadLink } from "../parts/view-link.tsx";
+import { useVirtualList } from "../parts/virtual-list.ts";
+import { updateViewState, viewState } from "../view-state.ts";
 
 /** Rows per block. The list fetches three blocks around the visible rows. */
 const BLOCK = 100;
 
 /** The filterable list of all workloads. */
 export function WorkloadsScreen() {
-  const { filter = "" } = place.value;
+  const { filter = "" } = viewState.value;
   const table = useRef<HTMLTableSectionElement>(null);
-  const list = useLongList();
+  const list = useVirtualList();
   const from = Math.max(0, Math.floor(list.first / BLOCK) - 1) * BLOCK;
-  const answered = useAnswer("workloads", { filter, from, count: 3 * BLOCK });
+  const answered = useQuery("workloads", { filter, from, count: 3 * BLOCK });
   const { answer } = answered;
   list.setCount(answer?.matched ?? 0);
   const setFilter = (text: string) => {
     list.toTop();
-    change({ filter: text }, true);
+    updateViewState({ filter: text }, true);
   };
-  const command = filter === "" ? "get workloads" : `get workloads --selector ${quoted(filter)}`;
+  const command =
+    filter === "" ? "get workloads" : `get workloads --selector ${shellQuote(filter)}`;
   const enter = () => table.current?.querySelector<HTMLElement>("tr[data-index]")?.focus();
   return (
     <div class="screen workloads">
@@ -43,7 +44,7 @@ export function WorkloadsScreen() {
         onInput={setFilter}
         onDown={enter}
       />
-      <Show of={answered} what="workloads">
+      <QueryResult of={answered} what="workloads">
         {(found) => (
           <>
             <Summary answer={found} filter={filter} setFilter={setFilter} />
@@ -65,7 +66,7 @@ export function WorkloadsScreen() {
                   </tr>
                 </thead>
                 <tbody ref={table} onKeyDown={list.press}>
-                  <Gap height={list.before} />
+                  <Spacer height={list.before} />
                   {list.items.map((index) => (
                     <Row
                       key={index}
@@ -74,14 +75,14 @@ export function WorkloadsScreen() {
                       isReading={found.isReading}
                     />
                   ))}
-                  <Gap height={list.after} />
+                  <Spacer height={list.after} />
                 </tbody>
               </table>
-              {found.matched === 0 ? <Nobody total={found.total} /> : null}
+              {found.matched === 0 ? <EmptyList total={found.total} /> : null}
             </div>
           </>
         )}
-      </Show>
+      </QueryResult>
     </div>
   );
 }
@@ -99,8 +100,8 @@ function Summary({ answer, filter, setFilter }: SummaryProps) {
     <p class="summary">
       <span role="status">
         {matched === total
-          ? counted(total, "workload")
-          : `${grouped(matched)} of ${counted(total, "workload")}`}
+          ? formatCount(total, "workload")
+          : `${formatNumber(matched)} of ${formatCount(total, "workload")}`}
       </span>
       {states === undefined && !isReading ? (
         <span class="quiet">agent states are unknown</span>
@@ -112,14 +113,14 @@ function Summary({ answer, filter, setFilter }: SummaryProps) {
           key={state}
           onClick={() => setFilter(`${rest} state=${state}`.trim())}
         >
-          {grouped(count)} <State name={state} />
+          {formatNumber(count)} <StateBadge name={state} />
         </button>
       ))}
     </p>
   );
 }
 
-function Nobody({ total }: { readonly total: number }) {
+function EmptyList({ total }: { readonly total: number }) {
   return (
     <p class="empty">
       {total === 0
@@ -129,7 +130,7 @@ function Nobody({ total }: { readonly total: number }) {
   );
 }
 
-function Gap({ height }: { readonly height: number }) {
+function Spacer({ height }: { readonly height: number }) {
   return height === 0 ? null : (
     <tr class="gap">
       <td colSpan={5} style={{ height: `${height}px` }} />
@@ -185,11 +186,11 @@ function Row({ index, row, isReading }: RowProps) {
         <Labels of={labels} />
       </td>
       <td class="wide">
-        <Mode name={mode} isReading={isReading} />
+        <ModeBadge name={mode} isReading={isReading} />
       </td>
       <td class="wide number">{versionText(version, acked)}</td>
       <td>
-        <State name={state} isReading={isReading} />
+        <StateBadge name={state} isReading={isReading} />
         {detail === "" ? null : (
           <span class="caption detail" title={detail}>
             {detail}

@@ -2,8 +2,8 @@ import { create } from "@bufbuild/protobuf";
 import { PolicyTree } from "@ringwall/policy";
 import { AgentState, WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { knownEstate } from "../testing/known-estate.ts";
-import { connectionAnswer } from "./ask.ts";
+import { createTestFleet } from "../testing/test-fleet.ts";
+import { connectionAnswer } from "./explain.ts";
 import { cellAnswer, matrixAnswer } from "./matrix.ts";
 import { reachNote } from "./workload.ts";
 
@@ -11,7 +11,7 @@ const QUERY = { by: "role", callers: "", called: "" };
 
 /** Three enforced workloads without rules: a host, a host that no gateway remembers, and a pod. */
 function fleet() {
-  const { live, picture } = knownEstate({});
+  const { live, picture } = createTestFleet({});
   const records = ["db", "gone", "pod"].map((role) => {
     const leased = role !== "pod";
     return create(WorkloadRecordSchema, { id: role, labels: { role }, enforced: true, leased });

@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import type { CommitTrace, TracedWorkload } from "@ringwall/client";
 import { AgentState, WorkloadStatusSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { reachedOf } from "./changes.ts";
+import { rolloutProgress } from "./changes.ts";
 
 const STORED = 1_000;
 const through = (partitions: number) =>
@@ -36,20 +36,30 @@ const HAVING: TracedWorkload = {
 
 describe("the rollout state of a commit", () => {
   it("is under-way until every partition is versioned, even if all known hosts have it", () => {
-    expect(reachedOf(trace(63, [HAVING]))).toEqual({ state: "under-way", hosts: 1, acked: 1 });
-    expect(reachedOf(trace(63, []))).toEqual({ state: "under-way", hosts: 0, acked: 0 });
+    expect(rolloutProgress(trace(63, [HAVING]))).toEqual({
+      state: "under-way",
+      hosts: 1,
+      acked: 1,
+    });
+    expect(rolloutProgress(trace(63, []))).toEqual({ state: "under-way", hosts: 0, acked: 0 });
   });
 
   it("is online when only offline hosts lack the commit", () => {
     const late = { ...HAVING, id: "web-2", hasIt: false };
     const at = (state: AgentState) =>
-      reachedOf(trace(64, [HAVING, { ...late, status: create(WorkloadStatusSchema, { state }) }]));
+      rolloutProgress(
+        trace(64, [HAVING, { ...late, status: create(WorkloadStatusSchema, { state }) }]),
+      );
     expect(at(AgentState.OFFLINE)).toEqual({ state: "online", hosts: 2, acked: 1 });
     expect(at(AgentState.PENDING)).toEqual({ state: "under-way", hosts: 2, acked: 1 });
   });
 
   it("is everywhere, or nobody if no host changed, once every partition is versioned", () => {
-    expect(reachedOf(trace(64, [HAVING]))).toEqual({ state: "everywhere", hosts: 1, tookMs: 20 });
-    expect(reachedOf(trace(64, []))).toEqual({ state: "nobody" });
+    expect(rolloutProgress(trace(64, [HAVING]))).toEqual({
+      state: "everywhere",
+      hosts: 1,
+      tookMs: 20,
+    });
+    expect(rolloutProgress(trace(64, []))).toEqual({ state: "nobody" });
   });
 });

@@ -1,5 +1,4 @@
 import {
-  accepted,
   authorText,
   type CommitTrace,
   type ConfigTree,
@@ -12,6 +11,7 @@ import {
   shortHex,
   stateName,
   traceCommit,
+  unwrapResponse,
 } from "@ringwall/client";
 import { AgentState, type CommitSummary, toHex, type WorkloadStatus } from "@ringwall/wire";
 import type {
@@ -19,8 +19,8 @@ import type {
   CommitAnswer,
   CommitRow,
   CommitsAnswer,
-  Hop,
-  Reached,
+  RolloutProgress,
+  RolloutStage,
 } from "../../shared/changes.ts";
 import { lineDiff } from "../line-diff.ts";
 
@@ -31,7 +31,7 @@ const FILES_SHOWN = 40;
 /** The newest commits. */
 export async function commitsAnswer(operator: Operator, most: number): Promise<CommitsAnswer> {
   const verb = "config.commits";
-  const { commits, more } = accepted(verb, await operator.call(verb, { limit: most }));
+  const { commits, more } = unwrapResponse(verb, await operator.call(verb, { limit: most }));
   return { commits: commits.map(commitRow), more };
 }
 
@@ -52,7 +52,11 @@ function commitRow(commit: CommitSummary): CommitRow {
 }
 
 /** Derives a commit's rollout progress from its trace. */
-export function reachedOf({ versioned, workloads, storedUnixMs }: CommitTrace): Reached {
+export function rolloutProgress({
+  versioned,
+  workloads,
+  storedUnixMs,
+}: CommitTrace): RolloutProgress {
   const having = workloads.filter(({ hasIt }) => hasIt);
   const hosts = workloads.length;
   // The set of affected hosts is complete only once every partition has been versioned.
@@ -73,8 +77,11 @@ function isOffline(status: WorkloadStatus | undefined): boolean {
 }
 
 /** Fetches the rollout progress of one commit. */
-export async function reachedAnswer(operator: Operator, sequence: number): Promise<Reached> {
-  return reachedOf(await traceCommit(operator, BigInt(sequence)));
+export async function rolloutAnswer(
+  operator: Operator,
+  sequence: number,
+): Promise<RolloutProgress> {
+  return rolloutProgress(await traceCommit(operator, BigInt(sequence)));
 }
 
 /** The immutable, cacheable part of a commit: its summary and file diffs. */
@@ -127,16 +134,16 @@ function digestOf(file: LiveFile | undefined): string {
 }
 
 /** Fetches a commit's rollout stages and the hosts that still lack it. */
-export async function commitWay(
+export async function readCommitRollout(
   operator: Operator,
   sequence: number,
 ): Promise<Pick<CommitAnswer, "hops" | "hosts" | "missing" | "moreMissing" | "reached">> {
   const trace = await traceCommit(operator, BigInt(sequence));
   const missing = trace.workloads.filter(({ hasIt }) => !hasIt);
   return {
-    hops: hopsOf(trace),
+    hops: rolloutStages(trace),
     hosts: trace.workloads.length,
-    reached: reachedOf(trace),
+    reached: rolloutProgress(trace),
     moreMissing: Math.max(0, missing.length - MISSING_SHOWN),
     missing: missing.slice(0, MISSING_SHOWN).map(({ id, status, version }) => ({
       id,
@@ -149,11 +156,21 @@ export async function commitWay(
   };
 }
 
-function hopsOf({ rendered, versioned, workloads, storedUnixMs }: CommitTrace): Hop[] {
+function rolloutStages({
+  rendered,
+  versioned,
+  workloads,
+  storedUnixMs,
+}: CommitTrace): RolloutStage[] {
   const last = (times: readonly number[], of: number) =>
     times.length < of || times.length === 0 ? undefined : latest(times) - storedUnixMs;
   const acked = workloads.map(({ ackedUnixMs }) => ackedUnixMs).filter((at) => at > 0);
-  const hop = (name: Hop["name"], times: readonly number[], of: number, done = times.length) => ({
+  const hop = (
+    name: RolloutStage["name"],
+    times: readonly number[],
+    of: number,
+    done = times.length,
+  ) => ({
     name,
     done,
     of,

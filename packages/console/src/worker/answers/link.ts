@@ -1,11 +1,15 @@
-import { waitingText } from "@ringwall/client";
-import type { LinkAnswer } from "../../shared/questions.ts";
-import type { Link } from "../link.ts";
-import type { LiveEstate } from "../live-estate.ts";
-import type { Picture } from "../picture.ts";
+import { pendingCommitText } from "@ringwall/client";
+import type { LinkAnswer } from "../../shared/queries.ts";
+import type { ConnectionTracker } from "../connection-tracker.ts";
+import type { FleetView } from "../fleet-view.ts";
+import type { LiveFleet } from "../live-fleet.ts";
 
 /** Returns the connection and control plane status shown above every screen. */
-export function linkAnswer(link: Link, live: LiveEstate, picture: Picture): LinkAnswer {
+export function linkAnswer(
+  link: ConnectionTracker,
+  live: LiveFleet,
+  picture: FleetView,
+): LinkAnswer {
   const tree = live.configuration.value?.tree;
   return {
     state: link.name,
@@ -16,6 +20,6 @@ export function linkAnswer(link: Link, live: LiveEstate, picture: Picture): Link
     held: live.held,
     acceptCommand: live.acceptCommand,
     environment: tree?.environment ?? "",
-    waiting: waitingText(tree?.waiting),
+    waiting: pendingCommitText(tree?.waiting),
   };
 }

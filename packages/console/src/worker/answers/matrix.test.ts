@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { knownEstate } from "../testing/known-estate.ts";
+import { createTestFleet } from "../testing/test-fleet.ts";
 import { matrixAnswer } from "./matrix.ts";
 
 describe("matrixAnswer", () => {
   it("updates a matrix filtered by agent state when the states change", () => {
-    const { picture, degrade } = knownEstate({ "web-1": "web", "web-2": "api" });
+    const { picture, degrade } = createTestFleet({ "web-1": "web", "web-2": "api" });
     const callers = () => {
       const query = { by: "role", callers: "state=DEGRADED", called: "" };
       return matrixAnswer(picture, query)?.rows.map(({ key }) => key);
@@ -16,7 +16,7 @@ describe("matrixAnswer", () => {
   });
 
   it("still answers while a filter is incomplete, and reports the syntax error", () => {
-    const { picture } = knownEstate({ "web-1": "web", "db-1": "db" });
+    const { picture } = createTestFleet({ "web-1": "web", "db-1": "db" });
     const answer = matrixAnswer(picture, { by: "role", callers: "web-1 role=", called: "" });
     expect(answer?.rows.map(({ key }) => key)).toEqual(["web"]);
     expect(answer?.problems).toEqual({ callers: expect.stringContaining("no value"), called: "" });

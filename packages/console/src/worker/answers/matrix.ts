@@ -1,4 +1,4 @@
-import { type MatrixCell, type Reach, workloadPairs } from "@ringwall/analysis";
+import { type MatrixCell, type Reachability, workloadPairs } from "@ringwall/analysis";
 import {
   alwaysAcceptPorts,
   BY_ID,
@@ -13,37 +13,37 @@ import {
 } from "@ringwall/client";
 import { formatTargets } from "@ringwall/policy";
 import type { Cell, CellAnswer, CellRule, MatrixAnswer, MatrixGroup } from "../../shared/matrix.ts";
-import { matrixName, type Questions } from "../../shared/questions.ts";
-import type { Member, Picture } from "../picture.ts";
+import { matrixKey, type Queries } from "../../shared/queries.ts";
+import type { FleetMember, FleetView } from "../fleet-view.ts";
 import { documentOf, peerText } from "../rules.ts";
-import { checkFew, passing, readFilter } from "../typed-filter.ts";
+import { checkWorkloadLimit, filterMembers, readFilter } from "../typed-filter.ts";
 
 /** A label key with more values than this identifies workloads and is not offered for grouping. */
 const VALUES_MAX = 500;
 /** Preferred default grouping keys, which describe a workload's purpose. */
-const FIRST_KEYS = ["role", "app", "service", "tier"];
+const PREFERRED_KEYS = ["role", "app", "service", "tier"];
 
 /** Cache key for a matrix. With a filter it includes agent states, which filters can match. */
-export function matrixStamp(picture: Picture, { callers, called }: MatrixQuery): string {
+export function matrixCacheKey(picture: FleetView, { callers, called }: MatrixQuery): string {
   return callers === "" && called === "" ? picture.rulesStamp : picture.stamp;
 }
 
 /**
  * Computes the connectivity matrix. Returns undefined until the registry and configuration are
- * loaded. Throws EstateTooLargeError or NotKnown.
+ * loaded. Throws FleetTooLargeError or DataUnavailableError.
  */
-export function matrixAnswer(picture: Picture, query: MatrixQuery): MatrixAnswer | undefined {
+export function matrixAnswer(picture: FleetView, query: MatrixQuery): MatrixAnswer | undefined {
   // Do not compute a matrix from a partly loaded registry.
   const members = picture.ruled && picture.members;
   if (members === undefined) return undefined;
   const asked = [query.callers, query.called].map((text) => readFilter(text));
   // Check the size before the expensive computation. Only one side has to be within the limit.
-  const sides = asked.map(({ filter }) => passing(registered(picture), filter).length);
-  checkFew(Math.min(...sides));
+  const sides = asked.map(({ filter }) => filterMembers(registered(picture), filter).length);
+  checkWorkloadLimit(Math.min(...sides));
   const { reach } = picture;
   if (reach === undefined) return undefined;
   const keys = keysOf(members);
-  const by = query.by || firstKey(keys);
+  const by = query.by || defaultGroupKey(keys);
   const view = viewOf(picture, reach, { ...query, by });
   const enforced = new Set(reach.modes.flatMap((mode, at) => (mode === "enforced" ? [at] : [])));
   const everywhere = view.cells.map((row) => row.every((cell) => verdictOf(cell) !== "none"));
@@ -61,8 +61,8 @@ export function matrixAnswer(picture: Picture, query: MatrixQuery): MatrixAnswer
 
 /** One cell with the rules that allow it. */
 export function cellAnswer(
-  picture: Picture,
-  query: Questions["cell"]["ask"],
+  picture: FleetView,
+  query: Queries["cell"]["ask"],
 ): CellAnswer | undefined {
   const { estate, members, reach } = picture;
   if (estate === undefined || members === undefined || reach === undefined) return undefined;
@@ -100,17 +100,17 @@ export function cellAnswer(
     callers: groupOf(callers, enforced, false),
     called: groupOf(called, enforced, false),
     alwaysAccept: alwaysAcceptNotes(picture, [called]),
-    next: nextKey(members, query.by, [...callers.members, ...called.members]),
+    next: drillDownKey(members, query.by, [...callers.members, ...called.members]),
   };
 }
 
 /** Returns the registered workloads, in the order that `reach` indexes them. */
-export function registered({ members = [] }: Picture): readonly Member[] {
+export function registered({ members = [] }: FleetView): readonly FleetMember[] {
   return members.filter(({ effective }) => effective !== undefined);
 }
 
 /** Describes the always-accept ports of the workloads in some columns. */
-function alwaysAcceptNotes(picture: Picture, columns: readonly MatrixSide[]): string[] {
+function alwaysAcceptNotes(picture: FleetView, columns: readonly MatrixSide[]): string[] {
   const all = registered(picture);
   const ids = columns.flatMap(({ members }) => members.flatMap((at) => all[at]?.id ?? []));
   const report = picture.alwaysAccept;
@@ -126,9 +126,9 @@ function alwaysAcceptNotes(picture: Picture, columns: readonly MatrixSide[]): st
   ];
 }
 
-function viewOf(picture: Picture, reach: Reach, query: MatrixQuery): MatrixView {
-  const key = `${matrixStamp(picture, query)} ${matrixName(query)}`;
-  return picture.keep("matrix", key, () => {
+function viewOf(picture: FleetView, reach: Reachability, query: MatrixQuery): MatrixView {
+  const key = `${matrixCacheKey(picture, query)} ${matrixKey(query)}`;
+  return picture.memoize("matrix", key, () => {
     const { configuration } = picture.estate ?? {};
     if (configuration === undefined) return { rows: [], columns: [], cells: [] };
     return matrixView(reach, configuration, registered(picture), {
@@ -165,13 +165,13 @@ function groupOf(
 }
 
 /** Chooses the default grouping key. */
-function firstKey(keys: MatrixAnswer["keys"]): string {
-  const known = FIRST_KEYS.find((name) => keys.some(({ key }) => key === name));
+function defaultGroupKey(keys: MatrixAnswer["keys"]): string {
+  const known = PREFERRED_KEYS.find((name) => keys.some(({ key }) => key === name));
   return known ?? keys.find(({ values }) => values > 1)?.key ?? BY_ID;
 }
 
 /** Returns the label keys usable for grouping, fewest values first. */
-function keysOf(members: readonly Member[]): MatrixAnswer["keys"] {
+function keysOf(members: readonly FleetMember[]): MatrixAnswer["keys"] {
   const values = new Map<string, Set<string>>();
   for (const { labels } of members) {
     for (const [key, value] of Object.entries(labels)) {
@@ -188,7 +188,11 @@ function keysOf(members: readonly Member[]): MatrixAnswer["keys"] {
 /**
  * Chooses the drill-down key: the one with the fewest values that splits the cell, or else `id`.
  */
-function nextKey(members: readonly Member[], by: string, inside: readonly number[]): string {
+function drillDownKey(
+  members: readonly FleetMember[],
+  by: string,
+  inside: readonly number[],
+): string {
   if (by === BY_ID) return "";
   const some = inside.flatMap((at) => members[at] ?? []);
   return keysOf(some).find(({ key, values }) => key !== by && values > 1)?.key ?? BY_ID;

@@ -1,27 +1,27 @@
 import {
-  accepted,
   alwaysAcceptPorts,
   hasNeverEnforced,
   type Operator,
   OperatorError,
   readPolicy,
   ruleNames,
-  strangers,
+  unregisteredAgentViews,
+  unwrapResponse,
   withRuleNames,
   workloadViews,
 } from "@ringwall/client";
 import { groupBy, hasPorts, protocolText } from "@ringwall/policy";
 import type { OutboundRoute, ResolvedRule, WorkloadPolicy } from "@ringwall/wire";
 import type {
-  Part,
+  Loadable,
   RouteRow,
   RuleRow,
   VersionRow,
   WorkloadAnswer,
 } from "../../shared/workloads.ts";
-import { problemOf } from "../fact.ts";
-import type { LiveEstate } from "../live-estate.ts";
-import { type Member, type Picture, rowOf } from "../picture.ts";
+import { problemOf } from "../cached-value.ts";
+import { type FleetMember, type FleetView, rowOf } from "../fleet-view.ts";
+import type { LiveFleet } from "../live-fleet.ts";
 import { documentOf, peerText, rulesById } from "../rules.ts";
 
 const CALLERS_SHOWN = 60;
@@ -31,8 +31,8 @@ const CALLERS_SHOWN = 60;
  */
 export async function workloadAnswer(
   operator: Operator,
-  live: LiveEstate,
-  picture: Picture,
+  live: LiveFleet,
+  picture: FleetView,
   id: string,
 ): Promise<WorkloadAnswer | undefined> {
   const { estate, members } = picture;
@@ -49,12 +49,12 @@ export async function workloadAnswer(
   const only = estate.workloads.filter(({ workload }) => workload.id === id);
   const view = [
     ...workloadViews({ ...estate, workloads: only }, statuses),
-    ...strangers(estate, statuses),
+    ...unregisteredAgentViews(estate, statuses),
   ][0];
   const record = estate.records.get(id);
   const [policy, versions] = await Promise.all([
-    part(async () => (await readPolicy(operator, id, 0n)).policy),
-    part(async () => versionRows(operator, picture, id)),
+    load(async () => (await readPolicy(operator, id, 0n)).policy),
+    load(async () => versionRows(operator, picture, id)),
   ]);
   return {
     row: rowOf(member),
@@ -74,14 +74,17 @@ export async function workloadAnswer(
       agent: view?.agent ?? "",
       ...view?.facts,
     }).filter(([, value]) => value !== ""),
-    rules: mapPart(policy, (found) => ruleRows(picture, found)),
-    routes: mapPart(policy, ({ outboundRoutes }) => outboundRoutes.map(routeRow)),
+    rules: mapLoadable(policy, (found) => ruleRows(picture, found)),
+    routes: mapLoadable(policy, ({ outboundRoutes }) => outboundRoutes.map(routeRow)),
     versions,
   };
 }
 
 /** Says who can reach a workload although no rule allows it. */
-export function reachNote(picture: Picture, { id, mode }: Pick<Member, "id" | "mode">): string {
+export function reachNote(
+  picture: FleetView,
+  { id, mode }: Pick<FleetMember, "id" | "mode">,
+): string {
   if (mode === "") return "";
   if (mode !== "enforced") return `In ${mode} mode, all other traffic is allowed too.`;
   if (hasNeverEnforced(picture.estate?.records.get(id), picture.statusOf(id))) {
@@ -97,7 +100,7 @@ export function reachNote(picture: Picture, { id, mode }: Pick<Member, "id" | "m
     : `Open to everyone (always-accept): ${open.join(", ")}. All other traffic is denied.`;
 }
 
-async function part<Value>(read: () => Promise<Value>): Promise<Part<Value>> {
+async function load<Value>(read: () => Promise<Value>): Promise<Loadable<Value>> {
   try {
     return { state: "known", value: await read() };
   } catch (error) {
@@ -105,12 +108,12 @@ async function part<Value>(read: () => Promise<Value>): Promise<Part<Value>> {
   }
 }
 
-function mapPart<From, To>(from: Part<From>, map: (value: From) => To): Part<To> {
+function mapLoadable<From, To>(from: Loadable<From>, map: (value: From) => To): Loadable<To> {
   return from.state === "known" ? { state: "known", value: map(from.value) } : from;
 }
 
 /** Lists the rules of a policy, with one row per authored rule even if it spans protocols. */
-function ruleRows(picture: Picture, { inboundRules }: WorkloadPolicy): RuleRow[] {
+function ruleRows(picture: FleetView, { inboundRules }: WorkloadPolicy): RuleRow[] {
   const { estate } = picture;
   if (estate === undefined) return [];
   const authored = rulesById(estate.configuration);
@@ -163,12 +166,12 @@ function routeRow({ outbound, route, splits, ...addresses }: OutboundRoute): Rou
 
 async function versionRows(
   operator: Operator,
-  picture: Picture,
+  picture: FleetView,
   workload: string,
 ): Promise<VersionRow[]> {
   const verb = "policy.history";
   const request = { workload, limit: 0 };
-  const { entries } = accepted(verb, await operator.call(verb, request));
+  const { entries } = unwrapResponse(verb, await operator.call(verb, request));
   const names = picture.estate === undefined ? new Map() : ruleNames(picture.estate.configuration);
   return entries.map(({ version, timeUnixMs, inputs, changes, note }) => ({
     version: Number(version),

@@ -1,25 +1,25 @@
-import type { Questions } from "../../shared/questions.ts";
+import type { Queries } from "../../shared/queries.ts";
 import type { WorkloadsAnswer } from "../../shared/workloads.ts";
-import type { LiveEstate } from "../live-estate.ts";
-import { type Member, type Picture, rowOf } from "../picture.ts";
-import { checkFew, passing, readFilter } from "../typed-filter.ts";
+import { type FleetMember, type FleetView, rowOf } from "../fleet-view.ts";
+import type { LiveFleet } from "../live-fleet.ts";
+import { checkWorkloadLimit, filterMembers, readFilter } from "../typed-filter.ts";
 
 /**
- * Returns one page of the workload list, or undefined until the registry is loaded. Throws NotKnown
+ * Returns one page of the workload list, or undefined until the registry is loaded. Throws DataUnavailableError
  * if too many workloads match.
  */
 export function workloadsAnswer(
-  live: LiveEstate,
-  picture: Picture,
-  { filter: text, from, count }: Questions["workloads"]["ask"],
+  live: LiveFleet,
+  picture: FleetView,
+  { filter: text, from, count }: Queries["workloads"]["ask"],
 ): WorkloadsAnswer | undefined {
   const { members } = picture;
   if (members === undefined) return undefined;
   const { filter, problem } = readFilter(text);
-  const matched = picture.keep("matched", `${picture.stamp} ${text}`, () =>
-    passing(members, filter),
+  const matched = picture.memoize("matched", `${picture.stamp} ${text}`, () =>
+    filterMembers(members, filter),
   );
-  checkFew(matched.length);
+  checkWorkloadLimit(matched.length);
   return {
     total: members.length,
     isReading: live.isReading,
@@ -31,7 +31,7 @@ export function workloadsAnswer(
   };
 }
 
-function stateCounts(members: readonly Member[]): Record<string, number> {
+function stateCounts(members: readonly FleetMember[]): Record<string, number> {
   const counts: Record<string, number> = {};
   for (const { state } of members) counts[state] = (counts[state] ?? 0) + 1;
   return counts;

@@ -1,0 +1,82 @@
+import { differsOnlyWhereUpdated, type RulesetListing } from "../nftables/compare.ts";
+import type { ExternalChangeTracker } from "./external-change-tracker.ts";
+
+/**
+ * A listing of the table. Undefined if the table is not, or may not be, the one that was loaded.
+ */
+type PendingListing = Promise<RulesetListing | undefined>;
+
+/** Lists the table. */
+type ListTable = () => PendingListing;
+
+/**
+ * The reference for drift detection: nft's listing of the chains as they were loaded. Listing takes
+ * three times as long as changing a rule. So while the monitor shows that no other process has
+ * touched the table, the listing is deferred to the next drift check, which needs one anyway.
+ */
+export class ReferenceListing {
+  #state:
+    | {
+        readonly kind: "unread";
+        readonly calm: ExternalChangeTracker;
+        readonly former: PendingListing | "none";
+      }
+    | { readonly kind: "read"; readonly reading: PendingListing };
+
+  /**
+   * Lists the table immediately, unless `calm` began before the load and still holds. `former` is
+   * the listing from before an incremental update.
+   */
+  constructor(
+    print: ListTable,
+    calm?: ExternalChangeTracker,
+    former: PendingListing | "none" = "none",
+  ) {
+    this.#state =
+      calm?.isUnchanged === true
+        ? { kind: "unread", calm, former }
+        : { kind: "read", reading: verifyAgainst(former, print()) };
+  }
+
+  /** The listing, once it has started. Await it before changing the table. */
+  get reading(): Promise<unknown> | undefined {
+    return this.#state.kind === "read" ? this.#state.reading : undefined;
+  }
+
+  /**
+   * Returns the reference to use after an incremental rule change. A deferred one is reused, so its
+   * `ExternalChangeTracker` must hold for the whole time.
+   */
+  afterUpdate(print: ListTable, calm: ExternalChangeTracker | undefined): ReferenceListing {
+    return this.#state.kind === "unread"
+      ? this
+      : new ReferenceListing(print, calm, this.#state.reading);
+  }
+
+  /** Returns the reference listing, taking it now if it was deferred. */
+  read(print: ListTable): PendingListing {
+    if (this.#state.kind === "unread") {
+      const { calm, former } = this.#state;
+      const confirmed = print().then(async (printed) =>
+        (await calm.confirm()) ? printed : undefined,
+      );
+      this.#state = { kind: "read", reading: verifyAgainst(former, confirmed) };
+    }
+    return this.#state.reading;
+  }
+}
+
+/**
+ * Returns `reading` only if it matches `former` outside the parts that the update wrote. Otherwise,
+ * tampering from before the update would become part of the reference.
+ */
+async function verifyAgainst(
+  former: PendingListing | "none",
+  reading: PendingListing,
+): PendingListing {
+  if (former === "none") return reading;
+  const [before, after] = await Promise.all([former, reading]);
+  return before !== undefined && after !== undefined && differsOnlyWhereUpdated(before, after)
+    ? after
+    : undefined;
+}

@@ -1,0 +1,53 @@
+import { create } from "@bufbuild/protobuf";
+import { bodyDigest, canonical } from "@ringwall/rendered";
+import { WorkloadPolicySchema } from "@ringwall/wire";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { REFUSAL_CONFIRM_MS, RefusalClassifier } from "./refusal-classifier.ts";
+
+const BODY = bodyDigest(canonical(create(WorkloadPolicySchema, {})));
+const TROUBLE = { code: "backend-unavailable" };
+
+let nowMs: number;
+let healthy: boolean;
+let judge: RefusalClassifier;
+
+beforeEach(() => {
+  nowMs = 1000;
+  healthy = true;
+  vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  judge = new RefusalClassifier(
+    () => Promise.resolve({ ok: healthy, words: healthy ? "" : "no such table" }),
+    {},
+  );
+});
+
+afterEach(() => {
+  vi.restoreAllMocks();
+});
+
+describe("a refusal by nft", () => {
+  it("is final once nft refuses the same body again later while accepting other scripts", async () => {
+    await expect(judge.classify(BODY, "bad set")).rejects.toMatchObject(TROUBLE);
+    nowMs += REFUSAL_CONFIRM_MS - 1;
+    await expect(judge.classify(BODY, "bad set")).rejects.toMatchObject(TROUBLE);
+    nowMs += 1;
+    expect(await judge.classify(BODY, "bad set")).toEqual({ ok: false, detail: "bad set" });
+  });
+
+  it("is never final on a host where nft refuses every script", async () => {
+    healthy = false;
+    for (let tries = 0; tries < 5; tries += 1) {
+      nowMs += REFUSAL_CONFIRM_MS;
+      await expect(judge.classify(BODY, "bad set")).rejects.toThrow(
+        "known-good ruleset: no such table",
+      );
+    }
+  });
+
+  it("is forgotten once nft accepts the body", async () => {
+    await expect(judge.classify(BODY, "bad set")).rejects.toMatchObject(TROUBLE);
+    nowMs += REFUSAL_CONFIRM_MS;
+    judge.recordAccepted(BODY);
+    await expect(judge.classify(BODY, "bad set")).rejects.toMatchObject(TROUBLE);
+  });
+});

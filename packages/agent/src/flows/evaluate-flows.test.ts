@@ -1,0 +1,47 @@
+import { FlowVerdict, Protocol } from "@ringwall/wire";
+import { describe, expect, it } from "vitest";
+import { evaluateFlows } from "./evaluate-flows.ts";
+
+const range = { $typeName: "ringwall.v1.PortRange", start: 80, end: 90 } as const;
+const rule = { $typeName: "ringwall.v1.ResolvedRule" } as const;
+const POLICY = {
+  inboundRules: [
+    {
+      ...rule,
+      ruleId: "web/tcp",
+      protocol: Protocol.TCP,
+      ports: [range],
+      peerCidrs: ["10.0.0.0/24", "10.2.0.9/32", "203.0.113.7/32", "2001:db8::/32"],
+    },
+    {
+      ...rule,
+      ruleId: "ping/icmp",
+      protocol: Protocol.ICMP,
+      ports: [],
+      peerCidrs: ["10.0.0.2/32", "::/0"],
+    },
+  ],
+};
+
+describe("evaluateFlows", () => {
+  it.each([
+    ["a host in a prefix", "10.0.0.2/32", 6, 80, FlowVerdict.ALLOWED, "web/tcp"],
+    ["a host by itself", "10.2.0.9/32", 6, 90, FlowVerdict.ALLOWED, "web/tcp"],
+    ["another host", "10.2.0.8/32", 6, 80, FlowVerdict.NOT_ALLOWED, ""],
+    ["another port", "10.0.0.2/32", 6, 91, FlowVerdict.NOT_ALLOWED, ""],
+    ["another protocol", "10.0.0.2/32", 17, 80, FlowVerdict.NOT_ALLOWED, ""],
+    ["a protocol that no rule can name", "10.0.0.2/32", 47, 0, FlowVerdict.NOT_ALLOWED, ""],
+    ["the rescue port", "192.0.2.1/32", 6, 22, FlowVerdict.ALWAYS_ACCEPTED, ""],
+    ["ICMP", "10.0.0.2/32", 1, 0, FlowVerdict.ALLOWED, "ping/icmp"],
+    ["ICMPv6", "fd00::1/128", 58, 0, FlowVerdict.ALLOWED, "ping/icmp"],
+    ["a shortened source as a whole", "2001:db8:1::/48", 6, 80, FlowVerdict.ALLOWED, "web/tcp"],
+    ["a shortened source in part", "203.0.113.0/24", 6, 80, FlowVerdict.UNSPECIFIED, ""],
+    ["a shortened source of strangers", "203.0.112.0/24", 6, 80, FlowVerdict.NOT_ALLOWED, ""],
+  ])("returns the verdict and rule for %s", (_what, cidr, protocol, port, verdict, ruleId) => {
+    const [source = "", length = ""] = cidr.split("/");
+    const flow = { source, length: Number(length), protocol, port };
+    expect(evaluateFlows(POLICY, [{ protocol: "tcp", port: 22 }], [flow])).toEqual([
+      { verdict, ruleId },
+    ]);
+  });
+});

@@ -1,0 +1,64 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import {
+  type BrokenFlow,
+  BrokenFlowSchema,
+  type CheckFlowsResponse,
+  CheckFlowsResponseSchema,
+  FlowCheckVerdict,
+  type FlowGap,
+  type MissingEvidence,
+  MissingEvidenceSchema,
+} from "@ringwall/wire";
+import { type InboundFlow, MAX_LISTED_FLOWS } from "./broken-flows.ts";
+import type { FlowCheck } from "./check-flows.ts";
+import { gapReason } from "./evidence.ts";
+import { encodeFlow } from "./stored-day.ts";
+
+/** Byte budget for each list of flows in a response. A flow takes less than 1 KB. */
+const LIST_BUDGET_BYTES = 300_000;
+
+const VERDICTS: Readonly<Record<FlowCheck["verdict"], FlowCheckVerdict>> = {
+  safe: FlowCheckVerdict.SAFE,
+  unsafe: FlowCheckVerdict.UNSAFE,
+  unknown: FlowCheckVerdict.UNKNOWN,
+};
+
+/** Converts a check result to its API response. Hosts have reported their flows up to `untilS`. */
+export function encodeFlowCheck(check: FlowCheck, untilS: number): CheckFlowsResponse {
+  return create(CheckFlowsResponseSchema, {
+    verdict: VERDICTS[check.verdict],
+    broken: encodeFlowList(check.broken),
+    brokenCount: check.brokenCount,
+    unanswered: encodeFlowList(check.unanswered, MAX_LISTED_FLOWS / 10),
+    ephemeral: encodeFlowList(check.ephemeral, MAX_LISTED_FLOWS / 10),
+    missing: check.missing
+      .slice(0, MAX_LISTED_FLOWS)
+      .map(({ workload, gap }) => encodeMissingEvidence(workload, gap)),
+    missingCount: check.missing.length,
+    untilUnixS: BigInt(untilS),
+  });
+}
+
+/** Converts a gap in a workload's flow data to its API message. */
+export function encodeMissingEvidence(workload: string, gap: FlowGap): MissingEvidence {
+  return create(MissingEvidenceSchema, { workload, gap, reason: gapReason(gap) });
+}
+
+/**
+ * Returns the leading flows that fit the byte budget. Sizes vary, as sources can have many labels.
+ */
+function encodeFlowList(flows: readonly InboundFlow[], most = MAX_LISTED_FLOWS): BrokenFlow[] {
+  const list: BrokenFlow[] = [];
+  let bytes = 0;
+  for (const { workload, source, ...flow } of flows.slice(0, most)) {
+    const one = create(BrokenFlowSchema, {
+      workload,
+      caller: source.party,
+      flow: encodeFlow({ source, ...flow }),
+    });
+    bytes += toBinary(BrokenFlowSchema, one).length;
+    if (bytes > LIST_BUDGET_BYTES) break;
+    list.push(one);
+  }
+  return list;
+}

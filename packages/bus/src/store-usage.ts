@@ -1,0 +1,44 @@
+import type { Bus } from "./connect.ts";
+import { fetchMonitorPage, field } from "./monitor-page.ts";
+
+/** The fraction of a storage limit at which operators are warned. */
+export const STORE_WARN_RATIO = 0.8;
+
+/** The usage of one JetStream storage limit. */
+export interface StoreUsage {
+  /** The limit's name in messages, for example `the server's store`. */
+  readonly what: string;
+  readonly usedBytes: number;
+  readonly limitBytes: number;
+  readonly share: number;
+}
+
+/**
+ * Returns the storage limit that is closest to being reached: the account's, a stream's, or the
+ * server's, which is visible only through `monitorUrl`. Returns undefined if no limit is visible.
+ */
+export async function fetchStoreUsage(
+  bus: Bus,
+  monitorUrl: string | undefined,
+): Promise<StoreUsage | undefined> {
+  const { limits, storage } = await bus.jsm.getAccountInfo();
+  const uses = [toUsage("the account's store", storage, limits.max_storage)];
+  if (monitorUrl !== undefined && monitorUrl !== "") {
+    // An unreachable monitoring endpoint is reported elsewhere.
+    const page = await fetchMonitorPage(monitorUrl, "/jsz").catch(() => undefined);
+    const limit = field(field(page, "config"), "max_storage");
+    uses.push(toUsage("the server's store", field(page, "storage"), limit));
+  }
+  for await (const { config, state } of bus.jsm.streams.list()) {
+    if (config.name.startsWith(`${bus.names.prefix}-`) && config.discard === "new") {
+      uses.push(toUsage(config.name, state.bytes, config.max_bytes));
+    }
+  }
+  return uses.filter((use) => use !== undefined).sort((a, b) => b.share - a.share)[0];
+}
+
+function toUsage(what: string, used: unknown, limit: unknown): StoreUsage | undefined {
+  return typeof used === "number" && typeof limit === "number" && limit > 0
+    ? { what, usedBytes: used, limitBytes: limit, share: used / limit }
+    : undefined;
+}

@@ -1,0 +1,148 @@
+import {
+  type Change,
+  conflictError,
+  count,
+  effectivePuts,
+  environmentFor,
+  type FlowImpact,
+  type LiveTree,
+  modeLines,
+  type Operator,
+  type Put,
+  submit,
+} from "@ringwall/client";
+import { connectionLines, connectionsJson } from "../output/connections.ts";
+import { flowVerdictJson, verdictLines } from "../output/observed-flows.ts";
+import type { Session } from "../session.ts";
+import {
+  type CommitOptions,
+  type CommitResult,
+  commitJson,
+  commitText,
+  confirmLines,
+  convergedLines,
+  requireAccepted,
+  showWarnings,
+  toChangeOptions,
+  waitIfRequested,
+} from "./commit-result.ts";
+import { previewConnectionChanges, previewDeniedFlows } from "./preview-connections.ts";
+
+/** Options of commands that edit the live tree directly, such as `label` and `mode`. */
+export interface EditOptions extends CommitOptions {
+  readonly message?: string;
+  readonly dryRun?: boolean;
+  readonly wait?: number | true;
+  /** Window of observed flows in milliseconds; default seven days. */
+  readonly since?: number;
+}
+
+/** The files that an edit writes, and the tree that it was based on. */
+export interface Edit {
+  readonly tree: LiveTree;
+  readonly puts: readonly Put[];
+  /** Callback that can veto the edit's effect on modes. See Change. */
+  readonly judgeModes?: Change["judgeModes"];
+  /** Hosts that the author explicitly takes out of enforced mode. */
+  readonly weakened?: readonly string[];
+  /** True if the edit could block traffic, so it should be checked against observed flows. */
+  readonly asksSeen?: boolean;
+}
+
+/** An edit that was committed. */
+export interface EditResult extends CommitResult, Pick<Edit, "weakened"> {
+  readonly puts: readonly Put[];
+  /** Observed flows that the edit denies. Undefined if not requested or unavailable. */
+  readonly seen: FlowImpact | undefined;
+}
+
+const ATTEMPTS = 5;
+
+/**
+ * Runs a read-modify-write on the live tree with optimistic concurrency. On a conflict, `edit` runs
+ * again on the new tree. That is safe because an edit sets values rather than replacing whole files
+ * with stale copies.
+ */
+export async function commitEdit(
+  session: Session,
+  options: EditOptions & { readonly message: string },
+  edit: (operator: Operator) => Promise<Edit>,
+): Promise<EditResult> {
+  const operator = await session.operator();
+  for (let attempt = 1; ; attempt += 1) {
+    const { tree, puts, judgeModes, weakened = [], asksSeen = false } = await edit(operator);
+    const changed = effectivePuts(tree, puts);
+    const change: Change = {
+      base: tree,
+      puts: changed,
+      removals: [],
+      message: options.message,
+      environment: await environmentFor(operator, tree, session.globals.environment),
+      dryRun: options.dryRun === true,
+      ...toChangeOptions(options),
+      ...(judgeModes && { judgeModes }),
+    };
+    // Check before committing: afterwards, no flow would count as newly denied.
+    const seen =
+      asksSeen && changed.length > 0
+        ? await previewDeniedFlows(session, change, weakened, options.since)
+        : undefined;
+    const outcome = await submit(operator, change);
+    if (outcome.kind !== "conflict") {
+      return { ...requireAccepted(outcome, () => undefined), puts: changed, weakened, seen };
+    }
+    if (attempt === ATTEMPTS) throw conflictError(outcome.head);
+  }
+}
+
+/** Prints the result of an edit, after waiting for convergence if `--wait` was given. */
+export async function reportEdit(
+  session: Session,
+  edited: EditResult,
+  options: EditOptions,
+  done: () => string,
+  data: Readonly<Record<string, unknown>> = {},
+): Promise<void> {
+  const { commit, warnings, puts, modes, weakened, seen } = edited;
+  showWarnings(session, warnings);
+  const dryRun = options.dryRun === true;
+  const waited = dryRun ? undefined : await waitIfRequested(session, commit, options.wait);
+  const flows = dryRun
+    ? await previewConnectionChanges(session, { puts, removals: [] }, weakened)
+    : undefined;
+  const document = {
+    dryRun,
+    commit: dryRun ? null : commitJson(commit),
+    changed: puts.map(({ layer, path }) => `${layer}/${path}`),
+    ...data,
+    modes,
+    warnings,
+    ...(seen === undefined ? {} : { seen: flowVerdictJson(seen) }),
+    ...(flows === undefined ? {} : { connections: connectionsJson(flows) }),
+    ...(waited === undefined ? {} : { converged: waited }),
+  };
+  const verdict = seen === undefined ? [] : verdictLines(seen, session.out.paint);
+  session.out.result(document, () => {
+    if (dryRun) {
+      return [
+        `would have ${done()}: ${count(puts.length, "document")} to write`,
+        ...modeLines(modes),
+        ...(flows === undefined ? [] : connectionLines(flows, session.out.paint, {}, seen)),
+        ...verdict,
+      ];
+    }
+    if (puts.length === 0 && modes.weakened.length === 0) {
+      return [
+        `nothing changed: already set as of ${commitText(commit)}`,
+        ...convergedLines(waited),
+      ];
+    }
+    return [
+      `${done()}: ${commitText(commit)}`,
+      ...modeLines(modes),
+      ...verdict,
+      ...confirmLines(commit),
+      ...convergedLines(waited),
+    ];
+  });
+}

@@ -1,0 +1,67 @@
+import {
+  type Change,
+  type ConnectionEffect,
+  checkFlowImpact,
+  connectionEffect,
+  count,
+  type FlowImpact,
+  OperatorError,
+  OVERRIDE_HINT,
+} from "@ringwall/client";
+import type { FindingLine } from "../errors.ts";
+import { findingLines } from "../output/findings.ts";
+import type { Session } from "../session.ts";
+
+/**
+ * Returns the connections that an already validated change would open or close. Warns and returns
+ * undefined if the registry is unavailable.
+ */
+export async function previewConnectionChanges(
+  session: Session,
+  change: Pick<Change, "puts" | "removals">,
+  weakened: readonly string[] = [],
+): Promise<ConnectionEffect | undefined> {
+  try {
+    return await connectionEffect(await session.operator(), change, weakened);
+  } catch (error) {
+    if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
+    session.out.warn(`could not preview connection changes: ${error.message}`);
+    return undefined;
+  }
+}
+
+/**
+ * Returns the observed flows that a change would deny. Warns and returns undefined if that cannot
+ * be determined. Callers must not treat undefined as safe.
+ */
+export async function previewDeniedFlows(
+  session: Session,
+  change: Change,
+  weakened: readonly string[] = [],
+  windowMs?: number,
+): Promise<FlowImpact | undefined> {
+  try {
+    return await checkFlowImpact(await session.operator(), change, weakened, Date.now(), windowMs);
+  } catch (error) {
+    if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
+    session.out.warn(`could not check the change against observed flows: ${error.message}`);
+    return undefined;
+  }
+}
+
+/**
+ * Throws OperatorError `invalid` if a connection test fails, as `apply` would. Otherwise prints any
+ * warnings.
+ */
+export function requirePassingTests(session: Session, findings: readonly FindingLine[]): void {
+  const broken = findings.filter(({ warning }) => !warning);
+  if (broken.length === 0) {
+    if (session.out.json) return;
+    for (const line of findingLines(findings, session.out.paint)) session.out.note(line);
+    return;
+  }
+  throw new OperatorError("invalid", `${count(broken.length, "connection test")} would fail`, {
+    findings,
+    hint: OVERRIDE_HINT,
+  });
+}

@@ -1,0 +1,166 @@
+import { readFile, writeFile } from "node:fs/promises";
+import { create, fromJsonString, toJsonString } from "@bufbuild/protobuf";
+import {
+  ALWAYS_ACCEPT_FACT,
+  getBlob,
+  listWorkloads,
+  mapParallel,
+  type Operator,
+  OperatorError,
+  readConfigTree,
+  sha256,
+  tryListStatus,
+  wireLayer,
+} from "@ringwall/client";
+import {
+  CALLS,
+  type CallName,
+  type CallRequestInit,
+  type CallResponse,
+  type CallResponseInit,
+  type EstateFile,
+  EstateFileSchema,
+  type GetBlobRequest,
+  toHex,
+  type WorkloadRecord,
+  WorkloadRecordSchema,
+} from "@ringwall/wire";
+import { messageOf } from "../errors.ts";
+
+/** Exports all workloads and the live tree to a snapshot file. Returns the workload count. */
+export async function writeSnapshotFile(operator: Operator, file: string): Promise<number> {
+  const [tree, { workloads }, statuses = []] = await Promise.all([
+    readConfigTree(operator),
+    listWorkloads(operator),
+    tryListStatus(operator),
+  ]);
+  const files = await mapParallel(tree.files, async ({ layer, path, sha256: digest }) => ({
+    layer: wireLayer(layer),
+    path,
+    data: await getBlob(operator, digest),
+  }));
+  const hasLedger = tree.ledgerSha256.length > 0;
+  const estate = create(EstateFileSchema, {
+    timeUnixMs: BigInt(Date.now()),
+    environment: tree.environment,
+    ...(tree.commit === undefined ? {} : { head: tree.commit }),
+    workloads: workloads.map(keepPolicyFields),
+    alwaysAccept: Object.fromEntries(
+      statuses.flatMap(({ workload, facts }) => {
+        const ports = facts[ALWAYS_ACCEPT_FACT];
+        return ports === undefined ? [] : [[workload, ports]];
+      }),
+    ),
+    files,
+    ...(hasLedger ? { ledger: await getBlob(operator, tree.ledgerSha256) } : {}),
+  });
+  await writeFile(file, `${toJsonString(EstateFileSchema, estate)}\n`, { mode: 0o600 });
+  return workloads.length;
+}
+
+/** Keeps only the fields that determine rules, modes and routes. Omits agent keys and subnets. */
+function keepPolicyFields(record: WorkloadRecord): WorkloadRecord {
+  const { id, labels, addresses, rows, outbounds, presence, enforced, leased } = record;
+  return create(WorkloadRecordSchema, {
+    id,
+    labels,
+    addresses,
+    rows,
+    outbounds,
+    presence,
+    enforced,
+    leased,
+  });
+}
+
+/** A read-only Operator that answers API calls from an exported snapshot file. */
+export class SnapshotOperator implements Operator {
+  readonly #snapshot: EstateFile;
+  readonly #blobs: ReadonlyMap<string, Uint8Array>;
+
+  constructor(estate: EstateFile) {
+    this.#snapshot = estate;
+    const contents = [...estate.files.map(({ data }) => data), estate.ledger];
+    this.#blobs = new Map(contents.map((data) => [toHex(sha256(data)), data]));
+  }
+
+  /** Reads a file that `ringwall get workloads --export` wrote. Throws OperatorError `usage`. */
+  static async open(file: string): Promise<SnapshotOperator> {
+    try {
+      const text = await readFile(file, "utf8");
+      return new SnapshotOperator(
+        fromJsonString(EstateFileSchema, text, { ignoreUnknownFields: true }),
+      );
+    } catch (error) {
+      throw new OperatorError(
+        "usage",
+        `${file} can't be read as a fleet snapshot: ${messageOf(error)}`,
+        {
+          hint: "write it with `ringwall get workloads --export FILE`",
+        },
+      );
+    }
+  }
+
+  /** When the file was written. */
+  get time(): Date {
+    return new Date(Number(this.#snapshot.timeUnixMs));
+  }
+
+  async call<Name extends CallName>(
+    verb: Name,
+    body: CallRequestInit<Name>,
+  ): Promise<CallResponse<Name>> {
+    const response: (typeof CALLS)[Name]["response"] = CALLS[verb].response;
+    // `#answer` returns the response shape for this verb.
+    return create(response, this.#answer(verb, body) as CallResponseInit<Name>);
+  }
+
+  async callAll(): Promise<[]> {
+    return [];
+  }
+
+  // biome-ignore lint/correctness/useYield: a snapshot has no updates
+  async *follow(): AsyncGenerator<never, void, void> {
+    throw new OperatorError("usage", "watching needs a control plane, not a file");
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {}
+
+  #answer(verb: string, body: unknown): object {
+    const { head, environment, files, ledger, workloads, alwaysAccept } = this.#snapshot;
+    switch (verb) {
+      case "config.tree":
+        return {
+          environment,
+          more: false,
+          ...(head === undefined ? {} : { commit: head }),
+          files: files.map(({ layer, path, data }) => {
+            return { layer, path, sha256: sha256(data), size: BigInt(data.length) };
+          }),
+          ledgerSha256: ledger.length === 0 ? new Uint8Array() : sha256(ledger),
+        };
+      case "config.get-blob": {
+        // The verb determines the request type.
+        const { sha256: digest } = body as GetBlobRequest;
+        const data = this.#blobs.get(toHex(digest));
+        return data === undefined
+          ? { error: { code: "not_found", message: `the snapshot has no blob ${toHex(digest)}` } }
+          : { count: 1, data };
+      }
+      case "config.commits":
+        return { commits: [], more: false };
+      case "workload.list":
+        return { workloads, more: false };
+      case "status.list":
+        return {
+          workloads: Object.entries(alwaysAccept).map(([workload, ports]) => {
+            return { workload, facts: { [ALWAYS_ACCEPT_FACT]: ports } };
+          }),
+          more: false,
+        };
+      default:
+        throw new OperatorError("usage", `${verb} needs a control plane, not a file`);
+    }
+  }
+}

@@ -1,0 +1,170 @@
+import {
+  type ConfigTree,
+  commitsNewestFirst,
+  getBlob,
+  idOf,
+  type Operator,
+  OperatorError,
+  readConfigTree,
+  shortHex,
+} from "@ringwall/client";
+import {
+  Content,
+  environmentProblem,
+  type Ledger,
+  type LiveTrees,
+  layeredTree,
+  readLedger,
+} from "@ringwall/declared";
+import { DataDirectoryReader } from "@ringwall/declared/fs";
+import { type CommitSummary, toHex } from "@ringwall/wire";
+import type { Session } from "../session.ts";
+import { asOperatorError } from "./failure.ts";
+import type { ChosenProfile } from "./options.ts";
+import { Progress } from "./progress.ts";
+import { readContents } from "./read-contents.ts";
+
+/** A read-only snapshot of the live configuration. */
+export interface LiveSnapshot {
+  readonly live: LiveTrees;
+  readonly ledger?: Ledger;
+  /** Display name: a commit or a data directory. */
+  readonly name: string;
+  /** Set if the snapshot came from a control plane. */
+  readonly config?: ConfigTree;
+  /** Set if the snapshot came from a data directory. */
+  readonly fingerprint?: string;
+  /** Collections of a data directory that were not read. */
+  readonly unread?: readonly string[];
+}
+
+type Contents = ReadonlyMap<string, Content>;
+
+/** Reads a profile's live configuration. Skips fetching files whose digest is in `known`. */
+export async function readLive(
+  session: Session,
+  chosen: ChosenProfile,
+  environment: string,
+  known: Contents,
+): Promise<LiveSnapshot> {
+  if (chosen.kind === "ringwall") {
+    const operator = await session.operator();
+    const config = await readConfigTree(operator);
+    return readCommit(session, config, known);
+  }
+  const progress = new Progress(session);
+  const { dataDirectory } = chosen;
+  const reader = new DataDirectoryReader(dataDirectory, environment);
+  const reading = await asOperatorError("", () =>
+    reader.read((files) => progress.show("reading the live configuration", files)),
+  );
+  progress.clear();
+  const unread = reading.collections.filter((name) => name !== "core" && name !== environment);
+  if (!reading.collections.includes(environment))
+    checkOtherEnvironments(dataDirectory, environment, unread);
+  return { ...reading, name: dataDirectory, unread };
+}
+
+/** Throws if the gateway has other environments but not this one: the name is probably wrong. */
+function checkOtherEnvironments(
+  directory: string,
+  environment: string,
+  others: readonly string[],
+): void {
+  const environments = others.filter((name) => environmentProblem(name) === undefined);
+  if (environments.length === 0) return;
+  const folder = `${directory}/config/resources`;
+  throw new OperatorError(
+    "usage",
+    `${folder} has no collection "${environment}"; there are ${environments.join(", ")}`,
+    {
+      hint: `use the gateway's name: --env ${environments[0]}. For a new environment, create its folder first`,
+    },
+  );
+}
+
+/** Reads the files and the ledger of a commit. */
+export async function readCommit(
+  session: Session,
+  config: ConfigTree,
+  known: Contents,
+): Promise<LiveSnapshot> {
+  const operator = await session.operator();
+  const progress = new Progress(session);
+  const live = await readContents(operator, config.files, known, (read, all) =>
+    progress.show("reading the live configuration", read, all),
+  );
+  const ledger = await readCommitLedger(operator, config);
+  progress.clear();
+  return {
+    live,
+    config,
+    name: config.commit === undefined ? "no commit yet" : commitName(config.commit),
+    ...(ledger === undefined ? {} : { ledger }),
+  };
+}
+
+async function readCommitLedger(
+  operator: Operator,
+  { ledgerSha256 }: ConfigTree,
+): Promise<Ledger | undefined> {
+  if (ledgerSha256.length === 0) return undefined;
+  const bytes = await getBlob(operator, ledgerSha256);
+  return asOperatorError("", () => readLedger(new Content(bytes)));
+}
+
+/** Formats a commit for display, with its number and short id. */
+export function commitName(commit: CommitSummary): string {
+  return `commit ${commit.inputs?.configSequence ?? 0n} (${shortHex(idOf(commit))})`;
+}
+
+/** The live configuration immediately after the last apply of a declared repo. */
+export interface LastApply {
+  readonly commit: CommitSummary;
+  /** Digest of every file, by `<layer>/<path>`. */
+  readonly files: ReadonlyMap<string, string>;
+  /** Later commits, newest first. */
+  readonly since: readonly CommitSummary[];
+}
+
+/**
+ * Finds the commit that wrote the ledger. A ledger's `runId` is the id of that commit's parent.
+ * Returns undefined if there is no such commit.
+ */
+export async function readLastApply(
+  operator: Operator,
+  ledger: Ledger | undefined,
+): Promise<LastApply | undefined> {
+  if (ledger === undefined) return undefined;
+  const since: CommitSummary[] = [];
+  let commit: CommitSummary | undefined;
+  let isFound = ledger.runId === FIRST_RUN;
+  for await (const older of commitsNewestFirst(operator)) {
+    if (toHex(idOf(older)) === ledger.runId) {
+      isFound = true;
+      break;
+    }
+    if (commit !== undefined) since.push(commit);
+    commit = older;
+  }
+  if (commit === undefined || !isFound) return undefined;
+  const { files } = await readConfigTree(operator, idOf(commit));
+  const digests = files.map(
+    ({ layer, path, sha256 }) => [`${layer}/${path}`, toHex(sha256)] as const,
+  );
+  return { commit, files: new Map(digests), since };
+}
+
+/** The `runId` of an apply that made the first commit, which has no parent. */
+const FIRST_RUN = "first";
+
+/** Returns the `runId` for an apply on top of `commit`. `readLastApply` relies on this value. */
+export function runIdAfter(commit: CommitSummary | undefined): string {
+  return commit === undefined ? FIRST_RUN : toHex(idOf(commit));
+}
+
+/** Returns the digest of every file in a rendered tree, keyed by its path in a ledger. */
+export function digestsOf(layers: LiveTrees, keepsLayers: boolean): ReadonlyMap<string, string> {
+  const tree = keepsLayers ? layeredTree(layers) : layers.environment;
+  return new Map([...tree].map(([path, content]) => [path, content.sha256]));
+}

@@ -1,0 +1,45 @@
+import {
+  type BeforeAfter,
+  computeBeforeAfter,
+  countTests,
+  listWorkloads,
+  OperatorError,
+  readAlwaysAccept,
+  touchesInventory,
+} from "@ringwall/client";
+import { PolicyTree, workloadSpec } from "@ringwall/policy";
+import type { Session } from "../session.ts";
+import type { PlanResult } from "./make-plan.ts";
+import { planChange } from "./plan-change.ts";
+
+/**
+ * Returns the configuration before and after a plan, with the current workloads. Returns undefined
+ * if no `--flows`, connection test or inventory change needs them. Files that are identical in the
+ * repo and the live tree are parsed only once.
+ */
+export async function planBeforeAfter(
+  session: Session,
+  { repo, reading, plan }: PlanResult,
+  flows = false,
+): Promise<BeforeAfter | undefined> {
+  if (reading.config === undefined) {
+    if (!flows) return undefined;
+    const why = "--flows needs a control plane: a data directory has no workloads";
+    throw new OperatorError("usage", why);
+  }
+  const change = planChange(plan);
+  if (!flows && countTests(repo.documents) === 0 && !touchesInventory(change)) return undefined;
+  const operator = await session.operator();
+  const { workloads } = await listWorkloads(operator);
+  const alwaysAccept = await readAlwaysAccept(operator, workloads);
+  const documents = new PolicyTree();
+  for (const layer of ["core", "environment"] as const) {
+    for (const [path, live] of reading.live[layer]) {
+      const isSame = repo.rendered.layers[layer].get(path)?.sha256 === live.sha256;
+      if (isSame) documents.adopt(repo.policy, layer, path);
+      else documents.put(layer, path, live.text() ?? "");
+    }
+  }
+  const sides = computeBeforeAfter(documents, change);
+  return { ...sides, workloads: workloads.map(workloadSpec), lost: [], alwaysAccept };
+}

@@ -1,0 +1,150 @@
+import {
+  convergenceOf,
+  countStates,
+  listServices,
+  OperatorError,
+  readLiveTree,
+} from "@ringwall/client";
+import { SERVICE_NAMES } from "@ringwall/keys";
+import type { ServiceStatusResponse } from "@ringwall/wire";
+import type { BusOperator } from "../connection/bus-operator.ts";
+import { copiedLines, listCopiedHosts } from "../copied-hosts.ts";
+import { messageOf } from "../errors.ts";
+import { NEEDED_SERVICES } from "../service-problems.ts";
+import { type Check, fail, ok, warn } from "./check.ts";
+
+/** The only optional service of a control plane. */
+const FLOW_KEEPER = "flow-keeper";
+const DISCOVERY_MS = 700;
+
+/**
+ * Checks the control plane's services, versions, configuration and agents. `wanted` is the expected
+ * environment.
+ */
+export async function controlPlaneChecks(
+  operator: BusOperator,
+  version: string,
+  wanted: string | undefined,
+): Promise<readonly Check[]> {
+  let services: readonly ServiceStatusResponse[];
+  try {
+    services = await listServices(operator);
+  } catch (error) {
+    return [fail("services", messageOf(error), "run `ringwall status` for details")];
+  }
+  const missing = NEEDED_SERVICES.filter((name) =>
+    services.every(({ service }) => service !== name),
+  );
+  const checks = [
+    ...NEEDED_SERVICES.map((name) => checkService(name, services)),
+    checkFlowKeeper(services),
+    checkEnvironments(services, wanted),
+  ];
+  checks.push(await checkVersions(operator, version));
+  if (missing.length > 0) return checks;
+  try {
+    checks.push(...(await checkConfiguration(operator)), ...(await checkAgents(operator)));
+  } catch (error) {
+    if (error instanceof OperatorError && error.code === "denied") {
+      const found = "not checked: your role may not read it";
+      return [...checks, warn("configuration", found, "run ringwall doctor with the viewer role")];
+    }
+    checks.push(fail("operations", messageOf(error), "`ringwall status` shows which part fails"));
+  }
+  return checks;
+}
+
+function checkService(name: string, services: readonly ServiceStatusResponse[]): Check {
+  const instances = services.filter((each) => each.service === name);
+  const unready = instances.filter(({ ready }) => !ready);
+  const [first] = unready;
+  if (instances.length === 0) return fail(name, "no instance answers", `start the ${name}`);
+  if (first !== undefined && unready.length === instances.length) {
+    return fail(name, first.reason, "see its /readyz endpoint and its log");
+  }
+  if (first !== undefined) {
+    return warn(name, `${first.instance}: ${first.reason}`, "the other instances serve meanwhile");
+  }
+  return instances.length === 1
+    ? warn(name, "1 instance", "run two instances, so that the service survives a host failure")
+    : ok(name, `${instances.length} instances`);
+}
+
+function checkFlowKeeper(services: readonly ServiceStatusResponse[]): Check {
+  return services.some((each) => each.service === FLOW_KEEPER)
+    ? checkService(FLOW_KEEPER, services)
+    : warn(FLOW_KEEPER, "no instance answers", "start it to record flows");
+}
+
+function checkEnvironments(
+  services: readonly ServiceStatusResponse[],
+  wanted: string | undefined,
+): Check {
+  const names = [...new Set(services.map(({ environment }) => environment))].sort();
+  if (wanted !== undefined && names.length === 1 && !names.includes(wanted)) {
+    return fail("environment", `${names[0]}, not ${wanted}`, "use another --context or --env");
+  }
+  return names.length <= 1
+    ? ok("environment", names[0] ?? "none")
+    : fail("environment", names.join(", "), "start every service with the same --env");
+}
+
+/** Compares the CLI's version with those that NATS service discovery reports. */
+async function checkVersions({ bus }: BusOperator, own: string): Promise<Check> {
+  const subject = "versions";
+  const found = new Set<string>();
+  try {
+    const answers = await bus.nc.requestMany("$SRV.PING", undefined, {
+      strategy: "stall",
+      stall: 300,
+      maxWait: DISCOVERY_MS,
+    });
+    for await (const answer of answers) {
+      const said: unknown = answer.json();
+      const known =
+        typeof said === "object" && said !== null && "name" in said && "version" in said;
+      const names: readonly string[] = SERVICE_NAMES.map((name) => `${bus.names.prefix}-${name}`);
+      if (known && names.includes(String(said.name))) found.add(String(said.version));
+    }
+  } catch (error) {
+    return warn(subject, messageOf(error), "allow this user to publish to $SRV.PING");
+  }
+  const others = [...found].filter((version) => version !== own).sort();
+  return others.length === 0
+    ? ok(subject, own)
+    : warn(subject, `CLI ${own}, services ${others.join(", ")}`, "update the older one");
+}
+
+async function checkConfiguration(operator: BusOperator): Promise<readonly Check[]> {
+  const { head } = await readLiveTree(operator);
+  const { heldReason, converged, acked, agents: wanted } = await convergenceOf(operator);
+  const subject = head?.inputs ? `commit ${head.inputs.configSequence}` : "configuration";
+  if (heldReason !== "") {
+    const todo = "restore the stream that is missing, or ringwall accept-state --expect N";
+    return [fail(subject, `held: ${heldReason}`, todo)];
+  }
+  if (head === undefined) return [ok(subject, "no commit yet; next: ringwall apply -f FOLDER")];
+  return [
+    converged
+      ? ok(subject, `converged on ${acked} agents`)
+      : warn(
+          subject,
+          `${acked} of ${wanted} agents have it`,
+          "ringwall trace shows which agents are missing",
+        ),
+  ];
+}
+
+async function checkAgents(operator: BusOperator): Promise<readonly Check[]> {
+  const counts = await countStates(operator);
+  const found =
+    Object.entries(counts)
+      .map(([state, count]) => `${count} ${state}`)
+      .join(", ") || "none";
+  const bad = ["DEGRADED", "HELD", "UNKNOWN"].some((state) => state in counts);
+  const copied = "DEGRADED" in counts ? copiedLines(await listCopiedHosts(operator)) : [];
+  return [
+    bad ? warn("agents", found, "ringwall get workloads shows the reasons") : ok("agents", found),
+    ...copied.map((line) => warn("copied", line, "stop the copy, or join it under its own id")),
+  ];
+}

@@ -1,0 +1,81 @@
+import {
+  type Configuration,
+  type ParsedTree,
+  PolicyTree,
+  type WorkloadSpec,
+  workloadSpec,
+} from "@ringwall/policy";
+import { type AlwaysAcceptReport, readAlwaysAccept } from "./always-accept.ts";
+import { mapParallel } from "./blobs.ts";
+import { textOf } from "./bytes.ts";
+import type { Change } from "./change.ts";
+import { OperatorError } from "./errors.ts";
+import type { LiveFile } from "./live-file.ts";
+import type { Operator } from "./operator.ts";
+import { listWorkloads } from "./registry.ts";
+import { readLiveTree, readTexts } from "./tree.ts";
+
+/** The configuration before and after a change, with the current workloads. */
+export interface BeforeAfter {
+  readonly before: Configuration;
+  readonly after: Configuration;
+  /** The parsed documents after the change, with their source locations. */
+  readonly tree: ParsedTree;
+  readonly workloads: readonly WorkloadSpec[];
+  /** Live files whose contents the blob store has lost. Both configurations omit them. */
+  readonly lost: readonly string[];
+  /** The ports that agents keep open; absent if they were not read. */
+  readonly alwaysAccept?: AlwaysAcceptReport;
+}
+
+/**
+ * Loads the live tree and the registry, and computes the configuration before and after a change.
+ */
+export async function readBeforeAfter(
+  operator: Operator,
+  change: Pick<Change, "puts" | "removals">,
+  withAlwaysAccept = false,
+): Promise<BeforeAfter> {
+  const [{ files }, { workloads }] = await Promise.all([
+    readLiveTree(operator),
+    listWorkloads(operator),
+  ]);
+  const texts = (await mapParallel(files, (file) => readTextIfStored(operator, file))).flat();
+  const held = new Set(texts.map(({ layer, path }) => `${layer}/${path}`));
+  const documents = new PolicyTree();
+  for (const { layer, path, text } of texts) documents.put(layer, path, text);
+  const lost = files.map(({ layer, path }) => `${layer}/${path}`).filter((name) => !held.has(name));
+  const sides = {
+    ...computeBeforeAfter(documents, change),
+    workloads: workloads.map(workloadSpec),
+    lost,
+  };
+  if (!withAlwaysAccept) return sides;
+  return { ...sides, alwaysAccept: await readAlwaysAccept(operator, workloads) };
+}
+
+/**
+ * Applies a change to `documents` in place and returns the configuration before and after.
+ * Untouched documents are parsed only once.
+ */
+export function computeBeforeAfter(
+  documents: PolicyTree,
+  { puts, removals }: Pick<Change, "puts" | "removals">,
+): Pick<BeforeAfter, "before" | "after" | "tree"> {
+  const before = documents.effective().configuration;
+  for (const { layer, path } of removals) documents.remove(layer, path);
+  for (const { layer, path, bytes } of puts) documents.put(layer, path, textOf(bytes));
+  const tree = documents.effective();
+  return { before, after: tree.configuration, tree };
+}
+
+/** Reads a file's text. Returns nothing if the store has lost it, so it can still be replaced. */
+async function readTextIfStored(operator: Operator, file: LiveFile): ReturnType<typeof readTexts> {
+  try {
+    return await readTexts(operator, [file]);
+  } catch (error) {
+    // A missing blob is the only refusal of `config.get-blob`.
+    if (error instanceof OperatorError && error.code === "refused") return [];
+    throw error;
+  }
+}

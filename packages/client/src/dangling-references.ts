@@ -1,0 +1,147 @@
+import { LabelIndex } from "@ringwall/engine";
+import {
+  type Configuration,
+  pathOf,
+  readTree,
+  type SelectorSpec,
+  servingTags,
+} from "@ringwall/policy";
+import { SERVICE_TAG, splitShares, type Tags, tagsText, WILDCARD } from "@ringwall/routes";
+import { textOf } from "./bytes.ts";
+import type { Put } from "./change.ts";
+import { type FindingLine, OperatorError } from "./errors.ts";
+import { type FleetSnapshot, readFleet } from "./fleet.ts";
+import type { Operator } from "./operator.ts";
+import { unmatchedText } from "./unmatched.ts";
+
+/** A dangling reference: a selector, workload or service that currently matches nothing. */
+export interface DanglingReference {
+  /** Path of the document within its layer. */
+  readonly unit: string;
+  /** Field path within the document. */
+  readonly path: string;
+  readonly rule:
+    | "selector-unmatched"
+    | "workload-missing"
+    | "service-unserved"
+    | "service-uncalled"
+    | "split-unserved";
+  readonly message: string;
+}
+
+/** Maps a document field to its local file and line; undefined if it has no local file. */
+export type LocateUnit = (
+  unit: string,
+  path: string,
+) => { readonly file: string; readonly line: number } | undefined;
+
+/**
+ * Returns warnings for selectors, workloads, services and splits in the applied documents that
+ * currently match nothing. They may be intended, since workloads come and go, but a typo looks the
+ * same. The commit is already stored, so an unreadable registry or Ctrl-C yields a warning rather
+ * than an error.
+ */
+export async function findDanglingReferences(
+  operator: Operator,
+  puts: readonly Put[],
+  locate: LocateUnit,
+): Promise<FindingLine[]> {
+  let estate: FleetSnapshot;
+  try {
+    estate = await readFleet(operator);
+  } catch (error) {
+    if (!(error instanceof OperatorError)) throw error;
+    const message = `the applied documents were not checked against the registry: ${error.message}`;
+    return [{ file: "registry", line: 0, path: "", rule: "unchecked", message, warning: true }];
+  }
+  const { configuration } = readTree(
+    puts.map(({ layer, path, bytes }) => ({
+      layer,
+      path,
+      text: textOf(bytes),
+    })),
+  );
+  const found = [
+    ...unmatchedSelectors(configuration, estate),
+    ...findUnservedReferences(configuration, estate),
+  ];
+  return found.map(({ unit, path, rule, message }) => {
+    const { file, line } = locate(unit, path) ?? { file: unit, line: 0 };
+    return { file, line, path, rule, message, warning: true };
+  });
+}
+
+/** Finds the ruleset and inventory selectors that currently match no workload. */
+export function unmatchedSelectors(
+  configuration: Configuration,
+  { workloads }: Pick<FleetSnapshot, "workloads">,
+): DanglingReference[] {
+  const ends: DanglingReference[] = [];
+  const index = new LabelIndex();
+  for (const { labels } of workloads) index.holdSet(labels);
+  const look = (unit: string, path: string, selector: SelectorSpec | undefined) => {
+    if (selector === undefined || index.setCount(index.holdSelector(selector)) > 0) return;
+    const message = unmatchedText(selector, workloads);
+    ends.push({ unit, path, rule: "selector-unmatched", message });
+  };
+  for (const spec of configuration.rulesets) {
+    const unit = pathOf({ kind: "Ruleset", spec });
+    look(unit, "scope", spec.scope);
+    for (const [ruleAt, { peers }] of spec.rules.entries()) {
+      for (const [peerAt, { workloads: selector }] of peers.entries()) {
+        look(unit, `rules[${ruleAt}].peers[${peerAt}].workloads`, selector);
+      }
+    }
+  }
+  for (const spec of configuration.inventory) {
+    look(pathOf({ kind: "Inventory", spec }), "selector", spec.selector);
+  }
+  return ends;
+}
+
+function findUnservedReferences(
+  configuration: Configuration,
+  estate: FleetSnapshot,
+): DanglingReference[] {
+  const ends: DanglingReference[] = [];
+  const serving = servingTags(estate.workloads);
+  const served = new Set(serving.map((tags) => tags[SERVICE_TAG]));
+  const called = new Set(estate.workloads.flatMap(({ outbounds }) => outbounds));
+  const isNamed = (tags: Tags, names: ReadonlySet<string | undefined>) =>
+    tags[SERVICE_TAG] === WILDCARD || names.has(tags[SERVICE_TAG]);
+  for (const spec of configuration.routes) {
+    const unit = pathOf({ kind: "TrafficRoute", spec });
+    for (const [at, tags] of spec.sources.entries()) {
+      if (isNamed(tags, served)) continue;
+      const message = `no workload serves ${tags[SERVICE_TAG]} now, so this source matches no caller`;
+      ends.push({ unit, path: `sources[${at}]`, rule: "service-unserved", message });
+    }
+    for (const [at, tags] of spec.destinations.entries()) {
+      if (isNamed(tags, called)) continue;
+      const message = `no workload has ${tags[SERVICE_TAG]} among its outbound services now`;
+      ends.push({ unit, path: `destinations[${at}]`, rule: "service-uncalled", message });
+    }
+    const shares = splitShares(spec.split, serving);
+    const empty = new Set(shares.flatMap(({ key, endpoints }) => (endpoints === 0 ? [key] : [])));
+    for (const [at, { tags }] of spec.split.entries()) {
+      if (!empty.has(tagsText(tags))) continue;
+      const then =
+        empty.size === shares.length ? "calls are refused" : "the other splits get its share";
+      const message = `no endpoint has ${tagsText(tags)} now: ${then}`;
+      ends.push({ unit, path: `split[${at}].tags`, rule: "split-unserved", message });
+    }
+  }
+  for (const spec of configuration.inventory) {
+    const unit = pathOf({ kind: "Inventory", spec });
+    if (spec.workload !== undefined && !estate.records.has(spec.workload)) {
+      const message = `workload ${spec.workload} is not in the registry now`;
+      ends.push({ unit, path: "workload", rule: "workload-missing", message });
+    }
+    for (const [at, service] of (spec.outbounds ?? []).entries()) {
+      if (served.has(service)) continue;
+      const message = `no workload serves ${service} now`;
+      ends.push({ unit, path: `outbounds[${at}]`, rule: "service-unserved", message });
+    }
+  }
+  return ends;
+}

@@ -1,0 +1,68 @@
+import { type EffectiveWorkload, effectiveWorkloads, workloadSpec } from "@ringwall/policy";
+import type { WorkloadRecord } from "@ringwall/wire";
+import { OperatorError } from "./errors.ts";
+import type { Operator } from "./operator.ts";
+import { listWorkloads, type Registry } from "./registry.ts";
+import { type LiveConfiguration, readConfiguration } from "./tree.ts";
+
+/** A snapshot of the fleet: the registry, the configuration and the effective workloads. */
+export interface FleetSnapshot extends LiveConfiguration {
+  readonly registry: Registry;
+  readonly workloads: readonly EffectiveWorkload[];
+  readonly records: ReadonlyMap<string, WorkloadRecord>;
+}
+
+/**
+ * Reads the registry and configuration, and computes each workload's effective labels, modes and
+ * outbounds. Reuses the documents in `known` if the head commit has not changed.
+ */
+export async function readFleet(
+  operator: Operator,
+  known?: LiveConfiguration,
+): Promise<FleetSnapshot> {
+  const [{ tree, configuration, findings }, registry] = await Promise.all([
+    readConfiguration(operator, known),
+    listWorkloads(operator),
+  ]);
+  return {
+    tree,
+    configuration,
+    findings,
+    registry,
+    workloads: effectiveWorkloads(configuration, registry.workloads.map(workloadSpec)),
+    records: new Map(registry.workloads.map((record) => [record.id, record])),
+  };
+}
+
+/**
+ * Finds a workload by id. Throws OperatorError `refused`, suggesting similar ids, if it is absent.
+ */
+export function findWorkload(estate: FleetSnapshot, id: string): EffectiveWorkload {
+  const found = estate.workloads.find(({ workload }) => workload.id === id);
+  if (found !== undefined) return found;
+  throw unknownWorkload(
+    estate.workloads.map(({ workload }) => workload.id),
+    id,
+  );
+}
+
+/** Builds the error for a workload id that a request did not find, suggesting similar ids. */
+export async function missingWorkload(operator: Operator, id: string): Promise<OperatorError> {
+  const { workloads } = await listWorkloads(operator);
+  return unknownWorkload(
+    workloads.map((record) => record.id),
+    id,
+  );
+}
+
+function unknownWorkload(ids: readonly string[], id: string): OperatorError {
+  const near = ids
+    .filter((known) => known.includes(id) || id.includes(known) || known.startsWith(id.slice(0, 3)))
+    .slice(0, 5);
+  return new OperatorError("refused", `workload "${id}" is not in the registry`, {
+    hint:
+      near.length > 0
+        ? `did you mean ${near.join(", ")}?`
+        : "`ringwall get workloads` lists them; `ringwall workload admit` creates one",
+  });
+}

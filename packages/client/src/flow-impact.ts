@@ -1,0 +1,142 @@
+import { create } from "@bufbuild/protobuf";
+import {
+  type ConnectionChange,
+  checkFlowsSync,
+  encodeFlowCheck,
+  FlowTable,
+  protocolOf,
+} from "@ringwall/analysis";
+import { hasPorts } from "@ringwall/policy";
+import {
+  type BrokenFlow,
+  type CheckFlowsResponse,
+  FlowCheckVerdict,
+  type FlowFile,
+  type FlowGap,
+  FlowGapKind,
+  FlowGapSchema,
+} from "@ringwall/wire";
+import type { BeforeAfter } from "./before-after.ts";
+import type { Change } from "./change.ts";
+import { prepareCommitRequest } from "./commit.ts";
+import { withSizeLimitError } from "./connection-effect.ts";
+import { type Operator, unwrapResponse } from "./operator.ts";
+
+/** The result of checking a change against observed flows. */
+export interface FlowImpact {
+  readonly answer: CheckFlowsResponse;
+  /** Start and end of the checked window, in Unix seconds. */
+  readonly sinceS: number;
+  readonly untilS: number;
+}
+
+/** Observed traffic on connections that a change closes. */
+export interface ObservedTraffic {
+  readonly connections: number;
+  /** Time of the latest flow, in Unix seconds. */
+  readonly lastS: number;
+  /** True if the response was truncated, so `connections` is a lower bound. */
+  readonly isLeast: boolean;
+}
+
+const WEEK_MS = 7 * 86_400_000;
+const CHECK_TIMEOUT_MS = 30_000;
+
+/**
+ * Asks the flow-keepers which flows of the last `windowMs` (default 7 days) a change would deny.
+ * `weakened` lists hosts that the author explicitly takes out of enforced mode. Uploads the
+ * change's blobs, as a dry run does. Throws OperatorError.
+ */
+export async function checkFlowImpact(
+  operator: Operator,
+  change: Change,
+  weakened: readonly string[],
+  nowMs: number,
+  windowMs = WEEK_MS,
+): Promise<FlowImpact> {
+  const draft = await prepareCommitRequest(operator, change, weakened);
+  const answer = await operator.call(
+    "flow.check",
+    { draft, withinMs: BigInt(windowMs) },
+    { timeoutMs: CHECK_TIMEOUT_MS },
+  );
+  const untilS = Math.floor(nowMs / 1_000);
+  const sinceS = untilS - Math.ceil(windowMs / 1_000);
+  return { answer: unwrapResponse("flow.check", answer), sinceS, untilS };
+}
+
+/**
+ * Checks a change against flows that were exported to a file. The window is the last `windowMs` before the export,
+ * by default everything in the file. Workloads and times that the file does not cover count as missing evidence.
+ */
+export function checkRecordedFlowImpact(
+  { before, after, workloads }: BeforeAfter,
+  file: FlowFile,
+  windowMs?: number,
+): FlowImpact {
+  const untilS = Number(file.timeUnixMs / 1_000n);
+  const recordedS = Number(file.sinceUnixMs / 1_000n);
+  const sinceS = windowMs === undefined ? recordedS : untilS - Math.ceil(windowMs / 1_000);
+  const span = { sinceS, untilS };
+  const table = new FlowTable();
+  const gaps = new Map<string, FlowGap[]>();
+  for (const record of file.records) table.put(record);
+  for (const { workload, gap } of file.missing) {
+    if (gap === undefined || (windowMs !== undefined && gap.toUnixS < sinceS)) continue;
+    gaps.set(workload, [...(gaps.get(workload) ?? []), gap]);
+  }
+  const noRecordUntil = (toS: number) =>
+    create(FlowGapSchema, {
+      kind: FlowGapKind.NO_PAGE,
+      fromUnixS: BigInt(sinceS),
+      toUnixS: BigInt(toS),
+    });
+  const beforeFile = sinceS < recordedS ? [noRecordUntil(recordedS)] : [];
+  const missing = (id: string): readonly FlowGap[] => [
+    ...beforeFile,
+    ...(gaps.get(id) ?? (table.days(id).length === 0 ? [noRecordUntil(untilS)] : [])),
+  ];
+  const check = withSizeLimitError(() =>
+    checkFlowsSync({ before, after, workloads, table, span, missing }),
+  );
+  return { answer: encodeFlowCheck(check, span.untilS), ...span };
+}
+
+/** True if the change denies no observed flow and the flow data is complete. */
+export function isSafe({ answer }: FlowImpact): boolean {
+  return answer.verdict === FlowCheckVerdict.SAFE;
+}
+
+/** Sums the denied flows that belong to one closed connection. Undefined if there are none. */
+export function observedTraffic(
+  { answer }: FlowImpact,
+  change: ConnectionChange,
+): ObservedTraffic | undefined {
+  const called = new Set(change.called);
+  const flows = answer.broken.flatMap((broken) =>
+    called.has(broken.workload) && belongsToChange(change, broken) ? (broken.flow ?? []) : [],
+  );
+  if (flows.length === 0) return undefined;
+  return {
+    connections: flows.reduce((sum, { connections }) => sum + Number(connections), 0),
+    lastS: flows.reduce((last, { lastUnixS }) => Math.max(last, Number(lastUnixS)), 0),
+    isLeast: answer.brokenCount > answer.broken.length,
+  };
+}
+
+/**
+ * True if a flow belongs to this change. Comparing the port is enough, because each port of a
+ * workload is closed to only one set of callers.
+ */
+function belongsToChange({ kind, connections }: ConnectionChange, { flow }: BrokenFlow): boolean {
+  if (kind === "all-but") return true;
+  const protocol = flow === undefined ? undefined : protocolOf(flow.protocol);
+  const port = flow?.port ?? 0;
+  return connections.some(({ ports }) =>
+    ports.some(
+      (range) =>
+        range.protocol === protocol &&
+        (!hasPorts(range.protocol) || (range.start <= port && port <= range.end)),
+    ),
+  );
+}

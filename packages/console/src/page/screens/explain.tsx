@@ -1,0 +1,230 @@
+import { useId } from "preact/hooks";
+import type { ConnectionAnswer, RouteAnswer } from "../../shared/explain.ts";
+import { useQuery } from "../client.ts";
+import { ModeBadge } from "../parts/badges.tsx";
+import { Command, shellQuote } from "../parts/command.tsx";
+import { formatCount } from "../parts/numbers.ts";
+import { QueryResult } from "../parts/problem.tsx";
+import { updateViewState, viewState } from "../view-state.ts";
+
+/** Explains whether a connection is allowed, and where a service is routed. */
+export function ExplainScreen() {
+  const { from = "", to = "", target = "", caller = "", service = "" } = viewState.value;
+  const isAsked = from !== "" && to !== "" && target !== "";
+  const isRouteAsked = caller !== "" && service !== "";
+  return (
+    <div class="screen ask">
+      <section>
+        <div class="head">
+          <h1>Is a connection allowed?</h1>
+          {isAsked ? (
+            <Command
+              command={`explain ${shellQuote(from)} ${shellQuote(to)} ${shellQuote(target)}`}
+            />
+          ) : null}
+        </div>
+        <div class="question">
+          <NameField
+            name="from"
+            label="From"
+            placeholder="web-1 or 10.1.2.3"
+            kind="workload"
+            isFirst={true}
+          />
+          <NameField name="to" label="To" placeholder="db-1" kind="workload" />
+          <NameField name="target" label="Port" placeholder="5432/tcp" />
+        </div>
+        {isAsked ? (
+          // The key remounts the component, so it never shows the previous query's answer.
+          <Connection key={`${from} ${to} ${target}`} ask={{ from, to, target }} />
+        ) : (
+          <p class="empty">Enter a source, a destination and a port.</p>
+        )}
+      </section>
+      <section>
+        <div class="head">
+          <h2>How is a service routed?</h2>
+          {isRouteAsked ? (
+            <Command command={`explain route ${shellQuote(caller)} ${shellQuote(service)}`} />
+          ) : null}
+        </div>
+        <div class="question">
+          <NameField name="caller" label="Caller" placeholder="api-1" kind="workload" />
+          <NameField name="service" label="Service" placeholder="shop/payments" kind="service" />
+        </div>
+        {isRouteAsked ? (
+          <Route key={`${caller} ${service}`} ask={{ workload: caller, service }} />
+        ) : null}
+      </section>
+    </div>
+  );
+}
+
+interface NameFieldProps {
+  /** The URL parameter that holds this field's value. */
+  readonly name: string;
+  readonly label: string;
+  readonly placeholder: string;
+  readonly kind?: "workload" | "service";
+  readonly isFirst?: boolean;
+}
+
+function NameField({ name, label, placeholder, kind, isFirst }: NameFieldProps) {
+  const list = useId();
+  const value = viewState.value[name] ?? "";
+  return (
+    <label class="filter">
+      <span class="caption">{label}</span>
+      <input
+        value={value}
+        placeholder={placeholder}
+        list={kind === undefined ? undefined : list}
+        spellcheck={false}
+        autocomplete="off"
+        autocapitalize="off"
+        data-first={isFirst === true ? "" : undefined}
+        onInput={(event) => updateViewState({ [name]: event.currentTarget.value }, true)}
+      />
+      {kind === undefined ? null : <Names id={list} text={value} kind={kind} />}
+    </label>
+  );
+}
+
+interface NamesProps {
+  readonly id: string;
+  readonly text: string;
+  readonly kind: "workload" | "service";
+}
+
+function Names({ id, text, kind }: NamesProps) {
+  const { answer = [] } = useQuery("names", { text, kind });
+  return (
+    <datalist id={id}>
+      {answer.map((name) => (
+        <option key={name} value={name} />
+      ))}
+    </datalist>
+  );
+}
+
+const VERDICTS: Readonly<Record<ConnectionAnswer["verdict"], readonly [string, string, string]>> = {
+  allowed: ["●", "good", "Yes, a rule allows it"],
+  passes: ["◐", "warn", "It is not blocked, but no rule allows it"],
+  denied: ["■", "bad", "No, it is denied"],
+};
+
+function Connection({ ask }: { readonly ask: { from: string; to: string; target: string } }) {
+  const answered = useQuery("connection", ask);
+  return (
+    <QueryResult of={answered} what="rules">
+      {(answer) => {
+        const [sign, tone, words] = VERDICTS[answer.verdict];
+        return (
+          <div class="verdict-card" role="status">
+            <p class={`big ${tone}`}>
+              <span class="sign" aria-hidden="true">
+                {sign}
+              </span>
+              {words}
+            </p>
+            <p class="caption">
+              {ask.to} is in <ModeBadge name={answer.mode} /> mode
+            </p>
+            {answer.rules.map(({ name, peers, entries }) => (
+              <p key={name}>
+                <strong>{name}</strong> allows {peers} on {entries}
+              </p>
+            ))}
+            {answer.uncovered.length === 0 ? null : (
+              <p class="warn">but not from {answer.uncovered.join(", ")}</p>
+            )}
+            {answer.notes.map((note) => (
+              <p key={note} class="warn">
+                {note}
+              </p>
+            ))}
+            <Nearest nearest={answer.nearest} />
+          </div>
+        );
+      }}
+    </QueryResult>
+  );
+}
+
+function Nearest({ nearest }: Pick<ConnectionAnswer, "nearest">) {
+  if (nearest === undefined) return null;
+  return (
+    <div>
+      <p>
+        The closest rule is <strong>{nearest.name}</strong>, but
+      </p>
+      <ul class="misses">
+        {nearest.misses.map((miss) => (
+          <li key={miss}>{miss}</li>
+        ))}
+      </ul>
+    </div>
+  );
+}
+
+function Route({ ask }: { readonly ask: { workload: string; service: string } }) {
+  const answered = useQuery("route", ask);
+  return (
+    <QueryResult of={answered} what="routes">
+      {(answer) => <RouteResult answer={answer} service={ask.service} />}
+    </QueryResult>
+  );
+}
+
+function RouteResult({
+  answer,
+  service,
+}: {
+  readonly answer: RouteAnswer;
+  readonly service: string;
+}) {
+  const { selected, isDeclared, shares, candidates } = answer;
+  return (
+    <div class="verdict-card" role="status">
+      <p class="big">
+        {selected === "" ? `Implicit route: all endpoints of ${service}` : `Route ${selected}`}
+      </p>
+      {shares.map(({ tags, percent, endpoints }) => (
+        <p key={tags} class="split">
+          <span class="number">{percent} %</span> {tags}{" "}
+          <span class="caption">
+            {endpoints === 0 ? "no endpoint" : formatCount(endpoints, "endpoint")}
+          </span>
+        </p>
+      ))}
+      {isDeclared ? null : (
+        <p class="warn">
+          The caller does not list this service as an outbound, so it gets no route.
+        </p>
+      )}
+      {candidates.length === 0 ? null : (
+        <table class="plain-table">
+          <thead>
+            <tr>
+              <th scope="col">Route</th>
+              <th scope="col">Rank</th>
+              <th scope="col">Reason</th>
+            </tr>
+          </thead>
+          <tbody>
+            {candidates.map(({ name, isSelected, rank, reason }) => (
+              <tr key={name}>
+                <th scope="row">
+                  {isSelected ? "● " : ""}
+                  {name}
+                </th>
+                <td>{rank}</td>
+                <td>{reason}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+    </div>
+  );
+}

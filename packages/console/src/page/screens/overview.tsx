@@ -1,0 +1,265 @@
+import type { Counts, Issue, LatestRollout, OverviewAnswer } from "../../shared/overview.ts";
+import { link, useQuery } from "../client.ts";
+import { ModeBadge, StateBadge, stateMeaning } from "../parts/badges.tsx";
+import { Command } from "../parts/command.tsx";
+import { formatCount, formatNumber } from "../parts/numbers.ts";
+import { QueryResult } from "../parts/problem.tsx";
+import { Time } from "../parts/time.tsx";
+import { ViewLink, WorkloadLink } from "../parts/view-link.tsx";
+
+/** Display order of states and modes. */
+const STATE_ORDER = ["SYNCED", "PENDING", "DEGRADED", "HELD", "UNKNOWN", "OFFLINE", "REMOVED"];
+const MODE_ORDER = ["enforced", "simulation", "visibility"];
+
+/** The overview screen: fleet health and issues that need attention. */
+export function OverviewScreen() {
+  const answered = useQuery("now", {});
+  return (
+    <div class="screen now">
+      <QueryResult of={answered} what="the fleet">
+        {(answer) => <Overview answer={answer} />}
+      </QueryResult>
+    </div>
+  );
+}
+
+function Overview({ answer }: { readonly answer: OverviewAnswer }) {
+  return (
+    <>
+      <HealthSummary answer={answer} />
+      <div class="counts">
+        <CountList
+          title="By state"
+          counts={answer.states}
+          isReading={answer.isReading}
+          order={STATE_ORDER}
+          filterKey="state"
+          sign={(name) => <StateBadge name={name} />}
+          means={stateMeaning}
+        />
+        <CountList
+          title="By mode"
+          counts={answer.modes}
+          isReading={answer.isReading}
+          order={MODE_ORDER}
+          filterKey="mode"
+          sign={(name) => <ModeBadge name={name} />}
+        />
+        <LastCommit answer={answer} />
+      </div>
+      <IssueList answer={answer} />
+    </>
+  );
+}
+
+function HealthSummary({ answer }: { readonly answer: OverviewAnswer }) {
+  const needs = answer.needs.length + answer.moreNeeds;
+  const isOld = link.value?.state !== "live";
+  const [sign, tone, words] =
+    needs > 0
+      ? [
+          "▲",
+          answer.needs[0]?.kind === "unmatched" ? "warn" : "bad",
+          `${formatCount(needs, "issue")} ${needs === 1 ? "needs" : "need"} attention`,
+        ]
+      : answer.notKnown.length > 0
+        ? ["?", "warn", "Fleet health is unknown"]
+        : answer.isReading
+          ? ["○", "quiet", "Loading the fleet …"]
+          : isOld
+            ? ["○", "quiet", "No issues at the last update"]
+            : ["✓", "good", "No issues"];
+  return (
+    <div class="verdict">
+      <div>
+        <h1>
+          <span class={`sign ${tone}`} aria-hidden="true">
+            {sign}
+          </span>
+          {words}
+        </h1>
+        <p class="sentence">{summaryText(answer)}</p>
+        {answer.notKnown.map(({ what, why }) => (
+          <p key={what} class="unknown">
+            <strong>Unavailable:</strong> {what}, because {why}
+          </p>
+        ))}
+      </div>
+      <Command command="status" />
+    </div>
+  );
+}
+
+/** Summarizes the fleet in one sentence. An unknown count is never shown as a number. */
+function summaryText(answer: OverviewAnswer): string {
+  const { total, states, isReading } = answer;
+  const missing = isReading ? "loading" : "unknown";
+  const who =
+    total === undefined ? `The number of workloads is ${missing}` : formatCount(total, "workload");
+  const how =
+    states === undefined
+      ? `agent states are ${missing}`
+      : ordered(states, STATE_ORDER)
+          .map(([state, count]) => `${formatNumber(count)} ${state}`)
+          .join(", ") || "no agent yet";
+  return `${who}${isReading ? " so far" : ""}: ${how}; ${rolloutText(answer, missing)}.`;
+}
+
+function rolloutText({ arrival, isEmpty }: OverviewAnswer, missing: string): string {
+  if (arrival === undefined) return isEmpty ? "no commit yet" : `the last commit is ${missing}`;
+  const { sequence, progress } = arrival;
+  if (progress === undefined) return `the rollout of commit ${sequence} is ${missing}`;
+  if (progress.done) return `commit ${sequence} is on every host that is online`;
+  const { acked, agents } = progress;
+  if (agents === 0) return `commit ${sequence} is being rendered`;
+  return `commit ${sequence} is on ${formatNumber(acked)} of ${formatNumber(agents)} affected hosts`;
+}
+
+function ordered(counts: Counts, order: readonly string[]): (readonly [string, number])[] {
+  const place = (name: string) => (order.includes(name) ? order.indexOf(name) : order.length);
+  return Object.entries(counts).sort(([a], [b]) => place(a) - place(b));
+}
+
+interface CountListProps {
+  readonly title: string;
+  readonly counts: Counts | undefined;
+  readonly isReading: boolean;
+  readonly order: readonly string[];
+  readonly filterKey: string;
+  readonly sign: (name: string) => preact.VNode;
+  readonly means?: (name: string) => string;
+}
+
+function CountList(props: CountListProps) {
+  const { title, counts, isReading, order, filterKey, sign, means } = props;
+  const all = Object.values(counts ?? {}).reduce((sum, count) => sum + count, 0);
+  return (
+    <section class="card">
+      <h2>{title}</h2>
+      {counts === undefined ? (
+        <p class="quiet">{isReading ? "…" : "unknown"}</p>
+      ) : (
+        <ul class="count-list">
+          {ordered(counts, order).map(([name, count]) => (
+            <li key={name}>
+              <ViewLink to={{ view: "workloads", filter: `${filterKey}=${name}` }}>
+                {sign(name)}
+                <span class="number">{formatNumber(count)}</span>
+              </ViewLink>
+              <span class={`share ${name}`} aria-hidden="true">
+                <span style={{ width: `${(100 * count) / Math.max(all, 1)}%` }} />
+              </span>
+              {means === undefined || name === "SYNCED" ? null : (
+                <span class="caption">{means(name)}</span>
+              )}
+            </li>
+          ))}
+        </ul>
+      )}
+    </section>
+  );
+}
+
+function LastCommit({ answer }: { readonly answer: OverviewAnswer }) {
+  const { arrival, isEmpty, isReading } = answer;
+  return (
+    <section class="card">
+      <h2>Last change</h2>
+      {arrival === undefined ? (
+        <p class="quiet">
+          {isEmpty
+            ? "No commits yet. Create one with: ringwall apply"
+            : isReading
+              ? "…"
+              : "unknown"}
+        </p>
+      ) : (
+        <>
+          <p class="message">{arrival.message || "no message"}</p>
+          <p class="caption">
+            <ViewLink to={{ view: "changes", commit: `${arrival.sequence}` }}>
+              Commit {arrival.sequence}
+            </ViewLink>{" "}
+            by {arrival.author}, <Time unixMs={arrival.timeUnixMs} />
+          </p>
+          <Progress arrival={arrival} isReading={isReading} />
+        </>
+      )}
+    </section>
+  );
+}
+
+interface ProgressProps {
+  readonly arrival: LatestRollout;
+  readonly isReading: boolean;
+}
+
+function Progress({ arrival: { progress }, isReading }: ProgressProps) {
+  if (progress === undefined) {
+    return <p class="quiet">{isReading ? "…" : "rollout progress is unknown"}</p>;
+  }
+  const { done, acked, agents, offline } = progress;
+  return (
+    <p class={done ? "good" : "busy"}>
+      <span class="sign" aria-hidden="true">
+        {done ? "●" : "◐"}
+      </span>
+      {done
+        ? agents === 0
+          ? "changed no host's policy"
+          : offline === 0
+            ? `on all ${formatNumber(agents)} affected hosts`
+            : `on ${formatNumber(acked)} of ${formatNumber(agents)} hosts; ${formatNumber(offline)} offline will get it on reconnect`
+        : agents === 0
+          ? "being rendered"
+          : `on ${formatNumber(acked)} of ${formatNumber(agents)} hosts`}
+    </p>
+  );
+}
+
+const KIND_NAMES: Readonly<Record<Issue["kind"], readonly [name: string, tone: string]>> = {
+  held: ["Control plane held", "bad"],
+  degraded: ["DEGRADED", "bad"],
+  "agent-held": ["HELD", "bad"],
+  unknown: ["UNKNOWN", "warn"],
+  frozen: ["Leases frozen", "warn"],
+  waiting: ["Awaiting confirmation", "warn"],
+  "refused-row": ["Endpoint not used", "warn"],
+  kept: ["Mode mismatch", "warn"],
+  unmatched: ["Unmatched selector", "quiet"],
+};
+
+function IssueList({ answer }: { readonly answer: OverviewAnswer }) {
+  const { needs, moreNeeds, notKnown, isReading } = answer;
+  if (needs.length === 0) {
+    return notKnown.length > 0 || isReading ? null : (
+      <p class="empty">
+        No host has refused its policy, no lease is frozen, and every selector matches a workload.
+      </p>
+    );
+  }
+  return (
+    <section>
+      <h2>Issues</h2>
+      <ul class="needs">
+        {needs.map(({ kind, subject, isWorkload, words, command }) => {
+          const [name, tone] = KIND_NAMES[kind];
+          return (
+            <li key={`${kind} ${subject} ${words}`}>
+              <span class={`kind ${tone}`}>
+                <span class="sign" aria-hidden="true">
+                  {tone === "bad" ? "▲" : tone === "warn" ? "△" : "◦"}
+                </span>
+                {name}
+              </span>
+              <span class="subject">{isWorkload ? <WorkloadLink id={subject} /> : subject}</span>
+              <span class="words">{words}</span>
+              <Command command={command} label={command.split(" ")[0] ?? ""} />
+            </li>
+          );
+        })}
+      </ul>
+      {moreNeeds > 0 ? <p class="caption">and {formatNumber(moreNeeds)} more</p> : null}
+    </section>
+  );
+}

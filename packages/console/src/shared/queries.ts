@@ -1,0 +1,95 @@
+import type { CommitAnswer, CommitsAnswer, RolloutProgress } from "./changes.ts";
+import type { ExplainQueries } from "./explain.ts";
+import type { CellAnswer, FlowsAnswer, MatrixAnswer } from "./matrix.ts";
+import type { OverviewAnswer } from "./overview.ts";
+import type { WorkloadAnswer, WorkloadsAnswer } from "./workloads.ts";
+
+/** Status of the page's connection to the control plane. */
+export interface LinkAnswer {
+  readonly state: "connecting" | "live" | "nats-away" | "gone" | "refused";
+  /** The command that started the console, shown so that the user can restart it. */
+  readonly command: string;
+  /** Prefix for copied commands, including the flags that select this control plane. */
+  readonly ringwall: string;
+  /** Time of the latest response, in Unix milliseconds. 0 before the first. */
+  readonly heardUnixMs: number;
+  /** Services with no responding instance. Undefined if unknown. */
+  readonly away: readonly string[] | undefined;
+  /** Why the control plane is held. Empty if it is not held or that is unknown. */
+  readonly held: string;
+  /** CLI arguments, without `ringwall`, that accept a held control plane's current state. */
+  readonly acceptCommand: string;
+  readonly environment: string;
+  /** Message about a commit that is awaiting confirmation. */
+  readonly waiting: string;
+}
+
+/** All queries that the page can send to the worker, with their parameter and answer types. */
+export interface Queries {
+  readonly link: { readonly ask: Record<string, never>; readonly answer: LinkAnswer };
+  readonly now: { readonly ask: Record<string, never>; readonly answer: OverviewAnswer };
+  readonly workloads: {
+    /** `from` is the index of the first row to return. */
+    readonly ask: { readonly filter: string; readonly from: number; readonly count: number };
+    readonly answer: WorkloadsAnswer;
+  };
+  readonly workload: { readonly ask: { readonly id: string }; readonly answer: WorkloadAnswer };
+  readonly matrix: { readonly ask: MatrixParams; readonly answer: MatrixAnswer };
+  readonly cell: {
+    /** Keys of a row and a column. */
+    readonly ask: MatrixParams & { readonly from: string; readonly to: string };
+    readonly answer: CellAnswer;
+  };
+  /** Observed flows for a matrix grouped by a label key. An empty `by` fetches nothing. */
+  readonly seen: { readonly ask: MatrixParams; readonly answer: FlowsAnswer };
+  readonly commits: { readonly ask: { readonly most: number }; readonly answer: CommitsAnswer };
+  readonly reached: {
+    readonly ask: { readonly sequence: number };
+    readonly answer: RolloutProgress;
+  };
+  readonly commit: { readonly ask: { readonly sequence: number }; readonly answer: CommitAnswer };
+  readonly connection: ExplainQueries["connection"];
+  readonly route: ExplainQueries["route"];
+  /** Autocompletion: workload ids or service names that contain `text`. */
+  readonly names: {
+    readonly ask: { readonly text: string; readonly kind: "workload" | "service" };
+    readonly answer: readonly string[];
+  };
+}
+
+/** Parameters of a matrix query. */
+export interface MatrixParams {
+  /** Label key; `id` for single workloads. */
+  readonly by: string;
+  /** Filters for sources and destinations. Empty matches all workloads. */
+  readonly callers: string;
+  readonly called: string;
+}
+
+/** Returns a key that identifies a matrix query. */
+export function matrixKey({ by, callers, called }: MatrixParams): string {
+  return JSON.stringify([by, callers, called]);
+}
+
+export type QueryName = keyof Queries;
+
+/** Why a query failed. The page shows it in place of the answer. */
+export interface Problem {
+  /**
+   * `away`: a service is unreachable. `denied`: the role lacks permission. `wrong`: the query is
+   * invalid or failed.
+   */
+  readonly kind: "away" | "denied" | "wrong" | "too-large";
+  readonly message: string;
+  readonly hint: string;
+}
+
+/** Page to worker. */
+export type ToWorker =
+  | { readonly do: "ask"; readonly id: number; readonly name: QueryName; readonly ask: unknown }
+  | { readonly do: "end"; readonly id: number };
+
+/** Worker to page. */
+export type FromWorker =
+  | { readonly id: number; readonly answer: unknown }
+  | { readonly id: number; readonly problem: Problem };

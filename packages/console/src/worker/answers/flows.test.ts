@@ -1,0 +1,88 @@
+import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import type { Operator } from "@ringwall/client";
+import { type FlowGroupSchema, GroupFlowsResponseSchema } from "@ringwall/wire";
+import { describe, expect, it } from "vitest";
+import type { MatrixGroup } from "../../shared/matrix.ts";
+import { createTestFleet } from "../testing/test-fleet.ts";
+import { assignFlowsToCells, flowsAnswer } from "./flows.ts";
+
+const group = (key: string, kind: MatrixGroup["kind"] = "label", cidrs: string[] = []) => ({
+  key,
+  kind,
+  cidrs,
+  groups: 1,
+  size: 1,
+  open: 0,
+  isEverywhere: false,
+});
+const columns = [group("api"), group("(without)", "without"), group("(rest)", "rest")];
+const rows = [
+  ...columns,
+  group("group:api", "addresses", ["198.51.100.0/24"]),
+  group("10.90.0.0/16", "addresses", ["10.90.0.0/16"]),
+];
+
+const seen = (...groups: readonly MessageInitShape<typeof FlowGroupSchema>[]) =>
+  assignFlowsToCells({ rows, columns }, create(GroupFlowsResponseSchema, { groups: [...groups] }));
+const flow = (caller: string[], value: string, connections = 1n, notAllowed = 0n) => ({
+  caller,
+  callee: [value, value],
+  connections,
+  notAllowed,
+});
+
+describe("observed flows in the matrix", () => {
+  it("are summed over ports for each source and destination cell", () => {
+    const both = [flow(["api", "api"], "api", 3n), flow(["api", "api"], "api", 2n, 1n)];
+    expect(seen(...both).cells).toEqual(
+      new Map([['["api","api"]', { connections: 5, notAllowed: 1 }]]),
+    );
+  });
+
+  it("distinguish a label value from an address group of the same name", () => {
+    expect([...seen(flow(["api"], "api")).cells.keys()]).toEqual(['["group:api","api"]']);
+  });
+
+  it("fall under a prefix, (rest) or (without) when they have no group of their own", () => {
+    const callers = [["10.90.3.4/32"], ["web", "web"], ["", ""]];
+    const { cells, strangers } = seen(...callers.map((caller) => flow(caller, "web")));
+    expect([...cells.keys()].map((key) => JSON.parse(key))).toEqual([
+      ["10.90.0.0/16", "(rest)"],
+      ["(rest)", "(rest)"],
+      ["(without)", "(rest)"],
+    ]);
+    expect(strangers).toBe(0);
+  });
+
+  it("are requested only for the filtered workloads, and not at all if none match", async () => {
+    const { picture } = createTestFleet({ "web-1": "web", "db-1": "db", "db-2": "db" });
+    const asked: unknown[] = [];
+    const operator = {
+      call: async (_operation: string, body: unknown) => {
+        asked.push(body);
+        return create(GroupFlowsResponseSchema);
+      },
+    };
+    // `flowsAnswer` uses only `call`.
+    const ask = (callers: string, called: string) =>
+      flowsAnswer(operator as unknown as Operator, picture, { by: "role", callers, called });
+    await ask("", "");
+    await ask("role=web", "db-");
+    await ask("role=none", "");
+    expect(asked).toEqual([
+      { keys: ["role", "role"] },
+      {
+        keys: ["role", "role"],
+        callers: { ids: ["web-1"] },
+        filter: { ids: ["db-1", "db-2"] },
+      },
+    ]);
+  });
+
+  it("are counted separately when no row covers their source", () => {
+    expect(seen(flow(["203.0.113.9/32"], "api", 1n, 1n))).toMatchObject({
+      cells: {},
+      strangers: 1,
+    });
+  });
+});

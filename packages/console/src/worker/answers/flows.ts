@@ -1,0 +1,96 @@
+import { type Operator, unwrapResponse } from "@ringwall/client";
+import { containsCidr } from "@ringwall/policy";
+import type { FlowGroup, GroupFlowsResponse } from "@ringwall/wire";
+import {
+  type FlowCounts,
+  type FlowsAnswer,
+  flowCellKey,
+  type MatrixAnswer,
+  type MatrixGroup,
+} from "../../shared/matrix.ts";
+import { type MatrixParams, matrixKey } from "../../shared/queries.ts";
+import type { FleetView } from "../fleet-view.ts";
+import { checkWorkloadLimit, filterMembers, readFilter } from "../typed-filter.ts";
+import { matrixAnswer, registered } from "./matrix.ts";
+
+/**
+ * Fetches the last 24 hours of flows between the groups of a matrix. Returns undefined without a
+ * label key. Throws OperatorError.
+ */
+export async function flowsAnswer(
+  operator: Operator,
+  picture: FleetView,
+  query: MatrixParams,
+): Promise<FlowsAnswer | undefined> {
+  if (query.by === "") return undefined;
+  const matrix = matrixAnswer(picture, query);
+  if (matrix === undefined) return undefined;
+  const [callers, filter] = [query.callers, query.called].map((text) => matchingIds(picture, text));
+  const name = matrixKey(query);
+  // The service treats an empty id list as "all workloads", so answer this case locally.
+  if (callers?.ids.length === 0 || filter?.ids.length === 0) {
+    return { matrix: name, cells: new Map(), strangers: 0, isWhole: true, missing: 0 };
+  }
+  const verb = "flow.groups";
+  const request = {
+    // Repeating the key gives workloads two values, which distinguishes them from address groups
+    // (one).
+    keys: [query.by, query.by],
+    ...(callers && { callers }),
+    ...(filter && { filter }),
+  };
+  const answer = unwrapResponse(verb, await operator.call(verb, request));
+  return { matrix: name, ...assignFlowsToCells(matrix, answer) };
+}
+
+/** Returns the ids that match a filter, or undefined for no filter. Throws DataUnavailableError if too many. */
+function matchingIds(picture: FleetView, typed: string): { readonly ids: string[] } | undefined {
+  const { text, filter } = readFilter(typed);
+  if (text === "") return undefined;
+  const ids = filterMembers(registered(picture), filter).map(({ id }) => id);
+  checkWorkloadLimit(ids.length);
+  return { ids };
+}
+
+/**
+ * Assigns flows to matrix cells. Each workload group in the response lists its label value twice.
+ */
+export function assignFlowsToCells(
+  { rows, columns }: Pick<MatrixAnswer, "rows" | "columns">,
+  { groups, missing, more }: Pick<GroupFlowsResponse, "groups" | "missing" | "more">,
+): Omit<FlowsAnswer, "matrix"> {
+  const cells = new Map<string, FlowCounts>();
+  const strangers = new Set<string>();
+  for (const group of groups) {
+    const row =
+      group.caller.length === 1 ? addressRow(rows, group) : findLabelGroup(rows, group.caller);
+    const column = findLabelGroup(columns, group.callee);
+    if (row === undefined) strangers.add(group.caller.join());
+    if (row === undefined || column === undefined) continue;
+    const key = flowCellKey(row, column);
+    const known = cells.get(key);
+    cells.set(key, {
+      connections: (known?.connections ?? 0) + Number(group.connections),
+      notAllowed: (known?.notAllowed ?? 0) + Number(group.notAllowed),
+    });
+  }
+  return { cells, strangers: strangers.size, isWhole: missing === 0 && !more, missing };
+}
+
+/** Finds the row or column for a label value, falling back to the `rest` group. */
+function findLabelGroup(sides: readonly MatrixGroup[], [value = ""]: readonly string[]) {
+  const own = sides.find(({ kind, key }) =>
+    value === "" ? kind === "without" : kind === "label" && key === value,
+  );
+  return own ?? sides.find(({ kind }) => kind === "rest");
+}
+
+function addressRow(rows: readonly MatrixGroup[], { caller: [name = ""] }: FlowGroup) {
+  const addresses = rows.filter(({ kind }) => kind === "addresses");
+  return (
+    addresses.find(({ key }) => key === `group:${name}`) ??
+    addresses.find(
+      ({ cidrs }) => name.includes("/") && cidrs.some((cidr) => containsCidr(cidr, name)),
+    )
+  );
+}

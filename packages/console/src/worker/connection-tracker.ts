@@ -1,0 +1,44 @@
+import type { Link as SocketLink } from "@ringwall/client/socket";
+import type { LinkAnswer } from "../shared/queries.ts";
+import type { LiveFleet } from "./live-fleet.ts";
+
+/** Tracks the connection from the page to the console process, and from there to NATS. */
+export class ConnectionTracker {
+  #state: SocketLink = { state: "connecting" };
+  #wasOpen = false;
+  /** The command that started the console, as last reported by the console process. */
+  command = "ringwall console";
+  /** Prefix for CLI commands that address the same control plane. */
+  ringwall = "ringwall";
+  readonly #changed: () => void;
+
+  constructor(changed: () => void) {
+    this.#changed = changed;
+  }
+
+  update(state: SocketLink): void {
+    this.#state = state;
+    if (state.state === "open") {
+      this.#wasOpen = true;
+      this.command = state.command;
+      this.ringwall = state.ringwall;
+    }
+    this.#changed();
+  }
+
+  /** True if the connection was open once and is currently down. */
+  get isLost(): boolean {
+    return this.#wasOpen && this.name !== "live";
+  }
+
+  get name(): LinkAnswer["state"] {
+    const link = this.#state;
+    if (link.state === "open") return link.nats ? "live" : "nats-away";
+    if (link.state === "closed") return link.reason;
+    return this.#wasOpen ? "gone" : "connecting";
+  }
+
+  stamp(live: LiveFleet): string {
+    return `${this.name} ${this.command} ${live.away} ${live.held} ${live.acceptCommand} ${live.configuration.stamp}`;
+  }
+}

@@ -1,0 +1,222 @@
+import { packetCidr } from "@ringwall/addresses";
+import { Reachability } from "@ringwall/analysis";
+import {
+  type AlwaysAcceptReport,
+  alwaysAcceptReport,
+  type FilterableWorkload,
+  type FleetSnapshot,
+  type LiveConfiguration,
+  modeName,
+  stateName,
+} from "@ringwall/client";
+import {
+  type Configuration,
+  type EffectiveWorkload,
+  effectiveWorkloads,
+  workloadSpec,
+} from "@ringwall/policy";
+import type { WorkloadStatus } from "@ringwall/wire";
+import type { WorkloadRow } from "../shared/workloads.ts";
+import { DataUnavailableError } from "./cached-value.ts";
+import type { LiveFleet } from "./live-fleet.ts";
+
+const NO_RULES: Configuration = {
+  rulesets: [],
+  services: [],
+  addressGroups: [],
+  routes: [],
+  inventory: [],
+};
+const NO_CONFIGURATION: LiveConfiguration = {
+  tree: { head: undefined, environment: "", files: [] },
+  configuration: NO_RULES,
+  findings: [],
+};
+
+/** A workload combined with its agent's status. */
+export interface FleetMember extends FilterableWorkload {
+  /** Undefined if the workload is not in the registry. */
+  readonly effective: EffectiveWorkload | undefined;
+  readonly detail: string;
+  readonly version: number;
+  readonly acked: number;
+}
+
+/** Memoized views derived from the `LiveFleet`. */
+export class FleetView {
+  readonly #live: LiveFleet;
+  /** True while disconnected. The page then shows the last known data with its timestamp. */
+  isOld = false;
+  #alwaysAcceptChanges = 0;
+  readonly #cache = new Map<string, { readonly key: string; readonly value: unknown }>();
+
+  constructor(live: LiveFleet) {
+    this.#live = live;
+  }
+
+  /** Cache key for everything that lists and counts depend on. */
+  get stamp(): string {
+    const { workloads, states, configuration } = this.#live;
+    const away = this.#live.away?.join() ?? "?";
+    const { isReading } = this.#live;
+    return `${workloads.stamp}/${configuration.stamp}/${states.stamp}/${away}/${isReading}/${this.isOld}`;
+  }
+
+  /** Cache key for the registry and configuration only. */
+  get rulesStamp(): string {
+    return `${this.#live.workloads.stamp}/${this.#live.configuration.stamp}`;
+  }
+
+  /**
+   * The complete registry and configuration, for evaluating rules. Undefined while they are
+   * loading. Throws DataUnavailableError if either could not be read.
+   */
+  get ruled(): FleetSnapshot | undefined {
+    const { configuration, workloads } = this.#live;
+    const unread = [configuration, workloads].filter(({ value }) => value === undefined);
+    for (const { problem } of unread)
+      if (problem !== undefined) throw new DataUnavailableError(problem);
+    return unread.length === 0 && workloads.value?.isWhole ? this.estate : undefined;
+  }
+
+  /** Maps each single-address prefix to the workloads that have that address. */
+  get holders(): ReadonlyMap<string, readonly string[]> {
+    const { estate } = this;
+    if (estate === undefined) return new Map();
+    return this.memoize("holders", this.rulesStamp, () => {
+      const holders = new Map<string, string[]>();
+      for (const { workload } of estate.workloads) {
+        if (workload.presence === "expired") continue;
+        for (const cidr of workload.addresses.map(packetCidr)) {
+          const known = holders.get(cidr);
+          if (known === undefined) holders.set(cidr, [workload.id]);
+          else known.push(workload.id);
+        }
+      }
+      return holders;
+    });
+  }
+
+  /** False if the service is down, unless the page is showing timestamped old data anyway. */
+  isServiceAvailable(service: string): boolean {
+    return this.isOld || this.#live.away?.includes(service) !== true;
+  }
+
+  /** The registry and configuration loaded so far. Undefined until registry data arrives. */
+  get estate(): FleetSnapshot | undefined {
+    const records = this.#live.workloads.value;
+    if (records === undefined) return undefined;
+    return this.memoize("estate", this.rulesStamp, () => {
+      const known = this.#live.configuration.value ?? NO_CONFIGURATION;
+      const workloads = [...records.byId.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
+      return {
+        ...known,
+        registry: { revision: 0n, workloads, refused: [] },
+        workloads: effectiveWorkloads(known.configuration, workloads.map(workloadSpec)),
+        records: records.byId,
+      };
+    });
+  }
+
+  /** Reachability between workloads. Throws DataUnavailableError or FleetTooLargeError. */
+  get reach(): Reachability | undefined {
+    const estate = this.ruled;
+    if (estate === undefined) return undefined;
+    return this.memoize("reach", this.rulesStamp, () => {
+      const specs = estate.workloads.map(({ workload }) => workload);
+      return new Reachability(estate.configuration, specs);
+    });
+  }
+
+  /** All registered workloads, followed by unregistered agents. */
+  get members(): readonly FleetMember[] | undefined {
+    const { estate } = this;
+    if (estate === undefined) return undefined;
+    return this.memoize("members", this.stamp, () => {
+      const areKnown = this.areStatesKnown;
+      const states = areKnown ? this.#live.states.value : undefined;
+      const isConfigured = this.#live.configuration.value !== undefined;
+      const registered = estate.workloads.map((effective): FleetMember => {
+        const { id } = effective.workload;
+        const status = states?.get(id);
+        return {
+          id,
+          effective,
+          labels: effective.labels,
+          mode: isConfigured ? effective.mode : "",
+          state: !areKnown ? "" : status === undefined ? "OFFLINE" : stateName(status.state),
+          detail: areKnown ? (status?.detail ?? "no agent has connected") : "",
+          version: Number(status?.headVersion ?? 0n),
+          acked: Number(status?.ackedVersion ?? 0n),
+        };
+      });
+      const strangers = [...(states?.values() ?? [])]
+        .filter(({ workload }) => !estate.records.has(workload))
+        .map(
+          (status): FleetMember => ({
+            id: status.workload,
+            effective: undefined,
+            labels: {},
+            mode: modeName(status.mode),
+            state: stateName(status.state),
+            detail: status.detail,
+            version: Number(status.headVersion),
+            acked: Number(status.ackedVersion),
+          }),
+        );
+      return [...registered, ...strangers];
+    });
+  }
+
+  /** The status of a workload's agent; undefined if no gateway has one or states are not known. */
+  statusOf(id: string): WorkloadStatus | undefined {
+    return this.areStatesKnown ? this.#live.states.value?.get(id) : undefined;
+  }
+
+  /** The ports that agents keep open, and a stamp that changes only when the report does. */
+  get alwaysAccept(): AlwaysAcceptReport & { readonly stamp: number } {
+    const current = this.memoize("always-accept", this.stamp, () => {
+      const states = this.areStatesKnown ? this.#live.states.value : undefined;
+      const report = alwaysAcceptReport(this.estate?.registry.workloads ?? [], states?.values());
+      return { report, key: JSON.stringify([[...report.ports], report.unknown]) };
+    });
+    return this.memoize("always-accept-stamp", current.key, () => {
+      this.#alwaysAcceptChanges += 1;
+      return { ...current.report, stamp: this.#alwaysAcceptChanges };
+    });
+  }
+
+  /** True if agent states are current, or are shown as timestamped old data. */
+  get areStatesKnown(): boolean {
+    const { value, problem } = this.#live.states;
+    return (
+      value !== undefined &&
+      (this.isOld || (problem === undefined && this.isServiceAvailable("agent-gateway")))
+    );
+  }
+
+  /** Memoizes `work` under `name`, and recomputes it when `key` changes. */
+  memoize<Value>(name: string, key: string, work: () => Value): Value {
+    const known = this.#cache.get(name);
+    // The cast is safe because each name is always used with the same computation.
+    if (known?.key === key) return known.value as Value;
+    const value = work();
+    this.#cache.set(name, { key, value });
+    return value;
+  }
+}
+
+/** Converts a member to a row of the workload list. */
+export function rowOf(member: FleetMember): WorkloadRow {
+  const { id, labels, mode, state, detail, version, acked, effective } = member;
+  return {
+    id,
+    mode,
+    version,
+    acked,
+    labels: Object.entries(labels),
+    addresses: effective?.workload.addresses ?? [],
+    state: state === "" ? undefined : state,
+    detail: state === "SYNCED" ? "" : detail,
+  };
+}

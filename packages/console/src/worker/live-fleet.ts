@@ -1,0 +1,259 @@
+import { equals } from "@bufbuild/protobuf";
+import {
+  commitsNewestFirst,
+  convergenceOf,
+  type LiveConfiguration,
+  listServices,
+  type Operator,
+  unwrapResponse,
+} from "@ringwall/client";
+import {
+  type CommitSummary,
+  type ConvergenceResponse,
+  ConvergenceResponseSchema,
+  type GetLeasesResponse,
+  type RefusedRow,
+  type ServiceStatusResponse,
+  toHex,
+} from "@ringwall/wire";
+import { CachedValue, problemOf } from "./cached-value.ts";
+import { ConfigurationReader } from "./live-configuration.ts";
+import { StateReader, type States } from "./live-states.ts";
+import { followWorkloads, type Records } from "./live-workloads.ts";
+
+/** Delay before retrying a failed request. */
+const RETRY_MS = 700;
+/** Retry delay after a denial. Permissions rarely change, and the server logs every denial. */
+const DENIED_MS = 30_000;
+const COMMIT_MS = 400;
+const SERVICES_MS = 2_000;
+const SLOW_MS = 5_000;
+/** Consecutive missed polls before a service counts as down. A busy service may miss one. */
+const MAX_MISSED_POLLS = 2;
+
+/** A commit's rollout progress. */
+export interface CommitRollout {
+  /** The commit's sequence number. 0 until a commit is known. */
+  readonly sequence: bigint;
+  readonly answer: ConvergenceResponse;
+}
+
+/** The control plane services whose availability the console monitors. */
+export const SERVICES = ["registrar", "renderer", "version-keeper", "agent-gateway"] as const;
+
+/** A live cache of control plane state, kept current while the page is open. */
+export class LiveFleet {
+  readonly workloads: CachedValue<Records>;
+  readonly states: CachedValue<States>;
+  readonly configuration: CachedValue<LiveConfiguration>;
+  readonly services: CachedValue<readonly ServiceStatusResponse[]>;
+  readonly convergence: CachedValue<CommitRollout>;
+  readonly leases: CachedValue<GetLeasesResponse>;
+  readonly refused: CachedValue<readonly RefusedRow[]>;
+  /** Unix milliseconds of the newest answer. */
+  heardUnixMs = 0;
+  #head: CommitSummary | undefined;
+  /** Current delay between polls of the rollout progress. */
+  #rolloutPollMs = COMMIT_MS;
+  /**
+   * Number of stored commits, counted only while the control plane is held. Undefined if unknown.
+   */
+  #commits: number | undefined;
+  readonly #operator: Operator;
+  readonly #signal: AbortSignal;
+  readonly #missedPolls = new Map<string, number>();
+
+  constructor(operator: Operator, changed: () => void, signal: AbortSignal) {
+    this.#operator = operator;
+    this.#signal = signal;
+    const fact = <Value>() => new CachedValue<Value>(changed);
+    this.workloads = fact();
+    this.states = fact();
+    this.configuration = fact();
+    this.services = fact();
+    this.convergence = fact();
+    this.leases = fact();
+    this.refused = fact();
+  }
+
+  /** Services with no responding instance. Undefined if unknown. */
+  get away(): readonly string[] | undefined {
+    const answering = this.services.value;
+    if (answering === undefined) return undefined;
+    return SERVICES.filter((name) => (this.#missedPolls.get(name) ?? 0) >= MAX_MISSED_POLLS);
+  }
+
+  /**
+   * The reason the control plane gives for being held. Empty if it is not held or that is unknown.
+   */
+  get held(): string {
+    return this.convergence.value?.answer.heldReason ?? "";
+  }
+
+  /** CLI arguments, without `ringwall`, that accept a held control plane's current state. */
+  get acceptCommand(): string {
+    return `accept-state --expect ${this.#commits ?? "N"}`;
+  }
+
+  /** The newest commit; undefined before the first. */
+  get head(): CommitSummary | undefined {
+    return this.#head;
+  }
+
+  /** True until each part of the initial load has completed or failed. */
+  get isReading(): boolean {
+    const { workloads, states, configuration, convergence } = this;
+    const isWhole = workloads.value?.isWhole !== false;
+    return (
+      !isWhole ||
+      [workloads, states, configuration, convergence].some(
+        ({ value, problem }) => value === undefined && problem === undefined,
+      )
+    );
+  }
+
+  /** A cache key that changes whenever any fact changes. */
+  get stamp(): string {
+    return this.#facts.map(({ stamp }) => stamp).join("/");
+  }
+
+  get #facts(): readonly CachedValue<unknown>[] {
+    const { workloads, states, configuration, services, convergence, leases, refused } = this;
+    return [workloads, states, configuration, services, convergence, leases, refused];
+  }
+
+  /** Restarts the grace period of all unreachable services. Call it after a reconnect. */
+  resetGracePeriods(): void {
+    this.#missedPolls.clear();
+    for (const fact of this.#facts) fact.resetGracePeriod();
+  }
+
+  /** Starts all polling loops and watches. */
+  start(): void {
+    const reader = new ConfigurationReader();
+    const states = new StateReader(this.#operator, this.states, this.#signal);
+    void this.#poll(this.workloads, async () => {
+      const take = (records: Records) => this.workloads.set(records);
+      await followWorkloads(this.#operator, this.workloads.value, take, this.#signal);
+      return 0;
+    });
+    void this.#poll(this.states, () => states.read());
+    // Watch errors go to a throwaway fact: a role that may not watch can still poll.
+    void this.#poll(new CachedValue(() => undefined), async () => {
+      await states.follow();
+      return 0;
+    });
+    void this.#poll(this.configuration, async () => {
+      if (await this.#hasNewCommit()) this.configuration.set(await reader.read(this.#operator));
+      return COMMIT_MS;
+    });
+    void this.#poll(this.convergence, () => this.#pollRollout());
+    void this.#poll(this.services, async () => {
+      this.services.set(this.#countMissedPolls(await listServices(this.#operator)));
+      return SERVICES_MS;
+    });
+    void this.#poll(this.leases, async () => {
+      const verb = "lease.get";
+      const answer = await this.#operator.call(verb, {});
+      this.leases.set(unwrapResponse(verb, answer));
+      return SLOW_MS;
+    });
+    void this.#poll(this.refused, async () => {
+      this.refused.set(await this.#refusedRows());
+      return SLOW_MS;
+    });
+  }
+
+  /** Calls `read` in a loop until aborted. `read` returns the next delay in milliseconds. */
+  async #poll(fact: CachedValue<unknown>, read: () => Promise<number>): Promise<void> {
+    while (!this.#signal.aborted) {
+      let pauseMs = RETRY_MS;
+      try {
+        pauseMs = await read();
+        // Listing services succeeds even if none responds, so it does not count as a response.
+        if (fact !== this.services) this.heardUnixMs = Date.now();
+      } catch (error) {
+        fact.fail(error);
+        if (problemOf(error).kind === "denied") pauseMs = DENIED_MS;
+      }
+      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    }
+  }
+
+  /**
+   * Polls the latest commit's rollout. Returns the next delay, backing off while nothing changes.
+   */
+  async #pollRollout(): Promise<number> {
+    const sequence = this.head?.inputs?.configSequence ?? 0n;
+    const answer = await convergenceOf(this.#operator, sequence);
+    const commits = answer.heldReason === "" ? undefined : await this.#countCommits();
+    // Discard the response if a newer commit arrived during the request.
+    if (sequence !== (this.head?.inputs?.configSequence ?? 0n)) return 0;
+    const before = this.convergence.value;
+    const isNews =
+      commits !== this.#commits ||
+      before?.sequence !== sequence ||
+      !equals(ConvergenceResponseSchema, before.answer, answer);
+    this.#commits = commits;
+    this.convergence.set({ sequence, answer }, isNews);
+    this.#rolloutPollMs = isNews ? COMMIT_MS : Math.min(2 * this.#rolloutPollMs, SERVICES_MS);
+    return this.#rolloutPollMs;
+  }
+
+  /** Counts the commits. Returns undefined on failure, because the hold must still be reported. */
+  async #countCommits(): Promise<number | undefined> {
+    let commits = 0;
+    try {
+      for await (const _commit of commitsNewestFirst(this.#operator)) commits += 1;
+    } catch {
+      return undefined;
+    }
+    return commits;
+  }
+
+  async #hasNewCommit(): Promise<boolean> {
+    const verb = "config.tree";
+    const answer = unwrapResponse(verb, await this.#operator.call(verb, { limit: 1 }));
+    const { value, problem } = this.configuration;
+    const id = (commit: typeof answer.commit) =>
+      toHex(commit?.inputs?.commitId ?? new Uint8Array());
+    if (id(answer.commit) !== id(this.#head)) {
+      this.#head = answer.commit;
+      // Fetch the rollout progress at once; it does not depend on the commit's documents.
+      void this.#pollRollout().catch((error: unknown) => this.convergence.fail(error));
+    }
+    const isWaiting = answer.waiting?.problem ?? "-";
+    return (
+      value === undefined ||
+      problem !== undefined ||
+      id(answer.commit) !== id(value.tree.head) ||
+      isWaiting !== (value.tree.waiting?.problem ?? "-")
+    );
+  }
+
+  #countMissedPolls(answers: readonly ServiceStatusResponse[]): readonly ServiceStatusResponse[] {
+    for (const name of SERVICES) {
+      const isThere = answers.some(({ service }) => service === name);
+      this.#missedPolls.set(name, isThere ? 0 : (this.#missedPolls.get(name) ?? 0) + 1);
+    }
+    return answers;
+  }
+
+  async #refusedRows(): Promise<readonly RefusedRow[]> {
+    const verb = "workload.list";
+    const rows: RefusedRow[] = [];
+    for (let after = ""; ; ) {
+      const answer = unwrapResponse(
+        verb,
+        await this.#operator.call(verb, {
+          onlyRefused: true,
+          after,
+        }),
+      );
+      rows.push(...answer.refused);
+      const last = answer.workloads.at(-1);
+      if (!answer.more || last === undefined) return rows;
+      after = last.id;
+    }
+  }
+}

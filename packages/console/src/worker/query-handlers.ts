@@ -1,0 +1,118 @@
+import type { Operator } from "@ringwall/client";
+import type { CommitAnswer, RolloutProgress } from "../shared/changes.ts";
+import type { Queries, QueryName } from "../shared/queries.ts";
+import {
+  type CommitFiles,
+  commitFiles,
+  commitsAnswer,
+  readCommitRollout,
+  rolloutAnswer,
+} from "./answers/changes.ts";
+import { connectionAnswer, namesAnswer, routeAnswer } from "./answers/explain.ts";
+import { flowsAnswer } from "./answers/flows.ts";
+import { linkAnswer } from "./answers/link.ts";
+import { cellAnswer, matrixAnswer, matrixCacheKey } from "./answers/matrix.ts";
+import { overviewAnswer } from "./answers/overview.ts";
+import { workloadAnswer } from "./answers/workload.ts";
+import { workloadsAnswer } from "./answers/workloads.ts";
+import type { ConnectionTracker } from "./connection-tracker.ts";
+import type { FleetView } from "./fleet-view.ts";
+import type { LiveFleet } from "./live-fleet.ts";
+
+/** The data sources for answering queries. */
+export interface Sources {
+  readonly operator: Operator;
+  readonly live: LiveFleet;
+  readonly picture: FleetView;
+  readonly link: ConnectionTracker;
+}
+
+type QueryHandlers = {
+  readonly [Name in QueryName]: {
+    stamp(ask: Queries[Name]["ask"]): string | undefined;
+    answer(
+      ask: Queries[Name]["ask"],
+    ): Queries[Name]["answer"] | undefined | Promise<Queries[Name]["answer"] | undefined>;
+  };
+};
+
+/** Refresh interval for observed flows, which hosts report only periodically. */
+const FLOWS_REFRESH_MS = 30_000;
+/** Maximum number of cached rollout results. Only finished rollouts are cached. */
+const MAX_CACHED_ROLLOUTS = 500;
+
+/** Defines each query: `answer` computes it, and `stamp` is its cache key. */
+export function createQueryHandlers({ operator, live, picture, link }: Sources): QueryHandlers {
+  const reached = new Map<number, RolloutProgress>();
+  const files = new Map<number, CommitFiles>();
+  const ofRules = () => `${picture.rulesStamp} ${picture.isOld}`;
+  const ofHosts = () => `${ofRules()} ${picture.alwaysAccept.stamp}`;
+  const ofHead = () =>
+    `${live.head?.inputs?.configSequence} ${live.configuration.problem?.message}`;
+  /** Coarser than single acknowledgements, because each refresh queries the control plane. */
+  const ofWay = () => `${ofHead()} ${live.convergence.stamp}`;
+  /** For queries that call services: keep the last answer while the connection is lost. */
+  const unlessLost = (stamp: string) => (link.isLost ? undefined : stamp);
+  return {
+    link: { stamp: () => link.stamp(live), answer: () => linkAnswer(link, live, picture) },
+    now: {
+      stamp: () => `${picture.stamp} ${live.stamp}`,
+      answer: () => overviewAnswer(live, picture),
+    },
+    workloads: {
+      stamp: () => picture.stamp,
+      answer: (ask) => workloadsAnswer(live, picture, ask),
+    },
+    workload: {
+      stamp: ({ id }) => {
+        const status = live.states.value?.get(id);
+        const { headVersion, ackedVersion, state, detail } = status ?? {};
+        return unlessLost(
+          `${ofHosts()} ${live.isReading} ${live.away} ${headVersion} ${ackedVersion} ${state} ${detail}`,
+        );
+      },
+      answer: ({ id }) => workloadAnswer(operator, live, picture, id),
+    },
+    matrix: {
+      stamp: (ask) => `${matrixCacheKey(picture, ask)} ${picture.alwaysAccept.stamp}`,
+      answer: (ask) => matrixAnswer(picture, ask),
+    },
+    cell: {
+      stamp: (ask) => `${matrixCacheKey(picture, ask)} ${picture.alwaysAccept.stamp}`,
+      answer: (ask) => cellAnswer(picture, ask),
+    },
+    seen: {
+      stamp: () => unlessLost(`${live.isReading} ${Math.floor(Date.now() / FLOWS_REFRESH_MS)}`),
+      answer: (ask) => flowsAnswer(operator, picture, ask),
+    },
+    commits: {
+      stamp: () => unlessLost(ofHead()),
+      answer: ({ most }) => commitsAnswer(operator, most),
+    },
+    reached: {
+      stamp: ({ sequence }) => (reached.has(sequence) ? "done" : unlessLost(ofWay())),
+      answer: async ({ sequence }) => {
+        const known = reached.get(sequence);
+        if (known !== undefined) return known;
+        const found = await rolloutAnswer(operator, sequence);
+        const isOver = found.state === "everywhere" || found.state === "nobody";
+        if (isOver && reached.size < MAX_CACHED_ROLLOUTS) reached.set(sequence, found);
+        return found;
+      },
+    },
+    commit: {
+      stamp: () => unlessLost(ofWay()),
+      answer: async ({ sequence }): Promise<CommitAnswer> => {
+        const known = files.get(sequence) ?? (await commitFiles(operator, sequence));
+        files.set(sequence, known);
+        return { ...known, ...(await readCommitRollout(operator, sequence)) };
+      },
+    },
+    connection: {
+      stamp: ({ to }) => `${ofHosts()} ${picture.statusOf(to)?.ackedVersion}`,
+      answer: (ask) => connectionAnswer(picture, ask),
+    },
+    route: { stamp: ofRules, answer: (ask) => routeAnswer(picture, ask) },
+    names: { stamp: ofRules, answer: (ask) => namesAnswer(picture, ask) },
+  };
+}

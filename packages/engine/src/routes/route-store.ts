@@ -1,0 +1,164 @@
+import { rowProblem } from "@ringwall/endpointmeta";
+import type { RowSpec, TrafficRouteSpec } from "@ringwall/policy";
+import {
+  type Inbound,
+  inboundTags,
+  RouteIndex,
+  routeName,
+  select,
+  servicesReached,
+} from "@ringwall/routes";
+import type { EngineState } from "../state.ts";
+import { Interner } from "../store/interner.ts";
+import { Membership, NO_LIST } from "../store/membership.ts";
+import { SetMultimap } from "../store/set-multimap.ts";
+import { YieldBudget } from "../store/yield-budget.ts";
+import type { RouteList } from "./decisions.ts";
+
+/** A class of workloads that are routed identically: same labels, service rows and outbounds. */
+interface Caller {
+  readonly id: number;
+  readonly inbounds: readonly Inbound[];
+  /** In byte order. */
+  readonly outbounds: readonly string[];
+  /** Undefined until routes have been selected. */
+  list: RouteList | undefined;
+}
+
+/** Holds the traffic routes and selects one for each outbound of each caller. */
+export class RouteStore {
+  readonly #state: EngineState;
+  readonly #index = new RouteIndex();
+  readonly #routes = new Map<string, TrafficRouteSpec>();
+  readonly #callers = new Interner<Caller>();
+  /** Workloads by their caller. */
+  readonly #members = new Membership();
+  readonly #byOutbound = new SetMultimap<string, Caller>();
+  #touched = new Set<Caller>();
+  readonly #none: RouteList;
+
+  constructor(state: EngineState) {
+    this.#state = state;
+    this.#none = state.decisions.holdList([]);
+  }
+
+  /** Adds or replaces a route. */
+  put(route: TrafficRouteSpec): void {
+    const name = routeName(route);
+    this.remove(name);
+    this.#routes.set(name, route);
+    this.#index.add(route);
+    this.#touch(route);
+  }
+
+  /** Removes a route, if present. */
+  remove(name: string): void {
+    const route = this.#routes.get(name);
+    if (route !== undefined) {
+      this.#routes.delete(name);
+      this.#index.remove(route);
+      this.#touch(route);
+    }
+  }
+
+  /**
+   * Selects routes for callers that are new or may be affected by a route edit. Returns the
+   * workloads whose route list changed.
+   */
+  *applyEdits(perStep: number): Generator<void, readonly number[]> {
+    for (const caller of this.#callers.sweep()) this.#dropCaller(caller);
+    const touched = this.#touched;
+    this.#touched = new Set();
+    const workloads: number[] = [];
+    const pause = new YieldBudget(perStep);
+    for (const caller of touched) {
+      if (pause.isDue(caller.outbounds.length)) yield;
+      const before = caller.list;
+      this.#decide(caller);
+      for (let at = this.#members.count(caller.id) - 1; caller.list !== before && at >= 0; at--) {
+        workloads.push(this.#members.at(caller.id, at));
+      }
+    }
+    return workloads;
+  }
+
+  /** The route list of a workload. */
+  listOf(workload: number): RouteList {
+    return this.#callers.get(this.#members.of(workload))?.list ?? this.#none;
+  }
+
+  /** Assigns a workload to a caller class. Returns true if its class changed. */
+  enter(
+    workload: number,
+    set: number,
+    outbounds: readonly string[],
+    rows: readonly RowSpec[],
+  ): boolean {
+    const former = this.#members.of(workload);
+    if (outbounds.length === 0) {
+      this.leave(workload);
+      return former !== NO_LIST;
+    }
+    const usable = rows
+      .filter((row) => rowProblem(row) === "")
+      .map(({ service, metadata }) => ({ service, metadata }));
+    const key = `${set} ${JSON.stringify([outbounds, usable])}`;
+    const { id } = this.#callers.hold(key, (made) => {
+      const labels = this.#state.labels.labels(set);
+      const inbounds = usable.map(({ service, metadata }) => ({
+        tags: inboundTags(service, labels, metadata),
+      }));
+      return this.#createCaller({ id: made, inbounds, outbounds, list: undefined });
+    });
+    this.leave(workload);
+    this.#members.move(workload, id);
+    return id !== former;
+  }
+
+  /** Removes a workload from its caller class. */
+  leave(workload: number): void {
+    const caller = this.#members.of(workload);
+    if (caller === NO_LIST) return;
+    this.#members.move(workload, NO_LIST);
+    this.#callers.release(caller);
+  }
+
+  #createCaller(caller: Caller): Caller {
+    this.#touched.add(caller);
+    for (const outbound of caller.outbounds) {
+      this.#state.names.hold(outbound);
+      this.#byOutbound.add(outbound, caller);
+    }
+    return caller;
+  }
+
+  #dropCaller(caller: Caller): void {
+    this.#touched.delete(caller);
+    if (caller.list !== undefined) this.#state.decisions.releaseList(caller.list);
+    for (const outbound of caller.outbounds) {
+      this.#state.names.release(outbound);
+      this.#byOutbound.delete(outbound, caller);
+    }
+  }
+
+  #decide(caller: Caller): void {
+    const { decisions } = this.#state;
+    const selected = Array.from(select(caller, this.#index), ([outbound, selection]) =>
+      decisions.hold(outbound, selection),
+    );
+    const list = decisions.holdList(selected);
+    if (caller.list !== undefined) decisions.releaseList(caller.list);
+    caller.list = list;
+  }
+
+  #touch(route: TrafficRouteSpec): void {
+    const services = servicesReached(route);
+    if (services === undefined) {
+      for (const caller of this.#callers.values()) this.#touched.add(caller);
+      return;
+    }
+    for (const service of services) {
+      for (const caller of this.#byOutbound.of(service)) this.#touched.add(caller);
+    }
+  }
+}

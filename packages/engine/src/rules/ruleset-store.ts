@@ -1,0 +1,126 @@
+import type { EntrySpec, RulesetSpec } from "@ringwall/policy";
+import type { LabelIndex } from "../labels/label-index.ts";
+import type { PeerSources } from "../peers/peer-sources.ts";
+import { DirtySet } from "../store/dirty-set.ts";
+import { IdAllocator } from "../store/id-allocator.ts";
+import { itemAt } from "../store/item-at.ts";
+import { Links } from "../store/links.ts";
+import { Membership, NO_LIST } from "../store/membership.ts";
+import { SetMultimap } from "../store/set-multimap.ts";
+import { StringIndex } from "../store/string-index.ts";
+import { type CompileDeps, compileRules, type Ruleset } from "./ruleset.ts";
+
+/** Characters of a ruleset's name that are hashed. */
+const NAME_LENGTH = 128;
+
+/** Holds the compiled rulesets and the service definitions that they refer to. */
+export class RulesetStore {
+  readonly #labels: LabelIndex;
+  readonly #sources: PeerSources;
+  readonly #plans: CompileDeps;
+  readonly #ids = new IdAllocator();
+  /** By index. Removed rulesets stay until the next flush, because bodies may still use them. */
+  readonly #rulesets: (Ruleset | undefined)[] = [];
+  readonly #byName = new StringIndex({
+    textOf: (index) => this.#rulesets[index]?.spec.name,
+    hashed: NAME_LENGTH,
+  });
+  readonly #byScope = new Membership();
+  readonly #bySource = new Links();
+  readonly #services = new Map<string, readonly EntrySpec[]>();
+  /** Reverse index from service names to the rulesets that use them. */
+  readonly #users = new SetMultimap<string, RulesetSpec>();
+  #retired: Ruleset[] = [];
+  /** Scopes of the rulesets added, removed or changed since `takeTouchedScopes`. */
+  readonly #touchedScopes = new DirtySet();
+
+  constructor(labels: LabelIndex, sources: PeerSources) {
+    this.#labels = labels;
+    this.#sources = sources;
+    this.#plans = { services: this.#services, sources, ports: new Map() };
+  }
+
+  ruleset(index: number): Ruleset | undefined {
+    return this.#rulesets[index];
+  }
+
+  /** Number of rulesets with this scope. */
+  countOfScope(selector: number): number {
+    return this.#byScope.count(selector);
+  }
+
+  ofScopeAt(selector: number, index: number): number {
+    return this.#byScope.at(selector, index);
+  }
+
+  /** Number of rules with this source, counted once per rule and protocol. */
+  countOfSource(source: number): number {
+    return this.#bySource.countOfLeft(source);
+  }
+
+  /** Returns the ruleset of the `index`th rule that uses a source. */
+  ofSourceAt(source: number, index: number): number {
+    return this.#bySource.rightAt(source, index);
+  }
+
+  /** Adds or replaces a ruleset. */
+  put(spec: RulesetSpec): void {
+    this.remove(spec.name);
+    const index = this.#ids.allocate();
+    const scope = this.#labels.holdSelector(spec.scope);
+    const rules = compileRules(spec, this.#plans);
+    this.#rulesets[index] = { index, spec, scope, rules };
+    this.#byName.add(spec.name, index);
+    this.#byScope.move(index, scope);
+    for (const { source } of rules) this.#bySource.link(source, index);
+    for (const { services } of spec.rules) {
+      if (services !== undefined) for (const service of services) this.#users.add(service, spec);
+    }
+    this.#touchedScopes.add(scope);
+  }
+
+  /** Removes a ruleset, if present. */
+  remove(name: string): void {
+    const ruleset = itemAt(this.#rulesets, this.#byName.find(name));
+    if (ruleset === undefined) return;
+    const { index, scope, spec } = ruleset;
+    this.#byName.remove(name, index);
+    this.#byScope.move(index, NO_LIST);
+    for (const { services = [] } of spec.rules) {
+      for (const service of services) this.#users.delete(service, spec);
+    }
+    this.#touchedScopes.add(scope);
+    this.#retired.push(ruleset);
+  }
+
+  /**
+   * Defines a service, or deletes it if `entries` is undefined. Recompiles the rulesets that use
+   * it.
+   */
+  defineService(name: string, entries: readonly EntrySpec[] | undefined): void {
+    if (entries === undefined) {
+      this.#services.delete(name);
+    } else {
+      this.#services.set(name, entries);
+    }
+    for (const user of [...this.#users.of(name)]) this.put(user);
+  }
+
+  /** Returns the scopes of the rulesets added, removed or changed since the last call. */
+  takeTouchedScopes(): readonly number[] {
+    return this.#touchedScopes.take();
+  }
+
+  /** Frees removed and replaced rulesets. */
+  sweep(): void {
+    for (const { index, scope, rules } of this.#retired) {
+      this.#bySource.dropRight(index);
+      for (const { source } of rules) this.#sources.release(source);
+      this.#labels.releaseSelector(scope);
+      this.#rulesets[index] = undefined;
+      this.#ids.free(index);
+    }
+    this.#retired = [];
+    this.#plans.ports.clear();
+  }
+}

@@ -1,9 +1,0 @@
-import type { FindingRule } from "../finding.ts";
-
-/** Callback that records one admission finding. */
-export type Note = (path: string, rule: FindingRule, message: string) => void;
-
-/** Joins a prefix, which may be empty, and a path below it. */
-export function below(prefix: string, path: string): string {
-  return prefix === "" ? path : `${prefix}.${path}`;
-}

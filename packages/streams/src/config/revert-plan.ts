@@ -1,0 +1,57 @@
+import { compareBytes } from "@ringwall/byte-order";
+import type { CommitEntry, ConfigLog } from "./config-log.ts";
+import type { FileEntry, TreeChange } from "./live-tree.ts";
+
+/** The changes that revert a commit. */
+export interface RevertPlan {
+  /** Restores the commit's files to their previous state. */
+  readonly change: TreeChange;
+  /**
+   * Digest of the ledger before the commit; empty if there was none. `laterLedgerSha256` is the
+   * current ledger if a later commit changed it, otherwise empty.
+   */
+  readonly formerLedgerSha256: string;
+  readonly laterLedgerSha256: string;
+  /** Keys of the commit's files that later commits wrote or deleted. These are not reverted. */
+  readonly left: readonly string[];
+}
+
+/**
+ * Computes the changes that revert a commit. `log` must have been created with `"commits"`. `next`
+ * is a proposed commit to treat as if it already followed the head.
+ */
+export function planRevert(
+  log: ConfigLog,
+  commit: CommitEntry,
+  next?: Pick<CommitEntry, "change" | "ledgerSha256">,
+): RevertPlan {
+  const open = new Set(keysOf(commit.change));
+  const at = log.commits.findLastIndex(({ sequence }) => sequence === commit.sequence);
+  const left = [...log.commits.slice(at + 1), ...(next === undefined ? [] : [next])]
+    .flatMap(({ change }) => keysOf(change))
+    .filter((key) => open.delete(key));
+  const puts: FileEntry[] = [];
+  const deletes: string[] = [];
+  for (let index = at - 1; index >= 0 && open.size > 0; index -= 1) {
+    const change = log.commits[index]?.change;
+    for (const put of change?.puts ?? []) if (open.delete(put.key)) puts.push(put);
+    for (const key of change?.deletes ?? []) if (open.delete(key)) deletes.push(key);
+  }
+  // A file that no earlier commit wrote did not exist, so delete it.
+  for (const key of open) deletes.push(key);
+  const present = (next ?? log.head)?.ledgerSha256 ?? "";
+  const before = log.commits[at - 1]?.ledgerSha256 ?? "";
+  return {
+    change: {
+      puts: puts.sort((a, b) => compareBytes(a.key, b.key)),
+      deletes: deletes.sort(compareBytes),
+    },
+    formerLedgerSha256: before,
+    laterLedgerSha256: present === commit.ledgerSha256 ? "" : present,
+    left: left.sort(compareBytes),
+  };
+}
+
+function keysOf({ puts, deletes }: TreeChange): string[] {
+  return [...puts.map(({ key }) => key), ...deletes];
+}

@@ -1,0 +1,78 @@
+import type { StoredRecord } from "@ringwall/actor";
+import {
+  copyString,
+  HEADER,
+  isRemoval,
+  type Names,
+  parseRegistryKey,
+  TakeoverHistory,
+} from "@ringwall/streams";
+
+/**
+ * An index of registered workloads and their authorized keys, built from REGISTRY headers alone.
+ */
+export class WorkloadKeyIndex {
+  /** Partition takeovers. Used to detect revisions from another incarnation of the stream. */
+  readonly owners = new TakeoverHistory();
+  readonly #keys = new Map<string, string>();
+  readonly #retired = new Map<string, string>();
+  readonly #names: Names;
+
+  constructor(names: Names) {
+    this.#names = names;
+  }
+
+  /**
+   * Applies a record. Returns the workload's id if it was added or removed, or its keys changed.
+   */
+  applyRecord(record: StoredRecord): string | undefined {
+    const key = parseRegistryKey(this.#names, record.subject);
+    if (key?.kind !== "workload") return undefined;
+    const { id } = key;
+    const retired = record.headers[HEADER.retiredKeys];
+    if (retired === undefined) {
+      this.#retired.delete(id);
+    } else {
+      this.#retired.set(copyString(id), copyString(retired));
+    }
+    if (isRemoval(record)) return this.#keys.delete(id) ? id : undefined;
+    const keys = record.headers[HEADER.keys] ?? "";
+    if (this.#keys.get(id) === keys) return undefined;
+    this.#keys.set(copyString(id), copyString(keys));
+    return id;
+  }
+
+  /** Returns the public keys that are authorized for a workload. */
+  keysOf(workload: string): readonly string[] {
+    const keys = this.#keys.get(workload) ?? "";
+    return keys === "" ? [] : keys.split(",");
+  }
+
+  /**
+   * Returns `key` if it may act for the workload, which any key may while the workload is
+   * unregistered. Otherwise returns undefined. Prefers the registry's copy of the string, because a
+   * substring of a subject would keep the whole subject in memory.
+   */
+  authorizeKey(workload: string, key: string): string | undefined {
+    const keys = this.#keys.get(workload);
+    if (keys === undefined) return key;
+    if (keys.includes(",")) return keys.split(",").find((known) => known === key);
+    return keys !== "" && keys === key ? keys : undefined;
+  }
+
+  /** True if the workload's host has rotated this key out. */
+  isRetired(workload: string, key: string): boolean {
+    return this.#retired.get(workload)?.split(",").includes(key) === true;
+  }
+
+  /** True if the workload is registered. */
+  has(workload: string): boolean {
+    return this.#keys.has(workload);
+  }
+
+  /** Clears the index after REGISTRY was recreated or rolled back. */
+  clear(): void {
+    this.#keys.clear();
+    this.#retired.clear();
+  }
+}

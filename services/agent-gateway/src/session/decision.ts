@@ -1,0 +1,149 @@
+import { isBelow } from "@ringwall/streams";
+import { AgentState } from "@ringwall/wire";
+import { BODY_SCHEMA_LEVEL, CLAIM_LIMIT } from "../limits.ts";
+import type { Logs } from "../logs/logs.ts";
+import type { Partition } from "../logs/partition.ts";
+import type { Session } from "./session.ts";
+import { isSame, type PolicyVersion, type SyncState } from "./sync-state.ts";
+
+/** The next action for a session. */
+export type Decision =
+  /** Send nothing, and show this state and reason in STATUS. */
+  | { readonly kind: "silent"; readonly state: AgentState; readonly detail: string }
+  /** The agent has the head, the workload's newest version. */
+  | { readonly kind: "synced" }
+  /** The version that the agent reports contradicts the log. */
+  | { readonly kind: "contradiction" }
+  /** Push the head. `as` is "snapshot" if a delta must not be sent. */
+  | { readonly kind: "push"; readonly head: PolicyVersion; readonly as: "any" | "snapshot" };
+
+/**
+ * Decides a session's next action from the logs. Fails safe: missing, lost or stale control-plane
+ * state never causes a push.
+ */
+export function decideAction(session: Session, logs: Logs): Decision {
+  if (logs.loading !== "") return withhold(AgentState.PENDING, logs.loading);
+  if (logs.held !== "") return withhold(AgentState.HELD, `control plane is held: ${logs.held}`);
+  const { workload } = session.agent;
+  const partition = logs.partition(session.agent.partition);
+  const head = partition.heads.get(workload);
+  const known = checkWorkload(session, logs, head?.digest);
+  if (known !== undefined) return known;
+  if (logs.config.head === undefined) {
+    return withhold(AgentState.PENDING, "no commit yet; run `ringwall apply` to create one");
+  }
+  if (head === undefined) return withhold(AgentState.PENDING, "not rendered yet");
+  const ground = checkLog(session.sync, partition, logs, head.version);
+  if (ground !== undefined) return ground;
+  const point = { epoch: partition.epoch, version: head.version, digest: head.digest };
+  if (isSame(session.sync.has, point)) return { kind: "synced" };
+  // The head may derive from lost state that the operator has given up by accepting. Push only what
+  // is rendered in the new generation.
+  return logs.isOverruled(partition)
+    ? withhold(AgentState.PENDING, "the state was accepted; policies are being re-rendered")
+    : decidePush(session, point);
+}
+
+function checkWorkload(
+  { agent, sync }: Session,
+  logs: Logs,
+  headDigest: string | undefined,
+): Decision | undefined {
+  // Fast path: nearly all agents' inputs are known, and need neither of the next two checks.
+  const inputs = logs.hasInputs(sync.inputs) ? undefined : sync.inputs;
+  if (inputs !== undefined && inputs.configSequence > 0n && !logs.config.has(inputs)) {
+    return withhold(
+      AgentState.HELD,
+      `agent has commit ${inputs.configSequence}, which CONFIG does not have`,
+    );
+  }
+  if (inputs !== undefined && !logs.mayHaveRegistry(inputs)) {
+    return withhold(
+      AgentState.HELD,
+      `agent has revision ${inputs.registryRevision} of another REGISTRY; restore it, or accept the state`,
+    );
+  }
+  if (headDigest === "") {
+    return withhold(AgentState.REMOVED, "workload was removed; its agent keeps its last policy");
+  }
+  if (logs.registry.has(agent.workload)) return undefined;
+  const how = `ringwall workload admit ${agent.workload} --key ${agent.key}`;
+  return sync.has.version > 0
+    ? withhold(AgentState.UNKNOWN, `the registry does not know this workload: ${how}`)
+    : withhold(AgentState.PENDING, `not registered yet; to register it, run: ${how}`);
+}
+
+function checkLog(
+  { has, inputs }: Readonly<SyncState>,
+  partition: Partition,
+  logs: Logs,
+  headVersion: number,
+): Decision | undefined {
+  if (partition.blocked !== "") return withhold(AgentState.PENDING, partition.blocked);
+  if (has.version > headVersion + CLAIM_LIMIT) {
+    return withhold(
+      AgentState.HELD,
+      `agent claims version ${has.version}, more than ${CLAIM_LIMIT} above the head ${headVersion}`,
+    );
+  }
+  if (isBelow(partition.inputs, inputs)) {
+    return withhold(
+      AgentState.HELD,
+      "VERSIONS was rendered from older inputs than the agent's policy",
+    );
+  }
+  // Without this check, a VERSIONS stream copied from another control plane would have its policies
+  // pushed to our hosts.
+  if (!logs.hasInputs(partition.inputs)) {
+    return withhold(
+      AgentState.PENDING,
+      "VERSIONS refers to inputs that this gateway has not read yet",
+    );
+  }
+  return undefined;
+}
+
+function decidePush({ agent, sync }: Session, head: PolicyVersion): Decision {
+  const { has, sent, pending, refusals } = sync;
+  if (contradicts(has, head)) return { kind: "contradiction" };
+  if (refusals.get(head.digest) === "parked") {
+    return pending.some((push) => push.head.digest === head.digest)
+      ? withhold(AgentState.PENDING, "retrying a policy that the host refused")
+      : withhold(
+          AgentState.DEGRADED,
+          `parked: ${sync.lastError || "the host refused this policy"}`,
+        );
+  }
+  if (agent.profile.schemaLevel < BODY_SCHEMA_LEVEL) {
+    return withhold(
+      AgentState.DEGRADED,
+      `agent too old: it supports schema level ${agent.profile.schemaLevel}, the policy needs ${BODY_SCHEMA_LEVEL}`,
+    );
+  }
+  if (isSame(sent, head) && pending.length > 0) {
+    return withhold(pendingState(sync), sync.misses === 0 ? "" : sync.lastError);
+  }
+  const isWhole = sync.needsSnapshot || refusals.has(head.digest);
+  return { kind: "push", head, as: isWhole ? "snapshot" : "any" };
+}
+
+/** Returns PENDING, or DEGRADED once the host has been out of step three times in a row. */
+export function pendingState({ misses }: Readonly<SyncState>): AgentState {
+  return misses >= 3 ? AgentState.DEGRADED : AgentState.PENDING;
+}
+
+/**
+ * True if the agent's version cannot have come from this log: it has a later epoch, a version above
+ * the head, or the head's version with a different body. An agent whose policy is not in force
+ * reports an empty digest, which is no contradiction.
+ */
+function contradicts(has: PolicyVersion, head: PolicyVersion): boolean {
+  if (has.version === 0 || has.epoch < head.epoch) return false;
+  if (has.epoch > head.epoch) return true;
+  const otherBody = has.digest !== "" && has.digest !== head.digest;
+  return has.version > head.version || (has.version === head.version && otherBody);
+}
+
+function withhold(state: AgentState, detail: string): Decision {
+  return { kind: "silent", state, detail };
+}

@@ -1,0 +1,96 @@
+import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { DirectiveKind, DirectiveSchema, DownSchema } from "@ringwall/wire";
+import type { GatewayContext } from "../context.ts";
+import type { Logs } from "../logs/logs.ts";
+import { type BODY_FIELDS, encodeDown, encodeVarintFields } from "../wire/down-encoder.ts";
+import type { AgentIdentity } from "./agent-authorizer.ts";
+import { rollbackAfterMs } from "./confirm-deadline.ts";
+import type { Session } from "./session.ts";
+
+const NO_BYTES = new Uint8Array();
+
+const PUSHES: ReadonlySet<keyof typeof BODY_FIELDS> = new Set(["snapshot", "delta", "chunk"]);
+
+/** Encodes and publishes Down messages, which go from the gateway to an agent. */
+export class DownSender {
+  readonly #context: GatewayContext;
+  readonly #logs: Logs;
+
+  constructor(context: GatewayContext, logs: Logs) {
+    this.#context = context;
+    this.#logs = logs;
+  }
+
+  /**
+   * Sends a Down whose body is the encoded fields `own` (per workload) followed by `shared`. Uses
+   * the session's next sequence number unless `seq` is given.
+   */
+  send(
+    { agent, sync }: Session,
+    body: keyof typeof BODY_FIELDS,
+    own: Uint8Array,
+    shared: Uint8Array = NO_BYTES,
+    trace?: string,
+    seq: number = sync.next(),
+  ): void {
+    const { epoch, inputsBytes: inputs } = this.#logs.partition(agent.partition);
+    const { version: headVersion, digest } = sync.sent;
+    const { workload, session } = agent;
+    const deadlineMs = PUSHES.has(body) ? sync.pending.at(-1)?.rollbackAtMs : undefined;
+    const rollbackMs =
+      deadlineMs === undefined ? 0 : rollbackAfterMs(deadlineMs, this.#context.moment());
+    this.#context.outbox.add({
+      kind: "publish",
+      subject: this.#context.names.agent(agent.key, workload).down,
+      payload: encodeDown(
+        { workload, session, seq, epoch, headVersion, digest, inputs, rollbackMs },
+        body,
+        own,
+        shared,
+      ),
+      trace,
+    });
+  }
+
+  /** Sends a pulse: a keepalive that carries the session's last sequence number. */
+  sendPulse(session: Session, ackedVersion = 0): void {
+    const { seq } = session.sync;
+    this.send(session, "pulse", encodeVarintFields(seq, ackedVersion), NO_BYTES, undefined, seq);
+  }
+
+  /** Acknowledges a stored page of flows. Like a pulse, it does not advance the sequence number. */
+  sendFlowsStored(session: Session, body: Uint8Array): void {
+    this.send(session, "flowsStored", body, NO_BYTES, undefined, session.sync.seq);
+  }
+
+  /** Tells the agents of all the given sessions to reconnect with a new Hello. */
+  requestReconnectAll(sessions: readonly Session[], reason: string): void {
+    for (const { agent } of sessions) this.requestReconnect(agent, agent.session, reason);
+  }
+
+  /**
+   * Tells an agent to reconnect with a new Hello. The directive has no sequence number, because the
+   * agent may be out of step with its session.
+   */
+  requestReconnect(
+    speaker: AgentIdentity,
+    session: number,
+    reason: string,
+    { gatewayGone = false } = {},
+  ): void {
+    const value = create(DirectiveSchema, { kind: DirectiveKind.RECONNECT, reason, gatewayGone });
+    this.sendUnsequenced(speaker, { session: BigInt(session), body: { case: "directive", value } });
+  }
+
+  /** Sends a Down that has no sequence number. */
+  sendUnsequenced(
+    { key, workload }: AgentIdentity,
+    down: MessageInitShape<typeof DownSchema>,
+  ): void {
+    this.#context.outbox.add({
+      kind: "publish",
+      subject: this.#context.names.agent(key, workload).down,
+      payload: toBinary(DownSchema, create(DownSchema, { ...down, workloadId: workload })),
+    });
+  }
+}

@@ -1,0 +1,70 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import { attempt, EffectFailed, type Task, TaskQueue, yieldToMailbox } from "@ringwall/actor";
+import { callService } from "@ringwall/bus";
+import { type FlowPage, FlowsStoredSchema } from "@ringwall/wire";
+import type { GatewayContext } from "../context.ts";
+import type { DownSender } from "./down-sender.ts";
+import type { Session } from "./session.ts";
+
+const TIMEOUT_MS = 10_000;
+/** Maximum number of concurrent requests to the flow-keeper. */
+const WINDOW = 8;
+/** Maximum number of queued pages. Further ones are dropped, and their hosts resend them. */
+const WAITING_LIMIT = 256;
+
+/**
+ * Forwards agents' pages of observed flows to the flow-keeper, at low priority: pushes and
+ * acknowledgements never wait for them. Pages are dropped if no flow-keeper answers.
+ */
+export class FlowForwarder {
+  readonly #context: GatewayContext;
+  readonly #downs: DownSender;
+  readonly #queue: TaskQueue;
+  #waiting = 0;
+
+  constructor(context: GatewayContext, downs: DownSender) {
+    this.#context = context;
+    this.#downs = downs;
+    this.#queue = new TaskQueue(context.tasks, WINDOW);
+  }
+
+  /**
+   * Queues one part of a page. Drops it if the workload is unregistered, because a host could
+   * otherwise invent ids and evict real data from FLOWS.
+   */
+  add(session: Session, page: FlowPage, isRegistered: boolean): void {
+    if (!isRegistered || this.#waiting >= WAITING_LIMIT) {
+      this.#count("dropped");
+      return;
+    }
+    this.#waiting += 1;
+    this.#queue.add(() => this.#forward(session, page));
+  }
+
+  *#forward(session: Session, page: FlowPage): Task<void> {
+    const { workload, partition } = session.agent;
+    yield* yieldToMailbox();
+    this.#waiting -= 1;
+    const options = { partition, timeoutMs: TIMEOUT_MS };
+    const answer = yield* attempt(
+      callService(this.#context.names, "flow.store", { workload, page }, options),
+    );
+    if (answer instanceof EffectFailed) {
+      this.#count("dropped");
+      return;
+    }
+    const { error, stored } = answer;
+    this.#count(error === undefined ? "passed" : "refused");
+    if (stored) {
+      const { day, id } = page;
+      this.#downs.sendFlowsStored(
+        session,
+        toBinary(FlowsStoredSchema, create(FlowsStoredSchema, { day, id })),
+      );
+    }
+  }
+
+  #count(result: "passed" | "refused" | "dropped"): void {
+    this.#context.outbox.count("ringwall_flow_parts_total", { result });
+  }
+}

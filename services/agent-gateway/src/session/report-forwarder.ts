@@ -1,0 +1,165 @@
+import { fromBinary, toBinary } from "@bufbuild/protobuf";
+import { attempt, EffectFailed, pause, type Task, TaskQueue } from "@ringwall/actor";
+import { callService } from "@ringwall/bus";
+import { type InventoryReport, InventoryReportSchema, WorkloadSource } from "@ringwall/wire";
+import type { GatewayContext } from "../context.ts";
+import type { WorkloadKeyIndex } from "../logs/workload-key-index.ts";
+import type { Session } from "./session.ts";
+
+/** Maximum number of concurrent requests to the registrars. */
+const WINDOW = 256;
+/** Maximum size of a report buffered for an unregistered id. Any host can invent such ids. */
+const UNKNOWN_BYTES = 8 * 1024;
+const RETRY_MS = 1000;
+const RETRY_CAP_MS = 15_000;
+/** Error codes of transient failures, which are retried. */
+const TRANSIENT_CODES = new Set(["unavailable", "held", "conflict"]);
+
+interface Report {
+  readonly session: Session;
+  readonly inventory: InventoryReport;
+  attempts: number;
+}
+
+/** The registrar's answer. An empty `code` means that the report was stored. */
+interface Answer {
+  readonly code: string;
+  readonly problem: string;
+}
+
+/**
+ * Forwards agents' inventory reports to the registrar, with bounded concurrency and retries. Only
+ * each agent's latest report is kept.
+ */
+export class ReportForwarder {
+  readonly #context: GatewayContext;
+  readonly #registry: WorkloadKeyIndex;
+  readonly #settled: (session: Session) => void;
+  readonly #queue: TaskQueue;
+  /** Each workload's latest report that has no final answer yet. */
+  readonly #latest = new Map<string, Report>();
+  /** Workloads with a queued or running request. */
+  readonly #queued = new Set<string>();
+  /** Encoded reports of unregistered workloads, to be sent once they are registered. */
+  readonly #unknown = new WeakMap<Session, Uint8Array | "not-kept">();
+
+  /** `settled` is called for each session whose report was stored or refused. */
+  constructor(
+    context: GatewayContext,
+    registry: WorkloadKeyIndex,
+    settled: (session: Session) => void,
+  ) {
+    this.#context = context;
+    this.#registry = registry;
+    this.#settled = settled;
+    this.#queue = new TaskQueue(context.tasks, WINDOW);
+  }
+
+  /** Number of reports that have no final answer yet. */
+  get size(): number {
+    return this.#latest.size;
+  }
+
+  /** Queues an agent's report, replacing any earlier one that is still unanswered. */
+  add(session: Session, inventory: InventoryReport): void {
+    const { workload } = session.agent;
+    if (this.#registry.has(workload)) {
+      this.#unknown.delete(session);
+      this.#latest.set(workload, { session, inventory, attempts: 0 });
+      this.#send(workload);
+    } else {
+      this.#buffer(session, inventory);
+    }
+  }
+
+  /**
+   * Call when the workload is registered. Sends its buffered report at once, skipping any backoff.
+   * Returns false if the report was too large to buffer, so the agent must send it again.
+   */
+  onRegistered(session: Session): boolean {
+    const kept = this.#unknown.get(session);
+    if (kept instanceof Uint8Array) this.add(session, fromBinary(InventoryReportSchema, kept));
+    else this.#send(session.agent.workload);
+    return kept !== "not-kept";
+  }
+
+  /** Discards the report of a session that has ended. */
+  forget(session: Session): void {
+    const { workload } = session.agent;
+    if (this.#latest.get(workload)?.session === session) this.#latest.delete(workload);
+  }
+
+  #buffer(session: Session, inventory: InventoryReport): void {
+    const bytes = toBinary(InventoryReportSchema, inventory);
+    this.#unknown.set(session, bytes.length <= UNKNOWN_BYTES ? bytes : "not-kept");
+    this.forget(session);
+  }
+
+  #send(workload: string): void {
+    if (this.#queued.has(workload) || !this.#latest.has(workload)) return;
+    this.#queued.add(workload);
+    this.#queue.add(() => this.#forward(workload));
+  }
+
+  /**
+   * Sends the latest report. A report that arrives meanwhile goes to the back of the queue, so a
+   * chatty agent cannot monopolize a slot.
+   */
+  *#forward(workload: string): Task<void> {
+    const report = this.#latest.get(workload);
+    const answer = report && (yield* this.#request(report));
+    this.#queued.delete(workload);
+    if (answer && this.#latest.get(workload) === report) this.#handleAnswer(report, answer);
+    else this.#send(workload);
+  }
+
+  *#request({ session, inventory }: Report): Task<Answer> {
+    const { names } = this.#context;
+    const { workload, partition } = session.agent;
+    const { addresses, services, annotations, outbounds, attributes, draining } = inventory;
+    const report = {
+      addresses,
+      services,
+      annotations,
+      outbounds,
+      attributes,
+      draining,
+      id: workload,
+      source: WorkloadSource.AGENT,
+      speaker: session.agent.key,
+      // Only a join or an operator may create a workload. An agent's report never does.
+      existingOnly: true,
+    };
+    const answer = yield* attempt(callService(names, "workload.report", report, { partition }));
+    if (answer instanceof EffectFailed) return { code: "unavailable", problem: "" };
+    const { error, problems } = answer;
+    const refusing = problems.find(({ refused }) => refused);
+    return { code: error?.code ?? "", problem: error?.message ?? refusing?.message ?? "" };
+  }
+
+  #handleAnswer(report: Report, { code, problem }: Answer): void {
+    const { session } = report;
+    const { workload } = session.agent;
+    const { outbox, tasks } = this.#context;
+    if (TRANSIENT_CODES.has(code)) {
+      outbox.count("ringwall_reports_total", { result: "retried" });
+      tasks.start(this.#retry(report));
+      return;
+    }
+    outbox.count("ringwall_reports_total", { result: code === "" ? "stored" : "refused" });
+    this.#latest.delete(workload);
+    if (code === "not_found") this.#buffer(session, report.inventory);
+    // An unregistered workload already has its own state in STATUS.
+    const isShown = problem !== "" && code !== "not_found";
+    session.shown.setReportProblem(isShown ? `report refused: ${problem}` : "");
+    this.#settled(session);
+  }
+
+  *#retry(report: Report): Task<void> {
+    const { workload } = report.session.agent;
+    report.attempts += 1;
+    const { attempts } = report;
+    yield* pause(Math.min(RETRY_CAP_MS, RETRY_MS * 2 ** Math.min(attempts - 1, 10)));
+    if (this.#latest.get(workload) === report && report.attempts === attempts) this.#send(workload);
+  }
+}

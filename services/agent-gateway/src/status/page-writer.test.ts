@@ -1,0 +1,103 @@
+import { Context, type Effect, Outbox } from "@ringwall/actor";
+import { names } from "@ringwall/streams";
+import { describe, expect, it } from "vitest";
+import { Presence } from "../session/presence.ts";
+import { NO_REFUSALS } from "../session/refusals.ts";
+import type { Session } from "../session/session.ts";
+import { SyncState } from "../session/sync-state.ts";
+import { StatusPageWriter } from "./page-writer.ts";
+import { SessionStatus } from "./session-status.ts";
+
+const HEAD = { epoch: 1n, version: 1, mode: 1 } as const;
+
+function session(workload: string): Session {
+  const agent = { key: "", workload, partition: 0, session: 1, nonce: 1n };
+  const has = { epoch: 1n, version: 1, digest: "" };
+  const start = { inputs: undefined, enforces: false, isPlaceLost: false, refusals: NO_REFUSALS };
+  const presence = new Presence({ monotonicMs: 0, wallMs: 0, random: () => 0 });
+  return {
+    agent: { ...agent, profile: { schemaLevel: 1, version: "test", facts: {} } },
+    sync: new SyncState({ has, ...start, needsSnapshot: false, lastError: "" }),
+    presence,
+    shown: new SessionStatus(),
+  };
+}
+
+/** Runs the STATUS pages of one session in 100 ms steps. `written` holds the write times. */
+class Bench {
+  readonly #out = new Outbox();
+  readonly #moment = () => ({ monotonicMs: this.nowMs, wallMs: this.nowMs, random: () => 0 });
+  readonly #tasks = new Context(this.#out, this.#moment);
+  readonly #timers = new Map<string, number>();
+  readonly #session = session("web-1");
+  readonly written: number[] = [];
+  nowMs = 10_000;
+
+  constructor() {
+    const own = { names: names(), instance: "gw", heartbeatMs: 10_000 };
+    const context = { ...own, outbox: this.#out, tasks: this.#tasks, moment: this.#moment };
+    const pages = new StatusPageWriter(context, () => HEAD);
+    pages.start();
+    pages.add(this.#session);
+    this.#perform();
+  }
+
+  tenths(count: number, isBusy: boolean): void {
+    for (let tenth = 0; tenth < count; tenth += 1) {
+      this.nowMs += 100;
+      if (isBusy) this.#session.shown.touch();
+      for (const [id, atMs] of this.#timers) {
+        if (atMs <= this.nowMs) {
+          this.#timers.delete(id);
+          this.#tasks.handleMessage({ kind: "timer", id });
+        }
+      }
+      this.#perform();
+    }
+  }
+
+  #perform(): void {
+    const flat = (effect: Effect): readonly Effect[] =>
+      effect.kind === "fork" ? effect.effects.flatMap(flat) : [effect];
+    for (const effect of this.#out.takeEffects().flatMap(flat)) {
+      if (effect.kind === "timer") {
+        this.#timers.set(effect.id, this.nowMs + effect.delayMs);
+      } else if (effect.kind === "cancel-timer") {
+        this.#timers.delete(effect.id);
+      } else if (effect.kind === "append") {
+        this.written.push(this.nowMs);
+        this.#tasks.handleMessage({ kind: "appended", tag: effect.tag, sequence: 1 });
+      }
+    }
+  }
+}
+
+describe("StatusPageWriter", () => {
+  it("are written once changes stop (debounce)", () => {
+    const bench = new Bench();
+    bench.tenths(10, true);
+    expect(bench.written).toEqual([]);
+    bench.tenths(10, false);
+    expect(bench.written).toEqual([11_500]);
+  });
+
+  it("are written two seconds after the first change under continuous change", () => {
+    const bench = new Bench();
+    bench.tenths(45, true);
+    expect(bench.written).toEqual([12_100, 14_200]);
+  });
+
+  it("are rate-limited when a change closely follows a write", () => {
+    const bench = new Bench();
+    bench.tenths(3, false);
+    bench.tenths(1, true);
+    bench.tenths(10, false);
+    expect(bench.written).toEqual([10_300, 11_200]);
+  });
+
+  it("are written again after ten seconds without a change", () => {
+    const bench = new Bench();
+    bench.tenths(110, false);
+    expect(bench.written).toEqual([10_300, 20_500]);
+  });
+});

@@ -1,0 +1,210 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import { attempt, EffectFailed, pause, type Task, yieldToMailbox } from "@ringwall/actor";
+import { append, purgeHeaders } from "@ringwall/streams";
+import {
+  AgentState,
+  fromHex,
+  StatusPageSchema,
+  type WorkloadStatus,
+  WorkloadStatusSchema,
+} from "@ringwall/wire";
+import type { GatewayContext } from "../context.ts";
+import { DETAIL_LIMIT, PAGE_SIZE } from "../limits.ts";
+import { parkedOf } from "../session/refusals.ts";
+import type { Session } from "../session/session.ts";
+import type { HeadLookup, HeadView } from "./head-view.ts";
+import type { Listing } from "./session-status.ts";
+
+/** A non-empty page is rewritten at least this often. */
+const REFRESH_MS = 10_000;
+
+/** Maximum number of page writes started in one step. */
+const PAGES_PER_STEP = 2;
+
+/** Debounce delay: a changed page is written once it has been unchanged for this long. */
+const DEBOUNCE_MS = 250;
+
+/** A page that keeps changing is written this long after its first change. */
+const MAX_DELAY_MS = 2000;
+
+/** Minimum interval between debounced writes of one page. */
+const MIN_WRITE_INTERVAL_MS = 900;
+
+/** One STATUS page: up to 256 sessions, and the timestamps that schedule its next write. */
+class Page implements Listing {
+  readonly index: number;
+  readonly sessions = new Array<Session | undefined>(PAGE_SIZE).fill(undefined);
+  readonly #nowMs: () => number;
+  used = 0;
+  isWriting = false;
+  writtenMs = Number.NEGATIVE_INFINITY;
+  /** Monotonic times of the first and the last change since the page was written. */
+  #dirtyMs: number | undefined;
+  #touchedMs = 0;
+
+  constructor(index: number, nowMs: () => number) {
+    this.index = index;
+    this.#nowMs = nowMs;
+  }
+
+  touch(): void {
+    this.#touchedMs = this.#nowMs();
+    this.#dirtyMs ??= this.#touchedMs;
+  }
+
+  /** Marks the page as written. */
+  clean(nowMs: number): void {
+    this.#dirtyMs = undefined;
+    this.writtenMs = nowMs;
+  }
+
+  isDue(nowMs: number): boolean {
+    if (this.#dirtyMs === undefined) return this.used > 0 && nowMs - this.writtenMs >= REFRESH_MS;
+    const isAtRest =
+      nowMs - this.#touchedMs >= DEBOUNCE_MS && nowMs - this.writtenMs >= MIN_WRITE_INTERVAL_MS;
+    return isAtRest || nowMs - this.#dirtyMs >= MAX_DELAY_MS;
+  }
+}
+
+/**
+ * Writes this gateway's sessions to STATUS, in pages of up to 256 workloads. Writes are debounced,
+ * so a fleet-wide change does not rewrite pages while it is being delivered. Each page has at most
+ * one write in flight.
+ */
+export class StatusPageWriter {
+  readonly #context: GatewayContext;
+  readonly #heads: HeadLookup;
+  readonly #pages: Page[] = [];
+  readonly #free: number[] = [];
+
+  constructor(context: GatewayContext, heads: HeadLookup) {
+    this.#context = context;
+    this.#heads = heads;
+  }
+
+  /** Starts the write loop. */
+  start(): void {
+    this.#context.tasks.start(this.#run());
+  }
+
+  /** Assigns the session a position on a page. */
+  add(session: Session): void {
+    const place = this.#free.pop() ?? this.#grow();
+    const page = this.#pages[Math.floor(place / PAGE_SIZE)];
+    if (page !== undefined) {
+      page.sessions[place % PAGE_SIZE] = session;
+      page.used += 1;
+      page.touch();
+      session.shown.setPage(page, place);
+    }
+  }
+
+  /** Removes the session from its page. */
+  remove({ shown }: Session): void {
+    const page = this.#pages[Math.floor(shown.place / PAGE_SIZE)];
+    if (page !== undefined) {
+      page.sessions[shown.place % PAGE_SIZE] = undefined;
+      page.used -= 1;
+      page.touch();
+      this.#free.push(shown.place);
+      shown.setPage(undefined, -1);
+    }
+  }
+
+  /** Marks every page as dirty, after STATUS was lost. */
+  touchAll(): void {
+    for (const page of this.#pages) page.touch();
+  }
+
+  *#run(): Task<never> {
+    for (;;) {
+      yield* pause(DEBOUNCE_MS);
+      while (this.#writeSome()) yield* yieldToMailbox();
+    }
+  }
+
+  /** Starts writing up to `PAGES_PER_STEP` due pages. Returns true if more are due. */
+  #writeSome(): boolean {
+    const { monotonicMs } = this.#context.moment();
+    const due = this.#pages.filter((page) => !page.isWriting && page.isDue(monotonicMs));
+    for (const page of due.slice(0, PAGES_PER_STEP)) this.#context.tasks.start(this.#write(page));
+    return due.length > PAGES_PER_STEP;
+  }
+
+  *#write(page: Page): Task<void> {
+    const { names, instance, moment } = this.#context;
+    const { monotonicMs, wallMs } = moment();
+    const sessions = page.sessions.filter((session) => session !== undefined);
+    const isEmpty = sessions.length === 0;
+    page.clean(monotonicMs);
+    page.isWriting = true;
+    const write = append({
+      stream: "STATUS",
+      subject: names.status(instance, page.index),
+      payload: isEmpty ? new Uint8Array() : this.#encodePage(sessions, wallMs),
+      headers: isEmpty ? purgeHeaders() : {},
+    });
+    if ((yield* attempt(write)) instanceof EffectFailed) page.touch();
+    page.isWriting = false;
+  }
+
+  #encodePage(sessions: readonly Session[], wallMs: number): Uint8Array {
+    const { instance: gateway } = this.#context;
+    const workloads = sessions.map((session) => {
+      const { workload, partition } = session.agent;
+      return statusOf(session, gateway, this.#heads(workload, partition));
+    });
+    const seenUnixMs = BigInt(Math.trunc(wallMs));
+    return toBinary(StatusPageSchema, create(StatusPageSchema, { gateway, seenUnixMs, workloads }));
+  }
+
+  #grow(): number {
+    const first = this.#pages.length * PAGE_SIZE;
+    const nowMs = () => this.#context.moment().monotonicMs;
+    this.#pages.push(new Page(this.#pages.length, nowMs));
+    for (let place = first + PAGE_SIZE - 1; place > first; place -= 1) this.#free.push(place);
+    return first;
+  }
+}
+
+/** Builds a session's STATUS entry. */
+export function statusOf(session: Session, gateway: string, head: HeadView): WorkloadStatus {
+  const { agent, sync, presence, shown } = session;
+  // A plain literal is faster than `create`, which looks up each field by name. This runs for every
+  // session after every change.
+  return {
+    $typeName: "ringwall.v1.WorkloadStatus",
+    workload: agent.workload,
+    state: shown.state,
+    detail: shown.detail.slice(0, DETAIL_LIMIT),
+    epoch: head.epoch,
+    headVersion: BigInt(head.version),
+    ackedVersion: BigInt(sync.has.version),
+    ackedDigest: fromHex(sync.has.digest),
+    parkedDigests: parkedOf(sync.refusals).map(fromHex),
+    seenUnixMs: BigInt(Math.trunc(presence.seenUnixMs)),
+    gateway,
+    session: BigInt(agent.session),
+    agentVersion: agent.profile.version,
+    facts: agent.profile.facts,
+    driftCount: shown.driftCount,
+    mode: head.mode,
+    ackedUnixMs: BigInt(Math.trunc(sync.ackedUnixMs)),
+    flowsId: shown.flowsId,
+    flowsUntilUnixS: shown.flowsUntilUnixS,
+    schemaLevel: agent.profile.schemaLevel,
+    inputs: sync.inputs,
+  };
+}
+
+/** Builds the status of a workload that has no session on any gateway. */
+export function offlineStatus(workload: string, head: HeadView): WorkloadStatus {
+  return create(WorkloadStatusSchema, {
+    workload,
+    state: AgentState.OFFLINE,
+    detail: "no session",
+    epoch: head.epoch,
+    headVersion: BigInt(head.version),
+    mode: head.mode,
+  });
+}

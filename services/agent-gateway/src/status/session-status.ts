@@ -1,0 +1,90 @@
+import { AgentState, DUPLICATE_DETAIL, type Heartbeat } from "@ringwall/wire";
+
+/** A page of STATUS that lists sessions. */
+export interface Listing {
+  /** Marks the page as dirty. */
+  touch(): void;
+}
+
+/** A session's state as shown in STATUS. Visible changes mark the session's page as dirty. */
+export class SessionStatus {
+  #state: AgentState = AgentState.PENDING;
+  #detail = "";
+  /** Addresses of a second live agent with the same identity; undefined if there is none. */
+  #duplicate: string | undefined;
+  driftCount = 0n;
+  /**
+   * The id of the host's newest page of flows, and the time up to which it covers all new flows.
+   */
+  flowsId = 0n;
+  flowsUntilUnixS = 0n;
+  /** Why the registrar refused the last report; empty if it did not. */
+  reportProblem = "";
+  #page: Listing | undefined;
+  /** The session's position across this gateway's STATUS pages; -1 if it is not listed. */
+  place = -1;
+
+  /** A workload that is otherwise synced is DEGRADED while it has a duplicate. */
+  get state(): AgentState {
+    return this.#showsDuplicate ? AgentState.DEGRADED : this.#state;
+  }
+
+  get detail(): string {
+    return this.#showsDuplicate ? `${DUPLICATE_DETAIL} ${this.#duplicate}` : this.#detail;
+  }
+
+  get hasDuplicate(): boolean {
+    return this.#duplicate !== undefined;
+  }
+
+  get #showsDuplicate(): boolean {
+    return this.hasDuplicate && this.#state === AgentState.SYNCED;
+  }
+
+  /** Sets the addresses of the duplicate agent, or clears them. */
+  setDuplicate(addresses: string | undefined): void {
+    if (this.#duplicate !== addresses) {
+      this.#duplicate = addresses;
+      this.touch();
+    }
+  }
+
+  /** Sets the agent's state and detail text. */
+  setState(state: AgentState, detail: string): void {
+    if (this.#state !== state || this.#detail !== detail) {
+      this.#state = state;
+      this.#detail = detail;
+      this.touch();
+    }
+  }
+
+  /** Sets the number of times that the host's rules had drifted and were repaired. */
+  setDriftCount(count: bigint): void {
+    if (this.driftCount !== count) {
+      this.driftCount = count;
+      this.touch();
+    }
+  }
+
+  /** Stores the heartbeat's flow position. It is published with the page's ten-second refresh. */
+  setFlowPosition({ flowsId, flowsUntilUnixS }: Heartbeat): void {
+    this.flowsId = flowsId;
+    this.flowsUntilUnixS = flowsUntilUnixS;
+  }
+
+  /** Sets the registrar's reason for refusing a report, or "". It is shown only while synced. */
+  setReportProblem(problem: string): void {
+    this.reportProblem = problem;
+  }
+
+  /** Marks the session's page as dirty, for changes outside this object such as a new version. */
+  touch(): void {
+    this.#page?.touch();
+  }
+
+  /** Sets or clears the page and position at which the session is listed. */
+  setPage(page: Listing | undefined, place: number): void {
+    this.#page = page;
+    this.place = place;
+  }
+}

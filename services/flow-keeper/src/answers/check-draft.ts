@@ -1,0 +1,63 @@
+import { type Task, yieldToMailbox } from "@ringwall/actor";
+import {
+  checkFlows,
+  encodeFlowCheck,
+  FleetTooLargeError,
+  type FlowCheck,
+} from "@ringwall/analysis";
+import { ApiFailure, callService } from "@ringwall/bus";
+import type { CheckFlowsRequest, CheckFlowsResponse } from "@ringwall/wire";
+import { createGapLookup, LAG_S } from "./evidence.ts";
+import type { QueryDeps } from "./query-deps.ts";
+
+const WEEK_S = 7 * 86_400;
+
+/** Evaluates a draft against the observed flows. Throws ApiFailure and EffectFailed. */
+export function* checkDraft(
+  { context, drafts, estate, log, hosts }: QueryDeps,
+  { draft, withinMs }: CheckFlowsRequest,
+): Task<CheckFlowsResponse> {
+  if (draft === undefined) throw new ApiFailure("invalid", "the request has no draft");
+  const withinS = Math.ceil(Number(withinMs) / 1_000) || WEEK_S;
+  if (withinS <= LAG_S) {
+    const message = `a window of ${withinS} s is too short; flow data can lag by ${LAG_S} s, so use a longer window`;
+    throw new ApiFailure("invalid", message);
+  }
+  const { reason: held } = yield* callService(context.names, "plane.held", {});
+  if (held !== "") throw new ApiFailure("held", `the control plane is held: ${held}`);
+  const sides = yield* drafts.beforeAndAfter(draft);
+  const startedMs = context.moment().monotonicMs;
+  const nowS = Math.floor(context.moment().wallMs / 1_000);
+  const span = { sinceS: nowS - withinS, untilS: nowS };
+  const workloads = estate.members(drafts.log);
+  const missing = createGapLookup(log, hosts, span);
+  const weakened = draft.weakens;
+  const steps = checkFlows({
+    ...sides,
+    workloads,
+    weakened,
+    table: log.table,
+    span,
+    missing,
+    holdersSince: (cidr, sinceS) => estate.holdersSince(cidr, sinceS),
+  });
+  const check = yield* finish(steps);
+  context.outbox.count("ringwall_flow_checks_total", { verdict: check.verdict });
+  const tookMs = context.moment().monotonicMs - startedMs;
+  context.outbox.observe("ringwall_flow_check_seconds", tookMs / 1_000);
+  return encodeFlowCheck(check, nowS - LAG_S);
+}
+
+/** Runs a check to completion, yielding to the mailbox between its phases. */
+function* finish(steps: Generator<void, FlowCheck, void>): Task<FlowCheck> {
+  try {
+    for (;;) {
+      const step = steps.next();
+      if (step.done === true) return step.value;
+      yield* yieldToMailbox();
+    }
+  } catch (error) {
+    if (error instanceof FleetTooLargeError) throw new ApiFailure("too_large", error.message);
+    throw error;
+  }
+}

@@ -1,0 +1,114 @@
+import { create } from "@bufbuild/protobuf";
+import type { StoredRecord } from "@ringwall/actor";
+import { ApiFailure } from "@ringwall/bus";
+import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
+import { type ConfigLog, isLaterCommit, parseRegistryKey, readWorkload } from "@ringwall/streams";
+import { type CommitPlace, type FlowParty, FlowPartySchema } from "@ringwall/wire";
+import type { FlowContext } from "../context.ts";
+import { AddressHistory } from "./address-history.ts";
+
+/** Tombstones expire after a day, so a reconnect after this long without records re-reads all. */
+const RELOAD_AFTER_MS = 12 * 3_600_000;
+
+interface Member {
+  readonly spec: WorkloadSpec;
+  /** The commit that justified the workload's `enforced` mark. */
+  readonly enforcedAt: CommitPlace | undefined;
+}
+
+/** The flow-keeper's view of REGISTRY: the current workloads and their address history. */
+export class RegistryView {
+  readonly addresses = new AddressHistory();
+  readonly #context: FlowContext;
+  readonly #caughtUp: () => void;
+  readonly #members = new Map<string, Member>();
+  #isCurrent = false;
+  #end: () => void = () => undefined;
+  #lastRecordMs = 0;
+
+  constructor(context: FlowContext, caughtUp: () => void) {
+    this.#context = context;
+    this.#caughtUp = caughtUp;
+  }
+
+  /** True once the records that existed at the start of the read have been applied. */
+  get isCurrent(): boolean {
+    return this.#isCurrent;
+  }
+
+  /**
+   * Throws ApiFailure `unavailable` while REGISTRY is being read. With a partial fleet, a draft
+   * could wrongly appear to deny nothing, and workloads would be taken for unknown sources.
+   */
+  checkCurrent(): void {
+    if (!this.#isCurrent) {
+      throw new ApiFailure("unavailable", "the registry is still loading; try again shortly");
+    }
+  }
+
+  /** Starts reading REGISTRY from scratch. */
+  read(): void {
+    const { names, tasks } = this.#context;
+    this.#end();
+    this.#isCurrent = false;
+    this.#members.clear();
+    this.addresses.clear();
+    const filters = [names.registryAll];
+    this.#end = tasks.follow(
+      { stream: "REGISTRY", filters, from: "last-per-subject" },
+      {
+        record: (record) => this.#applyRecord(record),
+        caughtUp: () => {
+          this.#isCurrent = true;
+          this.#caughtUp();
+        },
+        lost: () => this.read(),
+      },
+    );
+  }
+
+  /** Handles a NATS reconnect, re-reading REGISTRY if removals may have been missed. */
+  reconnected(): void {
+    if (this.#context.moment().monotonicMs - this.#lastRecordMs > RELOAD_AFTER_MS) this.read();
+  }
+
+  /**
+   * Returns all workloads, without the `enforced` marks that a later commit voided. Throws
+   * ApiFailure while REGISTRY is being read.
+   */
+  members(log: ConfigLog): readonly WorkloadSpec[] {
+    this.checkCurrent();
+    return Array.from(this.#members.values(), ({ spec, enforcedAt }) => {
+      const enforced = spec.enforced && !isLaterCommit(log.weakenedBy(spec.id), enforcedAt);
+      return enforced === spec.enforced ? spec : { ...spec, enforced };
+    });
+  }
+
+  get(id: string): WorkloadSpec | undefined {
+    return this.#members.get(id)?.spec;
+  }
+
+  /** Returns an address's holders since `sinceS` if it has changed hands, with current labels. */
+  holdersSince(cidr: string, sinceS: number): readonly FlowParty[] {
+    return this.addresses.holdersIfReassigned(cidr, sinceS).map((workload) => {
+      const labels = { ...this.get(workload)?.labels };
+      return create(FlowPartySchema, { workload, labels });
+    });
+  }
+
+  #applyRecord(stored: StoredRecord): void {
+    const { names, moment } = this.#context;
+    this.#lastRecordMs = moment().monotonicMs;
+    const key = parseRegistryKey(names, stored.subject);
+    const record = key?.kind === "workload" ? readWorkload(key.id, stored) : "unreadable";
+    // Keep the previous value: a corrupt record is not a removal.
+    if (key?.kind !== "workload" || record === "unreadable") return;
+    const present = record === "removed" ? undefined : record;
+    this.addresses.record(key.id, present, Math.floor(stored.timeUnixMs / 1_000));
+    if (present === undefined) {
+      this.#members.delete(key.id);
+    } else {
+      this.#members.set(key.id, { spec: workloadSpec(present), enforcedAt: present.enforcedAt });
+    }
+  }
+}

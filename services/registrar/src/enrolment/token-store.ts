@@ -1,0 +1,93 @@
+import { toBinary } from "@bufbuild/protobuf";
+import { attempt, EffectFailed, readLast, type StoredRecord, type Task } from "@ringwall/actor";
+import { append, HEADER, readToken } from "@ringwall/streams";
+import { type TokenRecord, TokenRecordSchema } from "@ringwall/wire";
+import type { RegistrarContext } from "../context.ts";
+import type { RevocationList } from "../revocations/revocation-list.ts";
+
+/** How long an expired token stays listed. */
+const RETENTION_MS = 30 * 24 * 3600 * 1000;
+
+/** Maximum attempts to update a token under concurrent writes. */
+const ATTEMPTS = 8;
+
+/**
+ * The stored join tokens. Using a token always reads it from the stream leader, never the cache.
+ */
+export class TokenStore {
+  readonly #context: RegistrarContext;
+  readonly #known = new Map<string, TokenRecord>();
+  readonly #revoked: RevocationList;
+
+  constructor(context: RegistrarContext, revoked: RevocationList) {
+    this.#revoked = revoked;
+    this.#context = context;
+  }
+
+  /** Starts following TOKENS. */
+  follow(): void {
+    const { names, tasks } = this.#context;
+    tasks.keepFollowing(
+      { stream: "TOKENS", filters: [names.tokensAll], from: "last-per-subject" },
+      { record: (record) => this.#handleRecord(record), lost: () => this.#known.clear() },
+    );
+  }
+
+  /** All tokens that this instance has read, oldest first. */
+  get all(): readonly TokenRecord[] {
+    return [...this.#known.values()].sort((a, b) => Number(a.createdUnixMs - b.createdUnixMs));
+  }
+
+  #handleRecord(stored: StoredRecord): void {
+    const key = stored.subject.slice(stored.subject.lastIndexOf(".") + 1);
+    const token = readToken(stored);
+    if (token === undefined) {
+      this.#known.delete(key);
+    } else {
+      this.#known.set(key, token);
+      if (token.revoked) {
+        this.#revoked.addToken(key);
+      } else if (this.#revoked.hasToken(key)) {
+        // A restore has brought the token back. If this write fails, `#read` still refuses it.
+        this.#context.tasks.start(attempt(this.change(key, (current) => current)));
+      }
+    }
+  }
+
+  #read(stored: StoredRecord | undefined): TokenRecord | undefined {
+    const token = stored && readToken(stored);
+    return token && { ...token, revoked: token.revoked || this.#revoked.hasToken(token.key) };
+  }
+
+  /**
+   * Updates a token by compare-and-swap, so concurrent updates are never lost. `change` receives
+   * the current token, or undefined if there is none. It returns the new token, or undefined to
+   * write nothing.
+   */
+  *change(
+    key: string,
+    change: (token: TokenRecord | undefined) => TokenRecord | undefined,
+  ): Task<void> {
+    const { names, moment, nextWrite } = this.#context;
+    for (let tries = 1; ; tries += 1) {
+      const subject = names.token(key);
+      const stored = yield* readLast("TOKENS", subject);
+      const next = change(this.#read(stored));
+      if (next === undefined) return;
+      const ttlMs = Number(next.expiresUnixMs) + RETENTION_MS - moment().wallMs;
+      try {
+        yield* append({
+          stream: "TOKENS",
+          subject,
+          payload: toBinary(TokenRecordSchema, next),
+          headers: { [HEADER.ttl]: `${Math.ceil(ttlMs / 1000)}s` },
+          fence: { sequence: stored?.sequence ?? 0, write: nextWrite() },
+        });
+        return;
+      } catch (error) {
+        const lost = error instanceof EffectFailed && error.code === "fence-lost";
+        if (!lost || tries === ATTEMPTS) throw error;
+      }
+    }
+  }
+}

@@ -1,0 +1,66 @@
+import { toBinary } from "@bufbuild/protobuf";
+import { type WorkloadRecord, WorkloadRecordSchema } from "@ringwall/wire";
+import { REPORT_LIMITS } from "../reports/limits.ts";
+import { refused } from "../reports/report.ts";
+import type { Scopes } from "../reports/scopes.ts";
+import type { Job } from "./job.ts";
+import { applyOperation, type Current, type Result } from "./operation.ts";
+import type { OwnerKey } from "./owner-key.ts";
+
+/** The combined result of several jobs for one workload. */
+export interface EvaluatedJobs {
+  readonly record: WorkloadRecord | undefined;
+  /** The encoded record, or empty if it is unchanged or removed. */
+  readonly payload: Uint8Array;
+  /** One result per evaluated job, in order. */
+  readonly results: readonly Result[];
+}
+
+const NOTHING = new Uint8Array();
+
+/**
+ * Applies a workload's jobs in order for as long as they can share one record. Stops at a report
+ * that would change the result of an earlier report, because a report is acknowledged only if its
+ * own state was stored. Records removals of enforced workloads in the OWNER key.
+ */
+export function evaluateJobs(
+  before: Current,
+  jobs: readonly Job[],
+  judging: { scopes: Scopes; wallMs: number; ownerKey: OwnerKey },
+): EvaluatedJobs {
+  const { scopes, wallMs, ownerKey } = judging;
+  let { record } = before;
+  let reported = false;
+  const results: Result[] = [];
+  for (const { id, operation } of jobs) {
+    const context = { scopes, wallMs, removedMark: ownerKey.markOf(id) };
+    const result = applyOperation({ ...before, record }, operation, context);
+    if (result.kind === "next") {
+      const reports = operation.kind === "report";
+      if (reports && reported && result.record !== record) break;
+      reported ||= reports;
+      if (record !== undefined && result.record === undefined) rememberRemoval(ownerKey, record);
+      record = result.record;
+    }
+    results.push(result);
+  }
+  const payload =
+    record === undefined || record === before.record
+      ? NOTHING
+      : toBinary(WorkloadRecordSchema, record);
+  if (payload.length <= REPORT_LIMITS.recordBytes) return { record, payload, results };
+  // A single job may be the cause, so retry with only the first.
+  if (results.length > 1) return evaluateJobs(before, jobs.slice(0, 1), judging);
+  const tooLarge = `record of ${record?.id} has ${payload.length} bytes, at most ${REPORT_LIMITS.recordBytes} are allowed; declare fewer services or less metadata`;
+  const problems = results[0]?.problems ?? [];
+  const refusal = refused("too_large", tooLarge, problems);
+  return { record: before.record, payload: NOTHING, results: [refusal] };
+}
+
+function rememberRemoval(ownerKey: OwnerKey, removed: WorkloadRecord): void {
+  if (removed.enforced) {
+    ownerKey.remember(removed);
+  } else {
+    ownerKey.forget(removed.id);
+  }
+}

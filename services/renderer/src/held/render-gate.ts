@@ -1,0 +1,153 @@
+import { attempt, EffectFailed, pause, type Task, waitForSignal } from "@ringwall/actor";
+import { callService } from "@ringwall/bus";
+import type { HeadTree } from "@ringwall/config-tree";
+import { CONFIG_SIGNAL, type ConfigReader } from "@ringwall/streams";
+import type { CallRequestInit, Inputs } from "@ringwall/wire";
+import type { RendererContext } from "../context.ts";
+
+/** State kept across render runs, to distinguish a wiped store from a new installation. */
+export interface RendererHistory {
+  hasSeenCommit: boolean;
+}
+
+/** Dependencies of the gate. */
+interface RenderGateDeps {
+  readonly context: RendererContext;
+  readonly config: ConfigReader;
+  readonly tree: HeadTree;
+  readonly history: RendererHistory;
+  /** True once the records that existed at startup have been read. */
+  readonly isCurrent: () => boolean;
+  /** Returns the current read position in CONFIG and REGISTRY. Undefined if there is no commit. */
+  readonly read: () => Inputs | undefined;
+  /** Called when the version-keepers' answer changes. */
+  readonly changed: () => void;
+}
+
+const NO_COMMIT_YET = "waiting for the first commit";
+const READING_COMMIT = "reading commit";
+/** Short retry delay, because keepers that start together with this renderer answer soon. */
+const RETRY_DELAY_MS = 50;
+
+/**
+ * Decides whether rendering and emitting are allowed, and reports that as readiness. The gate stays
+ * closed while the control plane is held, which means that a stream was lost or rolled back.
+ */
+export class RenderGate {
+  readonly #deps: RenderGateDeps;
+  /** True once the keepers have confirmed this run's inputs. Stays true for the rest of the run. */
+  #isConfirmed = false;
+  /** The keepers' description of what was lost, if anything. */
+  #lost: string | undefined;
+  /** By partition: the loss that the keepers reported for the inputs of its last batch. */
+  readonly #lostIn = new Map<number, string>();
+  #reported: string | undefined;
+
+  constructor(parts: RenderGateDeps) {
+    this.#deps = parts;
+  }
+
+  /** The reason why rendering and emitting are blocked, or undefined if they are allowed. */
+  get reason(): string | undefined {
+    const { config, context, tree, history, isCurrent } = this.#deps;
+    const { log, problem } = config;
+    if (problem !== undefined) return `held: ${problem}`;
+    if (!isCurrent()) return "reading CONFIG and REGISTRY";
+    if (log.pending !== undefined) return READING_COMMIT;
+    if (log.isEmpty && !history.hasSeenCommit) return NO_COMMIT_YET;
+    if (log.head === undefined) return "held: CONFIG has no commit";
+    if (log.environment !== context.environment) {
+      return `held: CONFIG belongs to environment "${log.environment}", but this instance serves "${context.environment}"`;
+    }
+    const [lost = this.#lost] = this.#lostIn.values();
+    if (lost !== undefined) return `held: ${lost}`;
+    if (!this.#isConfirmed) return "asking the version-keepers whether the control plane is held";
+    const { state } = tree;
+    if (state.kind === "pending") return `${READING_COMMIT} ${log.head.id.slice(0, 12)}`;
+    return state.kind === "bad" ? `held: ${state.reason}` : undefined;
+  }
+
+  /** True once the keepers have confirmed this run's inputs. */
+  get isConfirmed(): boolean {
+    return this.#isConfirmed;
+  }
+
+  /** Asks the keepers to validate the inputs read so far, retrying until one answers. */
+  *confirmInputs(): Task<void> {
+    for (let tries = 0; !(yield* this.#tryConfirm(tries === 0)); tries += 1)
+      yield* pause(RETRY_DELAY_MS);
+  }
+
+  /** Makes one attempt. Returns true if a keeper answered or there is nothing to validate. */
+  *#tryConfirm(isFirst: boolean): Task<boolean> {
+    const { context, read, changed } = this.#deps;
+    const inputs = read();
+    if (inputs === undefined) return true;
+    const lost = yield* attempt(this.#queryLoss({ read: inputs }));
+    if (lost instanceof EffectFailed) {
+      if (isFirst) {
+        context.outbox.log(
+          "warn",
+          `cannot get the hold status from a version-keeper: ${lost.message}`,
+        );
+      }
+      return false;
+    }
+    this.#lost = lost;
+    this.#isConfirmed ||= lost === undefined;
+    if (this.#isConfirmed) changed();
+    return true;
+  }
+
+  /**
+   * Asks the keepers whether the inputs of a partition's last batch still exist. If not, holds all
+   * rendering until a later call succeeds, and waits up to `heldCheckMs` before it returns false.
+   * Throws EffectFailed.
+   */
+  *confirmPartition(partition: number, rendered: Inputs): Task<boolean> {
+    const { context, read, changed } = this.#deps;
+    const inputs = read();
+    const lost = yield* this.#queryLoss({ rendered, ...(inputs && { read: inputs }) });
+    if (lost === undefined) {
+      this.clearHold(partition);
+      return true;
+    }
+    this.#lostIn.set(partition, lost);
+    changed();
+    yield* waitForSignal(CONFIG_SIGNAL, context.options.heldCheckMs);
+    return false;
+  }
+
+  /**
+   * Returns what the keepers consider lost, if anything. The request carries this renderer's
+   * inputs, because a keeper may not have noticed a rollback yet. Throws EffectFailed if no keeper
+   * answers, in which case the caller must wait.
+   */
+  *#queryLoss(read: CallRequestInit<"plane.held">): Task<string | undefined> {
+    const { reason } = yield* callService(this.#deps.context.names, "plane.held", read);
+    return reason || undefined;
+  }
+
+  /** Clears a partition's hold, because its log is valid again or another instance owns it. */
+  clearHold(partition: number): void {
+    if (this.#lostIn.delete(partition)) this.#deps.changed();
+  }
+
+  /** Reports readiness if it changed. */
+  reportReadiness(rendered: boolean): void {
+    const { config, context, history } = this.#deps;
+    const { outbox } = context;
+    history.hasSeenCommit ||= config.log.head !== undefined;
+    const waitsFor = this.reason ?? (rendered ? "" : "rendering");
+    // A new installation has nothing to render, and is healthy.
+    const reason = waitsFor === NO_COMMIT_YET ? "" : waitsFor;
+    // Reading a new commit is brief, and should not take the instance out of service.
+    const passing = this.#reported === "" && reason.startsWith(READING_COMMIT);
+    if (reason === this.#reported || passing) return;
+    this.#reported = reason;
+    const isHeld = reason.startsWith("held");
+    outbox.setReadiness(reason);
+    outbox.gauge("ringwall_held", isHeld ? 1 : 0);
+    if (isHeld) outbox.log("warn", reason);
+  }
+}

@@ -1,0 +1,120 @@
+import { type Task, yieldToMailbox } from "@ringwall/actor";
+import { ApiFailure } from "@ringwall/bus";
+import { compareBytes } from "@ringwall/byte-order";
+import {
+  type CommitEntry,
+  type ConfigLog,
+  encodeFilePut,
+  type FileEntry,
+  firstIndex,
+  LiveTree,
+  PART_BYTES,
+} from "@ringwall/streams";
+import {
+  type CallRequest,
+  type CallResponseInit,
+  type FilePut,
+  fromHex,
+  toHex,
+} from "@ringwall/wire";
+import type { KeeperLogs } from "../context.ts";
+import { commitSummary } from "./summaries.ts";
+
+const DEFAULT_FILES = 2_000;
+const DEFAULT_COMMITS = 50;
+const MAX_COMMITS = 1_000;
+
+/** Estimated bytes per file entry excluding its path: digest, size and protobuf tags. */
+const FILE_BYTES = 64;
+
+/** Changes replayed per step when rebuilding an older tree. */
+const CHANGES_PER_STEP = 10_000;
+
+/** Reads the live tree at the head or at an earlier commit. */
+export class TreeReader {
+  readonly #context: KeeperLogs;
+  /** Caches the last older tree, because a client requests its pages in succession. */
+  #older: { readonly commit: CommitEntry; readonly files: readonly FileEntry[] } | undefined;
+
+  /** Returns why the unconfirmed commit could not be rolled back. */
+  readonly #waitProblem: () => string;
+
+  constructor(context: KeeperLogs, waitProblem: () => string) {
+    this.#context = context;
+    this.#waitProblem = waitProblem;
+  }
+
+  /** Handles `config.tree`: returns one page of a commit's files. */
+  *tree(request: CallRequest<"config.tree">): Task<CallResponseInit<"config.tree">> {
+    const { config } = this.#context;
+    yield* config.catchUp();
+    const { log } = config;
+    const environment = log.environment || this.#context.environment;
+    const id = toHex(request.commitId);
+    const commit = id === "" ? log.head : log.commits.findLast((each) => each.id === id);
+    if (commit === undefined) {
+      if (id === "") return { environment };
+      throw new ApiFailure("not_found", `CONFIG has no commit ${id}`);
+    }
+    const files = commit === log.head ? log.tree.sorted() : yield* this.#olderFiles(log, commit);
+    const page = pageOf(files, request.after, request.limit || DEFAULT_FILES);
+    const waits = log.unconfirmed?.commit;
+    return {
+      ...page,
+      commit: commitSummary(log, commit),
+      environment,
+      ledgerSha256: fromHex(commit.ledgerSha256),
+      waiting: waits && { commit: commitSummary(log, waits), problem: this.#waitProblem() },
+    };
+  }
+
+  /** Handles `config.commits`: returns one page of commits, newest first. */
+  *commits(request: CallRequest<"config.commits">): Task<CallResponseInit<"config.commits">> {
+    const { config } = this.#context;
+    yield* config.catchUp();
+    const { log } = config;
+    const limit = Math.min(request.limit || DEFAULT_COMMITS, MAX_COMMITS);
+    const before = Number(request.beforeSequence) || Number.POSITIVE_INFINITY;
+    const end = log.commits.findLastIndex(({ sequence }) => sequence < before) + 1;
+    const start = Math.max(0, end - limit);
+    let bytes = 0;
+    const commits = [];
+    for (const commit of log.commits.slice(start, end).reverse()) {
+      bytes +=
+        3 * (commit.author.length + commit.claimedAuthor.length + commit.message.length) + 128;
+      if (bytes > PART_BYTES && commits.length > 0) break;
+      commits.push(commitSummary(log, commit));
+    }
+    return { commits, more: end - commits.length > 0 };
+  }
+
+  *#olderFiles(log: ConfigLog, commit: CommitEntry): Task<readonly FileEntry[]> {
+    if (this.#older?.commit === commit) return this.#older.files;
+    const tree = new LiveTree();
+    let changes = 0;
+    for (const earlier of log.commits) {
+      tree.apply(earlier.change);
+      if (earlier === commit) break;
+      changes += earlier.change.puts.length + earlier.change.deletes.length + 1;
+      if (changes >= CHANGES_PER_STEP) {
+        changes = 0;
+        yield* yieldToMailbox();
+      }
+    }
+    const files = tree.sorted();
+    this.#older = { commit, files };
+    return files;
+  }
+}
+
+function pageOf(files: readonly FileEntry[], after: string, limit: number) {
+  let next = after === "" ? 0 : firstIndex(files, ({ key }) => compareBytes(key, after) > 0);
+  const page: FilePut[] = [];
+  for (let bytes = 0; page.length < limit; next += 1) {
+    const file = files[next];
+    bytes += FILE_BYTES + (file === undefined ? 0 : Buffer.byteLength(file.path));
+    if (file === undefined || (bytes > PART_BYTES && page.length > 0)) break;
+    page.push(encodeFilePut(file));
+  }
+  return { files: page, more: next < files.length };
+}

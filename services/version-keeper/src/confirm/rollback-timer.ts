@@ -1,0 +1,83 @@
+import { EffectFailed, pause, type Task, waitForSignal } from "@ringwall/actor";
+import { ApiFailure } from "@ringwall/bus";
+import { CONFIG_SIGNAL, type UnconfirmedCommit } from "@ringwall/streams";
+import type { CommitResponse } from "@ringwall/wire";
+import type { KeeperLogs } from "../context.ts";
+
+/** Delay before retrying a failed rollback. */
+const RETRY_MS = 2_000;
+
+type RollBack = (waiting: UnconfirmedCommit) => Task<CommitResponse>;
+
+/**
+ * Rolls back commits that were not confirmed in time. Every instance tries, so the rollback does
+ * not depend on any particular one. The CONFIG fence lets one succeed, and the others then see that
+ * it is done.
+ */
+export class RollbackTimer {
+  readonly #context: KeeperLogs;
+  readonly #rollBack: RollBack;
+  /** The commit's deadline on the monotonic clock, which wall clock jumps do not affect. */
+  #due: { readonly id: string; readonly monotonicMs: number } | undefined;
+  #problem = "";
+
+  /** `takeBack` rolls a commit back unless it has already been confirmed or rolled back. */
+  constructor(context: KeeperLogs, takeBack: RollBack) {
+    this.#context = context;
+    this.#rollBack = takeBack;
+  }
+
+  /** Why the rollback of an overdue commit failed. Empty if there is no such failure. */
+  get problem(): string {
+    return this.#problem;
+  }
+
+  start(): void {
+    this.#context.tasks.start(this.#run());
+  }
+
+  *#run(): Task<void> {
+    const { config, outbox } = this.#context;
+    for (;;) {
+      const waiting = config.isCaughtUp ? config.log.unconfirmed : undefined;
+      const restMs = waiting === undefined ? undefined : this.#remainingMs(waiting);
+      if (waiting === undefined || restMs === undefined || restMs > 0) {
+        this.#problem = "";
+        yield* waitForSignal(CONFIG_SIGNAL, restMs);
+        continue;
+      }
+      const problem = yield* this.#tryRollback(waiting);
+      if (problem !== "" && problem !== this.#problem) {
+        const { sequence } = waiting.commit;
+        outbox.log("error", `a commit could not be rolled back: ${problem}`, { sequence });
+      }
+      this.#problem = problem;
+      if (problem !== "") yield* pause(RETRY_MS);
+    }
+  }
+
+  /**
+   * Returns the time until the commit's deadline. The wall clock is read only when the commit is
+   * first seen, which matters for an instance that starts after it was stored.
+   */
+  #remainingMs({ commit, storedUnixMs, withinMs }: UnconfirmedCommit): number {
+    const { wallMs, monotonicMs } = this.#context.moment();
+    if (this.#due?.id !== commit.id) {
+      const restMs = Math.min(Math.max(storedUnixMs + withinMs - wallMs, 0), withinMs);
+      this.#due = { id: commit.id, monotonicMs: monotonicMs + restMs };
+    }
+    return this.#due.monotonicMs - monotonicMs;
+  }
+
+  *#tryRollback(waiting: UnconfirmedCommit): Task<string> {
+    try {
+      const { result } = yield* this.#rollBack(waiting);
+      if (result.case !== "rejected") return "";
+      const [first] = result.value.findings;
+      return `the previous tree no longer passes validation: ${first?.file ?? ""} ${first?.message ?? ""}`;
+    } catch (error) {
+      if (error instanceof ApiFailure || error instanceof EffectFailed) return error.message;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,312 @@
+import {
+  attempt,
+  EffectFailed,
+  pause,
+  type StreamState,
+  type Task,
+  waitForSignal,
+} from "@ringwall/actor";
+import type { HeadTree } from "@ringwall/config-tree";
+import { sameInputs, UnchangedLog } from "@ringwall/streams";
+import type { KeeperLogs } from "../context.ts";
+import { evaluateHold, type HeldVerdict } from "./hold-verdict.ts";
+import { RegistryPositionVerifier } from "./registry-position-verifier.ts";
+import { type StateReference, stateReferences } from "./state-reference.ts";
+
+const SIGNAL = "held";
+const ANSWERED = "held.answered";
+
+/** Delay before querying the streams again after a failure. */
+const RETRY_MS = 1_000;
+
+/** Delay between a new record and re-evaluation, so that evaluation does not slow a rollout. */
+const DEBOUNCE_MS = 100;
+
+/** How long a query waits for the stream leaders before it fails. */
+const ANSWER_MS = 5_000;
+
+/** The initial verdict while the head commit is still loading. */
+const HEAD_PENDING: HeldVerdict = {
+  kind: "held",
+  reason: "the head commit is being read",
+  byCommit: true,
+};
+
+/**
+ * A query from another service. The states it has read are checked like those that the logs
+ * reference.
+ */
+interface HoldQuery {
+  readonly named: readonly StateReference[];
+  /** Undefined until the stream leaders have been consulted for this query. */
+  answer: { readonly reason: string | undefined } | undefined;
+}
+
+/** Tracks whether the control plane is held. Reports held until the first evaluation. */
+export class HoldMonitor {
+  readonly #context: KeeperLogs;
+  readonly #head: HeadTree;
+  readonly #isCaughtUp: () => boolean;
+  #verdict: HeldVerdict = { kind: "held", reason: "the logs are being read", byCommit: false };
+  #registry: StreamState | undefined;
+  /** The states that were referenced before the stream leaders were last queried. */
+  #checkedStates: readonly StateReference[] = [];
+  #dirty = true;
+  /** True while a deferred re-evaluation is scheduled. */
+  #isTouchDue = false;
+  readonly #queries = new Set<HoldQuery>();
+  readonly #positions: RegistryPositionVerifier;
+  /** References the commits that changed no policy and therefore have no VERSIONS record. */
+  readonly #unchanged = new UnchangedLog();
+  #isUnchangedRead = false;
+  #known = false;
+  #hasSeenCommit = false;
+  #loggedReason: string | undefined;
+
+  /** `isCaughtUp` returns true once all readers have delivered the records present at startup. */
+  constructor(context: KeeperLogs, head: HeadTree, isCaughtUp: () => boolean) {
+    this.#context = context;
+    this.#head = head;
+    this.#isCaughtUp = isCaughtUp;
+    this.#positions = new RegistryPositionVerifier(context, () => this.pollNow());
+  }
+
+  /** True after the first evaluation. */
+  get isKnown(): boolean {
+    return this.#known;
+  }
+
+  /** Why the control plane is held; undefined if it is not. */
+  get reason(): string | undefined {
+    return this.#verdict.kind === "held" ? this.#verdict.reason : undefined;
+  }
+
+  /** True if versions and checkpoints may be written and content collected: not held, and not empty. */
+  get isClear(): boolean {
+    return this.#verdict.kind === "clear";
+  }
+
+  /** Why commits are blocked, or undefined if they are allowed. */
+  get reasonAgainstCommits(): string | undefined {
+    const verdict = this.#verdict;
+    return verdict.kind === "held" && !verdict.byCommit ? verdict.reason : undefined;
+  }
+
+  /** REGISTRY's creation time and sequences as of the last query. */
+  get registry(): StreamState | undefined {
+    return this.#registry;
+  }
+
+  /** Returns every CONFIG and REGISTRY state that the logs and checkpoints reference. */
+  referencedStates(): StateReference[] {
+    const unchanged = this.#unchanged.named.map((inputs) => ({ where: "RENDERED", inputs }));
+    return [...stateReferences(this.#context), ...unchanged];
+  }
+
+  /** Starts following and polling the streams. */
+  start(): void {
+    this.#positions.start();
+    this.#followUnchanged();
+    this.#context.tasks.start(this.#poll());
+  }
+
+  #followUnchanged(): void {
+    const { names, tasks } = this.#context;
+    tasks.keepFollowing(
+      { stream: "RENDERED", filters: [names.renderedUnchanged], from: "last-per-subject" },
+      {
+        record: (record) => {
+          this.#unchanged.apply(record);
+          this.invalidateSoon();
+        },
+        caughtUp: () => {
+          this.#isUnchangedRead = true;
+          this.invalidate();
+        },
+        lost: () => {
+          this.#unchanged.clear();
+          this.invalidate();
+        },
+      },
+    );
+  }
+
+  /**
+   * Queries the stream leaders again, then checks the states that the logs reference plus the
+   * caller's `referencedStates` states. Returns a description of what is lost, or undefined if nothing is.
+   * Throws EffectFailed on timeout.
+   */
+  *answer(named: readonly StateReference[]): Task<string | undefined> {
+    const question: HoldQuery = { named, answer: undefined };
+    // A query that arrives while the leaders are being consulted waits for the next round.
+    this.#queries.add(question);
+    this.pollNow();
+    try {
+      while (question.answer === undefined) {
+        if (!(yield* waitForSignal(ANSWERED, ANSWER_MS))) {
+          throw new EffectFailed("stream-info", "timeout", "the stream check timed out");
+        }
+      }
+      return question.answer.reason;
+    } finally {
+      this.#queries.delete(question);
+    }
+  }
+
+  /** Marks the verdict as stale, so that the next `evaluate` recomputes it. */
+  invalidate(): void {
+    this.#dirty = true;
+  }
+
+  /** Marks the verdict as stale after `DEBOUNCE_MS`, coalescing the constant flow of new records. */
+  invalidateSoon(): void {
+    if (!this.#isTouchDue) this.#context.tasks.start(this.#invalidateAfterDelay());
+  }
+
+  *#invalidateAfterDelay(): Task<void> {
+    this.#isTouchDue = true;
+    yield* pause(DEBOUNCE_MS);
+    this.#isTouchDue = false;
+    this.invalidate();
+  }
+
+  /** Rechecks the streams after a NATS reconnect, because the store may have been replaced. */
+  reconnected(): void {
+    this.#positions.invalidate();
+    this.pollNow();
+  }
+
+  /** Triggers an immediate query of the stream leaders. */
+  pollNow(): void {
+    this.#context.tasks.signal(SIGNAL);
+  }
+
+  /** Recomputes the verdict if it is stale. */
+  evaluate(): void {
+    const isRead = this.#isUnchangedRead && this.#isCaughtUp();
+    if (!this.#dirty || this.#registry === undefined || !isRead) return;
+    this.#dirty = false;
+    const verdict = this.#computeVerdict(this.#registry, this.referencedStates());
+    if (verdict.kind === "pending") {
+      if (!this.#known) this.#setVerdict(HEAD_PENDING);
+    } else if (this.#isConfirmed(verdict)) {
+      this.#setVerdict(verdict);
+    } else {
+      this.pollNow();
+    }
+  }
+
+  #computeVerdict(registry: StreamState, named: readonly StateReference[]): HeldVerdict {
+    const { config, environment } = this.#context;
+    this.#hasSeenCommit ||= config.log.head !== undefined;
+    return evaluateHold({
+      config: config.log,
+      hasSeenCommit: this.#hasSeenCommit,
+      configProblem: config.problem,
+      environment,
+      head: this.#head.state,
+      registry,
+      replaced: this.#positions.replaced,
+      named,
+    });
+  }
+
+  #setVerdict(verdict: HeldVerdict): void {
+    const isFirst = !this.#known;
+    this.#verdict = verdict;
+    this.#known = true;
+    const { reason } = this;
+    const { outbox } = this.#context;
+    const hasChanged = reason !== this.#loggedReason;
+    if (isFirst || hasChanged) outbox.gauge("ringwall_held", reason === undefined ? 0 : 1);
+    if (!hasChanged) return;
+    this.#loggedReason = reason;
+    if (reason === undefined) {
+      outbox.log("info", "the control plane is not held");
+    } else {
+      outbox.log("warn", "the control plane is held", { reason });
+    }
+  }
+
+  /**
+   * Returns false if the missing state was first referenced after the leaders were queried, because
+   * it may exist by now. The match must be exact: a higher revision that was checked proves
+   * nothing, since it may belong to another generation's REGISTRY.
+   */
+  #isConfirmed(verdict: HeldVerdict): boolean {
+    return !isMissing(verdict) || this.#checkedStates.some((each) => isSame(each, verdict.named));
+  }
+
+  *#poll(): Task<void> {
+    const { options, outbox } = this.#context;
+    for (;;) {
+      const questions = [...this.#queries];
+      const said = this.#positions.isRead && (yield* attempt(this.#queryLeaders(questions)));
+      if (said instanceof EffectFailed) {
+        outbox.log("debug", "could not query the streams", { reason: said.message });
+      }
+      if (said !== true) {
+        yield* this.#positions.isRead
+          ? pause(RETRY_MS)
+          : waitForSignal(SIGNAL, options.heldCheckMs);
+        continue;
+      }
+      for (const question of questions) this.#answer(question);
+      if (this.#queries.size === 0) yield* waitForSignal(SIGNAL, options.heldCheckMs);
+    }
+  }
+
+  /**
+   * Catches up with the CONFIG and REGISTRY leaders. Returns true if there is enough information to
+   * answer `questions`. Throws EffectFailed.
+   */
+  *#queryLeaders(questions: readonly HoldQuery[]): Task<boolean> {
+    const { config, versions } = this.#context;
+    const own = this.referencedStates();
+    const named = [...own, ...questions.flatMap((question) => question.named)];
+    const epochs = versions.partitions.map(({ epoch }) => epoch);
+    if (questions.length > 0) this.#positions.invalidate();
+    if (config.problem === undefined) yield* config.catchUp();
+    const registry = yield* this.#positions.verify(named, config.log.generation);
+    if (registry === undefined) return false;
+    this.#registry = registry;
+    this.#checkedStates = named;
+    this.invalidate();
+    if (!isMissing(this.#computeVerdict(registry, own))) {
+      for (const [partition, log] of versions.partitions.entries()) {
+        log.confirm(epochs[partition] ?? 0n);
+      }
+    }
+    return this.#isCaughtUp() || questions.length === 0;
+  }
+
+  #answer(question: HoldQuery): void {
+    if (this.#registry === undefined) return;
+    const verdict = this.#computeVerdict(this.#registry, [
+      ...this.referencedStates(),
+      ...question.named,
+    ]);
+    if (this.#isConfirmed(verdict)) {
+      // Report only lost state. Each caller checks for itself whether the head can be read and
+      // admitted.
+      const isLost = verdict.kind === "held" && !verdict.byCommit;
+      question.answer = { reason: isLost ? verdict.reason : undefined };
+      this.#queries.delete(question);
+      this.#context.tasks.signal(ANSWERED);
+    }
+  }
+}
+
+/** True if the verdict is held because a record references missing state. */
+function isMissing(
+  verdict: HeldVerdict,
+): verdict is HeldVerdict & { readonly named: StateReference } {
+  return verdict.kind === "held" && verdict.named !== undefined;
+}
+
+function isSame(one: StateReference, other: StateReference): boolean {
+  return (
+    one.registryCreatedUnixNs === other.registryCreatedUnixNs &&
+    sameInputs(one.inputs, other.inputs)
+  );
+}

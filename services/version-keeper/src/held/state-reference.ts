@@ -1,0 +1,48 @@
+import type { Inputs } from "@ringwall/wire";
+import type { KeeperLogs } from "../context.ts";
+
+/** A record's reference to the CONFIG and REGISTRY state that it was derived from. */
+export interface StateReference {
+  /** A human-readable description of the record. */
+  readonly where: string;
+  readonly inputs: Inputs;
+  /** REGISTRY's creation time, if the record includes it. */
+  readonly registryCreatedUnixNs?: bigint;
+}
+
+/**
+ * Returns a key made of the REGISTRY revision and its record's timestamp, or undefined if the
+ * timestamp is unknown.
+ */
+export function registryPositionKey({ inputs }: StateReference): string | undefined {
+  const { registryRevision, registryTimeUnixMs } = inputs;
+  return registryTimeUnixMs === 0n ? undefined : `${registryRevision} ${registryTimeUnixMs}`;
+}
+
+/** Returns the states referenced by the latest VERSIONS records and by the checkpoints. */
+export function stateReferences({ versions, checkpoints }: KeeperLogs): StateReference[] {
+  const named: StateReference[] = [];
+  for (const [partition, { inputs, remembered }] of versions.partitions.entries()) {
+    for (const each of [inputs, remembered]) {
+      if (each !== undefined) {
+        named.push({ where: `VERSIONS of partition ${partition}`, inputs: each });
+      }
+    }
+    for (const checkpoint of checkpoints.ofPartition(partition)) {
+      if (checkpoint.inputs !== undefined) {
+        named.push({
+          where: `checkpoint ${checkpoint.slot} of partition ${partition}`,
+          inputs: checkpoint.inputs,
+          registryCreatedUnixNs: checkpoint.registryCreatedUnixNs,
+        });
+      }
+    }
+  }
+  for (const [slot, { inputs, registryCreatedUnixNs }] of checkpoints.configs) {
+    if (inputs !== undefined) {
+      const where = `checkpoint ${slot} of CONFIG`;
+      named.push({ where, inputs, registryCreatedUnixNs });
+    }
+  }
+  return named;
+}

@@ -435,6 +435,9 @@ importers:
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../labels
+      '@ringwall/rendered':
+        specifier: workspace:*
+        version: link:../rendered
       '@ringwall/routes':
         specifier: workspace:*
         version: link:../routes

@@ -88,7 +88,7 @@ function withOtherPorts(configuration: Configuration): Configuration {
   const entries = [{ protocol: "tcp", ports: ["10001"] }];
   const rulesets = configuration.rulesets.map((ruleset, at) =>
     at < CHANGED
-      ? { ...ruleset, rules: ruleset.rules.map((rule) => ({ ...rule, entries })) }
+      ? { ...ruleset, rules: (ruleset.rules ?? []).map((rule) => ({ ...rule, entries })) }
       : ruleset,
   );
   return { ...configuration, rulesets };

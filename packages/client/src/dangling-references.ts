@@ -87,7 +87,7 @@ export function unmatchedSelectors(
   for (const spec of configuration.rulesets) {
     const unit = pathOf({ kind: "Ruleset", spec });
     look(unit, "scope", spec.scope);
-    for (const [ruleAt, { peers }] of spec.rules.entries()) {
+    for (const [ruleAt, { peers }] of (spec.rules ?? []).entries()) {
       for (const [peerAt, { workloads: selector }] of peers.entries()) {
         look(unit, `rules[${ruleAt}].peers[${peerAt}].workloads`, selector);
       }

@@ -102,7 +102,7 @@ function sideOf({ value, isRest, groups, members }: WorkloadGroup): MatrixSide {
 
 /** Returns rows for the address groups and literal prefixes that rules refer to. */
 function addressSides({ addressGroups, rulesets }: Configuration): MatrixSide[] {
-  const peers = rulesets.flatMap(({ rules }) => rules.flatMap((rule) => rule.peers));
+  const peers = rulesets.flatMap(({ rules = [] }) => rules.flatMap((rule) => rule.peers));
   const named = new Set(peers.flatMap(({ addressGroup }) => addressGroup ?? []));
   const prefixes = new Set(peers.flatMap(({ cidr }) => cidr ?? []));
   const side = (key: string, cidrs: readonly string[]): MatrixSide => ({

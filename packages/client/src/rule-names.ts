@@ -4,7 +4,7 @@ import { authoredRuleId, type Configuration } from "@ringwall/policy";
 export function ruleNames(configuration: Configuration): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
   for (const ruleset of configuration.rulesets) {
-    ruleset.rules.forEach((rule, index) => {
+    ruleset.rules?.forEach((rule, index) => {
       const name = rule.name ?? `rules[${index}]`;
       names.set(authoredRuleId(ruleset.name, rule), `${ruleset.name}/${name}`);
     });

@@ -1,4 +1,4 @@
-import { formatSelector } from "@ringwall/labels";
+import { formatSelector, selectorTerms } from "@ringwall/labels";
 import type { SelectorSpec } from "@ringwall/policy";
 
 /** Anything that has labels. */
@@ -15,13 +15,14 @@ const SHOWN = 8;
 export function unmatchedText(selector: SelectorSpec, workloads: readonly Labelled[]): string {
   const what = `${formatSelector(selector)} matches no workload now`;
   if (workloads.length === 0) return `${what}: the registry is empty`;
-  for (const [key, values] of Object.entries(selector)) {
+  for (const { key, operator, values } of selectorTerms(selector)) {
+    if (operator === "not-in" || operator === "absent") continue;
     const held = new Set(workloads.flatMap(({ labels }) => labels[key] ?? []));
     if (held.size === 0) {
       const keys = new Set(workloads.flatMap(({ labels }) => Object.keys(labels)));
       return `${what}: none has the label ${key}; existing labels: ${listed(keys)}`;
     }
-    if (!values.some((value) => held.has(value))) {
+    if (operator === "in" && !values.some((value) => held.has(value))) {
       return `${what}: ${key} is never ${values.join(" or ")}; existing values: ${listed(held)}`;
     }
   }

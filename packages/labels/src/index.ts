@@ -10,7 +10,9 @@ export {
   labelProblems,
 } from "./grammar.ts";
 export {
+  EVERY_WORKLOAD,
   hasPositiveTerm,
+  isEveryWorkload,
   matches,
   type SelectorSpec,
   type SelectorTerm,

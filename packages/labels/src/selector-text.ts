@@ -1,7 +1,14 @@
 import { compareBytes } from "@ringwall/byte-order";
 import { LabelsError } from "./errors.ts";
 import { isLabelKey, isLabelValue } from "./grammar.ts";
-import { ANY_VALUE, hasPositiveTerm, NEGATED, PRESENT, type SelectorSpec } from "./selector.ts";
+import {
+  ANY_VALUE,
+  hasPositiveTerm,
+  isEveryWorkload,
+  NEGATED,
+  PRESENT,
+  type SelectorSpec,
+} from "./selector.ts";
 
 // White space is Unicode White_Space: U+0085 separates, U+FEFF does not.
 const TOKEN = /[=|,]|[^=|,\t-\r \u0085\u00a0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]+/gu;
@@ -63,9 +70,10 @@ function readKey(token: string, tokens: Iterator<string>): { key: string; isNega
 
 /**
  * Formats a selector as text, with keys in byte order and values in their given order. The result
- * round-trips through `parseSelector` if all keys and values are valid.
+ * round-trips through `parseSelector` if all keys and values are valid. `EVERY_WORKLOAD` is `*`.
  */
 export function formatSelector(selector: SelectorSpec): string {
+  if (isEveryWorkload(selector)) return ANY_VALUE;
   return Object.entries(selector)
     .sort(([a], [b]) => compareBytes(a, b))
     .map(([key, values]) => `${key.endsWith(PRESENT) ? key.slice(0, -1) : key}=${values.join("|")}`)

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { formatSelector, matches, parseSelector, selectorTerms } from "./index.ts";
+import { EVERY_WORKLOAD, formatSelector, matches, parseSelector, selectorTerms } from "./index.ts";
 
 describe("negated and presence terms", () => {
   const workloads = {
@@ -47,6 +47,12 @@ describe("negated and presence terms", () => {
   it("matches nothing without a positive term or with an empty negation", () => {
     expect(matches({ "env!": ["lab"] }, workloads.prod)).toBe(false);
     expect(matches({ app: ["web"], "env!": [] }, workloads.prod)).toBe(false);
+  });
+
+  it("matches even an unlabelled workload with EVERY_WORKLOAD", () => {
+    expect(matches(EVERY_WORKLOAD, {})).toBe(true);
+    expect(formatSelector(EVERY_WORKLOAD)).toBe("*");
+    expect(matches({ ...EVERY_WORKLOAD, app: ["web"] }, workloads.prod)).toBe(false);
   });
 
   it("treats * under a plain key as a literal value", () => {

@@ -14,6 +14,15 @@ export const PRESENT = "?";
 /** Stands for every value in a negated or presence term. Under a plain key it is literal. */
 export const ANY_VALUE = "*";
 
+/** Matches every workload, even one without labels. Only a rule's peer can be this selector. */
+export const EVERY_WORKLOAD: SelectorSpec = { [ANY_VALUE]: [ANY_VALUE] };
+
+/** True if the selector equals `EVERY_WORKLOAD`. */
+export function isEveryWorkload(selector: SelectorSpec): boolean {
+  const values = selector[ANY_VALUE];
+  return values?.length === 1 && values[0] === ANY_VALUE && Object.keys(selector).length === 1;
+}
+
 /** One condition of a selector. */
 export interface SelectorTerm {
   /** Label key, without an operator. */
@@ -24,12 +33,13 @@ export interface SelectorTerm {
   readonly values: readonly string[];
 }
 
-/** Returns the conditions of a selector, all of which must hold. */
+/** Returns the conditions of a selector, all of which must hold. `EVERY_WORKLOAD` has none. */
 export function selectorTerms(selector: SelectorSpec): SelectorTerm[] {
+  if (isEveryWorkload(selector)) return [];
   return Object.entries(selector).map(([key, values]) => termOf(key, values));
 }
 
-/** True if a term requires a label. A selector without such a term matches nothing. */
+/** False for a selector that is empty or has only negated terms, and so matches nothing. */
 export function hasPositiveTerm(selector: SelectorSpec): boolean {
   return Object.keys(selector).some((key) => !key.endsWith(NEGATED));
 }
@@ -44,6 +54,7 @@ export function matches(
   labels: Readonly<Record<string, string>>,
 ): boolean {
   if (selector === undefined) return false;
+  if (isEveryWorkload(selector)) return true;
   let isAnchored = false;
   for (const [specKey, specValues] of Object.entries(selector)) {
     const { key, operator, values } = termOf(specKey, specValues);

@@ -1,8 +1,24 @@
+export {
+  parseProtocol,
+  protocolHasPorts as hasPorts,
+  protocolName as protocolText,
+} from "@ringwall/wire";
 export { type AdmitOptions, admit, admitTree } from "./admission/admit.ts";
 export { authoredPeerFindings } from "./admission/authored-peers.ts";
 export { findInUse } from "./admission/in-use.ts";
 export { append } from "./append.ts";
+export { type AuthoredRule, authoredRules, type RuleList } from "./authored-rules.ts";
 export { containsCidr, isAddress, isCidr } from "./cidr.ts";
+export {
+  CLOSED_IN,
+  CLOSED_OUT,
+  type CompileContext,
+  compileDependencies,
+  compileRuleset,
+  DEFAULT_PRIORITY,
+  joinPolicyRules,
+  type PolicyRule,
+} from "./compile-ruleset.ts";
 export type { ConfigurationEdits } from "./configuration-edits.ts";
 export {
   type AssembledConfiguration,
@@ -35,7 +51,10 @@ export {
   readDocument,
   readDocuments,
 } from "./documents/read-document.ts";
+export { rulesetDocument } from "./documents/ruleset-document.ts";
 export { DEPTH_MESSAGE, documentCostFinding, isNestedTooDeeply } from "./documents/yaml-cost.ts";
+export { type EntryPorts, portsOfEntries } from "./entry-ports.ts";
+export { peerPrefixes, subtractPrefixes } from "./except.ts";
 export {
   downgradeUnlessWritten,
   type Finding,
@@ -64,14 +83,11 @@ export type * from "./model.ts";
 export {
   ALL_PORTS,
   formatTargets,
-  hasPorts,
   type PortProblem,
   type PortRange,
   type PortSpan,
   parsePorts,
-  parseProtocol,
   parseTarget,
-  protocolText,
 } from "./ports.ts";
 export { authoredRuleId } from "./rule-id.ts";
 export { presenceName, workloadSpec } from "./workload-spec.ts";

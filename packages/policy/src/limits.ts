@@ -6,8 +6,12 @@ export const LIMITS = {
   labelBytes: 63,
   /** Labels of one workload, inventory labels included. */
   labelsPerWorkload: 64,
-  /** Rules of one ruleset. */
+  /** Rules of one ruleset in each direction. */
   rulesPerRuleset: 1_000,
+  /** Highest priority number of a ruleset. */
+  priority: 1_000,
+  /** Prefixes under `except` in one ruleset. Each can split a network into up to 128 prefixes. */
+  exceptsPerRuleset: 4_096,
   /** Peers of one resolved rule. */
   peersPerRule: 65_536,
   /** Resolved rules per policy. Kernel load time grows quadratically: about 8 s at this limit. */

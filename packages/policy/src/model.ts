@@ -3,34 +3,53 @@
  * objects here (AND over keys, OR over values); `packages/labels` interns them.
  */
 
-/** Authored selector: every key must have one of its values. Empty matches nothing. */
+/** Authored selector. `@ringwall/labels` describes its keys. Empty matches nothing. */
 export type SelectorSpec = Readonly<Record<string, readonly string[]>>;
 
 /** Enforcement mode as written in documents, weakest first. */
 export type ModeName = "visibility" | "simulation" | "enforced";
 
-/** An allowed source. Set exactly one of the three keys. */
+/** The tier of a ruleset: `admin` comes before ordinary rulesets, `baseline` after them. */
+export type TierName = "admin" | "baseline";
+
+/** What a rule does with a connection that it matches. */
+export type ActionName = "allow" | "deny" | "pass";
+
+/** A source or destination. Set exactly one of `workloads`, `addressGroup` and `cidr`. */
 export interface PeerSpec {
-  /** The workloads whose labels match. */
+  /** The workloads whose labels match, or `"*"` for every workload. */
   readonly workloads?: SelectorSpec;
   /** Name of an address group. */
   readonly addressGroup?: string;
   /** A network such as `10.0.0.0/8`, or one address: `10.1.2.3/32`. */
   readonly cidr?: string;
+  /** Networks to leave out of `cidr` or `addressGroup`. */
+  readonly except?: readonly string[];
 }
+
+/** A protocol name such as `tcp`, or an IP protocol number such as `89`. */
+export type ProtocolText = string;
+
+/** An ICMP type name such as `echo-request`, or a number. */
+export type IcmpTypeText = string;
 
 /** One port such as `22`, or a range such as `6000-6010`. */
 export type PortText = string;
 
 /** Protocol and ports. */
 export interface EntrySpec {
-  /** `tcp`, `udp` or `icmp`. ICMP has no ports. */
-  readonly protocol: string;
-  /** Every port when absent. */
+  /** `tcp`, `udp`, `sctp`, `icmp`, `gre`, `esp`, `ah`, `vrrp`, an IP protocol number, or `any`. */
+  readonly protocol: ProtocolText;
+  /** Only for `tcp`, `udp` and `sctp`. Every port when absent. */
   readonly ports?: readonly PortText[];
+  /**
+   * Only for `icmp`. Every type when absent. A name such as `echo-request` covers ICMP and ICMPv6.
+   * A number means that number in both; `v4-8` and `v6-128` select one of them.
+   */
+  readonly types?: readonly IcmpTypeText[];
 }
 
-/** Allows peers to reach at least one service or entry. */
+/** Matches connections with its peers on at least one service or entry. */
 export interface RuleSpec {
   /** UUID; derived from name or content when absent. */
   readonly id?: string;
@@ -38,9 +57,11 @@ export interface RuleSpec {
   readonly name?: string;
   /** Default true. */
   readonly enabled?: boolean;
-  /** Only `inbound` is supported. */
+  /** Optional. Must be `inbound` under `rules` and `outbound` under `outbound`. */
   readonly direction?: string;
-  /** The allowed sources; at least one. */
+  /** `allow` (default), `deny`, or `pass` to skip to the next tier. The last two need a tier. */
+  readonly action?: ActionName;
+  /** The sources of an inbound rule or the destinations of an outbound rule; at least one. */
   readonly peers: readonly PeerSpec[];
   /** Names of services. */
   readonly services?: readonly string[];
@@ -48,23 +69,29 @@ export interface RuleSpec {
   readonly entries?: readonly EntrySpec[];
 }
 
-/** Inbound rules for a set of workloads. There are only allow rules. */
+/** Rules for a set of workloads. Set `rules`, `outbound` or both. */
 export interface RulesetSpec {
   /** Unique among rulesets, and the name of its folder. */
   readonly name: string;
   /** Default true. */
   readonly enabled?: boolean;
-  /** Selects the workloads that the rules protect. */
+  /** `admin` is evaluated before ordinary rulesets, `baseline` after them. Ordinary when absent. */
+  readonly tier?: TierName;
+  /** Order within the tier: 0 to 1000, lowest first. Default 500. Only with a tier. */
+  readonly priority?: number;
+  /** Selects the workloads that the rules apply to. */
   readonly scope: SelectorSpec;
-  /** A connection passes if any rule allows it. */
-  readonly rules: readonly RuleSpec[];
+  /** Inbound rules. In an ordinary ruleset, this key denies whatever no ordinary rule allows. */
+  readonly rules?: readonly RuleSpec[];
+  /** Outbound rules. In an ordinary ruleset, this key denies whatever no ordinary rule allows. */
+  readonly outbound?: readonly RuleSpec[];
 }
 
 /** Protocols and ports under a name that rules use. */
 export interface ServiceSpec {
   /** The name that rules refer to. */
   readonly name: string;
-  /** A rule that names the service allows all of these. */
+  /** A rule that names the service matches all of these. */
   readonly entries: readonly EntrySpec[];
 }
 

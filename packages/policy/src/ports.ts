@@ -1,4 +1,11 @@
-import { Protocol } from "@ringwall/wire";
+import { distinctProtocols } from "@ringwall/rendered/decide";
+import {
+  formatProtocolPorts,
+  Protocol,
+  parseProtocol,
+  protocolHasPorts,
+  protocolName,
+} from "@ringwall/wire";
 import { LIMITS } from "./limits.ts";
 
 /** An inclusive range of ports. */
@@ -32,37 +39,17 @@ export interface PortRange extends PortSpan {
 /** The full port range, also used for protocols without ports. */
 export const ALL_PORTS: PortSpan = { start: 0, end: LIMITS.port };
 
-/** Reads `8444/tcp`, `6000-6010/udp` or `icmp`; undefined for anything else. */
+/**
+ * Reads `8444/tcp`, `6000-6010/udp`, or a protocol without ports such as `icmp`, `gre` or `ip-89`.
+ * Returns undefined for anything else, including a bare number, which is probably meant as a port.
+ */
 export function parseTarget(text: string): PortRange | undefined {
+  if (PORT.test(text.trim())) return undefined;
   const slash = text.indexOf("/");
   const protocol = parseProtocol(text.slice(slash + 1));
-  if (protocol === undefined || hasPorts(protocol) !== slash >= 0) return undefined;
+  if (protocol === undefined || protocolHasPorts(protocol) !== slash >= 0) return undefined;
   const span = slash < 0 ? ALL_PORTS : parsePorts(text.slice(0, slash));
   return typeof span === "string" ? undefined : { protocol, ...span };
-}
-
-const PROTOCOLS: ReadonlyMap<string, Protocol> = new Map([
-  ["tcp", Protocol.TCP],
-  ["udp", Protocol.UDP],
-  ["icmp", Protocol.ICMP],
-]);
-
-/** Name of a protocol as documents write it. */
-export function protocolText(protocol: Protocol): string {
-  for (const [name, each] of PROTOCOLS) {
-    if (each === protocol) return name;
-  }
-  return "unspecified";
-}
-
-/** Reads a protocol name, trimmed and case-insensitive; undefined if it is not known. */
-export function parseProtocol(text: string): Protocol | undefined {
-  return PROTOCOLS.get(text.trim().toLowerCase());
-}
-
-/** True if the protocol has ports. */
-export function hasPorts(protocol: Protocol): boolean {
-  return protocol === Protocol.TCP || protocol === Protocol.UDP;
 }
 
 /**
@@ -70,12 +57,14 @@ export function hasPorts(protocol: Protocol): boolean {
  * Overlapping and adjacent ranges are merged.
  */
 export function formatTargets(ranges: readonly PortRange[]): string {
-  return [...PROTOCOLS]
-    .flatMap(([name, protocol]) => {
+  return distinctProtocols(ranges.map(({ protocol }) => ({ protocol, ports: [] })))
+    .flatMap((protocol) => {
+      const name = protocolName(protocol);
       const spans = mergeSpans(ranges.filter((range) => range.protocol === protocol));
       if (spans.length === 0) return [];
       const isEvery = spans[0]?.start === 0 && spans[0].end === LIMITS.port;
-      if (!hasPorts(protocol)) return [name];
+      if (protocol === Protocol.ICMP) return formatProtocolPorts({ protocol, ports: spans });
+      if (!protocolHasPorts(protocol)) return [name];
       if (isEvery) return [`every ${name} port`];
       const texts = spans.map(({ start, end }) => (start === end ? `${start}` : `${start}-${end}`));
       return [`${texts.join(", ")}/${name}`];

@@ -60,8 +60,8 @@ describe("parseProtocolPorts", () => {
 
   it.each([
     ["6", /write protocol 6 as tcp/],
-    ["256", /is not known/],
-    ["", /is not known/],
+    ["256", /unknown protocol/],
+    ["", /unknown protocol/],
     ["gre/1", /has no ports/],
     ["tcp/", /not a port/],
     ["tcp/65536", /not a port/],

@@ -102,7 +102,7 @@ export function protocolProblem(text: string): string {
     return `write protocol ${ipNumber} as ${protocolName(protocolOfIpNumber(ipNumber))}`;
   }
   const names = [...BY_NAME.keys()].join(", ");
-  return `protocol "${text}" is not known; write ${names} or a number from 0 to ${IP_NUMBER_MAX}`;
+  return `unknown protocol "${text}"; use ${names} or a number from 0 to ${IP_NUMBER_MAX}`;
 }
 
 function parseIpNumber(text: string): number | undefined {

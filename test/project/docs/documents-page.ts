@@ -20,6 +20,10 @@ const TYPES: Readonly<Record<string, string>> = {
   boolean: "true or false",
   number: "number",
   PortText: "port",
+  ProtocolText: "text or number",
+  IcmpTypeText: "names or numbers",
+  TierName: "`admin` or `baseline`",
+  ActionName: "`allow`, `deny` or `pass`",
   ModeName: "`visibility`, `simulation` or `enforced`",
   Tags: "map of text",
   "Readonly<Record<string, string>>": "map of text",
@@ -63,14 +67,18 @@ function selectors(): string[] {
   return [
     "## Selectors",
     "",
-    "A selector picks workloads by their labels. Every key must match, with any one of its values. An empty selector",
-    "matches nothing, and no form means all or none of something.",
+    "A selector picks workloads by their labels. Every term must match. At least one term must use `=`, so an empty",
+    "selector is an error. `!=` and `*` exist only in the text form.",
     "",
     "| written | picks |",
     "|---|---|",
     "| `role=web` | workloads whose label `role` is `web` |",
     "| `role=web\\|api env=prod` | `web` or `api`, and in `prod` |",
     "| `{ role: [web, api], env: prod }` | the same, as a map |",
+    "| `role=web env!=lab\\|dev` | `web`, with any other `env` or none |",
+    "| `env=*` | workloads that have the label `env` |",
+    "| `role=web env!=*` | `web`, without the label `env` |",
+    '| `"*"` | every workload; only as the peer of a rule |',
     "",
     "Keys have 1 to 63 of `A-Z a-z 0-9 . _ / -`, values of `A-Z a-z 0-9 . _ -`, with a letter or digit at both ends.",
     "",
@@ -118,6 +126,8 @@ function tables(
     const item = type.replace(/^readonly (.+)\[\]$/, "$1");
     const nested = TYPES[item] === undefined ? interfaces.get(item) : undefined;
     if (nested === undefined) return [];
+    const first = members.find((member) => member.type === type)?.name;
+    if (first !== key) return [`Each of \`${key}\` has the same keys as each of \`${first}\`.`, ""];
     return [`Each of \`${key}\`: ${lower(nested.comment)}`, "", ...tables(item, interfaces)];
   });
   return [

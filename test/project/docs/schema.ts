@@ -12,7 +12,8 @@ export const ESTATE = readInterfaces("packages/devenv/src/estate/read-estate.ts"
 const TEXT: Schema = { type: "string" };
 const TEXTS: Schema = { type: "object", additionalProperties: TEXT };
 const SELECTOR: Schema = {
-  description: "`role=web|api env=prod`, or a map from label to one value or a list of values.",
+  description:
+    "Text such as `role=web|api env!=lab zone=*`, or a map from label to one value or a list of values.",
   anyOf: [
     TEXT,
     {
@@ -30,6 +31,10 @@ const WRITTEN: Readonly<Record<string, Schema>> = {
   boolean: { type: "boolean" },
   number: { type: "integer", minimum: 0 },
   PortText: { type: ["string", "integer"] },
+  ProtocolText: { type: ["string", "integer"] },
+  IcmpTypeText: { type: ["string", "integer"] },
+  TierName: { enum: ["admin", "baseline"] },
+  ActionName: { enum: ["allow", "deny", "pass"] },
   ModeName: { enum: ["visibility", "simulation", "enforced"] },
   Tags: TEXTS,
   "Readonly<Record<string, string>>": TEXTS,

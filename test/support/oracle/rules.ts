@@ -27,7 +27,7 @@ export function rulesOf(
     .filter(({ enabled }) => enabled !== false)
     .map((ruleset) => {
       const rules: OracleRule[] = [];
-      for (const rule of ruleset.rules.filter(({ enabled }) => enabled !== false)) {
+      for (const rule of (ruleset.rules ?? []).filter(({ enabled }) => enabled !== false)) {
         const text = JSON.stringify(rule.peers);
         const peerCidrs = peerLists.get(text) ?? peersOf(rule, configuration, members);
         peerLists.set(text, peerCidrs);

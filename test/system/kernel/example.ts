@@ -64,7 +64,9 @@ export async function readExample(directory: string, environment: string): Promi
 export function targetsOf({ configuration, workloads }: Example): readonly Target[] {
   const entries: readonly EntrySpec[] = [
     ...configuration.services.flatMap((service) => service.entries),
-    ...configuration.rulesets.flatMap(({ rules }) => rules.flatMap((rule) => rule.entries ?? [])),
+    ...configuration.rulesets.flatMap(({ rules = [] }) =>
+      rules.flatMap((rule) => rule.entries ?? []),
+    ),
   ];
   const named = { tcp: new Set([UNHEARD]), udp: new Set([UNHEARD]) };
   for (const { protocol, ports = [] } of entries) {

@@ -43,12 +43,12 @@ export function randomChange(configuration: Configuration, chance: SeededRandom)
       return edit(`let ${cidr} into`, (ruleset) => ({
         ...ruleset,
         // Admission refuses two rules of one name.
-        rules: [...ruleset.rules.filter((rule) => rule.name !== added.name), added],
+        rules: [...(ruleset.rules ?? []).filter((rule) => rule.name !== added.name), added],
       }));
     case 2:
-      return edit("drop the first rule of", (ruleset) => ({
+      return edit("drop the first rule of", ({ rules = [], ...ruleset }) => ({
         ...ruleset,
-        rules: ruleset.rules.length > 1 ? ruleset.rules.slice(1) : ruleset.rules,
+        rules: rules.length > 1 ? rules.slice(1) : rules,
       }));
     case 3:
       return edit(`protect ${role} by`, (ruleset) => ({ ...ruleset, scope: { role: [role] } }));

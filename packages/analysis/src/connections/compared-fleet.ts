@@ -120,7 +120,7 @@ export class ComparedFleet {
 
 /** Returns all scope and peer selectors of a configuration. */
 function selectorsOf({ rulesets }: Configuration): SelectorSpec[] {
-  return rulesets.flatMap(({ scope, rules }) => [
+  return rulesets.flatMap(({ scope, rules = [] }) => [
     scope,
     ...rules.flatMap(({ peers }) => peers.map(({ workloads = {} }) => workloads)),
   ]);
@@ -128,7 +128,7 @@ function selectorsOf({ rulesets }: Configuration): SelectorSpec[] {
 
 /** Returns all prefixes in a configuration's rules and address groups. */
 export function prefixesOf({ rulesets, addressGroups }: Configuration): string[] {
-  const peers = rulesets.flatMap(({ rules }) => rules.flatMap((rule) => rule.peers));
+  const peers = rulesets.flatMap(({ rules = [] }) => rules.flatMap((rule) => rule.peers));
   return [
     ...peers.flatMap(({ cidr }) => cidr ?? []),
     ...addressGroups.flatMap(({ cidrs }) => cidrs),

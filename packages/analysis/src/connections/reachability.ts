@@ -94,7 +94,7 @@ export class Reachability {
       const scope = new Set(after.peers.profiles(ruleset.scope));
       const inside = called.filter((at) => scope.has(profileOf[at] ?? -1));
       if (inside.length === 0) return [];
-      return ruleset.rules.flatMap((rule, position) => {
+      return (ruleset.rules ?? []).flatMap((rule, position) => {
         const granted = grants.of({ ...ruleset, rules: [rule] });
         const callers = granted.reduce((set, each) => set | each.callers, EMPTY);
         if (callers === EMPTY) return [];

@@ -30,7 +30,7 @@ export class RuleGrants {
     return grants;
   }
 
-  #resolve({ enabled = true, rules }: RulesetSpec): Grant[] {
+  #resolve({ enabled = true, rules = [] }: RulesetSpec): Grant[] {
     return rules
       .filter((rule) => enabled && rule.enabled !== false && isInbound(rule.direction))
       .flatMap((rule) => {

@@ -122,7 +122,9 @@ export function explainConnection(
   const evaluator = new RuleEvaluator(configuration, everyone, connection);
   const verdicts = [...configuration.rulesets]
     .sort((a, b) => compareBytes(a.name, b.name))
-    .flatMap((ruleset) => ruleset.rules.map((rule, at) => evaluator.evaluate(ruleset, rule, at)));
+    .flatMap((ruleset) =>
+      (ruleset.rules ?? []).map((rule, at) => evaluator.evaluate(ruleset, rule, at)),
+    );
   return conclude(connection, verdicts);
 }
 

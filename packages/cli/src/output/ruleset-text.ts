@@ -1,5 +1,4 @@
-import { formatSelector } from "@ringwall/labels";
-import type { PeerSpec, RulesetSpec } from "@ringwall/policy";
+import { type RulesetSpec, rulesetDocument } from "@ringwall/policy";
 import { Document, isMap } from "yaml";
 
 /** Formats rulesets as YAML documents with selectors as text. `commentOf` returns the comment above a rule. */
@@ -8,8 +7,8 @@ export function rulesetText(
   commentOf: (ruleset: string, rule: number) => string | undefined = () => undefined,
 ): string {
   const texts = rulesets.map((ruleset) => {
-    const document = new Document(documentOf(ruleset), { aliasDuplicateObjects: false });
-    for (const at of ruleset.rules.keys()) {
+    const document = new Document(rulesetDocument(ruleset), { aliasDuplicateObjects: false });
+    for (const at of (ruleset.rules ?? []).keys()) {
       const rule = document.getIn(["rules", at]);
       const comment = commentOf(ruleset.name, at);
       if (isMap(rule) && comment !== undefined) rule.commentBefore = ` ${comment}`;
@@ -17,17 +16,4 @@ export function rulesetText(
     return document.toString({ lineWidth: 0 });
   });
   return texts.join("---\n");
-}
-
-function documentOf({ name, scope, rules }: RulesetSpec) {
-  return {
-    kind: "Ruleset",
-    name,
-    scope: formatSelector(scope),
-    rules: rules.map((rule) => ({ ...rule, peers: rule.peers.map(peerOf) })),
-  };
-}
-
-function peerOf(peer: PeerSpec) {
-  return peer.workloads === undefined ? peer : { workloads: formatSelector(peer.workloads) };
 }

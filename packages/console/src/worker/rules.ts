@@ -21,7 +21,7 @@ export interface FoundRule {
 export function rulesById({ rulesets }: Configuration): ReadonlyMap<string, FoundRule> {
   return new Map(
     rulesets.flatMap((ruleset) =>
-      ruleset.rules.map((rule, at): [string, FoundRule] => [
+      (ruleset.rules ?? []).map((rule, at): [string, FoundRule] => [
         authoredRuleId(ruleset.name, rule),
         { ruleset, rule, name: `${ruleset.name}/${rule.name ?? `rules[${at}]`}` },
       ]),

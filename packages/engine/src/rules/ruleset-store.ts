@@ -37,7 +37,7 @@ export class RulesetStore {
   constructor(labels: LabelIndex, sources: PeerSources) {
     this.#labels = labels;
     this.#sources = sources;
-    this.#plans = { services: this.#services, sources, ports: new Map() };
+    this.#plans = { services: this.#services, addressGroups: new Map(), sources, ports: new Map() };
   }
 
   ruleset(index: number): Ruleset | undefined {
@@ -73,7 +73,7 @@ export class RulesetStore {
     this.#byName.add(spec.name, index);
     this.#byScope.move(index, scope);
     for (const { source } of rules) this.#bySource.link(source, index);
-    for (const { services } of spec.rules) {
+    for (const { services } of spec.rules ?? []) {
       if (services !== undefined) for (const service of services) this.#users.add(service, spec);
     }
     this.#touchedScopes.add(scope);
@@ -86,7 +86,7 @@ export class RulesetStore {
     const { index, scope, spec } = ruleset;
     this.#byName.remove(name, index);
     this.#byScope.move(index, NO_LIST);
-    for (const { services = [] } of spec.rules) {
+    for (const { services = [] } of spec.rules ?? []) {
       for (const service of services) this.#users.delete(service, spec);
     }
     this.#touchedScopes.add(scope);

@@ -1,3 +1,5 @@
+import { authoredRules } from "../authored-rules.ts";
+import { peerPrefixes } from "../except.ts";
 import type { Finding } from "../finding.ts";
 import { LIMITS } from "../limits.ts";
 import type { Configuration, PeerSpec } from "../model.ts";
@@ -29,12 +31,12 @@ export function authoredPeerFindings(after: Configuration, before?: Configuratio
 function oversizedRules({ rulesets, addressGroups }: Configuration): Map<string, OversizedRule> {
   const groups = new Map(addressGroups.map(({ name, cidrs }) => [name, cidrs]));
   const found = new Map<string, OversizedRule>();
-  for (const [index, { name, enabled, rules }] of rulesets.entries()) {
-    if (enabled === false) continue;
-    for (const [at, rule] of rules.entries()) {
+  for (const [index, ruleset] of rulesets.entries()) {
+    if (ruleset.enabled === false) continue;
+    for (const { rule, list, position } of authoredRules(ruleset)) {
       const prefixes = rule.enabled === false ? 0 : countIfOversized(rule.peers, groups);
       if (prefixes === 0) continue;
-      found.set(name, { path: `rulesets[${index}].rules[${at}].peers`, prefixes });
+      found.set(ruleset.name, { path: `rulesets[${index}].${list}[${position}].peers`, prefixes });
       break;
     }
   }
@@ -46,9 +48,7 @@ function countIfOversized(
   peers: readonly PeerSpec[],
   groups: ReadonlyMap<string, readonly string[]>,
 ): number {
-  const lists = peers.map(({ cidr, addressGroup = "" }) =>
-    cidr === undefined ? (groups.get(addressGroup) ?? []) : [cidr],
-  );
+  const lists = peers.map((peer) => peerPrefixes(peer, groups));
   if (lists.reduce((sum, { length }) => sum + length, 0) <= LIMITS.peersPerRule) return 0;
   const { size } = new Set([...new Set(lists)].flat());
   return size > LIMITS.peersPerRule ? size : 0;

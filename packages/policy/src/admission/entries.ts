@@ -1,6 +1,14 @@
+import {
+  ICMP_TYPE_NAMES,
+  Protocol,
+  parseIcmpType,
+  parseProtocol,
+  protocolHasPorts,
+  protocolProblem,
+} from "@ringwall/wire";
 import { LIMITS } from "../limits.ts";
 import type { EntrySpec } from "../model.ts";
-import { hasPorts, parsePorts, parseProtocol } from "../ports.ts";
+import { parsePorts } from "../ports.ts";
 import type { AddFinding } from "./add-finding.ts";
 
 /** Validates the protocols and ports of a service or rule. `path` is the path of the entry list. */
@@ -8,10 +16,10 @@ export function checkEntries(entries: readonly EntrySpec[], path: string, note: 
   entries.forEach((entry, index) => {
     const at = `${path}[${index}]`;
     const protocol = parseProtocol(entry.protocol);
+    if (protocol !== undefined) checkIcmpTypes(entry, protocol, `${at}.types`, note);
     if (protocol === undefined) {
-      const message = `unknown protocol "${entry.protocol}"; use tcp, udp or icmp`;
-      note(`${at}.protocol`, "protocol", message);
-    } else if (!hasPorts(protocol) && (entry.ports ?? []).length > 0) {
+      note(`${at}.protocol`, "protocol", protocolProblem(entry.protocol));
+    } else if (!protocolHasPorts(protocol) && (entry.ports ?? []).length > 0) {
       const message = `protocol ${entry.protocol} has no ports; remove them`;
       note(`${at}.ports`, "ports-on-portless-protocol", message);
       return;
@@ -26,5 +34,23 @@ export function checkEntries(entries: readonly EntrySpec[], path: string, note: 
         note(`${at}.ports[${position}]`, ports, message);
       }
     });
+  });
+}
+
+function checkIcmpTypes(
+  entry: EntrySpec,
+  protocol: Protocol,
+  path: string,
+  note: AddFinding,
+): void {
+  const { types = [] } = entry;
+  if (types.length > 0 && protocol !== Protocol.ICMP) {
+    note(path, "icmp-type", `only icmp has types, but the protocol is ${entry.protocol}`);
+    return;
+  }
+  types.forEach((text, index) => {
+    if (parseIcmpType(text) !== undefined) return;
+    const message = `unknown ICMP type "${text}"; use a number from 0 to 255, or ${ICMP_TYPE_NAMES.join(", ")}`;
+    note(`${path}[${index}]`, "icmp-type", message);
   });
 }

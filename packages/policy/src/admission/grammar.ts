@@ -1,4 +1,11 @@
-import { isLabelKey, isLabelValue, selectorSizeProblem } from "@ringwall/labels";
+import {
+  hasPositiveTerm,
+  isEveryWorkload,
+  isLabelKey,
+  isLabelValue,
+  selectorSizeProblem,
+  selectorTerms,
+} from "@ringwall/labels";
 import { LIMITS } from "../limits.ts";
 import type { SelectorSpec } from "../model.ts";
 import type { AddFinding } from "./add-finding.ts";
@@ -6,22 +13,30 @@ import type { AddFinding } from "./add-finding.ts";
 const KEY = "use 1 to 63 characters of [A-Za-z0-9._/-], alphanumeric at both ends";
 const VALUE = "use 1 to 63 characters of [A-Za-z0-9._-], alphanumeric at both ends";
 
-/** Validates a selector's size, keys and values. An empty selector is an error. */
+/** Validates a selector's size, keys and values. It must have at least one positive term. */
 export function checkSelector(
   selector: SelectorSpec | undefined,
   path: string,
   note: AddFinding,
 ): void {
-  const entries = Object.entries(selector ?? {});
-  if (entries.length === 0) {
+  const spec = selector ?? {};
+  if (Object.keys(spec).length === 0) {
     note(path, "selector-empty", "an empty selector matches nothing; name at least one label");
+  } else if (!hasPositiveTerm(spec)) {
+    note(
+      path,
+      "selector-negative",
+      "!= only narrows a selection; add a term with =, such as env=*",
+    );
+  } else if (isEveryWorkload(spec)) {
+    note(path, "selector-syntax", '"*" is only allowed as a peer; name a label, such as env=*');
   }
-  const tooLarge = selectorSizeProblem(selector ?? {});
+  const tooLarge = selectorSizeProblem(spec);
   if (tooLarge !== undefined) note(path, "selector-size", tooLarge);
-  for (const [key, values] of entries) {
+  for (const { key, operator, values } of selectorTerms(spec)) {
     const at = `${path}[${key}]`;
     checkKey(key, at, note);
-    if (values.length === 0) {
+    if (values.length === 0 && (operator === "in" || operator === "not-in")) {
       note(at, "label-values-required", `label "${key}" has no value; give at least one`);
     }
     for (const value of values) checkValue(value, at, note);

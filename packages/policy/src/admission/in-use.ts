@@ -1,3 +1,4 @@
+import { authoredRules } from "../authored-rules.ts";
 import { type Finding, sortFindings } from "../finding.ts";
 import type { Configuration } from "../model.ts";
 
@@ -16,8 +17,8 @@ export function findInUse(before: Configuration, after: Configuration): Finding[
     findings.set(what, { path: "", rule: "in-use", message });
   };
   for (const ruleset of after.rulesets) {
-    ruleset.rules.forEach((rule, position) => {
-      const user = `ruleset "${ruleset.name}", rules[${position}]`;
+    for (const { rule, list, position } of authoredRules(ruleset)) {
+      const user = `ruleset "${ruleset.name}", ${list}[${position}]`;
       for (const name of rule.services ?? []) {
         if (services.has(name)) note(`service "${name}"`, user);
       }
@@ -26,7 +27,7 @@ export function findInUse(before: Configuration, after: Configuration): Finding[
           note(`address group "${addressGroup}"`, user);
         }
       }
-    });
+    }
   }
   return sortFindings([...findings.values()]);
 }

@@ -1,4 +1,6 @@
-import { isCidr, readCidr } from "../cidr.ts";
+import { isEveryWorkload } from "@ringwall/labels";
+import { type AuthoredRule, authoredRules, type RuleList } from "../authored-rules.ts";
+import { containsCidr, isCidr, readCidr } from "../cidr.ts";
 import { LIMITS } from "../limits.ts";
 import type { PeerSpec, RuleSpec, RulesetSpec } from "../model.ts";
 import { authoredRuleId } from "../rule-id.ts";
@@ -24,20 +26,53 @@ export function checkRuleset(
 ): void {
   checkName(ruleset.name, joinPath(prefix, "name"), note);
   checkSelector(ruleset.scope, joinPath(prefix, "scope"), note);
-  if (ruleset.rules.length > LIMITS.rulesPerRuleset) {
-    const message = `${ruleset.rules.length} rules, but the limit is ${LIMITS.rulesPerRuleset}`;
-    note(joinPath(prefix, "rules"), "limit", `${message}; split the ruleset`);
+  checkTier(ruleset, prefix, note);
+  checkSizes(ruleset, prefix, note);
+  if (ruleset.rules === undefined && ruleset.outbound === undefined) {
+    note(prefix, "key-required", 'key "rules" is missing; a ruleset needs rules, outbound or both');
   }
-  ruleset.rules.forEach((rule, index) => {
-    const path = joinPath(prefix, `rules[${index}]`);
+  for (const authored of authoredRules(ruleset)) {
+    const { rule, list, position } = authored;
+    const path = joinPath(prefix, `${list}[${position}]`);
+    checkDirection(rule.direction, list, `${path}.direction`, note);
+    if (rule.action !== undefined && rule.action !== "allow" && ruleset.tier === undefined) {
+      const message = `an ordinary ruleset can only allow; set tier to admin or baseline to use ${rule.action}`;
+      note(`${path}.action`, "action", message);
+    }
     if (!isStillValid(rule, known)) {
       const findings: Parameters<AddFinding>[] = [];
       checkRule(rule, path, known, (...finding) => findings.push(finding));
       for (const finding of findings) note(...finding);
       if (findings.length === 0) validRules.add(rule);
     }
-    checkRuleId(ruleset.name, rule, path, seenIds, note);
-  });
+    checkRuleId(ruleset.name, authored, prefix, seenIds, note);
+  }
+}
+
+function checkTier({ tier, priority }: RulesetSpec, prefix: string, note: AddFinding): void {
+  if (priority === undefined) return;
+  const path = joinPath(prefix, "priority");
+  if (tier === undefined) {
+    note(path, "priority", "ordinary rulesets have no order; set a tier, or remove the priority");
+  } else if (!Number.isInteger(priority) || priority < 0 || priority > LIMITS.priority) {
+    note(path, "priority", `priority ${priority} is out of range; use 0 to ${LIMITS.priority}`);
+  }
+}
+
+function checkSizes(ruleset: RulesetSpec, prefix: string, note: AddFinding): void {
+  let excepts = 0;
+  for (const list of ["rules", "outbound"] as const) {
+    const rules = ruleset[list] ?? [];
+    if (rules.length > LIMITS.rulesPerRuleset) {
+      const message = `${rules.length} rules, but the limit is ${LIMITS.rulesPerRuleset}`;
+      note(joinPath(prefix, list), "limit", `${message}; split the ruleset`);
+    }
+    for (const { peers } of rules) for (const { except } of peers) excepts += except?.length ?? 0;
+  }
+  if (excepts > LIMITS.exceptsPerRuleset) {
+    const message = `${excepts} prefixes under except, but the limit is ${LIMITS.exceptsPerRuleset}`;
+    note(prefix, "limit", `${message}; split the ruleset`);
+  }
 }
 
 /**
@@ -55,7 +90,6 @@ function isStillValid(rule: RuleSpec, known: KnownNames): boolean {
 }
 
 function checkRule(rule: RuleSpec, path: string, known: KnownNames, note: AddFinding): void {
-  checkDirection(rule.direction, `${path}.direction`, note);
   if (rule.peers.length === 0) {
     note(`${path}.peers`, "peers-required", "a rule must have at least one peer");
   }
@@ -79,14 +113,23 @@ function checkRule(rule: RuleSpec, path: string, known: KnownNames, note: AddFin
   checkEntries(entries, `${path}.entries`, note);
 }
 
-function checkDirection(direction: string | undefined, path: string, note: AddFinding): void {
+function checkDirection(
+  direction: string | undefined,
+  list: RuleList,
+  path: string,
+  note: AddFinding,
+): void {
   const name = direction?.trim().toLowerCase();
+  const expected = list === "rules" ? "inbound" : "outbound";
+  if (name === undefined || name === expected) return;
   if (name === "") {
-    note(path, "direction-required", "the direction is empty; use inbound");
+    note(path, "direction-required", `the direction is empty; use ${expected}`);
   } else if (name === "outbound") {
-    note(path, "direction-outbound", "outbound rules are not supported; use inbound");
-  } else if (name !== undefined && name !== "inbound") {
-    note(path, "direction", `unknown direction "${direction}"; use inbound`);
+    note(path, "direction-outbound", '"rules" are inbound; move this rule to the key "outbound"');
+  } else if (name === "inbound") {
+    note(path, "direction", 'this list is outbound; move this rule to the key "rules"');
+  } else {
+    note(path, "direction", `unknown direction "${direction}"; use ${expected}`);
   }
 }
 
@@ -98,12 +141,35 @@ function checkPeer(peer: PeerSpec, path: string, known: KnownNames, note: AddFin
     note(path, "peer-shape", message);
     return;
   }
-  if (workloads !== undefined) checkSelector(workloads, `${path}.workloads`, note);
+  if (workloads !== undefined && !isEveryWorkload(workloads))
+    checkSelector(workloads, `${path}.workloads`, note);
   if (addressGroup !== undefined && !known.hasAddressGroup(addressGroup)) {
     const message = `there is no address group "${addressGroup}"; define it, or check the name`;
     note(`${path}.addressGroup`, "address-group-unknown", message);
   }
   if (cidr !== undefined) checkCidr(cidr, `${path}.cidr`, note);
+  checkExcept(peer, `${path}.except`, note);
+}
+
+/** An address group can change, so its exceptions need not lie inside it. */
+function checkExcept({ workloads, cidr, except }: PeerSpec, path: string, note: AddFinding): void {
+  if (except === undefined) return;
+  if (workloads !== undefined) {
+    const message =
+      "except goes with cidr or addressGroup; exclude workloads with a term such as env!=lab";
+    note(path, "except", message);
+    return;
+  }
+  except.forEach((text, index) => {
+    const at = `${path}[${index}]`;
+    checkCidr(text, at, note);
+    if (cidr === undefined || !isCidr(cidr) || !isCidr(text)) return;
+    if (containsCidr(text, cidr)) {
+      note(at, "except", `"${text}" excludes all of ${cidr}; use a narrower prefix`);
+    } else if (!containsCidr(cidr, text)) {
+      note(at, "except", `"${text}" is not inside ${cidr}; correct or remove it`);
+    }
+  });
 }
 
 /** Checks a prefix such as `10.0.0.0/8`. */
@@ -121,22 +187,23 @@ export function checkCidr(text: string, path: string, note: AddFinding): void {
 
 function checkRuleId(
   ruleset: string,
-  rule: RuleSpec,
-  path: string,
+  { rule, list, position }: AuthoredRule,
+  prefix: string,
   seenIds: Map<string, string>,
   note: AddFinding,
 ): void {
+  const path = joinPath(prefix, `${list}[${position}]`);
   if (rule.id !== undefined && !UUID.test(rule.id)) {
     note(`${path}.id`, "id", `"${rule.id}" is not a UUID; use a UUID or omit the id`);
   }
-  const id = authoredRuleId(ruleset, rule).toLowerCase();
+  const id = authoredRuleId(ruleset, rule, list).toLowerCase();
   const first = seenIds.get(id);
   if (first === undefined) {
     seenIds.set(id, path);
     return;
   }
   // If both rules are in one ruleset, omit its prefix: the finding already points there.
-  const own = path.slice(0, path.lastIndexOf("rules["));
+  const own = path.slice(0, path.lastIndexOf(`${list}[`));
   const where = first.startsWith(own) ? first.slice(own.length) : first;
   const hint = rule.id ? "give each its own id" : "give each its own name";
   const same = rule.id ? "has the same id" : rule.name ? "has the same name" : "is the same";

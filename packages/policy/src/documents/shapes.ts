@@ -1,7 +1,8 @@
-import { LabelsError, parseSelector } from "@ringwall/labels";
+import { EVERY_WORKLOAD, LabelsError, parseSelector } from "@ringwall/labels";
 import { isWorkloadId } from "@ringwall/wire";
 import { isAddress, isCidr } from "../cidr.ts";
 import type {
+  ActionName,
   ConnectionTestSpec,
   EntrySpec,
   ModeName,
@@ -10,6 +11,7 @@ import type {
   RuleSpec,
   SelectorSpec,
   SplitSpec,
+  TierName,
 } from "../model.ts";
 import type { Cursor, Reader, Shape } from "./cursor.ts";
 import type { Document, DocumentKind, DocumentSpecs } from "./document.ts";
@@ -30,11 +32,21 @@ const map =
 /** A selector: a map from keys to a value or a list of values, or the text form. */
 function selector(cursor: Cursor): SelectorSpec | undefined {
   if (!cursor.isText) {
-    return cursor.record((values) => {
+    const terms = cursor.record((values) => {
       if (values.isList) return values.list(text);
       const value = values.text();
       return value === undefined ? undefined : [value];
     });
+    // These keys represent operators, which only the text form may produce.
+    for (const key of Object.keys(terms ?? {}).filter((each) => /^\*$|[!?]$/.test(each))) {
+      const message = `label key "${key}" is invalid; write != and * as text, such as "app=* env!=lab"`;
+      cursor.report("label-key", message, `${cursor.path}[${key}]`);
+    }
+    return terms;
+  }
+  if (cursor.text()?.trim() === "*") {
+    const message = '"*" is only allowed as a peer; name a label, such as env=*';
+    return cursor.report("selector-syntax", message);
   }
   try {
     return parseSelector(cursor.text() ?? "");
@@ -42,6 +54,25 @@ function selector(cursor: Cursor): SelectorSpec | undefined {
     if (error instanceof LabelsError) return cursor.report("selector-syntax", error.message);
     throw error;
   }
+}
+
+/** The `workloads` of a peer: a selector, or `*` for every workload. */
+function peerSelector(cursor: Cursor): SelectorSpec | undefined {
+  return cursor.isText && cursor.text()?.trim() === "*" ? EVERY_WORKLOAD : selector(cursor);
+}
+
+function tier(cursor: Cursor): TierName | undefined {
+  const value = cursor.text();
+  if (value === undefined || value === "admin" || value === "baseline") return value;
+  const message = `unknown tier "${value}"; use admin or baseline, or omit it for an ordinary ruleset`;
+  return cursor.report("tier", message);
+}
+
+function action(cursor: Cursor): ActionName | undefined {
+  const value = cursor.text();
+  if (value === undefined || value === "allow" || value === "deny" || value === "pass")
+    return value;
+  return cursor.report("action", `unknown action "${value}"; use allow, deny or pass`);
 }
 
 function mode(cursor: Cursor): ModeName | undefined {
@@ -61,15 +92,27 @@ function party(cursor: Cursor): PartySpec | undefined {
   return workloads && { workloads };
 }
 
-const ports = list((port) => port.textOrDigits());
-const entries = list(map<EntrySpec>({ protocol: requiredKey(text), ports }));
-const peer = map<PeerSpec>({ workloads: selector, addressGroup: text, cidr: text });
+const textOrDigits = (cursor: Cursor) => cursor.textOrDigits();
+const entries = list(
+  map<EntrySpec>({
+    protocol: requiredKey(textOrDigits),
+    ports: list(textOrDigits),
+    types: list(textOrDigits),
+  }),
+);
+const peer = map<PeerSpec>({
+  workloads: peerSelector,
+  addressGroup: text,
+  cidr: text,
+  except: list(text),
+});
 
 const rule = map<RuleSpec>({
   id: text,
   name: text,
   enabled: boolean,
   direction: text,
+  action,
   peers: requiredKey(list(peer)),
   services: list(text),
   entries,
@@ -92,8 +135,11 @@ const SHAPES: { readonly [Kind in DocumentKind]: Shape<DocumentSpecs[Kind]> } = 
   Ruleset: {
     name: requiredKey(text),
     enabled: boolean,
+    tier,
+    priority: (priority) => priority.unsigned(),
     scope: requiredKey(selector),
-    rules: requiredKey(list(rule)),
+    rules: list(rule),
+    outbound: list(rule),
   },
   Service: { name: requiredKey(text), entries: requiredKey(entries) },
   AddressGroup: { name: requiredKey(text), cidrs: requiredKey(list(text)) },

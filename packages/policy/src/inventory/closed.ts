@@ -26,9 +26,10 @@ function allowsAnySource(
     configuration.addressGroups.some(({ name, cidrs }) => name === addressGroup && cidrs.length) ||
     // Count peers without addresses too: a newly admitted workload reports its own shortly.
     estate.some((peer) => peer !== workload && matches(workloads, peer.labels));
-  const opens = ({ enabled = true, peers }: RuleSpec) => enabled && peers.some(matchesAnySource);
+  const opens = ({ enabled = true, action = "allow", peers }: RuleSpec) =>
+    enabled && action === "allow" && peers.some(matchesAnySource);
   return configuration.rulesets.some(
-    ({ enabled = true, scope, rules }) =>
+    ({ enabled = true, scope, rules = [] }) =>
       enabled && matches(scope, workload.labels) && rules.some(opens),
   );
 }

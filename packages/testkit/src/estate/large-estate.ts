@@ -1,5 +1,6 @@
 import type {
   Configuration,
+  PeerSpec,
   RulesetSpec,
   SelectorSpec,
   TrafficRouteSpec,
@@ -219,7 +220,7 @@ interface RulesetShape {
 function makeRuleset(
   index: number,
   { scope, peers, port }: RulesetShape,
-  more: RulesetSpec["rules"][number]["peers"] = [],
+  more: readonly PeerSpec[] = [],
 ): RulesetSpec {
   return {
     name: `ruleset-${index}`,

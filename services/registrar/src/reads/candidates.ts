@@ -1,3 +1,4 @@
+import { selectorTerms } from "@ringwall/labels";
 import type { Registry } from "../registry/registry.ts";
 import type { CompiledFilter } from "./workload-filter.ts";
 
@@ -12,8 +13,8 @@ export function candidates(registry: Registry, filter: CompiledFilter): string[]
   if (filter.services !== undefined) {
     sources.push([...filter.services].map((service) => indexes.servers(service)));
   }
-  for (const [key, values] of Object.entries(filter.selector ?? {})) {
-    sources.push(values.map((value) => indexes.labelled(key, value)));
+  for (const { key, operator, values } of selectorTerms(filter.selector ?? {})) {
+    if (operator === "in") sources.push(values.map((value) => indexes.labelled(key, value)));
   }
   const [narrowest] = sources.sort((a, b) => total(a) - total(b));
   return narrowest === undefined

@@ -110,11 +110,13 @@ function rulesetsAllowing(
   { labels }: EffectiveWorkload,
 ): Configuration["rulesets"] {
   return rulesets.filter(
-    ({ enabled, rules }) =>
+    ({ enabled, rules = [] }) =>
       enabled !== false &&
       rules.some(
         (rule) =>
-          rule.enabled !== false && rule.peers.some(({ workloads }) => matches(workloads, labels)),
+          rule.enabled !== false &&
+          (rule.action ?? "allow") === "allow" &&
+          rule.peers.some(({ workloads }) => matches(workloads, labels)),
       ),
   );
 }

@@ -49,7 +49,8 @@ const RULESETS: Listing<RulesetSpec> = {
     { title: "SCOPE", cell: (spec) => selector(spec.scope), flexible: true },
     {
       title: "RULES",
-      cell: (spec) => spec.rules.map((rule) => rule.name ?? rule.id ?? "unnamed").join(", "),
+      cell: (spec) =>
+        (spec.rules ?? []).map((rule) => rule.name ?? rule.id ?? "unnamed").join(", "),
       flexible: true,
     },
   ],

@@ -1,11 +1,17 @@
-import type { EntrySpec } from "@ringwall/policy";
-import { hasPorts, type PortSpan, parsePorts, parseProtocol } from "@ringwall/policy";
-import type { Protocol } from "@ringwall/wire";
+import {
+  icmpPorts,
+  Protocol,
+  parseIcmpType,
+  parseProtocol,
+  protocolHasPorts,
+} from "@ringwall/wire";
+import type { EntrySpec } from "./model.ts";
+import { type PortSpan, parsePorts } from "./ports.ts";
 
 /** Ports of one protocol of a rule. */
 export interface EntryPorts {
   readonly protocol: Protocol;
-  /** Sorted and deduplicated. Empty means every port. */
+  /** Sorted and deduplicated. Empty means every port. For ICMP these are types: see `icmpPort`. */
   readonly ports: readonly PortSpan[];
 }
 
@@ -24,11 +30,14 @@ const NONE: readonly PortSpan[] = [];
  */
 export function portsOfEntries(entries: readonly EntrySpec[]): readonly EntryPorts[] {
   const found: ProtocolPorts[] = [];
-  for (const { protocol: name, ports: texts = [] } of entries) {
+  for (const { protocol: name, ports: portTexts = [], types = [] } of entries) {
     const protocol = parseProtocol(name);
     if (protocol === undefined) continue;
-    const everyPort = texts.length === 0 || !hasPorts(protocol);
-    const ports = everyPort ? [] : parseAll(texts);
+    const isIcmp = protocol === Protocol.ICMP;
+    const everyPort = isIcmp
+      ? types.length === 0
+      : portTexts.length === 0 || !protocolHasPorts(protocol);
+    const ports = everyPort ? [] : isIcmp ? parseTypes(types) : parseAll(portTexts);
     const known = found.find((each) => each.protocol === protocol);
     if (known !== undefined) {
       known.everyPort ||= everyPort;
@@ -50,6 +59,11 @@ function parseAll(texts: readonly string[]): PortSpan[] {
   return spans.every(isSpan) ? spans : spans.filter(isSpan);
 }
 
+/** Parses ICMP types, skipping invalid ones. */
+function parseTypes(texts: readonly string[]): PortSpan[] {
+  return texts.flatMap((text) => parseIcmpType(text) ?? []).flatMap(icmpPorts);
+}
+
 function isSpan(parsed: PortSpan | string): parsed is PortSpan {
   return typeof parsed !== "string";
 }
@@ -62,4 +76,19 @@ function sortSpans(ports: readonly PortSpan[]): readonly PortSpan[] {
     const before = sorted[index - 1];
     return before?.start !== start || before.end !== end;
   });
+}
+
+/** Returns a cache key for a list of entries. Several times faster than `JSON.stringify`. */
+export function entriesKey(entries: readonly EntrySpec[]): string {
+  // Fast path: a single TCP port is the common case and needs no new string.
+  const only = entries.length === 1 ? entries[0] : undefined;
+  if (only?.protocol === "tcp" && only.ports?.length === 1 && only.ports[0]) return only.ports[0];
+  let key = "";
+  for (const { protocol, ports = [], types = [] } of entries) {
+    key += `${protocol}\0`;
+    for (const port of ports) key += `${port}\0`;
+    for (const type of types) key += `\t${type}\0`;
+    key += "\n";
+  }
+  return key;
 }

@@ -6,6 +6,7 @@ import { execFileSync } from "node:child_process";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ROOT } from "../../support/plane/paths.ts";
+import { cliPage } from "./cli-page.ts";
 import { configurationPage } from "./configuration-page.ts";
 import { documentsPage } from "./documents-page.ts";
 import { limitsPage } from "./limits-page.ts";
@@ -14,6 +15,7 @@ import { documentSchema, estateSchema, type Schema } from "./schema.ts";
 
 const FOLDER = join(ROOT, "docs", "reference");
 const PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
+  "cli.md": cliPage,
   "configuration.md": configurationPage,
   "documents.md": documentsPage,
   "estate.schema.json": () => json(estateSchema()),

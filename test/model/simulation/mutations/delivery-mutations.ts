@@ -7,10 +7,10 @@ const AGENT = "packages/agent/src";
 export const DELIVERY: readonly Mutation[] = [
   {
     name: "forget-the-digest-check",
-    words: "the agent installs a body that does not have the digest that was named",
+    words: "the agent installs a body whose digest differs from the announced one",
     patches: [
       {
-        file: `${AGENT}/session/judge.ts`,
+        file: `${AGENT}/session/validate-push.ts`,
         find: "  if (actual !== digest) return",
         replace: "  if (actual === undefined) return",
       },
@@ -18,25 +18,25 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "allow-lower-versions",
-    words: "gateway and agent take older versions, epochs and inputs for newer ones",
+    words: "the gateway and the agent accept older versions, epochs and inputs",
     patches: [
       {
-        file: `${AGENT}/session/judge.ts`,
-        find: "latest === undefined ? undefined : tooOld(latest, down, digest)",
-        replace: 'tooOld === undefined ? "" : undefined',
+        file: `${AGENT}/session/validate-push.ts`,
+        find: "latest === undefined ? undefined : staleReason(latest, down, digest)",
+        replace: 'staleReason === undefined ? "" : undefined',
       },
       {
-        file: `${GATEWAY}/session/judge.ts`,
+        file: `${GATEWAY}/session/decision.ts`,
         find: "  if (isBelow(partition.inputs, inputs)) {",
         replace: "  if (isBelow === undefined) {",
       },
       {
-        file: `${GATEWAY}/session/judge.ts`,
+        file: `${GATEWAY}/session/decision.ts`,
         find: "  if (contradicts(has, head)) return",
         replace: "  if (contradicts === undefined) return",
       },
       {
-        file: `${GATEWAY}/session/judge.ts`,
+        file: `${GATEWAY}/session/decision.ts`,
         find: "inputs !== undefined && inputs.configSequence > 0n && !logs.config.has(inputs)",
         replace: "inputs !== undefined && inputs.configSequence < 0n",
       },
@@ -49,23 +49,23 @@ export const DELIVERY: readonly Mutation[] = [
       {
         file: `${GATEWAY}/session/refusals.ts`,
         find: 'withRefusal(refusals, digest, asDelta ? "once" : "parked");',
-        replace: 'asDelta ? withRefusal(refusals, digest, "once") : taken(refusals, digest);',
+        replace: 'asDelta ? withRefusal(refusals, digest, "once") : markApplied(refusals, digest);',
       },
       {
         file: `${GATEWAY}/session/refusals.ts`,
         find: '      return withRefusal(refusals, digest, "parked");',
-        replace: "      return taken(refusals, digest);",
+        replace: "      return markApplied(refusals, digest);",
       },
     ],
   },
   {
     name: "unpark-on-reconnect",
-    words: "a Hello makes the gateway forget what the host refused",
+    words: "a Hello clears the gateway's record of refused policies",
     patches: [
       {
         file: `${GATEWAY}/session/refusals.ts`,
-        find: "  return taken(parked(named, known), inForce);",
-        replace: "  return named.length < 0 ? taken(known, inForce) : NO_REFUSALS;",
+        find: "  return markApplied(markParked(named, known), inForce);",
+        replace: "  return named.length < 0 ? markApplied(known, inForce) : NO_REFUSALS;",
       },
     ],
   },
@@ -74,7 +74,7 @@ export const DELIVERY: readonly Mutation[] = [
     words: "after one refusal the gateway sends no other body either",
     patches: [
       {
-        file: `${GATEWAY}/session/judge.ts`,
+        file: `${GATEWAY}/session/decision.ts`,
         find: 'refusals.get(head.digest) === "parked"',
         replace: '[...refusals.values()].includes("parked")',
       },
@@ -82,7 +82,7 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "apply-anothers-policy",
-    words: "the agent does not look whom a push is for",
+    words: "the agent does not check which workload a push is for",
     patches: [
       {
         file: `${AGENT}/session/session.ts`,
@@ -93,10 +93,10 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "acknowledge-early",
-    words: "the agent acknowledges a push before it is in force and on disk",
+    words: "the agent acknowledges a push before it is installed and stored",
     patches: [
       {
-        file: `${AGENT}/session/intake.ts`,
+        file: `${AGENT}/session/push-processor.ts`,
         find: "    this.#applying = { down, record };\n",
         replace:
           '    this.#applying = { down, record };\n    if (down) this.#ack(down, AckStatus.APPLIED, "");\n',
@@ -105,10 +105,10 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "put-a-policy-in-force-once",
-    words: "the agent does not try again what its host could not put in force",
+    words: "the agent does not retry a failed installation",
     patches: [
       {
-        file: `${AGENT}/session/intake.ts`,
+        file: `${AGENT}/session/push-processor.ts`,
         find: "return this.#failures > 0 && this.#applying === undefined",
         replace: "return this.#failures < 0 && this.#applying === undefined",
       },
@@ -116,28 +116,28 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "a-passing-trouble-is-a-refusal",
-    words: "whatever nft complains about is held against the ruleset",
+    words: "every nft failure is treated as a rejection of the ruleset",
     patches: [
       {
-        file: `${AGENT}/backend/nftables-once.ts`,
+        file: `${AGENT}/backend/run-nft.ts`,
         find: "  return trouble === undefined\n",
         replace: "  return trouble !== null\n",
       },
       {
-        file: `${AGENT}/backend/refusal-judge.ts`,
-        find: "    if (!probe.ok) throw",
-        replace: "    if (probe === undefined) throw",
+        file: `${AGENT}/backend/refusal-classifier.ts`,
+        find: "    if (!probe.ok)",
+        replace: "    if (probe === undefined)",
       },
       {
-        file: `${AGENT}/backend/refusal-judge.ts`,
-        find: "    if (nowMs - sinceMs < AGAIN_MS) {",
+        file: `${AGENT}/backend/refusal-classifier.ts`,
+        find: "    if (nowMs - sinceMs < REFUSAL_CONFIRM_MS) {",
         replace: "    if (nowMs < sinceMs) {",
       },
     ],
   },
   {
     name: "store-before-installing",
-    words: "a policy that the disk does not take is not put in force",
+    words: "a policy that cannot be stored is not installed",
     patches: [
       {
         file: `${AGENT}/apply.ts`,
@@ -149,7 +149,7 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "take-back-what-was-not-stored",
-    words: "an agent that starts puts its stored policy in force whatever is there",
+    words: "a starting agent installs its stored policy over a newer one",
     patches: [
       {
         file: `${AGENT}/apply.ts`,
@@ -165,7 +165,7 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "forget-the-last-witness",
-    words: "gateways give an enforcing host whatever is rendered, also after the marks were lost",
+    words: "gateways send an enforcing host a weaker policy after the enforcement marks were lost",
     patches: [
       {
         file: `${GATEWAY}/session/reconciler.ts`,
@@ -176,7 +176,7 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "weaken-by-any-commit",
-    words: "the renderer takes whatever a commit changes for a weakening",
+    words: "the renderer lets any commit weaken an enforced workload",
     patches: [
       {
         file: "packages/policy/src/inventory/effective.ts",

@@ -49,12 +49,12 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "leave-out-what-waits",
-    words: "the renderer says that a partition is unchanged while a change waits to be written",
+    words: "the renderer reports a partition as unchanged while a write is pending",
     patches: [
       {
         file: `${RENDERER}/partition/partition-writer.ts`,
-        find: "    return this.#isDue ? undefined : this.#rest?.inputs;\n",
-        replace: "    return this.#rest?.inputs;\n",
+        find: "    return this.#isDue ? undefined : this.#idlePosition?.inputs;\n",
+        replace: "    return this.#idlePosition?.inputs;\n",
       },
     ],
   },
@@ -66,13 +66,13 @@ export const STORING: readonly Mutation[] = [
         file: `${REGISTRAR}/writes/partition-writer.ts`,
         find: "      const sequence = yield* this.#append({ ...last, ...before }, fence);\n",
         replace:
-          "      for (const { jobs, results } of written) answerJobs(jobs, results, fence + 1);\n      const sequence = yield* this.#append({ ...last, ...before }, fence);\n",
+          "      for (const { jobs, results } of written) completeJobs(jobs, results, fence + 1);\n      const sequence = yield* this.#append({ ...last, ...before }, fence);\n",
       },
     ],
   },
   {
     name: "ignore-inputs-order",
-    words: "renderer and keeper take batches of older inputs",
+    words: "the renderer and the keeper accept batches with older inputs",
     patches: [...ANY_INPUTS],
   },
   {
@@ -88,18 +88,18 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "full-batch-as-delta",
-    words: "the keeper keeps what a full batch does not name",
+    words: "the keeper keeps workloads that a full batch omits",
     patches: [
       {
         file: `${KEEPER}/versions/advance.ts`,
-        find: "batch.full ? yield* unnamed(log, named) : named.removed",
-        replace: "batch.full && unnamed === undefined ? [] : named.removed",
+        find: "batch.full ? yield* findUnlisted(log, named) : named.removed",
+        replace: "batch.full && findUnlisted === undefined ? [] : named.removed",
       },
     ],
   },
   {
     name: "go-on-in-a-lost-log",
-    words: "the keeper begins no epoch when its log was lost",
+    words: "the keeper does not start a new epoch after its log was lost",
     patches: [
       {
         file: `${KEEPER}/versions/open-partition.ts`,
@@ -119,14 +119,14 @@ export const STORING: readonly Mutation[] = [
     patches: [
       {
         file: "packages/config-tree/src/admission.ts",
-        find: "    return refuses(findings)\n",
-        replace: "    return refuses([])\n",
+        find: "    return hasErrors(findings)\n",
+        replace: "    return hasErrors([])\n",
       },
     ],
   },
   {
     name: "a-lost-mode-is-visibility",
-    words: "an enforced workload without a mode is taken for a visible one",
+    words: "an enforced workload without a mode falls back to visibility",
     patches: [
       {
         file: "packages/engine/src/workloads/roles.ts",
@@ -157,7 +157,7 @@ export const STORING: readonly Mutation[] = [
     words: "the registrar forgets that a removed workload was enforced",
     patches: [
       {
-        file: `${REGISTRAR}/writes/judge-jobs.ts`,
+        file: `${REGISTRAR}/writes/evaluate-jobs.ts`,
         find: "    ownerKey.remember(removed);\n",
         replace: "    ownerKey.forget(removed.id);\n",
       },
@@ -165,10 +165,11 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "empty-configuration-is-no-rules",
-    words: "keeper and renderer go on when CONFIG lacks what later records name",
+    words:
+      "the keeper and the renderer continue when CONFIG lacks a commit that later records name",
     patches: [
       {
-        file: `${KEEPER}/held/judge.ts`,
+        file: `${KEEPER}/held/hold-verdict.ts`,
         find: "    const reason = commitProblem(config, named) ?? registryProblem(facts, named);",
         replace:
           "    const reason = commitProblem === undefined ? registryProblem(facts, named) : undefined;",
@@ -190,7 +191,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "lose-a-blobs-problem",
-    words: "whoever reads a tree forgets that one blob could not be read when another can",
+    words: "a tree reader ignores an unreadable blob if another one is readable",
     patches: [
       {
         file: "packages/actor/src/tasks/parallel.ts",
@@ -206,7 +207,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "end-a-step-with-a-late-answer",
-    words: "an answer that nobody waits for ends the rest of a service's step",
+    words: "a reply that has no receiver aborts the rest of a service's step",
     patches: [
       {
         file: "packages/actor/src/chain.ts",

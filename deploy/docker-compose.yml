@@ -1,6 +1,6 @@
 # A whole control plane and four enforcing example agents on one machine:
 #   node scripts/bootstrap.mjs setup && docker compose -f deploy/docker-compose.yml up --build --wait
-# The service `keys` makes every key once; each service sees its own only. NATS listens on loopback.
+# The service `keys` creates all keys once, and each service mounts only its own. NATS listens on loopback.
 name: ringwall
 
 # The service `keys` builds this image. Without `never`, Compose first looks for its name on Docker Hub.
@@ -35,7 +35,7 @@ x-agent: &agent
   <<: *image
   restart: unless-stopped
   command: [agent]
-  # Rules of the container's own network namespace; root only for CAP_NET_ADMIN.
+  # Agents filter their container's network namespace. They run as root only to get CAP_NET_ADMIN.
   user: "0:0"
   cap_drop: [ALL]
   cap_add: [NET_ADMIN]
@@ -45,10 +45,10 @@ x-agent: &agent
   mem_limit: 256m
 
 services:
-  # Makes the keys of the servers, the services and an admin; what is there stays.
+  # Creates the keys of the servers, the services and an admin. Existing keys are kept.
   keys:
     <<: *image
-    # One build for all of them: the command chooses the program.
+    # All services share this build. Each service's command selects the program.
     build:
       context: ..
       dockerfile: deploy/Dockerfile
@@ -97,7 +97,7 @@ services:
       <<: *environment
       # docs/adr/0004-large-pages-for-the-renderer.md
       GLIBC_TUNABLES: glibc.malloc.hugetlb=1
-      # Node would keep sixteen times the room for young objects, and be no faster: docs/sizing.md
+      # V8's default young generation is 16 times larger, and no faster: docs/sizing.md
       NODE_OPTIONS: --max-semi-space-size=4
     command: [renderer]
     volumes: ["renderer-keys:/run/ringwall/keys:ro"]
@@ -112,18 +112,18 @@ services:
     command: [agent-gateway]
     volumes: ["agent-gateway-keys:/run/ringwall/keys:ro"]
     deploy: { replicas: 2 }
-  # Who talks to whom. Policies flow without it as well.
+  # Records who talks to whom. Optional: policies are delivered without it.
   flow-keeper:
     <<: *service
     environment:
       <<: *environment
-      # Node would keep four times the room for young objects, and be no faster: docs/sizing.md
+      # V8's default young generation is 4 times larger, and no faster: docs/sizing.md
       NODE_OPTIONS: --max-semi-space-size=16
     command: [flow-keeper]
     volumes: ["flow-keeper-keys:/run/ringwall/keys:ro"]
     deploy: { replicas: 2 }
 
-  # Makes a join token for each example host and commits the example's rules; then it is done.
+  # Creates a join token for each example host, commits the example's rules, and exits.
   admit:
     <<: *service
     restart: "no"
@@ -186,7 +186,7 @@ services:
     networks: { fleet: { ipv4_address: "${RINGWALL_FLEET:-172.30.77}.14" } }
 
   # OTEL_SDK_DISABLED=false docker compose --profile observe up: traces and metrics, with Grafana on
-  # port 3000. OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:4318 adds the spans of the command.
+  # port 3000. OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:4318 adds the CLI's spans.
   collector:
     image: otel/opentelemetry-collector-contrib:0.140.0
     profiles: [observe]

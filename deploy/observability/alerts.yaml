@@ -7,7 +7,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: The control plane is held; hosts keep their policy and no change goes out
+          summary: The control plane is held; hosts keep their policy and no change is delivered
           runbook: docs/runbook.md#ringwallheld
       - alert: RingwallServiceDown
         expr: >-
@@ -18,7 +18,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "No instance of the {{ $labels.name }} runs"
+          summary: "No instance of the {{ $labels.name }} is running"
           runbook: docs/runbook.md#ringwallservicedown
       - alert: RingwallInstanceDown
         expr: up == 0 and on (job, instance) max_over_time(ringwall_service_info[7d])
@@ -32,7 +32,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The {{ $labels.kind }} of NATS expires in {{ $value | humanizeDuration }}"
+          summary: "The NATS {{ $labels.kind }} expires in {{ $value | humanizeDuration }}"
           runbook: docs/runbook.md#ringwallcertificateexpiring
       - alert: RingwallExpiryImminent
         expr: min by (kind) (ringwall_expiry_timestamp_seconds) - time() < 7 * 86400
@@ -46,28 +46,28 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.instance }} does not serve"
+          summary: "{{ $labels.job }} {{ $labels.instance }} is not ready"
           runbook: docs/runbook.md#ringwallnotready
       - alert: RingwallBusAway
         expr: ringwall_bus_connected == 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.instance }} does not reach NATS"
+          summary: "{{ $labels.job }} {{ $labels.instance }} cannot reach NATS"
           runbook: docs/runbook.md#ringwallbusaway
       - alert: RingwallStoreRefuses
         expr: max_over_time(ringwall_streams_refusing[1m]) > 0
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.instance }} can't store what it has to: changes don't go out"
+          summary: "{{ $labels.job }} {{ $labels.instance }} cannot write to JetStream, so changes are not delivered"
           runbook: docs/runbook.md#ringwallstorerefuses
       - alert: RingwallStoreFilling
         expr: max(ringwall_store_used_ratio) > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The store of NATS is {{ $value | humanizePercentage }} full"
+          summary: "The NATS store is {{ $value | humanizePercentage }} full"
           runbook: docs/runbook.md#ringwallstorefilling
       - alert: RingwallConvergenceSlow
         expr: histogram_quantile(0.99, sum by (le) (rate(ringwall_convergence_seconds_bucket[5m]))) > 2
@@ -81,33 +81,33 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} hosts can't take their policy and keep an older one"
+          summary: "{{ $value }} hosts cannot install their policy and keep an older one"
           runbook: docs/runbook.md#ringwallagentsdegraded
       - alert: RingwallAgentsHeld
         expr: sum(ringwall_agents{state="held"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} hosts know of a later configuration than the control plane"
+          summary: "{{ $value }} hosts have a newer configuration than the control plane"
           runbook: docs/runbook.md#ringwallagentsheld
       - alert: RingwallAgentsUnknown
         expr: sum(ringwall_agents{state="unknown"}) > 0
         for: 15m
         labels: { severity: info }
         annotations:
-          summary: "{{ $value }} agents run whose workload nobody has admitted"
+          summary: "{{ $value }} agents are connected for workloads that are not registered"
           runbook: docs/runbook.md#ringwallagentsunknown
       - alert: RingwallPolicyRefused
         expr: increase(ringwall_parked_total[10m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: Hosts refused a policy and it is not sent to them again
+          summary: Hosts rejected a policy, which is not sent to them again
           runbook: docs/runbook.md#ringwallpolicyrefused
       - alert: RingwallCopiedHost
         expr: increase(ringwall_retired_keys_total[10m]) > 0
         labels: { severity: critical }
         annotations:
-          summary: Somebody speaks under a key that its host has replaced; it is refused
+          summary: An agent uses a host key that has been replaced, and is rejected
           runbook: docs/runbook.md#ringwallcopiedhost
       - alert: RingwallDuplicateAgent
         expr: sum(max_over_time(ringwall_duplicate_agents[1m])) > 0
@@ -120,7 +120,7 @@ groups:
         expr: increase(ringwall_epochs_begun_total[10m]) > 0
         labels: { severity: critical }
         annotations:
-          summary: The version log of partitions began anew; its store was lost or went back
+          summary: A version log started a new epoch because its store was lost or rolled back
           runbook: docs/runbook.md#ringwallepochbegun
       - alert: RingwallAuditFailed
         expr: increase(ringwall_audit_failed_total[10m]) > 0
@@ -133,26 +133,26 @@ groups:
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: What hosts say of who calls them is not stored; checks of drafts find evidence missing
+          summary: Flows are not being stored, so checks of changes will report missing flow data
           runbook: docs/runbook.md#ringwallflowsnotstored
       - alert: RingwallGuardBlind
         expr: max(ringwall_guard_seconds) > 0 unless on () (ringwall_flows and on (job, instance) ringwall_ready == 1)
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: The guard is on and no flow-keeper serves; whatever closes a connection is refused
+          summary: The guard is on and no flow-keeper is ready, so every change that closes a connection is refused
           runbook: docs/runbook.md#ringwallguardblind
       - alert: RingwallClaimOverruled
         expr: increase(ringwall_claims_overruled_total[10m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: An agent's version contradicted the log; its head was moved above
+          summary: An agent's version contradicted the log, so the workload's version was raised above it
           runbook: docs/runbook.md#ringwallclaimoverruled
       - alert: RingwallMassExpiry
         expr: max by (stage) (ringwall_mass_expiry) == 1
         labels: { severity: critical }
         annotations:
-          summary: A mass of workloads fell silent; it is taken for a fault and none is removed
+          summary: Many workloads stopped reporting at once; this is treated as an outage and none is expired
           runbook: docs/runbook.md#ringwallmassexpiry
       - alert: RingwallRefusedRows
         expr: sum by (reason) (max by (reason, job) (ringwall_refused_rows)) > 0
@@ -172,39 +172,39 @@ groups:
         expr: increase(ringwall_agent_drift_repairs_total[15m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "Somebody else changes Ringwall's rules on {{ $labels.instance }}; they were repaired"
+          summary: "Another process changes Ringwall's rules on {{ $labels.instance }}; the agent restored them"
           runbook: docs/runbook.md#ringwalldrift
       - alert: RingwallHostFaults
         expr: increase(ringwall_agent_host_faults_total[15m]) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The agent on {{ $labels.instance }} can't ask its kernel or write its disk"
+          summary: "The agent on {{ $labels.instance }} cannot run nft or write to its disk"
           runbook: docs/runbook.md#ringwallhostfaults
       - alert: RingwallRegistryUnreadable
         expr: max(ringwall_registry_unreadable) > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} registry records can't be read by this build; their partitions wait"
+          summary: "{{ $value }} registry records can't be read by this build; their partitions are paused"
           runbook: docs/runbook.md#ringwallregistryunreadable
       - alert: RingwallContentMissing
         expr: max(ringwall_content_missing) > 0 or increase(ringwall_content_damaged_total[10m]) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Policies wait for content that the store does not have
+          summary: Policies are waiting for content that is missing from the store
           runbook: docs/runbook.md#ringwallcontentmissing
       - alert: RingwallCheckpointsFail
         expr: increase(ringwall_checkpoints_failed_total[30m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: Checkpoints can't be written; logs grow and starts get slower
+          summary: Checkpoints can't be written; streams grow and start-up gets slower
           runbook: docs/runbook.md#ringwallcheckpointsfail
       - alert: RingwallOverloaded
         expr: ringwall_mailbox_depth > 20000 or delta(ringwall_mailbox_dropped[5m]) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.instance }} does not keep up"
+          summary: "{{ $labels.job }} {{ $labels.instance }} is overloaded"
           runbook: docs/runbook.md#ringwalloverloaded

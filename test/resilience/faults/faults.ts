@@ -58,7 +58,7 @@ export const FAULTS: readonly Fault[] = [
   ...STREAMS.map(lost),
   {
     part: "label",
-    what: "lost that the enforcement hangs on",
+    what: "lost, and it selected the enforced mode",
     begin: (estate) => Promise.all(HOST_STATES.map((state) => estate.label(state, false))),
     end: (estate) => Promise.all(HOST_STATES.map((state) => estate.label(state))),
   },
@@ -162,5 +162,5 @@ function clock(what: string, byMs: number): Fault {
     await host.crash();
     host.start(environment);
   };
-  return onHosts("clock", `of the host ${what}`, again({ NODE_OPTIONS: options }), again({}));
+  return onHosts("clock", `${what} on the host`, again({ NODE_OPTIONS: options }), again({}));
 }

@@ -69,7 +69,7 @@ export class Operator {
         case "error":
           throw new Error(result.value.message);
         default:
-          throw new Error("someone else applied meanwhile");
+          throw new Error("another commit was made first");
       }
     });
   }

@@ -104,6 +104,6 @@ function extractCommitData(
       return { target, error: { code: "invalid", message: first?.message ?? "" } };
     }
     default:
-      return { target, error: { code: "conflict", message: "someone else applied meanwhile" } };
+      return { target, error: { code: "conflict", message: "another commit was made first" } };
   }
 }

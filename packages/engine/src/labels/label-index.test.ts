@@ -1,4 +1,4 @@
-import { matches } from "@ringwall/labels";
+import { EVERY_WORKLOAD, matches } from "@ringwall/labels";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { LabelIndex } from "./label-index.ts";
@@ -6,7 +6,25 @@ import { LabelIndex } from "./label-index.ts";
 const key = fc.constantFrom("app", "env", "zone");
 const value = fc.constantFrom("a", "b", "c", "d");
 const labels = fc.dictionary(key, value, { maxKeys: 3 });
-const selector = fc.dictionary(key, fc.array(value, { maxLength: 3 }), { maxKeys: 3 });
+const values = fc.array(value, { maxLength: 3 });
+const term = fc.oneof(
+  { weight: 3, arbitrary: fc.tuple(key, values) },
+  fc.tuple(
+    key.map((name) => `${name}!`),
+    fc.oneof(values, fc.constant(["*"])),
+  ),
+  fc.tuple(
+    key.map((name) => `${name}?`),
+    fc.constant(["*"]),
+  ),
+);
+const selector = fc.oneof(
+  {
+    weight: 20,
+    arbitrary: fc.array(term, { maxLength: 3 }).map((terms) => Object.fromEntries(terms)),
+  },
+  fc.constant(EVERY_WORKLOAD),
+);
 
 const step = fc.oneof(
   fc.record({ kind: fc.constant("set" as const), labels, held: fc.boolean() }),

@@ -1,16 +1,20 @@
+import { matches } from "@ringwall/labels";
 import type { SelectorSpec } from "@ringwall/policy";
+import { Column } from "../store/column.ts";
 import { IntLists } from "../store/int-lists.ts";
 import { Links } from "../store/links.ts";
 import { RefCounts } from "../store/ref-counts.ts";
 import { ScratchBuffer } from "../store/scratch-buffer.ts";
 import { SequenceInterner } from "../store/sequence-interner.ts";
 import { LabelPairs } from "./label-pairs.ts";
+import { hasOperator, NO_KEY, OperatorSelectors } from "./operator-selectors.ts";
 import { SelectorAnchors } from "./selector-anchors.ts";
 
 /**
  * Interns label sets and selectors, and tracks which sets match which selectors. The relation is
  * always up to date. A new set is tested against the selectors anchored on its labels, and a new
- * selector against the sets that have a label of its rarest clause.
+ * selector against the sets that have a label of its rarest clause. A selector without a
+ * `key=value` clause is anchored on a key instead.
  *
  * Sets and selectors are reference-counted and only freed by `sweep`, so releasing and reacquiring
  * one within a batch of changes costs nothing.
@@ -20,6 +24,9 @@ export class LabelIndex {
   /** Each label set as a sorted sequence of key-value pair ids. */
   readonly #sets = new SequenceInterner();
   readonly #setHolders = new RefCounts();
+  /** 1 for each id that is in use by a set. All of them are below `#setBound`. */
+  readonly #isSet = new Column();
+  #setBound = 0;
   /** Each selector as a sequence of clauses. A clause is a pair count followed by the pair ids. */
   readonly #selectors = new SequenceInterner();
   readonly #selectorHolders = new RefCounts();
@@ -31,8 +38,10 @@ export class LabelIndex {
   readonly #matches = new Links();
   readonly #anchors = new SelectorAnchors({
     clauses: this.#selectors,
-    holders: (pair) => this.#holders.length(pair),
+    holders: (pair) =>
+      hasOperator(this.#pairs.key(pair)) ? Number.POSITIVE_INFINITY : this.#holders.length(pair),
   });
+  readonly #operators = new OperatorSelectors();
   readonly #scratch = new ScratchBuffer();
 
   /** Interns a label set, takes a reference to it and returns its id. */
@@ -67,7 +76,7 @@ export class LabelIndex {
   holdSelector(spec: SelectorSpec): number {
     this.#readClauses(spec);
     const selector = this.#selectors.intern(this.#scratch.items, this.#scratch.length);
-    if (this.#selectors.created) this.#addSelector(selector);
+    if (this.#selectors.created) this.#addSelector(selector, spec);
     this.#selectorHolders.retain(selector);
     return selector;
   }
@@ -102,6 +111,8 @@ export class LabelIndex {
     const end = this.#selectors.start(selector) + this.#selectors.length(selector);
     let at = this.#selectors.start(selector);
     if (at === end) return false;
+    const spec = this.#operators.spec(selector);
+    if (spec !== undefined) return matches(spec, this.labels(set));
     while (at < end) {
       const length = items[at] ?? 0;
       if (!this.#hasOneOf(set, items, at + 1, length)) return false;
@@ -130,6 +141,8 @@ export class LabelIndex {
   }
 
   #addSet(set: number): void {
+    this.#isSet.put(set, 1);
+    this.#setBound = Math.max(this.#setBound, set + 1);
     const length = this.#sets.length(set);
     for (let index = 0; index < length; index++) {
       const pair = this.#sets.at(set, index);
@@ -140,13 +153,21 @@ export class LabelIndex {
       const pair = this.#sets.at(set, index);
       const hanging = this.#anchors.count(pair);
       for (let place = 0; place < hanging; place++) {
-        const selector = this.#anchors.at(pair, place);
-        if (this.matches(selector, set)) this.#matches.link(selector, set);
+        this.#linkIfMatching(this.#anchors.at(pair, place), set);
       }
+    }
+    if (!this.#operators.hasKeys) return;
+    for (const key of [NO_KEY, ...Object.keys(this.labels(set))]) {
+      for (const selector of this.#operators.ofKey(key)) this.#linkIfMatching(selector, set);
     }
   }
 
+  #linkIfMatching(selector: number, set: number): void {
+    if (this.matches(selector, set)) this.#matches.link(selector, set);
+  }
+
   #dropSet(set: number): void {
+    this.#isSet.put(set, 0);
     this.#matches.dropRight(set);
     for (let index = 0; index < this.#sets.length(set); index++) {
       const pair = this.#sets.at(set, index);
@@ -162,7 +183,7 @@ export class LabelIndex {
     this.#sets.remove(set);
   }
 
-  #addSelector(selector: number): void {
+  #addSelector(selector: number, spec: SelectorSpec): void {
     const { items } = this.#selectors;
     const end = this.#selectors.start(selector) + this.#selectors.length(selector);
     for (let at = this.#selectors.start(selector); at < end; at += 1 + (items[at] ?? 0)) {
@@ -170,14 +191,17 @@ export class LabelIndex {
         this.#pairs.hold(items[at + index] ?? 0);
       }
     }
+    const key = this.#operators.add(selector, spec);
+    for (let set = 0; key !== undefined && set < this.#setBound; set++) {
+      if (this.#isSet.at(set) === 1 && this.#hasKey(set, key)) this.#linkIfMatching(selector, set);
+    }
     this.#anchors.anchor(selector);
     const anchored = this.#anchors.clauseOf(selector);
     for (let index = 1; anchored >= 0 && index <= this.#selectors.at(selector, anchored); index++) {
       const pair = this.#selectors.at(selector, anchored + index);
       const holders = this.#holders.length(pair);
       for (let place = 0; place < holders; place++) {
-        const set = this.#holders.at(pair, place);
-        if (this.matches(selector, set)) this.#matches.link(selector, set);
+        this.#linkIfMatching(selector, this.#holders.at(pair, place));
       }
     }
   }
@@ -185,6 +209,7 @@ export class LabelIndex {
   #dropSelector(selector: number): void {
     this.#matches.dropLeft(selector);
     this.#anchors.unanchor(selector);
+    this.#operators.remove(selector);
     const { items } = this.#selectors;
     const end = this.#selectors.start(selector) + this.#selectors.length(selector);
     for (let at = this.#selectors.start(selector); at < end; at += 1 + (items[at] ?? 0)) {
@@ -207,6 +232,13 @@ export class LabelIndex {
       }
     }
     return false;
+  }
+
+  #hasKey(set: number, key: string): boolean {
+    for (let index = this.#sets.length(set) - 1; index >= 0; index--) {
+      if (this.#pairs.key(this.#sets.at(set, index)) === key) return true;
+    }
+    return key === NO_KEY;
   }
 
   #indexOf(set: number, pair: number): number {

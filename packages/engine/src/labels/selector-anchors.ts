@@ -6,7 +6,7 @@ import type { SequenceInterner } from "../store/sequence-interner.ts";
 interface AnchorDeps {
   /** Each selector as a sequence of clauses. A clause is a pair count followed by the pair ids. */
   readonly clauses: SequenceInterner;
-  /** Number of label sets that have a pair. */
+  /** Number of label sets that have a pair. Infinite for a pair that cannot be an anchor. */
   readonly holders: (pair: number) => number;
 }
 
@@ -81,7 +81,7 @@ export class SelectorAnchors {
     }
   }
 
-  /** Returns the offset of the clause with the fewest sets, or -1 if there are no clauses. */
+  /** Returns the offset of the clause with the fewest sets, or -1 if none can be an anchor. */
   #rarest(selector: number): number {
     const { clauses, holders } = this.#base;
     const length = clauses.length(selector);

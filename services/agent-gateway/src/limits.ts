@@ -21,9 +21,6 @@ export const UNREGISTERED_LIMIT = 10_000;
 /** Maximum payload of one push. A larger snapshot is sent in chunks of this size. */
 export const MESSAGE_BYTES = 512 * 1024;
 
-/** The schema level that an agent must support to read the current policy bodies. */
-export const BODY_SCHEMA_LEVEL = 1;
-
 /** If an agent reports a version more than this far above the head, its workload is HELD. */
 export const CLAIM_LIMIT = 2 ** 20;
 

@@ -17,6 +17,7 @@ import {
   type WorkloadRecord,
   type WorkloadStatus,
 } from "@ringwall/wire";
+import { allowedPeers } from "./allowed-peers.ts";
 
 /** How long the registrar may take to re-read a restored store and revoke hosts again. */
 const SETTLE_MS = 30_000;
@@ -118,12 +119,12 @@ function render(configuration: Configuration, workloads: readonly WorkloadRecord
   return { engine, heads };
 }
 
-/** Returns the peers of a body's inbound rules, single addresses without their prefix length. */
+/** Returns the peers of a body's allow rules, single addresses without their prefix length. */
 function peersOf(engine: Engine, digest: string): ReadonlySet<string> {
   const [manifest, ...sets] = engine.objectsOf(digest);
   if (manifest === undefined) return new Set();
   const objects = new Map(sets.map((set) => [set.digest, set.encode()]));
-  const { inboundRules } = assemble(manifest.encode(), (name) => objects.get(name), 0n);
-  const cidrs = inboundRules.flatMap(({ peerCidrs }) => peerCidrs);
+  const policy = assemble(manifest.encode(), (name) => objects.get(name), 0n);
+  const cidrs = allowedPeers(policy).flat();
   return new Set(cidrs.map((cidr) => cidr.replace(/\/(32|128)$/, "")));
 }

@@ -1,6 +1,6 @@
 import { isBelow } from "@ringwall/streams";
 import { AgentState } from "@ringwall/wire";
-import { BODY_SCHEMA_LEVEL, CLAIM_LIMIT } from "../limits.ts";
+import { CLAIM_LIMIT } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
 import type { Session } from "./session.ts";
@@ -103,7 +103,7 @@ function checkLog(
   return undefined;
 }
 
-function decidePush({ agent, sync }: Session, head: PolicyVersion): Decision {
+function decidePush({ sync }: Session, head: PolicyVersion): Decision {
   const { has, sent, pending, refusals } = sync;
   if (contradicts(has, head)) return { kind: "contradiction" };
   if (refusals.get(head.digest) === "parked") {
@@ -113,12 +113,6 @@ function decidePush({ agent, sync }: Session, head: PolicyVersion): Decision {
           AgentState.DEGRADED,
           `parked: ${sync.lastError || "the host refused this policy"}`,
         );
-  }
-  if (agent.profile.schemaLevel < BODY_SCHEMA_LEVEL) {
-    return withhold(
-      AgentState.DEGRADED,
-      `agent too old: it supports schema level ${agent.profile.schemaLevel}, the policy needs ${BODY_SCHEMA_LEVEL}`,
-    );
   }
   if (isSame(sent, head) && pending.length > 0) {
     return withhold(pendingState(sync), sync.misses === 0 ? "" : sync.lastError);

@@ -1,4 +1,5 @@
 import { childTrace } from "@ringwall/actor";
+import { schemaLevelOf } from "@ringwall/rendered";
 import { type CommitPosition, isLaterCommit } from "@ringwall/streams";
 import { AgentState, EnforcementMode } from "@ringwall/wire";
 import type { Body, BodyCache } from "../content/body-cache.ts";
@@ -26,6 +27,11 @@ const WEAKER: ReadonlySet<EnforcementMode> = new Set([
 
 /** Minimum delay between two requests that an agent reconnect. */
 const RECONNECT_DELAY_MS = 2000;
+
+/** `status.convergence` recognizes this detail by its first three words. */
+function tooOldDetail(level: number, needed: number): string {
+  return `agent too old: it gets no updates until you upgrade it (schema level ${level}, the policy needs ${needed})`;
+}
 
 interface ReconcilerDeps {
   readonly context: GatewayContext;
@@ -134,8 +140,8 @@ export class Reconciler {
   }
 
   /**
-   * Pushes the head, unless a safety check, an unloaded body, a backoff or a full window prevents
-   * it.
+   * Pushes the head, unless a safety check, an agent that is too old for it, an unloaded body, a
+   * backoff or a full window prevents it.
    */
   #pushIfAllowed(
     session: Session,
@@ -160,6 +166,12 @@ export class Reconciler {
         "the host is enforced, and no commit has weakened its mode",
       );
       this.#blocked.add(session);
+      return;
+    }
+    const level = session.agent.profile.schemaLevel;
+    if (body !== undefined && level < schemaLevelOf(body.policy)) {
+      // Nothing needs polling: a new head or a new Hello causes the next reconciliation.
+      shown.setState(AgentState.DEGRADED, tooOldDetail(level, schemaLevelOf(body.policy)));
       return;
     }
     this.#showHead(session, pendingState(sync), sync.lastError);

@@ -169,9 +169,9 @@ export class VersionEvents {
     if (fromDigest === toDigest) return [];
     if (fromDigest === "") {
       const body = this.#bodies.get(toDigest);
-      return body === undefined
-        ? undefined
-        : [`first policy: ${body.policy.inboundRules.length} rules`];
+      if (body === undefined) return undefined;
+      const { inboundRules, orderedRules } = body.policy;
+      return [`first policy: ${inboundRules.length + orderedRules.length} rules`];
     }
     const step = this.#deltas.between(fromDigest, toDigest);
     if (step === undefined) return undefined;

@@ -12,6 +12,7 @@ import { matches } from "@ringwall/labels";
 import type { Configuration, EffectiveWorkload } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import { AgentState, toHex, type WorkloadStatus } from "@ringwall/wire";
+import { allowedPeers } from "../allowed-peers.ts";
 
 /** A host that is not known to have removed a revoked workload from its rules. */
 export interface OpenHost {
@@ -22,7 +23,7 @@ export interface OpenHost {
 }
 
 /**
- * Finds the hosts that still list a revoked workload as a peer. The evidence is the policy that each
+ * Finds the hosts that still allow a revoked workload as a peer. The evidence is the policy that each
  * host acknowledged last, so a host that is offline or refuses updates counts as open.
  */
 export class OpenHosts {
@@ -94,9 +95,7 @@ export class OpenHosts {
         status.ackedVersion,
       );
       if (toHex(answer.digest) !== digest) return undefined;
-      return policy.inboundRules.some(({ peerCidrs }) =>
-        peerCidrs.some((peer) => this.#prefixes.has(peer)),
-      );
+      return allowedPeers(policy).some((peers) => peers.some((peer) => this.#prefixes.has(peer)));
     } catch (error) {
       // That version is no longer kept.
       if (error instanceof OperatorError && error.code === "refused") return undefined;
@@ -110,9 +109,9 @@ function rulesetsAllowing(
   { labels }: EffectiveWorkload,
 ): Configuration["rulesets"] {
   return rulesets.filter(
-    ({ enabled, rules = [] }) =>
+    ({ enabled, rules = [], outbound = [] }) =>
       enabled !== false &&
-      rules.some(
+      [...rules, ...outbound].some(
         (rule) =>
           rule.enabled !== false &&
           (rule.action ?? "allow") === "allow" &&

@@ -36,22 +36,27 @@ export async function readBeforeAfter(
   change: Pick<Change, "puts" | "removals">,
   withAlwaysAccept = false,
 ): Promise<BeforeAfter> {
-  const [{ files }, { workloads }] = await Promise.all([
-    readLiveTree(operator),
+  const [configurations, { workloads }] = await Promise.all([
+    readConfigurations(operator, change),
     listWorkloads(operator),
   ]);
+  const sides = { ...configurations, workloads: workloads.map(workloadSpec) };
+  if (!withAlwaysAccept) return sides;
+  return { ...sides, alwaysAccept: await readAlwaysAccept(operator, workloads) };
+}
+
+/** Like `readBeforeAfter`, without reading the registry. */
+export async function readConfigurations(
+  operator: Operator,
+  change: Pick<Change, "puts" | "removals">,
+): Promise<Omit<BeforeAfter, "workloads" | "alwaysAccept">> {
+  const { files } = await readLiveTree(operator);
   const texts = (await mapParallel(files, (file) => readTextIfStored(operator, file))).flat();
   const held = new Set(texts.map(({ layer, path }) => `${layer}/${path}`));
   const documents = new PolicyTree();
   for (const { layer, path, text } of texts) documents.put(layer, path, text);
   const lost = files.map(({ layer, path }) => `${layer}/${path}`).filter((name) => !held.has(name));
-  const sides = {
-    ...computeBeforeAfter(documents, change),
-    workloads: workloads.map(workloadSpec),
-    lost,
-  };
-  if (!withAlwaysAccept) return sides;
-  return { ...sides, alwaysAccept: await readAlwaysAccept(operator, workloads) };
+  return { ...computeBeforeAfter(documents, change), lost };
 }
 
 /**

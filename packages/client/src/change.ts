@@ -35,6 +35,11 @@ export interface Change {
    * such a commit is rejected.
    */
   readonly override?: string;
+  /**
+   * Number of agents that the change may freeze; any other number is refused, except in a dry run.
+   * Default: agents' versions are not checked.
+   */
+  readonly expectFrozen?: number;
   /** Id of the pending commit to confirm. A confirmation changes nothing else. */
   readonly confirms?: Uint8Array;
   /** New contents of the ledger, which lists the files that a declared repo owns. Default: keep. */
@@ -47,8 +52,21 @@ export interface Change {
   readonly judgeModes?: (effect: ModeEffect) => readonly string[];
 }
 
-/** A commit's effect on the enforcement modes of hosts. */
-export interface ModeEffect extends ModeChange {
+/**
+ * Workloads whose agent is too old for ordered rules, such as deny and outbound rules. Such an agent
+ * is frozen: it keeps its last policy and gets no updates. Empty lists are omitted.
+ */
+export interface FrozenAgents {
+  /** Agents that the change freezes. */
+  readonly frozen?: readonly string[];
+  /** Agents that are frozen both before and after the change, so it does not reach them. */
+  readonly stillFrozen?: readonly string[];
+  /** Agents that the change freezes if they are too old; no gateway knows their version. */
+  readonly maybeFrozen?: readonly string[];
+}
+
+/** A commit's effect on how hosts enforce: their modes, and whether their agents can follow it. */
+export interface ModeEffect extends ModeChange, FrozenAgents {
   /** Hosts that become enforced with no rule allowing any inbound traffic. */
   readonly closed: readonly string[];
 }

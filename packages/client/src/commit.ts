@@ -11,10 +11,11 @@ import {
 } from "@ringwall/wire";
 import { authorText } from "./author-text.ts";
 import { mapParallel, putBlob, sha256 } from "./blobs.ts";
-import type { Change, ModeEffect, Put } from "./change.ts";
+import type { Change, FrozenAgents, ModeEffect, Put } from "./change.ts";
 import { checkChangeLimits } from "./change-limits.ts";
 import { commitWarnings } from "./connection-tests.ts";
 import { type FindingLine, OperatorError } from "./errors.ts";
+import { confirmFrozen, previewFrozenAgents } from "./frozen-agents.ts";
 import { shortHex } from "./hex.ts";
 import { wireLayer } from "./live-file.ts";
 import { modeEffect, NO_EFFECT } from "./mode-effect.ts";
@@ -55,9 +56,10 @@ export async function submit(operator: Operator, change: Change): Promise<Commit
   checkChangeLimits(change);
   const foreseen = await modeEffect(operator, change);
   const asked = change.dryRun ? [] : (change.judgeModes?.(foreseen) ?? []);
+  const { agents, unchecked } = await checkFrozen(operator, change);
   const weakened = [...new Set([...foreseen.weakened, ...asked])];
   const kept = foreseen.kept.filter((id) => !asked.includes(id));
-  const modes = { ...foreseen, weakened, kept };
+  const modes = { ...foreseen, weakened, kept, ...agents };
   let outcome = await append(operator, change, weakened.slice(0, WEAKENED_PER_COMMIT));
   for (let at = WEAKENED_PER_COMMIT; at < weakened.length && !change.dryRun; ) {
     if (outcome.kind !== "accepted") return outcome;
@@ -73,8 +75,31 @@ export async function submit(operator: Operator, change: Change): Promise<Commit
     at += WEAKENED_PER_COMMIT;
   }
   if (outcome.kind !== "accepted") return outcome;
-  const more = (await commitWarnings(operator, change)).map((each) => create(FindingSchema, each));
+  const more = [...unchecked, ...(await commitWarnings(operator, change))].map((each) =>
+    create(FindingSchema, each),
+  );
   return { ...outcome, modes, warnings: [...outcome.warnings, ...more] };
+}
+
+/** Enforces `expectFrozen`. Only warns if the registry is down, so that an operator can still commit. */
+async function checkFrozen(
+  operator: Operator,
+  change: Change,
+): Promise<{ agents: FrozenAgents; unchecked: MessageInitShape<typeof FindingSchema>[] }> {
+  const { expectFrozen, dryRun, puts, removals } = change;
+  if (expectFrozen === undefined || puts.length + removals.length === 0) {
+    return { agents: {}, unchecked: [] };
+  }
+  let agents: FrozenAgents;
+  try {
+    agents = await previewFrozenAgents(operator, change);
+  } catch (error) {
+    if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
+    const message = `agents were not checked for being too old: ${error.message}`;
+    return { agents: {}, unchecked: [{ rule: "unchecked", message, warning: true }] };
+  }
+  if (!dryRun) confirmFrozen(agents, expectFrozen);
+  return { agents, unchecked: [] };
 }
 
 /** Uploads a change's blobs and builds its CommitRequest, without sending the request. */

@@ -12,7 +12,7 @@ export { authorText } from "./author-text.ts";
 export { type BeforeAfter, computeBeforeAfter } from "./before-after.ts";
 export { getBlob, mapParallel, restoreLostBlobs, sha256 } from "./blobs.ts";
 export { ByteOperator } from "./byte-operator.ts";
-export type { Change, ModeEffect, Put, Removal } from "./change.ts";
+export type { Change, FrozenAgents, ModeEffect, Put, Removal } from "./change.ts";
 export {
   type CommitOutcome,
   conflictError,
@@ -63,7 +63,14 @@ export {
   observedTraffic,
 } from "./flow-impact.ts";
 export { type FlowQuery, listFlows, type RecordedFlows } from "./flows.ts";
+export {
+  confirmFrozen,
+  findFrozenAgents,
+  frozenLines,
+  previewFrozenAgents,
+} from "./frozen-agents.ts";
 export { shortHex } from "./hex.ts";
+export { formatIdList } from "./id-list.ts";
 export {
   keptEnforcedLines,
   originText,
@@ -84,7 +91,6 @@ export {
 export {
   computeModeEffect,
   confirmClosed,
-  formatIdList,
   modeLines,
   NO_EFFECT,
   touchesInventory,

@@ -3,13 +3,14 @@ import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change, ModeEffect } from "./change.ts";
 import { count } from "./count.ts";
 import { OperatorError } from "./errors.ts";
+import { frozenLines } from "./frozen-agents.ts";
+import { formatIdList } from "./id-list.ts";
 import type { Operator } from "./operator.ts";
 
 /** The effect of a commit that changes no mode. */
 export const NO_EFFECT: ModeEffect = { weakened: [], kept: [], closed: [] };
 
 const INVENTORY = /^policy\/inventory\//;
-const SHOWN = 8;
 
 /**
  * Previews a change's effect on modes, by evaluating the inventory before and after it against the
@@ -36,8 +37,9 @@ export function computeModeEffect({ before, after, workloads }: BeforeAfter): Mo
   };
 }
 
-/** Formats a mode effect, with one line each for weakened, kept and closed hosts. */
-export function modeLines({ weakened, kept, closed }: ModeEffect): string[] {
+/** Formats a mode effect, with one line each for weakened, kept and closed hosts, then frozen agents. */
+export function modeLines(effect: ModeEffect): string[] {
+  const { weakened, kept, closed } = effect;
   const lines: string[] = [];
   if (weakened.length > 0) {
     lines.push(`${count(weakened.length, "host")} no longer enforced: ${formatIdList(weakened)}`);
@@ -53,13 +55,7 @@ export function modeLines({ weakened, kept, closed }: ModeEffect): string[] {
       `${count(closed.length, "host")} enforced with no inbound traffic allowed: ${formatIdList(closed)}`,
     );
   }
-  return lines;
-}
-
-/** Joins up to eight ids and appends a count of the rest. */
-export function formatIdList(ids: readonly string[]): string {
-  const shown = ids.slice(0, SHOWN).join(", ");
-  return ids.length > SHOWN ? `${shown} and ${ids.length - SHOWN} more` : shown;
+  return [...lines, ...frozenLines(effect)];
 }
 
 /**

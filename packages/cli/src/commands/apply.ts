@@ -42,6 +42,7 @@ import {
   authorOption,
   confirmWithinOption,
   expectClosedOption,
+  expectFrozenOption,
   overrideOption,
   waitOption,
 } from "./options.ts";
@@ -77,6 +78,7 @@ export function applyCommand(context: CommandContext): Command {
     .option("--dry-run", "validate and preview the changes, including connections")
     .option("--all", "with --dry-run, list all connection changes, not only 20")
     .addOption(expectClosedOption())
+    .addOption(expectFrozenOption())
     .addOption(authorOption())
     .addOption(overrideOption())
     .addOption(confirmWithinOption())

@@ -91,19 +91,21 @@ export function commitText(commit: CommitAccepted): string {
     : `commit ${inputs.configSequence} (${shortHex(inputs.commitId)})`;
 }
 
-/** The `--author`, `--confirm-within` and `--override` options of a commit. */
+/** The options that all committing commands share. */
 export interface CommitOptions {
   readonly author?: string;
   readonly confirmWithin?: number;
+  readonly expectFrozen?: number;
   readonly override?: string;
 }
 
-/** Converts `--author`, `--confirm-within` and `--override` to fields of a Change. */
+/** Converts the shared options to fields of a Change. */
 export function toChangeOptions(
   options: CommitOptions,
-): Pick<Change, "claimedAuthor" | "confirmWithinMs" | "override"> {
-  const { author, confirmWithin, override } = options;
+): Pick<Change, "claimedAuthor" | "confirmWithinMs" | "expectFrozen" | "override"> {
+  const { author, confirmWithin, expectFrozen = 0, override } = options;
   return {
+    expectFrozen,
     ...(author === undefined ? {} : { claimedAuthor: author }),
     ...(confirmWithin === undefined ? {} : { confirmWithinMs: confirmWithin }),
     ...(override === undefined ? {} : { override }),

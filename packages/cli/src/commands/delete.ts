@@ -19,7 +19,13 @@ import {
   toChangeOptions,
   waitIfRequested,
 } from "./commit-result.ts";
-import { authorOption, expectClosedOption, overrideOption, waitOption } from "./options.ts";
+import {
+  authorOption,
+  expectClosedOption,
+  expectFrozenOption,
+  overrideOption,
+  waitOption,
+} from "./options.ts";
 
 interface DeleteOptions extends EditOptions {
   readonly expectClosed?: number;
@@ -55,6 +61,7 @@ export function deleteCommand(context: CommandContext): Command {
     .option("-m, --message <text>", "commit message")
     .option("--dry-run", "validate and show what would be deleted")
     .addOption(expectClosedOption())
+    .addOption(expectFrozenOption())
     .addOption(authorOption())
     .addOption(overrideOption())
     .addOption(waitOption())

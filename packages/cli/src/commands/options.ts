@@ -56,6 +56,14 @@ export function expectClosedOption(): Option {
   ).argParser(readCount);
 }
 
+/** `--expect-frozen`: confirms how many agents are too old for a change. */
+export function expectFrozenOption(): Option {
+  return new Option(
+    "--expect-frozen <count>",
+    "number of agents too old for this change, which then get no updates; required if there are any",
+  ).argParser(readCount);
+}
+
 /** `--confirm-within`: rolls the commit back automatically unless it is confirmed in time. */
 export function confirmWithinOption(): Option {
   return new Option(

@@ -10,6 +10,7 @@ import {
   modeLines,
   NO_EFFECT,
   OperatorError,
+  previewFrozenAgents,
   testChange,
   touchesInventory,
 } from "@ringwall/client";
@@ -119,8 +120,12 @@ async function planRepo(session: Session, options: PlanCommandOptions): Promise<
   showWarnings(session, repo.warnings);
   const planned = await makePlan(session, chosen, repo, options);
   const sides = await planBeforeAfter(session, planned, options.flows);
-  const hasModes = touchesInventory(planChange(planned.plan));
-  const modes = sides === undefined || !hasModes ? NO_EFFECT : computeModeEffect(sides);
+  const change = planChange(planned.plan);
+  const isLive = planned.reading.config !== undefined;
+  const modes = {
+    ...(sides === undefined || !touchesInventory(change) ? NO_EFFECT : computeModeEffect(sides)),
+    ...(isLive ? await previewFrozenAgents(await session.operator(), change) : {}),
+  };
   const broken = sides === undefined ? [] : testChange(sides, testedRepo(repo).locate);
   const flows = sides && options.flows === true ? computeConnectionEffect(sides) : undefined;
   const closes = flows !== undefined && flows.closes.length > 0;

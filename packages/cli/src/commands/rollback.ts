@@ -51,6 +51,7 @@ import {
   authorOption,
   confirmWithinOption,
   expectClosedOption,
+  expectFrozenOption,
   overrideOption,
   readCount,
   waitOption,
@@ -89,6 +90,7 @@ export function rollbackCommand(context: CommandContext): Command {
       ).argParser(readCount),
     )
     .addOption(expectClosedOption())
+    .addOption(expectFrozenOption())
     .option("-m, --message <text>", "commit message")
     .addOption(authorOption())
     .addOption(overrideOption())

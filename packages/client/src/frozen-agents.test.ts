@@ -1,0 +1,71 @@
+import { create } from "@bufbuild/protobuf";
+import type { Configuration, RulesetSpec } from "@ringwall/policy";
+import { WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
+import { describe, expect, it } from "vitest";
+import { confirmFrozen, findFrozenAgents, frozenLines } from "./frozen-agents.ts";
+
+const PEERS = [{ cidr: "10.9.0.0/16" }];
+const PLAIN: RulesetSpec = {
+  name: "db",
+  scope: { role: ["db"] },
+  rules: [{ peers: PEERS, services: ["sql"] }],
+};
+const tree = (rulesets: RulesetSpec[], more: Partial<Configuration> = {}): Configuration => ({
+  rulesets,
+  services: [{ name: "sql", entries: [{ protocol: "tcp", ports: ["5432"] }] }],
+  addressGroups: [],
+  routes: [],
+  inventory: [],
+  ...more,
+});
+const record = (id: string, role: string, keys = ["key"]) =>
+  create(WorkloadRecordSchema, { id, labels: { role }, keys });
+const status = (workload: string, schemaLevel: number) =>
+  create(WorkloadStatusSchema, { workload, schemaLevel, session: 1n });
+const RECORDS = [
+  record("old", "db"),
+  record("new", "db"),
+  record("away", "db"),
+  record("agentless", "db", []),
+  record("web", "web"),
+];
+const STATUSES = [status("old", 1), status("new", 2), status("web", 1)];
+const find = (before: Configuration, after: Configuration) =>
+  findFrozenAgents({ before, after }, RECORDS, STATUSES);
+const CLOSED = tree([{ ...PLAIN, outbound: [] }]);
+
+describe("findFrozenAgents", () => {
+  it.each<[string, Configuration]>([
+    ["an empty outbound list", CLOSED],
+    ["a tier", tree([{ ...PLAIN, tier: "baseline" }])],
+    [
+      "a new protocol in a service",
+      tree([PLAIN], { services: [{ name: "sql", entries: [{ protocol: "gre" }] }] }),
+    ],
+  ])("names the old and the unknown agents in the scope of %s", (_title, after) => {
+    expect(find(tree([PLAIN]), after)).toEqual({ frozen: ["old"], maybeFrozen: ["away"] });
+  });
+
+  it("names nobody for rules that old agents understand, or once the others are gone", () => {
+    const except = [{ cidr: "10.0.0.0/8", except: ["10.1.0.0/16"] }];
+    const after = tree([{ ...PLAIN, rules: [{ peers: except, services: ["sql"] }] }]);
+    expect(find(tree([]), after)).toEqual({});
+    expect(find(CLOSED, tree([{ ...PLAIN, outbound: [], enabled: false }]))).toEqual({});
+  });
+
+  it("tells an agent that a label change freezes from one that was frozen before", () => {
+    const inventory = [{ name: "web", workload: "web", labels: { role: "db" } }];
+    const agents = find(CLOSED, { ...CLOSED, inventory });
+    expect(agents).toEqual({ frozen: ["web"], stillFrozen: ["old"] });
+    expect(frozenLines(agents).filter((line) => line.length > 80)).toEqual([]);
+  });
+});
+
+describe("confirmFrozen", () => {
+  it("accepts only the exact number of newly frozen agents", () => {
+    const agents = { frozen: ["a", "b"], stillFrozen: ["c"] };
+    expect(() => confirmFrozen(agents, 2)).not.toThrow();
+    expect(() => confirmFrozen(agents, 0)).toThrow("would freeze 2 agents; nothing");
+    expect(() => confirmFrozen(agents, 3)).toThrow("2 agents, 3 expected");
+  });
+});

@@ -92,9 +92,13 @@ export class EngineState {
       remove: (name) => this.book.defineService(name, undefined),
     });
     const touch = (source: number, text: number) => this.peers.touch(source, text);
+    const defineGroup = (name: string, cidrs: readonly string[]) => {
+      this.sources.defineGroup(name, cidrs, touch);
+      this.book.defineGroup(name, cidrs);
+    };
     yield* applyUnitDiff(before.addressGroups, after.addressGroups, {
-      put: ({ name, cidrs }) => this.sources.defineGroup(name, cidrs, touch),
-      remove: (name) => this.sources.defineGroup(name, [], touch),
+      put: ({ name, cidrs }) => defineGroup(name, cidrs),
+      remove: (name) => defineGroup(name, []),
     });
     yield* applyUnitDiff(before.rulesets, after.rulesets, this.book);
     yield* applyUnitDiff(before.routes, after.routes, this.routes, routeName);

@@ -86,13 +86,16 @@ export function compileDependencies(spec: RulesetSpec): {
   services: string[];
   addressGroups: string[];
 } {
-  const rules = authoredRules(spec).map(({ rule }) => rule);
-  return {
-    services: rules.flatMap(({ services = [] }) => services),
-    addressGroups: rules
-      .flatMap(({ peers }) => peers.filter(hasExcept))
-      .flatMap(({ addressGroup }) => addressGroup ?? []),
-  };
+  // Plain loops: the engine calls this for every ruleset, and `flatMap` is several times slower.
+  const services: string[] = [];
+  const addressGroups: string[] = [];
+  for (const { rule } of authoredRules(spec)) {
+    for (const service of rule.services ?? []) services.push(service);
+    for (const peer of rule.peers) {
+      if (hasExcept(peer) && peer.addressGroup !== undefined) addressGroups.push(peer.addressGroup);
+    }
+  }
+  return { services, addressGroups };
 }
 
 /**

@@ -3,7 +3,7 @@ import type { PortSpan } from "@ringwall/policy";
 import { LIMITS } from "@ringwall/policy";
 import { varintBytes } from "@ringwall/rendered";
 import type { Decision } from "../routes/decisions.ts";
-import { type CompiledRule, renderedRuleId } from "../rules/ruleset.ts";
+import { type CompiledRule, type Ordering, renderedRuleId } from "../rules/ruleset.ts";
 import type { StringSets } from "../store/string-sets.ts";
 import type { PolicyClass } from "./policy-class.ts";
 import { type Refusal, refuseIfAbove } from "./refusal.ts";
@@ -18,25 +18,32 @@ export interface BodySets {
  * Returns the first rule-count or peer-count limit that a body exceeds. If several rules have too
  * many peers, reports the one whose ruleset name sorts first.
  */
-export function countRefusal(
-  { list: { rulesets } }: PolicyClass,
-  { peers }: BodySets,
-): Refusal | undefined {
-  let count = 0;
-  for (const { rules } of rulesets) count += rules.length;
+export function countRefusal({ list }: PolicyClass, { peers }: BodySets): Refusal | undefined {
+  const count = list.rules.length;
   if (count > LIMITS.rulesPerPolicy) return refuseIfAbove("rulesPerPolicy", count);
   let total = 0;
+  let largest = 0;
+  for (const { source } of list.rules) {
+    const size = peers.size(source);
+    total += size;
+    largest = Math.max(largest, size);
+  }
+  if (largest > LIMITS.peersPerRule)
+    return refuseIfAbove("peersPerRule", firstTooLarge(list, peers));
+  return refuseIfAbove("peersPerPolicy", total);
+}
+
+/** Returns the size of the first oversized peer set in the ruleset whose name sorts first. */
+function firstTooLarge({ rulesets }: PolicyClass["list"], peers: StringSets): number {
   let first: { readonly name: string; readonly size: number } | undefined;
   for (const { rules, spec } of rulesets) {
     for (const { source } of rules) {
       const size = peers.size(source);
       const isFirst = first === undefined || compareBytes(spec.name, first.name) < 0;
       if (size > LIMITS.peersPerRule && isFirst) first = { name: spec.name, size };
-      total += size;
     }
   }
-  if (first !== undefined) return refuseIfAbove("peersPerRule", first.size);
-  return total > LIMITS.peersPerPolicy ? refuseIfAbove("peersPerPolicy", total) : undefined;
+  return first?.size ?? 0;
 }
 
 /** Returns a refusal if the encoded policy is too large. `manifestBytes` is the manifest's size. */
@@ -67,14 +74,39 @@ function policyBytes({ list, routes }: PolicyClass, sets: BodySets): number {
 
 /** Bytes of a rule as part of a policy, without tag and length. */
 function ruleBytes(rule: CompiledRule, { peers }: BodySets): number {
-  const protocol = 2;
-  const { ports, source } = rule;
-  return (
+  const { protocol, ports, source, ordering } = rule;
+  const match =
     textFieldBytes(renderedRuleId(rule)) +
     peers.bytes(source) +
-    protocol +
-    ports.reduce((sum, span) => sum + framed(spanBytes(span)), 0)
+    numberFieldBytes(protocol) +
+    ports.reduce((sum, span) => sum + framed(spanBytes(span)), 0);
+  return ordering === undefined ? match : framed(match) + orderingBytes(ordering);
+}
+
+/** Bytes of an ordered rule's fields other than its match. */
+function orderingBytes({
+  direction,
+  action,
+  tier,
+  order,
+  icmpTypes,
+  icmpv6Types,
+}: Ordering): number {
+  const numbers = [direction, action, tier, order].reduce(
+    (sum, each) => sum + numberFieldBytes(each),
+    0,
   );
+  return numbers + packedFieldBytes(icmpTypes) + packedFieldBytes(icmpv6Types);
+}
+
+/** Encoded size of an integer or enum field, which is omitted if it is 0. */
+function numberFieldBytes(value: number): number {
+  return value === 0 ? 0 : 1 + varintBytes(value);
+}
+
+/** Encoded size of a packed list of integers, which is omitted if it is empty. */
+function packedFieldBytes(values: readonly number[]): number {
+  return values.length === 0 ? 0 : framed(values.reduce((sum, each) => sum + varintBytes(each), 0));
 }
 
 /** Bytes of a route as part of a policy, without tag and length. */
@@ -98,7 +130,7 @@ function splitBytes(
 
 /** Bytes of a range of ports, without tag and length. */
 function spanBytes({ start, end }: PortSpan): number {
-  return (start === 0 ? 0 : 1 + varintBytes(start)) + (end === 0 ? 0 : 1 + varintBytes(end));
+  return numberFieldBytes(start) + numberFieldBytes(end);
 }
 
 /** Encoded size of a string field. */

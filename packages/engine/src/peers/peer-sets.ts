@@ -120,11 +120,14 @@ export class PeerSets {
   /** True if a source includes `text`, as an authored prefix or a selected workload's address. */
   #contains(source: number, text: number): boolean {
     const { fleet, labels, roles, sources } = this.#state;
+    const withExpired = sources.includesExpired(source);
     for (let at = sources.termCount(source) - 1; at >= 0; at--) {
       const selector = sources.selectorAt(source, at);
       if (selector < 0 && sources.prefixesAt(source, at).has(text)) return true;
       for (let holder = fleet.holderCount(text) - 1; selector >= 0 && holder >= 0; holder--) {
-        const set = roles.sets.of(fleet.holderAt(text, holder));
+        const workload = fleet.holderAt(text, holder);
+        if (!withExpired && fleet.isExpired(workload)) continue;
+        const set = roles.sets.of(workload);
         if (set >= 0 && labels.matches(selector, set)) return true;
       }
     }
@@ -136,6 +139,7 @@ export class PeerSets {
     const { fleet, labels, roles, sources } = this.#state;
     this.#seen.clear();
     this.#found.clear();
+    const withExpired = sources.includesExpired(source);
     for (let term = sources.termCount(source) - 1; term >= 0; term--) {
       const selector = sources.selectorAt(source, term);
       if (selector < 0) {
@@ -146,6 +150,7 @@ export class PeerSets {
         const set = labels.setAt(selector, at);
         for (let member = roles.sets.count(set) - 1; member >= 0; member--) {
           const workload = roles.sets.at(set, member);
+          if (!withExpired && fleet.isExpired(workload)) continue;
           for (let address = fleet.addressCount(workload) - 1; address >= 0; address--) {
             this.#addFound(fleet.addressAt(workload, address));
           }

@@ -12,6 +12,9 @@ const GROUP = 1;
 const PREFIX = 2;
 const KINDS = 3;
 
+/** Precedes the terms of a source whose selectors also select expired workloads. */
+const WITH_EXPIRED = -1;
+
 type Kind = typeof SELECTOR | typeof GROUP | typeof PREFIX;
 
 const NOTHING: ReadonlySet<number> = new Set();
@@ -44,23 +47,27 @@ export class PeerSources {
     return this.#terms.size;
   }
 
-  /** Interns a list of peers, takes a reference to the source and returns its id. */
-  hold(peers: readonly PeerSpec[]): number {
+  /**
+   * Interns a list of peers, takes a reference to the source and returns its id. With `withExpired`,
+   * its selectors also select expired workloads.
+   */
+  hold(peers: readonly PeerSpec[], withExpired: boolean): number {
     const terms = this.#held;
     terms.clear();
+    if (withExpired && peers.some((peer) => peer.workloads !== undefined)) terms.push(WITH_EXPIRED);
     for (const { workloads, addressGroup, cidr } of peers) {
       if (workloads !== undefined) this.#add(SELECTOR, this.#labels.holdSelector(workloads));
       if (addressGroup !== undefined) this.#add(GROUP, this.#texts.hold(addressGroup));
       if (cidr !== undefined) this.#add(PREFIX, this.#texts.holdCidr(cidr));
     }
-    terms.sort();
-    const source = this.#terms.intern(terms.items, terms.length);
+    const length = this.#sortHeld();
+    const source = this.#terms.intern(terms.items, length);
     const isNew = this.#terms.created;
     if (isNew) this.#created.push(source);
-    for (let at = 0; at < terms.length; at++) {
+    for (let at = 0; at < length; at++) {
       const term = terms.items[at] ?? 0;
       if (!isNew) this.#releaseTerm(term);
-      else if (term % KINDS !== PREFIX) this.#byTerm.link(term, source);
+      else if (term !== WITH_EXPIRED && term % KINDS !== PREFIX) this.#byTerm.link(term, source);
     }
     this.#references.retain(source);
     return source;
@@ -126,6 +133,11 @@ export class PeerSources {
     return this.#byTerm.rightAt(selector * KINDS + SELECTOR, index);
   }
 
+  /** True if a source's selectors also select expired workloads. */
+  includesExpired(source: number): boolean {
+    return this.#terms.length(source) > 0 && this.#terms.at(source, 0) === WITH_EXPIRED;
+  }
+
   /** Number of terms of a source. */
   termCount(source: number): number {
     return this.#terms.length(source);
@@ -140,19 +152,32 @@ export class PeerSources {
   /** Returns the string ids of a term's prefixes: the prefix itself, or those of its group. */
   prefixesAt(source: number, index: number): ReadonlySet<number> {
     const term = this.#terms.at(source, index);
+    if (term === WITH_EXPIRED) return NOTHING;
     const text = Math.floor(term / KINDS);
     if (term % KINDS === PREFIX) return new Set([text]);
     return this.#groups.get(text) ?? NOTHING;
   }
 
-  /** Adds a term for an id that the caller holds. For a duplicate, releases that reference. */
+  /** Adds a term for an id that the caller holds. */
   #add(kind: Kind, id: number): void {
-    const term = id * KINDS + kind;
-    if (this.#held.has(term)) this.#releaseTerm(term);
-    else this.#held.push(term);
+    this.#held.push(id * KINDS + kind);
+  }
+
+  /** Sorts the held terms, releases duplicates, and returns how many distinct terms come first. */
+  #sortHeld(): number {
+    this.#held.sort();
+    const { items, length } = this.#held;
+    let kept = 0;
+    for (let at = 0; at < length; at++) {
+      const term = items[at] ?? 0;
+      if (kept > 0 && items[kept - 1] === term) this.#releaseTerm(term);
+      else items[kept++] = term;
+    }
+    return kept;
   }
 
   #releaseTerm(term: number): void {
+    if (term === WITH_EXPIRED) return;
     const kind = term % KINDS;
     const id = (term - kind) / KINDS;
     if (kind === SELECTOR) this.#labels.releaseSelector(id);

@@ -1,4 +1,4 @@
-import type { EntrySpec, RulesetSpec } from "@ringwall/policy";
+import { compileDependencies, type EntrySpec, type RulesetSpec } from "@ringwall/policy";
 import type { LabelIndex } from "../labels/label-index.ts";
 import type { PeerSources } from "../peers/peer-sources.ts";
 import { DirtySet } from "../store/dirty-set.ts";
@@ -13,7 +13,7 @@ import { type CompileDeps, compileRules, type Ruleset } from "./ruleset.ts";
 /** Characters of a ruleset's name that are hashed. */
 const NAME_LENGTH = 128;
 
-/** Holds the compiled rulesets and the service definitions that they refer to. */
+/** Holds the compiled rulesets and the services and address groups that they refer to. */
 export class RulesetStore {
   readonly #labels: LabelIndex;
   readonly #sources: PeerSources;
@@ -29,7 +29,10 @@ export class RulesetStore {
   readonly #bySource = new Links();
   readonly #services = new Map<string, readonly EntrySpec[]>();
   /** Reverse index from service names to the rulesets that use them. */
-  readonly #users = new SetMultimap<string, RulesetSpec>();
+  readonly #serviceUsers = new SetMultimap<string, RulesetSpec>();
+  readonly #groups = new Map<string, readonly string[]>();
+  /** Reverse index from address groups to the rulesets that use them with `except`. */
+  readonly #groupUsers = new SetMultimap<string, RulesetSpec>();
   #retired: Ruleset[] = [];
   /** Scopes of the rulesets added, removed or changed since `takeTouchedScopes`. */
   readonly #touchedScopes = new DirtySet();
@@ -37,7 +40,12 @@ export class RulesetStore {
   constructor(labels: LabelIndex, sources: PeerSources) {
     this.#labels = labels;
     this.#sources = sources;
-    this.#plans = { services: this.#services, addressGroups: new Map(), sources, ports: new Map() };
+    this.#plans = {
+      services: this.#services,
+      addressGroups: this.#groups,
+      sources,
+      ports: new Map(),
+    };
   }
 
   ruleset(index: number): Ruleset | undefined {
@@ -68,14 +76,14 @@ export class RulesetStore {
     this.remove(spec.name);
     const index = this.#ids.allocate();
     const scope = this.#labels.holdSelector(spec.scope);
-    const rules = compileRules(spec, this.#plans);
-    this.#rulesets[index] = { index, spec, scope, rules };
+    const { rules, closesInbound, closedIn } = compileRules(spec, this.#plans);
+    this.#rulesets[index] = { index, spec, scope, rules, closesInbound, closedIn };
     this.#byName.add(spec.name, index);
     this.#byScope.move(index, scope);
     for (const { source } of rules) this.#bySource.link(source, index);
-    for (const { services } of spec.rules ?? []) {
-      if (services !== undefined) for (const service of services) this.#users.add(service, spec);
-    }
+    const { services, addressGroups } = compileDependencies(spec);
+    for (const service of services) this.#serviceUsers.add(service, spec);
+    for (const group of addressGroups) this.#groupUsers.add(group, spec);
     this.#touchedScopes.add(scope);
   }
 
@@ -86,9 +94,9 @@ export class RulesetStore {
     const { index, scope, spec } = ruleset;
     this.#byName.remove(name, index);
     this.#byScope.move(index, NO_LIST);
-    for (const { services = [] } of spec.rules ?? []) {
-      for (const service of services) this.#users.delete(service, spec);
-    }
+    const { services, addressGroups } = compileDependencies(spec);
+    for (const service of services) this.#serviceUsers.delete(service, spec);
+    for (const group of addressGroups) this.#groupUsers.delete(group, spec);
     this.#touchedScopes.add(scope);
     this.#retired.push(ruleset);
   }
@@ -103,7 +111,17 @@ export class RulesetStore {
     } else {
       this.#services.set(name, entries);
     }
-    for (const user of [...this.#users.of(name)]) this.put(user);
+    for (const user of [...this.#serviceUsers.of(name)]) this.put(user);
+  }
+
+  /**
+   * Defines an address group, or deletes it if `cidrs` is empty. Recompiles the rulesets that use it
+   * with `except`. Other rules refer to the group through their peer source.
+   */
+  defineGroup(name: string, cidrs: readonly string[]): void {
+    if (cidrs.length === 0) this.#groups.delete(name);
+    else this.#groups.set(name, cidrs);
+    for (const user of [...this.#groupUsers.of(name)]) this.put(user);
   }
 
   /** Returns the scopes of the rulesets added, removed or changed since the last call. */
@@ -113,9 +131,10 @@ export class RulesetStore {
 
   /** Frees removed and replaced rulesets. */
   sweep(): void {
-    for (const { index, scope, rules } of this.#retired) {
+    for (const { index, scope, rules, closedIn } of this.#retired) {
       this.#bySource.dropRight(index);
       for (const { source } of rules) this.#sources.release(source);
+      if (closedIn !== undefined) this.#sources.release(closedIn.source);
       this.#labels.releaseSelector(scope);
       this.#rulesets[index] = undefined;
       this.#ids.free(index);

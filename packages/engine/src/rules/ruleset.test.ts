@@ -5,8 +5,15 @@ import { joinRules, type Ruleset } from "./ruleset.ts";
 /** Builds a ruleset whose rules can be identified by `source`. */
 function ruleset(name: string, source: number, ids: readonly string[]): Ruleset {
   const rule = { protocol: Protocol.TCP, ports: [], source, writtenWith: "", encoded: undefined };
-  const rules = ids.map((authored) => ({ ...rule, authored }));
-  return { index: source, spec: { name, scope: {}, rules: [] }, scope: 0, rules };
+  const rules = ids.map((authored) => ({ ...rule, authored, ordering: undefined }));
+  return {
+    index: source,
+    spec: { name, scope: {}, rules: [] },
+    scope: 0,
+    rules,
+    closesInbound: true,
+    closedIn: undefined,
+  };
 }
 
 describe("joinRules", () => {

@@ -1,9 +1,26 @@
 import { compareBytes } from "@ringwall/byte-order";
-import type { CompileContext, EntryPorts, PortSpan, RulesetSpec } from "@ringwall/policy";
-import { compileRuleset } from "@ringwall/policy";
+import type {
+  CompileContext,
+  EntryPorts,
+  PolicyRule,
+  PortSpan,
+  RulesetSpec,
+} from "@ringwall/policy";
+import { CLOSED_IN, compileRuleset } from "@ringwall/policy";
 import { ruleId } from "@ringwall/rendered";
-import type { Protocol } from "@ringwall/wire";
+import {
+  type IcmpTypes,
+  icmpTypesOfPorts,
+  Protocol,
+  RuleAction,
+  RuleDirection,
+} from "@ringwall/wire";
 import type { PeerSources } from "../peers/peer-sources.ts";
+
+const NO_TYPES: IcmpTypes = { icmpTypes: [], icmpv6Types: [] };
+
+/** The fields that an ordered rule has in addition to its match. */
+export type Ordering = Pick<PolicyRule, "direction" | "action" | "tier" | "order"> & IcmpTypes;
 
 /** A rule compiled for one protocol. Its peers are resolved separately, through `source`. */
 export interface CompiledRule {
@@ -12,6 +29,8 @@ export interface CompiledRule {
   readonly protocol: Protocol;
   /** Sorted and deduplicated. Empty means every port. */
   readonly ports: readonly PortSpan[];
+  /** Undefined for a rule that belongs in `inbound_rules`. */
+  readonly ordering: Ordering | undefined;
   /** Id of the rule's peer source, which is also the id of its peer set. */
   readonly source: number;
   /** Digest of the peer set when the rule was last written to a BodyManifest. */
@@ -20,14 +39,25 @@ export interface CompiledRule {
   encoded: Uint8Array | undefined;
 }
 
+/** The rules of one ruleset. */
+interface CompiledRules {
+  /** In authored order, without `closed-in`. */
+  readonly rules: readonly CompiledRule[];
+  /** True if the ruleset denies the inbound connections that no ordinary rule allows. */
+  readonly closesInbound: boolean;
+  /**
+   * The `closed-in` rule, if this ruleset has rules that would follow it. Only such rulesets hold
+   * it, so that a configuration without a baseline tier pays nothing for it.
+   */
+  readonly closedIn: CompiledRule | undefined;
+}
+
 /** A compiled ruleset. Immutable: an edit creates a new one. */
-export interface Ruleset {
+export interface Ruleset extends CompiledRules {
   readonly index: number;
   readonly spec: RulesetSpec;
   /** Id of the scope selector. */
   readonly scope: number;
-  /** In authored order. */
-  readonly rules: readonly CompiledRule[];
 }
 
 /** The shared state needed to compile rules. */
@@ -41,19 +71,39 @@ export function renderedRuleId({ authored, protocol }: CompiledRule): string {
   return ruleId(authored, protocol);
 }
 
-/** Compiles a ruleset's rules, taking a reference to each peer source. Empty if it is disabled. */
-export function compileRules(spec: RulesetSpec, base: CompileDeps): readonly CompiledRule[] {
-  return compileRuleset(spec, base)
-    .filter((rule) => !rule.isOrdered)
-    .map(({ authoredId: authored, protocol, ports, peers }) => {
-      const source = base.sources.hold(peers);
-      return { authored, protocol, ports, source, writtenWith: "", encoded: undefined };
-    });
+/** Compiles a ruleset, taking a reference to each peer source. A disabled ruleset has no rules. */
+export function compileRules(spec: RulesetSpec, deps: CompileDeps): CompiledRules {
+  const all = compileRuleset(spec, deps);
+  const own = all.filter((rule) => rule !== CLOSED_IN);
+  const followsClosedIn = own.some(
+    (rule) => rule.direction === RuleDirection.INBOUND && rule.tier > CLOSED_IN.tier,
+  );
+  return {
+    rules: own.map((rule) => compileRule(rule, deps.sources)),
+    closesInbound: own.length < all.length,
+    closedIn: followsClosedIn ? compileRule(CLOSED_IN, deps.sources) : undefined,
+  };
+}
+
+function compileRule(rule: PolicyRule, sources: PeerSources): CompiledRule {
+  const { authoredId: authored, protocol, direction, action, tier, order } = rule;
+  const hasTypes = protocol === Protocol.ICMP && rule.ports.length > 0;
+  const types = hasTypes ? icmpTypesOfPorts(rule.ports) : NO_TYPES;
+  return {
+    authored,
+    protocol,
+    ports: hasTypes ? [] : rule.ports,
+    ordering: rule.isOrdered ? { direction, action, tier, order, ...types } : undefined,
+    // Expiry or revocation must not lift a denial.
+    source: sources.hold(rule.peers, action !== RuleAction.ALLOW),
+    writtenWith: "",
+    encoded: undefined,
+  };
 }
 
 /**
  * Merges the rules of several rulesets, sorted by id in byte order. If two rules share an id, the
- * one whose ruleset name sorts last wins.
+ * one whose ruleset name sorts last wins. `closed-in` is included only if a rule follows it.
  */
 export function joinRules(rulesets: readonly Ruleset[]): readonly CompiledRule[] {
   const only = rulesets.length === 1 ? rulesets[0] : undefined;
@@ -66,7 +116,12 @@ export function joinRules(rulesets: readonly Ruleset[]): readonly CompiledRule[]
 
 function sortedRules(rulesets: readonly Ruleset[]): CompiledRule[] {
   const rules: CompiledRule[] = [];
-  for (const ruleset of rulesets) rules.push(...ruleset.rules);
+  let closedIn: CompiledRule | undefined;
+  for (const ruleset of rulesets) {
+    for (const rule of ruleset.rules) rules.push(rule);
+    closedIn ??= ruleset.closedIn;
+  }
+  if (closedIn !== undefined && rulesets.some((each) => each.closesInbound)) rules.push(closedIn);
   return rules.sort(compareRules);
 }
 

@@ -23,13 +23,6 @@ export class ScratchBuffer {
     this.#items[this.#length++] = value;
   }
 
-  /** True if a value is present. Takes linear time. */
-  has(value: number): boolean {
-    let at = this.#length - 1;
-    while (at >= 0 && this.#items[at] !== value) at -= 1;
-    return at >= 0;
-  }
-
   /** Sorts the values in ascending order. Optimised for short lists. */
   sort(): void {
     const items = this.#items;

@@ -1,5 +1,6 @@
 import type { WorkloadSpec } from "@ringwall/policy";
 import type { EngineState } from "../state.ts";
+import { Column } from "../store/column.ts";
 import { deepEqual } from "../store/deep-equal.ts";
 import { IdAllocator } from "../store/id-allocator.ts";
 import { IntLists } from "../store/int-lists.ts";
@@ -23,6 +24,8 @@ export class Fleet {
   #departed = new Set<number>();
   /** The addresses under which each workload appears as a peer. */
   readonly #addresses = new IntLists("in heads");
+  /** 1 for an expired workload, which is a peer of deny and pass rules only. */
+  readonly #expired = new Column();
   /** The workloads that have each address. Nearly always just one. */
   readonly #holders = new IntLists("in heads");
 
@@ -47,7 +50,11 @@ export class Fleet {
     return this.#specs[workload]?.id ?? "";
   }
 
-  /** Returns how many peer addresses a workload has. An expired workload has none. */
+  isExpired(workload: number): boolean {
+    return this.#expired.at(workload) === 1;
+  }
+
+  /** Returns how many addresses a workload has. */
   addressCount(workload: number): number {
     return this.#addresses.length(workload);
   }
@@ -135,8 +142,8 @@ export class Fleet {
     }
     if (spec === undefined) return;
     buckets.count(workload, spec, after, 1);
-    // An expired workload is dropped from all peer sets.
-    const held = spec.presence === "expired" ? [] : texts.holdCidrs(spec.addresses);
+    this.#expired.put(workload, spec.presence === "expired" ? 1 : 0);
+    const held = texts.holdCidrs(spec.addresses);
     for (const text of held) {
       this.#holders.push(text, workload);
       this.#addresses.push(workload, text);

@@ -1,14 +1,17 @@
 import type { SourceChange } from "@ringwall/engine";
-import { configurations, workloadLists } from "@ringwall/policy/testing";
+import { configurations, orderedConfigurations, workloadLists } from "@ringwall/policy/testing";
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import { EngineRun } from "./engine-run.ts";
 import { expectedOf } from "./expected.ts";
 
 describe("Engine", () => {
-  it("matches the reference definitions for any fleet, with arbitrary names and selectors", () => {
+  it.each([
+    ["inbound allow rules", configurations],
+    ["ordered rules", orderedConfigurations],
+  ])("matches the reference definitions for any fleet with %s", (_forms, arbitrary) => {
     fc.assert(
-      fc.property(configurations, workloadLists, (configuration, list) => {
+      fc.property(arbitrary, workloadLists, (configuration, list) => {
         const run = new EngineRun();
         run.apply([
           { kind: "configuration", configuration },

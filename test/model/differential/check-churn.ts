@@ -16,7 +16,10 @@ const FLUSHES = 6;
 export function checkChurn(seed: number): void {
   const chance = new SeededRandom(derivedSeed(seed, "churn"));
   const workloads = chance.pick([50, 200, 400, 1_500] as const);
-  const writer = new HistoryGenerator(derivedSeed(seed, "churning history"), workloads);
+  const writer = new HistoryGenerator(derivedSeed(seed, "churning history"), {
+    workloads,
+    ordered: seed % 4 !== 0,
+  });
   const run = new EngineRun();
   let state: SourceState = EMPTY_STATE;
   let batch: SourceChange[] = writer.begin();

@@ -44,6 +44,67 @@ export function bareAddressText(text: string): string | undefined {
   return address === undefined ? undefined : addressText(fold(address));
 }
 
+/** Returns the IP version of a bare address. */
+export function familyOf(address: string): 4 | 6 {
+  return prefixOf(address).family;
+}
+
+/** True if a prefix or bare address includes another one. */
+export function covers(outer: string, inner: string): boolean {
+  return includes(prefixOf(outer), prefixOf(inner));
+}
+
+/**
+ * Returns the fewest canonical prefixes that cover `cidr` without `except`. Each exception is cut
+ * out in turn: what remains of a prefix is the sibling of each of the exception's ancestors in it.
+ */
+export function prefixesExcept(cidr: string, except: readonly string[]): string[] {
+  if (except.length === 0) return [peerText(cidr)];
+  let rest = [prefixOf(cidr)];
+  for (const hole of except.map(prefixOf)) {
+    rest = rest.flatMap((prefix) => {
+      if (includes(hole, prefix)) return [];
+      if (!includes(prefix, hole)) return [prefix];
+      return Array.from({ length: hole.length - prefix.length }, (_, step) => {
+        const length = hole.length - step;
+        const host = hostBits({ ...hole, length });
+        return { ...hole, length, bits: ((hole.bits >> host) ^ 1n) << host };
+      });
+    });
+  }
+  return rest.map((prefix) => `${addressText(prefix)}/${prefix.length}`);
+}
+
+interface Prefix extends Address {
+  readonly length: number;
+}
+
+const parsedPrefixes = new Map<string, Prefix>();
+
+function prefixOf(text: string): Prefix {
+  const known = parsedPrefixes.get(text);
+  if (known !== undefined) return known;
+  const [bare = "", length] = peerText(text).split("/");
+  const address = parseAddress(bare);
+  if (address === undefined) throw new Error(`${text} is not an address or prefix`);
+  const prefix = { ...address, length: Number(length) };
+  parsedPrefixes.set(text, prefix);
+  return prefix;
+}
+
+function hostBits({ family, length }: Prefix): bigint {
+  return BigInt((family === 4 ? 32 : 128) - length);
+}
+
+function includes(outer: Prefix, inner: Prefix): boolean {
+  const host = hostBits(outer);
+  return (
+    outer.family === inner.family &&
+    outer.length <= inner.length &&
+    outer.bits >> host === inner.bits >> host
+  );
+}
+
 function fold(address: Address): Address {
   return address.family === 6 && address.bits >> 32n === MAPPED
     ? { family: 4, bits: address.bits & 0xffffffffn }

@@ -11,16 +11,21 @@ export interface Effective {
 }
 
 /**
- * True if the labels match the selector: AND over keys, OR over values. An empty selector matches
- * nothing.
+ * True if the labels match the selector: AND over keys, OR over values. The key `env!` negates, and
+ * `env?` asks for any value. A selector without a positive term matches nothing.
  */
 export function selects(selector: SelectorSpec, labels: Labels): boolean {
   const keys = Object.keys(selector);
+  if (keys.join() === "*") return true;
   return (
-    keys.length > 0 &&
+    keys.some((key) => !key.endsWith("!")) &&
     keys.every((key) => {
-      const value = labels[key];
-      return value !== undefined && (selector[key] ?? []).includes(value);
+      const values = selector[key] ?? [];
+      const isPlain = !key.endsWith("!") && !key.endsWith("?");
+      const value = labels[isPlain ? key : key.slice(0, -1)];
+      const isHit =
+        value !== undefined && (values.includes(value) || (!isPlain && values[0] === "*"));
+      return values.length > 0 && isHit !== key.endsWith("!");
     })
   );
 }

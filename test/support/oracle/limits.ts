@@ -43,12 +43,16 @@ function policyBytes(
   rules: readonly OracleRule[],
   routes: readonly OracleRoute[],
 ): number {
-  const inboundRules = rules.map(({ id, protocol, ports, peerCidrs }) => ({
+  const match = ({ id, protocol, ports, peerCidrs }: OracleRule) => ({
     ruleId: id,
     protocol,
     ports: ports.map((range) => ({ ...range })),
     peerCidrs: [...peerCidrs],
-  }));
+  });
+  const inboundRules = rules.flatMap((rule) => (rule.ordered ? [] : match(rule)));
+  const orderedRules = rules.flatMap((rule) =>
+    rule.ordered ? { match: match(rule), ...rule.ordered } : [],
+  );
   const outboundRoutes = routes.map(({ outbound, provenance, v4, v6, splits }) => ({
     outbound,
     route: provenance,
@@ -56,6 +60,6 @@ function policyBytes(
     virtualAddressV6: v6,
     splits: splits.map(({ endpoints, ...rest }) => ({ ...rest, endpoints: [...endpoints] })),
   }));
-  const policy = create(WorkloadPolicySchema, { mode, inboundRules, outboundRoutes });
+  const policy = create(WorkloadPolicySchema, { mode, inboundRules, outboundRoutes, orderedRules });
   return toBinary(WorkloadPolicySchema, policy).length;
 }

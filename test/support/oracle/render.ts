@@ -23,7 +23,10 @@ export interface OracleBody {
   readonly digest: string;
   /** Bytes of the manifest and of every set that it names, by digest in hex. */
   readonly objects: ReadonlyMap<string, Uint8Array>;
+  /** The rules of `inbound_rules`. */
   readonly rules: readonly OracleRule[];
+  /** The rules of `ordered_rules`. */
+  readonly orderedRules: readonly OracleRule[];
 }
 
 /** The result for a policy that exceeds a limit. */
@@ -70,7 +73,13 @@ export function renderByDefinition(
     heads.set(
       workload.id,
       reason === undefined
-        ? { kind: "body", mode, rules: own, ...encoder.encode(mode, own, ownRoutes) }
+        ? {
+            kind: "body",
+            mode,
+            rules: own.filter(({ ordered }) => ordered === undefined),
+            orderedRules: own.filter(({ ordered }) => ordered !== undefined),
+            ...encoder.encode(mode, own, ownRoutes),
+          }
         : { kind: "refused", mode, reason },
     );
   }
@@ -96,14 +105,18 @@ class Encoder {
       objects.set(digest.toString("hex"), bytes);
       return digest;
     };
+    const match = ({ id, protocol, ports, peerCidrs }: OracleRule) => ({
+      id,
+      protocol,
+      ports: ports.map((range) => ({ ...range })),
+      peers: store(this.#peers(peerCidrs)),
+    });
     const manifest = create(BodyManifestSchema, {
       mode: MODES[mode],
-      rules: rules.map(({ id, protocol, ports, peerCidrs }) => ({
-        id,
-        protocol,
-        ports: ports.map((range) => ({ ...range })),
-        peers: store(this.#peers(peerCidrs)),
-      })),
+      rules: rules.flatMap((rule) => (rule.ordered ? [] : match(rule))),
+      orderedRules: rules.flatMap((rule) =>
+        rule.ordered ? { match: match(rule), ...rule.ordered } : [],
+      ),
       routes: routes.map(({ outbound, provenance, v4, v6, splits }) => ({
         outbound,
         route: provenance,

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import type { RowSpec, Tags, TrafficRouteSpec } from "@ringwall/policy";
 import { bareAddressText, v6Text } from "./addresses.ts";
+import type { Member } from "./authored.ts";
 import { byBytes, type Labels } from "./inventory.ts";
-import type { Member } from "./rules.ts";
 
 /** A rendered route. */
 export interface OracleRoute {

@@ -1,23 +1,45 @@
-import { createHash } from "node:crypto";
-import type { Configuration, EntrySpec, RuleSpec, WorkloadSpec } from "@ringwall/policy";
-import { Protocol } from "@ringwall/wire";
-import { peerText } from "./addresses.ts";
-import { byBytes, type Effective, selects } from "./inventory.ts";
-
-/** A workload with its effective labels, mode and outbounds. */
-export interface Member extends Effective {
-  readonly workload: WorkloadSpec;
-}
+import type { Configuration, EntrySpec } from "@ringwall/policy";
+import { type Protocol, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
+import { peerText, prefixesExcept } from "./addresses.ts";
+import {
+  type Authored,
+  authoredOf,
+  closes,
+  type Direction,
+  type Member,
+  namedPrefixes,
+  selectedAddresses,
+} from "./authored.ts";
+import { byBytes, selects } from "./inventory.ts";
+import { enumValueOf, nameOf, type Ports, portsOf, typesOf } from "./protocols.ts";
 
 /** A rendered rule. */
 export interface OracleRule {
   readonly id: string;
   readonly protocol: Protocol;
-  readonly ports: readonly { readonly start: number; readonly end: number }[];
+  readonly ports: readonly Ports[];
   readonly peerCidrs: readonly string[];
+  /** The other fields of an `OrderedRule`. Undefined for a rule of `inbound_rules`. */
+  readonly ordered: OracleOrdering | undefined;
 }
 
-/** Returns a function that renders a workload's rules, sorted by id in byte order. */
+/** The fields of an `OrderedRule` other than its match. */
+export interface OracleOrdering {
+  readonly direction: RuleDirection;
+  readonly action: RuleAction;
+  readonly tier: RuleTier;
+  readonly order: number;
+  readonly icmpTypes: number[];
+  readonly icmpv6Types: number[];
+}
+
+const DIRECTIONS = { inbound: RuleDirection.INBOUND, outbound: RuleDirection.OUTBOUND };
+const ACTIONS = { allow: RuleAction.ALLOW, deny: RuleAction.DENY, pass: RuleAction.PASS };
+const TIERS = { admin: RuleTier.ADMIN, ordinary: RuleTier.ORDINARY, baseline: RuleTier.BASELINE };
+
+const EVERYBODY = ["0.0.0.0/0", "::/0"];
+
+/** Returns a function that renders a workload's rules of both lists, sorted by id in byte order. */
 export function rulesOf(
   configuration: Configuration,
   members: readonly Member[],
@@ -25,86 +47,96 @@ export function rulesOf(
   const peerLists = new Map<string, readonly string[]>();
   const rulesets = configuration.rulesets
     .filter(({ enabled }) => enabled !== false)
-    .map((ruleset) => {
-      const rules: OracleRule[] = [];
-      for (const rule of (ruleset.rules ?? []).filter(({ enabled }) => enabled !== false)) {
-        const text = JSON.stringify(rule.peers);
+    .map((ruleset) => ({
+      ruleset,
+      rules: authoredOf(ruleset, configuration).flatMap((rule) => {
+        const text = JSON.stringify([rule.action, rule.peers]);
         const peerCidrs = peerLists.get(text) ?? peersOf(rule, configuration, members);
         peerLists.set(text, peerCidrs);
-        for (const { name, protocol, ports } of portsOf(entriesOf(rule, configuration))) {
-          rules.push({ id: `${ruleId(ruleset.name, rule)}/${name}`, protocol, ports, peerCidrs });
-        }
-      }
-      return { scope: ruleset.scope, rules };
-    });
-  return ({ labels }) =>
-    rulesets
-      .flatMap(({ scope, rules }) => (selects(scope, labels) ? rules : []))
-      .sort((a, b) => byBytes(a.id, b.id));
+        return render(rule, peerCidrs);
+      }),
+    }));
+  return ({ labels }) => {
+    const own = rulesets.filter(({ ruleset }) => selects(ruleset.scope, labels));
+    const rules = own.flatMap((each) => each.rules);
+    const isClosed = (direction: Direction) =>
+      own.some(({ ruleset }) => closes(ruleset, direction));
+    const hasInboundBaseline = rules.some(
+      ({ ordered }) => ordered?.tier === TIERS.baseline && ordered.direction === DIRECTIONS.inbound,
+    );
+    if (isClosed("inbound") && hasInboundBaseline) rules.push(...closing("closed-in", "inbound"));
+    if (isClosed("outbound")) rules.push(...closing("closed-out", "outbound"));
+    return rules.sort((a, b) => byBytes(a.id, b.id));
+  };
+}
+
+function closing(id: string, direction: Direction): OracleRule[] {
+  const entries = [{ protocol: "any" }];
+  return render(
+    { id, direction, action: "deny", tier: "ordinary", order: 1, peers: [], entries },
+    EVERYBODY,
+  );
+}
+
+/** Renders one rule for each protocol of an authored rule. */
+function render(rule: Authored, peerCidrs: readonly string[]): OracleRule[] {
+  return Array.from(new Set(rule.entries.map(nameOf)), (name) => {
+    const entries = rule.entries.filter((entry) => nameOf(entry) === name);
+    const [icmpTypes, icmpv6Types] = [mergedTypes(entries, 4), mergedTypes(entries, 6)];
+    const isPlain =
+      rule.direction === "inbound" &&
+      rule.tier === "ordinary" &&
+      rule.action === "allow" &&
+      ["tcp", "udp", "icmp"].includes(name) &&
+      icmpTypes.length + icmpv6Types.length === 0;
+    const ordered = {
+      direction: DIRECTIONS[rule.direction],
+      action: ACTIONS[rule.action],
+      tier: TIERS[rule.tier],
+      order: rule.order,
+      icmpTypes,
+      icmpv6Types,
+    };
+    return {
+      id: `${rule.id}/${name}`,
+      protocol: enumValueOf(name),
+      ports: mergedPorts(entries),
+      peerCidrs,
+      ordered: isPlain ? undefined : ordered,
+    };
+  });
 }
 
 function peersOf(
-  rule: RuleSpec,
+  { peers, action }: Authored,
   configuration: Configuration,
   members: readonly Member[],
 ): readonly string[] {
-  const peers = new Set<string>();
-  for (const { workloads, addressGroup, cidr } of rule.peers) {
-    if (cidr !== undefined) peers.add(peerText(cidr));
-    for (const group of configuration.addressGroups) {
-      if (group.name === addressGroup) {
-        group.cidrs.forEach((each) => {
-          peers.add(peerText(each));
-        });
-      }
-    }
-    for (const { workload, labels } of workloads === undefined ? [] : members) {
-      if (workload.presence !== "expired" && selects(workloads ?? {}, labels)) {
-        workload.addresses.forEach((address) => {
-          peers.add(peerText(address));
-        });
-      }
-    }
-  }
-  const bytes = Array.from(peers, (text) => Buffer.from(text));
+  const texts = peers.flatMap((peer) => [
+    ...namedPrefixes(peer, configuration).flatMap((cidr) =>
+      prefixesExcept(cidr, peer.except ?? []),
+    ),
+    ...selectedAddresses(peer, action, members).map(peerText),
+  ]);
+  const bytes = Array.from(new Set(texts), (text) => Buffer.from(text));
   return bytes.sort(Buffer.compare).map(String);
 }
 
-function entriesOf(rule: RuleSpec, { services }: Configuration): EntrySpec[] {
-  const named = (rule.services ?? []).flatMap(
-    (name) => services.find((service) => service.name === name)?.entries ?? [],
+/** Merges the port ranges of one protocol. An entry without ports means every port. */
+function mergedPorts(entries: readonly EntrySpec[]): Ports[] {
+  const lists = entries.map(portsOf);
+  if (lists.includes(undefined)) return [];
+  const sorted = lists
+    .flatMap((list) => list ?? [])
+    .sort((a, b) => a.start - b.start || a.end - b.end);
+  return sorted.filter(
+    ({ start, end }, at) => start !== sorted[at - 1]?.start || end !== sorted[at - 1]?.end,
   );
-  return [...named, ...(rule.entries ?? [])];
 }
 
-/** Port ranges of each protocol; an entry without ports means every port of its protocol. */
-function portsOf(entries: readonly EntrySpec[]) {
-  const result: (Pick<OracleRule, "protocol" | "ports"> & { readonly name: string })[] = [];
-  const names = { tcp: Protocol.TCP, udp: Protocol.UDP, icmp: Protocol.ICMP };
-  for (const [name, protocol] of Object.entries(names)) {
-    const own = entries.filter((entry) => entry.protocol.toLowerCase() === name);
-    if (own.length === 0) continue;
-    const everyPort = name === "icmp" || own.some(({ ports = [] }) => ports.length === 0);
-    const texts = everyPort ? [] : own.flatMap(({ ports = [] }) => ports);
-    const ranges = texts.map((text) => {
-      const [start = 0, end = start] = text.split("-").map(Number);
-      return { start, end };
-    });
-    const sorted = ranges.sort((a, b) => a.start - b.start || a.end - b.end);
-    const distinct = sorted.filter(
-      ({ start, end }, at) => start !== sorted[at - 1]?.start || end !== sorted[at - 1]?.end,
-    );
-    result.push({ name, protocol, ports: distinct });
-  }
-  return result;
-}
-
-/** Returns the rule's explicit id, or a version 8 UUID derived from the ruleset and rule names. */
-function ruleId(ruleset: string, { id, name = "" }: RuleSpec): string {
-  if (id !== undefined) return id;
-  const hash = createHash("sha256");
-  const bytes = hash.update(`ringwall:rule:v1\0${ruleset}\0name\0${name}`).digest().subarray(0, 16);
-  bytes[6] = ((bytes[6] ?? 0) & 0x0f) | 0x80;
-  bytes[8] = ((bytes[8] ?? 0) & 0x3f) | 0x80;
-  return bytes.toString("hex").replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, "$1-$2-$3-$4-$5");
+/** Merges the ICMP types of one family. An entry without types means every type. */
+function mergedTypes(entries: readonly EntrySpec[], family: 4 | 6): number[] {
+  const lists = entries.map((entry) => typesOf(entry, family));
+  if (lists.includes(undefined)) return [];
+  return [...new Set(lists.flatMap((list) => list ?? []))].sort((a, b) => a - b);
 }

@@ -1,5 +1,6 @@
 import type { SourceChange } from "@ringwall/engine";
 import type { Configuration, WorkloadSpec } from "@ringwall/policy";
+import { ORDERED_FORMS } from "./ordered-forms.ts";
 import { SeededRandom } from "./seeded-random.ts";
 import {
   GROUP_NAMES,
@@ -21,10 +22,13 @@ import {
 
 type Lists = { -readonly [List in keyof Configuration]: Configuration[List] };
 
+const PLAIN_FORMS = { ruleset: randomRuleset, service: randomService, unit: randomUnit };
+
 /** Generates a random change history for a small fleet: workload changes and document edits. */
 export class HistoryGenerator {
   readonly #chance: SeededRandom;
   readonly #pool: Pool;
+  readonly #forms: typeof PLAIN_FORMS;
   readonly #workloads = new Map<string, WorkloadSpec>();
   #configuration: Configuration = {
     rulesets: [],
@@ -34,8 +38,12 @@ export class HistoryGenerator {
     inventory: [],
   };
 
-  /** `workloads` is the maximum number of workloads. */
-  constructor(seed: number, workloads = 8) {
+  /**
+   * `workloads` is the maximum number of workloads. With `ordered`, documents also use tiers,
+   * outbound rules, every protocol, `except` and selector operators.
+   */
+  constructor(seed: number, { workloads = 8, ordered = false } = {}) {
+    this.#forms = ordered ? ORDERED_FORMS : PLAIN_FORMS;
     this.#chance = new SeededRandom(seed);
     this.#pool = poolOf(workloads);
   }
@@ -52,11 +60,11 @@ export class HistoryGenerator {
       rulesets: chance
         .shuffled(RULESET_NAMES)
         .slice(1)
-        .map((name) => randomRuleset(name, chance)),
-      services: chance.some(SERVICE_NAMES, 3).map((name) => randomService(name, chance)),
+        .map((name) => this.#forms.ruleset(name, chance)),
+      services: chance.some(SERVICE_NAMES, 3).map((name) => this.#forms.service(name, chance)),
       addressGroups: chance.some(GROUP_NAMES, 2).map((name) => randomGroup(name, chance)),
       routes: chance.some(ROUTE_NAMES, 3).map((name) => randomRoute(name, chance)),
-      inventory: chance.some(UNIT_NAMES, 3).map((name) => randomUnit(name, chance)),
+      inventory: chance.some(UNIT_NAMES, 3).map((name) => this.#forms.unit(name, chance)),
     };
     changes.push({ kind: "configuration", configuration: this.#configuration });
     return chance.shuffled(changes);
@@ -107,10 +115,10 @@ export class HistoryGenerator {
     switch (chance.below(6)) {
       case 0:
       case 1:
-        lists.rulesets = edited(lists.rulesets, RULESET_NAMES, chance, randomRuleset);
+        lists.rulesets = edited(lists.rulesets, RULESET_NAMES, chance, this.#forms.ruleset);
         break;
       case 2:
-        lists.services = edited(lists.services, SERVICE_NAMES, chance, randomService);
+        lists.services = edited(lists.services, SERVICE_NAMES, chance, this.#forms.service);
         break;
       case 3:
         lists.addressGroups = edited(lists.addressGroups, GROUP_NAMES, chance, randomGroup);
@@ -119,7 +127,7 @@ export class HistoryGenerator {
         lists.routes = edited(lists.routes, ROUTE_NAMES, chance, randomRoute);
         break;
       default:
-        lists.inventory = edited(lists.inventory, UNIT_NAMES, chance, randomUnit);
+        lists.inventory = edited(lists.inventory, UNIT_NAMES, chance, this.#forms.unit);
     }
     return lists;
   }

@@ -20,7 +20,11 @@ export const GROUP_NAMES = ["office", "cloud"] as const;
 export const ROUTE_NAMES = ["one", "two", "three"] as const;
 export const UNIT_NAMES = ["first", "second", "third"] as const;
 const OUTBOUNDS = ["shop/cart", "shop/pay", "ops/log"] as const;
-const LABELS = { app: ["web", "db", "job"], env: ["prod", "test"], zone: ["eu", "us"] } as const;
+export const LABELS = {
+  app: ["web", "db", "job"],
+  env: ["prod", "test"],
+  zone: ["eu", "us"],
+} as const;
 /** Addresses in every notation that a report may use. */
 const ODD_ADDRESSES = [
   "10.0.0.1",
@@ -32,7 +36,7 @@ const ODD_ADDRESSES = [
   "2001:db8:aaaa:bbbb:cccc:dddd:eeee:ffff",
   "::ffff:10.0.0.2",
 ] as const;
-const CIDRS = [
+export const CIDRS = [
   "10.0.0.0/8",
   "10.0.0.1/32",
   "10.9.8.7/16",
@@ -164,7 +168,7 @@ export function randomUnit(name: string, chance: SeededRandom): InventorySpec {
 }
 
 /** Returns a random selector, usually one that matches some workload. */
-function randomSelector(chance: SeededRandom): SelectorSpec {
+export function randomSelector(chance: SeededRandom): SelectorSpec {
   const selector: Record<string, readonly string[]> = {};
   const clauses = chance.pick([0, 1, 1, 1, 1, 1, 1, 2, 2, 3] as const);
   for (const [key, values] of chance.shuffled(Object.entries(LABELS)).slice(0, clauses)) {
@@ -173,7 +177,7 @@ function randomSelector(chance: SeededRandom): SelectorSpec {
   return selector;
 }
 
-function randomPeer(chance: SeededRandom): PeerSpec {
+export function randomPeer(chance: SeededRandom): PeerSpec {
   switch (chance.below(4)) {
     case 0:
       return { addressGroup: chance.pick([...GROUP_NAMES, "missing"]) };
@@ -184,7 +188,7 @@ function randomPeer(chance: SeededRandom): PeerSpec {
   }
 }
 
-function randomEntries(chance: SeededRandom, least: number): EntrySpec[] {
+export function randomEntries(chance: SeededRandom, least: number): EntrySpec[] {
   return Array.from({ length: chance.between(least, 2) }, () => ({
     protocol: chance.pick(["tcp", "TCP", "udp", "icmp"] as const),
     ...(chance.happens(0.7)

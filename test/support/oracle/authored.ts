@@ -1,0 +1,98 @@
+import { createHash } from "node:crypto";
+import type {
+  Configuration,
+  EntrySpec,
+  PeerSpec,
+  RuleSpec,
+  RulesetSpec,
+  WorkloadSpec,
+} from "@ringwall/policy";
+import { type Effective, selects } from "./inventory.ts";
+
+/** A workload with its effective labels, mode and outbounds. */
+export interface Member extends Effective {
+  readonly workload: WorkloadSpec;
+}
+
+export type Direction = "inbound" | "outbound";
+
+/** The tiers in the order of evaluation. */
+export const TIERS = ["admin", "ordinary", "baseline"] as const;
+
+/** An enabled rule with everything that its ruleset and services contribute. */
+export interface Authored {
+  /** Without a protocol suffix. */
+  readonly id: string;
+  readonly direction: Direction;
+  readonly action: "allow" | "deny" | "pass";
+  readonly tier: (typeof TIERS)[number];
+  readonly order: number;
+  readonly peers: readonly PeerSpec[];
+  readonly entries: readonly EntrySpec[];
+}
+
+/** Returns the enabled rules of a ruleset, in both directions. */
+export function authoredOf(ruleset: RulesetSpec, { services }: Configuration): Authored[] {
+  const { name, tier, priority = 500 } = ruleset;
+  return (["inbound", "outbound"] as const).flatMap((direction) =>
+    (listOf(ruleset, direction) ?? []).flatMap((rule, position): Authored[] => {
+      if (rule.enabled === false) return [];
+      const named = (rule.services ?? []).flatMap(
+        (wanted) => services.find((service) => service.name === wanted)?.entries ?? [],
+      );
+      return [
+        {
+          id: ruleId(name, rule, direction),
+          direction,
+          action: rule.action ?? "allow",
+          tier: tier ?? "ordinary",
+          order: tier === undefined ? 0 : 1000 * priority + position,
+          peers: rule.peers,
+          entries: [...named, ...(rule.entries ?? [])],
+        },
+      ];
+    }),
+  );
+}
+
+/** True if a ruleset denies what no ordinary rule allows in a direction. */
+export function closes(ruleset: RulesetSpec, direction: Direction): boolean {
+  return ruleset.tier === undefined && listOf(ruleset, direction) !== undefined;
+}
+
+/** Returns the addresses of the workloads that a rule's peer selects, as they were reported. */
+export function selectedAddresses(
+  { workloads }: PeerSpec,
+  action: Authored["action"],
+  members: readonly Member[],
+): string[] {
+  if (workloads === undefined) return [];
+  return members
+    .filter(({ workload }) => action !== "allow" || workload.presence !== "expired")
+    .filter(({ labels }) => selects(workloads, labels))
+    .flatMap(({ workload }) => workload.addresses);
+}
+
+/** Returns the prefixes that a peer names directly or through a group, before `except`. */
+export function namedPrefixes(
+  { cidr, addressGroup }: PeerSpec,
+  { addressGroups }: Configuration,
+): readonly string[] {
+  if (cidr !== undefined) return [cidr];
+  return addressGroups.find(({ name }) => name === addressGroup)?.cidrs ?? [];
+}
+
+function listOf(ruleset: RulesetSpec, direction: Direction): readonly RuleSpec[] | undefined {
+  return direction === "inbound" ? ruleset.rules : ruleset.outbound;
+}
+
+/** Returns the rule's explicit id, or a version 8 UUID derived from the ruleset and rule names. */
+function ruleId(ruleset: string, { id, name = "" }: RuleSpec, direction: Direction): string {
+  if (id !== undefined) return id;
+  const list = direction === "inbound" ? "" : "outbound\0";
+  const text = `ringwall:rule:v1\0${ruleset}\0${list}name\0${name}`;
+  const bytes = createHash("sha256").update(text).digest().subarray(0, 16);
+  bytes[6] = ((bytes[6] ?? 0) & 0x0f) | 0x80;
+  bytes[8] = ((bytes[8] ?? 0) & 0x3f) | 0x80;
+  return bytes.toString("hex").replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, "$1-$2-$3-$4-$5");
+}

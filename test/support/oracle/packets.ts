@@ -1,0 +1,113 @@
+import type { Configuration, EntrySpec, PeerSpec, WorkloadSpec } from "@ringwall/policy";
+import { covers, familyOf } from "./addresses.ts";
+import {
+  type Authored,
+  authoredOf,
+  closes,
+  type Direction,
+  type Member,
+  namedPrefixes,
+  selectedAddresses,
+  TIERS,
+} from "./authored.ts";
+import { byBytes, effective, selects } from "./inventory.ts";
+import { nameOf, nameOfNumber, portsOf, typesOf } from "./protocols.ts";
+
+/** The first packet of a connection. */
+export interface Packet {
+  /** Both addresses are bare and of one family. */
+  readonly source: string;
+  readonly destination: string;
+  /** IP protocol number. 1 and 58 are both ICMP, in the family of the addresses. */
+  readonly protocol: number;
+  /** Destination port or ICMP type. Ignored for other protocols. */
+  readonly port: number;
+}
+
+/** What the rules of one workload say about a packet, whatever its mode. */
+export interface EndVerdict {
+  readonly allowed: boolean;
+  /** Id of the deciding rule without its protocol suffix, or undefined for the default. */
+  readonly rule: string | undefined;
+}
+
+const TIES = ["deny", "pass", "allow"];
+
+/**
+ * The reference evaluator. It decides one packet at a time from the authored documents, without
+ * rendering them, and shares no rule code with the product. It knows no host exemptions such as
+ * `always_accept`.
+ */
+export class PacketOracle {
+  readonly #configuration: Configuration;
+  readonly #members: readonly Member[];
+  readonly #rulesets;
+
+  constructor(configuration: Configuration, workloads: Iterable<WorkloadSpec>) {
+    this.#configuration = configuration;
+    this.#members = Array.from(workloads, (workload) => ({
+      workload,
+      ...effective(workload, configuration),
+    }));
+    this.#rulesets = configuration.rulesets
+      .filter(({ enabled }) => enabled !== false)
+      .map((ruleset) => ({ ruleset, rules: authoredOf(ruleset, configuration) }));
+  }
+
+  /** True if a workload drops the packets that its rules deny. */
+  isEnforced(id: string): boolean {
+    return this.#member(id).mode === "enforced";
+  }
+
+  /** True unless an enforced end denies the packet. An end outside the fleet is undefined. */
+  passes(sender: string | undefined, receiver: string | undefined, packet: Packet): boolean {
+    const drops = (id: string | undefined, direction: Direction) =>
+      id !== undefined && this.isEnforced(id) && !this.decide(id, direction, packet).allowed;
+    return !drops(sender, "outbound") && !drops(receiver, "inbound");
+  }
+
+  /** Evaluates the rules of the workload that sends or receives a packet. */
+  decide(id: string, direction: Direction, packet: Packet): EndVerdict {
+    const { labels } = this.#member(id);
+    const own = this.#rulesets.filter(({ ruleset }) => selects(ruleset.scope, labels));
+    const rules = own.flatMap((each) => each.rules).filter((rule) => rule.direction === direction);
+    for (const tier of TIERS) {
+      const [first] = rules
+        .filter((rule) => rule.tier === tier && this.#matches(rule, packet))
+        .sort(
+          (a, b) =>
+            a.order - b.order ||
+            TIES.indexOf(a.action) - TIES.indexOf(b.action) ||
+            byBytes(a.id, b.id),
+        );
+      if (first?.action === "pass") continue;
+      if (first !== undefined) return { allowed: first.action === "allow", rule: first.id };
+      if (tier === "ordinary" && own.some(({ ruleset }) => closes(ruleset, direction))) {
+        return { allowed: false, rule: direction === "inbound" ? "closed-in" : "closed-out" };
+      }
+    }
+    return { allowed: direction === "outbound", rule: undefined };
+  }
+
+  #matches({ direction, action, peers, entries }: Authored, packet: Packet): boolean {
+    const address = direction === "inbound" ? packet.source : packet.destination;
+    const isIn = (prefixes: readonly string[]) => prefixes.some((each) => covers(each, address));
+    const hasAddress = (peer: PeerSpec) =>
+      isIn(selectedAddresses(peer, action, this.#members)) ||
+      (isIn(namedPrefixes(peer, this.#configuration)) && !isIn(peer.except ?? []));
+    return entries.some((entry) => entryMatches(entry, packet)) && peers.some(hasAddress);
+  }
+
+  #member(id: string): Member {
+    const member = this.#members.find(({ workload }) => workload.id === id);
+    if (member === undefined) throw new Error(`the oracle has no workload ${id}`);
+    return member;
+  }
+}
+
+function entryMatches(entry: EntrySpec, { source, protocol, port }: Packet): boolean {
+  if (nameOf(entry) === "any") return true;
+  if (nameOf(entry) !== nameOfNumber(protocol)) return false;
+  const hasPort = portsOf(entry)?.some(({ start, end }) => start <= port && port <= end);
+  return hasPort ?? typesOf(entry, familyOf(source))?.includes(port) ?? true;
+}

@@ -2,7 +2,7 @@ import type { Delivery, Sender } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { matches } from "@ringwall/keys";
 import { readPath } from "@ringwall/policy";
-import type { CommitEntry, Names } from "@ringwall/streams";
+import type { Names, TreeChange } from "@ringwall/streams";
 
 /** Returns the signer of a request. Throws ApiFailure `unsigned` if it has no signature. */
 export function senderOf({ sender }: Delivery): Sender {
@@ -25,34 +25,25 @@ export function checkInventoryPermission(
 ): void {
   const { name, role } = sender;
   const touched = paths.find(isInventory) ?? weakens[0];
-  if (touched !== undefined && !hasInventoryPermission(names, sender)) {
+  if (touched !== undefined && !hasOperatorRole(names, sender)) {
     const message = `${name} is ${role} and may not change labels and modes, as this does to ${touched}; let an operator apply it`;
     throw new ApiFailure("denied", message);
   }
 }
 
-/** Returns whether the sender has the role that making the commit required. */
-export function mayConfirm(names: Names, sender: Sender, commit: CommitEntry): boolean {
-  const { change, weakens } = commit;
+/** Returns the paths that a change writes or deletes, in either layer. */
+export function changedPaths({ puts, deletes }: TreeChange): string[] {
   // A deletion is stored as `<layer>/<path>`.
-  const deleted = change.deletes.map((key) => key.slice(key.indexOf("/") + 1));
-  const paths = [...change.puts.map(({ path }) => path), ...deleted];
-  const needsOperator = weakens > 0 || paths.some(isInventory);
-  return !needsOperator || hasInventoryPermission(names, sender);
+  const deleted = deletes.map((key) => key.slice(key.indexOf("/") + 1));
+  return [...puts.map(({ path }) => path), ...deleted];
 }
 
-/** Throws ApiFailure `denied` unless the sender may confirm the commit. */
-export function checkConfirmPermission(names: Names, sender: Sender, commit: CommitEntry): void {
-  if (!mayConfirm(names, sender, commit)) {
-    const message = `${sender.name} is ${sender.role} and may not confirm commit ${commit.sequence}, which changes labels or modes; let an operator confirm it`;
-    throw new ApiFailure("denied", message);
-  }
-}
-
-function isInventory(path: string): boolean {
+/** True for the path of an Inventory document. */
+export function isInventory(path: string): boolean {
   return readPath(path)?.kind === "Inventory";
 }
 
-function hasInventoryPermission(names: Names, { publish }: Sender): boolean {
+/** True for operators and admins, whose keys have the permission `config.inventory`. */
+export function hasOperatorRole(names: Names, { publish }: Sender): boolean {
   return publish.some((pattern) => matches(pattern, names.api("config.inventory")));
 }

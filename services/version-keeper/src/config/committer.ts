@@ -30,7 +30,8 @@ import {
   InputsSchema,
   toHex,
 } from "@ringwall/wire";
-import { checkConfirmPermission, checkInventoryPermission } from "../api/permissions.ts";
+import { checkInventoryPermission } from "../api/permissions.ts";
+import { checkConfirmPermission } from "../confirm/confirm-permission.ts";
 import { checkConfirmFields, type Proposal, proposeRollback } from "../confirm/proposal.ts";
 import { checkRestorable, releasedHosts } from "../confirm/released-hosts.ts";
 import { checkRollback } from "../confirm/rollback-guard.ts";
@@ -41,6 +42,7 @@ import { highestOf } from "../highest.ts";
 import type { BlobStore } from "./blob-store.ts";
 import { accepted, checkRequest, conflict, rejected } from "./commit-responses.ts";
 import { guardFindings } from "./flow-guard.ts";
+import { checkGuardrailPermission } from "./guardrail-permission.ts";
 import { RenderCheck } from "./render-check.ts";
 import { checkStored } from "./stored-content.ts";
 import { commitInputs, confirmBy } from "./summaries.ts";
@@ -195,7 +197,7 @@ export class Committer {
       const paths = [...list.puts, ...list.deletes].map(({ path }) => path);
       checkInventoryPermission(context.names, sender, paths, request.weakens);
       if (request.confirms.length > 0 && config.unconfirmed !== undefined) {
-        checkConfirmPermission(context.names, sender, config.unconfirmed.commit);
+        yield* checkConfirmPermission(this.#deps, sender, config.unconfirmed.commit);
       }
     }
     const { puts, deletes } = proposed.change;
@@ -213,8 +215,9 @@ export class Committer {
     const changes = changesTree || request.weakens.length + request.confirms.length > 0 || isOwn;
     const unchanged = base.head !== undefined && !changes;
     if (sender !== undefined && changesTree) {
+      yield* checkGuardrailPermission(this.#deps, sender, proposed.change, configuration);
       const next = { change: proposed.change, ledgerSha256: ledger };
-      yield* checkRollback(context, blobs, sender, next, (rollback) =>
+      yield* checkRollback(this.#deps, sender, next, (rollback) =>
         this.#validate(rollback, "rollback", true, configuration),
       );
     }

@@ -3,10 +3,10 @@ import { ApiFailure } from "@ringwall/bus";
 import { type ProposedChange, validateProposedChange } from "@ringwall/config-tree";
 import { DeclaredError } from "@ringwall/declared/ledger";
 import { type CommitEntry, encodeChange, planRevert } from "@ringwall/streams";
-import { mayConfirm } from "../api/permissions.ts";
 import type { BlobStore } from "../config/blob-store.ts";
+import type { GuardrailDeps } from "../config/guardrail-permission.ts";
 import type { TreeValidation } from "../config/tree-validation.ts";
-import type { KeeperLogs } from "../context.ts";
+import { mayConfirm } from "./confirm-permission.ts";
 import { mergedLedger } from "./restored-ledger.ts";
 
 /**
@@ -15,14 +15,14 @@ import { mergedLedger } from "./restored-ledger.ts";
  * must check a tree as the rollback does. Stores nothing. Throws ApiFailure.
  */
 export function* checkRollback(
-  { config: { log }, names }: KeeperLogs,
-  blobs: BlobStore,
+  deps: GuardrailDeps & { readonly blobs: BlobStore },
   sender: Sender,
   next: Pick<CommitEntry, "change" | "ledgerSha256">,
   validate: (rollback: ProposedChange) => Task<TreeValidation>,
 ): Task<void> {
+  const { log } = deps.context.config;
   const waiting = log.unconfirmed?.commit;
-  if (waiting === undefined || mayConfirm(names, sender, waiting)) return;
+  if (waiting === undefined || (yield* mayConfirm(deps, sender, waiting))) return;
   const restored = planRevert(log, waiting, next);
   // A rollback skips the files that later commits wrote, so the two changes never overlap.
   const { puts, deletes } = encodeChange({
@@ -32,7 +32,7 @@ export function* checkRollback(
   let reason: string;
   try {
     const rollback = validateProposedChange(puts, deletes, log.tree, true);
-    yield* mergedLedger(blobs, restored);
+    yield* mergedLedger(deps.blobs, restored);
     const judged = yield* validate(rollback);
     if (judged.kind === "admitted") return;
     const { result } = judged.response;

@@ -190,6 +190,9 @@ importers:
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../policy
+      '@ringwall/reader':
+        specifier: workspace:*
+        version: link:../reader
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../rendered
@@ -323,6 +326,9 @@ importers:
       '@ringwall/lock-file':
         specifier: workspace:*
         version: link:../lock-file
+      '@ringwall/reader':
+        specifier: workspace:*
+        version: link:../reader
       diff:
         specifier: 10.0.1
         version: 10.0.1
@@ -356,6 +362,9 @@ importers:
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../policy
+      '@ringwall/reader':
+        specifier: workspace:*
+        version: link:../reader
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../wire
@@ -435,6 +444,9 @@ importers:
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../labels
+      '@ringwall/reader':
+        specifier: workspace:*
+        version: link:../reader
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../rendered
@@ -444,6 +456,12 @@ importers:
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../wire
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
+
+  packages/reader:
+    dependencies:
       yaml:
         specifier: 2.9.1
         version: 2.9.1

@@ -1,0 +1,95 @@
+import { describe, expect, it } from "vitest";
+import { decodeText, toUtf8 } from "./decode-text.ts";
+import { parseShallow } from "./parse-yaml.ts";
+import { readYamlValues } from "./yaml-values.ts";
+
+const TEXT = "name: café 😀\n";
+
+function utf32le(text: string): Buffer {
+  return Buffer.from(Uint32Array.from(text, (each) => each.codePointAt(0) ?? 0).buffer);
+}
+
+describe("decodeText", () => {
+  it.each(["", "\ufeff"])("reads every Unicode encoding that starts with %j", (mark) => {
+    const text = mark + TEXT;
+    const utf16 = () => Buffer.from(text, "utf16le");
+    const files = [utf16(), utf16().swap16(), utf32le(text), utf32le(text).swap32()];
+    for (const bytes of [Buffer.from(text), ...files]) expect(decodeText(bytes)).toBe(TEXT);
+    for (const bytes of files) expect(toUtf8(bytes)).toEqual(new TextEncoder().encode(TEXT));
+  });
+
+  it("keeps the bytes of UTF-8, including a byte order mark", () => {
+    const bytes = Buffer.from(`\ufeff${TEXT}`);
+    expect(toUtf8(bytes)).toBe(bytes);
+  });
+
+  it.each([
+    ["a: 1\nb: café\n", 2, 'byte 0xE9 ("é" in Latin-1)'],
+    ["a: naï¿ve", 1, "byte 0xEF"],
+    ["\n\na:\u00a01", 3, "a no-break space"],
+    ["\xff\xfea\0b", 1, "starts as UTF-16"],
+  ])("names the line and the byte of %j", (text, line, part) => {
+    const message = expect.stringContaining(part);
+    expect(decodeText(Buffer.from(text, "latin1"))).toEqual({ line, message });
+  });
+});
+
+describe("readYamlValues", () => {
+  it("takes keys and values as typed", () => {
+    expect(readYamlValues("{1.10: 010, True: 0x1F, e: 1e3, n: }").values).toEqual([
+      { "1.10": "010", True: "0x1F", e: "1e3", n: null },
+    ]);
+    expect(readYamlValues("port: 80\nlabels: {v: 1.0}", new Set(["labels"])).values).toEqual([
+      { port: 80, labels: { v: "1.0" } },
+    ]);
+  });
+
+  it("prefers a map's own keys, then the first merged map, and the latest anchor", () => {
+    const text = "- &a {x: 1, y: 1}\n- &b {y: 2, z: 2}\n- {<<: [*a, *b], x: 3}\n- &a 4\n- *a";
+    expect(readYamlValues(text).values).toMatchObject([
+      [{}, {}, { x: "3", y: "1", z: "2" }, "4", "4"],
+    ]);
+  });
+
+  it.each([
+    "a:\n\t- b: 1\n\t\tc:\n\t\t\td: 2\n",
+    "a:\n\t- b: 1\n\t  c:\n\t\td: 2\n",
+    "a:\n\t-\tb: 1\n\t\tc:\n\t\t\td: 2\n",
+    "a:\r  - b: 1\r    c:\r      d: 2\r",
+  ])("reads the tabs or line ends of %j", (text) => {
+    expect(readYamlValues(text).values).toEqual([{ a: [{ b: "1", c: { d: "2" } }] }]);
+  });
+
+  it.each([
+    ["a:\n    b: 1\n\tc: 2\n", 3, "mixes tabs (U+0009) and spaces"],
+    ["a: &a [1]\n---\nb: *a", 3, "no anchor &a"],
+    ["a: &a [*a]", 1, "inside its own anchor"],
+    ["a: &a [1]\nb: {<<: *a}", 2, "takes a map"],
+    ["a: &a {}\n<<: *a\n<<: *a", 3, "one merge key"],
+    ["a: *", 1, 'write "*" in quotes'],
+    ['1: a\n"1": b', 2, 'duplicate key "1"'],
+    ["a: !!pairs [b: 1]", 1, "remove the tag"],
+  ])("refuses %j", (text, line, part) => {
+    const message = expect.stringContaining(part);
+    expect(readYamlValues(text)).toMatchObject({ values: [], problems: [{ line, message }] });
+  });
+
+  it("limits what aliases add, in relation to the document and in total", () => {
+    const levels = Array.from({ length: 40 }, (_, i) => `- &a${i + 1} [*a${i}, *a${i}]\n`);
+    const repeated = (length: number, times: number) =>
+      `- &a ${"x".repeat(length)}\n${"- *a\n".repeat(times)}`;
+    for (const text of [`- &a0 []\n${levels.join("")}`, repeated(2_000, 40), repeated(6e5, 2)]) {
+      expect(readYamlValues(text).problems).toMatchObject([{ code: "size" }]);
+    }
+    expect(readYamlValues(repeated(2_000, 20)).problems).toEqual([]);
+  });
+
+  it.each(["[", "{a: ", "- ", "? "])("stops parsing at the depth limit for %j", (opener) => {
+    // The parser reports each line break that it reaches.
+    const lines: number[] = [];
+    const text = `${opener.repeat(200_000)}\n`;
+    expect(parseShallow(text, (offset) => lines.push(offset))).toEqual({ tooDeepAt: 0 });
+    expect(lines).toEqual([0]);
+    expect(readYamlValues(text).problems).toMatchObject([{ code: "depth" }]);
+  });
+});

@@ -1,10 +1,23 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import { renderPolicies } from "@ringwall/engine/testing";
+import {
+  containsCidr,
+  LIMITS,
+  type RuleSpec,
+  type RulesetSpec,
+  type WorkloadSpec,
+} from "@ringwall/policy";
+import { orderedConfigurations } from "@ringwall/policy/testing";
+import { decideOne, distinctPortRanges, distinctProtocols, rulesInOrder } from "@ringwall/rendered";
 import {
   EnforcementMode,
   Protocol,
   type ResolvedRuleSchema,
+  RuleDirection,
+  type WorkloadPolicy,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
+import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { narrowPolicy } from "./narrow-policy.ts";
 
@@ -58,5 +71,126 @@ describe("narrowPolicy", () => {
     expect(
       narrowPolicy(routed("10.0.0.1:80", "10.0.0.2:80"), routed("10.0.0.2:80", "10.0.0.3:80")),
     ).toEqual(routed("10.0.0.2:80"));
+  });
+});
+
+describe("narrowPolicy with ordered rules", () => {
+  const { INBOUND, OUTBOUND } = RuleDirection;
+  const host: WorkloadSpec = {
+    ...{ id: "host", labels: { app: "a", env: "a", tier: "a" }, addresses: ["10.0.0.1"] },
+    ...{ rows: [], outbounds: [], presence: "live", enforced: true },
+  };
+  const NOTHING = { services: [], addressGroups: [], routes: [], inventory: [] };
+  const render = (rulesets: readonly RulesetSpec[]) =>
+    renderPolicies({ ...NOTHING, rulesets }, [host]).get(host.id) ?? policy([]);
+  const spec = (
+    name: string,
+    action: NonNullable<RuleSpec["action"]>,
+    ...cidrs: string[]
+  ): RuleSpec => ({
+    ...{ name, action, peers: cidrs.map((cidr) => ({ cidr })) },
+    entries: [{ protocol: "any" }],
+  });
+  const scope = { app: ["a"] };
+  const open: RulesetSpec = { name: "open", scope, rules: [spec("all", "allow", A, B, C)] };
+  const admin = (name: string, ...rules: RuleSpec[]): RulesetSpec => ({
+    ...{ name, scope, tier: "admin" },
+    ...{ rules, outbound: rules },
+  });
+  const allows = (
+    of: WorkloadPolicy,
+    direction: RuleDirection,
+    peer: string,
+    protocol = Protocol.TCP,
+    port = 22,
+  ) =>
+    decideOne(rulesInOrder(of, direction), { direction, protocol, port }, ({ peerCidrs }) =>
+      peerCidrs.some((cidr) => containsCidr(cidr, peer.split("/")[0] ?? "")),
+    ).allowed;
+  const everybody = spec("rest", "deny", "0.0.0.0/0");
+
+  it.each<[string, RulesetSpec[], RulesetSpec[], string[]]>([
+    [
+      "adds a quarantine with its exception",
+      [],
+      [admin("q", spec("forensics", "allow", A), everybody)],
+      [A],
+    ],
+    [
+      "adds peers to a deny rule and removes none",
+      [admin("g", spec("d", "deny", A))],
+      [admin("g", spec("d", "deny", B))],
+      [C],
+    ],
+    [
+      "removes peers from an admin allow rule",
+      [admin("g", spec("a", "allow", A, B), everybody)],
+      [admin("g", spec("a", "allow", B, C), everybody)],
+      [B],
+    ],
+    [
+      "removes peers from a pass rule",
+      [admin("g", spec("p", "pass", A, B), everybody)],
+      [admin("g", spec("p", "pass", B, C), everybody)],
+      [B],
+    ],
+    [
+      "keeps the exceptions of a deleted guardrail",
+      [admin("g", spec("p", "pass", A), spec("a", "allow", B), everybody)],
+      [],
+      [A, B],
+    ],
+    [
+      "turns an allow rule into a deny rule",
+      [admin("g", spec("r", "allow", A))],
+      [admin("g", spec("r", "deny", A))],
+      [B, C],
+    ],
+  ])("%s", (_title, last, wanted, expected) => {
+    const narrowed = narrowPolicy(render([open, ...last]), render([open, ...wanted]));
+    for (const direction of [INBOUND, OUTBOUND]) {
+      expect([A, B, C].filter((peer) => allows(narrowed, direction, peer))).toEqual(expected);
+    }
+  });
+
+  it("adds no denial that would exceed a limit", () => {
+    const quarantine = render([admin("q", everybody)]).orderedRules;
+    const rules = Array.from({ length: LIMITS.rulesPerPolicy - 1 }, (_, at) => rule(`r${at}`, [A]));
+    const narrowed = narrowPolicy(policy(rules), { ...policy(rules), orderedRules: quarantine });
+    expect(narrowed.inboundRules.length + narrowed.orderedRules.length).toBe(LIMITS.rulesPerPolicy);
+  });
+
+  it("never allows a connection that the last policy denies", () => {
+    const peers = ["10.0.0.1", "10.0.0.2", "10.9.0.1", "192.0.2.1", "fd00::1", "fd00:9::1"];
+    // The same rule ids with other actions, orders and peers, or the last rulesets plus new ones.
+    fc.assert(
+      fc.property(
+        orderedConfigurations,
+        orderedConfigurations,
+        fc.boolean(),
+        (one, other, isAdded) => {
+          const renamed = other.rulesets.map((each) => ({ ...each, name: `new-${each.name}` }));
+          const last = render(one.rulesets);
+          const narrowed = narrowPolicy(
+            last,
+            render(isAdded ? [...one.rulesets.slice(1), ...renamed] : other.rulesets),
+          );
+          for (const direction of [INBOUND, OUTBOUND]) {
+            const rules = [last, narrowed].flatMap((each) => rulesInOrder(each, direction));
+            const opened = distinctProtocols(rules).flatMap((protocol) =>
+              distinctPortRanges(rules, protocol).flatMap(({ start }) =>
+                peers.filter(
+                  (peer) =>
+                    allows(narrowed, direction, peer, protocol, start) &&
+                    !allows(last, direction, peer, protocol, start),
+                ),
+              ),
+            );
+            expect(opened).toEqual([]);
+          }
+        },
+      ),
+      { numRuns: 100 },
+    );
   });
 });

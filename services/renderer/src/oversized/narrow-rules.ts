@@ -1,0 +1,84 @@
+import type { BodyRule } from "@ringwall/rendered";
+import { Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
+import type { MemberSets } from "./member-sets.ts";
+
+type Ports = BodyRule["ports"];
+
+/**
+ * Removes the rules, ports and peers that `wanted` no longer allows or passes. Deny rules stay,
+ * because removing anything from one could open a connection. Both lists and the result hold the
+ * rules of one direction, in evaluation order.
+ */
+export function narrowRules(
+  last: readonly BodyRule[],
+  wanted: readonly BodyRule[],
+  members: MemberSets,
+): BodyRule[] {
+  const successors = new Map(wanted.map((rule) => [rule.id, rule]));
+  const allowing = wanted.filter(({ action }) => action === RuleAction.ALLOW);
+  const deniesNothing = wanted.every(({ action }) => action !== RuleAction.DENY);
+  const kept: BodyRule[] = [];
+  // A pass rule stays whole if it skips an allow rule, which would otherwise open a connection, or
+  // a deny rule that is no longer wanted, which would otherwise close one for no reason.
+  const tiersToSkip = new Set<BodyRule["tier"]>();
+  for (const rule of last.toReversed()) {
+    const successor = successors.get(rule.id);
+    let narrowed: BodyRule | undefined = rule;
+    if (rule.action === RuleAction.DENY) {
+      if (successor?.action !== RuleAction.DENY) tiersToSkip.add(rule.tier);
+    } else if (rule.action === RuleAction.PASS) {
+      if (!tiersToSkip.has(rule.tier)) narrowed = narrowRule(rule, successor, [], members);
+    } else {
+      const isAllowedByDefault = rule.direction === RuleDirection.OUTBOUND && deniesNothing;
+      if (!isAllowedByDefault) narrowed = narrowRule(rule, successor, allowing, members);
+      if (narrowed !== undefined) tiersToSkip.add(rule.tier);
+    }
+    if (narrowed !== undefined) kept.push(narrowed);
+  }
+  return kept.reverse();
+}
+
+/** A rule whose id is gone may have been renamed, so `others` that cover its ports stand in for it. */
+function narrowRule(
+  rule: BodyRule,
+  successor: BodyRule | undefined,
+  others: readonly BodyRule[],
+  members: MemberSets,
+): BodyRule | undefined {
+  if (successor?.action === RuleAction.DENY) return undefined;
+  const ports = successor === undefined ? rule.ports : commonPorts(rule.ports, successor.ports);
+  const allowing =
+    successor === undefined ? others.filter((other) => covers(other, rule)) : [successor];
+  if (ports === undefined || allowing.length === 0) return undefined;
+  const allowed = allowing.map(({ peerCidrs }) => peerCidrs);
+  return { ...rule, ports, peerCidrs: members.retain(rule.peerCidrs, allowed) };
+}
+
+/** True if `outer` has the protocol and every port of `inner`. */
+export function covers(outer: BodyRule, inner: BodyRule): boolean {
+  if (outer.protocol === Protocol.ANY) return true;
+  if (outer.protocol !== inner.protocol) return false;
+  if (outer.ports.length === 0) return true;
+  return inner.ports.length > 0 && inner.ports.every((range) => isWithin(range, outer.ports));
+}
+
+function isWithin({ start, end }: Ports[number], ranges: Ports): boolean {
+  return ranges.some((other) => other.start <= start && end <= other.end);
+}
+
+/** An empty list means every port, so lists with no port in common return undefined. */
+function commonPorts(last: Ports, wanted: Ports): Ports | undefined {
+  if (wanted.length === 0) return last;
+  if (last.length === 0) return wanted;
+  const common = last.flatMap((range) =>
+    isWithin(range, wanted)
+      ? [range]
+      : wanted
+          .map(({ start, end }) => ({
+            start: Math.max(start, range.start),
+            end: Math.min(end, range.end),
+          }))
+          .filter(({ start, end }) => start <= end),
+  );
+  return common.length === 0 ? undefined : common;
+}

@@ -1,12 +1,13 @@
 import { Engine } from "@ringwall/engine";
 import { crowdedEstate, type Estate, namespacedEstate, selectingEstate } from "@ringwall/testkit";
 import { collectGarbage, report, threadCpu } from "../harness.ts";
+import { withOrderedRules } from "./ordered-rules.ts";
 
 const MEGABYTE = 1_000_000;
 
 /** Measures the engine's initial build of a whole fleet and prints one line. */
 export function measureBuild(name: string): void {
-  const estate = estateOf(name);
+  const estate = withOrderedRules(estateOf(name));
   collectGarbage();
   const inputs = process.memoryUsage().rss;
   const engine = new Engine();

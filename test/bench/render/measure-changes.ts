@@ -9,6 +9,7 @@ import {
   WORKLOADS_PER_APP,
 } from "@ringwall/testkit";
 import { collectGarbage, percentiles, report, threadCpu } from "../harness.ts";
+import { withOrderedRules } from "./ordered-rules.ts";
 import { assertSameHeads, snapshotOf } from "./snapshot.ts";
 import { type Taken, takeObjects } from "./take-objects.ts";
 
@@ -32,7 +33,9 @@ type ChangeMaker = (step: number) => SourceChange;
 
 /** Measures each kind of change in a fleet of `size` workloads and prints one line for each. */
 export function measureChanges(size: number): void {
-  const live = new LiveEstate(changingEstate({ seed: 1, workloads: size, shared: SHARED }));
+  const live = new LiveEstate(
+    withOrderedRules(changingEstate({ seed: 1, workloads: size, shared: SHARED })),
+  );
   const engine = new Engine();
   const heads = new Map(flush(engine, snapshotOf(live.estate)).heads);
   const apps = Math.ceil(size / WORKLOADS_PER_APP);

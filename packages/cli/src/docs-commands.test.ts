@@ -45,7 +45,8 @@ describe("CLI commands in the documentation", () => {
 
   it.each(named)("$page: ringwall $words", ({ words }) => {
     const command = commandOf(words);
-    const known = [...command.options, ...program.options].flatMap(({ long }) => long ?? []);
+    const options = [...command.options, ...program.options];
+    const known = ["--help", ...options.flatMap(({ long }) => long ?? [])];
     const given = words.flatMap((word) => /^--[a-z0-9-]+/.exec(word) ?? []);
     expect(command).not.toBe(program);
     expect(given.filter((option) => !known.includes(option))).toEqual([]);

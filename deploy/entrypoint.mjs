@@ -1,7 +1,12 @@
 // Chooses the program of the image by its first argument.
 const ENTRIES = [
-  ...["registrar", "renderer", "version-keeper", "agent-gateway", "flow-keeper"],
-  ...["agent", "ringwall"],
+  "registrar",
+  "renderer",
+  "version-keeper",
+  "agent-gateway",
+  "flow-keeper",
+  "agent",
+  "ringwall",
 ];
 const [, , entry = "help", ...rest] = process.argv;
 

@@ -34,7 +34,11 @@ function published(source, vendored) {
     .flatMap(({ dependencies = {} }) => Object.entries(dependencies))
     .filter(([, range]) => range !== "workspace:*");
   return {
-    ...{ name, version, description, license, type },
+    name,
+    version,
+    description,
+    license,
+    type,
     sideEffects: false,
     engines: readJson(join(root, "packages/cli/package.json")).engines,
     files: ["dist"],

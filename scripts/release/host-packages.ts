@@ -100,7 +100,16 @@ function neededGlibc(home: string): string {
 async function packTarball({ folder }: HostTree, version: string, out: string): Promise<void> {
   const file = join(out, `ringwall-${version}-linux-${process.arch}.tar.gz`);
   await promisify(execFile)("tar", [
-    ...["--create", "--file", file, "--use-compress-program", "gzip -1"],
-    ...["--owner=0", "--group=0", "--sort=name", "-C", join(folder, "opt"), "ringwall"],
+    "--create",
+    "--file",
+    file,
+    "--use-compress-program",
+    "gzip -1",
+    "--owner=0",
+    "--group=0",
+    "--sort=name",
+    "-C",
+    join(folder, "opt"),
+    "ringwall",
   ]);
 }

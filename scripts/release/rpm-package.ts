@@ -34,7 +34,10 @@ export async function packRpm(
     "_build_id_links none",
   ];
   await promisify(execFile)("rpmbuild", [
-    ...["-bb", "--quiet", "--target", architecture().rpm],
+    "-bb",
+    "--quiet",
+    "--target",
+    architecture().rpm,
     ...macros.flatMap((macro) => ["--define", macro]),
     file,
   ]);

@@ -42,8 +42,11 @@ export async function bench(): Promise<void> {
   const plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
   const fleet = new Fleet();
   const flowKeeper = new ServiceProcess({
-    ...{ service: "flow-keeper", name: "flow-keeper-1", isInstance: true },
-    ...{ httpPort: await freePort(), logFile: join(plane.logDirectory, "flow-keeper-1.log") },
+    service: "flow-keeper",
+    name: "flow-keeper-1",
+    isInstance: true,
+    httpPort: await freePort(),
+    logFile: join(plane.logDirectory, "flow-keeper-1.log"),
     args: ["--nats-url", nats.url, "--keys", join(await testKeys(), "flow-keeper")],
   });
   try {
@@ -97,10 +100,15 @@ async function compareReports(
   }
   const [reporting, quiet] = [percentiles(times.reporting), percentiles(times.quiet)];
   report({
-    ...{ bench: "change", case: "the same while hosts report who calls them", unit: "ms" },
-    ...{ p50: round(reporting.p50), baseline: round(quiet.p50) },
+    bench: "change",
+    case: "the same while hosts report who calls them",
+    unit: "ms",
+    p50: round(reporting.p50),
+    baseline: round(quiet.p50),
     ratio: round(reporting.p50 / quiet.p50),
-    ...{ pages: stored, rounds: ROUNDS, load: round(loadavg()[0] ?? 0) },
+    pages: stored,
+    rounds: ROUNDS,
+    load: round(loadavg()[0] ?? 0),
   });
 }
 
@@ -135,12 +143,16 @@ function print(affected: number, all: readonly Times[]): void {
   const of = (what: keyof Times) => percentiles(all.map((times) => times[what]));
   const acked = of("acked");
   report({
-    ...{ bench: "change", case: `a commit that concerns ${affected} hosts`, unit: "ms" },
+    bench: "change",
+    case: `a commit that concerns ${affected} hosts`,
+    unit: "ms",
     ...(affected === 0
       ? {}
       : { p50: round(acked.p50), p99: round(acked.p99), versionedP50: of("versioned").p50 }),
     renderedP50: of("rendered").p50,
-    ...{ records: of("records").p50, mostRecords: of("records").p99, rounds: all.length },
+    records: of("records").p50,
+    mostRecords: of("records").p99,
+    rounds: all.length,
     load: round(loadavg()[0] ?? 0),
   });
 }

@@ -90,7 +90,10 @@ async function sessions(stage: Stage): Promise<void> {
   const after = await gateway.memory();
   const grown = after.heapUsed + after.external - before.heapUsed - before.external;
   report({
-    ...{ bench: "fanout", case: "idle session", unit: "KiB", sessions: AGENTS },
+    bench: "fanout",
+    case: "idle session",
+    unit: "KiB",
+    sessions: AGENTS,
     value: round(grown / AGENTS / 1024),
     heap: round((after.heapUsed - before.heapUsed) / AGENTS / 1024),
     rss: round((after.rss - before.rss) / AGENTS / 1024),
@@ -129,7 +132,7 @@ async function changes(stage: Stage): Promise<void> {
   print("one change, one affected", one.middle);
   const costs = { "plain messages": bare, "applied messages": applied, "one change": all };
   for (const [name, { cpu }] of Object.entries(costs)) {
-    report({ ...{ bench: "fanout", case: `cpu of ${name}, all affected`, unit: "ms" }, ...cpu });
+    report({ bench: "fanout", case: `cpu of ${name}, all affected`, unit: "ms", ...cpu });
   }
 }
 
@@ -205,8 +208,14 @@ function print(
   bare?: Spread,
 ): void {
   report({
-    ...{ bench: "fanout", case: name, unit: "ms", agents: AGENTS },
-    ...{ min: round(min), p50: round(p50), p99: round(p99), max: round(max) },
+    bench: "fanout",
+    case: name,
+    unit: "ms",
+    agents: AGENTS,
+    min: round(min),
+    p50: round(p50),
+    p99: round(p99),
+    max: round(max),
     ...(bare === undefined ? {} : { baseline: round(bare.max), ratio: round(max / bare.max) }),
     ...limits,
     load: round(loadavg()[0] ?? 0),

@@ -48,8 +48,12 @@ export async function bench(): Promise<void> {
   const started: ServiceProcess[] = [];
   const start = async (service: string) => {
     const process = new ServiceProcess({
-      ...{ service, name: `${service}-1`, isInstance: true, nodeArgs: NODE_ARGS },
-      ...{ httpPort: await freePort(), logFile: join(directory, `${service}.log`) },
+      service,
+      name: `${service}-1`,
+      isInstance: true,
+      nodeArgs: NODE_ARGS,
+      httpPort: await freePort(),
+      logFile: join(directory, `${service}.log`),
       args: ["--nats-url", nats.url, "--keys", join(await testKeys(), service)],
     });
     started.push(process);
@@ -80,7 +84,10 @@ async function fill(bus: Bus): Promise<void> {
   for (const [at, { id, labels, addresses }] of workloads.entries()) {
     const partition = partitionOf(id);
     const record = create(WorkloadRecordSchema, {
-      ...{ id, labels: { ...labels }, addresses: [...addresses], presence: Presence.LIVE },
+      id,
+      labels: { ...labels },
+      addresses: [...addresses],
+      presence: Presence.LIVE,
     });
     const subject = bus.names.registryWorkload(partition, id);
     bus.nc.publish(subject, toBinary(WorkloadRecordSchema, record));
@@ -105,8 +112,12 @@ async function measure(bus: Bus, pid: number, draft: Draft): Promise<void> {
     );
     if (error !== undefined) throw new Error(error.message);
     report({
-      ...{ bench: "flow-check", case: "check", workloads: WORKLOADS },
-      ...{ flows: WORKLOADS * CALLERS * DAYS, turn, broken: brokenCount },
+      bench: "flow-check",
+      case: "check",
+      workloads: WORKLOADS,
+      flows: WORKLOADS * CALLERS * DAYS,
+      turn,
+      broken: brokenCount,
       ms: Math.round(performance.now() - sinceMs),
       processorMs: Math.round(cpuMs(pid) - usedMs),
       rssMiB: Math.round(statusKiB(pid, "VmRSS") / 1024),
@@ -132,11 +143,21 @@ function* daysOf(workloads: readonly Reported[], at: number): Generator<FlowReco
       parties: callers.map(({ id, labels }) => ({ workload: id, labels: { ...labels } })),
       flowParties: callers.map((_, party) => party),
       page: {
-        ...{ day, id: BigInt(day), parts: 1, fromUnixS: from, untilUnixS: until },
+        day,
+        id: BigInt(day),
+        parts: 1,
+        fromUnixS: from,
+        untilUnixS: until,
         flows: callers.map(({ addresses: [address = ""] }) => ({
-          ...{ source: addressBytes(address), prefixLength: 32, protocol: 6, port: 443 },
-          ...{ connections: 10n, firstUnixS: from, lastUnixS: until - 1n },
-          ...{ answer: FlowAnswer.ANSWERED, verdict: FlowVerdict.NOT_ALLOWED },
+          source: addressBytes(address),
+          prefixLength: 32,
+          protocol: 6,
+          port: 443,
+          connections: 10n,
+          firstUnixS: from,
+          lastUnixS: until - 1n,
+          answer: FlowAnswer.ANSWERED,
+          verdict: FlowVerdict.NOT_ALLOWED,
         })),
       },
     });

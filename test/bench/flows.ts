@@ -53,9 +53,7 @@ export async function bench(): Promise<void> {
     conntrack: inNetns(server.netns, ["conntrack"]),
     localAddresses: () => server.addresses,
   });
-  const [binary = "ip", ...args] = inNetns(caller.netns, [
-    ...[process.execPath, CALLER, "10.1.0.1"],
-  ]);
+  const [binary = "ip", ...args] = inNetns(caller.netns, [process.execPath, CALLER, "10.1.0.1"]);
   const child = spawn(binary, args);
   const lines = createInterface({ input: child.stdout });
   await nextLine(lines);
@@ -74,8 +72,12 @@ export async function bench(): Promise<void> {
   }
   const [counted, plain] = [percentiles(times.with), percentiles(times.without)];
   report({
-    ...{ bench: "flows", case: "new connection", unit: "us" },
-    ...{ p50: round(counted.p50), baseline: round(plain.p50), samples: ROUNDS },
+    bench: "flows",
+    case: "new connection",
+    unit: "us",
+    p50: round(counted.p50),
+    baseline: round(plain.p50),
+    samples: ROUNDS,
     ratio: round(counted.p50 / plain.p50),
   });
   // Dropped packets create no conntrack entry, so each one counts as a new connection.
@@ -113,10 +115,17 @@ async function measureAgent(
   for (let turn = 0; turn < LOOKS; turn += 1) await kernel.listOpenFlows();
   const lookMs = (((await ticks()) - beforeLooks) * TICK_MS) / LOOKS;
   report({
-    ...{ bench: "flows", case: "agent", unit: "% of a core" },
-    ...{ sources: SOURCES, ports, told: witness.flows.size },
-    ...{ perSecond: Math.round(sent / SECONDS), seconds: SECONDS },
-    ...{ usedMs, lookMs, share: round((usedMs / SECONDS + lookMs / LOOK_S) / 10) },
+    bench: "flows",
+    case: "agent",
+    unit: "% of a core",
+    sources: SOURCES,
+    ports,
+    told: witness.flows.size,
+    perSecond: Math.round(sent / SECONDS),
+    seconds: SECONDS,
+    usedMs,
+    lookMs,
+    share: round((usedMs / SECONDS + lookMs / LOOK_S) / 10),
   });
 }
 

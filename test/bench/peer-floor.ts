@@ -52,8 +52,13 @@ export async function bench(): Promise<void> {
       percentiles(logged).p50,
     ];
     report({
-      ...{ bench: "peer-floor", case: "peer1000", unit: "ms", samples: ROUNDS },
-      ...{ p50: Math.round(p50), best: Math.round(best), logsP50: Math.round(logsP50) },
+      bench: "peer-floor",
+      case: "peer1000",
+      unit: "ms",
+      samples: ROUNDS,
+      p50: Math.round(p50),
+      best: Math.round(best),
+      logsP50: Math.round(logsP50),
     });
   } finally {
     for (const { stop } of kernels) stop();

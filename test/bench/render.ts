@@ -51,8 +51,14 @@ export async function bench(): Promise<void> {
   const child = join(folder, "child.mjs");
   try {
     await build({
-      ...{ entryPoints: [CHILD], outfile: child, bundle: true, logLevel: "warning" },
-      ...{ platform: "node", target: "node24", format: "esm", banner: { js: REQUIRE } },
+      entryPoints: [CHILD],
+      outfile: child,
+      bundle: true,
+      logLevel: "warning",
+      platform: "node",
+      target: "node24",
+      format: "esm",
+      banner: { js: REQUIRE },
     });
     for (const [kind, name] of CASES) {
       const { status } = spawnSync(process.execPath, ["--expose-gc", child, kind, name], {

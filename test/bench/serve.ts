@@ -66,8 +66,12 @@ async function measureStarts(stateDir: string, port: number): Promise<void> {
   }
   const { p50, p99 } = percentiles(times);
   report({
-    ...{ bench: "serve", case: "start until ready", unit: "ms", samples: STARTS },
-    ...{ p50: Math.round(p50), p99: Math.round(p99) },
+    bench: "serve",
+    case: "start until ready",
+    unit: "ms",
+    samples: STARTS,
+    p50: Math.round(p50),
+    p99: Math.round(p99),
     processorP50: Math.round(percentiles(processor).p50),
   });
 }

@@ -43,7 +43,9 @@ async function measure(agents: number): Promise<void> {
     await new Promise((resolve) => setTimeout(resolve, IDLE_MS));
     for (const [index, [name, pid]] of pids.entries()) {
       report({
-        ...{ bench: "sizing", case: name, agents },
+        bench: "sizing",
+        case: name,
+        agents,
         rssMiB: Math.round(statusKiB(pid, "VmRSS") / 1024),
         peakMiB: Math.round(statusKiB(pid, "VmHWM") / 1024),
         idleCpuPercent: percent((cpuMs(pid) - (before[index] ?? 0)) / IDLE_MS),

@@ -37,7 +37,11 @@ export async function bench(): Promise<void> {
   for (const [name, , most] of settings) {
     const own = rounds.get(name) ?? [];
     report({
-      ...{ bench: "telemetry", case: name, unit: "ms", agents: AGENTS, rounds: own.length },
+      bench: "telemetry",
+      case: name,
+      unit: "ms",
+      agents: AGENTS,
+      rounds: own.length,
       cpu: round(median(own.map(({ cpuMs }) => cpuMs))),
       wall: round(median(own.map(({ wallMs }) => wallMs))),
       ratio: round(median(own.map(({ cpuMs }, index) => cpuMs / (base[index]?.cpuMs ?? cpuMs)))),

@@ -78,7 +78,9 @@ async function start(order: Extract<Order, { kind: "start" }>): Promise<void> {
             nft: ["ip", "netns", "exec", space, "nft"],
           });
     await host.add({
-      ...{ workload: agentId(index), store, backend },
+      workload: agentId(index),
+      store,
+      backend,
       ...(records ? { flows: callers.flows() } : {}),
     });
   }

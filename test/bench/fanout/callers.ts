@@ -25,7 +25,11 @@ export class Callers {
       if (this.isNew) callers += 1;
       const members = Array.from({ length: callers }, (_, at) => ({
         source: `10.9.${Math.floor(at / OCTET)}.${at % OCTET}`,
-        ...{ length: 32, protocol: 6, port: 443, packets: 1, idleS: 0 },
+        length: 32,
+        protocol: 6,
+        port: 443,
+        packets: 1,
+        idleS: 0,
       }));
       const table = `since_bench_${sinceS}`;
       const reading = { table, members, answered: new Map(), lost: 0, lostAnswers: 0 };
@@ -37,7 +41,9 @@ export class Callers {
         load: async (boot) => ({ journal: new FlowJournal(boot), fault: "" }),
         save: async () => 0,
       },
-      ...{ boot: "bench", alwaysAccept: [], readMs: READ_MS },
+      boot: "bench",
+      alwaysAccept: [],
+      readMs: READ_MS,
     };
   }
 }

@@ -27,7 +27,11 @@ const AFTER = withVersion(policy("10.251.0.2/32"), 2n);
 export const PUSH = toBinary(
   DownSchema,
   create(DownSchema, {
-    ...{ workloadId: "a-1000", session: 1_800_000_000n, seq: 2n, epoch: 1n, headVersion: 2n },
+    workloadId: "a-1000",
+    session: 1_800_000_000n,
+    seq: 2n,
+    epoch: 1n,
+    headVersion: 2n,
     digest: fromHex(bodyDigest(AFTER)),
     body: { case: "delta", value: delta(BEFORE, AFTER) },
   }),
@@ -48,7 +52,10 @@ export function workOfHost(push: Uint8Array): Uint8Array {
 
 function policy(changing: string): Canonical<WorkloadPolicy> {
   const rule = (ruleId: string, peerCidrs: string[], port: number) => ({
-    ...{ ruleId, peerCidrs, protocol: Protocol.TCP, ports: [{ start: port, end: port }] },
+    ruleId,
+    peerCidrs,
+    protocol: Protocol.TCP,
+    ports: [{ start: port, end: port }],
   });
   const inboundRules = [
     rule("app-0/in/tcp", PEERS, 443),

@@ -77,7 +77,8 @@ export class Ring {
   #workload(index: number, more: Reported["labels"] = {}): Reported {
     const isBehind = (other: number) => index === other + 1 || index === other + 2;
     const labels = {
-      ...{ fleet: "all", app: `app-${Math.floor(index / APP) % this.#apps}` },
+      fleet: "all",
+      app: `app-${Math.floor(index / APP) % this.#apps}`,
       ...(index < MONITORED && { shared: "yes" }),
       ...(isBehind(this.#size - 4) && { role: "monitor" }),
       ...(isBehind(this.#client) && { client: "app-0" }),

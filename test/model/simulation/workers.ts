@@ -142,8 +142,16 @@ async function runJob(
 ): Promise<Tally | undefined> {
   const flags = [
     "--verbose",
-    ...["--seed", job.seed, "--seeds", job.seeds, "--steps", job.steps],
-    ...["--partitions", job.partitions, "--limit", Math.max(1, Math.round(leftMs / 1000))],
+    "--seed",
+    job.seed,
+    "--seeds",
+    job.seeds,
+    "--steps",
+    job.steps,
+    "--partitions",
+    job.partitions,
+    "--limit",
+    Math.max(1, Math.round(leftMs / 1000)),
     ...(options.mutation === undefined ? [] : ["--mutation", options.mutation.name]),
     ...(job.singleServer ? ["--single-server"] : []),
     ...(options.shrink ? [] : ["--no-shrink"]),

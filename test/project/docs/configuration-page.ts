@@ -14,7 +14,12 @@ interface Option {
 }
 
 const PROCESSES = [
-  ...["registrar", "renderer", "version-keeper", "agent-gateway", "flow-keeper", "agent"],
+  "registrar",
+  "renderer",
+  "version-keeper",
+  "agent-gateway",
+  "flow-keeper",
+  "agent",
 ] as const;
 const LINE = /^ {2}(--[a-z-]+)\s+(.*?)(?: \(default (.*)\))? \[(\w+)(?:=\w+)?\]$/;
 

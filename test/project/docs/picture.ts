@@ -57,7 +57,10 @@ function draw(lines: readonly (readonly Cell[])[]): string {
   const width = Math.ceil(COLUMNS * CELL_WIDTH + 2 * PADDING);
   const height = TITLE_HEIGHT + lines.length * LINE_HEIGHT + 2 * PADDING;
   const prompt = [..."$ npm start"].map((text) => ({
-    ...{ text, colour: undefined, bold: true, dim: false },
+    text,
+    colour: undefined,
+    bold: true,
+    dim: false,
   }));
   const rows = [prompt, ...lines].map((line, index) => {
     const y = TITLE_HEIGHT + PADDING + index * LINE_HEIGHT;

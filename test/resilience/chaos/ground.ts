@@ -66,7 +66,14 @@ export class Ground {
     ]);
     const log = new VersionLog();
     const trial = new Trial({
-      ...{ size, plane, estate, witness, writer, log, fleet, agents },
+      size,
+      plane,
+      estate,
+      witness,
+      writer,
+      log,
+      fleet,
+      agents,
       ...below,
     });
     await plane.ready();

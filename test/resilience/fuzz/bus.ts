@@ -151,8 +151,12 @@ function send({ role, bus, key }: Sender, random: Random): void {
  */
 function askOf(key: KeyPair, random: Random): Uint8Array {
   const wish = create(JoinRequestSchema, {
-    ...{ token: key.publicKey, key: key.publicKey, timeUnixMs: BigInt(Date.now()) },
-    ...{ workloads: ["fuzz-1"], renews: random() < 0.5, podToken: "a.b.c" },
+    token: key.publicKey,
+    key: key.publicKey,
+    timeUnixMs: BigInt(Date.now()),
+    workloads: ["fuzz-1"],
+    renews: random() < 0.5,
+    podToken: "a.b.c",
   });
   const request = mutated(toBinary(JoinRequestSchema, wish), nonsense(random), random);
   const signature = key.sign(request);

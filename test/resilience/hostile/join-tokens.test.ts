@@ -46,7 +46,9 @@ async function ask(
   const request = toBinary(
     JoinRequestSchema,
     create(JoinRequestSchema, {
-      ...{ token: key.publicKey, key: host.publicKey, timeUnixMs: BigInt(Date.now()) },
+      token: key.publicKey,
+      key: host.publicKey,
+      timeUnixMs: BigInt(Date.now()),
       ...wish,
     }),
   );

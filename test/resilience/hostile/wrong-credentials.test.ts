@@ -17,7 +17,9 @@ beforeAll(async () => {
   nats = await startNats();
   directory = await mkdtemp(join(tmpdir(), "ringwall-wrong-"));
   foreign = await initKeys(join(directory, "foreign"), {
-    ...{ prefix: "rw", url: nats.url, nowMs: Date.now() },
+    prefix: "rw",
+    url: nats.url,
+    nowMs: Date.now(),
   });
   const found = await readRoot(await testKeys());
   if (found === undefined) throw new Error("the test keys have no root");

@@ -26,9 +26,12 @@ const HISTORY = 8_000;
  * index of it would grow throughout the run.
  */
 const KEEPER = [
-  ...["--collect-ms", "300000"],
-  ...["--collect-after-ms", "600000"],
-  ...["--keep-bodies-ms", "1200000"],
+  "--collect-ms",
+  "300000",
+  "--collect-after-ms",
+  "600000",
+  "--keep-bodies-ms",
+  "1200000",
 ];
 /**
  * Agents store their policies in memory. Real hosts have a disk each, whereas synced writes would

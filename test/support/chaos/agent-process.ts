@@ -36,9 +36,18 @@ export class AgentProcess {
       httpPort: await freePort(),
       logFile: join(directory, "agents.log"),
       args: [
-        ...["--nats-url", url, "--keys", join(await testKeys(), "everything")],
-        ...["--estate", estate, "--state-dir", directory],
-        ...["--backend", "file", "--nft", nft],
+        "--nats-url",
+        url,
+        "--keys",
+        join(await testKeys(), "everything"),
+        "--estate",
+        estate,
+        "--state-dir",
+        directory,
+        "--backend",
+        "file",
+        "--nft",
+        nft,
       ],
     });
     process.start();

@@ -45,7 +45,10 @@ export class OtherRelease {
     const name = `other-${service}`;
     const url = `nats://127.0.0.1:${this.#natsPort}`;
     const process = new ServiceProcess({
-      ...{ service, name, root: this.#root, httpPort: await freePort() },
+      service,
+      name,
+      root: this.#root,
+      httpPort: await freePort(),
       args: ["--nats-url", url, "--keys", join(this.#stateDir, "keys", service), "--env", "prod"],
       logFile: join(this.#stateDir, `${name}.log`),
     });

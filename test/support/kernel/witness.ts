@@ -63,7 +63,9 @@ export class Witness implements AgentTransport, AsyncDisposable {
     const digest = bodyDigest(policy);
     await store.save({ workload, epoch: 1n, digest, inputs: undefined, policy });
     const source = await createFlowSource({
-      ...{ workload, alwaysAccept, stateDir: directory },
+      workload,
+      alwaysAccept,
+      stateDir: directory,
       nft: inNetns(host.netns, ["nft"]),
       conntrack: inNetns(host.netns, ["conntrack"]),
       localAddresses: () => host.addresses,
@@ -161,8 +163,10 @@ function keyText({ source, prefixLength, protocol, port }: Flow): string {
 
 function seenText({ connections, open, verdict, answer }: Flow): SeenText {
   return {
-    ...{ count: Number(connections), open },
-    ...{ verdict: nameOf(FlowVerdict, verdict), answer: nameOf(FlowAnswer, answer) },
+    count: Number(connections),
+    open,
+    verdict: nameOf(FlowVerdict, verdict),
+    answer: nameOf(FlowAnswer, answer),
   };
 }
 

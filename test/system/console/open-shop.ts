@@ -47,7 +47,12 @@ export async function openShop({ isSeparate, port }: ShopOptions = {}): Promise<
     if (message.type() === "error") complaints.push(`${message.location().url}: ${message.text()}`);
   });
   const shop: OpenShop = {
-    ...{ directory, dev, server, browser, page, complaints },
+    directory,
+    dev,
+    server,
+    browser,
+    page,
+    complaints,
     [Symbol.asyncDispose]: () => all.disposeAsync(),
   };
   // The token URL redirects to the page.

@@ -40,8 +40,15 @@ describe("two control planes on one NATS", { timeout: 120_000 }, () => {
 
   const run = (plane: (typeof PLANES)[number], ...args: readonly string[]) =>
     runCommand([
-      ...["--context", nats.keysOf("everything"), "--nats-url", nats.url],
-      ...["--prefix", plane.prefix, "--env", plane.environment, "--json"],
+      "--context",
+      nats.keysOf("everything"),
+      "--nats-url",
+      nats.url,
+      "--prefix",
+      plane.prefix,
+      "--env",
+      plane.environment,
+      "--json",
       ...args,
     ]);
 

@@ -133,8 +133,13 @@ kernelSuite("any configuration that passes admission", () => {
     // Existing trees may contain what admission refuses in new files. Hosts must load that too.
     if (hasErrors(downgradeUnlessWritten(admitTree(reading)))) return undefined;
     const workload: WorkloadSpec = {
-      ...{ id: "w", labels: { app: "a" }, addresses: ["10.1.0.1"], rows: [], outbounds: [] },
-      ...{ presence: "live", enforced: true },
+      id: "w",
+      labels: { app: "a" },
+      addresses: ["10.1.0.1"],
+      rows: [],
+      outbounds: [],
+      presence: "live",
+      enforced: true,
     };
     const policy = renderPolicies(reading.configuration, [workload]).get("w");
     if (policy === undefined) throw new Error("the workload has no policy");

@@ -94,7 +94,8 @@ kernelSuite("recorded flows", () => {
   });
 
   const to = (protocol: "tcp" | "udp" | "icmp", port = 0, family: 4 | 6 = 4) => ({
-    ...{ protocol, port },
+    protocol,
+    port,
     address: server.address(family),
   });
 
@@ -111,22 +112,27 @@ kernelSuite("recorded flows", () => {
     const isThird = ({ count, answer }: SeenText) => count >= 3 && answer === "ANSWERED";
     expect(await witness.told(`${known} 6 80`, isThird)).toEqual({
       ...allowed,
-      ...{ count: 3, answer: "ANSWERED" },
+      count: 3,
+      answer: "ANSWERED",
     });
     expect(await witness.told(`${known} 17 53`)).toEqual({
       ...allowed,
-      ...{ count: 1, answer: "ANSWERED" },
+      count: 1,
+      answer: "ANSWERED",
     });
     expect(await witness.told(`${known} ${icmp} 0`)).toEqual({ ...allowed, count: 1 });
     const isUnanswered = ({ answer }: SeenText) => answer === "UNANSWERED";
     expect(await witness.told(`${known} 6 81`, isUnanswered)).toMatchObject({ count: 1 });
     expect(await witness.told(`${foreign} 6 80`, isUnanswered)).toMatchObject({
-      ...{ count: 1, verdict: "NOT_ALLOWED" },
+      count: 1,
+      verdict: "NOT_ALLOWED",
     });
     expect(await witness.told(`${foreign} 6 22`)).toMatchObject({ verdict: "ALWAYS_ACCEPTED" });
     expect(await witness.told(`${known} 6 443`)).toEqual({
       ...allowed,
-      ...{ count: 0, open: 1, answer: "ANSWERED" },
+      count: 0,
+      open: 1,
+      answer: "ANSWERED",
     });
     expect(witness.gaps).toEqual([]);
   });
@@ -135,7 +141,8 @@ kernelSuite("recorded flows", () => {
     const attempt = { ...to("tcp", 80), source: "203.0.113.7" };
     await friend.peer.try(attempt, 500);
     expect(await witness.told("203.0.113.0/24 6 80")).toMatchObject({
-      ...{ count: 1, verdict: "NOT_ALLOWED" },
+      count: 1,
+      verdict: "NOT_ALLOWED",
     });
   });
 

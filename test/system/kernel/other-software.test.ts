@@ -56,7 +56,8 @@ kernelSuite("a host with rules from other software", () => {
   });
 
   const to = (port: number, family: 4 | 6 = 4, protocol: "tcp" | "udp" = "tcp") => ({
-    ...{ protocol, port },
+    protocol,
+    port,
     address: server.address(family),
   });
   /** The outcome of an attempt that should be answered, with a generous deadline. */

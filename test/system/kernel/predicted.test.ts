@@ -23,7 +23,8 @@ kernelSuite("flows that were recorded in simulation", () => {
     lab = await Netlab.open("p");
     const ports = TARGETS.flatMap((target) => (target.protocol === "icmp" ? [] : [target]));
     server = await Machine.add(lab, "server", {
-      ...{ addresses: ["10.1.0.1/16", "fd00:1::1/64"], ports },
+      addresses: ["10.1.0.1/16", "fd00:1::1/64"],
+      ports,
       backend: { compile: { alwaysAccept: RESCUE } },
     });
     callers = await Promise.all(

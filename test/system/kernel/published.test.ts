@@ -66,7 +66,8 @@ kernelSuite("ports that a host publishes for a container", () => {
   }
 
   const to = (port: number, family: 4 | 6, protocol: "tcp" | "udp" = "tcp") => ({
-    ...{ protocol, port },
+    protocol,
+    port,
     address: server.address(family),
   });
 
@@ -177,7 +178,12 @@ kernelSuite("ports that a host publishes for a container", () => {
   it("do not affect traffic that is only routed through the host", async () => {
     await server.enforce(enforced([]));
     const [ip = "ip", ...args] = inNetns(stranger.host.netns, [
-      ...["ip", "route", "add", "10.1.0.5/32", "via", "10.1.0.1"],
+      "ip",
+      "route",
+      "add",
+      "10.1.0.5/32",
+      "via",
+      "10.1.0.1",
     ]);
     await runTool(ip, args);
     const before = await server.nft("list", "chain", "inet", "ringwall", "published");

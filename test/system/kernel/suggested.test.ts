@@ -112,7 +112,8 @@ kernelSuite("the rules that `ringwall suggest` writes", () => {
     const [port = "", protocol = port] = target.split("/");
     return {
       protocol: protocol as Attempt["protocol"], // Targets use the `ringwall flows` format.
-      ...{ port: Number(port) || 0, address: addressOf(lab, to, family) },
+      port: Number(port) || 0,
+      address: addressOf(lab, to, family),
       ...(source === undefined ? {} : { source }),
     };
   };

@@ -36,13 +36,23 @@ async function record(days = 8): Promise<void> {
   const today = Math.floor(nowMs / 1_000 / DAY_S);
   for (let day = today - days; day <= today + 1; day += 1) {
     const flow = {
-      ...{ source: addressBytes("10.30.0.1"), prefixLength: 32, protocol: 6, port: 5432 },
-      ...{ connections: 1204n, answer: FlowAnswer.ANSWERED, verdict: FlowVerdict.ALLOWED },
-      ...{ firstUnixS: nowS, lastUnixS: nowS },
+      source: addressBytes("10.30.0.1"),
+      prefixLength: 32,
+      protocol: 6,
+      port: 5432,
+      connections: 1204n,
+      answer: FlowAnswer.ANSWERED,
+      verdict: FlowVerdict.ALLOWED,
+      firstUnixS: nowS,
+      lastUnixS: nowS,
     };
     const page = {
-      ...{ day, id: BigInt(nowMs * 2), parts: 1, flows: day === today ? [flow] : [] },
-      ...{ fromUnixS: BigInt(day * DAY_S), untilUnixS: BigInt((day + 1) * DAY_S) },
+      day,
+      id: BigInt(nowMs * 2),
+      parts: 1,
+      flows: day === today ? [flow] : [],
+      fromUnixS: BigInt(day * DAY_S),
+      untilUnixS: BigInt((day + 1) * DAY_S),
     };
     const asked = create(StoreFlowsRequestSchema, { workload: "db-1", page });
     const subject = bus.names.internal("flow.store", partitionOf("db-1"));

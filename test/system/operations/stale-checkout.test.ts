@@ -68,7 +68,13 @@ const as = async (who: string) => [
 
 const apply = async (who: string, ...more: string[]) =>
   plane.ringwall([
-    ...[...(await as(who)), "apply", "--repo", join(directory, who), "--env", "prod", "--json"],
+    ...(await as(who)),
+    "apply",
+    "--repo",
+    join(directory, who),
+    "--env",
+    "prod",
+    "--json",
     ...more,
   ]);
 

@@ -125,7 +125,9 @@ async function admitAll(ids: readonly string[]): Promise<void> {
         operations.call(
           "workload.admit",
           {
-            ...{ id, namespace: "shop", keys: [AGENT_KEY] },
+            id,
+            namespace: "shop",
+            keys: [AGENT_KEY],
             labels: { app: "many", role: `r${ids.indexOf(id) % 50}` },
           },
           { partition: partitionOf(id), timeoutMs: 30_000 },

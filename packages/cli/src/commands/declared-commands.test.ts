@@ -47,8 +47,16 @@ describe("declared commands", () => {
   const repo = () => join(root, "repo");
   const gateway = (...parts: readonly string[]) => join(repo(), "gateways/plant-1", ...parts);
   const at = (command: string, ...more: readonly string[]) => [
-    ...[command, "--profile", "ignition", "--data-dir", join(root, "data"), "--repo", repo()],
-    ...["--env", "prod", ...more],
+    command,
+    "--profile",
+    "ignition",
+    "--data-dir",
+    join(root, "data"),
+    "--repo",
+    repo(),
+    "--env",
+    "prod",
+    ...more,
   ];
   const pull = () => ringwall(...at("pull", "--gateway", "plant-1"));
 

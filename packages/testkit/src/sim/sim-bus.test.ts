@@ -159,9 +159,17 @@ describe("SimBus", () => {
 
   it("keeps every fenced count gapless under all faults, over many seeds", () => {
     const faults: Partial<Faults> = {
-      ...{ lose: 0.05, duplicate: 0.05, reorder: 0.1, delay: 0.1, delayMs: 300 },
-      ...{ noResponders: 0.05, loseAppend: 0.05, loseAck: 0.1, staleRead: 0.02 },
-      ...{ crash: 0.002, restartMs: 3000 },
+      lose: 0.05,
+      duplicate: 0.05,
+      reorder: 0.1,
+      delay: 0.1,
+      delayMs: 300,
+      noResponders: 0.05,
+      loseAppend: 0.05,
+      loseAck: 0.1,
+      staleRead: 0.02,
+      crash: 0.002,
+      restartMs: 3000,
     };
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 2 ** 31 }), (seed) => {

@@ -58,9 +58,18 @@ describe.each(listFixtures())("state in %s", { timeout: 600_000 }, (fixture) => 
     const policy = await readFile(join(directory, "policy"));
     const args = [
       join(ROOT, "services", "agent", "src", "main.ts"),
-      ...["--workload", "db-1", "--state-dir", directory, "--backend", "file"],
-      ...["--keys", join(stateDir, "keys", "agents"), "--addresses", "192.0.2.21/24"],
-      ...["--nats-url", `nats://127.0.0.1:${await freePort()}`],
+      "--workload",
+      "db-1",
+      "--state-dir",
+      directory,
+      "--backend",
+      "file",
+      "--keys",
+      join(stateDir, "keys", "agents"),
+      "--addresses",
+      "192.0.2.21/24",
+      "--nats-url",
+      `nats://127.0.0.1:${await freePort()}`,
     ];
     const agent = spawn(process.execPath, args, { env: cleanEnvironment(), stdio: "ignore" });
     const closed = once(agent, "close");

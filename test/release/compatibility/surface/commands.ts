@@ -19,7 +19,10 @@ export async function findCommands(root: string): Promise<FoundCommand[]> {
   );
   const sink = { write: () => true };
   const context = {
-    ...{ stdout: sink, stderr: sink, environment: {}, interrupted: new AbortController().signal },
+    stdout: sink,
+    stderr: sink,
+    environment: {},
+    interrupted: new AbortController().signal,
     connect: () => Promise.reject(new Error("no command is run")),
   };
   // Commander does not expose actions, so record the caller of each `.action()` during a build.

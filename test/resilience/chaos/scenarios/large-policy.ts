@@ -28,7 +28,10 @@ export const largePolicy: Scenario = {
     const groups = peerGroups();
     for (const { cidrs } of groups) for (const cidr of cidrs) estate.ever.add(cidr);
     const large = await Fleet.start({
-      ...{ url: server.url, connections: 1, workloads: [ID], witness },
+      url: server.url,
+      connections: 1,
+      workloads: [ID],
+      witness,
     });
     try {
       const label = (more: Record<string, string> = {}) =>

@@ -15,7 +15,11 @@ export const slowAgent: Scenario = {
     await fleet.host.remove(slow);
     const proxy = await FaultyProxy.start(server.port);
     const alone = await Fleet.start({
-      ...{ url: proxy.url, connections: 1, workloads: [slow], witness, place: "slow" },
+      url: proxy.url,
+      connections: 1,
+      workloads: [slow],
+      witness,
+      place: "slow",
     });
     try {
       await trial.load(1000);

@@ -14,7 +14,11 @@ export const twinAgents: Scenario = {
     const [id = ""] = estate.agents;
     const before = await opened(plane);
     const twin = await Fleet.start({
-      ...{ url: server.url, connections: 1, workloads: [id], witness, place: "twin" },
+      url: server.url,
+      connections: 1,
+      workloads: [id],
+      witness,
+      place: "twin",
     });
     try {
       await trial.load(trial.ms({ ci: 5000, full: 20_000 }));

@@ -83,7 +83,9 @@ export function drawSettings(chance: SeededRandom, host: string): HostSettings {
 export function drawPolicy(chance: SeededRandom): Document[] {
   const units = HOSTS.map(
     (host, at): Document => ({
-      ...{ kind: "Inventory", name: host, workload: host },
+      kind: "Inventory",
+      name: host,
+      workload: host,
       labels: { role: chance.pick(ROLES), zone: chance.pick(ZONES) },
       // The first host is always enforced, so that every policy is put to the test.
       mode:
@@ -93,7 +95,9 @@ export function drawPolicy(chance: SeededRandom): Document[] {
   const scopes = [...ROLES.map((role) => `role=${role}`), `zone=${chance.pick(ZONES)}`];
   const rulesets = scopes.map(
     (scope, at): Document => ({
-      ...{ kind: "Ruleset", name: `ruleset-${at}`, scope },
+      kind: "Ruleset",
+      name: `ruleset-${at}`,
+      scope,
       rules: [
         // Enforcing a host that no rule lets anybody into would need --expect-closed.
         { name: "unused", peers: [{ cidr: "192.0.2.0/24" }], entries: [{ protocol: "icmp" }] },

@@ -64,7 +64,9 @@ export interface PlannedConnections {
 /** Runs `explain` for every caller, destination and target. */
 export async function byExplain(read: ReadJson, paths: readonly Path[]): Promise<Prediction> {
   const argsOf = ({ from, source, to }: Path, target: Target) => [
-    ...[from === OUTSIDER ? source : from, to, targetText(target)],
+    from === OUTSIDER ? source : from,
+    to,
+    targetText(target),
   ];
   const answers = new Map<string, Explanation>();
   for (const path of paths) {

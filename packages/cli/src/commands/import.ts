@@ -39,7 +39,9 @@ interface ImportResult {
 
 /** `ringwall import kubernetes`. */
 export function importCommand(context: CommandContext): Command {
-  const command = new Command("import").description("Imports workloads from other systems.");
+  const command = new Command("import")
+    .summary("import workloads from other systems")
+    .description("Imports workloads from other systems.");
   command
     .command("kubernetes")
     .summary("register the pods listed in a file")

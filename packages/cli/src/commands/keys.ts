@@ -24,9 +24,9 @@ const DEFAULT_URL = "nats://127.0.0.1:4222";
 
 /** `ringwall keys init|apply|rotate`. */
 export function keysCommand(context: CommandContext): Command {
-  const keys = new Command("keys").description(
-    "Manages the keys of NATS servers, services and users.",
-  );
+  const keys = new Command("keys")
+    .summary("manage the keys of NATS servers, services and users")
+    .description("Manages the keys of NATS servers, services and users.");
   const directory = () => new Argument("<directory>", "keys directory, from `ringwall keys init`");
   keys
     .command("init")
@@ -59,6 +59,7 @@ export function keysCommand(context: CommandContext): Command {
     );
   const rotate = keys
     .command("rotate")
+    .summary("replace keys while the old ones stay valid")
     .description("Rotates keys. The old keys stay valid while you distribute the new ones.");
   rotate
     .command("role")

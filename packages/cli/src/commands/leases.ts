@@ -5,9 +5,11 @@ import { type CommandContext, type Session, withSession } from "../session.ts";
 
 /** `ringwall leases show|lift`. */
 export function leasesCommand(context: CommandContext): Command {
-  const leases = new Command("leases").description(
-    "Manages workload leases. Expiry is frozen when too many heartbeats stop at once.",
-  );
+  const leases = new Command("leases")
+    .summary("inspect or lift a freeze of workload expiry")
+    .description(
+      "Manages workload leases. Expiry is frozen when too many heartbeats stop at once.",
+    );
   leases
     .command("show")
     .summary("show lease counts and frozen expiries")

@@ -10,6 +10,7 @@ export function cliVersion(): string {
 /** `ringwall version`. */
 export function versionCommand(context: CommandContext): Command {
   return new Command("version")
+    .summary("show the version of the CLI")
     .description("Shows the version of the CLI.")
     .action((_options: unknown, command: Command) =>
       withSession(context, command, async ({ out }) => {

@@ -47,9 +47,7 @@ export async function serveConsole(parts: ConsoleDeps): Promise<ConsoleServer> {
   server.on("request", (request, response) => servePage(request, response, parts.pages, admission));
   const sockets = new WebSocketServer({
     // Spread because the `ws` types lack `closeTimeout`, after which a closing socket is destroyed.
-    noServer: true,
-    maxPayload: MAX_REQUEST_BYTES,
-    closeTimeout: CLOSE_TIMEOUT_MS,
+    ...{ noServer: true, maxPayload: MAX_REQUEST_BYTES, closeTimeout: CLOSE_TIMEOUT_MS },
   });
   server.on("upgrade", (request, socket: Duplex, head) => {
     const { headers, url } = request;

@@ -2,8 +2,10 @@ import {
   authorText,
   convergenceOf,
   countStates,
+  formatIdList,
   keptEnforcedLines,
   listServices,
+  listStatus,
   type Operator,
   OperatorError,
   pendingCommitJson,
@@ -14,7 +16,7 @@ import {
   timeText,
   workloadViews,
 } from "@ringwall/client";
-import type { ServiceStatusResponse } from "@ringwall/wire";
+import { AgentState, type ServiceStatusResponse } from "@ringwall/wire";
 import { Command } from "commander";
 import { type CopiedHost, copiedLines, listCopiedHosts } from "../copied-hosts.ts";
 import { paintState } from "../output/states.ts";
@@ -46,11 +48,12 @@ async function status(session: Session): Promise<void> {
   }
   const tree = await readLiveTree(operator);
   const sequence = tree.head?.inputs?.configSequence ?? 0n;
-  const [agents, kept, convergence, copied] = await Promise.all([
+  const [agents, kept, convergence, copied, frozen] = await Promise.all([
     countStates(operator),
     keptHosts(operator),
     convergenceOf(operator),
     listCopiedHosts(operator),
+    listFrozenAgents(operator),
   ]);
   const document = {
     environment: tree.environment,
@@ -82,6 +85,7 @@ async function status(session: Session): Promise<void> {
     heldReason: convergence.heldReason,
     agents,
     copied,
+    ...(frozen.length === 0 ? {} : { frozen }),
     kept,
   };
   const waits = pendingCommitText(tree.waiting);
@@ -102,6 +106,14 @@ async function keptHosts(operator: Operator) {
     if (error instanceof OperatorError) return undefined;
     throw error;
   }
+}
+
+/** Returns the connected workloads whose agent is too old for its policy. */
+async function listFrozenAgents(operator: Operator): Promise<string[]> {
+  const degraded = await listStatus(operator, [], [AgentState.DEGRADED]);
+  return degraded
+    .filter(({ detail }) => detail.startsWith("agent too old"))
+    .map(({ workload }) => workload);
 }
 
 function serviceJson(service: ServiceStatusResponse) {
@@ -137,13 +149,15 @@ interface StatusDocument {
   readonly heldReason: string;
   readonly agents: Readonly<Record<string, number>>;
   readonly copied: readonly CopiedHost[];
+  /** Workloads whose agent is too old for its policy. Absent if there are none. */
+  readonly frozen?: readonly string[];
   readonly kept: readonly { readonly id: string; readonly keptThough: string }[] | undefined;
 }
 
 function formatStatus(
   session: Session,
   services: readonly ServiceStatusResponse[],
-  { environment, head, convergence, heldReason, agents, copied, kept }: StatusDocument,
+  { environment, head, convergence, heldReason, agents, copied, frozen, kept }: StatusDocument,
   waits: string,
 ): string[] {
   const { out } = session;
@@ -172,6 +186,12 @@ function formatStatus(
   const text = counts.map(([state, count]) => `${count} ${paintState(state, paint)}`).join(", ");
   lines.push(`agents         ${text || "none"}`);
   lines.push(...copiedLines(copied).map((line) => `copied         ${paint.red(line)}`));
+  if (frozen !== undefined) {
+    lines.push(
+      `frozen         ${paint.red("agent too old, gets no updates until you upgrade it:")}`,
+      `               ${formatIdList(frozen)}`,
+    );
+  }
   const modes =
     kept === undefined
       ? ["unknown: the registry or the tree can't be read"]

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { Configuration, PeerSpec, WorkloadSpec } from "../model.ts";
+import type { Configuration, PeerSpec, RuleSpec, RulesetSpec, WorkloadSpec } from "../model.ts";
 import { findLockedOutWorkloads } from "./closed.ts";
 
 function workload(id: string, address = "10.0.0.1"): WorkloadSpec {
@@ -45,5 +45,37 @@ describe("findLockedOutWorkloads", () => {
     expect(closed({ cidr: "10.9.0.1/32" })).toEqual([]);
     const enforced = configuration({ addressGroup: "nobody" }, "enforced");
     expect(findLockedOutWorkloads(enforced, enforced, [workload("db")])).toEqual([]);
+  });
+});
+
+describe("findLockedOutWorkloads with tiers", () => {
+  const scope = { role: ["db"] };
+  const web = { workloads: { role: ["web"] } };
+  const rule = (
+    action: "allow" | "deny" | "pass",
+    peer: PeerSpec,
+    ...ports: string[]
+  ): RuleSpec => ({
+    action,
+    peers: [peer],
+    entries: [ports.length === 0 ? { protocol: "any" } : { protocol: "tcp", ports }],
+  });
+  const admin = (...rules: RuleSpec[]): RulesetSpec => ({ name: "a", tier: "admin", scope, rules });
+  const app: RulesetSpec = { name: "app", scope, rules: [rule("allow", web, "80", "443")] };
+  const baseline: RulesetSpec = { ...app, name: "b", tier: "baseline" };
+  const lan = { cidr: "10.0.0.0/8" };
+
+  it.each<[string, RulesetSpec[], string[]]>([
+    ["a deny by selector", [app, admin(rule("deny", web))], ["db"]],
+    ["a deny by prefix", [app, admin(rule("deny", lan))], ["db"]],
+    ["a deny of one of two ports", [app, admin(rule("deny", web, "80"))], []],
+    ["a pass before the deny", [app, admin(rule("pass", web), rule("deny", lan))], []],
+    ["a baseline allow", [baseline], []],
+    ["a baseline allow behind an empty ruleset", [baseline, { ...app, rules: [] }], ["db"]],
+    ["only outbound rules", [{ name: "o", scope, outbound: [rule("allow", lan)] }], ["db"]],
+  ])("evaluates %s", (_title, rulesets, closed) => {
+    const [before, after] = [configuration(web), configuration(web, "enforced")];
+    const fleet = [workload("db"), workload("web", "10.0.0.2")];
+    expect(findLockedOutWorkloads(before, { ...after, rulesets }, fleet)).toEqual(closed);
   });
 });

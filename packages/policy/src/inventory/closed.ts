@@ -1,35 +1,88 @@
 import { matches } from "@ringwall/labels";
-import type { Configuration, PeerSpec, RuleSpec, WorkloadSpec } from "../model.ts";
+import {
+  appliesTo,
+  decideOne,
+  distinctPortRanges,
+  distinctProtocols,
+} from "@ringwall/rendered/decide";
+import { RuleAction, RuleDirection } from "@ringwall/wire";
+import { containsCidr } from "../cidr.ts";
+import { compileRuleset, joinPolicyRules, type PolicyRule } from "../compile-ruleset.ts";
+import { peerPrefixes } from "../except.ts";
+import type { Configuration, WorkloadSpec } from "../model.ts";
 import { type EffectiveWorkload, effectiveWorkloads } from "./effective.ts";
 
-/** Returns the workloads that a change starts to enforce although no rule allows any source in. */
+/** A workload, or a prefix that a rule names. */
+type Source = EffectiveWorkload | string;
+
+type AddressGroups = ReadonlyMap<string, readonly string[]>;
+
+/**
+ * Returns the workloads that a change starts to enforce although no rule allows any source in. An
+ * allowed prefix counts as denied only if one earlier prefix contains all of it.
+ */
 export function findLockedOutWorkloads(
   before: Configuration,
   after: Configuration,
   workloads: readonly WorkloadSpec[],
 ): readonly string[] {
   const former = effectiveWorkloads(before, workloads);
-  const estate = effectiveWorkloads(after, workloads);
-  return estate
-    .filter(({ mode }, index) => mode === "enforced" && former[index]?.mode !== "enforced")
-    .filter((workload) => !allowsAnySource(after, estate, workload))
-    .map(({ workload: { id } }) => id);
+  const fleet = effectiveWorkloads(after, workloads);
+  const enforced = fleet.filter(
+    ({ mode }, index) => mode === "enforced" && former[index]?.mode !== "enforced",
+  );
+  if (enforced.length === 0) return [];
+  const context = {
+    services: new Map(after.services.map(({ name, entries }) => [name, entries])),
+    addressGroups: new Map(after.addressGroups.map(({ name, cidrs }) => [name, cidrs])),
+  };
+  const sourcesByRulesets = new Map<string, readonly Source[]>();
+  const isLockedOut = (workload: EffectiveWorkload) => {
+    const rulesets = after.rulesets.filter(({ scope }) => matches(scope, workload.labels));
+    const key = rulesets.map(({ name }) => name).join("/");
+    const rules = () => joinPolicyRules(rulesets.map((spec) => compileRuleset(spec, context)));
+    const sources =
+      sourcesByRulesets.get(key) ?? someAllowedSources(rules(), fleet, context.addressGroups);
+    sourcesByRulesets.set(key, sources);
+    return sources.every((source) => source === workload);
+  };
+  return enforced.filter(isLockedOut).map(({ workload: { id } }) => id);
 }
 
-function allowsAnySource(
-  configuration: Configuration,
-  estate: readonly EffectiveWorkload[],
-  workload: EffectiveWorkload,
-): boolean {
-  const matchesAnySource = ({ cidr, addressGroup, workloads }: PeerSpec) =>
-    cidr !== undefined ||
-    configuration.addressGroups.some(({ name, cidrs }) => name === addressGroup && cidrs.length) ||
-    // Count peers without addresses too: a newly admitted workload reports its own shortly.
-    estate.some((peer) => peer !== workload && matches(workloads, peer.labels));
-  const opens = ({ enabled = true, action = "allow", peers }: RuleSpec) =>
-    enabled && action === "allow" && peers.some(matchesAnySource);
-  return configuration.rulesets.some(
-    ({ enabled = true, scope, rules = [] }) =>
-      enabled && matches(scope, workload.labels) && rules.some(opens),
+/** Returns up to two sources that the rules let in, because one may be the workload itself. */
+function someAllowedSources(
+  rules: readonly PolicyRule[],
+  fleet: readonly EffectiveWorkload[],
+  groups: AddressGroups,
+): Source[] {
+  const direction = RuleDirection.INBOUND;
+  const classes = distinctProtocols(rules).flatMap((protocol) =>
+    distinctPortRanges(rules, protocol).map(({ start: port }) => ({ direction, protocol, port })),
   );
+  const found = new Set<Source>();
+  for (const rule of rules.filter(({ action }) => action === RuleAction.ALLOW)) {
+    const covered = classes.filter((traffic) => appliesTo(rule, traffic));
+    // Count peers without addresses too: a newly admitted workload reports its own shortly.
+    const sources = rule.peers.flatMap((peer): readonly Source[] => [
+      ...peerPrefixes(peer, groups),
+      ...fleet.filter(({ labels }) => matches(peer.workloads, labels)),
+    ]);
+    for (const source of sources) {
+      const hasSource = (other: PolicyRule) => includes(other, source, groups);
+      if (covered.some((traffic) => decideOne(rules, traffic, hasSource).allowed))
+        found.add(source);
+      if (found.size > 1) return [...found];
+    }
+  }
+  return [...found];
+}
+
+/** True if a rule's peers include all of a source. */
+function includes({ peers }: PolicyRule, source: Source, groups: AddressGroups): boolean {
+  const prefixes = peers.flatMap((peer) => peerPrefixes(peer, groups));
+  const contains = (inner: string) => prefixes.some((outer) => containsCidr(outer, inner));
+  if (typeof source === "string") return contains(source);
+  if (peers.some(({ workloads }) => matches(workloads, source.labels))) return true;
+  const { addresses } = source.workload;
+  return (addresses.length > 0 ? addresses : ["0.0.0.0/0"]).every(contains);
 }

@@ -12,6 +12,7 @@ export {
 export {
   EVERY_WORKLOAD,
   hasPositiveTerm,
+  hasWildcardTerm,
   isEveryWorkload,
   matches,
   type SelectorSpec,
@@ -19,5 +20,5 @@ export {
   selectorTerms,
 } from "./selector.ts";
 export { parseBoundedSelector, SELECTOR_LIMITS, selectorSizeProblem } from "./selector-limits.ts";
-export { formatSelector, parseSelector } from "./selector-text.ts";
+export { formatSelector, parseSelector, parseWildcardSelector } from "./selector-text.ts";
 export { labelsVersion } from "./version.ts";

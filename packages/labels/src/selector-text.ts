@@ -4,7 +4,7 @@ import { isLabelKey, isLabelValue } from "./grammar.ts";
 import {
   ANY_VALUE,
   hasPositiveTerm,
-  isEveryWorkload,
+  hasWildcardTerm,
   NEGATED,
   PRESENT,
   type SelectorSpec,
@@ -25,11 +25,22 @@ const TOKEN = /[=|,]|[^=|,\t-\r \u0085\u00a0\u1680\u2000-\u200a\u2028\u2029\u202
  * key or value, a duplicate term, or a selector with only `!=` terms.
  */
 export function parseSelector(text: string): SelectorSpec {
+  return parseTerms(text, false);
+}
+
+/** Like `parseSelector`, but also accepts the term `*`, as in `*` or `* role!=bastion`. */
+export function parseWildcardSelector(text: string): SelectorSpec {
+  return parseTerms(text, true);
+}
+
+function parseTerms(text: string, acceptsWildcard: boolean): SelectorSpec {
   const tokens = (text.match(TOKEN) ?? []).values();
   const terms = new Map<string, string[]>();
   let token = next(tokens);
   while (token !== undefined) {
-    if (token === ",") {
+    const isWildcard = acceptsWildcard && token === ANY_VALUE;
+    if (isWildcard) terms.set(ANY_VALUE, [ANY_VALUE]);
+    if (isWildcard || token === ",") {
       token = next(tokens);
       continue;
     }
@@ -73,10 +84,13 @@ function readKey(token: string, tokens: Iterator<string>): { key: string; isNega
  * round-trips through `parseSelector` if all keys and values are valid. `EVERY_WORKLOAD` is `*`.
  */
 export function formatSelector(selector: SelectorSpec): string {
-  if (isEveryWorkload(selector)) return ANY_VALUE;
+  const hasWildcard = hasWildcardTerm(selector);
   return Object.entries(selector)
     .sort(([a], [b]) => compareBytes(a, b))
-    .map(([key, values]) => `${key.endsWith(PRESENT) ? key.slice(0, -1) : key}=${values.join("|")}`)
+    .map(([key, values]) => {
+      if (hasWildcard && key === ANY_VALUE) return ANY_VALUE;
+      return `${key.endsWith(PRESENT) ? key.slice(0, -1) : key}=${values.join("|")}`;
+    })
     .join(" ");
 }
 

@@ -1,5 +1,12 @@
 import { describe, expect, it } from "vitest";
-import { EVERY_WORKLOAD, formatSelector, matches, parseSelector, selectorTerms } from "./index.ts";
+import {
+  EVERY_WORKLOAD,
+  formatSelector,
+  matches,
+  parseSelector,
+  parseWildcardSelector,
+  selectorTerms,
+} from "./index.ts";
 
 describe("negated and presence terms", () => {
   const workloads = {
@@ -52,7 +59,16 @@ describe("negated and presence terms", () => {
   it("matches even an unlabelled workload with EVERY_WORKLOAD", () => {
     expect(matches(EVERY_WORKLOAD, {})).toBe(true);
     expect(formatSelector(EVERY_WORKLOAD)).toBe("*");
-    expect(matches({ ...EVERY_WORKLOAD, app: ["web"] }, workloads.prod)).toBe(false);
+    expect(parseWildcardSelector(" * ")).toEqual(EVERY_WORKLOAD);
+  });
+
+  it("narrows the term * by the other terms", () => {
+    const selector = parseWildcardSelector("* env!=lab");
+    const found = Object.entries(workloads).filter(([, labels]) => matches(selector, labels));
+    expect(found.map(([name]) => name)).toEqual(["prod", "bare", "unlabelled"]);
+    expect(formatSelector(selector)).toBe("* env!=lab");
+    expect(selectorTerms(selector)).toEqual([{ key: "env", operator: "not-in", values: ["lab"] }]);
+    expect(() => parseWildcardSelector("*=a")).toThrow(/label key/);
   });
 
   it("treats * under a plain key as a literal value", () => {

@@ -14,13 +14,21 @@ export const PRESENT = "?";
 /** Stands for every value in a negated or presence term. Under a plain key it is literal. */
 export const ANY_VALUE = "*";
 
-/** Matches every workload, even one without labels. Only a rule's peer can be this selector. */
+/** Matches every workload, even one without labels. See `hasWildcardTerm` for where it is allowed. */
 export const EVERY_WORKLOAD: SelectorSpec = { [ANY_VALUE]: [ANY_VALUE] };
 
 /** True if the selector equals `EVERY_WORKLOAD`. */
 export function isEveryWorkload(selector: SelectorSpec): boolean {
+  return hasWildcardTerm(selector) && Object.keys(selector).length === 1;
+}
+
+/**
+ * True if the selector has the term `*`, which every workload satisfies. Other terms narrow it, as in
+ * `* role!=bastion`. Only a rule's peer and the scope of a tiered ruleset can have this term.
+ */
+export function hasWildcardTerm(selector: SelectorSpec): boolean {
   const values = selector[ANY_VALUE];
-  return values?.length === 1 && values[0] === ANY_VALUE && Object.keys(selector).length === 1;
+  return values?.length === 1 && values[0] === ANY_VALUE;
 }
 
 /** One condition of a selector. */
@@ -33,10 +41,12 @@ export interface SelectorTerm {
   readonly values: readonly string[];
 }
 
-/** Returns the conditions of a selector, all of which must hold. `EVERY_WORKLOAD` has none. */
+/** Returns the conditions of a selector, all of which must hold. The term `*` is no condition. */
 export function selectorTerms(selector: SelectorSpec): SelectorTerm[] {
-  if (isEveryWorkload(selector)) return [];
-  return Object.entries(selector).map(([key, values]) => termOf(key, values));
+  const hasWildcard = hasWildcardTerm(selector);
+  return Object.entries(selector)
+    .filter(([key]) => !(hasWildcard && key === ANY_VALUE))
+    .map(([key, values]) => termOf(key, values));
 }
 
 /** False for a selector that is empty or has only negated terms, and so matches nothing. */
@@ -54,9 +64,10 @@ export function matches(
   labels: Readonly<Record<string, string>>,
 ): boolean {
   if (selector === undefined) return false;
-  if (isEveryWorkload(selector)) return true;
-  let isAnchored = false;
+  const hasWildcard = hasWildcardTerm(selector);
+  let isAnchored = hasWildcard;
   for (const [specKey, specValues] of Object.entries(selector)) {
+    if (hasWildcard && specKey === ANY_VALUE) continue;
     const { key, operator, values } = termOf(specKey, specValues);
     const value = Object.hasOwn(labels, key) ? labels[key] : undefined;
     if (operator === "in" || operator === "present") {

@@ -79,7 +79,7 @@ export interface RulesetSpec {
   readonly tier?: TierName;
   /** Order within the tier: 0 to 1000, lowest first. Default 500. Only with a tier. */
   readonly priority?: number;
-  /** Selects the workloads that the rules apply to. */
+  /** Selects the workloads that the rules apply to. With a tier, `"*"` is every workload. */
   readonly scope: SelectorSpec;
   /** Inbound rules. In an ordinary ruleset, this key denies whatever no ordinary rule allows. */
   readonly rules?: readonly RuleSpec[];

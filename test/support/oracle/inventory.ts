@@ -12,14 +12,15 @@ export interface Effective {
 
 /**
  * True if the labels match the selector: AND over keys, OR over values. The key `env!` negates, and
- * `env?` asks for any value. A selector without a positive term matches nothing.
+ * `env?` asks for any value. The key `*` always holds. A selector without
+ * a positive term matches nothing.
  */
 export function selects(selector: SelectorSpec, labels: Labels): boolean {
   const keys = Object.keys(selector);
-  if (keys.join() === "*") return true;
   return (
     keys.some((key) => !key.endsWith("!")) &&
     keys.every((key) => {
+      if (key === "*") return true;
       const values = selector[key] ?? [];
       const isPlain = !key.endsWith("!") && !key.endsWith("?");
       const value = labels[isPlain ? key : key.slice(0, -1)];

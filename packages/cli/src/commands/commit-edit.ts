@@ -9,6 +9,7 @@ import {
   modeLines,
   type Operator,
   type Put,
+  type Removal,
   submit,
 } from "@ringwall/client";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
@@ -41,6 +42,7 @@ export interface EditOptions extends CommitOptions {
 export interface Edit {
   readonly tree: LiveTree;
   readonly puts: readonly Put[];
+  readonly removals?: readonly Removal[];
   /** Callback that can veto the edit's effect on modes. See Change. */
   readonly judgeModes?: Change["judgeModes"];
   /** Hosts that the author explicitly takes out of enforced mode. */
@@ -70,12 +72,13 @@ export async function commitEdit(
 ): Promise<EditResult> {
   const operator = await session.operator();
   for (let attempt = 1; ; attempt += 1) {
-    const { tree, puts, judgeModes, weakened = [], asksSeen = false } = await edit(operator);
+    const edited = await edit(operator);
+    const { tree, puts, removals = [], judgeModes, weakened = [], asksSeen = false } = edited;
     const changed = effectivePuts(tree, puts);
     const change: Change = {
       base: tree,
       puts: changed,
-      removals: [],
+      removals,
       message: options.message,
       environment: await environmentFor(operator, tree, session.globals.environment),
       dryRun: options.dryRun === true,

@@ -23,7 +23,9 @@ const selector = fc.oneof(
     weight: 20,
     arbitrary: fc.array(term, { maxLength: 3 }).map((terms) => Object.fromEntries(terms)),
   },
-  fc.constant(EVERY_WORKLOAD),
+  fc
+    .array(term, { maxLength: 2 })
+    .map((terms) => ({ ...EVERY_WORKLOAD, ...Object.fromEntries(terms) })),
 );
 
 const step = fc.oneof(

@@ -1,4 +1,4 @@
-import { isEveryWorkload, selectorTerms } from "@ringwall/labels";
+import { hasWildcardTerm, selectorTerms } from "@ringwall/labels";
 import type { SelectorSpec } from "@ringwall/policy";
 import { SetMultimap } from "../store/set-multimap.ts";
 
@@ -55,6 +55,6 @@ export class OperatorSelectors {
 /** Returns undefined for a selector that has a pair to anchor on, or that matches nothing. */
 function requiredKey(spec: SelectorSpec): string | undefined {
   if (!Object.keys(spec).every(hasOperator)) return undefined;
-  if (isEveryWorkload(spec)) return NO_KEY;
+  if (hasWildcardTerm(spec)) return NO_KEY;
   return selectorTerms(spec).find(({ operator }) => operator === "present")?.key;
 }

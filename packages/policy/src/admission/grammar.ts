@@ -1,6 +1,6 @@
 import {
   hasPositiveTerm,
-  isEveryWorkload,
+  hasWildcardTerm,
   isLabelKey,
   isLabelValue,
   selectorSizeProblem,
@@ -18,6 +18,7 @@ export function checkSelector(
   selector: SelectorSpec | undefined,
   path: string,
   note: AddFinding,
+  { allowsWildcard = false } = {},
 ): void {
   const spec = selector ?? {};
   if (Object.keys(spec).length === 0) {
@@ -28,8 +29,9 @@ export function checkSelector(
       "selector-negative",
       "!= only narrows a selection; add a term with =, such as env=*",
     );
-  } else if (isEveryWorkload(spec)) {
-    note(path, "selector-syntax", '"*" is only allowed as a peer; name a label, such as env=*');
+  } else if (!allowsWildcard && hasWildcardTerm(spec)) {
+    const where = "as a peer and as the scope of a tiered ruleset";
+    note(path, "selector-syntax", `"*" is only allowed ${where}; name a label, such as env=*`);
   }
   const tooLarge = selectorSizeProblem(spec);
   if (tooLarge !== undefined) note(path, "selector-size", tooLarge);

@@ -1,4 +1,3 @@
-import { isEveryWorkload } from "@ringwall/labels";
 import { type AuthoredRule, authoredRules, type RuleList } from "../authored-rules.ts";
 import { containsCidr, isCidr, readCidr } from "../cidr.ts";
 import { LIMITS } from "../limits.ts";
@@ -25,7 +24,9 @@ export function checkRuleset(
   note: AddFinding,
 ): void {
   checkName(ruleset.name, joinPath(prefix, "name"), note);
-  checkSelector(ruleset.scope, joinPath(prefix, "scope"), note);
+  checkSelector(ruleset.scope, joinPath(prefix, "scope"), note, {
+    allowsWildcard: ruleset.tier !== undefined,
+  });
   checkTier(ruleset, prefix, note);
   checkSizes(ruleset, prefix, note);
   if (ruleset.rules === undefined && ruleset.outbound === undefined) {
@@ -141,8 +142,8 @@ function checkPeer(peer: PeerSpec, path: string, known: KnownNames, note: AddFin
     note(path, "peer-shape", message);
     return;
   }
-  if (workloads !== undefined && !isEveryWorkload(workloads))
-    checkSelector(workloads, `${path}.workloads`, note);
+  if (workloads !== undefined)
+    checkSelector(workloads, `${path}.workloads`, note, { allowsWildcard: true });
   if (addressGroup !== undefined && !known.hasAddressGroup(addressGroup)) {
     const message = `there is no address group "${addressGroup}"; define it, or check the name`;
     note(`${path}.addressGroup`, "address-group-unknown", message);

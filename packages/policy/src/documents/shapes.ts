@@ -1,4 +1,4 @@
-import { EVERY_WORKLOAD, LabelsError, parseSelector } from "@ringwall/labels";
+import { LabelsError, parseWildcardSelector } from "@ringwall/labels";
 import { isWorkloadId } from "@ringwall/wire";
 import { isAddress, isCidr } from "../cidr.ts";
 import type {
@@ -44,21 +44,13 @@ function selector(cursor: Cursor): SelectorSpec | undefined {
     }
     return terms;
   }
-  if (cursor.text()?.trim() === "*") {
-    const message = '"*" is only allowed as a peer; name a label, such as env=*';
-    return cursor.report("selector-syntax", message);
-  }
   try {
-    return parseSelector(cursor.text() ?? "");
+    // Admission decides where the term `*` is allowed.
+    return parseWildcardSelector(cursor.text() ?? "");
   } catch (error) {
     if (error instanceof LabelsError) return cursor.report("selector-syntax", error.message);
     throw error;
   }
-}
-
-/** The `workloads` of a peer: a selector, or `*` for every workload. */
-function peerSelector(cursor: Cursor): SelectorSpec | undefined {
-  return cursor.isText && cursor.text()?.trim() === "*" ? EVERY_WORKLOAD : selector(cursor);
 }
 
 function tier(cursor: Cursor): TierName | undefined {
@@ -101,7 +93,7 @@ const entries = list(
   }),
 );
 const peer = map<PeerSpec>({
-  workloads: peerSelector,
+  workloads: selector,
   addressGroup: text,
   cidr: text,
   except: list(text),

@@ -1,5 +1,6 @@
 import { LabelIndex } from "@ringwall/engine";
 import {
+  authoredRules,
   type Configuration,
   pathOf,
   readTree,
@@ -87,9 +88,9 @@ export function unmatchedSelectors(
   for (const spec of configuration.rulesets) {
     const unit = pathOf({ kind: "Ruleset", spec });
     look(unit, "scope", spec.scope);
-    for (const [ruleAt, { peers }] of (spec.rules ?? []).entries()) {
-      for (const [peerAt, { workloads: selector }] of peers.entries()) {
-        look(unit, `rules[${ruleAt}].peers[${peerAt}].workloads`, selector);
+    for (const { rule, list, position } of authoredRules(spec)) {
+      for (const [peerAt, { workloads: selector }] of rule.peers.entries()) {
+        look(unit, `${list}[${position}].peers[${peerAt}].workloads`, selector);
       }
     }
   }

@@ -98,10 +98,20 @@ export {
 export { apiFailure, type CallOptions, type Operator, unwrapResponse } from "./operator.ts";
 export { isoTime, pendingCommitJson, pendingCommitText } from "./pending-commit.ts";
 export { type PolicyReading, readPolicy } from "./policy.ts";
+export {
+  FORENSICS_LABEL,
+  findQuarantines,
+  PREVIOUS_MODE_LABEL,
+  QUARANTINE_LABEL,
+  type Quarantine,
+  quarantineKey,
+  quarantineRulesets,
+  type StoredQuarantine,
+} from "./quarantine.ts";
 export { READ_ONLY_STREAMS, READ_ONLY_VERBS } from "./read-only-verbs.ts";
 export { listWorkloads, type Registry } from "./registry.ts";
 export { type RouteView, rankText, routeView } from "./route-view.ts";
-export { ruleNames, withRuleNames } from "./rule-names.ts";
+export { authoredRuleName, isClosingRule, ruleNames, withRuleNames } from "./rule-names.ts";
 export { sanitizeControlCharacters } from "./sanitize.ts";
 export { environmentFor, listServices } from "./services.ts";
 export { countStates, listStatus, modeName, stateName } from "./status.ts";

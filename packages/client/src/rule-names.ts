@@ -1,15 +1,32 @@
-import { authoredRuleId, type Configuration } from "@ringwall/policy";
+import {
+  type AuthoredRule,
+  authoredRuleId,
+  authoredRules,
+  CLOSED_IN,
+  CLOSED_OUT,
+  type Configuration,
+} from "@ringwall/policy";
+
+/** Returns a rule's name within its ruleset, or its position if it has none: `outbound[0]`. */
+export function authoredRuleName({ rule, list, position }: AuthoredRule): string {
+  return rule.name ?? `${list}[${position}]`;
+}
 
 /** Maps rule ids to `<ruleset>/<rule>` display names. Rendered policies contain only the ids. */
 export function ruleNames(configuration: Configuration): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
   for (const ruleset of configuration.rulesets) {
-    ruleset.rules?.forEach((rule, index) => {
-      const name = rule.name ?? `rules[${index}]`;
-      names.set(authoredRuleId(ruleset.name, rule), `${ruleset.name}/${name}`);
-    });
+    for (const authored of authoredRules(ruleset)) {
+      const id = authoredRuleId(ruleset.name, authored.rule, authored.list);
+      names.set(id, `${ruleset.name}/${authoredRuleName(authored)}`);
+    }
   }
   return names;
+}
+
+/** True for the authored id of the rule by which ordinary rulesets deny what they do not allow. */
+export function isClosingRule(authoredId: string): boolean {
+  return authoredId === CLOSED_IN.authoredId || authoredId === CLOSED_OUT.authoredId;
 }
 
 const UUID = /\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b/gi;

@@ -1,7 +1,12 @@
 import { create, type UnknownEnum } from "@bufbuild/protobuf";
-import { type DeltaChange, OutboundRouteSchema, ResolvedRuleSchema } from "@ringwall/wire";
+import {
+  type DeltaChange,
+  OrderedRuleSchema,
+  OutboundRouteSchema,
+  ResolvedRuleSchema,
+} from "@ringwall/wire";
 import { expect, it, describe as suite } from "vitest";
-import { describe, provenance, RenderedError, ruleId } from "./index.ts";
+import { describe, describeChanges, provenance, RenderedError, ruleId } from "./index.ts";
 
 type Change = DeltaChange["change"];
 
@@ -92,4 +97,27 @@ suite("ruleId and provenance", () => {
   it.each(["", "x", "x/", "/tcp", "x/unspecified", "x/99"])("refuses %j", (id) => {
     expect(() => provenance(id)).toThrow(RenderedError);
   });
+});
+
+it("describeChanges names the action of an ordered rule whose peers change", () => {
+  const deny = create(OrderedRuleSchema, {
+    match: rule,
+    direction: 2,
+    action: 2,
+    tier: 1,
+    order: 7,
+  });
+  const changes: Change[] = [
+    { case: "addPeers", value: peers("a/tcp", ["10.0.0.2/32"]) },
+    { case: "addPeers", value: peers("b/tcp", ["10.0.0.2/32"]) },
+    { case: "removeRuleId", value: "a/tcp" },
+  ];
+  const deltas = changes.map(
+    (change) => ({ $typeName: "ringwall.v1.DeltaChange", change }) as const,
+  );
+  expect(describeChanges(deltas, [deny])).toEqual([
+    "add peers a/tcp +10.0.0.2/32 outbound deny tier=admin order=7",
+    "add peers b/tcp +10.0.0.2/32",
+    "remove rule a/tcp outbound deny tier=admin order=7",
+  ]);
 });

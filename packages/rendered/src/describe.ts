@@ -10,7 +10,7 @@ import {
   protocolName,
   type ResolvedRule,
 } from "@ringwall/wire";
-import { actionName, directionName, tierName } from "./ordered-rule.ts";
+import { actionName, directionName, orderedRuleId, tierName } from "./ordered-rule.ts";
 
 /** Formats a delta change as one human-readable line, without normalising or validating it. */
 export function describe({ change }: DeltaChange): string {
@@ -40,6 +40,32 @@ export function describe({ change }: DeltaChange): string {
   }
 }
 
+/**
+ * Like `describe`, but also says which kind of ordered rule a removal or a change of peers concerns.
+ * Otherwise new peers of a deny rule would read as if they were allowed.
+ *
+ * @param orderedRules The ordered rules of the policy before the changes.
+ */
+export function describeChanges(
+  changes: readonly DeltaChange[],
+  orderedRules: readonly OrderedRule[],
+): string[] {
+  const byId = new Map(orderedRules.map((rule) => [orderedRuleId(rule), rule]));
+  return changes.map((each) => {
+    const rule = byId.get(changedRuleId(each));
+    return rule === undefined ? describe(each) : `${describe(each)} ${placeText(rule)}`;
+  });
+}
+
+function changedRuleId({ change }: DeltaChange): string {
+  if (change.case === "removeRuleId") return change.value;
+  return change.case === "addPeers" || change.case === "removePeers" ? change.value.ruleId : "";
+}
+
+function placeText({ direction, action, tier, order }: OrderedRule): string {
+  return `${directionName(direction)} ${actionName(action)} tier=${tierName(tier)} order=${order}`;
+}
+
 function modeName(mode: EnforcementMode): string {
   return EnforcementModeSchema.value[mode]?.name ?? String(mode);
 }
@@ -56,9 +82,7 @@ function describeOrderedRule(rule: OrderedRule): string {
   return [
     describeRule(rule.match),
     ...(types.length === 0 ? [] : [`types=${types.join(",")}`]),
-    directionName(rule.direction),
-    actionName(rule.action),
-    `tier=${tierName(rule.tier)} order=${rule.order}`,
+    placeText(rule),
   ].join(" ");
 }
 

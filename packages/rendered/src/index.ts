@@ -13,7 +13,7 @@ export {
 } from "./canonical.ts";
 export { assemble, type Content, type ContentLookup, content, references } from "./content.ts";
 export * from "./decide/index.ts";
-export { describe } from "./describe.ts";
+export { describe, describeChanges } from "./describe.ts";
 export { delta, diff } from "./diff.ts";
 export { bodyDigest } from "./digest.ts";
 export { equal } from "./equal.ts";

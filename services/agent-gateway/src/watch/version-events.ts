@@ -1,6 +1,6 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { type WatchNext, WatchServer } from "@ringwall/bus";
-import { describe } from "@ringwall/rendered";
+import { describeChanges } from "@ringwall/rendered";
 import type { Advance } from "@ringwall/streams";
 import {
   AckStatus,
@@ -174,9 +174,13 @@ export class VersionEvents {
       return [`first policy: ${inboundRules.length + orderedRules.length} rules`];
     }
     const step = this.#deltas.between(fromDigest, toDigest);
-    if (step === undefined) return undefined;
+    const before = this.#bodies.get(fromDigest);
+    if (step === undefined || before === undefined) return undefined;
     const { changes } = fromBinary(PolicyDeltaSchema, step);
-    const words = changes.slice(0, MAX_CHANGES_DESCRIBED).map((change) => describe(change));
+    const words = describeChanges(
+      changes.slice(0, MAX_CHANGES_DESCRIBED),
+      before.policy.orderedRules,
+    );
     return changes.length > MAX_CHANGES_DESCRIBED
       ? [...words, `and ${changes.length - MAX_CHANGES_DESCRIBED} more`]
       : words;

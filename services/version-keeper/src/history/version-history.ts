@@ -1,6 +1,6 @@
 import { readAt, type Task, yieldToMailbox } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
-import { describe, diff } from "@ringwall/rendered";
+import { describeChanges, diff } from "@ringwall/rendered";
 import { PART_BYTES, partitionOf } from "@ringwall/streams";
 import { type CallResponseInit, fromHex, type ListHistoryRequest } from "@ringwall/wire";
 import type { ContentStore } from "../content/content-store.ts";
@@ -73,5 +73,6 @@ function* changesOf(
       ? undefined
       : yield* content.policy(past.fromDigest, past.fromVersion, false);
   if (!after.ok || before?.ok === false) return { changes: [], note: "content no longer kept" };
-  return { changes: diff(before?.policy, after.policy).map(describe), note: "" };
+  const changes = diff(before?.policy, after.policy);
+  return { changes: describeChanges(changes, before?.policy.orderedRules ?? []), note: "" };
 }

@@ -1,5 +1,7 @@
 import { ANY_WORKLOAD, FileStore, type PolicyRecord } from "@ringwall/agent";
 import { modeName } from "@ringwall/client";
+import { matchOf, rulesInOrder } from "@ringwall/rendered";
+import { RuleAction, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import { Command } from "commander";
 import type { Out } from "../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
@@ -39,14 +41,30 @@ async function status({ out }: Session, options: LocalOptions): Promise<void> {
 }
 
 function describe({ epoch, digest, policy }: PolicyRecord) {
+  const { inboundRules, orderedRules } = policy;
+  const rules = [...inboundRules, ...orderedRules.map(matchOf)];
   return {
     epoch,
     version: policy.version,
     digest,
     mode: modeName(policy.mode),
-    rules: policy.inboundRules.length,
-    peers: policy.inboundRules.reduce((sum, { peerCidrs }) => sum + peerCidrs.length, 0),
+    rules: rules.length,
+    peers: rules.reduce((sum, { peerCidrs }) => sum + peerCidrs.length, 0),
     routes: policy.outboundRoutes.length,
+    ...(orderedRules.length > 0 && {
+      inbound: countActions(policy, RuleDirection.INBOUND),
+      outbound: countActions(policy, RuleDirection.OUTBOUND),
+    }),
+  };
+}
+
+function countActions(policy: WorkloadPolicy, direction: RuleDirection) {
+  const rules = rulesInOrder(policy, direction);
+  const having = (wanted: RuleAction) => rules.filter(({ action }) => action === wanted).length;
+  return {
+    allow: having(RuleAction.ALLOW),
+    deny: having(RuleAction.DENY),
+    pass: having(RuleAction.PASS),
   };
 }
 
@@ -70,6 +88,13 @@ function statusLines(
     stored === undefined
       ? "stored    nothing"
       : `stored    version ${stored.version}, ${stored.mode}: ${stored.rules} rules, ${stored.peers} peers, ${stored.routes} routes`,
+    ...(["inbound", "outbound"] as const).flatMap((direction) => {
+      const counts = stored?.[direction];
+      if (counts === undefined) return [];
+      return [
+        `${direction.padEnd(10)}${counts.allow} allow, ${counts.deny} deny, ${counts.pass} pass`,
+      ];
+    }),
     inForce === ""
       ? `in force  ${paint.yellow("nothing")}`
       : `in force  ${agrees ? paint.green("the stored policy") : paint.red(other)}`,

@@ -9,7 +9,6 @@ import { formatSelector } from "@ringwall/labels";
 import type {
   AddressGroupSpec,
   Configuration,
-  EntrySpec,
   InventorySpec,
   RulesetSpec,
   SelectorSpec,
@@ -20,6 +19,8 @@ import type {
 import { SERVICE_TAG } from "@ringwall/routes";
 import { Command } from "commander";
 import { labelText } from "../../output/labels.ts";
+import type { Out } from "../../output/out.ts";
+import { entryText, needsOrder, rulesetLines } from "../../output/rulesets.ts";
 import type { Column } from "../../output/table.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 
@@ -31,11 +32,15 @@ interface Listing<Spec> {
   readonly key: (spec: Spec) => string;
   readonly path: (key: string) => string;
   readonly columns: readonly Column<Spec>[];
+  /** Formats the documents if `columns` cannot show them; otherwise returns undefined. */
+  readonly details?: (
+    out: Out,
+    specs: readonly Spec[],
+    layer: (spec: Spec) => string,
+  ) => string[] | undefined;
 }
 
 const selector = (spec: SelectorSpec) => formatSelector(spec);
-const entryText = ({ protocol, ports }: EntrySpec) =>
-  ports === undefined || ports.length === 0 ? protocol : `${protocol}/${ports.join(",")}`;
 
 const RULESETS: Listing<RulesetSpec> = {
   name: "rulesets",
@@ -54,6 +59,8 @@ const RULESETS: Listing<RulesetSpec> = {
       flexible: true,
     },
   ],
+  details: (out, specs, layer) =>
+    specs.some(needsOrder) ? rulesetLines(out, specs, layer) : undefined,
 };
 
 const SERVICES: Listing<ServiceSpec> = {
@@ -177,7 +184,8 @@ async function list<Spec>(
     [listing.name]: chosen.map((spec) => ({ ...spec, layer: layer(spec) })),
   };
   out.result(document, () => [
-    ...out.table([...listing.columns, { title: "LAYER", cell: layer }], chosen),
+    ...(listing.details?.(out, chosen, layer) ??
+      out.table([...listing.columns, { title: "LAYER", cell: layer }], chosen)),
     out.paint.dim(
       count(chosen.length, listing.name === "inventory" ? "unit" : listing.name.slice(0, -1)),
     ),

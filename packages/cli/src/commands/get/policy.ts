@@ -2,6 +2,7 @@ import { toJson } from "@bufbuild/protobuf";
 import { modeName, readConfiguration, readPolicy, ruleNames, shortHex } from "@ringwall/client";
 import { toHex, WorkloadPolicySchema } from "@ringwall/wire";
 import { Command, Option } from "commander";
+import { evaluationOrder, orderedRuleLines } from "../../output/ordered-rules.ts";
 import { routeTable, ruleTable } from "../../output/policy.ts";
 import { paintMode } from "../../output/states.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
@@ -16,7 +17,7 @@ export function getPolicyCommand(context: CommandContext): Command {
   return new Command("policy")
     .summary("the rendered policy of a workload")
     .description(
-      "Shows the policy sent to a workload's agent: its rules with addresses, and its routes.",
+      "Shows the policy sent to a workload's agent: its rules in evaluation order, with addresses, and its routes.",
     )
     .argument("<id>", "workload id")
     .addOption(
@@ -33,6 +34,7 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
   const { out } = session;
   const operator = await session.operator();
   const { policy, answer } = await readPolicy(operator, id, BigInt(options.version));
+  const order = policy.orderedRules.length === 0 ? undefined : evaluationOrder(policy);
   const document = {
     workload: id,
     epoch: answer.epoch,
@@ -40,6 +42,7 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
     configSequence: answer.inputs?.configSequence ?? 0n,
     registryRevision: answer.inputs?.registryRevision ?? 0n,
     policy: toJson(WorkloadPolicySchema, policy),
+    ...(order && { evaluationOrder: order }),
   };
   const names = out.json
     ? new Map<string, string>()
@@ -52,7 +55,9 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
         `registry ${document.registryRevision}`,
       "",
     ];
-    if (policy.inboundRules.length === 0) lines.push("no inbound rules");
+    if (order !== undefined) {
+      for (const line of orderedRuleLines(out, order, names)) lines.push(line);
+    } else if (policy.inboundRules.length === 0) lines.push("no inbound rules");
     else {
       const table = ruleTable(out, policy.inboundRules, ({ ruleId }) => {
         const authored = ruleId.slice(0, ruleId.lastIndexOf("/"));

@@ -1,0 +1,71 @@
+import { isClosingRule } from "@ringwall/client";
+import { actionName, provenance, rulesInOrder, tierName } from "@ringwall/rendered";
+import { formatProtocolPorts, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
+import type { Out } from "./out.ts";
+import type { Paint } from "./paint.ts";
+
+/** A rendered rule as `get policy` shows it. */
+export interface ShownRule {
+  readonly id: string;
+  readonly tier: string;
+  readonly order: number;
+  readonly action: string;
+  /** For example `443/tcp`, `gre` or `icmp/echo-request`. */
+  readonly traffic: readonly string[];
+  readonly peers: readonly string[];
+}
+
+/** The rules of a policy for each direction, in the order in which a host evaluates them. */
+export type EvaluationOrder = Readonly<Record<"inbound" | "outbound", readonly ShownRule[]>>;
+
+/** Merges a policy's two rule lists into evaluation order. */
+export function evaluationOrder(policy: WorkloadPolicy): EvaluationOrder {
+  const shown = (direction: RuleDirection) =>
+    rulesInOrder(policy, direction).map((rule) => ({
+      id: rule.id,
+      tier: tierName(rule.tier),
+      order: rule.order,
+      action: actionName(rule.action),
+      traffic: formatProtocolPorts(rule),
+      peers: rule.peerCidrs,
+    }));
+  return { inbound: shown(RuleDirection.INBOUND), outbound: shown(RuleDirection.OUTBOUND) };
+}
+
+/** Colours an action. A deny is also in capitals, so that it stands out without colour. */
+export function paintAction(action: string, paint: Paint): string {
+  if (action === "deny") return paint.red("DENY");
+  return action === "allow" ? paint.green(action) : paint.yellow(action);
+}
+
+/** Formats one table for each direction that has rules, each ending with the default. */
+export function orderedRuleLines(
+  out: Out,
+  { inbound, outbound }: EvaluationOrder,
+  names: ReadonlyMap<string, string>,
+): string[] {
+  const nameOf = ({ id }: ShownRule) => {
+    if (id === "") return "(no match)";
+    const { authoredId } = provenance(id);
+    return isClosingRule(authoredId) ? "(the rest)" : (names.get(authoredId) ?? id);
+  };
+  const table = (rules: readonly ShownRule[], peers: string, action: string) =>
+    out.table<ShownRule>(
+      [
+        { title: "TIER", cell: ({ tier }) => tier },
+        { title: "ACTION", cell: (rule) => paintAction(rule.action, out.paint) },
+        { title: "RULE", cell: nameOf, flexible: true },
+        { title: "TRAFFIC", cell: ({ traffic }) => traffic.join(" "), flexible: true, whole: true },
+        { title: peers, cell: (rule) => rule.peers.join(" ") || "none", flexible: true },
+      ],
+      [...rules, { id: "", tier: "default", order: 0, action, traffic: ["any"], peers: ["any"] }],
+    );
+  return [
+    `${out.paint.bold("Inbound")}: the first match decides; pass skips to the next tier`,
+    ...table(inbound, "FROM", "deny"),
+    "",
+    ...(outbound.length === 0
+      ? [`${out.paint.bold("Outbound")}: no rules, so everything is allowed`]
+      : [out.paint.bold("Outbound"), ...table(outbound, "TO", "allow")]),
+  ];
+}

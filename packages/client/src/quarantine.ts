@@ -1,0 +1,156 @@
+/**
+ * Quarantines are ordinary documents: admin rulesets named `quarantine.<key>…`, and labels in the
+ * inventory units of the hosts. Every deny is the first rule of a ruleset with priority 0. No rule
+ * has a lower order, and a deny wins a tie, so nothing can precede it.
+ */
+import { EVERY_WORKLOAD, isLabelValue } from "@ringwall/labels";
+import {
+  type Configuration,
+  containsCidr,
+  type PeerSpec,
+  type RuleSpec,
+  type RulesetSpec,
+  type SelectorSpec,
+} from "@ringwall/policy";
+import { toHex } from "@ringwall/wire";
+import { sha256 } from "./blobs.ts";
+
+/** Marks a quarantined workload. The value is its `quarantineKey`. */
+export const QUARANTINE_LABEL = "ringwall/quarantine";
+
+/** Marks a workload that may connect to a quarantined one. The value is its own `quarantineKey`. */
+export const FORENSICS_LABEL = "ringwall/forensics";
+
+/** Holds the mode that a release restores, or `inherited` if the workload's own unit set none. */
+export const PREVIOUS_MODE_LABEL = "ringwall/mode-before-quarantine";
+
+/** A key leaves room for the longest ruleset name, which can have 63 characters. */
+const MAX_KEY_LENGTH = 42;
+const EVERYWHERE = ["0.0.0.0/0", "::/0"];
+const RULESET_NAME = /^quarantine\.([a-z0-9_-]+)(?:\.(?:host|outbound|allow))?$/;
+
+/** The isolation of one workload. */
+export interface Quarantine {
+  readonly workload: string;
+  /** The workload's addresses when it was quarantined, as prefixes. */
+  readonly addresses: readonly string[];
+  /** Prefixes that may connect to the workload, including the addresses of `allowedWorkloads`. */
+  readonly allowedPrefixes: readonly string[];
+  /** Workloads that are exempt from the outbound deny rule. */
+  readonly allowedWorkloads: readonly string[];
+}
+
+/** A quarantine in a configuration. */
+export interface StoredQuarantine extends Quarantine {
+  readonly rulesets: readonly RulesetSpec[];
+}
+
+/** Returns a form of a workload id that fits in label values and ruleset names. */
+export function quarantineKey(id: string): string {
+  if (id.length <= MAX_KEY_LENGTH && isLabelValue(id)) return id;
+  const digest = toHex(sha256(new TextEncoder().encode(id))).slice(0, 12);
+  return `${id.replace(/^[_-]*/, "").slice(0, 28) || "id"}-${digest}`;
+}
+
+/** Returns the rulesets that implement a quarantine. */
+export function quarantineRulesets(quarantine: Quarantine): RulesetSpec[] {
+  const { workload, addresses, allowedPrefixes, allowedWorkloads } = quarantine;
+  const key = quarantineKey(workload);
+  const ruleset = (suffix: string, scope: SelectorSpec, lists: Partial<RulesetSpec>) =>
+    ({ name: `quarantine.${key}${suffix}`, tier: "admin", priority: 0, scope, ...lists }) as const;
+  const own = { [QUARANTINE_LABEL]: [key] };
+  // The prefixes hold if the host drops an address. The selector covers those that it reports later.
+  const host = [...addresses.map(prefixPeer), { workloads: own }];
+  const allowed = allowedPrefixes.map(prefixPeer);
+  const denyFrom = { rules: [rule("deny-from", "deny", host)] };
+  const denyTo = { outbound: [rule("deny-to", "deny", host)] };
+  const onHost = ruleset(".host", own, {
+    rules: [
+      rule("deny-in", "deny", everywhereExcept(allowedPrefixes)),
+      ...(allowed.length === 0 ? [] : [rule("forensics", "allow", allowed)]),
+    ],
+    outbound: [rule("deny-out", "deny", everywhereExcept([]))],
+  });
+  if (allowedWorkloads.length === 0) {
+    return [ruleset("", EVERY_WORKLOAD, { ...denyFrom, ...denyTo }), onHost];
+  }
+  const forensics = allowedWorkloads.map(quarantineKey);
+  // Only the recorded addresses: the host must not open more destinations by reporting them.
+  const allowTo =
+    addresses.length === 0 ? [] : [rule("forensics", "allow", addresses.map(prefixPeer))];
+  return [
+    ruleset("", EVERY_WORKLOAD, denyFrom),
+    onHost,
+    ruleset(".outbound", { ...EVERY_WORKLOAD, [`${FORENSICS_LABEL}!`]: forensics }, denyTo),
+    ruleset(".allow", { [FORENSICS_LABEL]: forensics }, { outbound: allowTo }),
+  ];
+}
+
+function rule(name: string, action: "allow" | "deny", peers: readonly PeerSpec[]): RuleSpec {
+  return { name, action, peers, entries: [{ protocol: "any" }] };
+}
+
+function prefixPeer(cidr: string): PeerSpec {
+  return { cidr };
+}
+
+function everywhereExcept(prefixes: readonly string[]): PeerSpec[] {
+  return EVERYWHERE.map((cidr) => {
+    const except = prefixes.filter((prefix) => containsCidr(cidr, prefix));
+    return except.length === 0 ? { cidr } : { cidr, except };
+  });
+}
+
+/** Returns the quarantines of a configuration, in order of their workload ids. */
+export function findQuarantines({ rulesets, inventory }: Configuration): StoredQuarantine[] {
+  const byKey = new Map<string, RulesetSpec[]>();
+  for (const ruleset of rulesets) {
+    const key = ruleset.tier === "admin" ? RULESET_NAME.exec(ruleset.name)?.[1] : undefined;
+    if (key !== undefined) byKey.set(key, [...(byKey.get(key) ?? []), ruleset]);
+  }
+  if (byKey.size === 0) return [];
+  const idsByKey = new Map<string, string>();
+  for (const { workload, labels = {} } of inventory) {
+    const key = labels[QUARANTINE_LABEL] ?? labels[FORENSICS_LABEL];
+    if (key !== undefined && workload !== undefined) idsByKey.set(key, workload);
+  }
+  const idOf = (key: string) => idsByKey.get(key) ?? key;
+  return Array.from(byKey, ([key, own]) => {
+    const named = (suffix: string) => own.find(({ name }) => name === `quarantine.${key}${suffix}`);
+    const prefixesOf = (found: RuleSpec | undefined) =>
+      found?.peers.flatMap(({ cidr }) => cidr ?? []) ?? [];
+    return {
+      workload: idOf(key),
+      addresses: prefixesOf(named("")?.rules?.[0]),
+      allowedPrefixes: prefixesOf(named(".host")?.rules?.[1]),
+      allowedWorkloads: (named(".allow")?.scope[FORENSICS_LABEL] ?? []).map(idOf),
+      rulesets: own,
+    };
+  }).sort((a, b) => (a.workload < b.workload ? -1 : 1));
+}
+
+/**
+ * Returns the workloads whose quarantine a change would remove or alter, wholly or in part.
+ *
+ * @param weakened Workloads that the change takes out of enforced mode.
+ */
+export function findLiftedQuarantines(
+  before: Configuration,
+  after: Configuration,
+  weakened: readonly string[],
+): string[] {
+  const quarantines = findQuarantines(before);
+  if (quarantines.length === 0) return [];
+  const kept = new Map(after.rulesets.map((ruleset) => [ruleset.name, ruleset]));
+  const isKept = (ruleset: RulesetSpec) =>
+    JSON.stringify(kept.get(ruleset.name)) === JSON.stringify(ruleset);
+  const labelOf = ({ inventory }: Configuration, id: string) =>
+    inventory.find(({ workload }) => workload === id)?.labels?.[QUARANTINE_LABEL];
+  return quarantines
+    .filter(({ workload, rulesets }) => {
+      const label = labelOf(before, workload);
+      const losesLabel = label !== undefined && label !== labelOf(after, workload);
+      return losesLabel || weakened.includes(workload) || !rulesets.every(isKept);
+    })
+    .map(({ workload }) => workload);
+}

@@ -25,6 +25,7 @@ import { modeCommand } from "./commands/mode.ts";
 import { operatorCommand } from "./commands/operator.ts";
 import { planCommand } from "./commands/plan.ts";
 import { pullCommand } from "./commands/pull.ts";
+import { quarantineCommand } from "./commands/quarantine.ts";
 import { renderCommand } from "./commands/render.ts";
 import { rollbackCommand } from "./commands/rollback.ts";
 import { serveCommand } from "./commands/serve.ts";
@@ -66,7 +67,15 @@ const GROUPS: readonly (readonly [string, readonly CommandFactory[]])[] = [
   ],
   [
     "Change:",
-    [applyCommand, deleteCommand, labelCommand, modeCommand, rollbackCommand, confirmCommand],
+    [
+      applyCommand,
+      deleteCommand,
+      labelCommand,
+      modeCommand,
+      quarantineCommand,
+      rollbackCommand,
+      confirmCommand,
+    ],
   ],
   [
     "Declare:",

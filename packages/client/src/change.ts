@@ -40,6 +40,8 @@ export interface Change {
    * Default: agents' versions are not checked.
    */
   readonly expectFrozen?: number;
+  /** True if the change may lift or alter quarantines. Any other change that would is refused. */
+  readonly editsQuarantines?: boolean;
   /** Id of the pending commit to confirm. A confirmation changes nothing else. */
   readonly confirms?: Uint8Array;
   /** New contents of the ledger, which lists the files that a declared repo owns. Default: keep. */

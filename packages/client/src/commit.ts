@@ -20,6 +20,7 @@ import { shortHex } from "./hex.ts";
 import { wireLayer } from "./live-file.ts";
 import { modeEffect, NO_EFFECT } from "./mode-effect.ts";
 import { apiFailure, type Operator } from "./operator.ts";
+import { checkQuarantinesKept } from "./quarantine-guard.ts";
 import type { LiveTree } from "./tree.ts";
 
 /** Result of submitting a change. */
@@ -58,6 +59,7 @@ export async function submit(operator: Operator, change: Change): Promise<Commit
   const asked = change.dryRun ? [] : (change.judgeModes?.(foreseen) ?? []);
   const { agents, unchecked } = await checkFrozen(operator, change);
   const weakened = [...new Set([...foreseen.weakened, ...asked])];
+  await checkQuarantinesKept(operator, change, weakened);
   const kept = foreseen.kept.filter((id) => !asked.includes(id));
   const modes = { ...foreseen, weakened, kept, ...agents };
   let outcome = await append(operator, change, weakened.slice(0, WEAKENED_PER_COMMIT));

@@ -43,6 +43,8 @@ export interface Edit {
   readonly tree: LiveTree;
   readonly puts: readonly Put[];
   readonly removals?: readonly Removal[];
+  /** True if the edit may lift or alter quarantines. */
+  readonly editsQuarantines?: boolean;
   /** Callback that can veto the edit's effect on modes. See Change. */
   readonly judgeModes?: Change["judgeModes"];
   /** Hosts that the author explicitly takes out of enforced mode. */
@@ -52,8 +54,12 @@ export interface Edit {
 }
 
 /** An edit that was committed. */
-export interface EditResult extends CommitResult, Pick<Edit, "weakened"> {
+export interface EditResult<Made extends Edit = Edit> extends CommitResult, Pick<Edit, "weakened"> {
+  /** The edit of the attempt that was accepted. */
+  readonly edit: Made;
+  /** The files that changed. */
   readonly puts: readonly Put[];
+  readonly removals: readonly Removal[];
   /** Observed flows that the edit denies. Undefined if not requested or unavailable. */
   readonly seen: FlowImpact | undefined;
 }
@@ -65,11 +71,11 @@ const ATTEMPTS = 5;
  * again on the new tree. That is safe because an edit sets values rather than replacing whole files
  * with stale copies.
  */
-export async function commitEdit(
+export async function commitEdit<Made extends Edit>(
   session: Session,
   options: EditOptions & { readonly message: string },
-  edit: (operator: Operator) => Promise<Edit>,
-): Promise<EditResult> {
+  edit: (operator: Operator) => Promise<Made>,
+): Promise<EditResult<Made>> {
   const operator = await session.operator();
   for (let attempt = 1; ; attempt += 1) {
     const edited = await edit(operator);
@@ -83,6 +89,7 @@ export async function commitEdit(
       environment: await environmentFor(operator, tree, session.globals.environment),
       dryRun: options.dryRun === true,
       ...toChangeOptions(options),
+      editsQuarantines: edited.editsQuarantines === true,
       ...(judgeModes && { judgeModes }),
     };
     // Check before committing: afterwards, no flow would count as newly denied.
@@ -92,7 +99,8 @@ export async function commitEdit(
         : undefined;
     const outcome = await submit(operator, change);
     if (outcome.kind !== "conflict") {
-      return { ...requireAccepted(outcome, () => undefined), puts: changed, weakened, seen };
+      const accepted = requireAccepted(outcome, () => undefined);
+      return { ...accepted, edit: edited, puts: changed, removals, weakened, seen };
     }
     if (attempt === ATTEMPTS) throw conflictError(outcome.head);
   }

@@ -8,6 +8,7 @@ export interface UnitEdit {
   readonly labels?: Readonly<Record<string, string>>;
   readonly removeLabels?: readonly string[];
   readonly mode?: ModeName;
+  readonly removeMode?: boolean;
 }
 
 /** A workload's own inventory document: the effective copy, or the one to be created. */
@@ -37,12 +38,15 @@ export function ownUnit(tree: LiveTree, configuration: Configuration, workload: 
 /** Applies an edit to an inventory document's YAML, preserving comments and key order. */
 export function editUnit(text: string, edit: UnitEdit): string {
   const document = parseDocument(text);
-  for (const key of edit.removeLabels ?? []) document.deleteIn(["labels", key]);
+  if (isMap(document.get("labels"))) {
+    for (const key of edit.removeLabels ?? []) document.deleteIn(["labels", key]);
+  }
   for (const [key, value] of Object.entries(edit.labels ?? {})) {
     if (!isMap(document.get("labels"))) document.set("labels", document.createNode({}));
     document.setIn(["labels", key], value);
   }
   if (edit.mode !== undefined) document.set("mode", edit.mode);
+  if (edit.removeMode === true) document.delete("mode");
   dropEmptyLabels(document);
   return document.toString({ lineWidth: 0 });
 }

@@ -1,0 +1,107 @@
+import {
+  effectiveFile,
+  type FleetSnapshot,
+  FORENSICS_LABEL,
+  findQuarantines,
+  type Operator,
+  PREVIOUS_MODE_LABEL,
+  type Put,
+  QUARANTINE_LABEL,
+  type Quarantine,
+  quarantineKey,
+  quarantineRulesets,
+  type Removal,
+  readTexts,
+} from "@ringwall/client";
+import { pathOf, type RulesetSpec } from "@ringwall/policy";
+import { editUnit, newUnit, ownUnit, type UnitEdit, unitPut } from "../../input/inventory-unit.ts";
+import { rulesetText } from "../../output/ruleset-text.ts";
+
+const HEADER = "# Written by `ringwall quarantine`. Lift it with --release.\n";
+
+/** The files that a commit writes and removes to change quarantines. */
+export interface QuarantineFiles {
+  readonly puts: readonly Put[];
+  readonly removals: readonly Removal[];
+  /** Released workloads that only their quarantine had enforced. */
+  readonly unenforced: readonly string[];
+}
+
+/** Returns the files that add or replace the quarantines in `added` and lift those in `released`. */
+export async function quarantineFiles(
+  operator: Operator,
+  fleet: FleetSnapshot,
+  added: readonly Quarantine[],
+  released: readonly string[],
+): Promise<QuarantineFiles> {
+  const { tree, configuration } = fleet;
+  const touched = new Set([...added.map(({ workload }) => workload), ...released]);
+  const existing = findQuarantines(configuration);
+  const replaced = existing.filter(({ workload }) => touched.has(workload));
+  const remaining = [...existing.filter(({ workload }) => !touched.has(workload)), ...added];
+
+  const puts = added.flatMap(quarantineRulesets).map((spec): Put => {
+    const path = rulesetPath(spec);
+    const layer = effectiveFile(tree, path)?.layer ?? "environment";
+    return { layer, path, bytes: Buffer.from(HEADER + rulesetText([spec])) };
+  });
+  const obsolete = new Set(replaced.flatMap(({ rulesets }) => rulesets.map(rulesetPath)));
+  for (const { path } of puts) obsolete.delete(path);
+  const removals: Removal[] = tree.files.filter(({ path }) => obsolete.has(path));
+
+  const edits: [id: string, edit: UnitEdit][] = [];
+  const modes = new Map(fleet.workloads.map(({ workload, mode }) => [workload.id, mode]));
+  const specOf = (id: string) => configuration.inventory.find(({ workload }) => workload === id);
+  for (const { workload: id } of added) {
+    edits.push([id, { labels: { [QUARANTINE_LABEL]: quarantineKey(id) } }]);
+    if (modes.get(id) === "enforced") continue;
+    const labels = { [PREVIOUS_MODE_LABEL]: specOf(id)?.mode ?? "inherited" };
+    edits.push([id, { labels, mode: "enforced" }]);
+  }
+  const unenforced: string[] = [];
+  for (const id of released) {
+    const spec = specOf(id);
+    if (spec === undefined) continue;
+    edits.push([id, { removeLabels: [QUARANTINE_LABEL, PREVIOUS_MODE_LABEL] }]);
+    const mode = spec.labels?.[PREVIOUS_MODE_LABEL];
+    if (mode === "visibility" || mode === "simulation") edits.push([id, { mode }]);
+    else if (mode === "inherited") edits.push([id, { removeMode: true }]);
+    else continue;
+    unenforced.push(id);
+  }
+  const forensics = new Set(remaining.flatMap(({ allowedWorkloads }) => allowedWorkloads));
+  for (const id of new Set([...added, ...replaced].flatMap((each) => each.allowedWorkloads))) {
+    if (forensics.has(id)) edits.push([id, { labels: { [FORENSICS_LABEL]: quarantineKey(id) } }]);
+    else if (specOf(id) !== undefined) edits.push([id, { removeLabels: [FORENSICS_LABEL] }]);
+  }
+  const units = await editUnits(operator, fleet, edits);
+  return { puts: [...puts, ...units.puts], removals: [...removals, ...units.removals], unenforced };
+}
+
+function rulesetPath(spec: RulesetSpec): string {
+  return pathOf({ kind: "Ruleset", spec });
+}
+
+/** Applies edits to the workloads' own inventory units. Removes a unit that ends up empty. */
+async function editUnits(
+  operator: Operator,
+  { tree, configuration }: FleetSnapshot,
+  edits: readonly (readonly [id: string, edit: UnitEdit])[],
+): Promise<Pick<QuarantineFiles, "puts" | "removals">> {
+  const units = new Map(edits.map(([id]) => [id, ownUnit(tree, configuration, id)]));
+  const files = [...units.values()].flatMap(({ file }) => file ?? []);
+  const stored = new Map((await readTexts(operator, files)).map(({ path, text }) => [path, text]));
+  const puts: Put[] = [];
+  const removals: Removal[] = [];
+  for (const [id, unit] of units) {
+    const text = edits.reduce(
+      (before, [target, edit]) => (target === id ? editUnit(before, edit) : before),
+      stored.get(unit.path) ?? newUnit(unit.name, id),
+    );
+    // Removing a copy that hides one in the core layer would bring that one into force.
+    const isOnlyCopy = tree.files.filter(({ path }) => path === unit.path).length === 1;
+    if (isOnlyCopy && text === editUnit(newUnit(unit.name, id), {})) removals.push(unit);
+    else puts.push(unitPut(unit, text));
+  }
+  return { puts, removals };
+}

@@ -1,0 +1,131 @@
+import {
+  ALWAYS_ACCEPT_FACT,
+  count,
+  type FleetSnapshot,
+  formatIdList,
+  hasNeverEnforced,
+  type Quarantine,
+} from "@ringwall/client";
+import { groupBy } from "@ringwall/policy";
+import { normalizeCidr } from "@ringwall/rendered";
+import { AgentState, type WorkloadStatus } from "@ringwall/wire";
+
+/** Traffic that some agents let through whatever the policy says. */
+export interface ExemptTraffic {
+  /** As agents report it, for example `tcp/22`. */
+  readonly traffic: string;
+  readonly workloads: readonly string[];
+}
+
+/** What a quarantine cannot cut. All lists hold workload ids unless noted. */
+export interface QuarantineGaps {
+  /** Peers in another mode or without an agent. Only the host's own rules protect them. */
+  readonly notEnforced: readonly string[];
+  /** Enforced peers and hosts that cannot take a new policy now. */
+  readonly notReachable: readonly string[];
+  /** Quarantined workloads that no agent enforces. Only their peers' rules hold. */
+  readonly withoutAgent: readonly string[];
+  /** Quarantined workloads that had no address to record. */
+  readonly withoutAddress: readonly string[];
+  readonly alwaysAccept: readonly ExemptTraffic[];
+  readonly alwaysSend: readonly ExemptTraffic[];
+  /** Traffic that only processes of the agent's user may always send. */
+  readonly alwaysSendAgent: readonly ExemptTraffic[];
+  /** Workloads whose always-accept and always-send ports are unknown. */
+  readonly unknownPorts: readonly string[];
+  /** Always true: a new rule does not reliably end connections that are already open. */
+  readonly establishedConnections: true;
+}
+
+const UPDATING_STATES = [AgentState.SYNCED, AgentState.PENDING];
+
+/** Finds what some quarantines leave open. `statuses` is empty if no gateway answers. */
+export function findGaps(
+  { workloads, records }: FleetSnapshot,
+  statuses: readonly WorkloadStatus[],
+  quarantines: readonly Quarantine[],
+): QuarantineGaps {
+  const hosts = new Set(quarantines.map(({ workload }) => workload));
+  const byId = new Map(statuses.map((status) => [status.workload, status]));
+  const notEnforced: string[] = [];
+  const withoutAgent: string[] = [];
+  const enforcing: string[] = [];
+  for (const { workload, mode } of workloads) {
+    const { id } = workload;
+    const hasAgent = !hasNeverEnforced(records.get(id), byId.get(id));
+    if (hasAgent && (mode === "enforced" || hosts.has(id))) enforcing.push(id);
+    else (hosts.has(id) ? withoutAgent : notEnforced).push(id);
+  }
+  const exempt = (fact: string): ExemptTraffic[] => {
+    const entries = enforcing.flatMap((id) =>
+      (byId.get(id)?.facts[fact] ?? "").split(",").map((traffic) => ({ id, traffic })),
+    );
+    return Array.from(
+      groupBy(entries, ({ traffic }) => traffic),
+      ([traffic, found]) => ({ traffic, workloads: [...new Set(found.map(({ id }) => id))] }),
+    ).filter(({ traffic }) => traffic !== "");
+  };
+  return {
+    notEnforced,
+    notReachable: enforcing.filter(
+      (id) => !UPDATING_STATES.some((state) => state === byId.get(id)?.state),
+    ),
+    withoutAgent,
+    withoutAddress: quarantines.flatMap(({ workload, addresses }) =>
+      addresses.length === 0 ? [workload] : [],
+    ),
+    alwaysAccept: exempt(ALWAYS_ACCEPT_FACT),
+    alwaysSend: exempt("always_send"),
+    alwaysSendAgent: exempt("always_send_agent"),
+    unknownPorts: enforcing.filter((id) => byId.get(id)?.facts[ALWAYS_ACCEPT_FACT] === undefined),
+    establishedConnections: true,
+  };
+}
+
+/** Formats the gaps as an indented list. */
+export function gapLines(gaps: QuarantineGaps): string[] {
+  const listed = (title: string, ids: readonly string[]) =>
+    ids.length === 0 ? [] : [`  ${title} (${ids.length}):`, `    ${formatIdList(ids)}`];
+  const ports = (title: string, entries: readonly ExemptTraffic[]) => {
+    const byHosts = groupBy(entries, ({ workloads }) =>
+      workloads.length <= 3 ? workloads.join(", ") : count(workloads.length, "host"),
+    );
+    return Array.from(
+      byHosts,
+      ([hosts, found]) =>
+        `  ${title} ${found.map(({ traffic }) => traffic).join(", ")} on ${hosts}`,
+    );
+  };
+  return [
+    "Not cut:",
+    ...listed("peers that are not enforced, so only the host's rules apply", gaps.notEnforced),
+    ...listed("hosts that cannot take a new policy now", gaps.notReachable),
+    ...listed("quarantined without an agent, so only peers' rules apply", gaps.withoutAgent),
+    ...listed("quarantined without a known address", gaps.withoutAddress),
+    ...ports("always-accept", gaps.alwaysAccept),
+    ...ports("always-send", gaps.alwaysSend),
+    ...ports("the agent's user may send", gaps.alwaysSendAgent),
+    ...listed("hosts whose always-accept and always-send ports are unknown", gaps.unknownPorts),
+    "  established connections, unless an agent runs with --cut-established",
+  ];
+}
+
+/** Returns the other workloads that share a quarantined address, and so are cut off at it too. */
+export function findSharedAddresses(
+  { workloads }: FleetSnapshot,
+  quarantines: readonly Quarantine[],
+): { address: string; workloads: string[] }[] {
+  const hosts = new Set(quarantines.map(({ workload }) => workload));
+  const denied = new Set(quarantines.flatMap(({ addresses }) => addresses));
+  const shared = workloads
+    .filter(({ workload }) => !hosts.has(workload.id))
+    .flatMap(({ workload: { id, addresses } }) =>
+      addresses
+        .filter((address) => denied.has(normalizeCidr(address)))
+        .map((address) => ({ id, address })),
+    );
+  return Array.from(
+    groupBy(shared, ({ address }) => address),
+    ([address, found]) => ({ address, workloads: found.map(({ id }) => id) }),
+  );
+}

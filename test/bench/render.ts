@@ -10,6 +10,9 @@
  * - `change` reports microseconds for (d) one change in a fleet of 10k, 100k or 250k workloads,
  *   until every new object is encoded.
  *
+ * With RINGWALL_BENCH_ORDERED=1, every ruleset also has outbound rules, and every workload has admin
+ * and baseline guardrails.
+ *
  * `cpu` is the thread's CPU time, which other load barely affects. It is counted in ticks, so only
  * its mean is meaningful for short changes.
  */

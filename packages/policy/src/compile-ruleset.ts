@@ -89,7 +89,8 @@ export function compileDependencies(spec: RulesetSpec): {
   // Plain loops: the engine calls this for every ruleset, and `flatMap` is several times slower.
   const services: string[] = [];
   const addressGroups: string[] = [];
-  for (const { rule } of authoredRules(spec)) {
+  const { rules = [], outbound } = spec;
+  for (const rule of outbound === undefined ? rules : [...rules, ...outbound]) {
     for (const service of rule.services ?? []) services.push(service);
     for (const peer of rule.peers) {
       if (hasExcept(peer) && peer.addressGroup !== undefined) addressGroups.push(peer.addressGroup);
@@ -117,7 +118,7 @@ function compileRule(
   const isInbound = list === "rules";
   const listed = isInbound ? "inbound" : "outbound";
   // Admission refuses a direction that contradicts the list.
-  if (rule.enabled === false || (rule.direction ?? listed).trim().toLowerCase() !== listed)
+  if (rule.enabled === false || (rule.direction?.trim().toLowerCase() ?? listed) !== listed)
     return [];
   const authoredId = authoredRuleId(spec.name, rule, list);
   const action = ACTIONS[rule.action ?? "allow"];

@@ -45,6 +45,31 @@ function configuration(rules: number, groups: readonly string[][]): SourceChange
   return { kind: "configuration", configuration: whole };
 }
 
+/** Mirrors every rule as an outbound rule, and adds a baseline rule for three protocols. */
+function withOrderedRules(change: SourceChange): SourceChange {
+  assert(change.kind === "configuration");
+  const mirrored = change.configuration.rulesets.map((ruleset) => ({
+    ...ruleset,
+    outbound: (ruleset.rules ?? []).map((rule) => ({ ...rule, id: `out-${rule.id}` })),
+  }));
+  const entries = [
+    { protocol: "gre" },
+    { protocol: "sctp", ports: ["0-9"] },
+    { protocol: "icmp", types: ["echo-request"] },
+  ];
+  const rules = [{ id: "baseline", peers: [{ cidr: "::/0" }], entries }];
+  const baseline = {
+    name: "baseline",
+    tier: "baseline" as const,
+    scope: { guarded: ["yes"] },
+    rules,
+  };
+  return {
+    ...change,
+    configuration: { ...change.configuration, rulesets: [...mirrored, baseline] },
+  };
+}
+
 const guarded: SourceChange = {
   kind: "workload",
   workload: { ...makeWorkload(0, { guarded: "yes" }), id: "guarded" },
@@ -113,5 +138,19 @@ describe("the engine's policy limits", { timeout: 180_000 }, () => {
     expect(checked.flush([guarded, configuration(8_193, [["10.0.0.0/8"]])])).toBe(
       "rulesPerPolicy: 8193, allowed are 8192",
     );
+  });
+
+  it("count ordered rules, and each closing rule once", () => {
+    const plain = configuration(4_094, [["10.0.0.0/8"]]);
+    const checked = new Checked();
+    // 4,094 rules in each direction, three baseline rules, `closed-in` and `closed-out`.
+    expect(checked.flush([guarded, withOrderedRules(plain)])).toBe(
+      "rulesPerPolicy: 8193, allowed are 8192",
+    );
+  });
+
+  it("count the bytes of ordered rules", () => {
+    const large = withOrderedRules(configuration(10, [prefixes(45_000, v6)]));
+    expect(new Checked().flush([guarded, large])).toMatch(/^policyBytes: /);
   });
 });

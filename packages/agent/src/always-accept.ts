@@ -1,33 +1,89 @@
+/** The traffic that a host exempts from its policy: `--always-accept` and `--always-send`. */
+import {
+  formatProtocolPorts,
+  type ProtocolPorts,
+  parseProtocol,
+  parseProtocolPorts,
+  protocolHasPorts,
+  protocolName,
+  protocolProblem,
+} from "@ringwall/wire";
 import { AgentError } from "./errors.ts";
-import type { AlwaysAccept } from "./nftables/compile.ts";
+
+/** A port or a protocol that stays open whatever the policy says. */
+export interface AlwaysAccept {
+  /** A protocol name, such as `tcp`, `vrrp` or `ip-89`. */
+  readonly protocol: string;
+  /** A single TCP, UDP or SCTP port. Ignored if `ports` is present. */
+  readonly port: number;
+  /** Port ranges or ICMP types. Empty for the whole protocol. */
+  readonly ports?: ProtocolPorts["ports"];
+}
+
+/** DNS over UDP and TCP. */
+export const DNS: readonly AlwaysAccept[] = [
+  { protocol: "udp", port: 53 },
+  { protocol: "tcp", port: 53 },
+];
+
+/** The `--always-send` entry that subjects DNS to the policy. */
+const NO_DNS = "no-dns";
 
 /**
- * Parses the ports that stay open under any policy: entries such as `tcp/22` or `udp/68`, separated
- * by commas or newlines. `#` starts a comment. Throws AgentError `option-invalid`.
+ * Parses the traffic that is accepted under any policy: entries such as `tcp/22`, `68/udp` or `vrrp`,
+ * separated by commas or newlines. `#` starts a comment. Throws AgentError `option-invalid`.
  */
 export function parseAlwaysAccept(text: string): readonly AlwaysAccept[] {
+  return splitEntries(text).map((entry) => parseEntry("always-accept", entry));
+}
+
+/**
+ * Like `parseAlwaysAccept`, for the traffic that a host may send under any policy. The result
+ * includes DNS unless the list has the entry `no-dns`.
+ */
+export function parseAlwaysSend(text: string): readonly AlwaysAccept[] {
+  const entries = splitEntries(text);
+  const listed = entries.filter((entry) => entry !== NO_DNS);
+  const parsed = listed.map((entry) => parseEntry("always-send", entry));
+  return entries.includes(NO_DNS) ? parsed : [...DNS, ...parsed];
+}
+
+/** Formats always-accept or always-send entries as a comma-separated list. */
+export function formatAlwaysAccept(ports: readonly AlwaysAccept[]): string {
+  return ports.flatMap((each) => formatProtocolPorts(trafficOf(each), "protocol-first")).join(",");
+}
+
+/** Returns the traffic that an entry covers. Throws AgentError `option-invalid`. */
+export function trafficOf({ protocol: name, port, ports }: AlwaysAccept): ProtocolPorts {
+  const protocol = parseProtocol(name);
+  if (protocol === undefined) throw new AgentError("option-invalid", protocolProblem(name));
+  if (ports !== undefined) return { protocol, ports };
+  return { protocol, ports: protocolHasPorts(protocol) ? [{ start: port, end: port }] : [] };
+}
+
+function splitEntries(text: string): string[] {
   return text
     .split("\n")
     .map((line) => line.replace(/#.*$/, ""))
     .flatMap((line) => line.split(","))
     .map((entry) => entry.trim())
-    .filter((entry) => entry !== "")
-    .map(parseEntry);
+    .filter((entry) => entry !== "");
 }
 
-/** Formats always-accept ports as a comma-separated list. */
-export function formatAlwaysAccept(ports: readonly AlwaysAccept[]): string {
-  return ports.map(({ protocol, port }) => `${protocol}/${port}`).join(",");
-}
-
-function parseEntry(entry: string): AlwaysAccept {
-  const match = /^(tcp|udp)\/(\d{1,5})$/.exec(entry);
-  const port = Number(match?.[2]);
-  if (match === null || port < 1 || port > 65_535) {
-    throw new AgentError(
-      "option-invalid",
-      `always-accept entry "${entry}" is not tcp/<port> or udp/<port> with a port from 1 to 65535`,
-    );
+function parseEntry(option: string, entry: string): AlwaysAccept {
+  const invalid = (problem: string) =>
+    new AgentError("option-invalid", `${option} entry "${entry}" is not valid: ${problem}`);
+  // Someone who writes 22 means SSH. Reading it as an IP protocol would lock them out.
+  if (/^\d+$/.test(entry)) {
+    throw invalid("write a port as tcp/22 or udp/53, and an IP protocol number as ip-89");
   }
-  return { protocol: match[1] === "tcp" ? "tcp" : "udp", port };
+  const parsed = parseProtocolPorts(entry);
+  if (typeof parsed === "string") throw invalid(parsed);
+  const { ports } = parsed;
+  const protocol = protocolName(parsed.protocol);
+  const [range] = protocolHasPorts(parsed.protocol) ? ports : [];
+  if (range?.start === 0) throw invalid("ports are from 1 to 65535");
+  return range !== undefined && range.start === range.end
+    ? { protocol, port: range.start }
+    : { protocol, port: 0, ports };
 }

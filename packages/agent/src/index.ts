@@ -1,4 +1,4 @@
-export { formatAlwaysAccept, parseAlwaysAccept } from "./always-accept.ts";
+export { formatAlwaysAccept, parseAlwaysAccept, parseAlwaysSend } from "./always-accept.ts";
 export { type ApplyOutcome, type ApplyRequest, applyPolicy } from "./apply.ts";
 export type * from "./backend/backend.ts";
 export { BACKENDS, type BackendDeps, createBackend } from "./backend/create-backend.ts";
@@ -28,10 +28,11 @@ export {
   inventoryReport,
   parseAnnotations,
 } from "./inventory.ts";
+export { type AgentTraffic, agentExemptions } from "./nftables/baseline.ts";
 export { type AlwaysAccept, type CompileOptions, compileNftables } from "./nftables/compile.ts";
 export { namesFile, outboundName } from "./nftables/names-file.ts";
 export { type RouteShare, routeShares } from "./nftables/route-shares.ts";
-export { MODE_COMMENTS } from "./nftables/ruleset.ts";
+export { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "./nftables/ruleset.ts";
 export type { PolicyRecord } from "./record.ts";
 export {
   type AgentActor,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { formatAlwaysAccept, parseAlwaysAccept } from "./always-accept.ts";
+import { formatAlwaysAccept, parseAlwaysAccept, parseAlwaysSend } from "./always-accept.ts";
 import { parseFleetFile } from "./fleet-file.ts";
 import { parseAnnotations } from "./inventory.ts";
 
@@ -56,7 +56,21 @@ describe("parseAlwaysAccept", () => {
     expect(formatAlwaysAccept(ports)).toBe("tcp/22,udp/68,tcp/9100");
   });
 
-  it.each(["22", "tcp/0", "tcp/65536", "icmp/1"])("refuses %s", (entry) => {
-    expect(() => parseAlwaysAccept(entry)).toThrow(entry);
+  it("reads both orders, ranges, whole protocols and ICMP types", () => {
+    const ports = parseAlwaysAccept("22/tcp,sctp/10-20,VRRP,ip-89,ip-50,icmp/echo-request");
+    expect(ports[0]).toEqual({ protocol: "tcp", port: 22 });
+    expect(formatAlwaysAccept(ports)).toBe("tcp/22,sctp/10-20,vrrp,ip-89,esp,icmp/echo-request");
   });
+
+  it("adds always-send entries to DNS, unless the list says no-dns", () => {
+    const lists = ["", "udp/123", "no-dns,udp/123"].map(parseAlwaysSend).map(formatAlwaysAccept);
+    expect(lists).toEqual(["udp/53,tcp/53", "udp/53,tcp/53,udp/123", "udp/123"]);
+  });
+
+  it.each(["22", "tcp/0", "tcp/65536", "tcp/0-9", "icmp/nope", "gre/1", "ip-6"])(
+    "refuses %s",
+    (entry) => {
+      expect(() => parseAlwaysAccept(entry)).toThrow(entry);
+    },
+  );
 });

@@ -2,7 +2,7 @@
 // to load than most CLI commands take to run.
 export { type Api, api } from "./api.ts";
 export { applyTopology, diffTopology, type TopologyChange } from "./apply-topology.ts";
-export type { Bus, BusLog } from "./connect.ts";
+export { type Bus, type BusLog, serverPorts } from "./connect.ts";
 export { connectBus } from "./connect-with-expiry.ts";
 export { CopyRefused, copyStreams } from "./copy-streams.ts";
 export { BusError, isDenied } from "./errors.ts";

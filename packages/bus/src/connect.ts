@@ -303,6 +303,17 @@ function parseServers(text: string): string[] {
   });
 }
 
+/** Returns the TCP ports of comma-separated server URLs, skipping those that are not valid. */
+export function serverPorts(urls: string): number[] {
+  return urls.split(",").flatMap((url) => {
+    try {
+      return parseServers(url).map((server) => Number(server.slice(server.lastIndexOf(":") + 1)));
+    } catch {
+      return [];
+    }
+  });
+}
+
 // Removes user and password from a URL, for use in logs and errors.
 function redactUrl(url: string): string {
   return url.replace(/\/\/[^@/,]*@/g, "//");

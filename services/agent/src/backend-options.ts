@@ -1,6 +1,6 @@
-import { AgentError, type BackendDeps } from "@ringwall/agent";
+import { AgentError, type BackendDeps, parseAlwaysAccept, parseAlwaysSend } from "@ringwall/agent";
 import type { AgentOptions } from "./options.ts";
-import { readAlwaysAccept } from "./workloads.ts";
+import { readListOption } from "./workloads.ts";
 
 /**
  * Reads the options of the enforcement backend. Throws AgentError `option-invalid` for a malformed
@@ -10,7 +10,7 @@ import { readAlwaysAccept } from "./workloads.ts";
 export async function readBackendOptions(
   values: AgentOptions,
   workloads: readonly unknown[],
-): Promise<Omit<BackendDeps, "stateDir" | "checker">> {
+): Promise<Required<Omit<BackendDeps, "stateDir" | "checker" | "agent">>> {
   const { backend, nft, logPerSecond, cutEstablished } = values;
   if (backend === "nftables" && workloads.length !== 1) {
     throw new AgentError(
@@ -19,7 +19,8 @@ export async function readBackendOptions(
     );
   }
   return {
-    alwaysAccept: await readAlwaysAccept(values.alwaysAccept),
+    alwaysAccept: parseAlwaysAccept(await readListOption(values.alwaysAccept)),
+    alwaysSend: parseAlwaysSend(await readListOption(values.alwaysSend)),
     nft,
     logPerSecond,
     cutEstablished: cutEstablished === "yes",

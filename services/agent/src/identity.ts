@@ -47,9 +47,8 @@ export class Identity {
    * is the path of a pod's service account token, for join lines that require one.
    */
   async join(workloads: readonly string[], log: BusLog, signal: AbortSignal): Promise<void> {
-    const given = this.#environment.RINGWALL_JOIN ?? "";
-    if (given === "" || this.#flags.natsCreds || this.#hasJoined()) return;
-    const text = parseJoinToken(given.startsWith("/") ? await readFile(given, "utf8") : given);
+    const text = await this.#joinToken();
+    if (text === undefined) return;
     const podToken = this.#environment.RINGWALL_POD_TOKEN ?? "";
     const pod = podToken === "" ? {} : { podToken: (await readFile(podToken, "utf8")).trim() };
     const request = { text, workloads, ...pod, flags: this.#flags, log, signal };
@@ -57,6 +56,26 @@ export class Identity {
       await writeLogin(this.folder, "agents", await joinHost({ ...request, key }), text.url);
     });
     log.info({ workloads: workloads.length }, "this host has joined");
+  }
+
+  /** Returns the join token, or undefined if none is given or the host needs none. */
+  async #joinToken(): Promise<ReturnType<typeof parseJoinToken> | undefined> {
+    const given = this.#environment.RINGWALL_JOIN ?? "";
+    if (given === "" || this.#flags.natsCreds || this.#hasJoined()) return undefined;
+    return parseJoinToken(given.startsWith("/") ? await readFile(given, "utf8") : given);
+  }
+
+  /**
+   * Returns the comma-separated URLs to which joining and connecting go. It never rejects, because
+   * stored policies must be installed without keys. `join` and `read` report the problem later.
+   */
+  async serverUrls(): Promise<string> {
+    try {
+      const token = await this.#joinToken();
+      return token === undefined ? this.read().url : `${token.url},${this.#flags.natsUrl ?? ""}`;
+    } catch {
+      return "";
+    }
   }
 
   /**

@@ -12,7 +12,11 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
   addresses: text("", "addresses, comma-separated (default: the host's own)"),
   services: text("", "keys of the services it provides, comma-separated"),
   outbounds: text("", "keys of the services it calls, comma-separated"),
-  alwaysAccept: text("", "ports that stay open: tcp/22,… or a file"),
+  alwaysAccept: text("", "ports and protocols that stay open: tcp/22,vrrp,… or a file"),
+  alwaysSend: text(
+    "",
+    "what outbound rules never deny, besides DNS and NATS: udp/123,… or a file; no-dns removes DNS",
+  ),
   connections: count(
     1,
     { least: 1, most: 1000 },

@@ -30,6 +30,7 @@ import { readBackendOptions } from "./backend-options.ts";
 import { startAgentHealth } from "./health.ts";
 import { Identity } from "./identity.ts";
 import { mayRenew } from "./may-renew.ts";
+import { NatsExemption } from "./nats-exemption.ts";
 import type { AgentOptions } from "./options.ts";
 import { watchHost } from "./watch-host.ts";
 import { readWorkloads, type WorkloadConfig } from "./workloads.ts";
@@ -52,6 +53,7 @@ export class AgentProcess {
   #workloads: readonly WorkloadConfig[] = [];
   #buses: readonly Bus[] = [];
   readonly #identity: Identity;
+  readonly #nats: NatsExemption;
   readonly #unlocks: (() => Promise<void>)[] = [];
   #server: Server | undefined;
   readonly #timers: NodeJS.Timeout[] = [];
@@ -61,6 +63,7 @@ export class AgentProcess {
     this.#options = options;
     this.#telemetry = telemetry;
     this.#identity = new Identity(names(options.prefix), options);
+    this.#nats = new NatsExemption(telemetry.log);
     this.#host = new AgentHost({
       agentVersion: SERVICE_VERSION,
       subjects: (workload) => this.#identity.subjects(workload),
@@ -177,9 +180,22 @@ export class AgentProcess {
 
   async #boot(workloads: readonly WorkloadConfig[]): Promise<void> {
     const { own } = this.#options;
-    const parts = { ...(await readBackendOptions(own, workloads)), checker: nftChecker(own.nft) };
-    const { alwaysAccept } = parts;
-    const facts = { kernel: release(), always_accept: formatAlwaysAccept(alwaysAccept) };
+    const nats = this.#nats;
+    await nats.allow(await this.#identity.serverUrls());
+    const parts = {
+      ...(await readBackendOptions(own, workloads)),
+      checker: nftChecker(own.nft),
+      agent: nats.traffic,
+    };
+    const { alwaysAccept, alwaysSend } = parts;
+    const facts = {
+      kernel: release(),
+      always_accept: formatAlwaysAccept(alwaysAccept),
+      always_send: formatAlwaysAccept(alwaysSend),
+      get always_send_agent() {
+        return nats.fact;
+      },
+    };
     const flowOptions = { alwaysAccept, nft: [own.nft], exact: parsePrefixes(own.flowExact) };
     await Promise.all(
       workloads.map(async ({ workload, stateDir, inventory }) => {
@@ -195,6 +211,7 @@ export class AgentProcess {
           // push. With one, the agent retries until it is installed.
           await backend.current();
         }
+        await nats.attach(backend);
         const served = await inventory();
         this.#reported.set(workload, JSON.stringify(served));
         agent.report(inventoryReport(served));
@@ -224,6 +241,7 @@ export class AgentProcess {
     const { prefix, instance, own } = this.#options;
     const access = this.#identity.read();
     const { publicKey } = access.keys().key;
+    await this.#nats.allow(access.url);
     const former = this.#buses;
     const buses: Bus[] = [];
     for (let index = 0; index < own.connections; index += 1) {
@@ -236,6 +254,7 @@ export class AgentProcess {
         signal,
       });
       buses.push(bus);
+      await this.#nats.follow(bus);
     }
     const transports = buses.map((bus) => natsTransport(bus.nc, traceHeaders));
     // Refresh the inventory on every connect. A host has no addresses while its network is down,

@@ -2,11 +2,9 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import {
   AgentError,
-  type AlwaysAccept,
   createAddressReader,
   type FleetWorkload,
   type HostInventory,
-  parseAlwaysAccept,
   parseAnnotations,
   parseFleetFile,
 } from "@ringwall/agent";
@@ -48,11 +46,9 @@ export async function readWorkloads(values: AgentOptions): Promise<readonly Work
   return [{ workload, stateDir, inventory: () => readInventory(values, own) }];
 }
 
-/**
- * Parses `--always-accept`: a list of ports, or the path of a file if it starts with `/` or `.`.
- */
-export async function readAlwaysAccept(text: string): Promise<readonly AlwaysAccept[]> {
-  return parseAlwaysAccept(text.startsWith("/") || text.startsWith(".") ? await read(text) : text);
+/** Returns the text of a list option, or of the file that it names if it starts with `/` or `.`. */
+export async function readListOption(text: string): Promise<string> {
+  return text.startsWith("/") || text.startsWith(".") ? read(text) : text;
 }
 
 async function readFleetFile(path: string): Promise<readonly FleetWorkload[]> {

@@ -1,5 +1,6 @@
 import type { Canonical } from "@ringwall/rendered";
 import type { BodyDigest, EnforcementMode, Protocol, WorkloadPolicy } from "@ringwall/wire";
+import type { AgentTraffic } from "../nftables/baseline.ts";
 
 /**
  * The result of a check or an install. `ok: false` is a confirmed refusal caused by the policy
@@ -75,6 +76,11 @@ export interface EnforcementBackend {
    * string changes, refused bodies are retried.
    */
   validatorVersion?(): Promise<string>;
+  /**
+   * Sets the agent's own traffic, which outbound rules never deny, in the rules that are in force and
+   * in later ones. Unlike the other methods, it may be called at any time.
+   */
+  exemptAgent?(agent: AgentTraffic): Promise<void>;
   /** Reads the installed policy's digest and mode from the host. Undefined if none is installed. */
   current(): Promise<InstalledPolicy | undefined>;
   /** Removes everything that this backend installed. */

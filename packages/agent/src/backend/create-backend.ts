@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { AgentError } from "../errors.ts";
-import type { AlwaysAccept } from "../nftables/compile.ts";
+import type { AgentTraffic, AlwaysAccept } from "../nftables/baseline.ts";
 import type { EnforcementBackend } from "./backend.ts";
 import { FileBackend } from "./file-backend.ts";
 import type { NftChecker } from "./nft-check.ts";
@@ -14,6 +14,10 @@ export interface BackendDeps {
   /** The workload's state directory. */
   readonly stateDir: string;
   readonly alwaysAccept: readonly AlwaysAccept[];
+  /** Outbound traffic that any process may send under any policy. Default: DNS. */
+  readonly alwaysSend?: readonly AlwaysAccept[];
+  /** The agent's own connections, which outbound rules never deny. Default: none. */
+  readonly agent?: AgentTraffic;
   /** Checks scripts with the host's nft, for the file backend. */
   readonly checker: NftChecker;
   /** The nft binary, for the nftables backend. */
@@ -26,19 +30,25 @@ export interface BackendDeps {
 
 /** Creates a backend by name. Throws AgentError `option-invalid` for an unknown name. */
 export function createBackend(name: string, parts: BackendDeps): EnforcementBackend {
-  const { stateDir, alwaysAccept, logPerSecond } = parts;
+  const { stateDir, alwaysAccept, alwaysSend, agent, logPerSecond } = parts;
+  const compile = {
+    alwaysAccept,
+    logPerSecond,
+    ...(alwaysSend && { alwaysSend }),
+    ...(agent && { agent }),
+  };
   switch (name) {
     case "nftables":
       return new NftablesBackend({
         directory: stateDir,
-        compile: { alwaysAccept, logPerSecond },
+        compile,
         nft: [parts.nft],
         cutEstablished: parts.cutEstablished,
       });
     case "file":
       return new FileBackend({
         path: join(stateDir, "ringwall.nft"),
-        compile: { alwaysAccept, logPerSecond },
+        compile,
         checker: parts.checker,
       });
     default:

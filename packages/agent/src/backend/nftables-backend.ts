@@ -3,15 +3,24 @@ import { join } from "node:path";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { AgentError } from "../errors.ts";
+import { Semaphore } from "../host/semaphore.ts";
+import { type AgentTraffic, agentChain } from "../nftables/baseline.ts";
 import { findDifferences } from "../nftables/compare.ts";
 import { type CompileOptions, compileRuleset } from "../nftables/compile.ts";
 import { type IncrementalUpdate, planIncrementalUpdate } from "../nftables/incremental-update.ts";
 import { namesFile } from "../nftables/names-file.ts";
-import { countElements, countRules, type Ruleset } from "../nftables/ruleset.ts";
+import {
+  type Chain,
+  countElements,
+  countRules,
+  isSameChain,
+  type Ruleset,
+} from "../nftables/ruleset.ts";
 import {
   createOnlyScript,
   fullScript,
   removeScript,
+  replaceChainScript,
   sampleScript,
   serializeStructure,
 } from "../nftables/script.ts";
@@ -84,7 +93,6 @@ interface Plan {
  */
 export class NftablesBackend implements EnforcementBackend {
   readonly name = "nftables";
-  readonly #options: NftablesBackendOptions;
   readonly #nft: readonly string[];
   readonly #checker: NftSession;
   readonly #loader: NftSession;
@@ -94,13 +102,16 @@ export class NftablesBackend implements EnforcementBackend {
   readonly #boot: DerivedFile;
   /** Undefined unless `cutEstablished` is set. */
   readonly #cutter: FlowCutter | undefined;
+  /** Keeps `exemptAgent` from overlapping with the calls that plan or change the table. */
+  readonly #mutex = new Semaphore(1);
+  #compile: CompileOptions;
   #monitor: NftMonitor | undefined;
   #installed: Installed | undefined;
   #plan: Plan | undefined;
   #checked: readonly string[] = [];
 
   constructor(options: NftablesBackendOptions) {
-    this.#options = options;
+    this.#compile = options.compile;
     this.#nft = options.nft ?? ["nft"];
     const { directory } = options;
     this.#checker = new NftSession({ command: this.#nft, directory, purpose: "check" });
@@ -129,7 +140,7 @@ export class NftablesBackend implements EnforcementBackend {
    * error and costs no more than a check.
    */
   async check(policy: Canonical<WorkloadPolicy>): Promise<BackendResult> {
-    return refuseIfInexpressible(async () => {
+    return this.#exclusively(async () => {
       const plan = this.#planIncremental(policy) ?? this.#planFullLoad(policy);
       const result = await this.#checkStructure(plan);
       this.#plan = result.ok ? plan : undefined;
@@ -142,7 +153,7 @@ export class NftablesBackend implements EnforcementBackend {
     previous?: Canonical<WorkloadPolicy>,
     isFirst = false,
   ): Promise<BackendResult> {
-    return refuseIfInexpressible(async () => {
+    return this.#exclusively(async () => {
       const plan = this.#takePlan(policy, previous !== undefined);
       const checked = await this.#checkStructure(plan);
       if (!checked.ok) return checked;
@@ -154,12 +165,18 @@ export class NftablesBackend implements EnforcementBackend {
     });
   }
 
+  async exemptAgent(agent: AgentTraffic): Promise<void> {
+    await this.#mutex.run(async () => {
+      this.#compile = { ...this.#compile, agent };
+      this.#plan = undefined;
+      await this.#replaceChain(agentChain(agent));
+    });
+  }
+
   async persist(policy: Canonical<WorkloadPolicy>): Promise<void> {
     const known = this.#installed?.ruleset;
     const isKnown = known?.body === bodyDigest(policy);
-    await this.#boot.write(
-      fullScript(isKnown ? known : compileRuleset(policy, this.#options.compile)),
-    );
+    await this.#boot.write(fullScript(isKnown ? known : compileRuleset(policy, this.#compile)));
     await this.#names.write(namesFile(policy.outboundRoutes));
   }
 
@@ -193,7 +210,7 @@ export class NftablesBackend implements EnforcementBackend {
    * installed.
    */
   async countersOf(policy: Canonical<WorkloadPolicy>): Promise<CounterReading | undefined> {
-    return this.#count(compileRuleset(policy, this.#options.compile));
+    return this.#count(compileRuleset(policy, this.#compile));
   }
 
   /**
@@ -204,7 +221,11 @@ export class NftablesBackend implements EnforcementBackend {
     return (await this.#lister.listTerse())?.otherPackets ?? new Map();
   }
 
-  async repairDrift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
+  repairDrift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
+    return this.#mutex.run(() => this.#repairDrift(expected));
+  }
+
+  async #repairDrift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
     const found = await this.#differences(expected);
     if (found.length === 0) {
       if (this.#cutter?.isCutting === true) await this.#cutter.cut(expected);
@@ -244,6 +265,40 @@ export class NftablesBackend implements EnforcementBackend {
     void Promise.resolve(this.#installed?.frame.reading).then(() => this.#lister.close());
   }
 
+  /** Runs `work` under the mutex and converts a `policy-not-expressible` error into a refusal. */
+  async #exclusively(work: () => Promise<BackendResult>): Promise<BackendResult> {
+    try {
+      return await this.#mutex.run(work);
+    } catch (thrown) {
+      if (thrown instanceof AgentError && thrown.code === "policy-not-expressible") {
+        return { ok: false, detail: thrown.message };
+      }
+      throw thrown;
+    }
+  }
+
+  /** Rewrites a chain if the live table has it, even if another process loaded that table. */
+  async #replaceChain(chain: Chain): Promise<void> {
+    const before = this.#installed;
+    const old = before?.ruleset.chains.find(({ name }) => name === chain.name);
+    const isNeeded =
+      before === undefined
+        ? (await this.#lister.listTerse())?.frame.has(`chain ${chain.name}`) === true
+        : old !== undefined && !isSameChain(old, chain);
+    if (!isNeeded) return;
+    await before?.frame.reading;
+    const calm = this.#monitor?.tracker;
+    // After a failure, the next drift check reloads the table.
+    this.#installed = undefined;
+    const answer = await this.#runSigned(replaceChainScript(chain));
+    if (!answer.ok) throw new AgentError("backend-unavailable", answer.words);
+    if (before === undefined) return;
+    const chains = before.ruleset.chains.map((each) => (each === old ? chain : each));
+    const ruleset = { ...before.ruleset, chains };
+    const frame = before.frame.afterUpdate(() => this.#lister.listStructure(ruleset), calm);
+    this.#installed = { ruleset, frame };
+  }
+
   /** Returns the plan cached by `check` if it is still valid, or else a new plan. */
   #takePlan(policy: Canonical<WorkloadPolicy>, mayStep: boolean): Plan {
     const known = this.#plan;
@@ -256,14 +311,14 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   #planFullLoad(policy: Canonical<WorkloadPolicy>): Plan {
-    const ruleset = compileRuleset(policy, this.#options.compile);
+    const ruleset = compileRuleset(policy, this.#compile);
     return { policy, base: undefined, ruleset, step: undefined };
   }
 
   #planIncremental(policy: Canonical<WorkloadPolicy>): Plan | undefined {
     const base = this.#installed;
     if (base === undefined) return undefined;
-    const step = planIncrementalUpdate(policy, this.#options.compile, base.ruleset);
+    const step = planIncrementalUpdate(policy, this.#compile, base.ruleset);
     return step === undefined ? undefined : { policy, base, ruleset: step.ruleset, step };
   }
 
@@ -291,9 +346,9 @@ export class NftablesBackend implements EnforcementBackend {
       answer = await this.#run(done, before);
     }
     if (!answer.ok) {
-      // The `ahead` transaction of a refused update may have added elements. They must not stay
-      // under the old policy.
-      const isPure = before === undefined || (plan.step?.ahead ?? "") === "";
+      // Earlier transactions of a refused update may have changed sets. Those changes must not
+      // stay under the old policy.
+      const isPure = before === undefined || (plan.step?.transactions.length ?? 1) === 1;
       this.#installed = isPure ? before : await this.#restore(before.ruleset);
       return { ok: false, detail: answer.words.slice(0, DETAIL_LIMIT) };
     }
@@ -335,8 +390,9 @@ export class NftablesBackend implements EnforcementBackend {
         const whole = isFirst ? createOnlyScript(ruleset) : fullScript(ruleset);
         return await this.#runSigned(`${whole}${this.#cutter?.script ?? ""}`);
       }
-      const ahead = step.ahead === "" ? undefined : await this.#runSigned(step.ahead);
-      return ahead?.ok === false ? ahead : await this.#runSigned(step.script);
+      let answer: NftResponse = { ok: true, words: "" };
+      for (const script of step.transactions) if (answer.ok) answer = await this.#runSigned(script);
+      return answer;
     } finally {
       if (monitor === this.#monitor) monitor?.resume();
     }
@@ -373,18 +429,6 @@ export class NftablesBackend implements EnforcementBackend {
 function isLarge({ ruleset, step }: Plan): boolean {
   const size = step?.size ?? countElements(ruleset.addressSets) + countRules(ruleset.chains);
   return size > MONITORED_LOAD;
-}
-
-/** Runs `work` and converts a `policy-not-expressible` error into a refusal. */
-async function refuseIfInexpressible(work: () => Promise<BackendResult>): Promise<BackendResult> {
-  try {
-    return await work();
-  } catch (thrown) {
-    if (thrown instanceof AgentError && thrown.code === "policy-not-expressible") {
-      return { ok: false, detail: thrown.message };
-    }
-    throw thrown;
-  }
 }
 
 function localInterfaceAddresses(): readonly string[] {

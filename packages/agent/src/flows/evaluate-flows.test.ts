@@ -1,10 +1,11 @@
-import { FlowVerdict, Protocol } from "@ringwall/wire";
+import { create } from "@bufbuild/protobuf";
+import { FlowVerdict, Protocol, WorkloadPolicySchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { evaluateFlows } from "./evaluate-flows.ts";
 
 const range = { $typeName: "ringwall.v1.PortRange", start: 80, end: 90 } as const;
 const rule = { $typeName: "ringwall.v1.ResolvedRule" } as const;
-const POLICY = {
+const POLICY = create(WorkloadPolicySchema, {
   inboundRules: [
     {
       ...rule,
@@ -21,7 +22,7 @@ const POLICY = {
       peerCidrs: ["10.0.0.2/32", "::/0"],
     },
   ],
-};
+});
 
 describe("evaluateFlows", () => {
   it.each([
@@ -30,7 +31,7 @@ describe("evaluateFlows", () => {
     ["another host", "10.2.0.8/32", 6, 80, FlowVerdict.NOT_ALLOWED, ""],
     ["another port", "10.0.0.2/32", 6, 91, FlowVerdict.NOT_ALLOWED, ""],
     ["another protocol", "10.0.0.2/32", 17, 80, FlowVerdict.NOT_ALLOWED, ""],
-    ["a protocol that no rule can name", "10.0.0.2/32", 47, 0, FlowVerdict.NOT_ALLOWED, ""],
+    ["a protocol that no rule names", "10.0.0.2/32", 47, 0, FlowVerdict.NOT_ALLOWED, ""],
     ["the rescue port", "192.0.2.1/32", 6, 22, FlowVerdict.ALWAYS_ACCEPTED, ""],
     ["ICMP", "10.0.0.2/32", 1, 0, FlowVerdict.ALLOWED, "ping/icmp"],
     ["ICMPv6", "fd00::1/128", 58, 0, FlowVerdict.ALLOWED, "ping/icmp"],
@@ -41,7 +42,7 @@ describe("evaluateFlows", () => {
     const [source = "", length = ""] = cidr.split("/");
     const flow = { source, length: Number(length), protocol, port };
     expect(evaluateFlows(POLICY, [{ protocol: "tcp", port: 22 }], [flow])).toEqual([
-      { verdict, ruleId },
+      { verdict, ruleId, deniedBy: "" },
     ]);
   });
 });

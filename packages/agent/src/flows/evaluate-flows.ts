@@ -1,10 +1,28 @@
 import { type AddressRange, rangeOf } from "@ringwall/addresses";
-import { FlowVerdict, Protocol, type ResolvedRule, type WorkloadPolicy } from "@ringwall/wire";
-import type { AlwaysAccept } from "../nftables/baseline.ts";
+import {
+  appliesTo,
+  type BodyRule,
+  type DecisionRule,
+  decideOne,
+  distinctPortRanges,
+  type PolicyInput,
+  rulesInOrder,
+  type Traffic,
+} from "@ringwall/rendered";
+import {
+  FlowVerdict,
+  icmpPort,
+  Protocol,
+  type ProtocolPorts,
+  protocolOfIpNumber,
+  RuleAction,
+  RuleDirection,
+  RuleTier,
+} from "@ringwall/wire";
+import { type AlwaysAccept, trafficOf } from "../always-accept.ts";
 import { L4 } from "../nftables/l4-protocol.ts";
 import { memoize } from "../nftables/memoize.ts";
 import { peerCover } from "../nftables/peer-cover.ts";
-import { mergePortRanges } from "../nftables/port-cover.ts";
 import type { SetElements } from "../nftables/set-elements.ts";
 import type { FlowKey } from "./parse-flow-table.ts";
 import { addressToInteger, findOverlap, parseRange } from "./ranges.ts";
@@ -15,6 +33,14 @@ export interface FlowEvaluation {
   readonly verdict: FlowVerdict;
   /** Id of the rule that allows the flow. Empty if none does. */
   readonly ruleId: string;
+  /** Id of the deny rule that decides the flow. Empty if none does. */
+  readonly deniedBy?: string;
+}
+
+/** A flow to evaluate. For an outbound flow, `source` is the destination. */
+export interface EvaluatedFlow extends FlowKey {
+  /** The port that the caller dialled, if this host redirected the flow from there to `port`. */
+  readonly dialledPort?: number;
 }
 
 /** The flow sources that a peer list covers fully, and those that it covers partly. */
@@ -28,50 +54,121 @@ interface Source extends AddressRange {
   readonly isV6: boolean;
 }
 
-const PROTOCOL_NUMBERS: Readonly<Partial<Record<Protocol, readonly number[]>>> = {
-  [Protocol.TCP]: [L4.tcp],
-  [Protocol.UDP]: [L4.udp],
-  [Protocol.ICMP]: [L4.icmp, L4["ipv6-icmp"]],
-};
+const EXEMPT: FlowEvaluation = { verdict: FlowVerdict.ALWAYS_ACCEPTED, ruleId: "", deniedBy: "" };
+const UNKNOWN: FlowEvaluation = { verdict: FlowVerdict.UNSPECIFIED, ruleId: "", deniedBy: "" };
+
+/** The rules that apply to one protocol and port. */
+interface TrafficClass {
+  readonly traffic: Traffic;
+  readonly isExempt: boolean;
+  readonly rules: readonly BodyRule[];
+}
 
 /**
- * Evaluates flows against a policy's rules and the always-accept ports. Returns one verdict per
- * flow, in order. Each peer list is scanned once for all flows, because peers may far outnumber
- * flows.
+ * Evaluates flows against a policy's rules and the host's exemptions for that direction. Returns one
+ * verdict per flow, in order. The verdict is UNSPECIFIED if it depends on something that the flow
+ * lacks: its ICMP type or SCTP port, or its address within an aggregated prefix. Each peer list is scanned once
+ * for all flows, because peers may far outnumber flows.
  */
 export function evaluateFlows(
-  { inboundRules }: Pick<WorkloadPolicy, "inboundRules">,
-  alwaysAccept: readonly AlwaysAccept[],
-  flows: readonly FlowKey[],
+  policy: PolicyInput,
+  exempt: readonly AlwaysAccept[],
+  flows: readonly EvaluatedFlow[],
+  direction: RuleDirection = RuleDirection.INBOUND,
 ): readonly FlowEvaluation[] {
+  const rules = rulesInOrder(policy, direction);
+  const exemptions = exempt.map((entry) => exemptionRule(trafficOf(entry), direction));
   const sources = sourcesOf(flows);
-  const held = new Map<readonly string[], SourceCoverage>();
-  const alwaysOpen = new Set(alwaysAccept.map(({ protocol, port }) => `${L4[protocol]} ${port}`));
-  const rulesFor = new Map<string, readonly ResolvedRule[]>();
+  const coverage = new Map<readonly string[], SourceCoverage>();
+  const coverageOf = ({ peerCidrs, id }: BodyRule) => {
+    const found = coverage.get(peerCidrs) ?? coverSources(peerCidrs, id, sources);
+    coverage.set(peerCidrs, found);
+    return found;
+  };
+  const classesByTarget = new Map<string, readonly TrafficClass[]>();
   return flows.map((flow): FlowEvaluation => {
-    const target = `${flow.protocol} ${flow.port}`;
-    if (alwaysOpen.has(target)) return { verdict: FlowVerdict.ALWAYS_ACCEPTED, ruleId: "" };
-    const rules =
-      rulesFor.get(target) ?? inboundRules.filter((rule) => matchesDestination(rule, flow));
-    rulesFor.set(target, rules);
-    let isPart = false;
-    for (const { peerCidrs, ruleId } of rules) {
-      const { whole, part } = held.get(peerCidrs) ?? coverSources(peerCidrs, ruleId, sources);
-      held.set(peerCidrs, { whole, part });
-      const source = sourceCidr(flow);
-      if (whole.has(source)) return { verdict: FlowVerdict.ALLOWED, ruleId };
-      isPart ||= part.has(source);
-    }
-    const verdict = isPart ? FlowVerdict.UNSPECIFIED : FlowVerdict.NOT_ALLOWED;
-    return { verdict, ruleId: "" };
+    const target = `${flow.protocol} ${flow.port} ${flow.dialledPort}`;
+    const classes = classesByTarget.get(target) ?? classify(flow, direction, rules, exemptions);
+    classesByTarget.set(target, classes);
+    const source = sourceCidr(flow);
+    return combine(classes.map((each) => evaluateClass(each, source, coverageOf)));
   });
 }
 
-function matchesDestination(rule: ResolvedRule, { protocol, port }: FlowKey): boolean {
-  if (PROTOCOL_NUMBERS[rule.protocol]?.includes(protocol) !== true) return false;
-  if (rule.protocol === Protocol.ICMP) return true;
-  const ports = mergePortRanges(rule.ports, rule.ruleId);
-  return ports.length === 0 || ports.some(({ start, end }) => start <= port && port <= end);
+/** Returns each kind of traffic that a flow may be. */
+function classify(
+  flow: EvaluatedFlow,
+  direction: RuleDirection,
+  rules: readonly BodyRule[],
+  exemptions: readonly DecisionRule[],
+): TrafficClass[] {
+  const protocol = protocolOfIpNumber(flow.protocol);
+  return possiblePorts(flow, [...rules, ...exemptions]).map((port) => {
+    const traffic = { direction, protocol, port };
+    const dialled = { ...traffic, port: flow.dialledPort ?? port };
+    // As in the kernel, a rule matches a redirected flow by either of its ports.
+    const applies = (rule: DecisionRule) => appliesTo(rule, traffic) || appliesTo(rule, dialled);
+    return {
+      traffic,
+      isExempt: exemptions.some(applies),
+      rules: rules.filter(applies).map((rule) => ({ ...rule, ports: [] })),
+    };
+  });
+}
+
+/**
+ * Returns the flow's port. If it was recorded without its ICMP type or SCTP port, returns one for
+ * each range that the rules treat alike.
+ */
+function possiblePorts(flow: FlowKey, rules: readonly ProtocolPorts[]): number[] {
+  const protocol = protocolOfIpNumber(flow.protocol);
+  if (protocol === Protocol.SCTP && flow.port === 0) {
+    return distinctPortRanges(rules, protocol).map(({ start }) => start);
+  }
+  if (protocol !== Protocol.ICMP) return [flow.port];
+  const ipVersion = flow.protocol === L4.icmp ? 4 : 6;
+  const [first, last] = [icmpPort(0, ipVersion), icmpPort(255, ipVersion)];
+  return distinctPortRanges(rules, protocol)
+    .filter(({ start, end }) => start <= last && end >= first)
+    .map(({ start }) => Math.max(start, first));
+}
+
+function evaluateClass(
+  { traffic, isExempt, rules }: TrafficClass,
+  source: string,
+  coverageOf: (rule: BodyRule) => SourceCoverage,
+): FlowEvaluation {
+  if (isExempt) return EXEMPT;
+  const isWhole = (rule: BodyRule) => coverageOf(rule).whole.has(source);
+  const { allowed, rule } = decideOne(rules, traffic, isWhole);
+  // An earlier rule that covers only a part of an aggregated prefix may treat that part differently.
+  const agreeing = allowed ? RuleAction.ALLOW : RuleAction.DENY;
+  const earlier = rule === undefined ? rules : rules.slice(0, rules.indexOf(rule));
+  const splits = (each: BodyRule) => !isWhole(each) && coverageOf(each).part.has(source);
+  if (earlier.some((each) => each.action !== agreeing && splits(each))) return UNKNOWN;
+  const id = rule?.id ?? "";
+  return allowed
+    ? { verdict: FlowVerdict.ALLOWED, ruleId: id, deniedBy: "" }
+    : { verdict: FlowVerdict.NOT_ALLOWED, ruleId: "", deniedBy: id };
+}
+
+/** Returns the verdict that all possible ports share. Exempt ports agree with allowed ones. */
+function combine(evaluations: readonly FlowEvaluation[]): FlowEvaluation {
+  const [first, ...more] = evaluations.filter((each) => each !== EXEMPT);
+  if (first === undefined) return EXEMPT;
+  const others = first.verdict === FlowVerdict.ALLOWED ? more : evaluations;
+  return others.every(({ verdict }) => verdict === first.verdict) ? first : UNKNOWN;
+}
+
+function exemptionRule(traffic: ProtocolPorts, direction: RuleDirection): DecisionRule {
+  return {
+    ...traffic,
+    id: "",
+    direction,
+    action: RuleAction.ALLOW,
+    tier: RuleTier.ADMIN,
+    order: 0,
+  };
 }
 
 function coverSources(

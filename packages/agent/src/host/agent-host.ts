@@ -74,7 +74,10 @@ export class AgentHost {
         workload,
         subjects: this.#options.subjects(workload),
         agentVersion: this.#options.agentVersion,
-        facts: { backend: hosted.backend.name, ...hosted.facts },
+        // Read for each Hello, because the host's facts can change.
+        get facts() {
+          return { backend: hosted.backend.name, ...hosted.facts };
+        },
       },
       store: hosted.store,
       backend: hosted.backend,

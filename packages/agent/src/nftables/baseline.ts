@@ -1,27 +1,28 @@
-import { EVALUATED_CONNECTION_RULES } from "./conntrack-labels.ts";
-import { checkPort } from "./inexpressible.ts";
+import { Protocol } from "@ringwall/wire";
+import { type AlwaysAccept, DNS, trafficOf } from "../always-accept.ts";
+import { EVALUATED_CONNECTION_RULES, SENT_CONNECTION_RULES } from "./conntrack-labels.ts";
+import { checkPort, inexpressible } from "./inexpressible.ts";
+import { formatPortRange } from "./port-cover.ts";
+import { dialledProtocolMatches, FAMILIES, joinRule, protocolMatch } from "./protocol-match.ts";
+import { AGENT_CHAIN, type Chain } from "./ruleset.ts";
 
-/** A port that stays open whatever the policy says. */
-export interface AlwaysAccept {
-  readonly protocol: "tcp" | "udp";
-  readonly port: number;
+export type { AlwaysAccept };
+
+/** Identifies the agent's own connections, which outbound rules never deny. */
+export interface AgentTraffic {
+  /** The user id under which the agent runs. */
+  readonly uid: number;
+  /** TCP ports of the NATS servers. */
+  readonly ports: readonly number[];
 }
 
-/**
- * Traffic that every host accepts, in addition to loopback and replies, because its networking
- * would otherwise break: IPv6 neighbour discovery and the multicast queries that keep it working on
- * snooping switches (RFC 4890 §4.4.1), the IGMP queries that keep IPv4 multicast groups alive on
- * those switches (RFC 4541), the ICMP errors that path MTU discovery needs, and DHCP replies. None
- * of these rules matches TCP.
- */
-export const ESSENTIAL_TRAFFIC: readonly { readonly match: string; readonly why: string }[] = [
-  {
-    match:
-      "ip6 hoplimit 255 icmpv6 type { nd-router-solicit, nd-router-advert, nd-neighbor-solicit, nd-neighbor-advert }",
-    why: "neighbour discovery",
-  },
-  { match: "ip6 saddr fe80::/10 icmpv6 type mld-listener-query", why: "multicast listener query" },
-  { match: "ip daddr 224.0.0.0/4 igmp type membership-query", why: "IGMP query" },
+const NEIGHBOUR_DISCOVERY = {
+  match:
+    "ip6 hoplimit 255 icmpv6 type { nd-router-solicit, nd-router-advert, nd-neighbor-solicit, nd-neighbor-advert }",
+  why: "neighbour discovery",
+};
+
+const ICMP_ERRORS = [
   {
     match: "icmp type { destination-unreachable, time-exceeded, parameter-problem }",
     why: "ICMP errors",
@@ -31,12 +32,43 @@ export const ESSENTIAL_TRAFFIC: readonly { readonly match: string; readonly why:
       "icmpv6 type { destination-unreachable, packet-too-big, time-exceeded, parameter-problem }",
     why: "ICMPv6 errors",
   },
+];
+
+/**
+ * Traffic that every host accepts, in addition to loopback and replies, because its networking
+ * would otherwise break: IPv6 neighbour discovery and the multicast queries that keep it working on
+ * snooping switches (RFC 4890 §4.4.1), the IGMP queries that keep IPv4 multicast groups alive on
+ * those switches (RFC 4541), the ICMP errors that path MTU discovery needs, and DHCP replies. None
+ * of these rules matches TCP.
+ */
+export const ESSENTIAL_TRAFFIC: readonly { readonly match: string; readonly why: string }[] = [
+  NEIGHBOUR_DISCOVERY,
+  { match: "ip6 saddr fe80::/10 icmpv6 type mld-listener-query", why: "multicast listener query" },
+  { match: "ip daddr 224.0.0.0/4 igmp type membership-query", why: "IGMP query" },
+  ...ICMP_ERRORS,
   { match: "meta nfproto ipv4 udp sport 67 udp dport 68", why: "DHCPv4 client" },
   { match: "ip6 saddr fe80::/10 udp sport 547 udp dport 546", why: "DHCPv6 client" },
 ];
 
 /**
- * Returns the rules that accept traffic regardless of the policy: loopback, `ESSENTIAL_TRAFFIC` traffic and the
+ * The sending side of `ESSENTIAL_TRAFFIC`. Without MLD and IGMP reports, a snooping switch stops
+ * delivering multicast to the host, including neighbour solicitations and VRRP advertisements.
+ */
+export const ESSENTIAL_OUTBOUND: typeof ESSENTIAL_TRAFFIC = [
+  NEIGHBOUR_DISCOVERY,
+  {
+    match:
+      "ip6 daddr ff00::/8 icmpv6 type { mld-listener-report, mld-listener-done, mld2-listener-report }",
+    why: "multicast listener report",
+  },
+  { match: "ip daddr 224.0.0.0/4 meta l4proto 2", why: "IGMP report" },
+  ...ICMP_ERRORS,
+  { match: "meta nfproto ipv4 udp sport 68 udp dport 67", why: "DHCPv4 client" },
+  { match: "ip6 saddr fe80::/10 udp sport 546 udp dport 547", why: "DHCPv6 client" },
+];
+
+/**
+ * Returns the rules that accept traffic regardless of the policy: loopback, `ESSENTIAL_TRAFFIC` and the
  * always-accept ports. An established connection passes only if the host opened it or this table
  * admitted it. A connection that arrived while the table was missing is evaluated like a new one.
  */
@@ -46,12 +78,84 @@ export function baselineRules(alwaysAccept: readonly AlwaysAccept[]): readonly s
     accept("ct state established,related ct direction reply", "established"),
     ...EVALUATED_CONNECTION_RULES,
     ...ESSENTIAL_TRAFFIC.map(({ match, why }) => accept(match, why)),
-    ...alwaysAccept.map(({ protocol, port }) =>
-      accept(`${protocol} dport ${checkPort(port)}`, "always accept"),
-    ),
+    ...alwaysAccept.flatMap(exemptionMatches).map((match) => accept(match, "always accept")),
   ];
 }
 
+/** Returns the rules that accept a connection whose port before NAT is an always-accept port. */
+export function dialledAlwaysAcceptRules(alwaysAccept: readonly AlwaysAccept[]): string[] {
+  return alwaysAccept
+    .map(trafficOf)
+    .filter(({ protocol }) => protocol !== Protocol.ICMP)
+    .flatMap((traffic) => dialledProtocolMatches(traffic, "ip", "always accept"))
+    .map((match) => accept(match, "always accept"));
+}
+
+/** Returns the rules that let traffic out regardless of the policy's outbound rules. */
+export function outboundBaselineRules(
+  alwaysSend: readonly AlwaysAccept[],
+  alwaysAccept: readonly AlwaysAccept[],
+): readonly string[] {
+  return [
+    // After DNAT in this hook, `oif` still names the route to the original destination.
+    send('oif "lo" ct status & dnat == 0', "loopback"),
+    send("ct state established,related ct direction reply", "established"),
+    ...SENT_CONNECTION_RULES,
+    send("fib daddr type local", "loopback"),
+    ...ESSENTIAL_OUTBOUND.map(({ match, why }) => send(match, why)),
+    ...alwaysAccept.flatMap(answerMatches).map((match) => send(match, "always accept")),
+    ...alwaysSend.flatMap(exemptionMatches).map((match) => send(match, "always send")),
+    `jump ${AGENT_CHAIN} comment "rules"`,
+  ];
+}
+
+/** Returns what the agent's user may always send: DNS queries, and TCP to the NATS ports. */
+export function agentExemptions({ ports }: AgentTraffic): readonly AlwaysAccept[] {
+  const tcp = [...new Set(ports)].sort((a, b) => a - b);
+  return [...tcp.map((port) => ({ protocol: "tcp", port })), ...DNS];
+}
+
+/** Returns the nft matches for the agent's own traffic. */
+export function agentTrafficMatches(agent: AgentTraffic): string[] {
+  if (!Number.isInteger(agent.uid) || agent.uid < 0) {
+    throw inexpressible(`user id ${agent.uid} is not valid`);
+  }
+  return agentExemptions(agent)
+    .flatMap(exemptionMatches)
+    .map((match) => `meta skuid ${agent.uid} ${match}`);
+}
+
+/** Returns the chain that lets the agent's own traffic out. It is empty without an agent. */
+export function agentChain(agent: AgentTraffic | undefined): Chain {
+  const matches = agent === undefined ? [] : agentTrafficMatches(agent);
+  return { name: AGENT_CHAIN, hook: "", rules: matches.map((match) => send(match, "agent")) };
+}
+
+/** Returns the nft matches for an always-accept or always-send entry. The match for `any` is empty. */
+export function exemptionMatches(entry: AlwaysAccept): string[] {
+  const traffic = trafficOf(entry);
+  const matches = FAMILIES.flatMap((family) => protocolMatch(traffic, family, "exemption") ?? []);
+  return [...new Set(matches)];
+}
+
+/**
+ * Matches TCP segments from an always-accept port, except those that open a connection. Conntrack
+ * takes a session that predates tracking for an outbound one if the host sent its first tracked
+ * packet, and the rescue session must survive that.
+ */
+function answerMatches(entry: AlwaysAccept): string[] {
+  const { protocol, ports } = trafficOf(entry);
+  if (protocol !== Protocol.TCP) return [];
+  return ports.map(
+    ({ start, end }) =>
+      `tcp sport ${formatPortRange(checkPort(start), checkPort(end))} tcp flags & (syn | ack) != syn`,
+  );
+}
+
 function accept(match: string, why: string): string {
-  return `${match} counter accept comment "baseline: ${why}"`;
+  return joinRule(match, `counter accept comment "baseline: ${why}"`);
+}
+
+function send(match: string, why: string): string {
+  return joinRule(match, `counter accept comment "always sent: ${why}"`);
 }

@@ -52,10 +52,14 @@ export function differsOnlyWhereUpdated(before: RulesetListing, after: RulesetLi
  * Returns the chains and sets of `ruleset` that `other` lacks, and the chains whose rules differ.
  */
 function changedParts(ruleset: Ruleset, other: Ruleset): readonly string[] {
-  const known = new Set(other.addressSets.map(({ name }) => name));
+  const setNames = ({ addressSets, flowSets }: Ruleset) =>
+    [...addressSets, ...flowSets].map(({ name }) => name);
+  const known = new Set(setNames(other));
   return [
     ...changedChains(other, ruleset).map(({ name }) => `chain ${name}`),
-    ...ruleset.addressSets.filter(({ name }) => !known.has(name)).map(({ name }) => `set ${name}`),
+    ...setNames(ruleset)
+      .filter((name) => !known.has(name))
+      .map((name) => `set ${name}`),
   ];
 }
 

@@ -3,8 +3,9 @@
  * lowest.
  * - `addressed`: the connection's destination before NAT was this host.
  * - `judged`: this table evaluated the connection when it began, whatever the rules are now.
+ * - `sent`: the outbound rules evaluated the connection when it began.
  */
-const LABELS = { judged: 127, addressed: 126 } as const;
+const LABELS = { judged: 127, addressed: 126, sent: 125 } as const;
 
 /** Matches a connection whose destination before NAT was this host. */
 export const ADDRESSED_HERE = `ct label ${LABELS.addressed}`;
@@ -37,4 +38,13 @@ export const SET_EVALUATED_LABEL = `ct label set ${LABELS.judged}`;
 export const EVALUATED_CONNECTION_RULES = [
   `ct status & confirmed == 0 ${SET_EVALUATED_LABEL} comment "begins"`,
   `ct state established,related ct label ${LABELS.judged} counter accept comment "baseline: established"`,
+] as const;
+
+/** Statement that labels a connection as evaluated by the outbound rules. */
+export const SET_SENT_LABEL = `ct label set ${LABELS.sent}`;
+
+/** The counterpart of `EVALUATED_CONNECTION_RULES` for connections that this host opens. */
+export const SENT_CONNECTION_RULES = [
+  `ct status & confirmed == 0 ${SET_SENT_LABEL} comment "begins"`,
+  `ct state established,related ct label ${LABELS.sent} counter accept comment "always sent: established"`,
 ] as const;

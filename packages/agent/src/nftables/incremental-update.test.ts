@@ -27,8 +27,13 @@ function policy(rules: Rules, mode: EnforcementMode = ENFORCED) {
   );
 }
 
-const step = (from: Rules, to: Rules, mode?: EnforcementMode) =>
-  planIncrementalUpdate(policy(to, mode), {}, compileRuleset(policy(from), {}));
+/** Plans an update. `script` is its last transaction, and `ahead` those before it. */
+function step(from: Rules, to: Rules, mode?: EnforcementMode) {
+  const update = planIncrementalUpdate(policy(to, mode), {}, compileRuleset(policy(from), {}));
+  if (update === undefined) return undefined;
+  const { transactions } = update;
+  return { ...update, ahead: transactions.slice(0, -1).join(""), script: transactions.at(-1) };
+}
 
 describe("planIncrementalUpdate, when only peers change", () => {
   it("deletes before it adds, so that a prefix can replace an overlapping one", () => {

@@ -9,7 +9,6 @@ import {
   changedChains,
   countElements,
   countRules,
-  DENIED_SETS,
   isSameChain,
   type Ruleset,
   TABLE,
@@ -20,12 +19,10 @@ import { tableScript } from "./script.ts";
 export interface IncrementalUpdate {
   readonly ruleset: Ruleset;
   /**
-   * A transaction to run before `script`. It adds elements to their new set before they leave the
-   * old one. Empty if not needed.
+   * The transactions to run, in order. A packet can see one set before a transaction and the next
+   * set after it, so changes that must be visible first have a transaction of their own.
    */
-  readonly ahead: string;
-  /** The main transaction. Packets see either the old ruleset or the new one, never a mix. */
-  readonly script: string;
+  readonly transactions: readonly string[];
   /** True if only set elements change, and the rules and set declarations stay the same. */
   readonly isOfMembers: boolean;
   /** Number of elements added or deleted, plus rules written. */
@@ -38,57 +35,93 @@ export interface IncrementalUpdate {
 const ALWAYS_INCREMENTAL_LIMIT = 16;
 
 /**
- * Computes the incremental update from the installed ruleset to a policy. Returns undefined if a
- * full load is cheaper, or if the update could drop allowed packets. Throws the same errors as
- * `compileRuleset`.
+ * Computes the incremental update from the installed ruleset to a policy. No packet that both
+ * policies deny gets through in between. Returns undefined if a full load is cheaper, or if the
+ * update could drop allowed packets. Throws the same errors as `compileRuleset`.
  */
 export function planIncrementalUpdate(
   policy: Canonical<WorkloadPolicy>,
   options: CompileOptions,
   from: Ruleset,
 ): IncrementalUpdate | undefined {
-  const { allowed, addressSets } = from;
+  const { rules, addressSets } = from;
   const keep = new Set(addressSets.map(({ name }) => name));
-  const alike = compileRuleset(policy, options, { allowed, keep });
-  const isOfMembers = isSameStructure(from, alike);
+  const alike = compileRuleset(policy, options, { rules, keep });
+  if (isSameStructure(from, alike)) {
+    const update = updateMembers(from, alike);
+    if (update !== undefined || !alike.hasDenyRules) return update;
+  }
   // When rules change, a set whose elements also change gets a new name. A packet still traversing
   // the old chains then finds its address in the old set.
-  const ruleset = isOfMembers ? alike : compileRuleset(policy, options, { allowed });
-  const changes = elementChanges(from, ruleset);
-  const members = changes.reduce(
-    (sum, { removed, added }) => sum + removed.length + added.length,
-    0,
-  );
-  if (members > countElements(ruleset.addressSets) / 2 + ALWAYS_INCREMENTAL_LIMIT) return undefined;
-  const inPlace = changes.filter(({ isNew }) => !isNew);
-  const isAhead = isOfMembers && mayMiss(inPlace);
-  // An interval set rejects a new prefix until the prefixes it overlaps are deleted.
-  if (isAhead && inPlace.some(isExchange)) return undefined;
-  const additions = inPlace.flatMap(({ set, added }) => element("add", set.name, added));
-  // Flows denied under the old rules say nothing about the new rules, so flush them.
-  const emptied = isOfMembers ? {} : DENIED_SETS;
-  const written = changedChains(from, ruleset);
-  const script = [
-    ...structureChanges(from, ruleset, written),
-    // Delete before adding, so that a prefix can replace one that it overlaps.
-    ...inPlace.flatMap(({ set, removed }) => element("delete", set.name, removed)),
-    ...(isAhead ? [] : additions),
-    ...Object.values(emptied).map((name) => `flush set ${TABLE} ${name}`),
-    "",
-  ].join("\n");
-  const ahead = isAhead ? [...additions, ""].join("\n") : "";
-  return { ruleset, ahead, script, isOfMembers, size: members + countRules(written) };
+  return updateRules(from, compileRuleset(policy, options, { rules }));
 }
 
 /**
- * Returns the commands that change chains and set declarations. Changed chains are flushed before
- * anything they reference is deleted, and refilled last.
+ * Changes set elements in place. Deny sets grow first and shrink last, so that they cover the peers
+ * of both policies while the allow sets change.
  */
-function structureChanges(from: Ruleset, to: Ruleset, chains: readonly Chain[]): string[] {
-  const names = new Set([...to.chains, ...to.addressSets].map(({ name }) => name));
-  const before = new Set(from.chains.map(({ name }) => name));
-  const known = new Set(from.addressSets.map(({ name }) => name));
-  const addressSets = to.addressSets.filter(({ name }) => !known.has(name));
+function updateMembers(from: Ruleset, to: Ruleset): IncrementalUpdate | undefined {
+  const changes = elementChanges(from, to);
+  const size = countChanges(changes);
+  if (isMostOf(size, to)) return undefined;
+  const denying = changes.filter(({ set }) => set.denies === true);
+  const allowing = changes.filter(({ set }) => set.denies !== true);
+  const addsAhead = mayMiss(allowing);
+  // An interval set rejects a new prefix until the prefixes it overlaps are deleted.
+  if (denying.some(isExchange) || (addsAhead && allowing.some(isExchange))) return undefined;
+  const steps = [
+    additions(denying),
+    ...(addsAhead
+      ? [additions(allowing), removals(allowing)]
+      : [[...removals(allowing), ...additions(allowing)]]),
+    removals(denying),
+  ].filter((commands) => commands.length > 0);
+  // The digest changes last, so that the table never claims a policy that it has only in part.
+  const last = [...structureChanges(from, to, changedChains(from, to)), ...(steps.pop() ?? [])];
+  return { ruleset: to, transactions: [...steps, last].map(toScript), isOfMembers: true, size };
+}
+
+/** Switches to other chains and sets in one transaction. */
+function updateRules(from: Ruleset, to: Ruleset): IncrementalUpdate | undefined {
+  const changes = elementChanges(from, to);
+  const members = countChanges(changes);
+  if (!to.hasDenyRules && isMostOf(members, to)) return undefined;
+  const inPlace = changes.filter(({ isNew }) => !isNew);
+  const created = changes.filter(({ isNew }) => isNew).map(({ set }) => set);
+  // The kernel publishes the elements of an interval set at the end of a commit, after the rules.
+  // A deny rule would match nobody until then, so its sets must exist before it does.
+  const [early, late] = to.hasDenyRules ? [created, []] : [[], created];
+  const written = changedChains(from, to);
+  const kept = new Set(from.flowSets.map(({ name }) => name));
+  const main = [
+    ...structureChanges(from, to, written, late),
+    // Delete before adding, so that a prefix can replace one that it overlaps.
+    ...removals(inPlace),
+    ...additions(inPlace),
+    // Flows denied under the old rules say nothing about the new rules, so flush them.
+    ...to.flowSets
+      .filter(({ name, holdsDenied }) => holdsDenied && kept.has(name))
+      .map(({ name }) => `flush set ${TABLE} ${name}`),
+  ];
+  const ahead =
+    early.length === 0 ? [] : [tableScript({ addressSets: early, flowSets: [], chains: [] })];
+  const size = members + countRules(written);
+  return { ruleset: to, transactions: [...ahead, toScript(main)], isOfMembers: false, size };
+}
+
+/**
+ * Returns the commands that write `chains`, declare `addressSets` and delete what `to` lacks. Changed
+ * chains are flushed before anything they reference is deleted, and refilled last.
+ */
+function structureChanges(
+  from: Ruleset,
+  to: Ruleset,
+  chains: readonly Chain[],
+  addressSets: readonly AddressSet[] = [],
+): string[] {
+  const names = new Set([...to.chains, ...to.addressSets, ...to.flowSets].map(({ name }) => name));
+  const before = new Set([...from.chains, ...from.flowSets].map(({ name }) => name));
+  const flowSets = to.flowSets.filter(({ name }) => !before.has(name));
   const gone = from.chains.filter(({ name }) => !names.has(name));
   const emptied = [
     ...gone.filter(({ rules }) => rules.length > 0),
@@ -97,13 +130,34 @@ function structureChanges(from: Ruleset, to: Ruleset, chains: readonly Chain[]):
   return [
     ...emptied.map(({ name }) => `flush chain ${TABLE} ${name}`),
     ...gone.map(({ name }) => `delete chain ${TABLE} ${name}`),
-    ...from.addressSets
+    ...[...from.addressSets, ...from.flowSets]
       .filter(({ name }) => !names.has(name))
       .map(({ name }) => `delete set ${TABLE} ${name}`),
     ...(chains.length + addressSets.length === 0
       ? []
-      : [tableScript({ addressSets, flowSets: [], chains })]),
+      : [tableScript({ addressSets, flowSets, chains })]),
   ];
+}
+
+function countChanges(changes: readonly SetChange[]): number {
+  return changes.reduce((sum, { removed, added }) => sum + removed.length + added.length, 0);
+}
+
+/** True if so many elements change that writing the sets from scratch is cheaper. */
+function isMostOf(changed: number, { addressSets }: Ruleset): boolean {
+  return changed > countElements(addressSets) / 2 + ALWAYS_INCREMENTAL_LIMIT;
+}
+
+function additions(changes: readonly SetChange[]): string[] {
+  return changes.flatMap(({ set, added }) => element("add", set.name, added));
+}
+
+function removals(changes: readonly SetChange[]): string[] {
+  return changes.flatMap(({ set, removed }) => element("delete", set.name, removed));
+}
+
+function toScript(commands: readonly string[]): string {
+  return [...commands, ""].join("\n");
 }
 
 /**

@@ -1,11 +1,12 @@
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
 import {
-  ALLOW_CHAIN,
   BODY_CHAIN,
   CUT_SETS,
   DENIED_SETS,
+  holdsPolicyRules,
   INPUT_CHAIN,
   modeOfComment,
+  OUTBOUND_DENIED_SETS,
   type Ruleset,
   TABLE,
 } from "./ruleset.ts";
@@ -30,7 +31,7 @@ export interface LiveTable {
   readonly rules: readonly string[];
   /** Elements of each address set, by set name. */
   readonly members: ReadonlyMap<string, readonly unknown[]>;
-  /** Packets per comment in the chains of allow rules. */
+  /** Packets per comment in the chains of policy rules. */
   readonly packets: ReadonlyMap<string, bigint>;
   /** Packets per comment in all other chains, summed. */
   readonly otherPackets: ReadonlyMap<string, bigint>;
@@ -47,6 +48,7 @@ type JsonObject = Readonly<Record<string, unknown>>;
 
 const FLOW_SETS: ReadonlySet<string> = new Set([
   ...Object.values(DENIED_SETS),
+  ...Object.values(OUTBOUND_DENIED_SETS),
   ...Object.values(CUT_SETS),
 ]);
 
@@ -83,7 +85,7 @@ export function readLiveTable(printed: string): LiveTable {
       // A rule without a comment is foreign, except in the agent's route chains.
       isChanged ||= comment === "" && !/^route\d/.test(stringOrEmpty(value.chain));
       if (value.chain === INPUT_CHAIN) mode = modeOfComment(comment);
-      const counts = stringOrEmpty(value.chain).startsWith(ALLOW_CHAIN) ? packets : otherPackets;
+      const counts = holdsPolicyRules(stringOrEmpty(value.chain)) ? packets : otherPackets;
       counts.set(comment, (counts.get(comment) ?? 0n) + packetsOf(value.expr));
     }
     const part = kind === "rule" ? `chain ${stringOrEmpty(value.chain)}` : `${kind} ${name}`;

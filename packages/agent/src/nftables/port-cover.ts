@@ -1,6 +1,6 @@
-import type { PortRange } from "@ringwall/wire";
+import type { PortProtocolName, ProtocolPorts } from "@ringwall/wire";
 import { checkPort, inexpressible } from "./inexpressible.ts";
-import { L4 } from "./l4-protocol.ts";
+import { PORT_L4 } from "./l4-protocol.ts";
 
 /**
  * Returns the nft match for a rule's ports, such as `tcp dport { 80, 8000-8010 }`. Overlapping and
@@ -8,14 +8,14 @@ import { L4 } from "./l4-protocol.ts";
  * AgentError `policy-not-expressible` for a port above 65535 or an inverted range.
  */
 export function portMatch(
-  protocol: "tcp" | "udp",
-  ports: readonly PortRange[],
+  protocol: PortProtocolName,
+  ports: ProtocolPorts["ports"],
   ruleId: string,
 ): string {
   const ranges = mergePortRanges(ports, ruleId);
   const [only] = ranges;
   if (only === undefined || (only.start === 0 && only.end === 65_535)) {
-    return `meta l4proto ${L4[protocol]}`;
+    return `meta l4proto ${PORT_L4[protocol]}`;
   }
   const texts = ranges.map(({ start, end }) => formatPortRange(start, end));
   return `${protocol} dport ${texts.length === 1 ? texts[0] : `{ ${texts.join(", ")} }`}`;
@@ -28,7 +28,7 @@ export function formatPortRange(start: number, end: number): string {
 
 /** Merges port ranges into disjoint, ascending ranges. */
 export function mergePortRanges(
-  ports: readonly PortRange[],
+  ports: ProtocolPorts["ports"],
   ruleId: string,
 ): readonly { readonly start: number; readonly end: number }[] {
   const merged: { start: number; end: number }[] = [];

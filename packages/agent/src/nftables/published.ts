@@ -1,5 +1,5 @@
-import type { PortRange } from "@ringwall/wire";
-import { L4 } from "./l4-protocol.ts";
+import type { PortProtocolName, ProtocolPorts } from "@ringwall/wire";
+import { PORT_L4 } from "./l4-protocol.ts";
 import { formatPortRange, mergePortRanges } from "./port-cover.ts";
 
 /**
@@ -19,11 +19,11 @@ const RANGES_PER_MATCH = 32;
  * 1.0 can't list these ports in a set, and some kernels reject ranges in a concatenation.
  */
 export function dialledMatches(
-  protocol: "tcp" | "udp",
-  ports: readonly PortRange[],
+  protocol: PortProtocolName,
+  ports: ProtocolPorts["ports"],
   ruleId: string,
 ): readonly string[] {
-  const ofProtocol = `meta l4proto ${L4[protocol]}`;
+  const ofProtocol = `meta l4proto ${PORT_L4[protocol]}`;
   const ranges = mergePortRanges(ports, ruleId);
   const [only] = ranges;
   if (only === undefined || (only.start === 0 && only.end === 65_535)) return [ofProtocol];

@@ -4,11 +4,34 @@ import type { SetElements } from "./set-elements.ts";
 /** The table that holds the policy. Applying a policy changes no other table. */
 export const TABLE = "inet ringwall";
 
-/** Chain of the allow rules. Every chain that holds allow rules has this name as its prefix. */
+/** Chain of the inbound rules of a policy that has no ordered inbound rules. */
 export const ALLOW_CHAIN = "allow";
 
 /** Chain of the allow rules for published ports, which match on the dialled port. */
 export const ALLOW_PUBLISHED_CHAIN = "allow_published";
+
+/** The chains that evaluate ordered rules on one path through the kernel. */
+export interface PacketPath {
+  /** Jumps to the chain of each tier, whose name has this prefix. */
+  readonly rules: string;
+  /** The target of deny rules. It ends in a verdict. */
+  readonly denied: string;
+}
+
+/** The paths of packets to the host, to the ports that it publishes, and from the host. */
+export const PATHS = {
+  input: { rules: "rules_in", denied: "denied_in" },
+  published: { rules: "rules_published", denied: "denied_published" },
+  output: { rules: "rules_out", denied: "denied_out" },
+} as const satisfies Record<string, PacketPath>;
+
+/** True for a chain that holds policy rules, whose comments are rule ids. */
+export function holdsPolicyRules(chain: string): boolean {
+  return chain.startsWith(ALLOW_CHAIN) || chain.startsWith("rules_");
+}
+
+/** Chain that lets the agent's own connections out. */
+export const AGENT_CHAIN = "agent";
 
 /** Base chain on the input hook. */
 export const INPUT_CHAIN = "input";
@@ -27,6 +50,17 @@ export const DENIED_SETS = {
   other6: "denied6_other",
 } as const;
 
+/** Names of the four sets of denied flows in one direction. */
+export type DeniedSets = Readonly<Record<keyof typeof DENIED_SETS, string>>;
+
+/** The sets of denied outbound flows. They exist only while the policy has outbound rules. */
+export const OUTBOUND_DENIED_SETS: DeniedSets = {
+  ports4: "denied_out4_ports",
+  other4: "denied_out4_other",
+  ports6: "denied_out6_ports",
+  other6: "denied_out6_other",
+};
+
 /** Sets of established flows that were cut off, by family. */
 export const CUT_SETS = { ip: "cut4", ip6: "cut6" } as const;
 
@@ -39,6 +73,16 @@ export const MODE_COMMENTS = {
   simulation: "would be denied",
   visibility: "not allowed by a rule",
 } as const;
+
+/** The comment on the rule that handles denied packets, by mode. */
+export type ModeComments = Readonly<Record<keyof typeof MODE_COMMENTS, string>>;
+
+/** Comment on the rule that handles denied outbound packets, by mode. */
+export const OUTBOUND_MODE_COMMENTS: ModeComments = {
+  enforced: "outbound: denied",
+  simulation: "outbound: would be denied",
+  visibility: "outbound: not allowed by a rule",
+};
 
 /** Returns the mode that a comment identifies, or UNSPECIFIED. */
 export function modeOfComment(comment: string): EnforcementMode {
@@ -62,6 +106,16 @@ export interface AddressSet {
   readonly interval: boolean;
   /** The elements do not overlap. */
   readonly elements: SetElements;
+  /** True if it holds the peers of a deny rule. */
+  readonly denies?: boolean;
+}
+
+/** A set that the kernel or the agent fills after loading. */
+export interface FlowSet {
+  readonly name: string;
+  readonly declaration: string;
+  /** True if it records denied flows, which become outdated when the rules change. */
+  readonly holdsDenied: boolean;
 }
 
 /** A chain with its rules in order. */
@@ -72,7 +126,7 @@ export interface Chain {
   readonly rules: readonly string[];
 }
 
-/** The state kept for a compiled allow rule. */
+/** The state kept for a compiled rule. */
 export interface CompiledRule {
   /** Number used in the names of the rule's sets, and of its section if it starts one. */
   readonly number: number;
@@ -84,12 +138,13 @@ export interface Ruleset {
   /** Digest of the policy's body. */
   readonly body: BodyDigest;
   readonly addressSets: readonly AddressSet[];
-  /** Declarations of the denied and cut sets, which the kernel or the agent fills after loading. */
-  readonly flowSets: readonly string[];
+  readonly flowSets: readonly FlowSet[];
   readonly chains: readonly Chain[];
-  /** Allow rules by id. */
-  readonly allowed: ReadonlyMap<string, CompiledRule>;
-  /** Maps each comment in the allow chains to its rule id. */
+  /** True if the policy has a deny rule, so that a peer missing from a set can gain access. */
+  readonly hasDenyRules: boolean;
+  /** Policy rules by id. */
+  readonly rules: ReadonlyMap<string, CompiledRule>;
+  /** Maps each comment in the chains of policy rules to its rule id. */
   readonly ruleIds: ReadonlyMap<string, string>;
 }
 

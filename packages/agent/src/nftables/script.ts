@@ -31,6 +31,12 @@ export function removeScript(): string {
   return `table ${TABLE}\ndelete table ${TABLE}\n`;
 }
 
+/** Returns the script that replaces the rules of an existing chain. */
+export function replaceChainScript(chain: Chain): string {
+  const table = tableScript({ addressSets: [], flowSets: [], chains: [chain] });
+  return `flush chain ${TABLE} ${chain.name}\n${table}`;
+}
+
 function script(ruleset: Ruleset, limit: number): string {
   return `${removeScript()}${tableScript(ruleset, limit)}`;
 }
@@ -45,7 +51,7 @@ export function tableScript(
   return [
     `table ${TABLE} {`,
     ...addressSets.map((set) => `  ${declaration(set, limit)}`),
-    ...flowSets.map((set) => `  ${set}`),
+    ...flowSets.map((set) => `  ${set.declaration}`),
     ...chains.map(formatChain),
     "}",
     "",
@@ -74,5 +80,6 @@ const formatChain = memoize(({ name, hook, rules }: Chain) => {
 export function serializeStructure(ruleset: Ruleset): string {
   const chains = ruleset.chains.filter(({ name }) => !name.startsWith(BODY_CHAIN));
   const sets = ruleset.addressSets.map(({ name, type, interval }) => `${name} ${type} ${interval}`);
-  return [...sets, ...ruleset.flowSets, ...chains.map(formatChain)].join("\n");
+  const flowSets = ruleset.flowSets.map((set) => set.declaration);
+  return [...sets, ...flowSets, ...chains.map(formatChain)].join("\n");
 }

@@ -34,6 +34,11 @@ export class Sections {
     this.#head.push(`jump ${name} comment "rules"`);
   }
 
+  /** Starts the next policy rule in the head chain, after the jumps to all earlier sections. */
+  beginInHead(): void {
+    this.#last = this.#head;
+  }
+
   /** Adds an nft rule for the policy rule that was started last. */
   add(line: string): void {
     this.#last.push(line);

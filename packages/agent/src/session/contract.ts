@@ -6,9 +6,6 @@ import type { CounterReading } from "../backend/backend.ts";
 import type { PolicyRecord } from "../record.ts";
 import type { PendingRollback } from "../store/policy-store.ts";
 
-/** Highest wire schema level that this agent supports. */
-export const SCHEMA_LEVEL = 1;
-
 /** The NATS subjects of one agent. */
 export interface AgentSubjects {
   readonly hello: string;

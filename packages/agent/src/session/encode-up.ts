@@ -1,4 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
+import { SCHEMA_LEVEL } from "@ringwall/rendered";
 import {
   type AckStatus,
   type BodyDigest,
@@ -17,7 +18,7 @@ import {
 import type { CounterReading } from "../backend/backend.ts";
 import { digestBytes } from "../digest.ts";
 import type { PolicyRecord } from "../record.ts";
-import { type AgentEnv, type FlowWatermark, SCHEMA_LEVEL } from "./contract.ts";
+import type { AgentEnv, FlowWatermark } from "./contract.ts";
 
 const DETAIL_LIMIT = 1024;
 const EXACT = BigInt(Number.MAX_SAFE_INTEGER);

@@ -95,20 +95,20 @@ function resultOf(
   const fits = known?.fromVersion === fromVersion && known?.fromDigest === fromDigest;
   const shared = fits ? known?.policy.deref() : undefined;
   if (shared !== undefined) return shared;
-  const policy = body.kind === "snapshot" ? canonical(body.policy) : applyDelta(have, body.delta);
+  const policy = computePolicy(have, body);
   if (typeof policy === "string") return policy;
   results.set(push, { fromVersion, fromDigest, policy: new WeakRef(policy) });
   return policy;
 }
 
-function applyDelta(
+function computePolicy(
   have: PolicyRecord | undefined,
-  delta: PolicyDelta,
+  body: PushBody,
 ): Canonical<WorkloadPolicy> | string {
-  if (have === undefined)
-    return `delta from version ${delta.fromVersion}, but the agent has no policy`;
   try {
-    return apply(have.policy, delta);
+    if (body.kind === "snapshot") return canonical(body.policy);
+    if (have !== undefined) return apply(have.policy, body.delta);
+    return `delta from version ${body.delta.fromVersion}, but the agent has no policy`;
   } catch (thrown) {
     if (thrown instanceof RenderedError) return thrown.message;
     throw thrown;

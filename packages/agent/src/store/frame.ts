@@ -3,8 +3,8 @@ import { createHash } from "node:crypto";
 /** Bytes before the payload: magic (8), payload length (4, big-endian), SHA-256 of the payload. */
 const HEADER_BYTES = 44;
 
-/** Maximum payload size on read: the policy size limit, plus room for metadata. */
-const PAYLOAD_LIMIT = 40 * 1024 * 1024;
+/** Maximum payload size on read: a policy, its placeholder (see policy-file.ts) and metadata. */
+const PAYLOAD_LIMIT = 80 * 1024 * 1024;
 
 /** A frame's payload, or the reason why the frame is invalid. */
 export type Unframed =

@@ -1,11 +1,15 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { bodyDigest, canonical } from "@ringwall/rendered";
-import { DownSchema } from "@ringwall/wire";
+import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
+import { bodyDigest, canonical, schemaLevelOf } from "@ringwall/rendered";
+import { type Down, DownSchema, WorkloadPolicySchema } from "@ringwall/wire";
 import { digestBytes, digestToHex } from "../digest.ts";
 import type { PolicyRecord } from "../record.ts";
 import { frame, unframe } from "./frame.ts";
 
 const POLICY_MAGIC = "RWPOLIC1";
+
+/** A field number that Down does not use. In a placeholder, that field holds the real record. */
+const WRAPPED_FIELD = 1000;
 
 /** A policy read from a file, or the reason why the file is invalid. */
 export type ReadPolicy =
@@ -14,6 +18,16 @@ export type ReadPolicy =
 
 /** Encodes a policy file: the record as a Down message, in a checksummed frame. */
 export function encodePolicyFile(record: PolicyRecord): Uint8Array {
+  const encoded = encodeRecord(record);
+  if (schemaLevelOf(record.policy) === 1) return frame(POLICY_MAGIC, encoded);
+  const payload = new BinaryWriter()
+    .raw(encodeRecord(placeholderOf(record)))
+    .tag(WRAPPED_FIELD, WireType.LengthDelimited)
+    .bytes(encoded);
+  return frame(POLICY_MAGIC, payload.finish());
+}
+
+function encodeRecord(record: PolicyRecord): Uint8Array {
   const message = create(DownSchema, {
     workloadId: record.workload,
     epoch: record.epoch,
@@ -22,7 +36,25 @@ export function encodePolicyFile(record: PolicyRecord): Uint8Array {
     body: { case: "snapshot", value: record.policy },
   });
   if (record.inputs !== undefined) message.inputs = record.inputs;
-  return frame(POLICY_MAGIC, toBinary(DownSchema, message));
+  return toBinary(DownSchema, message);
+}
+
+/**
+ * Returns the record that an agent of schema level 1 reads in place of one with ordered rules: the
+ * same mode and routes, and no allow rules. Such an agent would otherwise take the file for damaged,
+ * and use the previous policy, which may lack the denials, or none at all. The placeholder has
+ * version 0, so that the gateway does not see a second body for a version.
+ */
+function placeholderOf(record: PolicyRecord): PolicyRecord {
+  const { mode, outboundRoutes } = record.policy;
+  const policy = canonical(create(WorkloadPolicySchema, { mode, outboundRoutes }));
+  return { ...record, policy, digest: bodyDigest(policy) };
+}
+
+function unwrap(message: Down): Down {
+  const wrapped = message.$unknown?.find(({ no }) => no === WRAPPED_FIELD);
+  if (wrapped === undefined) return message;
+  return fromBinary(DownSchema, new BinaryReader(wrapped.data).bytes());
 }
 
 /**
@@ -33,7 +65,7 @@ export function decodePolicyFile(bytes: Uint8Array): ReadPolicy {
   const framed = unframe(POLICY_MAGIC, bytes);
   if (!framed.ok) return framed;
   try {
-    const message = fromBinary(DownSchema, framed.payload);
+    const message = unwrap(fromBinary(DownSchema, framed.payload));
     if (message.body.case !== "snapshot") return { ok: false, why: "it holds no policy" };
     const policy = canonical(message.body.value);
     const digest = bodyDigest(policy);

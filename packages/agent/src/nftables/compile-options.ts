@@ -1,0 +1,13 @@
+import type { AgentTraffic, AlwaysAccept } from "./baseline.ts";
+
+/** The host's own settings, which shape the script together with the policy. */
+export interface CompileOptions {
+  /** Inbound traffic that is accepted under any policy, to prevent a lockout. Default: none. */
+  readonly alwaysAccept?: readonly AlwaysAccept[];
+  /** Outbound traffic that any process may send under any policy. Default: DNS. */
+  readonly alwaysSend?: readonly AlwaysAccept[];
+  /** The agent's own connections, which outbound rules never deny. Default: none. */
+  readonly agent?: AgentTraffic;
+  /** Log rate limit for packets that no rule allows, per second. Default: 1. 0 disables logging. */
+  readonly logPerSecond?: number;
+}

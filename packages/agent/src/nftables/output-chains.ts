@@ -1,0 +1,47 @@
+/** The fixed chains around the outbound rules. They exist only if the policy has such rules. */
+import type { EnforcementMode } from "@ringwall/wire";
+import { DNS } from "../always-accept.ts";
+import { agentChain, outboundBaselineRules } from "./baseline.ts";
+import type { CompileOptions } from "./compile-options.ts";
+import { SET_SENT_LABEL } from "./conntrack-labels.ts";
+import { declareDeniedSets, logRules, modeRule, recordRules } from "./denial-rules.ts";
+import { PORT_L4 } from "./l4-protocol.ts";
+import {
+  type Chain,
+  type FlowSet,
+  OUTBOUND_DENIED_SETS,
+  OUTBOUND_MODE_COMMENTS,
+  PATHS,
+} from "./ruleset.ts";
+
+/** The sets of denied outbound flows. */
+export const OUTBOUND_FLOW_SETS: readonly FlowSet[] = declareDeniedSets(
+  OUTBOUND_DENIED_SETS,
+  "daddr",
+);
+
+/** Returns the fixed outbound chains. A packet that no rule matches is accepted. */
+export function outputChains(mode: EnforcementMode, options: CompileOptions): readonly Chain[] {
+  const { alwaysSend = DNS, alwaysAccept = [], agent, logPerSecond } = options;
+  return [
+    {
+      name: PATHS.output.denied,
+      hook: "",
+      rules: [
+        ...recordRules(OUTBOUND_DENIED_SETS, "daddr", Object.values(PORT_L4)),
+        ...logRules("outbound not allowed", logPerSecond),
+        modeRule(mode, OUTBOUND_MODE_COMMENTS, SET_SENT_LABEL),
+      ],
+    },
+    agentChain(agent),
+    {
+      name: "output",
+      // After route translation, the rejection of unrouted addresses and flow recording.
+      hook: "type filter hook output priority filter + 10; policy accept;",
+      rules: [
+        ...outboundBaselineRules(alwaysSend, alwaysAccept),
+        `jump ${PATHS.output.rules} comment "rules"`,
+      ],
+    },
+  ];
+}

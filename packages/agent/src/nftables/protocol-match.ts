@@ -1,0 +1,55 @@
+import {
+  icmpTypesOfPorts,
+  ipProtocolNumber,
+  Protocol,
+  type ProtocolPorts,
+  portProtocolName,
+} from "@ringwall/wire";
+import { inexpressible } from "./inexpressible.ts";
+import { portMatch } from "./port-cover.ts";
+import { dialledMatches } from "./published.ts";
+
+/** An address family, by its nft name. */
+export type Family = "ip" | "ip6";
+
+export const FAMILIES: readonly Family[] = ["ip", "ip6"];
+
+/**
+ * Returns the nft match for a protocol and its ports or ICMP types. It is empty for `any`, and
+ * undefined if no packet of the family can match. Throws AgentError `policy-not-expressible`.
+ */
+export function protocolMatch(
+  { protocol, ports }: ProtocolPorts,
+  family: Family,
+  ruleId: string,
+): string | undefined {
+  if (protocol === Protocol.ANY) return "";
+  const withPorts = portProtocolName(protocol);
+  if (withPorts !== undefined) return portMatch(withPorts, ports, ruleId);
+  if (protocol === Protocol.ICMP && ports.length > 0) {
+    const { icmpTypes, icmpv6Types } = icmpTypesOfPorts(ports);
+    const [name, types] = family === "ip" ? ["icmp", icmpTypes] : ["icmpv6", icmpv6Types];
+    if (types.length === 0) return undefined;
+    return `${name} type ${types.length === 1 ? types[0] : `{ ${types.join(", ")} }`}`;
+  }
+  const number = ipProtocolNumber(protocol, family === "ip" ? 4 : 6);
+  if (number !== undefined) return `meta l4proto ${number}`;
+  throw inexpressible(`protocol ${protocol} of rule "${ruleId}" is not known`);
+}
+
+/** Like `protocolMatch`, but returns alternatives that match the port before NAT. */
+export function dialledProtocolMatches(
+  traffic: ProtocolPorts,
+  family: Family,
+  ruleId: string,
+): readonly string[] {
+  const withPorts = portProtocolName(traffic.protocol);
+  if (withPorts !== undefined) return dialledMatches(withPorts, traffic.ports, ruleId);
+  const match = protocolMatch(traffic, family, ruleId);
+  return match === undefined ? [] : [match];
+}
+
+/** Joins the parts of an nft rule, skipping empty ones. */
+export function joinRule(...parts: readonly string[]): string {
+  return parts.filter((part) => part !== "").join(" ");
+}

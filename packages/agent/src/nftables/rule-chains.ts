@@ -1,0 +1,160 @@
+import { tierName } from "@ringwall/rendered";
+import { RuleAction, RuleDirection, type RuleTier } from "@ringwall/wire";
+import { REDIRECTED_HERE } from "./conntrack-labels.ts";
+import { peerCover } from "./peer-cover.ts";
+import type { PolicyRule } from "./policy-rules.ts";
+import { joinRule } from "./protocol-match.ts";
+import {
+  type AddressSet,
+  ALLOW_CHAIN,
+  ALLOW_PUBLISHED_CHAIN,
+  type Chain,
+  type CompiledRule,
+  PATHS,
+  type PacketPath,
+} from "./ruleset.ts";
+import { Sections } from "./sections.ts";
+
+const KINDS = [
+  { key: "hosts4", family: "ip", type: "ipv4_addr", interval: false },
+  { key: "nets4", family: "ip", type: "ipv4_addr", interval: true },
+  { key: "hosts6", family: "ip6", type: "ipv6_addr", interval: false },
+  { key: "nets6", family: "ip6", type: "ipv6_addr", interval: true },
+] as const;
+
+/** The compiled form of a policy's rules. */
+export interface RuleChains {
+  readonly chains: readonly Chain[];
+  readonly addressSets: readonly AddressSet[];
+  /** Compiled rules by rule id. */
+  readonly rules: ReadonlyMap<string, CompiledRule>;
+  /** Maps each nft comment to its rule id. */
+  readonly ruleIds: ReadonlyMap<string, string>;
+}
+
+/** The previous compilation, used to keep the set names of surviving rules stable. */
+export interface PreviousCompilation {
+  readonly rules: ReadonlyMap<string, CompiledRule>;
+  /**
+   * Names of sets to keep even when empty, so that peers can be removed and added without changing
+   * any chain. If absent, a rule keeps its sets only when its peers are unchanged.
+   */
+  readonly keep?: ReadonlySet<string>;
+}
+
+/** The directions for which a policy has ordered rules. */
+export interface Layout {
+  readonly hasInboundTiers: boolean;
+  readonly hasOutbound: boolean;
+}
+
+const NO_PREVIOUS: PreviousCompilation = { rules: new Map() };
+
+/**
+ * Compiles rules, given in evaluation order, to one nft rule and one set per address family and
+ * peer kind (hosts or prefixes). A rule with no peers matches nothing.
+ */
+export function compileRuleChains(
+  policyRules: readonly PolicyRule[],
+  { hasInboundTiers, hasOutbound }: Layout,
+  { rules: before, keep }: PreviousCompilation = NO_PREVIOUS,
+): RuleChains {
+  const input = hasInboundTiers ? tieredPath(PATHS.input) : flatPath(ALLOW_CHAIN);
+  const published = hasInboundTiers ? tieredPath(PATHS.published) : flatPath(ALLOW_PUBLISHED_CHAIN);
+  const output = tieredPath(PATHS.output);
+  const addressSets: AddressSet[] = [];
+  const rules = new Map<string, CompiledRule>();
+  const ruleIds = new Map<string, string>();
+  let next = 0;
+  for (const { number } of before.values()) next = Math.max(next, number + 1);
+  for (const rule of policyRules) {
+    const { id, peers, action } = rule;
+    ruleIds.set(rule.comment, id);
+    const known = before.get(id);
+    // A change to a pass rule can both open and close, so no order of in-place changes is safe.
+    const mayChangeInPlace = keep !== undefined && action !== RuleAction.PASS;
+    const keepsSets = known !== undefined && (mayChangeInPlace || isSame(known.peers, peers));
+    const number = keepsSets ? known.number : next++;
+    rules.set(id, { number, peers });
+    const isOutbound = rule.direction === RuleDirection.OUTBOUND;
+    const add = (isOutbound ? output : input).begin(rule, number);
+    const addPublished = isOutbound ? undefined : published.begin(rule, number);
+    const cover = peerCover(peers, id, known?.peers);
+    for (const { key, family, type, interval } of KINDS) {
+      const name = `r${number}_${key}`;
+      const elements = cover[key];
+      const match = rule.match[family];
+      if (match === undefined || (elements.length === 0 && keep?.has(name) !== true)) continue;
+      addressSets.push({ name, type, interval, elements, denies: action === RuleAction.DENY });
+      const peer = `${family} ${isOutbound ? "daddr" : "saddr"} @${name}`;
+      add(joinRule(peer, match));
+      if (addPublished === undefined) continue;
+      for (const dialled of rule.published[family]) {
+        addPublished(joinRule(peer, dialled));
+        // Both ports of a redirected connection are tried rule by rule. Otherwise an allow rule for
+        // one port would override an earlier deny rule for the other.
+        if (hasInboundTiers && rule.hasPorts) add(`${REDIRECTED_HERE} ${peer} ${dialled}`);
+      }
+    }
+  }
+  const paths = hasOutbound ? [input, published, output] : [input, published];
+  return { chains: paths.flatMap((path) => path.chains()), addressSets, rules, ruleIds };
+}
+
+/** Collects the chains that evaluate rules on one packet path. */
+interface PathBuilder {
+  /** Starts the next rule. Returns a function that adds one nft rule for it, given the match. */
+  begin(rule: PolicyRule, number: number): (match: string) => void;
+  chains(): readonly Chain[];
+}
+
+/** A path that has only ordinary allow rules. */
+function flatPath(name: string): PathBuilder {
+  const sections = new Sections(name);
+  return {
+    begin: ({ comment }, number) => {
+      sections.begin(number);
+      return (match) => sections.add(`${match} counter accept comment "${comment}"`);
+    },
+    chains: () => sections.chains,
+  };
+}
+
+/**
+ * A path with one chain per tier. A deny rule goes to a chain that ends in a verdict. A pass rule is
+ * a `return`, so it must be in the tier's own chain: in a section it would leave only that section.
+ */
+function tieredPath(path: PacketPath): PathBuilder {
+  const tiers = new Map<RuleTier, Sections>();
+  const nameOf = (tier: RuleTier) => `${path.rules}_${tierName(tier)}`;
+  return {
+    begin: ({ tier, action, comment }, number) => {
+      const sections = tiers.get(tier) ?? new Sections(nameOf(tier));
+      tiers.set(tier, sections);
+      if (action === RuleAction.PASS) sections.beginInHead();
+      else sections.begin(number);
+      const verdict = verdictOf(action, path);
+      return (match) => sections.add(`${match} counter ${verdict} comment "${comment}"`);
+    },
+    chains: () => [
+      ...[...tiers.values()].flatMap((sections) => sections.chains),
+      {
+        name: path.rules,
+        hook: "",
+        rules: [...tiers.keys()].map((tier) => `jump ${nameOf(tier)} comment "rules"`),
+      },
+    ],
+  };
+}
+
+function verdictOf(action: RuleAction, path: PacketPath): string {
+  if (action === RuleAction.ALLOW) return "accept";
+  return action === RuleAction.PASS ? "return" : `goto ${path.denied}`;
+}
+
+function isSame(before: readonly string[], after: readonly string[]): boolean {
+  return (
+    before === after ||
+    (before.length === after.length && before.every((text, index) => text === after[index]))
+  );
+}

@@ -50,7 +50,7 @@ describe("applyPolicy", () => {
 
   it("does not store the policy if the boot ruleset cannot be written", async () => {
     const { outcome, stored } = await applyWith(({ backend }) => {
-      Object.assign(backend, { keep: fullDisk });
+      Object.assign(backend, { persist: fullDisk });
     });
     expect(outcome.kind).toBe("unstored");
     expect(stored).toBeUndefined();

@@ -38,8 +38,9 @@ export function askedFiles(page: string): AskedFile[] {
   return [...readPage(page).matchAll(ASKED)].map(([, name = "", text = ""]) => ({ name, text }));
 }
 
-/** Returns the distinct inline `ringwall` commands of all pages. */
+/** Returns the distinct inline `ringwall` commands of all pages except the generated help. */
 export function namedCommands(): string[] {
-  const found = PAGES.flatMap((page) => [...readPage(page).matchAll(INLINE)]);
+  const pages = PAGES.filter((page) => page !== "docs/reference/cli.md");
+  const found = pages.flatMap((page) => [...readPage(page).matchAll(INLINE)]);
   return [...new Set(found.map(([, command = ""]) => command))].sort();
 }

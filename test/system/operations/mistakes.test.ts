@@ -99,12 +99,12 @@ describe("the CLI explains a typical mistake", () => {
     [
       "a network with host bits",
       ruleset({ peer: "cidr: 10.1.2.3/8" }),
-      { code: 3, says: [/:6: error/, /write 10\.1\.2\.3\/32 .* or 10\.0\.0\.0\/8/] },
+      { code: 3, says: [/:6: error/, /use 10\.1\.2\.3\/32 .* or 10\.0\.0\.0\/8/] },
     ],
     [
       "port 70000",
       ruleset({ port: "70000" }),
-      { code: 3, says: [/:7: error/, /"70000" is out of range: .* 65535/] },
+      { code: 3, says: [/:7: error/, /"70000" is out of range; .* 65535/] },
     ],
     [
       "a service that there is not",
@@ -181,7 +181,7 @@ split: [{ weight: 1, tags: { service: shop/paymints } }]
   it("an --env that differs from the control plane's", () =>
     expectAnswer(plane.ringwall(["--env", "staging", "get", "workloads"]), {
       code: 6,
-      says: [/serves environment "prod", not "staging"/, /or another --env/],
+      says: [/serves environment "prod", not "staging"/, /or change\s+--env/],
     }));
 
   it("an unreachable NATS server", async () => {

@@ -48,8 +48,8 @@ describe("a host that loses power while it stores a new policy", () => {
     const [former, later] = [record(3n), record(4n)];
     await store.save(former);
     const powerLost = Promise.withResolvers<void>();
-    const keep = () => new Promise<void>(() => powerLost.resolve());
-    const dying = Object.assign(new MemoryBackend(), { keep });
+    const persist = () => new Promise<void>(() => powerLost.resolve());
+    const dying = Object.assign(new MemoryBackend(), { persist });
     void applyPolicy(dying, store, { record: later, previous: undefined, installed: false });
     await powerLost.promise;
 

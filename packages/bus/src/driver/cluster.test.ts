@@ -193,7 +193,7 @@ describe("an append that is answered with 10164, a write in flight", () => {
   function holdWrite(commit: () => Promise<unknown>): void {
     const error = { code: 400, err_code: 10164, description: "wrong last sequence" };
     const inFlight = Object.create(null, { json: { value: () => ({ error }) } });
-    vi.spyOn(replica.acknowledgements, "store")
+    vi.spyOn(replica.acknowledgements, "publish")
       .mockResolvedValueOnce(inFlight)
       .mockImplementationOnce(async () => {
         await commit();

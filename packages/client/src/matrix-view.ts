@@ -61,8 +61,11 @@ export function matrixView(
       const workload = workloads[at];
       return workload !== undefined && matchesFilter(parsed, workload);
     });
-    const labelOf = (at: number) =>
-      query.by === BY_ID ? workloads[at]?.id : workloads[at]?.labels[query.by];
+    const labelOf = (at: number) => {
+      if (query.by === BY_ID) return workloads[at]?.id;
+      const labels = workloads[at]?.labels ?? {};
+      return Object.hasOwn(labels, query.by) ? labels[query.by] : undefined;
+    };
     return groupWorkloads(members, labelOf, GROUPS_MAX).map(sideOf);
   };
   const columns = side(query.called);

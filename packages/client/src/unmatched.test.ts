@@ -9,6 +9,7 @@ const WORKLOADS = [
 describe("unmatchedText", () => {
   it.each([
     [{ rol: ["web"] }, "none has the label rol; existing labels: env, role"],
+    [{ constructor: ["x"] }, "none has the label constructor"],
     [{ role: ["wep", "bd"] }, "role is never wep or bd; existing values: db, web"],
     [{ role: ["web"], env: ["staging"] }, "none has all of these labels"],
   ])("explains why %j matches nothing: %s", (selector, reason) => {

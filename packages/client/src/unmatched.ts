@@ -17,7 +17,8 @@ export function unmatchedText(selector: SelectorSpec, workloads: readonly Labell
   if (workloads.length === 0) return `${what}: the registry is empty`;
   for (const { key, operator, values } of selectorTerms(selector)) {
     if (operator === "not-in" || operator === "absent") continue;
-    const held = new Set(workloads.flatMap(({ labels }) => labels[key] ?? []));
+    const labelled = workloads.filter(({ labels }) => Object.hasOwn(labels, key));
+    const held = new Set(labelled.flatMap(({ labels }) => labels[key] ?? []));
     if (held.size === 0) {
       const keys = new Set(workloads.flatMap(({ labels }) => Object.keys(labels)));
       return `${what}: none has the label ${key}; existing labels: ${listed(keys)}`;

@@ -59,5 +59,5 @@ function nameOfSource({ cidr, party }: Source, keys: readonly string[]): readonl
 }
 
 function valuesOf(labels: Labels, keys: readonly string[]): readonly string[] {
-  return keys.map((key) => labels[key] ?? "");
+  return keys.map((key) => (Object.hasOwn(labels, key) ? (labels[key] ?? "") : ""));
 }

@@ -48,7 +48,7 @@ export function readLabelChanges(texts: readonly string[]): LabelChanges {
       problems.push(
         `"${value}" is not a valid value for ${key}: 1 to 63 of [A-Za-z0-9._-], first and last alphanumeric`,
       );
-    } else if (key in set || remove.includes(key)) {
+    } else if (Object.hasOwn(set, key) || remove.includes(key)) {
       problems.push(`${key} is given twice`);
     } else if (value === undefined) {
       remove.push(key);
@@ -121,11 +121,11 @@ function checkRemovals(
   remove: readonly string[],
 ): void {
   const { labels, labelOrigins } = findWorkload(estate, id);
-  const foreign = remove.filter((key) => unit.spec?.labels?.[key] === undefined);
+  const foreign = remove.filter((key) => !Object.hasOwn(unit.spec?.labels ?? {}, key));
   if (foreign.length === 0) return;
   const lines = foreign.map((key) => {
     const origin = labelOrigins[key];
-    if (labels[key] === undefined || origin === undefined) return `${key} is not set`;
+    if (!Object.hasOwn(labels, key) || origin === undefined) return `${key} is not set`;
     return origin.kind === "inventory"
       ? `${key}=${labels[key]} comes from inventory unit ${origin.unit}`
       : `${key}=${labels[key]} comes from the workload's source`;

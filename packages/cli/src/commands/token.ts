@@ -40,7 +40,7 @@ export function tokenCommand(context: CommandContext): Command {
     .option("--namespace <name>", "namespace whose services the hosts may serve")
     .option("--labels <labels...>", "source labels of the workloads, key=value", [])
     .option("--id <id>", "single workload id; can take over an existing workload")
-    .option("--ids <patterns...>", "ids of new workloads, * for any characters", [])
+    .option("--ids <patterns...>", "workload ids; a pattern with * admits only new workloads", [])
     .addOption(
       new Option("--uses <count>", "number of hosts that may join with the token")
         .default(1)
@@ -82,7 +82,12 @@ async function create(session: Session, options: CreateOptions): Promise<void> {
   if (ids.length === 0) {
     throw new OperatorError("usage", "specify which hosts may join: --id web-1, or --ids 'web-*'");
   }
-  const { set } = readLabelChanges(options.labels);
+  const { set, remove } = readLabelChanges(options.labels);
+  if (remove.length > 0) {
+    throw new OperatorError("usage", "a join token cannot remove labels with key-", {
+      hint: "list only the labels that the hosts get, as key=value",
+    });
+  }
   const { url, keys } = findContext(globals);
   if (globals.retry) await waitForRegistrar(session);
   const text = await createToken(

@@ -74,6 +74,7 @@ export const SUITES = [
     name: "operations",
     description: "restores, rotations, documented commands and telemetry",
     command: "pnpm --silent operations",
+    packages: ["ansible-core", "fish", "jq", "zsh"],
     timeoutMinutes: 20,
   },
   {

@@ -129,13 +129,16 @@ describe("ringwall", () => {
     expect(stderr).toContain("/nowhere/a.yaml: no such file");
   });
 
-  it.each(["bash", "zsh", "fish"])(
-    "prints a %s completion script that includes subcommands",
-    async (shell) => {
-      const { code, stdout } = await ringwall(["completion", shell]);
-      expect(code).toBe(0);
-      expect(stdout).toContain("workloads");
-      expect(stdout).toContain("accept-state");
-    },
-  );
+  it("accepts label keys that are also properties of every object", async () => {
+    const { stderr } = await ringwall(["label", "web-1", "constructor=x", "toString-"]);
+    expect(stderr).toContain("not reachable");
+    const twice = await ringwall(["label", "web-1", "constructor=x", "constructor=y"]);
+    expect(twice.stderr).toContain("constructor is given twice");
+  });
+
+  it("refuses a label removal in a join token", async () => {
+    const { code, stderr } = await ringwall(["token", "create", "--id", "a", "--labels", "env-"]);
+    expect(stderr).toContain("a join token cannot remove labels");
+    expect(code).toBe(2);
+  });
 });

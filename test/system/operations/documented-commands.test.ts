@@ -33,6 +33,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "ringwall flows role=db":
     "needs callers; test/system/kernel/demo.test.ts asks for flows, as root",
   "ssh -L 4280:127.0.0.1:4280 HOST": "needs another machine",
+  "import=join": "test/system/operations/import-fleet.test.ts runs it",
   "install=init": INSTALL,
   "install=deb": PACKAGES,
   "install=tarball": PACKAGES,

@@ -6,12 +6,15 @@ const SHOWN_AFTER_MS = 400;
 /** A one-line progress counter on stderr. Silent without a terminal or with `--json`. */
 export class Progress {
   readonly #session: Session;
+  readonly #unit: string;
   readonly #enabled: boolean;
   readonly #started = performance.now();
   #drawn = 0;
   #isShown = false;
 
-  constructor(session: Session) {
+  /** `unit` names what is counted. */
+  constructor(session: Session, unit = "files") {
+    this.#unit = unit;
     this.#session = session;
     this.#enabled = session.context.stderr.isTTY === true && !session.out.json;
   }
@@ -25,7 +28,7 @@ export class Progress {
     this.#drawn = now;
     this.#isShown = true;
     const share = all === undefined ? "" : ` of ${all}`;
-    this.#session.context.stderr.write(`\r\u001b[2K${what}: ${done}${share} files`);
+    this.#session.context.stderr.write(`\r\u001b[2K${what}: ${done}${share} ${this.#unit}`);
   }
 
   /** Erases the progress line. */

@@ -1,0 +1,177 @@
+import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { readDocument } from "@ringwall/policy";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { run } from "../run.ts";
+
+type Files = Readonly<Record<string, string | Uint8Array>>;
+
+/** Imports the first of `files`. Connecting to a control plane fails. */
+async function importFiles(format: string, files: Files, ...options: readonly string[]) {
+  const folder = await mkdtemp(join(tmpdir(), "ringwall-import-"));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  for (const [name, content] of Object.entries(files)) {
+    await mkdir(dirname(join(folder, name)), { recursive: true });
+    await writeFile(join(folder, name), content);
+  }
+  const written = { stdout: "", stderr: "" };
+  const code = await run(
+    ["import", format, join(folder, Object.keys(files)[0] ?? ""), ...options],
+    {
+      stdout: { write: (text) => (written.stdout += text) },
+      stderr: { write: (text) => (written.stderr += text.replaceAll(`${folder}/`, "")) },
+      environment: {},
+      interrupted: new AbortController().signal,
+      connect: () => Promise.reject(new Error("must not connect")),
+    },
+  );
+  return { code, ...written };
+}
+
+async function hostsOf(format: string, files: Files, ...options: readonly string[]) {
+  const { code, stdout } = await importFiles(format, files, "--json", ...options);
+  expect(code, stdout).toBe(0);
+  return JSON.parse(stdout).hosts;
+}
+
+describe("ringwall import csv", () => {
+  const PLAIN = "hostname,ip,role\nweb-1,10.0.0.1 10.0.0.2,web\n";
+  const WEB = { id: "web-1", addresses: ["10.0.0.1", "10.0.0.2"], labels: { role: "web" } };
+
+  it.each<[string, string | Uint8Array]>([
+    ["commas", PLAIN],
+    ["semicolons, a BOM and CRLF", "\ufeffhostname;ip;role\r\nweb-1;10.0.0.1, 10.0.0.2;web\r\n"],
+    ["tabs in UTF-16", Buffer.from(`\ufeff${PLAIN.replaceAll(",", "\t")}`, "utf16le")],
+    ["a title and empty rows", `Name,"Fleet export",\n\n,,\n${PLAIN}\n,,\n`],
+    ["other titles", "Role, HOST NAME ,IP Address\nweb,Web-1.example.com,10.0.0.2/24|10.0.0.1"],
+    ["quoted cells", '"hostname","ip","role"\n"web-1","10.0.0.1,\n10.0.0.2", "web"\n'],
+    ["margins", ",name,ipv4,ip 2,role,\n,web-1,10.0.0.1,10.0.0.2,web,\n"],
+    ["one row for each address", "host,ip,role\nweb-1,10.0.0.1,web\nweb-1,10.0.0.2,web\n"],
+  ])("reads a file with %s", async (_what, text) => {
+    expect(await hostsOf("csv", { "h.csv": text })).toEqual([{ ...WEB, name: expect.any(String) }]);
+  });
+
+  it("prints documents that keep every value as typed", async () => {
+    const text = "host,version,zone,public,constructor,empty\n010,1.10,1e3,no,null,\n";
+    const { stdout } = await importFiles("csv", { "h.csv": text });
+    const labels = { version: "1.10", zone: "1e3", public: "no", constructor: "null" };
+    expect(readDocument(stdout, "").document?.spec).toEqual({
+      name: "010",
+      workload: "010",
+      labels,
+    });
+  });
+
+  it("reads the columns that the options choose", async () => {
+    const text = "CI,Mgmt,Environment,Notes\nweb-1.example.com,10.0.0.1,prod,free text\n";
+    const options = ["--name-column", "ci", "--address-columns", "mgmt", "--full-names"];
+    expect(
+      await hostsOf("csv", { "h.csv": text }, ...options, "--labels", "env=environment"),
+    ).toMatchObject([
+      { id: "web-1-example-com", addresses: ["10.0.0.1"], labels: { env: "prod" } },
+    ]);
+  });
+
+  it("names every unusable row, and imports the others only with --skip-invalid", async () => {
+    const rows = [
+      ...["Export", "host,ip,role", 'good,"10.0.0.1\n10.0.0.2",web', "", ",10.0.0.3,web"],
+      ...["a,10.0.0.256,web", "b,,two words", "c,,web,extra", "d", "e.x,,web", "e.y,,web"],
+      ...["f,,web", "f,,db"],
+    ];
+    const files = { "h.csv": rows.join("\r\n") };
+    const refused = await importFiles("csv", files, "--apply");
+    expect(refused).toMatchObject({ code: 3, stdout: "" });
+    expect(refused.stderr.match(/(?<=^h\.csv:)\d+: \S+/gm)).toEqual([
+      ...["1: warning[row]", "6: error[host-name]", "7: error[address]", "8: error[label-value]"],
+      ...["9: error[row]", "10: error[row]", "12: error[duplicate]", "14: error[duplicate]"],
+    ]);
+    const skipped = await importFiles("csv", files, "--skip-invalid");
+    expect(skipped.stdout.match(/^workload: .*/gm)).toEqual(["workload: good"]);
+    expect(skipped.stderr.match(/skipped: /g)).toHaveLength(8);
+  });
+
+  it.each([
+    ["web-1,10.0.0.1\n", "found no header"],
+    ["host,ip\n", "no hosts"],
+    ['host,note\na,x\nb,"open\nc,x\n', "h.csv:3: a quote is misplaced"],
+    ["host,Role,role\na,x,y\n", 'several columns are named "Role"'],
+    ["host,Size (GB)\na,1\n", "not a valid label key"],
+  ])("refuses %j: %s", async (text, message) => {
+    const stderr = expect.stringContaining(message);
+    expect(await importFiles("csv", { "h.csv": text })).toEqual({ code: 3, stdout: "", stderr });
+  });
+});
+
+// test/system/operations/ansible-inventory.test.ts compares the semantics with Ansible itself.
+describe("ringwall import ansible", () => {
+  it.each([
+    ["hosts", "[web]\nweb-1 ansible_host=10.0.0.1 v=1.10 secret=x\n[prod:children]\nweb\n"],
+    ["hosts", "prod:\n children:\n  web:\n   hosts:\n    web-1: {ansible_host: 10.0.0.1, v: 1.10}"],
+    [
+      "hosts.yml",
+      "prod:\n\tchildren: web\nweb:\n\thosts:\n\t\tweb-1: {ansible_host: 10.0.0.1, v: 1.10}",
+    ],
+    [
+      "list.json",
+      '{"_meta":{"hostvars":{"web-1":{"ansible_host":"10.0.0.1","v":1.10}}},"prod":{"children":["web"]},"web":{"hosts":["web-1"]}}',
+    ],
+  ])("labels hosts with their groups and chosen variables from %s: %j", async (name, text) => {
+    const labels = { "group/prod": "true", "group/web": "true", version: "1.10" };
+    expect(await hostsOf("ansible", { [name]: text }, "--vars", "version=v")).toEqual([
+      { id: "web-1", name: "web-1", addresses: ["10.0.0.1"], labels },
+    ]);
+  });
+
+  it("keeps only the chosen groups, and drops addresses on request", async () => {
+    const files = { hosts: "[a]\n10.0.0.1\n[b]\n10.0.0.1\n" };
+    expect(await hostsOf("ansible", files, "--groups", "b", "--no-addresses")).toEqual([
+      { id: "10-0-0-1", name: "10.0.0.1", addresses: [], labels: { "group/b": "true" } },
+    ]);
+  });
+
+  it("warns about an encrypted variables file and a repeated key", async () => {
+    const files = {
+      "hosts.yml": "web: {hosts: {a: }}\nweb: {hosts: {b: }}\n",
+      "group_vars/all/vault.yml": "$ANSIBLE_VAULT;1.1;AES256\n00\n",
+    };
+    const { stderr } = await importFiles("ansible", files);
+    expect(stderr).toContain("vault.yml: warning[vault]");
+    expect(stderr).toContain("hosts.yml:2: warning[duplicate] web");
+  });
+
+  it("reads aliases that repeat groups exponentially often", async () => {
+    const levels = Array.from(
+      { length: 40 },
+      (_, i) => `g${i + 1}: &g${i + 1} {children: {a${i}: *g${i}, b${i}: *g${i}}}`,
+    );
+    const text = ["g0: &g0 {hosts: {a: }}", ...levels].join("\n");
+    expect(await hostsOf("ansible", { hosts: text }, "--groups", "g40")).toHaveLength(1);
+  });
+
+  it.each([
+    ["[web]\na role='{{ x }}'", "hosts:2: error[variable] a: role is a template"],
+    ["web:\n hosts:\n  a: {role: [x]}", "hosts:3: error[variable] a: role is a list"],
+    ["web:\n hosts:\n  a: {role: x}\n b:", 'hosts:4: error[group] web: "b" is not one of'],
+    ["a role=x ansible_host=10.0.0.300", '"10.0.0.300" is not an IP address'],
+    ["a rol=x", "no host has the variable role"],
+    ["a hunter2", "hosts:1: expected a variable"],
+    ["a password='hunter2", "hosts:1: a quote is not closed"],
+    ["[web:children]\ndb", "hosts:2: group db has no section"],
+    ["[a]\nx\n[a:children]\nb\n[b:children]\na", "contains itself"],
+    ["a[1:999]-[1:999]", "more than 100000 hosts"],
+    ["a[5:1]", "ends before it begins"],
+    ["plugin: aws_ec2", "inventory plugin"],
+    ["#!/bin/sh\necho", "is a script"],
+  ])("refuses %j: %s", async (text, message) => {
+    const { code, stdout, stderr } = await importFiles(
+      "ansible",
+      { hosts: text },
+      "--vars",
+      "role",
+    );
+    expect(stderr).toContain(message);
+    expect(stderr).not.toContain("hunter2");
+    expect({ failed: code > 1, stdout }).toEqual({ failed: true, stdout: "" });
+  });
+});

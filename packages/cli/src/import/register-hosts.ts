@@ -1,0 +1,122 @@
+import { count, listWorkloads, mapParallel, type Operator, OperatorError } from "@ringwall/client";
+import { partitionOf } from "@ringwall/streams";
+import { type WorkloadRecord, WorkloadSource } from "@ringwall/wire";
+import { Progress } from "../declared/progress.ts";
+import type { FindingLine } from "../errors.ts";
+import type { Session } from "../session.ts";
+import { errorAt, type Host, warningAt } from "./hosts.ts";
+
+/** The outcome of registering hosts. Errors among the findings are the registrar's refusals. */
+export interface Registration {
+  readonly added: readonly string[];
+  readonly changed: readonly string[];
+  readonly same: number;
+  readonly findings: readonly FindingLine[];
+}
+
+interface Write {
+  readonly host: Host;
+  readonly existing: WorkloadRecord | undefined;
+  readonly setsAddresses: boolean;
+}
+
+/**
+ * Registers hosts as workloads, and writes only those that differ from the registry. Throws
+ * OperatorError `refused` before any write if a host is a Kubernetes pod, or if it would lose a
+ * source label and `replace` is false.
+ */
+export async function registerHosts(
+  session: Session,
+  hosts: readonly Host[],
+  replace: boolean,
+): Promise<Registration> {
+  const operator = await session.operator();
+  const records = new Map((await listWorkloads(operator)).workloads.map((each) => [each.id, each]));
+  const conflicts = hosts.flatMap((host) => findConflict(host, records.get(host.id), replace));
+  if (conflicts.length > 0) {
+    const message = `conflicts with ${count(conflicts.length, "workload")}; nothing was registered`;
+    throw new OperatorError("refused", message, { findings: conflicts });
+  }
+  const findings: FindingLine[] = [];
+  const writes = hosts.flatMap((host) => planWrite(host, records.get(host.id), findings));
+  const progress = new Progress(session, "hosts");
+  let done = 0;
+  const accepted = await mapParallel(writes, async (write) => {
+    const isAccepted = await send(operator, write, findings);
+    done += 1;
+    progress.show("registering", done, writes.length);
+    return isAccepted;
+  }).finally(() => progress.clear());
+  const written = writes.filter((_write, index) => accepted[index]);
+  return {
+    added: written.filter(({ existing }) => existing === undefined).map(({ host }) => host.id),
+    changed: written.filter(({ existing }) => existing !== undefined).map(({ host }) => host.id),
+    same: hosts.length - writes.length,
+    findings,
+  };
+}
+
+function findConflict(
+  host: Host,
+  existing: WorkloadRecord | undefined,
+  replace: boolean,
+): FindingLine[] {
+  if (existing?.source === WorkloadSource.KUBERNETES) {
+    return [errorAt(host, "conflict", host.id, "a Kubernetes pod has this id; rename the host")];
+  }
+  const lost = replace ? [] : missingLabels(existing?.labels ?? {}, host.labels);
+  const message = `would lose ${lost.join(" ")}; confirm with --replace`;
+  return lost.length === 0 ? [] : [errorAt(host, "conflict", host.id, message)];
+}
+
+/** Returns the `key=value` pairs of `labels` that `other` does not have. */
+function missingLabels(labels: Host["labels"], other: Host["labels"]): string[] {
+  return Object.entries(labels)
+    .filter(([key, value]) => other[key] !== value)
+    .map(([key, value]) => `${key}=${value}`);
+}
+
+function planWrite(
+  host: Host,
+  existing: WorkloadRecord | undefined,
+  findings: FindingLine[],
+): Write[] {
+  if (existing === undefined) return [{ host, existing, setsAddresses: true }];
+  const unknown = host.addresses.filter((address) => !existing.addresses.includes(address));
+  const differs = unknown.length > 0 || host.addresses.length !== existing.addresses.length;
+  // A report replaces the whole record, so it would erase services and an agent's own addresses.
+  const hasOtherSource = existing.source === WorkloadSource.AGENT || existing.rows.length > 0;
+  if (hasOtherSource && unknown.length > 0) {
+    const message = `ignored ${unknown.join(" ")}: an agent or another source sets its addresses`;
+    findings.push(warningAt(host, "address", host.id, message));
+  }
+  const setsAddresses = differs && host.addresses.length > 0 && !hasOtherSource;
+  const setsLabels =
+    missingLabels(host.labels, existing.labels).length > 0 ||
+    missingLabels(existing.labels, host.labels).length > 0;
+  return setsAddresses || setsLabels ? [{ host, existing, setsAddresses }] : [];
+}
+
+/** Sends one write and records the registrar's objections. Returns false if nothing was stored. */
+async function send(operator: Operator, write: Write, findings: FindingLine[]): Promise<boolean> {
+  const { host, existing } = write;
+  const { id, labels } = host;
+  const options = { partition: partitionOf(id) };
+  const report = {
+    id,
+    labels,
+    source: WorkloadSource.INVENTORY,
+    addresses: [...host.addresses],
+    outbounds: existing?.outbounds ?? [],
+    attributes: existing?.attributes ?? {},
+    draining: existing?.draining ?? false,
+  };
+  const { error, problems } = write.setsAddresses
+    ? await operator.call("workload.report", report, options)
+    : { ...(await operator.call("workload.admit", { id, labels }, options)), problems: [] };
+  for (const { code, message, refused } of problems) {
+    findings.push((refused ? errorAt : warningAt)(host, code, id, message));
+  }
+  if (error !== undefined) findings.push(errorAt(host, error.code, id, error.message));
+  return error === undefined;
+}

@@ -28,4 +28,7 @@ export async function runProcess(): Promise<void> {
     interrupted: interruption.signal,
     connect: connectOperator,
   });
+  // The shell waits for this process, and a connection attempt that completion has abandoned
+  // cannot be cancelled.
+  if (process.argv[2] === "completion") process.stdout.write("", () => process.exit());
 }

@@ -15,6 +15,7 @@ import { flowsCommand } from "./commands/flows.ts";
 import { getCommand } from "./commands/get.ts";
 import { historyCommand } from "./commands/history.ts";
 import { importCommand } from "./commands/import.ts";
+import { importAnsibleCommand, importCsvCommand } from "./commands/import-hosts.ts";
 import { keysCommand } from "./commands/keys.ts";
 import { labelCommand } from "./commands/label.ts";
 import { leasesCommand } from "./commands/leases.ts";
@@ -91,7 +92,10 @@ const GROUPS: readonly (readonly [string, readonly CommandFactory[]])[] = [
       operatorCommand,
       keysCommand,
       workloadCommand,
-      importCommand,
+      (context) =>
+        importCommand(context)
+          .addCommand(importCsvCommand(context))
+          .addCommand(importAnsibleCommand(context)),
       leasesCommand,
       topologyCommand,
       migrateCommand,

@@ -1,20 +1,23 @@
 export { type FailedTest, failedTests } from "./connection-tests/failed-tests.ts";
 export { testFindings } from "./connection-tests/test-findings.ts";
 export type { Callers, PrefixPart } from "./connections/address-classes.ts";
-export { FleetTooLargeError } from "./connections/compared-fleet.ts";
+export { FleetTooLargeError, hasOutboundRules } from "./connections/compared-fleet.ts";
 export {
   type ConnectionChange,
   type ConnectionChanges,
   type ConnectionSet,
+  closingWorkloads,
   connectionChanges,
 } from "./connections/connection-changes.ts";
 export {
+  addressColumn,
   addressRow,
   connectionMatrix,
   type MatrixCell,
   type PortShare,
   workloadPairs,
 } from "./connections/connection-matrix.ts";
+export type { OutboundChange, OutboundChanges } from "./connections/outbound-changes.ts";
 export {
   type AllowedTraffic,
   type AllowingRule,
@@ -30,13 +33,20 @@ export { type RouteMove, type RouteShare, routeMoves } from "./connections/route
 export { type SetName, SetNames } from "./connections/set-names.ts";
 export { groupWorkloads, type WorkloadGroup } from "./connections/workload-groups.ts";
 export {
-  type ConnectionExplanation,
   ExplainError,
+  type ExplainOptions,
   explainConnection,
+} from "./explain/explain-connection.ts";
+export {
+  type ConnectionExplanation,
+  type Denial,
   type Miss,
   type MissedCheck,
+  type OutboundExplanation,
   type RuleVerdict,
-} from "./explain/explain-connection.ts";
+  ruleLabel,
+} from "./explain/explanation.ts";
+export { closedText, formerHoldersText } from "./explain/reasons.ts";
 export { checkFlows, checkFlowsSync, type FlowCheck } from "./flows/check-flows.ts";
 export { encodeFlowCheck, encodeMissingEvidence } from "./flows/check-response.ts";
 export { type HostFlowStatus, missingEvidence } from "./flows/evidence.ts";

@@ -1,20 +1,30 @@
 import type { ConnectionChanges } from "@ringwall/analysis";
-import { groupBy, type PortRange, parseTarget, protocolText } from "@ringwall/policy";
-import type { Protocol, WorkloadRecord, WorkloadStatus } from "@ringwall/wire";
+import { ALL_PORTS, groupBy, type PortRange } from "@ringwall/policy";
+import {
+  formatProtocolPorts,
+  Protocol,
+  parseProtocolPorts,
+  protocolHasPorts,
+  protocolName,
+  type WorkloadRecord,
+  type WorkloadStatus,
+} from "@ringwall/wire";
 import { count } from "./count.ts";
 import { OperatorError } from "./errors.ts";
 import type { Operator } from "./operator.ts";
 import { listStatus } from "./status.ts";
 
-/** The key under which an agent reports its `--always-accept` ports, as `tcp/22,udp/68`. */
+/** The key under which an agent reports its `--always-accept` ports, as `tcp/22,vrrp`. */
 export const ALWAYS_ACCEPT_FACT = "always_accept";
 
 /** The ports that a fleet's agents keep open to everyone, whatever the policy says. */
 export interface AlwaysAcceptReport {
-  /** Single ports by workload id. Workloads without any are absent. */
+  /** Port ranges by workload id. Workloads without any are absent. */
   readonly ports: ReadonlyMap<string, readonly PortRange[]>;
   /** Ids of workloads that have an agent whose setting no gateway knows. */
   readonly unknown: readonly string[];
+  /** The always-send ports by workload id, which outbound rules do not filter. */
+  readonly sends?: ReadonlyMap<string, readonly PortRange[]>;
 }
 
 /** One always-accept port and the workloads that keep it open. */
@@ -26,11 +36,27 @@ export interface AlwaysAcceptPort {
 
 /** Returns the always-accept ports in a status, or undefined if the agent has not reported them. */
 export function alwaysAcceptOf(status: WorkloadStatus | undefined): PortRange[] | undefined {
-  const text = status?.facts[ALWAYS_ACCEPT_FACT];
+  return parseFact(status?.facts[ALWAYS_ACCEPT_FACT]);
+}
+
+/**
+ * Returns the ports that a host can send to whatever its policy says: from every process, or only
+ * from those of the agent's user. Undefined if the agent has not reported them.
+ */
+export function alwaysSendOf(
+  status: WorkloadStatus | undefined,
+  who: "everyone" | "agent" = "everyone",
+): PortRange[] | undefined {
+  return parseFact(status?.facts[who === "agent" ? "always_send_agent" : "always_send"]);
+}
+
+function parseFact(text: string | undefined): PortRange[] | undefined {
   if (text === undefined) return undefined;
   return [...new Set(text.split(","))].flatMap((entry) => {
-    const [, protocol, port] = /^(tcp|udp)\/(\d+)$/.exec(entry) ?? [];
-    return port === undefined ? [] : (parseTarget(`${port}/${protocol}`) ?? []);
+    const parsed = parseProtocolPorts(entry);
+    if (typeof parsed === "string") return [];
+    const { protocol, ports } = parsed;
+    return (ports.length === 0 ? [ALL_PORTS] : ports).map((span) => ({ protocol, ...span }));
   });
 }
 
@@ -41,6 +67,7 @@ export function alwaysAcceptReport(
 ): AlwaysAcceptReport {
   const byId = new Map(Array.from(statuses, (status) => [status.workload, status]));
   const ports = new Map<string, readonly PortRange[]>();
+  const sends = new Map<string, readonly PortRange[]>();
   const unknown: string[] = [];
   for (const { id, leased } of records) {
     const status = byId.get(id);
@@ -48,8 +75,10 @@ export function alwaysAcceptReport(
     if (reported === undefined) {
       if (leased || (status?.session ?? 0n) > 0n) unknown.push(id);
     } else if (reported.length > 0) ports.set(id, reported);
+    const sent = alwaysSendOf(status) ?? [];
+    if (sent.length > 0) sends.set(id, sent);
   }
-  return { ports, unknown };
+  return { ports, unknown, ...(sends.size > 0 && { sends }) };
 }
 
 /** Like `listStatus`, but returns undefined if no gateway answers: rules can be evaluated without one. */
@@ -73,14 +102,15 @@ export async function readAlwaysAccept(
   return alwaysAcceptReport(records, await tryListStatus(operator));
 }
 
-/** True if one of the ranges contains the port. */
-export function containsPort(
-  ranges: readonly PortRange[],
-  protocol: Protocol,
-  port: number,
-): boolean {
+/** True if one of the ranges has some traffic in common with `range`. */
+export function overlaps(ranges: readonly PortRange[], range: PortRange): boolean {
+  const isAnyOf = (any: PortRange, { protocol }: PortRange) =>
+    any.protocol === Protocol.ANY && any.except?.includes(protocol) !== true;
   return ranges.some(
-    (each) => each.protocol === protocol && each.start <= port && port <= each.end,
+    (each) =>
+      isAnyOf(each, range) ||
+      isAnyOf(range, each) ||
+      (each.protocol === range.protocol && each.start <= range.end && range.start <= each.end),
   );
 }
 
@@ -99,8 +129,7 @@ export function unaffectedPorts(
 ): AlwaysAcceptPort[] {
   const found = [...opens, ...closes].flatMap(({ called, kind, connections }) => {
     const ranges = connections.flatMap((set) => set.ports);
-    const isCovered = ({ protocol, start }: PortRange) =>
-      kind === "all-but" || containsPort(ranges, protocol, start);
+    const isCovered = (port: PortRange) => kind === "all-but" || overlaps(ranges, port);
     return called.flatMap((id) =>
       (ports.get(id) ?? []).filter(isCovered).map((port) => ({ id, port })),
     );
@@ -117,12 +146,29 @@ export function unknownPortsText(unknown: readonly string[]): string {
 }
 
 function groupByPort(found: readonly { id: string; port: PortRange }[]): AlwaysAcceptPort[] {
-  const sorted = found.toSorted(
-    (a, b) => a.port.start - b.port.start || a.port.protocol - b.port.protocol,
+  // An ICMP type is one range for each IP version, which are named together.
+  const byHost = groupBy(found, ({ id, port }) =>
+    port.protocol === Protocol.ICMP ? id : `${id} ${port.protocol} ${port.start} ${port.end}`,
   );
-  const groups = groupBy(sorted, ({ port }) => `${port.start}/${protocolText(port.protocol)}`);
-  return Array.from(groups, ([target, entries]) => ({
-    target,
-    workloads: [...new Set(entries.map(({ id }) => id))].sort(),
-  }));
+  const named = [...byHost.values()].flatMap((entries) => {
+    const [first] = entries;
+    if (first === undefined) return [];
+    const ports = entries.map(({ port }) => port);
+    return targetsOf(first.port, ports).map((target) => ({ ...first, target }));
+  });
+  named.sort((a, b) => a.port.start - b.port.start || a.port.protocol - b.port.protocol);
+  return Array.from(
+    groupBy(named, ({ target }) => target),
+    ([target, entries]) => ({
+      target,
+      workloads: [...new Set(entries.map(({ id }) => id))].sort(),
+    }),
+  );
+}
+
+function targetsOf(range: PortRange, all: readonly PortRange[]): string[] {
+  const { protocol, start, end } = range;
+  if (protocol === Protocol.ICMP) return formatProtocolPorts({ protocol, ports: all });
+  const isWhole = !protocolHasPorts(protocol) || (start === 0 && end === ALL_PORTS.end);
+  return isWhole ? [protocolName(protocol)] : formatProtocolPorts({ protocol, ports: [range] });
 }

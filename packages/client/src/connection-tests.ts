@@ -1,4 +1,4 @@
-import { testFindings } from "@ringwall/analysis";
+import { hasOutboundRules, testFindings } from "@ringwall/analysis";
 import {
   type Finding,
   folderOf,
@@ -44,7 +44,7 @@ export interface HostTestResult {
   readonly unknown: readonly string[];
 }
 
-/** Runs the tests of a tree as the hosts would answer: by the rules and the always-accept ports. */
+/** Runs the tests of a tree as the hosts would answer: by rules, always-accept and always-send. */
 export async function runHostTests(
   operator: Operator,
   { documents, locate }: TestedTree,
@@ -55,7 +55,9 @@ export async function runHostTests(
   const specs = workloads.map(workloadSpec);
   return {
     failed: locate(
-      withSizeLimitError(() => testFindings(documents, specs, undefined, report.ports)),
+      withSizeLimitError(() =>
+        testFindings(documents, specs, undefined, report.ports, report.sends),
+      ),
     ),
     warnings: locate(alwaysAcceptWarnings(documents, specs, report)),
     unknown: report.unknown,
@@ -88,11 +90,12 @@ function alwaysAcceptWarnings(
   workloads: readonly WorkloadSpec[],
   report: AlwaysAcceptReport | undefined,
 ): Finding[] {
-  if (report === undefined || report.ports.size === 0) return [];
+  const hasSends = report?.sends !== undefined && hasOutboundRules(tree.configuration);
+  if (report === undefined || (report.ports.size === 0 && !hasSends)) return [];
   const keyOf = ({ file, line, path }: Finding) => `${file}:${line}:${path}`;
   return withSizeLimitError(() => {
     const byRules = new Set(testFindings(tree, workloads).map(keyOf));
-    return testFindings(tree, workloads, undefined, report.ports)
+    return testFindings(tree, workloads, undefined, report.ports, report.sends)
       .filter((finding) => !byRules.has(keyOf(finding)))
       .map((finding): Finding => ({ ...finding, warning: true }));
   });

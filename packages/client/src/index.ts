@@ -30,6 +30,11 @@ export {
   pastEffect,
 } from "./connection-effect.ts";
 export {
+  type ConnectionTarget,
+  checkConnectionEnds,
+  parseConnectionTarget,
+} from "./connection-query.ts";
+export {
   countTests,
   OVERRIDE_HINT,
   runHostTests,

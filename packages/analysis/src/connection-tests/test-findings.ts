@@ -1,14 +1,18 @@
 import { formatSelector } from "@ringwall/labels";
-import type { Configuration, Finding, PartySpec, WorkloadSpec } from "@ringwall/policy";
-import {
-  type AssembledConfiguration,
-  hasPorts,
-  locateFindings,
-  protocolText,
+import type {
+  Configuration,
+  ConnectionTestSpec,
+  Finding,
+  PartySpec,
+  WorkloadSpec,
 } from "@ringwall/policy";
+import { type AssembledConfiguration, locateFindings } from "@ringwall/policy";
+import { containsTraffic } from "@ringwall/policy/ports";
+import { icmpTypesOfPorts, Protocol, protocolHasPorts, protocolName } from "@ringwall/wire";
 import type { Callers } from "../connections/address-classes.ts";
-import { explainConnection } from "../explain/explain-connection.ts";
-import { type AlwaysAcceptPorts, type FailedTest, failedTests } from "./failed-tests.ts";
+import { ExplainError, explainConnection } from "../explain/explain-connection.ts";
+import { type FailedTest, failedTests } from "./failed-tests.ts";
+import { type ExemptPorts, isAddressParty } from "./test-parties.ts";
 
 /** Maximum number of findings that name the responsible rule, which is slow on a large fleet. */
 const MAX_EXPLAINED = 20;
@@ -16,21 +20,22 @@ const MAX_EXPLAINED = 20;
 /**
  * Runs the connection tests and returns failures as findings with file and line. Failures that the
  * change did not cause are warnings: those that also occur with `before`, and tests that matched no
- * workload from the start. Ports in `alwaysAccept` are open to every address.
+ * workload from the start. `failedTests` describes `alwaysAccept` and `alwaysSend`.
  */
 export function testFindings(
   { configuration, sources }: AssembledConfiguration,
   workloads: readonly WorkloadSpec[],
   before?: Configuration,
-  alwaysAccept: AlwaysAcceptPorts = new Map(),
+  alwaysAccept: ExemptPorts = new Map(),
+  alwaysSend: ExemptPorts = new Map(),
 ): Finding[] {
   const enforced = workloads.map((each) => ({ ...each, enforced: true }));
-  const failures = failedTests(configuration, workloads, before, alwaysAccept);
+  const failures = failedTests(configuration, workloads, before, alwaysAccept, alwaysSend);
   const findings = failures.map((failed, at): Finding => {
     const path = `connectionTests[${failed.document}].tests[${failed.test}].${failed.path}`;
     const why =
       alwaysAcceptReason(alwaysAccept, failed) ??
-      (at < MAX_EXPLAINED ? reasonOf(configuration, enforced, failed) : "");
+      (at < MAX_EXPLAINED ? reasonOf(configuration, enforced, failed, alwaysSend) : "");
     const message = `${describeFailure(configuration, workloads, failed)}${why}`;
     return { path, rule: "test-failed", message, ...(failed.isNew ? {} : { warning: true }) };
   });
@@ -44,10 +49,12 @@ function describeFailure(
 ): string {
   const spec = configuration.connectionTests?.[document]?.tests[test];
   if (connection === undefined) {
-    const party = partyText((path === "from" ? spec?.from : spec?.to) ?? {});
-    return `no workload matches ${party}, so nothing is tested`;
+    const party = (path === "from" ? spec?.from : spec?.to) ?? {};
+    return path === "to" && isAddressParty(party)
+      ? `no source has the IP version of ${partyText(party)}, so nothing is tested`
+      : `no workload matches ${partyText(party)}, so nothing is tested`;
   }
-  const { callers, called, protocol, port } = connection;
+  const { callers, called, destinations = [], protocol, port } = connection;
   const names = new Map(
     workloads.flatMap(({ id, addresses }) => addresses.map((each) => [each, id] as const)),
   );
@@ -55,38 +62,71 @@ function describeFailure(
     ...callers.addresses.map((each) => names.get(each) ?? each),
     ...callers.prefixes.map(({ prefix }) => prefix),
   ];
-  const target = hasPorts(protocol) ? `${port}/${protocolText(protocol)}` : protocolText(protocol);
+  const to = [...destinations.map(({ prefix }) => prefix), ...called];
+  const target = targetText(protocol, port, assertionOf(spec, path));
   const verb = path.startsWith("allowed[") ? "does not pass" : "passes";
-  return `${target} ${verb} from ${summarizeNames(from)} to ${summarizeNames(called)}`;
+  return `${target} ${verb} from ${summarizeNames(from)} to ${summarizeNames(to)}`;
+}
+
+/** Returns the target that an assertion such as `denied[1]` names. */
+function assertionOf(spec: ConnectionTestSpec | undefined, path: string): string {
+  const [, list, index] = /^(allowed|denied)\[(\d+)\]$/.exec(path) ?? [];
+  return (list === "allowed" ? spec?.allowed : spec?.denied)?.[Number(index)] ?? "";
+}
+
+function targetText(protocol: Protocol, port: number, assertion: string): string {
+  if (protocol === Protocol.ANY) return "a protocol that no rule names";
+  if (protocol === Protocol.ICMP && assertion.includes("/")) return assertion.trim();
+  return protocolHasPorts(protocol) ? `${port}/${protocolName(protocol)}` : protocolName(protocol);
 }
 
 /** Names the agent's setting as the cause, if the port that passes is an always-accept port. */
 function alwaysAcceptReason(
-  alwaysAccept: AlwaysAcceptPorts,
-  { connection }: FailedTest,
+  alwaysAccept: ExemptPorts,
+  { connection, path }: FailedTest,
 ): string | undefined {
-  if (connection === undefined) return undefined;
+  if (connection === undefined || path.startsWith("allowed[")) return undefined;
   const { called, protocol, port } = connection;
   const [to = ""] = called;
-  const isOpen = alwaysAccept
-    .get(to)
-    ?.some((each) => each.protocol === protocol && each.start <= port && port <= each.end);
-  return isOpen === true ? `: it is an always-accept port of ${to}` : undefined;
+  const isOpen = containsTraffic(alwaysAccept.get(to) ?? [], protocol, port);
+  return isOpen ? `: it is an always-accept port of ${to}` : undefined;
 }
 
-/** Names the rule that allows the connection, or the closest rule if the connection is denied. */
+/** Names the rule that decides the connection, or the closest rule if none does. */
 function reasonOf(
   configuration: Configuration,
   workloads: readonly WorkloadSpec[],
   { path, connection }: FailedTest,
+  alwaysSend: ExemptPorts,
 ): string {
-  const from = connection && sampleOf(connection.callers);
-  const to = connection?.called[0];
+  if (connection === undefined) return "";
+  const { callers, called, destinations = [], port, protocol } = connection;
+  const from = sampleOf(callers);
+  const to = destinations[0]?.prefix ?? called[0];
   if (from === undefined || to === undefined) return "";
-  const { port, protocol } = connection ?? { port: 0, protocol: 0 };
-  const explained = explainConnection(configuration, workloads, from, to, port, protocol);
-  const isMeant = explained.allowed === !path.startsWith("allowed[");
-  return isMeant ? `: ${explained.reason.replace(/^denied: /, "")}` : "";
+  const icmpTypes = icmpTypesOfPorts([{ start: port, end: port }]);
+  // Type 0 of IPv4 is the first port of a range, which may have been meant for an IPv6 source.
+  const options = port === 0 && from.includes(":") ? {} : { icmpTypes };
+  try {
+    const explained = explainConnection(
+      configuration,
+      workloads,
+      from,
+      to,
+      port,
+      protocol,
+      options,
+    );
+    const mustPass = path.startsWith("allowed[");
+    if (explained.allowed !== mustPass) return `: ${explained.reason.replace(/^denied: /, "")}`;
+    const sender = explained.outbound?.allowed === false ? explained.outbound.workload : "";
+    const isExempt = !mustPass && containsTraffic(alwaysSend.get(sender) ?? [], protocol, port);
+    return isExempt ? `: it is an always-send port of ${sender}` : "";
+  } catch (error) {
+    // The samples may not form a connection, such as two addresses outside the fleet.
+    if (error instanceof ExplainError) return "";
+    throw error;
+  }
 }
 
 /**

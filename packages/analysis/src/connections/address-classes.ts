@@ -9,7 +9,7 @@ export interface PrefixPart {
   readonly without: readonly string[];
 }
 
-/** A set of source addresses. */
+/** A set of addresses. */
 export interface Callers {
   /** The part of the set that belongs to no workload. */
   readonly prefixes: readonly PrefixPart[];
@@ -67,6 +67,7 @@ export class AddressClasses {
   readonly #inside: readonly number[][];
   /** Cache for `ofPrefix`: by prefix length, the classes with an address in each such prefix. */
   readonly #within = new Map<number, ReadonlyMap<string, readonly number[]>>();
+  #ipv4: BitSet | undefined;
   readonly size: number;
   /** Every address. */
   readonly all: BitSet;
@@ -160,6 +161,24 @@ export class AddressClasses {
     const inside = this.#within.get(length) ?? this.#groupBy(length);
     this.#within.set(length, inside);
     return [...new Set([...this.ofUnassigned(prefix), ...(inside.get(prefix) ?? [])])];
+  }
+
+  /** Returns the classes whose addresses belong to workloads of several profiles. */
+  shared(): { readonly member: number; readonly profiles: readonly number[] }[] {
+    return this.#held.flatMap(({ profiles }, at) =>
+      profiles.length > 1 ? [{ member: this.#unheld.size + at, profiles }] : [],
+    );
+  }
+
+  /** Returns every address of an IP version. */
+  inFamily(ipVersion: 4 | 6): BitSet {
+    this.#ipv4 ??= this.inPrefix(FAMILIES[0]);
+    return ipVersion === 4 ? this.#ipv4 : this.all ^ this.#ipv4;
+  }
+
+  /** Returns every address of the IP version that a class belongs to. */
+  familyOf(member: number): BitSet {
+    return this.inFamily((this.inFamily(4) >> BigInt(member)) & 1n ? 4 : 6);
   }
 
   /** Returns the unassigned addresses in a set. */
@@ -269,7 +288,8 @@ export function bareAddress(cidr: string): string {
   return cidr.slice(0, cidr.indexOf("/"));
 }
 
-function isV6(cidr: string): boolean {
+/** True for an IPv6 address or prefix. */
+export function isV6(cidr: string): boolean {
   return cidr.includes(":");
 }
 
@@ -277,13 +297,19 @@ function bitsOf(cidr: string): number {
   return isV6(cidr) ? 128 : 32;
 }
 
-function lengthOf(cidr: string): number {
+/** Returns the length of a prefix. */
+export function lengthOf(cidr: string): number {
   return Number(cidr.slice(cidr.indexOf("/") + 1));
 }
 
 /** Returns the host routes under which a workload appears as a peer. Empty once it has expired. */
-export function routesOf({ addresses, presence }: WorkloadSpec): string[] {
-  return presence === "expired" ? [] : addresses.flatMap((address) => hostRoute(address) ?? []);
+export function routesOf(workload: WorkloadSpec): string[] {
+  return workload.presence === "expired" ? [] : lastRoutesOf(workload);
+}
+
+/** Returns the host routes of a workload's last registered addresses, even if it has expired. */
+export function lastRoutesOf({ addresses }: WorkloadSpec): string[] {
+  return addresses.flatMap((address) => hostRoute(address) ?? []);
 }
 
 /** Converts an address to its host route (`/32` or `/128`). Undefined if it is not an address. */

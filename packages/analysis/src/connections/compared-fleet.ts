@@ -1,6 +1,17 @@
-import type { Configuration, ModeName, SelectorSpec, WorkloadSpec } from "@ringwall/policy";
+import { LabelIndex } from "@ringwall/engine";
+import type {
+  Configuration,
+  ModeName,
+  RuleSpec,
+  SelectorSpec,
+  WorkloadSpec,
+} from "@ringwall/policy";
 import { groupBy, LIMITS, modeChange, workloadRoles } from "@ringwall/policy";
-import { AddressClasses, routesOf } from "./address-classes.ts";
+import { distinctProtocols } from "@ringwall/rendered/decide";
+import { Protocol, parseProtocol, type RuleDirection } from "@ringwall/wire";
+import { AddressClasses, isV6, lastRoutesOf, routesOf } from "./address-classes.ts";
+import type { BitSet } from "./bit-set.ts";
+import { type Grant, wholeProtocols } from "./grants.ts";
 import { PeerSets } from "./peer-sets.ts";
 import { type Profile, profilesOf } from "./profiles.ts";
 import { RuleSide } from "./rule-side.ts";
@@ -19,18 +30,30 @@ interface AnalysisOptions {
   readonly weakened?: readonly string[];
   readonly selectors?: readonly SelectorSpec[];
   readonly prefixes?: readonly string[];
+  readonly protocols?: readonly Protocol[];
   /** Host routes that a workload (`holder` is its index) has since lost. See `AddressClasses`. */
   readonly former?: readonly { readonly route: string; readonly holder: number }[];
 }
 
-/** Destination workloads that a change affects identically. */
-export interface DestinationGroup {
+/** Workloads that have the same rules and enforcement on each side of a change. */
+export interface RuleGroup {
   readonly profile: number;
   /** Whether the workloads are enforced before (`was`) and after (`is`) the change. */
   readonly was: boolean;
   readonly is: boolean;
   readonly ids: readonly string[];
+  /** Indexes of the workloads, in the order of `ids`. */
+  readonly positions: readonly number[];
 }
+
+/** One class of a destination's addresses, and the sources that would connect to it. */
+export interface Endpoint {
+  readonly member: number;
+  readonly callers: BitSet;
+}
+
+/** Stands in for the address of a destination that has none: only the widest prefixes match it. */
+export const UNKNOWN_ADDRESS = "0.0.0.0/32";
 
 /**
  * A fleet reduced to the equivalence classes of workloads and addresses that rules can distinguish,
@@ -47,13 +70,19 @@ export class ComparedFleet {
   readonly classes: AddressClasses;
   readonly before: RuleSide;
   readonly after: RuleSide;
+  /** True if either side has outbound rules. Profiles are then split by enforcement too. */
+  readonly hasOutbound: boolean;
+  /** Grants that allow every connection. */
+  readonly everything: readonly Grant[];
+  readonly #workloads: readonly WorkloadSpec[];
+  readonly #endpoints = new Map<string, readonly Endpoint[]>();
 
   /** Without `before`, both sides use `after`. Throws FleetTooLargeError. */
   constructor(
     before: Configuration | undefined,
     after: Configuration,
     workloads: readonly WorkloadSpec[],
-    { weakened, selectors = [], prefixes = [], former = [] }: AnalysisOptions = {},
+    { weakened, selectors = [], prefixes = [], protocols = [], former = [] }: AnalysisOptions = {},
   ) {
     const sides = before === undefined ? [after] : [before, after];
     const open = new Set(weakened);
@@ -65,14 +94,20 @@ export class ComparedFleet {
     );
     const newer = workloadRoles(after, later);
     const older = before === undefined ? newer : workloadRoles(before, workloads);
+    this.#workloads = workloads;
     this.modesBefore = older.map(({ mode }) => mode);
     this.modes = newer.map(({ mode }) => mode);
-    const profiles = profilesOf([...sides.flatMap(selectorsOf), ...selectors], older, newer);
+    this.hasOutbound = sides.some(hasOutboundRules);
+    const rules = sides.flatMap(rulesOf);
+    const scopes = sides.flatMap(({ rulesets }) => rulesets.map(({ scope }) => scope));
+    const allSelectors = [...scopes, ...selectorsOf(rules), ...selectors];
+    const profiles = profilesOf(allSelectors, older, newer, this.hasOutbound);
     this.profiles = profiles.list;
     this.profileOf = profiles.of;
     const held = (route: string, holder: number) => ({ route, profile: profiles.of[holder] ?? 0 });
+    const expired = this.#expiredRoutes(rules);
     this.classes = new AddressClasses(
-      [...sides.flatMap(prefixesOf), ...prefixes],
+      [...sides.flatMap(prefixesOf), ...prefixes, ...[...expired.values()].flat()],
       workloads.flatMap((each, at) => routesOf(each).map((route) => held(route, at))),
       former.map(({ route, holder }) => held(route, holder)),
     );
@@ -81,29 +116,103 @@ export class ComparedFleet {
       new PeerSets(
         this.classes,
         profiles.list.map((profile) => profile[side]),
+        expired,
       );
     const peers = peersOf("after");
     const isChanged = profiles.list.some((profile) => profile.isChanged);
-    this.after = new RuleSide(after, peers);
-    this.before = new RuleSide(before ?? after, isChanged ? peersOf("before") : peers);
+    const used = [...protocolsOf(sides, rules), ...protocols];
+    const traffic = wholeProtocols(
+      distinctProtocols(used.map((protocol) => ({ protocol, ports: [] }))),
+    );
+    this.everything = traffic.map((range) => ({ ...range, peers: this.classes.all }));
+    this.after = new RuleSide(after, peers, this.classes, traffic);
+    const peersBefore = isChanged ? peersOf("before") : peers;
+    this.before = new RuleSide(before ?? after, peersBefore, this.classes, traffic);
   }
 
-  /**
-   * Groups destinations by profile and by enforcement before and after the change. `workloads` must
-   * be a leading part of the list that was passed to the constructor.
-   */
-  destinationGroups(workloads: readonly WorkloadSpec[]): DestinationGroup[] {
+  /** Groups the first `count` workloads by profile and by enforcement on both sides. */
+  ruleGroups(count = this.#workloads.length): RuleGroup[] {
     const keyOf = (at: number) =>
       `${this.profileOf[at]}|${this.modesBefore[at] === "enforced"}|${this.modes[at] === "enforced"}`;
-    return Array.from(groupBy(workloads.keys(), keyOf).values(), (members) => {
-      const [first = 0] = members;
+    const all = Array.from({ length: count }, (_, at) => at);
+    return Array.from(groupBy(all, keyOf).values(), (positions) => {
+      const [first = 0] = positions;
       return {
         profile: this.profileOf[first] ?? 0,
         was: this.modesBefore[first] === "enforced",
         is: this.modes[first] === "enforced",
-        ids: members.map((at) => workloads[at]?.id ?? ""),
+        ids: positions.map((at) => this.#workloads[at]?.id ?? ""),
+        positions,
       };
     });
+  }
+
+  /** Returns a test for the groups whose own filtering in a direction may have changed. */
+  touchedGroups(direction: RuleDirection): (group: RuleGroup) => boolean {
+    const { before, after } = this;
+    const changed = [
+      ...before.changedRulesets(after, direction),
+      ...after.changedRulesets(before, direction),
+    ];
+    const touched = new Set(changed.flatMap(({ scope }) => after.peers.profiles(scope)));
+    return ({ profile, was, is }) =>
+      was !== is || (is && (touched.has(profile) || this.profiles[profile]?.isChanged === true));
+  }
+
+  /** Returns the peers that a group's own rules and mode allow, before and after the change. */
+  allowed({ profile, was, is }: RuleGroup, direction: RuleDirection) {
+    return {
+      older: was ? this.before.grants(profile, direction) : this.everything,
+      newer: is ? this.after.grants(profile, direction) : this.everything,
+    };
+  }
+
+  /**
+   * Returns the classes of a workload's addresses. A source connects to the addresses of its own IP
+   * version, or to the others if there are none. Equivalent workloads share one array.
+   */
+  endpointsOf(at: number): readonly Endpoint[] {
+    const workload = this.#workloads[at];
+    const known = workload === undefined ? [] : lastRoutesOf(workload);
+    const routes = known.length === 0 ? [UNKNOWN_ADDRESS] : known;
+    const isDualStack = routes.some(isV6) && !routes.every(isV6);
+    const { classes } = this;
+    const members = [...new Set(routes.flatMap((route) => classes.ofAddress(route)))];
+    const key = members.sort((a, b) => a - b).join();
+    const endpoints =
+      this.#endpoints.get(key) ??
+      members.map((member) => ({
+        member,
+        callers: isDualStack ? classes.familyOf(member) : classes.all,
+      }));
+    this.#endpoints.set(key, endpoints);
+    return endpoints;
+  }
+
+  /** Returns the protocol that represents `protocol` in grants: itself, or `ANY` for the rest. */
+  protocolClass(protocol: Protocol): Protocol {
+    return this.everything.some((each) => each.protocol === protocol) ? protocol : Protocol.ANY;
+  }
+
+  /** Returns, by profile, the last addresses of expired workloads that deny or pass rules keep. */
+  #expiredRoutes(rules: readonly RuleSpec[]): Map<number, string[]> {
+    const routes = new Map<number, string[]>();
+    const selectors = selectorsOf(rules.filter(({ action = "allow" }) => action !== "allow"));
+    if (selectors.length === 0) return routes;
+    const index = new LabelIndex();
+    for (const selector of selectors) index.holdSelector(selector);
+    const isSelected = (labels: Profile["after"] = {}) =>
+      index.selectorCount(index.holdSet(labels)) > 0;
+    for (const [at, workload] of this.#workloads.entries()) {
+      if (workload.presence !== "expired") continue;
+      const profile = this.profileOf[at] ?? 0;
+      const { before, after } = this.profiles[profile] ?? {};
+      if (!isSelected(before) && !isSelected(after)) continue;
+      const list = routes.get(profile) ?? [];
+      list.push(...lastRoutesOf(workload));
+      routes.set(profile, list);
+    }
+    return routes;
   }
 
   #checkSize(sides: readonly Configuration[]): void {
@@ -118,19 +227,37 @@ export class ComparedFleet {
   }
 }
 
-/** Returns all scope and peer selectors of a configuration. */
-function selectorsOf({ rulesets }: Configuration): SelectorSpec[] {
-  return rulesets.flatMap(({ scope, rules = [] }) => [
-    scope,
-    ...rules.flatMap(({ peers }) => peers.map(({ workloads = {} }) => workloads)),
-  ]);
+/** True if an enabled ruleset has the key `outbound`. */
+export function hasOutboundRules({ rulesets }: Configuration): boolean {
+  return rulesets.some(({ enabled, outbound }) => enabled !== false && outbound !== undefined);
+}
+
+function rulesOf({ rulesets }: Configuration): RuleSpec[] {
+  return rulesets.flatMap(({ rules = [], outbound }) =>
+    outbound === undefined ? rules : [...rules, ...outbound],
+  );
+}
+
+function selectorsOf(rules: readonly RuleSpec[]): SelectorSpec[] {
+  return rules.flatMap(({ peers }) =>
+    peers.flatMap(({ workloads }) => (workloads ? [workloads] : [])),
+  );
 }
 
 /** Returns all prefixes in a configuration's rules and address groups. */
-export function prefixesOf({ rulesets, addressGroups }: Configuration): string[] {
-  const peers = rulesets.flatMap(({ rules = [] }) => rules.flatMap((rule) => rule.peers));
+export function prefixesOf(configuration: Configuration): string[] {
+  const peers = rulesOf(configuration).flatMap((rule) => rule.peers);
   return [
     ...peers.flatMap(({ cidr }) => cidr ?? []),
-    ...addressGroups.flatMap(({ cidrs }) => cidrs),
+    ...configuration.addressGroups.flatMap(({ cidrs }) => cidrs),
+    ...peers.flatMap(({ except = [] }) => except),
   ];
+}
+
+function protocolsOf(sides: readonly Configuration[], rules: readonly RuleSpec[]): Protocol[] {
+  const names = new Set<string>();
+  for (const { entries = [] } of [...sides.flatMap(({ services }) => services), ...rules]) {
+    for (const { protocol } of entries) names.add(protocol);
+  }
+  return [...names].flatMap((name) => parseProtocol(name) ?? []);
 }

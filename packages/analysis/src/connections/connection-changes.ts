@@ -1,10 +1,13 @@
-import type { Configuration, PortRange, RulesetSpec, WorkloadSpec } from "@ringwall/policy";
+import type { Configuration, PortRange, WorkloadSpec } from "@ringwall/policy";
+import { groupBy } from "@ringwall/policy";
+import { RuleDirection } from "@ringwall/wire";
 import type { Callers } from "./address-classes.ts";
-import type { BitSet } from "./bit-set.ts";
-import { ComparedFleet, type DestinationGroup } from "./compared-fleet.ts";
-import type { Grant } from "./rule-grants.ts";
-import type { RuleSide } from "./rule-side.ts";
-import { type PortsByCallers, sweepPorts } from "./sweep-ports.ts";
+import { type BitSet, EMPTY, memberTest } from "./bit-set.ts";
+import { ComparedFleet, type Endpoint, type RuleGroup } from "./compared-fleet.ts";
+import type { Grant } from "./grants.ts";
+import { type OutboundChanges, outboundChanges } from "./outbound-changes.ts";
+import { Senders } from "./senders.ts";
+import { type PortsByPeers, portsKey, subtractGrants, sweepPorts } from "./sweep-ports.ts";
 
 /** Connections from each of the callers to each of the ports. */
 export interface ConnectionSet {
@@ -16,8 +19,13 @@ export interface ConnectionSet {
 export interface ConnectionChange {
   /** Ids of the destination workloads, in registry order. */
   readonly called: readonly string[];
-  /** `these`: exactly `connections`. `all-but`: all others, when enforcement starts or ends. */
+  /**
+   * `these`: exactly `connections`. `all-but`: all others that their source can send, when the
+   * destination's enforcement starts or ends.
+   */
   readonly kind: "these" | "all-but";
+  /** Present if outbound rules limit the change to some of each destination's addresses. */
+  readonly partly?: true;
   readonly connections: readonly ConnectionSet[];
   /** True if the callers include addresses that belong to no workload. */
   readonly outside: boolean;
@@ -32,19 +40,32 @@ export interface ConnectionChange {
 export interface ConnectionChanges {
   readonly opens: readonly ConnectionChange[];
   readonly closes: readonly ConnectionChange[];
+  /** Connections to addresses outside the fleet. Present only if there are outbound rules. */
+  readonly outbound?: OutboundChanges;
 }
+
+/** `partly` is `these` for only some of the destination's addresses. */
+type ChangeKind = ConnectionChange["kind"] | "partly";
 
 interface PendingChange {
   readonly called: string[];
-  readonly kind: ConnectionChange["kind"];
-  readonly ports: PortsByCallers;
+  readonly kind: ChangeKind;
+  readonly ports: PortsByPeers;
+}
+
+/** The sources that can reach one endpoint of a destination, before and after the change. */
+interface EndpointAccess {
+  readonly callers: BitSet;
+  readonly older: readonly Grant[];
+  readonly newer: readonly Grant[];
 }
 
 /**
  * Computes exactly which new connections a configuration change allows or denies, over the whole
- * address space. Workloads that the change takes out of enforced mode are fully open afterwards, as
- * are those in `weakened`, which the author takes out explicitly. Only rules and modes are
- * considered: an agent's always-accept ports are unknown here, and stay open on both sides.
+ * address space. A connection is allowed if both its ends allow it. Workloads that the change takes
+ * out of enforced mode filter nothing afterwards, nor do those in `weakened`, which the author takes
+ * out explicitly. Only rules and modes are considered: an agent's always-accept and always-send
+ * ports are unknown here, and stay open on both sides.
  */
 export function connectionChanges(
   before: Configuration,
@@ -52,45 +73,108 @@ export function connectionChanges(
   workloads: readonly WorkloadSpec[],
   weakened: readonly string[] = [],
 ): ConnectionChanges {
-  const estate = new ComparedFleet(before, after, workloads, { weakened });
-  const difference = new ConnectionDiff(estate);
-  for (const group of estate.destinationGroups(workloads)) difference.add(group);
-  return difference.result();
+  const fleet = new ComparedFleet(before, after, workloads, { weakened });
+  const groups = fleet.ruleGroups();
+  const isTouched = fleet.touchedGroups(RuleDirection.INBOUND);
+  const difference = new ConnectionDiff(fleet);
+  if (!fleet.hasOutbound) {
+    for (const group of groups.filter(isTouched)) difference.addInbound(group);
+    return difference.result();
+  }
+  const sendersOf = (side: "before" | "after", key: "was" | "is") => {
+    const enforced = new Set(groups.flatMap((group) => (group[key] ? [group.profile] : [])));
+    return new Senders(fleet[side], (profile) => enforced.has(profile));
+  };
+  const [then, now] = [sendersOf("before", "was"), sendersOf("after", "is")];
+  const isReachChanged = memberTest(then.changedDestinations(now) | now.changedDestinations(then));
+  for (const group of groups) {
+    for (const [endpoints, positions] of groupBy(group.positions, (at) => fleet.endpointsOf(at))) {
+      if (!isTouched(group) && !endpoints.some(({ member }) => isReachChanged(member))) continue;
+      const { older, newer } = fleet.allowed(group, RuleDirection.INBOUND);
+      const accessOf = ({ member, callers }: Endpoint): EndpointAccess => ({
+        callers,
+        older: then.restrict(older, member),
+        newer: now.restrict(newer, member),
+      });
+      const ids = positions.map((at) => workloads[at]?.id ?? "");
+      difference.addBothEnds({ ...group, ids, positions }, endpoints.map(accessOf));
+    }
+  }
+  return { ...difference.result(), outbound: outboundChanges(fleet, groups) };
+}
+
+/**
+ * Returns the workloads whose own filtering denies something new after a change, for each
+ * direction. Their recorded flows show whether the change is safe. Throws FleetTooLargeError.
+ */
+export function closingWorkloads(
+  before: Configuration,
+  after: Configuration,
+  workloads: readonly WorkloadSpec[],
+  weakened: readonly string[] = [],
+): { readonly inbound: string[]; readonly outbound: string[] } {
+  const fleet = new ComparedFleet(before, after, workloads, { weakened });
+  const groups = fleet.ruleGroups();
+  const closing = (direction: RuleDirection) =>
+    groups.filter(fleet.touchedGroups(direction)).flatMap((group) => {
+      const { older, newer } = fleet.allowed(group, direction);
+      return group.is && subtractGrants(older, newer).size > 0 ? group.ids : [];
+    });
+  return {
+    inbound: closing(RuleDirection.INBOUND),
+    outbound: fleet.hasOutbound ? closing(RuleDirection.OUTBOUND) : [],
+  };
 }
 
 class ConnectionDiff {
   readonly #fleet: ComparedFleet;
-  /** Profiles in the scope of a ruleset whose effect changed. */
-  readonly #touched: ReadonlySet<number>;
   readonly #opens = new Map<string, PendingChange>();
   readonly #closes = new Map<string, PendingChange>();
 
-  constructor(estate: ComparedFleet) {
-    const { before, after } = estate;
-    this.#fleet = estate;
-    this.#touched = new Set(
-      [...changedRulesets(before, after), ...changedRulesets(after, before)].flatMap(({ scope }) =>
-        after.peers.profiles(scope),
-      ),
-    );
+  constructor(fleet: ComparedFleet) {
+    this.#fleet = fleet;
   }
 
-  /** Compares the inbound connections allowed before and after, for one destination group. */
-  add({ ids, profile, was, is }: DestinationGroup): void {
-    const { profiles, before, after } = this.#fleet;
-    if (!(was || is)) return;
-    if (was === is && !profiles[profile]?.isChanged && !this.#touched.has(profile)) return;
-    const older = was ? before.into(profile) : [];
-    const newer = is ? after.into(profile) : [];
-    if (was && is) {
-      const opened = sweepPorts(older, newer, (then, now) => now & ~then);
-      const closed = sweepPorts(older, newer, (then, now) => then & ~now);
-      for (const each of opened) recordChange(this.#opens, ids, "these", new Map([each]));
-      for (const each of closed) recordChange(this.#closes, ids, "these", new Map([each]));
-      return;
+  /** Compares the connections to a group of destinations in a fleet without outbound rules. */
+  addInbound(group: RuleGroup): void {
+    const { ids, was, is } = group;
+    const { older, newer } = this.#fleet.allowed(group, RuleDirection.INBOUND);
+    if (was === is) {
+      recordEach(this.#opens, ids, "these", subtractGrants(newer, older));
+      recordEach(this.#closes, ids, "these", subtractGrants(older, newer));
+    } else {
+      const passing = subtractGrants(is ? newer : older, []);
+      recordChange(is ? this.#closes : this.#opens, ids, "all-but", passing);
     }
-    const passing = sweepPorts(older, newer, (then, now) => then | now);
-    recordChange(is ? this.#closes : this.#opens, ids, "all-but", passing);
+  }
+
+  /** Compares the connections to a group of destinations that have the same endpoints. */
+  addBothEnds({ ids, was, is }: RuleGroup, endpoints: readonly EndpointAccess[]): void {
+    const olders = endpoints.map(({ older }) => older);
+    const newers = endpoints.map(({ newer }) => newer);
+    const add = (into: Map<string, PendingChange>, lists: (readonly Grant[])[], isAll: boolean) => {
+      const sweep = (pick: (sets: ReturnType<typeof compareEndpoints>) => BitSet) =>
+        sweepPorts(lists, (allowed) => pick(compareEndpoints(endpoints, allowed)));
+      if (isAll)
+        recordChange(
+          into,
+          ids,
+          "all-but",
+          sweep(({ excepted }) => excepted),
+        );
+      else
+        recordEach(
+          into,
+          ids,
+          "these",
+          sweep(({ some, notAll }) => some & ~notAll),
+        );
+      if (endpoints.length === 1) return;
+      const partly = sweep(({ some, notAll, excepted }) => some & (isAll ? excepted : notAll));
+      recordEach(into, ids, "partly", partly);
+    };
+    add(this.#opens, [...newers, ...olders], was && !is);
+    add(this.#closes, [...olders, ...newers], is && !was);
   }
 
   result(): ConnectionChanges {
@@ -107,7 +191,7 @@ class ConnectionDiff {
       const meant = kind === "all-but" ? classes.all : union(ports.keys());
       return {
         called,
-        kind,
+        ...(kind === "partly" ? { kind: "these", partly: true } : { kind }),
         connections,
         outside:
           kind === "all-but" || connections.some(({ callers }) => callers.prefixes.length > 0),
@@ -117,53 +201,50 @@ class ConnectionDiff {
   }
 }
 
+/**
+ * Compares two sides on one port. `allowed` holds the sources of each endpoint on the first side,
+ * then on the second. Returns the sources that only the first side allows at `some` endpoint, those
+ * for which that does not hold at every endpoint (`notAll`), and those that the second side allows.
+ */
+function compareEndpoints(endpoints: readonly EndpointAccess[], allowed: readonly BitSet[]) {
+  let [some, notAll, excepted] = [EMPTY, EMPTY, EMPTY];
+  for (const [at, { callers }] of endpoints.entries()) {
+    const [first = EMPTY, second = EMPTY] = [allowed[at], allowed[endpoints.length + at]];
+    if (endpoints.length === 1) {
+      return { some: first === second ? EMPTY : first & ~second, notAll, excepted: second };
+    }
+    const only = callers & first & ~second;
+    some |= only;
+    notAll |= callers ^ only;
+    excepted |= callers & second;
+  }
+  return { some, notAll, excepted };
+}
+
 function union(sets: Iterable<BitSet>): BitSet {
-  let all = 0n;
+  let all = EMPTY;
   for (const set of sets) all |= set;
   return all;
 }
 
-/** Returns the rulesets of `side` that `other` lacks or has with a different scope or grants. */
-function changedRulesets(side: RuleSide, other: RuleSide): RulesetSpec[] {
-  const others = new Map(other.rulesets.map((ruleset) => [ruleset.name, ruleset]));
-  return side.rulesets.filter((ruleset) => {
-    const namesake = others.get(ruleset.name);
-    return (
-      namesake === undefined ||
-      JSON.stringify(namesake.scope) !== JSON.stringify(ruleset.scope) ||
-      !isSame(side.grants.of(ruleset), other.grants.of(namesake))
-    );
-  });
-}
-
-function isSame(some: readonly Grant[], others: readonly Grant[]): boolean {
-  return (
-    some.length === others.length &&
-    some.every((grant, at) => {
-      const other = others[at];
-      return (
-        grant.callers === other?.callers &&
-        grant.protocol === other.protocol &&
-        grant.start === other.start &&
-        grant.end === other.end
-      );
-    })
-  );
+/** Records one change for each set of sources. */
+function recordEach(
+  into: Map<string, PendingChange>,
+  called: readonly string[],
+  kind: ChangeKind,
+  ports: PortsByPeers,
+): void {
+  for (const each of ports) recordChange(into, called, kind, new Map([each]));
 }
 
 /** Records a change, merging destinations for which the same connections open or close. */
 function recordChange(
   into: Map<string, PendingChange>,
   called: readonly string[],
-  kind: PendingChange["kind"],
-  ports: PortsByCallers,
+  kind: ChangeKind,
+  ports: PortsByPeers,
 ): void {
-  const parts = Array.from(
-    ports,
-    ([callers, ranges]) =>
-      `${callers.toString(16)} ${ranges.map((each) => Object.values(each).join("-"))}`,
-  );
-  const key = [kind, ...parts.sort()].join("\n");
+  const key = [kind, ...Array.from(ports, portsKey).sort()].join("\n");
   const known = into.get(key);
   if (known === undefined) into.set(key, { called: [...called], kind, ports });
   else for (const id of called) known.called.push(id);

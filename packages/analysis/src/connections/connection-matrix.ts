@@ -90,7 +90,7 @@ export function connectionMatrix(
   };
   const columns = called.map((group) => {
     const counters = callers.map(() => new CellCounter());
-    for (const [entrance, members] of groupByInboundAccess(reach, group)) {
+    for (const [entrance, members] of groupBy(group, (at) => reach.into(at))) {
       const pairsByRow = ({ counts, positions }: Callers) => {
         const pairs = new Map(Array.from(counts, ([row, count]) => [row, count * members.length]));
         if (positions.size === 0) return pairs;
@@ -150,10 +150,29 @@ export function addressRow(
   cidrs: readonly string[],
   called: readonly Members[],
 ): readonly MatrixCell[] {
-  const addresses = reach.outside(cidrs);
-  return called.map((group) => {
+  return addressCells(reach.outside(cidrs), called, (at) => reach.into(at));
+}
+
+/**
+ * Computes a matrix column for the non-workload addresses in `cidrs`, treated as a single
+ * destination that accepts everything. The prefixes must occur in the rules.
+ */
+export function addressColumn(
+  reach: Reachability,
+  cidrs: readonly string[],
+  callers: readonly Members[],
+): readonly MatrixCell[] {
+  return addressCells(reach.outside(cidrs), callers, (at) => reach.outOf(at));
+}
+
+function addressCells(
+  addresses: BitSet,
+  groups: readonly Members[],
+  accessOf: (at: number) => InboundAccess,
+): MatrixCell[] {
+  return groups.map((group) => {
     const counter = new CellCounter();
-    for (const [{ anybody, passing }, members] of groupByInboundAccess(reach, group)) {
+    for (const [{ anybody, passing }, members] of groupBy(group, accessOf)) {
       const found = anybody & addresses;
       if (found === EMPTY) continue;
       counter.pairs += members.length;
@@ -166,11 +185,4 @@ export function addressRow(
     }
     return counter.cell(group.length);
   });
-}
-
-function groupByInboundAccess(
-  reach: Reachability,
-  group: Members,
-): ReadonlyMap<InboundAccess, Members> {
-  return groupBy(group, (at) => reach.into(at));
 }

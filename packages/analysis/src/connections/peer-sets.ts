@@ -2,7 +2,7 @@ import { LabelIndex } from "@ringwall/engine";
 import type { SelectorSpec } from "@ringwall/policy";
 import { groupBy } from "@ringwall/policy";
 import type { AddressClasses } from "./address-classes.ts";
-import type { BitSet } from "./bit-set.ts";
+import { type BitSet, EMPTY } from "./bit-set.ts";
 
 /** Resolves selectors and prefixes to address sets, using the labels of one side of a change. */
 export class PeerSets {
@@ -11,10 +11,19 @@ export class PeerSets {
   /** Profiles by label set id. */
   readonly #profiles: ReadonlyMap<number, readonly number[]>;
   readonly #selected = new Map<number, BitSet>();
+  readonly #expired: ReadonlyMap<number, readonly string[]>;
   readonly #inPrefix = new Map<string, BitSet>();
 
-  /** `labels` holds the labels of each profile, by profile index. */
-  constructor(classes: AddressClasses, labels: readonly Readonly<Record<string, string>>[]) {
+  /**
+   * `labels` holds the labels of each profile, by profile index. `expired` holds the last addresses
+   * of expired workloads by profile; `classes` must know them as prefixes.
+   */
+  constructor(
+    classes: AddressClasses,
+    labels: readonly Readonly<Record<string, string>>[],
+    expired: ReadonlyMap<number, readonly string[]>,
+  ) {
+    this.#expired = expired;
     this.#classes = classes;
     this.#profiles = groupBy(labels.keys(), (at) => this.#index.holdSet(labels[at] ?? {}));
   }
@@ -32,6 +41,13 @@ export class PeerSets {
     const set = this.#classes.heldBy(this.#matching(id));
     this.#selected.set(id, set);
     return set;
+  }
+
+  /** Last addresses of the expired workloads that the selector of a deny or pass rule matches. */
+  expired(selector: SelectorSpec): BitSet {
+    if (this.#expired.size === 0) return EMPTY;
+    const routes = this.profiles(selector).flatMap((profile) => this.#expired.get(profile) ?? []);
+    return routes.reduce((set, route) => set | this.inPrefix(route), EMPTY);
   }
 
   /** Addresses in a prefix. */

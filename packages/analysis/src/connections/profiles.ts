@@ -1,3 +1,4 @@
+import { selectorTerms } from "@ringwall/labels";
 import type { SelectorSpec, WorkloadRole } from "@ringwall/policy";
 
 type Labels = Readonly<Record<string, string>>;
@@ -15,19 +16,24 @@ export interface Profiles {
   readonly of: readonly number[];
 }
 
-/** Groups workloads into profiles, ignoring labels whose keys occur in none of the selectors. */
+/**
+ * Groups workloads into profiles, ignoring labels whose keys occur in none of the selectors. With
+ * `byEnforcement`, the workloads of a profile are also all enforced or all not, on each side.
+ */
 export function profilesOf(
   selectors: readonly SelectorSpec[],
   before: readonly WorkloadRole[],
   after: readonly WorkloadRole[],
+  byEnforcement: boolean,
 ): Profiles {
-  const keys = [...new Set(selectors.flatMap(Object.keys))].sort();
+  const keys = [...new Set(selectors.flatMap(selectorTerms).map(({ key }) => key))].sort();
   const positions = new Map<string, number>();
   const list: Profile[] = [];
-  const of = after.map(({ labels }, at) => {
+  const of = after.map(({ labels, mode }, at) => {
     const [older, newer] = [pickLabels(before[at]?.labels ?? {}, keys), pickLabels(labels, keys)];
     const [olderText, newerText] = [JSON.stringify(older), JSON.stringify(newer)];
-    const key = `${olderText}${newerText}`;
+    const modes = byEnforcement ? `${before[at]?.mode === "enforced"}${mode === "enforced"}` : "";
+    const key = `${olderText}${newerText}${modes}`;
     const known = positions.get(key);
     if (known !== undefined) return known;
     positions.set(key, list.length);

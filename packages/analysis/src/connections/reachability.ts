@@ -6,12 +6,14 @@ import type {
   RulesetSpec,
   WorkloadSpec,
 } from "@ringwall/policy";
-import { append } from "@ringwall/policy";
+import { append, groupBy } from "@ringwall/policy";
+import { RuleAction, RuleDirection } from "@ringwall/wire";
 import { routesOf } from "./address-classes.ts";
 import { type BitSet, EMPTY, membersOf, memberTest } from "./bit-set.ts";
-import { ComparedFleet } from "./compared-fleet.ts";
-import { type Grant, RuleGrants } from "./rule-grants.ts";
-import { sweepPorts } from "./sweep-ports.ts";
+import { ComparedFleet, type Endpoint } from "./compared-fleet.ts";
+import { allPeers, type Grant, intersectGrants } from "./grants.ts";
+import { Senders } from "./senders.ts";
+import { subtractGrants } from "./sweep-ports.ts";
 
 /** A set of sources and the ports on which they may reach a workload. */
 export interface AllowedTraffic {
@@ -19,7 +21,7 @@ export interface AllowedTraffic {
   readonly ports: readonly PortRange[];
 }
 
-/** The inbound access that rules grant to a class of equivalent workloads. */
+/** The access that the rules of both ends grant to a class of equivalent destinations. */
 export interface InboundAccess {
   /** Sources that are allowed on at least one port. */
   readonly anybody: BitSet;
@@ -34,11 +36,9 @@ export interface AllowingRule {
   /** Position of the rule in its ruleset. */
   readonly position: number;
   readonly passing: AllowedTraffic;
-  /** Indexes of the queried workloads in the rule's scope. */
+  /** Indexes of the queried workloads to which the rule allows a connection. */
   readonly called: readonly number[];
 }
-
-const CLOSED: InboundAccess = { anybody: EMPTY, passing: [] };
 
 /**
  * All-pairs reachability under the rules of one configuration, regardless of modes. This is cheap
@@ -46,8 +46,10 @@ const CLOSED: InboundAccess = { anybody: EMPTY, passing: [] };
  * Throws FleetTooLargeError.
  */
 export class Reachability {
-  readonly #configuration: Configuration;
   readonly #fleet: ComparedFleet;
+  readonly #senders: Senders | undefined;
+  /** Cache of `#grantsTo`, keyed by a destination's inbound grants and its endpoints. */
+  readonly #reaching = new Map<readonly Grant[], Map<readonly Endpoint[], readonly Grant[]>>();
   readonly #accessCache = new Map<readonly Grant[], InboundAccess>();
   /** For each address class, the indexes of the workloads with an address in it. */
   readonly #holders = new Map<number, number[]>();
@@ -57,10 +59,10 @@ export class Reachability {
   readonly modes: readonly ModeName[];
 
   constructor(configuration: Configuration, workloads: readonly WorkloadSpec[]) {
-    this.#configuration = configuration;
     this.#fleet = new ComparedFleet(undefined, configuration, workloads);
     this.modes = this.#fleet.modes;
-    const { classes } = this.#fleet;
+    const { classes, hasOutbound, after } = this.#fleet;
+    this.#senders = hasOutbound ? new Senders(after, () => true) : undefined;
     for (const [at, workload] of workloads.entries()) {
       const members = routesOf(workload).flatMap((route) => classes.ofAddress(route));
       this.#classesOf.push(members);
@@ -68,38 +70,54 @@ export class Reachability {
     }
   }
 
-  /** Returns a workload's inbound access, by index. Equal entrances share one object. */
+  /**
+   * Returns the sources that can reach at least one address of a workload, by its index. Equivalent
+   * workloads share one object.
+   */
   into(at: number): InboundAccess {
-    const profile = this.#fleet.profileOf[at];
-    if (profile === undefined) return CLOSED;
-    const grants = this.#fleet.after.into(profile);
-    const known = this.#accessCache.get(grants);
-    if (known !== undefined) return known;
-    const entrance = {
-      anybody: grants.reduce((set, { callers }) => set | callers, EMPTY),
-      passing: Array.from(
-        sweepPorts([], grants, (_none, callers) => callers),
-        ([callers, ports]) => ({ callers, ports }),
-      ),
-    };
-    this.#accessCache.set(grants, entrance);
-    return entrance;
+    return this.#accessOf(this.#grantsTo(at));
   }
 
-  /** Returns the rules that allow any source to reach any of these workloads, in document order. */
+  /** Returns the destinations that a workload's outbound rules allow, in place of sources. */
+  outOf(at: number): InboundAccess {
+    const { after, profileOf } = this.#fleet;
+    return this.#accessOf(after.grants(profileOf[at] ?? -1, RuleDirection.OUTBOUND));
+  }
+
+  /**
+   * Returns the inbound allow rules that match a connection that reaches any of these workloads, in
+   * document order.
+   */
   rulesInto(called: readonly number[]): AllowingRule[] {
     const { after, profileOf } = this.#fleet;
-    const grants = new RuleGrants(this.#configuration, after.peers);
-    return this.#configuration.rulesets.flatMap((ruleset) => {
+    return after.rulesets.flatMap((ruleset) => {
       const scope = new Set(after.peers.profiles(ruleset.scope));
       const inside = called.filter((at) => scope.has(profileOf[at] ?? -1));
       if (inside.length === 0) return [];
-      return (ruleset.rules ?? []).flatMap((rule, position) => {
-        const granted = grants.of({ ...ruleset, rules: [rule] });
-        const callers = granted.reduce((set, each) => set | each.callers, EMPTY);
-        if (callers === EMPTY) return [];
-        const ports = granted.map(({ protocol, start, end }) => ({ protocol, start, end }));
-        return [{ ruleset, rule, position, passing: { callers, ports }, called: inside }];
+      const byGrants = groupBy(inside, (at) => this.#grantsTo(at));
+      const allows = after.rules
+        .of(ruleset)
+        .filter(
+          (each) => each.direction === RuleDirection.INBOUND && each.action === RuleAction.ALLOW,
+        );
+      return [...groupBy(allows, ({ origin }) => origin)].flatMap(([origin, compiled]) => {
+        const matched = compiled.flatMap((rule) => after.matchesOf(rule));
+        const reached = [...byGrants]
+          .map(([grants, members]) => ({ members, grants: intersectGrants(matched, grants) }))
+          .filter(({ grants }) => grants.length > 0);
+        if (origin === undefined || reached.length === 0) return [];
+        const grants = reached.flatMap((each) => each.grants);
+        const ports = [
+          ...subtractGrants(
+            grants.map((grant) => ({ ...grant, peers: 1n })),
+            [],
+          ).values(),
+        ];
+        const passing = { callers: allPeers(grants), ports: ports.flat() };
+        const members = reached.flatMap((each) => each.members).sort((a, b) => a - b);
+        return [
+          { ruleset, rule: origin.rule, position: origin.position, passing, called: members },
+        ];
       });
     });
   }
@@ -124,5 +142,34 @@ export class Reachability {
     const all = cidrs.reduce((set, cidr) => set | after.peers.inPrefix(cidr), EMPTY);
     const unheld = classes.unheldIn(all);
     return unheld === EMPTY ? all : unheld;
+  }
+
+  #grantsTo(at: number): readonly Grant[] {
+    const inbound = this.#fleet.after.into(this.#fleet.profileOf[at] ?? -1);
+    const senders = this.#senders;
+    if (senders === undefined) return inbound;
+    const endpoints = this.#fleet.endpointsOf(at);
+    const [only] = endpoints;
+    if (only !== undefined && endpoints.length === 1) return senders.restrict(inbound, only.member);
+    const cache = this.#reaching.get(inbound) ?? new Map<readonly Endpoint[], readonly Grant[]>();
+    this.#reaching.set(inbound, cache);
+    const grants =
+      cache.get(endpoints) ??
+      endpoints.flatMap(({ member, callers }) =>
+        senders
+          .restrict(inbound, member)
+          .map((grant) => ({ ...grant, peers: grant.peers & callers })),
+      );
+    cache.set(endpoints, grants);
+    return grants;
+  }
+
+  #accessOf(grants: readonly Grant[]): InboundAccess {
+    const access = this.#accessCache.get(grants) ?? {
+      anybody: allPeers(grants),
+      passing: Array.from(subtractGrants(grants, []), ([callers, ports]) => ({ callers, ports })),
+    };
+    this.#accessCache.set(grants, access);
+    return access;
   }
 }

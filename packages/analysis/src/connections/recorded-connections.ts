@@ -1,12 +1,12 @@
-import type { Configuration, WorkloadSpec } from "@ringwall/policy";
-import type { Protocol } from "@ringwall/wire";
-import { hostRoute, routesOf } from "./address-classes.ts";
-import { type BitSet, EMPTY, type MemberTest, memberTest } from "./bit-set.ts";
-import { ComparedFleet, type DestinationGroup } from "./compared-fleet.ts";
-import type { Grant } from "./rule-grants.ts";
-import { allowedSources } from "./sweep-ports.ts";
+import { ALL_PORTS, type Configuration, type PortSpan, type WorkloadSpec } from "@ringwall/policy";
+import { decide, distinctPortRanges } from "@ringwall/rendered/decide";
+import { icmpPort, Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
+import { hostRoute, isV6, routesOf } from "./address-classes.ts";
+import { bitSet, EMPTY, type MemberTest, memberTest } from "./bit-set.ts";
+import { ComparedFleet, type RuleGroup } from "./compared-fleet.ts";
+import { allowedPeers } from "./grants.ts";
 
-/** The source of a recorded flow. */
+/** The remote end of a recorded flow: its source, or its destination if the flow is outbound. */
 export interface RecordedCaller {
   /** Canonical prefix: a host route, or a shorter prefix if the exact address was not kept. */
   readonly source: string;
@@ -20,13 +20,21 @@ export interface RecordedCaller {
  * The effect of a change on a recorded connection:
  * - `same`: not newly denied.
  * - `closed`: newly denied.
- * - `unclear`: depends on the exact source address or on which workload had it.
+ * - `unclear`: depends on the exact address, on which workload had it, or on an ICMP type or port
+ *   that was not recorded.
  */
 export type RecordedOutcome = "same" | "closed" | "unclear";
 
-interface CachedDestinationGroup extends DestinationGroup {
-  /** Cache of the address classes that lose access, keyed by `protocol * PORTS + port`. */
-  readonly closed: Map<number, MemberTest>;
+interface CachedGroup extends RuleGroup {
+  /** Cache of the address classes that lose access on each port that a flow may have used. */
+  readonly closed: Map<number, readonly MemberTest[]>;
+}
+
+/** The traffic of a recorded flow. Its port is one of `span`. */
+interface RecordedTraffic {
+  readonly direction: RuleDirection;
+  readonly protocol: Protocol;
+  readonly span: PortSpan;
 }
 
 const PORTS = 65_536;
@@ -35,13 +43,15 @@ const MATCH_ALL: MemberTest = () => true;
 
 /**
  * Evaluates recorded connections against a change, with the same classes and grants as
- * `connectionChanges`. A source that is still registered is evaluated with its current labels and
+ * `connectionChanges`. Each flow is evaluated only against the rules of the workload that recorded
+ * it. A source that is still registered is evaluated with its current labels and
  * addresses. A removed one is evaluated as a new workload with its recorded labels. Throws
  * FleetTooLargeError.
  */
 export class RecordedConnections {
   readonly #fleet: ComparedFleet;
-  readonly #called: ReadonlyMap<string, CachedDestinationGroup>;
+  readonly #called: ReadonlyMap<string, CachedGroup>;
+  readonly #isV6: readonly boolean[];
   readonly #members: readonly (readonly number[])[];
 
   /** `weakened` lists the workloads that the author explicitly takes out of enforced mode. */
@@ -66,50 +76,120 @@ export class RecordedConnections {
     const everybody = [...workloads, ...ghosts.list];
     this.#fleet = new ComparedFleet(before, after, everybody, { weakened, former });
     this.#members = callers.map((caller, at) => this.#membersOf(caller, behind[at] ?? [], routes));
+    this.#isV6 = callers.map(({ source }) => isV6(source));
     const groups = this.#fleet
-      .destinationGroups(workloads)
+      .ruleGroups(workloads.length)
       .map((group) => ({ ...group, closed: new Map() }));
     this.#called = new Map(groups.flatMap((group) => group.ids.map((id) => [id, group])));
   }
 
   /**
-   * Returns the change's effect on connections from the source at index `caller` to the workload
-   * `called`. `protocol` is undefined for a protocol that no rule can allow. A destination that is
-   * no longer registered is unaffected.
+   * Returns the change's effect on connections from the party at index `caller` to the workload
+   * `called`. `protocol` is undefined for one that no rule names, and `port` if it was not recorded.
+   * A workload that is no longer registered is unaffected.
    */
   outcome(
     called: string,
     caller: number,
     protocol: Protocol | undefined,
-    port: number,
+    port: number | undefined,
   ): RecordedOutcome {
-    const group = this.#called.get(called);
-    const members = this.#members[caller] ?? [];
-    // The destination is gone or is not enforced after the change, so nothing is newly denied.
-    if (group === undefined || !group.is) return "same";
-    const closed = this.#closed(group, protocol, port);
-    if (closed === MATCH_NONE) return "same";
-    // For an unknown source, the outcome is certain only if every source loses access.
-    if (members.length === 0) return closed === MATCH_ALL ? "closed" : "unclear";
-    const lost = members.reduce((count, each) => count + (closed(each) ? 1 : 0), 0);
-    return lost === 0 ? "same" : lost === members.length ? "closed" : "unclear";
+    return this.#outcome(
+      called,
+      caller,
+      this.#traffic(RuleDirection.INBOUND, caller, protocol, port),
+    );
   }
 
-  #closed(group: CachedDestinationGroup, protocol: Protocol | undefined, port: number): MemberTest {
-    if (protocol === undefined) return group.was ? MATCH_NONE : MATCH_ALL;
-    const key = protocol * PORTS + port;
+  /** Returns the change's effect on connections from the workload `sender` to a party. */
+  outboundOutcome(
+    sender: string,
+    party: number,
+    protocol: Protocol | undefined,
+    port: number | undefined,
+  ): RecordedOutcome {
+    return this.#outcome(
+      sender,
+      party,
+      this.#traffic(RuleDirection.OUTBOUND, party, protocol, port),
+    );
+  }
+
+  /**
+   * True if a workload's own deny rules decide a recorded connection after the change, in any mode.
+   * If the address or port is not known exactly, they must decide every possibility.
+   */
+  isDeniedByRule(
+    way: "inbound" | "outbound",
+    workload: string,
+    party: number,
+    protocol: Protocol | undefined,
+    port: number | undefined,
+  ): boolean {
+    const { after, classes } = this.#fleet;
+    const direction = way === "inbound" ? RuleDirection.INBOUND : RuleDirection.OUTBOUND;
+    const rules = after.rulesOf(this.#called.get(workload)?.profile ?? -1, direction);
+    const denies = rules.filter((rule) => rule.action === RuleAction.DENY && rule.origin);
+    const members = this.#members[party] ?? [];
+    if (denies.length === 0 || members.length === 0) return false;
+    const traffic = this.#traffic(direction, party, protocol, port);
+    const peers = bitSet(members, classes.size);
+    return distinctPortRanges(rules, traffic.protocol)
+      .filter(({ start, end }) => start <= traffic.span.end && end >= traffic.span.start)
+      .every(({ start }) => {
+        const { steps } = decide(rules, { ...traffic, port: start }, peers, (rule) =>
+          after.rules.peersOf(rule),
+        );
+        const denied = steps.filter(({ rule }) => denies.includes(rule));
+        return denied.reduce((set, step) => set | step.peers, EMPTY) === peers;
+      });
+  }
+
+  #traffic(
+    direction: RuleDirection,
+    party: number,
+    recorded: Protocol | undefined,
+    port: number | undefined,
+  ): RecordedTraffic {
+    const protocol = recorded ?? Protocol.ANY;
+    if (protocol === Protocol.ICMP) {
+      const ipVersion = this.#isV6[party] === true ? 6 : 4;
+      const span = { start: icmpPort(0, ipVersion), end: icmpPort(255, ipVersion) };
+      return { direction, protocol, span };
+    }
+    const span = port === undefined ? ALL_PORTS : { start: port, end: port };
+    return { direction, protocol, span };
+  }
+
+  #outcome(workload: string, party: number, traffic: RecordedTraffic): RecordedOutcome {
+    const group = this.#called.get(workload);
+    // The workload is gone or is not enforced after the change, so nothing is newly denied.
+    if (group === undefined || !group.is) return "same";
+    const members = this.#members[party] ?? [];
+    let outcome: RecordedOutcome | undefined;
+    for (const closed of this.#closed(group, traffic)) {
+      const next = outcomeOf(closed, members);
+      if (outcome !== undefined && outcome !== next) return "unclear";
+      outcome = next;
+    }
+    return outcome ?? "same";
+  }
+
+  #closed(group: CachedGroup, traffic: RecordedTraffic): readonly MemberTest[] {
+    const { direction, span } = traffic;
+    const key = ((traffic.protocol * PORTS + span.start) * PORTS + span.end) * 4 + direction;
     const known = group.closed.get(key);
     if (known !== undefined) return known;
-    const allowed = (grants: readonly Grant[]): BitSet =>
-      allowedSources(
-        grants.filter((grant) => grant.protocol === protocol),
-        port,
-      );
-    const { after, before, classes } = this.#fleet;
-    const then = group.was ? allowed(before.into(group.profile)) : classes.all;
-    const now = allowed(after.into(group.profile));
-    const lost = then & ~now;
-    const closed = lost === EMPTY ? MATCH_NONE : memberTest(lost);
+    const protocol = this.#fleet.protocolClass(traffic.protocol);
+    const { older, newer } = this.#fleet.allowed(group, direction);
+    const cuts = (span.start === span.end ? [] : [...older, ...newer])
+      .flatMap((grant) => (grant.protocol === protocol ? [grant.start, grant.end + 1] : []))
+      .filter((port) => span.start < port && port <= span.end);
+    const closed = [...new Set([span.start, ...cuts])].map((port) => {
+      const lost = allowedPeers(older, protocol, port) & ~allowedPeers(newer, protocol, port);
+      if (lost === this.#fleet.classes.all) return MATCH_ALL;
+      return lost === EMPTY ? MATCH_NONE : memberTest(lost);
+    });
     group.closed.set(key, closed);
     return closed;
   }
@@ -158,6 +238,14 @@ class PlaceholderWorkloads {
     this.#places.set(key, place);
     return place;
   }
+}
+
+function outcomeOf(closed: MemberTest, members: readonly number[]): RecordedOutcome {
+  if (closed === MATCH_NONE) return "same";
+  // For an unknown party, the outcome is certain only if every address loses access.
+  if (members.length === 0) return closed === MATCH_ALL ? "closed" : "unclear";
+  const lost = members.reduce((count, each) => count + (closed(each) ? 1 : 0), 0);
+  return lost === 0 ? "same" : lost === members.length ? "closed" : "unclear";
 }
 
 function isHostRoute(source: string): boolean {

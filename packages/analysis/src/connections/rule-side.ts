@@ -1,44 +1,135 @@
-import type { Configuration, RulesetSpec } from "@ringwall/policy";
-import { append } from "@ringwall/policy";
+import type { Configuration, PolicyRule, PortRange, RulesetSpec } from "@ringwall/policy";
+import { append, joinPolicyRules } from "@ringwall/policy";
+import { RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
+import type { AddressClasses } from "./address-classes.ts";
+import { EMPTY } from "./bit-set.ts";
+import { decideGrants, type Grant, rangesOf } from "./grants.ts";
 import type { PeerSets } from "./peer-sets.ts";
-import { type Grant, RuleGrants } from "./rule-grants.ts";
+import { ResolvedRules } from "./resolved-rules.ts";
 
 /** The resolved rules on one side (before or after) of a configuration change. */
 export class RuleSide {
   readonly rulesets: readonly RulesetSpec[];
-  readonly grants: RuleGrants;
+  readonly rules: ResolvedRules;
   readonly peers: PeerSets;
+  readonly classes: AddressClasses;
+  /** All traffic, as one range for each protocol that the rules can distinguish. */
+  readonly traffic: readonly PortRange[];
   /** Indexes of the rulesets whose scope matches each profile. Built lazily. */
   #rulesetsByProfile: ReadonlyMap<number, readonly number[]> | undefined;
-  /** Cache of grants, keyed by the list of applicable rulesets, which many profiles share. */
-  readonly #into = new Map<string, readonly Grant[]>();
+  /** Cache of grants, keyed by direction and applicable rulesets, which many profiles share. */
+  readonly #grants = new Map<string, readonly Grant[]>();
+  readonly #matches = new Map<PolicyRule, readonly Grant[]>();
 
-  constructor(configuration: Configuration, peers: PeerSets) {
+  constructor(
+    configuration: Configuration,
+    peers: PeerSets,
+    classes: AddressClasses,
+    traffic: readonly PortRange[],
+  ) {
     this.rulesets = configuration.rulesets;
     this.peers = peers;
-    this.grants = new RuleGrants(configuration, peers);
+    this.classes = classes;
+    this.traffic = traffic;
+    this.rules = new ResolvedRules(configuration, peers);
   }
 
-  /** Returns a profile's inbound grants. Profiles with the same rulesets share one array. */
+  /** Returns the sources that a profile's inbound rules allow. */
   into(profile: number): readonly Grant[] {
-    this.#rulesetsByProfile ??= this.#indexRulesetsByProfile();
-    const positions = this.#rulesetsByProfile.get(profile) ?? [];
-    const key = positions.join();
-    const known = this.#into.get(key);
-    if (known !== undefined) return known;
-    const grants = positions.flatMap((at) => {
-      const ruleset = this.rulesets[at];
-      return ruleset === undefined ? [] : this.grants.of(ruleset);
-    });
-    this.#into.set(key, grants);
+    return this.grants(profile, RuleDirection.INBOUND);
+  }
+
+  /** Returns the peers that a profile's own rules allow. Equal rulesets give the same array. */
+  grants(profile: number, direction: RuleDirection): readonly Grant[] {
+    const key = `${direction}|${this.#positionsOf(profile).join()}`;
+    const grants =
+      this.#grants.get(key) ?? this.#evaluate(this.rulesOf(profile, direction), direction);
+    this.#grants.set(key, grants);
     return grants;
   }
 
-  #indexRulesetsByProfile(): Map<number, number[]> {
-    const protectors = new Map<number, number[]>();
-    for (const [at, { scope }] of this.rulesets.entries()) {
-      for (const profile of this.peers.profiles(scope)) append(protectors, profile, at);
-    }
-    return protectors;
+  /** Returns the rules that apply to a profile in one direction, in document order. */
+  rulesOf(profile: number, direction: RuleDirection): PolicyRule[] {
+    return this.#positionsOf(profile).flatMap((at) => {
+      const ruleset = this.rulesets[at];
+      return ruleset === undefined ? [] : this.#rulesIn(ruleset, direction);
+    });
   }
+
+  /** Returns the connections that a rule matches, whether or not an earlier rule decides them. */
+  matchesOf(rule: PolicyRule): readonly Grant[] {
+    const known = this.#matches.get(rule);
+    if (known !== undefined) return known;
+    const peers = this.rules.peersOf(rule);
+    const ranges = peers === EMPTY ? [] : rangesOf(rule, this.traffic);
+    const grants = ranges.map((range) => ({ ...range, peers }));
+    this.#matches.set(rule, grants);
+    return grants;
+  }
+
+  /** Returns the rulesets that `other` lacks or whose effect in a direction differs there. */
+  changedRulesets(other: RuleSide, direction: RuleDirection): RulesetSpec[] {
+    const others = new Map(other.rulesets.map((ruleset) => [ruleset.name, ruleset]));
+    return this.rulesets.filter((ruleset) => {
+      const namesake = others.get(ruleset.name);
+      if (namesake === undefined) return true;
+      if (JSON.stringify(namesake.scope) !== JSON.stringify(ruleset.scope)) return true;
+      const ours = this.#rulesIn(ruleset, direction);
+      const theirs = other.#rulesIn(namesake, direction);
+      return (
+        ours.length !== theirs.length ||
+        ours.some((rule, at) => {
+          const counterpart = theirs[at];
+          return (
+            counterpart === undefined ||
+            effectKey(rule) !== effectKey(counterpart) ||
+            this.rules.peersOf(rule) !== other.rules.peersOf(counterpart)
+          );
+        })
+      );
+    });
+  }
+
+  #evaluate(rules: readonly PolicyRule[], direction: RuleDirection): readonly Grant[] {
+    if (
+      direction === RuleDirection.INBOUND &&
+      rules.every(({ tier }) => tier === RuleTier.ORDINARY)
+    ) {
+      // Order cannot matter here: the allow rules add up, and everything else is denied.
+      return rules.flatMap((rule) =>
+        rule.action === RuleAction.ALLOW ? this.matchesOf(rule) : [],
+      );
+    }
+    return decideGrants(
+      joinPolicyRules([rules]),
+      direction,
+      this.traffic,
+      this.classes.all,
+      (rule) => this.rules.peersOf(rule),
+    );
+  }
+
+  #rulesIn(ruleset: RulesetSpec, direction: RuleDirection): PolicyRule[] {
+    return this.rules.of(ruleset).filter((rule) => rule.direction === direction);
+  }
+
+  #positionsOf(profile: number): readonly number[] {
+    this.#rulesetsByProfile ??= this.#indexRulesetsByProfile();
+    return this.#rulesetsByProfile.get(profile) ?? [];
+  }
+
+  #indexRulesetsByProfile(): Map<number, number[]> {
+    const positions = new Map<number, number[]>();
+    for (const [at, { scope }] of this.rulesets.entries()) {
+      for (const profile of this.peers.profiles(scope)) append(positions, profile, at);
+    }
+    return positions;
+  }
+}
+
+/** Returns a key that is equal for rules that treat a matching peer alike. */
+export function effectKey({ tier, order, action, protocol, ports }: PolicyRule): string {
+  let key = `${tier} ${order} ${action} ${protocol}`;
+  for (const { start, end } of ports) key += ` ${start}-${end}`;
+  return key;
 }

@@ -1,4 +1,5 @@
 import { containsCidr } from "@ringwall/policy";
+import { containsTraffic } from "@ringwall/policy/ports";
 import type { Protocol } from "@ringwall/wire";
 import type { Callers } from "../connections/address-classes.ts";
 import type { ConnectionChange, ConnectionSet } from "../connections/connection-changes.ts";
@@ -23,14 +24,14 @@ export function countCoveringChanges(
   isHeld: boolean,
 ): number {
   const isMeant = ({ callers, ports }: ConnectionSet) =>
-    containsAddress(callers, from, isHeld) &&
-    ports.some((each) => each.protocol === protocol && each.start <= port && port <= each.end);
+    containsAddress(callers, from, isHeld) && containsTraffic(ports, protocol, port);
   return changes
     .filter(({ called }) => called.includes(to))
     .filter(({ kind, connections }) => connections.some(isMeant) === (kind === "these")).length;
 }
 
-function containsAddress(
+/** True if a set of addresses contains one. `isHeld` is true if a workload has it. */
+export function containsAddress(
   { prefixes, whole, addresses }: Callers,
   from: string,
   isHeld: boolean,

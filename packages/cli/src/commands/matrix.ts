@@ -12,8 +12,8 @@ import {
   readFleet,
   unknownPortsText,
 } from "@ringwall/client";
-import { protocolText } from "@ringwall/policy";
 import { Command } from "commander";
+import { rangeJson } from "../output/connections.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { parseFilterOption, toFilterInput } from "./workload-filter.ts";
 
@@ -83,7 +83,7 @@ function cellJson({ of, pairs, partly, ports }: MatrixCell) {
     of,
     pairs,
     partly,
-    ports: ports.map((range) => ({ ...range, protocol: protocolText(range.protocol) })),
+    ports: ports.map(rangeJson),
   };
 }
 

@@ -2,6 +2,7 @@ import type {
   Callers,
   ConnectionChange,
   ConnectionSet,
+  OutboundChange,
   PrefixPart,
   RouteMove,
   RouteShare,
@@ -15,14 +16,23 @@ import {
   observedTraffic,
 } from "@ringwall/client";
 import { formatSelector } from "@ringwall/labels";
-import { hasPorts, type PortRange, protocolText } from "@ringwall/policy";
+import type { PortRange } from "@ringwall/policy";
+import { formatIcmpTargets, uncoveredTraffic } from "@ringwall/policy/ports";
 import { tagsText } from "@ringwall/routes";
+import {
+  formatIcmpTypes,
+  icmpTypesOfPorts,
+  Protocol,
+  protocolHasPorts,
+  protocolName,
+} from "@ringwall/wire";
 import type { MarkdownPart } from "./markdown.ts";
 import { observedText } from "./observed-flows.ts";
 import type { Paint } from "./paint.ts";
 
 const LINES_SHOWN = 20;
 const NAMES_SHOWN = 3;
+const NO_CHANGES = { opens: [], closes: [] };
 const ALWAYS_ACCEPT_TITLE = "open to everyone before and after (always-accept)";
 
 /**
@@ -30,7 +40,7 @@ const ALWAYS_ACCEPT_TITLE = "open to everyone before and after (always-accept)";
  * `all` is set. With `seen`, closed connections that have observed traffic come first.
  */
 export function connectionLines(
-  { opens, closes, moves, names, alwaysAccept = [] }: ConnectionEffect,
+  { opens, closes, outbound = NO_CHANGES, moves, names, alwaysAccept = [] }: ConnectionEffect,
   paint: Paint,
   { all = false }: { readonly all?: boolean } = {},
   seen?: FlowImpact,
@@ -45,9 +55,15 @@ export function connectionLines(
     ];
   };
   const write = (change: ConnectionChange) => changeText(change, names);
+  const leaving = (verb: "opens" | "closes", color: (text: string) => string) => {
+    const changes = outbound[verb];
+    const title = color(`${verb} ${changes.length} to addresses outside the fleet`);
+    return changes.length === 0 ? [] : section(title, changes, (each) => outboundText(each, names));
+  };
+  const outside = [...leaving("opens", paint.red), ...leaving("closes", paint.yellow)];
   return [
     ...(opens.length + closes.length === 0
-      ? ["opens and closes no connection"]
+      ? [`opens and closes no connection${outside.length === 0 ? "" : " to a workload"}`]
       : [
           ...section(paint.red(`opens ${opens.length}`), opens, write),
           ...section(
@@ -56,6 +72,7 @@ export function connectionLines(
             ({ change, text }) => `${write(change)}${text === "" ? "" : `  ${paint.bold(text)}`}`,
           ),
         ]),
+    ...outside,
     ...(alwaysAccept.length === 0
       ? []
       : section(paint.yellow(ALWAYS_ACCEPT_TITLE), alwaysAccept, (port) => openText(port, names))),
@@ -98,7 +115,7 @@ function shareText({ tags, share }: RouteShare): string {
 
 /** Formats a change's effect on connections as Markdown sections. */
 export function connectionParts(
-  { opens, closes, moves, names, alwaysAccept = [] }: ConnectionEffect,
+  { opens, closes, outbound = NO_CHANGES, moves, names, alwaysAccept = [] }: ConnectionEffect,
   effect?: FlowImpact,
 ): MarkdownPart[] {
   const part = (title: string, changes: readonly ConnectionChange[], seen?: FlowImpact) => {
@@ -107,36 +124,73 @@ export function connectionParts(
     );
     return changes.length === 0 ? [] : [{ title, lines }];
   };
+  const leaving = (verb: string, changes: readonly OutboundChange[]) => {
+    const title = `${verb} ${changes.length} to addresses outside the fleet`;
+    const lines = changes.map((change) => outboundText(change, names));
+    return changes.length === 0 ? [] : [{ title, lines }];
+  };
   const lines = moves.map((move) => moveText(move, names));
   const open = alwaysAccept.map((port) => openText(port, names));
   return [
     ...part(`Opens ${opens.length}`, opens),
     ...part(`Closes ${closes.length}`, closes, effect),
+    ...leaving("Opens", outbound.opens),
+    ...leaving("Closes", outbound.closes),
     ...(open.length === 0 ? [] : [{ title: "Open to everyone (always-accept)", lines: open }]),
     ...(moves.length === 0 ? [] : [{ title: `Moves ${moves.length}`, lines }]),
   ];
 }
 
 /** Converts a change's effect on connections to JSON, with every id and address. */
-export function connectionsJson({ opens, closes, moves, names, alwaysAccept }: ConnectionEffect) {
+export function connectionsJson(effect: ConnectionEffect) {
+  const { opens, closes, outbound, moves, names, alwaysAccept } = effect;
   const write = ({ connections, ...change }: ConnectionChange) => ({
     text: changeText({ ...change, connections }, names),
     ...change,
     connections: connections.map(({ callers, ports }) => ({
       callers,
-      ports: ports.map((range) => ({ ...range, protocol: protocolText(range.protocol) })),
+      ports: ports.map(rangeJson),
     })),
+  });
+  const writeOutbound = (change: OutboundChange) => ({
+    text: outboundText(change, names),
+    ...change,
+    ports: change.ports.map(rangeJson),
   });
   return {
     opens: opens.map(write),
     closes: closes.map(write),
+    ...(outbound && {
+      outbound: {
+        opens: outbound.opens.map(writeOutbound),
+        closes: outbound.closes.map(writeOutbound),
+      },
+    }),
     moves,
     ...(alwaysAccept === undefined ? {} : { alwaysAccept }),
   };
 }
 
-function changeText({ called, kind, connections }: ConnectionChange, names: SetNames): string {
-  const to = nameText(names.ofWorkloads(called));
+/** Converts a port range to JSON. A range of some ICMP types also names them in `types`. */
+export function rangeJson<Range extends PortRange>({ except, ...range }: Range) {
+  const { protocol, start, end } = range;
+  const isSomeTypes = protocol === Protocol.ICMP && (start > 0 || end < 65_535);
+  return {
+    ...range,
+    protocol: protocolName(protocol),
+    ...(isSomeTypes && { types: formatIcmpTypes(icmpTypesOfPorts([range])) }),
+    ...(except && { except: except.map(protocolName) }),
+  };
+}
+
+function outboundText({ callers, destinations, ports }: OutboundChange, names: SetNames): string {
+  const to = joinTruncated(destinations.map(prefixText));
+  return `${nameText(names.ofWorkloads(callers))} → ${to}  ${portsText(ports)}`;
+}
+
+function changeText(change: ConnectionChange, names: SetNames): string {
+  const { called, kind, partly, connections } = change;
+  const to = `${partly ? "some addresses of " : ""}${nameText(names.ofWorkloads(called))}`;
   const from = ({ callers }: ConnectionSet) => callersText(callers, names);
   if (kind === "these") {
     return connections.map((set) => `${from(set)} → ${to}  ${portsText(set.ports)}`).join("; ");
@@ -165,10 +219,17 @@ function nameText({ selector, members, family }: SetName): string {
 }
 
 function portsText(ports: readonly PortRange[]): string {
+  const uncovered = uncoveredTraffic(ports);
+  if (uncovered !== undefined) {
+    return uncovered.length === 0 ? "any" : `any except ${portsText(uncovered)}`;
+  }
+  const icmp = ports.filter(({ protocol }) => protocol === Protocol.ICMP);
   return joinTruncated(
-    ports.map(({ protocol, start, end }) => {
-      const name = protocolText(protocol);
-      if (!hasPorts(protocol) || (start === 0 && end === 65_535)) return name;
+    ports.flatMap((range) => {
+      const { protocol, start, end } = range;
+      if (protocol === Protocol.ICMP) return range === icmp[0] ? formatIcmpTargets(icmp) : [];
+      const name = protocolName(protocol);
+      if (!protocolHasPorts(protocol) || (start === 0 && end === 65_535)) return name;
       return `${name}/${start === end ? start : `${start}-${end}`}`;
     }),
   );

@@ -1,6 +1,6 @@
 import { LIMITS } from "../limits.ts";
 import type { ConnectionTestsSpec, PartySpec } from "../model.ts";
-import { parseTarget } from "../ports.ts";
+import { parseTestTarget } from "../ports.ts";
 import type { AddFinding } from "./add-finding.ts";
 import { checkName, checkSelector } from "./grammar.ts";
 import { checkCidr } from "./ruleset.ts";
@@ -21,10 +21,7 @@ export function checkConnectionTests(
     tests.forEach(({ from, to, allowed, denied }, position) => {
       const at = `${prefix}.tests[${position}]`;
       checkParty(from, `${at}.from`, note);
-      if (to.cidr !== undefined || to.outside !== undefined) {
-        const message = "the destination must be a workload; use a selector or a workload id";
-        note(`${at}.to`, "test-party", message);
-      } else checkParty(to, `${at}.to`, note);
+      checkParty(to, `${at}.to`, note);
       if (allowed === undefined && (denied ?? []).length === 0) {
         const message =
           "the test checks nothing; list allowed or denied ports, or use `allowed: []`";
@@ -43,7 +40,7 @@ function checkParty({ workloads, cidr }: PartySpec, path: string, note: AddFindi
 
 function checkTargets(texts: readonly string[] = [], path: string, note: AddFinding): void {
   texts.forEach((text, index) => {
-    if (parseTarget(text) !== undefined) return;
+    if (parseTestTarget(text) !== undefined) return;
     const message = `"${text}" is not a port and protocol, such as 8444/tcp, 6000-6010/udp or icmp`;
     note(`${path}[${index}]`, "test-ports", message);
   });

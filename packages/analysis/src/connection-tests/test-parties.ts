@@ -1,0 +1,142 @@
+/** Resolves the `from` and `to` of connection tests to address classes. */
+import { groupBy, type PartySpec, type PortRange, type WorkloadSpec } from "@ringwall/policy";
+import { Protocol } from "@ringwall/wire";
+import { routesOf } from "../connections/address-classes.ts";
+import { type BitSet, bitSet, EMPTY, membersOf, memberTest } from "../connections/bit-set.ts";
+import type { ComparedFleet, Endpoint } from "../connections/compared-fleet.ts";
+import type { Grant } from "../connections/grants.ts";
+import type { RuleSide } from "../connections/rule-side.ts";
+
+/** Traffic that agents exempt from their rules, by workload id. */
+export type ExemptPorts = ReadonlyMap<string, readonly PortRange[]>;
+
+/** Destinations of a test that every source reaches alike. */
+export interface Destination {
+  /** Undefined for addresses outside the fleet, which accept everything. */
+  readonly profile: number | undefined;
+  readonly workloads: readonly WorkloadSpec[];
+  /** The addresses that are tested. Undefined if the address makes no difference. */
+  readonly endpoint: Endpoint | undefined;
+  /** The always-accept ports. */
+  readonly open: readonly Grant[];
+}
+
+/** The sources and destinations that tests can name in one fleet. */
+export class TestParties {
+  readonly #fleet: ComparedFleet;
+  readonly #workloads: readonly WorkloadSpec[];
+  /** Workload indexes by id. `#byProfile` groups the same indexes by profile. */
+  readonly #positions: ReadonlyMap<string, number>;
+  readonly #byProfile: ReadonlyMap<number, readonly number[]>;
+  /** Every address that no workload has. */
+  readonly #outside: BitSet;
+  readonly #alwaysAccept: ExemptPorts;
+
+  constructor(fleet: ComparedFleet, workloads: readonly WorkloadSpec[], alwaysAccept: ExemptPorts) {
+    this.#fleet = fleet;
+    this.#workloads = workloads;
+    this.#alwaysAccept = alwaysAccept;
+    this.#positions = new Map(workloads.map(({ id }, at) => [id, at]));
+    this.#byProfile = groupBy(workloads.keys(), (at) => fleet.profileOf[at] ?? 0);
+    this.#outside = fleet.classes.unheldIn(fleet.classes.all);
+  }
+
+  /** Returns the addresses that a party matches, using one side's labels. */
+  addresses({ peers }: RuleSide, { workloads, workload, cidr, outside }: PartySpec): BitSet {
+    if (outside === true) return this.#outside;
+    if (cidr !== undefined) return peers.inPrefix(cidr);
+    if (workload === undefined) return peers.selected(workloads ?? {});
+    const own = this.#workloads[this.#positions.get(workload) ?? -1];
+    const routes = own === undefined ? [] : routesOf(own);
+    return routes.reduce((set, each) => set | peers.inPrefix(each), EMPTY);
+  }
+
+  /** Returns the profiles of the workloads that a selector or an id matches. */
+  profiles({ peers }: RuleSide, { workloads = {}, workload }: PartySpec): readonly number[] {
+    if (workload === undefined) return peers.profiles(workloads);
+    const profile = this.#fleet.profileOf[this.#positions.get(workload) ?? -1];
+    return profile === undefined ? [] : [profile];
+  }
+
+  /**
+   * Returns the destinations that a test's `to` matches. With `byAddress`, a workload appears once
+   * for each class of its addresses.
+   */
+  destinations(side: RuleSide, to: PartySpec, byAddress: boolean): Destination[] {
+    if (isAddressParty(to)) return this.#atAddresses(this.addresses(side, to));
+    const named = this.#positions.get(to.workload ?? "");
+    return this.profiles(side, to).flatMap((profile) => {
+      const positions = named === undefined ? (this.#byProfile.get(profile) ?? []) : [named];
+      if (!byAddress) return this.#split(profile, positions, undefined);
+      return [...groupBy(positions, (at) => this.#fleet.endpointsOf(at))].flatMap(
+        ([endpoints, some]) => endpoints.flatMap((each) => this.#split(profile, some, each)),
+      );
+    });
+  }
+
+  /** Converts always-send ports to grants whose peers are the senders. */
+  sendGrants(alwaysSend: ExemptPorts): Grant[] {
+    const { classes } = this.#fleet;
+    const senders = this.#workloads.filter(({ id }) => alwaysSend.has(id));
+    const groups = groupBy(senders, ({ id }) => JSON.stringify(alwaysSend.get(id)));
+    return [...groups.values()].flatMap((group) => {
+      const members = group.flatMap(routesOf).flatMap((route) => classes.ofAddress(route));
+      return this.#grants(alwaysSend.get(group[0]?.id ?? "") ?? [], bitSet(members, classes.size));
+    });
+  }
+
+  /** Replaces `any` by one range for each protocol. */
+  expand(ranges: readonly PortRange[]): readonly PortRange[] {
+    const isAny = ranges.some(({ protocol }) => protocol === Protocol.ANY);
+    return isAny ? this.#fleet.after.traffic : ranges;
+  }
+
+  #atAddresses(addresses: BitSet): Destination[] {
+    const { classes } = this.#fleet;
+    const endpointOf = (member: number) => ({ member, callers: classes.familyOf(member) });
+    const outside = membersOf(addresses & this.#outside).map((member) => ({
+      profile: undefined,
+      workloads: [],
+      endpoint: endpointOf(member),
+      open: [],
+    }));
+    const held = addresses & ~this.#outside;
+    if (held === EMPTY) return outside;
+    const isInside = memberTest(held);
+    const inside = [...this.#byProfile].flatMap(([profile, positions]) =>
+      [...groupBy(positions, (at) => this.#fleet.endpointsOf(at))].flatMap(([endpoints, some]) => {
+        const live = some.filter((at) => this.#isHolder(at));
+        return endpoints
+          .filter(({ member }) => live.length > 0 && isInside(member))
+          .flatMap(({ member }) => this.#split(profile, live, endpointOf(member)));
+      }),
+    );
+    return [...outside, ...inside];
+  }
+
+  #isHolder(at: number): boolean {
+    const workload = this.#workloads[at];
+    return workload !== undefined && routesOf(workload).length > 0;
+  }
+
+  /** Splits workloads into destinations with equal always-accept ports. */
+  #split(profile: number, positions: readonly number[], endpoint?: Endpoint): Destination[] {
+    const all = positions.flatMap((at) => this.#workloads[at] ?? []);
+    if (this.#alwaysAccept.size === 0) return [{ profile, workloads: all, endpoint, open: [] }];
+    const portsOf = (workload?: WorkloadSpec) => this.#alwaysAccept.get(workload?.id ?? "") ?? [];
+    const groups = groupBy(all, (workload) => JSON.stringify(portsOf(workload)));
+    return Array.from(groups.values(), (workloads) => {
+      const open = this.#grants(portsOf(workloads[0]), this.#fleet.classes.all);
+      return { profile, workloads, endpoint, open };
+    });
+  }
+
+  #grants(ranges: readonly PortRange[], peers: BitSet): Grant[] {
+    return this.expand(ranges).map((range) => ({ ...range, peers }));
+  }
+}
+
+/** True for a party that is a prefix or `outside`, and not a set of workloads. */
+export function isAddressParty({ cidr, outside }: PartySpec): boolean {
+  return cidr !== undefined || outside === true;
+}

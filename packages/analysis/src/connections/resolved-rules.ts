@@ -1,0 +1,65 @@
+import type { Configuration, PeerSpec, PolicyRule, RulesetSpec } from "@ringwall/policy";
+import { type CompileContext, compileRuleset } from "@ringwall/policy";
+import { RuleAction } from "@ringwall/wire";
+import { type BitSet, EMPTY } from "./bit-set.ts";
+import type { PeerSets } from "./peer-sets.ts";
+
+/** Compiles the rulesets of one configuration and resolves their peers, lazily and with caching. */
+export class ResolvedRules {
+  readonly #context: CompileContext;
+  readonly #peers: PeerSets;
+  readonly #compiled = new Map<RulesetSpec, readonly PolicyRule[]>();
+  readonly #resolved = new Map<PolicyRule, BitSet>();
+
+  constructor({ services, addressGroups }: Configuration, peers: PeerSets) {
+    this.#context = {
+      services: new Map(services.map(({ name, entries }) => [name, entries])),
+      addressGroups: new Map(addressGroups.map(({ name, cidrs }) => [name, cidrs])),
+      ports: new Map(),
+    };
+    this.#peers = peers;
+  }
+
+  /** Returns a ruleset's rules for both directions, in authored order. */
+  of(ruleset: RulesetSpec): readonly PolicyRule[] {
+    const rules = this.#compiled.get(ruleset) ?? compileRuleset(ruleset, this.#context);
+    this.#compiled.set(ruleset, rules);
+    return rules;
+  }
+
+  /** Returns the addresses that a rule matches. */
+  peersOf(rule: PolicyRule): BitSet {
+    const known = this.#resolved.get(rule);
+    if (known !== undefined) return known;
+    const keepsExpired = rule.action !== RuleAction.ALLOW;
+    const set = authoredPeers(rule).reduce(
+      (all, peer) => all | this.#peer(peer, keepsExpired),
+      EMPTY,
+    );
+    this.#resolved.set(rule, set);
+    return set;
+  }
+
+  #peer({ workloads, addressGroup, cidr = "", except }: PeerSpec, keepsExpired: boolean): BitSet {
+    if (workloads !== undefined) {
+      const live = this.#peers.selected(workloads);
+      return keepsExpired ? live | this.#peers.expired(workloads) : live;
+    }
+    const cidrs =
+      addressGroup === undefined ? [cidr] : this.#context.addressGroups.get(addressGroup);
+    const set = this.#inPrefixes(cidrs ?? []);
+    return except === undefined ? set : set & ~this.#inPrefixes(except);
+  }
+
+  #inPrefixes(cidrs: readonly string[]): BitSet {
+    return cidrs.reduce((set, each) => set | this.#peers.inPrefix(each), EMPTY);
+  }
+}
+
+/**
+ * Returns a rule's peers with `except` as written. Address classes built from these are fewer than
+ * those of the remaining prefixes, and results can name the exception.
+ */
+export function authoredPeers({ origin, peers }: PolicyRule): readonly PeerSpec[] {
+  return origin?.rule.peers ?? peers;
+}

@@ -1,0 +1,147 @@
+import { compareBytes } from "@ringwall/byte-order";
+import { matches } from "@ringwall/labels";
+import type { Configuration, PolicyRule, RuleList, RulesetSpec } from "@ringwall/policy";
+import { authoredRules, compileRuleset, groupBy, joinPolicyRules } from "@ringwall/policy";
+import { appliesTo, compareRules, type Decision, decide } from "@ringwall/rendered/decide";
+import { RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
+import { type BitSet, EMPTY } from "../connections/bit-set.ts";
+import { authoredPeers } from "../connections/resolved-rules.ts";
+import type { Denial, RuleVerdict } from "./explanation.ts";
+import { distance, type EndQuery, ruleVerdict } from "./rule-verdict.ts";
+
+/** Some of the other end's addresses on one port. */
+export interface Probe {
+  readonly port: number;
+  readonly peers: BitSet;
+}
+
+/** The rules that decided a connection at one end. */
+export interface EndReport {
+  /** The other end's addresses that are allowed on at least one of the ports. */
+  readonly allowed: BitSet;
+  readonly rules: readonly RuleVerdict[];
+  readonly passedBy: readonly RuleVerdict[];
+  /** Undefined if nothing is denied, or only by the inbound default. */
+  readonly deniedBy: Denial | undefined;
+  readonly nearest: RuleVerdict | undefined;
+}
+
+/** One workload's rules in one direction, evaluated for the addresses at the other end. */
+export class ConnectionEnd {
+  readonly query: EndQuery;
+  /** The workload's rules, in evaluation order. */
+  readonly rules: readonly PolicyRule[];
+  readonly #rulesets: readonly RulesetSpec[];
+  readonly #inScope: ReadonlyMap<string, RulesetSpec>;
+  readonly #list: RuleList;
+  readonly #direction: RuleDirection;
+  readonly #peers = new Map<PolicyRule, BitSet>();
+
+  constructor(configuration: Configuration, list: RuleList, query: EndQuery) {
+    this.query = query;
+    this.#list = list;
+    this.#direction = list === "rules" ? RuleDirection.INBOUND : RuleDirection.OUTBOUND;
+    this.#rulesets = configuration.rulesets
+      .filter((ruleset) => ruleset[list] !== undefined)
+      .sort((a, b) => compareBytes(a.name, b.name));
+    const inScope = this.#rulesets.filter(
+      ({ enabled, scope }) => enabled !== false && matches(scope, query.local.labels),
+    );
+    this.#inScope = new Map(inScope.map((ruleset) => [ruleset.name, ruleset]));
+    const addressGroups = new Map(
+      configuration.addressGroups.map((each) => [each.name, each.cidrs]),
+    );
+    const context = { services: query.services, addressGroups };
+    this.rules = joinPolicyRules(inScope.map((each) => compileRuleset(each, context))).filter(
+      ({ direction }) => direction === this.#direction,
+    );
+  }
+
+  /** Evaluates the rules, whatever the workload's mode. */
+  decide({ port, peers }: Probe): Decision<PolicyRule> {
+    return decide(this.rules, this.#traffic(port), peers, (rule) => this.#peersOf(rule));
+  }
+
+  /** Names the rules that decide the probes. */
+  report(probes: readonly Probe[]): EndReport {
+    const effective = new Map<PolicyRule, BitSet>();
+    const add = (rule: PolicyRule, peers: BitSet) => {
+      if (peers !== EMPTY) effective.set(rule, (effective.get(rule) ?? EMPTY) | peers);
+    };
+    let allowed = EMPTY;
+    for (const probe of probes) {
+      const decision = this.decide(probe);
+      allowed |= decision.allowed;
+      for (const { rule, peers } of decision.steps) {
+        add(rule, peers);
+        if (!isOrdinaryAllow(rule)) continue;
+        // Ordinary rules have no order, so each one that matches is a reason.
+        for (const other of this.rules.filter(isOrdinaryAllow)) {
+          if (appliesTo(other, this.#traffic(probe.port))) add(other, peers & this.#peersOf(other));
+        }
+      }
+    }
+    const withAction = (action: RuleAction) =>
+      [...effective]
+        .filter(([rule]) => rule.action === action)
+        .sort(([a], [b]) => compareRules(a, b));
+    const denies = withAction(RuleAction.DENY);
+    const [rule] = this.#verdicts(denies);
+    const end = this.#list === "rules" ? "destination" : "source";
+    const denial = { end, workload: this.query.local.workload.id } as const;
+    const closedBy = [...this.#inScope.values()].flatMap(({ name, tier }) => (tier ? [] : [name]));
+    return {
+      allowed,
+      rules: this.#verdicts(withAction(RuleAction.ALLOW)).sort(
+        (a, b) => compareBytes(a.ruleset, b.ruleset) || a.position - b.position,
+      ),
+      passedBy: this.#verdicts(withAction(RuleAction.PASS)),
+      deniedBy:
+        denies.length === 0 ? undefined : { ...denial, ...(rule ? { rule } : { closedBy }) },
+      nearest: allowed === EMPTY && rule === undefined ? this.#nearest() : undefined,
+    };
+  }
+
+  /** Returns one verdict for each authored rule, covering only the addresses that it decided. */
+  #verdicts(decided: readonly (readonly [PolicyRule, BitSet])[]): RuleVerdict[] {
+    return [...groupBy(decided, ([{ origin }]) => origin)].flatMap(([origin, parts]) => {
+      const ruleset = this.#inScope.get(origin?.ruleset ?? "");
+      if (origin === undefined || ruleset === undefined) return [];
+      const verdict = ruleVerdict(this.query, ruleset, origin);
+      const covered = new Set(parts.flatMap(([, peers]) => this.query.remote.textsOf(peers)));
+      return [{ ...verdict, covers: verdict.covers.filter((each) => covered.has(each)) }];
+    });
+  }
+
+  /** Returns the allow rule that comes closest to matching, among those that do not match. */
+  #nearest(): RuleVerdict | undefined {
+    return this.#rulesets
+      .flatMap((ruleset) =>
+        authoredRules(ruleset)
+          .filter(({ list, rule }) => list === this.#list && (rule.action ?? "allow") === "allow")
+          .map((authored) => ruleVerdict(this.query, ruleset, authored)),
+      )
+      .filter(({ misses }) => misses.length > 0)
+      .sort((a, b) => distance(a) - distance(b))[0];
+  }
+
+  #traffic(port: number) {
+    return { direction: this.#direction, protocol: this.query.protocol, port };
+  }
+
+  #peersOf(rule: PolicyRule): BitSet {
+    const keepsExpired = rule.action !== RuleAction.ALLOW;
+    const bits =
+      this.#peers.get(rule) ??
+      authoredPeers(rule).reduce(
+        (set, peer) => set | this.query.remote.match(peer, keepsExpired).bits,
+        EMPTY,
+      );
+    this.#peers.set(rule, bits);
+    return bits;
+  }
+}
+
+function isOrdinaryAllow({ tier, action }: PolicyRule): boolean {
+  return tier === RuleTier.ORDINARY && action === RuleAction.ALLOW;
+}

@@ -1,0 +1,85 @@
+/** Combines the verdicts of both ends over every pair of addresses and every ICMP type. */
+import type { PortSpan } from "@ringwall/policy";
+import { distinctPortRanges } from "@ringwall/rendered/decide";
+import { type IcmpTypes, icmpPort, icmpPorts, Protocol } from "@ringwall/wire";
+import { isV6 } from "../connections/address-classes.ts";
+import { type BitSet, bitSet, EMPTY } from "../connections/bit-set.ts";
+import type { ConnectionEnd } from "./connection-end.ts";
+
+/** Connections of one IP version on ports that no rule of either end tells apart. */
+export interface Path {
+  readonly ipVersion: 4 | 6;
+  readonly span: PortSpan;
+  /** The source and destination addresses, as bits. */
+  readonly sources: BitSet;
+  readonly destinations: BitSet;
+  /** The sources that the destination's rules accept. */
+  readonly accepted: BitSet;
+  /** The destinations that the source's rules let it send to. */
+  readonly sent: BitSet;
+  /** True if the rules of both ends allow some pair of addresses. */
+  readonly isAllowed: boolean;
+}
+
+/** The traffic in question. For ICMP, `icmpTypes` replaces the port; undefined means every type. */
+export interface TrafficQuery {
+  readonly protocol: Protocol;
+  readonly port: number;
+  readonly icmpTypes: IcmpTypes | undefined;
+}
+
+/** The addresses of both ends, and the ends that have rules. */
+export interface PathEnds {
+  readonly sources: readonly string[];
+  readonly destinations: readonly string[];
+  readonly inbound: ConnectionEnd | undefined;
+  readonly outbound: ConnectionEnd | undefined;
+}
+
+/** Returns the ports in question in one IP version; for ICMP, the types as ports. */
+export function spansOf({ protocol, port, icmpTypes }: TrafficQuery, ipVersion: 4 | 6): PortSpan[] {
+  if (protocol !== Protocol.ICMP) return [{ start: port, end: port }];
+  const [start, end] = [icmpPort(0, ipVersion), icmpPort(255, ipVersion)];
+  if (icmpTypes === undefined) return [{ start, end }];
+  return icmpPorts(icmpTypes).filter((span) => start <= span.start && span.start <= end);
+}
+
+/**
+ * Evaluates both ends. A source connects to the destination's addresses of its own IP version, or
+ * to the others if there are none. A source without an address still has paths, with no sources.
+ */
+export function pathsOf(
+  traffic: TrafficQuery,
+  versions: readonly (4 | 6)[],
+  ends: PathEnds,
+): Path[] {
+  const { inbound, outbound } = ends;
+  const rules = [...(inbound?.rules ?? []), ...(outbound?.rules ?? [])];
+  const ranges = distinctPortRanges(rules, traffic.protocol);
+  return versions.flatMap((ipVersion) => {
+    const sources = ofVersion(ends.sources, ipVersion);
+    const destinations =
+      ofVersion(ends.destinations, ipVersion) ||
+      ofVersion(ends.destinations, ipVersion === 4 ? 6 : 4);
+    return spansOf(traffic, ipVersion)
+      .flatMap((span) =>
+        ranges.map(({ start, end }) => ({
+          start: Math.max(start, span.start),
+          end: Math.min(end, span.end),
+        })),
+      )
+      .filter(({ start, end }) => start <= end)
+      .map((span) => {
+        const port = span.start;
+        const accepted = inbound?.decide({ port, peers: sources }).allowed ?? sources;
+        const sent = outbound?.decide({ port, peers: destinations }).allowed ?? destinations;
+        const isAllowed = sent !== EMPTY && (inbound === undefined || accepted !== EMPTY);
+        return { ipVersion, span, sources, destinations, accepted, sent, isAllowed };
+      });
+  });
+}
+
+function ofVersion(cidrs: readonly string[], ipVersion: 4 | 6): BitSet {
+  const members = [...cidrs.keys()].filter((at) => isV6(cidrs[at] ?? "") === (ipVersion === 6));
+  return bitSet(members, cidrs.length);
+}

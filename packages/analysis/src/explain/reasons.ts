@@ -1,0 +1,54 @@
+/** The sentences of an explanation. */
+import type { EndReport } from "./connection-end.ts";
+import type { Denial, RuleVerdict } from "./explanation.ts";
+
+/** Says which rules allow a connection at one end. */
+export function allowReason({ rules, passedBy }: EndReport): string {
+  const [first] = rules;
+  const rest = rules.length > 1 ? ` and ${rules.length - 1} more` : "";
+  const by = first === undefined ? "default" : `${describeRule(first)}${rest}`;
+  return `allowed by ${by}${afterPass(passedBy)}`;
+}
+
+/** Says why one end denies a connection. */
+export function denyReason({ deniedBy, passedBy, nearest }: EndReport): string {
+  if (deniedBy?.rule !== undefined) {
+    const { formerHolders = [] } = deniedBy.rule;
+    const former = formerHolders.length === 0 ? "" : `; ${formerHoldersText(formerHolders)}`;
+    return `${describeRule(deniedBy.rule)} denies it${afterPass(passedBy)}${former}`;
+  }
+  const closed = deniedBy === undefined ? "" : `${closedText(deniedBy)} and `;
+  if (nearest === undefined && closed === "" && passedBy.length === 0) return "there is no rule";
+  const why = `${closed}no rule allows it${afterPass(passedBy)}`;
+  if (nearest === undefined) return why;
+  const misses = nearest.misses.map(({ reason }) => reason).join("; ");
+  return `${why}; nearest is ${describeRule(nearest)}: ${misses}`;
+}
+
+/** Says that a deny or pass rule matches an address through expired workloads. */
+export function formerHoldersText(ids: readonly string[]): string {
+  const workloads = ids.length === 1 ? "workload" : "workloads";
+  return `the address belonged to the expired ${workloads} ${ids.join(", ")}`;
+}
+
+/** Says which ordinary rulesets close a direction. */
+export function closedText({ end, closedBy = [] }: Denial): string {
+  const [first] = closedBy;
+  const who =
+    closedBy.length > 1
+      ? `rulesets "${first}" and ${closedBy.length - 1} more close`
+      : `ruleset "${first}" closes`;
+  return `${who} ${end === "source" ? "outbound" : "inbound"} traffic`;
+}
+
+function afterPass(passedBy: readonly RuleVerdict[]): string {
+  return passedBy.length === 0
+    ? ""
+    : `, after a pass by ${passedBy.map(describeRule).join(" and ")}`;
+}
+
+function describeRule({ ruleset, tier, list, position, name }: RuleVerdict): string {
+  const rule = `${list === undefined ? "" : "outbound "}rule`;
+  const which = name === undefined ? `${position + 1}` : `"${name}"`;
+  return `${tier === undefined ? "" : `${tier} `}ruleset "${ruleset}" ${rule} ${which}`;
+}

@@ -1,0 +1,94 @@
+import { packetCidr } from "@ringwall/addresses";
+import { formatSelector, matches } from "@ringwall/labels";
+import type { EffectiveWorkload, PeerSpec } from "@ringwall/policy";
+import { append, peerPrefixes } from "@ringwall/policy";
+import { bareAddress, lastRoutesOf, lengthOf } from "../connections/address-classes.ts";
+import { type BitSet, EMPTY, membersOf } from "../connections/bit-set.ts";
+
+/** The addresses that one peer of a rule covers. */
+export interface PeerMatch {
+  readonly text: string;
+  readonly bits: BitSet;
+  /** Expired workloads through which the peer covers an address. */
+  readonly formerHolders: readonly string[];
+}
+
+/**
+ * The addresses at the other end of a connection, as seen by one end's rules. Bit n stands for the
+ * nth address. An entry may be a prefix, which then stands for its part that no other entry covers.
+ */
+export class RemoteAddresses {
+  readonly list: readonly string[];
+  readonly all: BitSet;
+  readonly #groups: ReadonlyMap<string, readonly string[]>;
+  /** By prefix length, the addresses in each prefix of that length. Filled lazily. */
+  readonly #inside = new Map<number, ReadonlyMap<string, BitSet>>();
+  /** Workloads that have or last had one of the addresses. Selectors match only through them. */
+  readonly #holders = new Map<EffectiveWorkload, number[]>();
+
+  constructor(
+    list: readonly string[],
+    everyone: readonly EffectiveWorkload[],
+    groups: ReadonlyMap<string, readonly string[]>,
+  ) {
+    this.list = list;
+    this.all = (1n << BigInt(list.length)) - 1n;
+    this.#groups = groups;
+    const positions = new Map(list.map((cidr, at) => [cidr, at]));
+    for (const member of everyone) {
+      for (const route of lastRoutesOf(member.workload)) {
+        const at = positions.get(route);
+        if (at !== undefined) append(this.#holders, member, at);
+      }
+    }
+  }
+
+  /** Returns the addresses in a set. */
+  textsOf(bits: BitSet): string[] {
+    return membersOf(bits).flatMap((at) => this.list[at] ?? []);
+  }
+
+  /** Matches a peer. Deny and pass rules (`keepsExpired`) also match expired workloads. */
+  match(peer: PeerSpec, keepsExpired: boolean): PeerMatch {
+    let bits = EMPTY;
+    if (peer.workloads !== undefined) {
+      const formerHolders: string[] = [];
+      for (const [{ labels, workload }, positions] of this.#holders) {
+        const isExpired = workload.presence === "expired";
+        if ((isExpired && !keepsExpired) || !matches(peer.workloads, labels)) continue;
+        if (isExpired) formerHolders.push(workload.id);
+        for (const at of positions) bits |= 1n << BigInt(at);
+      }
+      return { text: `workloads ${formatSelector(peer.workloads)}`, bits, formerHolders };
+    }
+    const { except = [], ...whole } = peer;
+    const excluded = except.reduce((set, cidr) => set | this.#bitsIn(cidr), EMPTY);
+    const hit = peerPrefixes(whole, this.#groups).filter((cidr) => {
+      const found = this.#bitsIn(cidr) & ~excluded;
+      bits |= found;
+      return found !== EMPTY;
+    });
+    const group = peer.addressGroup;
+    const text =
+      group === undefined ? hit.join(", ") : `address group ${group} (${hit.join(", ")})`;
+    return { text, bits, formerHolders: [] };
+  }
+
+  #bitsIn(cidr: string): BitSet {
+    const prefix = packetCidr(cidr);
+    const length = lengthOf(prefix);
+    const inside = this.#inside.get(length) ?? this.#groupBy(length);
+    this.#inside.set(length, inside);
+    return inside.get(prefix) ?? EMPTY;
+  }
+
+  #groupBy(length: number): Map<string, BitSet> {
+    const inside = new Map<string, BitSet>();
+    for (const [at, cidr] of this.list.entries()) {
+      if (lengthOf(cidr) < length) continue;
+      const outer = packetCidr(`${bareAddress(cidr)}/${length}`);
+      inside.set(outer, (inside.get(outer) ?? EMPTY) | (1n << BigInt(at)));
+    }
+    return inside;
+  }
+}

@@ -1,0 +1,109 @@
+/** Resolves the `from` and `to` of a question to workloads and addresses. */
+import { packetCidr } from "@ringwall/addresses";
+import { matches } from "@ringwall/labels";
+import type { Configuration, EffectiveWorkload } from "@ringwall/policy";
+import { containsCidr, isCidr, peerPrefixes } from "@ringwall/policy";
+import {
+  AddressClasses,
+  hostRoute,
+  lastRoutesOf,
+  routesOf,
+} from "../connections/address-classes.ts";
+
+/** The source or destination of the connection to explain is invalid. */
+export class ExplainError extends Error {
+  override readonly name = "ExplainError";
+  readonly code: "workload-unknown" | "address";
+
+  constructor(code: "workload-unknown" | "address", message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** One end of a connection. */
+export interface ResolvedEnd {
+  /** The workload's id, or the canonical address or prefix. */
+  readonly name: string;
+  readonly kind: "workload" | "address" | "prefix";
+  readonly addresses: readonly string[];
+  /** The workloads that have the address, without repeating equivalent ones. */
+  readonly holders: readonly EffectiveWorkload[];
+}
+
+/** Maximum number of parts into which rules may split a destination prefix. */
+const PARTS_MAX = 4_096;
+
+/** Resolves a workload id or an address. Throws ExplainError. */
+export function resolveSource(everyone: readonly EffectiveWorkload[], from: string): ResolvedEnd {
+  const named = everyone.find(({ workload }) => workload.id === from);
+  if (named !== undefined) {
+    return { name: from, kind: "workload", addresses: routesOf(named.workload), holders: [named] };
+  }
+  const route = hostRoute(from);
+  if (route !== undefined) return addressEnd(everyone, route);
+  throw new ExplainError("address", `"${from}" is neither a workload nor an address`);
+}
+
+/** Resolves a workload id, an address or a prefix. Throws ExplainError. */
+export function resolveDestination(
+  everyone: readonly EffectiveWorkload[],
+  to: string,
+): ResolvedEnd {
+  const named = everyone.find(({ workload }) => workload.id === to);
+  if (named !== undefined) {
+    return {
+      name: to,
+      kind: "workload",
+      addresses: lastRoutesOf(named.workload),
+      holders: [named],
+    };
+  }
+  const route = hostRoute(to);
+  if (route !== undefined) return addressEnd(everyone, route);
+  if (!isCidr(to)) throw new ExplainError("workload-unknown", `there is no workload "${to}"`);
+  const name = packetCidr(to);
+  return { name, kind: "prefix", addresses: [name], holders: [] };
+}
+
+function addressEnd(everyone: readonly EffectiveWorkload[], route: string): ResolvedEnd {
+  const distinct = new Map<string, EffectiveWorkload>();
+  for (const member of everyone) {
+    if (!routesOf(member.workload).includes(route)) continue;
+    const key = JSON.stringify([member.labels, member.mode]);
+    if (!distinct.has(key)) distinct.set(key, member);
+  }
+  return { name: route, kind: "address", addresses: [route], holders: [...distinct.values()] };
+}
+
+/**
+ * Splits a destination prefix into the parts that a sender's outbound rules can tell apart. Each
+ * part is a prefix without the other parts inside it. Throws ExplainError if there are too many.
+ */
+export function splitPrefix(
+  { rulesets, addressGroups }: Configuration,
+  everyone: readonly EffectiveWorkload[],
+  sender: EffectiveWorkload,
+  prefix: string,
+): string[] {
+  const groups = new Map(addressGroups.map(({ name, cidrs }) => [name, cidrs]));
+  const peers = rulesets
+    .filter(({ scope }) => matches(scope, sender.labels))
+    .flatMap(({ outbound = [] }) => outbound.flatMap((rule) => rule.peers));
+  const named = peers.flatMap(({ except = [], ...whole }) => [
+    ...peerPrefixes(whole, groups),
+    ...except,
+  ]);
+  const selected = everyone
+    .filter(({ labels }) => peers.some(({ workloads }) => matches(workloads, labels)))
+    .flatMap(({ workload }) => lastRoutesOf(workload));
+  const inside = [...named, ...selected].filter((cidr) => containsCidr(prefix, cidr));
+  const parts = [...new Set([prefix, ...inside.map(packetCidr)])];
+  if (parts.length > PARTS_MAX) {
+    const message = `rules split ${prefix} into ${parts.length} parts, but the limit is ${PARTS_MAX}; use a longer prefix`;
+    throw new ExplainError("address", message);
+  }
+  // A prefix that the parts inside it cover completely has no address of its own.
+  const classes = new AddressClasses(parts, []);
+  return parts.filter((part) => classes.ofUnassigned(part).length > 0);
+}

@@ -1,0 +1,163 @@
+/** Compares one authored rule with a connection, and says which of its parts do not match. */
+import { formatSelector, matches } from "@ringwall/labels";
+import type {
+  AuthoredRule,
+  EffectiveWorkload,
+  EntrySpec,
+  PeerSpec,
+  PortSpan,
+  RuleSpec,
+  RulesetSpec,
+} from "@ringwall/policy";
+import { authoredRuleId, portsOfEntries } from "@ringwall/policy";
+import { ruleId } from "@ringwall/rendered";
+import {
+  formatIcmpTypes,
+  icmpTypesOfPorts,
+  Protocol,
+  parseProtocol,
+  protocolHasPorts,
+  protocolName,
+} from "@ringwall/wire";
+import { EMPTY } from "../connections/bit-set.ts";
+import type { Miss, MissedCheck, RuleVerdict } from "./explanation.ts";
+import type { RemoteAddresses } from "./remote-addresses.ts";
+
+/** A connection as one of its ends sees it. */
+export interface EndQuery {
+  /** The workload whose rules are evaluated. */
+  readonly local: EffectiveWorkload;
+  readonly remote: RemoteAddresses;
+  /** The name of the other end in messages. */
+  readonly remoteName: string;
+  readonly services: ReadonlyMap<string, readonly EntrySpec[]>;
+  readonly protocol: Protocol;
+  /** The port, or the ICMP types as ports. An entry matches if it covers any of them. */
+  readonly spans: readonly PortSpan[];
+}
+
+/** Cost of each mismatch when ranking rules. The further from the rule's intent, the higher. */
+const WEIGHTS: Readonly<Record<MissedCheck, number>> = {
+  disabled: 10,
+  port: 11,
+  protocol: 12,
+  peer: 13,
+  scope: 14,
+  direction: 40,
+};
+
+/** Returns how far a rule is from matching. 0 means that it matches. */
+export function distance({ misses }: RuleVerdict): number {
+  return misses.reduce((sum, { check }) => sum + WEIGHTS[check], 0);
+}
+
+/** Evaluates one rule by itself, without regard to the rules before it. */
+export function ruleVerdict(
+  query: EndQuery,
+  ruleset: RulesetSpec,
+  { rule, list, position }: AuthoredRule,
+): RuleVerdict {
+  const { local, remote } = query;
+  const { action = "allow" } = rule;
+  const misses: Miss[] = [];
+  if (ruleset.enabled === false) {
+    misses.push({ check: "disabled", reason: "its ruleset is disabled" });
+  } else if (rule.enabled === false) {
+    misses.push({ check: "disabled", reason: "it is disabled" });
+  }
+  const listed = list === "rules" ? "inbound" : "outbound";
+  if ((rule.direction ?? listed).trim().toLowerCase() !== listed) {
+    misses.push({ check: "direction", reason: `its direction is ${rule.direction}` });
+  }
+  if (!matches(ruleset.scope, local.labels)) {
+    const reason = `its scope ${formatSelector(ruleset.scope)} does not match the labels of ${local.workload.id}`;
+    misses.push({ check: "scope", reason });
+  }
+  const found = rule.peers
+    .map((peer) => remote.match(peer, action !== "allow"))
+    .filter(({ bits }) => bits !== EMPTY);
+  if (found.length === 0) {
+    const wanted = rule.peers.map(peerText).join("; ") || "none";
+    const reason = `${query.remoteName} is not among its peers (${wanted})`;
+    misses.push({ check: "peer", reason });
+  }
+  const { matching, protocol } = matchEntries(query, rule, misses);
+  const formerHolders = [...new Set(found.flatMap((each) => each.formerHolders))];
+  return {
+    ruleset: ruleset.name,
+    ...(list === "outbound" && { list }),
+    position,
+    ...(rule.name !== undefined && { name: rule.name }),
+    ...(ruleset.tier !== undefined && { tier: ruleset.tier, action }),
+    ...(protocol !== undefined && {
+      renderedId: ruleId(authoredRuleId(ruleset.name, rule, list), protocol),
+    }),
+    peers: found.map(({ text }) => text),
+    entries: matching,
+    covers: [...new Set(found.flatMap(({ bits }) => remote.textsOf(bits)))],
+    ...(formerHolders.length > 0 && { formerHolders }),
+    misses,
+  };
+}
+
+function peerText({ workloads, addressGroup, cidr, except = [] }: PeerSpec): string {
+  if (workloads !== undefined) return `workloads ${formatSelector(workloads)}`;
+  const whole = addressGroup === undefined ? `${cidr}` : `address group ${addressGroup}`;
+  return except.length === 0 ? whole : `${whole} except ${except.join(", ")}`;
+}
+
+/**
+ * Returns the rule's entries that match the protocol and port, and the protocol of the rendered rule
+ * that they belong to. Records a miss if no entry matches.
+ */
+function matchEntries(
+  { services, protocol, spans }: EndQuery,
+  rule: RuleSpec,
+  misses: Miss[],
+): { matching: string[]; protocol: Protocol | undefined } {
+  const named = [
+    ...(rule.services ?? []).flatMap((name) =>
+      (services.get(name) ?? []).map((entry) => ({ text: `service ${name}`, entry })),
+    ),
+    ...(rule.entries ?? []).map((entry) => ({ text: entryText(entry), entry })),
+  ].map((each) => ({ ...each, protocol: parseProtocol(each.entry.protocol) }));
+  const ours = named.filter((each) => each.protocol === protocol || each.protocol === Protocol.ANY);
+  const matching = ours.filter(({ entry }) => coversAny(entry, spans));
+  if (ours.length === 0) {
+    const all = [...new Set(named.map(({ entry }) => entry.protocol.trim().toLowerCase()))];
+    const reason = `it allows ${all.join(", ") || "no protocol"}, not ${protocolName(protocol)}`;
+    misses.push({ check: "protocol", reason });
+  } else if (matching.length === 0) {
+    const isIcmp = protocol === Protocol.ICMP;
+    const allowed = ours.flatMap(({ entry }) => (isIcmp ? entry.types : entry.ports) ?? []);
+    const asked = isIcmp ? typesText(spans) : spans[0]?.start;
+    const reason = `it allows ${isIcmp ? "type" : "port"} ${allowed.join(", ")}, not ${asked}`;
+    misses.push({ check: "port", reason });
+  }
+  return {
+    matching: [...new Set(matching.map(({ text }) => text))],
+    protocol: (matching[0] ?? ours[0])?.protocol,
+  };
+}
+
+function typesText(spans: readonly PortSpan[]): string {
+  const texts = formatIcmpTypes(icmpTypesOfPorts(spans));
+  return texts.length > 2 ? "those of this IP version" : texts.join(", ");
+}
+
+function coversAny(entry: EntrySpec, spans: readonly PortSpan[]): boolean {
+  return portsOfEntries([entry]).some(
+    ({ ports }) =>
+      ports.length === 0 ||
+      ports.some(({ start, end }) => spans.some((span) => start <= span.end && span.start <= end)),
+  );
+}
+
+function entryText({ protocol, ports = [], types = [] }: EntrySpec): string {
+  const name = protocol.trim().toLowerCase();
+  const parsed = parseProtocol(name) ?? Protocol.UNSPECIFIED;
+  if (types.length > 0) return `${name} ${types.join(", ")}`;
+  if (parsed === Protocol.ANY) return "any protocol";
+  if (parsed !== Protocol.ICMP && !protocolHasPorts(parsed)) return protocolName(parsed);
+  return `${name} ${ports.length === 0 ? "every port" : ports.join(", ")}`;
+}

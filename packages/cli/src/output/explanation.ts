@@ -1,0 +1,123 @@
+/** The text output of `ringwall explain`. */
+import {
+  closedText,
+  type Denial,
+  formerHoldersText,
+  type RuleVerdict,
+  ruleLabel,
+} from "@ringwall/analysis";
+import type { ConnectionVerdict } from "@ringwall/client";
+import type { Paint } from "./paint.ts";
+import { paintMode } from "./states.ts";
+
+interface ExplainedConnection extends ConnectionVerdict {
+  readonly from: string;
+  readonly to: string;
+  readonly target: string;
+}
+
+/** The rules that decided at one end. */
+interface EndRules {
+  readonly passedBy?: readonly RuleVerdict[] | undefined;
+  readonly rules: readonly RuleVerdict[];
+  readonly deniedBy?: Denial | undefined;
+}
+
+/** Formats a verdict. If the source has outbound rules, each end gets a section. */
+export function formatExplanation(paint: Paint, document: ExplainedConnection): string[] {
+  const { allowed, by, mode, from, to, target, outbound, destination = to } = document;
+  const passes = by === "rule" ? paint.green("ALLOWED") : paint.yellow("PASSES");
+  const verdict = allowed ? passes : paint.red("DENIED");
+  const title = `${verdict}  ${paint.bold(from)} → ${paint.bold(to)} ${target}`;
+  const notes = document.notes.map((note) => paint.yellow(note));
+  if (document.onlyTypes !== undefined) notes.unshift(paint.yellow(document.onlyTypes));
+  if (destination === null && to.includes("/")) {
+    notes.push(paint.dim("workloads in this prefix also apply their own inbound rules"));
+  }
+  if (outbound === undefined) {
+    if (destination === null) {
+      return [title, ...indent([`no outbound rule applies to ${from}`, ...notes])];
+    }
+    const why = document.deniedBy?.rule === undefined ? "no rule allows it" : "a rule denies it";
+    const lines = [
+      ...(by === "mode" ? [`${why}: it passes only because ${mode} mode denies nothing`] : []),
+      ...inboundLines(paint, document, notes),
+    ];
+    const modeText = paint.dim(`(${destination} is in ${paintMode(mode, paint)} mode)`);
+    return [`${title}  ${modeText}`, ...indent(lines)];
+  }
+  const sending = [
+    ...ruleLines(paint, outbound),
+    ...(outbound.allowed && outbound.rules.length === 0
+      ? [`${paint.green("✓")} allowed by default`]
+      : []),
+    ...(outbound.uncovered.length === 0
+      ? []
+      : [paint.yellow(`not to all of ${outbound.uncovered.join(", ")}`)]),
+    ...nearestLines(paint, outbound.nearest),
+  ];
+  const lines = [
+    ...(by === "mode" ? ["it passes only because the end that denies it is not enforced"] : []),
+    `outbound from ${outbound.workload} (${paintMode(outbound.mode, paint)} mode)`,
+    ...indent(sending),
+  ];
+  if (destination !== null) {
+    const isSilent = document.rules.length === 0 && document.inboundDeniedBy === undefined;
+    lines.push(
+      `inbound to ${destination} (${paintMode(mode, paint)} mode)`,
+      ...indent(
+        inboundLines(paint, document, isSilent ? [`${paint.red("✗")} no rule allows it`] : []),
+      ),
+    );
+  }
+  return [title, ...indent([...lines, ...notes])];
+}
+
+function inboundLines(
+  paint: Paint,
+  document: ExplainedConnection,
+  notes: readonly string[],
+): string[] {
+  const { from, addresses, uncovered, nearest, inboundDeniedBy } = document;
+  return [
+    ...ruleLines(paint, { ...document, deniedBy: inboundDeniedBy }),
+    ...notes,
+    ...(uncovered.length === 0 ? [] : [paint.yellow(`not from ${uncovered.join(", ")}`)]),
+    ...(addresses.length === 0 ? [`${from} has no address that could be a peer`] : []),
+    ...nearestLines(paint, nearest),
+  ];
+}
+
+function ruleLines(paint: Paint, { passedBy = [], rules, deniedBy }: EndRules): string[] {
+  const lines = [
+    ...passedBy.flatMap((rule) => formatRule(paint, paint.yellow("↓"), rule)),
+    ...rules.flatMap((rule) => formatRule(paint, paint.green("✓"), rule)),
+  ];
+  if (deniedBy?.rule !== undefined)
+    return [...lines, ...formatRule(paint, paint.red("✗"), deniedBy.rule)];
+  if (deniedBy === undefined || rules.length > 0) return lines;
+  return [...lines, `${paint.red("✗")} no rule allows it, and ${closedText(deniedBy)}`];
+}
+
+function formatRule(paint: Paint, mark: string, rule: RuleVerdict): string[] {
+  const { tier, action, peers, entries, covers, formerHolders } = rule;
+  const name = `${mark} ${paint.bold(ruleLabel(rule))}`;
+  const match = `${peers.join(", ")} by ${entries.join(", ")}`;
+  return [
+    ...(tier === undefined ? [`${name}: ${match}`] : [`${name} (${tier} ${action})`, `  ${match}`]),
+    `  ${paint.dim(`covers ${covers.join(", ")}`)}`,
+    ...(formerHolders === undefined ? [] : [`  ${paint.yellow(formerHoldersText(formerHolders))}`]),
+  ];
+}
+
+function nearestLines(paint: Paint, nearest: RuleVerdict | undefined): string[] {
+  if (nearest === undefined) return [];
+  return [
+    `nearest: ${paint.bold(ruleLabel(nearest))}, but`,
+    ...nearest.misses.map(({ reason }) => `  ${paint.red("✗")} ${reason}`),
+  ];
+}
+
+function indent(lines: readonly string[]): string[] {
+  return lines.map((line) => `  ${line}`);
+}

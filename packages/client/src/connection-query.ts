@@ -1,0 +1,46 @@
+/** Parses and checks the connection that `explain` is asked about. */
+import { isAddress, isCidr } from "@ringwall/policy";
+import { parseTestTarget } from "@ringwall/policy/ports";
+import { type IcmpTypes, icmpTypesOfPorts, Protocol, protocolHasPorts } from "@ringwall/wire";
+import { OperatorError } from "./errors.ts";
+import { type FleetSnapshot, findWorkload } from "./fleet.ts";
+
+/** Protocol and port of a connection. */
+export interface ConnectionTarget {
+  /** 0 for a protocol without ports. */
+  readonly port: number;
+  readonly protocol: Protocol;
+  /** For ICMP. Without it, every type is considered. */
+  readonly icmpTypes?: IcmpTypes;
+}
+
+/** A connection from a workload or an address to a workload, an address or a prefix. */
+export interface ConnectionQuery extends ConnectionTarget {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** Parses `5432/tcp`, `icmp`, `icmp/echo-request`, `gre` or `ip-89`. Throws OperatorError `usage`. */
+export function parseConnectionTarget(text: string): ConnectionTarget {
+  const ranges = parseTestTarget(text.trim()) ?? [];
+  const [first] = ranges;
+  if (first?.protocol === Protocol.ANY) {
+    throw new OperatorError("usage", 'a connection has one protocol, so it cannot be "any"', {
+      hint: "name the protocol, or use `ringwall matrix` to see everything that is allowed",
+    });
+  }
+  if (first === undefined || (protocolHasPorts(first.protocol) && first.start !== first.end)) {
+    throw new OperatorError("usage", `"${text}" is not a valid port and protocol`, {
+      hint: "write 5432/tcp, 53/udp, icmp, icmp/echo-request, gre or ip-89; the highest port is 65535",
+    });
+  }
+  const { protocol, start } = first;
+  if (protocol !== Protocol.ICMP || !text.includes("/")) return { port: start, protocol };
+  return { port: 0, protocol, icmpTypes: icmpTypesOfPorts(ranges) };
+}
+
+/** Throws OperatorError, with similar ids, if an end names a workload that is not registered. */
+export function checkConnectionEnds(fleet: FleetSnapshot, from: string, to: string): void {
+  if (!isAddress(to) && !isCidr(to)) findWorkload(fleet, to);
+  if (!/[.:]/.test(from)) findWorkload(fleet, from);
+}

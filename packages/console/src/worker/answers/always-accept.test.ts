@@ -70,7 +70,7 @@ describe("the console", () => {
 
   it("ignores entries in a report that are not ports", () => {
     const { report, note } = fleet();
-    report("icmp,tcp/1-65535,tcp/70000,\u001b[2J,tcp/22,tcp/22");
+    report("gre/1,tcp/9-1,tcp/70000,\u001b[2J,tcp/22,tcp/22");
     expect(note("db")).toContain("Open to everyone (always-accept): 22/tcp.");
   });
 

@@ -24,13 +24,14 @@ function runSlices(outbox: Outbox, tasks: Context): void {
 describe("Admission", () => {
   const values = Array.from({ length: 4_097 }, (_, index) => `v${index}`).join("|");
   it.each([
-    ["a large selector", `selector: role=${values}\n`],
-    ["many tokens", `selector: role=db${"\n".repeat(250_000)}`],
+    ["a large selector", "Inventory", `selector: role=${values}\nmode: enforced\n`],
+    ["many tokens", "Inventory", `mode: enforced\nselector: role=db${"\n".repeat(250_000)}`],
+    ["empty ports", "Service", "entries: [{protocol: tcp, ports: []}]\n"],
   ])(
     "refuses %s in a new file, but opens a stored one",
-    (_title, rest) => {
-      const text = `kind: Inventory\nname: big\nmode: enforced\n${rest}`;
-      const path = "policy/inventory/big/inventory.yaml";
+    (_title, kind, rest) => {
+      const text = `kind: ${kind}\nname: big\n${rest}`;
+      const path = `policy/${kind.toLowerCase()}/big/${kind.toLowerCase()}.yaml`;
       const file = { ...fileOf(rest), key: keyOf(Layer.CORE, path), path };
       const outbox = new Outbox();
       const tasks = new Context(outbox, () => ({ wallMs: 0, monotonicMs: 0, random: () => 0.5 }));

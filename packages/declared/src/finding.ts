@@ -24,6 +24,7 @@ export type FindingCode =
   | "case-collision"
   | "path-budget"
   | "carriage-return"
+  | "encoding"
   | "key-unknown"
   | "key-duplicate"
   | "value-invalid"
@@ -57,9 +58,10 @@ export class Findings {
   }
 
   /** Adds a finding unless the file already has one with this code. */
-  add(path: string, code: FindingCode, message: string): void {
+  add(path: string, code: FindingCode, message: string, line?: number): void {
     const place = `${path}\0${code}`;
-    if (!this.#byPlace.has(place)) this.#byPlace.set(place, { path, code, message });
+    if (this.#byPlace.has(place)) return;
+    this.#byPlace.set(place, { path, code, message, ...(line === undefined ? {} : { line }) });
   }
 
   /** All findings, by path in byte order, then by code. */

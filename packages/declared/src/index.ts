@@ -30,6 +30,7 @@ export {
 } from "./plan/plan.ts";
 export { isTagType, keepsLayers, type Profile } from "./profile/profile.ts";
 export { IGNITION, PROFILES, RINGWALL } from "./profile/profiles.ts";
+export { keepLocalForms } from "./pull/keep-local-forms.ts";
 export {
   type PullInput,
   type PullResult,
@@ -41,6 +42,7 @@ export { generateManifest, inScope, type Scoped } from "./pull/scope.ts";
 export { isKeepFile } from "./render/collect.ts";
 export { layeredTree, type Rendered, type RenderInput, render } from "./render/render.ts";
 export { Content } from "./tree/content.ts";
+export { DOCUMENT_EXTENSION, storedPath } from "./tree/document-file.ts";
 export { collectionPath, parseRepoPath, repoPath, typeOf } from "./tree/mapping.ts";
 export { compareBytes, isRelPath, relPathProblem, sortPaths } from "./tree/path.ts";
 export {

@@ -1,3 +1,5 @@
+import { YAML_LIMITS } from "@ringwall/reader";
+
 /** Limits of declared trees, checked where a tree or file enters. Sizes are in bytes. */
 export const LIMITS = {
   /** Number of files in a tree. */
@@ -15,7 +17,7 @@ export const LIMITS = {
   /** Size of a manifest or target file. */
   manifestBytes: 1024 * 1024,
   /** Nesting of a manifest or target. */
-  manifestDepth: 128,
+  manifestDepth: YAML_LIMITS.depth,
   /** Iterations in which a pull must converge. */
   pullRounds: 8,
   /** Longest path accepted by the legacy Windows APIs, in UTF-16 code units. */

@@ -29,6 +29,7 @@ export type FindingRule =
   | "label-key-duplicate"
   | "port-range"
   | "port-spec"
+  | "ports-empty"
   | "ports-on-portless-protocol"
   | "protocol"
   | "icmp-type"
@@ -113,7 +114,11 @@ export function hasErrors(findings: readonly Finding[]): boolean {
 }
 
 /** Checks that existing trees may predate. They are errors only in newly written files. */
-const FOR_NEW_FILES: ReadonlySet<FindingRule> = new Set(["cidr-host-bits", "selector-size"]);
+const FOR_NEW_FILES: ReadonlySet<FindingRule> = new Set([
+  "cidr-host-bits",
+  "ports-empty",
+  "selector-size",
+]);
 
 /**
  * Downgrades `FOR_NEW_FILES` findings to warnings unless their file is in `written` (as

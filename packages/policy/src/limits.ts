@@ -1,3 +1,5 @@
+import { YAML_LIMITS } from "@ringwall/reader";
+
 /**
  * Product limits, enforced where input enters. Sizes are in bytes unless the name says otherwise.
  */
@@ -25,7 +27,7 @@ export const LIMITS = {
   /** Size of one authored document. */
   documentBytes: 1024 * 1024,
   /** Nesting of one authored document, in maps and lists. */
-  documentDepth: 128,
+  documentDepth: YAML_LIMITS.depth,
   /** YAML tokens of one new document: values, punctuation, comments and line breaks. */
   documentTokens: 250_000,
   /** Total size of the blobs in one commit. */

@@ -21,7 +21,7 @@ export interface PeerSpec {
   readonly workloads?: SelectorSpec;
   /** Name of an address group. */
   readonly addressGroup?: string;
-  /** A network such as `10.0.0.0/8`, or one address: `10.1.2.3/32`. */
+  /** A network such as `10.0.0.0/8`, or one address. */
   readonly cidr?: string;
   /** Networks to leave out of `cidr` or `addressGroup`. */
   readonly except?: readonly string[];
@@ -40,7 +40,7 @@ export type PortText = string;
 export interface EntrySpec {
   /** `tcp`, `udp`, `sctp`, `icmp`, `gre`, `esp`, `ah`, `vrrp`, an IP protocol number, or `any`. */
   readonly protocol: ProtocolText;
-  /** Only for `tcp`, `udp` and `sctp`. Every port when absent. */
+  /** Only for `tcp`, `udp` and `sctp`. Every port when absent. Must not be empty. */
   readonly ports?: readonly PortText[];
   /**
    * Only for `icmp`. Every type when absent. A name such as `echo-request` covers ICMP and ICMPv6.
@@ -55,6 +55,8 @@ export interface RuleSpec {
   readonly id?: string;
   /** The name shown in traces, counters and explanations. */
   readonly name?: string;
+  /** A note for people, such as a ticket number. It has no effect. */
+  readonly description?: string;
   /** Default true. */
   readonly enabled?: boolean;
   /** Optional. Must be `inbound` under `rules` and `outbound` under `outbound`. */
@@ -73,6 +75,8 @@ export interface RuleSpec {
 export interface RulesetSpec {
   /** Unique among rulesets, and the name of its folder. */
   readonly name: string;
+  /** A note for people, such as a ticket number. It has no effect. */
+  readonly description?: string;
   /** Default true. */
   readonly enabled?: boolean;
   /** `admin` is evaluated before ordinary rulesets, `baseline` after them. Ordinary when absent. */
@@ -91,6 +95,8 @@ export interface RulesetSpec {
 export interface ServiceSpec {
   /** The name that rules refer to. */
   readonly name: string;
+  /** A note for people, such as a ticket number. It has no effect. */
+  readonly description?: string;
   /** A rule that names the service matches all of these. */
   readonly entries: readonly EntrySpec[];
 }
@@ -99,6 +105,8 @@ export interface ServiceSpec {
 export interface AddressGroupSpec {
   /** The name that rules refer to. */
   readonly name: string;
+  /** A note for people, such as a ticket number. It has no effect. */
+  readonly description?: string;
   /** Networks such as `10.0.0.0/8`. */
   readonly cidrs: readonly string[];
 }
@@ -122,6 +130,8 @@ export interface TrafficRouteSpec {
   readonly namespace?: string;
   /** Unique in its namespace. */
   readonly name: string;
+  /** A note for people, such as a ticket number. It has no effect. */
+  readonly description?: string;
   /** Tags of the callers that use the route, including `service`. `*` matches any value. */
   readonly sources: readonly Tags[];
   /** The called service, given by the tag `service` alone. */
@@ -134,6 +144,8 @@ export interface TrafficRouteSpec {
 export interface InventorySpec {
   /** If several selectors match, the first name in byte order wins for each label. */
   readonly name: string;
+  /** A note for people, such as a ticket number. It has no effect. */
+  readonly description?: string;
   /** Id of one workload. Exactly one of `workload` and `selector` is set. */
   readonly workload?: string;
   /** Selects every workload whose labels match. */
@@ -173,6 +185,8 @@ export interface ConnectionTestSpec {
 export interface ConnectionTestsSpec {
   /** The name shown in findings. */
   readonly name: string;
+  /** A note for people, such as a ticket number. It has no effect. */
+  readonly description?: string;
   /** Each test is evaluated against all rules. */
   readonly tests: readonly ConnectionTestSpec[];
 }
@@ -221,6 +235,8 @@ export interface WorkloadSpec {
 export interface AlertSinkSpec {
   /** The name of the sink. */
   readonly name: string;
+  /** A note for people, such as a ticket number. It has no effect. */
+  readonly description?: string;
   /** `http` or `https`, without credentials in it. */
   readonly url: string;
   /** Names of the events for this sink; all events when absent. */

@@ -2,6 +2,7 @@ import { LIMITS as REPO_LIMITS } from "@ringwall/declared";
 import { SELECTOR_LIMITS } from "@ringwall/labels";
 import { LIMITS } from "@ringwall/policy";
 import { INPUT_FILE_LIMIT_BYTES } from "../../../packages/cli/src/input/read-input.ts";
+import { YAML_LIMITS } from "../../../packages/reader/src/index.ts";
 import {
   MESSAGES_PER_SECOND,
   UNREGISTERED_LIMIT,
@@ -41,6 +42,10 @@ const DOCUMENTS = section(
     [
       "YAML tokens of a document (values, punctuation, comments, line breaks) *",
       count(LIMITS.documentTokens),
+    ],
+    [
+      "Text that aliases and merge keys add to a document",
+      `${YAML_LIMITS.aliasFactor} times its size, up to ${size(YAML_LIMITS.aliasCharacters)}`,
     ],
     ["Rules in a ruleset", count(LIMITS.rulesPerRuleset)],
     ["Keys of a selector *", count(SELECTOR_LIMITS.keys)],

@@ -21,8 +21,9 @@ function filled(
   if (name === "Selector") return "role=web";
   const own = definitions[name] ?? schema;
   if ("const" in own) return own.const;
-  if (own.type === "array") return [filled(own.items as Schema, `${path}[0]`, change)];
-  if (own.type === "object" && own.properties !== undefined) {
+  const [type] = [own.type].flat();
+  if (type === "array") return [filled(own.items as Schema, `${path}[0]`, change)];
+  if (type === "object" && own.properties !== undefined) {
     const object = own as ObjectSchema;
     const members = Object.entries(object.properties).map(([key, value]) => [
       key,
@@ -30,9 +31,9 @@ function filled(
     ]);
     return change(Object.fromEntries(members), path, object);
   }
-  if (own.type === "object") return { service: "shop/web" };
-  if (own.type === "integer") return 1;
-  if (own.type === "boolean") return true;
+  if (type === "object") return { service: "shop/web" };
+  if (type === "integer") return 1;
+  if (type === "boolean") return true;
   return Array.isArray(own.enum) ? own.enum[0] : "text";
 }
 

@@ -9,7 +9,9 @@ export const DOCUMENTS = readInterfaces("packages/policy/src/model.ts");
 /** The interfaces of `estate.yaml`, by name. */
 export const ESTATE = readInterfaces("packages/devenv/src/estate/read-estate.ts");
 
-const TEXT: Schema = { type: "string" };
+/** Numbers and booleans count as text, exactly as typed. */
+const SCALARS = ["string", "number", "boolean"];
+const TEXT: Schema = { type: SCALARS };
 const TEXTS: Schema = { type: "object", additionalProperties: TEXT };
 const SELECTOR: Schema = {
   description:
@@ -28,9 +30,17 @@ const SELECTOR: Schema = {
  */
 const WRITTEN: Readonly<Record<string, Schema>> = {
   string: TEXT,
-  boolean: { type: "boolean" },
-  number: { type: "integer", minimum: 0 },
-  PortText: { type: ["string", "integer"] },
+  boolean: {
+    type: ["boolean", "string"],
+    pattern: "^([Tt]rue|TRUE|[Ff]alse|FALSE|[Yy]es|YES|[Nn]o|NO|[Oo]n|ON|[Oo]ff|OFF)$",
+  },
+  number: { type: ["integer", "string"], minimum: 0, pattern: "^[0-9]+$" },
+  "readonly PortText[]": {
+    type: ["array", "string", "integer"],
+    items: { type: ["string", "integer"] },
+    minItems: 1,
+    minLength: 1,
+  },
   ProtocolText: { type: ["string", "integer"] },
   IcmpTypeText: { type: ["string", "integer"] },
   TierName: { enum: ["admin", "baseline"] },
@@ -105,7 +115,8 @@ function define(
   };
   definitions[name] = {
     description: comment,
-    type: "object",
+    // An entry can be written as `tcp/22`.
+    type: name === "EntrySpec" ? ["object", "string"] : "object",
     additionalProperties: false,
     required: kind === undefined ? required : ["kind", ...required],
     properties: {
@@ -121,11 +132,14 @@ function typeSchema(
   definitions: Record<string, Schema>,
 ): Schema {
   const item = /^readonly (.+)\[\]$/.exec(type)?.[1];
-  if (item !== undefined) {
-    return { type: "array", items: typeSchema(item, interfaces, definitions) };
-  }
   const written = WRITTEN[type];
   if (written !== undefined) return written;
+  if (item !== undefined) {
+    const items = typeSchema(item, interfaces, definitions);
+    // In documents, a list of text can be written as one text with commas.
+    const isShort = interfaces === DOCUMENTS && (item === "string" || item === "IcmpTypeText");
+    return { type: isShort ? ["array", "string", "number"] : "array", items };
+  }
   define(type, interfaces, definitions);
   return { $ref: `#/definitions/${type}` };
 }

@@ -84,8 +84,8 @@ export async function applyRepo(
   const { out } = session;
   const chosen = chooseProfile(options);
   const repo = await readDeclaredRepo(session, chosen.profile, options);
-  showWarnings(session, repo.warnings);
   const planned = await makePlan(session, chosen, repo, options);
+  showWarnings(session, repo.warnings);
   const { checkout, undone } = planned;
   await confirmReverts(checkout, undone, options);
   const document = { ...plannedToJson(planned, options), dryRun: options.dryRun === true };

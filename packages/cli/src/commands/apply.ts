@@ -63,7 +63,7 @@ export function applyCommand(context: CommandContext): Command {
     .description(
       "Commits Ruleset, Service, AddressGroup, TrafficRoute, Inventory and AlertSink " +
         "documents in one step.\nA directory is a declared repo (targets/ and gateways/) or any " +
-        "folder of YAML files; - is stdin.\nWith --file, nothing is deleted. All findings are " +
+        "folder of YAML or JSON files; - is stdin.\nWith --file, nothing is deleted. All findings are " +
         "shown at once, with file, line and path.\nWith --repo, the live configuration is made " +
         "to match the repo: once the plan passes its safety gates, documents that the repo no " +
         "longer declares are deleted.",
@@ -105,17 +105,19 @@ async function apply(
 ): Promise<void> {
   const repos: string[] = [];
   const files: InputFile[] = [];
+  const unread: FindingLine[] = [];
+  const warn = (warning: FindingLine) => unread.push(warning);
   for (const path of options.file) {
     if (path === "-")
       files.push({ file: "stdin", bytes: await readStandardInput(session.interrupted) });
     else if (await isDeclaredRepo(path)) repos.push(path);
-    else for (const file of await filesOf(path)) files.push(file);
+    else for (const file of await filesOf(path, warn, { needsKind: true })) files.push(file);
   }
   const operator = await session.operator();
   const tree = await readLiveTree(operator);
   const environment = await environmentFor(operator, tree, session.globals.environment);
   for (const repo of repos) {
-    for (const file of await filesOfRepo(repo, environment)) files.push(file);
+    for (const file of await filesOfRepo(repo, environment, warn)) files.push(file);
   }
   const sources = readSources(files, { layer: options.layer, environment });
   const locate: SourceLocator = (file) => sources.origins.get(file);
@@ -136,11 +138,13 @@ async function apply(
     const outcome = await submit(operator, { ...change, dryRun: true });
     const further = outcome.kind === "rejected" ? wireFindings(outcome.findings, locate) : [];
     throw invalidDocumentsError([
+      ...unread,
       ...sources.findings,
       ...further.filter((finding) => !FOLLOW_UP_RULES.has(finding.rule)),
     ]);
   }
   if (sources.puts.length === 0) {
+    showWarnings(session, unread);
     throw new OperatorError("usage", `no documents in ${options.file.join(", ")}`, {
       hint: "pass YAML files, a folder of them, or a declared repo with targets/ and gateways/",
     });
@@ -156,6 +160,7 @@ async function apply(
     [...sources.origins].map(([key, origin]) => [key.slice(key.indexOf("/") + 1), origin]),
   );
   const warnings = [
+    ...unread,
     ...sources.findings,
     ...committed.warnings,
     ...(await findDanglingReferences(operator, sources.puts, (unit, path) => {

@@ -6,6 +6,7 @@ import { readEstateFile } from "@ringwall/devenv";
 import { INSTALLATION_ROOT, SHOP_EXAMPLE } from "@ringwall/installation";
 import { Command, Option } from "commander";
 import { messageOf } from "../errors.ts";
+import { decodeInput } from "../input/read-input.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { runDemo } from "./demo/run-demo.ts";
 import { readSeconds } from "./options.ts";
@@ -59,13 +60,13 @@ async function demo(session: Session, options: DemoCommandOptions): Promise<void
   }
   const example = options.example ?? SHOP_EXAMPLE;
   const file = join(example, "estate.yaml");
-  const text = await readFile(file, "utf8").catch((error: unknown) => {
+  const bytes = await readFile(file).catch((error: unknown) => {
     throw new OperatorError("usage", `${file} can't be read: ${messageOf(error)}`);
   });
   await runDemo(session, {
     root: INSTALLATION_ROOT,
     example,
-    workloads: readEstateFile(text, file),
+    workloads: readEstateFile(decodeInput(file, bytes), file),
     port: await freePort(),
     environment: session.globals.environment ?? DEFAULT_ENVIRONMENT,
     once: options.once === true,

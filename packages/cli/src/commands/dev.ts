@@ -5,6 +5,7 @@ import { type EstateWorkload, readEstateFile } from "@ringwall/devenv";
 import { INSTALLATION_ROOT, SHOP_EXAMPLE } from "@ringwall/installation";
 import { Command, Option } from "commander";
 import { messageOf, systemCode } from "../errors.ts";
+import { decodeInput } from "../input/read-input.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { runDev } from "./dev/run-dev.ts";
 import { readPort, readSeconds } from "./options.ts";
@@ -72,14 +73,14 @@ async function dev(session: Session, options: DevCommandOptions): Promise<void> 
 }
 
 async function readEstate(file: string): Promise<EstateWorkload[]> {
-  let text: string;
+  let bytes: Uint8Array;
   try {
-    text = await readFile(file, "utf8");
+    bytes = await readFile(file);
   } catch (error) {
     const reason = systemCode(error) === "ENOENT" ? "does not exist" : messageOf(error);
     throw new OperatorError("usage", `${file} ${reason}`, {
       hint: "pass --example a directory with an estate.yaml and a declared repo",
     });
   }
-  return readEstateFile(text, file);
+  return readEstateFile(decodeInput(file, bytes), file);
 }

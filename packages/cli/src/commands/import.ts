@@ -13,15 +13,14 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import { Command } from "commander";
-import { type FindingLine, messageOf } from "../errors.ts";
+import type { FindingLine } from "../errors.ts";
+import { readKubernetesFile } from "../input/kubernetes-file.ts";
 import { readInput } from "../input/read-input.ts";
 import { readStandardInput } from "../input/standard-input.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 
 /** Maximum input file size in bytes: about 20,000 pods in kubectl's JSON output. */
 const CLUSTER_LIMIT_BYTES = 256 * 1024 * 1024;
-
-const KUBECTL_HINT = "write it with: kubectl get pods,svc -A -o json";
 
 interface ImportOptions {
   readonly file: readonly string[];
@@ -50,7 +49,7 @@ export function importCommand(context: CommandContext): Command {
         "the services that select them. Labels, addresses, ports and readiness are read in the " +
         "same way as when the registrar watches a cluster.",
     )
-    .requiredOption("-f, --file <file...>", "JSON of pods and services, - for stdin")
+    .requiredOption("-f, --file <file...>", "JSON or YAML of pods and services, - for stdin")
     .option("--strict", "refuse pods whose endpoint annotations have problems")
     .option("--prune", "remove registered pods that are not in the files")
     .option("--dry-run", "show what would be registered, change nothing")
@@ -129,24 +128,7 @@ async function readDocument(file: string, interrupted: AbortSignal): Promise<unk
     file === "-"
       ? await readStandardInput(interrupted, CLUSTER_LIMIT_BYTES)
       : await readInput(file, CLUSTER_LIMIT_BYTES);
-  let document: unknown;
-  try {
-    document = JSON.parse(Buffer.from(bytes).toString("utf8"));
-  } catch (error) {
-    throw new OperatorError("invalid", `${file}: invalid JSON: ${messageOf(error)}`, {
-      hint: KUBECTL_HINT,
-    });
-  }
-  if (typeof document === "object" && document !== null) {
-    if ("kind" in document || "items" in document) return document;
-  }
-  throw new OperatorError(
-    "invalid",
-    `${file}: not a Kubernetes object or list: "kind" is missing`,
-    {
-      hint: KUBECTL_HINT,
-    },
-  );
+  return readKubernetesFile(file === "-" ? "stdin" : file, bytes);
 }
 
 function register(

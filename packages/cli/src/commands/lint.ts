@@ -1,19 +1,29 @@
 import { parseAnnotations } from "@ringwall/agent";
-import { count, countTests, OperatorError, runHostTests, runTests } from "@ringwall/client";
-import { RINGWALL } from "@ringwall/declared";
+import {
+  count,
+  countTests,
+  OperatorError,
+  readConfigTree,
+  runHostTests,
+  runTests,
+} from "@ringwall/client";
+import { EMPTY_TREE, type LiveTrees, RINGWALL } from "@ringwall/declared";
 import { readEstateFile } from "@ringwall/devenv";
 import { type Problem, strictCheck } from "@ringwall/endpointmeta";
-import { DEPTH_MESSAGE, isNestedTooDeeply } from "@ringwall/policy";
+import { readYamlValues } from "@ringwall/reader";
 import { Command } from "commander";
-import { parse } from "yaml";
-import { readDeclaredRepo, testedRepo } from "../declared/declared-repo.ts";
+import { checkNewFiles, readDeclaredRepo, testedRepo } from "../declared/declared-repo.ts";
+import { readCommit } from "../declared/live-snapshot.ts";
 import { gatewayOption } from "../declared/options.ts";
 import { type FindingLine, messageOf } from "../errors.ts";
 import { filesOf, type InputFile } from "../input/find-files.ts";
+import { decodeInput } from "../input/read-input.ts";
 import { readStandardInput } from "../input/standard-input.ts";
 import { type CommandContext, type Session, withSession, withSnapshot } from "../session.ts";
 import { formatFindingCounts, showWarnings } from "./commit-result.ts";
 import { estateOption } from "./options.ts";
+
+const NO_FILES: LiveTrees = { core: EMPTY_TREE, environment: EMPTY_TREE };
 
 /** One workload's annotations and the file that they came from. */
 interface AnnotationSet {
@@ -67,8 +77,10 @@ async function lintRepo(
   const repo = await readDeclaredRepo(session, RINGWALL, { ...options, repo: path });
   const tree = testedRepo(repo);
   const tests = countTests(tree.documents);
-  const operator =
-    estate === undefined ? undefined : await (await withSnapshot(session, estate)).operator();
+  const snapshot = estate === undefined ? undefined : await withSnapshot(session, estate);
+  const operator = await snapshot?.operator();
+  // Without a snapshot, every file counts as new.
+  checkNewFiles(repo, snapshot === undefined ? NO_FILES : await readStoredFiles(snapshot));
   // As in a commit, only the rules can fail a test here; always-accept ports warn.
   const failed = operator === undefined ? [] : await runTests(operator, tree);
   const warnings = operator === undefined ? [] : (await runHostTests(operator, tree)).warnings;
@@ -85,12 +97,18 @@ async function lintRepo(
   ]);
 }
 
+async function readStoredFiles(session: Session): Promise<LiveTrees> {
+  const config = await readConfigTree(await session.operator());
+  return (await readCommit(session, config, new Map())).live;
+}
+
 async function lintAnnotations(session: Session, paths: readonly string[]): Promise<void> {
   const files: InputFile[] = [];
+  const warn = (warning: FindingLine) => showWarnings(session, [warning]);
   for (const path of paths) {
     if (path === "-")
       files.push({ file: "stdin", bytes: await readStandardInput(session.interrupted) });
-    else for (const file of await filesOf(path)) files.push(file);
+    else for (const file of await filesOf(path, warn)) files.push(file);
   }
   const sets = files.flatMap(readAnnotationSets);
   const findings = sets.flatMap((set) => strictCheck(set.annotations).map((p) => finding(set, p)));
@@ -116,14 +134,12 @@ function finding(set: AnnotationSet, problem: Problem): FindingLine {
 
 function readAnnotationSets(input: InputFile): AnnotationSet[] {
   const { file } = input;
-  const text = Buffer.from(input.bytes).toString("utf8");
-  let value: unknown;
-  try {
-    if (isNestedTooDeeply(text)) throw new RangeError(DEPTH_MESSAGE);
-    value = parse(text);
-  } catch (error) {
-    throw new OperatorError("invalid", `${file}: ${messageOf(error)}`);
-  }
+  const text = decodeInput(file, input.bytes);
+  const { values, problems } = readYamlValues(text);
+  const [problem] = problems;
+  if (problem) throw new OperatorError("invalid", `${file}:${problem.line}: ${problem.message}`);
+  if (values.length > 1) throw new OperatorError("invalid", `${file}: expected one document`);
+  const [value] = values;
   if (typeof value === "string")
     return [{ file, workload: "", annotations: parseAnnotationLines(file, text) }];
   if (!isRecord(value))
@@ -159,7 +175,6 @@ function requireStringMap(file: string, value: unknown): Readonly<Record<string,
     throw new OperatorError(
       "invalid",
       `${file}: annotations must be a map of strings${odd.length > 0 ? `; not strings: ${odd.join(", ")}` : ""}`,
-      { hint: "write numbers in quotes" },
     );
   }
   return Object.fromEntries(entries.map(([key, entry]) => [key, String(entry)]));

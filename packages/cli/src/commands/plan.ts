@@ -117,8 +117,8 @@ async function planRepo(session: Session, options: PlanCommandOptions): Promise<
   }
   const chosen = chooseProfile(options);
   const repo = await readDeclaredRepo(session, chosen.profile, options);
-  showWarnings(session, repo.warnings);
   const planned = await makePlan(session, chosen, repo, options);
+  showWarnings(session, repo.warnings);
   const sides = await planBeforeAfter(session, planned, options.flows);
   const change = planChange(planned.plan);
   const isLive = planned.reading.config !== undefined;

@@ -1,6 +1,7 @@
 import { OperatorError } from "@ringwall/client";
 import {
   environmentProblem,
+  keepLocalForms,
   leaveOutProblem,
   type Manifest,
   type PullResult,
@@ -81,7 +82,8 @@ async function pull(session: Session, options: PullOptions): Promise<void> {
       "the control plane has no commit yet: there is nothing to pull",
     );
   }
-  const pulled = await pullTree(chosen, target, manifest, reading, folder, options.leaveOut);
+  const live = await pullTree(chosen, target, manifest, reading, folder, options.leaveOut);
+  const pulled = { ...live, tree: keepLocalForms(chosen.profile, live.tree, present) };
   const changes = changesOf(present, pulled.tree);
   if (options.dryRun !== true) await write(session, root, target, isNew, pulled, folder);
   reportPull(session, { options, chosen, target, reading, pulled, present, changes });

@@ -20,8 +20,8 @@ export function verifyCommand(context: CommandContext): Command {
     withSession(context, invoked, async (session) => {
       const chosen = chooseProfile(options);
       const repo = await readDeclaredRepo(session, chosen.profile, options);
-      showWarnings(session, repo.warnings);
       const planned = await makePlan(session, chosen, repo, {});
+      showWarnings(session, repo.warnings);
       const problems = findMismatches(planned);
       const { plan, reading } = planned;
       const verified = plan.entries.filter(({ status }) => status === "same").length;

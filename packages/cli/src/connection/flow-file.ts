@@ -3,11 +3,12 @@ import { fromJsonString } from "@bufbuild/protobuf";
 import { OperatorError } from "@ringwall/client";
 import { type FlowFile, FlowFileSchema } from "@ringwall/wire";
 import { messageOf } from "../errors.ts";
+import { decodeInput } from "../input/read-input.ts";
 
 /** Reads exported flows, stored as a `FlowFile` in JSON. Throws OperatorError `usage`. */
 export async function readFlowFile(file: string): Promise<FlowFile> {
   try {
-    const text = await readFile(file, "utf8");
+    const text = decodeInput(file, await readFile(file));
     return fromJsonString(FlowFileSchema, text, { ignoreUnknownFields: true });
   } catch (error) {
     throw new OperatorError(

@@ -26,6 +26,7 @@ import {
   WorkloadRecordSchema,
 } from "@ringwall/wire";
 import { messageOf } from "../errors.ts";
+import { decodeInput } from "../input/read-input.ts";
 
 /** Exports all workloads and the live tree to a snapshot file. Returns the workload count. */
 export async function writeSnapshotFile(operator: Operator, file: string): Promise<number> {
@@ -87,7 +88,7 @@ export class SnapshotOperator implements Operator {
   /** Reads a file that `ringwall get workloads --export` wrote. Throws OperatorError `usage`. */
   static async open(file: string): Promise<SnapshotOperator> {
     try {
-      const text = await readFile(file, "utf8");
+      const text = decodeInput(file, await readFile(file));
       return new SnapshotOperator(
         fromJsonString(EstateFileSchema, text, { ignoreUnknownFields: true }),
       );

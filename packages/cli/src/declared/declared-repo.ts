@@ -16,7 +16,11 @@ import {
 import { readRepo, readRepoTarget } from "@ringwall/declared/fs";
 import {
   admitTree,
+  documentCostFinding,
+  downgradeUnlessWritten,
   type Finding,
+  hasErrors,
+  isDocumentPath,
   type ParsedTree,
   PolicyTree,
   type TreeFile,
@@ -26,6 +30,7 @@ import type { FindingLine } from "../errors.ts";
 import { missingTargetError } from "../input/missing-target.ts";
 import type { Session } from "../session.ts";
 import { asOperatorError } from "./failure.ts";
+import { overlayWarnings } from "./overlay-warnings.ts";
 import { Progress } from "./progress.ts";
 
 /** Location of a declared repo and of the target that serves the chosen environment. */
@@ -45,6 +50,8 @@ export interface DeclaredRepo extends RepoLocation {
   /** The parsed policy documents. Empty unless the profile is `ringwall`. */
   readonly policy: PolicyTree;
   readonly documents: ParsedTree;
+  /** The documents' findings, with the severity that they have in new files. */
+  readonly findings: readonly Finding[];
   /** Non-fatal validation findings. */
   readonly warnings: readonly FindingLine[];
 }
@@ -80,7 +87,10 @@ export function folderOf(root: string, gateway: string): string {
   return `${join(root, "gateways", gateway)}/`;
 }
 
-/** Reads, renders and validates a declared repo. Throws OperatorError `invalid` with all findings. */
+/**
+ * Reads, renders and validates a declared repo. Throws OperatorError `invalid` with all findings.
+ * Checks that apply only to new files yield warnings here; see `checkNewFiles`.
+ */
 export async function readDeclaredRepo(
   session: Session,
   profile: Profile,
@@ -111,17 +121,9 @@ export async function readDeclaredRepo(
     policy.put(layer, path, text);
   }
   const documents = policy.effective();
-  const findings = locateFindings(admitTree(documents), rendered, folder);
-  const refused = findings.filter(({ warning }) => !warning);
-  if (refused.length > 0) {
-    throw new OperatorError(
-      "invalid",
-      `the configuration is invalid: ${formatFindingCounts(findings)}`,
-      {
-        findings,
-      },
-    );
-  }
+  const findings = admitTree(documents);
+  const downgraded = downgradeUnlessWritten(findings);
+  if (hasErrors(downgraded)) throw invalidRepoError(locateFindings(findings, rendered, folder));
   return {
     ...place,
     profile: withTypeRules(profile, manifest),
@@ -130,8 +132,36 @@ export async function readDeclaredRepo(
     rendered,
     policy,
     documents,
-    warnings: findings,
+    findings,
+    warnings: [
+      ...(await overlayWarnings(root, target.gateway)),
+      ...locateFindings(downgraded, rendered, folder),
+    ],
   };
+}
+
+/**
+ * Applies the stricter checks for new and changed files, as the version-keeper does. `live` has the
+ * stored files, which are exempt. Throws OperatorError `invalid`.
+ */
+export function checkNewFiles({ findings, rendered, folder }: DeclaredRepo, live: LiveTrees): void {
+  const written = new Set<string>();
+  const tooCostly: Finding[] = [];
+  for (const layer of ["core", "environment"] as const) {
+    for (const [path, content] of rendered.layers[layer]) {
+      if (!isDocumentPath(path) || live[layer].get(path)?.sha256 === content.sha256) continue;
+      written.add(`${layer}/${path}`);
+      const finding = documentCostFinding(content.text() ?? "", `${layer}/${path}`);
+      if (finding !== undefined) tooCostly.push(finding);
+    }
+  }
+  const all = [...tooCostly, ...downgradeUnlessWritten(findings, written)];
+  if (hasErrors(all)) throw invalidRepoError(locateFindings(all, rendered, folder));
+}
+
+function invalidRepoError(findings: readonly FindingLine[]): OperatorError {
+  const message = `the configuration is invalid: ${formatFindingCounts(findings)}`;
+  return new OperatorError("invalid", message, { findings });
 }
 
 /** Adapts a declared repo as input for running its connection tests. */

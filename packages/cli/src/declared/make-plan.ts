@@ -12,7 +12,12 @@ import {
 import { Checkout } from "../input/checkout.ts";
 import { findRevertedCommits, type RevertedCommit } from "../input/reverted-commits.ts";
 import type { Session } from "../session.ts";
-import { contentsByDigest, type DeclaredRepo, readDeclaredRepo } from "./declared-repo.ts";
+import {
+  checkNewFiles,
+  contentsByDigest,
+  type DeclaredRepo,
+  readDeclaredRepo,
+} from "./declared-repo.ts";
 import {
   digestsOf,
   type LastApply,
@@ -57,6 +62,7 @@ export async function makePlan(
   const known = contentsByDigest(layers.core, layers.environment);
   const reading = await readLive(session, chosen, target.environment, known);
   checkLedger(reading.ledger, repo);
+  checkNewFiles(repo, reading.live);
   const scope = inScope(reading.live, {
     profile,
     manifest,

@@ -3,9 +3,12 @@ import { readdir, realpath, stat } from "node:fs/promises";
 import { join, posix, relative, sep } from "node:path";
 import type { LayerName } from "@ringwall/client";
 import { OperatorError } from "@ringwall/client";
+import { DOCUMENT_EXTENSION } from "@ringwall/declared";
 import { readRepoTarget } from "@ringwall/declared/fs";
+import { decodeText } from "@ringwall/reader";
 import { asOperatorError } from "../declared/failure.ts";
-import { systemCode } from "../errors.ts";
+import { overlayWarnings } from "../declared/overlay-warnings.ts";
+import { type FindingLine, systemCode } from "../errors.ts";
 import { missingTargetError } from "./missing-target.ts";
 import { readInput, toReadError } from "./read-input.ts";
 
@@ -20,8 +23,13 @@ export interface InputFile {
   readonly path?: string;
 }
 
+/** Receives a warning about something that was not read. */
+export type Warn = (warning: FindingLine) => void;
+
 const FILES_LIMIT = 100_000;
-const YAML_NAME = /\.ya?ml$/;
+
+/** The first hidden folder or file of a relative path, with everything above it. */
+const HIDDEN = /^(?:.*?[\\/])??\.[^\\/]*/;
 
 /**
  * Lists all regular files under a directory. For each symlink or special file, `refuses` decides
@@ -68,12 +76,19 @@ async function isDirectory(path: string): Promise<boolean> {
   }
 }
 
-function escapesDirectory(directory: string): (entry: Dirent, path: string) => Promise<boolean> {
+function escapesDirectory(
+  directory: string,
+  skip: (path: string, reason: string) => void,
+): (entry: Dirent, path: string) => Promise<boolean> {
   return async ({ name }, path) => {
-    if (!YAML_NAME.test(name)) return false;
     const inside = `${await realpath(directory)}${sep}`;
     const leadsTo = await realpath(path).catch(() => "");
-    return !leadsTo.startsWith(inside);
+    const isInside = leadsTo.startsWith(inside);
+    if (!isInside && DOCUMENT_EXTENSION.test(name)) return true;
+    const isReadAnyway =
+      isInside && (DOCUMENT_EXTENSION.test(leadsTo) || (await isDirectory(path)));
+    if (!isReadAnyway) skip(path, "symbolic links and special files are not read");
+    return false;
   };
 }
 
@@ -97,8 +112,14 @@ async function gatewayOf(directory: string, environment: string): Promise<string
  * layer and `gateways/<gateway>/modes/<environment>/resources/…` the environment layer. Symlinks
  * and special files are errors, because a silently skipped file would appear to have been applied.
  */
-export async function filesOfRepo(directory: string, environment: string): Promise<InputFile[]> {
-  const gateway = join(directory, "gateways", await gatewayOf(directory, environment));
+export async function filesOfRepo(
+  directory: string,
+  environment: string,
+  warn: Warn = () => {},
+): Promise<InputFile[]> {
+  const name = await gatewayOf(directory, environment);
+  for (const warning of await overlayWarnings(directory, name)) warn(warning);
+  const gateway = join(directory, "gateways", name);
   const layers: readonly [LayerName, string][] = [
     ["core", join(gateway, "resources")],
     ["environment", join(gateway, "modes", environment, "resources")],
@@ -116,15 +137,40 @@ export async function filesOfRepo(directory: string, environment: string): Promi
 }
 
 /**
- * Reads one file, or every YAML file under a plain directory. A YAML symlink that points outside
- * the directory is an error. One that points inside it, as in a mounted ConfigMap, is skipped
- * because the walk finds its target anyway.
+ * Reads one file, or every YAML and JSON file under a plain directory, and warns about the others.
+ * A symlink to such a file outside the directory is an error. One that points inside it, as in a
+ * mounted ConfigMap, is passed over because the walk finds its target anyway. If `needsKind` is
+ * set, JSON files that are no documents, such as `package.json`, are skipped too.
  */
-export async function filesOf(path: string): Promise<InputFile[]> {
-  const files = (await isDirectory(path))
-    ? (await walk(path, escapesDirectory(path))).filter((file) => YAML_NAME.test(file))
-    : [path];
+export async function filesOf(
+  path: string,
+  warn: Warn = () => {},
+  { needsKind = false } = {},
+): Promise<InputFile[]> {
+  if (!(await isDirectory(path))) return [{ file: path, bytes: await readInput(path) }];
+  const skipped = new Map<string, string>();
+  const skip = (file: string, reason: string) => skipped.set(file, reason);
   const found: InputFile[] = [];
-  for (const file of files) found.push({ file, bytes: await readInput(file) });
+  for (const file of await walk(path, escapesDirectory(path, skip))) {
+    if (!DOCUMENT_EXTENSION.test(file)) {
+      // A hidden folder such as `.git` is named once.
+      const hidden = HIDDEN.exec(relative(path, file))?.[0];
+      skip(hidden ? join(path, hidden) : file, "only .yaml, .yml and .json files are read");
+      continue;
+    }
+    const bytes = await readInput(file);
+    if (needsKind && isOtherJson(file, bytes)) skip(file, 'it has no key "kind"');
+    else found.push({ file, bytes });
+  }
+  for (const [file, reason] of skipped) {
+    const message = `skipped: ${reason}`;
+    warn({ file, line: 0, path: "", rule: "file-skipped", message, warning: true });
+  }
   return found;
+}
+
+function isOtherJson(file: string, bytes: Uint8Array): boolean {
+  if (!/\.json$/i.test(file)) return false;
+  const text = decodeText(bytes);
+  return typeof text === "string" && !/\bkind["']?\s*:\s*["']?[a-z]/i.test(text);
 }

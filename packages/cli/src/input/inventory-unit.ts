@@ -1,7 +1,8 @@
 import type { LayerName, LiveFile, LiveTree, Put } from "@ringwall/client";
 import { effectiveFile, inventoryPath } from "@ringwall/client";
 import type { Configuration, InventorySpec, ModeName } from "@ringwall/policy";
-import { type Document, isMap, parseDocument } from "yaml";
+import { type Document, isMap } from "yaml";
+import { editYaml } from "./edit-yaml.ts";
 
 /** Changes to the inventory document (unit) that names a single workload. */
 export interface UnitEdit {
@@ -37,7 +38,10 @@ export function ownUnit(tree: LiveTree, configuration: Configuration, workload: 
 
 /** Applies an edit to an inventory document's YAML, preserving comments and key order. */
 export function editUnit(text: string, edit: UnitEdit): string {
-  const document = parseDocument(text);
+  return editYaml(text, (document) => applyEdit(document, edit));
+}
+
+function applyEdit(document: Document, edit: UnitEdit): void {
   if (isMap(document.get("labels"))) {
     for (const key of edit.removeLabels ?? []) document.deleteIn(["labels", key]);
   }
@@ -48,7 +52,6 @@ export function editUnit(text: string, edit: UnitEdit): string {
   if (edit.mode !== undefined) document.set("mode", edit.mode);
   if (edit.removeMode === true) document.delete("mode");
   dropEmptyLabels(document);
-  return document.toString({ lineWidth: 0 });
 }
 
 function dropEmptyLabels(document: Document): void {

@@ -12,7 +12,7 @@ export async function missingTargetError(
   hint: string,
 ): Promise<OperatorError> {
   const names = await readdir(join(root, "targets")).catch(() => []);
-  const declared = names.flatMap((name) => /^(.+)\.yaml$/.exec(name)?.[1] ?? []).sort();
+  const declared = names.flatMap((name) => /^(.+)\.ya?ml$/.exec(name)?.[1] ?? []).sort();
   return new OperatorError("usage", `${join(root, "targets", environment)}.yaml does not exist`, {
     hint:
       declared.length === 0

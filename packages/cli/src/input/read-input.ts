@@ -1,5 +1,6 @@
 import { open } from "node:fs/promises";
 import { OperatorError } from "@ringwall/client";
+import { decodeText } from "@ringwall/reader";
 import { messageOf, systemCode } from "../errors.ts";
 
 /** Maximum input file size in bytes, equal to the size limit of one commit. */
@@ -44,6 +45,13 @@ export async function readInput(
   } catch (error) {
     throw error instanceof OperatorError ? error : toReadError(file, error);
   }
+}
+
+/** Decodes an input file. Throws OperatorError `invalid`, which names the invalid byte's line. */
+export function decodeInput(file: string, bytes: Uint8Array): string {
+  const text = decodeText(bytes);
+  if (typeof text === "string") return text;
+  throw new OperatorError("invalid", `${file}:${text.line}: ${text.message}`);
 }
 
 /** Builds the error for oversized input. `size` is in bytes, and omitted if unknown. */

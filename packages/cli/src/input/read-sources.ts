@@ -1,6 +1,6 @@
 import type { LayerName, Put } from "@ringwall/client";
 import { OperatorError } from "@ringwall/client";
-import { relPathProblem } from "@ringwall/declared";
+import { RINGWALL, relPathProblem, storedPath } from "@ringwall/declared";
 import {
   type DocumentResult,
   documentCostFinding,
@@ -8,6 +8,7 @@ import {
   pathOf,
   readDocument,
 } from "@ringwall/policy";
+import { decodeText, toUtf8 } from "@ringwall/reader";
 import type { FindingLine } from "../errors.ts";
 import { locateInRepo } from "./file-location.ts";
 import type { InputFile } from "./find-files.ts";
@@ -37,7 +38,8 @@ export interface SourceOptions {
   readonly environment: string;
 }
 
-const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+// A byte order mark is kept, so that the stored bytes are those of the file.
+const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 interface Collected {
   readonly puts: Map<string, Put>;
@@ -57,10 +59,10 @@ export function readSources(files: readonly InputFile[], options: SourceOptions)
 }
 
 function checkDocumentCount(files: readonly InputFile[]): void {
-  const decoder = new TextDecoder();
   let count = 0;
   for (const { bytes } of files) {
-    for (const _document of eachDocument(decoder.decode(bytes))) {
+    const text = decodeText(bytes);
+    for (const _document of eachDocument(typeof text === "string" ? text : "")) {
       count += 1;
       if (count > LIMITS.treeFiles) {
         const message = `the input has more than the ${LIMITS.treeFiles} documents that a tree can hold`;
@@ -72,15 +74,14 @@ function checkDocumentCount(files: readonly InputFile[]): void {
 
 function readFileInto(input: InputFile, options: SourceOptions, collected: Collected): void {
   const { file } = input;
-  const refuse = (rule: string, message: string) =>
-    collected.findings.push({ file, line: 0, path: "", rule, message, warning: false });
-  let text: string;
-  try {
-    text = UTF8.decode(input.bytes);
-  } catch {
-    refuse("encoding", "is not UTF-8; save it as UTF-8");
+  const refuse = (rule: string, message: string, line = 0) =>
+    collected.findings.push({ file, line, path: "", rule, message, warning: false });
+  const bytes = toUtf8(input.bytes);
+  if ("line" in bytes) {
+    refuse("encoding", bytes.message, bytes.line);
     return;
   }
+  const text = UTF8.decode(bytes);
   const place =
     input.layer === undefined ? locateInRepo(file) : { layer: input.layer, path: input.path };
   if (place?.environment !== undefined && place.environment !== options.environment) {
@@ -118,7 +119,7 @@ function readFileInto(input: InputFile, options: SourceOptions, collected: Colle
       collected.findings.push({ file, line, path: "name", rule: "name", message, warning: false });
       continue;
     }
-    if (place?.path !== undefined && place.path !== path) {
+    if (place?.path !== undefined && storedPath(RINGWALL, place.path) !== path) {
       refuse(
         "path",
         `belongs at ${path}, but is at ${place.path}; rename the document or move the file`,

@@ -8,7 +8,8 @@ export interface DocumentText {
 
 const MARKER = /^---(?=[ \t\r\n]|$)/;
 const END = /^\.\.\.(?=[ \t\r\n]|$)/;
-const BLANK_OR_COMMENT = /^[ \t]*(#.*)?\r?\n?$/;
+const BLANK_OR_COMMENT = /^\s*(#[^\r\n]*)?[\r\n]*$/;
+const DIRECTIVE = /^\ufeff?%/;
 
 /**
  * Splits a YAML file at its document markers, dropping empty documents. No content line may begin
@@ -24,11 +25,18 @@ export function* eachDocument(text: string): Generator<DocumentText> {
   let start = 0;
   let lineOffset = 0;
   let hasContent = false;
+  let hasDirective = false;
   for (let at = 0, index = 0; at < text.length; index += 1) {
     const end = text.indexOf("\n", at) + 1 || text.length;
     const line = text.slice(at, end);
     const isMarker = MARKER.test(line);
-    if (isMarker || END.test(line)) {
+    if (!hasContent && DIRECTIVE.test(line)) {
+      hasDirective = true;
+    } else if (isMarker && hasDirective && !hasContent) {
+      // A directive such as `%YAML 1.1` and the marker after it are part of the document.
+      hasContent = true;
+    } else if (isMarker || END.test(line)) {
+      hasDirective = false;
       if (hasContent) yield { text: text.slice(start, at), lineOffset };
       const rest = line.slice(3);
       hasContent = isMarker && !BLANK_OR_COMMENT.test(rest);

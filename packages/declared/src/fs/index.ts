@@ -16,3 +16,4 @@ export {
   readRepoTarget,
   writeRepo,
 } from "./repo.ts";
+export { findUnusedOverlays } from "./unused-overlays.ts";

@@ -1,6 +1,7 @@
 import { lstat, mkdir, open, readdir, rename } from "node:fs/promises";
+import { decodeText } from "@ringwall/reader";
 import { DeclaredError } from "../errors.ts";
-import { MANIFEST_FILE, type Manifest, readManifest } from "../manifest/manifest.ts";
+import { MANIFEST_FILES, type Manifest, readManifest } from "../manifest/manifest.ts";
 import { environmentProblem, readTarget, type Target, writeTarget } from "../manifest/target.ts";
 import { isKeepFile } from "../render/collect.ts";
 import { Content } from "../tree/content.ts";
@@ -41,12 +42,29 @@ export async function readRepoTarget(
 ): Promise<Target | undefined> {
   const problem = environmentProblem(environment);
   if (problem !== undefined) throw new DeclaredError("target", problem);
-  const path = `targets/${environment}.yaml`;
-  const content = readContentIfAny(targetFile(root, environment));
-  if (content === undefined) return undefined;
-  const text = content.text();
-  if (text === undefined) throw new DeclaredError("target", `${path}: not UTF-8`);
-  return readTarget(text, path, environment);
+  const names = [`targets/${environment}.yaml`, `targets/${environment}.yml`];
+  const file = readOneOf(names, (name) => readContentIfAny(`${root}/${name}`), "target");
+  return file && readTarget(file.text, file.path, environment);
+}
+
+/** Decodes the file that has one of several names. Throws DeclaredError if there are two. */
+function readOneOf(
+  names: readonly string[],
+  read: (name: string) => Content | undefined,
+  code: "manifest" | "target",
+): { readonly path: string; readonly text: string } | undefined {
+  const [file, other] = names.flatMap((path) => {
+    const content = read(path);
+    return content === undefined ? [] : [{ path, content }];
+  });
+  if (file === undefined) return undefined;
+  const { path, content } = file;
+  if (other) throw new DeclaredError(code, `both ${path} and ${other.path} exist; keep one`);
+  const text = decodeText(content.bytes);
+  if (typeof text === "string") return { path, text };
+  throw new DeclaredError(code, `${path}:${text.line}: ${text.message}`, [
+    { path, code: "encoding", ...text },
+  ]);
 }
 
 /** Reads a declared tree for one environment. Throws DeclaredError. */
@@ -65,7 +83,7 @@ export async function readRepo(
     leaveOut: (path) => path.startsWith("modes/") && !isOverlay(path, environment),
     ...(observe === undefined ? {} : { observe }),
   });
-  const manifest = manifestOf(tree, `gateways/${gateway}/${MANIFEST_FILE}`);
+  const manifest = manifestOf((name) => tree.get(name));
   return { target, tree, ...(manifest === undefined ? {} : { manifest }) };
 }
 
@@ -73,12 +91,9 @@ function isOverlay(path: string, environment: string): boolean {
   return path === `modes/${environment}` || path.startsWith(`modes/${environment}/`);
 }
 
-function manifestOf(tree: Tree, name: string): Manifest | undefined {
-  const content = tree.get(MANIFEST_FILE);
-  if (content === undefined) return undefined;
-  const text = content.text();
-  if (text === undefined) throw new DeclaredError("manifest", `${name}: not UTF-8`);
-  return readManifest(text);
+function manifestOf(read: (name: string) => Content | undefined): Manifest | undefined {
+  const file = readOneOf(MANIFEST_FILES, read, "manifest");
+  return file && readManifest(file.text, file.path);
 }
 
 /** Reads only the manifest of a gateway's folder; undefined if there is none. */
@@ -87,10 +102,7 @@ export async function readRepoManifest(
   gateway: string,
 ): Promise<Manifest | undefined> {
   const folder = await currentFolder(gatewayFolder(root, gateway));
-  const content = readContentIfAny(`${folder}/${MANIFEST_FILE}`);
-  return content === undefined
-    ? undefined
-    : manifestOf(new Map([[MANIFEST_FILE, content]]), `gateways/${gateway}/${MANIFEST_FILE}`);
+  return manifestOf((name) => readContentIfAny(`${folder}/${name}`));
 }
 
 async function isFolder(path: string): Promise<boolean> {
@@ -112,7 +124,7 @@ export async function hasDeclaredFiles(
   environment: string,
 ): Promise<boolean> {
   const folder = await currentFolder(gatewayFolder(root, gateway));
-  for (const part of ["resources", "tags", `modes/${environment}`, MANIFEST_FILE]) {
+  for (const part of ["resources", "tags", `modes/${environment}`, ...MANIFEST_FILES]) {
     try {
       if ((await readdir(`${folder}/${part}`)).length > 0) return true;
     } catch (error) {

@@ -4,8 +4,10 @@ const NAME = /^[A-Za-z0-9_][A-Za-z0-9_.-]*$/;
 const MAX_NAME_LENGTH = 255;
 
 /** Accepts only 1, the only schema version. */
-export const versionOne: FieldReader<1> = (value) =>
-  value === 1 ? { value: 1 } : "must be 1, the only version that this release supports";
+export const versionOne: FieldReader<1> = (_, resolved) =>
+  numberOf(resolved) === 1
+    ? { value: 1 }
+    : "must be 1, the only version that this release supports";
 
 /** Accepts a non-empty, single-line string. */
 export const label: FieldReader<string> = (value) =>
@@ -29,10 +31,18 @@ export function oneOf<Word extends string>(words: readonly Word[]): FieldReader<
 
 /** Accepts an integer from `least` to `most`, inclusive. */
 export function wholeNumber(least: number, most: number): FieldReader<number> {
-  return (value) =>
-    typeof value === "number" && Number.isInteger(value) && value >= least && value <= most
+  return (_, resolved) => {
+    const value = numberOf(resolved);
+    return Number.isInteger(value) && value >= least && value <= most
       ? { value }
       : `must be a whole number from ${least} to ${most}`;
+  };
+}
+
+/** Reads a number, which may be in quotes. Returns NaN for anything else. */
+function numberOf(value: unknown): number {
+  if (typeof value === "number") return value;
+  return typeof value === "string" && /^\d+(?:\.0+)?$/.test(value) ? Number(value) : Number.NaN;
 }
 
 /** Accepts a list of unique strings. `problem` returns an error message for an invalid one. */

@@ -8,6 +8,9 @@ import { typeRules } from "./type-rules.ts";
 
 export const MANIFEST_FILE = "manifest.yaml";
 
+/** The names that a manifest may have. */
+export const MANIFEST_FILES: readonly string[] = [MANIFEST_FILE, "manifest.yml"];
+
 /** Defines which parts of a gateway's configuration the repo manages. */
 export interface Manifest {
   /** Informational label: the version of the standards that the tree follows. */

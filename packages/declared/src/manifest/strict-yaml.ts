@@ -1,19 +1,17 @@
-import {
-  isMap,
-  isScalar,
-  Lexer,
-  LineCounter,
-  type Node,
-  type Pair,
-  Parser,
-  parseDocument,
-} from "yaml";
+import { parseYaml, readWithRepair, scalarText, toValue } from "@ringwall/reader";
+import { isMap, isScalar, type Pair, type ParsedNode } from "yaml";
 import { DeclaredError, type DeclaredErrorCode } from "../errors.ts";
 import type { Finding, FindingCode } from "../finding.ts";
 import { LIMITS } from "../limits.ts";
 
-/** Validates the value of one key. Returns the parsed value, or an error message. */
-export type FieldReader<Value> = (value: unknown) => { readonly value: Value } | string;
+/**
+ * Validates the value of one key. Returns the parsed value, or an error message. The scalars in
+ * `value` are strings as typed; `resolved` is what YAML makes of a single scalar.
+ */
+export type FieldReader<Value> = (
+  value: unknown,
+  resolved?: unknown,
+) => { readonly value: Value } | string;
 
 /** Readers by key; a key without a reader is refused. */
 export type Fields<Shape> = { readonly [Key in keyof Shape]: FieldReader<Shape[Key]> };
@@ -31,71 +29,64 @@ export interface YamlFile {
  */
 export function readFields<Shape>(file: YamlFile, fields: Fields<Shape>): Partial<Shape> {
   const { path, text, code } = file;
-  const found: Finding[] = [];
-  const lines = new LineCounter();
-  const note = (offset: number | undefined, kind: FindingCode, message: string) => {
-    const at = offset === undefined ? undefined : lines.linePos(offset);
-    const place = at === undefined ? {} : { line: at.line, column: at.col };
-    found.push({ path, code: kind, message, ...place });
-  };
-  const fail = () => {
-    const [first] = found;
-    const place = first?.line === undefined ? "" : `:${first.line}:${first.column}`;
-    const more = found.length > 1 ? ` and ${found.length - 1} more` : "";
-    return new DeclaredError(code, `${path}${place}: ${first?.message}${more}`, found);
-  };
-  const size = Buffer.byteLength(text);
-  if (size > LIMITS.manifestBytes) {
-    const most = LIMITS.manifestBytes;
-    note(undefined, "value-invalid", `the file has ${size} bytes, at most ${most} are allowed`);
-    throw fail();
-  }
-  if (isNestedTooDeeply(text)) {
-    note(undefined, "yaml-invalid", `nested deeper than ${LIMITS.manifestDepth} levels`);
-    throw fail();
-  }
-  const document = parseDocument(text, { lineCounter: lines, uniqueKeys: false });
-  for (const { pos, message } of document.errors) {
-    note(pos[0], "yaml-invalid", message.split("\n")[0] ?? "invalid YAML");
-  }
-  if (found.length > 0) throw fail();
-  if (!isMap<unknown, Node | null>(document.contents)) {
-    note(0, "value-invalid", "the file must be a mapping of keys to values");
-    throw fail();
-  }
-  const read: Partial<Shape> = {};
-  for (const pair of document.contents.items) readPair(pair, fields, read, note);
-  if (found.length > 0) throw fail();
-  return read;
+  const { read, problems } = readWithRepair(text, (source) => readMapping(source, fields));
+  const [first] = problems;
+  if (first === undefined) return read;
+  const place = first.line === undefined ? "" : `:${first.line}:${first.column}`;
+  const more = problems.length > 1 ? ` and ${problems.length - 1} more` : "";
+  const findings = problems.map((problem) => ({ path, ...problem }));
+  throw new DeclaredError(code, `${path}${place}: ${first.message}${more}`, findings);
 }
 
-/** Parses incrementally and stops at the depth limit, so deep nesting cannot exhaust memory. */
-function isNestedTooDeeply(text: string): boolean {
-  const parser = new Parser();
-  for (const lexeme of new Lexer().lex(text)) {
-    Array.from(parser.next(lexeme));
-    if (parser.stack.length > LIMITS.manifestDepth) return true;
+type Problem = Omit<Finding, "path">;
+type AddProblem = (offset: number, code: FindingCode, message: string) => void;
+
+function readMapping<Shape>(
+  text: string,
+  fields: Fields<Shape>,
+): { readonly read: Partial<Shape>; readonly problems: readonly Problem[] } {
+  const read: Partial<Shape> = {};
+  const size = Buffer.byteLength(text);
+  if (size > LIMITS.manifestBytes) {
+    const message = `the file has ${size} bytes, at most ${LIMITS.manifestBytes} are allowed`;
+    return { read, problems: [{ code: "value-invalid", message }] };
   }
-  return false;
+  const { documents, counter, refusal } = parseYaml(text);
+  const syntax = refusal ? [refusal] : documents.flatMap((document) => document.problems);
+  const problems = syntax.map((problem): Problem => ({ ...problem, code: "yaml-invalid" }));
+  if (problems.length > 0) return { read, problems };
+  const note: AddProblem = (offset, code, message) => {
+    const { line, col } = counter.linePos(offset);
+    problems.push({ code, message, line, column: col });
+  };
+  const [contents, second] = documents.map(({ tree }) => tree.contents);
+  if (second) {
+    note(second.range[0], "yaml-invalid", "the file must contain only one document");
+  } else if (isMap<ParsedNode, ParsedNode | null>(contents)) {
+    for (const pair of contents.items) readPair(pair, fields, read, note);
+  } else {
+    note(0, "value-invalid", "the file must be a mapping of keys to values");
+  }
+  return { read, problems };
 }
 
 function readPair<Shape>(
-  { key, value }: Pair<unknown, Node | null>,
+  { key, value }: Pair<ParsedNode, ParsedNode | null>,
   fields: Fields<Shape>,
   read: Partial<Shape>,
-  note: (offset: number | undefined, kind: FindingCode, message: string) => void,
+  note: AddProblem,
 ): void {
-  const name = isScalar(key) ? String(key.value) : "";
-  const offset = isScalar(key) ? key.range?.[0] : undefined;
+  const name = scalarText(key) ?? "";
+  const [offset] = key.range;
   if (!isField(name, fields)) {
     const allowed = Object.keys(fields).join(", ");
     note(offset, "key-unknown", `unknown key ${name}; valid keys are ${allowed}`);
   } else if (Object.hasOwn(read, name)) {
     note(offset, "key-duplicate", `duplicate key ${name}`);
   } else {
-    const outcome = fields[name](value === null ? null : plain(value));
+    const outcome = fields[name](toValue(value), isScalar(value) ? value.value : undefined);
     if (typeof outcome === "string") {
-      note(value?.range?.[0] ?? offset, "value-invalid", `${name}: ${outcome}`);
+      note(value?.range[0] ?? offset, "value-invalid", `${name}: ${outcome}`);
     } else {
       read[name] = outcome.value;
     }
@@ -104,9 +95,4 @@ function readPair<Shape>(
 
 function isField<Shape>(name: string, fields: Fields<Shape>): name is keyof Shape & string {
   return Object.hasOwn(fields, name);
-}
-
-/** Converts a node to a plain value. Returns undefined for aliases, which are not supported. */
-function plain(node: Node): unknown {
-  return "toJSON" in node ? node.toJSON() : undefined;
 }

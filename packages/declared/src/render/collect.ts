@@ -1,4 +1,6 @@
-import { MANIFEST_FILE } from "../manifest/manifest.ts";
+import { MANIFEST_FILES } from "../manifest/manifest.ts";
+import { Content } from "../tree/content.ts";
+import { isDocumentType, storedContent, storedPath } from "../tree/document-file.ts";
 import { parseRepoPath } from "../tree/mapping.ts";
 import { lastOf, relPathProblem, sortPaths } from "../tree/path.ts";
 import type { Tree } from "../tree/tree.ts";
@@ -40,22 +42,36 @@ export function collect(tree: Tree, context: RenderContext): Collected {
       findings.add(source, "bad-path", `${problem}; rename it`);
       continue;
     }
-    if (source === MANIFEST_FILE || isForeign(source, environment) || isKeepFile(source)) continue;
+    if (MANIFEST_FILES.includes(source) || isKeepFile(source)) continue;
+    if (isForeign(source, environment)) continue;
     const place = parseRepoPath(context.profile, source);
     if (place === undefined) {
       findings.add(source, "bad-path", patternText(context));
       continue;
     }
     const layer = place.environment === undefined ? base : overlay;
-    const file = { source, path: place.path, content, misplaced: place.misplaced };
-    const other = layer.get(place.path);
-    if (other === undefined) layer.set(place.path, file);
+    const file = asStored(
+      { source, path: place.path, content, misplaced: place.misplaced },
+      context,
+    );
+    const other = layer.get(file.path);
+    if (other === undefined) layer.set(file.path, file);
     else {
       collides = true;
       reportCollision(other, file, context);
     }
   }
   return { base: ordered(base), overlay: ordered(overlay), collides };
+}
+
+/** Gives a document its standard file name and encoding. Other files are never converted. */
+function asStored(file: Source, { profile, findings }: RenderContext): Source {
+  if (!isDocumentType(profile, file.path)) return file;
+  const path = storedPath(profile, file.path);
+  const content = storedContent(file.content);
+  if (content instanceof Content) return { ...file, path, content };
+  findings.add(file.source, "encoding", content.message, content.line);
+  return { ...file, path };
 }
 
 function isForeign(source: string, environment: string): boolean {

@@ -56,10 +56,20 @@ describe("rendering for a control plane", () => {
 
   it("also validates a file that an overlay replaces, because it is still written", () => {
     const files = {
-      [`${base}/ssh/service.yaml`]: "a\r\n",
+      [`${base}/ssh/service.yaml`]: "a\n",
+      [`${base}/ssh/notes.txt`]: "a\n",
+      [`modes/prod/${base}/ssh/notes.txt`]: "b\n",
       [`modes/prod/${base}/ssh/service.yaml`]: "b\n",
     };
-    expect(findings({ files })).toEqual([`carriage-return ${base}/ssh/service.yaml`]);
+    expect(findings({ files })).toEqual([
+      `shape modes/prod/${base}/ssh/notes.txt`,
+      `shape ${base}/ssh/notes.txt`,
+    ]);
+  });
+
+  it("refuses two spellings of one document's file name", () => {
+    const files = { [`${base}/ssh/service.yaml`]: "a", [`${base}/ssh/service.yml`]: "b" };
+    expect(findings({ files })).toEqual(Object.keys(files).map((path) => `collision ${path}`));
   });
 
   it("requires exactly one document per folder, at the depth of its type", () => {

@@ -5,6 +5,7 @@ import { hasCarriageReturn } from "../lints/text.ts";
 import { ExcludedProviders, type Manifest } from "../manifest/manifest.ts";
 import { withTypeRules } from "../manifest/type-rules.ts";
 import { keepsLayers, type Profile } from "../profile/profile.ts";
+import { isDocumentType } from "../tree/document-file.ts";
 import { sortPaths } from "../tree/path.ts";
 import { orderedTree, type Tree, treeDigest, treeOf } from "../tree/tree.ts";
 import { applyOverlay, collect } from "./collect.ts";
@@ -99,7 +100,7 @@ function validateLayer(sources: Sources, context: RenderContext): View {
   const files = [...identified.sources.values()];
   if (context.os === "windows") lintWindowsNames(files, context.pathBudget, context.findings);
   for (const { source, path, content } of files) {
-    if (hasCarriageReturn(path, content)) {
+    if (!isDocumentType(context.profile, path) && hasCarriageReturn(path, content)) {
       const message = "the file contains a carriage return; use LF line endings";
       context.findings.add(source, "carriage-return", message);
     }

@@ -20,13 +20,13 @@ describe("readEstateFile", () => {
 
   it("refuses deep nesting", () => {
     expect(() => readEstateFile(`workloads: ${"[".repeat(100_000)}`, "e.yaml")).toThrow(
-      "e.yaml: maps and lists are nested deeper than 128 levels",
+      "e.yaml:1: maps and lists are nested deeper than 128 levels",
     );
   });
 
   it("reports all validation errors at once, with their lines", () => {
     const text =
-      "workloads:\n  - id: a\n    labels: { x: 1 }\n    extra: 2\n  - id: A B\n  - id: a\n";
+      "workloads:\n  - id: a\n    labels: { x: [] }\n    extra: 2\n  - id: A B\n  - id: a\n";
     try {
       readEstateFile(text, "e.yaml");
       expect.unreachable();

@@ -1,9 +1,9 @@
 import type { FindingLine } from "@ringwall/client";
 import { SetupError } from "@ringwall/installation";
 import { isLabelKey, isLabelValue } from "@ringwall/labels";
-import { DEPTH_MESSAGE, isNestedTooDeeply } from "@ringwall/policy";
+import { parseYaml, readWithRepair, toValue } from "@ringwall/reader";
 import { isWorkloadId } from "@ringwall/wire";
-import { isMap, isScalar, LineCounter, parseDocument } from "yaml";
+import { isMap, isScalar } from "yaml";
 
 /** A workload in an `estate.yaml` file, with the fields that a source adapter would report. */
 export interface EstateWorkload {
@@ -33,32 +33,38 @@ type ReportFinding = (path: string, rule: string, message: string) => void;
 
 /**
  * Reads an estate file: `workloads`, a list of `{id, namespace?, labels?, addresses?, services?,
- * annotations?, outbounds?, attributes?}`. Throws LabError `invalid` with all findings at once.
+ * annotations?, outbounds?, attributes?}`. Throws SetupError `invalid` with all findings at once.
  */
 export function readEstateFile(text: string, file: string): EstateWorkload[] {
-  if (isNestedTooDeeply(text)) throw new SetupError("invalid", `${file}: ${DEPTH_MESSAGE}`);
-  const counter = new LineCounter();
-  const document = parseDocument(text, { lineCounter: counter });
-  const findings: FindingLine[] = document.errors.map((error) => ({
-    file,
-    line: counter.linePos(error.pos[0]).line,
-    path: "",
-    rule: "yaml",
-    message: error.message.split("\n")[0] ?? "",
-    warning: false,
-  }));
+  const { workloads, problems } = readWithRepair(text, (source) => readWorkloads(source, file));
+  if (problems.length === 0) return workloads;
+  throw new SetupError("invalid", `${file}: ${problems.length} findings`, { findings: problems });
+}
+
+function readWorkloads(
+  text: string,
+  file: string,
+): { readonly workloads: EstateWorkload[]; readonly problems: readonly FindingLine[] } {
+  const { documents, counter, refusal } = parseYaml(text);
+  if (refusal) throw new SetupError("invalid", `${file}:${refusal.line}: ${refusal.message}`);
+  const findings: FindingLine[] = documents
+    .flatMap(({ problems, duplicateKeys }) => [...problems, ...duplicateKeys])
+    .map(({ line, message }) => ({ file, line, path: "", rule: "yaml", message, warning: false }));
+  if (findings.length > 0) return { workloads: [], problems: findings };
+  const document = documents.length === 1 ? documents[0]?.tree : undefined;
   const lineOf = (path: readonly (string | number)[]): number => {
     for (let length = path.length; length >= 0; length -= 1) {
-      const node: unknown = document.getIn(path.slice(0, length), true);
+      const node: unknown = document?.getIn(path.slice(0, length), true);
       if ((isScalar(node) || isMap(node)) && node.range) return counter.linePos(node.range[0]).line;
     }
     return 0;
   };
-  if (findings.length > 0) throw invalid(file, findings);
-  const root: unknown = document.toJS();
+  const root = toValue(document?.contents);
   const list = isRecord(root) ? root.workloads : undefined;
   if (!Array.isArray(list)) {
-    throw new SetupError("invalid", `${file}: the file must contain a list "workloads"`);
+    const message = 'the file must be one document with a list "workloads"';
+    const problem = { file, line: 1, path: "", rule: "type", message, warning: false };
+    return { workloads: [], problems: [problem] };
   }
   const seen = new Set<string>();
   const workloads = list.map((entry: unknown, index) => {
@@ -72,12 +78,7 @@ export function readEstateFile(text: string, file: string): EstateWorkload[] {
     seen.add(workload.id);
     return workload;
   });
-  if (findings.length > 0) throw invalid(file, findings);
-  return workloads;
-}
-
-function invalid(file: string, findings: readonly FindingLine[]): SetupError {
-  return new SetupError("invalid", `${file}: ${findings.length} findings`, { findings });
+  return { workloads, problems: findings };
 }
 
 function readWorkload(entry: unknown, fault: ReportFinding): EstateWorkload {
@@ -147,7 +148,7 @@ function readStringMap(
   const kept: [string, string][] = [];
   for (const [name, item] of Object.entries(value)) {
     if (typeof item === "string") kept.push([name, item]);
-    else fault(`${key}\0${name}`, "type", "must be a string; write numbers in quotes");
+    else fault(`${key}\0${name}`, "type", "must be a string");
   }
   return Object.fromEntries(kept);
 }

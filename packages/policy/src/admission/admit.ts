@@ -7,6 +7,7 @@ import type { Configuration, TrafficRouteSpec } from "../model.ts";
 import type { AddFinding } from "./add-finding.ts";
 import { checkAlertSinks } from "./alert-sinks.ts";
 import { checkConnectionTests } from "./connection-tests.ts";
+import { findEmptyLists } from "./empty-lists.ts";
 import { checkEntries } from "./entries.ts";
 import { checkName } from "./grammar.ts";
 import { checkInventory } from "./inventory.ts";
@@ -74,7 +75,10 @@ export function admit(configuration: Configuration, options: AdmitOptions = {}):
 
 /** Returns a tree's parse findings and admission findings, each with file, line and path. */
 export function admitTree(tree: ParsedTree): Finding[] {
-  const found = admit(tree.configuration, { fullPaths: true, unreadable: tree.unreadable });
+  const found = [
+    ...admit(tree.configuration, { fullPaths: true, unreadable: tree.unreadable }),
+    ...findEmptyLists(tree.configuration),
+  ];
   return sortFindings([...tree.findings, ...locateFindings(found, tree.sources)]);
 }
 

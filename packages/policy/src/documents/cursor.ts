@@ -1,5 +1,9 @@
-import { isAlias, isMap, isScalar, isSeq, type LineCounter, type ParsedNode } from "yaml";
+import { describeOddCharacter, scalarText } from "@ringwall/reader";
+import { isMap, isScalar, isSeq, type LineCounter, type ParsedNode } from "yaml";
 import type { Finding, FindingRule } from "../finding.ts";
+
+const TRUE = /^(?:true|yes|on)$/i;
+const FALSE = /^(?:false|no|off)$/i;
 
 /** State accumulated while one document is parsed. */
 export interface ParseState {
@@ -62,7 +66,11 @@ export class Cursor {
       if (known.includes(key)) {
         found.set(key, cursor);
       } else {
-        const message = `unknown key "${key}"; valid keys are ${known.join(", ")}`;
+        // In `{ports: 80,443}`, the comma ends the value and 443 becomes a key.
+        const hint = /^\d/.test(key)
+          ? "write lists in brackets, such as [80, 443]"
+          : `valid keys are ${known.join(", ")}`;
+        const message = `unknown key "${key}"; ${hint}`;
         cursor.report("key-unknown", message);
       }
     }
@@ -81,13 +89,15 @@ export class Cursor {
   }
 
   /** Reads a map with arbitrary string keys. */
-  record<Value>(read: (cursor: Cursor) => Value | undefined): Record<string, Value> | undefined {
+  record<Value>(
+    read: (cursor: Cursor, key: string) => Value | undefined,
+  ): Record<string, Value> | undefined {
     const place = (key: string) => `${this.path}[${key}]`;
     const entries = this.#entries(place);
     if (entries === undefined) return undefined;
     const result: [string, Value][] = [];
     for (const { key, node, offset } of entries) {
-      const value = read(new Cursor(this.#reading, node, place(key), offset));
+      const value = read(new Cursor(this.#reading, node, place(key), offset), key);
       if (value !== undefined) result.push([key, value]);
     }
     return Object.fromEntries(result);
@@ -102,32 +112,47 @@ export class Cursor {
     });
   }
 
-  /** Reads a string. Numbers and booleans are rejected, because YAML may change their spelling. */
+  /** Reads a scalar exactly as typed: `1.10`, `010` and `true` are text too. */
   text(): string | undefined {
-    const value = this.#scalar();
-    if (typeof value === "string") return value;
-    const hint =
-      value === undefined || value === null ? "" : `; write "${String(value)}" in quotes`;
-    return this.#mismatch("text", hint);
+    const text = scalarText(this.#node);
+    if (text !== undefined) return text;
+    const isWord = isScalar(this.#node) && /^null$/i.test(this.#node.source);
+    return this.#mismatch("text", isWord ? "; write null in quotes if you mean the word" : "");
   }
 
-  /** Reads a string, or an integer written in decimal digits, which is returned as written. */
-  textOrDigits(): string | undefined {
-    const node = this.#node;
-    if (isScalar(node) && typeof node.value === "number" && /^\d+$/.test(node.source ?? "")) {
-      return node.source;
-    }
-    return this.text();
+  /** Reads a name or label. Only for values that admission restricts to ASCII under `rule`. */
+  word(rule: FindingRule): string | undefined {
+    const text = this.text();
+    return text !== undefined && this.checkCharacters(text, rule) ? text : undefined;
   }
 
+  /** Like `word`, for values that may have whitespace of any kind around them. */
+  paddedWord(rule: FindingRule): string | undefined {
+    const text = this.text();
+    return text !== undefined && this.checkCharacters(text.replace(/\s/g, ""), rule)
+      ? text
+      : undefined;
+  }
+
+  /** Reports a character that the author could not spot in a message. True if there is none. */
+  checkCharacters(text: string, rule: FindingRule): boolean {
+    const odd = describeOddCharacter(text);
+    if (odd !== undefined) this.report(rule, `"${text}" contains ${odd}; retype it`);
+    return odd === undefined;
+  }
+
+  /** Reads true or false, also as yes, no, on or off. */
   boolean(): boolean | undefined {
     const value = this.#scalar();
-    return typeof value === "boolean" ? value : this.#mismatch("true or false");
+    if (typeof value === "boolean") return value;
+    if (TRUE.test(String(value))) return true;
+    return FALSE.test(String(value)) ? false : this.#mismatch("true or false");
   }
 
   /** Reads an integer from 0 to 4294967295. */
   unsigned(): number | undefined {
-    const value = this.#scalar();
+    const given = this.#scalar();
+    const value = typeof given === "string" && /^\d+$/.test(given) ? Number(given) : given;
     if (typeof value !== "number" || !Number.isInteger(value) || value < 0 || value > 0xffffffff) {
       return this.#mismatch("a whole number from 0 to 4294967295");
     }
@@ -139,13 +164,17 @@ export class Cursor {
     const map = this.#node;
     if (!isMap<ParsedNode, ParsedNode | null>(map)) return undefined;
     const pair = map.items.find((item) => isScalar(item.key) && item.key.value === key);
-    const value = isScalar(pair?.value) ? pair.value.value : undefined;
-    return typeof value === "string" ? value : undefined;
+    return scalarText(pair?.value);
   }
 
-  /** True if this node is a string. Distinguishes a shorthand from a structured value. */
+  /** True for any scalar but null. Distinguishes a shorthand from a structured value. */
   get isText(): boolean {
-    return typeof this.#scalar() === "string";
+    return scalarText(this.#node) !== undefined;
+  }
+
+  /** True for null and for blank text. */
+  get isEmpty(): boolean {
+    return this.#node === null || this.#scalar() === null || scalarText(this.#node)?.trim() === "";
   }
 
   /** True if this node is a list. */
@@ -165,11 +194,11 @@ export class Cursor {
     const seen = new Set<string>();
     return map.items.flatMap((pair) => {
       const offset = pair.key.range[0];
-      if (!isScalar(pair.key) || typeof pair.key.value !== "string") {
+      const key = isScalar(pair.key) ? (scalarText(pair.key) ?? pair.key.source) : undefined;
+      if (key === undefined) {
         const cursor = new Cursor(this.#reading, pair.key, this.path, offset);
-        return cursor.report("type", "a key must be text; write it in quotes") ?? [];
+        return cursor.report("type", "a key must be text") ?? [];
       }
-      const key = pair.key.value;
       if (seen.has(key)) {
         const at = this.#reading.counter.linePos(offset).line;
         this.#reading.findings.push({
@@ -195,7 +224,6 @@ function describeNode(node: ParsedNode | null): string {
   if (node === null) return "empty";
   if (isMap(node)) return "a map";
   if (isSeq(node)) return "a list";
-  if (isAlias(node)) return "an alias, which documents may not use";
-  const value = node.value;
+  const value = isScalar(node) ? node.value : null;
   return value === null ? "empty" : typeof value === "string" ? "text" : `a ${typeof value}`;
 }

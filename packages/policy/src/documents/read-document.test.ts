@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { pathOf, readPath } from "./document.ts";
 import { readDocument, readDocuments } from "./read-document.ts";
-import { documentCostFinding, parseShallow } from "./yaml-cost.ts";
+import { documentCostFinding } from "./yaml-cost.ts";
 
 const RULESET = `kind: Ruleset
 name: web-to-db
@@ -23,15 +23,6 @@ const summary = (text: string) =>
   readDocument(text, "f.yaml").findings.map(({ line, path, rule }) => `${line} ${path} ${rule}`);
 
 describe("the cost of reading a document", { timeout: 120_000 }, () => {
-  it.each(["[", "{a: ", "- ", "? "])("stops parsing at the depth limit for %j", (opener) => {
-    // The parser reports each line break that it reaches.
-    const lines: number[] = [];
-    const text = `${opener.repeat(200_000)}\n`;
-    expect(parseShallow(text, (offset) => lines.push(offset))).toEqual({ tooDeepAt: 0 });
-    expect(lines).toEqual([0]);
-    expect(summary(text)).toEqual(["1  document-depth"]);
-  });
-
   it("refuses too many tokens, but not the largest group that a rule can use", () => {
     const group = `kind: AddressGroup\nname: a\ncidrs:\n${"- 1.2.3.0/24\n".repeat(65_536)}`;
     expect(documentCostFinding(group, "f.yaml")).toBeUndefined();
@@ -102,14 +93,14 @@ describe("readDocument", () => {
 
   it("reports unknown, missing and duplicate keys and wrong types together, each with its line", () => {
     const text = `kind: Ruleset
-name: 7
+name: [7]
 scoped: app=db
 rules:
   - peers: none
     peers: []
-    enabled: "yes"
+    enabled: maybe
     entries:
-      - ports: [22.5, true]
+      - ports: [{}, null]
 `;
     expect(summary(text)).toEqual([
       "3 scoped key-unknown",
@@ -124,22 +115,13 @@ rules:
     ]);
   });
 
-  it("explains that a value YAML reads as a number must be text", () => {
-    const [finding] = readDocument(
-      "kind: Inventory\nname: a\nworkload: a\nlabels: {v: 1.10}",
-      "f",
-    ).findings;
-    expect(finding?.path).toBe("labels[v]");
-    expect(finding?.message).toMatch(/must be text, but is a number/);
-  });
-
   it.each([
     ["", "1  document-count"],
     ["kind: Service", "1  key-required\n1  key-required"],
     ["name: x", "1  kind"],
     ["kind: Servise\nname: x", "1 kind kind"],
     ["- a\n- b", "1  kind"],
-    ["kind: Service\nname: *x\nentries: []", "2 name type"],
+    ["kind: Service\nname: *x\nentries: []", "2  yaml"],
     ["kind: Service\nname: !secret x\nentries: []", "2  yaml"],
     ["kind: Service\nname: [x\nentries: []", "3  yaml"],
     [

@@ -1,18 +1,18 @@
-import { Composer, type CST, LineCounter, type Document as YamlDocument } from "yaml";
+import { parseYaml, readWithRepair, type YamlDocument, type YamlProblem } from "@ringwall/reader";
 import type { Finding, FindingRule } from "../finding.ts";
 import { LIMITS } from "../limits.ts";
 import { Cursor, type ParseState } from "./cursor.ts";
 import { DOCUMENT_TYPES, type Document, isDocumentKind } from "./document.ts";
 import { readShape } from "./shapes.ts";
-import { DEPTH_MESSAGE, parseShallow } from "./yaml-cost.ts";
 
 /** Maximum findings reported per document. One extra finding says how many were omitted. */
 const FINDINGS_PER_DOCUMENT = 1_000;
 
-/**
- * Matches a Git merge conflict marker. The YAML parser's own error would not mention the conflict.
- */
-const CONFLICT = /^<{7}(?=[ \r\n])/m;
+const RULE_OF_PROBLEM: Readonly<Record<YamlProblem["code"], FindingRule>> = {
+  syntax: "yaml",
+  depth: "document-depth",
+  size: "document-size",
+};
 
 /** A document with its source file and line numbers. */
 export interface LocatedDocument {
@@ -37,7 +37,7 @@ export interface DocumentsResult {
 
 /**
  * Strictly parses a file that must hold exactly one document. Unknown, missing or duplicate keys,
- * wrong types, aliases, tags, and excessive size or depth are reported as findings with file, line
+ * wrong types, unknown tags, and excessive size or depth are reported as findings with file, line
  * and path.
  */
 export function readDocument(text: string, file: string): DocumentResult {
@@ -59,54 +59,37 @@ export function readDocument(text: string, file: string): DocumentResult {
 
 /** Reads a file that may hold several documents, separated by `---`; empty ones are skipped. */
 export function readDocuments(text: string, file: string): DocumentsResult {
-  const refuse = (rule: FindingRule, message: string, line = 1): DocumentsResult => ({
-    documents: [],
-    findings: [{ file, line, path: "", rule, message }],
-  });
   if (sizeOf(text) > LIMITS.commitBytes) {
-    return refuse("document-size", sizeMessage("file", sizeOf(text), LIMITS.commitBytes));
+    const message = sizeMessage("file", sizeOf(text), LIMITS.commitBytes);
+    return {
+      documents: [],
+      findings: [{ file, line: 1, path: "", rule: "document-size", message }],
+    };
   }
-  const conflict = text.search(CONFLICT);
-  if (conflict >= 0) {
-    const line = text.slice(0, conflict).split("\n").length;
-    return refuse("yaml", "unresolved merge conflict; resolve it", line);
-  }
-  const counter = new LineCounter();
-  const tokens = parseShallow(text, counter.addNewLine);
-  if (!Array.isArray(tokens)) {
-    return refuse("document-depth", DEPTH_MESSAGE, counter.linePos(tokens.tooDeepAt).line);
-  }
-  const deep = tokens.find((token) => depthOf(token) > LIMITS.documentDepth);
-  if (deep !== undefined) {
-    return refuse("document-depth", DEPTH_MESSAGE, counter.linePos(deep.offset).line);
-  }
+  const { documents, problems } = readWithRepair(text, (source) => readAll(source, file));
+  return { documents, findings: problems };
+}
+
+function readAll(
+  text: string,
+  file: string,
+): { readonly documents: readonly LocatedDocument[]; readonly problems: readonly Finding[] } {
+  const { documents: parsed, counter, refusal } = parseYaml(text);
   const documents: LocatedDocument[] = [];
-  const findings: Finding[] = [];
-  // `Cursor` detects duplicate keys instead, because the library's check takes quadratic time.
-  const composer = new Composer({ lineCounter: counter, uniqueKeys: false, prettyErrors: false });
-  for (const parsed of withoutStackTraces(() => [...composer.compose(tokens)])) {
+  const problems = refusal === undefined ? [] : [toFinding(refusal, file)];
+  for (const each of parsed) {
     const reading: ParseState = { file, counter, findings: [], lines: new Map() };
-    const document = readParsed(parsed, text, reading);
-    for (const finding of firstFindings(reading.findings)) findings.push(finding);
+    const document = readParsed(each, text, reading);
+    for (const finding of firstFindings(reading.findings)) problems.push(finding);
     if (document !== undefined && reading.findings.length === 0) {
       documents.push({ document, file, lines: reading.lines });
     }
   }
-  return { documents, findings };
+  return { documents, problems };
 }
 
-/**
- * Runs `work` with stack traces disabled. The YAML library creates an Error for each syntax error,
- * and capturing their stacks dominates the cost.
- */
-function withoutStackTraces<Result>(work: () => Result): Result {
-  const { stackTraceLimit } = Error;
-  Error.stackTraceLimit = 0;
-  try {
-    return work();
-  } finally {
-    Error.stackTraceLimit = stackTraceLimit;
-  }
+function toFinding({ line, code, message }: YamlProblem, file: string): Finding {
+  return { file, line, path: "", rule: RULE_OF_PROBLEM[code], message };
 }
 
 function firstFindings(findings: readonly Finding[]): readonly Finding[] {
@@ -117,7 +100,7 @@ function firstFindings(findings: readonly Finding[]): readonly Finding[] {
 }
 
 function readParsed(
-  parsed: YamlDocument.Parsed,
+  { tree: parsed, problems }: YamlDocument,
   text: string,
   reading: ParseState,
 ): Document | undefined {
@@ -126,14 +109,8 @@ function readParsed(
   if (size > LIMITS.documentBytes) {
     return root.report("document-size", sizeMessage("document", size, LIMITS.documentBytes));
   }
-  for (const problem of [...parsed.errors, ...parsed.warnings]) {
-    const { line } = reading.counter.linePos(problem.pos[0]);
-    const { file } = reading;
-    reading.findings.push({ file, line, path: "", rule: "yaml", message: problem.message });
-  }
-  const range = parsed.contents?.range;
-  const empty = range === undefined || range[0] === range[1];
-  if (reading.findings.length > 0 || empty) return undefined;
+  for (const problem of problems) reading.findings.push(toFinding(problem, reading.file));
+  if (problems.length > 0) return undefined;
   const kind = readKind(root);
   return kind === undefined ? undefined : readShape(kind, root);
 }
@@ -145,26 +122,6 @@ function readKind(root: Cursor) {
   return written === undefined
     ? root.report("kind", `key "kind" is missing or not text; known kinds are ${known}`)
     : root.report("kind", `unknown kind "${written}"; known kinds are ${known}`, "kind");
-}
-
-/** Returns the maximum nesting depth. Iterative, so untrusted input cannot overflow the stack. */
-function depthOf(token: CST.Token): number {
-  let deepest = 0;
-  const stack: { token: CST.Token; depth: number }[] = [{ token, depth: 0 }];
-  for (let top = stack.pop(); top !== undefined; top = stack.pop()) {
-    const { token: current, depth } = top;
-    deepest = Math.max(deepest, depth);
-    if (current.type === "document" && current.value !== undefined) {
-      stack.push({ token: current.value, depth });
-    } else if ("items" in current) {
-      for (const item of current.items) {
-        for (const inner of [item.key, item.value]) {
-          if (inner) stack.push({ token: inner, depth: depth + 1 });
-        }
-      }
-    }
-  }
-  return deepest;
 }
 
 function sizeOf(text: string): number {

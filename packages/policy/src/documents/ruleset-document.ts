@@ -6,10 +6,11 @@ import type { PeerSpec, RuleSpec, RulesetSpec } from "../model.ts";
  * the map form cannot express `!=` or `*`.
  */
 export function rulesetDocument(spec: RulesetSpec): Record<string, unknown> {
-  const { name, enabled, tier, priority, scope, rules, outbound } = spec;
+  const { name, description, enabled, tier, priority, scope, rules, outbound } = spec;
   const fields = {
     kind: "Ruleset",
     name,
+    description,
     enabled,
     tier,
     priority,

@@ -1,6 +1,7 @@
 import { LabelsError, parseWildcardSelector } from "@ringwall/labels";
 import { isWorkloadId } from "@ringwall/wire";
 import { isAddress, isCidr } from "../cidr.ts";
+import type { FindingRule } from "../finding.ts";
 import type {
   ActionName,
   ConnectionTestSpec,
@@ -15,8 +16,16 @@ import type {
 } from "../model.ts";
 import type { Cursor, Reader, Shape } from "./cursor.ts";
 import type { Document, DocumentKind, DocumentSpecs } from "./document.ts";
+import { completePrefix, listOrText, readPorts, shortEntry } from "./short-forms.ts";
 
 const text = (cursor: Cursor) => cursor.text();
+const word = (rule: FindingRule) => (cursor: Cursor) => cursor.word(rule);
+const paddedWord = (rule: FindingRule) => (cursor: Cursor) => cursor.paddedWord(rule);
+const description = (cursor: Cursor) => (cursor.isEmpty ? undefined : cursor.text());
+const labels = (cursor: Cursor) =>
+  cursor.record((value, key) =>
+    value.checkCharacters(key, "label-key") ? value.word("label-value") : undefined,
+  );
 const boolean = (cursor: Cursor) => cursor.boolean();
 const tags = (cursor: Cursor) => cursor.record(text);
 const requiredKey = <Value>(read: Reader<Value>) => ({ read });
@@ -32,9 +41,10 @@ const map =
 /** A selector: a map from keys to a value or a list of values, or the text form. */
 function selector(cursor: Cursor): SelectorSpec | undefined {
   if (!cursor.isText) {
-    const terms = cursor.record((values) => {
-      if (values.isList) return values.list(text);
-      const value = values.text();
+    const terms = cursor.record((values, key) => {
+      if (!values.checkCharacters(key, "label-key")) return undefined;
+      if (values.isList) return values.list(word("label-value"));
+      const value = values.word("label-value");
       return value === undefined ? undefined : [value];
     });
     // These keys represent operators, which only the text form may produce.
@@ -84,29 +94,43 @@ function party(cursor: Cursor): PartySpec | undefined {
   return workloads && { workloads };
 }
 
-const textOrDigits = (cursor: Cursor) => cursor.textOrDigits();
-const entries = list(
-  map<EntrySpec>({
-    protocol: requiredKey(textOrDigits),
-    ports: list(textOrDigits),
-    types: list(textOrDigits),
-  }),
-);
+/** Reads a protocol with its ports: a map, or text such as `tcp/22`. */
+function entry(cursor: Cursor): EntrySpec | undefined {
+  if (cursor.isText) {
+    const given = cursor.text() ?? "";
+    const message = `"${given}" is not a protocol and port; write tcp/22, or a map with protocol and ports`;
+    return shortEntry(given) ?? cursor.report("type", message);
+  }
+  return cursor.fields<EntrySpec>({
+    protocol: requiredKey(paddedWord("protocol")),
+    ports: (ports) => readPorts(ports, cursor.peekText("protocol") ?? ""),
+    types: listOrText(paddedWord("icmp-type")),
+  });
+}
+
+function prefix(cursor: Cursor): string | undefined {
+  const given = cursor.paddedWord("cidr");
+  return given === undefined ? undefined : completePrefix(given);
+}
+
+const entries = list(entry);
+const prefixes = listOrText(paddedWord("cidr"), completePrefix);
 const peer = map<PeerSpec>({
   workloads: selector,
-  addressGroup: text,
-  cidr: text,
-  except: list(text),
+  addressGroup: word("address-group-unknown"),
+  cidr: prefix,
+  except: prefixes,
 });
 
 const rule = map<RuleSpec>({
-  id: text,
+  id: word("id"),
   name: text,
+  description,
   enabled: boolean,
-  direction: text,
+  direction: paddedWord("direction"),
   action,
   peers: requiredKey(list(peer)),
-  services: list(text),
+  services: listOrText(word("service-unknown")),
   entries,
 });
 
@@ -118,14 +142,15 @@ const split = map<SplitSpec>({
 const test = map<ConnectionTestSpec>({
   from: requiredKey(party),
   to: requiredKey(party),
-  allowed: list(text),
-  denied: list(text),
+  allowed: listOrText(paddedWord("test-ports")),
+  denied: listOrText(paddedWord("test-ports")),
 });
 
 /** Schema of each document kind, without the `kind` key. */
 const SHAPES: { readonly [Kind in DocumentKind]: Shape<DocumentSpecs[Kind]> } = {
   Ruleset: {
-    name: requiredKey(text),
+    name: requiredKey(word("name")),
+    description,
     enabled: boolean,
     tier,
     priority: (priority) => priority.unsigned(),
@@ -133,26 +158,33 @@ const SHAPES: { readonly [Kind in DocumentKind]: Shape<DocumentSpecs[Kind]> } = 
     rules: list(rule),
     outbound: list(rule),
   },
-  Service: { name: requiredKey(text), entries: requiredKey(entries) },
-  AddressGroup: { name: requiredKey(text), cidrs: requiredKey(list(text)) },
+  Service: { name: requiredKey(word("name")), description, entries: requiredKey(entries) },
+  AddressGroup: { name: requiredKey(word("name")), description, cidrs: requiredKey(prefixes) },
   TrafficRoute: {
     mesh: text,
-    namespace: text,
-    name: requiredKey(text),
+    namespace: word("name"),
+    name: requiredKey(word("name")),
+    description,
     sources: requiredKey(list(tags)),
     destinations: requiredKey(list(tags)),
     split: requiredKey(list(split)),
   },
   Inventory: {
-    name: requiredKey(text),
-    workload: text,
+    name: requiredKey(word("name")),
+    description,
+    workload: word("workload-id"),
     selector,
-    labels: tags,
+    labels,
     mode,
-    outbounds: list(text),
+    outbounds: listOrText(text),
   },
-  AlertSink: { name: requiredKey(text), url: requiredKey(text), events: list(text) },
-  ConnectionTests: { name: requiredKey(text), tests: requiredKey(list(test)) },
+  AlertSink: {
+    name: requiredKey(word("name")),
+    description,
+    url: requiredKey(text),
+    events: listOrText(text),
+  },
+  ConnectionTests: { name: requiredKey(word("name")), description, tests: requiredKey(list(test)) },
 };
 
 /** Reads a document of the given kind. Returns undefined, with a finding, if it is not a map. */

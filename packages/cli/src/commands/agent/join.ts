@@ -6,6 +6,7 @@ import { OperatorError } from "@ringwall/client";
 import { KeysError, parseJoinToken, withPendingKey, writeLogin } from "@ringwall/keys";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command, Option } from "commander";
+import { decodeInput } from "../../input/read-input.ts";
 import { readStandardInput } from "../../input/standard-input.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 
@@ -81,7 +82,7 @@ function noteLogger(session: Session) {
 async function readJoinLine(session: Session, file: string | undefined): Promise<string> {
   if (file !== undefined) {
     if (!existsSync(file)) throw new OperatorError("usage", `${file} does not exist`);
-    return readFileSync(file, "utf8");
+    return decodeInput(file, readFileSync(file));
   }
   return (
     session.context.environment.RINGWALL_JOIN ||

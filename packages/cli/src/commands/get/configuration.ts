@@ -1,4 +1,5 @@
 import {
+  authoredRuleName,
   count,
   effectiveFile,
   type LiveTree,
@@ -16,13 +17,19 @@ import type {
   Tags,
   TrafficRouteSpec,
 } from "@ringwall/policy";
+import { authoredRules } from "@ringwall/policy";
 import { SERVICE_TAG } from "@ringwall/routes";
 import { Command } from "commander";
+import { type Described, descriptionLines } from "../../output/descriptions.ts";
 import { labelText } from "../../output/labels.ts";
 import type { Out } from "../../output/out.ts";
 import { entryText, needsOrder, rulesetLines } from "../../output/rulesets.ts";
 import type { Column } from "../../output/table.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
+
+interface DocumentSpec {
+  readonly description?: string;
+}
 
 /** Describes how to list one kind of configuration document. */
 interface Listing<Spec> {
@@ -32,6 +39,8 @@ interface Listing<Spec> {
   readonly key: (spec: Spec) => string;
   readonly path: (key: string) => string;
   readonly columns: readonly Column<Spec>[];
+  /** The descriptions of a document's parts. */
+  readonly parts?: (spec: Spec) => Described[];
   /** Formats the documents if `columns` cannot show them; otherwise returns undefined. */
   readonly details?: (
     out: Out,
@@ -59,6 +68,11 @@ const RULESETS: Listing<RulesetSpec> = {
       flexible: true,
     },
   ],
+  parts: (spec) =>
+    authoredRules(spec).map((each) => [
+      `${spec.name}/${authoredRuleName(each)}`,
+      each.rule.description,
+    ]),
   details: (out, specs, layer) =>
     specs.some(needsOrder) ? rulesetLines(out, specs, layer) : undefined,
 };
@@ -151,7 +165,10 @@ export function getConfigurationCommands(context: CommandContext): Command[] {
   ];
 }
 
-function listingCommand<Spec>(context: CommandContext, listing: Listing<Spec>): Command {
+function listingCommand<Spec extends DocumentSpec>(
+  context: CommandContext,
+  listing: Listing<Spec>,
+): Command {
   return new Command(listing.name)
     .summary(listing.summary)
     .description(`Lists the live ${listing.summary}, and the layer of each.`)
@@ -161,7 +178,7 @@ function listingCommand<Spec>(context: CommandContext, listing: Listing<Spec>): 
     );
 }
 
-async function list<Spec>(
+async function list<Spec extends DocumentSpec>(
   session: Session,
   listing: Listing<Spec>,
   names: readonly string[],
@@ -183,9 +200,16 @@ async function list<Spec>(
     commit: tree.head?.inputs?.configSequence ?? 0n,
     [listing.name]: chosen.map((spec) => ({ ...spec, layer: layer(spec) })),
   };
+  const descriptions = descriptionLines(
+    chosen.flatMap((spec): Described[] => [
+      [listing.key(spec), spec.description],
+      ...(listing.parts?.(spec) ?? []),
+    ]),
+  );
   out.result(document, () => [
     ...(listing.details?.(out, chosen, layer) ??
       out.table([...listing.columns, { title: "LAYER", cell: layer }], chosen)),
+    ...(descriptions.length === 0 ? [] : ["", ...descriptions, ""]),
     out.paint.dim(
       count(chosen.length, listing.name === "inventory" ? "unit" : listing.name.slice(0, -1)),
     ),

@@ -1,3 +1,5 @@
+import { FIRST_ORDERED_SEED } from "./schedule/ordered-rules.ts";
+
 /** One simulation of the corpus. */
 export interface CorpusEntry {
   readonly seed: number;
@@ -93,7 +95,7 @@ const FOUND_LATE: readonly (readonly [seed: number, steps: number])[] = [
 
 /**
  * Returns the corpus in run order: regression seeds, seeds with 64 partitions, a range of
- * single-server seeds and a range of cluster seeds.
+ * single-server seeds, a range of cluster seeds and a range with ordered rules.
  */
 export function corpus(): readonly CorpusEntry[] {
   const onOneServer = [
@@ -110,6 +112,12 @@ export function corpus(): readonly CorpusEntry[] {
     ...onOneServer.map((entry) => ({ ...entry, singleServer: true })),
     ...Array.from({ length: 6 }, (_, index) => ({
       seed: 2001 + index,
+      steps: 200,
+      partitions: 4,
+      singleServer: false,
+    })),
+    ...Array.from({ length: 8 }, (_, index) => ({
+      seed: FIRST_ORDERED_SEED + index,
       steps: 200,
       partitions: 4,
       singleServer: false,

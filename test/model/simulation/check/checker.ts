@@ -5,6 +5,7 @@ import type { SimBus } from "@ringwall/testkit";
 import { type Inputs, RenderBatchSchema } from "@ringwall/wire";
 import type { Host, HostWatcher } from "../host/host.ts";
 import { ConfigOracle } from "./config-oracle.ts";
+import { checkExpiry } from "./expiry-checks.ts";
 import { hex, short } from "./hex.ts";
 import { HostChecks } from "./host-checks.ts";
 import { inputsText, isBelow } from "./inputs.ts";
@@ -183,9 +184,13 @@ export class Checker implements HostWatcher {
       case "CONFIG":
         this.config.take(record);
         break;
-      case "REGISTRY":
+      case "REGISTRY": {
+        const before = new Map(this.registry.current);
         this.registry.take(record);
+        const tree = this.config.tree(this.config.head);
+        if (tree !== undefined) checkExpiry(tree.configuration, before, this.registry.current);
         break;
+      }
       case "RENDERED":
         if (record.subject === this.#bus.names.renderedUnchanged) {
           this.#unchanged.take(record);

@@ -6,6 +6,8 @@ import { AckStatus, type Down, UpSchema } from "@ringwall/wire";
 import type { Host } from "../host/host.ts";
 import { hex, short } from "./hex.ts";
 import { inputsText, isBelow } from "./inputs.ts";
+import { describeOpenness, opennessOf } from "./openness.ts";
+import { passing } from "./passing.ts";
 import type { VersionOracle } from "./version-oracle.ts";
 import { Violation } from "./violation.ts";
 
@@ -85,6 +87,7 @@ export class HostChecks {
       const words = `${host.workload} acknowledges version ${version} of epoch ${epoch}`;
       throw new Violation("I1", `${words}, which is not on its disk and in force`);
     }
+    this.#checkVerdicts(host, stored);
     const memory = this.#memoryOf(host);
     const { acked } = memory;
     if (acked !== undefined && isOlder({ epoch, version }, acked)) {
@@ -92,6 +95,16 @@ export class HostChecks {
       throw new Violation("I1", `${words} ${acked.epoch}/${acked.version}`);
     }
     memory.acked = { epoch, version };
+  }
+
+  /** Checks that the kernel passes exactly the probes that the acknowledged policy allows. */
+  #checkVerdicts({ workload, kernel }: Host, { body, digest }: Down): void {
+    if (body.case !== "snapshot") return;
+    const wrong = passing(kernel.table) ^ opennessOf(body.value);
+    if (wrong !== 0n) {
+      const words = `the rules of ${workload} disagree with its policy ${short(hex(digest))}`;
+      throw new Violation("I2", `${words}: ${describeOpenness(wrong)}`);
+    }
   }
 
   #memoryOf(host: Host): Memory {

@@ -1,10 +1,10 @@
-import type { Configuration, WorkloadSpec } from "@ringwall/policy";
-import { EnforcementMode, type Inputs } from "@ringwall/wire";
+import type { ActionName, Configuration, RuleSpec, WorkloadSpec } from "@ringwall/policy";
+import type { Inputs } from "@ringwall/wire";
 import { renderByDefinition } from "../../../support/oracle/render.ts";
 import type { Host } from "../host/host.ts";
 import type { ConfigOracle, TreeState } from "./config-oracle.ts";
 import { hex, short } from "./hex.ts";
-import { ALL_OPEN, describeOpenness, type Openness, opennessOf } from "./openness.ts";
+import { ALL_OPEN, describeOpenness, type Openness, opennessOfBody } from "./openness.ts";
 import { passing } from "./passing.ts";
 import type { RegistryOracle } from "./registry-oracle.ts";
 import { Violation } from "./violation.ts";
@@ -125,7 +125,7 @@ export class OpeningChecks {
       if ((opened & ~declared) === 0n) return;
     }
     const what = describeOpenness(opened & ~declared);
-    throw new Violation("I11", `${words} and lets in what nobody declared since: ${what}`);
+    throw new Violation("I11", `${words} and passes what nobody declared since: ${what}`);
   }
 
   /**
@@ -148,23 +148,40 @@ export class OpeningChecks {
       spec: { ...spec, id: `${spec.id}_${index}`, presence: "live" as const, enforced: true },
     }));
     const configuration = withUnitsOf(tree.configuration, forms);
-    const { heads } = renderByDefinition(
-      configuration,
-      forms.map(({ spec }) => spec),
-    );
     const open = new Map<string, Openness>();
-    for (const { of, spec } of forms) {
-      const head = heads.get(spec.id);
-      if (head?.kind === "body") {
-        open.set(
-          of,
-          (open.get(of) ?? 0n) |
-            opennessOf({ mode: EnforcementMode.ENFORCED, inboundRules: head.rules }),
-        );
+    for (const variant of mostOpenVariants(configuration)) {
+      const { heads } = renderByDefinition(
+        variant,
+        forms.map(({ spec }) => spec),
+      );
+      for (const { of, spec } of forms) {
+        const head = heads.get(spec.id);
+        if (head?.kind === "body") open.set(of, (open.get(of) ?? 0n) | opennessOfBody(head));
       }
     }
     return open;
   }
+}
+
+/**
+ * A deny rule is most open when its selectors match nobody. A pass rule can open by matching an address
+ * and by not matching it, so both cases are returned.
+ */
+function mostOpenVariants(configuration: Configuration): Configuration[] {
+  if (configuration.rulesets.every(({ tier }) => tier === undefined)) return [configuration];
+  const withoutSelectors = (...actions: readonly ActionName[]): Configuration => {
+    const strip = (rule: RuleSpec): RuleSpec =>
+      actions.includes(rule.action ?? "allow")
+        ? { ...rule, peers: rule.peers.filter(({ workloads }) => workloads === undefined) }
+        : rule;
+    const rulesets = configuration.rulesets.map(({ rules, outbound, ...rest }) => ({
+      ...rest,
+      ...(rules && { rules: rules.map(strip) }),
+      ...(outbound && { outbound: outbound.map(strip) }),
+    }));
+    return { ...configuration, rulesets };
+  };
+  return [withoutSelectors("deny"), withoutSelectors("deny", "pass")];
 }
 
 interface Form {

@@ -1,8 +1,17 @@
 import { BlockList, isIPv6 } from "node:net";
-import { EnforcementMode, Protocol } from "@ringwall/wire";
+import { assemble, decide, rulesInOrder } from "@ringwall/rendered";
+import {
+  EnforcementMode,
+  Protocol,
+  protocolName,
+  protocolOfIpNumber,
+  RuleDirection,
+  type WorkloadPolicy,
+} from "@ringwall/wire";
+import type { OracleBody } from "../../../support/oracle/render.ts";
 import { PROBE_PORTS, PROBE_SOURCES } from "../schedule/estate.ts";
 
-/** A bit set of allowed probes. A probe is a source address, a protocol and a port. */
+/** A bit set of allowed probes. A probe is a direction, a peer address, a protocol and a port. */
 export type Openness = bigint;
 
 /** An inclusive port range. */
@@ -11,105 +20,110 @@ export interface PortSpan {
   readonly end: number;
 }
 
-const PORTED = [Protocol.TCP, Protocol.UDP] as const;
-const PER_SOURCE = PORTED.length * PROBE_PORTS.length + 1;
+const GRE = 47;
 
-/** The set of all probes. */
-export const ALL_OPEN: Openness = (1n << BigInt(PER_SOURCE * PROBE_SOURCES.length)) - 1n;
+const SERVICES: readonly { readonly protocol: Protocol; readonly port: number }[] = [
+  ...PROBE_PORTS.map((port) => ({ protocol: Protocol.TCP, port })),
+  ...PROBE_PORTS.map((port) => ({ protocol: Protocol.UDP, port })),
+  { protocol: Protocol.ICMP, port: 0 },
+  { protocol: protocolOfIpNumber(GRE), port: 0 },
+];
+const PER_DIRECTION = SERVICES.length * PROBE_SOURCES.length;
 
-/** Cache of `sourcesOf`, shared by all seeds that run in this process. */
-const sourcesByCidr = new Map<string, bigint>();
+/** All probes of one direction. */
+export const ONE_DIRECTION: Openness = (1n << BigInt(PER_DIRECTION)) - 1n;
 
-/** The policy fields that determine which inbound traffic is allowed. */
-export interface InboundPolicy {
-  readonly mode: EnforcementMode;
-  readonly inboundRules: readonly {
-    readonly protocol: Protocol;
-    readonly ports: readonly PortSpan[];
-    readonly peerCidrs: readonly string[];
-  }[];
+/** Joins the probes of each direction into one set. */
+export function bothDirections(inbound: Openness, outbound: Openness): Openness {
+  return inbound | (outbound << BigInt(PER_DIRECTION));
 }
 
+/** The set of all probes. */
+export const ALL_OPEN: Openness = bothDirections(ONE_DIRECTION, ONE_DIRECTION);
+
+/** All peer addresses. Each is represented by the bit of its first probe. */
+export const ALL_PEERS: Openness = PROBE_SOURCES.reduce(
+  (peers, _, index) => peers | (1n << BigInt(index * SERVICES.length)),
+  0n,
+);
+
+/** Caches, shared by all seeds that run in this process. */
+const peersByCidr = new Map<string, bigint>();
+const opennessByDigest = new Map<string, Openness>();
+
 /** Returns the probes that a policy allows. */
-export function opennessOf(policy: InboundPolicy | undefined): Openness {
-  if (policy?.mode !== EnforcementMode.ENFORCED) return ALL_OPEN;
-  let open = 0n;
-  for (const rule of policy.inboundRules) {
-    let sources = 0n;
-    for (const cidr of rule.peerCidrs) sources |= sourcesOf(cidr);
-    open |= probesOf(sources, rule.protocol, rule.ports);
+export function opennessOf(policy: WorkloadPolicy): Openness {
+  if (policy.mode !== EnforcementMode.ENFORCED) return ALL_OPEN;
+  return bothDirections(
+    allowedProbes(policy, RuleDirection.INBOUND),
+    allowedProbes(policy, RuleDirection.OUTBOUND),
+  );
+}
+
+/** Like `opennessOf`, for a body of the reference renderer. */
+export function opennessOfBody({ digest, objects }: OracleBody): Openness {
+  let open = opennessByDigest.get(digest);
+  if (open === undefined) {
+    const manifest = objects.get(digest) ?? new Uint8Array();
+    open = opennessOf(assemble(manifest, (name) => objects.get(name), 0n));
+    opennessByDigest.set(digest, open);
   }
   return open;
 }
 
-/** All probe sources. Each is represented by the bit of its first probe. */
-export const ALL_SOURCES: Openness = PROBE_SOURCES.reduce(
-  (sources, _, index) => sources | (1n << BigInt(index * PER_SOURCE)),
-  0n,
-);
+function allowedProbes(policy: WorkloadPolicy, direction: RuleDirection): Openness {
+  const rules = rulesInOrder(policy, direction).map((rule) => ({
+    ...rule,
+    peers: rule.peerCidrs.reduce((peers, cidr) => peers | peersOf(cidr), 0n),
+  }));
+  return SERVICES.reduce((open, service, index) => {
+    const { allowed } = decide(rules, { direction, ...service }, ALL_PEERS, ({ peers }) => peers);
+    return open | (allowed << BigInt(index));
+  }, 0n);
+}
 
-/** Returns the probes from `sources` to a protocol and ports. Empty `ports` means all ports. */
-export function probesOf(
-  sources: Openness,
-  protocol: Protocol,
-  ports: readonly PortSpan[],
-): Openness {
-  // Each source owns `PER_SOURCE` bits, so multiplying copies the service mask into each source's
-  // bits.
-  return sources * servicesOf(protocol, ports);
+/** Returns one direction's probes for `peers` and a protocol. Empty `ports` means all ports. */
+export function probesOf(peers: Openness, wanted: Protocol, ports: readonly PortSpan[]): Openness {
+  return SERVICES.reduce((probes, { protocol, port }, index) => {
+    const hasPort =
+      ports.length === 0 || ports.some(({ start, end }) => start <= port && port <= end);
+    const matches = wanted === Protocol.ANY || (wanted === protocol && hasPort);
+    return matches ? probes | (peers << BigInt(index)) : probes;
+  }, 0n);
 }
 
 /** Formats the first four probes of a set for messages. */
 export function describeOpenness(open: Openness): string {
-  const found: string[] = [];
-  for (const [index, source] of PROBE_SOURCES.entries()) {
-    for (let service = 0; service < PER_SOURCE && found.length < 4; service += 1) {
-      if ((open >> BigInt(index * PER_SOURCE + service)) & 1n) {
-        found.push(`${source} ${serviceName(service)}`);
+  const probes = ["from", "to"].flatMap((direction) =>
+    PROBE_SOURCES.flatMap((peer) =>
+      SERVICES.map(
+        ({ protocol, port }) =>
+          `${direction} ${peer} ${protocolName(protocol)}${port ? `/${port}` : ""}`,
+      ),
+    ),
+  );
+  return probes
+    .filter((_, bit) => (open >> BigInt(bit)) & 1n)
+    .slice(0, 4)
+    .join(", ");
+}
+
+/** Returns the peer addresses inside a CIDR. Each is represented by the bit of its first probe. */
+export function peersOf(cidr: string): bigint {
+  let peers = peersByCidr.get(cidr);
+  if (peers === undefined) {
+    peers = 0n;
+    const [address = "", length] = cidr.split("/");
+    const family = isIPv6(address) ? "ipv6" : "ipv4";
+    const list = new BlockList();
+    list.addSubnet(address, Number(length ?? (family === "ipv6" ? 128 : 32)), family);
+    for (const [index, peer] of PROBE_SOURCES.entries()) {
+      // BlockList would match an IPv4 address against `::/0`, as an IPv4-mapped address.
+      if (isIPv6(peer) === isIPv6(address) && list.check(peer, family)) {
+        peers |= 1n << BigInt(index * SERVICES.length);
       }
     }
+    peersByCidr.set(cidr, peers);
   }
-  return found.join(", ");
-}
-
-function servicesOf(protocol: Protocol, ports: readonly PortSpan[]): bigint {
-  const at = PORTED.findIndex((each) => each === protocol);
-  if (at < 0) return 1n << BigInt(PER_SOURCE - 1);
-  let services = 0n;
-  for (const [index, port] of PROBE_PORTS.entries()) {
-    if (ports.length === 0 || ports.some(({ start, end }) => start <= port && port <= end)) {
-      services |= 1n << BigInt(at * PROBE_PORTS.length + index);
-    }
-  }
-  return services;
-}
-
-function serviceName(service: number): string {
-  if (service === PER_SOURCE - 1) return "icmp";
-  const protocol = service < PROBE_PORTS.length ? "tcp" : "udp";
-  return `${protocol}/${PROBE_PORTS[service % PROBE_PORTS.length]}`;
-}
-
-/** Returns the probe sources inside a CIDR. Each is represented by the bit of its first probe. */
-export function sourcesOf(cidr: string): bigint {
-  let sources = sourcesByCidr.get(cidr);
-  if (sources === undefined) {
-    sources = 0n;
-    const peers = blockList(cidr);
-    for (const [index, source] of PROBE_SOURCES.entries()) {
-      if (peers.check(source, isIPv6(source) ? "ipv6" : "ipv4")) {
-        sources |= 1n << BigInt(index * PER_SOURCE);
-      }
-    }
-    sourcesByCidr.set(cidr, sources);
-  }
-  return sources;
-}
-
-function blockList(cidr: string): BlockList {
-  const list = new BlockList();
-  const [address = "", length] = cidr.split("/");
-  const family = isIPv6(address) ? "ipv6" : "ipv4";
-  list.addSubnet(address, Number(length ?? (family === "ipv6" ? 128 : 32)), family);
-  return list;
+  return peers;
 }

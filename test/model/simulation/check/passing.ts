@@ -1,15 +1,21 @@
-import { Protocol } from "@ringwall/wire";
+import { Protocol, parseProtocol, protocolOfIpNumber } from "@ringwall/wire";
 import type { Table } from "../host/nft-script.ts";
-import { ALL_OPEN, ALL_SOURCES, type Openness, probesOf, sourcesOf } from "./openness.ts";
-
-const INPUT = "input";
+import {
+  ALL_OPEN,
+  ALL_PEERS,
+  bothDirections,
+  ONE_DIRECTION,
+  type Openness,
+  peersOf,
+  probesOf,
+} from "./openness.ts";
 
 /**
- * Rule expressions that never match a probe: probes are new connections, and simulated hosts do no
- * NAT.
+ * Rule expressions that never match a probe: probes are new unicast connections with other hosts, the
+ * agent does not send them, and simulated hosts do no NAT.
  */
 const NEVER =
-  /^(iif "lo"|ct status dnat .*|ct state established,related .*|ct state established ip6? saddr \. .*|(ip6 hoplimit 255 )?icmp(v6)? type .*|ip daddr \S+ igmp type membership-query|.*\b(udp sport|mld-listener)\b.*)$/;
+  /^([io]if "lo".*|fib daddr type local|meta skuid .*|ct status dnat .*|ct state established,related .*|ct state established ip6? saddr \. .*|(ip6 hoplimit 255 )?icmp(v6)? type .*|ip daddr 224\.0\.0\.0\/4 .*|.*\b((tcp|udp) sport|mld-listener)\b.*)$/;
 
 /** Statements that do not filter: counters, marks and conntrack labels. */
 const NO_MATCH = /^(counter|(meta mark|ct label) set \S+)\s*/;
@@ -17,76 +23,73 @@ const NO_MATCH = /^(counter|(meta mark|ct label) set \S+)\s*/;
 /** Cache for expressions that use no sets, shared by all seeds that run in this process. */
 const known = new Map<string, Openness>();
 
+const results = new WeakMap<Table, Openness>();
+
 /**
  * Returns the probes that an nftables table accepts, by evaluating its chains for all probes at
  * once. Throws RangeError for an expression it cannot parse, so that no rule is silently skipped.
  */
 export function passing(table: Table | undefined): Openness {
   if (table === undefined) return ALL_OPEN;
-  const { accepted, left } = walk(table, INPUT, ALL_OPEN);
-  return accepted | left;
+  const through = (chain: string) => {
+    const { accepted, left } = walk(table, chain, ONE_DIRECTION);
+    return accepted | left;
+  };
+  const open = results.get(table) ?? bothDirections(through("input"), through("output"));
+  results.set(table, open);
+  return open;
 }
 
-/** Evaluates one chain. Returns the probes it accepts and those that reach its end. */
+/** Evaluates one chain. Returns the probes it accepts and those that return to its caller. */
 function walk(
   table: Table,
   chain: string,
   packets: Openness,
 ): { readonly accepted: Openness; readonly left: Openness } {
   let accepted = 0n;
+  let returned = 0n;
   let left = packets;
   for (const rule of table.chains.get(chain) ?? []) {
-    const [, match = "", verdict = ""] =
-      /^(.*?)\s*(accept|drop|jump \S+) comment /.exec(rule) ?? [];
+    const [, match = "", verdict = "", target] =
+      /^(.*?)\s*(accept|drop|return|jump|goto)(?: (\S+))? comment /.exec(rule) ?? [];
     const matched = verdict === "" ? 0n : left & matching(table, match);
     if (matched === 0n) continue;
     left &= ~matched;
-    if (verdict === "accept") {
-      accepted |= matched;
-    } else if (verdict !== "drop") {
-      const inner = walk(table, verdict.slice("jump ".length), matched);
+    if (verdict === "accept") accepted |= matched;
+    if (verdict === "return") returned |= matched;
+    if (target !== undefined) {
+      const inner = walk(table, target, matched);
       accepted |= inner.accepted;
-      left |= inner.left;
+      if (verdict === "jump") left |= inner.left;
+      else returned |= inner.left;
     }
   }
-  return { accepted, left };
+  return { accepted, left: left | returned };
 }
 
 function matching(table: Table, match: string): Openness {
-  const [, set, rest] = /^ip6? saddr @(\S+) (.*)$/.exec(match) ?? [];
+  const [, set, rest] = /^ip6? [sd]addr @(\S+) (.*)$/.exec(match) ?? [];
   if (set !== undefined && rest !== undefined) {
-    let sources = 0n;
-    for (const element of table.sets.get(set) ?? []) sources |= sourcesOf(element);
-    return sources === 0n ? 0n : servicesOf(rest, sources);
+    let peers = 0n;
+    for (const element of table.sets.get(set) ?? []) peers |= peersOf(element);
+    return peers === 0n ? 0n : servicesOf(rest, peers);
   }
   let packets = known.get(match);
   if (packets === undefined) {
-    packets = withoutSets(match);
+    packets = NEVER.test(match.replace(/\s*counter$/, "")) ? 0n : servicesOf(match, ALL_PEERS);
     known.set(match, packets);
   }
   return packets;
 }
 
-function withoutSets(match: string): Openness {
-  if (NEVER.test(match.replace(/\s*counter$/, ""))) return 0n;
+const SERVICE = /^(?:meta l4proto (\d+)|(tcp|udp|sctp) dport (\S+|\{.*\}))(?: counter)?$/;
+
+function servicesOf(match: string, peers: Openness): Openness {
   let rest = match;
   while (NO_MATCH.test(rest)) rest = rest.replace(NO_MATCH, "");
-  return rest === "" ? ALL_OPEN : servicesOf(rest, ALL_SOURCES);
-}
-
-const SERVICE = /^(?:meta l4proto (\d+)|(tcp|udp) dport (\S+|\{.*\}))(?: counter)?$/;
-const PROTOCOLS: Readonly<Record<string, Protocol>> = {
-  1: Protocol.ICMP,
-  6: Protocol.TCP,
-  17: Protocol.UDP,
-  58: Protocol.ICMP,
-  tcp: Protocol.TCP,
-  udp: Protocol.UDP,
-};
-
-function servicesOf(match: string, sources: Openness): Openness {
-  const [, number = "", name = number, ports = ""] = SERVICE.exec(match) ?? [];
-  const protocol = PROTOCOLS[name];
+  if (rest === "") return probesOf(peers, Protocol.ANY, []);
+  const [, number, name = "", ports = ""] = SERVICE.exec(rest) ?? [];
+  const protocol = number === undefined ? parseProtocol(name) : protocolOfIpNumber(Number(number));
   if (protocol === undefined) {
     throw new RangeError(`the simulation can't tell what "${match}" matches`);
   }
@@ -94,5 +97,5 @@ function servicesOf(match: string, sources: Openness): Openness {
     start: Number(start),
     end: Number(end),
   }));
-  return probesOf(sources, protocol, spans);
+  return probesOf(peers, protocol, spans);
 }

@@ -1,5 +1,5 @@
 /** The invariants of the design, by number. */
-export type InvariantId = `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11}` | "crash";
+export type InvariantId = `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12}` | "crash";
 
 /** Description of each invariant. */
 export const INVARIANTS: Readonly<Record<InvariantId, string>> = {
@@ -14,6 +14,7 @@ export const INVARIANTS: Readonly<Record<InvariantId, string>> = {
   I9: "an agent never applies another's policy",
   I10: "of two writers exactly one succeeds, and the loser's work is not lost",
   I11: "no loss, wipe, restore or fault makes an enforced host more open",
+  I12: "expiry or revocation never opens: what passes afterwards passed before",
   crash: "no reducer throws",
 };
 

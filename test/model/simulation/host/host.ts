@@ -1,4 +1,5 @@
 import { fromBinary } from "@bufbuild/protobuf";
+import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { type BodyDigest, type Down, DownSchema } from "@ringwall/wire";
 import { Disk } from "./disk.ts";
 import { directoryOf } from "./hosts.ts";
@@ -26,6 +27,15 @@ const BOOT_FILE = "boot.nft";
 
 /** Length of the header that precedes the protobuf message in a state file. */
 const FRAME_BYTES = 44;
+
+/** In a file with ordered rules, this field of a placeholder for older agents holds the policy. */
+const WRAPPED_FIELD = 1000;
+
+function decodePolicy(file: Uint8Array): Down {
+  const down = fromBinary(DownSchema, file.subarray(FRAME_BYTES));
+  const wrapped = down.$unknown?.find(({ no }) => no === WRAPPED_FIELD);
+  return wrapped ? fromBinary(DownSchema, new BinaryReader(wrapped.data).bytes()) : down;
+}
 
 /** A simulated machine. Its disk survives reboots, and its kernel survives agent restarts. */
 export class Host {
@@ -76,10 +86,7 @@ export class Host {
   get stored(): Down | undefined {
     const bytes = this.disk.peek(`${this.directory}/policy`);
     if (bytes !== this.#stored?.bytes) {
-      this.#stored =
-        bytes === undefined
-          ? undefined
-          : { bytes, down: fromBinary(DownSchema, bytes.subarray(FRAME_BYTES)) };
+      this.#stored = bytes === undefined ? undefined : { bytes, down: decodePolicy(bytes) };
     }
     return this.#stored?.down;
   }

@@ -12,7 +12,7 @@ export interface NftAnswer {
 }
 
 const BODY_CHAIN = "body_";
-const RULES_CHAIN = "allow";
+const RULES_CHAINS = ["allow", "rules_in", "rules_out"];
 
 /** Simulates one host's nftables. A loaded ruleset stays in force until the host reboots. */
 export class Kernel {
@@ -43,7 +43,7 @@ export class Kernel {
     return this.#refuses;
   }
 
-  /** Makes the kernel permanently reject the next new body that has allow rules. */
+  /** Makes the kernel permanently reject the next new body that has rules. */
   refuseNext(): void {
     this.#refusesNext = true;
   }
@@ -66,7 +66,7 @@ export class Kernel {
       throw error;
     }
     const body = table === undefined ? undefined : bodyOf(table);
-    const hasRules = (table?.chains.get(RULES_CHAIN) ?? []).length > 0;
+    const hasRules = RULES_CHAINS.some((name) => (table?.chains.get(name) ?? []).length > 0);
     if (body !== undefined && hasRules && this.#isRefused(body)) {
       return failed("Could not process rule: Operation not supported");
     }

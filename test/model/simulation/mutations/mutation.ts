@@ -5,5 +5,7 @@ export interface Mutation {
   readonly name: string;
   /** Description of the bug. */
   readonly words: string;
+  /** The seed at which the search for the bug starts; default 1. */
+  readonly firstSeed?: number;
   readonly patches: readonly SourcePatch[];
 }

@@ -29,8 +29,8 @@ interface Result {
  * Runs seeds until the mutation is caught. Reports the broken invariant or how many seeds missed
  * it.
  */
-async function run({ name }: Mutation): Promise<Result> {
-  const flags = ["--mutation", name, "--seeds", values.seeds];
+async function run({ name, firstSeed = 1 }: Mutation): Promise<Result> {
+  const flags = ["--mutation", name, "--seed", `${firstSeed}`, "--seeds", values.seeds];
   const { tally } = await simulateApart([...flags, ...COMMON_FLAGS]);
   if (tally === undefined) return { caught: false, words: "the simulation itself failed" };
   const { passed, violations } = tally;

@@ -28,11 +28,18 @@ export interface HostInventory {
   readonly annotations: Readonly<Record<string, string>>;
 }
 
-type Choice = <Item>(items: readonly Item[]) => Item;
+/** Picks a random item. */
+export type Choice = <Item>(items: readonly Item[]) => Item;
 
-const ROLES = ["web", "api", "db", "cache"];
-const GROUPS = ["office", "partners"];
-const CIDRS = ["10.200.0.0/16", "203.0.113.0/24", "203.0.113.9/32", "fd00:200::/48", "10.0.0.0/30"];
+export const ROLES = ["web", "api", "db", "cache"];
+export const GROUPS = ["office", "partners"];
+export const CIDRS = [
+  "10.200.0.0/16",
+  "203.0.113.0/24",
+  "203.0.113.9/32",
+  "fd00:200::/48",
+  "10.0.0.0/30",
+];
 
 /** Returns one of four sets of addresses that a workload can have. */
 export function addressesOf(workload: string, variant: number): readonly string[] {
@@ -50,7 +57,7 @@ export function addressesOf(workload: string, variant: number): readonly string[
   }
 }
 
-/** Source addresses of the probes that measure what a host allows. */
+/** Peer addresses of the probes that measure what a host allows. */
 export const PROBE_SOURCES: readonly string[] = [
   ...WORKLOADS.flatMap((_, index) => [
     `10.0.0.${index + 1}`,

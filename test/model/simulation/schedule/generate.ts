@@ -2,6 +2,9 @@ import type { StreamName } from "@ringwall/streams";
 import { derivedSeed, type Faults, seededRandom } from "@ringwall/testkit";
 import { badFile, someDeclaration, someFile, someInventory, WORKLOADS } from "./estate.ts";
 import type { Action, Move, Setting } from "./move.ts";
+import { FIRST_ORDERED_SEED, someOrderedRuleset, someVisitor } from "./ordered-rules.ts";
+
+type WeightedKind = Exclude<Action["kind"], "visit">;
 
 const SERVICES = ["registrar", "renderer", "keeper", "gateway"] as const;
 
@@ -67,14 +70,14 @@ const DENIALS: readonly string[] = [
 /**
  * Action kinds and their weights. Each seed uses all operations and a random subset of `FAULTS`.
  */
-const OPERATIONS: readonly [Action["kind"], number][] = [
+const OPERATIONS: readonly [WeightedKind, number][] = [
   ["commit", 22],
   ["commit-bad", 1],
   ["declare", 12],
   ["deregister", 3],
   ["inventory", 8],
 ];
-const FAULTS: readonly [Action["kind"], number][] = [
+const FAULTS: readonly [WeightedKind, number][] = [
   ["crash", 8],
   ["noise", 5],
   ["freeze", 3],
@@ -101,7 +104,7 @@ const FAULTS: readonly [Action["kind"], number][] = [
  * Further action kinds. They use a separate random generator and replace only some moves, so that
  * regression seeds keep most of their schedule.
  */
-const LATER: readonly [Action["kind"], number][] = [
+const LATER: readonly [WeightedKind, number][] = [
   ["kernel", 6],
   ["lonely-boot", 3],
   ["disk", 3],
@@ -116,11 +119,17 @@ const LATER_SHARE = 0.12;
  * Faults that only a NATS cluster has. They use a separate random generator, so they do not affect
  * single-server schedules.
  */
-const CLUSTER: readonly [Action["kind"], number][] = [
+const CLUSTER: readonly [WeightedKind, number][] = [
   ["lag", 1],
   ["leaderless", 1],
 ];
 const CLUSTER_SHARE = 0.04;
+
+/** Share of the moves that a seed with ordered rules spends on them, on expiry and on revocation. */
+const ORDERED_SHARE = 0.2;
+
+/** Longer than a lease lasts with short intervals. */
+const EXPIRY_MS = 50_000;
 
 /** A seeded random generator. */
 export interface Dice {
@@ -164,18 +173,36 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
   const later = dice(seed, "later");
   const laterWeights = LATER.filter(() => later.random() < 0.7);
   const cluster = dice(seed, "cluster");
+  const ordered = dice(seed, "ordered");
   const moves: Move[] = [];
   for (let step = 0; step < steps; step += 1) {
     const action = someAction(weights, instances, chance);
     const isLater = later.random() < LATER_SHARE && laterWeights.length > 0;
     const anywhere = isLater ? someAction(laterWeights, instances, later) : action;
     const isCluster = !singleServer && cluster.random() < CLUSTER_SHARE;
+    const isOrdered = seed >= FIRST_ORDERED_SEED && ordered.random() < ORDERED_SHARE;
+    const usual = isCluster ? someAction(CLUSTER, instances, cluster) : anywhere;
     moves.push({
-      action: isCluster ? someAction(CLUSTER, instances, cluster) : anywhere,
+      action: isOrdered ? orderedAction(step, ordered) : usual,
       thenMs: someGap(chance),
     });
   }
   return { instances, hurried, moves };
+}
+
+function orderedAction(step: number, { pick, below }: Dice): Action {
+  switch (below(10)) {
+    case 0:
+      return { kind: "agent-away", workload: pick(WORKLOADS), forMs: EXPIRY_MS };
+    case 1:
+      return {
+        kind: "visit",
+        declaration: someVisitor(`visitor-${step}`, pick),
+        forMs: below(5000),
+      };
+    default:
+      return { kind: "commit", operator: below(2), files: [someOrderedRuleset(pick)] };
+  }
 }
 
 function someGap(chance: Dice): number {
@@ -192,7 +219,7 @@ function someGap(chance: Dice): number {
 }
 
 function someAction(
-  weights: readonly (readonly [Action["kind"], number])[],
+  weights: readonly (readonly [WeightedKind, number])[],
   instances: number,
   chance: Dice,
 ): Action {
@@ -205,7 +232,7 @@ function someAction(
   return { kind: "nothing" };
 }
 
-function action(kind: Action["kind"], instances: number, chance: Dice): Action {
+function action(kind: WeightedKind, instances: number, chance: Dice): Action {
   const { pick, below, random } = chance;
   const workload = pick(WORKLOADS);
   const service = () => `${pick(SERVICES)}-${1 + below(instances)}`;

@@ -12,6 +12,8 @@ export type Action =
   | { readonly kind: "commit-bad"; readonly operator: number; readonly file: EstateFile }
   | { readonly kind: "declare"; readonly declaration: Declaration }
   | { readonly kind: "deregister"; readonly workload: string }
+  /** A workload without an agent is declared, revoked after `forMs`, and later deregistered. */
+  | { readonly kind: "visit"; readonly declaration: Declaration; readonly forMs: number }
   /** An operator reverts the tree to its state `changes` changes ago. */
   | { readonly kind: "rollback"; readonly operator: number; readonly changes: number }
   /**

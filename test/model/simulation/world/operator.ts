@@ -29,6 +29,8 @@ import {
   PutBlobResponseSchema,
   ReportWorkloadRequestSchema,
   ReportWorkloadResponseSchema,
+  RevokeAgentRequestSchema,
+  RevokeAgentResponseSchema,
   WorkloadSource,
 } from "@ringwall/wire";
 import { hex } from "../check/hex.ts";
@@ -45,6 +47,7 @@ export type Wish =
   | { readonly kind: "files"; readonly files: readonly EstateFile[]; readonly whole?: true }
   | { readonly kind: "declare"; readonly declaration: Declaration }
   | { readonly kind: "deregister"; readonly workload: string }
+  | { readonly kind: "revoke"; readonly workload: string }
   /** Admits a workload by id only. */
   | { readonly kind: "admit"; readonly workload: string }
   /** `commits` returns the number of commits that the operator expects CONFIG to hold. */
@@ -143,6 +146,8 @@ export class Operator implements Reducer {
         return this.#declare(wish.declaration);
       case "deregister":
         return this.#deregister(wish.workload);
+      case "revoke":
+        return this.#revoke(wish.workload);
       case "admit":
         return this.#admit(wish.workload);
       case "accept":
@@ -241,6 +246,16 @@ export class Operator implements Reducer {
     if (answer === undefined || answer.error !== undefined) return false;
     this.#watcher.deregistered(workload);
     return true;
+  }
+
+  *#revoke(id: string): Generator<Effect, boolean, Message> {
+    const answer = yield* this.#call(
+      this.#names.api("agent.revoke", partitionOf(id)),
+      RevokeAgentRequestSchema,
+      RevokeAgentResponseSchema,
+      { id },
+    );
+    return answer !== undefined;
   }
 
   *#admit(id: string): Generator<Effect, boolean, Message> {

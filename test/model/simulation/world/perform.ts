@@ -13,6 +13,9 @@ const RULES_AGAIN_MS = 1000;
 /** Duration of the final kernel fault. Long enough for a policy change to arrive during it. */
 const LAST_TROUBLE_MS = 4000;
 
+/** How long a revoked workload stays registered. */
+const REVOKED_MS = 5000;
+
 /** Performs a schedule's actions in a world and ends temporary faults when they expire. */
 export class Performer {
   readonly #world: World;
@@ -41,6 +44,16 @@ export class Performer {
       case "deregister":
         this.#world.declare(action);
         break;
+      case "visit": {
+        const { declaration, forMs } = action;
+        const { workload } = declaration;
+        this.#world.wish(1, { kind: "declare", declaration });
+        this.#later(forMs, () => this.#world.wish(1, { kind: "revoke", workload }));
+        this.#later(forMs + REVOKED_MS, () =>
+          this.#world.wish(1, { kind: "deregister", workload }),
+        );
+        break;
+      }
       case "accept":
         this.#world.wish(0, { kind: "accept", commits: () => this.#world.checker.config.commits });
         break;

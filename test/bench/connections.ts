@@ -1,7 +1,8 @@
 /**
  * Measures computing the connections that a change opens and closes, and evaluating connection
  * tests, for 10,000 and 100,000 workloads. Reports CPU milliseconds, best of three runs. `textMs`
- * is the time to produce readable names for the sets.
+ * is the time to produce readable names for the sets. Every case runs again with outbound rules on
+ * every workload. Set BENCH_WORKLOADS=10000 to run only that size.
  */
 
 import { connectionChanges, failedTests, SetNames } from "@ringwall/analysis";
@@ -9,6 +10,8 @@ import type {
   Configuration,
   ConnectionTestSpec,
   InventorySpec,
+  RuleSpec,
+  RulesetSpec,
   WorkloadSpec,
 } from "@ringwall/policy";
 import { selectingEstate } from "@ringwall/testkit";
@@ -25,26 +28,60 @@ const ROUNDS = 3;
 /** Runs every case at both sizes. */
 export function bench(): void {
   reportMachine("connections");
-  for (const size of SIZES) {
-    const { configuration: open, workloads } = selectingEstate({ seed: 1, ...size });
-    const all = { name: "all", selector: { guarded: ["yes"] }, mode: "enforced" } as const;
-    const enforced = withUnit(open, all);
-    const app = { name: "app", selector: { app: ["app-3"] } };
-    const cases: readonly (readonly [string, Configuration, Configuration])[] = [
-      [`${CHANGED} rulesets`, enforced, withOtherPorts(enforced)],
-      ["a relabelled application", enforced, withUnit(enforced, { ...app, labels: { env: "x" } })],
-      ["an enforced application", open, withUnit(open, { ...app, mode: "enforced" })],
-    ];
-    for (const [name, before, after] of cases) {
-      reportBest(name, size, () => changes(before, after, workloads));
-    }
-    const tested = { ...enforced, connectionTests: [{ name: "t", tests: testsOf(enforced) }] };
-    reportBest(`${TESTS} tests`, size, () => {
-      const started = threadCpu();
-      const found = failedTests(tested, workloads, tested).length;
-      return { ms: msSince(started), textMs: 0, found };
-    });
+  const only = process.env.BENCH_WORKLOADS;
+  for (const size of SIZES.filter(({ workloads }) => !only || workloads === Number(only))) {
+    const { configuration, workloads } = selectingEstate({ seed: 1, ...size });
+    runCases("", size, configuration, workloads);
+    runCases(", outbound rules everywhere", size, withOutboundRules(configuration), workloads);
   }
+}
+
+function runCases(
+  variant: string,
+  size: (typeof SIZES)[number],
+  open: Configuration,
+  workloads: readonly WorkloadSpec[],
+): void {
+  const all = { name: "all", selector: { guarded: ["yes"] }, mode: "enforced" } as const;
+  const enforced = withUnit(open, all);
+  const app = { name: "app", selector: { app: ["app-3"] } };
+  const cases: readonly (readonly [string, Configuration, Configuration])[] = [
+    [`${CHANGED} rulesets`, enforced, withOtherPorts(enforced)],
+    ["a relabelled application", enforced, withUnit(enforced, { ...app, labels: { env: "x" } })],
+    ["an enforced application", open, withUnit(open, { ...app, mode: "enforced" })],
+  ];
+  for (const [name, before, after] of cases) {
+    reportBest(name + variant, size, () => changes(before, after, workloads));
+  }
+  const tested = { ...enforced, connectionTests: [{ name: "t", tests: testsOf(enforced) }] };
+  reportBest(`${TESTS} tests${variant}`, size, () => {
+    const started = threadCpu();
+    const found = failedTests(tested, workloads, tested).length;
+    return { ms: msSince(started), textMs: 0, found };
+  });
+}
+
+/**
+ * Mirrors every inbound rule as an outbound rule of its sources. Every workload may also reach a
+ * resolver, and an admin ruleset keeps it away from one network.
+ */
+function withOutboundRules(configuration: Configuration): Configuration {
+  const rulesets = configuration.rulesets.flatMap((ruleset): RulesetSpec[] => [
+    ruleset,
+    ...(ruleset.rules ?? []).map(({ peers, entries = [] }) => ({
+      name: `${ruleset.name}-out`,
+      scope: peers[0]?.workloads ?? {},
+      outbound: [{ peers: [{ workloads: ruleset.scope }], entries }],
+    })),
+  ]);
+  const scope = { guarded: ["yes"] };
+  const dns = { peers: [{ cidr: "192.0.2.53/32" }], entries: [{ protocol: "udp", ports: ["53"] }] };
+  const lab = { peers: [{ cidr: "198.51.100.0/24" }], entries: [{ protocol: "any" }] };
+  rulesets.push(
+    { name: "dns", scope, outbound: [dns] },
+    { name: "guardrail", tier: "admin", scope, outbound: [{ ...lab, action: "deny" }] },
+  );
+  return { ...configuration, rulesets };
 }
 
 interface Run {
@@ -83,20 +120,21 @@ function withUnit(configuration: Configuration, unit: InventorySpec): Configurat
   return { ...configuration, inventory: [...configuration.inventory, unit] };
 }
 
-/** Returns the configuration with the first `CHANGED` rulesets moved to another port. */
+/** Moves the first `CHANGED` rulesets to another port, along with their outbound mirrors. */
 function withOtherPorts(configuration: Configuration): Configuration {
   const entries = [{ protocol: "tcp", ports: ["10001"] }];
-  const rulesets = configuration.rulesets.map((ruleset, at) =>
-    at < CHANGED
-      ? { ...ruleset, rules: (ruleset.rules ?? []).map((rule) => ({ ...rule, entries })) }
-      : ruleset,
-  );
+  const move = (rules: readonly RuleSpec[]) => rules.map((rule) => ({ ...rule, entries }));
+  const rulesets = configuration.rulesets.map((ruleset) => {
+    const { name, rules, outbound = [] } = ruleset;
+    if (!(Number(name.split("-")[1]) < CHANGED)) return ruleset;
+    return { ...ruleset, ...(rules ? { rules: move(rules) } : { outbound: move(outbound) }) };
+  });
   return { ...configuration, rulesets };
 }
 
 /** Returns one passing test for each of the first `TESTS` rulesets. */
 function testsOf({ rulesets }: Configuration): ConnectionTestSpec[] {
-  return rulesets.slice(0, TESTS).map(({ scope }) => ({
+  return rulesets.filter(({ rules }) => rules).slice(0, TESTS).map(({ scope }) => ({
     from: { outside: true },
     to: { workloads: scope },
     allowed: [],

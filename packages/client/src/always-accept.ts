@@ -137,6 +137,19 @@ export function unaffectedPorts(
   return groupByPort(found);
 }
 
+/** Lists the always-send ports of the workloads whose connections out of the fleet change. */
+export function unaffectedSendPorts(
+  { sends }: AlwaysAcceptReport,
+  { outbound }: ConnectionChanges,
+): AlwaysAcceptPort[] {
+  const found = [...(outbound?.opens ?? []), ...(outbound?.closes ?? [])].flatMap(({ callers, ports }) =>
+    callers.flatMap((id) =>
+      (sends?.get(id) ?? []).filter((port) => overlaps(ports, port)).map((port) => ({ id, port })),
+    ),
+  );
+  return groupByPort(found);
+}
+
 /** The warning for workloads whose always-accept ports are unknown. */
 export function unknownPortsText(unknown: readonly string[]): string {
   const [first] = unknown;

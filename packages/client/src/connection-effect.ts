@@ -13,7 +13,7 @@ import {
   type WorkloadSpec,
   workloadSpec,
 } from "@ringwall/policy";
-import { type AlwaysAcceptPort, unaffectedPorts } from "./always-accept.ts";
+import { type AlwaysAcceptPort, unaffectedPorts, unaffectedSendPorts } from "./always-accept.ts";
 import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change } from "./change.ts";
 import { count } from "./count.ts";
@@ -29,6 +29,8 @@ export interface ConnectionEffect extends ConnectionChanges {
   readonly moves: readonly RouteMove[];
   /** Ports within `opens` and `closes` that agents keep open to everyone; absent if not read. */
   readonly alwaysAccept?: readonly AlwaysAcceptPort[];
+  /** Ports within `outbound` that agents always let out; absent if not read or without `outbound`. */
+  readonly alwaysSend?: readonly AlwaysAcceptPort[];
 }
 
 /**
@@ -58,7 +60,7 @@ export function computeConnectionEffect(
   }
   const effect = effectOf(before, after, workloads, weakened);
   if (alwaysAccept === undefined) return effect;
-  return { ...effect, alwaysAccept: unaffectedPorts(alwaysAccept, effect) };
+  return { ...effect, alwaysAccept: unaffectedPorts(alwaysAccept, effect), ...(effect.outbound && { alwaysSend: unaffectedSendPorts(alwaysAccept, effect) }) };
 }
 
 /**

@@ -1,12 +1,14 @@
 import {
+  addressColumn,
   addressRow,
+  hasOutboundRules,
   connectionMatrix,
   groupWorkloads,
   type MatrixCell,
   type Reachability,
   type WorkloadGroup,
 } from "@ringwall/analysis";
-import { type Configuration, formatTargets } from "@ringwall/policy";
+import { type Configuration, formatTargets, type RuleList } from "@ringwall/policy";
 import { type FilterableWorkload, matchesFilter, parseFilter } from "./workload-filter.ts";
 
 /** Maximum number of groups per axis. Any others are merged into one more group. */
@@ -38,11 +40,16 @@ export interface MatrixSide {
   readonly cidrs: readonly string[];
 }
 
-/** A matrix of the connections that the rules allow, ignoring modes and always-accept ports. */
+/** A matrix of the connections that the rules allow, ignoring modes and agents' exemptions. */
 export interface MatrixView {
   readonly rows: readonly MatrixSide[];
   readonly columns: readonly MatrixSide[];
   readonly cells: readonly (readonly MatrixCell[])[];
+  /**
+   * Destinations outside the fleet: all of them, then those that outbound rules name. The cells
+   * have one row for each group of workloads in `rows`. Present only if there are outbound rules.
+   */
+  readonly outbound?: Pick<MatrixView, "columns" | "cells">;
 }
 
 /**
@@ -77,12 +84,28 @@ export function matrixView(
     called,
   );
   // A source filter selects workloads, so omit the address rows when one is set.
-  const addresses = query.callers === "" ? addressSides(configuration) : [];
+  const addresses = query.callers === "" ? addressSides(configuration, "rules") : [];
+  const isOutboundShown = query.called === "" && hasOutboundRules(configuration);
   return {
     rows: [...callers, ...addresses],
     columns,
     cells: [...cells, ...addresses.map(({ cidrs }) => addressRow(reach, cidrs, called))],
+    ...(isOutboundShown && { outbound: outboundView(reach, configuration, callers) }),
   };
+}
+
+function outboundView(
+  reach: Reachability,
+  configuration: Configuration,
+  callers: readonly MatrixSide[],
+): Pick<MatrixView, "columns" | "cells"> {
+  const outside = addressSide("(outside)", ["0.0.0.0/0", "::/0"]);
+  // A prefix that holds only workloads is covered by their columns, which also ask their end.
+  const named = addressSides(configuration, "outbound").filter(({ cidrs }) => reach.hasOutside(cidrs));
+  const columns = [outside, ...named];
+  const groups = callers.map(({ members }) => members);
+  const byColumn = columns.map(({ cidrs }) => addressColumn(reach, cidrs, groups));
+  return { columns, cells: groups.map((_, row) => byColumn.flatMap((cells) => cells[row] ?? [])) };
 }
 
 /**
@@ -103,22 +126,19 @@ function sideOf({ value, isRest, groups, members }: WorkloadGroup): MatrixSide {
   return { key: value ?? `(${kind})`, kind, groups, members, cidrs: [] };
 }
 
-/** Returns rows for the address groups and literal prefixes that rules refer to. */
-function addressSides({ addressGroups, rulesets }: Configuration): MatrixSide[] {
-  const peers = rulesets.flatMap(({ rules = [] }) => rules.flatMap((rule) => rule.peers));
+function addressSide(key: string, cidrs: readonly string[]): MatrixSide {
+  return { key, kind: "addresses", groups: 1, members: [], cidrs };
+}
+
+/** Returns the address groups and literal prefixes that the rules of one direction refer to. */
+function addressSides({ addressGroups, rulesets }: Configuration, list: RuleList): MatrixSide[] {
+  const peers = rulesets.flatMap((ruleset) => (ruleset[list] ?? []).flatMap((rule) => rule.peers));
   const named = new Set(peers.flatMap(({ addressGroup }) => addressGroup ?? []));
   const prefixes = new Set(peers.flatMap(({ cidr }) => cidr ?? []));
-  const side = (key: string, cidrs: readonly string[]): MatrixSide => ({
-    key,
-    kind: "addresses",
-    groups: 1,
-    members: [],
-    cidrs,
-  });
   return [
     ...addressGroups
       .filter(({ name }) => named.has(name))
-      .map(({ name, cidrs }) => side(`group:${name}`, cidrs)),
-    ...[...prefixes].sort().map((cidr) => side(cidr, [cidr])),
+      .map(({ name, cidrs }) => addressSide(`group:${name}`, cidrs)),
+    ...[...prefixes].sort().map((cidr) => addressSide(cidr, [cidr])),
   ].slice(0, ADDRESSES_MAX);
 }

@@ -144,6 +144,11 @@ export class Reachability {
     return unheld === EMPTY ? all : unheld;
   }
 
+  /** True if `cidrs` contain an address that no workload has. They must occur in the rules. */
+  hasOutside(cidrs: readonly string[]): boolean {
+    return this.#fleet.classes.unheldIn(this.outside(cidrs)) !== EMPTY;
+  }
+
   #grantsTo(at: number): readonly Grant[] {
     const inbound = this.#fleet.after.into(this.#fleet.profileOf[at] ?? -1);
     const senders = this.#senders;

@@ -1,4 +1,4 @@
-import { type MatrixCell, Reachability } from "@ringwall/analysis";
+import { hasOutboundRules, type MatrixCell, Reachability } from "@ringwall/analysis";
 import {
   type AlwaysAcceptPort,
   alwaysAcceptPorts,
@@ -32,7 +32,8 @@ export function matrixCommand(context: CommandContext): Command {
         'none of the workload pairs, and on which ports.\n"In part" means that only some of ' +
         "the addresses are allowed. Ports before a semicolon are allowed for most pairs; ports " +
         "after it are all those allowed for any pair. Always-accept ports are listed as open to " +
-        "anyone.",
+        "anyone. With outbound rules, both ends must allow a connection, and addresses outside " +
+        "the fleet are listed as destinations too.",
     )
     .option("--by <key>", "label to group by; `id` for single workloads", "role")
     .option("--callers <filter>", "only these sources, for example 'env=prod role=web|api'", "")
@@ -54,11 +55,14 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
   const enforced = (side: MatrixSide) =>
     side.members.filter((at) => reach.modes[at] === "enforced").length;
   const alwaysOpen = (side: MatrixSide) => alwaysAcceptPorts(report, idsOf(side));
+  const sends = { ports: report.sends ?? new Map(), unknown: [] };
+  const hasOutbound = hasOutboundRules(estate.configuration);
+  const alwaysSent = (side: MatrixSide) => (hasOutbound ? alwaysAcceptPorts(sends, idsOf(side)) : []);
   const called = new Set(view.columns.flatMap(idsOf));
   const unknown = report.unknown.filter((id) => called.has(id));
   const document = {
     by: query.by,
-    callers: view.rows.map((side) => ({ ...sideJson(side), workloads: idsOf(side) })),
+    callers: view.rows.map((side) => ({ ...sideJson(side), workloads: idsOf(side), ...(hasOutbound && { enforced: enforced(side), alwaysSend: alwaysSent(side) }) })),
     called: view.columns.map((side) => ({
       ...sideJson(side),
       workloads: idsOf(side),
@@ -66,10 +70,16 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
       alwaysAccept: alwaysOpen(side),
     })),
     cells: view.cells.map((row) => row.map(cellJson)),
+    ...(view.outbound && {
+      outbound: {
+        destinations: view.outbound.columns.map(sideJson),
+        cells: view.outbound.cells.map((row) => row.map(cellJson)),
+      },
+    }),
     alwaysAcceptUnknown: unknown,
   };
   session.out.result(document, () => [
-    ...formatMatrix(session, view, query.by, enforced, alwaysOpen),
+    ...formatMatrix(session, view, query.by, { enforced, alwaysOpen, alwaysSent, hasOutbound }),
     ...(unknown.length === 0 ? [] : [session.out.paint.yellow(unknownPortsText(unknown))]),
   ]);
 }
@@ -94,14 +104,22 @@ interface Line {
   readonly ports: string;
 }
 
+/** What the rules alone do not show about a group of workloads. */
+interface HostFacts {
+  readonly enforced: (side: MatrixSide) => number;
+  readonly alwaysOpen: (side: MatrixSide) => readonly AlwaysAcceptPort[];
+  readonly alwaysSent: (side: MatrixSide) => readonly AlwaysAcceptPort[];
+  readonly hasOutbound: boolean;
+}
+
 /** Lists only the cells that allow traffic, because a full matrix rarely fits a terminal. */
 function formatMatrix(
   { out }: Session,
-  { rows, columns, cells }: MatrixView,
+  view: MatrixView,
   by: string,
-  enforced: (side: MatrixSide) => number,
-  alwaysOpen: (side: MatrixSide) => readonly AlwaysAcceptPort[],
+  { enforced, alwaysOpen, alwaysSent, hasOutbound }: HostFacts,
 ): string[] {
+  const { rows, columns, cells } = view;
   const { paint } = out;
   const lines = rows.flatMap((row, at) =>
     columns.flatMap((column, place): Line[] => {
@@ -127,7 +145,12 @@ function formatMatrix(
       }),
     ),
   );
-  const open = columns.filter((side) => enforced(side) < side.members.length);
+  const sent = [...new Set(rows.flatMap(alwaysSent).map(({ target }) => target))];
+  const isOpen = (side: MatrixSide) => enforced(side) < side.members.length;
+  const open = columns.filter(isOpen);
+  const unfiltered = rows.filter(
+    (row) => hasOutbound && isOpen(row) && !open.some(({ key }) => key === row.key),
+  );
   return [
     ...out.table<Line>(
       [
@@ -136,19 +159,34 @@ function formatMatrix(
         { title: "PAIRS", cell: ({ pairs }) => pairs },
         { title: "PORTS", cell: ({ ports }) => ports, flexible: true },
       ],
-      [...lines, ...fromAnyone],
+      [...lines, ...outboundLines(view, by), ...fromAnyone],
     ),
     paint.dim(
-      `${lines.length} of ${rows.length * columns.length} cells; no rule allows the others`,
+      `${lines.length} of ${rows.length * columns.length} cells; ${hasOutbound ? "the rules deny" : "no rule allows"} the others`,
     ),
-    ...open.map((side) => {
+    ...(sent.length === 0 ? [] : [paint.yellow(`outbound rules do not filter ${sent.join(", ")} (always-send)`)]),
+    ...[...open, ...unfiltered].map((side) => {
       const { length } = side.members;
       const who = `${length - enforced(side)} of ${count(length, "workload")}`;
-      return paint.yellow(
-        `${formatGroupName(side, by)}: ${who} not enforced, so all traffic passes`,
-      );
+      const effect = hasOutbound ? "their own rules deny nothing" : "all traffic passes";
+      return paint.yellow(`${formatGroupName(side, by)}: ${who} not enforced, so ${effect}`);
     }),
   ];
+}
+
+/** Lists the allowed cells for destinations outside the fleet. */
+function outboundLines({ rows, outbound }: MatrixView, by: string): Line[] {
+  return rows.flatMap((row, at) => {
+    const cells = outbound?.cells[at] ?? [];
+    // The first column holds every outside address, so the others add nothing if it is uniform.
+    const [all] = cells;
+    const isUniform = all?.ports.every(({ partly }) => partly === 0) === true;
+    return cells.slice(0, isUniform ? 1 : undefined).flatMap((cell, place) => {
+      const called = outbound?.columns[place]?.key ?? "";
+      const line = { caller: formatGroupName(row, by), called, pairs: formatPairCount(cell) };
+      return cell.pairs === 0 ? [] : [{ ...line, ports: cellPorts(cell) }];
+    });
+  });
 }
 
 function formatGroupName({ key, kind, groups }: MatrixSide, by: string): string {

@@ -33,6 +33,7 @@ import type { Paint } from "./paint.ts";
 const LINES_SHOWN = 20;
 const NAMES_SHOWN = 3;
 const NO_CHANGES = { opens: [], closes: [] };
+const ALWAYS_SEND_TITLE = "let out before and after (always-send)";
 const ALWAYS_ACCEPT_TITLE = "open to everyone before and after (always-accept)";
 
 /**
@@ -40,7 +41,7 @@ const ALWAYS_ACCEPT_TITLE = "open to everyone before and after (always-accept)";
  * `all` is set. With `seen`, closed connections that have observed traffic come first.
  */
 export function connectionLines(
-  { opens, closes, outbound = NO_CHANGES, moves, names, alwaysAccept = [] }: ConnectionEffect,
+  { opens, closes, outbound = NO_CHANGES, moves, names, alwaysAccept = [], alwaysSend = [] }: ConnectionEffect,
   paint: Paint,
   { all = false }: { readonly all?: boolean } = {},
   seen?: FlowImpact,
@@ -76,6 +77,9 @@ export function connectionLines(
     ...(alwaysAccept.length === 0
       ? []
       : section(paint.yellow(ALWAYS_ACCEPT_TITLE), alwaysAccept, (port) => openText(port, names))),
+    ...(alwaysSend.length === 0
+      ? []
+      : section(paint.yellow(ALWAYS_SEND_TITLE), alwaysSend, (port) => openText(port, names))),
     ...(moves.length === 0
       ? []
       : section(`moves ${moves.length}`, moves, (move) => moveText(move, names))),
@@ -115,7 +119,7 @@ function shareText({ tags, share }: RouteShare): string {
 
 /** Formats a change's effect on connections as Markdown sections. */
 export function connectionParts(
-  { opens, closes, outbound = NO_CHANGES, moves, names, alwaysAccept = [] }: ConnectionEffect,
+  { opens, closes, outbound = NO_CHANGES, moves, names, alwaysAccept = [], alwaysSend = [] }: ConnectionEffect,
   effect?: FlowImpact,
 ): MarkdownPart[] {
   const part = (title: string, changes: readonly ConnectionChange[], seen?: FlowImpact) => {
@@ -130,6 +134,7 @@ export function connectionParts(
     return changes.length === 0 ? [] : [{ title, lines }];
   };
   const lines = moves.map((move) => moveText(move, names));
+  const sent = alwaysSend.map((port) => openText(port, names));
   const open = alwaysAccept.map((port) => openText(port, names));
   return [
     ...part(`Opens ${opens.length}`, opens),
@@ -137,13 +142,14 @@ export function connectionParts(
     ...leaving("Opens", outbound.opens),
     ...leaving("Closes", outbound.closes),
     ...(open.length === 0 ? [] : [{ title: "Open to everyone (always-accept)", lines: open }]),
+    ...(sent.length === 0 ? [] : [{ title: "Always let out (always-send)", lines: sent }]),
     ...(moves.length === 0 ? [] : [{ title: `Moves ${moves.length}`, lines }]),
   ];
 }
 
 /** Converts a change's effect on connections to JSON, with every id and address. */
 export function connectionsJson(effect: ConnectionEffect) {
-  const { opens, closes, outbound, moves, names, alwaysAccept } = effect;
+  const { opens, closes, outbound, moves, names, alwaysAccept, alwaysSend } = effect;
   const write = ({ connections, ...change }: ConnectionChange) => ({
     text: changeText({ ...change, connections }, names),
     ...change,
@@ -168,6 +174,7 @@ export function connectionsJson(effect: ConnectionEffect) {
     }),
     moves,
     ...(alwaysAccept === undefined ? {} : { alwaysAccept }),
+    ...(alwaysSend && { alwaysSend }),
   };
 }
 

@@ -134,9 +134,12 @@ function withOtherPorts(configuration: Configuration): Configuration {
 
 /** Returns one passing test for each of the first `TESTS` rulesets. */
 function testsOf({ rulesets }: Configuration): ConnectionTestSpec[] {
-  return rulesets.filter(({ rules }) => rules).slice(0, TESTS).map(({ scope }) => ({
-    from: { outside: true },
-    to: { workloads: scope },
-    allowed: [],
-  }));
+  return rulesets
+    .filter(({ rules }) => rules)
+    .slice(0, TESTS)
+    .map(({ scope }) => ({
+      from: { outside: true },
+      to: { workloads: scope },
+      allowed: [],
+    }));
 }

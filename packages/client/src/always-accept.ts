@@ -142,10 +142,13 @@ export function unaffectedSendPorts(
   { sends }: AlwaysAcceptReport,
   { outbound }: ConnectionChanges,
 ): AlwaysAcceptPort[] {
-  const found = [...(outbound?.opens ?? []), ...(outbound?.closes ?? [])].flatMap(({ callers, ports }) =>
-    callers.flatMap((id) =>
-      (sends?.get(id) ?? []).filter((port) => overlaps(ports, port)).map((port) => ({ id, port })),
-    ),
+  const found = [...(outbound?.opens ?? []), ...(outbound?.closes ?? [])].flatMap(
+    ({ callers, ports }) =>
+      callers.flatMap((id) =>
+        (sends?.get(id) ?? [])
+          .filter((port) => overlaps(ports, port))
+          .map((port) => ({ id, port })),
+      ),
   );
   return groupByPort(found);
 }

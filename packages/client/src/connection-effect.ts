@@ -60,7 +60,11 @@ export function computeConnectionEffect(
   }
   const effect = effectOf(before, after, workloads, weakened);
   if (alwaysAccept === undefined) return effect;
-  return { ...effect, alwaysAccept: unaffectedPorts(alwaysAccept, effect), ...(effect.outbound && { alwaysSend: unaffectedSendPorts(alwaysAccept, effect) }) };
+  return {
+    ...effect,
+    alwaysAccept: unaffectedPorts(alwaysAccept, effect),
+    ...(effect.outbound && { alwaysSend: unaffectedSendPorts(alwaysAccept, effect) }),
+  };
 }
 
 /**

@@ -1,6 +1,5 @@
 /** Parses and checks the connection that `explain` is asked about. */
-import { isAddress, isCidr } from "@ringwall/policy";
-import { parseTestTarget } from "@ringwall/policy/ports";
+import { isAddress, isCidr, parseTestTarget } from "@ringwall/policy";
 import { type IcmpTypes, icmpTypesOfPorts, Protocol, protocolHasPorts } from "@ringwall/wire";
 import { OperatorError } from "./errors.ts";
 import { type FleetSnapshot, findWorkload } from "./fleet.ts";

@@ -1,9 +1,9 @@
 import {
   addressColumn,
   addressRow,
-  hasOutboundRules,
   connectionMatrix,
   groupWorkloads,
+  hasOutboundRules,
   type MatrixCell,
   type Reachability,
   type WorkloadGroup,
@@ -101,7 +101,9 @@ function outboundView(
 ): Pick<MatrixView, "columns" | "cells"> {
   const outside = addressSide("(outside)", ["0.0.0.0/0", "::/0"]);
   // A prefix that holds only workloads is covered by their columns, which also ask their end.
-  const named = addressSides(configuration, "outbound").filter(({ cidrs }) => reach.hasOutside(cidrs));
+  const named = addressSides(configuration, "outbound").filter(({ cidrs }) =>
+    reach.hasOutside(cidrs),
+  );
   const columns = [outside, ...named];
   const groups = callers.map(({ members }) => members);
   const byColumn = columns.map(({ cidrs }) => addressColumn(reach, cidrs, groups));

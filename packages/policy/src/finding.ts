@@ -77,6 +77,8 @@ export type FindingRule =
   | "test-ports"
   | "test-empty"
   | "test-failed"
+  // Rule order.
+  | "rule-shadowed"
   // Observed flows.
   | "flow-denied"
   | "flow-unknown"

@@ -82,12 +82,16 @@ export { LIMITS, type LimitName } from "./limits.ts";
 export type * from "./model.ts";
 export {
   ALL_PORTS,
+  containsTraffic,
+  formatIcmpTargets,
   formatTargets,
   type PortProblem,
   type PortRange,
   type PortSpan,
   parsePorts,
   parseTarget,
+  parseTestTarget,
+  uncoveredTraffic,
 } from "./ports.ts";
 export { authoredRuleId } from "./rule-id.ts";
 export { presenceName, workloadSpec } from "./workload-spec.ts";

@@ -1,6 +1,6 @@
 import { packetCidr } from "@ringwall/addresses";
 import type { Configuration, ConnectionTestSpec, WorkloadSpec } from "@ringwall/policy";
-import { parseTestTarget } from "@ringwall/policy/ports";
+import { parseTestTarget } from "@ringwall/policy";
 import type { Protocol } from "@ringwall/wire";
 import type { Callers, PrefixPart } from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY } from "../connections/bit-set.ts";

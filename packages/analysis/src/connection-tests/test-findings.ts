@@ -6,8 +6,7 @@ import type {
   PartySpec,
   WorkloadSpec,
 } from "@ringwall/policy";
-import { type AssembledConfiguration, locateFindings } from "@ringwall/policy";
-import { containsTraffic } from "@ringwall/policy/ports";
+import { type AssembledConfiguration, containsTraffic, locateFindings } from "@ringwall/policy";
 import { icmpTypesOfPorts, Protocol, protocolHasPorts, protocolName } from "@ringwall/wire";
 import type { Callers } from "../connections/address-classes.ts";
 import { ExplainError, explainConnection } from "../explain/explain-connection.ts";

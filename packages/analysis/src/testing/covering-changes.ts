@@ -1,5 +1,4 @@
-import { containsCidr } from "@ringwall/policy";
-import { containsTraffic } from "@ringwall/policy/ports";
+import { containsCidr, containsTraffic } from "@ringwall/policy";
 import type { Protocol } from "@ringwall/wire";
 import type { Callers } from "../connections/address-classes.ts";
 import type { ConnectionChange, ConnectionSet } from "../connections/connection-changes.ts";

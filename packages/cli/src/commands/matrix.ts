@@ -57,12 +57,17 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
   const alwaysOpen = (side: MatrixSide) => alwaysAcceptPorts(report, idsOf(side));
   const sends = { ports: report.sends ?? new Map(), unknown: [] };
   const hasOutbound = hasOutboundRules(estate.configuration);
-  const alwaysSent = (side: MatrixSide) => (hasOutbound ? alwaysAcceptPorts(sends, idsOf(side)) : []);
+  const alwaysSent = (side: MatrixSide) =>
+    hasOutbound ? alwaysAcceptPorts(sends, idsOf(side)) : [];
   const called = new Set(view.columns.flatMap(idsOf));
   const unknown = report.unknown.filter((id) => called.has(id));
   const document = {
     by: query.by,
-    callers: view.rows.map((side) => ({ ...sideJson(side), workloads: idsOf(side), ...(hasOutbound && { enforced: enforced(side), alwaysSend: alwaysSent(side) }) })),
+    callers: view.rows.map((side) => ({
+      ...sideJson(side),
+      workloads: idsOf(side),
+      ...(hasOutbound && { enforced: enforced(side), alwaysSend: alwaysSent(side) }),
+    })),
     called: view.columns.map((side) => ({
       ...sideJson(side),
       workloads: idsOf(side),
@@ -164,7 +169,9 @@ function formatMatrix(
     paint.dim(
       `${lines.length} of ${rows.length * columns.length} cells; ${hasOutbound ? "the rules deny" : "no rule allows"} the others`,
     ),
-    ...(sent.length === 0 ? [] : [paint.yellow(`outbound rules do not filter ${sent.join(", ")} (always-send)`)]),
+    ...(sent.length === 0
+      ? []
+      : [paint.yellow(`outbound rules do not filter ${sent.join(", ")} (always-send)`)]),
     ...[...open, ...unfiltered].map((side) => {
       const { length } = side.members;
       const who = `${length - enforced(side)} of ${count(length, "workload")}`;

@@ -128,7 +128,7 @@ async function planRepo(session: Session, options: PlanCommandOptions): Promise<
   };
   const broken = sides === undefined ? [] : testChange(sides, testedRepo(repo).locate);
   const flows = sides && options.flows === true ? computeConnectionEffect(sides) : undefined;
-  const closes = flows !== undefined && flows.closes.length > 0;
+  const closes = flows !== undefined && closesAnything(flows);
   const seen =
     sides && closes ? await findDeniedFlows(session, planned, sides, options) : undefined;
   const data = {
@@ -162,12 +162,20 @@ async function planRepo(session: Session, options: PlanCommandOptions): Promise<
 const FAIL_ON_CONDITIONS: Readonly<
   Record<string, (flows: ConnectionEffect, seen?: FlowImpact) => boolean>
 > = {
-  opens: ({ opens }) => opens.length > 0,
-  "opens-outside": ({ opens }) => opens.some(({ outside }) => outside),
-  closes: ({ closes }) => closes.length > 0,
+  opens: (flows) => flows.opens.length > 0 || opensOutbound(flows),
+  "opens-outside": (flows) => flows.opens.some(({ outside }) => outside) || opensOutbound(flows),
+  closes: closesAnything,
   // Missing flow data counts as a failure: the closed connections may be in use.
-  "closes-seen": ({ closes }, seen) => closes.length > 0 && !(seen !== undefined && isSafe(seen)),
+  "closes-seen": (flows, seen) => closesAnything(flows) && !(seen !== undefined && isSafe(seen)),
 };
+
+function opensOutbound({ outbound }: ConnectionEffect): boolean {
+  return outbound !== undefined && outbound.opens.length > 0;
+}
+
+function closesAnything({ closes, outbound }: ConnectionEffect): boolean {
+  return closes.length > 0 || (outbound !== undefined && outbound.closes.length > 0);
+}
 
 /** Returns the observed flows that a plan would deny, or undefined if flow data is unavailable. */
 async function findDeniedFlows(

@@ -32,8 +32,8 @@ export function testCommand(context: CommandContext): Command {
     .summary("run the connection tests of the live tree or a repo")
     .description(
       "Runs a tree's ConnectionTests documents against the current workloads, as if all of " +
-        "them were enforced, and names the rule behind each failure. Always-accept ports count " +
-        "as open to everyone.\nExits with 1 if a test fails. A test that matches no workload " +
+        "them were enforced, and names the rule behind each failure. Always-accept and " +
+        "always-send ports count as open.\nExits with 1 if a test fails. A test that matches no workload " +
         "fails.",
     )
     .option("--repo <path>", "declared repo to test (default: the live tree)")

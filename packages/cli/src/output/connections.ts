@@ -17,7 +17,7 @@ import {
 } from "@ringwall/client";
 import { formatSelector } from "@ringwall/labels";
 import type { PortRange } from "@ringwall/policy";
-import { formatIcmpTargets, uncoveredTraffic } from "@ringwall/policy/ports";
+import { formatIcmpTargets, uncoveredTraffic } from "@ringwall/policy";
 import { tagsText } from "@ringwall/routes";
 import {
   formatIcmpTypes,
@@ -41,7 +41,15 @@ const ALWAYS_ACCEPT_TITLE = "open to everyone before and after (always-accept)";
  * `all` is set. With `seen`, closed connections that have observed traffic come first.
  */
 export function connectionLines(
-  { opens, closes, outbound = NO_CHANGES, moves, names, alwaysAccept = [], alwaysSend = [] }: ConnectionEffect,
+  {
+    opens,
+    closes,
+    outbound = NO_CHANGES,
+    moves,
+    names,
+    alwaysAccept = [],
+    alwaysSend = [],
+  }: ConnectionEffect,
   paint: Paint,
   { all = false }: { readonly all?: boolean } = {},
   seen?: FlowImpact,
@@ -119,7 +127,15 @@ function shareText({ tags, share }: RouteShare): string {
 
 /** Formats a change's effect on connections as Markdown sections. */
 export function connectionParts(
-  { opens, closes, outbound = NO_CHANGES, moves, names, alwaysAccept = [], alwaysSend = [] }: ConnectionEffect,
+  {
+    opens,
+    closes,
+    outbound = NO_CHANGES,
+    moves,
+    names,
+    alwaysAccept = [],
+    alwaysSend = [],
+  }: ConnectionEffect,
   effect?: FlowImpact,
 ): MarkdownPart[] {
   const part = (title: string, changes: readonly ConnectionChange[], seen?: FlowImpact) => {
@@ -191,7 +207,7 @@ export function rangeJson<Range extends PortRange>({ except, ...range }: Range) 
 }
 
 function outboundText({ callers, destinations, ports }: OutboundChange, names: SetNames): string {
-  const to = joinTruncated(destinations.map(prefixText));
+  const to = joinTruncated(destinations.map(prefixText), "; ");
   return `${nameText(names.ofWorkloads(callers))} → ${to}  ${portsText(ports)}`;
 }
 

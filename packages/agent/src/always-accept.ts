@@ -63,7 +63,7 @@ export function trafficOf({ protocol: name, port, ports }: AlwaysAccept): Protoc
 
 function splitEntries(text: string): string[] {
   return text
-    .split("\n")
+    .split(/[\r\n]/)
     .map((line) => line.replace(/#.*$/, ""))
     .flatMap((line) => line.split(","))
     .map((entry) => entry.trim())

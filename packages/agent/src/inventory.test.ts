@@ -52,7 +52,7 @@ describe("parseFleetFile", () => {
 
 describe("parseAlwaysAccept", () => {
   it("reads entries separated by commas and lines", () => {
-    const ports = parseAlwaysAccept("tcp/22, udp/68 # rescue\n\ntcp/9100\n");
+    const ports = parseAlwaysAccept("tcp/22, udp/68 # rescue, not 23/tcp\r\n\ntcp/9100\n");
     expect(formatAlwaysAccept(ports)).toBe("tcp/22,udp/68,tcp/9100");
   });
 

@@ -45,15 +45,17 @@ export interface PortRange extends PortSpan {
 export const ALL_PORTS: PortSpan = { start: 0, end: LIMITS.port };
 
 /**
- * Reads `8444/tcp`, `6000-6010/udp`, or a protocol without ports such as `icmp`, `gre` or `ip-89`.
+ * Reads `8444/tcp`, `udp/6000-6010`, or a protocol without ports such as `icmp`, `gre` or `ip-89`.
  * Returns undefined for anything else, including a bare number, which is probably meant as a port.
  */
 export function parseTarget(text: string): PortRange | undefined {
   if (PORT.test(text.trim())) return undefined;
-  const slash = text.indexOf("/");
-  const protocol = parseProtocol(text.slice(slash + 1));
-  if (protocol === undefined || protocolHasPorts(protocol) !== slash >= 0) return undefined;
-  const span = slash < 0 ? ALL_PORTS : parsePorts(text.slice(0, slash));
+  const parts = text.split("/");
+  const [name = "", ports, ...more] = PORT.test(parts[0]?.trim() ?? "") ? parts.reverse() : parts;
+  const protocol = more.length > 0 ? undefined : parseProtocol(name);
+  if (protocol === undefined || protocolHasPorts(protocol) !== (ports !== undefined))
+    return undefined;
+  const span = ports === undefined ? ALL_PORTS : parsePorts(ports);
   return typeof span === "string" ? undefined : { protocol, ...span };
 }
 

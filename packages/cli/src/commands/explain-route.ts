@@ -1,6 +1,7 @@
 import { count, rankText, readFleet, routeView } from "@ringwall/client";
 import { type Route, type RouteVerdict, routeName, type SplitShare } from "@ringwall/routes";
 import { Command } from "commander";
+import { descriptionLines } from "../output/descriptions.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 
 /** `ringwall explain route`. */
@@ -20,11 +21,15 @@ async function explain(session: Session, id: string, service: string): Promise<v
   const { paint } = out;
   const estate = await readFleet(await session.operator());
   const { outbounds, isDeclared, selected, shares, verdicts } = routeView(estate, id, service);
+  const description = estate.configuration.routes.find(
+    (route) => selected !== undefined && routeName(route) === routeName(selected),
+  )?.description;
   const document = {
     workload: id,
     service,
     declared: isDeclared,
     selected: selected === undefined ? null : routeJson(selected, shares),
+    ...(description !== undefined && { description }),
     candidates: verdicts.map(({ route, outcome, rank, reason }) => ({
       route: routeName(route),
       outcome,
@@ -37,6 +42,7 @@ async function explain(session: Session, id: string, service: string): Promise<v
       selected === undefined
         ? `${paint.bold(id)} reaches ${service} by the ${paint.bold("implicit")} route: all of ${service}`
         : `${paint.bold(id)} reaches ${service} by ${paint.bold(routeName(selected))}: ${splitText(shares)}`,
+      ...(selected === undefined ? [] : descriptionLines([[routeName(selected), description]])),
     ];
     if (!isDeclared) {
       lines.push(

@@ -1,4 +1,4 @@
-import { ExplainError } from "@ringwall/analysis";
+import { ExplainError, ruleLabel } from "@ringwall/analysis";
 import {
   type ConnectionVerdict,
   checkConnectionEnds,
@@ -8,9 +8,11 @@ import {
   readFleet,
   tryListStatus,
 } from "@ringwall/client";
+import type { RulesetSpec } from "@ringwall/policy";
 import type { WorkloadStatus } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { ExitStatus } from "../errors.ts";
+import { descriptionLines } from "../output/descriptions.ts";
 import { formatExplanation } from "../output/explanation.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { explainRouteCommand } from "./explain-route.ts";
@@ -81,7 +83,39 @@ async function explain(
   const ids = [destination, outbound?.workload].flatMap((id) => id ?? []);
   const statuses = ids.length === 0 ? [] : await tryListStatus(operator, [...new Set(ids)]);
   const explanation = verdictWith(statuses ?? []);
-  const document = { from, to, target: text.toLowerCase(), ...explanation };
-  session.out.result(document, () => formatExplanation(session.out.paint, document));
+  const descriptions = descriptionsOf(fleet.configuration.rulesets, explanation);
+  const document = {
+    from,
+    to,
+    target: text.toLowerCase(),
+    ...explanation,
+    ...(descriptions.size > 0 && { descriptions }),
+  };
+  session.out.result(document, () => [
+    ...formatExplanation(session.out.paint, document),
+    ...(descriptions.size === 0 ? [] : ["", ...descriptionLines([...descriptions])]),
+  ]);
   return explanation;
+}
+
+/** Returns the descriptions of the rules that a verdict names and of their rulesets, by name. */
+function descriptionsOf(
+  rulesets: readonly RulesetSpec[],
+  verdict: ConnectionVerdict,
+): Map<string, string> {
+  const named = [verdict.outbound, verdict].flatMap((end) => [
+    ...(end?.passedBy ?? []),
+    ...(end?.rules ?? []),
+    end?.deniedBy?.rule,
+    end?.nearest,
+  ]);
+  const descriptions = new Map<string, string>();
+  for (const rule of [...named, verdict.inboundDeniedBy?.rule]) {
+    const ruleset = rulesets.find(({ name }) => name === rule?.ruleset);
+    if (rule === undefined || ruleset === undefined) continue;
+    if (ruleset.description !== undefined) descriptions.set(ruleset.name, ruleset.description);
+    const description = ruleset[rule.list ?? "rules"]?.[rule.position]?.description;
+    if (description !== undefined) descriptions.set(ruleLabel(rule), description);
+  }
+  return descriptions;
 }

@@ -9,6 +9,7 @@ export {
   ExcludedProviders,
   leaveOutProblem,
   MANIFEST_FILE,
+  MANIFEST_FILES,
   type Manifest,
   readManifest,
   writeManifest,

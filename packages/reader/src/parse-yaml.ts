@@ -18,6 +18,12 @@ const STACK_OVERHEAD = 2;
 /** A Git merge conflict marker. The YAML parser's own error would not mention the conflict. */
 const CONFLICT = /^<{7}(?=[ \r\n])/m;
 
+/** Starts of lines that come along when text is copied from elsewhere. */
+const STRAY_LINES = [
+  ["```", "this is a Markdown code fence; remove the lines with ```"],
+  ["//", "comments start with #, not with //"],
+] as const;
+
 /** The message for YAML that is nested too deeply. */
 export const DEPTH_MESSAGE = `maps and lists are nested deeper than ${YAML_LIMITS.depth} levels`;
 
@@ -70,14 +76,19 @@ export function parseYaml(text: string): ParsedYaml {
   // The library's check for duplicate keys takes quadratic time.
   const composer = new Composer({ lineCounter: counter, uniqueKeys: false, prettyErrors: false });
   const documents = withoutStackTraces(() =>
-    [...composer.compose(tokens)].flatMap((tree) => expandDocument(tree, locate) ?? []),
+    [...composer.compose(tokens)].flatMap((tree) => expandDocument(tree, text, locate) ?? []),
   );
   return { documents, counter };
 }
 
-function expandDocument(tree: Document.Parsed, locate: Locate): YamlDocument | undefined {
+function expandDocument(
+  tree: Document.Parsed,
+  text: string,
+  locate: Locate,
+): YamlDocument | undefined {
   const errors = [...tree.errors, ...tree.warnings];
-  if (errors.length > 0) return { tree, problems: explain(errors, locate), duplicateKeys: [] };
+  if (errors.length > 0)
+    return { tree, problems: explain(errors, text, locate), duplicateKeys: [] };
   const { contents } = tree;
   if (contents === null || contents.range[0] === contents.range[1]) return undefined;
   const expander = new AliasExpander(contents.range[1] - contents.range[0]);
@@ -93,8 +104,12 @@ function expandDocument(tree: Document.Parsed, locate: Locate): YamlDocument | u
   return { tree, problems: [], duplicateKeys };
 }
 
-function explain(errors: readonly YAMLError[], locate: Locate): YamlProblem[] {
-  // A tab breaks the structure, so the other errors are mostly its consequences.
+/** Returns the causes of errors. A stray line or tab breaks the structure and leads to many more. */
+function explain(errors: readonly YAMLError[], text: string, locate: Locate): YamlProblem[] {
+  for (const [start, message] of STRAY_LINES) {
+    const stray = errors.find(({ pos: [at] }) => text.startsWith(start, at));
+    if (stray !== undefined) return [locate(stray.pos[0], message)];
+  }
   const tabs = errors.filter(({ code }) => code === "TAB_AS_INDENT");
   if (tabs.length > 0) {
     const message = "the indentation mixes tabs (U+0009) and spaces; use only spaces";

@@ -55,7 +55,7 @@ describe("readYamlValues", () => {
     "a:\n\t- b: 1\n\t\tc:\n\t\t\td: 2\n",
     "a:\n\t- b: 1\n\t  c:\n\t\td: 2\n",
     "a:\n\t-\tb: 1\n\t\tc:\n\t\t\td: 2\n",
-    "a:\r  - b: 1\r    c:\r      d: 2\r",
+    "# note\ra:\r  - b: 1\r    c:\r      d: 2\r",
   ])("reads the tabs or line ends of %j", (text) => {
     expect(readYamlValues(text).values).toEqual([{ a: [{ b: "1", c: { d: "2" } }] }]);
   });
@@ -66,6 +66,8 @@ describe("readYamlValues", () => {
     ["a: &a [*a]", 1, "inside its own anchor"],
     ["a: &a [1]\nb: {<<: *a}", 2, "takes a map"],
     ["a: &a {}\n<<: *a\n<<: *a", 3, "one merge key"],
+    ["```yaml\na: 1\n```\n", 1, "Markdown code fence"],
+    ["// note\na: 1\n", 1, "comments start with #"],
     ["a: *", 1, 'write "*" in quotes'],
     ['1: a\n"1": b', 2, 'duplicate key "1"'],
     ["a: !!pairs [b: 1]", 1, "remove the tag"],

@@ -22,7 +22,9 @@ export function readWithRepair<Result extends { readonly problems: readonly Line
   text: string,
   read: (text: string) => Result,
 ): Result {
-  const first = read(text);
+  // With CR line ends, the library would take everything after a comment for part of it.
+  const isAllComment = /^\s*#[^\n]*$/.test(text);
+  const first = read(isAllComment ? repairWhitespace(text) : text);
   if (first.problems.length === 0) return first;
   const repaired = repairWhitespace(text);
   const result = repaired === text ? first : read(repaired);

@@ -1,7 +1,7 @@
 import { count } from "@ringwall/client";
 import {
   collectionPath,
-  MANIFEST_FILE,
+  MANIFEST_FILES,
   type PullResult,
   type Target,
   type Tree,
@@ -31,7 +31,7 @@ export function changesOf(present: Tree, pulled: Tree): Changes {
     else if (!before.equals(content)) changed.push(path);
   }
   const stays = (path: string) =>
-    pulled.has(path) || path === MANIFEST_FILE || path.endsWith("/.gitkeep");
+    pulled.has(path) || MANIFEST_FILES.includes(path) || path.endsWith("/.gitkeep");
   const removed = [...present.keys()].filter((path) => !stays(path));
   return { added, changed, removed };
 }

@@ -20,6 +20,14 @@ function treeOf(...files: readonly ["core" | "environment", string][]): LiveTree
 }
 
 describe("editUnit", () => {
+  it("changes only one use of an anchor, and keeps numbers as typed and CRLF line ends", () => {
+    const unit = (labels: string) =>
+      `kind: Inventory\nname: a # note\nlabels:\n${labels}`.replaceAll("\n", "\r\n");
+    expect(editUnit(unit("\tx: &v 010\n\ty: *v\n"), { labels: { x: "b" } })).toBe(
+      unit('  x: b\n  y: "010"\n'),
+    );
+  });
+
   it("sets labels and mode and keeps comments", () => {
     const text = "kind: Inventory\nname: db-1 # the primary\nworkload: db-1\n";
     expect(editUnit(text, { labels: { role: "db" }, mode: "enforced" })).toBe(

@@ -29,6 +29,13 @@ describe("splitDocuments", () => {
     expect(splitDocuments("")).toEqual([]);
   });
 
+  it("splits a file whose lines end in CR", () => {
+    expect(splitDocuments("a: 1\r---\rb: 2\r")).toEqual([
+      { text: "a: 1\r", lineOffset: 0 },
+      { text: "b: 2\r", lineOffset: 2 },
+    ]);
+  });
+
   it("does not mistake longer or indented dashes for a marker", () => {
     const text = "text: |\n  ---\n  ----\nother: ----\n";
     expect(splitDocuments(text)).toHaveLength(1);

@@ -22,12 +22,13 @@ export function splitDocuments(text: string): DocumentText[] {
 
 /** Yields the documents of `splitDocuments` one at a time, without holding the file's lines. */
 export function* eachDocument(text: string): Generator<DocumentText> {
+  const lineEnd = text.includes("\n") ? "\n" : "\r";
   let start = 0;
   let lineOffset = 0;
   let hasContent = false;
   let hasDirective = false;
   for (let at = 0, index = 0; at < text.length; index += 1) {
-    const end = text.indexOf("\n", at) + 1 || text.length;
+    const end = text.indexOf(lineEnd, at) + 1 || text.length;
     const line = text.slice(at, end);
     const isMarker = MARKER.test(line);
     if (!hasContent && DIRECTIVE.test(line)) {

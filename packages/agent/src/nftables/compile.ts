@@ -38,6 +38,7 @@ export function compileRuleset(
   const layout = {
     hasInboundTiers: orderedRules.some((rule) => rule.direction === RuleDirection.INBOUND),
     hasOutbound: orderedRules.some((rule) => rule.direction === RuleDirection.OUTBOUND),
+    hasDenyRules: orderedRules.some((rule) => rule.action === RuleAction.DENY),
   };
   const compiled = compileRuleChains(policyRules(policy), layout, former);
   const routes = routesOf(policy.outboundRoutes);
@@ -52,7 +53,7 @@ export function compileRuleset(
       ...fixedChains(policy.mode, layout, options),
       ...routes.chains,
     ],
-    hasDenyRules: orderedRules.some((rule) => rule.action === RuleAction.DENY),
+    hasDenyRules: layout.hasDenyRules,
     rules: compiled.rules,
     ruleIds: compiled.ruleIds,
   };

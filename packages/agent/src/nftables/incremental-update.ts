@@ -88,8 +88,7 @@ function updateRules(from: Ruleset, to: Ruleset): IncrementalUpdate | undefined 
   if (!to.hasDenyRules && isMostOf(members, to)) return undefined;
   const inPlace = changes.filter(({ isNew }) => !isNew);
   const created = changes.filter(({ isNew }) => isNew).map(({ set }) => set);
-  // The kernel publishes the elements of an interval set at the end of a commit, after the rules.
-  // A deny rule would match nobody until then, so its sets must exist before it does.
+  // A new interval set is briefly empty (see load-guard.ts), so it must exist before its deny rule.
   const [early, late] = to.hasDenyRules ? [created, []] : [[], created];
   const written = changedChains(from, to);
   const kept = new Set(from.flowSets.map(({ name }) => name));

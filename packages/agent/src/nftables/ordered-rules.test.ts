@@ -72,6 +72,18 @@ it("compiles ordered rules to the golden script", async () => {
   await expect(script).toMatchFileSnapshot("golden/ordered.golden.nft");
 });
 
+it("matches the port ranges of a deny rule without a set", () => {
+  const ports = [
+    { start: 20, end: 23 },
+    { start: 80, end: 80 },
+  ];
+  const match = { ruleId: "old/tcp", protocol: Protocol.TCP, ports, peerCidrs: ["10.0.0.1/32"] };
+  const denial = { match, direction: INBOUND, tier: ADMIN, action: DENY };
+  expect(compileNftables(policy([denial]), {})).toContain(
+    "@r0_hosts4 meta l4proto 6 th dport 20-80 th dport != 24-79 counter goto denied_in",
+  );
+});
+
 describe("an incremental update with deny rules", () => {
   const guardrail = (action: RuleAction, peers: string[]) =>
     rule("guard/any", [INBOUND, ADMIN, 0, action], "any", peers);
@@ -96,8 +108,8 @@ describe("an incremental update with deny rules", () => {
     ["a deny rule that exchanges prefixes", DENY, ["10.1.0.0/24"], ["10.1.0.0/16"]],
   ])("fills new sets in advance for %s", (_what, action, before, after) => {
     const closed = rule("closed-in/any", [INBOUND, ORDINARY, 1, DENY], "any", EVERYBODY);
-    const versions = [before, after].map((peers) => policy([guardrail(action, peers), closed]));
-    const [first, second] = plan(versions[0] ?? FULL, versions[1] ?? FULL);
+    const having = (peers: string[]) => policy([guardrail(action, peers), closed]);
+    const [first, second] = plan(having(before), having(after));
     expect(first).toMatch(/^table inet ringwall \{\n {2}set r3_\w+ .*\n\}\n$/);
     expect(second).toContain("delete set inet ringwall r0_");
     expect(second).not.toContain("element");

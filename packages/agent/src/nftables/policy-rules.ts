@@ -4,7 +4,7 @@ import {
   type OrderedRule,
   Protocol,
   type ProtocolPorts,
-  protocolHasPorts,
+  portProtocolName,
   type ResolvedRule,
   RuleAction,
   RuleDirection,
@@ -14,6 +14,7 @@ import {
 import { toNftComment } from "./comment.ts";
 import { inexpressible } from "./inexpressible.ts";
 import { memoize } from "./memoize.ts";
+import { comparedPortMatches } from "./port-cover.ts";
 import { dialledProtocolMatches, type Family, protocolMatch } from "./protocol-match.ts";
 
 /** A rule from either list of a policy, with the nft fragments that do not depend on its peers. */
@@ -21,8 +22,8 @@ export interface PolicyRule extends Pick<OrderedRule, "direction" | "action" | "
   readonly id: string;
   readonly peers: readonly string[];
   readonly comment: string;
-  /** The match for protocol and port. Undefined if the rule covers nothing in that family. */
-  readonly match: Readonly<Record<Family, string | undefined>>;
+  /** Alternative matches for protocol and port. None if the rule covers nothing in that family. */
+  readonly matches: Readonly<Record<Family, readonly string[]>>;
   /** Alternative matches for a connection to a published port. */
   readonly published: Readonly<Record<Family, readonly string[]>>;
   /** True if the rule is limited to some TCP, UDP or SCTP ports. */
@@ -70,6 +71,16 @@ function toPolicyRule(
   const isLocal = protocol === Protocol.ICMP && action === RuleAction.ALLOW;
   const published = (family: Family) =>
     isLocal ? [] : dialledProtocolMatches(traffic, family, id);
+  const withPorts = portProtocolName(protocol);
+  const matches = (family: Family) => {
+    // A list of port ranges is an interval set, which is briefly empty after its rule is written:
+    // see load-guard.ts. Only an allow rule may miss for that moment.
+    if (withPorts !== undefined && action !== RuleAction.ALLOW) {
+      return comparedPortMatches(withPorts, "th dport", ports, id);
+    }
+    const match = protocolMatch(traffic, family, id);
+    return match === undefined ? [] : [match];
+  };
   return {
     id,
     direction,
@@ -78,8 +89,8 @@ function toPolicyRule(
     order,
     peers,
     comment: toNftComment(id),
-    match: { ip: protocolMatch(traffic, "ip", id), ip6: protocolMatch(traffic, "ip6", id) },
+    matches: { ip: matches("ip"), ip6: matches("ip6") },
     published: { ip: published("ip"), ip6: published("ip6") },
-    hasPorts: protocolHasPorts(protocol) && ports.length > 0,
+    hasPorts: withPorts !== undefined && ports.length > 0,
   };
 }

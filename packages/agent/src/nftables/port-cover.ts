@@ -3,6 +3,12 @@ import { checkPort, inexpressible } from "./inexpressible.ts";
 import { PORT_L4 } from "./l4-protocol.ts";
 
 /**
+ * Maximum port ranges per match. Each uses two of the 128 expressions that the kernel allows in a
+ * rule.
+ */
+const RANGES_PER_MATCH = 32;
+
+/**
  * Returns the nft match for a rule's ports, such as `tcp dport { 80, 8000-8010 }`. Overlapping and
  * adjacent ranges are merged, and a rule for all ports matches on the protocol alone. Throws
  * AgentError `policy-not-expressible` for a port above 65535 or an inverted range.
@@ -19,6 +25,34 @@ export function portMatch(
   }
   const texts = ranges.map(({ start, end }) => formatPortRange(start, end));
   return `${protocol} dport ${texts.length === 1 ? texts[0] : `{ ${texts.join(", ")} }`}`;
+}
+
+/**
+ * Like `portMatch`, but compares `field` without a set. Returns alternatives, each of which matches
+ * one span from its first port to its last and excludes the gaps.
+ */
+export function comparedPortMatches(
+  protocol: PortProtocolName,
+  field: string,
+  ports: ProtocolPorts["ports"],
+  ruleId: string,
+): readonly string[] {
+  const ofProtocol = `meta l4proto ${PORT_L4[protocol]}`;
+  const ranges = mergePortRanges(ports, ruleId);
+  const [only] = ranges;
+  if (only === undefined || (only.start === 0 && only.end === 65_535)) return [ofProtocol];
+  const matches: string[] = [];
+  for (let at = 0; at < ranges.length; at += RANGES_PER_MATCH) {
+    const [first = only, ...more] = ranges.slice(at, at + RANGES_PER_MATCH);
+    let { end } = first;
+    let gaps = "";
+    for (const next of more) {
+      gaps += ` ${field} != ${formatPortRange(end + 1, next.start - 1)}`;
+      end = next.end;
+    }
+    matches.push(`${ofProtocol} ${field} ${formatPortRange(first.start, end)}${gaps}`);
+  }
+  return matches;
 }
 
 /** Formats a port range in nft syntax. */

@@ -1,6 +1,7 @@
 import { tierName } from "@ringwall/rendered";
 import { RuleAction, RuleDirection, type RuleTier } from "@ringwall/wire";
 import { REDIRECTED_HERE } from "./conntrack-labels.ts";
+import { LOAD_GUARD_SETS, loadGuardRules } from "./load-guard.ts";
 import { peerCover } from "./peer-cover.ts";
 import type { PolicyRule } from "./policy-rules.ts";
 import { joinRule } from "./protocol-match.ts";
@@ -42,10 +43,11 @@ export interface PreviousCompilation {
   readonly keep?: ReadonlySet<string>;
 }
 
-/** The directions for which a policy has ordered rules. */
+/** The kinds of ordered rules that a policy has. */
 export interface Layout {
   readonly hasInboundTiers: boolean;
   readonly hasOutbound: boolean;
+  readonly hasDenyRules: boolean;
 }
 
 const NO_PREVIOUS: PreviousCompilation = { rules: new Map() };
@@ -56,12 +58,13 @@ const NO_PREVIOUS: PreviousCompilation = { rules: new Map() };
  */
 export function compileRuleChains(
   policyRules: readonly PolicyRule[],
-  { hasInboundTiers, hasOutbound }: Layout,
+  { hasInboundTiers, hasOutbound, hasDenyRules }: Layout,
   { rules: before, keep }: PreviousCompilation = NO_PREVIOUS,
 ): RuleChains {
-  const input = hasInboundTiers ? tieredPath(PATHS.input) : flatPath(ALLOW_CHAIN);
-  const published = hasInboundTiers ? tieredPath(PATHS.published) : flatPath(ALLOW_PUBLISHED_CHAIN);
-  const output = tieredPath(PATHS.output);
+  const tiered = (path: PacketPath) => tieredPath(path, hasDenyRules ? loadGuardRules(path) : []);
+  const input = hasInboundTiers ? tiered(PATHS.input) : flatPath(ALLOW_CHAIN);
+  const published = hasInboundTiers ? tiered(PATHS.published) : flatPath(ALLOW_PUBLISHED_CHAIN);
+  const output = tiered(PATHS.output);
   const addressSets: AddressSet[] = [];
   const rules = new Map<string, CompiledRule>();
   const ruleIds = new Map<string, string>();
@@ -83,11 +86,11 @@ export function compileRuleChains(
     for (const { key, family, type, interval } of KINDS) {
       const name = `r${number}_${key}`;
       const elements = cover[key];
-      const match = rule.match[family];
-      if (match === undefined || (elements.length === 0 && keep?.has(name) !== true)) continue;
+      const matches = rule.matches[family];
+      if (matches.length === 0 || (elements.length === 0 && keep?.has(name) !== true)) continue;
       addressSets.push({ name, type, interval, elements, denies: action === RuleAction.DENY });
       const peer = `${family} ${isOutbound ? "daddr" : "saddr"} @${name}`;
-      add(joinRule(peer, match));
+      for (const match of matches) add(joinRule(peer, match));
       if (addPublished === undefined) continue;
       for (const dialled of rule.published[family]) {
         addPublished(joinRule(peer, dialled));
@@ -97,6 +100,7 @@ export function compileRuleChains(
       }
     }
   }
+  if (hasDenyRules) addressSets.push(...LOAD_GUARD_SETS);
   const paths = hasOutbound ? [input, published, output] : [input, published];
   return { chains: paths.flatMap((path) => path.chains()), addressSets, rules, ruleIds };
 }
@@ -124,7 +128,7 @@ function flatPath(name: string): PathBuilder {
  * A path with one chain per tier. A deny rule goes to a chain that ends in a verdict. A pass rule is
  * a `return`, so it must be in the tier's own chain: in a section it would leave only that section.
  */
-function tieredPath(path: PacketPath): PathBuilder {
+function tieredPath(path: PacketPath, guard: readonly string[]): PathBuilder {
   const tiers = new Map<RuleTier, Sections>();
   const nameOf = (tier: RuleTier) => `${path.rules}_${tierName(tier)}`;
   return {
@@ -141,7 +145,10 @@ function tieredPath(path: PacketPath): PathBuilder {
       {
         name: path.rules,
         hook: "",
-        rules: [...tiers.keys()].map((tier) => `jump ${nameOf(tier)} comment "rules"`),
+        rules: [
+          ...guard,
+          ...[...tiers.keys()].map((tier) => `jump ${nameOf(tier)} comment "rules"`),
+        ],
       },
     ],
   };

@@ -1,0 +1,23 @@
+/**
+ * Keeps a full load from opening the host for a moment. Recent kernels publish the elements of
+ * interval sets at the end of a commit, in the order of their declaration, after the new rules are
+ * already in force (`nft_set_commit_update` in net/netfilter/nf_tables_api.c). Until then a deny rule
+ * for a prefix matches nobody. The guard denies new connections until its own sets, which are
+ * declared last and contain every address, have been published.
+ */
+import type { AddressSet, PacketPath } from "./ruleset.ts";
+import { SetElements } from "./set-elements.ts";
+
+/** The guard's sets. They must follow the sets of all policy rules. */
+export const LOAD_GUARD_SETS: readonly AddressSet[] = [
+  { name: "loaded4", type: "ipv4_addr", interval: true, elements: SetElements.of(["0.0.0.0/0"]) },
+  { name: "loaded6", type: "ipv6_addr", interval: true, elements: SetElements.of(["::/0"]) },
+];
+
+/** Returns the guard's rules, which must precede the tiers of a path. */
+export function loadGuardRules({ denied }: PacketPath): string[] {
+  return [
+    `ip saddr != @loaded4 goto ${denied} comment "loading"`,
+    `ip6 saddr != @loaded6 goto ${denied} comment "loading"`,
+  ];
+}

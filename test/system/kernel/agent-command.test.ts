@@ -9,6 +9,7 @@ import { eventually, testKeys } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { cleanEnvironment, MAIN } from "../../support/cli/command.ts";
 import { Machine } from "../../support/kernel/machine.ts";
+import { EVERYBODY, withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { enforced } from "../../support/kernel/policies.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 import { sendRaw } from "./raw-packets.ts";
@@ -168,4 +169,26 @@ kernelSuite("ringwall agent", () => {
       expect(await read("status")).toMatchObject({ inForce: digest(), agrees: false });
     },
   );
+
+  it("counters shows the effect of ordered rules, and denied outbound flows", async () => {
+    const ordered = withOrdered({ ...policy(), version: 2n }, [
+      ["in", "admin", "deny", "gre", [caller.cidr()]],
+      ["out", "ordinary", "deny", "any", EVERYBODY],
+    ]);
+    const record = { workload: "server", epoch: 1n, inputs: undefined, policy: ordered };
+    await new FileStore("server", stateDir).save({ ...record, digest: bodyDigest(ordered) });
+    await server.backend.install(ordered);
+    await server.peer.try({ protocol: "tcp", address: caller.address(), port: 443 }, 100);
+    expect(await read("counters")).toMatchObject({
+      rules: [
+        { id: "o0", direction: "inbound", tier: "admin", action: "deny", allows: "" },
+        { id: "web/tcp", action: "allow", allows: "tcp 80 from 1 peer" },
+        { id: "o1", direction: "outbound", effect: "deny any to 2 peers" },
+      ],
+      outbound: { notAllowed: [{ destination: "10.1.0.2", port: 443 }] },
+    });
+    const text = await countersText();
+    expect(text).toMatch(/^o0 +admin deny gre from 1 peer +0$/m);
+    expect(text).toMatch(/^NOT ALLOWED TO .*\n10\.1\.0\.2 +443\/TCP +\d+$/m);
+  });
 });

@@ -20,8 +20,9 @@ export interface InstalledPolicy {
 
 /** One flow that enforced mode would deny. */
 export interface WouldDropReading {
+  /** The peer's address: the destination of an outbound flow. */
   readonly source: string;
-  /** Unspecified for a protocol other than TCP, UDP and ICMP. */
+  /** Unspecified for a protocol other than ICMP that is recorded without a port. */
   readonly protocol: Protocol;
   /** The IP protocol number, present if `protocol` is unspecified. */
   readonly ipProtocol?: number;
@@ -35,6 +36,8 @@ export interface CounterReading {
   readonly rulePackets: ReadonlyMap<string, bigint>;
   /** At most 100, newest last. */
   readonly wouldDrops: readonly WouldDropReading[];
+  /** Like `wouldDrops`, for flows from the host. Present if the policy has outbound rules. */
+  readonly outboundWouldDrops?: readonly WouldDropReading[];
 }
 
 /** The result of comparing the live ruleset with the expected one and repairing it. */

@@ -2,8 +2,17 @@ import type { WorkloadPolicy } from "@ringwall/wire";
 import { AgentError } from "../errors.ts";
 import { listeningPorts } from "../flows/listening-ports.ts";
 import type { AlwaysAccept } from "../nftables/baseline.ts";
-import { cutScript, type Flow, flowsToCut, listFlows, readFlows } from "./nftables-cut.ts";
+import {
+  cutScript,
+  type Flow,
+  flowsToCut,
+  forgetFlow,
+  listFlows,
+  portlessFlowsToCut,
+  readPortFlows,
+} from "./nftables-cut.ts";
 import type { NftResponse } from "./nftables-session.ts";
+import { readPortlessFlows } from "./portless-flows.ts";
 
 export interface FlowCutterOptions {
   /** Command that runs conntrack. */
@@ -45,16 +54,23 @@ export class FlowCutter {
    * Re-evaluates all tracked flows and updates the cut sets. Rejects with `backend-unavailable`.
    */
   async cut(policy: WorkloadPolicy): Promise<void> {
-    const { conntrack, alwaysAccept, localAddresses, load } = this.#options;
+    const { conntrack, alwaysAccept, localAddresses } = this.#options;
     const { listening = async () => (await listeningPorts()).tcp } = this.#options;
     const tracked = await listFlows(conntrack).catch((thrown: unknown) => {
       const { code, message } = AgentError.from(thrown, "backend-unavailable");
       throw new AgentError(code, `${message}, or omit --cut-established`);
     });
-    const flows = readFlows(tracked, new Set(localAddresses()), await listening());
-    const cut = flowsToCut(policy, alwaysAccept, flows);
+    const local = new Set(localAddresses());
+    const flows = readPortFlows(tracked, local, await listening());
+    await this.#fillCutSets(flowsToCut(policy, alwaysAccept, flows));
+    // The cut sets are keyed by ports, so they cannot hold these flows.
+    const portless = portlessFlowsToCut(policy, alwaysAccept, readPortlessFlows(tracked, local));
+    for (const flow of portless) await forgetFlow(conntrack, flow);
+  }
+
+  async #fillCutSets(cut: readonly Flow[]): Promise<void> {
     if (cut.length === 0 && !this.isCutting) return;
-    const answer = await load(cutScript(cut));
+    const answer = await this.#options.load(cutScript(cut));
     if (!answer.ok) {
       throw new AgentError("backend-unavailable", `cannot cut established flows: ${answer.words}`);
     }

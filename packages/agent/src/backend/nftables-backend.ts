@@ -36,6 +36,7 @@ import { FlowCutter } from "./flow-cutter.ts";
 import { NftLister } from "./nftables-lister.ts";
 import { NftMonitor } from "./nftables-monitor.ts";
 import { type NftResponse, NftSession } from "./nftables-session.ts";
+import { readCounters } from "./read-counters.ts";
 import { ReferenceListing } from "./reference-listing.ts";
 import { RefusalClassifier } from "./refusal-classifier.ts";
 import { runNft } from "./run-nft.ts";
@@ -62,7 +63,6 @@ const CHECK_SAMPLE = 128;
 const MONITORED_LOAD = 1000;
 /** Number of ruleset structures cached as already checked. */
 const CHECK_CACHE_SIZE = 4;
-const WOULD_DROPS_LIMIT = 100;
 const DETAIL_LIMIT = 1024;
 
 /** File with the names of outbound services in the backend's directory. */
@@ -202,7 +202,7 @@ export class NftablesBackend implements EnforcementBackend {
 
   async counters(): Promise<CounterReading | undefined> {
     const ruleset = this.#installed?.ruleset;
-    return ruleset === undefined ? undefined : this.#count(ruleset);
+    return ruleset === undefined ? undefined : readCounters(this.#lister, ruleset);
   }
 
   /**
@@ -210,11 +210,11 @@ export class NftablesBackend implements EnforcementBackend {
    * installed.
    */
   async countersOf(policy: Canonical<WorkloadPolicy>): Promise<CounterReading | undefined> {
-    return this.#count(compileRuleset(policy, this.#compile));
+    return readCounters(this.#lister, compileRuleset(policy, this.#compile));
   }
 
   /**
-   * Returns packet counts by comment for the rules outside the allow chains: baseline, denied
+   * Returns packet counts by comment for the rules that are not policy rules: baseline, denied
    * flows, cut flows and routes.
    */
   async chainPackets(): Promise<ReadonlyMap<string, bigint>> {
@@ -413,16 +413,6 @@ export class NftablesBackend implements EnforcementBackend {
     const { ruleset, frame } = installed;
     const loaded = await frame.read(() => Promise.resolve(live && { ruleset, frame: live.frame }));
     return findDifferences(ruleset, loaded?.frame, live);
-  }
-
-  async #count(ruleset: Ruleset): Promise<CounterReading | undefined> {
-    const live = await this.#lister.listTerse();
-    if (live?.body !== ruleset.body) return undefined;
-    const rulePackets = new Map<string, bigint>();
-    for (const [comment, ruleId] of ruleset.ruleIds) {
-      rulePackets.set(ruleId, live.packets.get(comment) ?? 0n);
-    }
-    return { rulePackets, wouldDrops: (await this.#lister.denied()).slice(-WOULD_DROPS_LIMIT) };
   }
 }
 

@@ -113,9 +113,9 @@ describe("cutScript", () => {
   it("lists flows by source, protocol and ports in one set per address family", () => {
     expect(cutScript(FLOWS)).toBe(
       "flush set inet ringwall cut4\n" +
-        "add element inet ringwall cut4 { 10.0.0.2 . tcp . 40000 . 80, 10.0.0.3 . tcp . 40001 . 80 }\n" +
+        "add element inet ringwall cut4 { 10.0.0.2 . 6 . 40000 . 80, 10.0.0.3 . 6 . 40001 . 80 }\n" +
         "flush set inet ringwall cut6\n" +
-        "add element inet ringwall cut6 { fd00::2 . udp . 5000 . 53 }\n",
+        "add element inet ringwall cut6 { fd00::2 . 17 . 5000 . 53 }\n",
     );
     expect(cutScript([])).toBe("flush set inet ringwall cut4\nflush set inet ringwall cut6\n");
   });

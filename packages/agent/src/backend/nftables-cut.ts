@@ -1,15 +1,21 @@
 import { spawn } from "node:child_process";
-import { EnforcementMode, FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
+import {
+  EnforcementMode,
+  FlowVerdict,
+  type PortProtocolName,
+  type WorkloadPolicy,
+} from "@ringwall/wire";
 import { AgentError } from "../errors.ts";
-import { evaluateFlows } from "../flows/evaluate-flows.ts";
+import { type EvaluatedFlow, evaluateFlows } from "../flows/evaluate-flows.ts";
 import type { AlwaysAccept } from "../nftables/baseline.ts";
-import { L4 } from "../nftables/l4-protocol.ts";
+import { PORT_L4 } from "../nftables/l4-protocol.ts";
 import { CUT_SETS, TABLE } from "../nftables/ruleset.ts";
+import { deleteArguments, type PortlessFlow } from "./portless-flows.ts";
 
 /** An established flow towards this host, as the input chain sees it. */
 export interface Flow {
   readonly family: "ip" | "ip6";
-  readonly protocol: "tcp" | "udp";
+  readonly protocol: PortProtocolName;
   readonly source: string;
   readonly sourcePort: number;
   readonly port: number;
@@ -18,7 +24,17 @@ export interface Flow {
 }
 
 const FAMILY_FLAGS = { ip: "ipv4", ip6: "ipv6" } as const;
+const PORT_PROTOCOLS: readonly PortProtocolName[] = ["tcp", "udp", "sctp"];
 const TIMEOUT_MS = 30_000;
+
+/** Like `readPortFlows`, for TCP and UDP only. */
+export function readFlows(
+  ...args: Parameters<typeof readPortFlows>
+): readonly (Flow & { readonly protocol: "tcp" | "udp" })[] {
+  return readPortFlows(...args).flatMap(({ protocol, ...flow }) =>
+    protocol === "sctp" ? [] : [{ ...flow, protocol }],
+  );
+}
 
 /**
  * Parses `conntrack -L` output into the flows that are inbound to `local` addresses. Each has its
@@ -28,18 +44,18 @@ const TIMEOUT_MS = 30_000;
  * A connection that predates tracking looks outbound if this host sent the first tracked packet. A
  * TCP flow from a `listening` port is therefore treated as inbound.
  */
-export function readFlows(
+export function readPortFlows(
   text: string,
   local: ReadonlySet<string>,
   listening: ReadonlySet<number> = new Set(),
 ): readonly Flow[] {
   const flows: Flow[] = [];
   for (const line of text.split("\n")) {
-    const protocol = /^(tcp|udp)\s/.exec(line)?.[1];
+    const protocol = PORT_PROTOCOLS.find((name) => line.startsWith(`${name} `));
     const [, source = "", called = "", sourcePort, dialled] =
       /src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)/.exec(line) ?? [];
     const [, here = "", port] = /dport=\d+ .*?src=(\S+) dst=\S+ sport=(\d+)/.exec(line) ?? [];
-    if (protocol !== "tcp" && protocol !== "udp") continue;
+    if (protocol === undefined) continue;
     const family = source.includes(":") ? "ip6" : "ip";
     const flow = (from: string, fromPort?: string, to?: string): Flow => {
       return { family, protocol, source: from, sourcePort: Number(fromPort), port: Number(to) };
@@ -56,28 +72,44 @@ export function readFlows(
   return flows;
 }
 
-/**
- * Returns the flows that an enforced policy would deny as new connections, by both the delivered
- * and the dialled port.
- */
+/** Returns the flows that an enforced policy would deny as new connections. */
 export function flowsToCut(
   policy: WorkloadPolicy,
   alwaysAccept: readonly AlwaysAccept[],
   flows: readonly Flow[],
 ): readonly Flow[] {
-  if (policy.mode !== EnforcementMode.ENFORCED) return [];
-  const deniedBy = (candidates: readonly Flow[], portOf: (flow: Flow) => number) => {
-    const keys = candidates.map((flow) => ({
-      source: flow.source,
-      length: flow.family === "ip" ? 32 : 128,
-      protocol: L4[flow.protocol],
-      port: portOf(flow),
-    }));
-    const judged = evaluateFlows(policy, alwaysAccept, keys);
-    return candidates.filter((_, at) => judged[at]?.verdict === FlowVerdict.NOT_ALLOWED);
-  };
-  const denied = deniedBy(flows, ({ port }) => port).filter((flow) => !isDhcpClientFlow(flow));
-  return deniedBy(denied, ({ dialledPort, port }) => dialledPort ?? port);
+  const candidates = flows.filter((flow) => !isDhcpClientFlow(flow));
+  return denied(policy, alwaysAccept, candidates, (flow) => ({
+    ...flow,
+    protocol: PORT_L4[flow.protocol],
+  }));
+}
+
+/** Like `flowsToCut`, for protocols without ports. */
+export function portlessFlowsToCut(
+  policy: WorkloadPolicy,
+  alwaysAccept: readonly AlwaysAccept[],
+  flows: readonly PortlessFlow[],
+): readonly PortlessFlow[] {
+  return denied(policy, alwaysAccept, flows, ({ source, ipProtocol }) => ({
+    source,
+    protocol: ipProtocol,
+    port: 0,
+  }));
+}
+
+function denied<Item>(
+  policy: WorkloadPolicy,
+  alwaysAccept: readonly AlwaysAccept[],
+  flows: readonly Item[],
+  keyOf: (flow: Item) => Omit<EvaluatedFlow, "length">,
+): readonly Item[] {
+  if (policy.mode !== EnforcementMode.ENFORCED || flows.length === 0) return [];
+  const keys = flows
+    .map(keyOf)
+    .map((key) => ({ ...key, length: key.source.includes(":") ? 128 : 32 }));
+  const evaluations = evaluateFlows(policy, alwaysAccept, keys);
+  return flows.filter((_, at) => evaluations[at]?.verdict === FlowVerdict.NOT_ALLOWED);
 }
 
 /**
@@ -93,7 +125,9 @@ export function cutScript(flows: readonly Flow[]): string {
     const set = `${TABLE} ${CUT_SETS[family]}`;
     const elements = flows
       .filter((flow) => flow.family === family)
-      .map((flow) => `${flow.source} . ${flow.protocol} . ${flow.sourcePort} . ${flow.port}`);
+      .map(
+        (flow) => `${flow.source} . ${PORT_L4[flow.protocol]} . ${flow.sourcePort} . ${flow.port}`,
+      );
     return [
       `flush set ${set}`,
       ...(elements.length === 0 ? [] : [`add element ${set} { ${elements.join(", ")} }`]),
@@ -116,6 +150,11 @@ export async function listFlows(
     ),
   );
   return texts.join("\n");
+}
+
+/** Deletes a flow's conntrack entry, so that the rules evaluate its next packet. */
+export async function forgetFlow(command: readonly string[], flow: PortlessFlow): Promise<void> {
+  await runConntrack(command, deleteArguments(flow));
 }
 
 function runConntrack(command: readonly string[], args: readonly string[]): Promise<string> {
@@ -141,7 +180,8 @@ function runConntrack(command: readonly string[], args: readonly string[]): Prom
     child.once("error", (error) => fail(error.message));
     child.once("close", (code) => {
       clearTimeout(timer);
-      if (code === 0) resolve(output);
+      // conntrack fails if the entry that it is asked to delete has expired in the meantime.
+      if (code === 0 || / 0 flow entries have been deleted/.test(words)) resolve(output);
       else fail(words.trim());
     });
   });

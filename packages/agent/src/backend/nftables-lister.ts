@@ -1,9 +1,9 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError } from "../errors.ts";
 import { type RulesetListing, sameRules } from "../nftables/compare.ts";
-import { DENIED_LISTINGS, type DeniedFlow, readDenied } from "../nftables/denied.ts";
+import { type DeniedFlow, deniedListings, readDenied } from "../nftables/denied.ts";
 import { LIST_TERSELY, type LiveTable, readLiveTable } from "../nftables/live-table.ts";
-import { type Ruleset, TABLE } from "../nftables/ruleset.ts";
+import { type DeniedSets, type Ruleset, TABLE } from "../nftables/ruleset.ts";
 import { NftSession } from "./nftables-session.ts";
 import { runNft } from "./run-nft.ts";
 
@@ -31,10 +31,10 @@ export class NftLister {
     return this.#list(`list table ${TABLE}`);
   }
 
-  /** Flows that no rule allowed, newest last. */
-  async denied(): Promise<readonly DeniedFlow[]> {
+  /** The denied flows of one direction, newest last. */
+  async denied(sets: DeniedSets): Promise<readonly DeniedFlow[]> {
     const listings = await Promise.all(
-      DENIED_LISTINGS.map((args) => runNft(this.#nft, ["-j", ...args])),
+      deniedListings(sets).map((args) => runNft(this.#nft, ["-j", ...args])),
     );
     return readDenied(listings.filter(({ ok }) => ok).map(({ output }) => output));
   }

@@ -1,12 +1,12 @@
-import { Protocol } from "@ringwall/wire";
-import { L4 } from "./l4-protocol.ts";
+import { Protocol, protocolOfIpNumber } from "@ringwall/wire";
 import { isJsonObject } from "./live-table.ts";
-import { DENIED_SETS, TABLE } from "./ruleset.ts";
+import { type DeniedSets, TABLE } from "./ruleset.ts";
 
 /** Packets of one flow that no rule allows. */
 export interface DeniedFlow {
+  /** The peer's address: the destination of an outbound flow. */
   readonly source: string;
-  /** Unspecified for a protocol other than TCP, UDP and ICMP. */
+  /** Unspecified for a protocol other than ICMP that is recorded without a port. */
   readonly protocol: Protocol;
   /** The IP protocol number, present if `protocol` is unspecified. */
   readonly ipProtocol?: number;
@@ -16,12 +16,12 @@ export interface DeniedFlow {
 }
 
 /**
- * Arguments of the nft commands whose output `readDenied` parses. There is one command per set,
+ * Returns the nft commands whose output `readDenied` parses. There is one command per set,
  * because nft 1.0 finds only the last set when one invocation names several.
  */
-export const DENIED_LISTINGS: readonly (readonly string[])[] = Object.values(DENIED_SETS).map(
-  (name) => ["-n", "list", "set", ...TABLE.split(" "), name],
-);
+export function deniedListings(sets: DeniedSets): readonly (readonly string[])[] {
+  return Object.values(sets).map((name) => ["-n", "list", "set", ...TABLE.split(" "), name]);
+}
 
 /** Parses nft's JSON listings of the denied sets. Returns the flows, newest last. */
 export function readDenied(listings: readonly string[]): readonly DeniedFlow[] {
@@ -52,7 +52,8 @@ function readMember(elem: Readonly<Record<string, unknown>>): DeniedFlow | undef
   const [source, ipProtocol, port]: readonly unknown[] = parts;
   // With -n, nft prints protocols as numbers even on a host that has a protocol database.
   if (typeof source !== "string" || typeof ipProtocol !== "number") return undefined;
-  const protocol = protocolOf(ipProtocol);
+  const named = protocolOfIpNumber(ipProtocol);
+  const protocol = named === Protocol.ICMP || port !== undefined ? named : Protocol.UNSPECIFIED;
   const packets = isJsonObject(counter) ? counter.packets : 0;
   return {
     source,
@@ -61,18 +62,4 @@ function readMember(elem: Readonly<Record<string, unknown>>): DeniedFlow | undef
     port: typeof port === "number" ? port : 0,
     packets: BigInt(typeof packets === "number" ? packets : 0),
   };
-}
-
-function protocolOf(ipProtocol: number): Protocol {
-  switch (ipProtocol) {
-    case L4.tcp:
-      return Protocol.TCP;
-    case L4.udp:
-      return Protocol.UDP;
-    case L4.icmp:
-    case L4["ipv6-icmp"]:
-      return Protocol.ICMP;
-    default:
-      return Protocol.UNSPECIFIED;
-  }
 }

@@ -12,10 +12,11 @@ import {
   type Hello,
   type IdentityProbe,
   type InventoryReport,
+  protocolOfIpNumber,
   type Seniority,
   UpSchema,
 } from "@ringwall/wire";
-import type { CounterReading } from "../backend/backend.ts";
+import type { CounterReading, WouldDropReading } from "../backend/backend.ts";
 import { digestBytes } from "../digest.ts";
 import type { PolicyRecord } from "../record.ts";
 import type { AgentEnv, FlowWatermark } from "./contract.ts";
@@ -183,12 +184,20 @@ export function encodeCounters(
     epoch: record.epoch,
     version: record.policy.version,
     rulePackets: Object.fromEntries(reading.rulePackets),
-    wouldDrops: reading.wouldDrops.slice(-100).map((drop) => ({ ...drop })),
+    wouldDrops: encodeWouldDrops(reading.wouldDrops),
+    outboundWouldDrops: encodeWouldDrops(reading.outboundWouldDrops ?? []),
   });
   return toBinary(
     UpSchema,
     create(UpSchema, { session, body: { case: "counters", value: counters } }),
   );
+}
+
+function encodeWouldDrops(drops: readonly WouldDropReading[]) {
+  return drops.slice(-100).map(({ ipProtocol, ...drop }) => ({
+    ...drop,
+    protocol: ipProtocol === undefined ? drop.protocol : protocolOfIpNumber(ipProtocol),
+  }));
 }
 
 function claimedDigest(record: PolicyRecord | undefined, installed: boolean): Uint8Array {

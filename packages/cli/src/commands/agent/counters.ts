@@ -1,4 +1,4 @@
-import { MODE_COMMENTS, type WouldDropReading } from "@ringwall/agent";
+import { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS, type WouldDropReading } from "@ringwall/agent";
 import {
   count,
   enumName,
@@ -7,10 +7,24 @@ import {
   ruleNames,
   withRuleNames,
 } from "@ringwall/client";
-import { Protocol, type ResolvedRule } from "@ringwall/wire";
+import {
+  actionName,
+  type BodyRule,
+  directionName,
+  rulesInOrder,
+  tierName,
+} from "@ringwall/rendered";
+import {
+  formatProtocolPorts,
+  Protocol,
+  protocolHasPorts,
+  protocolName,
+  RuleAction,
+  RuleDirection,
+  RuleTier,
+} from "@ringwall/wire";
 import { Command } from "commander";
 import { connectOperator } from "../../connection/bus-operator.ts";
-import { portsText } from "../../output/policy.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import {
   addLocalOptions,
@@ -23,6 +37,19 @@ import {
 /** Timeout for fetching rule names from the control plane. */
 const RULE_NAMES_TIMEOUT_MS = 2_000;
 const SILENT = { note: () => undefined };
+
+const PACKETS = {
+  title: "PACKETS",
+  cell: (row: { readonly packets: bigint }) => String(row.packets),
+  align: "right" as const,
+};
+
+interface RuleRow {
+  readonly rule: string;
+  readonly allows: string;
+  readonly effect?: string;
+  readonly packets: bigint;
+}
 
 /** `ringwall agent counters`. */
 export function agentCountersCommand(context: CommandContext): Command {
@@ -51,42 +78,57 @@ async function counters(session: Session, options: LocalOptions): Promise<void> 
     });
   }
   const names = await fetchRuleNames(session);
-  const allowed = new Map(policy.inboundRules.map((rule) => [rule.ruleId, allowedText(rule)]));
-  const rules = [...reading.rulePackets].map(([id, packets]) => ({
-    id,
-    rule: withRuleNames(id, names).replace(/\/(?:tcp|udp|icmp)$/, ""),
-    allows: allowed.get(id) ?? "",
-    packets,
-  }));
-  const others = [...chainPackets].map(([rule, packets]) => ({
-    rule,
-    allows: "",
-    packets,
-  }));
-  const unlistedPackets = countUnlisted(chainPackets, reading.wouldDrops);
-  const document = { rules, others, notAllowed: reading.wouldDrops, unlistedPackets };
-  const packets = {
-    title: "PACKETS",
-    cell: (row: { readonly packets: bigint }) => String(row.packets),
-    align: "right" as const,
+  const isOrdered = policy.orderedRules.length > 0;
+  const rules = [RuleDirection.INBOUND, RuleDirection.OUTBOUND]
+    .flatMap((direction) => rulesInOrder(policy, direction))
+    .map((each) => ({
+      id: each.id,
+      rule: withRuleNames(each.id, names).replace(
+        new RegExp(`/${protocolName(each.protocol)}$`),
+        "",
+      ),
+      allows: each.action === RuleAction.ALLOW ? matchText(each) : "",
+      packets: reading.rulePackets.get(each.id) ?? 0n,
+      ...(isOrdered && describeOrdered(each)),
+    }));
+  const others = [...chainPackets].map(([rule, packets]) => ({ rule, allows: "", packets }));
+  const { wouldDrops, outboundWouldDrops } = reading;
+  const unlistedPackets = countUnlisted(chainPackets, MODE_COMMENTS, wouldDrops);
+  const outbound = outboundWouldDrops && {
+    notAllowed: outboundWouldDrops.map(({ source, ...rest }) => ({ destination: source, ...rest })),
+    unlistedPackets: countUnlisted(chainPackets, OUTBOUND_MODE_COMMENTS, outboundWouldDrops),
   };
-  const rule = { title: "RULE", cell: (row: { readonly rule: string }) => row.rule };
-  const allows = { title: "ALLOWS", cell: (row: { readonly allows: string }) => row.allows };
+  const document = { rules, others, notAllowed: wouldDrops, unlistedPackets, outbound };
+  const rule = { title: "RULE", cell: (row: RuleRow) => row.rule };
+  const effect = isOrdered
+    ? { title: "EFFECT", cell: (row: RuleRow) => row.effect ?? "" }
+    : { title: "ALLOWS", cell: (row: RuleRow) => row.allows };
+  const flowTable = (peer: string, target: string, flows: readonly WouldDropReading[]) => {
+    const address = { title: peer, cell: ({ source }: WouldDropReading) => source };
+    const columns = [address, { title: target, cell: targetText }, PACKETS];
+    return flows.length === 0 ? [] : out.table(columns, flows);
+  };
   out.result(document, () => [
-    ...out.table([rule, allows, packets], [...rules, ...others]),
+    ...out.table<RuleRow>([rule, effect, PACKETS], [...rules, ...others]),
     "",
-    ...(reading.wouldDrops.length === 0
+    ...flowTable("NOT ALLOWED FROM", "TO", wouldDrops),
+    ...summaryLines(wouldDrops, unlistedPackets),
+    ...(outbound === undefined || outboundWouldDrops === undefined
       ? []
-      : out.table(
-          [
-            { title: "NOT ALLOWED FROM", cell: ({ source }: WouldDropReading) => source },
-            { title: "TO", cell: targetText },
-            packets,
-          ],
-          reading.wouldDrops,
-        )),
-    ...summaryLines(reading.wouldDrops, unlistedPackets),
+      : [
+          "",
+          ...flowTable("NOT ALLOWED TO", "PORT", outboundWouldDrops),
+          ...outboundSummaryLines(outboundWouldDrops, outbound.unlistedPackets),
+        ]),
   ]);
+}
+
+/** Returns the fields that the rules of a policy with ordered rules have in addition. */
+function describeOrdered(rule: BodyRule) {
+  const [tier, action] = [tierName(rule.tier), actionName(rule.action)];
+  const verb = rule.tier === RuleTier.ORDINARY ? action : `${tier} ${action}`;
+  const effect = `${verb} ${matchText(rule)}`;
+  return { direction: directionName(rule.direction), tier, action, effect };
 }
 
 /**
@@ -95,9 +137,10 @@ async function counters(session: Session, options: LocalOptions): Promise<void> 
  */
 function countUnlisted(
   chainPackets: ReadonlyMap<string, bigint>,
+  comments: Readonly<Record<string, string>>,
   listed: readonly WouldDropReading[],
 ): bigint {
-  const all = Object.values(MODE_COMMENTS).reduce(
+  const all = Object.values(comments).reduce(
     (sum, comment) => sum + (chainPackets.get(comment) ?? 0n),
     0n,
   );
@@ -112,6 +155,14 @@ function summaryLines(listed: readonly WouldDropReading[], unlisted: bigint): re
     `not listed: ${count(Number(unlisted), "packet")} that no rule allows`,
     "The list has the newest senders of the last hour. For all of them, run",
     "`ringwall flows --not-allowed`.",
+  ];
+}
+
+function outboundSummaryLines(listed: readonly WouldDropReading[], unlisted: bigint): string[] {
+  if (unlisted === 0n) return listed.length === 0 ? ["all outbound traffic was allowed"] : [];
+  return [
+    `not listed: ${count(Number(unlisted), "outbound packet")} that the rules deny`,
+    "The list has the newest destinations of the last hour.",
   ];
 }
 
@@ -133,10 +184,15 @@ async function fetchRuleNames({
   }
 }
 
-function allowedText({ protocol, ports, peerCidrs }: ResolvedRule): string {
-  const name = enumName(Protocol, protocol).toLowerCase();
-  const where = protocol === Protocol.ICMP ? name : `${name} ${portsText(ports)}`;
-  return `${where} from ${count(peerCidrs.length, "peer")}`;
+/** Describes a rule's traffic and peers, such as `tcp 80 from 1 peer`. */
+function matchText(rule: BodyRule): string {
+  const { protocol, ports, peerCidrs, direction } = rule;
+  const ranges = ports.map(({ start, end }) => (start === end ? `${start}` : `${start}-${end}`));
+  const traffic = protocolHasPorts(protocol)
+    ? `${protocolName(protocol)} ${ranges.join(",") || "every port"}`
+    : formatProtocolPorts(rule).join(",");
+  const preposition = direction === RuleDirection.OUTBOUND ? "to" : "from";
+  return `${traffic} ${preposition} ${count(peerCidrs.length, "peer")}`;
 }
 
 function targetText({ protocol, ipProtocol, port }: WouldDropReading): string {

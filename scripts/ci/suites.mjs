@@ -67,7 +67,7 @@ export const SUITES = [
     name: "kernel",
     description: "real nftables and packets in network namespaces (root)",
     command: "RINGWALL_FLIP_SECONDS=15 RINGWALL_CHANGES=8 pnpm --silent kernel",
-    packages: NETWORK_TOOLS,
+    packages: [...NETWORK_TOOLS, "keepalived"],
     timeoutMinutes: 30,
   },
   {

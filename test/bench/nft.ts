@@ -14,9 +14,22 @@ import {
   type WorkloadPolicy,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
+import { EVERYBODY, type OrderedText, withOrdered } from "../support/kernel/ordered-policies.ts";
 import { percentiles, report, reportMachine } from "./harness.ts";
 
 const NETNS_VARIABLE = "RINGWALL_BENCH_NETNS";
+
+/** With RINGWALL_BENCH_ORDERED=1, every policy also has tiers and outbound rules. */
+const IS_ORDERED = process.env.RINGWALL_BENCH_ORDERED === "1";
+
+const GUARDRAILS: readonly OrderedText[] = [
+  ["in", "admin", "pass", "tcp/22", ["172.16.0.0/24"]],
+  ["in", "admin", "deny", "any", ["172.16.0.0/16", "172.17.0.1/32"]],
+  ["in", "baseline", "allow", "icmp/echo-request", EVERYBODY],
+  ["out", "admin", "deny", "any", ["172.16.0.0/16"]],
+  ["out", "ordinary", "allow", "tcp/5432", hosts(100)],
+  ["out", "ordinary", "deny", "any", EVERYBODY],
+];
 
 /**
  * One-peer updates after each full load. During the first, the kernel is still freeing the old
@@ -186,9 +199,7 @@ async function measureManyRules(count: number, directory: string): Promise<void>
   const inboundRules = Array.from({ length: count }, (_, at) =>
     ruleOf(`${at}/tcp`, 1000 + at, NEW_PEERS),
   );
-  let policy = digested(
-    canonical(create(WorkloadPolicySchema, { mode: EnforcementMode.ENFORCED, inboundRules })),
-  );
+  let policy = enforcing(inboundRules);
   await apply(backend, policy, undefined);
   const load = await time(() => apply(backend, policy, undefined));
   backend.watch(() => undefined);
@@ -236,7 +247,7 @@ function reportTimes(name: string, ours: readonly number[], raw: readonly number
   const [mine, theirs] = [percentiles(ours), percentiles(raw)];
   report({
     bench: "nft",
-    case: name,
+    case: IS_ORDERED ? `${name}, ordered` : name,
     unit: "ms",
     p50: round(mine.p50),
     p99: round(mine.p99),
@@ -256,8 +267,12 @@ function ruleOf(ruleId: string, port: number, peers: readonly string[]) {
 }
 
 function policyOf(peers: readonly string[], ruleId: string): Canonical<WorkloadPolicy> {
-  const policy = { mode: EnforcementMode.ENFORCED, inboundRules: [ruleOf(ruleId, 443, peers)] };
-  return digested(canonical(create(WorkloadPolicySchema, policy)));
+  return enforcing([ruleOf(ruleId, 443, peers)]);
+}
+
+function enforcing(inboundRules: ReturnType<typeof ruleOf>[]): Canonical<WorkloadPolicy> {
+  const policy = create(WorkloadPolicySchema, { mode: EnforcementMode.ENFORCED, inboundRules });
+  return digested(IS_ORDERED ? withOrdered(policy, GUARDRAILS) : canonical(policy));
 }
 
 function swapped(policy: WorkloadPolicy, ruleId: string, leaves: string, comes: string) {

@@ -308,6 +308,9 @@ importers:
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../policy
+      '@ringwall/rendered':
+        specifier: workspace:*
+        version: link:../rendered
       '@ringwall/routes':
         specifier: workspace:*
         version: link:../routes

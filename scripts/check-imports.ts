@@ -84,7 +84,17 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "wire",
     "console",
   ],
-  console: ["addresses", "analysis", "client", "declared", "labels", "policy", "routes", "wire"],
+  console: [
+    "addresses",
+    "analysis",
+    "client",
+    "declared",
+    "labels",
+    "policy",
+    "rendered",
+    "routes",
+    "wire",
+  ],
   "test-server": ["keys"],
   testkit: [
     "actor",

@@ -1,21 +1,40 @@
-/** A rule that allows a connection. */
-export interface AllowingRule {
+/** A rule that matched a connection. */
+export interface MatchedRule {
   readonly name: string;
+  /** `allow`, `deny` or `pass`. */
+  readonly action: string;
+  /** Empty for an ordinary rule. */
+  readonly tier: string;
   readonly peers: string;
   readonly entries: string;
+  /** Names the expired workloads whose addresses the rule still covers. Usually empty. */
+  readonly note: string;
+}
+
+/** How the rules of one end treat a connection. */
+export interface EndAnswer {
+  readonly direction: "inbound" | "outbound";
+  readonly workload: string;
+  readonly mode: string;
+  /** The pass rules, then the rules that decided. */
+  readonly rules: readonly MatchedRule[];
+  /** What happens if no rule decided. Otherwise empty. */
+  readonly fallback: string;
+  /** Addresses of the other end that are denied, although its other addresses are allowed. */
+  readonly uncovered: readonly string[];
+  readonly nearest: { readonly name: string; readonly misses: readonly string[] } | undefined;
 }
 
 /** The verdict for one connection, with its explanation. */
 export interface ConnectionAnswer {
   readonly verdict: "allowed" | "passes" | "denied";
-  readonly mode: string;
+  /** The end that a deny rule or outbound rules stop it at, or would if enforced. Else empty. */
+  readonly deniedAt: string;
   readonly reason: string;
-  readonly rules: readonly AllowingRule[];
-  /** Source addresses that no rule allows, although the source's other addresses are allowed. */
-  readonly uncovered: readonly string[];
-  /** Notes on how the destination's agent deviates from the rules. */
+  /** The source if it has outbound rules, then the destination if it is a workload. */
+  readonly ends: readonly EndAnswer[];
+  /** Notes on how the agents deviate from the rules. */
   readonly notes: readonly string[];
-  readonly nearest: { readonly name: string; readonly misses: readonly string[] } | undefined;
 }
 
 /** A route that was considered for a caller. */

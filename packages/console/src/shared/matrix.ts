@@ -22,7 +22,7 @@ export interface MatrixGroup {
   /** Number of workloads. */
   readonly size: number;
   readonly cidrs: readonly string[];
-  /** Number of destination workloads that are not in enforced mode. */
+  /** Number of workloads that are not in enforced mode. */
   readonly open: number;
   /** True if rules allow this source to reach every column. */
   readonly isEverywhere: boolean;
@@ -79,9 +79,17 @@ export interface CellRule {
   readonly pairs: number;
 }
 
+/** An outbound rule of a cell's sources, or a deny or pass rule of its destinations. */
+export interface CellRestriction extends Omit<CellRule, "pairs"> {
+  readonly end: "source" | "destination";
+  readonly tier: string;
+  readonly action: string;
+}
+
 /** The details of one cell. */
 export interface CellAnswer extends Cell {
   readonly rules: readonly CellRule[];
+  readonly restrictions: readonly CellRestriction[];
   readonly callers: MatrixGroup;
   readonly called: MatrixGroup;
   /** Notes on the destination group's always-accept ports. */

@@ -29,15 +29,19 @@ export interface WorkloadsAnswer {
 /** A rule that is in force for a workload. */
 export interface RuleRow {
   readonly name: string;
+  /** `admin`, `ordinary` or `baseline`. */
+  readonly tier: string;
+  /** `allow`, `deny` or `pass`. */
+  readonly action: string;
   /** The document that defines the rule. Empty if the current configuration lacks the rule. */
   readonly document: string;
   /** The peers as written in the document. */
   readonly peers: readonly string[];
   readonly ports: string;
-  /** The first workloads that the rule allows. `moreCallers` counts the rest. */
+  /** The first workloads that the rule matches. `moreCallers` counts the rest. */
   readonly callers: readonly string[];
   readonly moreCallers: number;
-  /** Allowed prefixes that belong to no workload. */
+  /** Matched prefixes that belong to no workload. */
   readonly prefixes: readonly string[];
 }
 
@@ -76,9 +80,14 @@ export interface WorkloadAnswer {
   readonly keptThough: string;
   /** Describes who can connect without a rule. Empty if the mode is unknown. */
   readonly reachNote: string;
+  /** Describes what the workload can send despite its outbound rules. */
+  readonly sendNote: string;
+  readonly isQuarantined: boolean;
   readonly services: readonly { readonly service: string; readonly ports: string }[];
   readonly facts: readonly (readonly [name: string, value: string])[];
+  /** Inbound rules, in evaluation order. */
   readonly rules: Loadable<readonly RuleRow[]>;
+  readonly outbound: Loadable<readonly RuleRow[]>;
   readonly routes: Loadable<readonly RouteRow[]>;
   readonly versions: Loadable<readonly VersionRow[]>;
 }

@@ -1,7 +1,8 @@
-import { effectiveFile, type LiveTree } from "@ringwall/client";
-import { formatSelector } from "@ringwall/labels";
+import { authoredRuleName, effectiveFile, type LiveTree } from "@ringwall/client";
+import { formatSelector, isEveryWorkload } from "@ringwall/labels";
 import {
   authoredRuleId,
+  authoredRules,
   type Configuration,
   type PeerSpec,
   pathOf,
@@ -21,18 +22,21 @@ export interface FoundRule {
 export function rulesById({ rulesets }: Configuration): ReadonlyMap<string, FoundRule> {
   return new Map(
     rulesets.flatMap((ruleset) =>
-      (ruleset.rules ?? []).map((rule, at): [string, FoundRule] => [
-        authoredRuleId(ruleset.name, rule),
-        { ruleset, rule, name: `${ruleset.name}/${rule.name ?? `rules[${at}]`}` },
+      authoredRules(ruleset).map((authored): [string, FoundRule] => [
+        authoredRuleId(ruleset.name, authored.rule, authored.list),
+        { ruleset, rule: authored.rule, name: `${ruleset.name}/${authoredRuleName(authored)}` },
       ]),
     ),
   );
 }
 
 /** Formats a peer as it is written in its document. */
-export function peerText({ workloads, addressGroup, cidr }: PeerSpec): string {
-  if (workloads !== undefined) return formatSelector(workloads);
-  return addressGroup === undefined ? (cidr ?? "") : `address group ${addressGroup}`;
+export function peerText({ workloads, addressGroup, cidr, except = [] }: PeerSpec): string {
+  if (workloads !== undefined) {
+    return isEveryWorkload(workloads) ? "every workload" : formatSelector(workloads);
+  }
+  const text = addressGroup === undefined ? (cidr ?? "") : `address group ${addressGroup}`;
+  return except.length === 0 ? text : `${text} except ${except.join(", ")}`;
 }
 
 /** Returns the path of the file that defines a ruleset, prefixed with its layer. */

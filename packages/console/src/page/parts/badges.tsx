@@ -58,3 +58,22 @@ export function ModeBadge({ name = "", isReading = false }: BadgeProps) {
     </span>
   );
 }
+
+const ACTIONS: Readonly<Record<string, { sign: string; tone: string; means: string }>> = {
+  allow: { sign: "●", tone: "good", means: "allows matching connections" },
+  deny: { sign: "■", tone: "bad", means: "denies matching connections" },
+  pass: { sign: "↓", tone: "warn", means: "leaves matching connections to the next tier" },
+};
+
+/** Action of a rule. */
+export function ActionBadge({ name }: { readonly name: string }) {
+  const { sign, tone, means } = ACTIONS[name] ?? { sign: "?", tone: "warn", means: "" };
+  return (
+    <span class={`state action ${tone}`} title={means}>
+      <span class="sign" aria-hidden="true">
+        {sign}
+      </span>
+      {name}
+    </span>
+  );
+}

@@ -2,6 +2,7 @@ import { useEffect, useRef } from "preact/hooks";
 import type { CellAnswer, MatrixGroup } from "../../shared/matrix.ts";
 import type { MatrixParams } from "../../shared/queries.ts";
 import { useQuery } from "../client.ts";
+import { ActionBadge } from "../parts/badges.tsx";
 import { Command } from "../parts/command.tsx";
 import { formatCount, formatNumber } from "../parts/numbers.ts";
 import { QueryResult } from "../parts/problem.tsx";
@@ -57,7 +58,9 @@ function CellRules({ cell, query }: { readonly cell: CellAnswer; readonly query:
       <p class={`answer ${verdict}`}>
         <b class={`sign ${verdict}`} aria-hidden="true" />
         {verdict === "none"
-          ? "No rule allows this traffic."
+          ? cell.restrictions.some(({ action }) => action === "deny")
+            ? "The rules deny this traffic."
+            : "No rule allows this traffic."
           : verdict === "nobody"
             ? "There are no pairs of workloads."
             : `${verdict === "all" ? "Every" : `${formatNumber(pairs)} of ${formatNumber(of)}`} ${what}${verdict === "all" ? " is" : "s are"} allowed${isPartly ? ", from some of the addresses" : ""}, on ${ports}.`}
@@ -82,7 +85,49 @@ function CellRules({ cell, query }: { readonly cell: CellAnswer; readonly query:
           </li>
         ))}
       </ul>
+      <Restrictions cell={cell} />
       <DrillDown callers={callers} called={called} query={query} next={next} />
+    </>
+  );
+}
+
+/** Lists the outbound, deny and pass rules between the two groups, by the end that applies them. */
+function Restrictions({ cell: { restrictions, callers } }: { readonly cell: CellAnswer }) {
+  return (
+    <>
+      {(["source", "destination"] as const).map((end) => {
+        const own = restrictions.filter((rule) => rule.end === end);
+        if (own.length === 0) return null;
+        return (
+          <div key={end}>
+            <h3>
+              {end === "source"
+                ? "Outbound rules of the sources"
+                : "Guardrails of the destinations"}
+            </h3>
+            {end === "source" && callers.open > 0 ? (
+              <p class="note warn">
+                {formatNumber(callers.open)} of {formatCount(callers.size, "source")} not enforced:
+                their outbound rules drop nothing.
+              </p>
+            ) : null}
+            <ul class={`cell-rules ${end}`}>
+              {own.map(({ name, tier, action, document, peers, ports }) => (
+                <li key={name}>
+                  <strong>{name}</strong>
+                  <span>
+                    <ActionBadge name={action} /> {end === "source" ? "to" : "from"} {peers} on{" "}
+                    {ports}
+                  </span>
+                  <span class="caption">
+                    {tier} tier · {document}
+                  </span>
+                </li>
+              ))}
+            </ul>
+          </div>
+        );
+      })}
     </>
   );
 }

@@ -1,7 +1,7 @@
 import { useId } from "preact/hooks";
-import type { ConnectionAnswer, RouteAnswer } from "../../shared/explain.ts";
+import type { ConnectionAnswer, EndAnswer, RouteAnswer } from "../../shared/explain.ts";
 import { useQuery } from "../client.ts";
-import { ModeBadge } from "../parts/badges.tsx";
+import { ActionBadge, ModeBadge } from "../parts/badges.tsx";
 import { Command, shellQuote } from "../parts/command.tsx";
 import { formatCount } from "../parts/numbers.ts";
 import { QueryResult } from "../parts/problem.tsx";
@@ -31,7 +31,7 @@ export function ExplainScreen() {
             kind="workload"
             isFirst={true}
           />
-          <NameField name="to" label="To" placeholder="db-1" kind="workload" />
+          <NameField name="to" label="To" placeholder="db-1 or 192.0.2.1" kind="workload" />
           <NameField name="target" label="Port" placeholder="5432/tcp" />
         </div>
         {isAsked ? (
@@ -125,25 +125,16 @@ function Connection({ ask }: { readonly ask: { from: string; to: string; target:
               <span class="sign" aria-hidden="true">
                 {sign}
               </span>
-              {words}
+              {headline(answer) ?? words}
             </p>
-            <p class="caption">
-              {ask.to} is in <ModeBadge name={answer.mode} /> mode
-            </p>
-            {answer.rules.map(({ name, peers, entries }) => (
-              <p key={name}>
-                <strong>{name}</strong> allows {peers} on {entries}
-              </p>
+            {answer.ends.map((end) => (
+              <End key={end.direction} end={end} />
             ))}
-            {answer.uncovered.length === 0 ? null : (
-              <p class="warn">but not from {answer.uncovered.join(", ")}</p>
-            )}
             {answer.notes.map((note) => (
               <p key={note} class="warn">
                 {note}
               </p>
             ))}
-            <Nearest nearest={answer.nearest} />
           </div>
         );
       }}
@@ -151,7 +142,47 @@ function Connection({ ask }: { readonly ask: { from: string; to: string; target:
   );
 }
 
-function Nearest({ nearest }: Pick<ConnectionAnswer, "nearest">) {
+/** Returns a headline that is more exact than the verdict's, if there is one. */
+function headline({ verdict, deniedAt, ends }: ConnectionAnswer): string | undefined {
+  if (verdict === "allowed") {
+    const hasRule = ends.some(({ rules }) => rules.some(({ action }) => action === "allow"));
+    return hasRule ? undefined : "Yes, no outbound rule denies it";
+  }
+  if (deniedAt === "") return undefined;
+  return verdict === "denied"
+    ? `No, it is denied at the ${deniedAt}`
+    : `It is not blocked, but the ${deniedAt}'s rules deny it`;
+}
+
+/** The rules that decided at one end of a connection. */
+function End({ end }: { readonly end: EndAnswer }) {
+  const { direction, workload, mode, rules, fallback, uncovered, nearest } = end;
+  const towards = direction === "inbound" ? "from" : "to";
+  return (
+    <div class={`end ${direction}`}>
+      <p class="caption">
+        {direction === "inbound" ? "Inbound to" : "Outbound from"} {workload}, in{" "}
+        <ModeBadge name={mode} /> mode
+      </p>
+      {rules.map(({ name, action, tier, peers, entries, note }) => (
+        <p key={name}>
+          <ActionBadge name={action} /> <strong>{name}</strong>
+          {tier === "" ? "" : ` (${tier} tier)`}: {towards} {peers} on {entries}
+          {note === "" ? null : <span class="warn"> ({note})</span>}
+        </p>
+      ))}
+      {fallback === "" ? null : <p>{fallback}</p>}
+      {uncovered.length === 0 ? null : (
+        <p class="warn">
+          but not {towards} {uncovered.join(", ")}
+        </p>
+      )}
+      <Nearest nearest={nearest} />
+    </div>
+  );
+}
+
+function Nearest({ nearest }: Pick<EndAnswer, "nearest">) {
   if (nearest === undefined) return null;
   return (
     <div>

@@ -1,18 +1,13 @@
 import type { ComponentChildren } from "preact";
-import type {
-  Loadable,
-  RouteRow,
-  RuleRow,
-  VersionRow,
-  WorkloadAnswer,
-} from "../../shared/workloads.ts";
+import type { Loadable, RouteRow, VersionRow, WorkloadAnswer } from "../../shared/workloads.ts";
 import { useQuery } from "../client.ts";
 import { ModeBadge, StateBadge } from "../parts/badges.tsx";
 import { Command } from "../parts/command.tsx";
 import { formatCount } from "../parts/numbers.ts";
 import { Loading, ProblemNote, QueryResult } from "../parts/problem.tsx";
 import { Time } from "../parts/time.tsx";
-import { ViewLink, WorkloadLink } from "../parts/view-link.tsx";
+import { ViewLink } from "../parts/view-link.tsx";
+import { RuleTable } from "./rule-table.tsx";
 import { versionText } from "./workloads.tsx";
 
 const VERSIONS_SHOWN = 12;
@@ -38,7 +33,7 @@ export function WorkloadScreen({ id }: { readonly id: string }) {
 }
 
 function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
-  const { row, modeSource, keptThough, labels, services, facts } = answer;
+  const { row, modeSource, keptThough, labels, services, facts, outbound } = answer;
   return (
     <>
       <dl class="figures">
@@ -53,6 +48,11 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
           <span class="addresses">{row.addresses.join("  ") || "none"}</span>
         </Figure>
       </dl>
+      {answer.isQuarantined ? (
+        <div class="note warn">
+          This workload is quarantined. <Command command="quarantine --list" />
+        </div>
+      ) : null}
       {keptThough === "" ? null : (
         <div class="note warn">
           This workload stays enforced, although {keptThough}. Set its mode with a command below.
@@ -60,9 +60,14 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
       )}
       <Section title="Inbound rules" aside={answer.reachNote}>
         <LoadableContent part={answer.rules} what="rules">
-          {(rules) => <Rules rules={rules} />}
+          {(rules) => <RuleTable rules={rules} direction="inbound" mode={row.mode} />}
         </LoadableContent>
       </Section>
+      {outbound.state === "known" ? (
+        <Section title="Outbound rules" aside={outbound.value.length === 0 ? "" : answer.sendNote}>
+          <RuleTable rules={outbound.value} direction="outbound" mode={row.mode} />
+        </Section>
+      ) : null}
       <div class="columns">
         <Section title="Labels">
           <table class="plain-table">
@@ -113,6 +118,9 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
               <Command key={mode} command={`mode ${row.id} ${mode} --wait`} />
             ))}
             <Command command={`label ${row.id} KEY=VALUE --wait`} />
+            <Command
+              command={`quarantine ${row.id}${answer.isQuarantined ? " --release" : ""} --wait`}
+            />
           </div>
         </Section>
       </div>
@@ -167,67 +175,6 @@ function LoadableContent<Value>({ part, what, children }: LoadableContentProps<V
     case "known":
       return <>{children(part.value)}</>;
   }
-}
-
-function Rules({ rules }: { readonly rules: readonly RuleRow[] }) {
-  if (rules.length === 0) return <p class="empty">No rule allows inbound traffic.</p>;
-  return (
-    <table class="plain-table rules">
-      <thead>
-        <tr>
-          <th scope="col">Rule</th>
-          <th scope="col">Sources</th>
-          <th scope="col">Ports</th>
-        </tr>
-      </thead>
-      <tbody>
-        {rules.map(({ name, document, peers, ports, callers, moreCallers, prefixes }) => (
-          <tr key={name}>
-            <th scope="row">
-              {name}
-              <span class="caption document">{document}</span>
-            </th>
-            <td>
-              {peers.join("; ")}
-              <Callers callers={callers} more={moreCallers} prefixes={prefixes} />
-            </td>
-            <td class="ports">{ports}</td>
-          </tr>
-        ))}
-      </tbody>
-    </table>
-  );
-}
-
-interface CallersProps {
-  readonly callers: readonly string[];
-  readonly more: number;
-  readonly prefixes: readonly string[];
-}
-
-function Callers({ callers, more, prefixes }: CallersProps) {
-  const all = callers.length + more;
-  const parts = [
-    ...(all === 0 ? [] : [formatCount(all, "workload")]),
-    ...(prefixes.length === 0
-      ? []
-      : [`${formatCount(prefixes.length, "prefix").replace("prefixs", "prefixes")}`]),
-  ];
-  if (parts.length === 0) return <span class="caption">no matching workloads</span>;
-  return (
-    <details>
-      <summary class="caption">{parts.join(" and ")}</summary>
-      <span class="names">
-        {callers.map((id) => (
-          <WorkloadLink key={id} id={id} />
-        ))}
-        {more > 0 ? <span class="quiet">and {more} more</span> : null}
-        {prefixes.map((prefix) => (
-          <code key={prefix}>{prefix}</code>
-        ))}
-      </span>
-    </details>
-  );
 }
 
 interface RoutesProps {

@@ -1,15 +1,26 @@
-import type { RuleVerdict } from "@ringwall/analysis";
+import {
+  closedText,
+  type Denial,
+  formerHoldersText,
+  type RuleVerdict,
+  ruleLabel,
+} from "@ringwall/analysis";
 import {
   type ConnectionVerdict,
+  checkConnectionEnds,
   connectionVerdict,
-  findWorkload,
-  OperatorError,
+  parseConnectionTarget,
   rankText,
   routeView,
 } from "@ringwall/client";
-import { hasPorts, parseTarget } from "@ringwall/policy";
 import { routeName } from "@ringwall/routes";
-import type { ConnectionAnswer, ExplainQueries, RouteAnswer } from "../../shared/explain.ts";
+import type {
+  ConnectionAnswer,
+  EndAnswer,
+  ExplainQueries,
+  MatchedRule,
+  RouteAnswer,
+} from "../../shared/explain.ts";
 import type { FleetView } from "../fleet-view.ts";
 
 /** Whether a connection passes, and why. Throws OperatorError or ExplainError. */
@@ -19,40 +30,69 @@ export function connectionAnswer(
 ): ConnectionAnswer | undefined {
   const estate = picture.ruled;
   if (estate === undefined) return undefined;
-  const range = parseTarget(target.trim());
-  if (range === undefined || (hasPorts(range.protocol) && range.start !== range.end)) {
-    throw new OperatorError("usage", `"${target}" is not a valid port and protocol`, {
-      hint: "use 5432/tcp, 53/udp or icmp; the highest port is 65535",
-    });
-  }
-  findWorkload(estate, to);
-  if (!/[.:]/.test(from)) findWorkload(estate, from);
-  const { start: port, protocol } = range;
-  return answerOf(connectionVerdict(estate, picture.statusOf(to), { from, to, port, protocol }));
+  const query = { from, to, ...parseConnectionTarget(target) };
+  checkConnectionEnds(estate, from, to);
+  const statusOf = (id: string) => picture.statusOf(id);
+  return answerOf(connectionVerdict(estate, statusOf(to), query, statusOf), to);
 }
 
-function answerOf(explanation: ConnectionVerdict): ConnectionAnswer {
-  const { allowed, by, mode, reason, rules, uncovered, nearest, notes } = explanation;
+function answerOf(verdict: ConnectionVerdict, to: string): ConnectionAnswer {
+  const { allowed, by, mode, reason, outbound, destination = to, onlyTypes, deniedBy } = verdict;
+  const ends: EndAnswer[] = [];
+  const notes = [...(onlyTypes === undefined ? [] : [onlyTypes]), ...verdict.notes];
+  if (outbound !== undefined) ends.push(endOf("outbound", outbound));
+  if (destination !== null) {
+    const inbound = { ...verdict, workload: destination, mode, deniedBy: verdict.inboundDeniedBy };
+    ends.push(endOf("inbound", inbound));
+  } else if (to.includes("/")) {
+    notes.push("workloads in this prefix also apply their own inbound rules");
+  }
   return {
     verdict: by === "rule" ? "allowed" : allowed ? "passes" : "denied",
-    mode,
+    deniedAt: by === "rule" ? "" : (deniedBy?.end ?? ""),
     reason,
-    uncovered,
+    ends,
     notes,
-    rules: rules.map((rule) => ({
-      name: ruleName(rule),
-      peers: rule.peers.join(", "),
-      entries: rule.entries.join(", "),
-    })),
-    nearest:
-      nearest === undefined
-        ? undefined
-        : { name: ruleName(nearest), misses: nearest.misses.map((miss) => miss.reason) },
   };
 }
 
-function ruleName({ ruleset, name, position }: RuleVerdict): string {
-  return `${ruleset}/${name ?? `rules[${position}]`}`;
+interface EndExplanation extends Pick<EndAnswer, "workload" | "mode" | "uncovered"> {
+  readonly rules: readonly RuleVerdict[];
+  readonly passedBy?: readonly RuleVerdict[] | undefined;
+  readonly deniedBy?: Denial | undefined;
+  readonly nearest?: RuleVerdict | undefined;
+}
+
+function endOf(direction: EndAnswer["direction"], end: EndExplanation): EndAnswer {
+  const { workload, mode, uncovered, passedBy = [], deniedBy, nearest } = end;
+  const deciding = [...end.rules, ...(deniedBy?.rule === undefined ? [] : [deniedBy.rule])];
+  const byDefault = direction === "inbound" ? "No rule allows it." : "Allowed by default.";
+  const fallback =
+    deniedBy === undefined ? byDefault : `No rule allows it, and ${closedText(deniedBy)}.`;
+  return {
+    direction,
+    workload,
+    mode,
+    rules: [...passedBy, ...deciding].map(matchedRule),
+    fallback: deciding.length === 0 ? fallback : "",
+    uncovered,
+    nearest: nearest && {
+      name: ruleLabel(nearest),
+      misses: nearest.misses.map((miss) => miss.reason),
+    },
+  };
+}
+
+function matchedRule(rule: RuleVerdict): MatchedRule {
+  const { action = "allow", tier = "", peers, entries, formerHolders } = rule;
+  return {
+    name: ruleLabel(rule),
+    action,
+    tier,
+    peers: peers.join(", "),
+    entries: entries.join(", "),
+    note: formerHolders === undefined ? "" : formerHoldersText(formerHolders),
+  };
 }
 
 /** Explains how a service is routed for a workload. Throws OperatorError. */

@@ -17,6 +17,7 @@ import { matrixKey, type Queries } from "../../shared/queries.ts";
 import type { FleetMember, FleetView } from "../fleet-view.ts";
 import { documentOf, peerText } from "../rules.ts";
 import { checkWorkloadLimit, filterMembers, readFilter } from "../typed-filter.ts";
+import { type CellEnd, cellRestrictions } from "./cell-restrictions.ts";
 
 /** A label key with more values than this identifies workloads and is not offered for grouping. */
 const VALUES_MAX = 500;
@@ -94,9 +95,16 @@ export function cellAnswer(
       },
     ];
   });
+  const all = registered(picture);
+  const endOf = ({ members: inside, cidrs }: MatrixSide): CellEnd => {
+    const own = inside.flatMap((at) => all[at]?.effective ?? []);
+    const held = own.flatMap(({ workload }) => workload.addresses);
+    return { labels: own.map(({ labels }) => labels), addresses: [...cidrs, ...held] };
+  };
   return {
     ...cellOf(cell),
     rules,
+    restrictions: cellRestrictions(estate, endOf(callers), endOf(called)),
     callers: groupOf(callers, enforced, false),
     called: groupOf(called, enforced, false),
     alwaysAccept: alwaysAcceptNotes(picture, [called]),

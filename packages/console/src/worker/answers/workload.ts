@@ -1,5 +1,6 @@
 import {
   alwaysAcceptPorts,
+  findQuarantines,
   hasNeverEnforced,
   type Operator,
   OperatorError,
@@ -10,21 +11,12 @@ import {
   withRuleNames,
   workloadViews,
 } from "@ringwall/client";
-import { groupBy, hasPorts, protocolText } from "@ringwall/policy";
-import type { OutboundRoute, ResolvedRule, WorkloadPolicy } from "@ringwall/wire";
-import type {
-  Loadable,
-  RouteRow,
-  RuleRow,
-  VersionRow,
-  WorkloadAnswer,
-} from "../../shared/workloads.ts";
+import { type OutboundRoute, RuleDirection } from "@ringwall/wire";
+import type { Loadable, RouteRow, VersionRow, WorkloadAnswer } from "../../shared/workloads.ts";
 import { problemOf } from "../cached-value.ts";
 import { type FleetMember, type FleetView, rowOf } from "../fleet-view.ts";
 import type { LiveFleet } from "../live-fleet.ts";
-import { documentOf, peerText, rulesById } from "../rules.ts";
-
-const CALLERS_SHOWN = 60;
+import { ruleRows } from "./rule-rows.ts";
 
 /**
  * Returns a workload's details, or undefined while loading. Throws OperatorError for an unknown id.
@@ -62,6 +54,8 @@ export async function workloadAnswer(
     modeSource: view?.modeSource ?? "",
     keptThough: view?.keptThough ?? "",
     reachNote: reachNote(picture, member),
+    sendNote: sendNote(picture, member),
+    isQuarantined: findQuarantines(estate.configuration).some(({ workload }) => workload === id),
     services: (record?.rows ?? []).map(({ service, port, ports }) => ({
       service,
       ports: [...new Set(port === 0 ? ports : [port, ...ports])].join(", "),
@@ -74,7 +68,8 @@ export async function workloadAnswer(
       agent: view?.agent ?? "",
       ...view?.facts,
     }).filter(([, value]) => value !== ""),
-    rules: mapLoadable(policy, (found) => ruleRows(picture, found)),
+    rules: mapLoadable(policy, (found) => ruleRows(picture, found, RuleDirection.INBOUND)),
+    outbound: mapLoadable(policy, (found) => ruleRows(picture, found, RuleDirection.OUTBOUND)),
     routes: mapLoadable(policy, ({ outboundRoutes }) => outboundRoutes.map(routeRow)),
     versions,
   };
@@ -100,6 +95,24 @@ export function reachNote(
     : `Open to everyone (always-accept): ${open.join(", ")}. All other traffic is denied.`;
 }
 
+/** Says what a workload with outbound rules can send although they deny it. */
+export function sendNote(
+  picture: FleetView,
+  { id, mode }: Pick<FleetMember, "id" | "mode">,
+): string {
+  if (mode === "") return "";
+  if (mode !== "enforced") return `In ${mode} mode, denied traffic still leaves.`;
+  const status = picture.statusOf(id);
+  if (hasNeverEnforced(picture.estate?.records.get(id), status)) {
+    return "Denied traffic still leaves: no agent has ever installed a policy here.";
+  }
+  const { always_send: everyone, always_send_agent: agent } = status?.facts ?? {};
+  if (everyone === undefined) return "Its always-send ports are unknown.";
+  const listed = (title: string, ports = "") =>
+    ports === "" ? [] : [`${title}: ${ports.replaceAll(",", ", ")}.`];
+  return [...listed("Always sent", everyone), ...listed("From the agent's user", agent)].join(" ");
+}
+
 async function load<Value>(read: () => Promise<Value>): Promise<Loadable<Value>> {
   try {
     return { state: "known", value: await read() };
@@ -110,44 +123,6 @@ async function load<Value>(read: () => Promise<Value>): Promise<Loadable<Value>>
 
 function mapLoadable<From, To>(from: Loadable<From>, map: (value: From) => To): Loadable<To> {
   return from.state === "known" ? { state: "known", value: map(from.value) } : from;
-}
-
-/** Lists the rules of a policy, with one row per authored rule even if it spans protocols. */
-function ruleRows(picture: FleetView, { inboundRules }: WorkloadPolicy): RuleRow[] {
-  const { estate } = picture;
-  if (estate === undefined) return [];
-  const authored = rulesById(estate.configuration);
-  const holders = picture.holders;
-  const byRule = groupBy(inboundRules, ({ ruleId }) => ruleId.slice(0, ruleId.lastIndexOf("/")));
-  return Array.from(byRule, ([id, rules]) => {
-    const found = authored.get(id);
-    const cidrs = new Set(rules.flatMap(({ peerCidrs }) => peerCidrs));
-    const callers = new Set<string>();
-    const prefixes: string[] = [];
-    for (const cidr of cidrs) {
-      const known = holders.get(cidr);
-      if (known === undefined) prefixes.push(cidr);
-      else for (const each of known) callers.add(each);
-    }
-    const sorted = [...callers].sort();
-    return {
-      name: found?.name ?? id,
-      document: found === undefined ? "" : documentOf(estate.tree, found.ruleset.name),
-      peers: (found?.rule.peers ?? []).map(peerText),
-      ports: rules.map(portsOf).join("; "),
-      callers: sorted.slice(0, CALLERS_SHOWN),
-      moreCallers: Math.max(0, sorted.length - CALLERS_SHOWN),
-      prefixes,
-    };
-  });
-}
-
-function portsOf({ protocol, ports }: ResolvedRule): string {
-  const name = protocolText(protocol);
-  if (!hasPorts(protocol)) return name;
-  if (ports.length === 0) return `every ${name} port`;
-  const texts = ports.map(({ start, end }) => (start === end ? `${start}` : `${start}-${end}`));
-  return `${texts.join(", ")}/${name}`;
 }
 
 function routeRow({ outbound, route, splits, ...addresses }: OutboundRoute): RouteRow {

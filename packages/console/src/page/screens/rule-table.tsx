@@ -1,0 +1,98 @@
+import type { RuleRow } from "../../shared/workloads.ts";
+import { ActionBadge } from "../parts/badges.tsx";
+import { formatCount } from "../parts/numbers.ts";
+import { WorkloadLink } from "../parts/view-link.tsx";
+
+interface RuleTableProps {
+  readonly rules: readonly RuleRow[];
+  readonly direction: "inbound" | "outbound";
+  readonly mode: string;
+}
+
+const EMPTY = {
+  inbound: "No rule allows inbound traffic.",
+  outbound: "No outbound rules, so all outbound traffic is allowed.",
+};
+
+/** A workload's rules for one direction. Shows tiers and actions if the order matters. */
+export function RuleTable({ rules, direction, mode }: RuleTableProps) {
+  if (rules.length === 0) return <p class="empty">{EMPTY[direction]}</p>;
+  const isInbound = direction === "inbound";
+  const isOrdered = rules.some(({ tier, action }) => tier !== "ordinary" || action !== "allow");
+  const hasDeny = rules.some(({ action }) => action === "deny");
+  return (
+    <>
+      {isOrdered ? (
+        <p class="caption">
+          The first rule that matches decides. Without a match, traffic is{" "}
+          {isInbound ? "denied" : "allowed"}.
+        </p>
+      ) : null}
+      {hasDeny && mode !== "enforced" ? (
+        <p class="note warn">Deny rules drop nothing until this workload is enforced.</p>
+      ) : null}
+      <table class={`plain-table rules ${direction}`}>
+        <thead>
+          <tr>
+            <th scope="col">Rule</th>
+            {isOrdered ? <th scope="col">Action</th> : null}
+            <th scope="col">{isInbound ? "Sources" : "Destinations"}</th>
+            <th scope="col">Ports</th>
+          </tr>
+        </thead>
+        <tbody>
+          {rules.map((rule) => (
+            <tr key={rule.name}>
+              <th scope="row">
+                {rule.name}
+                <span class="caption document">{rule.document}</span>
+              </th>
+              {isOrdered ? (
+                <td>
+                  <ActionBadge name={rule.action} />
+                  <span class="caption tier">{rule.tier}</span>
+                </td>
+              ) : null}
+              <td>
+                {rule.peers.join("; ")}
+                <Callers callers={rule.callers} more={rule.moreCallers} prefixes={rule.prefixes} />
+              </td>
+              <td class="ports">{rule.ports}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </>
+  );
+}
+
+interface CallersProps {
+  readonly callers: readonly string[];
+  readonly more: number;
+  readonly prefixes: readonly string[];
+}
+
+function Callers({ callers, more, prefixes }: CallersProps) {
+  const all = callers.length + more;
+  const parts = [
+    ...(all === 0 ? [] : [formatCount(all, "workload")]),
+    ...(prefixes.length === 0
+      ? []
+      : [`${formatCount(prefixes.length, "prefix").replace("prefixs", "prefixes")}`]),
+  ];
+  if (parts.length === 0) return <span class="caption">no matching workloads</span>;
+  return (
+    <details>
+      <summary class="caption">{parts.join(" and ")}</summary>
+      <span class="names">
+        {callers.map((id) => (
+          <WorkloadLink key={id} id={id} />
+        ))}
+        {more > 0 ? <span class="quiet">and {more} more</span> : null}
+        {prefixes.map((prefix) => (
+          <code key={prefix}>{prefix}</code>
+        ))}
+      </span>
+    </details>
+  );
+}

@@ -1,0 +1,77 @@
+import { authoredRuleName, type FleetSnapshot } from "@ringwall/client";
+import { matches } from "@ringwall/labels";
+import {
+  compileRuleset,
+  containsCidr,
+  groupBy,
+  type PeerSpec,
+  type PolicyRule,
+  peerPrefixes,
+  type RulesetSpec,
+} from "@ringwall/policy";
+import { actionName, compareRules, tierName } from "@ringwall/rendered/decide";
+import { RuleAction, RuleDirection } from "@ringwall/wire";
+import type { CellRestriction } from "../../shared/matrix.ts";
+import { documentOf, peerText } from "../rules.ts";
+import { trafficText } from "./rule-rows.ts";
+
+/** The workloads or prefixes at one end of a cell. */
+export interface CellEnd {
+  readonly labels: readonly Readonly<Record<string, string>>[];
+  /** Addresses and prefixes. */
+  readonly addresses: readonly string[];
+}
+
+/**
+ * Lists the sources' outbound rules, and the destinations' deny and pass rules, that name the other
+ * end. The source comes first, and each end is in evaluation order. This only selects rules to show:
+ * the cell's verdict comes from the analysis.
+ */
+export function cellRestrictions(
+  { configuration, tree }: Pick<FleetSnapshot, "configuration" | "tree">,
+  source: CellEnd,
+  destination: CellEnd,
+): CellRestriction[] {
+  const context = {
+    services: new Map(configuration.services.map(({ name, entries }) => [name, entries])),
+    addressGroups: new Map(configuration.addressGroups.map(({ name, cidrs }) => [name, cidrs])),
+  };
+  const names = (peer: PeerSpec, { labels, addresses }: CellEnd) =>
+    peer.workloads === undefined
+      ? peerPrefixes(peer, context.addressGroups).some((prefix) =>
+          addresses.some((each) => containsCidr(prefix, each) || containsCidr(each, prefix)),
+        )
+      : labels.some((each) => matches(peer.workloads, each));
+  const found: { first: PolicyRule; shown: CellRestriction }[] = [];
+  for (const ruleset of configuration.rulesets.filter(canRestrict)) {
+    const compiled = compileRuleset(ruleset, context).filter(
+      ({ direction, action, origin }) =>
+        direction === RuleDirection.OUTBOUND || (action !== RuleAction.ALLOW && origin),
+    );
+    for (const [origin, rules] of groupBy(compiled, (rule) => rule.origin)) {
+      const [first] = rules;
+      if (first === undefined) continue;
+      const isOutbound = first.direction === RuleDirection.OUTBOUND;
+      const [own, other] = isOutbound ? [source, destination] : [destination, source];
+      if (!own.labels.some((labels) => matches(ruleset.scope, labels))) continue;
+      if (!first.peers.some((peer) => names(peer, other))) continue;
+      const shown: CellRestriction = {
+        end: isOutbound ? "source" : "destination",
+        tier: tierName(first.tier),
+        action: actionName(first.action),
+        name: origin === undefined ? ruleset.name : `${ruleset.name}/${authoredRuleName(origin)}`,
+        document: documentOf(tree, ruleset.name),
+        peers: origin?.rule.peers.map(peerText).join("; ") ?? "everything else",
+        ports: rules.map(trafficText).join("; "),
+      };
+      found.push({ first, shown });
+    }
+  }
+  return found
+    .sort((a, b) => b.first.direction - a.first.direction || compareRules(a.first, b.first))
+    .map(({ shown }) => shown);
+}
+
+function canRestrict({ tier, outbound }: RulesetSpec): boolean {
+  return tier !== undefined || outbound !== undefined;
+}

@@ -1,0 +1,66 @@
+import { isClosingRule } from "@ringwall/client";
+import { groupBy } from "@ringwall/policy";
+import { actionName, provenance, rulesInOrder, tierName } from "@ringwall/rendered/decide";
+import {
+  formatProtocolPorts,
+  Protocol,
+  type ProtocolPorts,
+  protocolHasPorts,
+  protocolName,
+  type RuleDirection,
+  type WorkloadPolicy,
+} from "@ringwall/wire";
+import type { RuleRow } from "../../shared/workloads.ts";
+import type { FleetView } from "../fleet-view.ts";
+import { documentOf, peerText, rulesById } from "../rules.ts";
+
+const CALLERS_SHOWN = 60;
+
+/**
+ * Lists a policy's rules for one direction in evaluation order, with one row per authored rule even
+ * if it spans protocols.
+ */
+export function ruleRows(
+  { estate, holders }: Pick<FleetView, "estate" | "holders">,
+  policy: WorkloadPolicy,
+  direction: RuleDirection,
+): RuleRow[] {
+  if (estate === undefined) return [];
+  const authored = rulesById(estate.configuration);
+  const byRule = groupBy(rulesInOrder(policy, direction), ({ id }) => provenance(id).authoredId);
+  return Array.from(byRule).flatMap(([id, rules]) => {
+    const [first] = rules;
+    if (first === undefined) return [];
+    const found = authored.get(id);
+    const callers = new Set<string>();
+    const prefixes: string[] = [];
+    for (const cidr of new Set(rules.flatMap(({ peerCidrs }) => peerCidrs))) {
+      const known = holders.get(cidr);
+      if (known === undefined) prefixes.push(cidr);
+      else for (const each of known) callers.add(each);
+    }
+    const sorted = [...callers].sort();
+    const isClosing = isClosingRule(id);
+    return {
+      name: isClosing ? "Everything else" : (found?.name ?? id),
+      tier: tierName(first.tier),
+      action: actionName(first.action),
+      document: found === undefined ? "" : documentOf(estate.tree, found.ruleset.name),
+      peers: isClosing ? ["every address"] : (found?.rule.peers ?? []).map(peerText),
+      ports: rules.map(trafficText).join("; "),
+      callers: sorted.slice(0, CALLERS_SHOWN),
+      moreCallers: Math.max(0, sorted.length - CALLERS_SHOWN),
+      prefixes,
+    };
+  });
+}
+
+/** Formats a protocol with its ports or ICMP types, such as `80, 443/tcp`. */
+export function trafficText({ protocol, ports }: ProtocolPorts): string {
+  if (protocol === Protocol.ANY) return "every protocol";
+  if (!protocolHasPorts(protocol)) return formatProtocolPorts({ protocol, ports }).join(", ");
+  const name = protocolName(protocol);
+  if (ports.length === 0) return `every ${name} port`;
+  const texts = ports.map(({ start, end }) => (start === end ? `${start}` : `${start}-${end}`));
+  return `${texts.join(", ")}/${name}`;
+}

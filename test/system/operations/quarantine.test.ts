@@ -1,0 +1,176 @@
+import { run } from "@ringwall/cli";
+import { eventually } from "@ringwall/testkit";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ADMITTED } from "../../support/plane/estate.ts";
+
+const WEB_UNIT = "kind: Inventory\nname: web-1\nworkload: web-1\nmode: simulation\n";
+const DOCUMENTS = `kind: Ruleset
+name: first
+tier: admin
+priority: 0
+scope: role=db
+rules:
+  - { name: sql, peers: [{ workloads: role=web }], entries: [{ protocol: tcp, ports: [5432] }] }
+---
+kind: Ruleset
+name: resolver
+scope: role=db
+rules:
+  - { name: dns, peers: [{ workloads: "*" }], entries: [{ protocol: udp, ports: [53] }] }
+---
+kind: Inventory
+name: db
+selector: role=db
+mode: enforced
+---
+${WEB_UNIT}`;
+const ROLES = { "web-1": "web", "web-2": "web", "db-1": "db", "lab-1": "lab" };
+
+interface ShownRule {
+  readonly action: string;
+  readonly peers: readonly string[];
+}
+
+let plane: CliControlPlane;
+
+/** Runs the CLI in this process, which is much cheaper than starting it. */
+async function cli(line: string, ...more: readonly string[]) {
+  const { nats } = plane;
+  let text = "";
+  const sink = { write: (part: string) => (text += part) };
+  const connection = ["--nats-url", nats.url, "--context", nats.keysOf("admin")];
+  const code = await run([...connection, ...line.split(" "), ...more], {
+    stdout: sink,
+    stderr: line.includes("--json") ? { write: () => true } : sink,
+    environment: {},
+    interrupted: new AbortController().signal,
+    connect: connectOperator,
+  });
+  return { code, text };
+}
+
+async function json<Document>(line: string): Promise<Document> {
+  const { code, text } = await cli(`${line} --json`);
+  expect(code, text).toBe(0);
+  return JSON.parse(text);
+}
+
+type Order = Record<"inbound" | "outbound", readonly ShownRule[]>;
+const orderOf = async (id: string) =>
+  (await json<{ evaluationOrder: Order }>(`get policy ${id}`)).evaluationOrder;
+const listed = async () =>
+  (await json<{ quarantines: { workload: string }[] }>("quarantine --list")).quarantines.map(
+    ({ workload }) => workload,
+  );
+const documents = async () => [
+  (await json<{ inventory: unknown }>("get inventory")).inventory,
+  (await json<{ rulesets: unknown }>("get rulesets")).rulesets,
+];
+
+let original: unknown;
+
+beforeAll(async () => {
+  plane = await CliControlPlane.start({
+    workloads: Object.keys(ROLES),
+    environment: { RINGWALL_ALWAYS_ACCEPT: "tcp/22" },
+  });
+  for (const [id, role] of Object.entries(ROLES)) {
+    await json(`workload admit ${id} ${ADMITTED.join(" ")} role=${role}`);
+  }
+  await plane.must(["apply", "-f", "-"], DOCUMENTS);
+  await plane.synced(4);
+  original = await documents();
+}, 240_000);
+
+afterAll(async () => {
+  await plane?.[Symbol.asyncDispose]();
+}, 60_000);
+
+describe("ringwall quarantine", () => {
+  it.each([
+    ["quarantine", 2, "either a workload id or selector, or --list"],
+    ["quarantine nobody", 6, "is not in the registry"],
+    ["quarantine role=web", 2, "--expect 2"],
+    ["quarantine role=web --expect 1", 6, "1 workload expected, 2 matched"],
+    ["quarantine web-1 --release", 6, "web-1 is not quarantined"],
+    ["quarantine web-1 --allow web-1", 2, "web-1 is quarantined"],
+    ["quarantine web-1 --allow 0.0.0.0/0", 2, "would allow everyone"],
+    ["quarantine web-1 --allow 10.1.2.3/8", 2, "host bits are set"],
+    ["quarantine db-1", 6, "db-1 serves port 53 (DNS)"],
+    ["quarantine db-1 --cut-infrastructure --dry-run", 0, "would have quarantined 1 workload"],
+  ])("`%s` exits with %i and writes nothing", async (line, code, message) => {
+    expect(await cli(line)).toEqual({ code, text: expect.stringContaining(message) });
+    expect(await documents()).toEqual(original);
+  });
+
+  it("denies the host before an allow rule of priority 0, and reports what stays open", async () => {
+    expect(await json("quarantine web-1 --allow lab-1 --wait=60")).toMatchObject({
+      quarantines: [
+        { workload: "web-1", addresses: ["10.30.0.1/32"], allowedWorkloads: ["lab-1"] },
+      ],
+      enforced: ["web-1"],
+      notCut: {
+        notEnforced: ["lab-1", "web-2"],
+        alwaysAccept: [{ traffic: "tcp/22", workloads: ["db-1", "web-1"] }],
+        establishedConnections: true,
+      },
+    });
+    const denied = { action: "deny", peers: ["10.30.0.1/32"] };
+    const [db, lab] = [await orderOf("db-1"), await orderOf("lab-1")];
+    expect([db.inbound[0], db.outbound[0], lab.inbound[0]]).toMatchObject([denied, denied, denied]);
+    expect(lab.outbound).toMatchObject([{ ...denied, action: "allow" }]);
+    expect((await cli("get policy db-1")).text).toMatch(
+      /admin +DENY +quarantine\.web-1\/deny-from +any +10\.30\.0\.1\/32\nadmin +allow +first\/sql/,
+    );
+    expect((await cli("get rulesets")).text).toMatch(/web-1 +admin 0 +\* +in: DENY deny-from/);
+    expect((await cli("quarantine web-1 --allow lab-1")).text).toContain("nothing changed");
+  });
+
+  it("reaches a workload that joins later without labels", async () => {
+    await json("workload admit late-1");
+    const policy = async () => (await cli("get policy late-1")).text;
+    const isDenying = (text: string) => /deny-from[\s\S]*deny-to/.test(text);
+    expect(await eventually("a policy", policy, isDenying, 60_000)).toContain("10.30.0.1/32");
+    await json("workload deregister late-1");
+  });
+
+  it("refuses other commits that would lift the quarantine", async () => {
+    const refused = "would lift or change the quarantine of web-1";
+    const applied = await plane.ringwall(["apply", "-f", "-"], WEB_UNIT);
+    expect(applied).toMatchObject({ code: 6, stderr: expect.stringContaining(refused) });
+    for (const line of [
+      "rollback --yes",
+      "delete ruleset quarantine.web-1",
+      "mode role=web visibility --expect 2",
+    ]) {
+      expect(await cli(line), line).toEqual({ code: 6, text: expect.stringContaining(refused) });
+    }
+  });
+
+  it("needs --override if a connection test would fail", async () => {
+    const test = "{ from: web-2, to: db-1, allowed: [5432/tcp] }";
+    await plane.must(["apply", "-f", "-"], `kind: ConnectionTests\nname: sql\ntests: [${test}]`);
+    const line = "quarantine web-2 --allow lab-1";
+    expect(await cli(line)).toEqual({ code: 3, text: expect.stringContaining("--override") });
+    await json(`${line} --override incident --wait=60`);
+    expect(await listed()).toEqual(["web-1", "web-2"]);
+  });
+
+  it("releases quarantines one by one, and restores the documents and modes", async () => {
+    expect(await json("quarantine web-1 --release --wait=60")).toMatchObject({
+      modes: { weakened: ["web-1"] },
+    });
+    expect(await listed()).toEqual(["web-2"]);
+    expect((await orderOf("lab-1")).outbound).toMatchObject([
+      { action: "allow", peers: ["10.30.0.2/32"] },
+    ]);
+    expect(await json("quarantine role=web --release --expect 1 --wait=60")).toMatchObject({
+      modes: { weakened: ["web-2"], kept: [] },
+    });
+    expect(await documents()).toEqual(original);
+    expect((await cli("get policy web-1")).text).toMatch(/^web-1 version \d+, simulation/);
+    expect((await cli("get policy web-2")).text).toMatch(/^web-2 version \d+, visibility/);
+  });
+});

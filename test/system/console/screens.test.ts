@@ -21,6 +21,18 @@ interface MatrixDocument {
   readonly cells: readonly (readonly { readonly pairs: number; readonly of: number }[])[];
 }
 
+interface ShownRule {
+  readonly id: string;
+  readonly tier: string;
+  readonly action: string;
+}
+
+interface Denial {
+  readonly end: string;
+  readonly rule?: { readonly ruleset: string };
+  readonly closedBy?: readonly string[];
+}
+
 /** Generous, because the machine may be busy. The test prints the actual latency. */
 const LIVE_MS = 30_000;
 
@@ -68,11 +80,20 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
 
     it("on the details of a workload", async () => {
       await openScreen(page, "workload");
-      const { policy } = await dev.read<{
-        readonly policy: { readonly inboundRules: readonly { readonly ruleId: string }[] };
+      const { evaluationOrder } = await dev.read<{
+        readonly evaluationOrder: Record<"inbound" | "outbound", readonly ShownRule[]>;
       }>("get", "policy", "payments-1");
-      const rules = new Set(policy.inboundRules.map(({ ruleId }) => ruleId.split("/")[0]));
-      expect(await page.locator(".rules tbody tr").count()).toBe(rules.size);
+      for (const direction of ["inbound", "outbound"] as const) {
+        // The console has one row for all protocols of a rule.
+        const rules = new Map(
+          evaluationOrder[direction].map((rule) => [rule.id.split("/")[0], rule]),
+        );
+        const shown = await page.locator(`.rules.${direction} td:has(.action)`).allTextContents();
+        expect(shown.map((text) => text.replace(/^\W+/, ""))).toEqual(
+          Array.from(rules.values(), ({ action, tier }) => `${action}${tier}`),
+        );
+      }
+      expect(evaluationOrder.inbound[0]).toMatchObject({ action: "deny", tier: "admin" });
       const { workloads } = await dev.read<{
         readonly workloads: readonly {
           readonly labels: readonly { key: string; value: string; source: string }[];
@@ -105,6 +126,26 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
       }
     });
 
+    it.each([
+      ["stg-api-1", "payments-1", "destination", "card-data"],
+      ["payments-1", "web-1", "source", "payments"],
+    ])("on which end denies %s to %s, and by which ruleset", async (from, to, end, ruleset) => {
+      const { deniedBy } = await dev.read<{ readonly deniedBy: Denial }>(
+        ...["explain", from, to, "443/tcp"],
+      );
+      expect([deniedBy.end, deniedBy.rule?.ruleset ?? deniedBy.closedBy?.[0]]).toEqual([
+        end,
+        ruleset,
+      ]);
+      const { origin } = new URL(page.url());
+      await page.goto(`${origin}/?view=ask&from=${from}&to=${to}&target=443%2Ftcp`);
+      expect(await textOf(".verdict-card .big")).toContain(`No, it is denied at the ${end}`);
+      expect(await textOf(end === "source" ? ".end.outbound" : ".end.inbound")).toContain(ruleset);
+      await page.goto(`${origin}/?view=talk&by=id&from=${from}&to=${to}`);
+      expect(await textOf(".panel .answer")).toBe("The rules deny this traffic.");
+      expect(await textOf(`.cell-rules.${end}`)).toMatch(new RegExp(`^${ruleset}.*deny`));
+    });
+
     it("on the commit history", async () => {
       await openScreen(page, "changes");
       const { commits } = await dev.read<{
@@ -135,7 +176,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
 
     it("on the answer to an explain query", async () => {
       await openScreen(page, "ask");
-      const asked = ["stg-api-1", "payments-1", "8444/tcp"] as const;
+      const asked = ["batch-1", "payments-1", "8444/tcp"] as const;
       const { allowed, nearest } = await dev.read<{
         readonly allowed: boolean;
         readonly nearest: { readonly misses: readonly { readonly reason: string }[] };

@@ -12,7 +12,7 @@ export const SCREENS = {
   commit: { search: "view=changes&commit=1", ready: ".hops" },
   ask: {
     search:
-      "view=ask&from=stg-api-1&to=payments-1&target=8444%2Ftcp&caller=api-1&service=shop%2Fpayments",
+      "view=ask&from=batch-1&to=payments-1&target=8444%2Ftcp&caller=api-1&service=shop%2Fpayments",
     ready: "text=shop/payments-canary",
   },
 } as const;

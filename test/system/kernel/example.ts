@@ -5,6 +5,7 @@ import { OperatorError } from "@ringwall/client";
 import { readEstateFile, type Target } from "@ringwall/devenv";
 import { readRow } from "@ringwall/endpointmeta";
 import {
+  authoredRules,
   type Configuration,
   type EntrySpec,
   hasPorts,
@@ -64,9 +65,7 @@ export async function readExample(directory: string, environment: string): Promi
 export function targetsOf({ configuration, workloads }: Example): readonly Target[] {
   const entries: readonly EntrySpec[] = [
     ...configuration.services.flatMap((service) => service.entries),
-    ...configuration.rulesets.flatMap(({ rules = [] }) =>
-      rules.flatMap((rule) => rule.entries ?? []),
-    ),
+    ...configuration.rulesets.flatMap(authoredRules).flatMap(({ rule }) => rule.entries ?? []),
   ];
   const named = { tcp: new Set([UNHEARD]), udp: new Set([UNHEARD]) };
   for (const { protocol, ports = [] } of entries) {

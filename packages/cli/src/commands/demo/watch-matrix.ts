@@ -141,9 +141,13 @@ function tryLines(reach: DevAccess): string[] {
   const ringwall = cliInvocation(reach);
   return [
     "",
+    "See a guardrail and an outbound rule deny a connection:",
+    `  ${ringwall} explain stg-api-1 payments-1 8444/tcp`,
+    `  ${ringwall} explain payments-1 web-1 443/tcp`,
     "Change something in a second terminal and watch the effect:",
     `  ${ringwall} mode role=web,env=prod enforced --expect 2`,
     `  ${ringwall} label batch-1 role=web`,
+    `  ${ringwall} quarantine cart-1`,
     "Ctrl-C removes everything.",
   ];
 }

@@ -17,3 +17,16 @@ rules:
     entries:
       - protocol: tcp
         ports: ["9443"]
+# Card data must not leave: these hosts may open no other connection.
+outbound:
+  - name: to-the-database
+    peers:
+      - workloads:
+          role: [db-primary, db-replica]
+          env: [prod]
+    services: [postgres]
+  - name: to-statsd
+    peers:
+      - workloads:
+          role: [metrics]
+    services: [statsd]

@@ -4,6 +4,9 @@ import { formatProtocolPorts, RuleDirection, type WorkloadPolicy } from "@ringwa
 import type { Out } from "./out.ts";
 import type { Paint } from "./paint.ts";
 
+const NARROW_COLUMNS = 84;
+const LONG_NAME = 20;
+
 /** A rendered rule as `get policy` shows it. */
 export interface ShownRule {
   readonly id: string;
@@ -33,9 +36,13 @@ export function evaluationOrder(policy: WorkloadPolicy): EvaluationOrder {
 }
 
 /** Colours an action. A deny is also in capitals, so that it stands out without colour. */
-export function paintAction(action: string, paint: Paint): string {
+function paintAction(action: string, paint: Paint): string {
   if (action === "deny") return paint.red("DENY");
   return action === "allow" ? paint.green(action) : paint.yellow(action);
+}
+
+function isClosing(id: string): boolean {
+  return isClosingRule(provenance(id).authoredId);
 }
 
 /** Formats one table for each direction that has rules, each ending with the default. */
@@ -46,8 +53,12 @@ export function orderedRuleLines(
 ): string[] {
   const nameOf = ({ id }: ShownRule) => {
     if (id === "") return "(no match)";
-    const { authoredId } = provenance(id);
-    return isClosingRule(authoredId) ? "(the rest)" : (names.get(authoredId) ?? id);
+    if (isClosing(id)) return "(the rest)";
+    const name = names.get(provenance(id).authoredId) ?? id;
+    // The space lets the table wrap a long name after its ruleset, not in the middle of a word.
+    return out.columns <= NARROW_COLUMNS && name.length > LONG_NAME
+      ? name.replace("/", "/ ")
+      : name;
   };
   const table = (rules: readonly ShownRule[], peers: string, action: string) =>
     out.table<ShownRule>(
@@ -58,7 +69,13 @@ export function orderedRuleLines(
         { title: "TRAFFIC", cell: ({ traffic }) => traffic.join(" "), flexible: true, whole: true },
         { title: peers, cell: (rule) => rule.peers.join(" ") || "none", flexible: true },
       ],
-      [...rules, { id: "", tier: "default", order: 0, action, traffic: ["any"], peers: ["any"] }],
+      // No connection gets past a closing rule.
+      rules.some(({ id }) => isClosing(id))
+        ? rules
+        : [
+            ...rules,
+            { id: "", tier: "default", order: 0, action, traffic: ["any"], peers: ["any"] },
+          ],
     );
   return [
     `${out.paint.bold("Inbound")}: the first match decides; pass skips to the next tier`,

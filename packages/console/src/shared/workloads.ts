@@ -33,6 +33,8 @@ export interface RuleRow {
   readonly tier: string;
   /** `allow`, `deny` or `pass`. */
   readonly action: string;
+  /** True for the rule by which ordinary rulesets deny what they do not allow. */
+  readonly isClosing: boolean;
   /** The document that defines the rule. Empty if the current configuration lacks the rule. */
   readonly document: string;
   /** The peers as written in the document. */

@@ -23,6 +23,8 @@ export interface QuarantineGaps {
   readonly notEnforced: readonly string[];
   /** Enforced peers and hosts that cannot take a new policy now. */
   readonly notReachable: readonly string[];
+  /** Enforced peers and hosts whose agent only writes its rules to a file. */
+  readonly fileBackend: readonly string[];
   /** Quarantined workloads that no agent enforces. Only their peers' rules hold. */
   readonly withoutAgent: readonly string[];
   /** Quarantined workloads that had no address to record. */
@@ -70,6 +72,7 @@ export function findGaps(
     notReachable: enforcing.filter(
       (id) => !UPDATING_STATES.some((state) => state === byId.get(id)?.state),
     ),
+    fileBackend: enforcing.filter((id) => byId.get(id)?.facts.backend === "file"),
     withoutAgent,
     withoutAddress: quarantines.flatMap(({ workload, addresses }) =>
       addresses.length === 0 ? [workload] : [],
@@ -82,10 +85,23 @@ export function findGaps(
   };
 }
 
+const LINE_WIDTH = 80;
+
+/** Wraps an abbreviated list of ids. */
+function idLines(ids: readonly string[]): string[] {
+  const lines: string[] = [];
+  for (const word of formatIdList(ids).split(/(?<=,) /)) {
+    const last = lines.at(-1);
+    if (last === undefined || last.length + word.length >= LINE_WIDTH) lines.push(`    ${word}`);
+    else lines[lines.length - 1] = `${last} ${word}`;
+  }
+  return lines;
+}
+
 /** Formats the gaps as an indented list. */
 export function gapLines(gaps: QuarantineGaps): string[] {
   const listed = (title: string, ids: readonly string[]) =>
-    ids.length === 0 ? [] : [`  ${title} (${ids.length}):`, `    ${formatIdList(ids)}`];
+    ids.length === 0 ? [] : [`  ${title} (${ids.length}):`, ...idLines(ids)];
   const ports = (title: string, entries: readonly ExemptTraffic[]) => {
     const byHosts = groupBy(entries, ({ workloads }) =>
       workloads.length <= 3 ? workloads.join(", ") : count(workloads.length, "host"),
@@ -100,6 +116,7 @@ export function gapLines(gaps: QuarantineGaps): string[] {
     "Not cut:",
     ...listed("peers that are not enforced, so only the host's rules apply", gaps.notEnforced),
     ...listed("hosts that cannot take a new policy now", gaps.notReachable),
+    ...listed("hosts whose agent only writes its rules to a file", gaps.fileBackend),
     ...listed("quarantined without an agent, so only peers' rules apply", gaps.withoutAgent),
     ...listed("quarantined without a known address", gaps.withoutAddress),
     ...ports("always-accept", gaps.alwaysAccept),

@@ -19,13 +19,14 @@ export function RuleTable({ rules, direction, mode }: RuleTableProps) {
   if (rules.length === 0) return <p class="empty">{EMPTY[direction]}</p>;
   const isInbound = direction === "inbound";
   const isOrdered = rules.some(({ tier, action }) => tier !== "ordinary" || action !== "allow");
+  const isOpenEnded = !isInbound && !rules.some(({ isClosing }) => isClosing);
   const hasDeny = rules.some(({ action }) => action === "deny");
   return (
     <>
       {isOrdered ? (
         <p class="caption">
-          The first rule that matches decides. Without a match, traffic is{" "}
-          {isInbound ? "denied" : "allowed"}.
+          The first rule that matches decides.
+          {isOpenEnded ? " Without a match, traffic is allowed." : ""}
         </p>
       ) : null}
       {hasDeny && mode !== "enforced" ? (

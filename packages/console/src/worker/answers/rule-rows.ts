@@ -45,6 +45,7 @@ export function ruleRows(
       name: isClosing ? "Everything else" : (found?.name ?? id),
       tier: tierName(first.tier),
       action: actionName(first.action),
+      isClosing,
       document: found === undefined ? "" : documentOf(estate.tree, found.ruleset.name),
       peers: isClosing ? ["every address"] : (found?.rule.peers ?? []).map(peerText),
       ports: rules.map(trafficText).join("; "),

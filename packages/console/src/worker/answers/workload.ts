@@ -67,7 +67,9 @@ export async function workloadAnswer(
       ...view?.attributes,
       agent: view?.agent ?? "",
       ...view?.facts,
-    }).filter(([, value]) => value !== ""),
+    }).flatMap(([name, value]) =>
+      value === "" ? [] : [[name.replaceAll("_", " "), value] as const],
+    ),
     rules: mapLoadable(policy, (found) => ruleRows(picture, found, RuleDirection.INBOUND)),
     outbound: mapLoadable(policy, (found) => ruleRows(picture, found, RuleDirection.OUTBOUND)),
     routes: mapLoadable(policy, ({ outboundRoutes }) => outboundRoutes.map(routeRow)),

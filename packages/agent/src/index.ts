@@ -14,7 +14,7 @@ export { type BootState, boot } from "./boot.ts";
 export { AgentError, type AgentErrorCode } from "./errors.ts";
 export { type FleetWorkload, parseFleetFile } from "./fleet-file.ts";
 export { FlowJournal } from "./flows/flow-journal.ts";
-export { createFlowSource, parsePrefixes } from "./flows/flow-source.ts";
+export { createFlowSource, parsePrefixes, removeFlowTables } from "./flows/flow-source.ts";
 export { KernelFlowTable } from "./flows/kernel-flow-table.ts";
 export { AddressMonitor } from "./host/address-monitor.ts";
 export { type AgentDeps, AgentDriver } from "./host/agent-driver.ts";

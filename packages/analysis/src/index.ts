@@ -52,7 +52,7 @@ export { encodeFlowCheck, encodeMissingEvidence } from "./flows/check-response.t
 export { type HostFlowStatus, missingEvidence } from "./flows/evidence.ts";
 export { FlowTable, type Span } from "./flows/flow-table.ts";
 export { groupFlows } from "./flows/group-flows.ts";
-export { protocolOf, targetText } from "./flows/protocol.ts";
+export { protocolOf, recordedPort, targetText } from "./flows/protocol.ts";
 export {
   addressBytes,
   candidatesOf,
@@ -60,7 +60,7 @@ export {
   type Source,
   withLaterHolders,
 } from "./flows/source.ts";
-export { DAY_S, type ObservedFlow } from "./flows/stored-day.ts";
+export { DAY_S, type FlowDirection, flowDataOf, type ObservedFlow } from "./flows/stored-day.ts";
 export {
   type OmittedFlow,
   type RulePairs,

@@ -3,10 +3,12 @@ import {
   type ConnectionChange,
   checkFlowsSync,
   encodeFlowCheck,
+  type FlowDirection,
   FlowTable,
   protocolOf,
+  recordedPort,
 } from "@ringwall/analysis";
-import { hasPorts } from "@ringwall/policy";
+import { containsTraffic } from "@ringwall/policy/ports";
 import {
   type BrokenFlow,
   type CheckFlowsResponse,
@@ -15,6 +17,8 @@ import {
   type FlowGap,
   FlowGapKind,
   FlowGapSchema,
+  type FlowRecord,
+  type MissingEvidence,
 } from "@ringwall/wire";
 import type { BeforeAfter } from "./before-after.ts";
 import type { Change } from "./change.ts";
@@ -78,13 +82,6 @@ export function checkRecordedFlowImpact(
   const recordedS = Number(file.sinceUnixMs / 1_000n);
   const sinceS = windowMs === undefined ? recordedS : untilS - Math.ceil(windowMs / 1_000);
   const span = { sinceS, untilS };
-  const table = new FlowTable();
-  const gaps = new Map<string, FlowGap[]>();
-  for (const record of file.records) table.put(record);
-  for (const { workload, gap } of file.missing) {
-    if (gap === undefined || (windowMs !== undefined && gap.toUnixS < sinceS)) continue;
-    gaps.set(workload, [...(gaps.get(workload) ?? []), gap]);
-  }
   const noRecordUntil = (toS: number) =>
     create(FlowGapSchema, {
       kind: FlowGapKind.NO_PAGE,
@@ -92,12 +89,28 @@ export function checkRecordedFlowImpact(
       toUnixS: BigInt(toS),
     });
   const beforeFile = sinceS < recordedS ? [noRecordUntil(recordedS)] : [];
-  const missing = (id: string): readonly FlowGap[] => [
-    ...beforeFile,
-    ...(gaps.get(id) ?? (table.days(id).length === 0 ? [noRecordUntil(untilS)] : [])),
-  ];
+  const evidence = (
+    direction: FlowDirection,
+    records: readonly FlowRecord[],
+    recordedGaps: readonly MissingEvidence[],
+  ) => {
+    const table = new FlowTable(direction);
+    const gaps = new Map<string, FlowGap[]>();
+    for (const record of records) table.put(record);
+    for (const { workload, gap } of recordedGaps) {
+      if (gap === undefined || (windowMs !== undefined && gap.toUnixS < sinceS)) continue;
+      gaps.set(workload, [...(gaps.get(workload) ?? []), gap]);
+    }
+    const missing = (id: string): readonly FlowGap[] => [
+      ...beforeFile,
+      ...(gaps.get(id) ?? (table.days(id).length === 0 ? [noRecordUntil(untilS)] : [])),
+    ];
+    return { table, missing };
+  };
+  const inbound = evidence("inbound", file.records, file.missing);
+  const outbound = evidence("outbound", file.outboundRecords, file.outboundMissing);
   const check = withSizeLimitError(() =>
-    checkFlowsSync({ before, after, workloads, table, span, missing }),
+    checkFlowsSync({ before, after, workloads, span, ...inbound, outbound }),
   );
   return { answer: encodeFlowCheck(check, span.untilS), ...span };
 }
@@ -113,9 +126,12 @@ export function observedTraffic(
   change: ConnectionChange,
 ): ObservedTraffic | undefined {
   const called = new Set(change.called);
-  const flows = answer.broken.flatMap((broken) =>
-    called.has(broken.workload) && belongsToChange(change, broken) ? (broken.flow ?? []) : [],
+  const matching = answer.broken.filter(
+    (broken) => called.has(destinationOf(broken)) && belongsToChange(change, broken),
   );
+  // A connection that both ends would deny is recorded twice.
+  const inbound = matching.filter(({ outbound }) => !outbound);
+  const flows = (inbound.length > 0 ? inbound : matching).flatMap(({ flow }) => flow ?? []);
   if (flows.length === 0) return undefined;
   return {
     connections: flows.reduce((sum, { connections }) => sum + Number(connections), 0),
@@ -130,13 +146,16 @@ export function observedTraffic(
  */
 function belongsToChange({ kind, connections }: ConnectionChange, { flow }: BrokenFlow): boolean {
   if (kind === "all-but") return true;
-  const protocol = flow === undefined ? undefined : protocolOf(flow.protocol);
-  const port = flow?.port ?? 0;
-  return connections.some(({ ports }) =>
-    ports.some(
-      (range) =>
-        range.protocol === protocol &&
-        (!hasPorts(range.protocol) || (range.start <= port && port <= range.end)),
-    ),
+  const protocol = flow && protocolOf(flow.protocol);
+  if (flow === undefined || protocol === undefined) return false;
+  const port = recordedPort(flow.protocol, flow.port);
+  return connections.some(
+    ({ ports }) =>
+      containsTraffic(ports, protocol, flow.port) ||
+      (port === undefined && ports.some((range) => range.protocol === protocol)),
   );
+}
+
+function destinationOf({ outbound, workload, caller }: BrokenFlow): string {
+  return outbound ? (caller?.workload ?? "") : workload;
 }

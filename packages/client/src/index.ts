@@ -67,7 +67,12 @@ export {
   type ObservedTraffic,
   observedTraffic,
 } from "./flow-impact.ts";
-export { type FlowQuery, listFlows, type RecordedFlows } from "./flows.ts";
+export {
+  type FlowQuery,
+  listFlows,
+  OutboundFlowsUnavailableError,
+  type RecordedFlows,
+} from "./flows.ts";
 export {
   confirmFrozen,
   findFrozenAgents,

@@ -26,6 +26,21 @@ describe("readUp", () => {
     ["a page's id", SAFE, (n) => ({ case: "flows", value: { id: BigInt(n) } })],
     ["a page's end", LAST_SECOND, (n) => ({ case: "flows", value: { untilUnixS: BigInt(n) } })],
     ["flows", 4096, (n) => ({ case: "flows", value: { flows: new Array(n).fill({}) } })],
+    [
+      "flows of both directions",
+      4095,
+      (n) => ({ case: "flows", value: { flows: [{}], outboundFlows: new Array(n).fill({}) } }),
+    ],
+    [
+      "outbound gaps",
+      128,
+      (n) => ({ case: "flows", value: { outboundGaps: new Array(n).fill({}) } }),
+    ],
+    [
+      "a page's outbound start",
+      LAST_SECOND,
+      (n) => ({ case: "flows", value: { outboundFromUnixS: BigInt(n) } }),
+    ],
     ["gaps", 128, (n) => ({ case: "flows", value: { gaps: new Array(n).fill({}) } })],
     [
       "a gap's end",

@@ -57,14 +57,17 @@ function isWithinLimits(body: Up["body"]): boolean {
 }
 
 function isPageWithinLimits(page: FlowPage): boolean {
-  const { id, fromUnixS, untilUnixS, flows, ruleIds, gaps } = page;
+  const { id, fromUnixS, untilUnixS, outboundFromUnixS, ruleIds } = page;
   const areTimes = (from: bigint, to: bigint) => from <= MOST.unixS && to <= MOST.unixS;
+  const flows = [...page.flows, ...page.outboundFlows];
+  const gaps = [...page.gaps, ...page.outboundGaps];
   return (
     id <= MOST.number &&
     areTimes(fromUnixS, untilUnixS) &&
+    areTimes(outboundFromUnixS, untilUnixS) &&
     Math.max(flows.length, ruleIds.length) <= MOST.flowsPerPart &&
     flows.every((flow) => areTimes(flow.firstUnixS, flow.lastUnixS)) &&
-    gaps.length <= MOST.gaps &&
+    Math.max(page.gaps.length, page.outboundGaps.length) <= MOST.gaps &&
     gaps.every((gap) => areTimes(gap.fromUnixS, gap.toUnixS)) &&
     gaps.every((gap) => Buffer.byteLength(gap.detail) <= MOST.gapDetailBytes)
   );

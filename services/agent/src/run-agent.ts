@@ -196,7 +196,13 @@ export class AgentProcess {
         return nats.fact;
       },
     };
-    const flowOptions = { alwaysAccept, nft: [own.nft], exact: parsePrefixes(own.flowExact) };
+    const flowOptions = {
+      alwaysAccept,
+      alwaysSend,
+      agent: parts.agent,
+      nft: [own.nft],
+      exact: parsePrefixes(own.flowExact),
+    };
     await Promise.all(
       workloads.map(async ({ workload, stateDir, inventory }) => {
         const backend = createBackend(own.backend, { ...parts, stateDir });

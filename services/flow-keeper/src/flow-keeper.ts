@@ -163,8 +163,8 @@ class FlowKeeper implements ServiceReducer {
 
   #updateGauges(): void {
     const { outbox } = this.#context;
-    const { table, bytes } = this.#log;
-    outbox.gauge("ringwall_flows", table.size);
+    const { tables, bytes } = this.#log;
+    outbox.gauge("ringwall_flows", tables.inbound.size + tables.outbound.size);
     outbox.gauge("ringwall_flow_log_bytes", bytes);
   }
 }

@@ -34,7 +34,7 @@ export interface FlowEvaluation {
   /** Id of the rule that allows the flow. Empty if none does. */
   readonly ruleId: string;
   /** Id of the deny rule that decides the flow. Empty if none does. */
-  readonly deniedBy?: string;
+  readonly deniedBy: string;
 }
 
 /** A flow to evaluate. For an outbound flow, `source` is the destination. */

@@ -169,6 +169,65 @@ describe("FlowRecorder", () => {
     expect(logged).toHaveLength(2);
   });
 
+  /** Returns a source whose outbound table is `outbound`. Its journal starts empty. */
+  function withOutbound(outbound: { members: FlowTableEntry[]; isFailing?: boolean }): FlowSource {
+    const inbound = source();
+    const read: FlowSource["kernel"]["read"] = (nowS) => {
+      if (outbound.isFailing === true) return Promise.reject(new Error("nft is busy"));
+      const table = sinceName(MORNING_S, "out");
+      const reading = {
+        table,
+        members: outbound.members,
+        answered: new Map(),
+        lost: 0,
+        lostAnswers: 0,
+      };
+      return Promise.resolve({ reading, atS: nowS() });
+    };
+    const file: FlowSource["file"] = {
+      load: () => Promise.resolve({ journal: new FlowJournal("b"), fault: "" }),
+      save: () => Promise.resolve(100),
+    };
+    return { ...inbound, outbound: { kernel: { ...inbound.kernel, read }, file } };
+  }
+
+  it("reports that outbound flows are not recorded if it has no source for them", async () => {
+    await start();
+    expect(pages).toMatchObject([{ outboundFromUnixS: 0n }]);
+  });
+
+  it("sends new outbound flows within a minute, in the first parts of the page", async () => {
+    const outbound = { members: [WEB] };
+    members = [WEB];
+    await start(withOutbound(outbound));
+    expect(pages).toMatchObject([
+      { outboundFromUnixS: BigInt(MORNING_S), outboundFlows: [{ port: 53 }] },
+    ]);
+    outbound.members = Array.from({ length: 3000 }, (_, port) => ({ ...WEB, port }));
+    await clock.pass(MINUTE_MS + 1000);
+    const sizes = pages
+      .slice(1)
+      .map(({ outboundFlows, flows }) => [outboundFlows.length, flows.length]);
+    expect(sizes).toEqual([
+      [2049, 0],
+      [951, 1],
+    ]);
+    expect(reach).toEqual({ id: pages.at(-1)?.id, untilS: MORNING_S + 60 });
+  });
+
+  it("keeps inbound coverage while outbound reads fail, and reports an outbound gap", async () => {
+    const outbound = { members: [], isFailing: false };
+    await start(withOutbound(outbound));
+    outbound.isFailing = true;
+    await clock.pass(3 * MINUTE_MS);
+    expect(reach).toEqual({ id: pages.at(-1)?.id, untilS: MORNING_S + 180 });
+    const restOfDay = { fromUnixS: BigInt(MORNING_S), toUnixS: BigInt(20_001 * DAY_S) };
+    expect(pages.at(-1)).toMatchObject({ gaps: [], outboundGaps: [restOfDay] });
+    outbound.isFailing = false;
+    await clock.pass(MINUTE_MS);
+    expect(pages.at(-1)?.outboundGaps).toEqual([]);
+  });
+
   it("resumes from the stored journal after a restart", async () => {
     members = [WEB];
     await start();

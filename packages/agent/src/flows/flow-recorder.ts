@@ -1,18 +1,22 @@
 import type { Clock } from "@ringwall/actor";
-import { FlowGapKind, type FlowPage } from "@ringwall/wire";
+import { FlowGapKind, type FlowPage, RuleDirection } from "@ringwall/wire";
 import { AgentError } from "../errors.ts";
 import type { AgentLog } from "../host/agent-log.ts";
 import type { AlwaysAccept } from "../nftables/baseline.ts";
 import type { PolicyRecord } from "../record.ts";
 import type { FlowWatermark } from "../session/contract.ts";
 import { DAY_S, DayPage, dayOf } from "./day-page.ts";
+import { type DayReport, dayReport } from "./day-report.ts";
 import { evaluateFlows } from "./evaluate-flows.ts";
+import {
+  type DirectionSource,
+  FlowCollector,
+  type RecordingStep,
+  rateLimitDelayMs,
+} from "./flow-collector.ts";
 import { FlowJournal } from "./flow-journal.ts";
-import { FLOW_TIMEOUT_S } from "./flow-table-script.ts";
-import type { JournalFile } from "./journal-file.ts";
-import type { KernelFlowTable } from "./kernel-flow-table.ts";
 import { encodePageParts } from "./page-messages.ts";
-import type { FlowKey, Redirects } from "./parse-flow-table.ts";
+import type { FlowKey } from "./parse-flow-table.ts";
 import { withDialledPorts } from "./redirected-flows.ts";
 
 /** Normal interval between readings of the kernel's flow table. */
@@ -21,8 +25,6 @@ const READ_MS = 60_000;
  * Maximum interval between readings. Checks of a draft policy wait no longer than this for flows.
  */
 const SLOWEST_READ_MS = 120_000;
-/** Interval between conntrack polls for open connections. */
-const CONNTRACK_POLL_MS = 600_000;
 /** Interval at which an unchanged page is resent. */
 const RESEND_INTERVAL_MS = 3_600_000;
 /** Delay before a page is resent because a gap grew or the policy changed. */
@@ -31,15 +33,11 @@ const UPDATE_RESEND_MS = 600_000;
 const RETRY_MS = 120_000;
 /** Delay between page parts, so that policies and acknowledgements are not held up. */
 const PART_PAUSE_MS = 100;
-/** Interval at which the journal is saved when it has no urgent changes. */
-const SAVE_MS = 600_000;
 /**
  * Ratio of the reading interval to a reading's duration. It targets 1% of a core, so slow hosts are
  * read less often.
  */
 const READ_INTERVAL_RATIO = 100;
-/** Average rate limit in bytes per second, which makes large pages be sent and saved less often. */
-const BYTES_PER_S = 2048;
 /** Maximum time that `stop` waits for a reading in progress. */
 const STOP_MS = 2000;
 /** Margin for the midnight reading, because timers may fire slightly early. */
@@ -47,10 +45,10 @@ const AFTER_MIDNIGHT_MS = 5;
 /** Approximate encoded size of a flow, on the wire and on disk. */
 const FLOW_BYTES = 45;
 
-/** The kernel table that a host's flows are read from, and the file that they are saved to. */
-export interface FlowSource {
-  readonly kernel: Pick<KernelFlowTable, "read" | "recreate" | "listOpenFlows">;
-  readonly file: Pick<JournalFile, "load" | "save">;
+/** The sources of a host's flows. `kernel` and `file` are those of inbound flows. */
+export interface FlowSource extends DirectionSource {
+  /** Without it, pages report that outbound flows are not recorded. */
+  readonly outbound?: DirectionSource;
   /** The kernel's boot id. A reboot loses everything that the kernel has recorded. */
   readonly boot: string;
   readonly alwaysAccept: readonly AlwaysAccept[];
@@ -80,7 +78,7 @@ export interface FlowRecorderDeps {
 interface SentPage {
   readonly id: bigint;
   readonly atMs: number;
-  readonly news: number;
+  readonly news: string;
   readonly longer: number;
   /** Digest of the policy that its flows were evaluated against. */
   readonly judge: string | undefined;
@@ -89,32 +87,31 @@ interface SentPage {
 }
 
 /**
- * Records a workload's inbound flows in the background. A failure here causes a gap in the flow
+ * Records a workload's flows in the background. A failure here causes a gap in the flow
  * data, and never affects the policy.
  */
 export class FlowRecorder {
   readonly #deps: FlowRecorderDeps;
-  #journal = new FlowJournal("");
+  readonly #inbound: FlowCollector | undefined;
+  readonly #outbound: FlowCollector | undefined;
+  /** Assigns page ids when no kernel records flows. */
+  readonly #emptyJournal = new FlowJournal("");
   #cancel: (() => void) | undefined;
   #running: Promise<void>;
   #isStopped = false;
   /** The components that are currently failing, so that each failure is logged once. */
   readonly #failing = new Set<string>();
   readonly #sent = new Map<number, SentPage>();
-  /**
-   * Offset of the wall clock from the monotonic clock at the last reading, to detect clock jumps.
-   */
-  #offsetMs: number;
-  #lastPoll = { atMs: Number.NEGATIVE_INFINITY, day: 0 };
-  #saved = { atMs: Number.NEGATIVE_INFINITY, news: -1, bytes: 0 };
   #blank: DayPage | undefined;
-  /** The local redirects of the last reading, and the Unix second from which that reading has all flows. */
-  #redirects: { readonly flows: Redirects; readonly fromS: number } | undefined;
   #watermark: FlowWatermark = { id: 0n, untilS: 0 };
 
   constructor(parts: FlowRecorderDeps) {
     this.#deps = parts;
-    this.#offsetMs = parts.clock.wallMs() - parts.clock.monotonicMs();
+    const collector = (direction: string, source: DirectionSource | undefined) =>
+      source &&
+      new FlowCollector(source, parts.clock, (step, work) => this.#try(step, work, direction));
+    this.#inbound = collector("inbound", parts.source);
+    this.#outbound = collector("outbound", parts.source?.outbound);
     this.#running = this.#start();
   }
 
@@ -127,7 +124,10 @@ export class FlowRecorder {
     if (sent?.id !== id) return;
     this.#sent.set(day, { ...sent, againMs: RESEND_INTERVAL_MS });
     const page = this.#journal.pages.find((each) => each.day === day);
-    if (page !== undefined && this.#isSent(page)) this.#journal.dropPage(day);
+    // The outbound page of today must stay too, even if its journal has already begun the next day.
+    if (page === undefined || page === this.#journal.today) return;
+    if (!this.#isSent(this.#reportOf(page))) return;
+    for (const { journal } of this.#collectors) journal.dropPage(day);
   }
 
   /**
@@ -147,16 +147,22 @@ export class FlowRecorder {
         resolve();
       });
     });
-    if (!isLate) await this.#save(this.#journal);
+    if (!isLate) for (const collector of this.#collectors) await collector.save();
+  }
+
+  /** Inbound comes first, so that a successful outbound reading is never the older one. */
+  get #collectors(): readonly FlowCollector[] {
+    return [this.#inbound, this.#outbound].filter((each) => each !== undefined);
+  }
+
+  /** The inbound journal. It assigns page ids, and its days are the days that are sent. */
+  get #journal(): FlowJournal {
+    return this.#inbound?.journal ?? this.#emptyJournal;
   }
 
   async #start(): Promise<void> {
     const { clock, send, source } = this.#deps;
-    if (source !== undefined) {
-      const { journal, fault } = await source.file.load(source.boot);
-      this.#journal = journal;
-      if (fault !== "") this.#reportFailure("disk", fault);
-    }
+    for (const collector of this.#collectors) await collector.load(source?.boot ?? "");
     // Start with a fresh watermark, so that pages sent by a previous process are not taken as
     // complete.
     this.#watermark = { id: this.#journal.nextId(clock.wallMs()), untilS: 0 };
@@ -169,12 +175,12 @@ export class FlowRecorder {
     const beganMs = clock.monotonicMs();
     const day = this.#journal.today?.day;
     if (source === undefined) this.#recordNoKernelGap();
-    else await this.#read(source);
+    for (const collector of this.#collectors) await collector.read();
     const tookMs = clock.monotonicMs() - beganMs;
     // All hosts start a new day at the same moment, so sending is deferred by a random delay.
     const isNextDay = day !== undefined && day !== this.#journal.today?.day;
     if (!isNextDay) await this.#try("page", () => this.#sendDue());
-    await this.#saveDue();
+    for (const collector of this.#collectors) await collector.saveIfDue();
     if (this.#isStopped) return;
     const restMs =
       source?.readMs ?? Math.min(Math.max(READ_MS, tookMs * READ_INTERVAL_RATIO), SLOWEST_READ_MS);
@@ -184,32 +190,6 @@ export class FlowRecorder {
     this.#cancel = clock.after(Math.min(pauseMs, dayLeftMs), () => {
       this.#running = this.#runCycle();
     });
-  }
-
-  async #read(source: FlowSource): Promise<void> {
-    await this.#try("kernel", async () => {
-      const { reading, atS } = await source.kernel.read(() => this.#nowS());
-      const { clock } = this.#deps;
-      const offsetMs = clock.wallMs() - clock.monotonicMs();
-      const aheadS = (offsetMs - this.#offsetMs) / 1000;
-      this.#offsetMs = offsetMs;
-      const isWhole = this.#journal.addReading(reading, atS, aheadS);
-      this.#redirects = reading.redirects && {
-        flows: reading.redirects,
-        fromS: atS - FLOW_TIMEOUT_S,
-      };
-      if (!isWhole) await source.kernel.recreate(() => this.#nowS());
-    });
-    const { today } = this.#journal;
-    const nowMs = this.#deps.clock.monotonicMs();
-    if (today === undefined) return;
-    if (nowMs - this.#lastPoll.atMs < CONNTRACK_POLL_MS && today.day === this.#lastPoll.day) return;
-    this.#lastPoll = { atMs: nowMs, day: today.day };
-    const nowS = this.#nowS();
-    const words = await this.#try("conntrack", async () => {
-      this.#journal.recordOpenFlows(await source.kernel.listOpenFlows(), nowS);
-    });
-    if (words !== "") this.#journal.recordPollFailure(words, nowS);
   }
 
   /**
@@ -235,9 +215,12 @@ export class FlowRecorder {
     const today = this.#blank ?? this.#journal.today;
     const parts: FlowPage[] = [];
     for (const page of pages) {
-      const { day, news, longer } = page;
+      const { day } = page;
+      const report = this.#reportOf(page);
+      const { news, longer } = report;
       const sent = this.#sent.get(day);
       const isNews = sent?.news !== news;
+      // Outbound flows do not count. They would delay inbound evidence on hosts that call many addresses.
       const restMs = rateLimitDelayMs(page.flows.size * FLOW_BYTES);
       const againMs =
         sent?.longer === longer && sent.judge === judge ? sent.againMs : UPDATE_RESEND_MS;
@@ -247,9 +230,9 @@ export class FlowRecorder {
       const nextMs = isNews ? RETRY_MS : Math.min(againMs * 2, RESEND_INTERVAL_MS);
       this.#sent.set(day, { id, atMs, news, longer, judge, againMs: nextMs });
       if (isNews && page === today) this.#watermark = { ...this.#watermark, id };
-      parts.push(...this.#encodeWithVerdicts(page, id));
+      parts.push(...this.#encodeWithVerdicts(report, id));
     }
-    if (pages.every((page) => this.#isSent(page)))
+    if (pages.every((page) => this.#isSent(this.#reportOf(page))))
       this.#watermark = { ...this.#watermark, untilS: today?.untilS ?? 0 };
     send(this.#watermark);
     for (const part of parts) {
@@ -259,9 +242,18 @@ export class FlowRecorder {
     }
   }
 
-  /** True if the page has had no relevant change since it was last sent. */
-  #isSent({ day, news, longer }: DayPage): boolean {
-    const sent = this.#sent.get(day);
+  #reportOf(page: DayPage): DayReport {
+    // Without a kernel, the gap that covers the day applies to both directions.
+    if (page === this.#blank) return dayReport(page, page);
+    return dayReport(
+      page,
+      this.#outbound?.journal.pages.find(({ day }) => day === page.day),
+    );
+  }
+
+  /** True if the report has had no relevant change since it was last sent. */
+  #isSent({ inbound, news, longer }: DayReport): boolean {
+    const sent = this.#sent.get(inbound.day);
     return sent?.news === news && sent.longer === longer;
   }
 
@@ -269,56 +261,43 @@ export class FlowRecorder {
     return new Promise((resolve) => this.#deps.clock.after(delayMs, resolve));
   }
 
-  #encodeWithVerdicts(page: DayPage, id: bigint): readonly FlowPage[] {
+  #encodeWithVerdicts(report: DayReport, id: bigint): readonly FlowPage[] {
     const { policy, source } = this.#deps;
     const record = policy();
-    if (record === undefined) return encodePageParts(page, id);
-    const judge = (keys: readonly FlowKey[]) =>
+    if (record === undefined) return encodePageParts(report, id);
+    const evaluate = (keys: readonly FlowKey[]) =>
       evaluateFlows(record.policy, source?.alwaysAccept ?? [], keys);
-    const redirects = this.#redirects;
-    const isCovered = redirects !== undefined && page.fromS >= redirects.fromS;
-    const sent = isCovered ? withDialledPorts(page, redirects.flows, judge) : page;
-    const judgements = judge([...sent.flows.values()].map(({ key }) => key));
-    return encodePageParts(sent, id, { record, judgements });
-  }
-
-  async #saveDue(): Promise<void> {
-    const { atMs, news, bytes } = this.#saved;
-    const isNews = changeCountOf(this.#journal) !== news;
-    const restMs = this.#deps.clock.monotonicMs() - atMs;
-    if (restMs >= (isNews ? rateLimitDelayMs(bytes) : SAVE_MS)) await this.#save(this.#journal);
-  }
-
-  async #save(journal: FlowJournal): Promise<void> {
-    const { clock, source } = this.#deps;
-    if (source === undefined) return;
-    await this.#try("disk", async () => {
-      const news = changeCountOf(journal);
-      const bytes = await source.file.save(journal);
-      this.#saved = { atMs: clock.monotonicMs(), news, bytes };
+    const redirects = this.#inbound?.redirects;
+    const isCovered = redirects !== undefined && report.inbound.fromS >= redirects.fromS;
+    const inbound = isCovered
+      ? withDialledPorts(report.inbound, redirects.flows, evaluate)
+      : report.inbound;
+    return encodePageParts({ ...report, inbound }, id, {
+      record,
+      inbound: evaluate(keysOf(inbound)),
+      // Traffic that is always sent is not recorded, so no exemption applies.
+      outbound: evaluateFlows(record.policy, [], keysOf(report.outbound), RuleDirection.OUTBOUND),
     });
   }
 
   /** Runs `work` and logs a failure. Returns the error message, or an empty string on success. */
-  async #try(part: string, work: () => Promise<void>): Promise<string> {
-    const { log, workload } = this.#deps;
+  async #try(part: RecordingStep, work: () => Promise<void>, direction?: string): Promise<string> {
+    const { count, log, workload } = this.#deps;
+    const key = `${part} ${direction}`;
+    const fields = { workload, part, ...(direction !== undefined && { direction }) };
     try {
       await work();
-      if (this.#failing.delete(part)) log("info", "flow recording recovered", { workload, part });
+      if (this.#failing.delete(key)) log("info", "flow recording recovered", fields);
       return "";
     } catch (thrown) {
-      const { message } = AgentError.from(thrown, "backend-unavailable");
-      this.#reportFailure(part, message);
-      return message;
+      const { message: fault } = AgentError.from(thrown, "backend-unavailable");
+      count("agent_flow_faults_total", 1, { part });
+      if (!this.#failing.has(key)) {
+        log("warn", "flow recording failed; flow data may be incomplete", { ...fields, fault });
+      }
+      this.#failing.add(key);
+      return fault;
     }
-  }
-
-  #reportFailure(part: string, fault: string): void {
-    const { count, log, workload } = this.#deps;
-    count("agent_flow_faults_total", 1, { part });
-    if (this.#failing.has(part)) return;
-    this.#failing.add(part);
-    log("warn", "flow recording failed; flow data may be incomplete", { workload, part, fault });
   }
 
   #nowS(): number {
@@ -326,11 +305,6 @@ export class FlowRecorder {
   }
 }
 
-/** Returns the rate-limit delay in milliseconds after sending or saving this many bytes. */
-function rateLimitDelayMs(bytes: number): number {
-  return Math.min((bytes * 1000) / BYTES_PER_S, RESEND_INTERVAL_MS);
-}
-
-function changeCountOf({ pages }: FlowJournal): number {
-  return pages.reduce((sum, { day, news }) => sum + day + news, 0);
+function keysOf(page: DayPage | undefined): readonly FlowKey[] {
+  return [...(page?.flows.values() ?? [])].map(({ key }) => key);
 }

@@ -4,9 +4,11 @@ import { AgentError } from "../errors.ts";
 import type { AlwaysAccept } from "../nftables/baseline.ts";
 import type { FlowSource } from "./flow-recorder.ts";
 import { JournalFile } from "./journal-file.ts";
-import { KernelFlowTable, type KernelFlowTableOptions } from "./kernel-flow-table.ts";
+import { KernelFlowTable } from "./kernel-flow-table.ts";
+import { OutboundFlowTable, type OutboundFlowTableOptions } from "./outbound-flow-table.ts";
+import type { KernelFlowTableOptions } from "./recording-table.ts";
 
-export interface FlowSourceOptions extends KernelFlowTableOptions {
+export interface FlowSourceOptions extends OutboundFlowTableOptions {
   readonly workload: string;
   /** The workload's state directory. */
   readonly stateDir: string;
@@ -14,12 +16,28 @@ export interface FlowSourceOptions extends KernelFlowTableOptions {
 }
 
 /**
- * Creates a flow source that reads this host's kernel and keeps its journal in the state directory.
+ * Creates a flow source that reads this host's kernel and keeps its journals in the state directory.
  */
 export async function createFlowSource(options: FlowSourceOptions): Promise<FlowSource> {
   const { workload, stateDir, alwaysAccept } = options;
   const file = new JournalFile(workload, stateDir);
-  return { kernel: new KernelFlowTable(options), file, boot: await bootId(), alwaysAccept };
+  const outbound = {
+    kernel: new OutboundFlowTable(options),
+    file: new JournalFile(workload, stateDir, "outbound"),
+  };
+  return {
+    kernel: new KernelFlowTable(options),
+    file,
+    outbound,
+    boot: await bootId(),
+    alwaysAccept,
+  };
+}
+
+/** Deletes the tables that record flows, if they exist. */
+export async function removeFlowTables(options: KernelFlowTableOptions): Promise<void> {
+  await new KernelFlowTable(options).remove();
+  await new OutboundFlowTable(options).remove();
 }
 
 /** Parses a comma-separated list of prefixes and addresses. Throws AgentError `option-invalid`. */

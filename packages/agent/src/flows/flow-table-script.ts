@@ -66,6 +66,19 @@ export const FAMILIES = [
 
 const DISTANCES = ["near", "far"] as const;
 
+/** The definition of a table that records flows, and the properties by which a listing is recognised as intact. */
+export interface TableLayout {
+  /** Family and name. */
+  readonly table: string;
+  /** Sets and chains, without the elements of the near sets. */
+  readonly definition: readonly string[];
+  readonly hash: string;
+  /** Number of base chains. */
+  readonly hooks: number;
+  /** Number of rules, excluding those of `SOCKET_CHAIN`. */
+  readonly rules: number;
+}
+
 /** Names of the sets of one family and distance. */
 export function flowSetNames(distance: (typeof DISTANCES)[number], family: string) {
   const of = (kind: string) => `${distance}${family}_${kind}`;
@@ -78,13 +91,13 @@ export function flowSetNames(distance: (typeof DISTANCES)[number], family: strin
 }
 
 /** Returns the script that recreates the table with empty sets, in one transaction. */
-export function flowTableScript(exact: readonly string[]): string {
+export function flowTableScript(exact: readonly string[], layout = INBOUND_LAYOUT): string {
   return [
-    removeFlowTableScript().trimEnd(),
-    `table ${FLOW_TABLE} {`,
-    ...TABLE_DEFINITION,
+    removeFlowTableScript(layout).trimEnd(),
+    `table ${layout.table} {`,
+    ...layout.definition,
     "}",
-    nearScript(exact),
+    nearScript(exact, layout),
   ].join("\n");
 }
 
@@ -113,19 +126,19 @@ export function upgradeScript(exact: readonly string[]): string {
 }
 
 /** Returns an idempotent script that deletes the table. */
-export function removeFlowTableScript(): string {
-  return `table ${FLOW_TABLE}\ndelete table ${FLOW_TABLE}\n`;
+export function removeFlowTableScript({ table }: TableLayout): string {
+  return `table ${table}\ndelete table ${table}\n`;
 }
 
 /**
- * Returns the script that sets which sources are recorded individually: the private ranges plus the
+ * Returns the script that sets which addresses are recorded individually: the private ranges plus the
  * CIDRs in `exact`.
  */
-export function nearScript(exact: readonly string[]): string {
+export function nearScript(exact: readonly string[], { table } = INBOUND_LAYOUT): string {
   const members = nearNets(exact);
   return FAMILIES.flatMap(({ id }) => [
-    `flush set ${FLOW_TABLE} near${id}`,
-    `add element ${FLOW_TABLE} near${id} { ${members[id].join(", ")} }`,
+    `flush set ${table} near${id}`,
+    `add element ${table} near${id} { ${members[id].join(", ")} }`,
   ])
     .concat("")
     .join("\n");
@@ -258,31 +271,31 @@ function hookLines(): string[] {
  */
 const TABLE_DEFINITION = [...setLines(), ...portSetLines(), ...recordingChains(), ...hookLines()];
 
-/** Expected number of base chains in the table. */
-export const FLOW_TABLE_HOOKS = TABLE_DEFINITION.filter((line) => /^ {4}type /.test(line)).length;
-
-/** Expected number of rules in the table, excluding those of `SOCKET_CHAIN`. */
-export const FLOW_TABLE_RULES = TABLE_DEFINITION.filter((line) =>
-  /^ {4}(?!type )/.test(line),
-).length;
-
 /**
- * A hash of the table's layout. A table with another layout is upgraded in place (flow-table-upgrade.ts)
- * or recreated.
+ * The layout of the inbound table. A table with another hash is upgraded in place
+ * (flow-table-upgrade.ts) or recreated.
  */
-export const FLOW_TABLE_LAYOUT = createHash("sha256")
-  .update(TABLE_DEFINITION.join("\n"))
-  .digest("hex")
-  .slice(0, 8);
+export const INBOUND_LAYOUT = tableLayout(FLOW_TABLE, TABLE_DEFINITION);
+
+/** Returns the layout of a table with this definition. */
+export function tableLayout(table: string, definition: readonly string[]): TableLayout {
+  return {
+    table,
+    definition,
+    hash: createHash("sha256").update(definition.join("\n")).digest("hex").slice(0, 8),
+    hooks: definition.filter((line) => /^ {4}type /.test(line)).length,
+    rules: definition.filter((line) => /^ {4}(?!type )/.test(line)).length,
+  };
+}
 
 /** Returns the name of the chain that marks a table as complete since `nowS` (Unix seconds). */
-export function sinceName(nowS: number, random: string): string {
-  return `${SINCE_CHAIN}${FLOW_TABLE_LAYOUT}_${nowS}_${random}`;
+export function sinceName(nowS: number, random: string, { hash } = INBOUND_LAYOUT): string {
+  return `${SINCE_CHAIN}${hash}_${nowS}_${random}`;
 }
 
 /** The name of the chain that marks a table as having this layout since `nowS`. `sinceOf` reads that time. */
 export function upgradedName(nowS: number): string {
-  return `${UPGRADED_CHAIN}${FLOW_TABLE_LAYOUT}_${nowS}`;
+  return `${UPGRADED_CHAIN}${INBOUND_LAYOUT.hash}_${nowS}`;
 }
 
 /** Returns the Unix time in seconds from a `since_…` or `upgraded_…` chain name. */

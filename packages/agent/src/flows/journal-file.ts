@@ -5,12 +5,12 @@ import { FlowJournalSchema, FlowSchema } from "@ringwall/wire";
 import { replaceFile } from "../store/durable-file.ts";
 import { frame, unframe } from "../store/frame.ts";
 import { type FlowCounter, FlowJournal, type LastReading } from "./flow-journal.ts";
-import { decodeFlowKey, decodePage, encodeFlowKey, encodePageParts } from "./page-messages.ts";
+import { decodeFlowKey, decodePage, encodeFlowKey, encodePage } from "./page-messages.ts";
 import { formatFlowKey } from "./parse-flow-table.ts";
 
 const MAGIC = "RWFLOWS1";
-/** Name of the journal file in the state directory. */
-const NAME = "flows";
+/** Names of the journal files in the state directory. Both have the same format. */
+const NAMES = { inbound: "flows", outbound: "flows-outbound" } as const;
 
 /**
  * Persists a flow journal. The saved counters are valid only for the kernel table that the file
@@ -20,9 +20,9 @@ export class JournalFile {
   readonly #workload: string;
   readonly #path: string;
 
-  constructor(workload: string, directory: string) {
+  constructor(workload: string, directory: string, direction: keyof typeof NAMES = "inbound") {
     this.#workload = workload;
-    this.#path = join(directory, NAME);
+    this.#path = join(directory, NAMES[direction]);
   }
 
   /**
@@ -84,11 +84,7 @@ export class JournalFile {
           lastUnixS: BigInt(lastS),
         }),
       ),
-      pages: pages.map((page) => {
-        const [first, ...others] = encodePageParts(page, 0n);
-        if (first === undefined) throw new Error("a flow page must have at least one part");
-        return { ...first, flows: [first, ...others].flatMap(({ flows }) => flows) };
-      }),
+      pages: pages.map(encodePage),
     });
     const bytes = frame(MAGIC, toBinary(FlowJournalSchema, message));
     await replaceFile(this.#path, bytes);

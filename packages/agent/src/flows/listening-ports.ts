@@ -18,13 +18,27 @@ export async function listeningPorts(
   read: ReadProc = readProc,
 ): Promise<Readonly<Record<Transport, ReadonlySet<number>>>> {
   const portsOf = async (protocol: Transport) => {
-    const texts = await Promise.all(
-      // A kernel without IPv6 has no `tcp6` or `udp6` file.
-      [protocol, `${protocol}6`].map((name) => read(`/proc/self/net/${name}`).catch(() => "")),
+    const sockets = await listSockets(protocol, read);
+    return new Set(
+      sockets.flatMap(({ port, state }) => (state === LISTENING[protocol] ? port : [])),
     );
-    return new Set(texts.flatMap((text) => readPorts(text, LISTENING[protocol])));
   };
   return { tcp: await portsOf("tcp"), udp: await portsOf("udp") };
+}
+
+/** Returns the user ids of the sockets at each local port. Sockets that no process holds are left out. */
+export async function socketOwners(
+  read: ReadProc = readProc,
+): Promise<Readonly<Record<Transport, ReadonlyMap<number, readonly number[]>>>> {
+  const ownersOf = async (protocol: Transport) => {
+    const owners = new Map<number, number[]>();
+    for (const { port, uid, inode } of await listSockets(protocol, read)) {
+      const known = owners.get(port) ?? [];
+      if (inode !== "0" && !known.includes(uid)) owners.set(port, [...known, uid]);
+    }
+    return owners;
+  };
+  return { tcp: await ownersOf("tcp"), udp: await ownersOf("udp") };
 }
 
 /** Returns the UDP ports of IPVS virtual services, which receive datagrams without having a socket. */
@@ -36,13 +50,24 @@ export async function balancedUdpPorts(read: ReadProc = readProc): Promise<reado
   );
 }
 
-/**
- * Returns the local ports of sockets in the `wanted` state. Lines look like `0: 00000000:0016
- * 00000000:0000 0A …`: index, local address, remote address, state.
- */
-function readPorts(text: string, wanted: string): readonly number[] {
-  return text.split("\n").flatMap((line) => {
-    const [, local = "", , state] = line.trim().split(/\s+/);
-    return state === wanted ? [Number.parseInt(local.split(":").at(-1) ?? "", 16)] : [];
-  });
+interface Socket {
+  readonly port: number;
+  readonly state: string;
+  readonly uid: number;
+  readonly inode: string;
+}
+
+/** Lists a protocol's sockets. For the columns, see https://docs.kernel.org/networking/proc_net_tcp.html. */
+async function listSockets(protocol: Transport, read: ReadProc): Promise<readonly Socket[]> {
+  const texts = await Promise.all(
+    // A kernel without IPv6 has no `tcp6` or `udp6` file.
+    [protocol, `${protocol}6`].map((name) => read(`/proc/self/net/${name}`).catch(() => "")),
+  );
+  return texts
+    .flatMap((text) => text.split("\n"))
+    .flatMap((line) => {
+      const [, local = "", , state = "", , , , uid, , inode = ""] = line.trim().split(/\s+/);
+      const port = Number.parseInt(local.split(":").at(-1) ?? "", 16);
+      return Number.isNaN(port) ? [] : { port, state, uid: Number(uid), inode };
+    });
 }

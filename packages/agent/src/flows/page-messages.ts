@@ -3,6 +3,8 @@ import { bytesOfIp, formatIp, ipOfBytes, parseIp } from "@ringwall/addresses";
 import {
   EnforcementMode,
   type Flow,
+  type FlowGap,
+  FlowGapSchema,
   type FlowPage,
   FlowPageSchema,
   FlowSchema,
@@ -10,7 +12,8 @@ import {
 } from "@ringwall/wire";
 import { digestBytes } from "../digest.ts";
 import type { PolicyRecord } from "../record.ts";
-import { DayPage, type ObservedFlow } from "./day-page.ts";
+import { DayPage, type Gap, type ObservedFlow } from "./day-page.ts";
+import type { DayReport } from "./day-report.ts";
 import type { FlowEvaluation } from "./evaluate-flows.ts";
 import type { FlowKey } from "./parse-flow-table.ts";
 
@@ -19,46 +22,83 @@ const PART_BYTES = 160 * 1024;
 /** Upper bound for the encoded size of a flow, excluding its rule id. */
 const FLOW_BYTES = 80;
 const DETAIL_LIMIT = 256;
-const NOT_EVALUATED: FlowEvaluation = { verdict: FlowVerdict.UNSPECIFIED, ruleId: "" };
+const NOT_EVALUATED: FlowEvaluation = {
+  verdict: FlowVerdict.UNSPECIFIED,
+  ruleId: "",
+  deniedBy: "",
+};
 
-/** A policy and its verdicts on a page's flows, in page order. */
+/** A policy and its verdicts on a report's flows, in page order. */
 export interface PageVerdicts {
   readonly record: PolicyRecord;
-  readonly judgements: readonly FlowEvaluation[];
+  readonly inbound: readonly FlowEvaluation[];
+  readonly outbound: readonly FlowEvaluation[];
 }
 
-/** Encodes a page as one or more size-limited messages. Pass `judged` if a policy is installed. */
-export function encodePageParts(
-  page: DayPage,
-  id: bigint,
-  judged?: PageVerdicts,
-): readonly FlowPage[] {
-  const parts: { flows: Flow[]; rules: Map<string, number>; bytes: number }[] = [];
-  let index = 0;
-  for (const flow of page.flows.values()) {
-    const { verdict, ruleId } = judged?.judgements[index] ?? NOT_EVALUATED;
-    index += 1;
-    let part = parts.at(-1);
-    if (part === undefined || part.bytes > PART_BYTES) {
-      part = { flows: [], rules: new Map(), bytes: 0 };
-      parts.push(part);
-    }
-    if (ruleId !== "" && !part.rules.has(ruleId)) {
-      part.rules.set(ruleId, part.rules.size + 1);
-      part.bytes += ruleId.length * 3;
-    }
-    part.bytes += FLOW_BYTES;
-    part.flows.push(encodeFlow(flow, verdict, part.rules.get(ruleId) ?? 0));
+/** The flows of one message, and the rule ids that they refer to. */
+class PagePart {
+  readonly flows: Record<"inbound" | "outbound", Flow[]> = { inbound: [], outbound: [] };
+  readonly rules = new Map<string, number>();
+  bytes = 0;
+
+  add(direction: "inbound" | "outbound", flow: ObservedFlow, evaluation: FlowEvaluation): void {
+    const { verdict, ruleId, deniedBy } = evaluation;
+    const message = encodeFlow(flow);
+    this.flows[direction].push({
+      ...message,
+      verdict,
+      rule: this.#indexOf(ruleId),
+      deniedBy: this.#indexOf(deniedBy),
+    });
+    this.bytes += FLOW_BYTES;
   }
-  if (parts.length === 0) parts.push({ flows: [], rules: new Map(), bytes: 0 });
+
+  #indexOf(ruleId: string): number {
+    if (ruleId !== "" && !this.rules.has(ruleId)) {
+      this.rules.set(ruleId, this.rules.size + 1);
+      this.bytes += ruleId.length * 3;
+    }
+    return this.rules.get(ruleId) ?? 0;
+  }
+}
+
+/** Encodes a report as one or more size-limited messages. Pass `verdicts` if a policy is installed. */
+export function encodePageParts(
+  report: DayReport,
+  id: bigint,
+  verdicts?: PageVerdicts,
+): readonly FlowPage[] {
+  let last = new PagePart();
+  const parts = [last];
+  // Outbound flows come first. An older flow-keeper stores the first part's unknown fields, and
+  // readers recognise such a record by outbound flows that have no parties.
+  for (const direction of ["outbound", "inbound"] as const) {
+    for (const [at, flow] of [...(report[direction]?.flows.values() ?? [])].entries()) {
+      if (last.bytes > PART_BYTES) {
+        last = new PagePart();
+        parts.push(last);
+      }
+      last.add(direction, flow, verdicts?.[direction][at] ?? NOT_EVALUATED);
+    }
+  }
+  const header = encodePageHeader(report.inbound, verdicts?.record);
   return parts.map(({ flows, rules }, part) => ({
-    ...encodePageHeader(page, judged?.record),
+    ...header,
     id,
     part,
     parts: parts.length,
-    flows,
+    flows: flows.inbound,
     ruleIds: [...rules.keys()],
+    outboundFlows: flows.outbound,
+    outboundGaps: report.outboundGaps.map(encodeGap),
+    outboundFromUnixS: BigInt(report.outbound?.fromS ?? 0),
   }));
+}
+
+/** Encodes one direction's page as a single message without verdicts, for the journal. */
+export function encodePage(page: DayPage): FlowPage {
+  const flows = [...page.flows.values()].map(encodeFlow);
+  return { ...encodePageHeader(page, undefined), parts: 1, flows };
 }
 
 /** Decodes a page from its message. */
@@ -88,17 +128,25 @@ export function decodeFlowKey({ source, prefixLength, protocol, port }: Flow): F
   return { source: formatIp(ipOfBytes(source)), length: prefixLength, protocol, port };
 }
 
-function encodeFlow(flow: ObservedFlow, verdict: FlowVerdict, rule: number): Flow {
+function encodeFlow(flow: ObservedFlow): Flow {
   const { key, connections, open, firstS, lastS, answer } = flow;
   return create(FlowSchema, {
     ...encodeFlowKey(key),
     connections: BigInt(connections),
     open,
     answer,
-    verdict,
-    rule,
     firstUnixS: BigInt(firstS),
     lastUnixS: BigInt(lastS),
+  });
+}
+
+function encodeGap({ kind, fromS, toS, lost, detail }: Gap): FlowGap {
+  return create(FlowGapSchema, {
+    kind,
+    fromUnixS: BigInt(fromS),
+    toUnixS: BigInt(toS),
+    lost: BigInt(lost),
+    detail: detail.slice(0, DETAIL_LIMIT / 3),
   });
 }
 
@@ -107,13 +155,7 @@ function encodePageHeader({ day, fromS, untilS, gaps }: DayPage, record: PolicyR
     day,
     fromUnixS: BigInt(fromS),
     untilUnixS: BigInt(untilS),
-    gaps: gaps.map(({ kind, fromS: from, toS: to, lost, detail }) => ({
-      kind,
-      fromUnixS: BigInt(from),
-      toUnixS: BigInt(to),
-      lost: BigInt(lost),
-      detail: detail.slice(0, DETAIL_LIMIT / 3),
-    })),
+    gaps: gaps.map(encodeGap),
     epoch: record?.epoch ?? 0n,
     version: record?.policy.version ?? 0n,
     digest: record === undefined ? new Uint8Array() : digestBytes(record.digest),

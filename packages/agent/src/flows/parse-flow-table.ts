@@ -1,23 +1,23 @@
 import { isJsonObject } from "../nftables/live-table.ts";
 import {
   FAMILIES,
-  FLOW_TABLE_HOOKS,
-  FLOW_TABLE_LAYOUT,
-  FLOW_TABLE_RULES,
   FLOW_TIMEOUT_S,
   flowSetNames,
+  INBOUND_LAYOUT,
   LOST,
   OPEN_UDP_SET,
   PUBLISHED_SET,
   SINCE_CHAIN,
   SOCKET_CHAIN,
   SOCKET_RULES,
+  type TableLayout,
   UPGRADED_CHAIN,
 } from "./flow-table-script.ts";
+import { answerSets, type DestinationSets, destinationSets } from "./outbound-table-script.ts";
 
-/** The key of an observed flow: source prefix, protocol and destination port. */
+/** The key of an observed flow: the remote prefix, the protocol and the destination port. */
 export interface FlowKey {
-  /** The canonical source address, or the first address of its prefix if it is aggregated. */
+  /** The canonical remote address (outbound, the destination), or the first address of its prefix. */
   readonly source: string;
   /** Prefix length: 32 or 128, or less for an aggregated source. */
   readonly length: number;
@@ -76,15 +76,25 @@ export function formatPortKey({ protocol, port }: Pick<FlowKey, "protocol" | "po
   return `${protocol} ${port}`;
 }
 
+/** The contents of an intact table. */
+interface Listing {
+  readonly table: string;
+  readonly upgraded: string | undefined;
+  readonly sets: ReadonlyMap<string, readonly unknown[]>;
+  readonly lost: number;
+  readonly lostAnswers: number;
+  readonly socketRules: number;
+}
+
 /**
- * Parses the output of `nft -n -j list table` for the flow table. Returns undefined if the table's
- * structure is not what the agent created, because it may then have missed any traffic.
+ * Parses the output of `nft -n -j list table`. Returns undefined if the table's structure is not
+ * what the agent created, because it may then have missed any traffic.
  */
-export function parseFlowTable(json: string): FlowTableReading | undefined {
+function parseListing(json: string, layout: TableLayout): Listing | undefined {
   const document: unknown = JSON.parse(json);
   const list = isJsonObject(document) && Array.isArray(document.nftables) ? document.nftables : [];
   const sets = new Map<string, readonly unknown[]>();
-  const lost = { from: 0, to: 0 };
+  const lost = { flows: 0, answers: 0 };
   let table: string | undefined;
   let upgraded: string | undefined;
   let rules = 0;
@@ -96,21 +106,60 @@ export function parseFlowTable(json: string): FlowTableReading | undefined {
     const name = String(value.name);
     if (kind === "set") sets.set(name, Array.isArray(value.elem) ? value.elem : []);
     if (kind === "chain" && name.startsWith(SINCE_CHAIN)) table = name;
-    if (kind === "chain" && name.startsWith(`${UPGRADED_CHAIN}${FLOW_TABLE_LAYOUT}_`))
-      upgraded = name;
+    if (kind === "chain" && name.startsWith(`${UPGRADED_CHAIN}${layout.hash}_`)) upgraded = name;
     if (kind === "chain" && value.hook !== undefined) hooks += 1;
     if (kind === "rule" && value.chain === SOCKET_CHAIN) socketRules += 1;
     else if (kind === "rule") {
       rules += 1;
       if (value.comment === LOST) {
-        lost[String(value.chain).startsWith("from") ? "from" : "to"] += countPackets(value.expr);
+        lost[/^(to_|answers)/.test(String(value.chain)) ? "answers" : "flows"] += countPackets(
+          value.expr,
+        );
       }
     }
   }
-  if (table === undefined || rules !== FLOW_TABLE_RULES || hooks !== FLOW_TABLE_HOOKS)
+  if (table === undefined || rules !== layout.rules || hooks !== layout.hooks) return undefined;
+  if (upgraded === undefined && !table.startsWith(`${SINCE_CHAIN}${layout.hash}_`))
     return undefined;
-  if (upgraded === undefined && !table.startsWith(`${SINCE_CHAIN}${FLOW_TABLE_LAYOUT}_`))
-    return undefined;
+  return { table, upgraded, sets, lost: lost.flows, lostAnswers: lost.answers, socketRules };
+}
+
+/** Parses a listing of the outbound table. Returns undefined if the table was modified. */
+export function parseOutboundTable(
+  json: string,
+  layout: TableLayout,
+): FlowTableReading | undefined {
+  const listing = parseListing(json, layout);
+  if (listing === undefined) return undefined;
+  const { table, sets, lost, lostAnswers } = listing;
+  const members = new Map<string, FlowTableEntry>();
+  const answered = new Map<string, number>();
+  const entriesOf = (name: string, length: number) =>
+    (sets.get(name) ?? []).flatMap((member) => parseEntry(member, length));
+  const flowsOf = ({ ports, other, length }: DestinationSets) =>
+    [ports, other].flatMap((name) => entriesOf(name, length));
+  const addAnswer = (flow: FlowKey, idleS: number | undefined) => {
+    const key = formatFlowKey(flow);
+    if (idleS !== undefined) answered.set(key, Math.min(idleS, answered.get(key) ?? idleS));
+  };
+  for (const family of FAMILIES) {
+    const { near, far } = destinationSets(family);
+    const farFlows = far.flatMap(flowsOf);
+    const farAnswers = readPorts(sets.get(answerSets(family).far));
+    // An address is in two sets if it has become near or far since it was first recorded.
+    for (const flow of [...flowsOf(near), ...farFlows]) addEntry(members, flow);
+    for (const answer of entriesOf(answerSets(family).near, near.length))
+      addAnswer(answer, answer.idleS);
+    for (const flow of farFlows) addAnswer(flow, farAnswers.get(formatPortKey(flow)));
+  }
+  return { table, members: [...members.values()], answered, lost, lostAnswers };
+}
+
+/** Parses a listing of the inbound table. Returns undefined if the table was modified. */
+export function parseFlowTable(json: string): FlowTableReading | undefined {
+  const listing = parseListing(json, INBOUND_LAYOUT);
+  if (listing === undefined) return undefined;
+  const { table, upgraded, sets, lost, lostAnswers, socketRules } = listing;
   const direct: FlowTableEntry[] = [];
   const redirected: RedirectedMember[] = [];
   const answered = new Map<string, number>();
@@ -138,8 +187,8 @@ export function parseFlowTable(json: string): FlowTableReading | undefined {
   return {
     table,
     answered,
-    lost: lost.from,
-    lostAnswers: lost.to,
+    lost,
+    lostAnswers,
     ...mergeRedirected(direct, redirected),
     ...(upgraded !== undefined && { upgraded }),
     ...(socketRules === SOCKET_RULES && { openUdp: readPorts(sets.get(OPEN_UDP_SET)) }),
@@ -163,12 +212,7 @@ function mergeRedirected(
   const redirects = new Map<string, { port: number; packets: number }[]>();
   for (const { flow, dialled } of redirected) {
     const text = formatFlowKey(flow);
-    const { packets, idleS } = members.get(text) ?? { packets: 0, idleS: flow.idleS };
-    members.set(text, {
-      ...flow,
-      packets: packets + flow.packets,
-      idleS: Math.min(idleS, flow.idleS),
-    });
+    addEntry(members, flow);
     // A caller that also dials the delivered port needs a rule for that port, which covers its redirects too.
     if (directTexts.has(text)) continue;
     const ports = redirects.get(text) ?? [];
@@ -176,6 +220,17 @@ function mergeRedirected(
     redirects.set(text, ports);
   }
   return { members: [...members.values()], redirects };
+}
+
+/** Adds an entry to `members`, summing it with an entry that has the same key. */
+function addEntry(members: Map<string, FlowTableEntry>, entry: FlowTableEntry): void {
+  const key = formatFlowKey(entry);
+  const { packets, idleS } = members.get(key) ?? { packets: 0, idleS: entry.idleS };
+  members.set(key, {
+    ...entry,
+    packets: packets + entry.packets,
+    idleS: Math.min(idleS, entry.idleS),
+  });
 }
 
 /** Returns the seconds since each port of a set was last used, by `formatPortKey`. */

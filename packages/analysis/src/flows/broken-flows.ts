@@ -1,23 +1,25 @@
 import { joinAnswers } from "./noise.ts";
-import type { ObservedFlow } from "./stored-day.ts";
+import type { FlowDirection, ObservedFlow } from "./stored-day.ts";
 
 /** Maximum number of flows that a check lists. The rest are only counted. */
 export const MAX_LISTED_FLOWS = 1_000;
 
-/** The flow from one source to one port of a workload, summed over all days. */
-export interface InboundFlow extends Omit<ObservedFlow, "rule"> {
+/** One flow of a workload, summed over all days. */
+export interface WorkloadFlow extends Omit<ObservedFlow, "rule" | "deniedBy"> {
   readonly workload: string;
+  readonly direction: FlowDirection;
 }
 
 interface Group {
   readonly workload: string;
+  readonly direction: FlowDirection;
   readonly total: number;
   readonly flows: readonly ObservedFlow[];
 }
 
 /**
- * Collects the flows that a draft would deny. Destinations are ranked by connection count, as are
- * the flows to each destination. Only the top 1,000 flows are kept, because a draft may deny every
+ * Collects the flows that a draft would deny. Workloads are ranked by connection count, as are
+ * the flows of each workload. Only the top 1,000 flows are kept, because a draft may deny every
  * flow in the fleet.
  */
 export class BrokenFlows {
@@ -32,14 +34,16 @@ export class BrokenFlows {
   }
 
   /** The top-ranked flows, at most `MAX_LISTED_FLOWS`. */
-  get named(): readonly InboundFlow[] {
+  get named(): readonly WorkloadFlow[] {
     return this.#groups
-      .flatMap(({ workload, flows }) => flows.map((flow) => ({ ...flow, workload })))
+      .flatMap(({ workload, direction, flows }) =>
+        flows.map((flow) => ({ ...flow, workload, direction })),
+      )
       .slice(0, MAX_LISTED_FLOWS);
   }
 
-  /** Adds the denied flows to one workload. */
-  add(workload: string, flows: readonly ObservedFlow[]): void {
+  /** Adds the denied flows that one workload recorded. */
+  add(workload: string, direction: FlowDirection, flows: readonly ObservedFlow[]): void {
     if (flows.length === 0) return;
     this.#count += flows.length;
     const total = flows.reduce((sum, flow) => sum + weight(flow), 0);
@@ -48,6 +52,7 @@ export class BrokenFlows {
     const first = [...flows].sort((a, b) => weight(b) - weight(a)).slice(0, MAX_LISTED_FLOWS);
     this.#groups.splice(place === -1 ? this.#groups.length : place, 0, {
       workload,
+      direction,
       total,
       flows: first,
     });

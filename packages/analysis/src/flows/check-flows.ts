@@ -8,32 +8,42 @@ import {
   FlowGapSchema,
   type FlowParty,
   FlowVerdict,
+  Protocol,
 } from "@ringwall/wire";
-import { connectionChanges } from "../connections/connection-changes.ts";
+import { hostRoute } from "../connections/address-classes.ts";
+import { closingWorkloads } from "../connections/connection-changes.ts";
 import { RecordedConnections } from "../connections/recorded-connections.ts";
-import { BrokenFlows, type InboundFlow, mergeAcrossDays } from "./broken-flows.ts";
+import { BrokenFlows, mergeAcrossDays, type WorkloadFlow } from "./broken-flows.ts";
 import type { FlowTable, Span } from "./flow-table.ts";
 import { splitNoise } from "./noise.ts";
-import { protocolOf } from "./protocol.ts";
-import { candidatesOf, type Source, withLaterHolders } from "./source.ts";
-import type { ObservedFlow, StoredDay } from "./stored-day.ts";
+import { protocolOf, recordedPort, targetText, VRRP } from "./protocol.ts";
+import { candidatesOf, recordedCaller, type Source, withLaterHolders } from "./source.ts";
+import type { FlowDirection, ObservedFlow, StoredDay } from "./stored-day.ts";
+import { standbyAdvertisements } from "./vrrp-standby.ts";
 
 /** Number of workloads processed between two yields. */
 const WORKLOADS_PER_STEP = 500;
 
+/** The recorded flows of one direction. */
+export interface FlowEvidence {
+  readonly table: FlowTable;
+  /** Returns the gaps in a workload's flow data. */
+  readonly missing: (workload: string) => readonly FlowGap[];
+}
+
 /**
  * The input of `checkFlows`: a configuration change and the recorded flows to replay against it.
+ * `table` and `missing` are those of inbound flows.
  */
-export interface FlowCheckInput {
+export interface FlowCheckInput extends FlowEvidence {
   readonly before: Configuration;
   readonly after: Configuration;
   readonly workloads: readonly WorkloadSpec[];
   /** Workloads that the author explicitly takes out of enforced mode. */
   readonly weakened?: readonly string[];
-  readonly table: FlowTable;
+  /** Without it, no workload has outbound flow data. */
+  readonly outbound?: FlowEvidence;
   readonly span: Span;
-  /** Returns the gaps in a workload's flow data. */
-  readonly missing: (workload: string) => readonly FlowGap[];
   /**
    * Returns the workloads that took over an address since `sinceS`. A host resends its newest page
    * only for new flows, so traffic from an address's new holder may hide behind a known flow. Omit
@@ -42,9 +52,10 @@ export interface FlowCheckInput {
   readonly holdersSince?: (cidr: string, sinceS: number) => readonly FlowParty[];
 }
 
-/** A period in which a workload may have received connections that were not recorded. */
+/** A period in which a workload may have had connections that were not recorded. */
 export interface WorkloadGap {
   readonly workload: string;
+  readonly direction: FlowDirection;
   readonly gap: FlowGap;
 }
 
@@ -52,69 +63,98 @@ export interface WorkloadGap {
 export interface FlowCheck {
   readonly verdict: "safe" | "unsafe" | "unknown";
   /**
-   * Up to 1,000 newly denied flows, ranked by connection count per destination, then per source.
+   * Up to 1,000 newly denied flows, ranked by connection count per workload, then per flow.
    */
-  readonly broken: readonly InboundFlow[];
+  readonly broken: readonly WorkloadFlow[];
   /** Total number of newly denied flows, including those not in `broken`. */
   readonly brokenCount: number;
   /** Newly denied flows to closed TCP and UDP ports, such as scans. They make nothing unsafe. */
-  readonly unanswered: readonly InboundFlow[];
+  readonly unanswered: readonly WorkloadFlow[];
   /** Newly denied one-off flows to ephemeral ports that have since closed. They make nothing unsafe. */
-  readonly ephemeral: readonly InboundFlow[];
-  /** Gaps in the flow data of the workloads to which the draft closes any connection. */
+  readonly ephemeral: readonly WorkloadFlow[];
+  /** Gaps in the flow data of the workloads and directions in which the draft closes anything. */
   readonly missing: readonly WorkloadGap[];
 }
 
+/** A snapshot of one workload's flow data, for a direction in which a draft closes something. */
+interface ClosingEnd {
+  readonly workload: string;
+  readonly direction: FlowDirection;
+  readonly days: readonly StoredDay[];
+  readonly gaps: readonly FlowGap[];
+}
+
 /**
- * Replays recorded flows against a draft. Yields between phases, each of which takes a few hundred
- * milliseconds on a large fleet. Complete flow data is required only for workloads to which the
- * draft closes a connection. Throws FleetTooLargeError.
+ * Replays recorded flows against a draft. Each flow is evaluated against the rules of the workload
+ * that recorded it, so complete flow data is required only where the draft closes something. Yields
+ * between phases, each of which takes a few hundred milliseconds on a large fleet. Throws
+ * FleetTooLargeError.
  */
 export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck, void> {
-  const { before, after, workloads, weakened, table, span, missing } = question;
-  const { closes } = connectionChanges(before, after, workloads, weakened);
-  const called = [...new Set(closes.flatMap((change) => change.called))].sort(compareBytes);
+  const { before, after, workloads, weakened, table, outbound, span } = question;
+  const closing = closingWorkloads(before, after, workloads, weakened);
   yield;
-  // Take a snapshot: these lists are immutable, even if the table changes between yields.
-  const days = called.map((workload) => table.days(workload));
-  const gaps = called.map((workload) => missing(workload));
-  const callers = new Callers(question.holdersSince, sizeOf(days.flat()));
-  for (const [at, each] of days.entries()) {
-    for (const day of each) {
-      const newestS = day === each.at(-1) ? day.untilS : undefined;
-      const sources = day.sources(sinceOf(day, each, span));
-      for (const source of sources) callers.add(source, newestS);
+  // Take a snapshot: these lists are immutable, even if the tables change between yields.
+  const ends = [
+    ...closingEnds(closing.inbound, "inbound", question, span),
+    ...closingEnds(closing.outbound, "outbound", outbound, span),
+  ];
+  const standby = standbyAdvertisements(table, outbound?.table, workloads, span);
+  const callers = new Callers(question.holdersSince, sizeOf(ends.flatMap(({ days }) => days)));
+  for (const [at, { days }] of ends.entries()) {
+    for (const day of days) {
+      const newestS = day === days.at(-1) ? day.untilS : undefined;
+      for (const source of day.sources(sinceOf(day, days, span))) callers.add(source, newestS);
     }
     if (at % WORKLOADS_PER_STEP === 0) yield;
   }
-  const list = callers.list.map(recordedCaller);
-  const recorded = new RecordedConnections(before, after, workloads, list, weakened);
+  const parties = [...callers.list, ...standby.map(({ remote }) => remote)].map(recordedCaller);
+  const recorded = new RecordedConnections(before, after, workloads, parties, weakened);
+  const outcomeOf = (
+    { workload, direction }: Pick<ClosingEnd, "workload" | "direction">,
+    party: number,
+    flow: Pick<ObservedFlow, "protocol" | "port">,
+  ) => {
+    const [protocol, port] = [protocolOf(flow.protocol), recordedPort(flow.protocol, flow.port)];
+    return direction === "inbound"
+      ? recorded.outcome(workload, party, protocol, port)
+      : recorded.outboundOutcome(workload, party, protocol, port);
+  };
   yield;
   const [broken, unanswered, ephemeral] = [new BrokenFlows(), new BrokenFlows(), new BrokenFlows()];
   const unknown: WorkloadGap[] = [];
   let next = 0;
-  for (const [at, workload] of called.entries()) {
+  for (const [at, end] of ends.entries()) {
     if (at % WORKLOADS_PER_STEP === 0) yield;
+    const { workload, direction, days, gaps } = end;
     const closed: ObservedFlow[] = [];
-    for (const flow of flowsInSpan(days[at] ?? [], span)) {
-      const caller = callers.places[next] ?? -1;
+    for (const flow of flowsInSpan(days, span)) {
+      const party = callers.places[next] ?? -1;
       next += 1;
       // Always-accept ports stay open whatever the policy says, so no draft can close them.
       if (flow.verdict === FlowVerdict.ALWAYS_ACCEPTED) continue;
-      const outcome = recorded.outcome(workload, caller, protocolOf(flow.protocol), flow.port);
+      const outcome = outcomeOf(end, party, flow);
       if (outcome === "closed") closed.push(flow);
-      if (outcome === "unclear") unknown.push({ workload, gap: unclearGap(flow) });
+      if (outcome === "unclear") unknown.push({ workload, direction, gap: unclearGap(flow) });
     }
     // Flows are unique within a day, so a single day needs no merging.
-    const flows = (days[at]?.length ?? 0) > 1 ? mergeAcrossDays(closed) : closed;
-    const { needed, noise } = splitNoise(flows);
-    broken.add(workload, needed);
-    unanswered.add(workload, noise.filter(isUnanswered));
+    const { needed, noise } = splitNoise(days.length > 1 ? mergeAcrossDays(closed) : closed);
+    broken.add(workload, direction, needed);
+    unanswered.add(workload, direction, noise.filter(isUnanswered));
     ephemeral.add(
       workload,
+      direction,
       noise.filter((flow) => !isUnanswered(flow)),
     );
-    for (const gap of gaps[at] ?? []) unknown.push({ workload, gap });
+    for (const gap of gaps) unknown.push({ workload, direction, gap });
+  }
+  for (const [at, { workload, direction, isExact, gap }] of standby.entries()) {
+    const outcome = outcomeOf({ workload, direction }, callers.list.length + at, {
+      protocol: VRRP,
+      port: 0,
+    });
+    const mayBeDenied = isExact ? outcome !== "same" : outcome === "closed";
+    if (mayBeDenied) unknown.push({ workload, direction, gap });
   }
   const brokenCount = broken.count;
   const verdict = brokenCount > 0 ? "unsafe" : unknown.length > 0 ? "unknown" : "safe";
@@ -135,6 +175,25 @@ export function checkFlowsSync(question: FlowCheckInput): FlowCheck {
     const step = steps.next();
     if (step.done === true) return step.value;
   }
+}
+
+function closingEnds(
+  workloads: readonly string[],
+  direction: FlowDirection,
+  evidence: FlowEvidence | undefined,
+  { sinceS, untilS }: Span,
+): readonly ClosingEnd[] {
+  const notRecorded = create(FlowGapSchema, {
+    kind: FlowGapKind.OUTBOUND_NOT_RECORDED,
+    fromUnixS: BigInt(sinceS),
+    toUnixS: BigInt(untilS),
+  });
+  return [...workloads].sort(compareBytes).map((workload) => ({
+    workload,
+    direction,
+    days: evidence?.table.days(workload) ?? [],
+    gaps: evidence?.missing(workload) ?? [notRecorded],
+  }));
 }
 
 /** Yields a workload's flows that count for `span`. */
@@ -197,22 +256,16 @@ function isUnanswered({ answer }: Pick<ObservedFlow, "answer">): boolean {
   return answer === FlowAnswer.UNANSWERED;
 }
 
-function recordedCaller({ cidr, party }: Source) {
-  const candidates = candidatesOf(party);
-  return {
-    source: cidr,
-    holders: candidates.flatMap(({ workload, labels }) =>
-      workload === "" ? [] : [{ id: workload, labels }],
-    ),
-    isMaybeNobody: candidates.some(({ workload }) => workload === ""),
-  };
-}
-
-function unclearGap({ source, port, firstS, lastS }: ObservedFlow): FlowGap {
-  return create(FlowGapSchema, {
-    kind: FlowGapKind.SOURCE_IN_PART,
-    fromUnixS: BigInt(firstS),
-    toUnixS: BigInt(lastS),
-    detail: port === 0 ? source.cidr : `${source.cidr} to port ${port}`,
-  });
+/** Returns the gap for a flow that a draft may or may not deny. */
+function unclearGap({ source, protocol, port, firstS, lastS }: ObservedFlow): FlowGap {
+  const times = { fromUnixS: BigInt(firstS), toUnixS: BigInt(lastS) };
+  const isExact = hostRoute(source.cidr) === source.cidr && source.party.others.length === 0;
+  const lacksTarget =
+    port === 0 && [Protocol.ICMP, Protocol.SCTP].some((each) => each === protocolOf(protocol));
+  if (isExact && lacksTarget) {
+    const detail = `${source.cidr}, ${targetText(protocol, port)}`;
+    return create(FlowGapSchema, { kind: FlowGapKind.TARGET_IN_PART, ...times, detail });
+  }
+  const detail = port === 0 ? source.cidr : `${source.cidr} to port ${port}`;
+  return create(FlowGapSchema, { kind: FlowGapKind.SOURCE_IN_PART, ...times, detail });
 }

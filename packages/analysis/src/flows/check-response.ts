@@ -9,10 +9,10 @@ import {
   type MissingEvidence,
   MissingEvidenceSchema,
 } from "@ringwall/wire";
-import { type InboundFlow, MAX_LISTED_FLOWS } from "./broken-flows.ts";
+import { MAX_LISTED_FLOWS, type WorkloadFlow } from "./broken-flows.ts";
 import type { FlowCheck } from "./check-flows.ts";
 import { gapReason } from "./evidence.ts";
-import { encodeFlow } from "./stored-day.ts";
+import { encodeFlow, type FlowDirection } from "./stored-day.ts";
 
 /** Byte budget for each list of flows in a response. A flow takes less than 1 KB. */
 const LIST_BUDGET_BYTES = 300_000;
@@ -33,26 +33,37 @@ export function encodeFlowCheck(check: FlowCheck, untilS: number): CheckFlowsRes
     ephemeral: encodeFlowList(check.ephemeral, MAX_LISTED_FLOWS / 10),
     missing: check.missing
       .slice(0, MAX_LISTED_FLOWS)
-      .map(({ workload, gap }) => encodeMissingEvidence(workload, gap)),
+      .map(({ workload, gap, direction }) => encodeMissingEvidence(workload, gap, direction)),
     missingCount: check.missing.length,
     untilUnixS: BigInt(untilS),
   });
 }
 
 /** Converts a gap in a workload's flow data to its API message. */
-export function encodeMissingEvidence(workload: string, gap: FlowGap): MissingEvidence {
-  return create(MissingEvidenceSchema, { workload, gap, reason: gapReason(gap) });
+export function encodeMissingEvidence(
+  workload: string,
+  gap: FlowGap,
+  direction: FlowDirection = "inbound",
+): MissingEvidence {
+  const outbound = direction === "outbound";
+  return create(MissingEvidenceSchema, {
+    workload,
+    gap,
+    outbound,
+    reason: gapReason(gap, direction),
+  });
 }
 
 /**
  * Returns the leading flows that fit the byte budget. Sizes vary, as sources can have many labels.
  */
-function encodeFlowList(flows: readonly InboundFlow[], most = MAX_LISTED_FLOWS): BrokenFlow[] {
+function encodeFlowList(flows: readonly WorkloadFlow[], most = MAX_LISTED_FLOWS): BrokenFlow[] {
   const list: BrokenFlow[] = [];
   let bytes = 0;
-  for (const { workload, source, ...flow } of flows.slice(0, most)) {
+  for (const { workload, direction, source, ...flow } of flows.slice(0, most)) {
     const one = create(BrokenFlowSchema, {
       workload,
+      outbound: direction === "outbound",
       caller: source.party,
       flow: encodeFlow({ source, ...flow }),
     });

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { type FlowGap, FlowGapKind, FlowGapSchema } from "@ringwall/wire";
 import type { Span } from "./flow-table.ts";
-import { DAY_S, type StoredDay } from "./stored-day.ts";
+import { DAY_S, type FlowDirection, type StoredDay } from "./stored-day.ts";
 
 /** A host's flow reporting status, from its last heartbeat. */
 export interface HostFlowStatus {
@@ -39,6 +39,10 @@ export function missingEvidence(
     const page = days.find((each) => each.day === day);
     if (page === undefined) {
       addGap(gaps, fromS, toS, isLate(day, untilS) ? lateKind(status) : FlowGapKind.NO_PAGE);
+      continue;
+    }
+    if (!page.isRecorded) {
+      addGap(gaps, fromS, toS, FlowGapKind.OUTBOUND_NOT_RECORDED);
       continue;
     }
     addGap(gaps, fromS, Math.min(page.fromS, toS), FlowGapKind.NO_PAGE);
@@ -102,12 +106,23 @@ const REASONS: Readonly<Record<FlowGapKind, string>> = {
   [FlowGapKind.ON_ITS_WAY]: "its latest flow data has not arrived yet",
   [FlowGapKind.OFFLINE]: "its agent is offline and will report when it reconnects",
   [FlowGapKind.SOURCE_IN_PART]: "a source is only partly allowed, or cannot be identified",
+  [FlowGapKind.OUTBOUND_NOT_RECORDED]: "not recorded; its agent or a service was too old",
+  [FlowGapKind.TARGET_IN_PART]: "a flow's ICMP type or SCTP port is not recorded",
+  [FlowGapKind.VRRP_STANDBY]: "VRRP would be denied after a failover",
+};
+
+const OUTBOUND_REASONS: Readonly<Partial<Record<FlowGapKind, string>>> = {
+  [FlowGapKind.SOURCE_IN_PART]: "a destination is only partly allowed, or is unknown",
 };
 
 /** Returns a human-readable reason for a gap. */
-export function gapReason({ kind, lost, detail }: FlowGap): string {
+export function gapReason(
+  { kind, lost, detail }: FlowGap,
+  direction: FlowDirection = "inbound",
+): string {
   // An unknown kind from a newer agent still counts as a gap.
-  const reason = REASONS[kind] ?? REASONS[FlowGapKind.UNSPECIFIED];
+  const cause = REASONS[kind] ?? REASONS[FlowGapKind.UNSPECIFIED];
+  const reason = direction === "inbound" ? cause : `outbound: ${OUTBOUND_REASONS[kind] ?? cause}`;
   const count = lost === 0n ? "" : ` (${lost} not recorded)`;
   return `${reason}${count}${detail === "" ? "" : `: ${detail}`}`;
 }

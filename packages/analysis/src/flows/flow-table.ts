@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { type FlowParty, FlowPartySchema, type FlowRecord } from "@ringwall/wire";
 import type { Source } from "./source.ts";
-import { type ObservedFlow, StoredDay } from "./stored-day.ts";
+import { type FlowDirection, type ObservedFlow, StoredDay } from "./stored-day.ts";
 
 /**
  * Maximum size of the source intern table, about 60 MB. It may hold sources that no day uses any
@@ -18,12 +18,17 @@ export interface Span {
   readonly untilS: number;
 }
 
-/** The recorded flows of all workloads, in memory, by workload and day. */
+/** The recorded flows of one direction, in memory, by workload and day. */
 export class FlowTable {
+  readonly direction: FlowDirection;
   /** Days of each workload, in order. */
   readonly #workloads = new Map<string, StoredDay[]>();
   readonly #sources = new Map<string, Source>();
   #flows = 0;
+
+  constructor(direction: FlowDirection = "inbound") {
+    this.direction = direction;
+  }
 
   /** Number of flows. A flow seen on several days counts once per day. */
   get size(): number {
@@ -37,7 +42,11 @@ export class FlowTable {
 
   /** Stores a workload's page for one day, replacing any earlier one. */
   put(record: FlowRecord): StoredDay {
-    const stored = new StoredDay(record, (cidr, party) => this.#intern(cidr, party ?? EMPTY_PARTY));
+    const stored = new StoredDay(
+      record,
+      (cidr, party) => this.#intern(cidr, party ?? EMPTY_PARTY),
+      this.direction,
+    );
     this.remove(record.workload, stored.day);
     const days = [...this.days(record.workload), stored].sort((a, b) => a.day - b.day);
     this.#workloads.set(record.workload, days);
@@ -71,7 +80,7 @@ export class FlowTable {
   }
 
   /**
-   * Yields the flows to a workload seen since `sinceS`, once for each day on which they occurred.
+   * Yields a workload's flows seen since `sinceS`, once for each day on which they occurred.
    */
   *flowsTo(
     workload: string,

@@ -1,36 +1,26 @@
-import { Protocol } from "@ringwall/wire";
+import { Protocol, protocolHasPorts, protocolName, protocolOfIpNumber } from "@ringwall/wire";
 
-const ICMP = 1;
-const TCP = 6;
-const UDP = 17;
-const ICMP_V6 = 58;
+const IP_NUMBER_MAX = 255;
 
-/** Maps an IP protocol number to a rule protocol. Undefined if no rule can allow it. */
+/** The IP protocol number of VRRP. */
+export const VRRP = 112;
+
+/** Maps an IP protocol number to a rule protocol. Undefined for a number that no packet can have. */
 export function protocolOf(number: number): Protocol | undefined {
-  switch (number) {
-    case TCP:
-      return Protocol.TCP;
-    case UDP:
-      return Protocol.UDP;
-    case ICMP:
-    case ICMP_V6:
-      return Protocol.ICMP;
-    default:
-      return undefined;
-  }
+  return number <= IP_NUMBER_MAX ? protocolOfIpNumber(number) : undefined;
 }
 
-/** `443/tcp`, `icmp`, or `protocol 47`. */
-export function targetText(protocol: number, port: number): string {
-  switch (protocol) {
-    case TCP:
-      return `${port}/tcp`;
-    case UDP:
-      return `${port}/udp`;
-    case ICMP:
-    case ICMP_V6:
-      return "icmp";
-    default:
-      return `protocol ${protocol}`;
-  }
+/** Returns a flow's port. Undefined if its protocol has none, and for inbound SCTP, which is recorded without. */
+export function recordedPort(number: number, port: number): number | undefined {
+  const protocol = protocolOfIpNumber(number);
+  if (protocol === Protocol.SCTP && port === 0) return undefined;
+  return protocolHasPorts(protocol) ? port : undefined;
+}
+
+/** Formats a flow's protocol and port: `443/tcp`, `icmp`, `vrrp` or `ip-89`. */
+export function targetText(number: number, port: number): string {
+  const protocol = protocolOf(number);
+  if (protocol === undefined) return `protocol ${number}`;
+  const name = protocolName(protocol);
+  return recordedPort(number, port) === undefined ? name : `${port}/${name}`;
 }

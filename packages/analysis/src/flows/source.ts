@@ -1,7 +1,8 @@
 import { bytesOfIp, formatIp, ipOfBytes, parseIp } from "@ringwall/addresses";
 import type { FlowParty } from "@ringwall/wire";
+import type { RecordedCaller } from "../connections/recorded-connections.ts";
 
-/** The source address of a flow, and the workload or address group that it belonged to. */
+/** The remote address of a flow, and the workload or address group that it belonged to. */
 export interface Source {
   /** Canonical prefix: a host route, or a shorter prefix if the address was aggregated. */
   readonly cidr: string;
@@ -29,4 +30,16 @@ export function withLaterHolders(party: FlowParty, later: readonly FlowParty[]):
 /** Returns every party that may have sent from a source address. */
 export function candidatesOf(party: FlowParty): readonly FlowParty[] {
   return [party, ...party.others];
+}
+
+/** Converts the remote end of a flow to the input of `RecordedConnections`. */
+export function recordedCaller({ cidr, party }: Source): RecordedCaller {
+  const candidates = candidatesOf(party);
+  return {
+    source: cidr,
+    holders: candidates.flatMap(({ workload, labels }) =>
+      workload === "" ? [] : [{ id: workload, labels }],
+    ),
+    isMaybeNobody: candidates.some(({ workload }) => workload === ""),
+  };
 }

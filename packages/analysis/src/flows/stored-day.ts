@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import {
+  type Flow,
   FlowAnswer,
   type FlowGap,
   type FlowPage,
@@ -10,13 +11,18 @@ import {
   FlowSchema,
   FlowVerdict,
 } from "@ringwall/wire";
+import { VRRP } from "./protocol.ts";
 import { addressBytes, cidrOf, type Source } from "./source.ts";
 
 /** Seconds of a day. */
 export const DAY_S = 86_400;
 
-/** The connections from one source to one port of a workload on one day. */
+/** The direction of a flow, as seen by the workload that recorded it. */
+export type FlowDirection = "inbound" | "outbound";
+
+/** A workload's connections with one remote address and destination port on one day. */
 export interface ObservedFlow {
+  /** The remote end. For an outbound flow, that is the destination. */
   readonly source: Source;
   /** IP protocol number. */
   readonly protocol: number;
@@ -31,12 +37,16 @@ export interface ObservedFlow {
   readonly verdict: FlowVerdict;
   /** Id of the rule that allowed it; empty if none did. */
   readonly rule: string;
+  /** Id of the rule that denied it; empty if none did. */
+  readonly deniedBy: string;
 }
 
 /** Number of 32-bit integers that hold one flow's numeric fields. */
 const WIDTH = 6;
 const UINT32_MAX = 0xffff_ffff;
 const MAX_OPEN = 0xff_ffff;
+/** Added to a rule index if the rule denies the flow. */
+const DENY_RULE = 2 ** 31;
 /** Indexed by enum value. Unknown values from a newer agent read as UNSPECIFIED. */
 const ANSWERS = [
   FlowAnswer.UNSPECIFIED,
@@ -52,11 +62,14 @@ const VERDICTS = [
 ];
 
 /**
- * A workload's flows for one day, packed to about 25 bytes per flow, because a large fleet records
+ * A workload's flows of one day and direction, packed to about 25 bytes per flow, because a large fleet records
  * millions in two weeks.
  */
 export class StoredDay {
   readonly day: number;
+  readonly direction: FlowDirection;
+  /** False if the page has no data for this direction, which says nothing about the traffic. */
+  readonly isRecorded: boolean;
   /** FlowPage.id. Later pages of the same day have higher ids. */
   readonly id: number;
   /** Evidence is complete from here to `untilS`, except for the gaps. */
@@ -64,13 +77,21 @@ export class StoredDay {
   readonly untilS: number;
   readonly gaps: readonly FlowGap[];
   readonly labels: Readonly<Record<string, string>>;
+  /** True if one of the flows is VRRP. */
+  readonly hasVrrp: boolean;
   readonly #sources: readonly Source[];
   readonly #numbers: Uint32Array;
   readonly #rules: readonly string[];
 
   /** `intern` deduplicates sources, so that equal ones share one object. */
-  constructor({ page, parties, flowParties, labels }: FlowRecord, intern: Intern) {
-    const { day, id, fromUnixS, untilUnixS, gaps, flows, ruleIds } = page ?? NO_PAGE;
+  constructor(record: FlowRecord, intern: Intern, direction: FlowDirection) {
+    const { page, parties, labels } = record;
+    const { day, id, untilUnixS, ruleIds } = page ?? NO_PAGE;
+    const data = flowDataOf(record, direction);
+    const { fromUnixS, gaps, flows, flowParties } = data ?? NO_DATA;
+    this.direction = direction;
+    this.isRecorded = data !== undefined;
+    this.hasVrrp = flows.some(({ protocol }) => protocol === VRRP);
     this.day = day;
     this.id = Number(id);
     this.fromS = Number(fromUnixS);
@@ -89,7 +110,7 @@ export class StoredDay {
         (Math.min(flow.open, MAX_OPEN) << 8) | (flow.answer << 4) | flow.verdict,
         Math.min(Number(flow.firstUnixS), UINT32_MAX),
         Math.min(Number(flow.lastUnixS), UINT32_MAX),
-        flow.rule,
+        flow.deniedBy === 0 ? flow.rule % DENY_RULE : DENY_RULE + (flow.deniedBy % DENY_RULE),
       ];
       this.#numbers.set(row, at * WIDTH);
     }
@@ -111,6 +132,8 @@ export class StoredDay {
       if (!this.#isSeen(row, sinceS)) continue;
       const target = numbers[row] ?? 0;
       const state = numbers[row + 2] ?? 0;
+      const ruleIndex = numbers[row + 5] ?? 0;
+      const rule = this.#rules[(ruleIndex % DENY_RULE) - 1] ?? "";
       // A single object literal, because this runs for every flow in the fleet.
       yield {
         source,
@@ -122,7 +145,8 @@ export class StoredDay {
         lastS: numbers[row + 4] ?? 0,
         answer: ANSWERS[(state >>> 4) & 0xf] ?? FlowAnswer.UNSPECIFIED,
         verdict: VERDICTS[state & 0xf] ?? FlowVerdict.UNSPECIFIED,
-        rule: this.#rules[(numbers[row + 5] ?? 0) - 1] ?? "",
+        rule: ruleIndex < DENY_RULE ? rule : "",
+        deniedBy: ruleIndex < DENY_RULE ? "" : rule,
       };
     }
   }
@@ -157,24 +181,58 @@ export class StoredDay {
     const parties = [...new Set(flows.map(({ source }) => source.party))];
     const places = new Map(parties.map((party, at) => [party, at]));
     const rules = new Map<string, number>([["", 0]]);
-    for (const { rule } of flows) if (!rules.has(rule)) rules.set(rule, rules.size);
+    for (const id of flows.map(({ rule, deniedBy }) => rule || deniedBy)) {
+      if (!rules.has(id)) rules.set(id, rules.size);
+    }
+    const flowParties = flows.map(({ source }) => places.get(source.party) ?? 0);
+    const messages = flows.map((flow) => ({
+      ...encodeFlow(flow),
+      rule: rules.get(flow.rule) ?? 0,
+      deniedBy: rules.get(flow.deniedBy) ?? 0,
+    }));
+    const [gaps, fromUnixS] = [[...this.gaps], BigInt(this.fromS)];
+    const isInbound = this.direction === "inbound";
     return create(FlowRecordSchema, {
       workload,
       labels: { ...this.labels },
       parties,
-      flowParties: flows.map(({ source }) => places.get(source.party) ?? 0),
+      ...(isInbound ? { flowParties } : { outboundFlowParties: flowParties }),
       page: {
         day: this.day,
         id: BigInt(this.id),
         parts: 1,
-        gaps: [...this.gaps],
         ruleIds: [...rules.keys()].slice(1),
-        fromUnixS: BigInt(this.fromS),
         untilUnixS: BigInt(this.untilS),
-        flows: flows.map((flow) => ({ ...encodeFlow(flow), rule: rules.get(flow.rule) ?? 0 })),
+        ...(isInbound
+          ? { flows: messages, gaps, fromUnixS }
+          : { outboundFlows: messages, outboundGaps: gaps, outboundFromUnixS: fromUnixS }),
       },
     });
   }
+}
+
+/** One direction's part of a record. */
+export interface FlowData {
+  readonly fromUnixS: bigint;
+  readonly gaps: readonly FlowGap[];
+  readonly flows: readonly Flow[];
+  /** For each flow, the index of its remote end in the record's `parties`. */
+  readonly flowParties: readonly number[];
+}
+
+const NO_DATA: FlowData = { fromUnixS: 0n, gaps: [], flows: [], flowParties: [] };
+
+/**
+ * Returns one direction of a record, or undefined if that direction was not recorded. An older
+ * flow-keeper copies some of a page's outbound flows as unknown fields, without their parties.
+ */
+export function flowDataOf(record: FlowRecord, direction: FlowDirection): FlowData | undefined {
+  const page = record.page ?? NO_PAGE;
+  if (direction === "inbound") return { ...page, flowParties: record.flowParties };
+  const { outboundFromUnixS: fromUnixS, outboundGaps: gaps, outboundFlows: flows } = page;
+  const flowParties = record.outboundFlowParties;
+  if (fromUnixS === 0n || flowParties.length !== flows.length) return undefined;
+  return { fromUnixS, gaps, flows, flowParties };
 }
 
 /** Returns the shared `Source` object for a prefix and party. */
@@ -182,8 +240,8 @@ export type Intern = (cidr: string, party: FlowRecord["parties"][number] | undef
 
 const NO_PAGE: FlowPage = create(FlowPageSchema);
 
-/** Converts a flow to its protobuf message, without the rule. */
-export function encodeFlow(flow: Omit<ObservedFlow, "rule">) {
+/** Converts a flow to its protobuf message, without the rules. */
+export function encodeFlow(flow: Omit<ObservedFlow, "rule" | "deniedBy">) {
   const [address = "", length = ""] = flow.source.cidr.split("/");
   return create(FlowSchema, {
     source: addressBytes(address),

@@ -30,7 +30,7 @@ function suggest(
 ) {
   const table = new FlowTable();
   for (const workload of fleet) table.put(dayRecord(workload.id, DAY, flowsTo(workload)));
-  const configuration = { addressGroups: [], rulesets: [] };
+  const configuration = { addressGroups: [], rulesets: [], services: [] };
   return suggestRules({ table, span: SPAN, fleet, configuration, ...request });
 }
 
@@ -70,20 +70,25 @@ describe("suggestRules on three hosts", () => {
       flow(17, 22_601, FlowAnswer.UNANSWERED),
       flow(17, 40_000, FlowAnswer.EPHEMERAL),
       flow(112, 0, FlowAnswer.UNSPECIFIED),
+      flow(300, 0, FlowAnswer.UNSPECIFIED),
     ]);
     expect(rulesets).toMatchObject([
-      { rules: [{ entries: [{ protocol: "udp", ports: ["514"] }] }] },
+      { rules: [{ entries: [{ protocol: "udp", ports: ["514"] }, { protocol: "vrrp" }] }] },
     ]);
     expect(omitted).toMatchObject([
       { reason: "ephemeral-port", flow: { port: 40_000 } },
-      { reason: "other-protocol", flow: { protocol: 112 } },
+      { reason: "other-protocol", flow: { protocol: 300 } },
     ]);
   });
 
   it("uses an address group that contains workloads only with groupBy", () => {
     const flows = [{ from: "10.9.0.1", party: { addressGroup: "lan" } }];
     const groupOf = (cidr: string, more: Partial<SuggestionRequest> = {}) => {
-      const configuration = { addressGroups: [{ name: "lan", cidrs: [cidr] }], rulesets: [] };
+      const configuration = {
+        addressGroups: [{ name: "lan", cidrs: [cidr] }],
+        rulesets: [],
+        services: [],
+      };
       const { rulesets, pairs } = toDb(flows, { configuration, ...more });
       return [rulesets[0]?.rules[0]?.peers, pairs[0]?.opened];
     };

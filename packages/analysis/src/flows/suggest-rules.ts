@@ -1,18 +1,12 @@
 import { compareBytes } from "@ringwall/byte-order";
-import { matches } from "@ringwall/labels";
-import {
-  type Configuration,
-  hasPorts,
-  LIMITS,
-  protocolText,
-  type RulesetSpec,
-  type SelectorSpec,
-} from "@ringwall/policy";
-import { FlowAnswer, FlowVerdict } from "@ringwall/wire";
+import { matches, selectorTerms } from "@ringwall/labels";
+import { LIMITS, type RulesetSpec, type SelectorSpec } from "@ringwall/policy";
+import { FlowAnswer, FlowVerdict, protocolName } from "@ringwall/wire";
 import { flowKey, mergeAcrossDays } from "./broken-flows.ts";
+import { createDenyTest, type RuleDocuments } from "./denied-by-rule.ts";
 import { FleetIndex, type Labelled, type Labels } from "./fleet-index.ts";
 import type { FlowTable, Span } from "./flow-table.ts";
-import { protocolOf } from "./protocol.ts";
+import { protocolOf, recordedPort } from "./protocol.ts";
 import {
   type DraftPeer,
   type DraftRule,
@@ -21,20 +15,21 @@ import {
   type Target,
 } from "./ruleset-draft.ts";
 import { candidatesOf, type Source } from "./source.ts";
-import type { ObservedFlow } from "./stored-day.ts";
+import type { FlowDirection, ObservedFlow } from "./stored-day.ts";
 
 /** The input of `suggestRules`. */
 export interface SuggestionRequest {
+  /** The flows. The rules are written for the table's direction. */
   readonly table: FlowTable;
   readonly span: Span;
   /** Every workload, with its current labels. */
   readonly fleet: readonly Labelled[];
-  /** The destinations to write rules for. No scope matches beyond it. Empty means all workloads. */
+  /** The workloads to write rules for. No scope matches beyond it. Empty means all workloads. */
   readonly selector: SelectorSpec;
   /** The only label keys that scopes and peers use, which widens them. Default: all labels of each workload. */
   readonly groupBy?: readonly string[];
-  /** Provides the address groups, and the ruleset names that are taken. */
-  readonly configuration: Pick<Configuration, "addressGroups" | "rulesets">;
+  /** Provides the address groups, the deny rules, and the ruleset names that are taken. */
+  readonly configuration: RuleDocuments;
 }
 
 /** How many pairs of a source and a destination a rule opens. An address peer counts as one source. */
@@ -50,19 +45,20 @@ export interface RulePairs {
 /** A flow that got no rule. */
 export interface OmittedFlow {
   readonly workload: string;
+  readonly direction: FlowDirection;
   readonly flow: ObservedFlow;
-  readonly reason: "ephemeral-port" | "other-protocol" | "no-labels";
+  readonly reason: "denied" | "ephemeral-port" | "other-protocol" | "no-labels";
 }
 
 /** Rules for the observed flows, and the flows that got none. */
 export interface Suggestion {
   readonly rulesets: readonly RulesetSpec[];
   readonly pairs: readonly RulePairs[];
-  /** Unanswered flows and always-accept ports are not listed. */
+  /** Always-accept ports are not listed, nor are unanswered flows unless a rule denies them. */
   readonly omitted: readonly OmittedFlow[];
 }
 
-/** A possible sender of a flow, and the peer that admits it. */
+/** A possible remote end of a flow, and the peer that matches it. */
 interface Caller {
   readonly source: string;
   readonly peer: DraftPeer;
@@ -74,12 +70,17 @@ interface Call {
   readonly target: Target;
 }
 
-/** Writes the narrowest rulesets by labels that allow the observed flows to the selected workloads. */
+/** Writes the narrowest rulesets by labels that allow the observed flows of the selected workloads. */
 export function suggestRules(request: SuggestionRequest): Suggestion {
   const { table, span, fleet, selector, groupBy } = request;
   const index = new FleetIndex(fleet);
   const callers = new CallerResolver(request, index);
-  const scopeKeys = groupBy && [...groupBy, ...Object.keys(selector)];
+  const { direction } = table;
+  const isDenied = createDenyTest(request.configuration, fleet, table, span);
+  const required = selectorTerms(selector).filter(
+    ({ operator }) => operator === "in" || operator === "present",
+  );
+  const scopeKeys = groupBy && [...groupBy, ...required.map(({ key }) => key)];
   const drafts = new Map<string, RulesetDraft>();
   const calls = new Map<string, Call[]>();
   const omitted: OmittedFlow[] = [];
@@ -87,10 +88,14 @@ export function suggestRules(request: SuggestionRequest): Suggestion {
     const scope = pickLabels(labels, scopeKeys);
     const key = JSON.stringify(scope);
     const draft = drafts.get(key) ?? new RulesetDraft(scope);
-    const [allowed, left]: [Call[], ObservedFlow[]] = [[], []];
+    const [allowed, left, denied]: [Call[], ObservedFlow[], ObservedFlow[]] = [[], [], []];
     const allowedKeys = new Set<string>();
     for (const flow of table.flowsTo(id, span)) {
       if (flow.verdict === FlowVerdict.ALWAYS_ACCEPTED) continue;
+      if (isDenied(id, flow)) {
+        denied.push(flow);
+        continue;
+      }
       if (flow.answer === FlowAnswer.UNANSWERED) continue;
       const target = targetOf(flow);
       if (target === undefined || isEmpty(scope) || flow.answer === FlowAnswer.EPHEMERAL) {
@@ -105,46 +110,63 @@ export function suggestRules(request: SuggestionRequest): Suggestion {
       }
     }
     calls.set(id, allowed);
+    for (const flow of mergeAcrossDays(denied)) {
+      omitted.push({ workload: id, direction, flow, reason: "denied" });
+    }
     for (const flow of mergeAcrossDays(left.filter((each) => !allowedKeys.has(flowKey(each))))) {
-      omitted.push({ workload: id, flow, reason: omissionReason(flow, scope) });
+      omitted.push({ workload: id, direction, flow, reason: omissionReason(flow, scope) });
     }
   }
-  const names = new Set(request.configuration.rulesets.map(({ name }) => name));
-  return { ...writeRulesets([...drafts.values()], names, index, calls), omitted };
+  return { ...writeRulesets([...drafts.values()], request, index, calls), omitted };
 }
 
 function writeRulesets(
   drafts: RulesetDraft[],
-  names: Set<string>,
+  { configuration, selector, table }: SuggestionRequest,
   index: FleetIndex,
   calls: ReadonlyMap<string, readonly Call[]>,
 ): Pick<Suggestion, "rulesets" | "pairs"> {
+  const names = new Set(configuration.rulesets.map(({ name }) => name));
+  const isInbound = table.direction === "inbound";
   const rulesets: RulesetSpec[] = [];
   const pairs: RulePairs[] = [];
   for (const draft of drafts.sort((a, b) => compareBytes(a.title, b.title))) {
-    const destinations = index.withLabels(draft.scope);
+    const scope = { ...selectorOf(draft.scope), ...exclusionsOf(selector, draft.scope) };
+    const members = index
+      .withLabels(draft.scope)
+      .filter((id) => matches(scope, index.labelsOf(id) ?? {}));
     const all = draft.rules();
     for (let start = 0; start < all.length; start += LIMITS.rulesPerRuleset) {
       const rules = all.slice(start, start + LIMITS.rulesPerRuleset);
-      const name = takeName(`seen-${draft.title}`, names);
-      rulesets.push({ name, scope: selectorOf(draft.scope), rules: rules.map(({ spec }) => spec) });
+      const name = takeName(`${isInbound ? "seen" : "sent"}-${draft.title}`, names);
+      const specs = rules.map(({ spec }) => spec);
+      // A ruleset closes each direction whose key it has, so it gets only one.
+      rulesets.push({ name, scope, ...(isInbound ? { rules: specs } : { outbound: specs }) });
       for (const [at, rule] of rules.entries()) {
-        pairs.push({ ruleset: name, rule: at, ...countPairs(rule, destinations, calls) });
+        pairs.push({ ruleset: name, rule: at, ...countPairs(rule, members, calls) });
       }
     }
   }
   return { rulesets, pairs };
 }
 
+/** Returns the selector's `!=` terms for keys that a scope lacks. Without them, the scope would match more. */
+function exclusionsOf(selector: SelectorSpec, scope: Labels): SelectorSpec {
+  const terms = Object.entries(selector).filter(([key, values]) =>
+    selectorTerms({ [key]: values }).some((term) => !Object.hasOwn(scope, term.key)),
+  );
+  return Object.fromEntries(terms);
+}
+
 /** Counts a rule's pairs. A workload is not paired with itself: local traffic always passes. */
 function countPairs(
   { peers, covers }: DraftRule,
-  destinations: readonly string[],
+  members: readonly string[],
   calls: ReadonlyMap<string, readonly Call[]>,
 ): Pick<RulePairs, "opened" | "seen"> {
   const sources = new Set(peers.flatMap((peer) => peer.sources()));
   let [opened, seen] = [0, 0];
-  for (const id of destinations) {
+  for (const id of members) {
     opened += sources.size - (sources.has(id) ? 1 : 0);
     const matching = (calls.get(id) ?? []).filter(
       ({ source, target }) => source !== id && sources.has(source) && covers(target),
@@ -154,7 +176,7 @@ function countPairs(
   return { opened, seen };
 }
 
-/** Chooses the peer for each possible sender of a flow. */
+/** Chooses the peer for each possible remote end of a flow. */
 class CallerResolver {
   readonly #request: SuggestionRequest;
   readonly #index: FleetIndex;
@@ -228,7 +250,7 @@ function isEmpty(record: Labels | SelectorSpec): boolean {
 function targetOf(flow: ObservedFlow): Target | undefined {
   const protocol = protocolOf(flow.protocol);
   if (protocol === undefined) return undefined;
-  return { protocol: protocolText(protocol), port: hasPorts(protocol) ? flow.port : undefined };
+  return { protocol: protocolName(protocol), port: recordedPort(flow.protocol, flow.port) };
 }
 
 function omissionReason(flow: ObservedFlow, scope: Labels): OmittedFlow["reason"] {

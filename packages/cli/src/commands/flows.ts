@@ -1,16 +1,22 @@
 import { writeFile } from "node:fs/promises";
 import { create, toJsonString } from "@bufbuild/protobuf";
-import { FlowTable, type ObservedFlow, type Source, targetText } from "@ringwall/analysis";
+import { FlowTable } from "@ringwall/analysis";
 import {
   count,
-  enumName,
+  type FlowQuery,
   listFlows,
   OperatorError,
+  OutboundFlowsUnavailableError,
+  type RecordedFlows,
+  readConfiguration,
+  ruleNames,
   timeText,
   unwrapResponse,
 } from "@ringwall/client";
-import { FlowAnswer, FlowFileSchema, FlowVerdict, type MissingEvidence } from "@ringwall/wire";
+import { FlowFileSchema, type MissingEvidence } from "@ringwall/wire";
 import { Command } from "commander";
+import { denyRuleOf, flowTable, secondsToIso, toFlowRows } from "../output/flow-rows.ts";
+import { targetJson } from "../output/flow-target.ts";
 import type { Out } from "../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { sinceOption } from "./options.ts";
@@ -21,6 +27,7 @@ const MAX_GAPS_SHOWN = 10;
 interface FlowsOptions {
   readonly since: number;
   readonly notAllowed?: boolean;
+  readonly outbound?: boolean;
   readonly group?: string;
   readonly export?: string;
 }
@@ -36,9 +43,10 @@ export function flowsCommand(context: CommandContext): Command {
     )
     .argument("[selector]", "only flows to these workloads, for example 'role=db env=prod'", "")
     .addOption(sinceOption("24h"))
+    .option("--outbound", "list the flows that these workloads started instead")
     .option("--not-allowed", "only flows that no rule allows")
     .option("--group <keys>", "group both ends by these labels, for example role or app,env")
-    .option("--export <file>", "write the flows to a file, for `ringwall plan --recorded`")
+    .option("--export <file>", "write both directions to a file, for `ringwall plan --recorded`")
     .action((selector: string, options: FlowsOptions, command: Command) =>
       withSession(context, command, (session) => flows(session, selector, options)),
     );
@@ -46,15 +54,19 @@ export function flowsCommand(context: CommandContext): Command {
 
 async function flows(session: Session, selector: string, options: FlowsOptions): Promise<void> {
   const sinceMs = Date.now() - options.since;
+  const { notAllowed: onlyNotAllowed = false, outbound = false } = options;
+  const query = { selector, sinceMs, onlyNotAllowed, outbound };
   if (options.export !== undefined) {
-    if (options.notAllowed === true || options.group !== undefined) {
+    if (onlyNotAllowed || options.group !== undefined) {
       throw new OperatorError("usage", "--export cannot be combined with --not-allowed or --group");
     }
+    if (outbound)
+      throw new OperatorError("usage", "--export writes both directions; omit --outbound");
     await exportFlows(session, selector, sinceMs, options.export);
   } else if (options.group !== undefined) {
-    await listFlowGroups(session, selector, sinceMs, options.group, options.notAllowed === true);
+    await listFlowGroups(session, query, options.group);
   } else {
-    await list(session, selector, sinceMs, options.notAllowed === true);
+    await list(session, query);
   }
 }
 
@@ -64,12 +76,22 @@ async function exportFlows(
   sinceMs: number,
   file: string,
 ): Promise<void> {
-  const found = await listFlows(await session.operator(), { selector, sinceMs });
+  const operator = await session.operator();
+  const found = await listFlows(operator, { selector, sinceMs });
+  const outbound = await listFlows(operator, { selector, sinceMs, outbound: true }).catch(
+    (error: unknown): RecordedFlows => {
+      if (!(error instanceof OutboundFlowsUnavailableError)) throw error;
+      session.out.warn(error.message);
+      return { records: [], missing: [] };
+    },
+  );
   const times = { timeUnixMs: BigInt(Date.now()), sinceUnixMs: BigInt(sinceMs) };
   const message = create(FlowFileSchema, {
     ...times,
     records: [...found.records],
     missing: [...found.missing],
+    outboundRecords: [...outbound.records],
+    outboundMissing: [...outbound.missing],
   });
   await writeFile(file, `${toJsonString(FlowFileSchema, message)}\n`, { mode: 0o600 });
   const { length: days } = found.records;
@@ -80,10 +102,8 @@ async function exportFlows(
 
 async function listFlowGroups(
   { out, operator }: Session,
-  selector: string,
-  sinceMs: number,
+  { selector, sinceMs, onlyNotAllowed, outbound }: Required<FlowQuery>,
   keys: string,
-  onlyNotAllowed: boolean,
 ): Promise<void> {
   const answer = unwrapResponse(
     "flow.groups",
@@ -91,13 +111,15 @@ async function listFlowGroups(
       filter: { selector },
       sinceUnixMs: BigInt(sinceMs),
       onlyNotAllowed,
+      outbound,
       keys: keys.split(",").map((key) => key.trim()),
     }),
   );
+  if (answer.outbound !== outbound) throw new OutboundFlowsUnavailableError();
   const rows = answer.groups.map((group) => ({
     callers: group.caller,
     called: group.callee,
-    target: targetText(group.protocol, group.port),
+    ...targetJson(group.protocol, group.port),
     connections: group.connections,
     notAllowed: group.notAllowed,
     last: secondsToIso(Number(group.lastUnixS)),
@@ -108,7 +130,7 @@ async function listFlowGroups(
       [
         { title: "FROM", cell: ({ callers }) => out.paint.bold(names(callers)) },
         { title: "TO", cell: ({ called }) => out.paint.bold(names(called)) },
-        { title: "PORT", cell: ({ target }) => target },
+        { title: "PORT", cell: ({ target, protocol }) => protocol ?? target },
         { title: "CONNECTIONS", cell: ({ connections }) => `${connections}`, align: "right" },
         {
           title: "NOT ALLOWED",
@@ -126,38 +148,20 @@ async function listFlowGroups(
   ]);
 }
 
-/**
- * Flows from one source to one port, merged across days and addresses. `connections` is a sum;
- * `open`, `last`, `verdict` and `answer` come from the most recent flow.
- */
-interface FlowRow {
-  readonly from: string;
-  readonly addresses: readonly string[];
-  readonly to: string;
-  readonly target: string;
-  readonly connections: number;
-  readonly open: number;
-  readonly last: string;
-  readonly verdict: string;
-  readonly answer: string;
-}
-
-async function list(
-  { out, operator }: Session,
-  selector: string,
-  sinceMs: number,
-  onlyNotAllowed: boolean,
-): Promise<void> {
-  const found = await listFlows(await operator(), { selector, sinceMs, onlyNotAllowed });
-  const table = new FlowTable();
+async function list({ out, operator }: Session, query: Required<FlowQuery>): Promise<void> {
+  const { selector, sinceMs, outbound } = query;
+  const found = await listFlows(await operator(), query);
+  const table = new FlowTable(outbound ? "outbound" : "inbound");
   for (const record of found.records) table.put(record);
-  const span = { sinceS: Math.floor(sinceMs / 1000), untilS: Math.ceil(Date.now() / 1000) };
-  const rows = [...table.workloads].flatMap((workload) =>
-    toFlowRows(
-      workload,
-      [...table.flowsTo(workload, span)].filter(({ lastS }) => lastS >= span.sinceS),
-    ),
+  const span = { sinceS: Math.floor(sinceMs / 1000) };
+  const recorded = [...table.workloads].map((id) => ({ id, seen: [...table.flowsTo(id, span)] }));
+  const needsNames = recorded.some(({ seen }) =>
+    seen.some((flow) => denyRuleOf(flow) !== undefined),
   );
+  const names = needsNames
+    ? ruleNames((await readConfiguration(await operator())).configuration)
+    : new Map<string, string>();
+  const rows = recorded.flatMap(({ id, seen }) => toFlowRows(id, table.direction, seen, names));
   const missing = found.missing.map(({ workload, gap, reason }) => ({
     workload,
     from: secondsToIso(Number(gap?.fromUnixS ?? 0)),
@@ -170,68 +174,10 @@ async function list(
   ]);
 }
 
-/** Groups a workload's inbound flows by source and port, sorted by most connections first. */
-function toFlowRows(workload: string, flows: readonly ObservedFlow[]): readonly FlowRow[] {
-  const rows = new Map<string, FlowRow>();
-  for (const flow of [...flows].sort((a, b) => a.lastS - b.lastS)) {
-    const target = targetText(flow.protocol, flow.port);
-    const from = formatSource(flow.source);
-    const key = `${from} ${target}`;
-    const { addresses = [], connections = 0 } = rows.get(key) ?? {};
-    rows.set(key, {
-      from,
-      to: workload,
-      target,
-      addresses: [...new Set([...addresses, flow.source.cidr])],
-      connections: connections + flow.connections,
-      open: flow.open,
-      last: secondsToIso(flow.lastS),
-      verdict: enumName(FlowVerdict, flow.verdict),
-      answer: enumName(FlowAnswer, flow.answer),
-    });
-  }
-  return [...rows.values()].sort((a, b) => b.connections - a.connections);
-}
-
-function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[] {
-  const { paint } = out;
-  return out.table<FlowRow>(
-    [
-      { title: "FROM", cell: ({ from }) => paint.bold(from) },
-      { title: "TO", cell: ({ to }) => paint.bold(to) },
-      { title: "PORT", cell: ({ target }) => target },
-      { title: "CONNECTIONS", cell: connectionsText, align: "right" },
-      { title: "LAST", cell: ({ last }) => timeText(last) },
-      {
-        title: "",
-        cell: ({ verdict, answer }) =>
-          [
-            ...(verdict === "NOT_ALLOWED" ? [paint.yellow("no rule allows it")] : []),
-            ...(answer === "UNANSWERED" ? ["unanswered"] : []),
-            ...(answer === "EPHEMERAL" ? ["past ephemeral port"] : []),
-          ].join(", "),
-        flexible: true,
-      },
-    ],
-    rows,
-  );
-}
-
 function formatNoFlows(selector: string): string {
   return selector === ""
     ? "no flows observed"
     : `no flows observed; \`ringwall get workloads -l "${selector}"\` lists the matches`;
-}
-
-function connectionsText({ connections, open }: FlowRow): string {
-  return connections === 0 ? `${open} open` : `${connections}`;
-}
-
-/** Formats a flow's source as a workload id, an address group and address, or a bare address. */
-function formatSource({ cidr, party }: Source): string {
-  if (party.workload !== "") return party.workload;
-  const address = cidr.replace(/\/(?:32|128)$/, "");
-  return party.addressGroup === "" ? address : `${party.addressGroup} (${address})`;
 }
 
 function formatFlowGaps({ paint }: Out, missing: readonly MissingEvidence[]): readonly string[] {
@@ -245,8 +191,4 @@ function formatFlowGaps({ paint }: Out, missing: readonly MissingEvidence[]): re
     ...shown.map(([workload, reason]) => `  ${workload}: ${reason}`),
     ...(reasons.size > shown.length ? [`  and ${reasons.size - shown.length} others`] : []),
   ];
-}
-
-function secondsToIso(seconds: number): string {
-  return new Date(seconds * 1000).toISOString();
 }

@@ -11,6 +11,7 @@ interface SuggestOptions {
   /** Window of observed flows in milliseconds. */
   readonly since: number;
   readonly groupBy?: readonly string[];
+  readonly outbound?: boolean;
 }
 
 /** `ringwall suggest`. */
@@ -20,10 +21,11 @@ export function suggestCommand(context: CommandContext): Command {
     .description(
       "Writes rulesets that allow the observed flows to these workloads, for you to review and apply. " +
         "Scopes stay within the selector, and peers are as narrow as their labels allow. " +
-        "Closed ports and past ephemeral ports get no rule.",
+        "Closed ports, past ephemeral ports and flows that a deny rule decides get no rule.",
     )
-    .argument("<selector>", "destination workloads, for example 'role=db env=prod'")
+    .argument("<selector>", "the workloads to write rules for, for example 'role=db env=prod'")
     .addOption(sinceOption("7d"))
+    .option("--outbound", "write outbound rules for the flows that these workloads started")
     .addOption(
       new Option(
         "--group-by <keys>",
@@ -44,7 +46,7 @@ function readKeys(text: string): readonly string[] {
 async function suggest(
   session: Session,
   selector: string,
-  { since, groupBy }: SuggestOptions,
+  { since, groupBy, outbound = false }: SuggestOptions,
 ): Promise<void> {
   const { out } = session;
   const operator = await session.operator();
@@ -52,7 +54,7 @@ async function suggest(
   const sinceMs = nowMs - since;
   const [{ workloads, configuration }, found] = await Promise.all([
     readFleet(operator),
-    listFlows(operator, { selector, sinceMs }),
+    listFlows(operator, { selector, sinceMs, outbound }),
   ]);
   const fleet = workloads.map(({ workload: { id, addresses }, labels }) => ({
     id,
@@ -65,7 +67,7 @@ async function suggest(
       hint: "`ringwall get workloads` shows the labels",
     });
   }
-  const table = new FlowTable();
+  const table = new FlowTable(outbound ? "outbound" : "inbound");
   for (const record of found.records) table.put(record);
   const suggestion = suggestRules({
     table,
@@ -80,9 +82,9 @@ async function suggest(
   if (rulesets.length === 0) {
     throw new OperatorError(
       "refused",
-      `no flow to "${selector}" was seen that a rule should allow`,
+      `no flow ${outbound ? "from" : "to"} "${selector}" was seen that a rule should allow`,
       {
-        hint: "`ringwall flows` lists all flows, and the workloads that have no flow data",
+        hint: `\`ringwall flows${outbound ? " --outbound" : ""}\` lists all flows, and the workloads that have no flow data`,
         data: { omitted: omittedJson(omitted) },
       },
     );

@@ -1,6 +1,7 @@
 import { cidrOf, targetText } from "@ringwall/analysis";
 import { count, enumName, type FlowImpact, type ObservedTraffic } from "@ringwall/client";
 import { type BrokenFlow, FlowCheckVerdict, type FlowParty } from "@ringwall/wire";
+import { targetJson } from "./flow-target.ts";
 import type { Paint } from "./paint.ts";
 
 const LINES_SHOWN = 10;
@@ -90,8 +91,10 @@ export function flowVerdictJson({ answer, sinceS, untilS }: FlowImpact) {
   const { verdict, broken, brokenCount, unanswered, missing, missingCount } = answer;
   const write = (each: BrokenFlow) => ({
     workload: each.workload,
-    caller: callerText(each),
-    target: targetText(each.flow?.protocol ?? 0, each.flow?.port ?? 0),
+    ...(each.outbound
+      ? { caller: each.workload, outbound: true, destination: partyText(each) }
+      : { caller: partyText(each) }),
+    ...targetJson(each.flow?.protocol ?? 0, each.flow?.port ?? 0),
     connections: Number(each.flow?.connections ?? 0),
     last: isoOf(Number(each.flow?.lastUnixS ?? 0)),
   });
@@ -104,7 +107,11 @@ export function flowVerdictJson({ answer, sinceS, untilS }: FlowImpact) {
     broken: broken.map(write),
     unanswered: unanswered.map(write),
     ephemeral: answer.ephemeral.map(write),
-    missing: missing.map(({ workload, reason }) => ({ workload, reason })),
+    missing: missing.map(({ workload, reason, outbound }) => ({
+      workload,
+      reason,
+      ...(outbound && { outbound }),
+    })),
   };
 }
 
@@ -114,10 +121,13 @@ export function deniedFlowText(broken: BrokenFlow, nowS: number): string {
   const target = targetText(flow?.protocol ?? 0, flow?.port ?? 0);
   const last = agoText(nowS - Number(flow?.lastUnixS ?? 0));
   const often = times(Number(flow?.connections ?? 0));
-  return `${callerText(broken)} → ${workload}  ${target}  ${often}, last ${last}`;
+  if (broken.outbound) {
+    return `${workload} → ${partyText(broken)}  ${target} outbound  ${often}, last ${last}`;
+  }
+  return `${partyText(broken)} → ${workload}  ${target}  ${often}, last ${last}`;
 }
 
-function callerText({ caller, flow }: BrokenFlow): string {
+function partyText({ caller, flow }: BrokenFlow): string {
   const source = flow === undefined ? "" : cidrOf(flow.source, flow.prefixLength);
   const name = ({ workload, addressGroup }: FlowParty) => workload || addressGroup || source;
   if (caller === undefined) return source;

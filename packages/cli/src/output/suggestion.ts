@@ -1,15 +1,17 @@
-import { type OmittedFlow, type Suggestion, targetText } from "@ringwall/analysis";
+import type { OmittedFlow, Suggestion } from "@ringwall/analysis";
 import { count } from "@ringwall/client";
 import { groupBy } from "@ringwall/policy";
+import { targetJson } from "./flow-target.ts";
 import { rulesetText } from "./ruleset-text.ts";
 
 /** Maximum number of omitted flows listed for each reason. */
 const OMITTED_SHOWN = 10;
 
 const HEADINGS: Readonly<Record<OmittedFlow["reason"], string>> = {
+  denied: "left out: a deny rule decides these flows (`ringwall explain` names it)",
   "ephemeral-port": "left out: past ephemeral ports (for passive FTP or RPC, allow the port range)",
-  "other-protocol": "left out: rules cannot allow these protocols, so enforcing denies them",
-  "no-labels": "left out: the destination has no labels to select it by",
+  "other-protocol": "left out: the host reported an invalid IP protocol number",
+  "no-labels": "left out: the workload has no labels to select it by",
 };
 
 /** Formats suggested rulesets as YAML, with a comment above each rule that says how much the rule opens. */
@@ -29,7 +31,7 @@ export function omittedLines(omitted: readonly OmittedFlow[]): readonly string[]
   return [...groupBy(omitted, ({ reason }) => reason)].flatMap(([reason, flows]) => [
     HEADINGS[reason],
     ...omittedJson(flows.slice(0, OMITTED_SHOWN)).map(
-      ({ from, to, target }) => `  ${from} → ${to}  ${target}`,
+      ({ from, to, target, protocol }) => `  ${from} → ${to}  ${protocol ?? target}`,
     ),
     ...(flows.length > OMITTED_SHOWN ? [`  and ${flows.length - OMITTED_SHOWN} more`] : []),
   ]);
@@ -37,10 +39,9 @@ export function omittedLines(omitted: readonly OmittedFlow[]): readonly string[]
 
 /** Converts the flows that got no rule to JSON. */
 export function omittedJson(omitted: readonly OmittedFlow[]) {
-  return omitted.map(({ workload, flow: { source, protocol, port }, reason }) => ({
-    from: source.party.workload || source.cidr,
-    to: workload,
-    target: targetText(protocol, port),
-    reason,
-  }));
+  return omitted.map(({ workload, direction, flow: { source, protocol, port }, reason }) => {
+    const remote = source.party.workload || source.cidr;
+    const [from, to] = direction === "inbound" ? [remote, workload] : [workload, remote];
+    return { from, to, ...targetJson(protocol, port), reason };
+  });
 }

@@ -4,6 +4,7 @@ import {
   encodeFlowCheck,
   FleetTooLargeError,
   type FlowCheck,
+  type FlowTable,
 } from "@ringwall/analysis";
 import { ApiFailure, callService } from "@ringwall/bus";
 import type { CheckFlowsRequest, CheckFlowsResponse } from "@ringwall/wire";
@@ -30,15 +31,15 @@ export function* checkDraft(
   const nowS = Math.floor(context.moment().wallMs / 1_000);
   const span = { sinceS: nowS - withinS, untilS: nowS };
   const workloads = estate.members(drafts.log);
-  const missing = createGapLookup(log, hosts, span);
+  const evidence = (table: FlowTable) => ({ table, missing: createGapLookup(table, hosts, span) });
   const weakened = draft.weakens;
   const steps = checkFlows({
     ...sides,
     workloads,
     weakened,
-    table: log.table,
     span,
-    missing,
+    ...evidence(log.tables.inbound),
+    outbound: evidence(log.tables.outbound),
     holdersSince: (cidr, sinceS) => estate.holdersSince(cidr, sinceS),
   });
   const check = yield* finish(steps);

@@ -1,7 +1,6 @@
-import { missingEvidence, type Span } from "@ringwall/analysis";
+import { type FlowTable, missingEvidence, type Span } from "@ringwall/analysis";
 import type { FlowGap } from "@ringwall/wire";
 import type { HostStatuses } from "../estate/host-statuses.ts";
-import type { FlowLog } from "../pages/flow-log.ts";
 
 /**
  * Seconds by which flow data may lag. Agents poll the kernel every minute and send a heartbeat
@@ -9,13 +8,16 @@ import type { FlowLog } from "../pages/flow-log.ts";
  */
 export const LAG_S = 180;
 
-/** Returns a function that lists the gaps in a workload's flow data, from one STATUS snapshot. */
+/** Returns a function that lists the gaps in a workload's flow data, from one STATUS snapshot taken at its first call. */
 export function createGapLookup(
-  log: FlowLog,
+  table: FlowTable,
   hosts: HostStatuses,
   { sinceS, untilS }: Span,
 ): (workload: string) => readonly FlowGap[] {
-  const reports = hosts.read();
+  let reports: ReturnType<HostStatuses["read"]> | undefined;
   const span = { sinceS, untilS: untilS - LAG_S };
-  return (workload) => missingEvidence(log.table.days(workload), reports.get(workload), span);
+  return (workload) => {
+    reports ??= hosts.read();
+    return missingEvidence(table.days(workload), reports.get(workload), span);
+  };
 }

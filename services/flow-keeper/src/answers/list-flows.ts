@@ -2,6 +2,7 @@ import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { type Task, yieldToMailbox } from "@ringwall/actor";
 import {
   encodeMissingEvidence,
+  type FlowTable,
   type ObservedFlow,
   type Span,
   withLaterHolders,
@@ -23,6 +24,8 @@ const WORKLOADS_PER_STEP = 500;
 
 /** Parameters of `listFlows`. */
 export interface Listing {
+  /** The table of the direction to list. */
+  readonly table: FlowTable;
   readonly selected: readonly SelectedWorkload[];
   readonly span: Span;
   /** List only the flows that no rule allows. */
@@ -36,10 +39,10 @@ export interface Listing {
  * filtered by time: hosts resend it only for new flows, so any of its flows may have recurred.
  */
 export function* listFlows(
-  { log, hosts, estate }: QueryDeps,
-  { selected, span, onlyNotAllowed, after }: Listing,
+  { hosts, estate }: QueryDeps,
+  { table, selected, span, onlyNotAllowed, after }: Listing,
 ): Task<MessageInitShape<typeof ListFlowsResponseSchema>> {
-  const evidence = createGapLookup(log, hosts, span);
+  const evidence = createGapLookup(table, hosts, span);
   const isWanted = flowFilter(onlyNotAllowed);
   const [first = "", day = ""] = after.split(" ");
   const records: FlowRecord[] = [];
@@ -50,8 +53,9 @@ export function* listFlows(
     const isSplit = id === first && day !== "";
     if (id < first || (id === first && day === "")) continue;
     // Report a workload's gaps only once, with its first record.
-    if (!isSplit) missing.push(...evidence(id).map((gap) => encodeMissingEvidence(id, gap)));
-    const days = log.table.days(id);
+    if (!isSplit)
+      missing.push(...evidence(id).map((gap) => encodeMissingEvidence(id, gap, table.direction)));
+    const days = table.days(id);
     for (const stored of days) {
       const isNewest = stored === days.at(-1);
       if (isSplit && stored.day <= Number(day)) continue;
@@ -61,7 +65,7 @@ export function* listFlows(
         isNewest ? withLaterHolders(party, estate.holdersSince(cidr, stored.untilS)) : party,
       );
       // In an unfiltered list, keep empty pages: they show that there was no traffic.
-      if (onlyNotAllowed && record.page?.flows.length === 0) continue;
+      if (onlyNotAllowed && record.parties.length === 0) continue;
       records.push(create(FlowRecordSchema, { ...record, labels: { ...labels } }));
       bytes += toBinary(FlowRecordSchema, record).length;
       if (bytes > RESPONSE_BYTES) return { records, missing, next: `${id} ${stored.day}` };

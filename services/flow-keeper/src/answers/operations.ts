@@ -15,34 +15,40 @@ const MAX_KEYS = 8;
 
 /** Registers the `flow.*` operations. */
 export function addFlowOperations(operations: Operations, parts: QueryDeps): void {
-  operations.add("flow.list", function* ({ filter, sinceUnixMs, onlyNotAllowed, after }) {
+  operations.add("flow.list", function* ({ filter, sinceUnixMs, onlyNotAllowed, after, outbound }) {
     const selected = yield* select(parts, filter);
     const span = spanSince(parts.context, sinceUnixMs);
-    return yield* listFlows(parts, { selected, span, onlyNotAllowed, after });
+    const table = parts.log.tables[outbound ? "outbound" : "inbound"];
+    return {
+      outbound,
+      ...(yield* listFlows(parts, { table, selected, span, onlyNotAllowed, after })),
+    };
   });
   operations.add("flow.groups", function* (request) {
-    const { filter, callers, sinceUnixMs, onlyNotAllowed, keys } = request;
+    const { filter, callers, sinceUnixMs, onlyNotAllowed, keys, outbound } = request;
     if (keys.length === 0 || keys.length > MAX_KEYS) {
       throw new ApiFailure("invalid", `got ${keys.length} label keys; expected 1 to ${MAX_KEYS}`);
     }
     const selected = yield* select(parts, filter);
     const span = spanSince(parts.context, sinceUnixMs);
-    const { log, hosts } = parts;
+    const table = parts.log.tables[outbound ? "outbound" : "inbound"];
     const calling = callers && new Set((yield* select(parts, callers)).map(({ id }) => id));
     const isWanted = flowFilter(onlyNotAllowed);
     const groups = groupFlows(
-      log.table,
+      table,
       selected,
       span,
       keys,
       (flow) => isWanted(flow) && calling?.has(flow.source.party.workload) !== false,
     );
     yield* yieldToMailbox();
-    const evidence = createGapLookup(log, hosts, span);
+    const evidence = createGapLookup(table, parts.hosts, span);
     return {
+      outbound,
       groups: groups.slice(0, MAX_GROUPS).map((group) => ({
-        caller: [...group.caller],
-        callee: [...group.callee],
+        // `groupFlows` calls the remote end the caller.
+        caller: [...(outbound ? group.callee : group.caller)],
+        callee: [...(outbound ? group.caller : group.callee)],
         protocol: group.protocol,
         port: group.port,
         lastUnixS: BigInt(group.lastS),

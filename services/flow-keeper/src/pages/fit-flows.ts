@@ -88,6 +88,7 @@ function mergeFlows(one: Flow, other: Flow): Flow {
     answer: one.answer === other.answer ? one.answer : FlowAnswer.UNSPECIFIED,
     verdict: isOne ? one.verdict : FlowVerdict.UNSPECIFIED,
     rule: one.rule === other.rule ? one.rule : 0,
+    deniedBy: one.deniedBy === other.deniedBy ? one.deniedBy : 0,
   });
 }
 

@@ -13,7 +13,7 @@ interface PagePosition {
 
 /** The in-memory copy of the FLOWS stream. Every instance reads all of it. */
 export class FlowLog {
-  readonly table = new FlowTable();
+  readonly tables = { inbound: new FlowTable("inbound"), outbound: new FlowTable("outbound") };
   readonly #context: FlowContext;
   readonly #caughtUp: () => void;
   /** By subject. */
@@ -48,7 +48,7 @@ export class FlowLog {
           this.#caughtUp();
         },
         lost: () => {
-          this.table.clear();
+          for (const table of Object.values(this.tables)) table.clear();
           this.#positions.clear();
           this.#bytes = 0;
         },
@@ -76,7 +76,7 @@ export class FlowLog {
       if (place.sequence < firstSequence || place.day < oldest) {
         this.#positions.delete(subject);
         this.#bytes -= place.bytes;
-        this.table.remove(place.workload, place.day);
+        for (const table of Object.values(this.tables)) table.remove(place.workload, place.day);
       }
     }
   }
@@ -94,6 +94,6 @@ export class FlowLog {
     const bytes = stored.payload.length + subject.length + 128;
     this.#bytes += bytes - (this.#positions.get(subject)?.bytes ?? 0);
     this.#positions.set(subject, { workload: record.workload, day: page.day, sequence, bytes });
-    this.table.put(record);
+    for (const table of Object.values(this.tables)) table.put(record);
   }
 }

@@ -12,6 +12,7 @@ const part = (part: number, parts: number, more: { readonly id?: bigint; readonl
     parts,
     ruleIds: [`rule-${part}`],
     flows: [{ port: part, rule: 1 }],
+    outboundFlows: [{ deniedBy: 1 }],
   });
 const seen = (page: FlowPage | undefined) =>
   page?.flows.map(({ port, rule }) => `${port} ${page.ruleIds[rule - 1]}`);
@@ -26,6 +27,14 @@ describe("the parts of a flow page", () => {
       undefined,
       ["0 rule-0", "1 rule-1", "2 rule-2"],
     ]);
+  });
+
+  it("keep their outbound flows and the rules that deny them", () => {
+    const pages = new PageAssembler();
+    pages.add("db-1", part(0, 2, {}));
+    const page = pages.add("db-1", part(1, 2, {}));
+    const denying = page?.outboundFlows.map(({ deniedBy }) => page.ruleIds[deniedBy - 1]);
+    expect(denying).toEqual(["rule-0", "rule-1"]);
   });
 
   it("are never combined across two transmissions", () => {

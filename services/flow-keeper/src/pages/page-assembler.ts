@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { type FlowPage, FlowPageSchema } from "@ringwall/wire";
+import { type Flow, type FlowPage, FlowPageSchema } from "@ringwall/wire";
 
 /**
  * Maximum buffered parts: 48 MiB at 192 KiB each. Beyond it, the oldest partial page is dropped.
@@ -62,14 +62,19 @@ export class PageAssembler {
 
 /** Concatenates parts, renumbering rule indexes because each part has its own `ruleIds`. */
 function joinParts(parts: readonly FlowPage[]): FlowPage {
-  const ruleIds: string[] = [];
-  const flows = parts.flatMap((part) => {
+  const [ruleIds, flows, outboundFlows]: [string[], Flow[], Flow[]] = [[], [], []];
+  for (const part of parts) {
     const offset = ruleIds.length;
+    const shift = (index: number) => (index === 0 ? 0 : index + offset);
+    const renumber = (flow: Flow) => ({
+      ...flow,
+      rule: shift(flow.rule),
+      deniedBy: shift(flow.deniedBy),
+    });
     for (const id of part.ruleIds) ruleIds.push(id);
-    return part.flows.map((flow) =>
-      flow.rule === 0 ? flow : { ...flow, rule: flow.rule + offset },
-    );
-  });
+    for (const flow of part.flows) flows.push(renumber(flow));
+    for (const flow of part.outboundFlows) outboundFlows.push(renumber(flow));
+  }
   const [first = create(FlowPageSchema)] = parts;
-  return { ...first, part: 0, parts: 1, flows, ruleIds };
+  return { ...first, part: 0, parts: 1, flows, outboundFlows, ruleIds };
 }

@@ -1,17 +1,14 @@
-import { create, toBinary } from "@bufbuild/protobuf";
-import { EffectFailed, readLast, type Task, yieldToMailbox } from "@ringwall/actor";
-import { DAY_S } from "@ringwall/analysis";
+import { EffectFailed, readLast, type Task } from "@ringwall/actor";
+import { DAY_S, type FlowDirection } from "@ringwall/analysis";
 import { ApiFailure } from "@ringwall/bus";
-import { append, FLOW_DAYS, PART_BYTES, partitionOf, readFlowRecord } from "@ringwall/streams";
-import { type FlowPage, type FlowRecord, FlowRecordSchema } from "@ringwall/wire";
+import { append, FLOW_DAYS, partitionOf, readFlowRecord } from "@ringwall/streams";
+import type { Flow, FlowPage, FlowRecord } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import { type Drafts, refreshHead } from "../estate/drafts.ts";
 import type { RegistryView } from "../estate/registry-view.ts";
-import { fitFlows } from "./fit-flows.ts";
+import { encodeRecord } from "./encode-record.ts";
 import { SourceAttributor } from "./source-attributor.ts";
 
-/** Initial limit on flows per record. It is halved until the record fits in one message. */
-const MAX_FLOWS = 8_192;
 const ATTEMPTS = 4;
 
 /**
@@ -72,31 +69,22 @@ export class PageWriter {
 
   *#encode(workload: string, page: FlowPage, before: FlowRecord | undefined): Task<Uint8Array> {
     this.#registry.checkCurrent();
-    const names = new SourceAttributor(this.#registry, this.#drafts.known, before);
-    const parties = names.attribute(page.flows);
-    const named = page.flows.flatMap((flow, at) => {
-      const party = parties[at];
-      return party === undefined ? [] : [{ flow, party }];
-    });
-    for (let most = MAX_FLOWS; ; most = Math.floor(most / 2)) {
-      const { flows, gap } = fitFlows(named, most);
-      const places = new Map(
-        [...new Set(flows.map(({ party }) => party))].map((each, at) => [each, at]),
-      );
-      const record = create(FlowRecordSchema, {
-        workload,
-        labels: { ...names.labelsOf(workload) },
-        parties: [...places.keys()],
-        flowParties: flows.map(({ party }) => places.get(party) ?? 0),
-        page: {
-          ...page,
-          flows: flows.map(({ flow }) => flow),
-          gaps: gap === undefined ? page.gaps : [...page.gaps, gap],
-        },
+    const attributor = (direction: FlowDirection) =>
+      new SourceAttributor(this.#registry, this.#drafts.known, before, direction);
+    const attribute = (names: SourceAttributor, flows: readonly Flow[]) => {
+      const parties = names.attribute(flows);
+      return flows.flatMap((flow, at) => {
+        const party = parties[at];
+        return party === undefined ? [] : [{ flow, party }];
       });
-      const payload = toBinary(FlowRecordSchema, record);
-      if (payload.length <= PART_BYTES || most === 0) return payload;
-      yield* yieldToMailbox();
-    }
+    };
+    const sources = attributor("inbound");
+    return yield* encodeRecord({
+      workload,
+      page,
+      labels: sources.labelsOf(workload),
+      inbound: attribute(sources, page.flows),
+      outbound: attribute(attributor("outbound"), page.outboundFlows),
+    });
   }
 }

@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { candidatesOf, cidrOf } from "@ringwall/analysis";
+import { candidatesOf, cidrOf, type FlowDirection, flowDataOf } from "@ringwall/analysis";
 import {
   type Configuration,
   containsCidr,
@@ -11,7 +11,7 @@ import { type Flow, type FlowParty, FlowPartySchema, type FlowRecord } from "@ri
 import type { RegistryView } from "../estate/registry-view.ts";
 
 /**
- * Attributes each source address in a page to workloads or an address group. Addresses get
+ * Attributes each remote address in one direction of a page to workloads or an address group. Addresses get
  * reassigned, so an attribution from the day's previous record is kept, and later holders are added
  * as further candidates.
  */
@@ -24,13 +24,19 @@ export class SourceAttributor {
   readonly #previousUntilS: number;
   readonly #attributed = new Map<string, FlowParty>();
 
-  constructor(estate: RegistryView, configuration: Configuration, before: FlowRecord | undefined) {
+  constructor(
+    estate: RegistryView,
+    configuration: Configuration,
+    before: FlowRecord | undefined,
+    direction: FlowDirection,
+  ) {
     this.#registry = estate;
     this.#configuration = configuration;
     this.#inventory = indexInventory(configuration);
     this.#previousUntilS = Number(before?.page?.untilUnixS ?? 0n);
-    for (const [at, { source, prefixLength }] of before?.page?.flows.entries() ?? []) {
-      const party = before?.parties[before.flowParties[at] ?? 0];
+    const data = before && flowDataOf(before, direction);
+    for (const [at, { source, prefixLength }] of data?.flows.entries() ?? []) {
+      const party = before?.parties[data?.flowParties[at] ?? 0];
       if (party !== undefined) this.#previous.set(cidrOf(source, prefixLength), party);
     }
   }

@@ -1,8 +1,13 @@
 import { attempt, EffectFailed, type Task } from "@ringwall/actor";
-import { connectionChanges, FleetTooLargeError } from "@ringwall/analysis";
+import { cidrOf, closingWorkloads, FleetTooLargeError, targetText } from "@ringwall/analysis";
 import { callService } from "@ringwall/bus";
 import type { Configuration, Finding, WorkloadSpec } from "@ringwall/policy";
-import { type CheckFlowsResponse, type CommitRequest, FlowCheckVerdict } from "@ringwall/wire";
+import {
+  type BrokenFlow,
+  type CheckFlowsResponse,
+  type CommitRequest,
+  FlowCheckVerdict,
+} from "@ringwall/wire";
 import type { KeeperContext } from "../context.ts";
 
 const TIMEOUT_MS = 20_000;
@@ -55,11 +60,7 @@ function windowText(guardMs: number): string {
 export function findingsOf(answer: CheckFlowsResponse): readonly Finding[] {
   const { verdict, broken, missing, brokenCount, missingCount } = answer;
   if (verdict === FlowCheckVerdict.SAFE) return [];
-  const seen = broken.slice(0, MAX_LISTED).map(({ workload, caller, flow }) => {
-    const who = caller?.workload || caller?.addressGroup || "an address outside the fleet";
-    const port = flow?.port ? `port ${flow.port}` : `protocol ${flow?.protocol}`;
-    return denied(`${who} called ${workload} at ${port} ${flow?.connections} times`);
-  });
+  const seen = broken.slice(0, MAX_LISTED).map((flow) => denied(describeFlow(flow)));
   const gaps = missing
     .slice(0, MAX_LISTED)
     .map(({ workload, reason }) => unknown(`flow data for ${workload} is incomplete: ${reason}`));
@@ -74,9 +75,21 @@ export function findingsOf(answer: CheckFlowsResponse): readonly Finding[] {
     : [unknown("the flow-keeper did not confirm that the commit is safe")];
 }
 
+function describeFlow({ workload, caller, flow, outbound }: BrokenFlow): string {
+  const party = caller?.workload || caller?.addressGroup;
+  const { protocol = 0, port = 0, connections = 0n } = flow ?? {};
+  const target = port === 0 ? targetText(protocol, port) : `port ${port}`;
+  const address = flow === undefined ? "" : cidrOf(flow.source, flow.prefixLength);
+  const [from, to] = outbound
+    ? [workload, party || address]
+    : [party || "an address outside the fleet", workload];
+  return `${from} called ${to} at ${target} ${connections} times`;
+}
+
 function closesAnything({ request, before, after, workloads }: GuardedDraft): boolean {
   try {
-    return connectionChanges(before, after, workloads, request.weakens).closes.length > 0;
+    const { inbound, outbound } = closingWorkloads(before, after, workloads, request.weakens);
+    return inbound.length + outbound.length > 0;
   } catch (error) {
     if (error instanceof FleetTooLargeError) return true;
     throw error;

@@ -20,6 +20,23 @@ export interface TestFlow {
   readonly more?: MessageInitShape<typeof FlowSchema>;
 }
 
+/** Builds a record that covers a workload's whole day with these outbound flows. `from` is the destination. */
+export function outboundRecord(
+  workload: string,
+  day: number,
+  flows: readonly TestFlow[],
+): FlowRecord {
+  const { page, flowParties, ...record } = dayRecord(workload, day, flows);
+  return create(FlowRecordSchema, {
+    ...record,
+    flowParties: [],
+    outboundFlowParties: flowParties,
+    ...(page && {
+      page: { ...page, flows: [], outboundFlows: page.flows, outboundFromUnixS: page.fromUnixS },
+    }),
+  });
+}
+
 /** Builds a record that covers a workload's whole day and contains these flows. */
 export function dayRecord(
   workload: string,

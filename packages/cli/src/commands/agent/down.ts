@@ -1,4 +1,4 @@
-import { KernelFlowTable } from "@ringwall/agent";
+import { removeFlowTables } from "@ringwall/agent";
 import { Command } from "commander";
 import { stopIfInterrupted } from "../../connection/interruption.ts";
 import { type CommandContext, withSession } from "../../session.ts";
@@ -9,7 +9,8 @@ export function agentDownCommand(context: CommandContext): Command {
   const command = new Command("down")
     .summary("remove the agent's rules (stopping the agent keeps them)")
     .description(
-      "Removes the tables `inet ringwall` and `inet ringwall_seen`, the names of outbound " +
+      "Removes the tables `inet ringwall`, `inet ringwall_seen` and " +
+        "`inet ringwall_seen_out`, the names of outbound " +
         "services and the ruleset that the next boot would load. The stored policy is kept, and the agent " +
         "applies it at its next start. Stop a running agent first, or it will restore the rules.",
     );
@@ -19,7 +20,7 @@ export function agentDownCommand(context: CommandContext): Command {
       const before = await withAgentErrors(() => backend.current());
       await stopIfInterrupted(interrupted);
       await withAgentErrors(() => backend.remove());
-      await withAgentErrors(() => new KernelFlowTable({ nft: [options.nft] }).remove());
+      await withAgentErrors(() => removeFlowTables({ nft: [options.nft] }));
       out.result({ removed: before !== undefined, body: before?.digest ?? "" }, () => [
         before === undefined
           ? "no rules were in force"

@@ -18,7 +18,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/flow.proto.
  */
 export const file_ringwall_v1_flow: GenFile = /*@__PURE__*/
-  fileDesc("ChZyaW5nd2FsbC92MS9mbG93LnByb3RvEgtyaW5nd2FsbC52MSJ3CgdGbG93R2FwEiYKBGtpbmQYASABKA4yGC5yaW5nd2FsbC52MS5GbG93R2FwS2luZBITCgtmcm9tX3VuaXhfcxgCIAEoBBIRCgl0b191bml4X3MYAyABKAQSDAoEbG9zdBgEIAEoBBIOCgZkZXRhaWwYBSABKAkikAIKBEZsb3cSDgoGc291cmNlGAEgASgMEhUKDXByZWZpeF9sZW5ndGgYAiABKA0SEAoIcHJvdG9jb2wYAyABKA0SDAoEcG9ydBgEIAEoDRITCgtjb25uZWN0aW9ucxgFIAEoBBIMCgRvcGVuGAYgASgNEhQKDGZpcnN0X3VuaXhfcxgHIAEoBBITCgtsYXN0X3VuaXhfcxgIIAEoBBInCgZhbnN3ZXIYCSABKA4yFy5yaW5nd2FsbC52MS5GbG93QW5zd2VyEikKB3ZlcmRpY3QYCiABKA4yGC5yaW5nd2FsbC52MS5GbG93VmVyZGljdBIMCgRydWxlGAsgASgNEhEKCWRlbmllZF9ieRgMIAEoDSKVAwoIRmxvd1BhZ2USCwoDZGF5GAEgASgNEgoKAmlkGAIgASgGEgwKBHBhcnQYAyABKA0SDQoFcGFydHMYBCABKA0SEwoLZnJvbV91bml4X3MYBSABKAQSFAoMdW50aWxfdW5peF9zGAYgASgEEiAKBWZsb3dzGAcgAygLMhEucmluZ3dhbGwudjEuRmxvdxIiCgRnYXBzGAggAygLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIQCghydWxlX2lkcxgJIAMoCRINCgVlcG9jaBgKIAEoBBIPCgd2ZXJzaW9uGAsgASgEEg4KBmRpZ2VzdBgMIAEoDBIqCgRtb2RlGA0gASgOMhwucmluZ3dhbGwudjEuRW5mb3JjZW1lbnRNb2RlEikKDm91dGJvdW5kX2Zsb3dzGA4gAygLMhEucmluZ3dhbGwudjEuRmxvdxIrCg1vdXRib3VuZF9nYXBzGA8gAygLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIcChRvdXRib3VuZF9mcm9tX3VuaXhfcxgQIAEoBCLQAQoLRmxvd0pvdXJuYWwSEAoId29ya2xvYWQYASABKAkSDQoFdGFibGUYAiABKAkSDAoEYm9vdBgDIAEoCRITCgtyZWFkX3VuaXhfcxgEIAEoBBIMCgRsb3N0GAUgASgEEhQKDGxvc3RfYW5zd2VycxgGIAEoBBIiCgdjb3VudGVkGAcgAygLMhEucmluZ3dhbGwudjEuRmxvdxIkCgVwYWdlcxgIIAMoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlEg8KB2xhc3RfaWQYCSABKAYiJgoLRmxvd3NTdG9yZWQSCwoDZGF5GAEgASgNEgoKAmlkGAIgASgGIoUCCgpGbG93UmVjb3JkEhAKCHdvcmtsb2FkGAEgASgJEjMKBmxhYmVscxgCIAMoCzIjLnJpbmd3YWxsLnYxLkZsb3dSZWNvcmQuTGFiZWxzRW50cnkSIwoEcGFnZRgDIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlEicKB3BhcnRpZXMYBCADKAsyFi5yaW5nd2FsbC52MS5GbG93UGFydHkSFAoMZmxvd19wYXJ0aWVzGAUgAygNEh0KFW91dGJvdW5kX2Zsb3dfcGFydGllcxgGIAMoDRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIr8BCglGbG93UGFydHkSEAoId29ya2xvYWQYASABKAkSMgoGbGFiZWxzGAIgAygLMiIucmluZ3dhbGwudjEuRmxvd1BhcnR5LkxhYmVsc0VudHJ5EhUKDWFkZHJlc3NfZ3JvdXAYAyABKAkSJgoGb3RoZXJzGAQgAygLMhYucmluZ3dhbGwudjEuRmxvd1BhcnR5Gi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiSgoRU3RvcmVGbG93c1JlcXVlc3QSEAoId29ya2xvYWQYASABKAkSIwoEcGFnZRgCIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlIkoKElN0b3JlRmxvd3NSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEg4KBnN0b3JlZBgCIAEoCCJ/ChBMaXN0Rmxvd3NSZXF1ZXN0EisKBmZpbHRlchgBIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyEhUKDXNpbmNlX3VuaXhfbXMYAiABKAQSGAoQb25seV9ub3RfYWxsb3dlZBgDIAEoCBINCgVhZnRlchgEIAEoCSKgAQoRTGlzdEZsb3dzUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIoCgdyZWNvcmRzGAIgAygLMhcucmluZ3dhbGwudjEuRmxvd1JlY29yZBItCgdtaXNzaW5nGAMgAygLMhwucmluZ3dhbGwudjEuTWlzc2luZ0V2aWRlbmNlEgwKBG5leHQYBCABKAkiaAoPTWlzc2luZ0V2aWRlbmNlEhAKCHdvcmtsb2FkGAEgASgJEiEKA2dhcBgCIAEoCzIULnJpbmd3YWxsLnYxLkZsb3dHYXASDgoGcmVhc29uGAMgASgJEhAKCG91dGJvdW5kGAQgASgIIq0BChFHcm91cEZsb3dzUmVxdWVzdBIrCgZmaWx0ZXIYASABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlchIVCg1zaW5jZV91bml4X21zGAIgASgEEgwKBGtleXMYAyADKAkSGAoQb25seV9ub3RfYWxsb3dlZBgEIAEoCBIsCgdjYWxsZXJzGAUgASgLMhsucmluZ3dhbGwudjEuV29ya2xvYWRGaWx0ZXIigQEKEkdyb3VwRmxvd3NSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEiYKBmdyb3VwcxgCIAMoCzIWLnJpbmd3YWxsLnYxLkZsb3dHcm91cBIMCgRtb3JlGAMgASgIEg8KB21pc3NpbmcYBCABKA0iigEKCUZsb3dHcm91cBIOCgZjYWxsZXIYASADKAkSDgoGY2FsbGVlGAIgAygJEhAKCHByb3RvY29sGAMgASgNEgwKBHBvcnQYBCABKA0SEwoLY29ubmVjdGlvbnMYBSABKAQSEwoLbGFzdF91bml4X3MYBiABKAQSEwoLbm90X2FsbG93ZWQYByABKAQiUQoRQ2hlY2tGbG93c1JlcXVlc3QSKQoFZHJhZnQYASABKAsyGi5yaW5nd2FsbC52MS5Db21taXRSZXF1ZXN0EhEKCXdpdGhpbl9tcxgCIAEoBCLeAgoSQ2hlY2tGbG93c1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISLgoHdmVyZGljdBgCIAEoDjIdLnJpbmd3YWxsLnYxLkZsb3dDaGVja1ZlcmRpY3QSJwoGYnJva2VuGAMgAygLMhcucmluZ3dhbGwudjEuQnJva2VuRmxvdxIrCgp1bmFuc3dlcmVkGAQgAygLMhcucmluZ3dhbGwudjEuQnJva2VuRmxvdxItCgdtaXNzaW5nGAUgAygLMhwucmluZ3dhbGwudjEuTWlzc2luZ0V2aWRlbmNlEhQKDGJyb2tlbl9jb3VudBgGIAEoDRIVCg1taXNzaW5nX2NvdW50GAcgASgNEhQKDHVudGlsX3VuaXhfcxgIIAEoBBIqCgllcGhlbWVyYWwYCSADKAsyFy5yaW5nd2FsbC52MS5Ccm9rZW5GbG93InkKCkJyb2tlbkZsb3cSEAoId29ya2xvYWQYASABKAkSJgoGY2FsbGVyGAIgASgLMhYucmluZ3dhbGwudjEuRmxvd1BhcnR5Eh8KBGZsb3cYAyABKAsyES5yaW5nd2FsbC52MS5GbG93EhAKCG91dGJvdW5kGAQgASgIIpABCghGbG93RmlsZRIUCgx0aW1lX3VuaXhfbXMYASABKAQSFQoNc2luY2VfdW5peF9tcxgCIAEoBBIoCgdyZWNvcmRzGAMgAygLMhcucmluZ3dhbGwudjEuRmxvd1JlY29yZBItCgdtaXNzaW5nGAQgAygLMhwucmluZ3dhbGwudjEuTWlzc2luZ0V2aWRlbmNlKnoKCkZsb3dBbnN3ZXISGwoXRkxPV19BTlNXRVJfVU5TUEVDSUZJRUQQABIYChRGTE9XX0FOU1dFUl9BTlNXRVJFRBABEhoKFkZMT1dfQU5TV0VSX1VOQU5TV0VSRUQQAhIZChVGTE9XX0FOU1dFUl9FUEhFTUVSQUwQAyqFAQoLRmxvd1ZlcmRpY3QSHAoYRkxPV19WRVJESUNUX1VOU1BFQ0lGSUVEEAASGAoURkxPV19WRVJESUNUX0FMTE9XRUQQARIcChhGTE9XX1ZFUkRJQ1RfTk9UX0FMTE9XRUQQAhIgChxGTE9XX1ZFUkRJQ1RfQUxXQVlTX0FDQ0VQVEVEEAMqgAMKC0Zsb3dHYXBLaW5kEh0KGUZMT1dfR0FQX0tJTkRfVU5TUEVDSUZJRUQQABIaChZGTE9XX0dBUF9LSU5EX1NFVF9GVUxMEAESHgoaRkxPV19HQVBfS0lORF9BR0VOVF9TSUxFTlQQAhIfChtGTE9XX0dBUF9LSU5EX1RBQkxFX1JFTU9WRUQQAxIgChxGTE9XX0dBUF9LSU5EX0hPU1RfUkVTVEFSVEVEEAQSHgoaRkxPV19HQVBfS0lORF9OT19DT05OVFJBQ0sQBRIbChdGTE9XX0dBUF9LSU5EX05PX0tFUk5FTBAGEiAKHEZMT1dfR0FQX0tJTkRfQ0xPQ0tfU0VUX0JBQ0sQBxIZChVGTE9XX0dBUF9LSU5EX05PX1BBR0UQCBIcChhGTE9XX0dBUF9LSU5EX09OX0lUU19XQVkQCRIZChVGTE9XX0dBUF9LSU5EX09GRkxJTkUQChIgChxGTE9XX0dBUF9LSU5EX1NPVVJDRV9JTl9QQVJUEAsqkgEKEEZsb3dDaGVja1ZlcmRpY3QSIgoeRkxPV19DSEVDS19WRVJESUNUX1VOU1BFQ0lGSUVEEAASGwoXRkxPV19DSEVDS19WRVJESUNUX1NBRkUQARIdChlGTE9XX0NIRUNLX1ZFUkRJQ1RfVU5TQUZFEAISHgoaRkxPV19DSEVDS19WRVJESUNUX1VOS05PV04QA2IGcHJvdG8z", [file_ringwall_v1_config, file_ringwall_v1_policy, file_ringwall_v1_registry]);
+  fileDesc("ChZyaW5nd2FsbC92MS9mbG93LnByb3RvEgtyaW5nd2FsbC52MSJ3CgdGbG93R2FwEiYKBGtpbmQYASABKA4yGC5yaW5nd2FsbC52MS5GbG93R2FwS2luZBITCgtmcm9tX3VuaXhfcxgCIAEoBBIRCgl0b191bml4X3MYAyABKAQSDAoEbG9zdBgEIAEoBBIOCgZkZXRhaWwYBSABKAkikAIKBEZsb3cSDgoGc291cmNlGAEgASgMEhUKDXByZWZpeF9sZW5ndGgYAiABKA0SEAoIcHJvdG9jb2wYAyABKA0SDAoEcG9ydBgEIAEoDRITCgtjb25uZWN0aW9ucxgFIAEoBBIMCgRvcGVuGAYgASgNEhQKDGZpcnN0X3VuaXhfcxgHIAEoBBITCgtsYXN0X3VuaXhfcxgIIAEoBBInCgZhbnN3ZXIYCSABKA4yFy5yaW5nd2FsbC52MS5GbG93QW5zd2VyEikKB3ZlcmRpY3QYCiABKA4yGC5yaW5nd2FsbC52MS5GbG93VmVyZGljdBIMCgRydWxlGAsgASgNEhEKCWRlbmllZF9ieRgMIAEoDSKVAwoIRmxvd1BhZ2USCwoDZGF5GAEgASgNEgoKAmlkGAIgASgGEgwKBHBhcnQYAyABKA0SDQoFcGFydHMYBCABKA0SEwoLZnJvbV91bml4X3MYBSABKAQSFAoMdW50aWxfdW5peF9zGAYgASgEEiAKBWZsb3dzGAcgAygLMhEucmluZ3dhbGwudjEuRmxvdxIiCgRnYXBzGAggAygLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIQCghydWxlX2lkcxgJIAMoCRINCgVlcG9jaBgKIAEoBBIPCgd2ZXJzaW9uGAsgASgEEg4KBmRpZ2VzdBgMIAEoDBIqCgRtb2RlGA0gASgOMhwucmluZ3dhbGwudjEuRW5mb3JjZW1lbnRNb2RlEikKDm91dGJvdW5kX2Zsb3dzGA4gAygLMhEucmluZ3dhbGwudjEuRmxvdxIrCg1vdXRib3VuZF9nYXBzGA8gAygLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIcChRvdXRib3VuZF9mcm9tX3VuaXhfcxgQIAEoBCLQAQoLRmxvd0pvdXJuYWwSEAoId29ya2xvYWQYASABKAkSDQoFdGFibGUYAiABKAkSDAoEYm9vdBgDIAEoCRITCgtyZWFkX3VuaXhfcxgEIAEoBBIMCgRsb3N0GAUgASgEEhQKDGxvc3RfYW5zd2VycxgGIAEoBBIiCgdjb3VudGVkGAcgAygLMhEucmluZ3dhbGwudjEuRmxvdxIkCgVwYWdlcxgIIAMoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlEg8KB2xhc3RfaWQYCSABKAYiJgoLRmxvd3NTdG9yZWQSCwoDZGF5GAEgASgNEgoKAmlkGAIgASgGIoUCCgpGbG93UmVjb3JkEhAKCHdvcmtsb2FkGAEgASgJEjMKBmxhYmVscxgCIAMoCzIjLnJpbmd3YWxsLnYxLkZsb3dSZWNvcmQuTGFiZWxzRW50cnkSIwoEcGFnZRgDIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlEicKB3BhcnRpZXMYBCADKAsyFi5yaW5nd2FsbC52MS5GbG93UGFydHkSFAoMZmxvd19wYXJ0aWVzGAUgAygNEh0KFW91dGJvdW5kX2Zsb3dfcGFydGllcxgGIAMoDRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIr8BCglGbG93UGFydHkSEAoId29ya2xvYWQYASABKAkSMgoGbGFiZWxzGAIgAygLMiIucmluZ3dhbGwudjEuRmxvd1BhcnR5LkxhYmVsc0VudHJ5EhUKDWFkZHJlc3NfZ3JvdXAYAyABKAkSJgoGb3RoZXJzGAQgAygLMhYucmluZ3dhbGwudjEuRmxvd1BhcnR5Gi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiSgoRU3RvcmVGbG93c1JlcXVlc3QSEAoId29ya2xvYWQYASABKAkSIwoEcGFnZRgCIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlIkoKElN0b3JlRmxvd3NSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEg4KBnN0b3JlZBgCIAEoCCKRAQoQTGlzdEZsb3dzUmVxdWVzdBIrCgZmaWx0ZXIYASABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlchIVCg1zaW5jZV91bml4X21zGAIgASgEEhgKEG9ubHlfbm90X2FsbG93ZWQYAyABKAgSDQoFYWZ0ZXIYBCABKAkSEAoIb3V0Ym91bmQYBSABKAgisgEKEUxpc3RGbG93c1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISKAoHcmVjb3JkcxgCIAMoCzIXLnJpbmd3YWxsLnYxLkZsb3dSZWNvcmQSLQoHbWlzc2luZxgDIAMoCzIcLnJpbmd3YWxsLnYxLk1pc3NpbmdFdmlkZW5jZRIMCgRuZXh0GAQgASgJEhAKCG91dGJvdW5kGAUgASgIImgKD01pc3NpbmdFdmlkZW5jZRIQCgh3b3JrbG9hZBgBIAEoCRIhCgNnYXAYAiABKAsyFC5yaW5nd2FsbC52MS5GbG93R2FwEg4KBnJlYXNvbhgDIAEoCRIQCghvdXRib3VuZBgEIAEoCCK/AQoRR3JvdXBGbG93c1JlcXVlc3QSKwoGZmlsdGVyGAEgASgLMhsucmluZ3dhbGwudjEuV29ya2xvYWRGaWx0ZXISFQoNc2luY2VfdW5peF9tcxgCIAEoBBIMCgRrZXlzGAMgAygJEhgKEG9ubHlfbm90X2FsbG93ZWQYBCABKAgSLAoHY2FsbGVycxgFIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyEhAKCG91dGJvdW5kGAYgASgIIpMBChJHcm91cEZsb3dzUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchImCgZncm91cHMYAiADKAsyFi5yaW5nd2FsbC52MS5GbG93R3JvdXASDAoEbW9yZRgDIAEoCBIPCgdtaXNzaW5nGAQgASgNEhAKCG91dGJvdW5kGAUgASgIIooBCglGbG93R3JvdXASDgoGY2FsbGVyGAEgAygJEg4KBmNhbGxlZRgCIAMoCRIQCghwcm90b2NvbBgDIAEoDRIMCgRwb3J0GAQgASgNEhMKC2Nvbm5lY3Rpb25zGAUgASgEEhMKC2xhc3RfdW5peF9zGAYgASgEEhMKC25vdF9hbGxvd2VkGAcgASgEIlEKEUNoZWNrRmxvd3NSZXF1ZXN0EikKBWRyYWZ0GAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0UmVxdWVzdBIRCgl3aXRoaW5fbXMYAiABKAQi3gIKEkNoZWNrRmxvd3NSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEi4KB3ZlcmRpY3QYAiABKA4yHS5yaW5nd2FsbC52MS5GbG93Q2hlY2tWZXJkaWN0EicKBmJyb2tlbhgDIAMoCzIXLnJpbmd3YWxsLnYxLkJyb2tlbkZsb3cSKwoKdW5hbnN3ZXJlZBgEIAMoCzIXLnJpbmd3YWxsLnYxLkJyb2tlbkZsb3cSLQoHbWlzc2luZxgFIAMoCzIcLnJpbmd3YWxsLnYxLk1pc3NpbmdFdmlkZW5jZRIUCgxicm9rZW5fY291bnQYBiABKA0SFQoNbWlzc2luZ19jb3VudBgHIAEoDRIUCgx1bnRpbF91bml4X3MYCCABKAQSKgoJZXBoZW1lcmFsGAkgAygLMhcucmluZ3dhbGwudjEuQnJva2VuRmxvdyJ5CgpCcm9rZW5GbG93EhAKCHdvcmtsb2FkGAEgASgJEiYKBmNhbGxlchgCIAEoCzIWLnJpbmd3YWxsLnYxLkZsb3dQYXJ0eRIfCgRmbG93GAMgASgLMhEucmluZ3dhbGwudjEuRmxvdxIQCghvdXRib3VuZBgEIAEoCCL7AQoIRmxvd0ZpbGUSFAoMdGltZV91bml4X21zGAEgASgEEhUKDXNpbmNlX3VuaXhfbXMYAiABKAQSKAoHcmVjb3JkcxgDIAMoCzIXLnJpbmd3YWxsLnYxLkZsb3dSZWNvcmQSLQoHbWlzc2luZxgEIAMoCzIcLnJpbmd3YWxsLnYxLk1pc3NpbmdFdmlkZW5jZRIxChBvdXRib3VuZF9yZWNvcmRzGAUgAygLMhcucmluZ3dhbGwudjEuRmxvd1JlY29yZBI2ChBvdXRib3VuZF9taXNzaW5nGAYgAygLMhwucmluZ3dhbGwudjEuTWlzc2luZ0V2aWRlbmNlKnoKCkZsb3dBbnN3ZXISGwoXRkxPV19BTlNXRVJfVU5TUEVDSUZJRUQQABIYChRGTE9XX0FOU1dFUl9BTlNXRVJFRBABEhoKFkZMT1dfQU5TV0VSX1VOQU5TV0VSRUQQAhIZChVGTE9XX0FOU1dFUl9FUEhFTUVSQUwQAyqFAQoLRmxvd1ZlcmRpY3QSHAoYRkxPV19WRVJESUNUX1VOU1BFQ0lGSUVEEAASGAoURkxPV19WRVJESUNUX0FMTE9XRUQQARIcChhGTE9XX1ZFUkRJQ1RfTk9UX0FMTE9XRUQQAhIgChxGTE9XX1ZFUkRJQ1RfQUxXQVlTX0FDQ0VQVEVEEAMq6wMKC0Zsb3dHYXBLaW5kEh0KGUZMT1dfR0FQX0tJTkRfVU5TUEVDSUZJRUQQABIaChZGTE9XX0dBUF9LSU5EX1NFVF9GVUxMEAESHgoaRkxPV19HQVBfS0lORF9BR0VOVF9TSUxFTlQQAhIfChtGTE9XX0dBUF9LSU5EX1RBQkxFX1JFTU9WRUQQAxIgChxGTE9XX0dBUF9LSU5EX0hPU1RfUkVTVEFSVEVEEAQSHgoaRkxPV19HQVBfS0lORF9OT19DT05OVFJBQ0sQBRIbChdGTE9XX0dBUF9LSU5EX05PX0tFUk5FTBAGEiAKHEZMT1dfR0FQX0tJTkRfQ0xPQ0tfU0VUX0JBQ0sQBxIZChVGTE9XX0dBUF9LSU5EX05PX1BBR0UQCBIcChhGTE9XX0dBUF9LSU5EX09OX0lUU19XQVkQCRIZChVGTE9XX0dBUF9LSU5EX09GRkxJTkUQChIgChxGTE9XX0dBUF9LSU5EX1NPVVJDRV9JTl9QQVJUEAsSJwojRkxPV19HQVBfS0lORF9PVVRCT1VORF9OT1RfUkVDT1JERUQQDBIgChxGTE9XX0dBUF9LSU5EX1RBUkdFVF9JTl9QQVJUEA0SHgoaRkxPV19HQVBfS0lORF9WUlJQX1NUQU5EQlkQDiqSAQoQRmxvd0NoZWNrVmVyZGljdBIiCh5GTE9XX0NIRUNLX1ZFUkRJQ1RfVU5TUEVDSUZJRUQQABIbChdGTE9XX0NIRUNLX1ZFUkRJQ1RfU0FGRRABEh0KGUZMT1dfQ0hFQ0tfVkVSRElDVF9VTlNBRkUQAhIeChpGTE9XX0NIRUNLX1ZFUkRJQ1RfVU5LTk9XThADYgZwcm90bzM", [file_ringwall_v1_config, file_ringwall_v1_policy, file_ringwall_v1_registry]);
 
 /**
  * An interval in which a host's flow data is incomplete.
@@ -268,7 +268,8 @@ export type FlowPage = Message<"ringwall.v1.FlowPage"> & {
   mode: EnforcementMode;
 
   /**
-   * Flows that the workload started. Flow.source and Flow.port describe the destination.
+   * Flows that the workload started. Flow.source and Flow.port describe the destination. They fill
+   * the first parts of a page: see FlowRecord.outbound_flow_parties.
    *
    * @generated from field: repeated ringwall.v1.Flow outbound_flows = 14;
    */
@@ -443,7 +444,8 @@ export type FlowRecord = Message<"ringwall.v1.FlowRecord"> & {
   flowParties: number[];
 
   /**
-   * For each outbound flow of the page, in order: the index of its destination in `parties`.
+   * For each outbound flow of the page, in order: the index of its destination in `parties`. If the
+   * lengths differ, an older flow-keeper wrote the record, and its outbound data must be ignored.
    *
    * @generated from field: repeated uint32 outbound_flow_parties = 6;
    */
@@ -588,6 +590,13 @@ export type ListFlowsRequest = Message<"ringwall.v1.ListFlowsRequest"> & {
    * @generated from field: string after = 4;
    */
   after: string;
+
+  /**
+   * List the flows that the selected workloads started, in FlowPage.outbound_flows, instead.
+   *
+   * @generated from field: bool outbound = 5;
+   */
+  outbound: boolean;
 };
 
 /**
@@ -630,6 +639,13 @@ export type ListFlowsResponse = Message<"ringwall.v1.ListFlowsResponse"> & {
    * @generated from field: string next = 4;
    */
   next: string;
+
+  /**
+   * True if outbound flows are listed. An older flow-keeper lists inbound flows whatever was asked.
+   *
+   * @generated from field: bool outbound = 5;
+   */
+  outbound: boolean;
 };
 
 /**
@@ -721,6 +737,13 @@ export type GroupFlowsRequest = Message<"ringwall.v1.GroupFlowsRequest"> & {
    * @generated from field: ringwall.v1.WorkloadFilter callers = 5;
    */
   callers?: WorkloadFilter | undefined;
+
+  /**
+   * Group outbound flows instead. `filter` then selects the sources and `callers` the destinations.
+   *
+   * @generated from field: bool outbound = 6;
+   */
+  outbound: boolean;
 };
 
 /**
@@ -763,6 +786,13 @@ export type GroupFlowsResponse = Message<"ringwall.v1.GroupFlowsResponse"> & {
    * @generated from field: uint32 missing = 4;
    */
   missing: number;
+
+  /**
+   * True if outbound flows are grouped. An older flow-keeper groups inbound flows whatever was asked.
+   *
+   * @generated from field: bool outbound = 5;
+   */
+  outbound: boolean;
 };
 
 /**
@@ -1017,6 +1047,20 @@ export type FlowFile = Message<"ringwall.v1.FlowFile"> & {
    * @generated from field: repeated ringwall.v1.MissingEvidence missing = 4;
    */
   missing: MissingEvidence[];
+
+  /**
+   * Outbound flows, one record per workload and day. A workload without one has no outbound data.
+   *
+   * @generated from field: repeated ringwall.v1.FlowRecord outbound_records = 5;
+   */
+  outboundRecords: FlowRecord[];
+
+  /**
+   * Gaps in the outbound flow data.
+   *
+   * @generated from field: repeated ringwall.v1.MissingEvidence outbound_missing = 6;
+   */
+  outboundMissing: MissingEvidence[];
 };
 
 /**
@@ -1027,7 +1071,7 @@ export const FlowFileSchema: GenMessage<FlowFile> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_flow, 18);
 
 /**
- * Whether the host responded to an inbound flow.
+ * Whether the destination responded to a flow.
  *
  * @generated from enum ringwall.v1.FlowAnswer
  */
@@ -1062,7 +1106,7 @@ export const FlowAnswer = {
 } as const;
 
 /**
- * Whether the host responded to an inbound flow.
+ * Whether the destination responded to a flow.
  *
  * @generated from enum ringwall.v1.FlowAnswer
  */
@@ -1095,7 +1139,7 @@ export const FlowVerdict = {
   ALLOWED: 1,
 
   /**
-   * No rule allows the flow.
+   * No rule allows the flow, or a rule denies it.
    *
    * @generated from enum value: FLOW_VERDICT_NOT_ALLOWED = 2;
    */
@@ -1211,6 +1255,27 @@ export const FlowGapKind = {
    * @generated from enum value: FLOW_GAP_KIND_SOURCE_IN_PART = 11;
    */
   SOURCE_IN_PART: 11,
+
+  /**
+   * The page has no outbound flow data, because an agent or a service predates outbound recording.
+   *
+   * @generated from enum value: FLOW_GAP_KIND_OUTBOUND_NOT_RECORDED = 12;
+   */
+  OUTBOUND_NOT_RECORDED: 12,
+
+  /**
+   * A draft denies only some ICMP types or SCTP ports, and the flow's type or port is not recorded.
+   *
+   * @generated from enum value: FLOW_GAP_KIND_TARGET_IN_PART = 13;
+   */
+  TARGET_IN_PART: 13,
+
+  /**
+   * A draft denies the VRRP advertisements that a standby router would send after a failover.
+   *
+   * @generated from enum value: FLOW_GAP_KIND_VRRP_STANDBY = 14;
+   */
+  VRRP_STANDBY: 14,
 } as const;
 
 /**

@@ -1,0 +1,112 @@
+import type { FlowDirection, ObservedFlow, Source } from "@ringwall/analysis";
+import { enumName, timeText } from "@ringwall/client";
+import { CLOSED_IN, CLOSED_OUT } from "@ringwall/policy";
+import { FlowAnswer, FlowVerdict } from "@ringwall/wire";
+import { targetJson } from "./flow-target.ts";
+import type { Out } from "./out.ts";
+
+/**
+ * Flows from one source to one port, merged across days and addresses. `connections` is a sum;
+ * `open`, `last`, `verdict`, `deniedBy` and `answer` come from the most recent flow.
+ */
+export interface FlowRow {
+  readonly from: string;
+  /** Addresses of the remote end: the source, or the destination of an outbound flow. */
+  readonly addresses: readonly string[];
+  readonly to: string;
+  readonly target: string;
+  /** The name of a protocol that `target` gives as a number. */
+  readonly protocol?: string;
+  readonly connections: number;
+  readonly open: number;
+  readonly last: string;
+  readonly verdict: string;
+  /** The deny rule that decided, by name or else by id. */
+  readonly deniedBy?: string;
+  readonly answer: string;
+}
+
+/** Groups a workload's flows by remote end and port, sorted by most connections first. */
+export function toFlowRows(
+  workload: string,
+  direction: FlowDirection,
+  flows: readonly ObservedFlow[],
+  ruleNames: ReadonlyMap<string, string>,
+): readonly FlowRow[] {
+  const rows = new Map<string, FlowRow>();
+  for (const flow of [...flows].sort((a, b) => a.lastS - b.lastS)) {
+    const target = targetJson(flow.protocol, flow.port);
+    const remote = formatSource(flow.source);
+    const [from, to] = direction === "inbound" ? [remote, workload] : [workload, remote];
+    const key = `${remote} ${target.target}`;
+    const denyRule = denyRuleOf(flow);
+    const { addresses = [], connections = 0 } = rows.get(key) ?? {};
+    rows.set(key, {
+      from,
+      to,
+      ...target,
+      addresses: [...new Set([...addresses, flow.source.cidr])],
+      connections: connections + flow.connections,
+      open: flow.open,
+      last: secondsToIso(flow.lastS),
+      verdict: enumName(FlowVerdict, flow.verdict),
+      ...(denyRule !== undefined && { deniedBy: ruleNames.get(denyRule) ?? denyRule }),
+      answer: enumName(FlowAnswer, flow.answer),
+    });
+  }
+  return [...rows.values()].sort((a, b) => b.connections - a.connections);
+}
+
+/** Returns the id of the authored rule that denied a flow. The rule that closes a direction has no author. */
+export function denyRuleOf({ deniedBy }: ObservedFlow): string | undefined {
+  const isClosing = deniedBy === CLOSED_IN.id || deniedBy === CLOSED_OUT.id;
+  // Not `provenance`, which throws: a host can report any text as a rule id.
+  return deniedBy === "" || isClosing ? undefined : deniedBy.split("/")[0];
+}
+
+/** Formats rows as a table. */
+export function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[] {
+  const { paint } = out;
+  return out.table<FlowRow>(
+    [
+      { title: "FROM", cell: ({ from }) => paint.bold(from) },
+      { title: "TO", cell: ({ to }) => paint.bold(to) },
+      { title: "PORT", cell: ({ target, protocol }) => protocol ?? target },
+      { title: "CONNECTIONS", cell: connectionsText, align: "right" },
+      { title: "LAST", cell: ({ last }) => timeText(last) },
+      {
+        title: "",
+        cell: ({ verdict, deniedBy, answer }) =>
+          [
+            ...(verdict === "NOT_ALLOWED"
+              ? [
+                  paint.yellow(
+                    deniedBy === undefined ? "no rule allows it" : `denied by ${deniedBy}`,
+                  ),
+                ]
+              : []),
+            ...(answer === "UNANSWERED" ? ["unanswered"] : []),
+            ...(answer === "EPHEMERAL" ? ["past ephemeral port"] : []),
+          ].join(", "),
+        flexible: true,
+      },
+    ],
+    rows,
+  );
+}
+
+function connectionsText({ connections, open }: FlowRow): string {
+  return connections === 0 ? `${open} open` : `${connections}`;
+}
+
+/** Formats a flow's remote end as a workload id, an address group and address, or a bare address. */
+function formatSource({ cidr, party }: Source): string {
+  if (party.workload !== "") return party.workload;
+  const address = cidr.replace(/\/(?:32|128)$/, "");
+  return party.addressGroup === "" ? address : `${party.addressGroup} (${address})`;
+}
+
+/** Formats Unix seconds as an ISO 8601 time. */
+export function secondsToIso(seconds: number): string {
+  return new Date(seconds * 1000).toISOString();
+}

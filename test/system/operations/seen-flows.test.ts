@@ -28,9 +28,9 @@ const ruleset = (port: number) =>
 
 /**
  * Stores flow pages for db-1 as its host would. They cover the last `days` days through tomorrow,
- * and their only flow is a recent one from web-1.
+ * and their only flow is a recent one from web-1. With `outbound`, db-1 also called that port of web-1.
  */
-async function record(days = 8): Promise<void> {
+async function record(days = 8, outbound = false): Promise<void> {
   const nowMs = Date.now();
   const nowS = BigInt(Math.floor(nowMs / 1_000));
   const today = Math.floor(nowMs / 1_000 / DAY_S);
@@ -51,6 +51,10 @@ async function record(days = 8): Promise<void> {
       id: BigInt(nowMs * 2),
       parts: 1,
       flows: day === today ? [flow] : [],
+      ...(outbound && {
+        outboundFlows: day === today ? [flow] : [],
+        outboundFromUnixS: BigInt(day * DAY_S),
+      }),
       fromUnixS: BigInt(day * DAY_S),
       untilUnixS: BigInt((day + 1) * DAY_S),
     };
@@ -141,6 +145,27 @@ describe("a control plane with --guard 7d", () => {
       plane.ringwall([...plan, "--recorded", recorded, "--since", since]);
     expect(await within("2h")).toMatchObject({ code: 0 });
     expect((await within("2d")).stdout).toContain("flow data for 2 days is incomplete");
+  });
+
+  it("checks outbound rules only against recorded outbound flows, also from a file", async () => {
+    const sending = (port: number) =>
+      "kind: Ruleset\nname: db-out\nscope: role=db\noutbound:\n" +
+      `  - peers: [{workloads: role=web}]\n    entries: [{protocol: tcp, ports: ["${port}"]}]\n`;
+    const unknown = await plane.ringwall(["apply", "-f", "-"], sending(5432));
+    expect(unknown.stderr).toContain("flow data for db-1 is incomplete: outbound: not recorded");
+    await record(8, true);
+    await plane.must(["apply", "-f", "-"], sending(5432));
+    const grouped = await plane.must(["flows", "--outbound", "--group", "role"]);
+    expect(grouped).toMatch(/^db +web +5432\/tcp +1204/m);
+
+    const repo = ["--repo", join(directory, "outbound"), "--env", "prod"];
+    await plane.must(["pull", ...repo, "--gateway", "site"]);
+    const file = "outbound/gateways/site/resources/policy/ruleset/db-out/ruleset.yaml";
+    await writeFile(join(directory, file), sending(5433));
+    const recorded = join(directory, "both.json");
+    await plane.must(["flows", "--export", recorded]);
+    const plan = await plane.must(["plan", ...repo, "--flows", "--recorded", recorded]);
+    expect(plan).toMatch(/not safe: .*\n {2}db-1 → web-1 {2}5432\/tcp outbound {2}1,204 times/);
   });
 
   it("rejects a window that cannot be checked", async () => {

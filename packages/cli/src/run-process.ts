@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { connectOperator } from "./connection/bus-operator.ts";
 import { run } from "./run.ts";
 
@@ -7,6 +8,8 @@ const REPEATED_SIGNAL_MS = 1_000;
 /** Runs the CLI with this process's arguments and signals, and sets the exit code. */
 export async function runProcess(): Promise<void> {
   const interruption = new AbortController();
+  // Every write in flight listens to this signal, and Node 20 warns about more than ten listeners.
+  setMaxListeners(0, interruption.signal);
   let interruptedAt = Number.POSITIVE_INFINITY;
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     process.on(signal, () => {

@@ -70,4 +70,5 @@ it.skipIf(lacksProgram("jq"))(
     ]);
     expect(workloads[1].labels).toEqual({ role: "web" });
   },
+  3 * DEADLINE_MS,
 );

@@ -63,12 +63,12 @@ it.skipIf(lacksProgram("jq"))(
     });
     await plane.synced(3);
     const { workloads } = JSON.parse(await plane.must(["get", "workloads", "--json"]));
+    const role = (value: string) => ({ key: "role", value });
     expect(workloads).toMatchObject([
-      { id: "db-1", addresses: ["10.1.2.1", "2001:db8::1"], labels: { role: "db", env: "prod" } },
-      { id: "web-1", addresses: ["10.1.1.7"] },
-      { id: "web-2", addresses: ["10.9.9.9"], labels: { role: "web", "group/web": "true" } },
+      { id: "db-1", addresses: ["10.1.2.1", "2001:db8::1"], labels: [{ key: "env" }, role("db")] },
+      { id: "web-1", addresses: ["10.1.1.7"], labels: [role("web")] },
+      { id: "web-2", addresses: ["10.9.9.9"], labels: [{ key: "group/web" }, role("web")] },
     ]);
-    expect(workloads[1].labels).toEqual({ role: "web" });
   },
   3 * DEADLINE_MS,
 );

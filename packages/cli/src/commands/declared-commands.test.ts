@@ -218,6 +218,20 @@ describe("declared commands", () => {
     expect(await ringwall("pull", "--gateway", "g", "--env", "core", "--repo", root)).toBe(2);
   });
 
+  it.each([
+    ["fails on a prefix with host bits", "10.1.2.3/8", "[22]", 3, "has host bits set"],
+    ["only warns of an empty list of ports", "10.0.0.0/8", "[]", 0, "warning"],
+  ])("render %s", async (_, cidr, ports, code, message) => {
+    await cp(join(EXAMPLES, "shop"), repo(), { recursive: true });
+    const folder = join(repo(), "gateways/shop/resources/policy/ruleset/extra");
+    await mkdir(folder);
+    const rule = `{ peers: [{ cidr: ${cidr} }], entries: [{ protocol: tcp, ports: ${ports} }] }`;
+    const text = `kind: Ruleset\nname: extra\nscope: role=db\nrules: [${rule}]\n`;
+    await writeFile(join(folder, "ruleset.yaml"), text);
+    expect(await ringwall("render", "--repo", repo(), "--env", "prod")).toBe(code);
+    expect(stderr).toContain(message);
+  });
+
   it("examples/shop renders for both of its environments", async () => {
     const shop = join(EXAMPLES, "shop");
     for (const environment of ["prod", "staging"]) {

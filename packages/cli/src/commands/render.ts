@@ -1,6 +1,6 @@
 import { keepsLayers, layeredTree } from "@ringwall/declared";
 import { Command } from "commander";
-import { readDeclaredRepo } from "../declared/declared-repo.ts";
+import { checkAllFiles, readDeclaredRepo } from "../declared/declared-repo.ts";
 import { gatewayOption, profileOption, requireProfile } from "../declared/options.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { showWarnings } from "./commit-result.ts";
@@ -30,7 +30,7 @@ export function renderCommand(context: CommandContext): Command {
 async function render(session: Session, options: RenderOptions): Promise<void> {
   const { out } = session;
   const profile = requireProfile(options.profile);
-  const repo = await readDeclaredRepo(session, profile, options);
+  const repo = checkAllFiles(await readDeclaredRepo(session, profile, options));
   const { rendered, target } = repo;
   showWarnings(session, repo.warnings);
   const tree = keepsLayers(profile) ? layeredTree(rendered.layers) : rendered.tree;

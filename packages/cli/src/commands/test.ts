@@ -11,7 +11,7 @@ import {
 import { RINGWALL } from "@ringwall/declared";
 import { readTree } from "@ringwall/policy";
 import { Command } from "commander";
-import { readDeclaredRepo, testedRepo } from "../declared/declared-repo.ts";
+import { checkAllFiles, readDeclaredRepo, testedRepo } from "../declared/declared-repo.ts";
 import { ExitStatus, type FindingLine } from "../errors.ts";
 import { findingLines } from "../output/findings.ts";
 import { type CommandContext, type Session, withSession, withSnapshot } from "../session.ts";
@@ -51,7 +51,7 @@ async function test(session: Session, { repo, ...options }: TestOptions): Promis
   const tree =
     repo === undefined
       ? await liveTree(operator)
-      : testedRepo(await readDeclaredRepo(session, RINGWALL, { ...options, repo }));
+      : testedRepo(checkAllFiles(await readDeclaredRepo(session, RINGWALL, { ...options, repo })));
   const { failed, unknown } = await runHostTests(operator, tree);
   const tests = countTests(tree.documents);
   session.out.result({ tests, failed, alwaysAcceptUnknown: unknown }, () => [

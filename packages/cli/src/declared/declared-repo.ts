@@ -159,6 +159,19 @@ export function checkNewFiles({ findings, rendered, folder }: DeclaredRepo, live
   if (hasErrors(all)) throw invalidRepoError(locateFindings(all, rendered, folder));
 }
 
+/**
+ * Applies the stricter checks for commands that do not read the live tree, and so cannot tell which
+ * files are new. `ports: []` stays a warning, because these commands have always accepted it.
+ * Throws OperatorError `invalid`.
+ */
+export function checkAllFiles(repo: DeclaredRepo): DeclaredRepo {
+  const { findings, rendered, folder } = repo;
+  if (hasErrors(findings.filter(({ rule }) => rule !== "ports-empty"))) {
+    throw invalidRepoError(locateFindings(findings, rendered, folder));
+  }
+  return repo;
+}
+
 function invalidRepoError(findings: readonly FindingLine[]): OperatorError {
   const message = `the configuration is invalid: ${formatFindingCounts(findings)}`;
   return new OperatorError("invalid", message, { findings });

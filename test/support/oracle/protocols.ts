@@ -1,4 +1,5 @@
 import type { EntrySpec } from "@ringwall/policy";
+import type { Protocol } from "@ringwall/wire";
 
 /** IANA numbers of the protocols that have a name. `icmp` also stands for ICMPv6. */
 const NUMBERS: Readonly<Record<string, number>> = {
@@ -44,8 +45,10 @@ export function nameOf({ protocol }: EntrySpec): string {
 }
 
 /** Returns the value of the `Protocol` enum for a protocol name. */
-export function enumValueOf(name: string): number {
-  return ENUM_VALUES[name] ?? 1000 + (NUMBERS[name] ?? Number(name.slice("ip-".length)));
+export function enumValueOf(name: string): Protocol {
+  const value = ENUM_VALUES[name] ?? 1000 + (NUMBERS[name] ?? Number(name.slice("ip-".length)));
+  // The cast is safe: the enum is open, and its type lists only the named values.
+  return value as Protocol;
 }
 
 /** Returns an entry's port ranges, or undefined if it does not restrict ports. */

@@ -12,6 +12,7 @@ import {
   targetText,
 } from "./verdicts/draw.ts";
 import { Fleet, type Probe } from "./verdicts/fleet.ts";
+import { checkOrderedPolicy } from "./verdicts/ordered.ts";
 import {
   byExplain,
   byMatrix,
@@ -26,6 +27,8 @@ import {
 /** Set RINGWALL_SEED to repeat a run. */
 const SEED = Number(process.env.RINGWALL_SEED ?? Math.floor(Math.random() * 1e9));
 const ROUNDS = 3;
+/** Number of ordered policies. Each has its own seed, counting up from `SEED`. */
+const ORDERED_SEEDS = Number(process.env.RINGWALL_ORDERED_SEEDS ?? 3);
 /**
  * Successive probe timeouts: the first for all probes, the others to retry those that differ from
  * `explain`.
@@ -45,6 +48,9 @@ kernelSuite("verdicts on random fleets, policies and host settings", () => {
 
   beforeAll(async () => {
     fleet = await Fleet.start();
+    // Agents get no policy before the first commit.
+    const first = drawPolicy(new SeededRandom(SEED));
+    await fleet.read("apply", ...(await fleet.writeRepo("policy", first)));
   }, 300_000);
 
   afterAll(async () => {
@@ -96,8 +102,6 @@ kernelSuite("verdicts on random fleets, policies and host settings", () => {
   }, async () => {
     process.stdout.write(`verdicts: RINGWALL_SEED=${SEED}\n`);
     const chance = new SeededRandom(SEED);
-    // Agents get no policy before the first commit.
-    await fleet.read("apply", ...(await fleet.writeRepo("policy", drawPolicy(chance))));
     for (let round = 1; round <= ROUNDS; round += 1) {
       const settings = new Map(HOSTS.map((host) => [host, drawSettings(chance, host)]));
       await fleet.configure(settings);
@@ -137,6 +141,23 @@ kernelSuite("verdicts on random fleets, policies and host settings", () => {
       const outcomes = [...before.outcomes.values(), ...after.outcomes.values()];
       const open = outcomes.filter((outcome) => outcome === "open").length;
       process.stdout.write(`round ${round}: ${open} of ${outcomes.length} connections passed\n`);
+    }
+  });
+
+  // This runs last, because the rulesets that it adds stay in the repo.
+  it(`the oracle and explain agree with real packets on ordered rules, seed ${SEED}`, {
+    timeout: 1_200_000,
+  }, async () => {
+    const chance = new SeededRandom(SEED);
+    const settings = new Map(
+      HOSTS.map((host) => [host, { ...drawSettings(chance, host), translations: [] }]),
+    );
+    await fleet.configure(settings);
+    for (let seed = SEED; seed < SEED + ORDERED_SEEDS; seed++) {
+      const wrong = await checkOrderedPolicy(fleet, settings, new SeededRandom(seed));
+      expect(wrong.slice(0, 10), `seed ${seed}, settings ${JSON.stringify([...settings])}`).toEqual(
+        [],
+      );
     }
   });
 });

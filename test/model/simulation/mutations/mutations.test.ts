@@ -1,13 +1,14 @@
 import { globSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
+import { MUTATIONS as RULE_MUTATIONS } from "../../agreement/mutations.ts";
 import { MUTATIONS } from "./mutations.ts";
 
 const ROOT = fileURLToPath(new URL("../../../../", import.meta.url));
 const SOURCES = globSync("{packages,services}/*/src/**/*.ts", { cwd: ROOT });
 
 describe("the mutations", () => {
-  it.each(MUTATIONS.map(({ name, patches }) => [name, patches] as const))(
+  it.each([...MUTATIONS, ...RULE_MUTATIONS].map(({ name, patches }) => [name, patches] as const))(
     "%s still applies to the current sources",
     (_, patches) => {
       for (const { file, find } of patches) {

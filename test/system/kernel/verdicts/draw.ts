@@ -1,5 +1,6 @@
 // Draws the random parts of verdicts.test.ts: host settings and policies.
 import type { SeededRandom } from "@ringwall/testkit";
+import { HOSTS, OUTSIDER } from "../../../support/agreement/probes.ts";
 
 /** A protocol and port that every host serves. ICMP has port 0. */
 export interface Target {
@@ -24,15 +25,13 @@ export interface HostSettings {
 
 /** A document of a declared repo. */
 export interface Document {
-  readonly kind: "Inventory" | "Ruleset" | "AddressGroup" | "ConnectionTests";
+  readonly kind: "Inventory" | "Ruleset" | "Service" | "AddressGroup" | "ConnectionTests";
   readonly name: string;
   readonly [field: string]: unknown;
 }
 
-/** The workloads. */
-export const HOSTS = ["h1", "h2", "h3"] as const;
-/** A caller that is not a workload. */
-export const OUTSIDER = "outsider";
+export { HOSTS, OUTSIDER };
+
 /** Serves the ports that hosts publish. */
 export const CONTAINER = "container";
 /** Every network namespace, in the order of their addresses. */

@@ -38,7 +38,7 @@ interface WorkloadJson {
 
 const READY_MS = 120_000;
 const POLL_MS = 300;
-const KINDS = ["Inventory", "Ruleset", "AddressGroup", "ConnectionTests"] as const;
+const KINDS = ["Inventory", "Ruleset", "Service", "AddressGroup", "ConnectionTests"] as const;
 
 /** Three workloads, an outsider and a container on one link. */
 export class Fleet implements AsyncDisposable {
@@ -133,12 +133,24 @@ export class Fleet implements AsyncDisposable {
 
   /** Commits a policy and waits until every agent has it and the registry shows its modes. */
   async apply(policy: readonly Document[]): Promise<void> {
-    await this.read("apply", ...(await this.writeRepo("policy", policy)), "--wait=120");
+    const repo = await this.writeRepo("policy", policy);
+    const planned = await this.read<{ modes: { closed: string[] } }>("plan", ...repo);
+    await this.read(
+      "apply",
+      ...repo,
+      `--expect-closed=${planned.modes.closed.length}`,
+      "--wait=120",
+    );
     const modes = new Map(policy.map(({ workload, mode }) => [workload, mode]));
     await this.#untilAll(
       "the policy's modes",
       ({ id, mode, state }) => state === "SYNCED" && mode === modes.get(id),
     );
+  }
+
+  /** The network namespace of each machine. */
+  get namespaces(): ReadonlyMap<string, string> {
+    return new Map(Array.from(this.#lab?.hosts ?? [], ([name, { netns }]) => [name, netns]));
   }
 
   /** Every address that a machine has now. */

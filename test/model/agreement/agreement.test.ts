@@ -1,0 +1,19 @@
+import { admit, hasErrors } from "@ringwall/policy";
+import { SeededRandom } from "@ringwall/testkit";
+import { describe, expect, it } from "vitest";
+import { drawFleet } from "../../support/agreement/draw-fleet.ts";
+import { findDisagreements } from "./check-agreement.ts";
+
+/** `pnpm agreement` runs many more. */
+const SEEDS = Array.from({ length: 32 }, (_, at) => at + 1);
+
+describe("random ordered policies", { timeout: 180_000 }, () => {
+  it("pass admission", () => {
+    const findings = SEEDS.map((seed) => admit(drawFleet(new SeededRandom(seed)).configuration));
+    expect(findings.filter(hasErrors)).toEqual([]);
+  });
+
+  it("get the same verdicts from the oracle, the engine, explain and the matrix", () => {
+    for (const seed of SEEDS) expect(findDisagreements(seed).slice(0, 5)).toEqual([]);
+  });
+});

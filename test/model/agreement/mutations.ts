@@ -1,0 +1,170 @@
+import type { Mutation } from "../simulation/mutations/mutation.ts";
+
+/** A bug in rule evaluation. Only real packets can show one in the nft compiler. */
+export interface RuleMutation extends Mutation {
+  readonly needsKernel: boolean;
+}
+
+const DECIDE = "packages/rendered/src/decide/decide.ts";
+const COMPILER = "packages/policy/src/compile-ruleset.ts";
+const NFTABLES = "packages/agent/src/nftables/";
+
+function mutation(
+  name: string,
+  words: string,
+  file: string,
+  find: string,
+  replace: string,
+): RuleMutation {
+  return {
+    name,
+    words,
+    patches: [{ file, find, replace }],
+    needsKernel: file.startsWith(NFTABLES),
+  };
+}
+
+export const MUTATIONS: readonly RuleMutation[] = [
+  mutation(
+    "decide-tier-order",
+    "decide tries the baseline tier first",
+    DECIDE,
+    "a.tier - b.tier",
+    "b.tier - a.tier",
+  ),
+  mutation(
+    "decide-rule-order",
+    "decide ignores priority and position",
+    DECIDE,
+    "a.order - b.order ||",
+    "",
+  ),
+  mutation(
+    "decide-ties",
+    "an allow rule wins a tie",
+    DECIDE,
+    "actionRank(a.action) - actionRank(b.action)",
+    "actionRank(b.action) - actionRank(a.action)",
+  ),
+  mutation("decide-pass-denies", "pass denies", DECIDE, "passed |= matched", "passed |= 0n"),
+  mutation(
+    "decide-pass-stays",
+    "pass does not leave its tier",
+    DECIDE,
+    "passed |= matched",
+    "pending |= matched",
+  ),
+  mutation(
+    "decide-protocol",
+    "decide ignores the protocol",
+    DECIDE,
+    "rule.protocol === protocol &&",
+    "",
+  ),
+  mutation(
+    "compile-tier-order",
+    "baseline rules join the admin tier",
+    COMPILER,
+    "baseline: RuleTier.BASELINE",
+    "baseline: RuleTier.ADMIN",
+  ),
+  mutation(
+    "compile-priority",
+    "the compiler ignores priority",
+    COMPILER,
+    "ORDERS_PER_PRIORITY * priority + position",
+    "position",
+  ),
+  mutation(
+    "compile-pass",
+    "pass compiles to allow",
+    COMPILER,
+    "pass: RuleAction.PASS",
+    "pass: RuleAction.ALLOW",
+  ),
+  mutation(
+    "compile-closed-out",
+    "`outbound` closes nothing",
+    COMPILER,
+    "compiled.push(CLOSED_OUT)",
+    "void 0",
+  ),
+  mutation(
+    "compile-except",
+    "`except` is ignored",
+    COMPILER,
+    "withoutExcept(rule.peers, context)",
+    "rule.peers",
+  ),
+  mutation(
+    "except-upper-half",
+    "`except` also removes higher addresses",
+    "packages/policy/src/except.ts",
+    "subtract(blockOf(block.last, block.length + 1, block.bits), overlapping);",
+    "",
+  ),
+  mutation(
+    "compile-icmp-types",
+    "ICMP types are ignored",
+    "packages/policy/src/entry-ports.ts",
+    "types.length === 0",
+    "true",
+  ),
+  mutation(
+    "engine-closed-in",
+    "a closed host reaches the baseline tier",
+    "packages/engine/src/rules/ruleset.ts",
+    "rules.push(closedIn)",
+    "void 0",
+  ),
+  mutation(
+    "engine-expired",
+    "expiry lifts a denial",
+    "packages/engine/src/rules/ruleset.ts",
+    "action !== RuleAction.ALLOW",
+    "false",
+  ),
+  mutation(
+    "nft-tier-order",
+    "the tier chains are called in reverse",
+    `${NFTABLES}rule-chains.ts`,
+    "[...tiers.keys()]",
+    "[...tiers.keys()].reverse()",
+  ),
+  mutation(
+    "nft-rule-order",
+    "rules are written in the order of their ids",
+    `${NFTABLES}policy-rules.ts`,
+    ".sort(compareRules)",
+    ".sort((a, b) => a.tier - b.tier)",
+  ),
+  mutation("nft-pass-accepts", "pass accepts", `${NFTABLES}rule-chains.ts`, '"return"', '"accept"'),
+  mutation(
+    "nft-pass-stays",
+    "pass does not leave its tier",
+    `${NFTABLES}rule-chains.ts`,
+    '"return"',
+    '"continue"',
+  ),
+  mutation(
+    "nft-except",
+    "the small prefixes that `except` leaves are lost",
+    `${NFTABLES}rule-chains.ts`,
+    "peerCover(peers,",
+    "peerCover(peers.filter((peer) => !/.(30|31|126|127)$/.test(peer)),",
+  ),
+  mutation(
+    "nft-protocol",
+    "a protocol without ports matches every protocol",
+    `${NFTABLES}protocol-match.ts`,
+    "if (number !== undefined) return",
+    'if (number !== undefined) return protocol > 1000 ? "" :',
+  ),
+  mutation(
+    "nft-icmp-family",
+    "ICMPv6 rules use the types of IPv4",
+    `${NFTABLES}protocol-match.ts`,
+    '["icmpv6", icmpv6Types]',
+    '["icmpv6", icmpTypes]',
+  ),
+];

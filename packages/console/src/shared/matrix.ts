@@ -48,6 +48,8 @@ export interface FlowCounts {
   readonly connections: number;
   /** How many of these connections no rule allows. */
   readonly notAllowed: number;
+  /** Connections that the sources' outbound rules deny, as the sources counted them. */
+  readonly deniedAtSource?: number;
 }
 
 /** Returns a cell's key in `FlowsAnswer.cells`. */

@@ -18,6 +18,11 @@ export function flowMark(
   seen: FlowCounts | undefined,
   isWhole: boolean,
 ): FlowMark | undefined {
+  if (seen?.deniedAtSource) {
+    const inbound = seen.notAllowed === 0 ? "" : `, ${formatNumber(seen.notAllowed)} inbound`;
+    const words = `${formatNumber(seen.deniedAtSource)} not allowed outbound${inbound}`;
+    return { tone: "denied", sign: "✕", words };
+  }
   if (seen !== undefined && seen.notAllowed > 0) {
     return { tone: "denied", sign: "✕", words: `${formatNumber(seen.notAllowed)} not allowed` };
   }

@@ -4,7 +4,7 @@ import { type FlowGroupSchema, GroupFlowsResponseSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import type { MatrixGroup } from "../../shared/matrix.ts";
 import { createTestFleet } from "../testing/test-fleet.ts";
-import { assignFlowsToCells, flowsAnswer } from "./flows.ts";
+import { addOutboundDenials, assignFlowsToCells, flowsAnswer } from "./flows.ts";
 
 const group = (key: string, kind: MatrixGroup["kind"] = "label", cidrs: string[] = []) => ({
   key,
@@ -77,6 +77,21 @@ describe("observed flows in the matrix", () => {
         filter: { ids: ["db-1", "db-2"] },
       },
     ]);
+  });
+
+  it("include outbound denials, unless the flow-keeper is too old to report them", () => {
+    const outside = { ...flow(["api", "api"], "", 9n, 9n), callee: ["203.0.113.9/32"] };
+    const groups = [flow(["api", "api"], "api", 2n, 2n), outside];
+    const added = (outbound: boolean) =>
+      addOutboundDenials(
+        { rows, columns },
+        new Map(),
+        create(GroupFlowsResponseSchema, { groups, outbound }),
+      );
+    expect(added(true)).toEqual(
+      new Map([['["api","api"]', { connections: 0, notAllowed: 0, deniedAtSource: 2 }]]),
+    );
+    expect(added(false).size).toBe(0);
   });
 
   it("are counted separately when no row covers their source", () => {

@@ -39,8 +39,42 @@ export async function flowsAnswer(
     ...(callers && { callers }),
     ...(filter && { filter }),
   };
-  const answer = unwrapResponse(verb, await operator.call(verb, request));
-  return { matrix: name, ...assignFlowsToCells(matrix, answer) };
+  const inbound = assignFlowsToCells(
+    matrix,
+    unwrapResponse(verb, await operator.call(verb, request)),
+  );
+  const rulesets = picture.estate?.configuration.rulesets ?? [];
+  if (rulesets.every(({ outbound }) => outbound === undefined)) return { matrix: name, ...inbound };
+  // A connection that its source drops never reaches the destination, so only the source counts it.
+  const sent = await operator.call(verb, {
+    keys: request.keys,
+    outbound: true,
+    onlyNotAllowed: true,
+    ...(callers && { filter: callers }),
+    ...(filter && { callers: filter }),
+  });
+  const cells = addOutboundDenials(matrix, inbound.cells, unwrapResponse(verb, sent));
+  return { matrix: name, ...inbound, cells };
+}
+
+/** Adds the connections that outbound rules deny to the cells of their source and destination. */
+export function addOutboundDenials(
+  { rows, columns }: Pick<MatrixAnswer, "rows" | "columns">,
+  inbound: FlowsAnswer["cells"],
+  { groups, outbound }: Pick<GroupFlowsResponse, "groups" | "outbound">,
+): FlowsAnswer["cells"] {
+  const cells = new Map(inbound);
+  // An older flow-keeper ignores the request's `outbound` and returns inbound flows.
+  for (const { caller, callee, notAllowed } of outbound ? groups : []) {
+    const row = findLabelGroup(rows, caller);
+    // A destination outside the fleet has one value and no column.
+    const column = callee.length === 1 ? undefined : findLabelGroup(columns, callee);
+    if (row === undefined || column === undefined) continue;
+    const key = flowCellKey(row, column);
+    const known = cells.get(key) ?? { connections: 0, notAllowed: 0 };
+    cells.set(key, { ...known, deniedAtSource: (known.deniedAtSource ?? 0) + Number(notAllowed) });
+  }
+  return cells;
 }
 
 /** Returns the ids that match a filter, or undefined for no filter. Throws DataUnavailableError if too many. */

@@ -69,7 +69,12 @@ kernelSuite("the shop example", () => {
       await mkdir(directory, { recursive: true });
       await writeFile(join(directory, `shop-${name}.observed.txt`), observed);
       expect(observed).toBe(wanted);
-      const refused = cells.filter((cell) => outcomes.get(cell) === "refused");
+      // When its own outbound rules drop a datagram, the sender gets EPERM. Other drops are silent.
+      const isDroppedLocally = (cell: Cell) =>
+        cell.from.startsWith("payments-") && cell.protocol !== "tcp" && !declared(cell);
+      const refused = cells.filter(
+        (cell) => outcomes.get(cell) === "refused" && !isDroppedLocally(cell),
+      );
       expect(refused).toEqual([]);
       process.stdout.write(`shop ${name}: ${cells.length} connections tried\n`);
     },

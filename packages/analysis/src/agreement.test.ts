@@ -28,7 +28,16 @@ const { INBOUND, OUTBOUND } = RuleDirection;
 
 /** At least one address of each class that the generated prefixes make. */
 const ADDRESSES = [
-  ...["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.9.0.1", "10.1.0.1", "192.0.2.1", "8.8.8.8"],
+  ...[
+    "10.0.0.1",
+    "10.0.0.2",
+    "10.0.0.3",
+    "10.9.0.1",
+    "10.9.0.2",
+    "10.1.0.1",
+    "192.0.2.1",
+    "8.8.8.8",
+  ],
   ...["fd00::1", "fd00::2", "fd00::3", "fd00:9::1", "fd01::1", "2001:db8::1"],
 ];
 const isV6 = (address: string) => address.includes(":");
@@ -149,7 +158,7 @@ describe("analyses agree with rendered policies", { timeout: TIMEOUT_MS }, () =>
           expect(explain(c, list, source.id, "10.0.0.0/8", sent).allowed).toBe(
             inside.some(canSend(source.id)),
           );
-          for (const to of sourcesOf(source).length === 0 ? [] : list) {
+          for (const to of source.addresses.length === 0 ? [] : list) {
             const passes = source.addresses.some(
               (from) =>
                 rendered.allows(to.id, INBOUND, from, sent) &&

@@ -103,8 +103,6 @@ function compareAnalysis(fleet: DrawnFleet, addresses: Addresses): string[] {
   return Array.from(groups.values()).flatMap((probes) => {
     const [probe] = probes;
     if (probe === undefined) return [];
-    if (workloads.some(({ id, presence }) => id === probe.from && presence === "expired"))
-      return [];
     const passes = probes.some((each) =>
       oracle.passes(workloadOf(each.from), workloadOf(each.to), each),
     );

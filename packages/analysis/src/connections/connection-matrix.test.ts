@@ -129,9 +129,13 @@ function expected(
   const pairs = callers.flatMap((from) =>
     called.filter((to) => to !== from).map((to) => [from, to]),
   );
+  // The matrix lists an expired workload's last addresses among those outside the fleet.
+  const current = workloads.map((each) =>
+    each.presence === "expired" ? { ...each, addresses: [] } : each,
+  );
   const explained = pairs.map(([from = "", to = ""]) =>
     PROBES.map(({ protocol, port }) =>
-      explainConnection(configuration, workloads, from, to, port, protocol),
+      explainConnection(configuration, current, from, to, port, protocol),
     ),
   );
   const open = explained.map((each) => each.map(({ by }) => by === "rule"));

@@ -82,7 +82,10 @@ function concludeAllowed(
 
 function whyDenied({ source, outbound }: Evaluation, { end, report }: ReportedEnd): string {
   if (end === outbound) return `at the source, ${denyReason(report)}`;
-  if (source.addresses.length === 0) return `${source.name} has no address that could be a peer`;
+  const isExpired = source.holders.some(({ workload }) => workload.presence === "expired");
+  if (source.addresses.length === 0 || (isExpired && report.deniedBy?.rule === undefined)) {
+    return `${source.name} has no address that could be a peer`;
+  }
   return `${outbound === undefined ? "" : "at the destination, "}${denyReason(report)}`;
 }
 

@@ -38,7 +38,13 @@ const PARTS_MAX = 4_096;
 export function resolveSource(everyone: readonly EffectiveWorkload[], from: string): ResolvedEnd {
   const named = everyone.find(({ workload }) => workload.id === from);
   if (named !== undefined) {
-    return { name: from, kind: "workload", addresses: routesOf(named.workload), holders: [named] };
+    // An expired or revoked host can still send, and rules with prefixes still match its addresses.
+    return {
+      name: from,
+      kind: "workload",
+      addresses: lastRoutesOf(named.workload),
+      holders: [named],
+    };
   }
   const route = hostRoute(from);
   if (route !== undefined) return addressEnd(everyone, route);

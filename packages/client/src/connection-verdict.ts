@@ -113,7 +113,9 @@ function receiverReport(
     const why = `${open} is open to everyone: it is an always-accept port of ${id}`;
     return { exemption: { end, by: "always-accept", why }, caveats: [] };
   }
-  return { caveats: [...(ports ? [] : [unknownPortsText([id])]), ...backendCaveats(id, status)] };
+  return {
+    caveats: [...(ports ? [] : [unknownPortsText([id])]), ...enforcementCaveats(id, status)],
+  };
 }
 
 function senderReport(
@@ -130,7 +132,7 @@ function senderReport(
     const why = `${open} is always let out: it is an always-send port of ${id}`;
     return { exemption: { end, by: "always-send", why }, caveats: [] };
   }
-  const caveats = backendCaveats(id, status);
+  const caveats = enforcementCaveats(id, status);
   if (ports === undefined) {
     caveats.push(`${id} has not reported always-send ports: its agent is offline or too old`);
   } else if (exemptPart(alwaysSendOf(status, "agent"), query) !== undefined) {
@@ -144,7 +146,10 @@ function withoutAgent(end: Exemption["end"], id: string): AgentReport {
   return { exemption: { end, by: "no-agent", why }, caveats: [] };
 }
 
-function backendCaveats(id: string, status: WorkloadStatus | undefined): string[] {
+function enforcementCaveats(id: string, status: WorkloadStatus | undefined): string[] {
+  if (status?.detail.startsWith("agent too old")) {
+    return [`the agent of ${id} is too old for these rules, so this may still pass`];
+  }
   if (status?.facts.backend !== "file") return [];
   return [`the agent of ${id} only writes its rules to a file (--backend file)`];
 }

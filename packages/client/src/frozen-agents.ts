@@ -111,8 +111,7 @@ export function confirmFrozen({ frozen = [] }: FrozenAgents, expected: number): 
     hint:
       frozen.length === 0
         ? "omit --expect-frozen"
-        : "an agent that is too old for its rules gets no updates, not even revocations; " +
-          `upgrade first, or pass --expect-frozen ${frozen.length}`,
+        : `old agents would miss all updates; upgrade them, or pass --expect-frozen ${frozen.length}`,
     data: { frozen },
   });
 }

@@ -15,6 +15,7 @@ import {
   authorOption,
   confirmWithinOption,
   expectClosedOption,
+  expectFrozenOption,
   overrideOption,
   waitOption,
 } from "./options.ts";
@@ -78,6 +79,7 @@ export function labelCommand(context: CommandContext): Command {
     .option("-m, --message <text>", "commit message")
     .option("--dry-run", "validate and preview the connection changes")
     .addOption(expectClosedOption())
+    .addOption(expectFrozenOption())
     .addOption(authorOption())
     .addOption(overrideOption())
     .addOption(confirmWithinOption())

@@ -182,27 +182,24 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
     const isCluster = !singleServer && cluster.random() < CLUSTER_SHARE;
     const isOrdered = seed >= FIRST_ORDERED_SEED && ordered.random() < ORDERED_SHARE;
     const usual = isCluster ? someAction(CLUSTER, instances, cluster) : anywhere;
-    moves.push({
-      action: isOrdered ? orderedAction(step, ordered) : usual,
-      thenMs: someGap(chance),
-    });
+    const move = { action: usual, thenMs: someGap(chance) };
+    moves.push(isOrdered ? { ...move, ...orderedMove(step, hurried, ordered) } : move);
   }
   return { instances, hurried, moves };
 }
 
-function orderedAction(step: number, { pick, below }: Dice): Action {
-  switch (below(10)) {
-    case 0:
-      return { kind: "agent-away", workload: pick(WORKLOADS), forMs: EXPIRY_MS };
-    case 1:
-      return {
-        kind: "visit",
-        declaration: someVisitor(`visitor-${step}`, pick),
-        forMs: below(5000),
-      };
-    default:
-      return { kind: "commit", operator: below(2), files: [someOrderedRuleset(pick)] };
+function orderedMove(step: number, hurried: boolean, { pick, below }: Dice): Partial<Move> {
+  const roll = below(20);
+  // Wait for the expiry: if several leases lapse together, the mass-expiry guard keeps them all.
+  if (roll === 0 && hurried) {
+    const workload = pick(WORKLOADS);
+    return { action: { kind: "agent-away", workload, forMs: EXPIRY_MS }, thenMs: EXPIRY_MS };
   }
+  if (roll <= 2) {
+    const declaration = someVisitor(`visitor-${step}`, pick);
+    return { action: { kind: "visit", declaration, forMs: below(5000) } };
+  }
+  return { action: { kind: "commit", operator: below(2), files: [someOrderedRuleset(pick)] } };
 }
 
 function someGap(chance: Dice): number {

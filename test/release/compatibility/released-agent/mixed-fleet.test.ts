@@ -25,6 +25,8 @@ scope: role=db
 rules: [{action: deny, peers: [{cidr: 10.9.0.0/16}], entries: [{protocol: any}]}]
 `;
 
+const ENFORCED = "kind: Inventory\nname: db\nselector: role=db\nmode: enforced\n";
+
 interface RunningAgent extends AsyncDisposable {
   /** Waits until the agent's nft script contains `text`, and returns the script. */
   script(text: string): Promise<string>;
@@ -86,7 +88,7 @@ it("a released agent is frozen by ordered rules until they go or it is upgraded"
   await using recent = start(ROOT, "recent", "192.0.2.2");
   for (const id of ["old", "recent"])
     await plane.must(["workload", "admit", id, "role=db", ...ADMITTED]);
-  await apply(allow("10.0.0.0/8"));
+  await apply(`${allow("10.0.0.0/8")}---\n${ENFORCED}`);
   await plane.synced(2);
   const before = await old.script("10.0.0.0/8");
 
@@ -99,6 +101,8 @@ it("a released agent is frozen by ordered rules until they go or it is upgraded"
   expect(await recent.script("10.8.0.0/14")).toContain("10.9.0.0/16");
   await isFrozen();
   expect(await old.script("")).toBe(before);
+  const explained = await plane.ringwall(["explain", "10.9.0.1", "old", "5432/tcp", "--json"]);
+  expect(explained.stdout).toContain("the agent of old is too old for these rules");
 
   await plane.must(["delete", "ruleset", "keep-lab-out", "--wait=120"]);
   expect(await old.script("10.8.0.0/14")).not.toContain("10.9.0.0/16");

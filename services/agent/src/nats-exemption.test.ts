@@ -1,0 +1,44 @@
+import { type AgentTraffic, MemoryBackend } from "@ringwall/agent";
+import { connectBus } from "@ringwall/bus";
+import { eventually, freePort, startNats } from "@ringwall/testkit";
+import { expect, it, onTestFinished } from "vitest";
+import { NatsExemption } from "./nats-exemption.ts";
+
+const LOG = { info: () => undefined, warn: () => undefined };
+
+class RecordingBackend extends MemoryBackend {
+  exempt: AgentTraffic | undefined;
+
+  exemptAgent(agent: AgentTraffic): Promise<void> {
+    this.exempt = agent;
+    return Promise.resolve();
+  }
+}
+
+it("exempts the ports of all valid URLs, with 4222 as the default", async () => {
+  const exemption = new NatsExemption(LOG);
+  await exemption.allow("tls://a.example:7422, nats://[fd00::1],http://b.example:80,");
+  expect(exemption.fact).toBe("tcp/4222,tcp/7422,udp/53,tcp/53");
+});
+
+it("exempts the port of a server that joins the cluster later", async () => {
+  const [a, b] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+  const start = async (listen: string, peer: string) => {
+    const server = await startNats({ cluster: { listen, advertise: listen, peers: [peer] } });
+    onTestFinished(() => server.stop());
+    return server;
+  };
+  const first = await start(a, b);
+  const bus = await connectBus({ ...first.access, name: "exemption" });
+  onTestFinished(() => bus.close());
+  const backend = new RecordingBackend();
+  const exemption = new NatsExemption(LOG);
+  await exemption.allow(first.url);
+  await exemption.attach(backend);
+  await exemption.follow(bus);
+  expect(backend.exempt).toEqual({ uid: process.geteuid?.(), ports: [first.port] });
+  const second = await start(b, a);
+  const ports = () => backend.exempt?.ports ?? [];
+  await eventually("the second port is exempt", ports, ({ length }) => length > 1);
+  expect(ports()).toEqual([first.port, second.port]);
+});

@@ -67,3 +67,4 @@ export {
   type Suggestion,
   suggestRules,
 } from "./flows/suggest-rules.ts";
+export { type ShadowedRule, shadowedRules, shadowFindings } from "./shadowing/shadowed-rules.ts";

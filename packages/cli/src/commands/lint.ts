@@ -15,6 +15,7 @@ import { Command } from "commander";
 import { checkNewFiles, readDeclaredRepo, testedRepo } from "../declared/declared-repo.ts";
 import { readCommit } from "../declared/live-snapshot.ts";
 import { gatewayOption } from "../declared/options.ts";
+import { warningsWithShadowed } from "../declared/shadow-warnings.ts";
 import { type FindingLine, messageOf } from "../errors.ts";
 import { filesOf, type InputFile } from "../input/find-files.ts";
 import { decodeInput } from "../input/read-input.ts";
@@ -84,7 +85,7 @@ async function lintRepo(
   // As in a commit, only the rules can fail a test here; always-accept ports warn.
   const failed = operator === undefined ? [] : await runTests(operator, tree);
   const warnings = operator === undefined ? [] : (await runHostTests(operator, tree)).warnings;
-  const findings = [...repo.warnings, ...warnings, ...failed];
+  const findings = [...warningsWithShadowed(repo), ...warnings, ...failed];
   if (failed.length > 0)
     throw new OperatorError("invalid", formatFindingCounts(findings), { findings });
   showWarnings(session, findings);

@@ -27,6 +27,7 @@ import {
 import { planBeforeAfter } from "../declared/plan-before-after.ts";
 import { planChange } from "../declared/plan-change.ts";
 import { countsText, driftLines, planJson, planLines, scopeLines } from "../declared/plan-view.ts";
+import { warningsWithShadowed } from "../declared/shadow-warnings.ts";
 import { ExitStatus, exitCodeOf } from "../errors.ts";
 import { confirmReverts } from "../input/reverted-commits.ts";
 import { connectionLines, connectionParts, connectionsJson } from "../output/connections.ts";
@@ -118,7 +119,7 @@ async function planRepo(session: Session, options: PlanCommandOptions): Promise<
   const chosen = chooseProfile(options);
   const repo = await readDeclaredRepo(session, chosen.profile, options);
   const planned = await makePlan(session, chosen, repo, options);
-  showWarnings(session, repo.warnings);
+  showWarnings(session, warningsWithShadowed(repo));
   const sides = await planBeforeAfter(session, planned, options.flows);
   const change = planChange(planned.plan);
   const isLive = planned.reading.config !== undefined;
@@ -244,7 +245,7 @@ export function plannedToJson(planned: PlanResult, options: { readonly diff?: bo
     excludedProviders: scope.excludedProviders,
     ownedOutOfScope,
     undone: planned.undone,
-    warnings: repo.warnings,
+    warnings: warningsWithShadowed(repo),
   };
 }
 

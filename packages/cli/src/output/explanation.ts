@@ -3,10 +3,12 @@ import {
   closedText,
   type Denial,
   formerHoldersText,
+  type OutboundExplanation,
   type RuleVerdict,
   ruleLabel,
 } from "@ringwall/analysis";
 import type { ConnectionVerdict } from "@ringwall/client";
+import { containsCidr } from "@ringwall/policy";
 import type { Paint } from "./paint.ts";
 import { paintMode } from "./states.ts";
 
@@ -28,7 +30,8 @@ export function formatExplanation(paint: Paint, document: ExplainedConnection): 
   const { allowed, by, mode, from, to, target, outbound, destination = to } = document;
   const passes = by === "rule" ? paint.green("ALLOWED") : paint.yellow("PASSES");
   const verdict = allowed ? passes : paint.red("DENIED");
-  const title = `${verdict}  ${paint.bold(from)} → ${paint.bold(to)} ${target}`;
+  const isPart = by === "rule" && outbound !== undefined && outbound.uncovered.length > 0;
+  const title = `${verdict}  ${paint.bold(from)} → ${paint.bold(to)} ${target}${isPart ? "  (in part)" : ""}`;
   const notes = document.notes.map((note) => paint.yellow(note));
   if (document.onlyTypes !== undefined) notes.unshift(paint.yellow(document.onlyTypes));
   if (destination === null && to.includes("/")) {
@@ -53,7 +56,7 @@ export function formatExplanation(paint: Paint, document: ExplainedConnection): 
       : []),
     ...(outbound.uncovered.length === 0
       ? []
-      : [paint.yellow(`not to all of ${outbound.uncovered.join(", ")}`)]),
+      : [paint.yellow(`not to ${deniedParts(outbound).join(", ")}`)]),
     ...nearestLines(paint, outbound.nearest),
   ];
   const lines = [
@@ -71,6 +74,14 @@ export function formatExplanation(paint: Paint, document: ExplainedConnection): 
     );
   }
   return [title, ...indent([...lines, ...notes])];
+}
+
+/** Names the denied destinations. A prefix that contains an allowed one is denied only around it. */
+function deniedParts({ uncovered, rules }: OutboundExplanation): string[] {
+  const allowed = rules.flatMap(({ covers }) => covers);
+  return uncovered.map((part) =>
+    allowed.some((inner) => containsCidr(part, inner)) ? `the rest of ${part}` : part,
+  );
 }
 
 function inboundLines(

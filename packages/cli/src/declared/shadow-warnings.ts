@@ -1,0 +1,8 @@
+import { shadowFindings } from "@ringwall/analysis";
+import type { FindingLine } from "../errors.ts";
+import { type DeclaredRepo, testedRepo } from "./declared-repo.ts";
+
+/** Returns a repo's warnings, including one for each rule that an earlier rule shadows. */
+export function warningsWithShadowed(repo: DeclaredRepo): FindingLine[] {
+  return [...repo.warnings, ...testedRepo(repo).locate(shadowFindings(repo.documents))];
+}

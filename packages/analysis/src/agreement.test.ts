@@ -1,7 +1,6 @@
 /** Compares every analysis with brute force over rendered policies, on random configurations. */
 import type { Configuration, PartySpec, WorkloadSpec } from "@ringwall/policy";
-import { containsCidr, modeChange } from "@ringwall/policy";
-import { containsTraffic } from "@ringwall/policy/ports";
+import { containsCidr, containsTraffic, modeChange } from "@ringwall/policy";
 import { orderedConfigurations, workloadLists } from "@ringwall/policy/testing";
 import {
   icmpPort,

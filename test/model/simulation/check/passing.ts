@@ -68,10 +68,11 @@ function walk(
 }
 
 function matching(table: Table, match: string): Openness {
-  const [, set, rest] = /^ip6? [sd]addr @(\S+) (.*)$/.exec(match) ?? [];
-  if (set !== undefined && rest !== undefined) {
+  const [, family, not, set, rest = ""] = /^(ip6?) [sd]addr (!= )?@(\S+) ?(.*)$/.exec(match) ?? [];
+  if (set !== undefined) {
     let peers = 0n;
     for (const element of table.sets.get(set) ?? []) peers |= peersOf(element);
+    if (not !== undefined) peers = peersOf(family === "ip" ? "0.0.0.0/0" : "::/0") & ~peers;
     return peers === 0n ? 0n : servicesOf(rest, peers);
   }
   let packets = known.get(match);

@@ -83,20 +83,27 @@ function matching(table: Table, match: string): Openness {
   return packets;
 }
 
-const SERVICE = /^(?:meta l4proto (\d+)|(tcp|udp|sctp) dport (\S+|\{.*\}))(?: counter)?$/;
+const SERVICE =
+  /^(?:meta l4proto (\d+)|(tcp|udp|sctp)(?= dport))((?:(?: th)? dport (?:!= )?(?:[\d-]+|\{[^}]*\}))*)(?: counter)?$/;
+const PORT_TERM = /dport (!= )?([\d-]+|\{[^}]*\})/g;
 
 function servicesOf(match: string, peers: Openness): Openness {
   let rest = match;
   while (NO_MATCH.test(rest)) rest = rest.replace(NO_MATCH, "");
   if (rest === "") return probesOf(peers, Protocol.ANY, []);
-  const [, number, name = "", ports = ""] = SERVICE.exec(rest) ?? [];
+  const [, number, name = "", terms = ""] = SERVICE.exec(rest) ?? [];
   const protocol = number === undefined ? parseProtocol(name) : protocolOfIpNumber(Number(number));
   if (protocol === undefined) {
     throw new RangeError(`the simulation can't tell what "${match}" matches`);
   }
-  const spans = Array.from(ports.matchAll(/(\d+)(?:-(\d+))?/g), ([, start, end = start]) => ({
-    start: Number(start),
-    end: Number(end),
-  }));
-  return probesOf(peers, protocol, spans);
+  let probes = probesOf(peers, protocol, []);
+  for (const [, not, ports = ""] of terms.matchAll(PORT_TERM)) {
+    const spans = Array.from(ports.matchAll(/(\d+)(?:-(\d+))?/g), ([, start, end = start]) => ({
+      start: Number(start),
+      end: Number(end),
+    }));
+    const listed = probesOf(peers, protocol, spans);
+    probes &= not === undefined ? listed : ~listed;
+  }
+  return probes;
 }

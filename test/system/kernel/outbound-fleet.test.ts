@@ -156,19 +156,20 @@ kernelSuite("two load balancers with outbound rules", () => {
 
   it("reconnect after a reboot with `outbound: []`, and take the next policy", async () => {
     await plane.synced(2);
-    await agents.get(master)?.crash();
-    await master.nft("flush ruleset");
-    await master.forgetFlows();
-    await lab.flushNeighbours(master.host);
-    // As with a dynamic user and a moved server, the boot script names another user and port.
-    const boot = await readFile(join(stateDirOf(master), "boot.nft"), "utf8");
-    expect(boot).toMatch(/meta skuid \d+ tcp dport 4222 /);
-    await master.nft(
-      boot.replaceAll(/meta skuid \d+/g, "meta skuid 61234").replace("dport 4222", "dport 4223"),
-    );
-    // Without a stored policy, the agent leaves the boot rules in force.
+    for (const machine of [master, backup]) {
+      await agents.get(machine)?.crash();
+      await machine.nft("flush ruleset");
+      await machine.forgetFlows();
+      await lab.flushNeighbours(machine.host);
+      // As with a dynamic user and a moved server, the boot script names another user and port.
+      const boot = await readFile(join(stateDirOf(machine), "boot.nft"), "utf8");
+      expect(boot).toMatch(/meta skuid \d+ tcp dport 4222 /);
+      const otherUser = boot.replaceAll(/meta skuid \d+/g, "meta skuid 61234");
+      await machine.nft(otherUser.replace("dport 4222", "dport 4223"));
+    }
+    // One host has lost its stored policy, so its agent leaves the boot rules in force.
     for (const file of ["policy", "policy.before"]) await rm(join(stateDirOf(master), file));
-    startAgent(master);
+    for (const machine of [master, backup]) startAgent(machine);
     const web = { ...WEB, address: backup.address() };
     expect(await master.peer.try(web, 250)).toBe("silent");
     const rule =

@@ -127,7 +127,12 @@ async function copyStream(source: NatsConnection, target: NatsConnection, name: 
     // The source sends more chunks only as earlier ones are acknowledged.
     chunk.respond();
   }
-  if (source.isClosed()) throw new BusError("unreachable", "lost the connection to the source");
+  if (source.isClosed()) {
+    throw new BusError(
+      "unreachable",
+      `lost the connection to the source NATS server while copying ${name}`,
+    );
+  }
   const end = await target.request(restore.deliver_subject, "", { timeout: RESTORE_TIMEOUT_MS });
   if (!isSameState(state, readResponse(`restore of ${name}`, end).state)) {
     throw new CopyRefused(`the copy of ${name} differs from the source`);

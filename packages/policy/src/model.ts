@@ -175,7 +175,7 @@ export interface ConnectionTestSpec {
   readonly from: PartySpec;
   /** The destinations, which must be workloads. */
   readonly to: PartySpec;
-  /** All of these must pass; an empty list says that nothing may. */
+  /** All of these must be allowed. An empty list asserts that nothing is allowed. */
   readonly allowed?: readonly string[];
   /** None of these may pass. */
   readonly denied?: readonly string[];

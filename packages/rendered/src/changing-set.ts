@@ -12,7 +12,10 @@ const HEAD_BYTES = 2;
 export class ChangingSet {
   readonly #writer = new WireWriter();
   readonly #tag: number;
-  /** The strings in the buffer; empty if their offsets cannot be derived from their lengths. */
+  /**
+   * The list that the previous `write` encoded into `#bytes`. Empty if those bytes cannot be reused,
+   * because a string was long or not ASCII, or the buffer was released.
+   */
   #texts: readonly string[] = [];
   #bytes = new Uint8Array(0);
   #length = 0;

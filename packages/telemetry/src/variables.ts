@@ -31,7 +31,7 @@ export const TELEMETRY_VARIABLES: readonly TelemetryVariable[] = [
   variable("OTEL_BSP_SCHEDULE_DELAY", "5000", "milliseconds between exports of spans"),
   variable("OTEL_BSP_MAX_QUEUE_SIZE", "32768", "maximum queued spans; more are dropped"),
   variable("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "512", "maximum spans per export"),
-  variable("OTEL_BSP_EXPORT_TIMEOUT", "30000", "export timeout in milliseconds"),
+  variable("OTEL_BSP_EXPORT_TIMEOUT", "30000", "timeout of a span export, in milliseconds"),
   variable("OTEL_SERVICE_NAME", "ringwall-<service>", "service.name resource attribute"),
   variable(
     "OTEL_RESOURCE_ATTRIBUTES",

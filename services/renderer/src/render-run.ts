@@ -291,7 +291,8 @@ export class RenderRun {
     }
     // Accepting a state starts a new generation, which every partition must confirm with a batch.
     const isAccepted = inputs.generation !== this.#heads.inputs?.generation;
-    // Update heads and pending marks before waking any writer, so that no body precedes its mark.
+    // Update heads and pending marks before waking any writer, so that no enforced policy is
+    // published before the registry lists its workload as enforced.
     const touched = this.#heads.apply(changes, inputs);
     const oversized = this.#oversized.update(changes, this.#engine);
     let changed = 0;

@@ -97,7 +97,7 @@ export abstract class RecordingTable {
     await this.load(removeFlowTableScript(this.layout));
   }
 
-  /** Gives an earlier release's table the current rules and keeps its flows. Returns false if that is not possible. */
+  /** Updates the rules of an earlier release's table, keeping its flows. Returns false if it cannot. */
   protected async upgrade(_nowS: () => number): Promise<boolean> {
     return false;
   }

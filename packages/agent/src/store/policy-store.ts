@@ -1,7 +1,7 @@
 import type { BodyDigest } from "@ringwall/wire";
 import type { PolicyRecord } from "../record.ts";
 
-/** The policy that a host returns to unless it hears from a gateway first. */
+/** The policy that a host returns to unless a gateway reaches it first. */
 export interface PendingRollback {
   readonly to: PolicyRecord;
   /** The newest policy that may be rolled back. */

@@ -75,14 +75,15 @@ export class SetNames {
     }
   }
 
-  /** Describes the set of workloads with these ids. */
+  /** Returns the ids of these workloads with a selector that matches exactly them, if one exists. */
   ofWorkloads(ids: readonly string[]): SetName {
     const members = new Set(ids.flatMap((id) => this.#positions.get(id) ?? []));
     return this.#name(members, this.#sets);
   }
 
   /**
-   * Describes a set of source addresses. Workloads without addresses cannot call and are ignored.
+   * Returns these source addresses as workload ids where possible, with a selector that matches
+   * exactly them if one exists. Workloads without addresses cannot connect and are ignored.
    */
   ofAddresses(addresses: readonly string[]): SetName {
     const wanted = new Map<number, number>();

@@ -6,7 +6,7 @@ import { isV6 } from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY } from "../connections/bit-set.ts";
 import type { ConnectionEnd } from "./connection-end.ts";
 
-/** Connections of one IP version on ports that no rule of either end tells apart. */
+/** Connections of one IP version on ports that the rules of both ends treat alike. */
 export interface Path {
   readonly ipVersion: 4 | 6;
   readonly span: PortSpan;

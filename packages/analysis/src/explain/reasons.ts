@@ -2,7 +2,7 @@
 import type { EndReport } from "./connection-end.ts";
 import type { Denial, RuleVerdict } from "./explanation.ts";
 
-/** Says which rules allow a connection at one end. */
+/** Describes the rules that allow a connection at one end. */
 export function allowReason({ rules, passedBy }: EndReport): string {
   const [first] = rules;
   const rest = rules.length > 1 ? ` and ${rules.length - 1} more` : "";
@@ -10,7 +10,7 @@ export function allowReason({ rules, passedBy }: EndReport): string {
   return `allowed by ${by}${afterPass(passedBy)}`;
 }
 
-/** Says why one end denies a connection. */
+/** Explains why one end denies a connection. */
 export function denyReason({ deniedBy, passedBy, nearest }: EndReport): string {
   if (deniedBy?.rule !== undefined) {
     const { formerHolders = [] } = deniedBy.rule;
@@ -25,13 +25,13 @@ export function denyReason({ deniedBy, passedBy, nearest }: EndReport): string {
   return `${why}; nearest is ${describeRule(nearest)}: ${misses}`;
 }
 
-/** Says that a deny or pass rule matches an address through expired workloads. */
+/** Explains that a deny or pass rule matches an address through expired workloads. */
 export function formerHoldersText(ids: readonly string[]): string {
   const workloads = ids.length === 1 ? "workload" : "workloads";
   return `the address belonged to the expired ${workloads} ${ids.join(", ")}`;
 }
 
-/** Says which ordinary rulesets close a direction. */
+/** Names the ordinary rulesets that close a direction. */
 export function closedText({ end, closedBy = [] }: Denial): string {
   const [first] = closedBy;
   const who =

@@ -1,4 +1,4 @@
-/** Compares one authored rule with a connection, and says which of its parts do not match. */
+/** Compares one authored rule with a connection, and reports which of its parts do not match. */
 import { formatSelector, matches } from "@ringwall/labels";
 import type {
   AuthoredRule,

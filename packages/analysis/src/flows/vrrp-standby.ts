@@ -28,8 +28,8 @@ export interface StandbyAdvertisement {
 
 /**
  * Only the active VRRP router sends advertisements, so recorded flows show just one direction. For
- * each workload that heard a router, this returns the reverse: the workload sends, and the router
- * receives.
+ * each workload that received a router's advertisements, this returns the reverse: the workload
+ * sends, and the router receives.
  */
 export function standbyAdvertisements(
   inbound: FlowTable,
@@ -63,7 +63,7 @@ export function standbyAdvertisements(
       heard.add(`${routerId} ${family}`);
     }
   }
-  // A router that no workload is known to have heard must still be able to hear somebody.
+  // Even if no workload recorded a router's advertisements, the router must be able to receive some.
   for (const { id } of workloads) {
     for (const { source } of vrrpFlows(outbound, id, span)) {
       const family = familyOf(source.cidr);

@@ -75,7 +75,10 @@ async function move(session: Session, store: string, keys: string, options: Migr
     ...describe(streams, dryRun),
     ...(setAside === null
       ? []
-      : [`newer streams without a commit ${dryRun ? "would be" : "are"} kept in`, `  ${setAside}`]),
+      : [
+          `existing format 2 streams hold no configuration and ${dryRun ? "would be" : "were"} moved to`,
+          `  ${setAside}`,
+        ]),
   ]);
 }
 

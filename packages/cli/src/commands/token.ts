@@ -38,7 +38,7 @@ export function tokenCommand(context: CommandContext): Command {
         "has the token can join a host until the token is used up or expires.",
     )
     .option("--namespace <name>", "namespace whose services the hosts may serve")
-    .option("--labels <labels...>", "source labels of the workloads, key=value", [])
+    .option("--labels <labels...>", "key=value labels to give the workloads that join", [])
     .option("--id <id>", "single workload id; can take over an existing workload")
     .option("--ids <patterns...>", "workload ids; a pattern with * admits only new workloads", [])
     .addOption(

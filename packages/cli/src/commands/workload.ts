@@ -23,7 +23,7 @@ export function workloadCommand(context: CommandContext): Command {
         "are added.",
     )
     .argument("<id>", "workload id")
-    .argument("[labels...]", "source labels, key=value")
+    .argument("[labels...]", "key=value labels to register the workload with (source labels)")
     .option("--namespace <name>", "namespace whose services it may serve")
     .option("--key <key>", "public key of its agent, as shown by `ringwall get workloads`")
     .option("--replace", "replace all source labels of an existing workload")

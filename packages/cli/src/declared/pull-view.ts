@@ -108,7 +108,7 @@ function coverageLines({ taken, present, stock, manifestIs }: PullResult, paint:
     ...[...stock].map(([folder, files]) => {
       const way =
         manifestIs === "generated" ? `--leave-out ${folder}` : "leave_out in the manifest";
-      const text = `${count(files, "file")} came with the gateway (${folder}); ${way} excludes them`;
+      const text = `${count(files, "file")} came with the gateway (${folder}); exclude them with ${way}`;
       return paint.dim(text);
     }),
     `pulled ${taken.units} of ${count(present.units, "unit")} and ${taken.files} of ` +

@@ -7,7 +7,7 @@ import { formatClock } from "./parts/time.tsx";
 /** The data that is unavailable while each service is down. */
 const DATA_BY_SERVICE: Readonly<Record<string, string>> = {
   registrar: "the list of workloads",
-  renderer: "policies for new commits",
+  renderer: "policy updates after a commit or a workload change",
   "version-keeper": "configuration, commits and versions",
   "agent-gateway": "agent states and rollout progress",
 };

@@ -42,7 +42,7 @@ interface ManifestKeys {
   tag_providers?: string[];
   /** Tag providers that are never read or written. */
   exclude_tag_providers?: string[];
-  /** Tag providers that somebody else writes: treated as excluded. */
+  /** Tag providers managed outside this repo. They are treated as excluded. */
   read_only_tag_providers?: string[];
 }
 

@@ -6,7 +6,7 @@ import { lastOf, parentOf } from "../tree/path.ts";
 import { orderedTree, type Tree } from "../tree/tree.ts";
 
 /**
- * Gives pulled documents the file names that they have in the repo, such as `ruleset.yml`, and
+ * Renames pulled documents to their file names in the repo, such as `ruleset.yml`, and
  * keeps the encoding of those that have not changed. A pull after an apply then changes no file.
  */
 export function keepLocalForms(profile: Profile, pulled: Tree, local: Tree): Tree {

@@ -64,7 +64,7 @@ export function collect(tree: Tree, context: RenderContext): Collected {
   return { base: ordered(base), overlay: ordered(overlay), collides };
 }
 
-/** Gives a document its standard file name and encoding. Other files are never converted. */
+/** Converts a document to its standard file name and encoding. Other files are never converted. */
 function asStored(file: Source, { profile, findings }: RenderContext): Source {
   if (!isDocumentType(profile, file.path)) return file;
   const path = storedPath(profile, file.path);

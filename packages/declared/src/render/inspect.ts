@@ -25,7 +25,10 @@ export interface Inspection {
 const RESOURCE_FILE = "resource.json";
 const MARKER_FILE = "unary-resource.json";
 
-/** Parses every JSON file. Reports invalid JSON, secrets, and markers with a wrong file list. */
+/**
+ * Parses every JSON file. Reports invalid JSON, secrets, and each `unary-resource.json` of a tag
+ * folder whose file list differs from the files in that folder.
+ */
 export function inspect(sources: Sources, context: RenderContext): Inspection {
   const opaque: string[] = [];
   const resources = new Map<string, ResourceFile>();
@@ -106,7 +109,7 @@ function isTagPath(path: string, { profile }: RenderContext): boolean {
   return module === profile.tagModule && profile.tagTypes.includes(type ?? "");
 }
 
-/** Lists the names of the files directly in each folder, excluding marker files. */
+/** Lists the names of the files directly in each folder, except `unary-resource.json`. */
 function membersByFolder(sources: Sources): ReadonlyMap<string, readonly string[]> {
   const folders = new Map<string, string[]>();
   for (const path of sources.keys()) {

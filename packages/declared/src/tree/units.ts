@@ -8,7 +8,7 @@ const MARKERS: ReadonlySet<string> = new Set(["resource.json", "unary-resource.j
 export interface Unit {
   /** Path of the folder. */
   readonly key: string;
-  /** Its files, in byte order of their paths. */
+  /** The unit's files, in byte order of their paths. */
   readonly files: ReadonlyMap<string, Content>;
 }
 

@@ -62,7 +62,7 @@ function actionRank(action: RuleAction): number {
   return action === RuleAction.PASS ? 1 : 0;
 }
 
-/** True if a rule covers the direction, protocol and port, whoever the peer is. */
+/** True if a rule covers the direction, protocol and port, for any peer. */
 export function appliesTo(rule: DecisionRule, { direction, protocol, port }: Traffic): boolean {
   if (rule.direction !== direction) return false;
   if (rule.protocol === Protocol.ANY) return true;

@@ -52,7 +52,7 @@ export const GATEWAY_METRICS: readonly MetricDescription[] = [
   }),
   counter(
     "ringwall_witnesses_total",
-    "Enforcing hosts reported to the registrar because the registry lacked their mark",
+    "Reports to the registrar of enforcing hosts that the registry does not list as enforced",
     {
       result: ["told", "failed"],
     },

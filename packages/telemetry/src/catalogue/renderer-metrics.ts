@@ -22,7 +22,7 @@ export const RENDERER_METRICS: readonly MetricDescription[] = [
     "ringwall_render_lives_total",
     "Full reloads after a stream was recreated or rolled back",
   ),
-  counter("ringwall_mark_failures_total", "Failed requests to set or clear enforcement marks", {
+  counter("ringwall_mark_failures_total", "Failed requests to record which hosts are enforced", {
     reason: FAILURES,
   }),
   counter("ringwall_content_put_total", "Policy content objects stored"),

@@ -102,9 +102,14 @@ export class GatewayInbox {
       for (const [workload, session] of sessions) {
         if (table.get(workload) === undefined) {
           for (const key of logs.registry.keysOf(workload)) {
-            downs.requestReconnect({ key, workload }, session, "its gateway is gone", {
-              gatewayGone: true,
-            });
+            downs.requestReconnect(
+              { key, workload },
+              session,
+              "the session's gateway stopped responding",
+              {
+                gatewayGone: true,
+              },
+            );
           }
         }
       }

@@ -57,7 +57,7 @@ export class Logs {
   #knownInputs = new WeakSet<Inputs>();
   #isRereading = false;
   #config = new ConfigLog("ids");
-  /** Evidence that a commit once existed, which tells a lost store from a new one; empty if none. */
+  /** Evidence that a commit once existed, to distinguish a lost store from a new one. May be empty. */
   #commitEvidence = "";
 
   /** `environment` is the environment that this gateway is configured to serve. */

@@ -236,7 +236,7 @@ export class AgentInbox {
     const { context, traces, downs } = this.#deps;
     traces.dropped(session, dropped);
     if (applied !== undefined) traces.acked(session, applied);
-    // The agent keeps an unconfirmed policy only if it hears from a gateway in time, and the next
+    // The agent keeps an unconfirmed policy only if a gateway reaches it in time, and the next
     // regular pulse may be too late.
     if (applied?.rollbackAtMs !== undefined) downs.sendPulse(session, applied.head.version);
     for (const counter of counters) context.outbox.count(counter);

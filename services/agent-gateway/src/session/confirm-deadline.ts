@@ -3,7 +3,7 @@ import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Session } from "./session.ts";
 
-/** The minimum time that an agent gets to install a policy and hear from a gateway again. */
+/** The minimum time that an agent gets to install a policy and reach a gateway again. */
 const MIN_ROLLBACK_MS = 5000;
 
 /** Returns Down.rollback_after_ms. It is a duration, so the host's wall clock does not matter. */

@@ -43,7 +43,7 @@ export function markSnapshotSent(refusals: Refusals, digest: string): Refusals {
   }
 }
 
-/** Gives a parked body its retry back, because the host failed instead of refusing it. */
+/** Allows another retry of a parked body, because the host failed instead of refusing it. */
 export function markHostFailed(refusals: Refusals, digest: string): Refusals {
   return refusals.get(digest) === "parked" ? withRefusal(refusals, digest, "once") : refusals;
 }

@@ -145,7 +145,7 @@ export class SyncState {
     this.sent = push.head;
   }
 
-  /** Gives the chunked push the sequence number of its last chunk, which the agent acknowledges. */
+  /** Sets a chunked push's sequence number to that of its last chunk, which the agent acknowledges. */
   sentLastChunk(nowMs: number): void {
     this.pending = this.pending.map((push) =>
       push.seq === Number.POSITIVE_INFINITY ? { ...push, seq: this.seq, sentMs: nowMs } : push,

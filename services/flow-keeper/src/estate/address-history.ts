@@ -1,7 +1,7 @@
 import { packetCidr } from "@ringwall/addresses";
 import type { WorkloadRecord } from "@ringwall/wire";
 
-/** How long address history is kept. Pages from disconnected hosts can arrive this late. */
+/** How long address history is kept. Flows from a disconnected host can arrive this late. */
 const RETENTION_S = 14 * 86_400;
 
 /** Allowance for a workload that opens connections before its registration is stored. */

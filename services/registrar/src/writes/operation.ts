@@ -161,7 +161,8 @@ function withPresence(record: WorkloadRecord, lease: Presence): WorkloadRecord {
 }
 
 /**
- * Sets the enforced mark, unless the evidence is no newer than the existing mark. Evidence that
+ * Sets the workload's `enforced` mark, which records that its host enforces a policy as of a
+ * commit. Does nothing if the evidence is no newer than the existing mark. Evidence that
  * predates a weakening still sets it, together with its commit position, which renderers compare
  * with the weakening commit.
  */

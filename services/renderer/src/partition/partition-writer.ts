@@ -245,8 +245,8 @@ export class PartitionWriter {
   #mayEmit(position: Position, inputs: Inputs): boolean {
     const { registry, context } = this.#deps;
     if (position.inputs !== undefined && isBelow(inputs, position.inputs)) return false;
-    // An enforced body must cite a registry revision that includes its mark, so that a registry
-    // which lost the mark cannot pass for that revision.
+    // An enforced body must cite a registry revision that lists the workload as enforced, so
+    // that a registry which lost this record cannot be mistaken for that revision.
     if (inputs.registryRevision < BigInt(registry.markedAt(this.#partition))) return false;
     const full = position.emitted === undefined || this.#requestFullBatch;
     // A full batch would report a workload with an unreadable record as removed.

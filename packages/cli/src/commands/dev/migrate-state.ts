@@ -18,7 +18,9 @@ export async function migrateState(
     const { streams, setAside } = await migrateStore(options);
     return [
       `migrated ${streams.length} streams from store format 1`,
-      ...(setAside === null ? [] : [`streams without a commit were moved to ${setAside}`]),
+      ...(setAside === null
+        ? []
+        : [`existing format 2 streams hold no configuration and were moved to ${setAside}`]),
     ];
   } catch (error) {
     if (!(error instanceof StoreConflict)) throw error;

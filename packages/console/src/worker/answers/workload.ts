@@ -77,7 +77,7 @@ export async function workloadAnswer(
   };
 }
 
-/** Says who can reach a workload although no rule allows it. */
+/** Describes the traffic that can reach a workload although no rule allows it. */
 export function reachNote(
   picture: FleetView,
   { id, mode }: Pick<FleetMember, "id" | "mode">,
@@ -97,7 +97,7 @@ export function reachNote(
     : `Open to everyone (always-accept): ${open.join(", ")}. All other traffic is denied.`;
 }
 
-/** Says what a workload with outbound rules can send although they deny it. */
+/** Describes what a workload with outbound rules can send although they deny it. */
 export function sendNote(
   picture: FleetView,
   { id, mode }: Pick<FleetMember, "id" | "mode">,

@@ -8,7 +8,7 @@ import {
   protocolOf,
   recordedPort,
 } from "@ringwall/analysis";
-import { containsTraffic } from "@ringwall/policy/ports";
+import { containsTraffic } from "@ringwall/policy";
 import {
   type BrokenFlow,
   type CheckFlowsResponse,

@@ -1,6 +1,12 @@
 import type { Configuration, EffectiveWorkload, WorkloadSpec } from "@ringwall/policy";
-import { effectiveWorkloads, formatTargets } from "@ringwall/policy";
-import { type IcmpTypes, Protocol } from "@ringwall/wire";
+import { effectiveWorkloads } from "@ringwall/policy";
+import {
+  ICMP_TYPE_NAMES,
+  type IcmpTypes,
+  icmpTypesOfPorts,
+  Protocol,
+  parseIcmpType,
+} from "@ringwall/wire";
 import { isV6 } from "../connections/address-classes.ts";
 import { hasOutboundRules, UNKNOWN_ADDRESS } from "../connections/compared-fleet.ts";
 import { conclude } from "./conclude.ts";
@@ -154,7 +160,18 @@ function allowedTypes(paths: readonly Path[]): string | undefined {
   if (closed.length === 0) return undefined;
   const size = (some: readonly Path[]) =>
     some.reduce((sum, { span }) => sum + span.end - span.start + 1, 0);
-  const text = (some: readonly Path[]) =>
-    formatTargets(some.map(({ span }) => ({ protocol: Protocol.ICMP, ...span })));
-  return size(open) <= size(closed) ? `only ${text(open)}` : `except ${text(closed)}`;
+  const text = (some: readonly Path[]) => [...new Set(some.flatMap(typeNames))].join(", ");
+  return size(open) <= size(closed)
+    ? `only ICMP type ${text(open)}`
+    : `except ICMP type ${text(closed)}`;
+}
+
+/** Names a path's ICMP types as they are called in its IP version. */
+function typeNames({ span, ipVersion }: Path): string[] {
+  const key = ipVersion === 4 ? "icmpTypes" : "icmpv6Types";
+  return icmpTypesOfPorts([span])[key].map(
+    (type) =>
+      ICMP_TYPE_NAMES.find((name) => parseIcmpType(name)?.[key].includes(type)) ??
+      `v${ipVersion}-${type}`,
+  );
 }

@@ -96,7 +96,7 @@ export interface ConnectionExplanation {
   readonly inboundDeniedBy?: Denial;
   /** Present if the source is a workload with outbound rules. */
   readonly outbound?: OutboundExplanation;
-  /** For ICMP without a type: `only icmp/echo-request` or `except …`, if the type matters. */
+  /** For ICMP without a type: `only ICMP type echo-request` or `except …`, if the type matters. */
   readonly onlyTypes?: string;
   /** A human-readable sentence. */
   readonly reason: string;

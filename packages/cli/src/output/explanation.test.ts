@@ -146,7 +146,7 @@ describe("explain", () => {
       "ALLOWED  ops-1 → db-1 icmp  (db-1 is in enforced mode)
         ✓ db/sql: workloads *, 10.0.0.0/24 by icmp echo-request
           covers 10.0.0.4/32
-        only icmp/v4-8"
+        only ICMP type echo-request"
     `);
     expect(explain("ops-1", "db-1", "icmp/echo-request").by).toBe("rule");
     expect(explain("ops-1", "db-1", "icmp/timestamp-request").by).toBe("none");

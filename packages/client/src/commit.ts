@@ -97,7 +97,7 @@ async function checkFrozen(
     agents = await previewFrozenAgents(operator, change);
   } catch (error) {
     if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
-    const message = `agents were not checked for being too old: ${error.message}`;
+    const message = `could not check whether all agents support these rules: ${error.message}`;
     return { agents: {}, unchecked: [{ rule: "unchecked", message, warning: true }] };
   }
   if (!dryRun) confirmFrozen(agents, expectFrozen);
@@ -162,9 +162,13 @@ async function append(
     case "error":
       throw apiFailure("config.commit", result.value);
     case undefined:
-      throw new OperatorError("transport", "config.commit: the response has no known result", {
-        hint: "the control plane is newer than this CLI: update the CLI",
-      });
+      throw new OperatorError(
+        "transport",
+        "the control plane answered the commit with an unknown result",
+        {
+          hint: "the control plane is newer than this CLI: update the CLI",
+        },
+      );
   }
 }
 

@@ -44,5 +44,8 @@ export async function readConfigTree(
     commitId = answer.commit?.inputs?.commitId ?? commitId;
     after = `${last.layer}/${last.path}`;
   }
-  throw new OperatorError("transport", `the live tree exceeds ${PAGES_LIMIT} pages`);
+  throw new OperatorError(
+    "transport",
+    `the live configuration is too large to list (over ${PAGES_LIMIT} pages)`,
+  );
 }

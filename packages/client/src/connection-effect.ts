@@ -52,7 +52,7 @@ export function computeConnectionEffect(
   weakened?: readonly string[],
 ): ConnectionEffect {
   if (lost.length > 0) {
-    const what = `the store has lost ${count(lost.length, "file")} of the live tree`;
+    const what = `the control plane has lost ${count(lost.length, "file")} of the live configuration`;
     throw new OperatorError("refused", `${what}, so connection changes cannot be computed`, {
       lines: lost.slice(0, 10),
       hint: "apply the same documents again to restore the files",

@@ -127,7 +127,9 @@ function findUnservedReferences(
     for (const [at, { tags }] of spec.split.entries()) {
       if (!empty.has(tagsText(tags))) continue;
       const then =
-        empty.size === shares.length ? "calls are refused" : "the other splits get its share";
+        empty.size === shares.length
+          ? "calls are refused"
+          : "its traffic goes to the route's other splits";
       const message = `no endpoint has ${tagsText(tags)} now: ${then}`;
       ends.push({ unit, path: `split[${at}].tags`, rule: "split-unserved", message });
     }

@@ -96,7 +96,7 @@ export function frozenLines({ frozen, stillFrozen, maybeFrozen }: FrozenAgents):
     ids === undefined ? [] : [`${count(ids.length, "agent")} ${text}:`, `  ${formatIdList(ids)}`];
   return [
     ...entry(frozen, "too old for these rules, and frozen (no updates) until upgraded"),
-    ...entry(stillFrozen, "too old and already frozen, so this change will not arrive"),
+    ...entry(stillFrozen, "too old and already frozen (no updates); will miss this change"),
     ...entry(maybeFrozen, "of unknown version, frozen (no updates) if too old"),
   ];
 }

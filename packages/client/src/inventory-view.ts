@@ -41,7 +41,7 @@ export function originText(
 ): string {
   if (origin === undefined || origin.kind === "default") return "default";
   if (origin.kind === "registry") return source;
-  if (origin.kind === "kept") return "an earlier commit; none has weakened it since";
+  if (origin.kind === "kept") return "an earlier commit; no later commit relaxed the mode";
   const layer = effectiveFile(estate.tree, inventoryPath(origin.unit))?.layer ?? "core";
   return `inventory ${origin.unit} (${layer})`;
 }

@@ -23,7 +23,7 @@ export function findProgram(name: ProgramName): string {
   const file = join(INSTALLATION_ROOT, IS_CHECKOUT ? ENTRY_POINTS[name] : `${name}.mjs`);
   if (existsSync(file)) return file;
   throw new SetupError("refused", `${name} is not installed: ${file} does not exist`, {
-    hint: "the npm package `ringwall` and the container image have every program",
+    hint: "install the npm package `ringwall`, or use the container image",
   });
 }
 

@@ -32,7 +32,7 @@ export function createPerson(
   if (account === undefined) {
     throw new KeysError(
       "invalid-folder",
-      `the root keys have no control plane with prefix "${prefix}"`,
+      `the root keys were not created for the subject prefix "${prefix}"`,
     );
   }
   const { role, ...parts } = person;
@@ -48,7 +48,7 @@ export function withRevokedUser(root: Root, prefix: string, user: string, nowMs:
   if (plane === undefined) {
     throw new KeysError(
       "invalid-folder",
-      `the root keys have no control plane with prefix "${prefix}"`,
+      `the root keys were not created for the subject prefix "${prefix}"`,
     );
   }
   const { control } = plane;

@@ -178,7 +178,7 @@ export function roles(prefix: string) {
     },
     relay: {
       account: "agents",
-      is: "the gateway's side of the agents' account",
+      is: "the agent-gateway's login to the agents' NATS account",
       publish: [`${prefix}.agent.*.*.down`, `${prefix}.enrol.*.answer`],
       subscribe: [`${prefix}.agent.*.*.hello`, `${prefix}.agent.*.*.up.*`, `${prefix}.enrol.*.ask`],
     },

@@ -25,7 +25,7 @@ export function withRotatedKey(root: Root, prefix: string, role: RoleName, atOnc
   if (plane === undefined) {
     throw new KeysError(
       "invalid-folder",
-      `the root keys have no control plane with prefix "${prefix}"`,
+      `the root keys were not created for the subject prefix "${prefix}"`,
     );
   }
   const home = plane.agents.signers.some((signer) => signer.role === role) ? "agents" : "control";

@@ -63,7 +63,8 @@ export class AliasExpander {
       this.#expandMap(node);
     } else if (isSeq(node)) {
       // The tags `!!pairs` and `!!omap` put pairs into a list.
-      if (node.items.some(isPair)) throw new ExpansionError(node, "remove the tag of this list");
+      if (node.items.some(isPair))
+        throw new ExpansionError(node, "remove the tag (such as !!pairs) from this YAML list");
       node.items = node.items.map((item) => this.expand(item));
     }
     anchor.size = this.#size - start;

@@ -76,7 +76,7 @@ export class FileBackend implements EnforcementBackend {
     } catch (thrown) {
       throw new AgentError(
         "backend-unavailable",
-        `script can't be written to ${dirname(this.#options.path)}: ${String(thrown)}`,
+        `the nftables script can't be written to ${dirname(this.#options.path)}: ${String(thrown)}`,
         { cause: thrown },
       );
     }
@@ -110,7 +110,10 @@ export class FileBackend implements EnforcementBackend {
 
   #runChecker(script: string): ReturnType<NftChecker["check"]> {
     const { checker } = this.#options;
-    return checker?.check(script) ?? Promise.resolve({ unavailable: "no checker is configured" });
+    return (
+      checker?.check(script) ??
+      Promise.resolve({ unavailable: "no nftables syntax checker is configured" })
+    );
   }
 
   async #read(): Promise<string | undefined> {

@@ -180,7 +180,7 @@ export class AgentDriver {
       case "publish":
         // Treat a failed publish as a lost message, which the session detects by itself.
         this.#transport?.publish(effect.subject, effect.payload, effect.trace, (thrown) => {
-          this.#logError("a message could not be sent", thrown);
+          this.#logError("the agent could not send a message to NATS", thrown);
         });
         break;
       case "span":
@@ -204,12 +204,12 @@ export class AgentDriver {
           .then((outcome) => this.#step({ kind: "applied", outcome }));
         break;
       case "save-rollback":
-        this.#writeToStore("cannot store the pending rollback", () =>
+        this.#writeToStore("cannot save the rollback for an unconfirmed policy to disk", () =>
           store.saveRollback?.(effect.rollback),
         );
         break;
       case "clear-rollback":
-        this.#writeToStore("cannot remove the stored rollback", () =>
+        this.#writeToStore("cannot delete the saved policy rollback from disk", () =>
           store.clearRollback?.(effect.wasDone),
         );
         break;

@@ -169,7 +169,7 @@ describe("AgentHost", () => {
     });
     wire.failing = true;
     host.open([wire]);
-    expect(logged).toContain("a message could not be sent");
+    expect(logged).toContain("the agent could not send a message to NATS");
     wire.failing = false;
     const agent = host.get("web-1");
     expect(agent?.status.phase).toBe("dialling");

@@ -356,7 +356,7 @@ export class AgentSession {
     const fields = { workload: this.#env.workload, reason: directive.reason };
     switch (directive.kind) {
       case DirectiveKind.RECONNECT:
-        this.#log("info", "gateway requested a reconnect", fields);
+        this.#log("info", "the agent-gateway asked this agent to reconnect", fields);
         if (directive.gatewayGone) this.#attempt = 0;
         this.#dialLater(moment);
         break;
@@ -386,7 +386,13 @@ export class AgentSession {
     if (status !== AckStatus.APPLIED) {
       const fields = { workload: this.#env.workload, version: String(down.headVersion), detail };
       const refused = status === AckStatus.REFUSED;
-      this.#log("warn", refused ? "policy refused" : "push out of step", fields);
+      this.#log(
+        "warn",
+        refused
+          ? "policy refused"
+          : "policy update does not fit the agent's current state; not applied",
+        fields,
+      );
     }
     // An apply may outlive its session. The next Hello or Heartbeat then reports the result.
     if (this.#phase.kind === "open" && this.#phase.session === down.session) {

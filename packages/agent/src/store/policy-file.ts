@@ -66,11 +66,11 @@ export function decodePolicyFile(bytes: Uint8Array): ReadPolicy {
   if (!framed.ok) return framed;
   try {
     const message = unwrap(fromBinary(DownSchema, framed.payload));
-    if (message.body.case !== "snapshot") return { ok: false, why: "it holds no policy" };
+    if (message.body.case !== "snapshot") return { ok: false, why: "the file contains no policy" };
     const policy = canonical(message.body.value);
     const digest = bodyDigest(policy);
     if (digest !== digestToHex(message.digest)) {
-      return { ok: false, why: "its body does not match its digest" };
+      return { ok: false, why: "the policy in the file does not match its digest" };
     }
     const { workloadId, epoch, inputs } = message;
     return { ok: true, record: { workload: workloadId, epoch, digest, inputs, policy } };

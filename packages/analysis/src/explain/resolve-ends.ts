@@ -106,7 +106,7 @@ export function splitPrefix(
   const inside = [...named, ...selected].filter((cidr) => containsCidr(prefix, cidr));
   const parts = [...new Set([prefix, ...inside.map(packetCidr)])];
   if (parts.length > PARTS_MAX) {
-    const message = `rules split ${prefix} into ${parts.length} parts, but the limit is ${PARTS_MAX}; use a longer prefix`;
+    const message = `rules divide ${prefix} into ${parts.length} address ranges, but the limit is ${PARTS_MAX}; use a longer prefix`;
     throw new ExplainError("address", message);
   }
   // A prefix that the parts inside it cover completely has no address of its own.

@@ -58,7 +58,7 @@ export class SocketLink {
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
     }
     if (this.#link.state !== "open" || this.#socket === undefined) {
-      throw new OperatorError("transport", "the console process is unreachable");
+      throw new OperatorError("transport", "this page cannot reach the `ringwall console` process");
     }
   }
 

@@ -34,7 +34,9 @@ interface TargetKeys {
   exclude_tag_providers?: string[];
 }
 
-const anyText = uniqueStrings((text) => (text === "" ? "an element is empty" : undefined));
+const anyText = uniqueStrings((text) =>
+  text === "" ? "the list contains an empty string" : undefined,
+);
 
 const FIELDS: Fields<Required<TargetKeys>> = {
   schema_version: versionOne,
@@ -65,7 +67,7 @@ export function readTarget(text: string, path: string, environment: string): Tar
     new DeclaredError("target", `${path}: ${message}`, [{ path, code: "value-invalid", message }]);
   const { gateway } = read;
   if (read.schema_version === undefined) throw fail("the key schema_version is missing");
-  if (gateway === undefined) throw fail("the key gateway is missing");
+  if (gateway === undefined) throw fail('the required key "gateway" is missing');
   if (read.environment !== environment) {
     throw fail(`environment must be ${environment}, to match the file name`);
   }

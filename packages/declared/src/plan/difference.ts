@@ -12,8 +12,8 @@ export function firstDifference(
   live: Content | undefined,
   desired: Content | undefined,
 ): string {
-  if (live === undefined) return "the file is not live";
-  if (desired === undefined) return "the file is live only";
+  if (live === undefined) return "the file is missing from the live configuration";
+  if (desired === undefined) return "the file exists only in the live configuration";
   if (live.equals(desired)) return "the same";
   if (path.endsWith(".json")) {
     const left = readJsonFile(live);

@@ -45,14 +45,17 @@ export function readLedger(content: Content): Ledger {
   try {
     read = JSON.parse(content.text() ?? "");
   } catch {
-    throw new DeclaredError("ledger", "the ledger is not valid JSON");
+    throw new DeclaredError("ledger", "the ledger of applied files is not valid JSON");
   }
   if (typeof read !== "object" || read === null || Array.isArray(read)) {
-    throw new DeclaredError("ledger", "the ledger is not a JSON object");
+    throw new DeclaredError("ledger", "the ledger of applied files is not a JSON object");
   }
   const unknown = Object.keys(read).find((key) => !KEYS.some((known) => known === key));
   if (unknown !== undefined)
-    throw new DeclaredError("ledger", `the ledger has an unknown key "${unknown}"`);
+    throw new DeclaredError(
+      "ledger",
+      `the ledger of applied files has an unknown key "${unknown}"`,
+    );
   // Every member is checked below; a missing one is undefined.
   const { schema_version, gateway, mode, render_sha256, run_id, files } = read as Partial<
     Record<(typeof KEYS)[number], unknown>

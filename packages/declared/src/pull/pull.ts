@@ -88,7 +88,7 @@ export function pull(input: PullInput): PullResult {
       ? generateManifest(profile, input.live, input.excludeTagProviders, input.leaveOut)
       : undefined;
   const manifest = input.manifest ?? generated?.manifest;
-  if (manifest === undefined) throw new DeclaredError("manifest", "there is no manifest");
+  if (manifest === undefined) throw new DeclaredError("manifest", "the repo has no manifest file");
   const scope = inScope(input.live, { ...input, manifest });
   const skipped: SkippedUnit[] = [...(generated?.leftOut ?? [])].map(([path, reason]) => ({
     path,
@@ -142,8 +142,8 @@ function withoutRepeats(skipped: readonly SkippedUnit[]): SkippedUnit[] {
 }
 
 const LEFT_OUT = {
-  denied_type: "this type cannot be declared",
-  type_without_rule: "there is no rule for this type",
+  denied_type: "this resource type cannot be managed from a repo",
+  type_without_rule: "this resource type has no entry in the manifest's type_rules",
 } as const;
 
 interface Candidates extends KeptUnits {
@@ -174,7 +174,7 @@ function fixpoint(
   }
   throw new DeclaredError(
     "rounds",
-    `the pull did not converge within ${LIMITS.pullRounds} rounds; nothing was written`,
+    `the pulled files still differ from the live ones after ${LIMITS.pullRounds} attempts; nothing was written`,
   );
 }
 
@@ -234,7 +234,8 @@ function dropsOf(
     });
   }
   if (drops.size === 0) {
-    const message = "the live configuration can't be declared, and skipping units would not fix it";
+    const message =
+      "the live configuration can't be stored in a repo, even if resources are skipped";
     throw new DeclaredError("deploy_tree_invalid", message, findings);
   }
   for (const [key, drop] of drops) {

@@ -56,7 +56,9 @@ function compare(
     if (live.has(key)) continue;
     for (const owner of ownersOf(key, live)) {
       if (found.has(owner)) continue;
-      found.set(owner, { detail: `rendering it creates the unit ${key}, which is not live` });
+      found.set(owner, {
+        detail: `applying it would create ${key}, which the live configuration lacks`,
+      });
     }
   }
 }

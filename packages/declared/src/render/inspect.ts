@@ -132,7 +132,11 @@ function checkMarker(
   const files = member(root, "files");
   const listed = files?.kind === "array" ? files.elements.map(stringOf) : [undefined];
   if (listed.includes(undefined)) {
-    findings.add(source, "marker-files", "files must be a list of the members' names");
+    findings.add(
+      source,
+      "marker-files",
+      "the key files must list the names of this resource's files",
+    );
     return;
   }
   const names = new Set(listed);

@@ -15,7 +15,7 @@ export function checkInventory(units: readonly InventorySpec[], note: AddFinding
     const { workload } = unit;
     const owner = workload === undefined ? undefined : owners.get(workload);
     if (owner !== undefined) {
-      const message = `unit "${owner}" already configures workload ${workload}; merge the two units`;
+      const message = `inventory document "${owner}" already configures workload ${workload}; merge the two`;
       note(`${prefix}.workload`, "workload-duplicate", message);
     } else if (workload !== undefined) {
       owners.set(workload, unit.name);
@@ -29,7 +29,7 @@ function checkUnit(unit: InventorySpec, prefix: string, note: AddFinding): void 
     note(
       prefix,
       "inventory-shape",
-      "an inventory unit must set exactly one of workload and selector",
+      "an inventory document must set exactly one of workload and selector",
     );
   }
   if (unit.workload !== undefined && !isWorkloadId(unit.workload)) {

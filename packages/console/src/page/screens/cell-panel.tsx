@@ -35,7 +35,7 @@ export function CellPanel({ query, from, to }: CellPanelProps) {
     };
   }, []);
   return (
-    <aside class="panel" ref={panel} tabIndex={-1} aria-label="Rules of this cell">
+    <aside class="panel" ref={panel} tabIndex={-1} aria-label="Rules for the selected matrix cell">
       <button type="button" class="plain close" onClick={closePanel} aria-label="Close">
         ×
       </button>

@@ -204,7 +204,7 @@ function Routes({ services, routes }: RoutesProps) {
                   calls <strong>{service}</strong>{" "}
                   <span class="caption">
                     {address === "" ? "" : `at ${address}, `}
-                    {route === "" ? "via the implicit route" : `via route ${route}`}
+                    {route === "" ? "with no Route document applied" : `via route ${route}`}
                   </span>
                   {splits.map(({ tags, percent, endpoints }) => (
                     <span key={tags} class="split">

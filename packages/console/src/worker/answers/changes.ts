@@ -150,7 +150,7 @@ export async function readCommitRollout(
       state: stateName(status?.state ?? AgentState.OFFLINE),
       why:
         version === 0n
-          ? "its policy could not be rendered"
+          ? "the renderer could not compute this workload's policy"
           : status?.detail || "not acknowledged yet",
     })),
   };

@@ -38,7 +38,7 @@ export function compileRuleset(
   const layout = {
     hasInboundTiers: orderedRules.some((rule) => rule.direction === RuleDirection.INBOUND),
     hasOutbound: orderedRules.some((rule) => rule.direction === RuleDirection.OUTBOUND),
-    hasDenyRules: orderedRules.some((rule) => rule.action === RuleAction.DENY),
+    hasDenyOrPass: orderedRules.some((rule) => rule.action !== RuleAction.ALLOW),
   };
   const compiled = compileRuleChains(policyRules(policy), layout, former);
   const routes = routesOf(policy.outboundRoutes);
@@ -53,7 +53,7 @@ export function compileRuleset(
       ...fixedChains(policy.mode, layout, options),
       ...routes.chains,
     ],
-    hasDenyRules: layout.hasDenyRules,
+    hasDenyOrPass: layout.hasDenyOrPass,
     rules: compiled.rules,
     ruleIds: compiled.ruleIds,
   };

@@ -49,7 +49,7 @@ export function planIncrementalUpdate(
   const alike = compileRuleset(policy, options, { rules, keep });
   if (isSameStructure(from, alike)) {
     const update = updateMembers(from, alike);
-    if (update !== undefined || !alike.hasDenyRules) return update;
+    if (update !== undefined || !alike.hasDenyOrPass) return update;
   }
   // When rules change, a set whose elements also change gets a new name. A packet still traversing
   // the old chains then finds its address in the old set.
@@ -85,11 +85,11 @@ function updateMembers(from: Ruleset, to: Ruleset): IncrementalUpdate | undefine
 function updateRules(from: Ruleset, to: Ruleset): IncrementalUpdate | undefined {
   const changes = elementChanges(from, to);
   const members = countChanges(changes);
-  if (!to.hasDenyRules && isMostOf(members, to)) return undefined;
+  if (!to.hasDenyOrPass && isMostOf(members, to)) return undefined;
   const inPlace = changes.filter(({ isNew }) => !isNew);
   const created = changes.filter(({ isNew }) => isNew).map(({ set }) => set);
-  // A new interval set is briefly empty (see load-guard.ts), so it must exist before its deny rule.
-  const [early, late] = to.hasDenyRules ? [created, []] : [[], created];
+  // A new interval set is briefly empty (see load-guard.ts), so it must exist before its rule.
+  const [early, late] = to.hasDenyOrPass ? [created, []] : [[], created];
   const written = changedChains(from, to);
   const kept = new Set(from.flowSets.map(({ name }) => name));
   const main = [

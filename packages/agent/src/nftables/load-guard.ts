@@ -1,9 +1,9 @@
 /**
  * Keeps a full load from opening the host for a moment. Recent kernels publish the elements of
  * interval sets at the end of a commit, in the order of their declaration, after the new rules are
- * already in force (`nft_set_commit_update` in net/netfilter/nf_tables_api.c). Until then a deny rule
- * for a prefix matches no packet. The guard denies new connections until its own sets, which are
- * declared last and contain every address, have been published.
+ * already in force (`nft_set_commit_update` in net/netfilter/nf_tables_api.c). Until then a deny or
+ * pass rule for a prefix matches no packet. The guard denies new connections until its own sets,
+ * which are declared last and contain every address, have been published.
  */
 import type { AddressSet, PacketPath } from "./ruleset.ts";
 import { SetElements } from "./set-elements.ts";

@@ -116,6 +116,27 @@ describe("an incremental update with deny rules", () => {
   });
 });
 
+describe("a policy with a pass rule and no deny rule", () => {
+  // The default denies the passed prefix, so the allow rule must never be reached without it.
+  const passing = (prefix: string) =>
+    policy([
+      rule("skip/any", [INBOUND, ADMIN, 0, PASS], "any", [prefix]),
+      rule("ops/any", [INBOUND, ADMIN, 1, ALLOW], "any", ["10.9.0.1/32"]),
+    ]);
+
+  it("fills the new set of the pass rule before it switches to it", () => {
+    const from = compileRuleset(passing("10.9.0.0/24"), {});
+    const [first, second] =
+      planIncrementalUpdate(passing("10.9.0.0/16"), {}, from)?.transactions ?? [];
+    expect(first).toMatch(/^table inet ringwall \{\n {2}set r3_nets4 .*\n\}\n$/);
+    expect(second).toContain("@r3_nets4 counter return");
+  });
+
+  it("denies new connections until a full load is complete", () => {
+    expect(compileNftables(passing("10.9.0.0/24"), {})).toContain("!= @loaded4 goto denied_in");
+  });
+});
+
 describe("evaluateFlows with ordered rules", () => {
   const { ALLOWED, NOT_ALLOWED, UNSPECIFIED, ALWAYS_ACCEPTED } = FlowVerdict;
 

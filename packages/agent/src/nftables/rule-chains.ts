@@ -47,7 +47,7 @@ export interface PreviousCompilation {
 export interface Layout {
   readonly hasInboundTiers: boolean;
   readonly hasOutbound: boolean;
-  readonly hasDenyRules: boolean;
+  readonly hasDenyOrPass: boolean;
 }
 
 const NO_PREVIOUS: PreviousCompilation = { rules: new Map() };
@@ -58,10 +58,10 @@ const NO_PREVIOUS: PreviousCompilation = { rules: new Map() };
  */
 export function compileRuleChains(
   policyRules: readonly PolicyRule[],
-  { hasInboundTiers, hasOutbound, hasDenyRules }: Layout,
+  { hasInboundTiers, hasOutbound, hasDenyOrPass }: Layout,
   { rules: before, keep }: PreviousCompilation = NO_PREVIOUS,
 ): RuleChains {
-  const tiered = (path: PacketPath) => tieredPath(path, hasDenyRules ? loadGuardRules(path) : []);
+  const tiered = (path: PacketPath) => tieredPath(path, hasDenyOrPass ? loadGuardRules(path) : []);
   const input = hasInboundTiers ? tiered(PATHS.input) : flatPath(ALLOW_CHAIN);
   const published = hasInboundTiers ? tiered(PATHS.published) : flatPath(ALLOW_PUBLISHED_CHAIN);
   const output = tiered(PATHS.output);
@@ -100,7 +100,7 @@ export function compileRuleChains(
       }
     }
   }
-  if (hasDenyRules) addressSets.push(...LOAD_GUARD_SETS);
+  if (hasDenyOrPass) addressSets.push(...LOAD_GUARD_SETS);
   const paths = hasOutbound ? [input, published, output] : [input, published];
   return { chains: paths.flatMap((path) => path.chains()), addressSets, rules, ruleIds };
 }

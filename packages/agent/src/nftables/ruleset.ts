@@ -140,8 +140,8 @@ export interface Ruleset {
   readonly addressSets: readonly AddressSet[];
   readonly flowSets: readonly FlowSet[];
   readonly chains: readonly Chain[];
-  /** True if the policy has a deny rule, so that a peer missing from a set can gain access. */
-  readonly hasDenyRules: boolean;
+  /** True if the policy has a deny or pass rule, so that a peer missing from a set can gain access. */
+  readonly hasDenyOrPass: boolean;
   /** Policy rules by id. */
   readonly rules: ReadonlyMap<string, CompiledRule>;
   /** Maps each comment in the chains of policy rules to its rule id. */

@@ -115,14 +115,21 @@ export function agentExemptions({ ports }: AgentTraffic): readonly AlwaysAccept[
   return [...tcp.map((port) => ({ protocol: "tcp", port })), ...DNS];
 }
 
-/** Returns the nft matches for the agent's own traffic. */
+/**
+ * Returns the nft matches for the agent's own traffic. They apply after DNAT, so they also match the
+ * dialled port: the host may translate it, as for a published container port or a NodePort.
+ */
 export function agentTrafficMatches(agent: AgentTraffic): string[] {
   if (!Number.isInteger(agent.uid) || agent.uid < 0) {
     throw inexpressible(`user id ${agent.uid} is not valid`);
   }
-  return agentExemptions(agent)
-    .flatMap(exemptionMatches)
-    .map((match) => `meta skuid ${agent.uid} ${match}`);
+  const entries = agentExemptions(agent);
+  const translated = entries
+    .flatMap((entry) => dialledProtocolMatches(trafficOf(entry), "ip", "agent"))
+    .map((match) => `ct status dnat ${match}`);
+  return [...entries.flatMap(exemptionMatches), ...translated].map(
+    (match) => `meta skuid ${agent.uid} ${match}`,
+  );
 }
 
 /** Returns the chain that lets the agent's own traffic out. It is empty without an agent. */

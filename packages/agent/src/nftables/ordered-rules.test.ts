@@ -84,6 +84,12 @@ it("matches the port ranges of a deny rule without a set", () => {
   );
 });
 
+it("lets the agent reach NATS at a port that the host translates to another", () => {
+  expect(compileNftables(FULL, { agent: { uid: 990, ports: [30422] } })).toContain(
+    "meta skuid 990 ct status dnat meta l4proto 6 ct original proto-dst 30422 counter accept",
+  );
+});
+
 describe("an incremental update with deny rules", () => {
   const guardrail = (action: RuleAction, peers: string[]) =>
     rule("guard/any", [INBOUND, ADMIN, 0, action], "any", peers);

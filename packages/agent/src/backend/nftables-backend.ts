@@ -6,16 +6,9 @@ import { AgentError } from "../errors.ts";
 import { Semaphore } from "../host/semaphore.ts";
 import { type AgentTraffic, agentChain } from "../nftables/baseline.ts";
 import { findDifferences } from "../nftables/compare.ts";
-import { type CompileOptions, compileRuleset } from "../nftables/compile.ts";
-import { type IncrementalUpdate, planIncrementalUpdate } from "../nftables/incremental-update.ts";
+import type { CompileOptions } from "../nftables/compile.ts";
 import { namesFile } from "../nftables/names-file.ts";
-import {
-  type Chain,
-  countElements,
-  countRules,
-  isSameChain,
-  type Ruleset,
-} from "../nftables/ruleset.ts";
+import { type Chain, isSameChain, type Ruleset } from "../nftables/ruleset.ts";
 import {
   createOnlyScript,
   fullScript,
@@ -33,6 +26,7 @@ import type {
 } from "./backend.ts";
 import { DerivedFile } from "./derived-file.ts";
 import { FlowCutter } from "./flow-cutter.ts";
+import { type Installed, isLarge, LoadPlanner, type Plan } from "./load-planner.ts";
 import { NftLister } from "./nftables-lister.ts";
 import { NftMonitor } from "./nftables-monitor.ts";
 import { type NftResponse, NftSession } from "./nftables-session.ts";
@@ -59,8 +53,6 @@ export interface NftablesBackendOptions {
 
 /** Maximum elements per set in a script that is only checked. */
 const CHECK_SAMPLE = 128;
-/** The monitor is paused for loads with more set elements and rules than this. */
-const MONITORED_LOAD = 1000;
 /** Number of ruleset structures cached as already checked. */
 const CHECK_CACHE_SIZE = 4;
 const DETAIL_LIMIT = 1024;
@@ -70,22 +62,6 @@ export const NAMES_FILE = "names.hosts";
 
 /** File in the backend's directory that `nft -f` loads at boot, before the agent runs. */
 export const BOOT_FILE = "boot.nft";
-
-/** The ruleset that this backend loaded last, and its reference listing for drift checks. */
-interface Installed {
-  readonly ruleset: Ruleset;
-  readonly frame: ReferenceListing;
-}
-
-/** How a policy will be installed: by a full load or by an incremental update. */
-interface Plan {
-  readonly policy: Canonical<WorkloadPolicy>;
-  /** The state that the incremental update starts from. Undefined for a full load. */
-  readonly base: Installed | undefined;
-  readonly ruleset: Ruleset;
-  /** Undefined for a full load, whose script is generated at load time. */
-  readonly step: IncrementalUpdate | undefined;
-}
 
 /**
  * Enforces policies in the kernel, in the table `inet ringwall`. A transaction either updates the
@@ -97,6 +73,7 @@ export class NftablesBackend implements EnforcementBackend {
   readonly #checker: NftSession;
   readonly #loader: NftSession;
   readonly #lister: NftLister;
+  readonly #planner: LoadPlanner;
   readonly #classifier: RefusalClassifier;
   readonly #names: DerivedFile;
   readonly #boot: DerivedFile;
@@ -104,14 +81,12 @@ export class NftablesBackend implements EnforcementBackend {
   readonly #cutter: FlowCutter | undefined;
   /** Keeps `exemptAgent` from overlapping with the calls that plan or change the table. */
   readonly #mutex = new Semaphore(1);
-  #compile: CompileOptions;
   #monitor: NftMonitor | undefined;
   #installed: Installed | undefined;
-  #plan: Plan | undefined;
   #checked: readonly string[] = [];
 
   constructor(options: NftablesBackendOptions) {
-    this.#compile = options.compile;
+    this.#planner = new LoadPlanner(options.compile);
     this.#nft = options.nft ?? ["nft"];
     const { directory } = options;
     this.#checker = new NftSession({ command: this.#nft, directory, purpose: "check" });
@@ -141,9 +116,9 @@ export class NftablesBackend implements EnforcementBackend {
    */
   async check(policy: Canonical<WorkloadPolicy>): Promise<BackendResult> {
     return this.#exclusively(async () => {
-      const plan = this.#planIncremental(policy) ?? this.#planFullLoad(policy);
+      const plan = this.#planner.plan(policy, this.#installed);
       const result = await this.#checkStructure(plan);
-      this.#plan = result.ok ? plan : undefined;
+      this.#planner.remember(result.ok ? plan : undefined);
       return result;
     });
   }
@@ -154,7 +129,7 @@ export class NftablesBackend implements EnforcementBackend {
     isFirst = false,
   ): Promise<BackendResult> {
     return this.#exclusively(async () => {
-      const plan = this.#takePlan(policy, previous !== undefined);
+      const plan = this.#planner.take(policy, previous === undefined ? undefined : this.#installed);
       const checked = await this.#checkStructure(plan);
       if (!checked.ok) return checked;
       const result = await this.#load(plan, isFirst);
@@ -167,8 +142,7 @@ export class NftablesBackend implements EnforcementBackend {
 
   async exemptAgent(agent: AgentTraffic): Promise<void> {
     await this.#mutex.run(async () => {
-      this.#compile = { ...this.#compile, agent };
-      this.#plan = undefined;
+      this.#planner.exemptAgent(agent);
       await this.#replaceChain(agentChain(agent));
     });
   }
@@ -176,7 +150,7 @@ export class NftablesBackend implements EnforcementBackend {
   async persist(policy: Canonical<WorkloadPolicy>): Promise<void> {
     const known = this.#installed?.ruleset;
     const isKnown = known?.body === bodyDigest(policy);
-    await this.#boot.write(fullScript(isKnown ? known : compileRuleset(policy, this.#compile)));
+    await this.#boot.write(fullScript(isKnown ? known : this.#planner.compile(policy)));
     await this.#names.write(namesFile(policy.outboundRoutes));
   }
 
@@ -210,7 +184,7 @@ export class NftablesBackend implements EnforcementBackend {
    * installed.
    */
   async countersOf(policy: Canonical<WorkloadPolicy>): Promise<CounterReading | undefined> {
-    return readCounters(this.#lister, compileRuleset(policy, this.#compile));
+    return readCounters(this.#lister, this.#planner.compile(policy));
   }
 
   /**
@@ -231,7 +205,7 @@ export class NftablesBackend implements EnforcementBackend {
       if (this.#cutter?.isCutting === true) await this.#cutter.cut(expected);
       return { repaired: 0, detail: "" };
     }
-    const result = await this.#load(this.#planFullLoad(expected));
+    const result = await this.#load(this.#planner.planFullLoad(expected));
     if (!result.ok) {
       throw new AgentError("backend-unavailable", `drift can't be repaired: ${result.detail}`);
     }
@@ -299,29 +273,6 @@ export class NftablesBackend implements EnforcementBackend {
     this.#installed = { ruleset, frame };
   }
 
-  /** Returns the plan cached by `check` if it is still valid, or else a new plan. */
-  #takePlan(policy: Canonical<WorkloadPolicy>, mayStep: boolean): Plan {
-    const known = this.#plan;
-    this.#plan = undefined;
-    if (known?.policy === policy) {
-      const holds = known.base === undefined || (mayStep && known.base === this.#installed);
-      if (holds) return known;
-    }
-    return (mayStep ? this.#planIncremental(policy) : undefined) ?? this.#planFullLoad(policy);
-  }
-
-  #planFullLoad(policy: Canonical<WorkloadPolicy>): Plan {
-    const ruleset = compileRuleset(policy, this.#compile);
-    return { policy, base: undefined, ruleset, step: undefined };
-  }
-
-  #planIncremental(policy: Canonical<WorkloadPolicy>): Plan | undefined {
-    const base = this.#installed;
-    if (base === undefined) return undefined;
-    const step = planIncrementalUpdate(policy, this.#compile, base.ruleset);
-    return step === undefined ? undefined : { policy, base, ruleset: step.ruleset, step };
-  }
-
   async #checkStructure({ ruleset, base }: Plan): Promise<BackendResult> {
     const frame = base === undefined ? serializeStructure(ruleset) : undefined;
     if (frame === undefined || this.#checked.includes(frame)) return { ok: true, detail: "" };
@@ -342,7 +293,7 @@ export class NftablesBackend implements EnforcementBackend {
     let answer = await this.#run(plan, before, isFirst);
     if (!answer.ok && plan.step !== undefined) {
       // The live table is not what the update expected, so fall back to a full load.
-      done = this.#planFullLoad(plan.policy);
+      done = this.#planner.planFullLoad(plan.policy);
       answer = await this.#run(done, before);
     }
     if (!answer.ok) {
@@ -414,11 +365,6 @@ export class NftablesBackend implements EnforcementBackend {
     const loaded = await frame.read(() => Promise.resolve(live && { ruleset, frame: live.frame }));
     return findDifferences(ruleset, loaded?.frame, live);
   }
-}
-
-function isLarge({ ruleset, step }: Plan): boolean {
-  const size = step?.size ?? countElements(ruleset.addressSets) + countRules(ruleset.chains);
-  return size > MONITORED_LOAD;
 }
 
 function localInterfaceAddresses(): readonly string[] {

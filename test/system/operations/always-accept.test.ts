@@ -63,7 +63,7 @@ describe("verdicts that depend on agent reports", () => {
 
   it("a dry run says that a new rule changes nothing for an always-accept port", async () => {
     expect(await plane.must(["apply", "--dry-run", "-f", "-"], ruleset('"22"'))).toContain(
-      "open to everyone before and after (always-accept)\n  22/tcp on db-1\n",
+      "ports that stay open to everyone (always-accept)\n  22/tcp on db-1\n",
     );
   });
 

@@ -24,7 +24,7 @@ it("agent revoke names the hosts that still allow the workload, and --wait waits
     });
     const waited = await revoke("--wait=0.5");
     expect(waited.code).toBe(7);
-    expect(waited.stderr).toMatch(/db-1: \w+ \(its rules still list the address/);
+    expect(waited.stderr).toMatch(/db-1: \w+ \(this host's rules still list the revoked address/);
   } finally {
     plane.freeze("agent", false);
   }

@@ -99,11 +99,11 @@ describe("a control plane with --guard 7d", () => {
     expect(guarded).toMatchObject({ code: 3 });
     expect(guarded.stderr).toContain("the guard checks the last 7d; --since does not shorten that");
     const preview = await plane.must([...shorter, "--dry-run", "--override", "a new host"]);
-    expect(preview).toContain("safe: it denies nothing that was seen in 90 min");
+    expect(preview).toContain("safe: the change denies no flow seen in 90 min");
     expect(preview).toMatch(/^window: \S+ \d\d:\d\d to \S+ \d\d:\d\d UTC/m);
     await record();
     const safe = await plane.must(["mode", "db-1", "enforced"]);
-    expect(safe).toContain("safe: it denies nothing that was seen in 7 days");
+    expect(safe).toContain("safe: the change denies no flow seen in 7 days");
   });
 
   it("shows how often the connections that a plan closes were seen, also from a file", async () => {
@@ -119,7 +119,7 @@ describe("a control plane with --guard 7d", () => {
     expect(asked.stdout).toMatch(/closes 1\n.* tcp\/5432 {2}seen 1,204 times in 7 days, last /);
     expect(asked.stdout).toMatch(/not safe: .*\n {2}web-1 → db-1 {2}5432\/tcp {2}1,204 times/);
     const lastHour = await plane.ringwall([...plan, "--since", "1h"]);
-    expect(lastHour.stdout).toContain("not safe: it denies what was seen in 1 h");
+    expect(lastHour.stdout).toContain("not safe: the change denies flows seen in 1 h");
 
     const request = toBinary(ListFlowsRequestSchema, create(ListFlowsRequestSchema, {}));
     const answer = await bus.nc.request(bus.names.api("flow.list"), request);
@@ -131,7 +131,7 @@ describe("a control plane with --guard 7d", () => {
     await writeFile(recorded, toJsonString(FlowFileSchema, flows));
     const replayed = await plane.ringwall([...plan, "--recorded", recorded]);
     expect(replayed).toMatchObject({ code: 1 });
-    expect(replayed.stdout).toContain("not safe: it denies what was seen in 1 day");
+    expect(replayed.stdout).toContain("not safe: the change denies flows seen in 1 day");
 
     const quiet = records.map((each) => ({
       ...each,

@@ -29,7 +29,7 @@ export function acceptStateCommand(context: CommandContext): Command {
     .addOption(
       new Option(
         "--expect-regained <count>",
-        "number of hosts that may regain access (default: 0)",
+        "number of possibly revoked hosts that may regain access (default: 0)",
       ).argParser(readCount),
     )
     .addOption(authorOption())

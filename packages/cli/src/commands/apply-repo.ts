@@ -63,11 +63,11 @@ export interface ApplyRepoOptions extends Omit<RepoOptions, "repo">, GateOptions
 export function addApplyRepoOptions(command: Command): Command {
   return addGateOptions(
     command
-      .option("--repo <path>", "declared repo to apply as a whole")
+      .option("--repo <path>", "declared repo (configuration directory) to apply as a whole")
       .addOption(gatewayOption())
       .addOption(profileOption())
       .addOption(dataDirectoryOption())
-      .option("--base <path>", "last applied repo, used as the baseline for drift")
+      .option("--base <path>", "last applied repo, used to detect changes made outside it")
       .option("--diff", "with --repo, also show the diff, with secrets redacted")
       .addOption(undoOption()),
   );

@@ -59,7 +59,7 @@ const FOLLOW_UP_RULES = new Set(["service-unknown", "address-group-unknown", "in
 /** `ringwall apply`: commits documents, or a whole declared repo, as one commit. */
 export function applyCommand(context: CommandContext): Command {
   const command = new Command("apply")
-    .summary("commit YAML documents or a declared repo to the live tree")
+    .summary("commit YAML files or a declared repo to the live configuration")
     .description(
       "Commits Ruleset, Service, AddressGroup, TrafficRoute, Inventory and AlertSink " +
         "documents in one step.\nA directory is a declared repo (targets/ and gateways/) or any " +
@@ -70,7 +70,10 @@ export function applyCommand(context: CommandContext): Command {
     )
     .option("-f, --file <paths...>", "files, directories, or - for stdin")
     .addOption(
-      new Option("--layer <layer>", "layer for documents outside a declared repo")
+      new Option(
+        "--layer <layer>",
+        "configuration layer for plain YAML files; environment overrides core",
+      )
         .choices(["core", "environment"])
         .default("core"),
     )

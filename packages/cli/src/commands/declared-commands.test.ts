@@ -126,7 +126,7 @@ describe("declared commands", () => {
     );
     expect(await ringwall(...at("pull", "--yes"))).toBe(0);
     expect(await ringwall(...at("verify"))).toBe(6);
-    expect(stderr).toContain("`ringwall apply` with the same options writes the ledger");
+    expect(stderr).toContain("`ringwall apply` with the same options records the repo as applied");
   });
 
   it("pull requires --yes to replace a repo, and checks that before reading the live data", async () => {

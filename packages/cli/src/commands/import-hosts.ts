@@ -87,7 +87,7 @@ function addHostOptions(command: Command): Command {
     .option("--full-names", "keep the domain in workload ids, with - for each dot")
     .option("--skip-invalid", "import the other hosts if some entries cannot be used")
     .option("--apply", "register the hosts instead of printing documents")
-    .option("--replace", "with --apply, allow changing and removing source labels")
+    .option("--replace", "with --apply, allow changing or removing labels of registered hosts")
     .option("--no-addresses", "ignore the file's addresses, so that the agents report them");
 }
 

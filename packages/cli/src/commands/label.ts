@@ -129,11 +129,15 @@ function checkRemovals(
     const origin = labelOrigins[key];
     if (!Object.hasOwn(labels, key) || origin === undefined) return `${key} is not set`;
     return origin.kind === "inventory"
-      ? `${key}=${labels[key]} comes from inventory unit ${origin.unit}`
-      : `${key}=${labels[key]} comes from the workload's source`;
+      ? `${key}=${labels[key]} comes from inventory document ${origin.unit}`
+      : `${key}=${labels[key]} was set when the workload was registered`;
   });
-  throw new OperatorError("refused", `${id}'s own unit does not set ${foreign.join(", ")}`, {
-    lines,
-    hint: "set another value with key=value, or change it where it comes from",
-  });
+  throw new OperatorError(
+    "refused",
+    `${id}'s own inventory document does not set ${foreign.join(", ")}`,
+    {
+      lines,
+      hint: "set another value with key=value, or change it where it comes from",
+    },
+  );
 }

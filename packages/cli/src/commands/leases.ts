@@ -6,18 +6,18 @@ import { type CommandContext, type Session, withSession } from "../session.ts";
 /** `ringwall leases show|lift`. */
 export function leasesCommand(context: CommandContext): Command {
   const leases = new Command("leases")
-    .summary("inspect or lift a freeze of workload expiry")
+    .summary("inspect or resume the expiry of workloads without heartbeats")
     .description(
       "Manages workload leases. Expiry is frozen when too many heartbeats stop at once.",
     );
   leases
     .command("show")
-    .summary("show lease counts and frozen expiries")
+    .summary("count workload leases and show whose expiry is paused")
     .description("Counts workloads by lease, and shows which expiries are frozen.")
     .action((_options: unknown, command: Command) => withSession(context, command, show));
   leases
     .command("lift")
-    .summary("lift the freeze and let silent workloads expire")
+    .summary("resume expiry of workloads whose heartbeats stopped")
     .description(
       "Confirms that the workloads with frozen expiries are gone: they expire now and are no " +
         "longer peers. A workload that sends a heartbeat again is restored immediately.",

@@ -175,7 +175,7 @@ function formatMatrix(
     ...[...open, ...unfiltered].map((side) => {
       const { length } = side.members;
       const who = `${length - enforced(side)} of ${count(length, "workload")}`;
-      const effect = hasOutbound ? "their own rules deny nothing" : "all traffic passes";
+      const effect = hasOutbound ? "their agents block no traffic" : "all traffic passes";
       return paint.yellow(`${formatGroupName(side, by)}: ${who} not enforced, so ${effect}`);
     }),
   ];

@@ -132,8 +132,8 @@ function copyFailure(error: unknown): OperatorError {
   const denied = code === "denied" || /permissions violation/i.test(messageOf(error));
   return new OperatorError(denied ? "denied" : "transport", messageOf(error), {
     hint: denied
-      ? "you need the services' user on the source and an admin's --context"
-      : "the source is unchanged; run this command again to continue",
+      ? "you need the services' user on the old NATS and an admin's --context"
+      : "the old NATS cluster is unchanged; run this command again to continue",
   });
 }
 

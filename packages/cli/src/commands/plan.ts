@@ -69,7 +69,7 @@ export function planCommand(context: CommandContext): Command {
         "never touched.",
     );
   return addRepoOptions(command)
-    .option("--base <path>", "last applied repo, used as the baseline for drift")
+    .option("--base <path>", "last applied repo, used to detect changes made outside it")
     .option("--diff", "also show the diff, with secrets redacted")
     .option(
       "--flows",
@@ -265,7 +265,9 @@ export function formatPlanned(
     ...scopeLines(scope.notInScope, scope.excludedProviders, out.paint, reading.unread),
     ...(owned === 0
       ? []
-      : [`${owned} previously applied files are kept: their type or provider is out of scope`]),
+      : [
+          `${owned} previously applied files are kept: their resource type or tag provider is not managed`,
+        ]),
     `${countsText(plan)}; plan ${plan.planSha256}`,
   ];
 }

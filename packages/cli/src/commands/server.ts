@@ -39,7 +39,7 @@ export function serverCommand(context: CommandContext): Command {
       "--dir <directory>",
       `where to write (default: ${SERVER_DIRECTORY}; with --cluster, ./${CLUSTER_DIRECTORY})`,
     )
-    .option("--no-systemd", "write no units, and keep the store in the server's folder")
+    .option("--no-systemd", "write no systemd units; keep the NATS data in the server's folder")
     .action((options: InitOptions, command: Command) =>
       withSession(context, command, (session) => withKeyErrors(() => init(session, options))),
     );
@@ -57,7 +57,7 @@ async function init(session: Session, options: InitOptions): Promise<void> {
   if (options.systemd && directory === SERVER_DIRECTORY) {
     await requireEmpty(
       SYSTEM_STORE,
-      "new keys cannot open this store; restore its keys or move it",
+      "new keys cannot open this NATS data; restore its keys or move it",
     );
   }
   const systemd = options.systemd

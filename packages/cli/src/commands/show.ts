@@ -90,7 +90,7 @@ async function show(session: Session, name: string, options: ShowOptions): Promi
     `author  ${authorText(commit)}`,
     `time    ${timeText(time)}`,
     ...commit.message.split("\n").map((line, at) => `${at === 0 ? "message" : "       "} ${line}`),
-    ...(isApply ? ["this commit applied a declared tree, or restored one"] : []),
+    ...(isApply ? ["this commit applied a whole declared repo, or rolled back to one"] : []),
     "",
     ...files.map(({ path, change: what }) => `${signs[what]} ${path}`),
     ...(files.length === 0 ? ["no file changed"] : []),

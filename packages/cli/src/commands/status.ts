@@ -194,7 +194,7 @@ function formatStatus(
   }
   const modes =
     kept === undefined
-      ? ["unknown: the registry or the tree can't be read"]
+      ? ["unknown: the workloads or the configuration can't be read"]
       : keptEnforcedLines(kept);
   lines.push(...modes.map((line) => `modes          ${line}`));
   if (head === null) lines.push("", ...nextSteps(heldReason !== "", counts.length > 0));

@@ -29,14 +29,14 @@ const EXIT_TEST_FAILED = 1;
 /** `ringwall test`: runs the connection tests of the live tree or a declared repo. */
 export function testCommand(context: CommandContext): Command {
   return new Command("test")
-    .summary("run the connection tests of the live tree or a repo")
+    .summary("run the connection tests of the live configuration or a repo")
     .description(
       "Runs a tree's ConnectionTests documents against the current workloads, as if all of " +
         "them were enforced, and names the rule behind each failure. Always-accept and " +
         "always-send ports count as open.\nExits with 1 if a test fails. A test that matches no workload " +
         "fails.",
     )
-    .option("--repo <path>", "declared repo to test (default: the live tree)")
+    .option("--repo <path>", "declared repo to test (default: the live configuration)")
     .option("--gateway <name>", "folder under gateways/ (default: the target's gateway)")
     .addOption(estateOption())
     .action((options: TestOptions, command: Command) =>
@@ -58,7 +58,7 @@ async function test(session: Session, { repo, ...options }: TestOptions): Promis
     ...findingLines(failed, session.out.paint),
     ...(unknown.length === 0 ? [] : [session.out.paint.yellow(unknownPortsText(unknown))]),
     tests === 0
-      ? "the tree has no tests; add a document of kind ConnectionTests"
+      ? "the configuration has no tests; add a document of kind ConnectionTests"
       : failed.length === 0
         ? `${count(tests, "test")}: all passed`
         : `${count(tests, "test")}, findings: ${failed.length}`,

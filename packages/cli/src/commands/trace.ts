@@ -28,7 +28,7 @@ export function traceCommand(context: CommandContext): Command {
         "the agents. Timestamps come from the streams and the gateways, so there is no tracing " +
         "to enable.",
     )
-    .argument("[commit]", "number or id; the head by default")
+    .argument("[commit]", "commit number or id (default: the latest commit)")
     .option("--all", "list every workload, not only the first fifty")
     .action((name: string | undefined, options: { all?: boolean }, command: Command) =>
       withSession(context, command, (session) => trace(session, name, options.all === true)),

@@ -40,7 +40,7 @@ export function verifyCommand(context: CommandContext): Command {
           {
             hint:
               reading.ledger === undefined || !plan.hasChanges
-                ? "`ringwall apply` with the same options writes the ledger"
+                ? "`ringwall apply` with the same options records the repo as applied"
                 : "`ringwall plan --diff` shows the differences",
             lines: problems,
             data: document,
@@ -61,14 +61,17 @@ function findMismatches({ repo, reading, plan, ownedOutOfScope }: PlanResult): s
     return [`${key} is ${status}: ${places.join(", ")}`];
   });
   const { ledger } = reading;
-  if (ledger === undefined) return [...problems, "there is no ledger: nothing was applied yet"];
+  if (ledger === undefined)
+    return [...problems, "there is no ledger (list of applied files): nothing was applied yet"];
   if (problems.length > 0) return problems;
   if (ledger.renderSha256 !== repo.rendered.renderSha256) {
-    problems.push(`the ledger records render ${ledger.renderSha256}`);
+    problems.push(`the last apply had different content, with digest ${ledger.renderSha256}`);
   }
   const owned = new Set([...plan.owned, ...ownedOutOfScope]);
   const listed = new Set(ledger.files);
-  for (const path of owned) if (!listed.has(path)) problems.push(`${path} is not in the ledger`);
-  for (const path of listed) if (!owned.has(path)) problems.push(`${path} is in the ledger only`);
+  for (const path of owned)
+    if (!listed.has(path)) problems.push(`${path} is not in the ledger (list of applied files)`);
+  for (const path of listed)
+    if (!owned.has(path)) problems.push(`${path} was applied earlier, but is not in the repo`);
   return problems;
 }

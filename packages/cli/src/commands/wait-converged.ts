@@ -78,9 +78,9 @@ function notConvergedError(
 }
 
 function formatProgress(state: ConvergenceResponse | undefined): string {
-  if (state === undefined) return "no progress was reported";
+  if (state === undefined) return "the control plane reported no rollout progress";
   if (state.heldReason !== "") return `the control plane is held: ${state.heldReason}`;
   return state.rendered
     ? `${state.acked} of ${count(state.agents, "affected workload")} acknowledged it`
-    : "rendering is not finished";
+    : "the hosts' policies are still being computed";
 }

@@ -20,7 +20,7 @@ interface WatchOptions {
 /** `ringwall watch`. */
 export function watchCommand(context: CommandContext): Command {
   return new Command("watch")
-    .summary("stream policy versions and acknowledgements")
+    .summary("watch new policies reach the agents, live")
     .description(
       "Prints each new policy version with its changes, and each agent's acknowledgement, " +
         "until you press Ctrl-C.",

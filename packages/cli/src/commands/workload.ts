@@ -23,10 +23,10 @@ export function workloadCommand(context: CommandContext): Command {
         "are added.",
     )
     .argument("<id>", "workload id")
-    .argument("[labels...]", "key=value labels to register the workload with (source labels)")
-    .option("--namespace <name>", "namespace whose services it may serve")
+    .argument("[labels...]", "key=value labels to register the workload with")
+    .option("--namespace <name>", "namespace whose services the workload may serve")
     .option("--key <key>", "public key of its agent, as shown by `ringwall get workloads`")
-    .option("--replace", "replace all source labels of an existing workload")
+    .option("--replace", "replace all labels that the workload was registered with")
     .action((id: string, labels: string[], options: AdmitOptions, command: Command) =>
       withSession(context, command, (session) => admit(session, id, labels, options)),
     );

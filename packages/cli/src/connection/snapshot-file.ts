@@ -123,7 +123,7 @@ export class SnapshotOperator implements Operator {
 
   // biome-ignore lint/correctness/useYield: a snapshot has no updates
   async *follow(): AsyncGenerator<never, void, void> {
-    throw new OperatorError("usage", "watching needs a control plane, not a file");
+    throw new OperatorError("usage", "watching needs a control plane, not a file (--estate)");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {}
@@ -146,7 +146,12 @@ export class SnapshotOperator implements Operator {
         const { sha256: digest } = body as GetBlobRequest;
         const data = this.#blobs.get(toHex(digest));
         return data === undefined
-          ? { error: { code: "not_found", message: `the snapshot has no blob ${toHex(digest)}` } }
+          ? {
+              error: {
+                code: "not_found",
+                message: `the fleet snapshot has no configuration file with digest ${toHex(digest)}`,
+              },
+            }
           : { count: 1, data };
       }
       case "config.commits":

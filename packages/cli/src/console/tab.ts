@@ -100,7 +100,10 @@ export class Tab {
     if (asked === undefined)
       throw new OperatorError("invalid", `the request is not a valid ${schema.typeName}`);
     if (this.#streams.size >= MAX_STREAMS || this.#streams.has(call)) {
-      throw new OperatorError("refused", `a tab can follow at most ${MAX_STREAMS} streams`);
+      throw new OperatorError(
+        "refused",
+        `a console tab can follow at most ${MAX_STREAMS} streams of live updates`,
+      );
     }
     const ending = new AbortController();
     this.#streams.set(call, ending);

@@ -33,7 +33,10 @@ export function gatewayOption(): Option {
 
 /** `--profile`. */
 export function profileOption(): Option {
-  return new Option("--profile <name>", "type of the live system")
+  return new Option(
+    "--profile <name>",
+    "kind of system to configure: Ringwall or an Ignition gateway",
+  )
     .choices([...PROFILES.keys()])
     .default("ringwall");
 }
@@ -55,7 +58,7 @@ export function addGateOptions(command: Command): Command {
 export function undoOption(): Option {
   return new Option(
     "--undo <commits...>",
-    "numbers of commits that this checkout does not contain and that may be undone",
+    "numbers of live commits that your Git checkout lacks and that may be undone",
   );
 }
 

@@ -177,7 +177,9 @@ export function driftLines(
   const lines = [
     paint.yellow(`changed live since the last apply: ${count(plan.drift.length, "file")}`),
     ...plan.drift.map(({ path, overwritten }) => {
-      const effect = overwritten ? "applying would replace or delete it" : "applying leaves it";
+      const effect = overwritten
+        ? "applying would replace or delete this file"
+        : "applying leaves it";
       return `    ${path}  ${paint.dim(`(${effect})`)}`;
     }),
   ];

@@ -58,7 +58,11 @@ async function checkLatency(bus: Bus): Promise<Check> {
   const rttMs = Math.min(await bus.nc.rtt(), await bus.nc.rtt());
   const found = `${rttMs.toFixed(1)} ms round trip`;
   return rttMs > SLOW_MS
-    ? warn("distance to NATS", found, "each change crosses the bus five times; run services closer")
+    ? warn(
+        "distance to NATS",
+        found,
+        "run the services closer to NATS: each change crosses it five times",
+      )
     : ok("distance to NATS", found);
 }
 
@@ -74,14 +78,18 @@ async function checkClockSkew(bus: Bus): Promise<Check> {
     );
     const answeredMs = Date.now();
     const serverMs = Date.parse(readTimestamp(answer.json()) ?? "");
-    if (Number.isNaN(serverMs)) return ok(subject, "the server does not report its time");
+    if (Number.isNaN(serverMs)) return ok(subject, "the NATS server does not report its time");
     const skewMs = Math.abs(serverMs - (askedMs + answeredMs) / 2);
-    const found = `${Math.round(skewMs)} ms from the server's`;
+    const found = `${Math.round(skewMs)} ms from the NATS server's clock`;
     if (skewMs < SKEW_WARN_MS) return ok(subject, found);
-    const todo = "synchronise both with NTP: trace and convergence times are off by this amount";
+    const todo = "synchronise both clocks with NTP: reported rollout times are off by this amount";
     return skewMs < SKEW_FAIL_MS ? warn(subject, found, todo) : fail(subject, found, todo);
   } catch (error) {
-    return warn(subject, messageOf(error), "the clock could not be compared with the server's");
+    return warn(
+      subject,
+      messageOf(error),
+      "this host's clock could not be compared with the NATS server's",
+    );
   }
 }
 
@@ -98,7 +106,7 @@ async function checkDurability(monitorUrl: string | undefined): Promise<Check> {
   }
   const warning = await syncWarning(monitorUrl);
   return warning === undefined
-    ? ok(subject, "every write is synced")
+    ? ok(subject, "NATS syncs every write to disk")
     : warn(subject, warning, "set sync_interval: always in the server's jetstream block");
 }
 
@@ -109,7 +117,7 @@ async function checkStorage(bus: Bus, monitorUrl: string | undefined): Promise<C
     if (use === undefined) return ok(subject, "no storage limit is visible to this client");
     const { what, share, usedBytes, limitBytes } = use;
     const found = `${mib(usedBytes)} of ${mib(limitBytes)} MiB of ${what} are used`;
-    const todo = "raise its limit: a full store rejects all changes";
+    const todo = "raise the NATS storage limit: a full store rejects all changes";
     return share < STORE_WARN_RATIO ? ok(subject, found) : warn(subject, found, todo);
   } catch (error) {
     return warn(subject, messageOf(error), "`ringwall status` shows whether NATS is reachable");

@@ -60,10 +60,14 @@ function checkService(name: string, services: readonly ServiceStatusResponse[]):
   const [first] = unready;
   if (instances.length === 0) return fail(name, "no instance answers", `start the ${name}`);
   if (first !== undefined && unready.length === instances.length) {
-    return fail(name, first.reason, "see its /readyz endpoint and its log");
+    return fail(name, first.reason, "see the service's /readyz endpoint and its log");
   }
   if (first !== undefined) {
-    return warn(name, `${first.instance}: ${first.reason}`, "the other instances serve meanwhile");
+    return warn(
+      name,
+      `${first.instance}: ${first.reason}`,
+      "the service's other instances handle requests meanwhile",
+    );
   }
   return instances.length === 1
     ? warn(name, "1 instance", "run two instances, so that the service survives a host failure")
@@ -73,7 +77,7 @@ function checkService(name: string, services: readonly ServiceStatusResponse[]):
 function checkFlowKeeper(services: readonly ServiceStatusResponse[]): Check {
   return services.some((each) => each.service === FLOW_KEEPER)
     ? checkService(FLOW_KEEPER, services)
-    : warn(FLOW_KEEPER, "no instance answers", "start it to record flows");
+    : warn(FLOW_KEEPER, "no instance answers", "start the flow-keeper to record flows");
 }
 
 function checkEnvironments(
@@ -112,7 +116,11 @@ async function checkVersions({ bus }: BusOperator, own: string): Promise<Check> 
   const others = [...found].filter((version) => version !== own).sort();
   return others.length === 0
     ? ok(subject, own)
-    : warn(subject, `CLI ${own}, services ${others.join(", ")}`, "update the older one");
+    : warn(
+        subject,
+        `CLI ${own}, services ${others.join(", ")}`,
+        "update the CLI or the services, whichever is older",
+      );
 }
 
 async function checkConfiguration(operator: BusOperator): Promise<readonly Check[]> {
@@ -145,6 +153,8 @@ async function checkAgents(operator: BusOperator): Promise<readonly Check[]> {
   const copied = "DEGRADED" in counts ? copiedLines(await listCopiedHosts(operator)) : [];
   return [
     bad ? warn("agents", found, "ringwall get workloads shows the reasons") : ok("agents", found),
-    ...copied.map((line) => warn("copied", line, "stop the copy, or join it under its own id")),
+    ...copied.map((line) =>
+      warn("copied", line, "stop the agent on the cloned host, or join it under its own id"),
+    ),
   ];
 }

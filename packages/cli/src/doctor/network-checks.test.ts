@@ -11,5 +11,5 @@ it.each([
 });
 
 it("doctor says that an agent turns connection tracking on where it is not loaded", () => {
-  expect(conntrackCheck(undefined).found).toContain("an agent turns it on");
+  expect(conntrackCheck(undefined).found).toContain("the agent turns on connection tracking");
 });

@@ -25,7 +25,8 @@ interface Link {
 /** Reports how full the connection tracking table is. */
 export function conntrackCheck(usage: ConntrackUsage | undefined): Check {
   const subject = "conntrack table";
-  if (usage === undefined) return ok(subject, "not loaded; an agent turns it on in every mode");
+  if (usage === undefined)
+    return ok(subject, "not loaded; the agent turns on connection tracking in every mode");
   const { entries, limit } = usage;
   if (limit === 0) return ok(subject, `${entries} entries, no limit`);
   const percent = Math.floor((entries * 100) / limit);
@@ -45,7 +46,7 @@ export function addressCheck(environment: Readonly<Record<string, string | undef
   if (links === undefined) {
     return warn(
       subject,
-      "ip is missing or failed: address changes take up to 10 s",
+      "`ip` is missing or failed: noticing a new address takes up to 10 s",
       "install the package iproute2 (iproute on Fedora and RHEL)",
     );
   }
@@ -59,7 +60,7 @@ export function addressCheck(environment: Readonly<Record<string, string | undef
         .map(({ local }) => `${local} (${ifname})`),
     );
   return claimed.length === 0
-    ? ok(subject, "this host claims no container bridge address")
+    ? ok(subject, "this host reports no container bridge address as its own")
     : warn(
         subject,
         `container bridges claimed: ${claimed.join(", ")}`,

@@ -19,7 +19,7 @@ export function checkServerVersion(version: string, place: string): Check {
     major > than[0] || (major === than[0] && minor > than[1]);
   const names = SAFE.map((each) => each.join(".")).join(", ");
   if (!isLater([OLDEST[0], OLDEST[1] - 1])) {
-    return fail(subject, version, `it is too old: update it to one of ${names}, or newer`);
+    return fail(subject, version, `nats-server is too old: update it to one of ${names}, or newer`);
   }
   const last = SAFE[SAFE.length - 1] ?? SAFE[0];
   const line = SAFE.find((each) => each[0] === major && each[1] === minor);

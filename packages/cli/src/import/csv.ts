@@ -65,7 +65,10 @@ export function readCsvHosts(file: string, text: string, columns: CsvColumns): H
     if (cells.map(normalizeTitle).join() === repeatedHeader) {
       findings.push(warningAt(at, "row", "", "skipped: repeats the header"));
     } else if (cells.length < width || lastFilled(cells) >= width) {
-      const advice = cells.length < width ? "add the empty ones" : "quote cells with a delimiter";
+      const advice =
+        cells.length < width
+          ? "add the missing cells, even if empty"
+          : "quote cells with a delimiter";
       const message = `the header has ${width} cells, this row ${cells.length}; ${advice}`;
       findings.push(errorAt(at, "row", name, message));
     } else {

@@ -108,7 +108,14 @@ function validateHost(
     if (!isReadableAddress(address)) {
       errors.push(errorAt(entry, "address", name, `"${address}" is not an IP address`));
     } else if (usableAddresses([address]).length === 0) {
-      findings.push(warningAt(entry, "address", name, `ignored ${address}: no peer can use it`));
+      findings.push(
+        warningAt(
+          entry,
+          "address",
+          name,
+          `ignored ${address}: other hosts cannot connect to this address`,
+        ),
+      );
     }
   }
   for (const error of errors) findings.push(error);

@@ -87,7 +87,7 @@ function planWrite(
   // A report replaces the whole record, so it would erase services and an agent's own addresses.
   const hasOtherSource = existing.source === WorkloadSource.AGENT || existing.rows.length > 0;
   if (hasOtherSource && unknown.length > 0) {
-    const message = `ignored ${unknown.join(" ")}: an agent or another source sets its addresses`;
+    const message = `ignored ${unknown.join(" ")}: an agent or another import sets this host's addresses`;
     findings.push(warningAt(host, "address", host.id, message));
   }
   const setsAddresses = differs && host.addresses.length > 0 && !hasOtherSource;

@@ -103,7 +103,7 @@ export async function isDeclaredRepo(directory: string): Promise<boolean> {
 async function gatewayOf(directory: string, environment: string): Promise<string> {
   const target = await asOperatorError("", () => readRepoTarget(directory, environment));
   if (target !== undefined) return target.gateway;
-  const hint = `write one that names a gateway for ${environment}, or apply the files themselves`;
+  const hint = `write a target file that names a gateway for ${environment}, or apply the files themselves`;
   throw await missingTargetError(directory, environment, hint);
 }
 
@@ -159,7 +159,7 @@ export async function filesOf(
       continue;
     }
     const bytes = await readInput(file);
-    if (needsKind && isOtherJson(file, bytes)) skip(file, 'it has no key "kind"');
+    if (needsKind && isOtherJson(file, bytes)) skip(file, 'the file has no key "kind"');
     else found.push({ file, bytes });
   }
   for (const [file, reason] of skipped) {

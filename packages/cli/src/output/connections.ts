@@ -33,8 +33,8 @@ import type { Paint } from "./paint.ts";
 const LINES_SHOWN = 20;
 const NAMES_SHOWN = 3;
 const NO_CHANGES = { opens: [], closes: [] };
-const ALWAYS_SEND_TITLE = "let out before and after (always-send)";
-const ALWAYS_ACCEPT_TITLE = "open to everyone before and after (always-accept)";
+const ALWAYS_SEND_TITLE = "outbound traffic that stays allowed (always-send)";
+const ALWAYS_ACCEPT_TITLE = "ports that stay open to everyone (always-accept)";
 
 /**
  * Formats the connections that a change opens and closes, most severe first, 20 of each unless

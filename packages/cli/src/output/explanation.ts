@@ -60,7 +60,9 @@ export function formatExplanation(paint: Paint, document: ExplainedConnection): 
     ...nearestLines(paint, outbound.nearest),
   ];
   const lines = [
-    ...(by === "mode" ? ["it passes only because the end that denies it is not enforced"] : []),
+    ...(by === "mode"
+      ? ["the connection passes only because the host that denies it is not enforced"]
+      : []),
     `outbound from ${outbound.workload} (${paintMode(outbound.mode, paint)} mode)`,
     ...indent(sending),
   ];
@@ -94,7 +96,7 @@ function inboundLines(
     ...ruleLines(paint, { ...document, deniedBy: inboundDeniedBy }),
     ...notes,
     ...(uncovered.length === 0 ? [] : [paint.yellow(`not from ${uncovered.join(", ")}`)]),
-    ...(addresses.length === 0 ? [`${from} has no address that could be a peer`] : []),
+    ...(addresses.length === 0 ? [`${from} has no address that a rule could match`] : []),
     ...nearestLines(paint, nearest),
   ];
 }

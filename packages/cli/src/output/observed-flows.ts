@@ -41,7 +41,7 @@ export function verdictLines(
     ...(ephemeral.length === 0
       ? []
       : [
-          "not counted: one-off flows to past ephemeral ports",
+          "not counted: one-off flows to temporary (ephemeral) ports",
           ...listed(ephemeral, ephemeral.length),
         ]),
     ...windowLines(effect),
@@ -69,10 +69,10 @@ function reasonLines(
   const gaps = answer.missing.map(({ workload, reason }) => `${workload}: ${reason}`);
   switch (answer.verdict) {
     case FlowCheckVerdict.SAFE:
-      return [paint.green(`safe: it denies nothing that was seen in ${time}`)];
+      return [paint.green(`safe: the change denies no flow seen in ${time}`)];
     case FlowCheckVerdict.UNSAFE:
       return [
-        paint.red(`not safe: it denies what was seen in ${time}`),
+        paint.red(`not safe: the change denies flows seen in ${time}`),
         ...listed(
           answer.broken.map((broken) => deniedFlowText(broken, untilS)),
           answer.brokenCount,

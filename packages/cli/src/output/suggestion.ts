@@ -9,7 +9,7 @@ const OMITTED_SHOWN = 10;
 
 const HEADINGS: Readonly<Record<OmittedFlow["reason"], string>> = {
   denied: "left out: a deny rule decides these flows (`ringwall explain` names it)",
-  "ephemeral-port": "left out: past ephemeral ports (for passive FTP or RPC, allow the port range)",
+  "ephemeral-port": "left out: temporary ports (for passive FTP or RPC, allow the port range)",
   "other-protocol": "left out: the host reported an invalid IP protocol number",
   "no-labels": "left out: the workload has no labels to select it by",
 };

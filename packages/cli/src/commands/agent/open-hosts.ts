@@ -66,7 +66,9 @@ export class OpenHosts {
       const listsPeer = await this.#listsPeer(status);
       const isOpen = listsPeer ?? (this.#allowing.has(workload) || ackedVersion > 0n);
       if (!isOpen) return [];
-      const why = listsPeer ? "its rules still list the address" : "its rules are not known";
+      const why = listsPeer
+        ? "this host's rules still list the revoked address"
+        : "this host's current rules are unknown";
       return [{ workload, state: stateName(state), detail: detail ? `${why}; ${detail}` : why }];
     });
     return open.flat();

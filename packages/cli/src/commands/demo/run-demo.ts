@@ -115,5 +115,5 @@ async function waitForServices(operator: BusOperator, signal: AbortSignal): Prom
     if (new Set(services.map(({ service }) => service)).size >= SERVICE_NAMES.length) return;
     await delay(100);
   }
-  throw new OperatorError("transport", "stopped before the services were up");
+  throw new OperatorError("transport", "the demo was stopped before the control plane had started");
 }

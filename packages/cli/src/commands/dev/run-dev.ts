@@ -176,14 +176,14 @@ async function waitForServices(operator: BusOperator, signal: AbortSignal): Prom
     names = new Set((await listServices(operator)).map(({ service }) => service));
     if (names.size >= SERVICE_NAMES.length) return;
     if (performance.now() > until) {
-      throw new OperatorError("transport", "the services did not come up", {
+      throw new OperatorError("transport", "the control plane services did not come up", {
         lines: [`up: ${[...names].join(", ") || "none"}`],
-        hint: "their logs are in the state directory's log/",
+        hint: "see the service logs in log/ under the state directory",
       });
     }
     await delay(100);
   }
-  throw new OperatorError("transport", "stopped before the services were up");
+  throw new OperatorError("transport", "interrupted before the control plane had started");
 }
 
 async function present(

@@ -138,7 +138,7 @@ const ROUTES: Listing<TrafficRouteSpec> = {
 
 const INVENTORY: Listing<InventorySpec> = {
   name: "inventory",
-  summary: "inventory units with labels and modes",
+  summary: "inventory documents with labels and modes",
   pick: (configuration) => configuration.inventory,
   key: (spec) => spec.name,
   path: (key) => `policy/inventory/${key}/inventory.yaml`,

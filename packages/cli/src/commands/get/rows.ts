@@ -6,7 +6,7 @@ import { type CommandContext, type Session, withSession } from "../../session.ts
 /** `ringwall get rows`. */
 export function getRowsCommand(context: CommandContext): Command {
   return new Command("rows")
-    .summary("stored endpoint rows that were rejected")
+    .summary("service endpoints that were rejected, with the reason")
     .description(
       "Lists stored endpoint rows that were rejected and are ignored, with the reason for each. " +
         "For the rows in use, run `ringwall get endpoints`.",

@@ -7,7 +7,7 @@ import { type CommandContext, type Session, withSession } from "../../session.ts
 /** `ringwall get service`. */
 export function getServiceCommand(context: CommandContext): Command {
   return new Command("service")
-    .summary("one service as its callers see it")
+    .summary("the ports and endpoints of one service")
     .description(
       "Shows the class of each port with the votes of its endpoints, the endpoints with weight and " +
         "health, and the workloads that declare it as an outbound.",

@@ -32,7 +32,7 @@ export function getWorkloadsCommand(context: CommandContext): Command {
     )
     .argument("[ids...]", "workload ids, or a selector such as role=web")
     .option("-l, --selector <selector>", "filter by labels, `state` or `mode`")
-    .option("--export <file>", "write all workloads and the live tree to a file, for --estate")
+    .option("--export <file>", "write all workloads and the configuration to a file, for --estate")
     .action((ids: string[], options: WorkloadsOptions, command: Command) =>
       withSession(context, command, (session) =>
         options.export === undefined

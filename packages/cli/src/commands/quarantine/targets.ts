@@ -102,7 +102,7 @@ function readAllowed(
 
 function readPrefix(text: string): string {
   const prefix = normalizeCidr(text);
-  if (prefix.endsWith("/0")) throw badAllow(text, "this would allow everyone");
+  if (prefix.endsWith("/0")) throw badAllow(text, "a /0 prefix would allow everyone");
   const address = (cidr: string) => normalizeCidr(cidr.replace(/\/\d+$/, ""));
   if (address(text) === address(prefix)) return prefix;
   throw badAllow(text, `host bits are set; write ${address(text)} or ${prefix}`);

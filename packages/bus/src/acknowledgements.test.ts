@@ -59,14 +59,14 @@ describe("acknowledgements", () => {
     const stored = store("a");
     await bus.nc.flush();
     await Promise.all([
-      expect(stored).rejects.toThrow("the connection was lost"),
+      expect(stored).rejects.toThrow("NATS connection was lost"),
       bus.nc.reconnect(),
     ]);
   });
 
   it("rejects pending messages when the connection closes", async () => {
     bus.nc.subscribe(SUBJECT, { callback: () => undefined });
-    const stored = expect(store("a")).rejects.toThrow("the connection was lost");
+    const stored = expect(store("a")).rejects.toThrow("NATS connection was lost");
     await bus.close();
     await stored;
   });

@@ -63,7 +63,7 @@ export class Acknowledgements {
 
   /** Rejects all outstanding publishes, because the connection was lost. */
   rejectAll(): void {
-    this.#reject(() => true, new Error("the connection was lost before the answer"));
+    this.#reject(() => true, new Error("the NATS connection was lost before the answer"));
   }
 
   #listen(): void {

@@ -193,7 +193,7 @@ export class Bus {
   async rejectOnReconnect<Answer>(answer: Promise<Answer>): Promise<Answer> {
     const lost = deferred<never>();
     const takeBack = this.onReconnect(() =>
-      lost.reject(new Error("the connection was lost before the answer")),
+      lost.reject(new Error("the NATS connection was lost before the answer")),
     );
     return Promise.race([answer, lost.promise]).finally(takeBack);
   }

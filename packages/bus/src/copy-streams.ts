@@ -51,13 +51,17 @@ export async function copyStreams(target: Bus, options: CopyOptions): Promise<Co
       .map(({ name }) => name)
       .reverse();
     if (streams.length === 0) {
-      throw new CopyRefused(`the source has no streams with the prefix "${target.names.prefix}"`);
+      throw new CopyRefused(
+        `the source NATS server has no streams with the prefix "${target.names.prefix}"`,
+      );
     }
     await Promise.all([checkIdle(source, "source"), checkIdle(target.nc, "target")]);
     const present = streams.filter((name) => to.has(name));
     const different = present.filter((name) => !isSameState(from.get(name), to.get(name)));
     if (different.length > 0) {
-      throw new CopyRefused(`the target already has different streams: ${different.join(", ")}`);
+      throw new CopyRefused(
+        `the target NATS server already has different streams: ${different.join(", ")}`,
+      );
     }
     const copied = streams.filter((name) => !to.has(name));
     for (const name of options.dryRun ? [] : copied) await copyStream(source, target.nc, name);
@@ -70,7 +74,10 @@ export async function copyStreams(target: Bus, options: CopyOptions): Promise<Co
 async function connectSource(from: string): Promise<NatsConnection> {
   const url = URL.parse(from);
   if (url === null || url.hostname === "" || !["nats:", "tls:"].includes(url.protocol)) {
-    throw new BusError("invalid-option", "write the source as nats://user:password@host:4222");
+    throw new BusError(
+      "invalid-option",
+      "write the source NATS URL as nats://user:password@host:4222",
+    );
   }
   try {
     const login = {
@@ -86,7 +93,11 @@ async function connectSource(from: string): Promise<NatsConnection> {
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     const code = /authorization/i.test(reason) ? "denied" : "unreachable";
-    throw new BusError(code, `can't connect to the source at ${url.host}: ${reason}`, error);
+    throw new BusError(
+      code,
+      `can't connect to the source NATS server at ${url.host}: ${reason}`,
+      error,
+    );
   }
 }
 
@@ -135,7 +146,7 @@ async function copyStream(source: NatsConnection, target: NatsConnection, name: 
   }
   const end = await target.request(restore.deliver_subject, "", { timeout: RESTORE_TIMEOUT_MS });
   if (!isSameState(state, readResponse(`restore of ${name}`, end).state)) {
-    throw new CopyRefused(`the copy of ${name} differs from the source`);
+    throw new CopyRefused(`the copy of stream ${name} differs from the original`);
   }
 }
 

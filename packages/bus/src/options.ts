@@ -36,7 +36,7 @@ const COMMON = ownOptions("RINGWALL_", {
   natsUrl: text("", `NATS servers (default: those in --keys, else ${DEFAULT_NATS_URL})`),
   prefix: word(DEFAULT_PREFIX, 16, "prefix of all subjects and stream names"),
   env: {
-    ...word("prod", 32, "environment whose overlay applies"),
+    ...word("prod", 32, "environment that this control plane serves"),
     variable: "RINGWALL_ENVIRONMENT",
   },
   httpPort: {

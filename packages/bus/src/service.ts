@@ -191,7 +191,10 @@ class Service<Own extends object> implements RunningService {
     void this.#setReadiness({ ready: false, reason: "stopping" });
     const rested = await this.#actor?.stop(STOP_DEADLINE_MS);
     if (rested === false) {
-      this.telemetry.log.warn({ depth: this.depth }, "stopped with work outstanding");
+      this.telemetry.log.warn(
+        { depth: this.depth },
+        "the service stopped before it had handled all queued messages",
+      );
     }
     this.#discovery?.close();
     await Promise.all([this.#bus?.close(), this.#agents?.close()]);
@@ -291,7 +294,10 @@ class Service<Own extends object> implements RunningService {
     this.#serveStatus(bus);
     this.#actor = runActor(this.#reducer, this.#driver, systemClock, (kind, tookMs) => {
       this.telemetry.metrics.count({ name: "ringwall_actor_slow_steps_total", labels: { kind } });
-      this.telemetry.log.debug({ kind, took_ms: tookMs }, "a step took longer than 10 ms");
+      this.telemetry.log.debug(
+        { kind, took_ms: tookMs },
+        "handling one message blocked the service for more than 10 ms",
+      );
     });
     this.#actor.ended.catch((error: unknown) => this.#fail("actor failed", error));
     this.#definition

@@ -225,7 +225,10 @@ export class Slots {
   }
 
   #reload(): void {
-    this.#outbox.log("warn", "OWNERS was lost or rolled back; re-reading it");
+    this.#outbox.log(
+      "warn",
+      "the OWNERS stream, which divides work among instances, was lost or rolled back; re-reading it",
+    );
     this.#reset();
   }
 
@@ -244,7 +247,10 @@ export class Slots {
     this.#polledMs = now;
     if (this.#owned.size > 0 && !this.#lease.isFresh(this.#moment)) {
       for (const slot of this.#owned) this.#lose(slot);
-      this.#outbox.log("warn", "released all slots: the lease could not be renewed");
+      this.#outbox.log(
+        "warn",
+        "this instance gave up its share of the workloads: it could not renew its lease in NATS",
+      );
       return;
     }
     this.#probePeers(false);

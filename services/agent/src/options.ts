@@ -10,8 +10,8 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
   backend: choice("file", BACKENDS, "where policies take effect: nftables, file"),
   annotations: text("", "file of endpoint annotations (JSON or key=value)"),
   addresses: text("", "addresses, comma-separated (default: the host's own)"),
-  services: text("", "keys of the services it provides, comma-separated"),
-  outbounds: text("", "keys of the services it calls, comma-separated"),
+  services: text("", "services that this host provides (namespace/name), comma-separated"),
+  outbounds: text("", "services that this host calls (namespace/name), comma-separated"),
   alwaysAccept: text("", "ports and protocols that stay open: tcp/22,vrrp,… or a file"),
   alwaysSend: text(
     "",

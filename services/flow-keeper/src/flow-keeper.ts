@@ -156,7 +156,10 @@ class FlowKeeper implements ServiceReducer {
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       this.#context.outbox.count("ringwall_flow_pages_total", { result: "failed" });
-      this.#context.outbox.log("warn", "failed to store a flow page", { workload, reason });
+      this.#context.outbox.log("warn", "failed to store an agent's traffic report", {
+        workload,
+        reason,
+      });
       throw error;
     }
   }

@@ -5,7 +5,7 @@ import { type FlowOptions, OWN_OPTIONS } from "./options.ts";
 /** The flow-keeper's service definition, used by its standalone process and by `ringwall serve`. */
 export const flowKeeperService: ServiceMain<FlowOptions> = {
   service: "flow-keeper",
-  description: "Stores observed flows and checks drafts against them",
+  description: "Stores observed traffic and checks proposed changes against it",
   own: OWN_OPTIONS,
   create: createFlowKeeper,
 };

@@ -27,7 +27,7 @@ export class Readiness {
   /** Call once the registry has been read. Readiness then waits for the partition takeovers. */
   markCaughtUp(): void {
     this.#state = "taking over";
-    this.#context.outbox.setReadiness("partitions are being taken over");
+    this.#context.outbox.setReadiness("the registrar is still loading its share of the workloads");
   }
 
   /** Reports ready if all partitions are served. Call after each step. */

@@ -347,7 +347,10 @@ export class RenderRun {
   *#rewriteContent(objects: ReadonlyMap<string, Uint8Array>): Task<void> {
     const failure = yield* attempt(this.#content.ensure(objects, WANTED_AGE_MS));
     if (failure instanceof EffectFailed) {
-      this.#context.outbox.log("warn", `cannot rewrite requested content: ${failure.message}`);
+      this.#context.outbox.log(
+        "warn",
+        `cannot restore missing policy content that another service asked for: ${failure.message}`,
+      );
     }
   }
 }

@@ -256,7 +256,7 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
     world.bus.run(5_000);
     expect(world.keepers.map(({ readiness }) => readiness.ready)).toEqual([true]);
     expect(deaf.readiness.ready).toBe(false);
-    expect(deaf.readiness.reason).toContain("the logs are being read");
+    expect(deaf.readiness.reason).toContain("still reading its streams");
   });
 
   it.each(seedsOf(4))(

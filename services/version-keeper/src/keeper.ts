@@ -224,7 +224,7 @@ class Keeper implements ServiceReducer {
     }
     const speaks = caughtUp && this.#operations.isOpen;
     this.#context.outbox.setReadiness(
-      speaks ? (this.#held.reason ?? "") : "the logs are being read",
+      speaks ? (this.#held.reason ?? "") : "the version-keeper is still reading its streams",
     );
   }
 

@@ -28,9 +28,9 @@ const SIZES_AND_TIMES = ownOptions("RINGWALL_KEEPER_", {
   checkpointRecords: count(
     1000,
     POSITIVE,
-    "records of a partition after which a checkpoint is due",
+    "new stream records per partition between checkpoints (state snapshots)",
   ),
-  checkpointMs: ms(10 * 60 * SECOND_MS, AGE, "time after which a checkpoint is due"),
+  checkpointMs: ms(10 * 60 * SECOND_MS, AGE, "time between checkpoints (state snapshots)"),
   checkpointLookMs: ms(10 * SECOND_MS, POSITIVE, "how often to check whether a checkpoint is due"),
   trimAfterMs: ms(7 * DAY_MS, AGE, "age after which VERSIONS records are trimmed"),
   versionsBytes: count(
@@ -38,16 +38,20 @@ const SIZES_AND_TIMES = ownOptions("RINGWALL_KEEPER_", {
     POSITIVE,
     "size above which VERSIONS is trimmed regardless of age",
   ),
-  heldCheckMs: ms(10 * SECOND_MS, POSITIVE, "how often the streams are checked for losses"),
+  heldCheckMs: ms(10 * SECOND_MS, POSITIVE, "how often the NATS streams are checked for lost data"),
   wantFullMs: ms(
     2 * SECOND_MS,
     BACKOFF_BOUNDS,
-    "initial delay before requesting a full batch again",
+    "initial delay before asking the renderer again for all policies",
   ),
-  catchUpMs: ms(5 * SECOND_MS, POSITIVE, "how long a reader may lag before a request fails"),
-  collectMs: ms(HOUR_MS, POSITIVE, "interval of content garbage collection"),
-  collectAfterMs: ms(6 * HOUR_MS, AGE, "minimum age of content before it is deleted"),
-  keepBodiesMs: ms(DAY_MS, AGE, "how long replaced policy bodies are kept"),
+  catchUpMs: ms(
+    5 * SECOND_MS,
+    POSITIVE,
+    "how long a request waits for the service to catch up with a stream",
+  ),
+  collectMs: ms(HOUR_MS, POSITIVE, "how often unused policy content is deleted"),
+  collectAfterMs: ms(6 * HOUR_MS, AGE, "minimum age of unused policy content before it is deleted"),
+  keepBodiesMs: ms(DAY_MS, AGE, "how long the content of replaced policies is kept"),
   contentBytes: count(
     1024 * MIB,
     POSITIVE,

@@ -136,7 +136,11 @@ export class ConfigReader {
       if (!counts) {
         outbox.count("ringwall_config_strays_total");
         const { sequence } = record;
-        outbox.log("error", "ignored a commit whose parent is not the head", { sequence });
+        outbox.log(
+          "error",
+          "ignored a configuration commit that is not based on the latest commit",
+          { sequence },
+        );
       }
       this.#deps.folded?.(record);
     });

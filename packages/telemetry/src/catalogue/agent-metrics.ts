@@ -21,9 +21,18 @@ export const AGENT_METRICS: readonly MetricDescription[] = [
     "ringwall_agent_sessions_dead_total",
     "Sessions ended because the gateway stopped responding",
   ),
-  counter("ringwall_agent_sequence_gaps_total", "Sessions restarted because a push was missed"),
+  counter(
+    "ringwall_agent_sequence_gaps_total",
+    "Gateway sessions restarted because the agent missed a policy update",
+  ),
   counter("ringwall_agent_repeated_downs_total", "Duplicate pushes received"),
   counter("ringwall_agent_malformed_downs_total", "Malformed messages from the gateway"),
-  counter("ringwall_agent_foreign_downs_total", "Messages for another workload"),
-  counter("ringwall_agent_other_session_downs_total", "Messages for another session"),
+  counter(
+    "ringwall_agent_foreign_downs_total",
+    "Gateway messages ignored because they are for another workload",
+  ),
+  counter(
+    "ringwall_agent_other_session_downs_total",
+    "Gateway messages ignored because they are for another session",
+  ),
 ];

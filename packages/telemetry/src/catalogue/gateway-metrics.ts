@@ -6,24 +6,42 @@ export const GATEWAY_METRICS: readonly MetricDescription[] = [
     "ringwall_convergence_seconds",
     "Time from a stored commit to each agent's acknowledgement",
   ),
-  histogram("ringwall_push_ack_seconds", "Time from a push to its acknowledgement"),
-  gauge("ringwall_agents", "Sessions of this instance by state", {
+  histogram(
+    "ringwall_push_ack_seconds",
+    "Time from sending a policy to the agent's acknowledgement",
+  ),
+  gauge("ringwall_agents", "Agents connected to this gateway, by state", {
     state: ["synced", "pending", "degraded", "held", "unknown", "removed"],
   }),
   gauge("ringwall_duplicate_agents", "Workloads whose identity a second live agent uses"),
   gauge("ringwall_unacked_pushes", "Unacknowledged pushes"),
   counter("ringwall_pushes_total", "Pushes sent", { kind: ["snapshot", "delta"] }),
-  counter("ringwall_coalesced_pushes_total", "Changes coalesced into a later push"),
+  counter(
+    "ringwall_coalesced_pushes_total",
+    "Policy changes merged into a later update to the agent",
+  ),
   counter("ringwall_refusals_total", "Policies that hosts refused"),
-  counter("ringwall_parked_total", "Policies parked (not sent to that host again)"),
-  counter("ringwall_out_of_step_total", "Pushes whose base, digest or sequence did not match"),
+  counter(
+    "ringwall_parked_total",
+    "Policies that the gateway stopped resending because the host refused them",
+  ),
+  counter(
+    "ringwall_out_of_step_total",
+    "Policy updates that did not match the agent's state (base version, digest or sequence)",
+  ),
   counter("ringwall_sessions_opened_total", "Sessions opened"),
   counter("ringwall_sessions_dead_total", "Sessions ended because the agent stopped responding"),
   counter("ringwall_superseded_sessions_total", "Sessions replaced by a newer session"),
   counter("ringwall_gateways_gone_total", "Other gateways that stopped responding"),
-  counter("ringwall_orphaned_hellos_total", "Agent hellos taken over from a stuck gateway"),
+  counter(
+    "ringwall_orphaned_hellos_total",
+    "Agent connection requests taken over from a stuck gateway",
+  ),
   counter("ringwall_repeated_hellos_total", "Duplicate agent hellos"),
-  counter("ringwall_other_session_ups_total", "Agent messages for another session"),
+  counter(
+    "ringwall_other_session_ups_total",
+    "Agent messages that do not belong to the agent's current gateway session",
+  ),
   counter(
     "ringwall_dropped_ups_total",
     "Agent messages dropped by the rate limit or the limit on unregistered ids",
@@ -44,9 +62,13 @@ export const GATEWAY_METRICS: readonly MetricDescription[] = [
   counter("ringwall_malformed_records_total", "Stored records that can't be read", {
     log: ["config", "versions"],
   }),
-  counter("ringwall_claims_total", "Agent version claims sent to the version-keeper", {
-    result: ["refused", "moved", "fits"],
-  }),
+  counter(
+    "ringwall_claims_total",
+    "Conflicting policy versions of agents that the gateway asked the version-keeper to resolve",
+    {
+      result: ["refused", "moved", "fits"],
+    },
+  ),
   counter("ringwall_reports_total", "Agent reports sent to the registrar", {
     result: ["stored", "refused", "retried"],
   }),
@@ -61,15 +83,22 @@ export const GATEWAY_METRICS: readonly MetricDescription[] = [
     result: ["answered", "unanswered", "dropped"],
   }),
   gauge("ringwall_reports_pending", "Agent reports waiting for the registrar"),
-  counter("ringwall_flow_parts_total", "Flow page parts received for the flow-keeper", {
-    result: ["passed", "refused", "dropped"],
-  }),
+  counter(
+    "ringwall_flow_parts_total",
+    "Traffic report parts received from agents for the flow-keeper",
+    {
+      result: ["passed", "refused", "dropped"],
+    },
+  ),
   counter("ringwall_would_drop_reports_total", "Flows that simulating hosts would have dropped"),
-  gauge("ringwall_bodies_pending", "Policies whose content is being read"),
+  gauge("ringwall_bodies_pending", "Policies that the gateway is still loading from NATS"),
   gauge("ringwall_content_kept_bytes", "Memory used to cache content recently sent to agents", {
     of: ["bodies", "deltas", "objects"],
   }),
   gauge("ringwall_content_missing", "Objects missing from CONTENT"),
   gauge("ringwall_content_corrupt", "Policies whose content does not match its digest"),
-  counter("ringwall_content_wants_total", "Missing content objects requested from other services"),
+  counter(
+    "ringwall_content_wants_total",
+    "Missing parts of policies that the gateway requested from other services",
+  ),
 ];

@@ -8,37 +8,62 @@ export const KEEPER_METRICS: readonly MetricDescription[] = [
     "ringwall_commit_fence_lost_total",
     "Commits revalidated after a concurrent write to CONFIG",
   ),
-  counter("ringwall_held_questions_malformed_total", "Malformed hold status requests"),
+  counter(
+    "ringwall_held_questions_malformed_total",
+    "Malformed requests asking whether policy delivery is paused (held)",
+  ),
   gauge(
     "ringwall_guard_seconds",
     "Time window of flows that the guard checks commits against; 0 if it is off",
   ),
   counter("ringwall_versions_advanced_total", "New policy versions assigned"),
   counter("ringwall_versions_malformed_total", "Malformed VERSIONS records"),
-  counter("ringwall_epochs_begun_total", "Epochs started (restarts of a partition's log)"),
+  counter(
+    "ringwall_epochs_begun_total",
+    "Times the policy version log was started or restarted for a group of workloads",
+  ),
   counter(
     "ringwall_claims_overruled_total",
-    "Head versions raised above an agent's conflicting version claim",
+    "Policies renumbered because an agent reported a conflicting version",
   ),
-  counter("ringwall_claims_malformed_total", "Malformed version claims from gateways"),
+  counter(
+    "ringwall_claims_malformed_total",
+    "Malformed requests from gateways to resolve a policy version conflict",
+  ),
   counter("ringwall_keeper_batches_ignored_total", "Rendered batches ignored", {
     reason: ["malformed", "below", "not-full", "unknown-commit"],
   }),
-  counter("ringwall_keeper_reopens_total", "Partitions reopened after a failed write", {
-    reason: ["fence-lost", "effect-failed"],
-  }),
+  counter(
+    "ringwall_keeper_reopens_total",
+    "Times the version-keeper reloaded a group of workloads after a failed write",
+    {
+      reason: ["fence-lost", "effect-failed"],
+    },
+  ),
   counter("ringwall_checkpoints_total", "Checkpoints written", { kind: ["config", "version"] }),
   counter("ringwall_checkpoints_failed_total", "Checkpoints that could not be written"),
   counter("ringwall_checkpoints_malformed_total", "Checkpoints that can't be read"),
-  counter("ringwall_log_trims_total", "Logs trimmed below a checkpoint"),
-  counter("ringwall_content_rounds_total", "Content garbage collection rounds"),
-  counter("ringwall_content_deleted_total", "Unreferenced content objects deleted"),
-  counter("ringwall_content_damaged_total", "Content objects that do not match their digest"),
+  counter(
+    "ringwall_log_trims_total",
+    "Times old stream records were deleted because a checkpoint covers them",
+  ),
+  counter(
+    "ringwall_content_rounds_total",
+    "Runs of the cleanup that deletes unused policy content",
+  ),
+  counter(
+    "ringwall_content_deleted_total",
+    "Stored parts of policies deleted because nothing uses them",
+  ),
+  counter(
+    "ringwall_content_damaged_total",
+    "Stored parts of policies that are damaged (digest mismatch)",
+  ),
   counter(
     "ringwall_content_wanted_total",
-    "Requests to other services for missing content objects",
+    "Requests to other services for missing parts of policies",
   ),
-  counter("ringwall_api_failures_total", "Operations that ended with an error", {
+  counter("ringwall_api_failures_total", "API requests to the version-keeper that failed", {
     operation: [
       "config.blob",
       "config.get-blob",

@@ -38,15 +38,23 @@ export const REGISTRAR_METRICS: readonly MetricDescription[] = [
   }),
   gauge("ringwall_contested_addresses", "Addresses that several live workloads claim"),
   gauge("ringwall_registrar_watches", "Open workload watches"),
-  gauge("ringwall_registrar_leases", "Workloads by lease stage; reported only by the lease owner", {
-    stage: ["live", "stale", "expired"],
-  }),
-  counter("ringwall_registrar_lapses_total", "Leases that became stale or expired", {
-    stage: LAPSED_LEASE_STAGES,
-  }),
+  gauge(
+    "ringwall_registrar_leases",
+    "Workloads by heartbeat status; reported only by the registrar that tracks heartbeats",
+    {
+      stage: ["live", "stale", "expired"],
+    },
+  ),
+  counter(
+    "ringwall_registrar_lapses_total",
+    "Times a workload became stale or expired because its heartbeats stopped",
+    {
+      stage: LAPSED_LEASE_STAGES,
+    },
+  ),
   counter(
     "ringwall_registrar_lease_regrants_total",
-    "Times all leases were reset to their full duration",
+    "Times the registrar restarted the heartbeat timeout of every workload",
     {
       reason: ["pause", "blind"],
     },
@@ -61,5 +69,8 @@ export const REGISTRAR_METRICS: readonly MetricDescription[] = [
   counter("ringwall_registrar_failed_writes_total", "Failed registry writes", {
     code: FAILURES,
   }),
-  counter("ringwall_registrar_unreadable_batches_total", "Lease batches that can't be read"),
+  counter(
+    "ringwall_registrar_unreadable_batches_total",
+    "Workload heartbeat reports from gateways that the registrar can't read",
+  ),
 ];

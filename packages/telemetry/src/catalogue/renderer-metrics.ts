@@ -2,22 +2,23 @@ import { counter, FAILURES, gauge, histogram, type MetricDescription } from "./m
 
 /** Metrics of the renderer. */
 export const RENDERER_METRICS: readonly MetricDescription[] = [
-  histogram(
-    "ringwall_render_seconds",
-    "Time from the end of a debounce window to its rendered policies",
-  ),
-  histogram("ringwall_render_emit_seconds", "Time from a rendered partition to its stored batch"),
+  histogram("ringwall_render_seconds", "Time to render the policies for a batch of changes"),
+  histogram("ringwall_render_emit_seconds", "Time to store a batch of rendered policies in NATS"),
   gauge("ringwall_render_workloads", "Workloads in the last render"),
   gauge("ringwall_render_skipped_rows", "Endpoint rows that the last render could not use"),
   counter("ringwall_render_changed_total", "Policies changed or removed by renders"),
   counter("ringwall_render_batches_total", "Batches stored", { kind: ["full", "delta"] }),
   counter(
     "ringwall_render_blocked_total",
-    "Full batches postponed because a registry record can't be read",
+    "Full re-renders of policies postponed because a registry record can't be read",
   ),
-  counter("ringwall_render_reloads_total", "Partitions reloaded after a failed write", {
-    reason: FAILURES,
-  }),
+  counter(
+    "ringwall_render_reloads_total",
+    "Times the renderer reloaded a group of workloads after a failed write",
+    {
+      reason: FAILURES,
+    },
+  ),
   counter(
     "ringwall_render_lives_total",
     "Full reloads after a stream was recreated or rolled back",

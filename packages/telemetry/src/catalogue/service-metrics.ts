@@ -35,14 +35,18 @@ export const SERVICE_METRICS: readonly MetricDescription[] = [
     "ringwall_store_used_ratio",
     "Used fraction of the nearest storage limit; 0 if no limit is visible",
   ),
-  gauge("ringwall_mailbox_depth", "Messages queued in the actor's mailbox"),
+  gauge("ringwall_mailbox_depth", "Messages waiting to be handled by this instance"),
   gauge(
     "ringwall_mailbox_dropped",
     "Core NATS messages dropped since startup because the mailbox was full",
   ),
-  counter("ringwall_actor_slow_steps_total", "Actor steps that took longer than 10 ms", {
-    kind: MESSAGES,
-  }),
+  counter(
+    "ringwall_actor_slow_steps_total",
+    "Times handling one message blocked the service for more than 10 ms",
+    {
+      kind: MESSAGES,
+    },
+  ),
   counter(
     "ringwall_bus_publish_dropped_total",
     "Core NATS messages dropped while NATS was unreachable",
@@ -59,7 +63,7 @@ export const SERVICE_METRICS: readonly MetricDescription[] = [
 
 /** Metrics of the services that share work by slots. */
 export const SLOT_METRICS: readonly MetricDescription[] = [
-  gauge("ringwall_slots_owned", "Slots that the instance owns"),
+  gauge("ringwall_slots_owned", "Shares of the service's work (slots) assigned to this instance"),
 ];
 
 /** 1 while the control plane is held, according to this instance's own state. */
@@ -70,6 +74,9 @@ export const HELD_METRIC = gauge(
 
 /** Metrics of the processes that read the CONFIG stream and its commits' change lists. */
 export const CONFIG_METRICS: readonly MetricDescription[] = [
-  counter("ringwall_config_strays_total", "Commits ignored because their parent is not the head"),
+  counter(
+    "ringwall_config_strays_total",
+    "Configuration commits ignored because they are not based on the latest commit",
+  ),
   counter("ringwall_config_unreadable_total", "Commit change lists that can't be read"),
 ];

@@ -75,7 +75,7 @@ export class GatewayInbox {
       downs.requestReconnect(
         session.agent,
         session.agent.session,
-        "a newer session was opened elsewhere",
+        "the agent opened a newer session with another gateway",
       );
     }
     // Equal numbers mean that two gateways accepted the same Hello in the same millisecond. The

@@ -254,7 +254,9 @@ export class Logs {
   }
 
   #rereadForEpoch(epoch: bigint): void {
-    this.#reader.reload(`the beginning of epoch ${epoch} was not read`);
+    this.#reader.reload(
+      `the gateway missed the restart of the policy version log (epoch ${epoch})`,
+    );
     if (!this.#isRereading) this.#context.tasks.start(this.#rereadUntilComplete());
   }
 

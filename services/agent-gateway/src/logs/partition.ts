@@ -51,7 +51,9 @@ export class Partition extends PartitionLog {
 
   /** Why this partition's heads cannot be pushed; empty if they can. */
   get blocked(): string {
-    return this.isEpochOpen ? "a new epoch is starting" : (this.suspicion ?? "");
+    return this.isEpochOpen
+      ? "the version-keeper is rebuilding its list of policy versions"
+      : (this.suspicion ?? "");
   }
 
   override restore(snapshot: PartitionSnapshot): void {

@@ -105,7 +105,11 @@ export class AgentInbox {
     ) {
       // The former agent raised no objection: it is gone, outranked, or too old to answer probes.
       context.outbox.count("ringwall_superseded_sessions_total");
-      downs.requestReconnect(former.agent, former.agent.session, "a newer session was opened");
+      downs.requestReconnect(
+        former.agent,
+        former.agent.session,
+        "the agent opened a newer session with this gateway",
+      );
     }
     this.#open(speaker, number, hello, isLate);
   }

@@ -40,7 +40,10 @@ export function decideAction(session: Session, logs: Logs): Decision {
   // The head may derive from lost state that the operator has given up by accepting. Push only what
   // is rendered in the new generation.
   return logs.isOverruled(partition)
-    ? withhold(AgentState.PENDING, "the state was accepted; policies are being re-rendered")
+    ? withhold(
+        AgentState.PENDING,
+        "an operator accepted the restored state; policies are being re-rendered",
+      )
     : decidePush(session, point);
 }
 
@@ -83,13 +86,13 @@ function checkLog(
   if (has.version > headVersion + CLAIM_LIMIT) {
     return withhold(
       AgentState.HELD,
-      `agent claims version ${has.version}, more than ${CLAIM_LIMIT} above the head ${headVersion}`,
+      `agent reports policy version ${has.version}, more than ${CLAIM_LIMIT} above the latest (${headVersion})`,
     );
   }
   if (isBelow(partition.inputs, inputs)) {
     return withhold(
       AgentState.HELD,
-      "VERSIONS was rendered from older inputs than the agent's policy",
+      "the agent's policy is from a newer commit or registry than the control plane's",
     );
   }
   // Without this check, a VERSIONS stream copied from another control plane would have its policies
@@ -97,7 +100,7 @@ function checkLog(
   if (!logs.hasInputs(partition.inputs)) {
     return withhold(
       AgentState.PENDING,
-      "VERSIONS refers to inputs that this gateway has not read yet",
+      "the gateway has not yet read the commit or registry that the policy is from",
     );
   }
   return undefined;

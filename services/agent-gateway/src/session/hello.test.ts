@@ -255,7 +255,7 @@ describe("the gateway withholds policy", () => {
     bench.feed(batch("rw", "web-1", { inputs: { ...inputsAt(1), commitId: fromHex("ab") } }));
     bench.hello();
     expect(bench.pushes()).toEqual([]);
-    expect(bench.status().detail).toContain("has not read yet");
+    expect(bench.status().detail).toContain("has not yet read");
   });
 
   it("until its CONFIG reader has caught up", () => {

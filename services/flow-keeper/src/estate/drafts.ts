@@ -75,7 +75,7 @@ export class Drafts {
     yield* this.#reader.catchUp();
     const { head, tree } = this.#reader.log;
     if (toHex(draft.expectedParent) !== (head?.id ?? "")) {
-      throw new ApiFailure("conflict", "the draft is not based on the current head commit");
+      throw new ApiFailure("conflict", "the proposed change is not based on the latest commit");
     }
     const before = yield* this.head();
     const { puts, deletes } = yield* readRequestedChanges(this.#blobs, draft);

@@ -26,7 +26,7 @@ export function validateToken(token: TokenRecord, wallMs: number): string[] {
   const badId = ids.find((id) => !ID_PATTERN.test(id));
   const badSubnet = subnets.find((subnet) => !isSubnet(subnet));
   return [
-    ...(isPublicKey("user", key) ? [] : ["its key is not a NATS user public key"]),
+    ...(isPublicKey("user", key) ? [] : ["the token's key is not a NATS user public key"]),
     ...validateNamespace(token.namespace),
     ...validateLabels(token.labels),
     ...validateCount("ids", ids.length, TOKEN_LIMITS.ids),
@@ -36,7 +36,7 @@ export function validateToken(token: TokenRecord, wallMs: number): string[] {
       : [`id ${JSON.stringify(badId.slice(0, 80))} is not allowed: 1 to 64 of [a-z0-9_-] and *`]),
     ...(badSubnet === undefined ? [] : [`subnet "${badSubnet.slice(0, 80)}" can't be read`]),
     ...(subnets.length > TOKEN_LIMITS.subnets ? [`more than ${TOKEN_LIMITS.subnets} subnets`] : []),
-    ...(days > 0 && days <= mostDays + 1 ? [] : [`it must expire within ${mostDays} days`]),
+    ...(days > 0 && days <= mostDays + 1 ? [] : [`the token must expire within ${mostDays} days`]),
   ];
 }
 

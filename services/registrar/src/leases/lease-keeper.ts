@@ -153,7 +153,11 @@ export class LeaseKeeper {
     for (const id of gone) this.#move(id, "expired");
     const lifted = gone.length;
     const { outbox } = this.#settings.context;
-    outbox.log("warn", "mass expiry lifted by an operator", { lifted, reason });
+    outbox.log(
+      "warn",
+      "an operator lifted the freeze on expiring workloads that send no heartbeats",
+      { lifted, reason },
+    );
     return lifted;
   }
 

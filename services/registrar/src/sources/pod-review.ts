@@ -95,7 +95,10 @@ function denied(message: string) {
 /** Adds a timeout, because the Kubernetes client has none. */
 async function withTimeout<Value>(asked: Promise<Value>): Promise<Value> {
   const late = deferred<never>();
-  const timer = setTimeout(() => late.reject(new Error("no answer in time")), TIMEOUT_MS);
+  const timer = setTimeout(
+    () => late.reject(new Error("the Kubernetes API gave no answer in time")),
+    TIMEOUT_MS,
+  );
   return Promise.race([asked, late.promise]).finally(() => clearTimeout(timer));
 }
 

@@ -58,7 +58,7 @@ export class PartitionReload {
    */
   contradiction(registry: Registry, partition: number, sequence: number): string | undefined {
     if (this.#appliedEnd > this.#last) {
-      return `the partition was read up to ${this.#appliedEnd}, it ends at ${this.#last}`;
+      return `the registrar read this part of the registry up to ${this.#appliedEnd}, but it ends at ${this.#last}`;
     }
     const isOlder = (place: number) => place <= Math.min(registry.revision, sequence);
     for (const [id, { record, sequence: place }] of this.#found) {

@@ -126,7 +126,7 @@ export class PartitionWriter {
     this.#host.serving(this.#partition, false);
     const jobs = [...this.#writing, ...this.#queue.drain()];
     this.#writing = [];
-    refuseJobs(jobs, "its partition is moving to another instance");
+    refuseJobs(jobs, "another registrar is taking over this workload");
     this.#latest.clear();
     this.#isWaiting = false;
   }
@@ -136,11 +136,11 @@ export class PartitionWriter {
     const { tasks, moment } = this.#host.context;
     const job = { sinceMs: moment().monotonicMs, ...request };
     if (!this.#isOwned || this.#isWaiting) {
-      refuseJobs([job], "this instance is not currently writing its partition");
+      refuseJobs([job], "this registrar is not handling this workload right now");
     } else if (this.#queue.add(job)) {
       tasks.signal(this.#signal);
     } else {
-      refuseJobs([job], "too many requests are queued for its partition");
+      refuseJobs([job], "the registrar has too many queued requests");
     }
   }
 
@@ -226,7 +226,11 @@ export class PartitionWriter {
     const read = registry.owner(this.#partition)?.place;
     const place = stored && registryPosition(stored.sequence, stored.timeUnixMs);
     if (place?.revision !== read?.revision || place?.timeUnixMs !== read?.timeUnixMs) {
-      throw new EffectFailed("append", "fence-lost", "the owner key changed since it was read");
+      throw new EffectFailed(
+        "append",
+        "fence-lost",
+        "another registrar took over these workloads in the meantime",
+      );
     }
     this.#needsVerification = false;
   }
@@ -284,7 +288,7 @@ export class PartitionWriter {
   #refuseExpired(jobs: readonly Job[]): readonly Job[] {
     const oldestMs = this.#host.context.moment().monotonicMs - JOB_AGE_MAX_MS;
     const late = jobs.filter((job) => job.sinceMs < oldestMs);
-    refuseJobs(late, "the request timed out in the queue");
+    refuseJobs(late, "the request timed out in the registrar's queue");
     return late.length === 0 ? jobs : jobs.filter((job) => job.sinceMs >= oldestMs);
   }
 
@@ -398,7 +402,7 @@ export class PartitionWriter {
     try {
       const sequence = yield* append({ stream: "REGISTRY", fence, once: true, ...record });
       if (sequence <= readUpTo) {
-        const detail = `the log was read up to ${readUpTo}, a later write was stored at ${sequence}`;
+        const detail = `the registry was read up to ${readUpTo}, but a later write was stored at ${sequence}`;
         throw new Contradiction(detail);
       }
       this.#fence = Math.max(this.#fence, sequence);

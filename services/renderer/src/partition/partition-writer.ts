@@ -237,7 +237,7 @@ export class PartitionWriter {
       throw new EffectFailed(
         "append",
         "fence-lost",
-        "another instance appended after this instance's last batch",
+        "another renderer has stored policies for the same workloads",
       );
     }
   }
@@ -264,7 +264,11 @@ export class PartitionWriter {
       context.outbox.count("ringwall_mark_failures_total", { reason: problem.code });
     } else if (problem !== undefined) {
       const fields = { partition: this.#partition };
-      context.outbox.log("warn", `cannot store enforcement marks: ${problem}`, fields);
+      context.outbox.log(
+        "warn",
+        `cannot record in the registry which hosts are enforced: ${problem}`,
+        fields,
+      );
     }
     const { marks } = this.#deps;
     const isOpen = order.enforced

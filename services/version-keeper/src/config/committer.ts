@@ -301,7 +301,7 @@ export class Committer {
   #before({ head }: Base): Configuration {
     const configuration = head === undefined ? EMPTY_CONFIGURATION : this.#deps.head.configuration;
     if (configuration === undefined) {
-      const message = "the head commit is still loading; try again";
+      const message = "the latest commit is still loading; try again";
       throw new ApiFailure("unavailable", message);
     }
     return configuration;
@@ -330,7 +330,12 @@ export class Committer {
     this.#deps.head.setAdmitted(toHex(commit.id), admitted);
     if (own !== undefined) this.#span(commit, sequence, origin, own);
     context.outbox.count("ringwall_commits_total");
-    context.outbox.log("info", "a commit is stored", { sequence, author: commit.author }, own);
+    context.outbox.log(
+      "info",
+      "stored a configuration commit",
+      { sequence, author: commit.author },
+      own,
+    );
     return create(InputsSchema, {
       generation: highestOf([commit.generation, base.generation]),
       configSequence: BigInt(sequence),

@@ -81,11 +81,15 @@ export function* acceptState(
     }
     throw error;
   }
-  context.outbox.log("warn", "a state was accepted", {
-    author: name,
-    generation: String(value.generation),
-    overruled: overruled.length,
-  });
+  context.outbox.log(
+    "warn",
+    "an operator accepted the current configuration and registry after data loss",
+    {
+      author: name,
+      generation: String(value.generation),
+      overruled: overruled.length,
+    },
+  );
   const inputs = create(InputsSchema, config.head && commitInputs(config, config.head));
   inputs.generation = value.generation;
   return { inputs };

@@ -35,5 +35,5 @@ export function* admitHead(
   const files = log.tree.sorted();
   return toHex(yield* treeDigest(files)) === head.treeSha256
     ? yield* admission.check(files)
-    : { kind: "unreadable", detail: "its tree does not match its digest" };
+    : { kind: "unreadable", detail: "the commit's files do not match its digest" };
 }

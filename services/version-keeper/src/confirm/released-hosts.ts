@@ -42,7 +42,7 @@ export function checkRestorable(
     .map(({ workload }) => workload.id);
   if (lost.length > 0) {
     const some = lost.slice(0, 5).join(", ");
-    const message = `no inventory unit declares that ${some} ${lost.length > 5 ? `and ${lost.length - 5} more ` : ""}must be enforced, so a rollback would not enforce them again; declare their mode first, or omit --confirm-within`;
+    const message = `no inventory file declares that ${some} ${lost.length > 5 ? `and ${lost.length - 5} more ` : ""}must be enforced, so a rollback would not enforce them again; declare their mode first, or omit --confirm-within`;
     throw new ApiFailure("refused", message);
   }
   const ids = changedModes(after, before, fleet, ({ enforced }) => enforced);

@@ -89,7 +89,8 @@ describe("content garbage collection", () => {
     await eventually("a version", async () => (await rig.steps(A)).length === 1);
     await rig.bus.jsm.streams.purge("rw-CONTENT");
     await renderer.put(body("10.9.9.9"));
-    const failures = () => rig.lines.filter((line) => line.includes("of a head is missing")).length;
+    const failures = () =>
+      rig.lines.filter((line) => line.includes("of a current policy is missing")).length;
     await eventually("three rounds that gave up", () => failures() >= 3);
     expect((await stored()).size).toBe(2);
   });

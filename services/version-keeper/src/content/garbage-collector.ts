@@ -139,7 +139,11 @@ export class GarbageCollector {
     const missing = [...heads].find((body) => unread.has(body));
     if (missing !== undefined) {
       // The sets that this head references are unknown, so nothing can be deleted safely.
-      throw new EffectFailed("read-last", "not-found", `body ${missing} of a head is missing`);
+      throw new EffectFailed(
+        "read-last",
+        "not-found",
+        `content ${missing} of a current policy is missing`,
+      );
     }
     for (const set of sets) others.delete(set);
     return others;

@@ -28,7 +28,7 @@ const ANSWER_MS = 5_000;
 /** The initial verdict while the head commit is still loading. */
 const HEAD_PENDING: HeldVerdict = {
   kind: "held",
-  reason: "the head commit is being read",
+  reason: "the latest commit is being read",
   byCommit: true,
 };
 
@@ -47,7 +47,11 @@ export class HoldMonitor {
   readonly #context: KeeperLogs;
   readonly #head: HeadTree;
   readonly #isCaughtUp: () => boolean;
-  #verdict: HeldVerdict = { kind: "held", reason: "the logs are being read", byCommit: false };
+  #verdict: HeldVerdict = {
+    kind: "held",
+    reason: "the version-keeper is still reading its streams",
+    byCommit: false,
+  };
   #registry: StreamState | undefined;
   /** The states that were referenced before the stream leaders were last queried. */
   #checkedStates: readonly StateReference[] = [];

@@ -58,7 +58,7 @@ export class PolicyReader {
     if (version !== head.version) {
       const past = yield* this.#past(workload, version);
       if (past === undefined || past.digest === "") {
-        const message = `version ${version} of ${workload} is not in the log; its head is ${head.version}`;
+        const message = `version ${version} of ${workload} is not in the policy history; the latest is ${head.version}`;
         throw new ApiFailure("not_found", message);
       }
       return past;

@@ -34,7 +34,7 @@ export function evaluateConflict(
   const { workload, inputs } = has;
   const head = log.heads.get(workload);
   if (inputs === undefined || has.digest.length !== 32 || has.version === 0n) {
-    const message = `the claim for ${workload} lacks its inputs, digest or version`;
+    const message = `the version report for ${workload} lacks its commit, digest or version`;
     return { kind: "refuse", code: "invalid", message };
   }
   if (head === undefined || head.digest === "") {
@@ -42,7 +42,7 @@ export function evaluateConflict(
     return { kind: "refuse", code: "not_found", message: `workload ${workload} ${what}` };
   }
   if (isBelow(log.inputs, inputs)) {
-    const message = `the inputs that ${workload} claims are newer than the partition's; try again later`;
+    const message = `the policy of ${workload} is from a newer commit or registry than the version-keeper has processed; try again later`;
     return { kind: "refuse", code: "refused", message };
   }
   if (has.epoch > log.epoch) return evaluateEpoch(has, nowUnixMs);
@@ -52,14 +52,14 @@ export function evaluateConflict(
 function evaluateEpoch(has: ClaimRequest, nowUnixMs: number): ConflictVerdict {
   const allowed = BigInt(Math.trunc(nowUnixMs) + MAX_MS_AHEAD);
   if (has.epoch <= allowed) return { kind: "epoch", above: has.epoch };
-  const message = `${has.workload} claims epoch ${has.epoch}, the highest plausible one is ${allowed}`;
+  const message = `the agent of ${has.workload} reports policy epoch ${has.epoch}, the highest plausible one is ${allowed}`;
   return { kind: "refuse", code: "held", message };
 }
 
 function evaluateVersion(has: ClaimRequest, head: HeadState): ConflictVerdict {
   const allowed = BigInt(head.version) + MAX_VERSIONS_ABOVE;
   if (has.version > allowed) {
-    const message = `${has.workload} claims version ${has.version}, the highest plausible one is ${allowed}`;
+    const message = `the agent of ${has.workload} reports policy version ${has.version}, the highest plausible one is ${allowed}`;
     return { kind: "refuse", code: "held", message };
   }
   const version = Number(has.version);

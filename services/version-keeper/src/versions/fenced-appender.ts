@@ -63,7 +63,7 @@ export class FencedAppender {
     this.#needsVerification = false;
     const record = sequence === 0 ? undefined : yield* readAt("VERSIONS", sequence);
     if (sequence > 0 && record?.headers[HEADER.write] !== write) {
-      const detail = `the record at sequence ${sequence} is another than it was`;
+      const detail = `VERSIONS record ${sequence} has changed since it was read`;
       this.#suspect(detail);
       throw new EffectFailed("append", "fence-lost", detail);
     }

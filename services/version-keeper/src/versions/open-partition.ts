@@ -109,16 +109,16 @@ function isEndOf(record: StoredRecord, epoch: bigint, inputs: Inputs | undefined
 export function epochReason(log: KeeperPartition, end: LogEnd): string | undefined {
   if (log.suspicion !== undefined) return log.suspicion;
   if (log.epoch < end.epoch) {
-    return `the log is of epoch ${end.epoch}, whose beginning is neither there nor in a checkpoint`;
+    return `the start of epoch ${end.epoch} is missing from both the policy version log and its checkpoints`;
   }
-  if (log.epoch === 0n) return "first epoch of the partition";
-  if (log.isEpochOpen) return "the epoch before it was not begun to its end";
+  if (log.epoch === 0n) return "no policy versions are stored for this group of workloads yet";
+  if (log.isEpochOpen) return "the previous restart of the policy version log was interrupted";
   if (end.sequence !== log.lastSequence) {
-    return `the log ends at sequence ${end.sequence}, the last one known is ${log.lastSequence}`;
+    return `the policy version log ends at sequence ${end.sequence}, the last one known is ${log.lastSequence}`;
   }
   return end.epoch !== log.epoch || sameInputs(end.inputs, log.inputs)
     ? undefined
-    : `the record at sequence ${end.sequence} is another than was read`;
+    : `VERSIONS record ${end.sequence} has changed since it was read`;
 }
 
 /** Where to read RENDERED from. */

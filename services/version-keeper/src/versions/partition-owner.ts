@@ -255,7 +255,7 @@ export class PartitionOwner {
       const fields = { partition: this.#partition, strangers: advances.strangers };
       this.#context.outbox.log(
         "error",
-        "a batch lists workloads that are invalid or in another partition",
+        "a batch of rendered policies lists workloads that are invalid or in another partition",
         fields,
       );
     }
@@ -321,7 +321,11 @@ export class PartitionOwner {
     }
     this.#context.outbox.count("ringwall_epochs_begun_total");
     const fields = { partition: this.#partition, epoch: String(epoch), reason };
-    this.#context.outbox.log(first ? "info" : "warn", "a new epoch begins", fields);
+    this.#context.outbox.log(
+      first ? "info" : "warn",
+      "starting a new epoch of the policy version log",
+      fields,
+    );
   }
 
   *#resolveConflicts(): Task<void> {
@@ -331,7 +335,10 @@ export class PartitionOwner {
     const settled = this.#conflicts.evaluate(this.#log, wallMs, mayBegin);
     if (settled.above !== undefined) {
       this.#conflictEpochAtMs = monotonicMs;
-      yield* this.#beginEpoch("an agent has a policy of a later epoch", settled.above);
+      yield* this.#beginEpoch(
+        "an agent has a policy of a later epoch than the policy version log",
+        settled.above,
+      );
       yield* this.#readRendered();
     }
     const { inputs, rendered } = this.#log;
@@ -343,7 +350,7 @@ export class PartitionOwner {
         const fields = { workload, fromVersion, toVersion, partition: this.#partition };
         context.outbox.log(
           "error",
-          "an agent's version conflicts with the log; advancing the head past it",
+          "an agent's policy version conflicts with the stored one; giving the current policy a higher version",
           fields,
         );
       }

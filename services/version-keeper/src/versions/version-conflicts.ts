@@ -39,7 +39,7 @@ export class VersionConflicts {
   /** Queues a claim, or rejects it if the queue is full. */
   add(request: ClaimRequest, reply: Reply): void {
     if (this.#waiting.length >= MAX_PENDING) {
-      const message = `${MAX_PENDING} claims are already queued; try again later`;
+      const message = `${MAX_PENDING} policy version conflicts are already queued; try again later`;
       reply({ error: { code: "unavailable", message } });
       return;
     }
@@ -83,7 +83,7 @@ export class VersionConflicts {
         }
         case "epoch":
           if (!mayBegin) {
-            const message = `another claim recently started an epoch; ${workload} must try again later`;
+            const message = `another agent's version conflict recently restarted the policy version log; ${workload} must try again later`;
             waiting.reply({ error: { code: "unavailable", message } });
             break;
           }

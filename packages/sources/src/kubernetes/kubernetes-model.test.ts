@@ -112,11 +112,39 @@ describe("a pod", () => {
     expect(Object.keys(one(pod({ annotations }))?.annotations ?? {})).toHaveLength(3);
   });
 
-  it("drops invalid labels and reports them", () => {
-    const labels = { app: "web", empty: "", [`${"x".repeat(60)}/long`]: "1" };
+  it("keeps empty values and long keys as digests", () => {
+    const labels = { empty: "", [`${"x".repeat(60)}/long`]: "1" };
     const { reports, problems } = kubernetesReports(pod({ labels }));
-    expect(Object.keys(reports[0]?.labels ?? {})).not.toContain("empty");
+    expect(reports[0]?.labels).toMatchObject({
+      empty: "ringwall-e3b0c44298fc1c149afbf4c8996fb924",
+      "kubernetes.io/label/7eb6aa507053a664ea62c0b78ba530d5": "1",
+    });
+    expect(problems).toEqual([]);
+  });
+
+  it("replaces the labels over the limit by a digest, and reports that once", () => {
+    const labels = Object.fromEntries(Array.from({ length: 70 }, (_, at) => [`k${at + 10}`, "v"]));
+    const problems: unknown[] = [];
+    const model = new KubernetesModel({ onProblem: (problem) => problems.push(problem) });
+    model.put(pod({ labels }));
+    model.put(pod({ labels, version: 2 }));
+    const keys = Object.keys(model.reports()[0]?.labels ?? {});
+    expect(keys).toHaveLength(64);
+    expect(keys).toContain("kubernetes.io/pod/labels");
     expect(problems).toMatchObject([{ object: "shop/web-1", code: "labels-dropped" }]);
+    expect(model.problems).toEqual(problems);
+  });
+
+  it("cannot forge a derived label or a digest", () => {
+    const spec = { hostNetwork: true };
+    const real = one(pod({ labels: { empty: "", ["x".repeat(64)]: "1" }, spec }))?.labels ?? {};
+    expect(real).toMatchObject({
+      "kubernetes.io/port/web.tcp.3000": "true",
+      "kubernetes.io/pod/host-network": "true",
+    });
+    const other = { containers: [], serviceAccountName: "other" };
+    const forged = one(pod({ namespace: "lab", labels: real, spec: other }))?.labels ?? {};
+    expect(Object.keys(real).filter((key) => forged[key] === real[key])).toEqual([]);
   });
 
   it("can't claim another namespace by a label", () => {

@@ -1,7 +1,8 @@
 import { equals } from "@bufbuild/protobuf";
 import { type ReportWorkloadRequest, ReportWorkloadRequestSchema } from "@ringwall/wire";
-import { asArray, asString, isObject, type Json } from "./json.ts";
+import { isObject, type Json } from "./json.ts";
 import { isOlder } from "./meta.ts";
+import { listItems } from "./objects.ts";
 import { type Pod, readPod } from "./pod.ts";
 import { podLabels } from "./pod-labels.ts";
 import { podReport } from "./pod-report.ts";
@@ -26,12 +27,19 @@ export interface KubernetesChanges {
   readonly removes: readonly string[];
 }
 
+interface ModelOptions {
+  readonly strict?: boolean;
+  /** Called when an object gets a problem, or its problem changes. */
+  readonly onProblem?: (problem: KubernetesProblem) => void;
+}
+
 /**
  * Tracks a cluster's pods and services and derives workloads from them. Events may be late,
  * duplicated or out of order: each object's newest version wins, and deleted objects stay deleted.
  */
 export class KubernetesModel {
   readonly #strict: boolean;
+  readonly #onProblem: ModelOptions["onProblem"];
   readonly #pods = new Map<string, Pod>();
   readonly #services = new Map<string, Service>();
   readonly #podsByWorkload = new Map<string, Set<string>>();
@@ -42,7 +50,8 @@ export class KubernetesModel {
   readonly #dirty = new Set<string>();
   readonly #problems = new Map<string, KubernetesProblem>();
 
-  constructor(options: { readonly strict?: boolean } = {}) {
+  constructor(options: ModelOptions = {}) {
+    this.#onProblem = options.onProblem;
     this.#strict = options.strict ?? false;
   }
 
@@ -53,22 +62,14 @@ export class KubernetesModel {
 
   /** Adds or updates a pod, a service, or a list of them. Other kinds are ignored. */
   put(value: unknown, place = "document"): void {
-    if (!isObject(value)) {
-      this.#problem(place, "not-an-object", "expected a Kubernetes object");
-      return;
-    }
-    const kind = asString(value.kind);
-    if (kind.endsWith("List") || Array.isArray(value.items)) {
-      const itemKind = kind === "List" ? "" : kind.slice(0, -"List".length);
-      for (const [index, item] of asArray(value.items).entries()) {
-        // Items of a typed list do not repeat their kind.
-        const typed = isObject(item) && itemKind !== "" ? { kind: itemKind, ...item } : item;
-        this.put(typed, `${place}.items[${index}]`);
+    for (const item of listItems(value, place)) {
+      if (!isObject(item.value)) {
+        this.#problem(item.place, "not-an-object", "expected a Kubernetes object");
+      } else if (item.value.kind === "Pod") {
+        this.#putPod(item.value, item.place);
+      } else if (item.value.kind === "Service") {
+        this.#putService(item.value, item.place);
       }
-    } else if (kind === "Pod") {
-      this.#putPod(value, place);
-    } else if (kind === "Service") {
-      this.#putService(value, place);
     }
   }
 
@@ -128,6 +129,11 @@ export class KubernetesModel {
     return [...this.#podsByWorkload.keys()].sort().flatMap((id) => this.#reportOf(id) ?? []);
   }
 
+  /** Returns the pod behind every workload, in byte order of id. */
+  pods(): Pod[] {
+    return [...this.#podsByWorkload.keys()].sort().flatMap((id) => this.#newest(id) ?? []);
+  }
+
   #putPod(value: Json, place: string): void {
     const pod = readPod(value);
     if (pod === undefined) {
@@ -144,7 +150,7 @@ export class KubernetesModel {
     this.#dirty.add(id);
     const { dropped } = podLabels(pod);
     if (dropped.length > 0) {
-      const message = `dropped labels that are invalid or over the limit: ${dropped.join(", ")}`;
+      const message = `too many labels; a digest replaces these: ${dropped.join(", ")}`;
       this.#problem(`${pod.namespace}/${pod.name}`, "labels-dropped", message);
     } else {
       this.#problems.delete(`${pod.namespace}/${pod.name}`);
@@ -219,7 +225,10 @@ export class KubernetesModel {
   }
 
   #problem(object: string, code: KubernetesProblem["code"], message: string): void {
-    this.#problems.set(object, { object, code, message });
+    if (this.#problems.get(object)?.message === message) return;
+    const problem = { object, code, message };
+    this.#problems.set(object, problem);
+    this.#onProblem?.(problem);
   }
 }
 

@@ -1,5 +1,6 @@
+import { createHash } from "node:crypto";
 import { isLabelKey, isLabelValue, LABELS_PER_WORKLOAD_MAX } from "@ringwall/labels";
-import type { Pod } from "./pod.ts";
+import type { ContainerPort, Pod } from "./pod.ts";
 
 /** Label that carries a pod's namespace. */
 export const NAMESPACE_LABEL = "kubernetes.io/namespace";
@@ -7,30 +8,85 @@ export const NAMESPACE_LABEL = "kubernetes.io/namespace";
 /** Label that carries a pod's service account. */
 export const SERVICE_ACCOUNT_LABEL = "kubernetes.io/service-account";
 
-/** A pod's workload labels, and the keys dropped for being invalid or over the limit. */
+/** Label of the pods on the host's network. */
+export const HOST_NETWORK_LABEL = "kubernetes.io/pod/host-network";
+
+/** Label of a pod with too many labels. Its value is a digest of all of them. */
+export const OVERFLOW_LABEL = "kubernetes.io/pod/labels";
+
+/** Derived keys have a second slash, which Kubernetes does not allow in a pod's own keys. */
+const DERIVED_KEY = /^kubernetes\.io\/.*\//;
+const DIGEST_VALUE = /^ringwall-[0-9a-f]{32}$/;
+
+type Labels = Readonly<Record<string, string>>;
+
+/** A pod's workload labels. */
 export interface PodLabels {
-  readonly labels: Readonly<Record<string, string>>;
+  /** The labels to register. */
+  readonly labels: Labels;
+  /** The labels that the workload would have without a limit. */
+  readonly complete: Labels;
+  /** The keys that are over the limit. */
   readonly dropped: readonly string[];
 }
 
+/** Returns 128 bits of the SHA-256 of a text, in hex. */
+export function digestOf(text: string): string {
+  return createHash("sha256").update(text).digest("hex").slice(0, 32);
+}
+
 /**
- * Returns a pod's valid labels plus its namespace and service account labels. Those two come from
- * the pod itself and override pod labels with the same keys, so the right to edit labels is not
- * enough to forge them. Over the limit, the alphabetically last labels are dropped.
+ * Maps a Kubernetes label key to a workload label key. Invalid and reserved keys become a digest,
+ * so the right to edit a pod's labels is not enough to forge a derived label.
+ */
+export function mapLabelKey(key: string): string {
+  const isReserved =
+    key === NAMESPACE_LABEL || key === SERVICE_ACCOUNT_LABEL || DERIVED_KEY.test(key);
+  return isLabelKey(key) && !isReserved ? key : `kubernetes.io/label/${digestOf(key)}`;
+}
+
+/**
+ * Maps a Kubernetes label value to a workload label value. An invalid value, such as the empty one,
+ * becomes a digest. So does a value that looks like such a digest, which keeps the two distinct.
+ */
+export function mapLabelValue(value: string): string {
+  return isLabelValue(value) && !DIGEST_VALUE.test(value) ? value : `ringwall-${digestOf(value)}`;
+}
+
+/** Returns the key of the label that marks pods with this named port, such as `http.tcp.8080`. */
+export function portLabel({ name, protocol, port }: ContainerPort): string {
+  const text = `${name}.${protocol}.${port}`;
+  const key = `kubernetes.io/port/${text}`;
+  return isLabelKey(key) ? key : `kubernetes.io/port/${digestOf(text)}`;
+}
+
+/**
+ * Returns a pod's own labels, mapped into the label grammar, and the labels derived from its spec.
+ * Over the limit, `OVERFLOW_LABEL` replaces the last ones. Labels that need no mapping come first.
  */
 export function podLabels(pod: Pod): PodLabels {
-  const identity = Object.entries({
-    [NAMESPACE_LABEL]: pod.namespace,
-    [SERVICE_ACCOUNT_LABEL]: pod.serviceAccount,
-  }).filter(([, value]) => isLabelValue(value));
-  const own = Object.entries(pod.labels)
-    .filter(([key]) => key !== NAMESPACE_LABEL && key !== SERVICE_ACCOUNT_LABEL)
-    .sort(([a], [b]) => (a < b ? -1 : 1));
-  const good = own.filter(([key, value]) => isLabelKey(key) && isLabelValue(value));
-  const kept = good.slice(0, LABELS_PER_WORKLOAD_MAX - identity.length);
-  const keys = new Set(kept.map(([key]) => key));
+  const own = Object.entries(pod.labels).sort(([a], [b]) => (a < b ? -1 : 1));
+  const isPlain = ([key, value]: [string, string]) =>
+    mapLabelKey(key) === key && mapLabelValue(value) === value;
+  const derived = [
+    ...(pod.hostNetwork ? [HOST_NETWORK_LABEL] : []),
+    ...new Set(pod.ports.filter(({ name }) => name !== "").map(portLabel)),
+  ];
+  const entries: (readonly [string, string])[] = [
+    [NAMESPACE_LABEL, mapLabelValue(pod.namespace)],
+    [SERVICE_ACCOUNT_LABEL, mapLabelValue(pod.serviceAccount)],
+    ...own.filter(isPlain),
+    ...derived.map((key) => [key, "true"] as const),
+    ...own
+      .filter((entry) => !isPlain(entry))
+      .map(([key, value]) => [mapLabelKey(key), mapLabelValue(value)] as const),
+  ];
+  const complete = Object.fromEntries(entries);
+  if (entries.length <= LABELS_PER_WORKLOAD_MAX) return { labels: complete, complete, dropped: [] };
+  const kept = entries.slice(0, LABELS_PER_WORKLOAD_MAX - 1);
   return {
-    labels: Object.fromEntries([...kept, ...identity]),
-    dropped: own.map(([key]) => key).filter((key) => !keys.has(key)),
+    labels: { ...Object.fromEntries(kept), [OVERFLOW_LABEL]: digestOf(JSON.stringify(entries)) },
+    complete,
+    dropped: entries.slice(kept.length).map(([key]) => key),
   };
 }

@@ -4,6 +4,8 @@ import { type Meta, readMeta } from "./meta.ts";
 /** A container's port. */
 export interface ContainerPort {
   readonly name: string;
+  /** `tcp`, `udp` or `sctp`. */
+  readonly protocol: string;
   readonly port: number;
 }
 
@@ -75,7 +77,13 @@ function containerPorts(spec: Json): ContainerPort[] {
     .flatMap((container) => asArray(container.ports).map(asObject))
     .flatMap((port) =>
       typeof port.containerPort === "number"
-        ? [{ name: asString(port.name), port: port.containerPort }]
+        ? [
+            {
+              name: asString(port.name),
+              protocol: (asString(port.protocol) || "TCP").toLowerCase(),
+              port: port.containerPort,
+            },
+          ]
         : [],
     );
 }

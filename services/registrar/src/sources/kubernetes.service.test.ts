@@ -87,6 +87,14 @@ describe("the Kubernetes adapter", () => {
     await settled(["shop_b"]);
   });
 
+  it("logs a pod that has too many labels", async () => {
+    const labels = Object.fromEntries(Array.from({ length: 70 }, (_, at) => [`k${at}`, ""]));
+    cluster.put(pod("a", { labels }));
+    await startAdapter();
+    await settled(["shop_a"]);
+    expect(lines).toContain("warn: a Kubernetes object was not fully converted");
+  });
+
   it("recovers when watches are closed, expire or fail", async () => {
     cluster.put(pod("a"));
     await startAdapter();

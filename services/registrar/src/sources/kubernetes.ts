@@ -58,7 +58,14 @@ export async function runKubernetes(
 class KubernetesSync {
   readonly #deps: KubernetesAdapterDeps;
   readonly #signal: AbortSignal;
-  readonly #model = new KubernetesModel();
+  readonly #model = new KubernetesModel({
+    onProblem: ({ object, code, message }) =>
+      this.#deps.log("warn", "a Kubernetes object was not fully converted", {
+        object,
+        code,
+        detail: message,
+      }),
+  });
   readonly #writer: RegistryWriter;
   readonly #unlisted = new Set<Kind>(KINDS);
   readonly #missing = new MissingPods();

@@ -34,7 +34,7 @@ interface PodPlan {
   readonly phase?: string;
   readonly ready?: boolean;
   readonly deleting?: boolean;
-  readonly ports?: readonly object[];
+  readonly ports?: readonly { readonly name: string; readonly containerPort: number }[];
   readonly node?: string;
   readonly version?: number;
 }
@@ -105,6 +105,13 @@ class Builder {
           ...plan.labels,
           "kubernetes.io/namespace": plan.namespace,
           "kubernetes.io/service-account": plan.account ?? "default",
+          ...(plan.hostNetwork ? { "kubernetes.io/pod/host-network": "true" } : {}),
+          ...Object.fromEntries(
+            (plan.ports ?? []).map(({ name, containerPort }) => [
+              `kubernetes.io/port/${name}.tcp.${containerPort}`,
+              "true",
+            ]),
+          ),
         },
         addresses: plan.ips,
         presence: Presence.LIVE,

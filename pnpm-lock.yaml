@@ -501,12 +501,18 @@ importers:
       '@bufbuild/protobuf':
         specifier: 2.17.0
         version: 2.17.0
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../addresses
       '@ringwall/endpointmeta':
         specifier: workspace:*
         version: link:../endpointmeta
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../labels
+      '@ringwall/policy':
+        specifier: workspace:*
+        version: link:../policy
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../wire
@@ -943,6 +949,9 @@ importers:
       '@ringwall/routes':
         specifier: workspace:*
         version: link:../packages/routes
+      '@ringwall/sources':
+        specifier: workspace:*
+        version: link:../packages/sources
       '@ringwall/streams':
         specifier: workspace:*
         version: link:../packages/streams

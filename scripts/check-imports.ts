@@ -16,7 +16,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   endpointmeta: ["wire", "addresses"],
   rendered: ["byte-order", "wire", "addresses"],
   routes: ["byte-order", "wire"],
-  sources: ["wire", "endpointmeta", "labels"],
+  sources: ["addresses", "wire", "endpointmeta", "labels", "policy"],
   policy: [
     "addresses",
     "byte-order",

@@ -6,6 +6,7 @@ type Load = () => Promise<Family>;
 export const FAMILIES: ReadonlyMap<string, Load> = new Map<string, Load>([
   ["declared", async () => (await import("./declared.ts")).declared],
   ["endpointmeta", async () => (await import("./endpointmeta.ts")).endpointmeta],
+  ["kubernetes", async () => (await import("./kubernetes.ts")).kubernetes],
   ["labels", async () => (await import("./labels.ts")).labels],
   ["render", async () => (await import("./render.ts")).render],
   ["rendered", async () => (await import("./rendered.ts")).rendered],

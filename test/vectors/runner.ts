@@ -59,7 +59,17 @@ function readVector(line: string): Vector | undefined {
   } catch {
     return undefined;
   }
-  return isVector(read) ? read : undefined;
+  const vector = isClusterCase(read) ? clusterVector(read) : read;
+  return isVector(vector) ? vector : undefined;
+}
+
+function isClusterCase(read: unknown): read is Readonly<Record<string, unknown>> {
+  return typeof read === "object" && read !== null && "world" in read && "expect" in read;
+}
+
+/** A network policy case has its own format, and counts as one vector. */
+function clusterVector({ id, world, steps, expect }: Readonly<Record<string, unknown>>): unknown {
+  return { id, fn: "kubernetes.policies", in: { world, steps }, want: expect };
 }
 
 function isVector(read: unknown): read is Vector {

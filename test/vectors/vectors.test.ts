@@ -50,6 +50,24 @@ describe("runVectors", () => {
     ]);
   });
 
+  it("counts a network policy case as one vector, and compares the side that refuses", async () => {
+    const world = {
+      namespaces: { x: {} },
+      pods: [{ ns: "x", name: "a", labels: {}, ips: ["10.0.0.1"] }],
+      externals: ["192.0.2.1"],
+      probes: [{ port: 80, protocol: "TCP" }],
+    };
+    const steps = [{}, { policies: [{ metadata: { namespace: "x", name: "deny" }, spec: {} }] }];
+    const flow = { from: "ip:192.0.2.1", to: "x/a", port: 80, protocol: "TCP" };
+    const cases = ["ingress", "egress"].map((by) => ({
+      id: by,
+      world,
+      steps,
+      expect: [[], [{ ...flow, by }]].map((deny) => ({ default: "allow", flows: 2, deny })),
+    }));
+    expect((await verdicts(...cases)).map(([, verdict]) => verdict)).toEqual(["passed", "failed"]);
+  });
+
   it("reports unknown functions", async () => {
     const rest = { in: {}, want: 1 };
     expect(

@@ -1,0 +1,95 @@
+import { matches } from "@ringwall/labels";
+import type { SelectorSpec } from "@ringwall/policy";
+import type { Pod } from "../kubernetes/pod.ts";
+import {
+  HOST_NETWORK_LABEL,
+  mapLabelKey,
+  mapLabelValue,
+  NAMESPACE_LABEL,
+  OVERFLOW_LABEL,
+  type PodLabels,
+  podLabels,
+} from "../kubernetes/pod-labels.ts";
+import { mergeRequirements, type Requirement } from "./label-selector.ts";
+import { NAMESPACE_NAME_LABEL, type PodSelection } from "./read-peers.ts";
+
+type Labels = Readonly<Record<string, string>>;
+
+/** A part of the cluster's state that is copied into rulesets, which are outdated if it changes. */
+export type Dependency = "namespaces" | "named-ports" | "pod-addresses" | "pod-labels";
+
+/** Records that the policy being translated depends on a part of the cluster's state. */
+export type Depend = (dependency: Dependency) => void;
+
+/** A pod with its workload labels. */
+export interface LabelledPod extends PodLabels {
+  readonly pod: Pod;
+}
+
+/** Every selector includes these, so it matches only pods, and none on the host's network. */
+const POD_NETWORK: readonly Requirement[] = [
+  { key: NAMESPACE_LABEL, operator: "Exists", values: [] },
+  { key: HOST_NETWORK_LABEL, operator: "DoesNotExist", values: [] },
+];
+
+/** Resolves the selections of policies against a cluster's namespaces and pods. */
+export class ClusterIndex {
+  readonly #namespaces: readonly Labels[];
+  readonly #pods: readonly LabelledPod[];
+  readonly #overflowing: readonly LabelledPod[];
+
+  constructor(namespaces: ReadonlyMap<string, Labels>, pods: readonly Pod[]) {
+    this.#namespaces = [...namespaces].map(([name, labels]) => ({
+      ...Object.fromEntries(
+        Object.entries(labels).map(([key, value]) => [mapLabelKey(key), mapLabelValue(value)]),
+      ),
+      [NAMESPACE_NAME_LABEL]: mapLabelValue(name),
+      [NAMESPACE_LABEL]: mapLabelValue(name),
+    }));
+    this.#pods = pods.map((pod) => ({ pod, ...podLabels(pod) }));
+    this.#overflowing = this.#pods.filter(({ dropped }) => dropped.length > 0);
+  }
+
+  /** Returns the selected pods. */
+  pods(selection: PodSelection, depend: Depend): LabelledPod[] {
+    const selector = this.#selector(selection, depend);
+    return this.#pods.filter(({ complete }) => matches(selector, complete));
+  }
+
+  /**
+   * Returns disjoint workload selectors that together match the selected pods. A pod with too many
+   * labels is included or excluded by its digest if its registered labels give the wrong result.
+   */
+  selectors(selection: PodSelection, depend: Depend): SelectorSpec[] {
+    const selector = this.#selector(selection, depend);
+    if (selector === undefined) return [];
+    const extra = new Set<string>();
+    const missed = new Set<string>();
+    for (const { labels, complete } of this.#overflowing) {
+      const isSelected = matches(selector, complete);
+      if (isSelected === matches(selector, labels)) continue;
+      (isSelected ? missed : extra).add(labels[OVERFLOW_LABEL] ?? "");
+      depend("pod-labels");
+    }
+    const narrowed =
+      extra.size === 0 ? selector : { ...selector, [`${OVERFLOW_LABEL}!`]: [...extra].sort() };
+    return missed.size === 0 ? [narrowed] : [narrowed, { [OVERFLOW_LABEL]: [...missed].sort() }];
+  }
+
+  #selector({ namespaces, pods }: PodSelection, depend: Depend): SelectorSpec | undefined {
+    return mergeRequirements([...this.#onPods(namespaces, depend), ...POD_NETWORK, ...pods]);
+  }
+
+  /** Converts requirements on a namespace's labels to requirements on a pod's namespace label. */
+  #onPods(requirements: readonly Requirement[], depend: Depend): Requirement[] {
+    if (requirements.every(({ key }) => key === NAMESPACE_NAME_LABEL)) {
+      return requirements.map((requirement) => ({ ...requirement, key: NAMESPACE_LABEL }));
+    }
+    depend("namespaces");
+    const selector = mergeRequirements([...POD_NETWORK, ...requirements]);
+    const values = this.#namespaces
+      .filter((labels) => matches(selector, labels))
+      .flatMap((labels) => labels[NAMESPACE_LABEL] ?? []);
+    return [{ key: NAMESPACE_LABEL, operator: "In", values }];
+  }
+}

@@ -1,0 +1,3 @@
+export type { Dependency } from "./cluster-index.ts";
+export { type KubernetesRulesets, kubernetesRulesets } from "./kubernetes-rulesets.ts";
+export type { PolicyProblem } from "./read-cluster.ts";

@@ -6,6 +6,12 @@ import { run } from "../run.ts";
 
 const POD = { kind: "Pod", metadata: { name: "web", namespace: "shop", uid: "1" } };
 
+const networkPolicy = (rule: object) => ({
+  ...POD,
+  kind: "NetworkPolicy",
+  spec: { ingress: [rule] },
+});
+
 let directory: string;
 let stderr: string;
 
@@ -45,6 +51,24 @@ describe("ringwall import kubernetes", () => {
   it("refuses a document that is not a Kubernetes object", async () => {
     expect(await imported([POD])).toBe(3);
     expect(stderr).toContain("kubectl get pods,svc -A -o json");
+  });
+
+  it("warns about an inexact policy with --policies, and refuses it with --strict", async () => {
+    const policy = networkPolicy({ ports: [{ protocol: "QUIC" }] });
+    expect(await imported(policy, "--policies")).toBe(0);
+    expect(stderr).toContain('NetworkPolicy shop/web: ingress[0]: invalid protocol: "QUIC"');
+    expect(stderr).toContain("Repeat the import when:");
+    expect(await imported(policy, "--policies", "--strict")).toBe(3);
+  });
+
+  it("refuses --policies when a selector needs namespaces that the files lack", async () => {
+    const policy = networkPolicy({ from: [{ namespaceSelector: { matchLabels: { a: "b" } } }] });
+    expect(await imported(policy, "--policies")).toBe(3);
+    expect(stderr).toContain("lacks these namespaces: shop");
+  });
+
+  it("refuses --policies with --prune", async () => {
+    expect(await imported(POD, "--policies", "--prune")).toBe(2);
   });
 
   it("accepts a valid List with --prune --dry-run", async () => {

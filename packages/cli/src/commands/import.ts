@@ -12,8 +12,9 @@ import {
   type ReportWorkloadResponse,
   WorkloadSource,
 } from "@ringwall/wire";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import type { FindingLine } from "../errors.ts";
+import { printPolicies } from "../import/kubernetes-policies.ts";
 import { readKubernetesFile } from "../input/kubernetes-file.ts";
 import { readInput } from "../input/read-input.ts";
 import { readStandardInput } from "../input/standard-input.ts";
@@ -24,6 +25,7 @@ const CLUSTER_LIMIT_BYTES = 256 * 1024 * 1024;
 
 interface ImportOptions {
   readonly file: readonly string[];
+  readonly policies?: true;
   readonly strict?: true;
   readonly prune?: true;
   readonly dryRun?: true;
@@ -43,14 +45,26 @@ export function importCommand(context: CommandContext): Command {
     .description("Imports workloads from other systems.");
   command
     .command("kubernetes")
-    .summary("register the pods listed in a file")
+    .summary("register pods, or translate network policies")
     .description(
       "Registers the running pods in the output of `kubectl get pods,svc -A -o json`, with " +
         "the services that select them. Labels, addresses, ports and readiness are read in the " +
-        "same way as when the registrar watches a cluster.",
+        "same way as when the registrar watches a cluster. With --policies, it registers nothing " +
+        "and prints rulesets for the network policies in the output of " +
+        "`kubectl get ns,pods,netpol -A -o json`. The rulesets are for analysis: Ringwall does " +
+        "not enforce policy on pods.",
     )
-    .requiredOption("-f, --file <file...>", "JSON or YAML of pods and services, - for stdin")
-    .option("--strict", "refuse pods whose endpoint annotations have problems")
+    .requiredOption("-f, --file <file...>", "JSON or YAML from kubectl, - for stdin")
+    .addOption(
+      new Option("--policies", "print the network policies as rulesets").conflicts([
+        "prune",
+        "dryRun",
+      ]),
+    )
+    .option(
+      "--strict",
+      "refuse pods whose endpoint annotations have problems, and policies that cannot be translated exactly",
+    )
     .option("--prune", "remove registered pods that are not in the files")
     .option("--dry-run", "show what would be registered, change nothing")
     .action((options: ImportOptions, self: Command) =>
@@ -63,10 +77,10 @@ async function importKubernetes(session: Session, options: ImportOptions): Promi
   const documents = await Promise.all(
     options.file.map((file) => readDocument(file, session.interrupted)),
   );
-  const { reports, problems } = kubernetesReports(
-    { kind: "List", items: documents },
-    { strict: options.strict ?? false },
-  );
+  const list = { kind: "List", items: documents };
+  const strict = options.strict ?? false;
+  if (options.policies) return printPolicies(session, list, strict);
+  const { reports, problems } = kubernetesReports(list, { strict });
   const findings = problems.map(problemFinding);
   if (options.prune) requireCompleteInput(reports.length, problems);
   if (options.dryRun) {

@@ -5,7 +5,15 @@ import { decodeInput } from "./read-input.ts";
 const HINT = "write it with: kubectl get pods,svc -A -o json";
 
 /** The fields that Kubernetes defines as strings and that may look like numbers. */
-const TEXT_KEYS = new Set(["labels", "annotations", "selector", "name", "namespace"]);
+const TEXT_KEYS = new Set([
+  "labels",
+  "annotations",
+  "selector",
+  "matchLabels",
+  "matchExpressions",
+  "name",
+  "namespace",
+]);
 
 /** Parsing YAML takes over 100 times its size in memory, so larger lists are read item by item. */
 const WHOLE_CHARACTERS = 1024 * 1024;

@@ -1,0 +1,69 @@
+import { OperatorError } from "@ringwall/client";
+import { rulesetDocument } from "@ringwall/policy";
+import { type Dependency, kubernetesRulesets } from "@ringwall/sources/policies";
+import type { FindingLine } from "../errors.ts";
+import { rulesetText } from "../output/ruleset-text.ts";
+import type { Session } from "../session.ts";
+
+const INPUT_HINT = "write the input with: kubectl get ns,pods,netpol -A -o json";
+
+/** The changes that make the printed rulesets outdated. */
+const TRIGGERS: readonly (readonly [Dependency, string])[] = [
+  ["namespaces", "a namespace is added or relabelled"],
+  ["named-ports", "a port name gets a new number"],
+  ["pod-addresses", "a pod with a named port gets a new address"],
+  ["pod-labels", "a pod with too many labels is added or relabelled"],
+];
+
+/** The most names that one message lists. */
+const NAMES_SHOWN = 3;
+
+/**
+ * Prints the rulesets for the network policies in `document`. Throws OperatorError `invalid` if
+ * namespaces are missing, or if `strict` is set and the translation is not exact.
+ */
+export function printPolicies({ out }: Session, document: unknown, strict: boolean): void {
+  const { rulesets, policies, problems, dependencies, missingNamespaces } =
+    kubernetesRulesets(document);
+  if (missingNamespaces.length > 0) {
+    const message =
+      "a policy selects namespaces by label, but the input lacks these namespaces: " +
+      listNames(missingNamespaces);
+    throw new OperatorError("invalid", message, { hint: INPUT_HINT });
+  }
+  const findings = problems.map(
+    ({ object, code, message }): FindingLine => ({
+      file: "",
+      line: 0,
+      path: object,
+      rule: code,
+      message,
+      warning: !strict,
+    }),
+  );
+  if (strict && findings.length > 0) {
+    throw new OperatorError("invalid", "the policies cannot be translated exactly", { findings });
+  }
+  for (const { path, message } of findings) out.warn(`${path}: ${message}`);
+  if (policies === 0) {
+    out.warn(`the input has no network policies, so all pods are open; ${INPUT_HINT}`);
+  }
+  const repeatWhen = [
+    "a policy is added, changed or deleted",
+    ...TRIGGERS.flatMap(([dependency, trigger]) => {
+      const titles = dependencies[dependency];
+      return titles === undefined ? [] : [`${trigger} (${listNames(titles)})`];
+    }),
+  ];
+  out.result({ rulesets: rulesets.map(rulesetDocument), findings, repeatWhen }, () =>
+    rulesetText(rulesets).trimEnd().split("\n"),
+  );
+  out.note("These rulesets are for analysis: Ringwall does not enforce policy on pods.");
+  out.note("Repeat the import when:");
+  for (const trigger of repeatWhen) out.note(`  - ${trigger}`);
+}
+
+function listNames(names: readonly string[]): string {
+  const rest = names.length - NAMES_SHOWN;
+  return names.slice(0, NAMES_SHOWN).join(", ") + (rest > 0 ? ` and ${rest} more` : "");
+}

@@ -83,4 +83,58 @@ describe("connection tests", () => {
     expect(await plane.must(["history"])).toContain("(override: until the move is over)");
     expect((await plane.ringwall(["test"])).code).toBe(1);
   });
+
+  it("cover outbound rules, as do explain, matrix, plan and lint", async () => {
+    const outbound = `kind: Ruleset
+name: web
+scope: role=web
+outbound:
+  - { name: sql, peers: [{ workloads: role=db }], entries: [{ protocol: tcp, ports: [5432] }] }
+  - { name: tunnel, peers: [{ cidr: 203.0.113.0/24 }], entries: [{ protocol: gre }] }
+`;
+    const tests = `kind: ConnectionTests
+name: web
+tests:
+  - { from: role=web, to: 198.51.100.0/24, denied: [gre, 443/tcp] }
+`;
+    await plane.must(["apply", "-f", "-"], [ruleset(5432), outbound, tests].join("---\n"));
+    expect(
+      await refused(["apply", "-f", "-"], outbound.replace("203.0.113.0/24", "0.0.0.0/0")),
+    ).toContain("gre passes from web-1 to 198.51.100.0/24");
+    const explained = await plane.must(["explain", "web-1", "198.51.100.1", "gre", "--json"]);
+    expect(JSON.parse(explained)).toMatchObject({
+      deniedBy: { end: "source", closedBy: ["web"] },
+      outbound: { workload: "web-1", allowed: false },
+    });
+    const matrix = await plane.must(["matrix"]);
+    expect(matrix).toMatch(/^web +203\.0\.113\.0\/24 +all +gre$/m);
+
+    await plane.must(["mode", "web-1", "enforced", "--expect-closed", "1"]);
+    const at = ["--gateway", "site", "--env", "prod"];
+    const repo = join(directory, "outbound");
+    await plane.must(["pull", "--repo", repo, ...at]);
+    const folder = join(repo, "gateways/site/resources/policy/ruleset/guard");
+    await mkdir(folder, { recursive: true });
+    const guard = `kind: Ruleset
+name: guard
+tier: admin
+scope: role=web
+outbound:
+  - { peers: [{ cidr: 203.0.0.0/16 }], entries: [{ protocol: any }] }
+`;
+    await writeFile(join(folder, "ruleset.yaml"), guard);
+    const plan = await plane.ringwall([
+      "plan",
+      "--repo",
+      repo,
+      ...at,
+      "--fail-on",
+      "opens-outside",
+    ]);
+    expect(plan.code).toBe(1);
+    expect(plan.stdout).toContain("to addresses outside the fleet");
+    const lint = await plane.ringwall(["lint", "repo", repo, "--env", "prod"]);
+    expect(lint.code).toBe(0);
+    for (const { stderr } of [plan, lint]) expect(stderr).toContain("warning[rule-shadowed]");
+  });
 });

@@ -24,7 +24,7 @@ const overlay = (file: TestFile): TestFile => ({ ...file, layer: Layer.ENVIRONME
 const removal = ({ text: _text, ...file }: TestFile): TestFile => file;
 const HIDDEN = ruleset(
   "hidden",
-  "tier: baseline\nrules: [{peers: [{cidr: 10.0.0.0/8}], entries: [{protocol: gre}]}]",
+  "tier: baseline\nrules: [{peers: [{addressGroup: tunnels}], entries: [{protocol: gre}]}]",
 );
 const TREE = [
   GUARD,
@@ -34,6 +34,7 @@ const TREE = [
   overlay(ruleset("app", ALLOW)),
   group("lab"),
   group("office"),
+  group("tunnels"),
   serviceFile("ssh", 22),
   serviceFile("web", 443),
 ];
@@ -72,6 +73,7 @@ describe("tiered rulesets", () => {
     ["change one under an overlay", [ruleset("hidden", ALLOW)], "ruleset hidden"],
     ["add one under an overlay", [ruleset("app", `tier: admin\n${ALLOW}`)], "ruleset app"],
     ["edit its address group", [group("lab", "192.0.2.0/24")], "address group lab, which"],
+    ["edit the group of a hidden one", [group("tunnels", "192.0.2.0/24")], "ruleset hidden"],
     ["overlay its service", [overlay(serviceFile("ssh", 23))], "service ssh, which"],
     ["delete the whole tree", TREE.map(removal), "-tier ruleset"],
   ])("let an operator, but not an author, %s", async (_title, files, named) => {

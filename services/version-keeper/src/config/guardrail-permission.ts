@@ -67,7 +67,11 @@ export function* checkGuardrailPermission(
   ].filter(({ path }) => isOverlaid(keyOf(Layer.ENVIRONMENT, path)));
   // A guardrail that an unconfirmed commit removed stays protected, or its rollback would skip it.
   const former = unconfirmed === undefined ? [] : versionsOf(deps, unconfirmed.commit);
-  const guardrails = yield* findGuardrails(deps, [...hidden, ...former]);
+  const guardrails = yield* findGuardrails(deps, [
+    ...hidden,
+    ...hiddenUsers(deps, paths),
+    ...former,
+  ]);
   addRulesets(guardrails, after.rulesets);
   const touched = paths.map((path) => guardrails.get(path)).find(Boolean);
   if (touched !== undefined) {
@@ -80,12 +84,24 @@ export function* checkGuardrailPermission(
 export function* changesGuardrail(deps: GuardrailDeps, commit: CommitEntry): Task<boolean> {
   const paths = candidatePaths(commit.change);
   if (paths.length === 0) return false;
-  const guardrails = yield* findGuardrails(deps, versionsOf(deps, commit));
+  const guardrails = yield* findGuardrails(deps, [
+    ...versionsOf(deps, commit),
+    ...hiddenUsers(deps, paths),
+  ]);
   return paths.some((path) => guardrails.has(path));
 }
 
 function candidatePaths(change: TreeChange): string[] {
   return changedPaths(change).filter((path) => GUARDRAIL_KINDS.has(readPath(path)?.kind));
+}
+
+/** Returns the core files that an overlay hides, if a hidden ruleset could name one of `paths`. */
+function hiddenUsers({ context }: GuardrailDeps, paths: readonly string[]): FileEntry[] {
+  if (paths.every((path) => readPath(path)?.kind === "Ruleset")) return [];
+  const { tree } = context.config.log;
+  return tree
+    .sorted()
+    .filter(({ layer, path }) => layer === Layer.CORE && tree.get(keyOf(Layer.ENVIRONMENT, path)));
 }
 
 /** Returns the files that a commit's rollback would restore, and those now at the commit's paths. */

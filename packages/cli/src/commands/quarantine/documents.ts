@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import {
   effectiveFile,
   type FleetSnapshot,
@@ -13,7 +14,14 @@ import {
   type Removal,
   readTexts,
 } from "@ringwall/client";
-import { pathOf, type RulesetSpec } from "@ringwall/policy";
+import {
+  authoredRuleId,
+  authoredRules,
+  pathOf,
+  type RuleList,
+  type RuleSpec,
+  type RulesetSpec,
+} from "@ringwall/policy";
 import { editUnit, newUnit, ownUnit, type UnitEdit, unitPut } from "../../input/inventory-unit.ts";
 import { rulesetText } from "../../output/ruleset-text.ts";
 
@@ -40,7 +48,8 @@ export async function quarantineFiles(
   const replaced = existing.filter(({ workload }) => touched.has(workload));
   const remaining = [...existing.filter(({ workload }) => !touched.has(workload)), ...added];
 
-  const puts = added.flatMap(quarantineRulesets).map((spec): Put => {
+  const specs = withFreeRuleIds(added.flatMap(quarantineRulesets), configuration.rulesets);
+  const puts = specs.map((spec): Put => {
     const path = rulesetPath(spec);
     const layer = effectiveFile(tree, path)?.layer ?? "environment";
     return { layer, path, bytes: Buffer.from(HEADER + rulesetText([spec])) };
@@ -76,6 +85,34 @@ export async function quarantineFiles(
   }
   const units = await editUnits(operator, fleet, edits);
   return { puts: [...puts, ...units.puts], removals: [...removals, ...units.removals], unenforced };
+}
+
+/**
+ * Gives a random id to each rule whose derived id another ruleset uses. Derived ids are predictable,
+ * so an author could otherwise block a quarantine by taking one in advance.
+ */
+export function withFreeRuleIds(
+  specs: readonly RulesetSpec[],
+  live: readonly RulesetSpec[],
+): RulesetSpec[] {
+  const replaced = new Set(specs.map(({ name }) => name));
+  const taken = new Set(
+    live
+      .filter(({ name }) => !replaced.has(name))
+      .flatMap((spec) => authoredRules(spec))
+      .flatMap(({ rule }) => rule.id?.toLowerCase() ?? []),
+  );
+  return specs.map((spec) => {
+    const free = (rules: readonly RuleSpec[], list: RuleList) =>
+      rules.map((rule) =>
+        taken.has(authoredRuleId(spec.name, rule, list)) ? { ...rule, id: randomUUID() } : rule,
+      );
+    return {
+      ...spec,
+      ...(spec.rules && { rules: free(spec.rules, "rules") }),
+      ...(spec.outbound && { outbound: free(spec.outbound, "outbound") }),
+    };
+  });
 }
 
 function rulesetPath(spec: RulesetSpec): string {

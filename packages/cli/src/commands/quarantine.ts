@@ -114,7 +114,7 @@ async function isolate(session: Session, target: string, options: QuarantineOpti
     return { tree: fleet.tree, ...files, editsQuarantines: true, fleet, quarantines };
   });
   const { fleet, quarantines } = edited.edit;
-  const notCut = findGaps(fleet, statuses, quarantines);
+  const notCut = findGaps(fleet, statuses, quarantines, edited.modes.frozen);
   const sharedAddresses = findSharedAddresses(fleet, quarantines);
   const enforced = newlyEnforced(fleet, quarantines);
   await report(session, edited, options, {

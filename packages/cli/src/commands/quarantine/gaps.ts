@@ -41,11 +41,16 @@ export interface QuarantineGaps {
 
 const UPDATING_STATES = [AgentState.SYNCED, AgentState.PENDING];
 
-/** Finds what some quarantines leave open. `statuses` is empty if no gateway answers. */
+/**
+ * Finds what some quarantines leave open. `statuses` is empty if no gateway answers.
+ *
+ * @param frozen Agents that the commit freezes, which their status does not show yet.
+ */
 export function findGaps(
   { workloads, records }: FleetSnapshot,
   statuses: readonly WorkloadStatus[],
   quarantines: readonly Quarantine[],
+  frozen: readonly string[] = [],
 ): QuarantineGaps {
   const hosts = new Set(quarantines.map(({ workload }) => workload));
   const byId = new Map(statuses.map((status) => [status.workload, status]));
@@ -70,7 +75,8 @@ export function findGaps(
   return {
     notEnforced,
     notReachable: enforcing.filter(
-      (id) => !UPDATING_STATES.some((state) => state === byId.get(id)?.state),
+      (id) =>
+        frozen.includes(id) || !UPDATING_STATES.some((state) => state === byId.get(id)?.state),
     ),
     fileBackend: enforcing.filter((id) => byId.get(id)?.facts.backend === "file"),
     withoutAgent,

@@ -1,0 +1,23 @@
+import { create } from "@bufbuild/protobuf";
+import type { FleetSnapshot } from "@ringwall/client";
+import { AgentState, WorkloadStatusSchema } from "@ringwall/wire";
+import { expect, it } from "vitest";
+import { findGaps } from "./gaps.ts";
+
+it("reports a synced agent as not reachable if the quarantine freezes it", () => {
+  const ids = ["new-1", "old-1"];
+  const fleet = {
+    workloads: ids.map((id) => ({ workload: { id }, mode: "enforced" })),
+    records: new Map(),
+  } as unknown as FleetSnapshot;
+  const statuses = ids.map((workload) =>
+    create(WorkloadStatusSchema, {
+      workload,
+      session: 1n,
+      ackedVersion: 1n,
+      state: AgentState.SYNCED,
+    }),
+  );
+  expect(findGaps(fleet, statuses, []).notReachable).toEqual([]);
+  expect(findGaps(fleet, statuses, [], ["old-1"]).notReachable).toEqual(["old-1"]);
+});

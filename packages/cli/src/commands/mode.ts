@@ -9,12 +9,13 @@ import {
   unmatchedText,
 } from "@ringwall/client";
 import { LabelsError, matches, parseBoundedSelector } from "@ringwall/labels";
-import type { EffectiveWorkload, ModeName, SelectorSpec } from "@ringwall/policy";
+import type { ModeName, SelectorSpec } from "@ringwall/policy";
 import { isWorkloadId } from "@ringwall/wire";
 import { Argument, Command, Option } from "commander";
 import { editUnit, newUnit, ownUnit, unitPut } from "../input/inventory-unit.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { commitEdit, type EditOptions, reportEdit } from "./commit-edit.ts";
+import { checkExpected } from "./expected-count.ts";
 import { flowWindowOption } from "./flow-window.ts";
 import {
   authorOption,
@@ -99,10 +100,10 @@ async function setMode(
       const message = unmatchedText(selector, estate.workloads);
       throw new OperatorError("refused", `${message}; nothing was written`);
     }
-    if (!isId || options.expect !== undefined) {
-      checkExpected(chosen, options.expect, `ringwall mode '${selectorText}' ${mode}`);
-    }
     matched = chosen.map(({ workload }) => workload.id);
+    if (!isId || options.expect !== undefined) {
+      checkExpected(matched, options.expect, `ringwall mode '${selectorText}' ${mode}`);
+    }
     const enforced = chosen.filter((each) => each.mode === "enforced");
     const weakened = mode === "enforced" ? [] : enforced.map(({ workload: { id } }) => id);
     const units = matched.map((id) => ownUnit(estate.tree, estate.configuration, id));
@@ -134,31 +135,4 @@ async function setMode(
     () => `set ${mode} on ${count(matched.length, "workload")} (${formatIdList(matched)})`,
     { mode, workloads: matched },
   );
-}
-
-function checkExpected(
-  chosen: readonly EffectiveWorkload[],
-  expected: number | undefined,
-  command: string,
-): void {
-  const ids = chosen.map(({ workload }) => workload.id);
-  const data = { workloads: ids };
-  if (expected === undefined) {
-    throw new OperatorError(
-      "usage",
-      `this matches ${count(ids.length, "workload")}; confirm with --expect`,
-      {
-        lines: ids,
-        hint: `${command} --expect ${ids.length}`,
-        data,
-      },
-    );
-  }
-  if (expected !== ids.length) {
-    throw new OperatorError(
-      "refused",
-      `${count(expected, "workload")} expected, ${ids.length} matched; nothing was written`,
-      { lines: ids, hint: "check the selector, or correct --expect", data },
-    );
-  }
 }

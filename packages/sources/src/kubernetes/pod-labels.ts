@@ -18,6 +18,9 @@ export const OVERFLOW_LABEL = "kubernetes.io/pod/labels";
 const DERIVED_KEY = /^kubernetes\.io\/.*\//;
 const DIGEST_VALUE = /^ringwall-[0-9a-f]{32}$/;
 
+/** The rules of a quarantine select by these keys, and grant access to those who have them. */
+const QUARANTINE_KEY = /^ringwall\/(?:quarantine|forensics)$/;
+
 type Labels = Readonly<Record<string, string>>;
 
 /** A pod's workload labels. */
@@ -41,7 +44,10 @@ export function digestOf(text: string): string {
  */
 export function mapLabelKey(key: string): string {
   const isReserved =
-    key === NAMESPACE_LABEL || key === SERVICE_ACCOUNT_LABEL || DERIVED_KEY.test(key);
+    key === NAMESPACE_LABEL ||
+    key === SERVICE_ACCOUNT_LABEL ||
+    QUARANTINE_KEY.test(key) ||
+    DERIVED_KEY.test(key);
   return isLabelKey(key) && !isReserved ? key : `kubernetes.io/label/${digestOf(key)}`;
 }
 

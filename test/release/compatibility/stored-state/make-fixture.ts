@@ -25,6 +25,7 @@ const VARIABLES = {
 };
 
 const CHANGES = [
+  ["apply", "-f", join(import.meta.dirname, "ordered-rules.yaml"), "-m", "Add a guardrail"],
   ["mode", "role=db", "enforced", "--expect", "1", "-m", "Enforce the database"],
   ["label", "web-1", "role=api", "-m", "Give web-1 access to the database"],
 ];

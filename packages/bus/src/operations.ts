@@ -37,8 +37,10 @@ export interface OperationsDeps {
 /** A set of request handlers. All of them are served between `open` and `close`. */
 export class Operations {
   readonly #deps: OperationsDeps;
-  readonly #served: { readonly subject: string; readonly hear: (delivery: Delivery) => void }[] =
-    [];
+  readonly #served: {
+    readonly subject: string;
+    readonly onMessage: (delivery: Delivery) => void;
+  }[] = [];
   #unsubscribes: (() => void)[] = [];
   #inFlight = 0;
 
@@ -55,8 +57,8 @@ export class Operations {
   open(): void {
     const { context, queue } = this.#deps;
     if (!this.isOpen) {
-      this.#unsubscribes = this.#served.map(({ subject, hear }) =>
-        context.listen(subject, hear, queue),
+      this.#unsubscribes = this.#served.map(({ subject, onMessage }) =>
+        context.listen(subject, onMessage, queue),
       );
     }
   }
@@ -98,7 +100,7 @@ export class Operations {
    */
   addDirect<Name extends CallName>(
     name: Name,
-    hear: (
+    onMessage: (
       request: CallRequest<Name>,
       reply: (response: CallResponseInit<Name>) => void,
       delivery: Delivery,
@@ -107,13 +109,16 @@ export class Operations {
     const { names, partition } = this.#deps;
     for (const place of CALLS[name].places) {
       const subject = names[place](name, partition);
-      this.#served.push({ subject, hear: (delivery) => this.#handleRequest(name, hear, delivery) });
+      this.#served.push({
+        subject,
+        onMessage: (delivery) => this.#handleRequest(name, onMessage, delivery),
+      });
     }
   }
 
   #handleRequest<Name extends CallName>(
     name: Name,
-    hear: Parameters<typeof this.addDirect<Name>>[1],
+    onMessage: Parameters<typeof this.addDirect<Name>>[1],
     delivery: Delivery,
   ): void {
     const { replyTo, payload, sender } = delivery;
@@ -138,7 +143,7 @@ export class Operations {
     } else if (request === undefined) {
       reply(failure(name, "invalid", `the request is not a valid ${asked.typeName}`));
     } else {
-      hear(request, reply, delivery);
+      onMessage(request, reply, delivery);
     }
   }
 

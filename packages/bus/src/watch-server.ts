@@ -50,7 +50,7 @@ interface Watch<Cursor> {
   readonly cursor: Cursor;
   seq: bigint;
   credit: number;
-  heardMs: number;
+  lastSeenMs: number;
 }
 
 /**
@@ -95,8 +95,8 @@ export class WatchServer<Cursor> {
     } else {
       this.#opened += 1;
       const watchId = `${context.instance}-${this.#opened}`;
-      const heardMs = context.moment().monotonicMs;
-      this.#watches.set(watchId, { inbox, cursor, seq: 0n, credit: 0, heardMs });
+      const lastSeenMs = context.moment().monotonicMs;
+      this.#watches.set(watchId, { inbox, cursor, seq: 0n, credit: 0, lastSeenMs });
       reply({ watchId, creditSubject: this.#creditSubject });
     }
   }
@@ -109,7 +109,7 @@ export class WatchServer<Cursor> {
   #closeSilent(): void {
     const { monotonicMs } = this.#deps.context.moment();
     for (const [id, watch] of this.#watches) {
-      if (monotonicMs - watch.heardMs > WATCH_SILENCE_MS) this.#watches.delete(id);
+      if (monotonicMs - watch.lastSeenMs > WATCH_SILENCE_MS) this.#watches.delete(id);
     }
   }
 
@@ -139,7 +139,7 @@ export class WatchServer<Cursor> {
       this.#watches.delete(watchId);
       return;
     }
-    watch.heardMs = moment().monotonicMs;
+    watch.lastSeenMs = moment().monotonicMs;
     watch.credit = frames;
     this.#pump(watchId);
   }

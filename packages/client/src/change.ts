@@ -51,7 +51,7 @@ export interface Change {
    * additional hosts that the author explicitly takes out of enforced mode. Not called in a dry
    * run.
    */
-  readonly judgeModes?: (effect: ModeEffect) => readonly string[];
+  readonly checkModes?: (effect: ModeEffect) => readonly string[];
 }
 
 /**

@@ -55,13 +55,13 @@ const WEAKENED_PER_COMMIT = 3_900;
  */
 export async function submit(operator: Operator, change: Change): Promise<CommitOutcome> {
   checkChangeLimits(change);
-  const foreseen = await modeEffect(operator, change);
-  const asked = change.dryRun ? [] : (change.judgeModes?.(foreseen) ?? []);
+  const preview = await modeEffect(operator, change);
+  const asked = change.dryRun ? [] : (change.checkModes?.(preview) ?? []);
   const { agents, unchecked } = await checkFrozen(operator, change);
-  const weakened = [...new Set([...foreseen.weakened, ...asked])];
+  const weakened = [...new Set([...preview.weakened, ...asked])];
   await checkQuarantinesKept(operator, change, weakened);
-  const kept = foreseen.kept.filter((id) => !asked.includes(id));
-  const modes = { ...foreseen, weakened, kept, ...agents };
+  const kept = preview.kept.filter((id) => !asked.includes(id));
+  const modes = { ...preview, weakened, kept, ...agents };
   let outcome = await append(operator, change, weakened.slice(0, WEAKENED_PER_COMMIT));
   for (let at = WEAKENED_PER_COMMIT; at < weakened.length && !change.dryRun; ) {
     if (outcome.kind !== "accepted") return outcome;

@@ -60,7 +60,7 @@ export function modeLines(effect: ModeEffect): string[] {
 
 /**
  * Throws OperatorError `refused` unless the number of hosts that become enforced with no inbound
- * rule equals `expected` (default 0). Returns an empty list, so as `judgeModes` it weakens no host.
+ * rule equals `expected` (default 0). Returns an empty list, so as `checkModes` it weakens no host.
  */
 export function confirmClosed(
   { closed }: ModeEffect,

@@ -74,8 +74,8 @@ class Gateway implements ServiceReducer {
       },
       lost: () => pages.touchAll(),
     });
-    const speakers = new AgentAuthorizer(context, logs.registry);
-    const inbox = new AgentInbox({ context, logs, speakers, others, events, ...sessions });
+    const authorizer = new AgentAuthorizer(context, logs.registry);
+    const inbox = new AgentInbox({ context, logs, authorizer, others, events, ...sessions });
     const unanswered = new UnansweredHellos();
     const queries = new StatusQueries({ context, logs, others, heads, ...sessions });
     this.#operations = createOperations(context, queries, events);
@@ -83,7 +83,7 @@ class Gateway implements ServiceReducer {
     this.#logs = logs;
     this.#sessions = sessions;
     this.#events = events;
-    this.#hellos = new HelloListener({ context, logs, speakers, inbox, watch, unanswered });
+    this.#hellos = new HelloListener({ context, logs, authorizer, inbox, watch, unanswered });
     this.#components = [
       logs,
       content,

@@ -103,9 +103,9 @@ export class Context extends Tasks {
   }
 
   /** Subscribes to a subject, optionally in a queue group. Returns a function that unsubscribes. */
-  listen(subject: string, hear: (delivery: Delivery) => void, queue?: string): () => void {
+  listen(subject: string, onMessage: (delivery: Delivery) => void, queue?: string): () => void {
     const listener = this.#newId(subject);
-    this.#listeners.set(listener, hear);
+    this.#listeners.set(listener, onMessage);
     this.out.add({ kind: "listen", listener, subject, queue });
     return () => this.#unlisten(listener);
   }

@@ -11,10 +11,10 @@ export interface NftChecker {
 
 /** Runs `nft -c -f -`, at most `concurrency` (default 2) at a time. */
 export function nftChecker(binary = "nft", concurrency = 2): NftChecker {
-  const turnstile = new Semaphore(concurrency);
+  const semaphore = new Semaphore(concurrency);
   return {
     check: (script) =>
-      turnstile.run(async () => {
+      semaphore.run(async () => {
         try {
           return await runNft([binary], ["-c", "-f", "-"], script);
         } catch (thrown) {

@@ -261,7 +261,7 @@ export class NftablesBackend implements EnforcementBackend {
         : old !== undefined && !isSameChain(old, chain);
     if (!isNeeded) return;
     await before?.frame.reading;
-    const calm = this.#monitor?.tracker;
+    const tracker = this.#monitor?.tracker;
     // After a failure, the next drift check reloads the table.
     this.#installed = undefined;
     const answer = await this.#runSigned(replaceChainScript(chain));
@@ -269,7 +269,7 @@ export class NftablesBackend implements EnforcementBackend {
     if (before === undefined) return;
     const chains = before.ruleset.chains.map((each) => (each === old ? chain : each));
     const ruleset = { ...before.ruleset, chains };
-    const frame = before.frame.afterUpdate(() => this.#lister.listStructure(ruleset), calm);
+    const frame = before.frame.afterUpdate(() => this.#lister.listStructure(ruleset), tracker);
     this.#installed = { ruleset, frame };
   }
 
@@ -286,7 +286,7 @@ export class NftablesBackend implements EnforcementBackend {
   async #load(plan: Plan, isFirst = false): Promise<BackendResult> {
     const before = this.#installed;
     await before?.frame.reading;
-    const calm = this.#monitor?.tracker;
+    const tracker = this.#monitor?.tracker;
     // If nft does not answer, the table's state is unknown and the next load must be a full one.
     this.#installed = undefined;
     let done = plan;
@@ -306,10 +306,10 @@ export class NftablesBackend implements EnforcementBackend {
     const { ruleset, base, step } = done;
     const print = () => this.#lister.listStructure(ruleset);
     if (base === undefined || step === undefined) {
-      this.#installed = { ruleset, frame: new ReferenceListing(print, calm) };
+      this.#installed = { ruleset, frame: new ReferenceListing(print, tracker) };
       return { ok: true, detail: "loaded whole" };
     }
-    const frame = step.isOfMembers ? base.frame : base.frame.afterUpdate(print, calm);
+    const frame = step.isOfMembers ? base.frame : base.frame.afterUpdate(print, tracker);
     this.#installed = { ruleset, frame };
     return { ok: true, detail: step.isOfMembers ? "changed peers" : "changed rules" };
   }

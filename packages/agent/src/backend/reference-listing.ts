@@ -18,23 +18,23 @@ export class ReferenceListing {
   #state:
     | {
         readonly kind: "unread";
-        readonly calm: ExternalChangeTracker;
+        readonly tracker: ExternalChangeTracker;
         readonly former: PendingListing | "none";
       }
     | { readonly kind: "read"; readonly reading: PendingListing };
 
   /**
-   * Lists the table immediately, unless `calm` began before the load and still holds. `former` is
+   * Lists the table immediately, unless `tracker` began before the load and still holds. `former` is
    * the listing from before an incremental update.
    */
   constructor(
     print: ListTable,
-    calm?: ExternalChangeTracker,
+    tracker?: ExternalChangeTracker,
     former: PendingListing | "none" = "none",
   ) {
     this.#state =
-      calm?.isUnchanged === true
-        ? { kind: "unread", calm, former }
+      tracker?.isUnchanged === true
+        ? { kind: "unread", tracker, former }
         : { kind: "read", reading: verifyAgainst(former, print()) };
   }
 
@@ -47,18 +47,18 @@ export class ReferenceListing {
    * Returns the reference to use after an incremental rule change. A deferred one is reused, so its
    * `ExternalChangeTracker` must hold for the whole time.
    */
-  afterUpdate(print: ListTable, calm: ExternalChangeTracker | undefined): ReferenceListing {
+  afterUpdate(print: ListTable, tracker: ExternalChangeTracker | undefined): ReferenceListing {
     return this.#state.kind === "unread"
       ? this
-      : new ReferenceListing(print, calm, this.#state.reading);
+      : new ReferenceListing(print, tracker, this.#state.reading);
   }
 
   /** Returns the reference listing, taking it now if it was deferred. */
   read(print: ListTable): PendingListing {
     if (this.#state.kind === "unread") {
-      const { calm, former } = this.#state;
+      const { tracker, former } = this.#state;
       const confirmed = print().then(async (printed) =>
-        (await calm.confirm()) ? printed : undefined,
+        (await tracker.confirm()) ? printed : undefined,
       );
       this.#state = { kind: "read", reading: verifyAgainst(former, confirmed) };
     }

@@ -11,13 +11,13 @@ import { type FlowKey, formatFlowKey, type Redirects } from "./parse-flow-table.
 export function withDialledPorts(
   page: DayPage,
   redirects: Redirects,
-  judge: (keys: readonly FlowKey[]) => readonly FlowEvaluation[],
+  evaluate: (keys: readonly FlowKey[]) => readonly FlowEvaluation[],
 ): DayPage {
   const redirected = [...redirects.keys()].flatMap((text) => page.flows.get(text) ?? []);
   if (redirected.length === 0) return page;
-  const judgements = judge(redirected.map(({ key }) => key));
+  const evaluations = evaluate(redirected.map(({ key }) => key));
   const moved = new Set(
-    redirected.filter((_, at) => judgements[at]?.verdict === FlowVerdict.NOT_ALLOWED),
+    redirected.filter((_, at) => evaluations[at]?.verdict === FlowVerdict.NOT_ALLOWED),
   );
   const result = new DayPage(page.day, page.fromS, page.untilS);
   for (const gap of page.gaps) result.addGap(gap);

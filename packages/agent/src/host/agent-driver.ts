@@ -31,7 +31,7 @@ export interface AgentDeps {
   /** Receives finished spans. If absent, spans are discarded. */
   readonly span?: (span: SpanEffect) => void;
   /** A semaphore shared by all agents in the process, which limits concurrent boots and applies. */
-  readonly turnstile: Semaphore;
+  readonly semaphore: Semaphore;
   /** The source of observed flows. If absent, flows are not recorded. */
   readonly flows?: FlowSource | "no kernel";
 }
@@ -61,7 +61,7 @@ export class AgentDriver {
    * with `store-unwritable` if no policy is stored and the store is not writable.
    */
   static async boot(parts: AgentDeps): Promise<AgentDriver> {
-    const state = await parts.turnstile.run(() => boot(parts.store, parts.backend));
+    const state = await parts.semaphore.run(() => boot(parts.store, parts.backend));
     for (const fault of state.faults) {
       parts.log("error", "error while restoring the stored policy", {
         workload: parts.env.workload,
@@ -175,7 +175,7 @@ export class AgentDriver {
   }
 
   #perform(effect: AgentEffect): void {
-    const { backend, store, turnstile } = this.#deps;
+    const { backend, store, semaphore } = this.#deps;
     switch (effect.kind) {
       case "publish":
         // Treat a failed publish as a lost message, which the session detects by itself.
@@ -200,7 +200,7 @@ export class AgentDriver {
         break;
       case "apply":
         void this.#hostMutex
-          .run(() => turnstile.run(() => applyPolicy(backend, store, effect)))
+          .run(() => semaphore.run(() => applyPolicy(backend, store, effect)))
           .then((outcome) => this.#step({ kind: "applied", outcome }));
         break;
       case "save-rollback":
@@ -224,7 +224,7 @@ export class AgentDriver {
           (detail) => this.#step({ kind: "drift-failed", detail }),
         );
         break;
-      case "name-judge":
+      case "read-validator-version":
         this.#runOnBackend(async () => {
           const name = await backend.validatorVersion?.();
           if (name !== undefined) this.#step({ kind: "judge", name });

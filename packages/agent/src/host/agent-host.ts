@@ -84,7 +84,7 @@ export class AgentHost {
       clock: this.#clock,
       log: this.#options.log ?? (() => undefined),
       count: this.#options.count ?? (() => undefined),
-      turnstile: this.#semaphore,
+      semaphore: this.#semaphore,
       ...(this.#options.span === undefined ? {} : { span: this.#options.span }),
       ...(hosted.flows === undefined ? {} : { flows: hosted.flows }),
     });

@@ -5,7 +5,7 @@
  * - `judged`: this table evaluated the connection when it began, whatever the rules are now.
  * - `sent`: the outbound rules evaluated the connection when it began.
  */
-const LABELS = { judged: 127, addressed: 126, sent: 125 } as const;
+const LABELS = { evaluated: 127, addressed: 126, sent: 125 } as const;
 
 /** Matches a connection whose destination before NAT was this host. */
 export const ADDRESSED_HERE = `ct label ${LABELS.addressed}`;
@@ -27,7 +27,7 @@ export const ADDRESSED_CHAIN = {
 } as const;
 
 /** Statement that labels a connection as evaluated by this table. */
-export const SET_EVALUATED_LABEL = `ct label set ${LABELS.judged}`;
+export const SET_EVALUATED_LABEL = `ct label set ${LABELS.evaluated}`;
 
 /**
  * Accepts established and related packets of labelled connections. Only unconfirmed conntrack
@@ -37,7 +37,7 @@ export const SET_EVALUATED_LABEL = `ct label set ${LABELS.judged}`;
  */
 export const EVALUATED_CONNECTION_RULES = [
   `ct status & confirmed == 0 ${SET_EVALUATED_LABEL} comment "begins"`,
-  `ct state established,related ct label ${LABELS.judged} counter accept comment "baseline: established"`,
+  `ct state established,related ct label ${LABELS.evaluated} counter accept comment "baseline: established"`,
 ] as const;
 
 /** Statement that labels a connection as evaluated by the outbound rules. */

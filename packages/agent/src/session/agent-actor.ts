@@ -52,7 +52,7 @@ export function createAgentActor(
         case "save-rollback":
         case "clear-rollback":
         case "flows-stored":
-        case "name-judge":
+        case "read-validator-version":
         case "read-counters":
           break;
         default:

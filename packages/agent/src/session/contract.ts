@@ -42,7 +42,7 @@ export type AgentMessage =
   | { readonly kind: "drift"; readonly repaired: number; readonly detail: string }
   /** The result of a `check-drift` effect that failed. */
   | { readonly kind: "drift-failed"; readonly detail: string }
-  /** The result of a `name-judge` effect. */
+  /** The result of a `read-validator-version` effect. */
   | { readonly kind: "judge"; readonly name: string }
   /** The result of a `read-counters` effect. `reading` is undefined if there are no counters. */
   | { readonly kind: "counters"; readonly reading: CounterReading | undefined }
@@ -79,7 +79,7 @@ export interface CheckDriftEffect {
  * result is a `judge` message, if the backend provides one.
  */
 export interface ReadValidatorVersionEffect {
-  readonly kind: "name-judge";
+  readonly kind: "read-validator-version";
 }
 
 /** Reads the traffic counters. The result is a `counters` message. */

@@ -183,7 +183,7 @@ describe("a body that the host refused", () => {
 
   it("may be retried once the nft version changes", () => {
     const bench = refusing();
-    expect(look(bench)).toContainEqual({ kind: "name-judge" });
+    expect(look(bench)).toContainEqual({ kind: "read-validator-version" });
     bench.step({ kind: "judge", name: "nftables v1.0.6" });
     bench.step({ kind: "judge", name: "nftables v1.0.6" });
     expect(retries(bench)).toBe(false);

@@ -25,7 +25,7 @@ export class DriftReconciler {
    * Set while there are refused bodies: the monotonic time when they were first noticed, and the
    * validator (see `EnforcementBackend.judge`) that refused them.
    */
-  #refused: { readonly sinceMs: number; judge: string | undefined } | undefined;
+  #refused: { readonly sinceMs: number; validatorVersion: string | undefined } | undefined;
 
   constructor(workload: string, intake: PushProcessor) {
     this.#workload = workload;
@@ -46,8 +46,10 @@ export class DriftReconciler {
       out.push({ kind: "check-drift", policy: inForce.policy });
     }
     this.#refused =
-      refused.length === 0 ? undefined : (this.#refused ?? { sinceMs: nowMs, judge: undefined });
-    return this.#refused === undefined ? out : [...out, { kind: "name-judge" }];
+      refused.length === 0
+        ? undefined
+        : (this.#refused ?? { sinceMs: nowMs, validatorVersion: undefined });
+    return this.#refused === undefined ? out : [...out, { kind: "read-validator-version" }];
   }
 
   /**
@@ -98,11 +100,13 @@ export class DriftReconciler {
    * True if refused bodies should be retried now. `judge` identifies the current validator, if
    * known.
    */
-  shouldRetryRefused(nowMs: number, judge?: string): boolean {
+  shouldRetryRefused(nowMs: number, validatorVersion?: string): boolean {
     const refused = this.#refused;
     if (refused === undefined) return false;
-    const isOther = judge !== undefined && judge !== (refused.judge ?? judge);
-    refused.judge ??= judge;
+    const isOther =
+      validatorVersion !== undefined &&
+      validatorVersion !== (refused.validatorVersion ?? validatorVersion);
+    refused.validatorVersion ??= validatorVersion;
     if (!isOther && nowMs - refused.sinceMs < REFUSED_RETRY_INTERVAL_MS) return false;
     this.#refused = undefined;
     return true;

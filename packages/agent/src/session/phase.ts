@@ -16,7 +16,7 @@ export interface OpenPhase {
   /** Sequence number of the last Down message accepted. */
   lastSeq: bigint;
   /** Monotonic time of the last message received from the gateway. */
-  heardMs: number;
+  lastSeenMs: number;
   /** Monotonic time of the last message sent to the gateway. */
   saidMs: number;
   /** The reason why the gateway is withholding pushes. Empty if it is not. */
@@ -45,7 +45,7 @@ export function createOpenPhase(down: Down, ack: HelloAck, up: string, nowMs: nu
     intervalMs: ack.heartbeatIntervalMs > 0 ? ack.heartbeatIntervalMs : HEARTBEAT_MS,
     sinceMs: nowMs,
     lastSeq: down.seq,
-    heardMs: nowMs,
+    lastSeenMs: nowMs,
     saidMs: Number.NEGATIVE_INFINITY,
     state: ack.state === "" ? "" : `${ack.state}: ${ack.detail}`,
   };

@@ -250,7 +250,7 @@ export class AgentSession {
   #onHeartbeat(moment: StepClock): void {
     const phase = this.#phase;
     if (phase.kind !== "open") return;
-    if (moment.monotonicMs - phase.heardMs > phase.intervalMs * DEAD_INTERVALS) {
+    if (moment.monotonicMs - phase.lastSeenMs > phase.intervalMs * DEAD_INTERVALS) {
       this.#count("agent_sessions_dead_total");
       this.#dial(moment);
       return;
@@ -295,7 +295,7 @@ export class AgentSession {
       this.#count("agent_other_session_downs_total");
       return;
     }
-    phase.heardMs = moment.monotonicMs;
+    phase.lastSeenMs = moment.monotonicMs;
     this.#out.push(...this.#rollback.onGatewayMessage(down, moment.monotonicMs));
     if (down.body.case === "pulse") {
       if (down.body.value.lastSeq > phase.lastSeq) {

@@ -72,7 +72,7 @@ export async function append(
   bus: Bus,
   effect: AppendEffect,
   monotonicMs: () => number,
-  witness?: WriteObserver,
+  observer?: WriteObserver,
 ): Promise<Outcome> {
   const messages = buildMessages(bus, effect);
   for (const { subject, payload, headers } of messages) {
@@ -82,7 +82,7 @@ export async function append(
   const until = monotonicMs() + RETRY_DEADLINE_MS;
   for (let isRepeat = false; ; isRepeat = true) {
     const attempt = isRepeat && effect.once ? NOT_REPEATED : await attemptOnce(bus, messages);
-    if (witness !== undefined) reportAttempt(witness, effect, attempt, bus.connected);
+    if (observer !== undefined) reportAttempt(observer, effect, attempt, bus.connected);
     if (attempt.kind === "stored") return confirmStored(bus, effect, attempt.sequence);
     if (attempt.kind === "failed") return attempt.outcome;
     const { kind, detail } = attempt satisfies { kind: "fence" | "again" | "in-flight" };
@@ -110,18 +110,18 @@ export async function appendBatch(bus: Bus, effects: readonly AppendEffect[]) {
  * reported, because neither means that the stream refuses writes.
  */
 function reportAttempt(
-  witness: WriteObserver,
+  observer: WriteObserver,
   { stream, payload }: AppendEffect,
   attempt: Attempt,
   isConnected: boolean,
 ): void {
   if (attempt.kind === "stored") {
-    witness.stored(stream);
+    observer.stored(stream);
   } else if (attempt.kind === "again" && isConnected) {
-    witness.refused(stream, attempt.detail, payload.length);
+    observer.refused(stream, attempt.detail, payload.length);
   } else if (attempt.kind === "failed" && !attempt.outcome.ok) {
     const { code, detail } = attempt.outcome;
-    if (code === "full" || code === "unavailable") witness.refused(stream, detail, payload.length);
+    if (code === "full" || code === "unavailable") observer.refused(stream, detail, payload.length);
   }
 }
 

@@ -206,7 +206,7 @@ async function commit(
     ledger: ledger.bytes,
     ...(planned.checkout === undefined ? {} : { revision: planned.checkout.revision }),
     ...toChangeOptions(options),
-    judgeModes: (effect) => confirmClosed(effect, options.expectClosed),
+    checkModes: (effect) => confirmClosed(effect, options.expectClosed),
   });
   return requireAccepted(outcome, (file) => {
     const source = repo.rendered.sources.get(file);

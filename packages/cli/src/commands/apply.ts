@@ -135,7 +135,7 @@ async function apply(
     dryRun: options.dryRun === true,
     ...(checkout === undefined ? {} : { revision: checkout.revision }),
     ...toChangeOptions(options),
-    judgeModes: (effect: ModeEffect) => confirmClosed(effect, options.expectClosed),
+    checkModes: (effect: ModeEffect) => confirmClosed(effect, options.expectClosed),
   };
   if (sources.findings.some((finding) => !finding.warning)) {
     const outcome = await submit(operator, { ...change, dryRun: true });

@@ -46,7 +46,7 @@ export interface Edit {
   /** True if the edit may lift or alter quarantines. */
   readonly editsQuarantines?: boolean;
   /** Callback that can veto the edit's effect on modes. See Change. */
-  readonly judgeModes?: Change["judgeModes"];
+  readonly checkModes?: Change["checkModes"];
   /** Hosts that the author explicitly takes out of enforced mode. */
   readonly weakened?: readonly string[];
   /** True if the edit could block traffic, so it should be checked against observed flows. */
@@ -79,7 +79,7 @@ export async function commitEdit<Made extends Edit>(
   const operator = await session.operator();
   for (let attempt = 1; ; attempt += 1) {
     const edited = await edit(operator);
-    const { tree, puts, removals = [], judgeModes, weakened = [], asksSeen = false } = edited;
+    const { tree, puts, removals = [], checkModes, weakened = [], asksSeen = false } = edited;
     const changed = effectivePuts(tree, puts);
     const change: Change = {
       base: tree,
@@ -90,7 +90,7 @@ export async function commitEdit<Made extends Edit>(
       dryRun: options.dryRun === true,
       ...toChangeOptions(options),
       editsQuarantines: edited.editsQuarantines === true,
-      ...(judgeModes && { judgeModes }),
+      ...(checkModes && { checkModes }),
     };
     // Check before committing: afterwards, no flow would count as newly denied.
     const seen =

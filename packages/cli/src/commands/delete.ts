@@ -100,7 +100,7 @@ async function remove(
     environment: await environmentFor(operator, tree, session.globals.environment),
     dryRun: options.dryRun === true,
     ...toChangeOptions(options),
-    judgeModes: (effect) => confirmClosed(effect, options.expectClosed),
+    checkModes: (effect) => confirmClosed(effect, options.expectClosed),
   });
   const { commit, warnings, modes } = requireAccepted(outcome, () => undefined);
   showWarnings(session, warnings);

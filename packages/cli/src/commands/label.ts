@@ -110,7 +110,7 @@ async function label(
     return {
       tree: estate.tree,
       puts: [unitPut(unit, editUnit(text, edit))],
-      judgeModes: (effect) => confirmClosed(effect, options.expectClosed),
+      checkModes: (effect) => confirmClosed(effect, options.expectClosed),
     };
   });
   await reportEdit(session, edited, options, () => `labelled ${id} ${texts.join(" ")}`);

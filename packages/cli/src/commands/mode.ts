@@ -120,7 +120,7 @@ async function setMode(
     return {
       tree: estate.tree,
       puts,
-      judgeModes: (effect) => {
+      checkModes: (effect) => {
         confirmClosed(effect, options.expectClosed);
         return weakened;
       },

@@ -156,12 +156,12 @@ async function release(session: Session, target: string, options: QuarantineOpti
     const released = quarantines.map(({ workload }) => workload);
     const { unenforced, ...files } = await quarantineFiles(operator, fleet, [], released);
     // Enforcement is sticky, so the commit must name the hosts whose unit merely loses its mode.
-    const judgeModes = ({ kept }: ModeEffect) => kept.filter((id) => unenforced.includes(id));
-    return { tree: fleet.tree, ...files, editsQuarantines: true, judgeModes, released };
+    const checkModes = ({ kept }: ModeEffect) => kept.filter((id) => unenforced.includes(id));
+    return { tree: fleet.tree, ...files, editsQuarantines: true, checkModes, released };
   });
-  const { released, judgeModes } = edited.edit;
-  // A dry run does not call `judgeModes`.
-  const restored = judgeModes(edited.modes);
+  const { released, checkModes } = edited.edit;
+  // A dry run does not call `checkModes`.
+  const restored = checkModes(edited.modes);
   const modes = {
     ...edited.modes,
     weakened: [...edited.modes.weakened, ...restored],

@@ -253,7 +253,7 @@ async function commit(
     dryRun: options.dryRun === true,
     ...(bytes === undefined ? {} : { ledger: bytes }),
     ...toChangeOptions(options),
-    judgeModes: (effect) => restoredModes(effect, then.name, options),
+    checkModes: (effect) => restoredModes(effect, then.name, options),
   });
   return requireAccepted(outcome, () => undefined);
 }

@@ -166,11 +166,11 @@ describe("the console page's SocketOperator", () => {
   });
   afterAll(() => page[Symbol.asyncDispose]());
 
-  function connectPage(hear: (link: Link) => void): SocketOperator {
+  function connectPage(onLink: (link: Link) => void): SocketOperator {
     const headers = { cookie, origin: `http://${host}` };
     // The `ws` socket behaves like a browser's WebSocket and also accepts headers.
     const open = (url: string) => new NodeSocket(url, { headers }) as unknown as WebSocket;
-    return new SocketOperator(`ws://${host}/socket`, hear, open);
+    return new SocketOperator(`ws://${host}/socket`, onLink, open);
   }
   const states = () => page.call("status.list", {});
 

@@ -31,7 +31,7 @@ const CODES: ReadonlySet<string> = new Set<OperatorErrorCode>([
 /**
  * The browser's Operator. It reaches the operator API through the console process, over a WebSocket
  * that carries `console.proto` frames. It reconnects until disposed and reports the connection
- * state to `hear`. While the socket or NATS is down, calls fail with `transport` and streams wait
+ * state to `onLink`. While the socket or NATS is down, calls fail with `transport` and streams wait
  * and resubscribe.
  */
 export class SocketOperator extends ByteOperator {
@@ -42,13 +42,13 @@ export class SocketOperator extends ByteOperator {
   /** `open` creates the socket. Default: the browser's WebSocket. */
   constructor(
     url: string,
-    hear: (link: Link) => void,
+    onLink: (link: Link) => void,
     open: (url: string) => WebSocket = (to) => new WebSocket(to),
   ) {
     super();
     this.#link = new SocketLink({
       url,
-      onStateChange: hear,
+      onStateChange: onLink,
       open,
       onMessage: (bytes) => this.#handleFrame(bytes),
       onClose: () => this.#failPendingCalls(),

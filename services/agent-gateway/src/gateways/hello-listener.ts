@@ -11,7 +11,7 @@ const CHECK_INTERVAL_MS = 1000;
 interface HelloListenerDeps {
   readonly context: GatewayContext;
   readonly logs: Logs;
-  readonly speakers: AgentAuthorizer;
+  readonly authorizer: AgentAuthorizer;
   readonly inbox: AgentInbox;
   readonly watch: GatewayFailureDetector;
   readonly unanswered: UnansweredHellos;
@@ -79,7 +79,7 @@ export class HelloListener {
   }
 
   #trackHello(hello: Delivery): void {
-    const speaker = this.#deps.speakers.authorize(hello);
+    const speaker = this.#deps.authorizer.authorize(hello);
     if (speaker !== undefined) {
       this.#deps.unanswered.track(speaker.workload, hello, this.#deps.context.moment().monotonicMs);
     }

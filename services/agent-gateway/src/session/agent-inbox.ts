@@ -36,7 +36,7 @@ const REPEAT_MS = 3000;
 interface AgentInboxDeps extends Sessions {
   readonly context: GatewayContext;
   readonly logs: Logs;
-  readonly speakers: AgentAuthorizer;
+  readonly authorizer: AgentAuthorizer;
   readonly others: OtherGateways;
   readonly events: VersionEvents;
 }
@@ -62,8 +62,8 @@ export class AgentInbox {
    * have been routed to a dead gateway and went unanswered.
    */
   handleHello(delivery: Delivery, isLate = false): void {
-    const { context, logs, speakers, table } = this.#deps;
-    const speaker = speakers.authorizeWithRateLimit(delivery);
+    const { context, logs, authorizer, table } = this.#deps;
+    const speaker = authorizer.authorizeWithRateLimit(delivery);
     if (speaker === undefined) return;
     if (!table.hasRoomFor(speaker.workload) && !logs.registry.has(speaker.workload)) {
       context.outbox.count("ringwall_dropped_ups_total");
@@ -116,8 +116,8 @@ export class AgentInbox {
 
   /** Handles an Up message addressed to this gateway. */
   #handleUp(delivery: Delivery): void {
-    const { context, speakers, table, downs } = this.#deps;
-    const speaker = speakers.authorizeWithRateLimit(delivery);
+    const { context, authorizer, table, downs } = this.#deps;
+    const speaker = authorizer.authorizeWithRateLimit(delivery);
     if (speaker === undefined) return;
     const up = readUp(delivery.payload);
     if (up === undefined || up.session > SESSION_LIMIT) {

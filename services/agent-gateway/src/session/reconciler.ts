@@ -42,7 +42,7 @@ interface ReconcilerDeps {
   readonly transfers: ChunkedSender;
   readonly traces: ChangeTraces;
   readonly conflicts: VersionConflicts;
-  readonly witnesses: EnforcementReporter;
+  readonly enforcementReporter: EnforcementReporter;
 }
 
 /**
@@ -148,7 +148,7 @@ export class Reconciler {
     { head, as }: Extract<Decision, { readonly kind: "push" }>,
   ): void {
     if (this.#isStopped) return;
-    const { context, bodies, witnesses } = this.#deps;
+    const { context, bodies, enforcementReporter } = this.#deps;
     const { sync, shown } = session;
     if (this.#deadline.isMissed(session)) {
       shown.setState(
@@ -160,7 +160,7 @@ export class Reconciler {
     }
     const body = bodies.get(head.digest);
     if (body !== undefined && this.#wouldWeaken(session, body)) {
-      witnesses.report(session, this.#enforcedAt(session));
+      enforcementReporter.report(session, this.#enforcedAt(session));
       shown.setState(
         AgentState.PENDING,
         "the host is enforced, and no commit has weakened its mode",

@@ -31,8 +31,8 @@ export function createSessions(
   const queue: ReconcileQueue = new ReconcileQueue(context.tasks, (session) => {
     if (session.presence.isOpen) reconciler.reconcile(session);
   });
-  const judgeAgain = (session: Session) => queue.add(session);
-  const reports: ReportForwarder = new ReportForwarder(context, logs.registry, judgeAgain);
+  const reevaluate = (session: Session) => queue.add(session);
+  const reports: ReportForwarder = new ReportForwarder(context, logs.registry, reevaluate);
   const traces = new ChangeTraces(context.outbox, context.moment);
   const downs = new DownSender(context, logs);
   const reconciler: Reconciler = new Reconciler({
@@ -43,8 +43,8 @@ export function createSessions(
     downs,
     traces,
     transfers: new ChunkedSender(context, downs),
-    conflicts: new VersionConflicts(context, logs, judgeAgain),
-    witnesses: new EnforcementReporter(context),
+    conflicts: new VersionConflicts(context, logs, reevaluate),
+    enforcementReporter: new EnforcementReporter(context),
   });
   const flows = new FlowForwarder(context, downs);
   return { table, queue, reports, flows, traces, downs, reconciler };

@@ -127,10 +127,10 @@ export class LeaseKeeper {
   tick(nowMs: number): void {
     const { outbox } = this.#settings.context;
     this.#nowMs = nowMs;
-    const judgement = this.#clock?.tick(nowMs) ?? { kind: "blind" };
-    if (judgement.kind === "blind") return;
-    if (judgement.kind === "regrant") {
-      outbox.count("ringwall_registrar_lease_regrants_total", { reason: judgement.reason });
+    const verdict = this.#clock?.tick(nowMs) ?? { kind: "blind" };
+    if (verdict.kind === "blind") return;
+    if (verdict.kind === "regrant") {
+      outbox.count("ringwall_registrar_lease_regrants_total", { reason: verdict.reason });
       this.#table.capSilence(nowMs, 0);
     }
     this.#lapse("stale", this.#settings.staleAfterMs);
@@ -202,7 +202,7 @@ export class LeaseKeeper {
     )) {
       if (stage === "expired" || lease.stage === "live") {
         near += 1;
-        if (this.#nowMs - lease.heardMs > afterMs) due.push(id);
+        if (this.#nowMs - lease.lastSeenMs > afterMs) due.push(id);
       }
     }
     const live = this.#table.count("live");

@@ -4,7 +4,7 @@ export type LeaseStage = "live" | "stale" | "expired";
 /** One workload's lease. */
 export interface Lease {
   /** Monotonic time of the last heartbeat, or of the grant. */
-  readonly heardMs: number;
+  readonly lastSeenMs: number;
   readonly stage: LeaseStage;
 }
 
@@ -36,7 +36,7 @@ export class LeaseTable {
     if (stage === "expired") {
       this.#expired.add(id);
     } else {
-      this.#leases.set(id, { heardMs: nowMs, stage });
+      this.#leases.set(id, { lastSeenMs: nowMs, stage });
     }
   }
 
@@ -50,7 +50,7 @@ export class LeaseTable {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
     if (stage === "expired") {
-      this.grant(id, stage, lease.heardMs);
+      this.grant(id, stage, lease.lastSeenMs);
     } else {
       if (lease.stage === "live") this.#stale += 1;
       this.#leases.set(id, { ...lease, stage });
@@ -72,16 +72,16 @@ export class LeaseTable {
   /** Leases that have not expired and were silent for longer than `silenceMs`, longest first. */
   *silent(nowMs: number, silenceMs: number): IterableIterator<readonly [string, Lease]> {
     for (const entry of this.#leases) {
-      if (nowMs - entry[1].heardMs <= silenceMs) return;
+      if (nowMs - entry[1].lastSeenMs <= silenceMs) return;
       yield entry;
     }
   }
 
   /** Caps every lease's elapsed silence at `silenceMs`. With 0, all leases restart. */
   capSilence(nowMs: number, silenceMs: number): void {
-    const heardMs = nowMs - silenceMs;
+    const lastSeenMs = nowMs - silenceMs;
     for (const [id, lease] of this.silent(nowMs, silenceMs)) {
-      this.#leases.set(id, { ...lease, heardMs });
+      this.#leases.set(id, { ...lease, lastSeenMs });
     }
   }
 }

@@ -28,9 +28,9 @@ function judge(request: Init, existing?: WorkloadRecord, removedMark?: EnforcedM
 }
 
 function stored(request: Init, existing?: WorkloadRecord, removedMark?: EnforcedMark) {
-  const judgement = judge(request, existing, removedMark);
-  if (judgement.kind === "refused") throw new Error(judgement.message);
-  return judgement;
+  const verdict = judge(request, existing, removedMark);
+  if (verdict.kind === "refused") throw new Error(verdict.message);
+  return verdict;
 }
 
 function existing(init: MessageInitShape<typeof WorkloadRecordSchema>): WorkloadRecord {
@@ -147,14 +147,14 @@ describe("a workload report", () => {
     ["too large annotations", { annotations: { a: "x".repeat(300_000) } }, "300001 bytes"],
     ["too long attributes", { attributes: { a: "x".repeat(2_000) } }, "attribute a"],
   ] as const)("is refused entirely for %s", (_, request, words) => {
-    const judgement = judge(request as Init);
-    expect(judgement).toMatchObject({ kind: "refused", code: "invalid" });
-    expect(judgement.kind === "refused" && judgement.message).toContain(words);
+    const verdict = judge(request as Init);
+    expect(verdict).toMatchObject({ kind: "refused", code: "invalid" });
+    expect(verdict.kind === "refused" && verdict.message).toContain(words);
   });
 
   it("has all its validation errors listed at once", () => {
-    const judgement = judge({ id: "A", namespace: "B", labels: { "": "" } });
-    expect(judgement.kind === "refused" && judgement.message.split("; ").length).toBe(4);
+    const verdict = judge({ id: "A", namespace: "B", labels: { "": "" } });
+    expect(verdict.kind === "refused" && verdict.message.split("; ").length).toBe(4);
   });
 
   it("never creates a workload when existingOnly is set", () => {

@@ -104,10 +104,10 @@ function applyReport(
   if (request.speaker !== "" && existing !== undefined && isRevoked(existing)) {
     return { kind: "record", record: existing, problems: [] };
   }
-  const judgement = evaluateReport(request, existing, context);
-  return judgement.kind === "record" && request.source === WorkloadSource.AGENT
-    ? { ...judgement, record: retireReplacedKeys(request.speaker, judgement.record) }
-    : judgement;
+  const verdict = evaluateReport(request, existing, context);
+  return verdict.kind === "record" && request.source === WorkloadSource.AGENT
+    ? { ...verdict, record: retireReplacedKeys(request.speaker, verdict.record) }
+    : verdict;
 }
 
 function admit(request: AdmitWorkloadRequest, current: Current, context: ReportContext): Result {
@@ -191,10 +191,8 @@ function amend(
     : next(current, { ...change(current.record), timeUnixMs: BigInt(context.wallMs) });
 }
 
-function toResult(current: Current, judgement: WriteDecision): Result {
-  return judgement.kind === "refused"
-    ? judgement
-    : next(current, judgement.record, judgement.problems);
+function toResult(current: Current, verdict: WriteDecision): Result {
+  return verdict.kind === "refused" ? verdict : next(current, verdict.record, verdict.problems);
 }
 
 function next(

@@ -249,7 +249,7 @@ export class PartitionWriter {
   /** Evaluates queued requests in order until `most` workloads need to be written. */
   *#evaluateBatch(most: number): Task<readonly WrittenWorkload[]> {
     const written = new Map<string, WrittenWorkload>();
-    for (let judged = 1; written.size < most && !this.#ownerKey.due; judged += 1) {
+    for (let evaluated = 1; written.size < most && !this.#ownerKey.due; evaluated += 1) {
       const jobs = this.#queue.takeNext();
       const [first] = jobs ?? [];
       if (jobs === undefined || first === undefined) break;
@@ -266,7 +266,7 @@ export class PartitionWriter {
         this.#writing.push(...next.jobs);
         if (next.record === undefined) break;
       }
-      if (judged % WORKLOADS_PER_STEP === 0) yield* yieldToMailbox();
+      if (evaluated % WORKLOADS_PER_STEP === 0) yield* yieldToMailbox();
     }
     return [...written.values()];
   }
@@ -305,17 +305,17 @@ export class PartitionWriter {
     const moment = context.moment();
     const judging = { scopes, wallMs: moment.wallMs, ownerKey: this.#ownerKey };
     const { record, payload, results } = evaluateJobs(before, jobs, judging);
-    const judged = jobs.slice(0, results.length);
+    const evaluated = jobs.slice(0, results.length);
     this.#queue.putBack(jobs.slice(results.length));
     if (record === before.record) {
-      completeJobs(judged, results, before.sequence);
+      completeJobs(evaluated, results, before.sequence);
       return undefined;
     }
     if (this.#ownerKey.due) {
-      this.#queue.putBack(judged);
+      this.#queue.putBack(evaluated);
       return undefined;
     }
-    return { id, record, payload, jobs: judged, results };
+    return { id, record, payload, jobs: evaluated, results };
   }
 
   *#store(written: readonly WrittenWorkload[], fence: number): Task<void> {

@@ -204,13 +204,13 @@ export class Committer {
     const before = base.head?.ledgerSha256 ?? "";
     const ledger = isOwn ? yield* takesBack.ledger() : toHex(request.ledgerSha256) || before;
     yield* checkStored(context.tasks, blobs, proposed.change, ledger === before ? "" : ledger);
-    const judged = yield* this.#validate(
+    const validated = yield* this.#validate(
       proposed,
       isOwn ? request.message : request.override,
       isOwn,
     );
-    if (judged.kind === "rejected") return judged.response;
-    const { configuration } = judged;
+    if (validated.kind === "rejected") return validated.response;
+    const { configuration } = validated;
     const changesTree = puts.length > 0 || deletes.length > 0 || ledger !== before;
     const changes = changesTree || request.weakens.length + request.confirms.length > 0 || isOwn;
     const unchanged = base.head !== undefined && !changes;
@@ -228,16 +228,16 @@ export class Committer {
     // A rollback skips the flow guard: it restores a policy that was recently in force.
     const guarded = unchanged || isOwn ? [] : yield* this.#guard(request, base, configuration);
     if (guarded.length > 0 && request.override === "") {
-      return rejected([...guarded, ...judged.warnings]);
+      return rejected([...guarded, ...validated.warnings]);
     }
-    const warnings = [...judged.warnings, ...guarded.map(asWarning)];
+    const warnings = [...validated.warnings, ...guarded.map(asWarning)];
     if (unchanged || request.dryRun) {
       const inputs = base.head === undefined ? undefined : commitInputs(config, base.head);
       return accepted(inputs, unchanged, warnings);
     }
     const commit = yield* this.#build(request, proposed, ledger, base);
     commit.claimedAuthor = claimedAuthor;
-    commit.override = guarded.length > 0 ? request.override : judged.override;
+    commit.override = guarded.length > 0 ? request.override : validated.override;
     if (takesBack !== undefined) {
       commit.takesBack = fromHex(takesBack.id);
       commit.weakens = [...(yield* takesBack.releases(this.#before(base), configuration))];

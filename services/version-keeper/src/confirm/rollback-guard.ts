@@ -33,9 +33,9 @@ export function* checkRollback(
   try {
     const rollback = validateProposedChange(puts, deletes, log.tree, true);
     yield* mergedLedger(deps.blobs, restored);
-    const judged = yield* validate(rollback);
-    if (judged.kind === "admitted") return;
-    const { result } = judged.response;
+    const validated = yield* validate(rollback);
+    if (validated.kind === "admitted") return;
+    const { result } = validated.response;
     const first = result.case === "rejected" ? result.value.findings[0] : undefined;
     reason = [first?.file, first?.message].filter(Boolean).join(": ");
   } catch (error) {

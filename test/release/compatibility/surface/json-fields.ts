@@ -36,7 +36,7 @@ export function jsonEntries(sources: Sources, commands: readonly FoundCommand[])
 
 /** Returns the fields of the error document, including the `data` that single errors add to it. */
 export function errorJsonEntries({ checker, files }: Sources): string[] {
-  const nodes = files(/^packages\/(?:cli|operator)\//).flatMap((file) => descendants(file));
+  const nodes = files(/^packages\/(?:cli|client|operator)\//).flatMap((file) => descendants(file));
   const documents = nodes
     .filter((node) => is.isFunctionDeclaration(node) && node.name?.text === "errorDocument")
     .flatMap((node) => descendants(node).filter(is.isReturnStatement))

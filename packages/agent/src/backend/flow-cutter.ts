@@ -51,7 +51,8 @@ export class FlowCutter {
   }
 
   /**
-   * Re-evaluates all tracked flows and updates the cut sets. Rejects with `backend-unavailable`.
+   * Cuts off the established connections that `policy` denies, by updating the cut sets. Rejects
+   * with `backend-unavailable` if conntrack cannot list them.
    */
   async cut(policy: WorkloadPolicy): Promise<void> {
     const { conntrack, alwaysAccept, localAddresses } = this.#options;

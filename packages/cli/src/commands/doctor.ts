@@ -23,7 +23,7 @@ export function doctorCommand(context: CommandContext): Command {
         "plane (services, versions, configuration, agents).\nExits with 6 if a check fails. Set " +
         "RINGWALL_NATS_MONITOR_URL to the server's monitoring endpoint.",
     )
-    .option("--host", "only check this host")
+    .option("--host", "check only this machine, not the control plane")
     .action((options: { host?: boolean }, command: Command) =>
       withSession(context, command, (session) => doctor(session, options.host === true)),
     );

@@ -27,7 +27,10 @@ export function isOneLine(content: Content): boolean {
   return content.text()?.trimEnd().includes("\n") === false;
 }
 
-/** The format of a JSON text. Throws DeclaredError `json`. */
+/**
+ * Returns `gateway` if parsing and rewriting the text gives the same bytes, otherwise `opaque`.
+ * Throws DeclaredError `json` if the text is invalid.
+ */
 export function jsonFormat(text: string): JsonFormat {
   return readJson(text).format;
 }

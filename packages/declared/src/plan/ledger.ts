@@ -38,7 +38,10 @@ export function writeLedger(ledger: Ledger): Content {
   return content;
 }
 
-/** Reads a ledger, strictly. Throws DeclaredError `ledger`. */
+/**
+ * Parses a ledger, the record of the files that the last apply wrote. Throws DeclaredError `ledger`
+ * if it is malformed or too large.
+ */
 export function readLedger(content: Content): Ledger {
   checkSize(content);
   let read: unknown;

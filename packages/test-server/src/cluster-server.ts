@@ -44,6 +44,8 @@ export class ClusterServer {
   #oldest = 0;
   /** Number of upcoming requests to fail with status 500. */
   failures = 0;
+  /** While true, new requests get no response, as over a dead connection. */
+  isUnresponsive = false;
   /** Number of list calls, not counting continuation pages or `limit=1` resource version probes. */
   lists = 0;
 
@@ -73,6 +75,7 @@ export class ClusterServer {
     const { pathname, searchParams } = new URL(request.url ?? "/", "https://localhost");
     const [, namespace = "", name = ""] = POD.exec(pathname) ?? [];
     const kind = pathname.endsWith("/pods") ? "Pod" : "Service";
+    if (this.isUnresponsive) return;
     if (this.failures > 0) {
       this.failures -= 1;
       send(response, 500, { kind: "Status", code: 500, message: "on purpose" });
@@ -126,6 +129,18 @@ export class ClusterServer {
       this.#events.splice(0);
       this.closeWatches();
     };
+  }
+
+  /** Number of open watches. */
+  get watches(): number {
+    return this.#watchers.size;
+  }
+
+  /** Sends an event that changes no object, such as BOOKMARK or ERROR, to every open watch. */
+  broadcast(type: string, object: object): void {
+    for (const response of this.#watchers.keys()) {
+      response.write(`${JSON.stringify({ type, object })}\n`);
+    }
   }
 
   /** Closes the watches as a server does from time to time. */

@@ -5,6 +5,9 @@ import { type Cluster, type ClusterEvent, KINDS, type Kind } from "./cluster.ts"
 const BACKOFF_FIRST_MS = 1_000;
 const BACKOFF_MAX_MS = 30_000;
 
+/** A watch that stays open for this long was working, even if the cluster had no changes. */
+const HEALTHY_WATCH_MS = 1_000;
+
 /** Callbacks of a cluster feed. */
 interface FeedEvents {
   /** Delivers the complete list of a kind, which replaces all earlier state. */
@@ -40,6 +43,8 @@ class KindFeed {
     let version: string | undefined;
     while (!signal.aborted) {
       try {
+        if (version !== undefined && (await this.#wasRestored(version, signal)))
+          version = undefined;
         version ??= await this.#list(signal);
         version = await this.#watch(version, signal);
       } catch (error) {
@@ -61,35 +66,37 @@ class KindFeed {
    * Watches from a resource version. Returns the version to resume from, or undefined to relist.
    */
   async #watch(version: string, signal: AbortSignal): Promise<string | undefined> {
+    const startedMs = performance.now();
     let heard = false;
     const end = await this.#cluster.watch(this.#kind, version, signal, (event) => {
       heard = true;
       this.#events.changed(event);
     });
-    if (heard) this.#backoffMs = BACKOFF_FIRST_MS;
+    const wasHealthy = heard || performance.now() - startedMs >= HEALTHY_WATCH_MS;
+    if (wasHealthy) this.#backoffMs = BACKOFF_FIRST_MS;
     switch (end.kind) {
       case "expired":
         return undefined;
       case "failed":
         this.#events.failed(this.#kind, end.detail);
         await this.#pause(signal);
-        return this.#versionUnlessRestored(version);
+        return version;
       case "closed":
-        if (heard) return end.resourceVersion;
         // Back off, to avoid a busy loop against a server that closes immediately.
-        await this.#pause(signal);
-        return this.#versionUnlessRestored(end.resourceVersion);
+        if (!wasHealthy) await this.#pause(signal);
+        return end.resourceVersion;
       default:
         return end satisfies never;
     }
   }
 
   /**
-   * Returns `version`, or undefined if the cluster's current version is older. Such a cluster was
+   * Returns true if the cluster's current version is older than `version`. Such a cluster was
    * restored from a backup, and a watch would deliver nothing until it reached `version` again.
+   * The request also tells a quiet cluster from a dead connection: it rejects for the latter.
    */
-  async #versionUnlessRestored(version: string): Promise<string | undefined> {
-    return isOlder(await this.#cluster.version(this.#kind), version) ? undefined : version;
+  async #wasRestored(version: string, signal: AbortSignal): Promise<boolean> {
+    return isOlder(await this.#cluster.version(this.#kind, signal), version);
   }
 
   async #pause(signal: AbortSignal): Promise<void> {

@@ -1,4 +1,4 @@
-import type { KubeConfig } from "@kubernetes/client-node";
+import type { KubeConfig, ObservableMiddleware } from "@kubernetes/client-node";
 
 /** Kinds that are read from a cluster. */
 export const KINDS = ["Pod", "Service"] as const;
@@ -7,6 +7,9 @@ export type Kind = (typeof KINDS)[number];
 
 /** Page size of list requests. */
 const PAGE = 500;
+
+/** Deadline of one list request. The API server's own default is the same. */
+const REQUEST_TIMEOUT_MS = 60_000;
 
 const PATHS: Readonly<Record<Kind, string>> = { Pod: "/api/v1/pods", Service: "/api/v1/services" };
 
@@ -25,7 +28,7 @@ export interface ClusterEvent {
 
 /** How a watch ended. */
 type WatchEnd =
-  /** The server closed the watch, as it does periodically, or the watch timed out while idle. */
+  /** The server closed the watch, as it does periodically, or the client did after 30 s of silence. */
   | { readonly kind: "closed"; readonly resourceVersion: string }
   /** The resource version is too old to resume from. The caller must relist. */
   | { readonly kind: "expired" }
@@ -36,7 +39,7 @@ export interface Cluster {
   /** Lists all objects of a kind. Rejects if the request fails. */
   list(kind: Kind, signal: AbortSignal): Promise<ClusterList>;
   /** Returns the current resource version of a kind's list. Rejects if the request fails. */
-  version(kind: Kind): Promise<string>;
+  version(kind: Kind, signal: AbortSignal): Promise<string>;
   /** Calls `onEvent` for each change after `resourceVersion`, until the watch ends. */
   watch(
     kind: Kind,
@@ -55,23 +58,36 @@ export async function defaultConfig(): Promise<KubeConfig> {
 }
 
 /** Creates a client for the cluster in `config`. */
-export async function createClusterClient(config: KubeConfig): Promise<Cluster> {
-  const { CoreV1Api, Watch } = await import("@kubernetes/client-node");
+export async function createClusterClient(
+  config: KubeConfig,
+  requestTimeoutMs: number = REQUEST_TIMEOUT_MS,
+): Promise<Cluster> {
+  const { CoreV1Api, Observable, Watch } = await import("@kubernetes/client-node");
   const api = config.makeApiClient(CoreV1Api);
   const watch = new Watch(config);
-  const pageOf = (kind: Kind, request: { readonly limit: number; readonly _continue?: string }) =>
-    kind === "Pod"
-      ? api.listPodForAllNamespaces(request)
-      : api.listServiceForAllNamespaces(request);
+  const pageOf = (kind: Kind, request: PageRequest, signal: AbortSignal) =>
+    withDeadline(requestTimeoutMs, signal, async (deadline) => {
+      const abortable: ObservableMiddleware = {
+        pre: (context) => {
+          context.setSignal(deadline);
+          return new Observable(Promise.resolve(context));
+        },
+        post: (context) => new Observable(Promise.resolve(context)),
+      };
+      const options = { middleware: [abortable], middlewareMergeStrategy: "append" as const };
+      return kind === "Pod"
+        ? await api.listPodForAllNamespaces(request, options)
+        : await api.listServiceForAllNamespaces(request, options);
+    });
   return {
-    version: async (kind) => (await pageOf(kind, { limit: 1 })).metadata?.resourceVersion ?? "",
+    version: async (kind, signal) =>
+      (await pageOf(kind, { limit: 1 }, signal)).metadata?.resourceVersion ?? "",
     async list(kind, signal) {
       const items: unknown[] = [];
       let next: string | undefined;
       for (;;) {
-        signal.throwIfAborted();
         const request = { limit: PAGE, ...(next === undefined ? {} : { _continue: next }) };
-        const page = await pageOf(kind, request);
+        const page = await pageOf(kind, request, signal);
         // The client parses timestamps into dates and list items have no `kind`. Restore the plain
         // JSON form.
         const plain: unknown[] = JSON.parse(JSON.stringify(page.items));
@@ -93,6 +109,33 @@ export async function createClusterClient(config: KubeConfig): Promise<Cluster> 
   };
 }
 
+interface PageRequest {
+  readonly limit: number;
+  readonly _continue?: string;
+}
+
+/** Runs a request with a signal that aborts after `timeoutMs`, or when `signal` does. */
+async function withDeadline<Result>(
+  timeoutMs: number,
+  signal: AbortSignal,
+  request: (deadline: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  signal.throwIfAborted();
+  const deadline = new AbortController();
+  const stop = () => deadline.abort(signal.reason);
+  const timer = setTimeout(
+    () => deadline.abort(new Error(`the API server did not answer within ${timeoutMs} ms`)),
+    timeoutMs,
+  );
+  signal.addEventListener("abort", stop);
+  try {
+    return await request(deadline.signal);
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener("abort", stop);
+  }
+}
+
 interface WatchCall {
   readonly kind: Kind;
   readonly resourceVersion: string;
@@ -108,11 +151,12 @@ type Begin = (
 function watchOnce(begin: Begin, { kind, signal, onEvent, ...call }: WatchCall): Promise<WatchEnd> {
   return new Promise((resolve) => {
     let { resourceVersion } = call;
-    let expired = false;
+    let status: unknown;
+    let controller: AbortController | undefined;
     const take = (phase: string, object: unknown) => {
       if (phase === "ERROR") {
-        // 410 Gone: the version is too old. The server closes the watch after it.
-        expired ||= codeOf(object) === 410;
+        // The object is a Status, after which the server closes the watch.
+        status = object;
         return;
       }
       resourceVersion = versionOf(object) ?? resourceVersion;
@@ -121,17 +165,24 @@ function watchOnce(begin: Begin, { kind, signal, onEvent, ...call }: WatchCall):
       }
     };
     const end = (error: unknown) => {
-      if (expired || codeOf(error) === 410) {
+      signal.removeEventListener("abort", stop);
+      const cause = status ?? error;
+      if (codeOf(cause) === 410) {
         resolve({ kind: "expired" });
-      } else if (error === null || error === undefined || isTimeout(error) || signal.aborted) {
+      } else if (cause === null || cause === undefined || isTimeout(cause) || signal.aborted) {
         resolve({ kind: "closed", resourceVersion });
       } else {
-        resolve({ kind: "failed", detail: error instanceof Error ? error.message : String(error) });
+        const { message } = Object(cause) as { message?: unknown };
+        resolve({ kind: "failed", detail: String(message ?? cause) });
       }
     };
-    begin(take, end).then((controller) => {
-      const stop = () => controller.abort();
-      signal.addEventListener("abort", stop, { once: true });
+    const stop = () => {
+      controller?.abort();
+      end(undefined);
+    };
+    signal.addEventListener("abort", stop);
+    begin(take, end).then((started) => {
+      controller = started;
       if (signal.aborted) stop();
     }, end);
   });

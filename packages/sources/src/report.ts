@@ -6,8 +6,8 @@ import {
 } from "@ringwall/wire";
 
 /**
- * A source's complete description of a workload. No field is optional, so every source must set
- * each one explicitly, even if empty.
+ * A source's complete description of a workload. Every source must set each field explicitly, even
+ * if empty. Only `serviceAnnotations` is optional.
  */
 export interface WorkloadDescription {
   readonly id: string;
@@ -21,6 +21,11 @@ export interface WorkloadDescription {
   /** Service keys. The `annotations` apply to each of them. */
   readonly services: readonly string[];
   readonly annotations: Readonly<Record<string, string>>;
+  /** Rows of the services that `annotations` does not describe. */
+  readonly serviceAnnotations?: readonly {
+    readonly service: string;
+    readonly annotations: Readonly<Record<string, string>>;
+  }[];
   readonly outbounds: readonly string[];
   readonly attributes: Readonly<Record<string, string>>;
   /** True if it is shutting down or not ready: still a peer, but not a route endpoint. */
@@ -42,6 +47,10 @@ export function workloadReport(described: WorkloadDescription): ReportWorkloadRe
     serviceAddresses: [...described.serviceAddresses],
     services: [...described.services],
     annotations: sorted(described.annotations),
+    serviceAnnotations: (described.serviceAnnotations ?? []).map(({ service, annotations }) => ({
+      service,
+      annotations: sorted(annotations),
+    })),
     outbounds: [...described.outbounds],
     attributes: sorted(described.attributes),
     draining: described.draining,

@@ -3,6 +3,7 @@ import {
   PORT_ANNOTATION,
   PORTS_ANNOTATION,
   PROTOCOL_ANNOTATION,
+  WEIGHT_ANNOTATION,
 } from "@ringwall/endpointmeta";
 import type { Pod } from "./pod.ts";
 import type { Service, ServicePort } from "./service.ts";
@@ -16,15 +17,30 @@ const PREFIXES = ["endpoint.aether.io/", METADATA_PREFIX, "config.aether.io/"];
  * they were declared.
  */
 export function podAnnotations(pod: Pod, services: readonly Service[]): Record<string, string> {
-  const own = Object.fromEntries(
-    Object.entries(pod.annotations).filter(([key]) =>
-      PREFIXES.some((prefix) => key.startsWith(prefix)),
-    ),
-  );
-  const declares = [PORT_ANNOTATION, PORTS_ANNOTATION, PROTOCOL_ANNOTATION].some((key) =>
-    Object.hasOwn(own, key),
-  );
-  return declares ? own : { ...own, ...servicePorts(pod, services) };
+  const own = ownAnnotations(pod);
+  return declaresPorts(pod) ? own : { ...own, ...portAnnotations(targetPorts(pod, services)) };
+}
+
+/**
+ * Returns the annotations of each row that a pod has in one service. A row has one class for each
+ * port number, so a number that is served over both TCP and UDP needs a second row.
+ */
+export function serviceRows(pod: Pod, service: Service): Record<string, string>[] {
+  const own = ownAnnotations(pod);
+  if (declaresPorts(pod)) return [own];
+  const ports = targetPorts(pod, [service]);
+  // Without a port the row would get the default one, on which the pod may not listen.
+  if (ports.length === 0) return [declaresEndpoint(pod) ? own : withoutTraffic(own)];
+  const first = firstClasses(ports);
+  const second = ports.filter(([port, each]) => (each === "udp") !== (first.get(port) === "udp"));
+  return [ports, second]
+    .filter((row) => row.length > 0)
+    .map((row) => ({ ...own, ...portAnnotations(row) }));
+}
+
+/** Returns a row's annotations with weight 0, so that no route points to the row. */
+export function withoutTraffic(row: Readonly<Record<string, string>>): Record<string, string> {
+  return { ...row, [WEIGHT_ANNOTATION]: "0" };
 }
 
 /** Returns whether the pod has any `endpoint.aether.io/` annotation. */
@@ -32,17 +48,43 @@ export function declaresEndpoint(pod: Pod): boolean {
   return Object.keys(pod.annotations).some((key) => key.startsWith("endpoint.aether.io/"));
 }
 
-function servicePorts(pod: Pod, services: readonly Service[]): Record<string, string> {
-  const classes = new Map<number, string>();
-  for (const service of services) {
-    for (const port of service.ports) {
+function ownAnnotations(pod: Pod): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(pod.annotations).filter(([key]) =>
+      PREFIXES.some((prefix) => key.startsWith(prefix)),
+    ),
+  );
+}
+
+function declaresPorts(pod: Pod): boolean {
+  return [PORT_ANNOTATION, PORTS_ANNOTATION, PROTOCOL_ANNOTATION].some((key) =>
+    Object.hasOwn(pod.annotations, key),
+  );
+}
+
+type TargetPort = readonly [port: number, portClass: string];
+
+function targetPorts(pod: Pod, services: readonly Service[]): TargetPort[] {
+  return services
+    .flatMap((service) => service.ports)
+    .flatMap((port): TargetPort[] => {
       const target = targetOf(port, pod);
       const portClass = classOf(port);
-      if (target !== undefined && portClass !== undefined && !classes.has(target)) {
-        classes.set(target, portClass);
-      }
-    }
+      return target === undefined || portClass === undefined ? [] : [[target, portClass]];
+    });
+}
+
+/** Maps each port number to the first class that is listed for it. */
+function firstClasses(ports: readonly TargetPort[]): Map<number, string> {
+  const classes = new Map<number, string>();
+  for (const [port, portClass] of ports) {
+    if (!classes.has(port)) classes.set(port, portClass);
   }
+  return classes;
+}
+
+function portAnnotations(ports: readonly TargetPort[]): Record<string, string> {
+  const classes = firstClasses(ports);
   const [primary] = classes;
   if (primary === undefined) return {};
   const [port, protocol] = primary;

@@ -1,23 +1,44 @@
+import { isDeepStrictEqual } from "node:util";
 import { isServiceKey } from "@ringwall/endpointmeta";
 import { type ReportWorkloadRequest, WorkloadSource } from "@ringwall/wire";
 import { workloadReport } from "../report.ts";
 import type { Pod } from "./pod.ts";
-import { declaresEndpoint, podAnnotations } from "./pod-annotations.ts";
+import {
+  declaresEndpoint,
+  podAnnotations,
+  serviceRows,
+  withoutTraffic,
+} from "./pod-annotations.ts";
 import { podLabels } from "./pod-labels.ts";
 import type { Service } from "./service.ts";
 import { podWorkloadId } from "./workload-id.ts";
 
 /**
  * Builds the report for a running pod, given the services that select it. A pod that is not ready
- * or is being deleted is draining: it stays a peer but is not a route endpoint. A host-network pod
- * serves at its node's address but is not a peer, because allowing that address would allow
- * everything on the node.
+ * or is being deleted stays a peer, but is an endpoint only of services that set
+ * `publishNotReadyAddresses`; without such a service it is draining. A host-network pod serves at
+ * its node's address but is not a peer, because allowing that address would allow everything on
+ * the node.
  */
 export function podReport(
   pod: Pod,
   services: readonly Service[],
   options: { readonly strict: boolean },
 ): ReportWorkloadRequest {
+  const isReady = pod.ready && !pod.deleting;
+  const draining = !isReady && !services.some((service) => service.publishesNotReady);
+  const keys = serviceKeys(pod, services);
+  const annotations = podAnnotations(pod, services);
+  const serviceAnnotations = keys.flatMap((key) => {
+    const service = services.find((each) => keyOf(each) === key);
+    const declared = service === undefined ? [annotations] : serviceRows(pod, service);
+    // Draining applies to the whole workload, so a single service is withheld by its weight.
+    const isWithheld = !isReady && !draining && service?.publishesNotReady !== true;
+    const rows = isWithheld ? declared.map(withoutTraffic) : declared;
+    return isDeepStrictEqual(rows, [annotations])
+      ? []
+      : rows.map((row) => ({ service: key, annotations: row }));
+  });
   return workloadReport({
     id: podWorkloadId(pod.namespace, pod.name),
     source: WorkloadSource.KUBERNETES,
@@ -25,11 +46,12 @@ export function podReport(
     labels: podLabels(pod).labels,
     addresses: pod.hostNetwork ? [] : pod.ips,
     serviceAddresses: pod.hostNetwork ? pod.ips : [],
-    services: serviceKeys(pod, services),
-    annotations: podAnnotations(pod, services),
+    services: keys,
+    annotations,
+    serviceAnnotations,
     outbounds: [],
     attributes: { namespace: pod.namespace, node: pod.node, pod: pod.name, uid: pod.uid },
-    draining: pod.deleting || !pod.ready,
+    draining,
     existingOnly: false,
     strict: options.strict,
   });
@@ -46,6 +68,9 @@ function serviceKeys(pod: Pod, services: readonly Service[]): string[] {
     pod.serviceAccount !== "default" && declaresEndpoint(pod) && isServiceKey(account)
       ? [account]
       : [];
-  const selecting = services.map((service) => `${service.namespace}/${service.name}`);
-  return [...new Set([...own, ...selecting])].sort();
+  return [...new Set([...own, ...services.map(keyOf)])].sort();
+}
+
+function keyOf({ namespace, name }: Service): string {
+  return `${namespace}/${name}`;
 }

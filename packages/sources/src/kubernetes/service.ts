@@ -18,6 +18,8 @@ export interface Service extends Meta {
   /** Selects the pods that have all of these labels. An empty selector selects none. */
   readonly selector: Readonly<Record<string, string>>;
   readonly ports: readonly ServicePort[];
+  /** True if pods are endpoints even while they are not ready or are being deleted. */
+  readonly publishesNotReady: boolean;
 }
 
 /**
@@ -33,6 +35,7 @@ export function readService(value: Json): Service | undefined {
     ...meta,
     kind: "service",
     selector: external ? {} : stringMap(spec.selector),
+    publishesNotReady: spec.publishNotReadyAddresses === true,
     ports: asArray(spec.ports)
       .map(asObject)
       .flatMap((port) => readPort(port)),

@@ -3,7 +3,7 @@ import { electPortClass, KNOWN_CLASSES } from "@ringwall/endpointmeta";
 import {
   ClassVotesSchema,
   type EndpointRow,
-  type PortClass,
+  PortClass,
   Presence,
   type ServiceEndpoint,
   ServiceEndpointSchema,
@@ -65,7 +65,7 @@ function present(registry: Registry, ids: ReadonlySet<string>): StoredWorkload[]
     .filter(({ record }) => record.presence !== Presence.EXPIRED);
 }
 
-function rowsOf({ served }: StoredWorkload, service: string): EndpointRow[] {
+function rowsOf({ served }: Pick<StoredWorkload, "served">, service: string): EndpointRow[] {
   return served.rows.filter((row) => row.service === service);
 }
 
@@ -84,7 +84,11 @@ function endpoints(stored: StoredWorkload, service: string): ServiceEndpoint[] {
   );
 }
 
-function votedPorts(servers: readonly StoredWorkload[], service: string): ServicePort[] {
+/** Returns the elected class and the votes of each port of a service. */
+export function votedPorts(
+  servers: readonly Pick<StoredWorkload, "record" | "served">[],
+  service: string,
+): ServicePort[] {
   const voters = new Map<number, Map<PortClass, string[]>>();
   for (const stored of servers) {
     for (const row of rowsOf(stored, service)) {
@@ -99,8 +103,23 @@ function votedPorts(servers: readonly StoredWorkload[], service: string): Servic
   }
   return [...voters]
     .sort(([a], [b]) => a - b)
-    .map(([port, classes]) => votedPort(port, classes))
+    .flatMap(([port, classes]) => elections(classes).map((each) => votedPort(port, each)))
     .slice(0, VIEW_MAX);
+}
+
+/**
+ * Splits the votes for a port number by transport if a workload serves it over both, as DNS does.
+ * Otherwise TCP and UDP votes are a disagreement, which one election settles.
+ */
+function elections(
+  classes: ReadonlyMap<PortClass, readonly string[]>,
+): ReadonlyMap<PortClass, readonly string[]>[] {
+  const udp = classes.get(PortClass.UDP) ?? [];
+  const udpVoters = new Set(udp);
+  const tcp = [...classes].filter(([portClass]) => portClass !== PortClass.UDP);
+  return tcp.some(([, ids]) => ids.some((id) => udpVoters.has(id)))
+    ? [new Map(tcp), new Map([[PortClass.UDP, udp]])]
+    : [classes];
 }
 
 function votedPort(port: number, classes: ReadonlyMap<PortClass, readonly string[]>): ServicePort {

@@ -28,19 +28,46 @@ export function validateReport(request: ReportWorkloadRequest): string[] {
     ...validateCount("service addresses", request.serviceAddresses.length, REPORT_LIMITS.addresses),
   );
   for (const fault of validateAttributes(request.attributes)) faults.push(fault);
+  for (const fault of validateRows(request)) faults.push(fault);
   const annotations = Object.entries(request.annotations);
-  // These annotations are copied into every row. Refuse an excessive total before allocating it.
-  const copied = bytesOf(annotations.filter(([key]) => key.includes("endpoint.aether.io/")));
-  const rows = request.services.length * Math.max(1, request.serviceAddresses.length);
-  faults.push(
-    ...validateCount("rows", rows, REPORT_LIMITS.rows),
-    ...validateCount("bytes of annotations in rows", copied * rows, 8 * REPORT_LIMITS.recordBytes),
-  );
   const bytes = bytesOf(annotations);
   if (bytes > LIMITS.annotationsBytes) {
     faults.push(`annotations have ${bytes} bytes, at most ${LIMITS.annotationsBytes} are allowed`);
   }
   return faults;
+}
+
+/** Annotations are copied into every row. Refuses an excessive total before it is allocated. */
+function validateRows(request: ReportWorkloadRequest): string[] {
+  const { services, serviceAnnotations: own } = request;
+  const addresses = Math.max(1, request.serviceAddresses.length);
+  const named = new Set(own.map(({ service }) => service));
+  const shared = services.filter((service) => !named.has(service)).length;
+  const copied = own.reduce(
+    (sum, { annotations }) => sum + copiedBytes(annotations),
+    shared * copiedBytes(request.annotations),
+  );
+  for (const service of services) named.delete(service);
+  const [unlisted] = named;
+  return [
+    ...validateCount("rows", (shared + own.length) * addresses, REPORT_LIMITS.rows),
+    ...validateCount(
+      "bytes of annotations in rows",
+      copied * addresses,
+      8 * REPORT_LIMITS.recordBytes,
+    ),
+    ...(unlisted === undefined
+      ? []
+      : [
+          `service ${JSON.stringify(unlisted.slice(0, 80))} has annotations but is not in services`,
+        ]),
+  ];
+}
+
+function copiedBytes(annotations: Readonly<Record<string, string>>): number {
+  return bytesOf(
+    Object.entries(annotations).filter(([key]) => key.includes("endpoint.aether.io/")),
+  );
 }
 
 /** Returns the validation errors of a workload id. */

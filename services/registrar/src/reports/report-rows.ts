@@ -7,12 +7,14 @@ import {
   strictCheck,
   usableAddresses,
 } from "@ringwall/endpointmeta";
+import { groupBy } from "@ringwall/policy";
 import {
   type EndpointRow,
   EndpointRowSchema,
   type ReportWorkloadRequest,
   type RowProblem,
   RowProblemSchema,
+  type ServiceAnnotations,
   WorkloadSource,
 } from "@ringwall/wire";
 import type { ParsedServices, ParseResult } from "./parse-result.ts";
@@ -33,7 +35,7 @@ export function readServices(
 ): ParsedServices {
   const { source, services, serviceAddresses, outbounds, annotations, strict } = request;
   const said = [source, namespace, services, serviceAddresses, outbounds, annotations, strict];
-  return scopes.services.get(JSON.stringify(said), () => {
+  return scopes.services.get(JSON.stringify([said, request.serviceAnnotations]), () => {
     const rows = readRows(request, namespace, scopes);
     const called = readOutbounds(request);
     return {
@@ -47,6 +49,18 @@ export function readServices(
   });
 }
 
+type DeclaredRow = Pick<ServiceAnnotations, "service" | "annotations">;
+
+/** Returns the service and annotations of each row that a report declares, ordered by service. */
+function declaredRows(request: ReportWorkloadRequest): DeclaredRow[] {
+  const own = groupBy(request.serviceAnnotations, ({ service }) => service);
+  return [...new Set(request.services)]
+    .sort()
+    .flatMap<DeclaredRow>(
+      (service) => own.get(service) ?? [{ service, annotations: request.annotations }],
+    );
+}
+
 /** Parses a report's endpoint rows. Refused rows are omitted and reported as problems. */
 function readRows(
   request: ReportWorkloadRequest,
@@ -56,9 +70,9 @@ function readRows(
   const values: EndpointRow[] = [];
   const problems = unreadableAddresses(request.serviceAddresses);
   const elsewhere = servingAddresses(request, namespace, scopes);
-  for (const service of [...new Set(request.services)].sort()) {
+  for (const { service, annotations } of declaredRows(request)) {
     try {
-      const row = create(EndpointRowSchema, readRow(service, request.annotations));
+      const row = create(EndpointRowSchema, readRow(service, annotations));
       checkRow(row);
       if (mayServe(request.source, namespace, service, scopes)) {
         values.push(...elsewhere.map((address) => create(EndpointRowSchema, { ...row, address })));

@@ -18,7 +18,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/registry.proto.
  */
 export const file_ringwall_v1_registry: GenFile = /*@__PURE__*/
-  fileDesc("ChpyaW5nd2FsbC92MS9yZWdpc3RyeS5wcm90bxILcmluZ3dhbGwudjEi3QQKDldvcmtsb2FkUmVjb3JkEgoKAmlkGAEgASgJEisKBnNvdXJjZRgCIAEoDjIbLnJpbmd3YWxsLnYxLldvcmtsb2FkU291cmNlEjcKBmxhYmVscxgDIAMoCzInLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkLkxhYmVsc0VudHJ5EhEKCWFkZHJlc3NlcxgEIAMoCRImCgRyb3dzGAUgAygLMhgucmluZ3dhbGwudjEuRW5kcG9pbnRSb3cSEQoJb3V0Ym91bmRzGAYgAygJEicKCHByZXNlbmNlGAcgASgOMhUucmluZ3dhbGwudjEuUHJlc2VuY2USEAoIZW5mb3JjZWQYCCABKAgSPwoKYXR0cmlidXRlcxgJIAMoCzIrLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkLkF0dHJpYnV0ZXNFbnRyeRIUCgx0aW1lX3VuaXhfbXMYCiABKAQSEQoJbmFtZXNwYWNlGAsgASgJEhAKCGRyYWluaW5nGAwgASgIEg4KBmxlYXNlZBgNIAEoCBItCgtlbmZvcmNlZF9hdBgOIAEoCzIYLnJpbmd3YWxsLnYxLkNvbW1pdFBsYWNlEgwKBGtleXMYFCADKAkSDwoHc3VibmV0cxgVIAMoCRIUCgxyZXRpcmVkX2tleXMYFiADKAkaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoxCg9BdHRyaWJ1dGVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLUAgoLRW5kcG9pbnRSb3cSDwoHc2VydmljZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEgwKBHBvcnQYAyABKA0SDQoFcG9ydHMYBCADKA0SPwoMcG9ydF9jbGFzc2VzGAUgAygLMikucmluZ3dhbGwudjEuRW5kcG9pbnRSb3cuUG9ydENsYXNzZXNFbnRyeRIOCgZ3ZWlnaHQYBiABKA0SOAoIbWV0YWRhdGEYByADKAsyJi5yaW5nd2FsbC52MS5FbmRwb2ludFJvdy5NZXRhZGF0YUVudHJ5GkoKEFBvcnRDbGFzc2VzRW50cnkSCwoDa2V5GAEgASgNEiUKBXZhbHVlGAIgASgOMhYucmluZ3dhbGwudjEuUG9ydENsYXNzOgI4ARovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiqAUKFVJlcG9ydFdvcmtsb2FkUmVxdWVzdBIKCgJpZBgBIAEoCRIrCgZzb3VyY2UYAiABKA4yGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFNvdXJjZRI+CgZsYWJlbHMYAyADKAsyLi5yaW5nd2FsbC52MS5SZXBvcnRXb3JrbG9hZFJlcXVlc3QuTGFiZWxzRW50cnkSEQoJYWRkcmVzc2VzGAQgAygJEhAKCHNlcnZpY2VzGAUgAygJEkgKC2Fubm90YXRpb25zGAYgAygLMjMucmluZ3dhbGwudjEuUmVwb3J0V29ya2xvYWRSZXF1ZXN0LkFubm90YXRpb25zRW50cnkSEQoJb3V0Ym91bmRzGAcgAygJEkYKCmF0dHJpYnV0ZXMYCCADKAsyMi5yaW5nd2FsbC52MS5SZXBvcnRXb3JrbG9hZFJlcXVlc3QuQXR0cmlidXRlc0VudHJ5EhEKCW5hbWVzcGFjZRgJIAEoCRIOCgZzdHJpY3QYCiABKAgSFQoNZXhpc3Rpbmdfb25seRgLIAEoCBIQCghkcmFpbmluZxgMIAEoCBIZChFzZXJ2aWNlX2FkZHJlc3NlcxgNIAMoCRIMCgRrZXlzGA4gAygJEg8KB3NwZWFrZXIYDyABKAkSMAoEbW9yZRgQIAMoCzIiLnJpbmd3YWxsLnYxLlJlcG9ydFdvcmtsb2FkUmVxdWVzdBotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoxCg9BdHRyaWJ1dGVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASK/AQoWUmVwb3J0V29ya2xvYWRSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEg8KB2NoYW5nZWQYAyABKAgSKQoIcHJvYmxlbXMYBCADKAsyFy5yaW5nd2FsbC52MS5Sb3dQcm9ibGVtEjEKBG1vcmUYBSADKAsyIy5yaW5nd2FsbC52MS5SZXBvcnRXb3JrbG9hZFJlc3BvbnNlIn8KClJvd1Byb2JsZW0SDAoEY29kZRgBIAEoCRIPCgdzZXJ2aWNlGAIgASgJEhIKCmFubm90YXRpb24YAyABKAkSDQoFZW50cnkYBCABKAkSDQoFdmFsdWUYBSABKAkSDwoHbWVzc2FnZRgGIAEoCRIPCgdyZWZ1c2VkGAcgASgIIicKGURlcmVnaXN0ZXJXb3JrbG9hZFJlcXVlc3QSCgoCaWQYASABKAkiVAoaRGVyZWdpc3Rlcldvcmtsb2FkUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBCLGAQoUQWRtaXRXb3JrbG9hZFJlcXVlc3QSCgoCaWQYASABKAkSPQoGbGFiZWxzGAIgAygLMi0ucmluZ3dhbGwudjEuQWRtaXRXb3JrbG9hZFJlcXVlc3QuTGFiZWxzRW50cnkSEQoJbmFtZXNwYWNlGAMgASgJEgwKBGtleXMYBCADKAkSEwoLa2VlcF9sYWJlbHMYBSABKAgaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJPChVBZG1pdFdvcmtsb2FkUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBCJBCg5Xb3JrbG9hZEZpbHRlchILCgNpZHMYASADKAkSEAoIc2VsZWN0b3IYAiABKAkSEAoIc2VydmljZXMYAyADKAkiqwEKFExpc3RXb3JrbG9hZHNSZXF1ZXN0EisKBmZpbHRlchgBIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyEhkKEWF0X2xlYXN0X3JldmlzaW9uGAIgASgEEg0KBWFmdGVyGAMgASgJEg0KBWxpbWl0GAQgASgNEhcKD2luY2x1ZGVfcmVmdXNlZBgFIAEoCBIUCgxvbmx5X3JlZnVzZWQYBiABKAgitwEKFUxpc3RXb3JrbG9hZHNSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEi4KCXdvcmtsb2FkcxgDIAMoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkEigKB3JlZnVzZWQYBCADKAsyFy5yaW5nd2FsbC52MS5SZWZ1c2VkUm93EgwKBG1vcmUYBSABKAgiVQoKUmVmdXNlZFJvdxIQCgh3b3JrbG9hZBgBIAEoCRIlCgNyb3cYAiABKAsyGC5yaW5nd2FsbC52MS5FbmRwb2ludFJvdxIOCgZyZWFzb24YAyABKAkioAEKFVdhdGNoV29ya2xvYWRzUmVxdWVzdBINCgVpbmJveBgBIAEoCRIrCgZmaWx0ZXIYAiABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlchIXCg9yZXN1bWVfcmV2aXNpb24YAyABKAQSMgoNcmVzdW1lX2ZpbHRlchgEIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyIl8KDVdhdGNoUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCgh3YXRjaF9pZBgCIAEoCRIWCg5jcmVkaXRfc3ViamVjdBgDIAEoCSI+CgtXYXRjaENyZWRpdBIQCgh3YXRjaF9pZBgBIAEoCRIOCgZmcmFtZXMYAiABKA0SDQoFY2xvc2UYAyABKAgixAEKCldhdGNoRnJhbWUSCwoDc2VxGAEgASgEEhAKCHJldmlzaW9uGAIgASgEEjEKCXdvcmtsb2FkcxgDIAEoCzIcLnJpbmd3YWxsLnYxLldvcmtsb2FkQ2hhbmdlc0gAEi8KCHZlcnNpb25zGAQgASgLMhsucmluZ3dhbGwudjEuVmVyc2lvbkNoYW5nZXNIABIZCg9lbmRfb2Zfc25hcHNob3QYBSABKAhIABIQCgZyZXN5bmMYBiABKAhIAEIGCgRib2R5IlAKD1dvcmtsb2FkQ2hhbmdlcxIsCgd1cHNlcnRzGAEgAygLMhsucmluZ3dhbGwudjEuV29ya2xvYWRSZWNvcmQSDwoHcmVtb3ZlcxgCIAMoCSI7Cg5WZXJzaW9uQ2hhbmdlcxIpCgZldmVudHMYASADKAsyGS5yaW5nd2FsbC52MS5WZXJzaW9uRXZlbnQiuQEKDFZlcnNpb25FdmVudBIQCgh3b3JrbG9hZBgBIAEoCRINCgVlcG9jaBgCIAEoBBIUCgxmcm9tX3ZlcnNpb24YAyABKAQSEgoKdG9fdmVyc2lvbhgEIAEoBBIPCgdjaGFuZ2VzGAUgAygJEgsKA2FjaxgGIAEoCRIqCgRtb2RlGAcgASgOMhwucmluZ3dhbGwudjEuRW5mb3JjZW1lbnRNb2RlEhQKDHRpbWVfdW5peF9tcxgIIAEoBCIwCgpMZWFzZUJhdGNoEg8KB2dhdGV3YXkYASABKAkSEQoJd29ya2xvYWRzGAIgAygJImAKE01hcmtFbmZvcmNlZFJlcXVlc3QSEQoJd29ya2xvYWRzGAEgAygJEhAKCGVuZm9yY2VkGAIgASgIEiQKAmF0GAMgASgLMhgucmluZ3dhbGwudjEuQ29tbWl0UGxhY2UiTgoUTWFya0VuZm9yY2VkUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBCKjAgoOUGFydGl0aW9uT3duZXISEAoIaW5zdGFuY2UYASABKAkSFAoMdGltZV91bml4X21zGAIgASgEEhgKEGVuZm9yY2VkX3JlbW92ZWQYAyADKAkSKgoGY2xhaW1zGAQgAygLMhoucmluZ3dhbGwudjEuUmVnaXN0cnlQbGFjZRJPChNlbmZvcmNlZF9yZW1vdmVkX2F0GAUgAygLMjIucmluZ3dhbGwudjEuUGFydGl0aW9uT3duZXIuRW5mb3JjZWRSZW1vdmVkQXRFbnRyeRpSChZFbmZvcmNlZFJlbW92ZWRBdEVudHJ5EgsKA2tleRgBIAEoCRInCgV2YWx1ZRgCIAEoCzIYLnJpbmd3YWxsLnYxLkNvbW1pdFBsYWNlOgI4ASI3Cg1SZWdpc3RyeVBsYWNlEhAKCHJldmlzaW9uGAEgASgEEhQKDHRpbWVfdW5peF9tcxgCIAEoBCJrCgxQcmVzZW5jZU1hcmsSEAoId29ya2xvYWQYASABKAkSJwoIcHJlc2VuY2UYAiABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRIQCghyZXZpc2lvbhgDIAEoBBIOCgZyZXZva2UYBCABKAgiPwoTTWFya1ByZXNlbmNlUmVxdWVzdBIoCgVtYXJrcxgBIAMoCzIZLnJpbmd3YWxsLnYxLlByZXNlbmNlTWFyayJOChRNYXJrUHJlc2VuY2VSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEIhIKEEdldExlYXNlc1JlcXVlc3QikwEKEUdldExlYXNlc1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISDgoGbGVhc2VkGAIgASgNEg0KBXN0YWxlGAMgASgNEg8KB2V4cGlyZWQYBCABKA0SKAoGZnJvemVuGAUgAygLMhgucmluZ3dhbGwudjEuTGVhc2VGcmVlemUiawoLTGVhc2VGcmVlemUSJAoFc3RhZ2UYASABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRIVCg1zaW5jZV91bml4X21zGAIgASgEEgwKBGhlbGQYAyABKA0SEQoJd29ya2xvYWRzGAQgAygJIiMKEUxpZnRGcmVlemVSZXF1ZXN0Eg4KBnJlYXNvbhgBIAEoCSJKChJMaWZ0RnJlZXplUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIOCgZsaWZ0ZWQYAiABKA0iPwoRR2V0U2VydmljZVJlcXVlc3QSDwoHc2VydmljZRgBIAEoCRIZChFhdF9sZWFzdF9yZXZpc2lvbhgCIAEoBCJ3ChJHZXRTZXJ2aWNlUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBBIpCgdzZXJ2aWNlGAMgASgLMhgucmluZ3dhbGwudjEuU2VydmljZVZpZXciswEKC1NlcnZpY2VWaWV3Eg8KB3NlcnZpY2UYASABKAkSJwoFcG9ydHMYAiADKAsyGC5yaW5nd2FsbC52MS5TZXJ2aWNlUG9ydBIvCgllbmRwb2ludHMYAyADKAsyHC5yaW5nd2FsbC52MS5TZXJ2aWNlRW5kcG9pbnQSDwoHY2FsbGVycxgEIAMoCRIoCgdyZWZ1c2VkGAUgAygLMhcucmluZ3dhbGwudjEuUmVmdXNlZFJvdyJsCgtTZXJ2aWNlUG9ydBIMCgRwb3J0GAEgASgNEicKB2VsZWN0ZWQYAiABKA4yFi5yaW5nd2FsbC52MS5Qb3J0Q2xhc3MSJgoFdm90ZXMYAyADKAsyFy5yaW5nd2FsbC52MS5DbGFzc1ZvdGVzIloKCkNsYXNzVm90ZXMSKgoKcG9ydF9jbGFzcxgBIAEoDjIWLnJpbmd3YWxsLnYxLlBvcnRDbGFzcxINCgV2b3RlcxgCIAEoDRIRCgl3b3JrbG9hZHMYAyADKAki+wEKD1NlcnZpY2VFbmRwb2ludBIQCgh3b3JrbG9hZBgBIAEoCRIRCglhZGRyZXNzZXMYAiADKAkSDAoEcG9ydBgDIAEoDRINCgVwb3J0cxgEIAMoDRIOCgZ3ZWlnaHQYBSABKA0SJwoIcHJlc2VuY2UYBiABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRI8CghtZXRhZGF0YRgHIAMoCzIqLnJpbmd3YWxsLnYxLlNlcnZpY2VFbmRwb2ludC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJOChNMaXN0U2VydmljZXNSZXF1ZXN0Eg0KBWFmdGVyGAEgASgJEg0KBWxpbWl0GAIgASgNEhkKEWF0X2xlYXN0X3JldmlzaW9uGAMgASgEIosBChRMaXN0U2VydmljZXNSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEi0KCHNlcnZpY2VzGAMgAygLMhsucmluZ3dhbGwudjEuU2VydmljZVN1bW1hcnkSDAoEbW9yZRgEIAEoCCJCCg5TZXJ2aWNlU3VtbWFyeRIPCgdzZXJ2aWNlGAEgASgJEhEKCWVuZHBvaW50cxgCIAEoDRIMCgRsaXZlGAMgASgNIjEKEUxpc3RDbGFpbXNSZXF1ZXN0Eg0KBWFmdGVyGAEgASgJEg0KBWxpbWl0GAIgASgNIoUBChJMaXN0Q2xhaW1zUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBBIpCgZjbGFpbXMYAyADKAsyGS5yaW5nd2FsbC52MS5BZGRyZXNzQ2xhaW0SDAoEbW9yZRgEIAEoCCIyCgxBZGRyZXNzQ2xhaW0SDwoHYWRkcmVzcxgBIAEoCRIRCgl3b3JrbG9hZHMYAiADKAkqZAoJUG9ydENsYXNzEhoKFlBPUlRfQ0xBU1NfVU5TUEVDSUZJRUQQABITCg9QT1JUX0NMQVNTX0hUVFAQARISCg5QT1JUX0NMQVNTX1RDUBACEhIKDlBPUlRfQ0xBU1NfVURQEAMqqQEKDldvcmtsb2FkU291cmNlEh8KG1dPUktMT0FEX1NPVVJDRV9VTlNQRUNJRklFRBAAEhkKFVdPUktMT0FEX1NPVVJDRV9BR0VOVBABEh0KGVdPUktMT0FEX1NPVVJDRV9JTlZFTlRPUlkQAhIeChpXT1JLTE9BRF9TT1VSQ0VfS1VCRVJORVRFUxADEhwKGFdPUktMT0FEX1NPVVJDRV9PUEVSQVRPUhAEKngKCFByZXNlbmNlEhgKFFBSRVNFTkNFX1VOU1BFQ0lGSUVEEAASEQoNUFJFU0VOQ0VfTElWRRABEhIKDlBSRVNFTkNFX1NUQUxFEAISFQoRUFJFU0VOQ0VfRFJBSU5JTkcQAxIUChBQUkVTRU5DRV9FWFBJUkVEEARiBnByb3RvMw", [file_ringwall_v1_config, file_ringwall_v1_inputs, file_ringwall_v1_policy]);
+  fileDesc("ChpyaW5nd2FsbC92MS9yZWdpc3RyeS5wcm90bxILcmluZ3dhbGwudjEi3QQKDldvcmtsb2FkUmVjb3JkEgoKAmlkGAEgASgJEisKBnNvdXJjZRgCIAEoDjIbLnJpbmd3YWxsLnYxLldvcmtsb2FkU291cmNlEjcKBmxhYmVscxgDIAMoCzInLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkLkxhYmVsc0VudHJ5EhEKCWFkZHJlc3NlcxgEIAMoCRImCgRyb3dzGAUgAygLMhgucmluZ3dhbGwudjEuRW5kcG9pbnRSb3cSEQoJb3V0Ym91bmRzGAYgAygJEicKCHByZXNlbmNlGAcgASgOMhUucmluZ3dhbGwudjEuUHJlc2VuY2USEAoIZW5mb3JjZWQYCCABKAgSPwoKYXR0cmlidXRlcxgJIAMoCzIrLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkLkF0dHJpYnV0ZXNFbnRyeRIUCgx0aW1lX3VuaXhfbXMYCiABKAQSEQoJbmFtZXNwYWNlGAsgASgJEhAKCGRyYWluaW5nGAwgASgIEg4KBmxlYXNlZBgNIAEoCBItCgtlbmZvcmNlZF9hdBgOIAEoCzIYLnJpbmd3YWxsLnYxLkNvbW1pdFBsYWNlEgwKBGtleXMYFCADKAkSDwoHc3VibmV0cxgVIAMoCRIUCgxyZXRpcmVkX2tleXMYFiADKAkaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoxCg9BdHRyaWJ1dGVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLUAgoLRW5kcG9pbnRSb3cSDwoHc2VydmljZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEgwKBHBvcnQYAyABKA0SDQoFcG9ydHMYBCADKA0SPwoMcG9ydF9jbGFzc2VzGAUgAygLMikucmluZ3dhbGwudjEuRW5kcG9pbnRSb3cuUG9ydENsYXNzZXNFbnRyeRIOCgZ3ZWlnaHQYBiABKA0SOAoIbWV0YWRhdGEYByADKAsyJi5yaW5nd2FsbC52MS5FbmRwb2ludFJvdy5NZXRhZGF0YUVudHJ5GkoKEFBvcnRDbGFzc2VzRW50cnkSCwoDa2V5GAEgASgNEiUKBXZhbHVlGAIgASgOMhYucmluZ3dhbGwudjEuUG9ydENsYXNzOgI4ARovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEi5gUKFVJlcG9ydFdvcmtsb2FkUmVxdWVzdBIKCgJpZBgBIAEoCRIrCgZzb3VyY2UYAiABKA4yGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFNvdXJjZRI+CgZsYWJlbHMYAyADKAsyLi5yaW5nd2FsbC52MS5SZXBvcnRXb3JrbG9hZFJlcXVlc3QuTGFiZWxzRW50cnkSEQoJYWRkcmVzc2VzGAQgAygJEhAKCHNlcnZpY2VzGAUgAygJEkgKC2Fubm90YXRpb25zGAYgAygLMjMucmluZ3dhbGwudjEuUmVwb3J0V29ya2xvYWRSZXF1ZXN0LkFubm90YXRpb25zRW50cnkSEQoJb3V0Ym91bmRzGAcgAygJEkYKCmF0dHJpYnV0ZXMYCCADKAsyMi5yaW5nd2FsbC52MS5SZXBvcnRXb3JrbG9hZFJlcXVlc3QuQXR0cmlidXRlc0VudHJ5EhEKCW5hbWVzcGFjZRgJIAEoCRIOCgZzdHJpY3QYCiABKAgSFQoNZXhpc3Rpbmdfb25seRgLIAEoCBIQCghkcmFpbmluZxgMIAEoCBIZChFzZXJ2aWNlX2FkZHJlc3NlcxgNIAMoCRIMCgRrZXlzGA4gAygJEg8KB3NwZWFrZXIYDyABKAkSMAoEbW9yZRgQIAMoCzIiLnJpbmd3YWxsLnYxLlJlcG9ydFdvcmtsb2FkUmVxdWVzdBI8ChNzZXJ2aWNlX2Fubm90YXRpb25zGBEgAygLMh8ucmluZ3dhbGwudjEuU2VydmljZUFubm90YXRpb25zGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjEKD0F0dHJpYnV0ZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIqABChJTZXJ2aWNlQW5ub3RhdGlvbnMSDwoHc2VydmljZRgBIAEoCRJFCgthbm5vdGF0aW9ucxgCIAMoCzIwLnJpbmd3YWxsLnYxLlNlcnZpY2VBbm5vdGF0aW9ucy5Bbm5vdGF0aW9uc0VudHJ5GjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASK/AQoWUmVwb3J0V29ya2xvYWRSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEg8KB2NoYW5nZWQYAyABKAgSKQoIcHJvYmxlbXMYBCADKAsyFy5yaW5nd2FsbC52MS5Sb3dQcm9ibGVtEjEKBG1vcmUYBSADKAsyIy5yaW5nd2FsbC52MS5SZXBvcnRXb3JrbG9hZFJlc3BvbnNlIn8KClJvd1Byb2JsZW0SDAoEY29kZRgBIAEoCRIPCgdzZXJ2aWNlGAIgASgJEhIKCmFubm90YXRpb24YAyABKAkSDQoFZW50cnkYBCABKAkSDQoFdmFsdWUYBSABKAkSDwoHbWVzc2FnZRgGIAEoCRIPCgdyZWZ1c2VkGAcgASgIIicKGURlcmVnaXN0ZXJXb3JrbG9hZFJlcXVlc3QSCgoCaWQYASABKAkiVAoaRGVyZWdpc3Rlcldvcmtsb2FkUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBCLGAQoUQWRtaXRXb3JrbG9hZFJlcXVlc3QSCgoCaWQYASABKAkSPQoGbGFiZWxzGAIgAygLMi0ucmluZ3dhbGwudjEuQWRtaXRXb3JrbG9hZFJlcXVlc3QuTGFiZWxzRW50cnkSEQoJbmFtZXNwYWNlGAMgASgJEgwKBGtleXMYBCADKAkSEwoLa2VlcF9sYWJlbHMYBSABKAgaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJPChVBZG1pdFdvcmtsb2FkUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBCJBCg5Xb3JrbG9hZEZpbHRlchILCgNpZHMYASADKAkSEAoIc2VsZWN0b3IYAiABKAkSEAoIc2VydmljZXMYAyADKAkiqwEKFExpc3RXb3JrbG9hZHNSZXF1ZXN0EisKBmZpbHRlchgBIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyEhkKEWF0X2xlYXN0X3JldmlzaW9uGAIgASgEEg0KBWFmdGVyGAMgASgJEg0KBWxpbWl0GAQgASgNEhcKD2luY2x1ZGVfcmVmdXNlZBgFIAEoCBIUCgxvbmx5X3JlZnVzZWQYBiABKAgitwEKFUxpc3RXb3JrbG9hZHNSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEi4KCXdvcmtsb2FkcxgDIAMoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkEigKB3JlZnVzZWQYBCADKAsyFy5yaW5nd2FsbC52MS5SZWZ1c2VkUm93EgwKBG1vcmUYBSABKAgiVQoKUmVmdXNlZFJvdxIQCgh3b3JrbG9hZBgBIAEoCRIlCgNyb3cYAiABKAsyGC5yaW5nd2FsbC52MS5FbmRwb2ludFJvdxIOCgZyZWFzb24YAyABKAkioAEKFVdhdGNoV29ya2xvYWRzUmVxdWVzdBINCgVpbmJveBgBIAEoCRIrCgZmaWx0ZXIYAiABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlchIXCg9yZXN1bWVfcmV2aXNpb24YAyABKAQSMgoNcmVzdW1lX2ZpbHRlchgEIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyIl8KDVdhdGNoUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCgh3YXRjaF9pZBgCIAEoCRIWCg5jcmVkaXRfc3ViamVjdBgDIAEoCSI+CgtXYXRjaENyZWRpdBIQCgh3YXRjaF9pZBgBIAEoCRIOCgZmcmFtZXMYAiABKA0SDQoFY2xvc2UYAyABKAgixAEKCldhdGNoRnJhbWUSCwoDc2VxGAEgASgEEhAKCHJldmlzaW9uGAIgASgEEjEKCXdvcmtsb2FkcxgDIAEoCzIcLnJpbmd3YWxsLnYxLldvcmtsb2FkQ2hhbmdlc0gAEi8KCHZlcnNpb25zGAQgASgLMhsucmluZ3dhbGwudjEuVmVyc2lvbkNoYW5nZXNIABIZCg9lbmRfb2Zfc25hcHNob3QYBSABKAhIABIQCgZyZXN5bmMYBiABKAhIAEIGCgRib2R5IlAKD1dvcmtsb2FkQ2hhbmdlcxIsCgd1cHNlcnRzGAEgAygLMhsucmluZ3dhbGwudjEuV29ya2xvYWRSZWNvcmQSDwoHcmVtb3ZlcxgCIAMoCSI7Cg5WZXJzaW9uQ2hhbmdlcxIpCgZldmVudHMYASADKAsyGS5yaW5nd2FsbC52MS5WZXJzaW9uRXZlbnQiuQEKDFZlcnNpb25FdmVudBIQCgh3b3JrbG9hZBgBIAEoCRINCgVlcG9jaBgCIAEoBBIUCgxmcm9tX3ZlcnNpb24YAyABKAQSEgoKdG9fdmVyc2lvbhgEIAEoBBIPCgdjaGFuZ2VzGAUgAygJEgsKA2FjaxgGIAEoCRIqCgRtb2RlGAcgASgOMhwucmluZ3dhbGwudjEuRW5mb3JjZW1lbnRNb2RlEhQKDHRpbWVfdW5peF9tcxgIIAEoBCIwCgpMZWFzZUJhdGNoEg8KB2dhdGV3YXkYASABKAkSEQoJd29ya2xvYWRzGAIgAygJImAKE01hcmtFbmZvcmNlZFJlcXVlc3QSEQoJd29ya2xvYWRzGAEgAygJEhAKCGVuZm9yY2VkGAIgASgIEiQKAmF0GAMgASgLMhgucmluZ3dhbGwudjEuQ29tbWl0UGxhY2UiTgoUTWFya0VuZm9yY2VkUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBCKjAgoOUGFydGl0aW9uT3duZXISEAoIaW5zdGFuY2UYASABKAkSFAoMdGltZV91bml4X21zGAIgASgEEhgKEGVuZm9yY2VkX3JlbW92ZWQYAyADKAkSKgoGY2xhaW1zGAQgAygLMhoucmluZ3dhbGwudjEuUmVnaXN0cnlQbGFjZRJPChNlbmZvcmNlZF9yZW1vdmVkX2F0GAUgAygLMjIucmluZ3dhbGwudjEuUGFydGl0aW9uT3duZXIuRW5mb3JjZWRSZW1vdmVkQXRFbnRyeRpSChZFbmZvcmNlZFJlbW92ZWRBdEVudHJ5EgsKA2tleRgBIAEoCRInCgV2YWx1ZRgCIAEoCzIYLnJpbmd3YWxsLnYxLkNvbW1pdFBsYWNlOgI4ASI3Cg1SZWdpc3RyeVBsYWNlEhAKCHJldmlzaW9uGAEgASgEEhQKDHRpbWVfdW5peF9tcxgCIAEoBCJrCgxQcmVzZW5jZU1hcmsSEAoId29ya2xvYWQYASABKAkSJwoIcHJlc2VuY2UYAiABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRIQCghyZXZpc2lvbhgDIAEoBBIOCgZyZXZva2UYBCABKAgiPwoTTWFya1ByZXNlbmNlUmVxdWVzdBIoCgVtYXJrcxgBIAMoCzIZLnJpbmd3YWxsLnYxLlByZXNlbmNlTWFyayJOChRNYXJrUHJlc2VuY2VSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEIhIKEEdldExlYXNlc1JlcXVlc3QikwEKEUdldExlYXNlc1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISDgoGbGVhc2VkGAIgASgNEg0KBXN0YWxlGAMgASgNEg8KB2V4cGlyZWQYBCABKA0SKAoGZnJvemVuGAUgAygLMhgucmluZ3dhbGwudjEuTGVhc2VGcmVlemUiawoLTGVhc2VGcmVlemUSJAoFc3RhZ2UYASABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRIVCg1zaW5jZV91bml4X21zGAIgASgEEgwKBGhlbGQYAyABKA0SEQoJd29ya2xvYWRzGAQgAygJIiMKEUxpZnRGcmVlemVSZXF1ZXN0Eg4KBnJlYXNvbhgBIAEoCSJKChJMaWZ0RnJlZXplUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIOCgZsaWZ0ZWQYAiABKA0iPwoRR2V0U2VydmljZVJlcXVlc3QSDwoHc2VydmljZRgBIAEoCRIZChFhdF9sZWFzdF9yZXZpc2lvbhgCIAEoBCJ3ChJHZXRTZXJ2aWNlUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBBIpCgdzZXJ2aWNlGAMgASgLMhgucmluZ3dhbGwudjEuU2VydmljZVZpZXciswEKC1NlcnZpY2VWaWV3Eg8KB3NlcnZpY2UYASABKAkSJwoFcG9ydHMYAiADKAsyGC5yaW5nd2FsbC52MS5TZXJ2aWNlUG9ydBIvCgllbmRwb2ludHMYAyADKAsyHC5yaW5nd2FsbC52MS5TZXJ2aWNlRW5kcG9pbnQSDwoHY2FsbGVycxgEIAMoCRIoCgdyZWZ1c2VkGAUgAygLMhcucmluZ3dhbGwudjEuUmVmdXNlZFJvdyJsCgtTZXJ2aWNlUG9ydBIMCgRwb3J0GAEgASgNEicKB2VsZWN0ZWQYAiABKA4yFi5yaW5nd2FsbC52MS5Qb3J0Q2xhc3MSJgoFdm90ZXMYAyADKAsyFy5yaW5nd2FsbC52MS5DbGFzc1ZvdGVzIloKCkNsYXNzVm90ZXMSKgoKcG9ydF9jbGFzcxgBIAEoDjIWLnJpbmd3YWxsLnYxLlBvcnRDbGFzcxINCgV2b3RlcxgCIAEoDRIRCgl3b3JrbG9hZHMYAyADKAki+wEKD1NlcnZpY2VFbmRwb2ludBIQCgh3b3JrbG9hZBgBIAEoCRIRCglhZGRyZXNzZXMYAiADKAkSDAoEcG9ydBgDIAEoDRINCgVwb3J0cxgEIAMoDRIOCgZ3ZWlnaHQYBSABKA0SJwoIcHJlc2VuY2UYBiABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRI8CghtZXRhZGF0YRgHIAMoCzIqLnJpbmd3YWxsLnYxLlNlcnZpY2VFbmRwb2ludC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJOChNMaXN0U2VydmljZXNSZXF1ZXN0Eg0KBWFmdGVyGAEgASgJEg0KBWxpbWl0GAIgASgNEhkKEWF0X2xlYXN0X3JldmlzaW9uGAMgASgEIosBChRMaXN0U2VydmljZXNSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEi0KCHNlcnZpY2VzGAMgAygLMhsucmluZ3dhbGwudjEuU2VydmljZVN1bW1hcnkSDAoEbW9yZRgEIAEoCCJCCg5TZXJ2aWNlU3VtbWFyeRIPCgdzZXJ2aWNlGAEgASgJEhEKCWVuZHBvaW50cxgCIAEoDRIMCgRsaXZlGAMgASgNIjEKEUxpc3RDbGFpbXNSZXF1ZXN0Eg0KBWFmdGVyGAEgASgJEg0KBWxpbWl0GAIgASgNIoUBChJMaXN0Q2xhaW1zUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBBIpCgZjbGFpbXMYAyADKAsyGS5yaW5nd2FsbC52MS5BZGRyZXNzQ2xhaW0SDAoEbW9yZRgEIAEoCCIyCgxBZGRyZXNzQ2xhaW0SDwoHYWRkcmVzcxgBIAEoCRIRCgl3b3JrbG9hZHMYAiADKAkqZAoJUG9ydENsYXNzEhoKFlBPUlRfQ0xBU1NfVU5TUEVDSUZJRUQQABITCg9QT1JUX0NMQVNTX0hUVFAQARISCg5QT1JUX0NMQVNTX1RDUBACEhIKDlBPUlRfQ0xBU1NfVURQEAMqqQEKDldvcmtsb2FkU291cmNlEh8KG1dPUktMT0FEX1NPVVJDRV9VTlNQRUNJRklFRBAAEhkKFVdPUktMT0FEX1NPVVJDRV9BR0VOVBABEh0KGVdPUktMT0FEX1NPVVJDRV9JTlZFTlRPUlkQAhIeChpXT1JLTE9BRF9TT1VSQ0VfS1VCRVJORVRFUxADEhwKGFdPUktMT0FEX1NPVVJDRV9PUEVSQVRPUhAEKngKCFByZXNlbmNlEhgKFFBSRVNFTkNFX1VOU1BFQ0lGSUVEEAASEQoNUFJFU0VOQ0VfTElWRRABEhIKDlBSRVNFTkNFX1NUQUxFEAISFQoRUFJFU0VOQ0VfRFJBSU5JTkcQAxIUChBQUkVTRU5DRV9FWFBJUkVEEARiBnByb3RvMw", [file_ringwall_v1_config, file_ringwall_v1_inputs, file_ringwall_v1_policy]);
 
 /**
  * One workload with all its endpoint rows. It is the value of a single REGISTRY key, so that a
@@ -343,6 +343,14 @@ export type ReportWorkloadRequest = Message<"ringwall.v1.ReportWorkloadRequest">
    * @generated from field: repeated ringwall.v1.ReportWorkloadRequest more = 16;
    */
   more: ReportWorkloadRequest[];
+
+  /**
+   * Rows of services that `annotations` does not describe. A service that is named here gets one
+   * row for each entry instead. An entry for a service that is not in `services` is an error.
+   *
+   * @generated from field: repeated ringwall.v1.ServiceAnnotations service_annotations = 17;
+   */
+  serviceAnnotations: ServiceAnnotations[];
 };
 
 /**
@@ -351,6 +359,34 @@ export type ReportWorkloadRequest = Message<"ringwall.v1.ReportWorkloadRequest">
  */
 export const ReportWorkloadRequestSchema: GenMessage<ReportWorkloadRequest> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_registry, 2);
+
+/**
+ * The endpoint annotations of one row of one service.
+ *
+ * @generated from message ringwall.v1.ServiceAnnotations
+ */
+export type ServiceAnnotations = Message<"ringwall.v1.ServiceAnnotations"> & {
+  /**
+   * Service key "<namespace>/<service>".
+   *
+   * @generated from field: string service = 1;
+   */
+  service: string;
+
+  /**
+   * Endpoint annotations, used instead of the report's own.
+   *
+   * @generated from field: map<string, string> annotations = 2;
+   */
+  annotations: { [key: string]: string };
+};
+
+/**
+ * Describes the message ringwall.v1.ServiceAnnotations.
+ * Use `create(ServiceAnnotationsSchema)` to create a new message.
+ */
+export const ServiceAnnotationsSchema: GenMessage<ServiceAnnotations> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_registry, 3);
 
 /**
  * Response to ReportWorkloadRequest.
@@ -399,7 +435,7 @@ export type ReportWorkloadResponse = Message<"ringwall.v1.ReportWorkloadResponse
  * Use `create(ReportWorkloadResponseSchema)` to create a new message.
  */
 export const ReportWorkloadResponseSchema: GenMessage<ReportWorkloadResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 3);
+  messageDesc(file_ringwall_v1_registry, 4);
 
 /**
  * A problem of a reported row.
@@ -462,7 +498,7 @@ export type RowProblem = Message<"ringwall.v1.RowProblem"> & {
  * Use `create(RowProblemSchema)` to create a new message.
  */
 export const RowProblemSchema: GenMessage<RowProblem> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 4);
+  messageDesc(file_ringwall_v1_registry, 5);
 
 /**
  * Removes a workload and its rows.
@@ -483,7 +519,7 @@ export type DeregisterWorkloadRequest = Message<"ringwall.v1.DeregisterWorkloadR
  * Use `create(DeregisterWorkloadRequestSchema)` to create a new message.
  */
 export const DeregisterWorkloadRequestSchema: GenMessage<DeregisterWorkloadRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 5);
+  messageDesc(file_ringwall_v1_registry, 6);
 
 /**
  * Response to DeregisterWorkloadRequest.
@@ -511,7 +547,7 @@ export type DeregisterWorkloadResponse = Message<"ringwall.v1.DeregisterWorkload
  * Use `create(DeregisterWorkloadResponseSchema)` to create a new message.
  */
 export const DeregisterWorkloadResponseSchema: GenMessage<DeregisterWorkloadResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 6);
+  messageDesc(file_ringwall_v1_registry, 7);
 
 /**
  * Registers a workload manually, for an agent that the registry does not know.
@@ -560,7 +596,7 @@ export type AdmitWorkloadRequest = Message<"ringwall.v1.AdmitWorkloadRequest"> &
  * Use `create(AdmitWorkloadRequestSchema)` to create a new message.
  */
 export const AdmitWorkloadRequestSchema: GenMessage<AdmitWorkloadRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 7);
+  messageDesc(file_ringwall_v1_registry, 8);
 
 /**
  * Response to AdmitWorkloadRequest.
@@ -588,7 +624,7 @@ export type AdmitWorkloadResponse = Message<"ringwall.v1.AdmitWorkloadResponse">
  * Use `create(AdmitWorkloadResponseSchema)` to create a new message.
  */
 export const AdmitWorkloadResponseSchema: GenMessage<AdmitWorkloadResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 8);
+  messageDesc(file_ringwall_v1_registry, 9);
 
 /**
  * Selects workloads and rows.
@@ -623,7 +659,7 @@ export type WorkloadFilter = Message<"ringwall.v1.WorkloadFilter"> & {
  * Use `create(WorkloadFilterSchema)` to create a new message.
  */
 export const WorkloadFilterSchema: GenMessage<WorkloadFilter> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 9);
+  messageDesc(file_ringwall_v1_registry, 10);
 
 /**
  * Lists workloads at one revision.
@@ -679,7 +715,7 @@ export type ListWorkloadsRequest = Message<"ringwall.v1.ListWorkloadsRequest"> &
  * Use `create(ListWorkloadsRequestSchema)` to create a new message.
  */
 export const ListWorkloadsRequestSchema: GenMessage<ListWorkloadsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 10);
+  messageDesc(file_ringwall_v1_registry, 11);
 
 /**
  * Response to ListWorkloadsRequest.
@@ -728,7 +764,7 @@ export type ListWorkloadsResponse = Message<"ringwall.v1.ListWorkloadsResponse">
  * Use `create(ListWorkloadsResponseSchema)` to create a new message.
  */
 export const ListWorkloadsResponseSchema: GenMessage<ListWorkloadsResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 11);
+  messageDesc(file_ringwall_v1_registry, 12);
 
 /**
  * A stored row that readers ignore.
@@ -763,7 +799,7 @@ export type RefusedRow = Message<"ringwall.v1.RefusedRow"> & {
  * Use `create(RefusedRowSchema)` to create a new message.
  */
 export const RefusedRowSchema: GenMessage<RefusedRow> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 12);
+  messageDesc(file_ringwall_v1_registry, 13);
 
 /**
  * Opens a watch on workloads. Frames are sent to the given inbox.
@@ -808,7 +844,7 @@ export type WatchWorkloadsRequest = Message<"ringwall.v1.WatchWorkloadsRequest">
  * Use `create(WatchWorkloadsRequestSchema)` to create a new message.
  */
 export const WatchWorkloadsRequestSchema: GenMessage<WatchWorkloadsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 13);
+  messageDesc(file_ringwall_v1_registry, 14);
 
 /**
  * Response to a request that opens a watch.
@@ -843,7 +879,7 @@ export type WatchResponse = Message<"ringwall.v1.WatchResponse"> & {
  * Use `create(WatchResponseSchema)` to create a new message.
  */
 export const WatchResponseSchema: GenMessage<WatchResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 14);
+  messageDesc(file_ringwall_v1_registry, 15);
 
 /**
  * Flow control for a watch. The client sends it every 2 s; after 10 s without one, the server
@@ -879,7 +915,7 @@ export type WatchCredit = Message<"ringwall.v1.WatchCredit"> & {
  * Use `create(WatchCreditSchema)` to create a new message.
  */
 export const WatchCreditSchema: GenMessage<WatchCredit> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 15);
+  messageDesc(file_ringwall_v1_registry, 16);
 
 /**
  * One frame of a watch, at most 512 KiB.
@@ -947,7 +983,7 @@ export type WatchFrame = Message<"ringwall.v1.WatchFrame"> & {
  * Use `create(WatchFrameSchema)` to create a new message.
  */
 export const WatchFrameSchema: GenMessage<WatchFrame> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 16);
+  messageDesc(file_ringwall_v1_registry, 17);
 
 /**
  * Changes of workloads.
@@ -975,7 +1011,7 @@ export type WorkloadChanges = Message<"ringwall.v1.WorkloadChanges"> & {
  * Use `create(WorkloadChangesSchema)` to create a new message.
  */
 export const WorkloadChangesSchema: GenMessage<WorkloadChanges> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 17);
+  messageDesc(file_ringwall_v1_registry, 18);
 
 /**
  * Policy version changes and their acknowledgements, for display.
@@ -996,7 +1032,7 @@ export type VersionChanges = Message<"ringwall.v1.VersionChanges"> & {
  * Use `create(VersionChangesSchema)` to create a new message.
  */
 export const VersionChangesSchema: GenMessage<VersionChanges> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 18);
+  messageDesc(file_ringwall_v1_registry, 19);
 
 /**
  * A change of one workload's policy version, or its acknowledgement.
@@ -1066,7 +1102,7 @@ export type VersionEvent = Message<"ringwall.v1.VersionEvent"> & {
  * Use `create(VersionEventSchema)` to create a new message.
  */
 export const VersionEventSchema: GenMessage<VersionEvent> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 19);
+  messageDesc(file_ringwall_v1_registry, 20);
 
 /**
  * Heartbeats received by one gateway, sent once a second.
@@ -1094,7 +1130,7 @@ export type LeaseBatch = Message<"ringwall.v1.LeaseBatch"> & {
  * Use `create(LeaseBatchSchema)` to create a new message.
  */
 export const LeaseBatchSchema: GenMessage<LeaseBatch> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 20);
+  messageDesc(file_ringwall_v1_registry, 21);
 
 /**
  * Sets or clears WorkloadRecord.enforced. Sent to the registrar that owns the partition. Renderers
@@ -1132,7 +1168,7 @@ export type MarkEnforcedRequest = Message<"ringwall.v1.MarkEnforcedRequest"> & {
  * Use `create(MarkEnforcedRequestSchema)` to create a new message.
  */
 export const MarkEnforcedRequestSchema: GenMessage<MarkEnforcedRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 21);
+  messageDesc(file_ringwall_v1_registry, 22);
 
 /**
  * Response to MarkEnforcedRequest.
@@ -1160,7 +1196,7 @@ export type MarkEnforcedResponse = Message<"ringwall.v1.MarkEnforcedResponse"> &
  * Use `create(MarkEnforcedResponseSchema)` to create a new message.
  */
 export const MarkEnforcedResponseSchema: GenMessage<MarkEnforcedResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 22);
+  messageDesc(file_ringwall_v1_registry, 23);
 
 /**
  * The value of a partition's OWNER key. Written at every takeover and after every removal, so that
@@ -1213,7 +1249,7 @@ export type PartitionOwner = Message<"ringwall.v1.PartitionOwner"> & {
  * Use `create(PartitionOwnerSchema)` to create a new message.
  */
 export const PartitionOwnerSchema: GenMessage<PartitionOwner> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 23);
+  messageDesc(file_ringwall_v1_registry, 24);
 
 /**
  * The revision of a REGISTRY record and the time it was stored.
@@ -1241,7 +1277,7 @@ export type RegistryPlace = Message<"ringwall.v1.RegistryPlace"> & {
  * Use `create(RegistryPlaceSchema)` to create a new message.
  */
 export const RegistryPlaceSchema: GenMessage<RegistryPlace> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 24);
+  messageDesc(file_ringwall_v1_registry, 25);
 
 /**
  * The presence of one workload, as derived from its lease.
@@ -1283,7 +1319,7 @@ export type PresenceMark = Message<"ringwall.v1.PresenceMark"> & {
  * Use `create(PresenceMarkSchema)` to create a new message.
  */
 export const PresenceMarkSchema: GenMessage<PresenceMark> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 25);
+  messageDesc(file_ringwall_v1_registry, 26);
 
 /**
  * Updates the presence of workloads in one partition. The registrar that tracks leases sends this
@@ -1305,7 +1341,7 @@ export type MarkPresenceRequest = Message<"ringwall.v1.MarkPresenceRequest"> & {
  * Use `create(MarkPresenceRequestSchema)` to create a new message.
  */
 export const MarkPresenceRequestSchema: GenMessage<MarkPresenceRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 26);
+  messageDesc(file_ringwall_v1_registry, 27);
 
 /**
  * Response to MarkPresenceRequest.
@@ -1333,7 +1369,7 @@ export type MarkPresenceResponse = Message<"ringwall.v1.MarkPresenceResponse"> &
  * Use `create(MarkPresenceResponseSchema)` to create a new message.
  */
 export const MarkPresenceResponseSchema: GenMessage<MarkPresenceResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 27);
+  messageDesc(file_ringwall_v1_registry, 28);
 
 /**
  * Reads a summary of the workload leases.
@@ -1348,7 +1384,7 @@ export type GetLeasesRequest = Message<"ringwall.v1.GetLeasesRequest"> & {
  * Use `create(GetLeasesRequestSchema)` to create a new message.
  */
 export const GetLeasesRequestSchema: GenMessage<GetLeasesRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 28);
+  messageDesc(file_ringwall_v1_registry, 29);
 
 /**
  * Response to GetLeasesRequest.
@@ -1397,7 +1433,7 @@ export type GetLeasesResponse = Message<"ringwall.v1.GetLeasesResponse"> & {
  * Use `create(GetLeasesResponseSchema)` to create a new message.
  */
 export const GetLeasesResponseSchema: GenMessage<GetLeasesResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 29);
+  messageDesc(file_ringwall_v1_registry, 30);
 
 /**
  * A presence transition that is suspended because too many workloads went silent at once.
@@ -1439,7 +1475,7 @@ export type LeaseFreeze = Message<"ringwall.v1.LeaseFreeze"> & {
  * Use `create(LeaseFreezeSchema)` to create a new message.
  */
 export const LeaseFreezeSchema: GenMessage<LeaseFreeze> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 30);
+  messageDesc(file_ringwall_v1_registry, 31);
 
 /**
  * Lifts the freeze: an operator confirms that the workloads it protects are really gone.
@@ -1460,7 +1496,7 @@ export type LiftFreezeRequest = Message<"ringwall.v1.LiftFreezeRequest"> & {
  * Use `create(LiftFreezeRequestSchema)` to create a new message.
  */
 export const LiftFreezeRequestSchema: GenMessage<LiftFreezeRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 31);
+  messageDesc(file_ringwall_v1_registry, 32);
 
 /**
  * Response to LiftFreezeRequest.
@@ -1488,7 +1524,7 @@ export type LiftFreezeResponse = Message<"ringwall.v1.LiftFreezeResponse"> & {
  * Use `create(LiftFreezeResponseSchema)` to create a new message.
  */
 export const LiftFreezeResponseSchema: GenMessage<LiftFreezeResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 32);
+  messageDesc(file_ringwall_v1_registry, 33);
 
 /**
  * Reads one service as callers see it.
@@ -1516,7 +1552,7 @@ export type GetServiceRequest = Message<"ringwall.v1.GetServiceRequest"> & {
  * Use `create(GetServiceRequestSchema)` to create a new message.
  */
 export const GetServiceRequestSchema: GenMessage<GetServiceRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 33);
+  messageDesc(file_ringwall_v1_registry, 34);
 
 /**
  * Response to GetServiceRequest.
@@ -1551,7 +1587,7 @@ export type GetServiceResponse = Message<"ringwall.v1.GetServiceResponse"> & {
  * Use `create(GetServiceResponseSchema)` to create a new message.
  */
 export const GetServiceResponseSchema: GenMessage<GetServiceResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 34);
+  messageDesc(file_ringwall_v1_registry, 35);
 
 /**
  * One service as callers see it.
@@ -1600,7 +1636,7 @@ export type ServiceView = Message<"ringwall.v1.ServiceView"> & {
  * Use `create(ServiceViewSchema)` to create a new message.
  */
 export const ServiceViewSchema: GenMessage<ServiceView> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 35);
+  messageDesc(file_ringwall_v1_registry, 36);
 
 /**
  * One port of a service. Each endpoint row votes for the port's class.
@@ -1635,7 +1671,7 @@ export type ServicePort = Message<"ringwall.v1.ServicePort"> & {
  * Use `create(ServicePortSchema)` to create a new message.
  */
 export const ServicePortSchema: GenMessage<ServicePort> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 36);
+  messageDesc(file_ringwall_v1_registry, 37);
 
 /**
  * Votes for one class.
@@ -1670,7 +1706,7 @@ export type ClassVotes = Message<"ringwall.v1.ClassVotes"> & {
  * Use `create(ClassVotesSchema)` to create a new message.
  */
 export const ClassVotesSchema: GenMessage<ClassVotes> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 37);
+  messageDesc(file_ringwall_v1_registry, 38);
 
 /**
  * One workload that serves a service.
@@ -1733,7 +1769,7 @@ export type ServiceEndpoint = Message<"ringwall.v1.ServiceEndpoint"> & {
  * Use `create(ServiceEndpointSchema)` to create a new message.
  */
 export const ServiceEndpointSchema: GenMessage<ServiceEndpoint> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 38);
+  messageDesc(file_ringwall_v1_registry, 39);
 
 /**
  * Lists services.
@@ -1768,7 +1804,7 @@ export type ListServicesRequest = Message<"ringwall.v1.ListServicesRequest"> & {
  * Use `create(ListServicesRequestSchema)` to create a new message.
  */
 export const ListServicesRequestSchema: GenMessage<ListServicesRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 39);
+  messageDesc(file_ringwall_v1_registry, 40);
 
 /**
  * Response to ListServicesRequest.
@@ -1810,7 +1846,7 @@ export type ListServicesResponse = Message<"ringwall.v1.ListServicesResponse"> &
  * Use `create(ListServicesResponseSchema)` to create a new message.
  */
 export const ListServicesResponseSchema: GenMessage<ListServicesResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 40);
+  messageDesc(file_ringwall_v1_registry, 41);
 
 /**
  * One service in a listing.
@@ -1845,7 +1881,7 @@ export type ServiceSummary = Message<"ringwall.v1.ServiceSummary"> & {
  * Use `create(ServiceSummarySchema)` to create a new message.
  */
 export const ServiceSummarySchema: GenMessage<ServiceSummary> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 41);
+  messageDesc(file_ringwall_v1_registry, 42);
 
 /**
  * Lists address conflicts: addresses that more than one present workload reports.
@@ -1873,7 +1909,7 @@ export type ListClaimsRequest = Message<"ringwall.v1.ListClaimsRequest"> & {
  * Use `create(ListClaimsRequestSchema)` to create a new message.
  */
 export const ListClaimsRequestSchema: GenMessage<ListClaimsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 42);
+  messageDesc(file_ringwall_v1_registry, 43);
 
 /**
  * Response to ListClaimsRequest.
@@ -1915,7 +1951,7 @@ export type ListClaimsResponse = Message<"ringwall.v1.ListClaimsResponse"> & {
  * Use `create(ListClaimsResponseSchema)` to create a new message.
  */
 export const ListClaimsResponseSchema: GenMessage<ListClaimsResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 43);
+  messageDesc(file_ringwall_v1_registry, 44);
 
 /**
  * One address and the workloads that report it.
@@ -1943,7 +1979,7 @@ export type AddressClaim = Message<"ringwall.v1.AddressClaim"> & {
  * Use `create(AddressClaimSchema)` to create a new message.
  */
 export const AddressClaimSchema: GenMessage<AddressClaim> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 44);
+  messageDesc(file_ringwall_v1_registry, 45);
 
 /**
  * Application protocol class of a port. The enum is open: unknown values are preserved in storage.

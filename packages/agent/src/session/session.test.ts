@@ -14,6 +14,7 @@ import {
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { digestBytes } from "../digest.ts";
+import { TIMERS } from "./contract.ts";
 import {
   ENV,
   failure,
@@ -29,6 +30,16 @@ describe("AgentSession while connecting", () => {
     const hello = started().hello();
     expect(hello.appliedVersion).toBe(0n);
     expect(hello.digest).toHaveLength(0);
+  });
+
+  it("warns once, naming revocation as a cause, when no gateway answers", () => {
+    const bench = started();
+    const logs = Array.from({ length: 40 }, () => bench.step({ kind: "timer", id: TIMERS.hello }))
+      .flat()
+      .filter(({ kind }) => kind === "log");
+    expect(logs).toMatchObject([
+      { level: "warn", fields: { reason: expect.stringContaining("revoked") } },
+    ]);
   });
 
   it("claims the policy in force and allows bodies refused before the restart to be retried", () => {

@@ -47,6 +47,9 @@ import { type PushAction, PushProcessor } from "./push-processor.ts";
 import { PushTraces } from "./push-traces.ts";
 import { RollbackGuard } from "./rollback-guard.ts";
 
+/** Hellos without an answer after which the agent warns. They take about a minute. */
+const UNANSWERED_HELLOS = 12;
+
 /** Frozen placeholder for the effect list between steps. */
 const NO_EFFECTS: AgentEffect[] = [];
 Object.freeze(NO_EFFECTS);
@@ -64,6 +67,8 @@ export class AgentSession {
   readonly #rollback: RollbackGuard;
   #phase: Phase = { kind: "closed" };
   #attempt = 0;
+  /** Hellos sent since the last session was opened. */
+  #unanswered = 0;
   /** The mode reported in the last Hello. */
   #reportedMode: EnforcementMode = EnforcementMode.UNSPECIFIED;
   #lastSession = 0n;
@@ -221,6 +226,14 @@ export class AgentSession {
     this.#out.push({ kind: "publish", subject: this.#env.subjects.hello, payload });
     this.#timer(TIMERS.hello, helloDelayMs(this.#attempt, moment.random));
     this.#attempt += 1;
+    this.#unanswered += 1;
+    // Gateways do not answer a revoked key, so the agent cannot tell which cause applies.
+    if (this.#unanswered === UNANSWERED_HELLOS && !this.#identity.isRefused) {
+      this.#log("warn", "no agent-gateway answers; the installed policy stays in force", {
+        workload: this.#env.workload,
+        reason: "the control plane is unreachable, or this host's key was revoked",
+      });
+    }
   }
 
   #onTimer(id: string, moment: StepClock): void {
@@ -328,6 +341,7 @@ export class AgentSession {
     this.#identity.onSessionOpened(down.session, moment);
     this.#out.push(...this.#rollback.onGatewayMessage(down, moment.monotonicMs));
     this.#retriesRefused = false;
+    this.#unanswered = 0;
     const open = createOpenPhase(down, ack, this.#env.subjects.up(ack.gateway), moment.monotonicMs);
     this.#phase = open;
     this.#out.push({ kind: "cancel-timer", id: TIMERS.hello });

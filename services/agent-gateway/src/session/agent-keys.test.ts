@@ -1,7 +1,14 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { HEADER, purgeHeaders } from "@ringwall/streams";
 import { AGENT_KEY } from "@ringwall/testkit";
-import { AckStatus, AgentState, ReportWorkloadRequestSchema, UpSchema } from "@ringwall/wire";
+import {
+  AckStatus,
+  AgentState,
+  DirectiveKind,
+  DownSchema,
+  ReportWorkloadRequestSchema,
+  UpSchema,
+} from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { MESSAGES_PER_SECOND, UNREGISTERED_LIMIT } from "../limits.ts";
 import type { Bench } from "../testing/bench.ts";
@@ -67,6 +74,19 @@ describe("a key that the registry revokes", () => {
     step(bench, 1, 2, [A, body("10.0.0.9/32")]);
     helloUnder(bench, AGENT_KEY);
     expect(sentTo(bench, AGENT_KEY)).toBe(0);
+  });
+
+  it("is told why its session ended", () => {
+    const bench = withHead();
+    const session = bench.hello();
+    bench.effects = [];
+    bench.feed({ ...registered("rw", "web-1"), headers: {} });
+    const { down } = bench.names.agent(AGENT_KEY, "web-1");
+    const sent = bench.all("publish").filter(({ subject }) => subject === down);
+    const value = { kind: DirectiveKind.REENROL, reason: expect.stringContaining("revoked") };
+    expect(sent.map(({ payload }) => fromBinary(DownSchema, payload))).toMatchObject([
+      { session, body: { case: "directive", value } },
+    ]);
   });
 
   it("is superseded by the key that the registry lists instead", () => {

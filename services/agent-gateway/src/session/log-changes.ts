@@ -1,6 +1,6 @@
 import { childTrace, type StoredRecord } from "@ringwall/actor";
 import { type AppliedVersionRecord, HEADER } from "@ringwall/streams";
-import { toHex } from "@ringwall/wire";
+import { DirectiveKind, toHex } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
@@ -9,6 +9,9 @@ import type { Sessions } from "./sessions.ts";
 import type { ChangeTrace } from "./trace-state.ts";
 
 const NO_BYTES = new Uint8Array();
+
+const REVOKED_REASON =
+  "this host's key was revoked or replaced; run `ringwall agent join` with a new token";
 
 interface LogChangesDeps extends Sessions {
   readonly context: GatewayContext;
@@ -36,6 +39,10 @@ export class LogChanges {
     } else if (logs.registry.authorizeKey(workload, session.agent.key) === undefined) {
       table.forget(workload);
       context.outbox.count("ringwall_revoked_sessions_total");
+      downs.sendUnsequenced(session.agent, {
+        session: BigInt(session.agent.session),
+        body: { case: "directive", value: { kind: DirectiveKind.REENROL, reason: REVOKED_REASON } },
+      });
     } else if (isKnown && !reports.onRegistered(session)) {
       // End the session too. If this directive is lost, the agent's next message finds no session
       // and triggers another.

@@ -66,10 +66,15 @@ spec:
             capabilities: { drop: ["ALL"], add: ["NET_ADMIN"] }
           volumeMounts:
             - { name: state, mountPath: /var/lib/ringwall }
+            - { name: run, mountPath: /run/ringwall }
             - { name: join, mountPath: /etc/ringwall/join, readOnly: true }
       volumes:
         - name: state
           hostPath: { path: /var/lib/ringwall, type: DirectoryOrCreate }
+        # Holds the lock that keeps a second agent off the node, and policies that the disk cannot
+        # take. Both must be shared with the node and outlive the pod.
+        - name: run
+          hostPath: { path: /run/ringwall, type: DirectoryOrCreate }
         - name: join
           projected:
             defaultMode: 0400

@@ -27,6 +27,14 @@ it("adds the pods to the route certificate, and keeps them when it is renewed", 
   ]);
 });
 
+it("labels the Secrets that no pod mounts, so that they can be left out", async () => {
+  const { items } = await kubernetesSecrets(directory, root);
+  const others = items
+    .filter(({ metadata }) => metadata.labels?.["app.kubernetes.io/component"] !== "control-plane")
+    .map(({ metadata }) => metadata.name);
+  expect(others.sort()).toEqual(["ringwall-keys-admin", "ringwall-keys-monitor"]);
+});
+
 it.each([
   ["prefixes a route password that nats-server would read as a size", /^\d+e\d/, "r"],
   ["keeps a route password that starts with a letter", /^[a-f]/, ""],

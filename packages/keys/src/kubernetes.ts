@@ -1,24 +1,27 @@
 import { createHmac, X509Certificate } from "node:crypto";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { ROOT_FOLDER, SERVER_FOLDER } from "./folders.ts";
+import { ROOT_FOLDER, SERVER_FOLDER, SERVICE_NAMES } from "./folders.ts";
 import type { Root } from "./root.ts";
 import { readRouteHosts, writeRouteCertificate } from "./route-certificate.ts";
 
 /** The names under which the servers of deploy/kubernetes/nats.yaml reach each other. */
 const ROUTE_HOSTS = ["nats-0.nats-peers", "nats-1.nats-peers", "nats-2.nats-peers"];
+/** The folders that the manifests mount. The others, such as `admin`, are for clients. */
+const MOUNTED: ReadonlySet<string> = new Set([SERVER_FOLDER, ...SERVICE_NAMES]);
 const DAY_MS = 86_400_000;
 
 /** A Kubernetes Secret manifest. */
 interface Secret {
   readonly apiVersion: "v1";
   readonly kind: "Secret";
-  readonly metadata: { readonly name: string };
+  readonly metadata: { readonly name: string; readonly labels?: Readonly<Record<string, string>> };
   readonly data: Readonly<Record<string, string>>;
 }
 
 /**
  * Returns each folder that `initKeys` wrote, except `root`, as a Secret `ringwall-keys-<folder>`.
+ * The label `app.kubernetes.io/component` is `control-plane` or `client`.
  * First adds a route certificate for the NATS pods to the servers' folder, unless it has one.
  */
 export async function kubernetesSecrets(
@@ -42,7 +45,10 @@ export async function kubernetesSecrets(
       return {
         apiVersion: "v1",
         kind: "Secret",
-        metadata: { name: `ringwall-keys-${name}` },
+        metadata: {
+          name: `ringwall-keys-${name}`,
+          labels: { "app.kubernetes.io/component": MOUNTED.has(name) ? "control-plane" : "client" },
+        },
         data: { ...Object.fromEntries(data), ...more },
       };
     }),

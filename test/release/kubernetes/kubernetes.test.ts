@@ -1,5 +1,7 @@
+import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { checkObject } from "./check-object.ts";
+import { at, readKustomization, records } from "./manifests.ts";
 
 const pod = { spec: { containers: [{ name: "web", image: "web:1" }] } };
 const deployment = {
@@ -30,4 +32,15 @@ describe("the manifest check", () => {
   it("rejects an unknown kind", () => {
     expect(checkObject({ apiVersion: "v2", kind: "Pod" })).toEqual(["v2 Pod is not known here"]);
   });
+});
+
+it("the agent's DaemonSet shares /run/ringwall with the node", () => {
+  const folder = fileURLToPath(new URL("../../../deploy/kubernetes", import.meta.url));
+  const agent = readKustomization(folder).manifests.find(({ kind }) => kind === "DaemonSet");
+  const pod = at(agent?.object, "spec", "template", "spec");
+  const mount = records(at(pod, "containers"))
+    .flatMap((container) => records(container.volumeMounts))
+    .find(({ mountPath }) => mountPath === "/run/ringwall");
+  const volume = records(at(pod, "volumes")).find(({ name }) => name === mount?.name);
+  expect(at(volume, "hostPath", "path")).toBe("/run/ringwall");
 });

@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from "node:util";
 import { isServiceKey } from "@ringwall/endpointmeta";
 import { type ReportWorkloadRequest, WorkloadSource } from "@ringwall/wire";
 import { workloadReport } from "../report.ts";
@@ -35,7 +34,7 @@ export function podReport(
     // Draining applies to the whole workload, so a single service is withheld by its weight.
     const isWithheld = !isReady && !draining && service?.publishesNotReady !== true;
     const rows = isWithheld ? declared.map(withoutTraffic) : declared;
-    return isDeepStrictEqual(rows, [annotations])
+    return rows.length === 1 && rows.every((row) => isSameRow(row, annotations))
       ? []
       : rows.map((row) => ({ service: key, annotations: row }));
   });
@@ -73,4 +72,9 @@ function serviceKeys(pod: Pod, services: readonly Service[]): string[] {
 
 function keyOf({ namespace, name }: Service): string {
   return `${namespace}/${name}`;
+}
+
+function isSameRow(a: Readonly<Record<string, string>>, b: typeof a): boolean {
+  const keys = Object.keys(a);
+  return keys.length === Object.keys(b).length && keys.every((key) => a[key] === b[key]);
 }

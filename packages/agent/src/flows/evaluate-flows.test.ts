@@ -45,4 +45,15 @@ describe("evaluateFlows", () => {
       { verdict, ruleId, deniedBy: "" },
     ]);
   });
+
+  it.each([
+    ["203.0.113.7/32", FlowVerdict.UNSPECIFIED],
+    ["10.2.0.9/32", FlowVerdict.NOT_ALLOWED],
+  ])("evaluates a flow that was recorded as /0 against the peer %s", (peer, verdict) => {
+    const policy = create(WorkloadPolicySchema, {
+      inboundRules: [{ ruleId: "one/tcp", protocol: Protocol.TCP, peerCidrs: [peer] }],
+    });
+    const flow = { source: "0.0.0.0", length: 0, protocol: 6, port: 443 };
+    expect(evaluateFlows(policy, [], [flow])).toMatchObject([{ verdict }]);
+  });
 });

@@ -26,7 +26,7 @@ import { peerCover } from "../nftables/peer-cover.ts";
 import type { SetElements } from "../nftables/set-elements.ts";
 import type { FlowKey } from "./parse-flow-table.ts";
 import { addressToInteger, findOverlap, parseRange } from "./ranges.ts";
-import { AGGREGATE_PREFIX_LENGTH } from "./source-aggregation.ts";
+import { AGGREGATE_PREFIX_LENGTH, createSourceAggregator } from "./source-aggregation.ts";
 
 /** A policy's verdict on a flow, regardless of the enforcement mode. */
 export interface FlowEvaluation {
@@ -203,7 +203,20 @@ function coverSources(
       if (text !== undefined) part.add(text);
     }
   }
+  for (const [text, peers] of [
+    ["0.0.0.0/0", cover.hosts4],
+    ["::/0", cover.hosts6],
+  ] as const) {
+    // An outbound flow that was recorded as /0 may have gone to any address that is not private.
+    if (hosts.has(text) && [...peers].some(isFar)) part.add(text);
+  }
   return { whole, part };
+}
+
+const aggregate = createSourceAggregator([]);
+
+function isFar(address: string): boolean {
+  return aggregate(address).length === AGGREGATE_PREFIX_LENGTH[address.includes(":") ? 6 : 4];
 }
 
 /** Returns the address ranges of a prefix list. Memoized, because covers are immutable. */

@@ -23,6 +23,8 @@ export interface ConnectionVerdict extends Omit<ConnectionExplanation, "by"> {
   readonly by: ConnectionExplanation["by"] | "always-accept" | "always-send" | "no-agent";
   /** True if the port is open to everyone, even if a rule allows it too. Null if that is unknown. */
   readonly alwaysAccept: boolean | null;
+  /** Present if it is denied only at ends whose agent is too old to install the current rules. */
+  readonly mayPass?: true;
   /** Caveats about the agents, one sentence each. */
   readonly notes: readonly string[];
 }
@@ -89,7 +91,13 @@ export function connectionVerdict(
     (exemptions.length > 0 && explain(exemptions.map(({ end }) => end)).allowed);
   if (!passes) {
     const caveats = [sender, receiver].flatMap((each) => each?.caveats ?? []);
-    return { ...verdict, notes: [...notes, ...caveats] };
+    const frozen = [
+      ...(outbound && isFrozen(statusOf(outbound.workload)) ? (["source"] as const) : []),
+      ...(isFrozen(theirs) ? (["destination"] as const) : []),
+    ];
+    const mayPass =
+      frozen.length > 0 && explain([...frozen, ...exemptions.map(({ end }) => end)]).allowed;
+    return { ...verdict, ...(mayPass && { mayPass }), notes: [...notes, ...caveats] };
   }
   // The source's exemption comes first, and is present only if its rules deny the connection.
   const by = exemptions.find((each) => each.by !== "no-agent" || !explained.allowed)?.by;
@@ -146,8 +154,12 @@ function withoutAgent(end: Exemption["end"], id: string): AgentReport {
   return { exemption: { end, by: "no-agent", why }, caveats: [] };
 }
 
+function isFrozen(status: WorkloadStatus | undefined): boolean {
+  return status?.detail.startsWith("agent too old") === true;
+}
+
 function enforcementCaveats(id: string, status: WorkloadStatus | undefined): string[] {
-  if (status?.detail.startsWith("agent too old")) {
+  if (isFrozen(status)) {
     return [`the agent of ${id} is too old for these rules, so this may still pass`];
   }
   if (status?.facts.backend !== "file") return [];

@@ -50,9 +50,10 @@ export function explainCommand(context: CommandContext): Command {
     .addCommand(explainRouteCommand(context))
     .action((from: string, to: string, target: string, options: ExplainOptions, command: Command) =>
       withSession(context, command, async (session) => {
-        const { allowed } = await explain(session, from, to, target);
+        const { allowed, mayPass = false } = await explain(session, from, to, target);
         const { expect } = options;
-        if (expect !== undefined && (expect === "allowed") !== allowed) {
+        // If only frozen agents deny the connection, neither verdict is certain.
+        if (expect !== undefined && (mayPass || (expect === "allowed") !== allowed)) {
           throw new ExitStatus(EXIT_UNEXPECTED_VERDICT);
         }
       }),

@@ -57,7 +57,7 @@ function treeOf(text: string) {
   return assembleConfiguration(documents);
 }
 
-function explain(from: string, to: string, target: string) {
+function explain(from: string, to: string, target: string, frozen?: string) {
   const { configuration } = treeOf(OUTBOUND);
   const workloads = effectiveWorkloads(configuration, WORKLOADS);
   const records = new Map(RECORDS.map((record) => [record.id, record]));
@@ -69,7 +69,13 @@ function explain(from: string, to: string, target: string) {
     always_send_agent: "tcp/4222",
   };
   const statusOf = (workload: string) =>
-    create(WorkloadStatusSchema, { workload, session: 1n, ackedVersion: 1n, facts });
+    create(WorkloadStatusSchema, {
+      workload,
+      session: 1n,
+      ackedVersion: 1n,
+      facts,
+      detail: workload === frozen ? "agent too old" : "",
+    });
   const query = { from, to, ...parseConnectionTarget(target) };
   const verdict = connectionVerdict(fleet, undefined, query, statusOf);
   return {
@@ -160,6 +166,18 @@ describe("explain", () => {
     expect(explain("web-1", "192.0.2.1", "4222/tcp").notes).toEqual([
       "processes of the agent's user on web-1 can always send to this port",
     ]);
+  });
+
+  it("says that a connection may pass if only frozen agents deny it", () => {
+    expect(explain("lab-1", "db-1", "5432/tcp", "db-1")).toMatchObject({
+      allowed: false,
+      mayPass: true,
+    });
+    expect(explain("web-1", "db-1", "6432/tcp", "web-1").mayPass).toBe(true);
+    expect(explain("web-1", "db-1", "6432/tcp", "db-1").mayPass).toBeUndefined();
+    expect(explain("web-1", "db-1", "80/tcp", "web-1").mayPass).toBeUndefined();
+    expect(explain("web-1", "db-1", "22/tcp", "web-1").mayPass).toBe(true);
+    expect(explain("lab-1", "db-1", "5432/tcp").mayPass).toBeUndefined();
   });
 
   it.each(["any", "22", "1-2/tcp", "icmp/nonsense", "47/gre"])(

@@ -60,6 +60,36 @@ describe("failedTests", () => {
     });
   });
 
+  it("finds another caller behind a workload that may call itself", () => {
+    const test = { from: { cidr: "10.0.0.0/24" }, to: PAYMENTS, denied: ["8000-9000/tcp"] };
+    const base = tree([PAYMENTS], test);
+    const rules = [{ peers: [WEB], entries: [{ protocol: "tcp", ports: ["8500"] }] }];
+    const rulesets = [...base.rulesets, { name: "web", scope: PAYMENTS.workloads, rules }];
+    expect(paths(base, ESTATE)).toEqual([]);
+    expect(failedTests({ ...base, rulesets }, ESTATE)).toMatchObject([
+      { connection: { callers: { addresses: ["10.0.0.1", "10.0.0.2"] }, port: 8500 } },
+    ]);
+  });
+
+  it("fails a `denied` test if a prefix admits the last address of an expired source", () => {
+    const fleet = ESTATE.map((each) =>
+      each.id === "web-2" ? { ...each, presence: "expired" as const } : each,
+    );
+    const test = { from: WEB, to: PAYMENTS, denied: ["8444/tcp"] };
+    const open = tree([{ cidr: "10.0.0.2/31" }], test);
+    expect(failedTests(open, fleet)).toMatchObject([
+      { connection: { callers: { addresses: ["10.0.0.2"], prefixes: [] }, called: ["pay-1"] } },
+    ]);
+    expect(paths(open, fleet, open)).toEqual(["denied[0] (known)"]);
+    expect(paths(open, fleet, tree([], test))).toEqual(["denied[0]"]);
+    expect(paths(open, [...fleet, host("ops-1", "ops", "10.0.0.2")])).toEqual([]);
+    const closed = { name: "web", scope: WEB.workloads, outbound: [] };
+    expect(paths({ ...open, rulesets: [...open.rulesets, closed] }, fleet)).toEqual([]);
+    expect(paths(tree([WEB], { from: WEB, to: PAYMENTS, allowed: ["8444/tcp"] }), fleet)).toEqual(
+      [],
+    );
+  });
+
   it("treats an empty `allowed` list as denying everything", () => {
     const test = { from: { outside: true } as const, to: PAYMENTS, allowed: [] };
     expect(paths(tree([WEB], test), ESTATE)).toEqual([]);
@@ -107,8 +137,16 @@ describe("failedTests", () => {
               .map((each) => each.workload);
           const callers = members(both.from).filter(({ presence }) => presence !== "expired");
           const called = members(both.to);
+          const taken = workloads.flatMap((each) =>
+            each.presence === "expired" ? [] : each.addresses,
+          );
+          const expired = members(both.from)
+            .filter(({ presence }) => presence === "expired" && list === "denied")
+            .map(({ addresses }) => ({
+              addresses: addresses.filter((each) => !taken.includes(each)),
+            }));
           const wrong = called.flatMap((to) =>
-            callers.flatMap(({ addresses }) =>
+            [...callers, ...expired].flatMap(({ addresses }) =>
               addresses
                 .filter((address) => !to.addresses.includes(address))
                 .filter((address) => {

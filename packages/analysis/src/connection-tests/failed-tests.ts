@@ -1,14 +1,20 @@
 import { packetCidr } from "@ringwall/addresses";
 import type { Configuration, ConnectionTestSpec, WorkloadSpec } from "@ringwall/policy";
 import { parseTestTarget } from "@ringwall/policy";
-import type { Protocol } from "@ringwall/wire";
+import { type Protocol, RuleDirection } from "@ringwall/wire";
 import type { Callers, PrefixPart } from "../connections/address-classes.ts";
-import { type BitSet, bitSet, EMPTY } from "../connections/bit-set.ts";
+import { type BitSet, bitSet, EMPTY, memberTest } from "../connections/bit-set.ts";
 import { ComparedFleet } from "../connections/compared-fleet.ts";
 import { type Grant, intersectGrants } from "../connections/grants.ts";
 import type { RuleSide } from "../connections/rule-side.ts";
 import { Senders } from "../connections/senders.ts";
-import { type Destination, type ExemptPorts, isAddressParty, TestParties } from "./test-parties.ts";
+import {
+  type Destination,
+  type ExemptPorts,
+  type ExpiredSource,
+  isAddressParty,
+  TestParties,
+} from "./test-parties.ts";
 import { type Check, type Violation, violations } from "./violations.ts";
 
 /** One failed assertion of a connection test. */
@@ -45,6 +51,8 @@ interface ClassifiedViolation extends Violation {
 interface TestSide {
   readonly rules: RuleSide;
   readonly callers: BitSet;
+  /** Present if `callers` stands only for these addresses in it. */
+  readonly expired?: ExpiredSource;
 }
 
 type Failure = Omit<FailedTest, "document" | "test">;
@@ -138,7 +146,23 @@ class TestEvaluator {
     const profiles = new Set(then && parties.profiles(then.rules, test.to));
     const sideBefore = ({ profile = -1 }: Destination) =>
       isAddressParty(test.to) || profiles.has(profile) ? then : undefined;
-    return this.#checksOf(test).flatMap((check) => this.#run(check, destinations, now, sideBefore));
+    const sourcesBefore = new Set(then && parties.profiles(then.rules, test.from));
+    const expiredRuns = parties.expiredSources(after, test.from).map((expired) => {
+      const side = { rules: after, callers: expired.callers, expired };
+      const earlier = (destination: Destination) => {
+        const rules = sideBefore(destination)?.rules;
+        return rules && sourcesBefore.has(expired.profile) ? { ...side, rules } : undefined;
+      };
+      return (check: Check) => this.#run(check, destinationsOf(side), side, earlier);
+    });
+    return this.#checksOf(test).flatMap((check) => {
+      const failures = [
+        ...this.#run(check, destinations, now, sideBefore),
+        // An expired host needs no access, but it can still send.
+        ...(check.mustPass ? [] : expiredRuns.flatMap((run) => run(check))),
+      ];
+      return failures.find(({ isNew }) => isNew) ?? failures.slice(0, 1);
+    });
   }
 
   #run(
@@ -155,10 +179,15 @@ class TestEvaluator {
       const violating = this.#violations(now, destination, check);
       if (violating.length === 0) continue;
       const then = sideBefore(destination);
-      const found = firstNew(violating, then ? this.#violations(then, destination, check) : []);
+      const ranked = newFirst(violating, then ? this.#violations(then, destination, check) : []);
       const { profile, workloads, endpoint } = destination;
-      const others = workloads.filter((workload) => found && !this.#isSelf(found, workload));
-      if (found === undefined || (profile !== undefined && others.length === 0)) continue;
+      const others = workloads.filter((workload) =>
+        ranked.some((each) => !this.#isSelf(now, each, workload)),
+      );
+      const found = ranked.find(
+        (each) => profile === undefined || others.some((other) => !this.#isSelf(now, each, other)),
+      );
+      if (found === undefined) continue;
       if (worst === undefined || (found.isNew && !worst.isNew)) worst = found;
       for (const { id } of others) ids.add(id);
       if (profile === undefined && endpoint !== undefined) outside.push(endpoint.member);
@@ -166,7 +195,7 @@ class TestEvaluator {
     if (worst === undefined) return [];
     const { protocol, port, isNew } = worst;
     const connection = {
-      callers: classes.callers(worst.callers),
+      callers: this.#callersOf(now, worst),
       called: [...ids],
       protocol,
       port,
@@ -176,18 +205,40 @@ class TestEvaluator {
     return [{ path: check.path, connection: { ...connection, destinations: prefixes }, isNew }];
   }
 
-  #violations({ rules, callers }: TestSide, destination: Destination, check: Check): Violation[] {
+  #violations(
+    { rules, callers, expired }: TestSide,
+    destination: Destination,
+    check: Check,
+  ): Violation[] {
     const { profile, endpoint, open } = destination;
     const { classes, everything, hasOutbound } = this.#fleet;
     const byRules = profile === undefined ? everything : rules.into(profile);
     const accepted = open.length === 0 ? byRules : [...byRules, ...open];
     if (endpoint === undefined) return [...violations(classes, callers, accepted, check)];
-    const sent = hasOutbound
-      ? this.#sendersOf(rules).restrict(accepted, endpoint.member)
-      : accepted;
+    const sent = hasOutbound ? this.#restrict(rules, accepted, endpoint.member, expired) : accepted;
     // One class can mix workloads with and without the exemption, so it never proves `allowed`.
     const exempt = check.mustPass ? [] : intersectGrants(accepted, this.#alwaysSend);
     return [...violations(classes, callers & endpoint.callers, [...sent, ...exempt], check)];
+  }
+
+  /** Removes from `accepted` what the sources' outbound rules deny to an address class. */
+  #restrict(
+    rules: RuleSide,
+    accepted: readonly Grant[],
+    member: number,
+    expired: ExpiredSource | undefined,
+  ): readonly Grant[] {
+    if (expired === undefined) return this.#sendersOf(rules).restrict(accepted, member);
+    const sent = rules
+      .grants(expired.profile, RuleDirection.OUTBOUND)
+      .filter(({ peers }) => memberTest(peers)(member))
+      .map((grant) => ({ ...grant, peers: expired.callers }));
+    return intersectGrants(accepted, sent);
+  }
+
+  #callersOf({ expired }: TestSide, { callers }: Violation): Callers {
+    if (expired === undefined) return this.#fleet.classes.callers(callers);
+    return { prefixes: [], whole: false, addresses: expired.addresses };
   }
 
   #sendersOf(rules: RuleSide): Senders {
@@ -210,10 +261,9 @@ class TestEvaluator {
   }
 
   /** True if the violation only concerns a workload calling itself, which rules do not filter. */
-  #isSelf({ callers }: Violation, { addresses }: WorkloadSpec): boolean {
-    const { classes } = this.#fleet;
-    if (classes.countHeld(callers) > addresses.length) return false;
-    const { prefixes, addresses: theirs } = classes.callers(callers);
+  #isSelf(side: TestSide, violation: Violation, { addresses }: WorkloadSpec): boolean {
+    if (this.#fleet.classes.countHeld(violation.callers) > addresses.length) return false;
+    const { prefixes, addresses: theirs } = this.#callersOf(side, violation);
     const own = new Set(addresses.map(packetCidr));
     return prefixes.length === 0 && theirs.every((each) => own.has(packetCidr(each)));
   }
@@ -227,13 +277,13 @@ function targetRanges(text: string) {
   return parseTestTarget(text) ?? [];
 }
 
-/** Returns the first violation by a caller that had none `before`, or else the first one. */
-function firstNew(
+/** Marks the violations by a caller that had none `before` as new, and puts them first. */
+function newFirst(
   found: readonly Violation[],
   before: readonly Violation[],
-): ClassifiedViolation | undefined {
+): ClassifiedViolation[] {
   const known = before.reduce((set, { callers }) => set | callers, EMPTY);
-  const isNew = (each: Violation) => (each.callers & ~known) !== EMPTY;
-  const first = found.find(isNew) ?? found[0];
-  return first && { ...first, isNew: isNew(first) };
+  return found
+    .map((each) => ({ ...each, isNew: (each.callers & ~known) !== EMPTY }))
+    .sort((a, b) => Number(b.isNew) - Number(a.isNew));
 }

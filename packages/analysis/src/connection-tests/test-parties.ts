@@ -1,7 +1,7 @@
 /** Resolves the `from` and `to` of connection tests to address classes. */
 import { groupBy, type PartySpec, type PortRange, type WorkloadSpec } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
-import { routesOf } from "../connections/address-classes.ts";
+import { bareAddress, lastRoutesOf, routesOf } from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY, membersOf, memberTest } from "../connections/bit-set.ts";
 import type { ComparedFleet, Endpoint } from "../connections/compared-fleet.ts";
 import type { Grant } from "../connections/grants.ts";
@@ -19,6 +19,13 @@ export interface Destination {
   readonly endpoint: Endpoint | undefined;
   /** The always-accept ports. */
   readonly open: readonly Grant[];
+}
+
+/** Last addresses of expired workloads that have the same labels and address class. */
+export interface ExpiredSource {
+  readonly profile: number;
+  readonly callers: BitSet;
+  readonly addresses: readonly string[];
 }
 
 /** The sources and destinations that tests can name in one fleet. */
@@ -49,6 +56,23 @@ export class TestParties {
     const own = this.#workloads[this.#positions.get(workload) ?? -1];
     const routes = own === undefined ? [] : routesOf(own);
     return routes.reduce((set, each) => set | peers.inPrefix(each), EMPTY);
+  }
+
+  /** Returns the last addresses of a party's expired workloads, unless another has taken them. */
+  expiredSources(side: RuleSide, from: PartySpec): ExpiredSource[] {
+    if (from.workloads === undefined) return [];
+    const { classes } = this.#fleet;
+    return this.profiles(side, from).flatMap((profile) => {
+      const routes = (this.#byProfile.get(profile) ?? []).flatMap((at) => {
+        const workload = this.#workloads[at];
+        return workload?.presence === "expired" ? lastRoutesOf(workload) : [];
+      });
+      const classOf = (route: string) =>
+        classes.unheldIn(bitSet(classes.ofAddress(route), classes.size));
+      return [...groupBy(routes, classOf)]
+        .filter(([callers]) => callers !== EMPTY)
+        .map(([callers, some]) => ({ profile, callers, addresses: some.map(bareAddress) }));
+    });
   }
 
   /** Returns the profiles of the workloads that a selector or an id matches. */

@@ -9,7 +9,7 @@ import {
   type ParsedNode,
   type YAMLMap,
 } from "yaml";
-import { YAML_LIMITS } from "./limits.ts";
+import { DEPTH_MESSAGE, YAML_LIMITS } from "./limits.ts";
 import { scalarText } from "./scalar-text.ts";
 
 /** Characters counted for each node besides its text: about its punctuation and indentation. */
@@ -20,9 +20,9 @@ type Entry = Pair<ParsedNode, ParsedNode | null>;
 /** An alias or merge key that cannot be expanded. */
 export class ExpansionError extends Error {
   readonly offset: number;
-  readonly code: "syntax" | "size";
+  readonly code: "syntax" | "depth" | "size";
 
-  constructor(node: ParsedNode, message: string, code: "syntax" | "size" = "syntax") {
+  constructor(node: ParsedNode, message: string, code: ExpansionError["code"] = "syntax") {
     super(message);
     this.offset = node.range[0];
     this.code = code;
@@ -43,6 +43,8 @@ export class AliasExpander {
   /** Keys that occur twice in one map. */
   readonly duplicateKeys: ParsedNode[] = [];
   readonly #anchors = new Map<string, Anchor>();
+  /** Levels of nesting in each expanded map and list. */
+  readonly #depths = new Map<unknown, number>();
   readonly #limit: number;
   #size = 0;
   #added = 0;
@@ -61,14 +63,29 @@ export class AliasExpander {
     this.#size += NODE_CHARACTERS + (scalarText(node)?.length ?? 0);
     if (isMap(node)) {
       this.#expandMap(node);
+      this.#checkDepth(
+        node,
+        node.items.flatMap(({ key, value }) => [key, value]),
+      );
     } else if (isSeq(node)) {
       // The tags `!!pairs` and `!!omap` put pairs into a list.
       if (node.items.some(isPair))
         throw new ExpansionError(node, "remove the tag (such as !!pairs) from this YAML list");
       node.items = node.items.map((item) => this.expand(item));
+      this.#checkDepth(node, node.items);
     }
     anchor.size = this.#size - start;
     return node;
+  }
+
+  /** Aliases can nest a document deeper than its text, which would overflow a reader's stack. */
+  #checkDepth(node: ParsedNode, children: readonly unknown[]): void {
+    let depth = 1;
+    for (const child of children) depth = Math.max(depth, (this.#depths.get(child) ?? 0) + 1);
+    if (this.#added > 0 && depth > YAML_LIMITS.depth) {
+      throw new ExpansionError(node, DEPTH_MESSAGE, "depth");
+    }
+    this.#depths.set(node, depth);
   }
 
   #resolve(alias: Alias.Parsed): ParsedNode {

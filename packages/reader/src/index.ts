@@ -1,8 +1,7 @@
 export { describeOddCharacter } from "./characters.ts";
 export { decodeText, type TextProblem, toUtf8 } from "./decode-text.ts";
-export { YAML_LIMITS } from "./limits.ts";
+export { DEPTH_MESSAGE, YAML_LIMITS } from "./limits.ts";
 export {
-  DEPTH_MESSAGE,
   type ParsedYaml,
   parseYaml,
   type YamlDocument,

@@ -9,7 +9,7 @@ import {
 } from "yaml";
 import type { TextProblem } from "./decode-text.ts";
 import { AliasExpander, ExpansionError } from "./expand-aliases.ts";
-import { YAML_LIMITS } from "./limits.ts";
+import { DEPTH_MESSAGE, YAML_LIMITS } from "./limits.ts";
 import { scalarText } from "./scalar-text.ts";
 
 /** Entries of the parser's stack that are not maps or lists: the document and a scalar. */
@@ -23,9 +23,6 @@ const STRAY_LINES = [
   ["```", "this is a Markdown code fence; remove the lines with ```"],
   ["//", "comments start with #, not with //"],
 ] as const;
-
-/** The message for YAML that is nested too deeply. */
-export const DEPTH_MESSAGE = `maps and lists are nested deeper than ${YAML_LIMITS.depth} levels`;
 
 /** An error in a YAML text. */
 export interface YamlProblem extends TextProblem {

@@ -86,6 +86,13 @@ describe("readYamlValues", () => {
     expect(readYamlValues(repeated(2_000, 20)).problems).toEqual([]);
   });
 
+  it("applies the depth limit after expanding aliases", () => {
+    const nested = (levels: number) =>
+      `- &a ${"[".repeat(64)}x${"]".repeat(64)}\n- ${"[".repeat(levels)}*a${"]".repeat(levels)}`;
+    expect(readYamlValues(nested(63)).problems).toEqual([]);
+    expect(readYamlValues(nested(64)).problems).toMatchObject([{ code: "depth" }]);
+  });
+
   it.each(["[", "{a: ", "- ", "? "])("stops parsing at the depth limit for %j", (opener) => {
     // The parser reports each line break that it reaches.
     const lines: number[] = [];

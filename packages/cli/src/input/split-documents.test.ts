@@ -29,6 +29,12 @@ describe("splitDocuments", () => {
     expect(splitDocuments("")).toEqual([]);
   });
 
+  it("drops only a comment after `...`", () => {
+    const text = "name: a\n... mode: enforced\n";
+    expect(splitDocuments(text)).toEqual([{ text, lineOffset: 0 }]);
+    expect(splitDocuments("a: 1\n... # end\nb: 2\n... \r\nc: 3\n...")).toHaveLength(3);
+  });
+
   it("splits a file whose lines end in CR", () => {
     expect(splitDocuments("a: 1\r---\rb: 2\r")).toEqual([
       { text: "a: 1\r", lineOffset: 0 },

@@ -7,7 +7,8 @@ export interface DocumentText {
 }
 
 const MARKER = /^---(?=[ \t\r\n]|$)/;
-const END = /^\.\.\.(?=[ \t\r\n]|$)/;
+/** Other text after `...` stays in the document, so that the parser reports it. */
+const END = /^\.\.\.(?:[ \t]+#|(?=[ \t\r\n]|$)\s*$)/;
 const BLANK_OR_COMMENT = /^\s*(#[^\r\n]*)?[\r\n]*$/;
 const DIRECTIVE = /^\ufeff?%/;
 

@@ -52,6 +52,11 @@ describe("ringwall import csv", () => {
     expect(await hostsOf("csv", { "h.csv": text })).toEqual([{ ...WEB, name: expect.any(String) }]);
   });
 
+  it("does not take a title for the header of a file without addresses", async () => {
+    const files = { "h.csv": "Name;Export\nHostname;Role\nweb-1;web\n" };
+    expect(await hostsOf("csv", files)).toEqual([{ ...WEB, name: "web-1", addresses: [] }]);
+  });
+
   it("prints documents that keep every value as typed", async () => {
     const text = "host,version,zone,public,constructor,empty\n010,1.10,1e3,no,null,\n";
     const { stdout } = await importFiles("csv", { "h.csv": text });
@@ -140,6 +145,12 @@ describe("ringwall import ansible", () => {
     expect(stderr).toContain("hosts.yml:2: warning[duplicate] web");
   });
 
+  it("warns if a host's address is a template", async () => {
+    const { code, stderr } = await importFiles("ansible", { hosts: "a ansible_host='{{ ip }}'" });
+    expect(code).toBe(0);
+    expect(stderr).toContain("hosts:1: warning[address] a: no address: ansible_host is a template");
+  });
+
   it("reads aliases that repeat groups exponentially often", async () => {
     const levels = Array.from(
       { length: 40 },
@@ -154,6 +165,7 @@ describe("ringwall import ansible", () => {
     ["web:\n hosts:\n  a: {role: [x]}", "hosts:3: error[variable] a: role is a list"],
     ["web:\n hosts:\n  a: {role: x}\n b:", 'hosts:4: error[group] web: "b" is not one of'],
     ["a role=x ansible_host=10.0.0.300", '"10.0.0.300" is not an IP address'],
+    ["a role=x ansible_host=2001:db8::g", '"2001:db8::g" is not an IP address'],
     ["a rol=x", "no host has the variable role"],
     ["a hunter2", "hosts:1: expected a variable"],
     ["a password='hunter2", "hosts:1: a quote is not closed"],

@@ -98,7 +98,8 @@ function splitAddresses(cell: string): string[] {
 
 /**
  * Finds the header and with it the delimiter. A title above the header may also contain a word
- * such as "Name", so a line that also has an address column, or else several columns, is preferred.
+ * such as "Name", so a line that also has an address column is preferred, or else one with several
+ * columns, especially if one of them is `hostname`.
  */
 function findHeader(file: string, lines: readonly string[], columns: CsvColumns): Header {
   const names = columns.nameColumn === undefined ? NAME_TITLES : [columns.nameColumn];
@@ -114,9 +115,11 @@ function findHeader(file: string, lines: readonly string[], columns: CsvColumns)
       return [{ line: index + 1, delimiter, titles, name, addresses }];
     }),
   );
+  const wide = candidates.filter(({ titles }) => titles.filter(Boolean).length > 1);
   const header =
     candidates.find(({ addresses }) => addresses.length > 0) ??
-    candidates.find(({ titles }) => titles.filter(Boolean).length > 1) ??
+    wide.find(({ titles, name }) => normalizeTitle(titles[name] ?? "") === "hostname") ??
+    wide[0] ??
     candidates[0];
   if (header === undefined) {
     const wanted = columns.nameColumn ?? "hostname, host, fqdn or name";

@@ -2,7 +2,13 @@ import { dirname, join } from "node:path";
 import { OperatorError } from "@ringwall/client";
 import { isReadableAddress } from "@ringwall/endpointmeta";
 import type { FindingLine } from "../../errors.ts";
-import { errorAt, type HostEntries, type HostEntry, type LabelSources } from "../hosts.ts";
+import {
+  errorAt,
+  type HostEntries,
+  type HostEntry,
+  type LabelSources,
+  warningAt,
+} from "../hosts.ts";
 import { parseIniInventory } from "./ini.ts";
 import { type Inventory, Mapping, syntaxError, type Value, type Variables } from "./inventory.ts";
 import { buildInventory } from "./structured.ts";
@@ -18,6 +24,9 @@ export interface AnsibleChoices {
 
 /** Matches the first significant line of YAML or JSON. INI has a host or a `[section]` there. */
 const STRUCTURED_START = /^(?:---|%YAML|\{|[^\s=]+:(?:\s|$))/;
+
+/** Text that is meant as an IPv4 or IPv6 address. */
+const ADDRESS_LIKE = /^(?:\d+\.[\d.]+$|[\da-f]*:[\da-f]*:)/i;
 
 /**
  * Reads hosts from an INI or YAML inventory with the `group_vars` and `host_vars` beside it, or
@@ -70,9 +79,14 @@ export async function readAnsibleHosts(
     }
     if (findings.length > before) return [];
     const target = lookUp("ansible_host") ?? lookUp("ansible_ssh_host") ?? name;
+    const unusable = describeUnusable(target);
+    if (unusable !== undefined) {
+      const message = `no address: ansible_host is ${unusable}`;
+      findings.push(warningAt({ file, line }, "address", name, message));
+    }
     // A DNS name is not resolved. Anything that looks like an address must be a valid one.
     const isAddress =
-      typeof target === "string" && (isReadableAddress(target) || /^\d+\.[\d.]+$/.test(target));
+      typeof target === "string" && (isReadableAddress(target) || ADDRESS_LIKE.test(target));
     return [{ file, line, name, labels, addresses: isAddress ? [target] : [] }];
   });
   if (hosts.length > 0) requireKnown("variable", choices.vars?.values() ?? [], defined);

@@ -48,7 +48,13 @@ export async function readWorkloads(values: AgentOptions): Promise<readonly Work
 
 /** Returns the text of a list option, or of the file that it names if it starts with `/` or `.`. */
 export async function readListOption(text: string): Promise<string> {
-  return text.startsWith("/") || text.startsWith(".") ? read(text) : text;
+  if (!text.startsWith("/") && !text.startsWith(".")) return text;
+  const content = await read(text);
+  // In UTF-16 and UTF-32, every ASCII character comes with a zero byte.
+  if (content.includes("\0")) {
+    throw new AgentError("option-invalid", `${text} is not UTF-8; save the file as UTF-8`);
+  }
+  return content;
 }
 
 async function readFleetFile(path: string): Promise<readonly FleetWorkload[]> {

@@ -60,6 +60,10 @@ describe("matrixView", () => {
     ]);
   });
 
+  it("treats constructor as an ordinary label key", () => {
+    expect(view({ by: "constructor" }).columns.map(({ key }) => key)).toEqual(["(without)"]);
+  });
+
   it("marks a cell as partial when only part of a network is allowed", () => {
     const sql = { entries: [{ protocol: "tcp", ports: ["5432"] }] };
     const ping = { entries: [{ protocol: "icmp" }] };

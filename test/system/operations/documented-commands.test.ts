@@ -58,6 +58,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "psql -h database.shop.ringwall.internal -p 5432":
     "needs a database; test/system/kernel/routes.test.ts calls what the name stands for",
   "upgrade=routes": "needs a cluster; `pnpm kubernetes:check` checks its files",
+  "kubectl get ns,pods,svc,netpol -A -o json > cluster.json":
+    "needs a cluster; test/system/e2e/kubernetes-policies.test.ts runs the ringwall commands",
   "kubectl create namespace ringwall": "needs a cluster; `pnpm kubernetes:check` checks its files",
 };
 
@@ -75,6 +77,7 @@ const LOOKS =
   /^ringwall (?:audit|doctor|explain|get|history|leases show|matrix|show|status|test|topology diff|trace)\b/;
 const PLACEHOLDERS: readonly (readonly [string, string])[] = [
   ["FROM TO PORT/PROTOCOL", "web-1 db-1 5432/tcp"],
+  ["FROM TO TARGET", "web-1 db-1 5432/tcp"],
   ["--context alice", "--context ~/.ringwall-admin"],
   ["KEYS/", ".ringwall/dev/keys/"],
   ["--repo .", "--repo examples/shop"],

@@ -114,7 +114,7 @@ describe("the agent process", () => {
   it("exits with 2 and a one-line hint when the host has no keys", async () => {
     const { code, errors } = await start("--workload", "web-1", "--state-dir", directory).ended;
     expect(code).toBe(2);
-    expect(errors).toMatch(/^agent: this host has no keys in .*; `ringwall agent join` .*\n$/);
+    expect(errors).toMatch(/^agent: this host has no keys in .*; run `ringwall agent join` .*\n$/);
   });
 
   it("runs an agent for every workload of an estate file and exits cleanly on SIGTERM", async () => {

@@ -269,7 +269,7 @@ describe("the sender of a change", () => {
     expect(admitted).toMatchObject({ role: "operator", target: "web-9", outcome: "done" });
     await ask("token.create", NOTHING, signed("token.create", person("viewer")));
     expect(await listed("--who", "some-viewer", "--verb", "token.create", "-n", "1")).toMatchObject(
-      [{ outcome: "denied", detail: expect.stringContaining("some-viewer is viewer") }],
+      [{ outcome: "denied", detail: expect.stringContaining("some-viewer has the role viewer") }],
     );
     expect(await listed("--who", "nobody")).toEqual([]);
   });

@@ -236,7 +236,7 @@ kernelSuite("the agent process", () => {
 
   it.each([
     ["the capability is missing", withCapabilities("-all"), [], "run the agent with CAP_NET_ADMIN"],
-    ["nft is missing", [], ["--nft", "/nowhere/nft"], "install the package nftables"],
+    ["nft is missing", [], ["--nft", "/nowhere/nft"], "install the nftables package"],
   ])("exits with a hint when %s", async (_what, wrapper, args, hint) => {
     await mkdir(stateDir);
     await giveAway(directory, stateDir);

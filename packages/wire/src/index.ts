@@ -53,6 +53,7 @@ export {
   protocolName,
   protocolOfIpNumber,
   protocolProblem,
+  type SocketProtocolName,
 } from "./protocols.ts";
 export { readMessage } from "./read-message.ts";
 export { readUp } from "./read-up.ts";

@@ -9,6 +9,9 @@ const ICMPV6 = 58;
 /** Protocols that have ports. nftables and conntrack use the same names. */
 export type PortProtocolName = "tcp" | "udp" | "sctp";
 
+/** The name of a protocol that routes and ordinary sockets carry. */
+export type SocketProtocolName = Exclude<PortProtocolName, "sctp">;
+
 interface NamedProtocol {
   readonly name: string;
   readonly protocol: Protocol;

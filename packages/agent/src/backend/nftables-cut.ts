@@ -1,4 +1,5 @@
 import { spawn } from "node:child_process";
+import type { SocketProtocolName } from "@ringwall/wire";
 import {
   EnforcementMode,
   FlowVerdict,
@@ -30,7 +31,7 @@ const TIMEOUT_MS = 30_000;
 /** Like `readPortFlows`, for TCP and UDP only. */
 export function readFlows(
   ...args: Parameters<typeof readPortFlows>
-): readonly (Flow & { readonly protocol: "tcp" | "udp" })[] {
+): readonly (Flow & { readonly protocol: SocketProtocolName })[] {
   return readPortFlows(...args).flatMap(({ protocol, ...flow }) =>
     protocol === "sctp" ? [] : [{ ...flow, protocol }],
   );

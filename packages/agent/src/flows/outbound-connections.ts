@@ -1,8 +1,9 @@
+import type { SocketProtocolName } from "@ringwall/wire";
 import { FIRST_EPHEMERAL_PORT } from "./listening-ports.ts";
 
 /** An open connection that this host started. */
 export interface OutboundConnection {
-  readonly protocol: "tcp" | "udp";
+  readonly protocol: SocketProtocolName;
   readonly localPort: number;
   /** The address after a route's DNAT, as outbound rules see it. */
   readonly destination: string;

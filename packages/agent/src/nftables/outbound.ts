@@ -1,5 +1,5 @@
 import { parseV4, parseV6 } from "@ringwall/addresses";
-import type { OutboundRoute, RouteSplit } from "@ringwall/wire";
+import type { OutboundRoute, RouteSplit, SocketProtocolName } from "@ringwall/wire";
 import { toNftComment } from "./comment.ts";
 import { inexpressible } from "./inexpressible.ts";
 import { L4 } from "./l4-protocol.ts";
@@ -22,7 +22,7 @@ export interface Outbound {
 /** Targets of one family, protocol and service port, by split. */
 export interface Group {
   readonly family: Family;
-  readonly protocol: "tcp" | "udp";
+  readonly protocol: SocketProtocolName;
   readonly servicePort: number;
   readonly splits: {
     readonly key: string;

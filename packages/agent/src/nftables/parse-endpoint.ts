@@ -1,9 +1,10 @@
 import { parseV4, parseV6 } from "@ringwall/addresses";
+import type { SocketProtocolName } from "@ringwall/wire";
 import { checkPort, inexpressible } from "./inexpressible.ts";
 
 /** One endpoint of a route. */
 export interface Target {
-  readonly protocol: "tcp" | "udp";
+  readonly protocol: SocketProtocolName;
   readonly family: "ip" | "ip6";
   /** IP address without brackets or port. */
   readonly address: string;

@@ -1,12 +1,13 @@
 import { explainConnection } from "@ringwall/analysis";
 import type { Configuration, WorkloadSpec } from "@ringwall/policy";
+import type { SocketProtocolName } from "@ringwall/wire";
 import { Protocol } from "@ringwall/wire";
 import type { Peer } from "./peer.ts";
 import type { AttemptResult } from "./peer-messages.ts";
 
 /** A protocol and port to probe on a workload. */
 export interface Target {
-  readonly protocol: "tcp" | "udp" | "icmp";
+  readonly protocol: SocketProtocolName | "icmp";
   /** 0 for icmp. */
   readonly port: number;
 }

@@ -1,12 +1,14 @@
+import type { SocketProtocolName } from "@ringwall/wire";
+
 /** A port to listen on or probe. */
 export interface PeerPort {
-  readonly protocol: "tcp" | "udp";
+  readonly protocol: SocketProtocolName;
   readonly port: number;
 }
 
 /** One connection to probe. */
 export interface Attempt {
-  readonly protocol: "tcp" | "udp" | "icmp";
+  readonly protocol: SocketProtocolName | "icmp";
   readonly address: string;
   /** Ignored for icmp. */
   readonly port: number;

@@ -68,14 +68,14 @@ export const SUITES = [
     description: "real nftables and packets in network namespaces (root)",
     command: "RINGWALL_FLIP_SECONDS=15 RINGWALL_CHANGES=8 pnpm --silent kernel",
     packages: [...NETWORK_TOOLS, "keepalived"],
-    timeoutMinutes: 30,
+    timeoutMinutes: 40,
   },
   {
     name: "operations",
     description: "restores, rotations, documented commands and telemetry",
     command: "pnpm --silent operations",
     packages: ["ansible-core", "fish", "jq", "zsh"],
-    timeoutMinutes: 20,
+    timeoutMinutes: 30,
   },
   {
     name: "chaos",

@@ -9,8 +9,8 @@ const AGENT = new URL("../../../packages/agent/src/index.ts", import.meta.url).h
 /** Prints the host's addresses for each line of input. */
 const READER = `
   import { createInterface } from "node:readline";
-  import { ownAddresses } from "${AGENT}";
-  const read = ownAddresses();
+  import { createAddressReader } from "${AGENT}";
+  const read = createAddressReader();
   const lines = createInterface({ input: process.stdin });
   lines.on("line", () => console.log(read().filter((each) => !each.startsWith("fe80")).join(" ")));
 `;

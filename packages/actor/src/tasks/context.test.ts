@@ -62,7 +62,7 @@ describe("Context", () => {
     const { out, context, heard, follower, id } = fixture();
     const end = context.follow({ stream: "A", from: "all" }, follower);
     const first = id();
-    context.handleMessage({ kind: "reader-lost", reader: first, detail: "created anew" });
+    context.handleMessage({ kind: "reader-lost", reader: first, detail: "recreated" });
     end();
     expect(out.takeEffects()).toEqual([]);
     const endAgain = context.follow({ stream: "A", from: "all" }, follower);
@@ -71,17 +71,17 @@ describe("Context", () => {
     expect(flat(out.takeEffects())).toEqual([{ kind: "unfollow", reader: second }]);
     expect(context.handleMessage(record(first, 1))).toBe(true);
     expect(context.handleMessage(record(second, 2))).toBe(true);
-    expect(heard).toEqual(["created anew"]);
+    expect(heard).toEqual(["recreated"]);
   });
 
   it("keepFollowing follows a stream again after it is lost", () => {
     const { out, context, heard, follower, id } = fixture();
     context.keepFollowing({ stream: "A", from: "all" }, follower);
-    context.handleMessage({ kind: "reader-lost", reader: id(), detail: "created anew" });
+    context.handleMessage({ kind: "reader-lost", reader: id(), detail: "recreated" });
     const timer = out.takeEffects().find((effect) => effect.kind === "timer");
     context.handleMessage({ kind: "timer", id: timer?.id ?? "" });
     context.handleMessage(record(id(), 1));
-    expect(heard).toEqual(["created anew", 1]);
+    expect(heard).toEqual(["recreated", 1]);
   });
 
   it("delivers messages to a listener until it is stopped", () => {

@@ -107,8 +107,8 @@ describe("FlowJournal", () => {
   });
 
   it.each([
-    ["the table was made anew", "boot-1", FlowGapKind.TABLE_REMOVED],
-    ["the host started anew", "boot-2", FlowGapKind.HOST_RESTARTED],
+    ["the table was recreated", "boot-1", FlowGapKind.TABLE_REMOVED],
+    ["the host restarted", "boot-2", FlowGapKind.HOST_RESTARTED],
   ])("has a gap until counting resumes after %s", (_what, boot, kind) => {
     const before = begun();
     const journal = new FlowJournal(boot, before.last, before.pages);

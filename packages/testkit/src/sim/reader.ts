@@ -193,7 +193,7 @@ export class SimReader {
     if (lastSequence < wanted || lastSequence < this.#originLast) {
       return `stream ends at ${lastSequence}, ${Math.max(wanted, this.#originLast)} was there before`;
     }
-    if (createdUnixNs !== this.#createdUnixNs) return "stream was created anew";
+    if (createdUnixNs !== this.#createdUnixNs) return "stream was recreated";
     const problem = this.#suspicious ? this.#problemOfTrail() : undefined;
     this.#suspicious = false;
     return problem;

@@ -60,7 +60,7 @@ describe("a gateway after a stream rollback", () => {
   it("accepts a store that was restored together with its checkpoints", () => {
     const bench = Bench.ready();
     for (const entry of stored("rw", A)) bench.feed(entry);
-    bench.lost("VERSIONS", "created anew");
+    bench.lost("VERSIONS", "recreated");
     const heads = [{ workload: "web-1", version: 3n, digest: fromHex(bodyDigest(A)) }];
     readAgain(bench, 60, { epoch: 4n, streamCreatedUnixNs: 5n, coveredSequence: 40n, heads });
     bench.caughtUp("VERSIONS", 60);
@@ -72,12 +72,12 @@ describe("a gateway after a stream rollback", () => {
     const bench = Bench.ready();
     for (const entry of stored("rw", A)) bench.feed(entry);
     const heads = [{ workload: "web-1", version: 3n, digest: fromHex(bodyDigest(A)) }];
-    bench.lost("VERSIONS", "created anew");
+    bench.lost("VERSIONS", "recreated");
     readAgain(bench, 40, { epoch: 9n, streamCreatedUnixNs: 7n, coveredSequence: 60n, heads });
     bench.caughtUp("VERSIONS", 40);
     bench.hello();
     expect(bench.status().detail).toContain("the checkpoint covers 60");
-    bench.lost("CHECKPOINTS", "created anew");
+    bench.lost("CHECKPOINTS", "recreated");
     readAgain(bench, 40, { epoch: 4n, streamCreatedUnixNs: 7n, coveredSequence: 30n, heads });
     bench.caughtUp("VERSIONS", 40);
     expect(bench.push()).toMatchObject({ epoch: 4n, headVersion: 3n });
@@ -87,10 +87,10 @@ describe("a gateway after a stream rollback", () => {
     const bench = Bench.ready();
     for (const entry of stored("rw", A)) bench.feed(entry);
     const heads = [{ workload: "web-1", version: 3n, digest: fromHex(bodyDigest(A)) }];
-    bench.lost("VERSIONS", "created anew");
+    bench.lost("VERSIONS", "recreated");
     bench.wait(500);
     checkpoint(bench, { epoch: 9n, streamCreatedUnixNs: 7n, coveredSequence: 60n, heads });
-    bench.lost("CHECKPOINTS", "created anew");
+    bench.lost("CHECKPOINTS", "recreated");
     readAgain(bench, 40, { epoch: 4n, streamCreatedUnixNs: 7n, coveredSequence: 30n, heads });
     bench.caughtUp("VERSIONS", 40);
     bench.hello();

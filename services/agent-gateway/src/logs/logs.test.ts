@@ -66,7 +66,7 @@ describe("a gateway that starts from checkpoints", () => {
   });
 
   it.each([
-    ["was created anew", { streamCreatedUnixNs: 6n }, 60, "recreated after the checkpoint"],
+    ["was recreated", { streamCreatedUnixNs: 6n }, 60, "recreated after the checkpoint"],
     ["has gone back", {}, 30, "ends at 30, the checkpoint covers 40"],
   ])("pushes nothing from a log that %s until a higher epoch begins", (_name, init, last, why) => {
     const bench = started();
@@ -88,7 +88,7 @@ describe("a gateway whose log is lost while it runs", () => {
     const bench = Bench.ready();
     for (const entry of stored("rw", A)) bench.feed(entry);
     bench.feed(advance("rw", "web-1", undefined, { version: 1, policy: A }));
-    bench.lost("VERSIONS", "created anew");
+    bench.lost("VERSIONS", "recreated");
     bench.wait(500);
     bench.readVersions({ createdUnixNs: 8n });
     bench.caughtUp("VERSIONS", 0);

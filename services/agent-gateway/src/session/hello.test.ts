@@ -193,7 +193,7 @@ describe("a Hello", () => {
       ...claim(A, 3),
       inventory: { addresses: ["10.0.0.6"] },
     });
-    bench.lost("REGISTRY", "stream KV_rw-REGISTRY was created anew");
+    bench.lost("REGISTRY", "stream KV_rw-REGISTRY was recreated");
     const { body } = bench.last("web-2", "directive");
     expect(body.value).toMatchObject({ kind: DirectiveKind.RECONNECT });
     expect(bench.last("web-2", "directive").session).toBe(session);

@@ -65,7 +65,7 @@ export class ScriptedBus {
     for (const [reader, { stream: followed }] of [...this.#readers]) {
       if (followed === stream) {
         this.#readers.delete(reader);
-        this.deliver({ kind: "reader-lost", reader, detail: "created anew" });
+        this.deliver({ kind: "reader-lost", reader, detail: "recreated" });
       }
     }
   }

@@ -12,6 +12,14 @@ export const HEADER = {
   keys: "Rw-Keys",
   /** Keys that the workload's host has rotated out. */
   retiredKeys: "Rw-Retired-Keys",
+  /** The host of a REGISTRY record's workload. Present only on a guest's record. */
+  host: "Rw-Host",
+  /** A guest's addresses, separated by commas. */
+  guestAddresses: "Rw-Guest-Addresses",
+  /** Tells apart guests that reuse an id. */
+  guestInstance: "Rw-Guest-Instance",
+  /** The prefixes from which a host's guests get their addresses, separated by commas. */
+  guestNetworks: "Rw-Guest-Networks",
   trace: "traceparent",
   /** The sender's identity and signature on a request. */
   auth: "Rw-Auth",

@@ -103,7 +103,8 @@ export function encodeAck(
     detail: truncateDetail(detail),
     seq,
   } as const;
-  return toBinary(UpSchema, { $typeName: "ringwall.v1.Up", session, body: { case: "ack", value } });
+  const body = { case: "ack", value } as const;
+  return toBinary(UpSchema, { $typeName: "ringwall.v1.Up", session, body, guest: "" });
 }
 
 /**

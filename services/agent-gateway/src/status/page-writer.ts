@@ -193,6 +193,7 @@ export function statusOf(session: Session, gateway: string, head: HeadView): Wor
     flowsId: shown.flowsId,
     flowsUntilUnixS: shown.flowsUntilUnixS,
     schemaLevel: agent.profile.schemaLevel,
+    host: "",
     inputs: sync.inputs,
   };
 }

@@ -182,6 +182,9 @@ function applyInventory(
     keys: keysAfter(fromAgent ? [] : request.keys, existing),
     subnets: existing?.subnets ?? [],
     retiredKeys: existing?.retiredKeys ?? [],
+    host: existing?.host ?? "",
+    instance: existing?.instance ?? "",
+    guestNetworks: existing?.guestNetworks ?? [],
   };
   // Spreading this into the literal would make the engine add every later field one by one.
   Object.assign(record, enforcedMark(existing, context));

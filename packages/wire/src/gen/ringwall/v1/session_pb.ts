@@ -6,6 +6,8 @@
 
 import type { GenEnum, GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
+import type { BodyManifest } from "./content_pb.ts";
+import { file_ringwall_v1_content } from "./content_pb.ts";
 import type { FlowPage, FlowsStored } from "./flow_pb.ts";
 import { file_ringwall_v1_flow } from "./flow_pb.ts";
 import type { Inputs } from "./inputs_pb.ts";
@@ -18,7 +20,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/session.proto.
  */
 export const file_ringwall_v1_session: GenFile = /*@__PURE__*/
-  fileDesc("ChlyaW5nd2FsbC92MS9zZXNzaW9uLnByb3RvEgtyaW5nd2FsbC52MSL0AgoCVXASDwoHc2Vzc2lvbhgBIAEoBBIjCgVoZWxsbxgCIAEoCzISLnJpbmd3YWxsLnYxLkhlbGxvSAASJQoDYWNrGAMgASgLMhYucmluZ3dhbGwudjEuUG9saWN5QWNrSAASMQoJaW52ZW50b3J5GAQgASgLMhwucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0SAASKwoJaGVhcnRiZWF0GAUgASgLMhYucmluZ3dhbGwudjEuSGVhcnRiZWF0SAASKQoIY291bnRlcnMYBiABKAsyFS5yaW5nd2FsbC52MS5Db3VudGVyc0gAEikKCGZhcmV3ZWxsGAcgASgLMhUucmluZ3dhbGwudjEuRmFyZXdlbGxIABImCgVmbG93cxgIIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlSAASKwoJb2JqZWN0aW9uGAkgASgLMhYucmluZ3dhbGwudjEuT2JqZWN0aW9uSABCBgoEYm9keSIKCghGYXJld2VsbCKSBAoFSGVsbG8SDQoFbm9uY2UYASABKAYSFAoMbGFzdF9zZXNzaW9uGAIgASgEEhQKDHNjaGVtYV9sZXZlbBgDIAEoDRIVCg1hZ2VudF92ZXJzaW9uGAQgASgJEg0KBWVwb2NoGAUgASgEEhcKD2FwcGxpZWRfdmVyc2lvbhgGIAEoBBIOCgZkaWdlc3QYByABKAwSIwoGaW5wdXRzGAggASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEhcKD3JlZnVzZWRfZGlnZXN0cxgJIAMoDBIsCgVmYWN0cxgKIAMoCzIdLnJpbmd3YWxsLnYxLkhlbGxvLkZhY3RzRW50cnkSLwoJaW52ZW50b3J5GAsgASgLMhwucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0EioKBG1vZGUYDCABKA4yHC5yaW5nd2FsbC52MS5FbmZvcmNlbWVudE1vZGUSFwoPcmV0cmllc19yZWZ1c2VkGA0gASgIEhYKDnJlZnVzZWRfZGV0YWlsGA4gASgJEhkKEXVuc3RvcmVkX2luX2ZvcmNlGA8gASgIEikKCXNlbmlvcml0eRgQIAEoCzIWLnJpbmd3YWxsLnYxLlNlbmlvcml0eRIRCglkaXNwbGFjZWQYESABKAgaLAoKRmFjdHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIksKCVNlbmlvcml0eRIRCglkdXBsaWNhdGUYASABKAgSFQoNZmlyc3Rfc2Vzc2lvbhgCIAEoBBIUCgxsYXN0X3Nlc3Npb24YAyABKAQibQoNSWRlbnRpdHlQcm9iZRINCgVub25jZRgBIAEoBhIPCgdnYXRld2F5GAIgASgJEikKCXNlbmlvcml0eRgDIAEoCzIWLnJpbmd3YWxsLnYxLlNlbmlvcml0eRIRCglhZGRyZXNzZXMYBCADKAkiNgoJT2JqZWN0aW9uEikKBXByb2JlGAEgASgLMhoucmluZ3dhbGwudjEuSWRlbnRpdHlQcm9iZSIdCgxIZWxsb1JlZnVzZWQSDQoFbm9uY2UYASABKAYigAEKCVBvbGljeUFjaxINCgVlcG9jaBgBIAEoBBIPCgd2ZXJzaW9uGAIgASgEEg4KBmRpZ2VzdBgDIAEoDBImCgZzdGF0dXMYBCABKA4yFi5yaW5nd2FsbC52MS5BY2tTdGF0dXMSDgoGZGV0YWlsGAUgASgJEgsKA3NlcRgGIAEoBCLIAgoPSW52ZW50b3J5UmVwb3J0EhEKCWFkZHJlc3NlcxgBIAMoCRIQCghzZXJ2aWNlcxgCIAMoCRJCCgthbm5vdGF0aW9ucxgDIAMoCzItLnJpbmd3YWxsLnYxLkludmVudG9yeVJlcG9ydC5Bbm5vdGF0aW9uc0VudHJ5EhEKCW91dGJvdW5kcxgEIAMoCRJACgphdHRyaWJ1dGVzGAUgAygLMiwucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0LkF0dHJpYnV0ZXNFbnRyeRIQCghkcmFpbmluZxgGIAEoCBoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMQoPQXR0cmlidXRlc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEikAEKCUhlYXJ0YmVhdBINCgVlcG9jaBgBIAEoBBIPCgd2ZXJzaW9uGAIgASgEEg4KBmRpZ2VzdBgDIAEoDBIQCghsYXN0X3NlcRgEIAEoBBITCgtkcmlmdF9jb3VudBgFIAEoBBIQCghmbG93c19pZBgGIAEoBBIaChJmbG93c191bnRpbF91bml4X3MYByABKAQi/wEKCENvdW50ZXJzEg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSPAoMcnVsZV9wYWNrZXRzGAMgAygLMiYucmluZ3dhbGwudjEuQ291bnRlcnMuUnVsZVBhY2tldHNFbnRyeRIrCgt3b3VsZF9kcm9wcxgEIAMoCzIWLnJpbmd3YWxsLnYxLldvdWxkRHJvcBI0ChRvdXRib3VuZF93b3VsZF9kcm9wcxgFIAMoCzIWLnJpbmd3YWxsLnYxLldvdWxkRHJvcBoyChBSdWxlUGFja2V0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoBDoCOAEiYwoJV291bGREcm9wEg4KBnNvdXJjZRgBIAEoCRInCghwcm90b2NvbBgCIAEoDjIVLnJpbmd3YWxsLnYxLlByb3RvY29sEgwKBHBvcnQYAyABKA0SDwoHcGFja2V0cxgEIAEoBCLZBAoERG93bhITCgt3b3JrbG9hZF9pZBgBIAEoCRIPCgdzZXNzaW9uGAIgASgEEgsKA3NlcRgDIAEoBBINCgVlcG9jaBgEIAEoBBIUCgxoZWFkX3ZlcnNpb24YBSABKAQSDgoGZGlnZXN0GAYgASgMEiMKBmlucHV0cxgHIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIqCgloZWxsb19hY2sYCCABKAsyFS5yaW5nd2FsbC52MS5IZWxsb0Fja0gAEi8KCHNuYXBzaG90GAkgASgLMhsucmluZ3dhbGwudjEuV29ya2xvYWRQb2xpY3lIABIpCgVkZWx0YRgKIAEoCzIYLnJpbmd3YWxsLnYxLlBvbGljeURlbHRhSAASKwoFY2h1bmsYCyABKAsyGi5yaW5nd2FsbC52MS5TbmFwc2hvdENodW5rSAASKwoJZGlyZWN0aXZlGAwgASgLMhYucmluZ3dhbGwudjEuRGlyZWN0aXZlSAASIwoFcHVsc2UYDSABKAsyEi5yaW5nd2FsbC52MS5QdWxzZUgAEjAKDGZsb3dzX3N0b3JlZBgOIAEoCzIYLnJpbmd3YWxsLnYxLkZsb3dzU3RvcmVkSAASNAoOaWRlbnRpdHlfcHJvYmUYECABKAsyGi5yaW5nd2FsbC52MS5JZGVudGl0eVByb2JlSAASMgoNaGVsbG9fcmVmdXNlZBgRIAEoCzIZLnJpbmd3YWxsLnYxLkhlbGxvUmVmdXNlZEgAEhkKEXJvbGxiYWNrX2FmdGVyX21zGA8gASgEQgYKBGJvZHkiaAoISGVsbG9BY2sSDQoFbm9uY2UYASABKAYSDwoHZ2F0ZXdheRgCIAEoCRIdChVoZWFydGJlYXRfaW50ZXJ2YWxfbXMYAyABKA0SDQoFc3RhdGUYBCABKAkSDgoGZGV0YWlsGAUgASgJIlcKDVNuYXBzaG90Q2h1bmsSCgoCaWQYASABKAQSDQoFaW5kZXgYAiABKA0SDQoFY291bnQYAyABKA0SDgoGc2hhMjU2GAQgASgMEgwKBGRhdGEYBSABKAwiWwoJRGlyZWN0aXZlEigKBGtpbmQYASABKA4yGi5yaW5nd2FsbC52MS5EaXJlY3RpdmVLaW5kEg4KBnJlYXNvbhgCIAEoCRIUCgxnYXRld2F5X2dvbmUYAyABKAgiMAoFUHVsc2USEAoIbGFzdF9zZXEYASABKAQSFQoNYWNrZWRfdmVyc2lvbhgCIAEoBCJCCgxTZXNzaW9uVGFrZW4SEAoId29ya2xvYWQYASABKAkSDwoHc2Vzc2lvbhgCIAEoBBIPCgdnYXRld2F5GAMgASgJKnMKCUFja1N0YXR1cxIaChZBQ0tfU1RBVFVTX1VOU1BFQ0lGSUVEEAASFgoSQUNLX1NUQVRVU19BUFBMSUVEEAESFgoSQUNLX1NUQVRVU19SRUZVU0VEEAISGgoWQUNLX1NUQVRVU19PVVRfT0ZfU1RFUBADKmkKDURpcmVjdGl2ZUtpbmQSHgoaRElSRUNUSVZFX0tJTkRfVU5TUEVDSUZJRUQQABIcChhESVJFQ1RJVkVfS0lORF9SRUNPTk5FQ1QQARIaChZESVJFQ1RJVkVfS0lORF9SRUVOUk9MEAJiBnByb3RvMw", [file_ringwall_v1_flow, file_ringwall_v1_inputs, file_ringwall_v1_policy]);
+  fileDesc("ChlyaW5nd2FsbC92MS9zZXNzaW9uLnByb3RvEgtyaW5nd2FsbC52MSKwAwoCVXASDwoHc2Vzc2lvbhgBIAEoBBIjCgVoZWxsbxgCIAEoCzISLnJpbmd3YWxsLnYxLkhlbGxvSAASJQoDYWNrGAMgASgLMhYucmluZ3dhbGwudjEuUG9saWN5QWNrSAASMQoJaW52ZW50b3J5GAQgASgLMhwucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0SAASKwoJaGVhcnRiZWF0GAUgASgLMhYucmluZ3dhbGwudjEuSGVhcnRiZWF0SAASKQoIY291bnRlcnMYBiABKAsyFS5yaW5nd2FsbC52MS5Db3VudGVyc0gAEikKCGZhcmV3ZWxsGAcgASgLMhUucmluZ3dhbGwudjEuRmFyZXdlbGxIABImCgVmbG93cxgIIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlSAASKwoJb2JqZWN0aW9uGAkgASgLMhYucmluZ3dhbGwudjEuT2JqZWN0aW9uSAASKwoKZ3Vlc3RzX2FjaxgKIAEoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0QWNrSAASDQoFZ3Vlc3QYCyABKAlCBgoEYm9keSIKCghGYXJld2VsbCK8BAoFSGVsbG8SDQoFbm9uY2UYASABKAYSFAoMbGFzdF9zZXNzaW9uGAIgASgEEhQKDHNjaGVtYV9sZXZlbBgDIAEoDRIVCg1hZ2VudF92ZXJzaW9uGAQgASgJEg0KBWVwb2NoGAUgASgEEhcKD2FwcGxpZWRfdmVyc2lvbhgGIAEoBBIOCgZkaWdlc3QYByABKAwSIwoGaW5wdXRzGAggASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEhcKD3JlZnVzZWRfZGlnZXN0cxgJIAMoDBIsCgVmYWN0cxgKIAMoCzIdLnJpbmd3YWxsLnYxLkhlbGxvLkZhY3RzRW50cnkSLwoJaW52ZW50b3J5GAsgASgLMhwucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0EioKBG1vZGUYDCABKA4yHC5yaW5nd2FsbC52MS5FbmZvcmNlbWVudE1vZGUSFwoPcmV0cmllc19yZWZ1c2VkGA0gASgIEhYKDnJlZnVzZWRfZGV0YWlsGA4gASgJEhkKEXVuc3RvcmVkX2luX2ZvcmNlGA8gASgIEikKCXNlbmlvcml0eRgQIAEoCzIWLnJpbmd3YWxsLnYxLlNlbmlvcml0eRIRCglkaXNwbGFjZWQYESABKAgSKAoGZ3Vlc3RzGBIgASgLMhgucmluZ3dhbGwudjEuR3Vlc3RDbGFpbXMaLAoKRmFjdHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIksKCVNlbmlvcml0eRIRCglkdXBsaWNhdGUYASABKAgSFQoNZmlyc3Rfc2Vzc2lvbhgCIAEoBBIUCgxsYXN0X3Nlc3Npb24YAyABKAQibQoNSWRlbnRpdHlQcm9iZRINCgVub25jZRgBIAEoBhIPCgdnYXRld2F5GAIgASgJEikKCXNlbmlvcml0eRgDIAEoCzIWLnJpbmd3YWxsLnYxLlNlbmlvcml0eRIRCglhZGRyZXNzZXMYBCADKAkiNgoJT2JqZWN0aW9uEikKBXByb2JlGAEgASgLMhoucmluZ3dhbGwudjEuSWRlbnRpdHlQcm9iZSIdCgxIZWxsb1JlZnVzZWQSDQoFbm9uY2UYASABKAYigAEKCVBvbGljeUFjaxINCgVlcG9jaBgBIAEoBBIPCgd2ZXJzaW9uGAIgASgEEg4KBmRpZ2VzdBgDIAEoDBImCgZzdGF0dXMYBCABKA4yFi5yaW5nd2FsbC52MS5BY2tTdGF0dXMSDgoGZGV0YWlsGAUgASgJEgsKA3NlcRgGIAEoBCLIAgoPSW52ZW50b3J5UmVwb3J0EhEKCWFkZHJlc3NlcxgBIAMoCRIQCghzZXJ2aWNlcxgCIAMoCRJCCgthbm5vdGF0aW9ucxgDIAMoCzItLnJpbmd3YWxsLnYxLkludmVudG9yeVJlcG9ydC5Bbm5vdGF0aW9uc0VudHJ5EhEKCW91dGJvdW5kcxgEIAMoCRJACgphdHRyaWJ1dGVzGAUgAygLMiwucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0LkF0dHJpYnV0ZXNFbnRyeRIQCghkcmFpbmluZxgGIAEoCBoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMQoPQXR0cmlidXRlc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEikAEKCUhlYXJ0YmVhdBINCgVlcG9jaBgBIAEoBBIPCgd2ZXJzaW9uGAIgASgEEg4KBmRpZ2VzdBgDIAEoDBIQCghsYXN0X3NlcRgEIAEoBBITCgtkcmlmdF9jb3VudBgFIAEoBBIQCghmbG93c19pZBgGIAEoBBIaChJmbG93c191bnRpbF91bml4X3MYByABKAQi/wEKCENvdW50ZXJzEg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSPAoMcnVsZV9wYWNrZXRzGAMgAygLMiYucmluZ3dhbGwudjEuQ291bnRlcnMuUnVsZVBhY2tldHNFbnRyeRIrCgt3b3VsZF9kcm9wcxgEIAMoCzIWLnJpbmd3YWxsLnYxLldvdWxkRHJvcBI0ChRvdXRib3VuZF93b3VsZF9kcm9wcxgFIAMoCzIWLnJpbmd3YWxsLnYxLldvdWxkRHJvcBoyChBSdWxlUGFja2V0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoBDoCOAEiYwoJV291bGREcm9wEg4KBnNvdXJjZRgBIAEoCRInCghwcm90b2NvbBgCIAEoDjIVLnJpbmd3YWxsLnYxLlByb3RvY29sEgwKBHBvcnQYAyABKA0SDwoHcGFja2V0cxgEIAEoBCK2BQoERG93bhITCgt3b3JrbG9hZF9pZBgBIAEoCRIPCgdzZXNzaW9uGAIgASgEEgsKA3NlcRgDIAEoBBINCgVlcG9jaBgEIAEoBBIUCgxoZWFkX3ZlcnNpb24YBSABKAQSDgoGZGlnZXN0GAYgASgMEiMKBmlucHV0cxgHIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIqCgloZWxsb19hY2sYCCABKAsyFS5yaW5nd2FsbC52MS5IZWxsb0Fja0gAEi8KCHNuYXBzaG90GAkgASgLMhsucmluZ3dhbGwudjEuV29ya2xvYWRQb2xpY3lIABIpCgVkZWx0YRgKIAEoCzIYLnJpbmd3YWxsLnYxLlBvbGljeURlbHRhSAASKwoFY2h1bmsYCyABKAsyGi5yaW5nd2FsbC52MS5TbmFwc2hvdENodW5rSAASKwoJZGlyZWN0aXZlGAwgASgLMhYucmluZ3dhbGwudjEuRGlyZWN0aXZlSAASIwoFcHVsc2UYDSABKAsyEi5yaW5nd2FsbC52MS5QdWxzZUgAEjAKDGZsb3dzX3N0b3JlZBgOIAEoCzIYLnJpbmd3YWxsLnYxLkZsb3dzU3RvcmVkSAASNAoOaWRlbnRpdHlfcHJvYmUYECABKAsyGi5yaW5nd2FsbC52MS5JZGVudGl0eVByb2JlSAASMgoNaGVsbG9fcmVmdXNlZBgRIAEoCzIZLnJpbmd3YWxsLnYxLkhlbGxvUmVmdXNlZEgAEigKBmd1ZXN0cxgSIAEoCzIWLnJpbmd3YWxsLnYxLkd1ZXN0UHVzaEgAEjEKC2d1ZXN0X2NodW5rGBMgASgLMhoucmluZ3dhbGwudjEuU25hcHNob3RDaHVua0gAEhkKEXJvbGxiYWNrX2FmdGVyX21zGA8gASgEQgYKBGJvZHkiaAoISGVsbG9BY2sSDQoFbm9uY2UYASABKAYSDwoHZ2F0ZXdheRgCIAEoCRIdChVoZWFydGJlYXRfaW50ZXJ2YWxfbXMYAyABKA0SDQoFc3RhdGUYBCABKAkSDgoGZGV0YWlsGAUgASgJIlcKDVNuYXBzaG90Q2h1bmsSCgoCaWQYASABKAQSDQoFaW5kZXgYAiABKA0SDQoFY291bnQYAyABKA0SDgoGc2hhMjU2GAQgASgMEgwKBGRhdGEYBSABKAwiWwoJRGlyZWN0aXZlEigKBGtpbmQYASABKA4yGi5yaW5nd2FsbC52MS5EaXJlY3RpdmVLaW5kEg4KBnJlYXNvbhgCIAEoCRIUCgxnYXRld2F5X2dvbmUYAyABKAgiMAoFUHVsc2USEAoIbGFzdF9zZXEYASABKAQSFQoNYWNrZWRfdmVyc2lvbhgCIAEoBCJCCgxTZXNzaW9uVGFrZW4SEAoId29ya2xvYWQYASABKAkSDwoHc2Vzc2lvbhgCIAEoBBIPCgdnYXRld2F5GAMgASgJIjYKC0d1ZXN0Q2xhaW1zEicKBmNsYWltcxgBIAMoCzIXLnJpbmd3YWxsLnYxLkd1ZXN0Q2xhaW0iQQoKR3Vlc3RDbGFpbRIQCgh3b3JrbG9hZBgBIAEoCRIhCgVjbGFpbRgCIAEoCzISLnJpbmd3YWxsLnYxLkhlbGxvIucBCglHdWVzdFB1c2gSLAoJbWFuaWZlc3RzGAEgAygLMhkucmluZ3dhbGwudjEuQm9keU1hbmlmZXN0EiQKBHNldHMYAiADKAsyFi5yaW5nd2FsbC52MS5TZXRDaGFuZ2USJQoFaGVhZHMYAyADKAsyFi5yaW5nd2FsbC52MS5HdWVzdEhlYWQSIwoGaW5wdXRzGAQgAygLMhMucmluZ3dhbGwudjEuSW5wdXRzEgwKBGdvbmUYBSADKAkSLAoIbmV0d29ya3MYBiABKAsyGi5yaW5nd2FsbC52MS5HdWVzdE5ldHdvcmtzIh4KDUd1ZXN0TmV0d29ya3MSDQoFY2lkcnMYASADKAkiaQoJU2V0Q2hhbmdlEiIKBGtpbmQYASABKA4yFC5yaW5nd2FsbC52MS5TZXRLaW5kEgwKBGZyb20YAiABKAwSCgoCdG8YAyABKAwSDQoFYWRkZWQYBCADKAkSDwoHcmVtb3ZlZBgFIAMoCSKIAQoJR3Vlc3RIZWFkEhAKCHdvcmtsb2FkGAEgASgJEg0KBWVwb2NoGAIgASgEEg8KB3ZlcnNpb24YAyABKAQSDgoGZGlnZXN0GAQgASgMEhQKDGlucHV0c19pbmRleBgFIAEoDRIRCglhZGRyZXNzZXMYBiADKAkSEAoIaW5zdGFuY2UYByABKAkiagoIR3Vlc3RBY2sSCwoDc2VxGAEgASgEEi8KCmV4Y2VwdGlvbnMYAiADKAsyGy5yaW5nd2FsbC52MS5HdWVzdEV4Y2VwdGlvbhIPCgd1bmJvdW5kGAMgAygJEg8KB3Byb2JsZW0YBCABKAkiRwoOR3Vlc3RFeGNlcHRpb24SEAoId29ya2xvYWQYASABKAkSIwoDYWNrGAIgASgLMhYucmluZ3dhbGwudjEuUG9saWN5QWNrKnMKCUFja1N0YXR1cxIaChZBQ0tfU1RBVFVTX1VOU1BFQ0lGSUVEEAASFgoSQUNLX1NUQVRVU19BUFBMSUVEEAESFgoSQUNLX1NUQVRVU19SRUZVU0VEEAISGgoWQUNLX1NUQVRVU19PVVRfT0ZfU1RFUBADKmkKDURpcmVjdGl2ZUtpbmQSHgoaRElSRUNUSVZFX0tJTkRfVU5TUEVDSUZJRUQQABIcChhESVJFQ1RJVkVfS0lORF9SRUNPTk5FQ1QQARIaChZESVJFQ1RJVkVfS0lORF9SRUVOUk9MEAIqTwoHU2V0S2luZBIYChRTRVRfS0lORF9VTlNQRUNJRklFRBAAEhIKDlNFVF9LSU5EX1BFRVJTEAESFgoSU0VUX0tJTkRfRU5EUE9JTlRTEAJiBnByb3RvMw", [file_ringwall_v1_content, file_ringwall_v1_flow, file_ringwall_v1_inputs, file_ringwall_v1_policy]);
 
 /**
  * A message from an agent to a gateway. The workload is identified by the NATS subject, never by
@@ -103,7 +105,22 @@ export type Up = Message<"ringwall.v1.Up"> & {
      */
     value: Objection;
     case: "objection";
+  } | {
+    /**
+     * Acknowledges a GuestPush, or reports a change in the state of the host's guests.
+     *
+     * @generated from field: ringwall.v1.GuestAck guests_ack = 10;
+     */
+    value: GuestAck;
+    case: "guestsAck";
   } | { case: undefined; value?: undefined };
+
+  /**
+   * The guest that a report or page is about; empty for the host itself.
+   *
+   * @generated from field: string guest = 11;
+   */
+  guest: string;
 };
 
 /**
@@ -259,6 +276,13 @@ export type Hello = Message<"ringwall.v1.Hello"> & {
    * @generated from field: bool displaced = 17;
    */
   displaced: boolean;
+
+  /**
+   * Present if the agent enforces policies for guests.
+   *
+   * @generated from field: ringwall.v1.GuestClaims guests = 18;
+   */
+  guests?: GuestClaims | undefined;
 };
 
 /**
@@ -788,6 +812,22 @@ export type Down = Message<"ringwall.v1.Down"> & {
      */
     value: HelloRefused;
     case: "helloRefused";
+  } | {
+    /**
+     * Policies of the host's guests. Sent only to an agent whose Hello has `guests`.
+     *
+     * @generated from field: ringwall.v1.GuestPush guests = 18;
+     */
+    value: GuestPush;
+    case: "guests";
+  } | {
+    /**
+     * One part of an encoded GuestPush that exceeds the message size limit.
+     *
+     * @generated from field: ringwall.v1.SnapshotChunk guest_chunk = 19;
+     */
+    value: SnapshotChunk;
+    case: "guestChunk";
   } | { case: undefined; value?: undefined };
 
   /**
@@ -1005,6 +1045,317 @@ export const SessionTakenSchema: GenMessage<SessionTaken> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_session, 17);
 
 /**
+ * The guests whose policies an agent holds. A guest is a workload that another workload's agent
+ * enforces, such as a pod, a container or a virtual machine.
+ *
+ * @generated from message ringwall.v1.GuestClaims
+ */
+export type GuestClaims = Message<"ringwall.v1.GuestClaims"> & {
+  /**
+   * At most 500, so that a Hello fits in one message.
+   *
+   * @generated from field: repeated ringwall.v1.GuestClaim claims = 1;
+   */
+  claims: GuestClaim[];
+};
+
+/**
+ * Describes the message ringwall.v1.GuestClaims.
+ * Use `create(GuestClaimsSchema)` to create a new message.
+ */
+export const GuestClaimsSchema: GenMessage<GuestClaims> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_session, 18);
+
+/**
+ * The policy that an agent holds for one guest.
+ *
+ * @generated from message ringwall.v1.GuestClaim
+ */
+export type GuestClaim = Message<"ringwall.v1.GuestClaim"> & {
+  /**
+   * The guest's workload id.
+   *
+   * @generated from field: string workload = 1;
+   */
+  workload: string;
+
+  /**
+   * The guest's policy, in the fields that a Hello uses for the host's own: epoch, version, digest,
+   * inputs, mode and refusals. Other fields are ignored.
+   *
+   * @generated from field: ringwall.v1.Hello claim = 2;
+   */
+  claim?: Hello | undefined;
+};
+
+/**
+ * Describes the message ringwall.v1.GuestClaim.
+ * Use `create(GuestClaimSchema)` to create a new message.
+ */
+export const GuestClaimSchema: GenMessage<GuestClaim> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_session, 19);
+
+/**
+ * Changes to the policies of a host's guests. The agent installs them together and answers with one
+ * GuestAck. An object is sent only if none of the guests that the agent holds refers to it.
+ *
+ * @generated from message ringwall.v1.GuestPush
+ */
+export type GuestPush = Message<"ringwall.v1.GuestPush"> & {
+  /**
+   * Bodies that the agent lacks. It computes their digests itself.
+   *
+   * @generated from field: repeated ringwall.v1.BodyManifest manifests = 1;
+   */
+  manifests: BodyManifest[];
+
+  /**
+   * Sets that the agent lacks.
+   *
+   * @generated from field: repeated ringwall.v1.SetChange sets = 2;
+   */
+  sets: SetChange[];
+
+  /**
+   * Guests that are new or have changed.
+   *
+   * @generated from field: repeated ringwall.v1.GuestHead heads = 3;
+   */
+  heads: GuestHead[];
+
+  /**
+   * The distinct inputs of `heads`.
+   *
+   * @generated from field: repeated ringwall.v1.Inputs inputs = 4;
+   */
+  inputs: Inputs[];
+
+  /**
+   * Workloads that are no longer guests of this host.
+   *
+   * @generated from field: repeated string gone = 5;
+   */
+  gone: string[];
+
+  /**
+   * Present in the first push of a session, and when the networks change.
+   *
+   * @generated from field: ringwall.v1.GuestNetworks networks = 6;
+   */
+  networks?: GuestNetworks | undefined;
+};
+
+/**
+ * Describes the message ringwall.v1.GuestPush.
+ * Use `create(GuestPushSchema)` to create a new message.
+ */
+export const GuestPushSchema: GenMessage<GuestPush> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_session, 20);
+
+/**
+ * The prefixes from which a host's guests get their addresses.
+ *
+ * @generated from message ringwall.v1.GuestNetworks
+ */
+export type GuestNetworks = Message<"ringwall.v1.GuestNetworks"> & {
+  /**
+   * CIDR strings; empty if the registry knows none.
+   *
+   * @generated from field: repeated string cidrs = 1;
+   */
+  cidrs: string[];
+};
+
+/**
+ * Describes the message ringwall.v1.GuestNetworks.
+ * Use `create(GuestNetworksSchema)` to create a new message.
+ */
+export const GuestNetworksSchema: GenMessage<GuestNetworks> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_session, 21);
+
+/**
+ * A set, either whole or as a change to a set that the agent holds.
+ *
+ * @generated from message ringwall.v1.SetChange
+ */
+export type SetChange = Message<"ringwall.v1.SetChange"> & {
+  /**
+   * Type of the set.
+   *
+   * @generated from field: ringwall.v1.SetKind kind = 1;
+   */
+  kind: SetKind;
+
+  /**
+   * Digest of the set to start from, 32 bytes; empty to start from the empty set.
+   *
+   * @generated from field: bytes from = 2;
+   */
+  from: Uint8Array;
+
+  /**
+   * Digest of the resulting set, 32 bytes.
+   *
+   * @generated from field: bytes to = 3;
+   */
+  to: Uint8Array;
+
+  /**
+   * Members to add, in byte order.
+   *
+   * @generated from field: repeated string added = 4;
+   */
+  added: string[];
+
+  /**
+   * Members to remove, in byte order.
+   *
+   * @generated from field: repeated string removed = 5;
+   */
+  removed: string[];
+};
+
+/**
+ * Describes the message ringwall.v1.SetChange.
+ * Use `create(SetChangeSchema)` to create a new message.
+ */
+export const SetChangeSchema: GenMessage<SetChange> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_session, 22);
+
+/**
+ * The latest policy of one guest.
+ *
+ * @generated from message ringwall.v1.GuestHead
+ */
+export type GuestHead = Message<"ringwall.v1.GuestHead"> & {
+  /**
+   * The guest's workload id.
+   *
+   * @generated from field: string workload = 1;
+   */
+  workload: string;
+
+  /**
+   * Epoch of the guest's partition.
+   *
+   * @generated from field: uint64 epoch = 2;
+   */
+  epoch: bigint;
+
+  /**
+   * Head version.
+   *
+   * @generated from field: uint64 version = 3;
+   */
+  version: bigint;
+
+  /**
+   * Digest of the body, 32 bytes.
+   *
+   * @generated from field: bytes digest = 4;
+   */
+  digest: Uint8Array;
+
+  /**
+   * Index into GuestPush.inputs.
+   *
+   * @generated from field: uint32 inputs_index = 5;
+   */
+  inputsIndex: number;
+
+  /**
+   * The guest's registered addresses, for an agent that has no local source for them.
+   *
+   * @generated from field: repeated string addresses = 6;
+   */
+  addresses: string[];
+
+  /**
+   * WorkloadRecord.instance of the record that the body was rendered for.
+   *
+   * @generated from field: string instance = 7;
+   */
+  instance: string;
+};
+
+/**
+ * Describes the message ringwall.v1.GuestHead.
+ * Use `create(GuestHeadSchema)` to create a new message.
+ */
+export const GuestHeadSchema: GenMessage<GuestHead> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_session, 23);
+
+/**
+ * Acknowledges a GuestPush. Each guest of the push that is not among `exceptions` was applied.
+ *
+ * @generated from message ringwall.v1.GuestAck
+ */
+export type GuestAck = Message<"ringwall.v1.GuestAck"> & {
+  /**
+   * Sequence of the push in the session; 0 if only `unbound` or `problem` has changed.
+   *
+   * @generated from field: uint64 seq = 1;
+   */
+  seq: bigint;
+
+  /**
+   * Guests of the push that were not applied.
+   *
+   * @generated from field: repeated ringwall.v1.GuestException exceptions = 2;
+   */
+  exceptions: GuestException[];
+
+  /**
+   * All guests that have a policy on the host but no address that it applies to.
+   *
+   * @generated from field: repeated string unbound = 3;
+   */
+  unbound: string[];
+
+  /**
+   * Why the host cannot filter its guests' packets, at most 1 KiB; empty if it can.
+   *
+   * @generated from field: string problem = 4;
+   */
+  problem: string;
+};
+
+/**
+ * Describes the message ringwall.v1.GuestAck.
+ * Use `create(GuestAckSchema)` to create a new message.
+ */
+export const GuestAckSchema: GenMessage<GuestAck> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_session, 24);
+
+/**
+ * A guest whose pushed policy was not applied.
+ *
+ * @generated from message ringwall.v1.GuestException
+ */
+export type GuestException = Message<"ringwall.v1.GuestException"> & {
+  /**
+   * The guest's workload id.
+   *
+   * @generated from field: string workload = 1;
+   */
+  workload: string;
+
+  /**
+   * What was pushed, and why it was not applied.
+   *
+   * @generated from field: ringwall.v1.PolicyAck ack = 2;
+   */
+  ack?: PolicyAck | undefined;
+};
+
+/**
+ * Describes the message ringwall.v1.GuestException.
+ * Use `create(GuestExceptionSchema)` to create a new message.
+ */
+export const GuestExceptionSchema: GenMessage<GuestException> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_session, 25);
+
+/**
  * The result of applying a policy on the agent.
  *
  * @generated from enum ringwall.v1.AckStatus
@@ -1089,4 +1440,43 @@ export type DirectiveKind = (typeof DirectiveKind)[keyof typeof DirectiveKind] |
  */
 export const DirectiveKindSchema: GenEnum<DirectiveKind> = /*@__PURE__*/
   enumDesc(file_ringwall_v1_session, 1);
+
+/**
+ * The type of a content-addressed set.
+ *
+ * @generated from enum ringwall.v1.SetKind
+ */
+export const SetKind = {
+  /**
+   * @generated from enum value: SET_KIND_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * A PeerSet.
+   *
+   * @generated from enum value: SET_KIND_PEERS = 1;
+   */
+  PEERS: 1,
+
+  /**
+   * An EndpointSet.
+   *
+   * @generated from enum value: SET_KIND_ENDPOINTS = 2;
+   */
+  ENDPOINTS: 2,
+} as const;
+
+/**
+ * The type of a content-addressed set.
+ *
+ * @generated from enum ringwall.v1.SetKind
+ */
+export type SetKind = (typeof SetKind)[keyof typeof SetKind] | UnknownEnum;
+
+/**
+ * Describes the enum ringwall.v1.SetKind.
+ */
+export const SetKindSchema: GenEnum<SetKind> = /*@__PURE__*/
+  enumDesc(file_ringwall_v1_session, 2);
 

@@ -1,0 +1,43 @@
+import type { BodyDigest } from "@ringwall/wire";
+import type { DriftReport } from "../backend/backend.ts";
+import type { GuestBody } from "./guest.ts";
+
+/** What applies to one address of a guest. */
+export interface GuestBinding {
+  readonly workload: string;
+  /** Until its policy arrives, a guest is closed in both directions, or open if it is exempt. */
+  readonly rules: GuestBody | "open" | "closed";
+}
+
+/** Everything that decides the rules for a host's guests. */
+export interface GuestTable {
+  /** By canonical address, without a prefix length. */
+  readonly bindings: ReadonlyMap<string, GuestBinding>;
+  /** Bodies to keep loaded, so that binding an address to one is a small change. */
+  readonly bodies: readonly GuestBody[];
+  /** The prefixes from which guests get their addresses. */
+  readonly networks: readonly string[];
+  /** If true, an address in `networks` without a binding is closed in both directions. */
+  readonly closesUnbound: boolean;
+}
+
+/**
+ * Enforces the policies of a host's guests. Calls must not overlap. A host failure rejects with
+ * AgentError `backend-unavailable`.
+ */
+export interface GuestBackend {
+  /**
+   * Brings the kernel to `table`, incrementally if this backend installed the current rules.
+   * Returns the bodies that the host refused, with its error output. If there are any, the previous
+   * rules stay.
+   */
+  install(table: GuestTable): Promise<ReadonlyMap<BodyDigest, string>>;
+  /** Says why packets of the bound guests skip the rules. Empty if none do. */
+  findBypass(): Promise<string>;
+  /** Compares the live rules with the installed table and repairs any difference. */
+  repairDrift(): Promise<DriftReport>;
+  /** Calls `changed` when another process modifies the rules. Returns a function that stops this. */
+  watch?(changed: () => void): () => void;
+  /** Removes everything that this backend installed. */
+  remove(): Promise<void>;
+}

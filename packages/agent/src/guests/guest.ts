@@ -1,0 +1,51 @@
+import type { Canonical } from "@ringwall/rendered";
+import type { BodyDigest, BodyManifest, WorkloadPolicy } from "@ringwall/wire";
+
+/** A policy body of one or more guests. Guests with the same digest share one object. */
+export interface GuestBody {
+  readonly digest: BodyDigest;
+  /** Names each rule's peer set by digest, so that equal sets are found without comparing them. */
+  readonly manifest: BodyManifest;
+  /** The assembled body. Its version has no meaning. */
+  readonly policy: Canonical<WorkloadPolicy>;
+}
+
+/** A workload that this host's agent enforces: a pod, a container or a virtual machine. */
+export interface Guest {
+  readonly workload: string;
+  readonly body: GuestBody;
+  /** Tells apart guests that reuse an id: a pod's UID. Empty for other guests. */
+  readonly instance: string;
+  /** The registered addresses. Never restored from disk, because addresses are reused. */
+  readonly addresses: readonly string[];
+}
+
+/** All guests that a host has a policy for. */
+export interface GuestList {
+  readonly guests: ReadonlyMap<string, Guest>;
+  /** The prefixes from which the guests get their addresses, according to the registry. */
+  readonly networks: readonly string[];
+}
+
+/** How far the guests' policies are in force. */
+export interface GuestStatus {
+  /** Guests that have a policy but no address that it applies to, sorted. */
+  readonly unbound: readonly string[];
+  /** Why the host cannot filter its guests' packets. Empty if it can. */
+  readonly problem: string;
+}
+
+/** Binds guests to their addresses, and keeps the kernel's rules for them current. */
+export interface GuestEnforcer {
+  /**
+   * Replaces the guests, and resolves once the kernel has their rules. Returns the bodies that the
+   * host refused, with its error output. If there are any, nothing has changed. A host failure
+   * rejects with AgentError `backend-unavailable`.
+   */
+  apply(list: GuestList): Promise<ReadonlyMap<BodyDigest, string>>;
+  /** True while the guest is running here. Its policy is then kept, even if it is deregistered. */
+  isRunning(workload: string): boolean;
+  status(): GuestStatus;
+  /** Calls `changed` after a binding or the status changes. Returns a function that stops this. */
+  watch(changed: () => void): () => void;
+}

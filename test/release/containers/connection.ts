@@ -2,15 +2,24 @@ import type { ContainerPlane } from "./plane.ts";
 
 const ATTEMPT_MS = 1500;
 
-/** Listens on ports inside a service's container until the container ends. */
+/**
+ * Listens on ports inside a service's container until the container ends. Resolves once every port
+ * accepts connections.
+ */
 export async function listenIn(
   plane: ContainerPlane,
   service: string,
   ports: readonly number[],
 ): Promise<void> {
-  const script = `for (const port of ${JSON.stringify(ports)})
-    require("node:net").createServer((socket) => socket.end()).listen(port);`;
-  await plane.exec(service, ["sh", "-c", 'node -e "$0" >/dev/null 2>&1 &', script]);
+  const script = `const listen = (port) => new Promise((resolve) =>
+      require("node:net").createServer((socket) => socket.end()).listen(port, resolve));
+    Promise.all(${JSON.stringify(ports)}.map(listen)).then(() => console.log("listening"));`;
+  // The server stays in the background; the command ends with its first line of output.
+  const command = '{ node -e "$0" 2>&1 & } | head -n 1';
+  const { stdout } = await plane.exec(service, ["sh", "-c", command, script]);
+  if (stdout.trim() !== "listening") {
+    throw new Error(`could not listen in ${service}: ${stdout.trim()}`);
+  }
 }
 
 /** The outcome of a connection attempt. "silent" means that it timed out. */

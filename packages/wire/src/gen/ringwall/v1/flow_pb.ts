@@ -18,7 +18,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/flow.proto.
  */
 export const file_ringwall_v1_flow: GenFile = /*@__PURE__*/
-  fileDesc("ChZyaW5nd2FsbC92MS9mbG93LnByb3RvEgtyaW5nd2FsbC52MSJ3CgdGbG93R2FwEiYKBGtpbmQYASABKA4yGC5yaW5nd2FsbC52MS5GbG93R2FwS2luZBITCgtmcm9tX3VuaXhfcxgCIAEoBBIRCgl0b191bml4X3MYAyABKAQSDAoEbG9zdBgEIAEoBBIOCgZkZXRhaWwYBSABKAkikAIKBEZsb3cSDgoGc291cmNlGAEgASgMEhUKDXByZWZpeF9sZW5ndGgYAiABKA0SEAoIcHJvdG9jb2wYAyABKA0SDAoEcG9ydBgEIAEoDRITCgtjb25uZWN0aW9ucxgFIAEoBBIMCgRvcGVuGAYgASgNEhQKDGZpcnN0X3VuaXhfcxgHIAEoBBITCgtsYXN0X3VuaXhfcxgIIAEoBBInCgZhbnN3ZXIYCSABKA4yFy5yaW5nd2FsbC52MS5GbG93QW5zd2VyEikKB3ZlcmRpY3QYCiABKA4yGC5yaW5nd2FsbC52MS5GbG93VmVyZGljdBIMCgRydWxlGAsgASgNEhEKCWRlbmllZF9ieRgMIAEoDSKVAwoIRmxvd1BhZ2USCwoDZGF5GAEgASgNEgoKAmlkGAIgASgGEgwKBHBhcnQYAyABKA0SDQoFcGFydHMYBCABKA0SEwoLZnJvbV91bml4X3MYBSABKAQSFAoMdW50aWxfdW5peF9zGAYgASgEEiAKBWZsb3dzGAcgAygLMhEucmluZ3dhbGwudjEuRmxvdxIiCgRnYXBzGAggAygLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIQCghydWxlX2lkcxgJIAMoCRINCgVlcG9jaBgKIAEoBBIPCgd2ZXJzaW9uGAsgASgEEg4KBmRpZ2VzdBgMIAEoDBIqCgRtb2RlGA0gASgOMhwucmluZ3dhbGwudjEuRW5mb3JjZW1lbnRNb2RlEikKDm91dGJvdW5kX2Zsb3dzGA4gAygLMhEucmluZ3dhbGwudjEuRmxvdxIrCg1vdXRib3VuZF9nYXBzGA8gAygLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIcChRvdXRib3VuZF9mcm9tX3VuaXhfcxgQIAEoBCLQAQoLRmxvd0pvdXJuYWwSEAoId29ya2xvYWQYASABKAkSDQoFdGFibGUYAiABKAkSDAoEYm9vdBgDIAEoCRITCgtyZWFkX3VuaXhfcxgEIAEoBBIMCgRsb3N0GAUgASgEEhQKDGxvc3RfYW5zd2VycxgGIAEoBBIiCgdjb3VudGVkGAcgAygLMhEucmluZ3dhbGwudjEuRmxvdxIkCgVwYWdlcxgIIAMoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlEg8KB2xhc3RfaWQYCSABKAYiJgoLRmxvd3NTdG9yZWQSCwoDZGF5GAEgASgNEgoKAmlkGAIgASgGIoUCCgpGbG93UmVjb3JkEhAKCHdvcmtsb2FkGAEgASgJEjMKBmxhYmVscxgCIAMoCzIjLnJpbmd3YWxsLnYxLkZsb3dSZWNvcmQuTGFiZWxzRW50cnkSIwoEcGFnZRgDIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlEicKB3BhcnRpZXMYBCADKAsyFi5yaW5nd2FsbC52MS5GbG93UGFydHkSFAoMZmxvd19wYXJ0aWVzGAUgAygNEh0KFW91dGJvdW5kX2Zsb3dfcGFydGllcxgGIAMoDRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIr8BCglGbG93UGFydHkSEAoId29ya2xvYWQYASABKAkSMgoGbGFiZWxzGAIgAygLMiIucmluZ3dhbGwudjEuRmxvd1BhcnR5LkxhYmVsc0VudHJ5EhUKDWFkZHJlc3NfZ3JvdXAYAyABKAkSJgoGb3RoZXJzGAQgAygLMhYucmluZ3dhbGwudjEuRmxvd1BhcnR5Gi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiSgoRU3RvcmVGbG93c1JlcXVlc3QSEAoId29ya2xvYWQYASABKAkSIwoEcGFnZRgCIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlIkoKElN0b3JlRmxvd3NSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEg4KBnN0b3JlZBgCIAEoCCKRAQoQTGlzdEZsb3dzUmVxdWVzdBIrCgZmaWx0ZXIYASABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlchIVCg1zaW5jZV91bml4X21zGAIgASgEEhgKEG9ubHlfbm90X2FsbG93ZWQYAyABKAgSDQoFYWZ0ZXIYBCABKAkSEAoIb3V0Ym91bmQYBSABKAgisgEKEUxpc3RGbG93c1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISKAoHcmVjb3JkcxgCIAMoCzIXLnJpbmd3YWxsLnYxLkZsb3dSZWNvcmQSLQoHbWlzc2luZxgDIAMoCzIcLnJpbmd3YWxsLnYxLk1pc3NpbmdFdmlkZW5jZRIMCgRuZXh0GAQgASgJEhAKCG91dGJvdW5kGAUgASgIImgKD01pc3NpbmdFdmlkZW5jZRIQCgh3b3JrbG9hZBgBIAEoCRIhCgNnYXAYAiABKAsyFC5yaW5nd2FsbC52MS5GbG93R2FwEg4KBnJlYXNvbhgDIAEoCRIQCghvdXRib3VuZBgEIAEoCCK/AQoRR3JvdXBGbG93c1JlcXVlc3QSKwoGZmlsdGVyGAEgASgLMhsucmluZ3dhbGwudjEuV29ya2xvYWRGaWx0ZXISFQoNc2luY2VfdW5peF9tcxgCIAEoBBIMCgRrZXlzGAMgAygJEhgKEG9ubHlfbm90X2FsbG93ZWQYBCABKAgSLAoHY2FsbGVycxgFIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyEhAKCG91dGJvdW5kGAYgASgIIpMBChJHcm91cEZsb3dzUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchImCgZncm91cHMYAiADKAsyFi5yaW5nd2FsbC52MS5GbG93R3JvdXASDAoEbW9yZRgDIAEoCBIPCgdtaXNzaW5nGAQgASgNEhAKCG91dGJvdW5kGAUgASgIIooBCglGbG93R3JvdXASDgoGY2FsbGVyGAEgAygJEg4KBmNhbGxlZRgCIAMoCRIQCghwcm90b2NvbBgDIAEoDRIMCgRwb3J0GAQgASgNEhMKC2Nvbm5lY3Rpb25zGAUgASgEEhMKC2xhc3RfdW5peF9zGAYgASgEEhMKC25vdF9hbGxvd2VkGAcgASgEIlEKEUNoZWNrRmxvd3NSZXF1ZXN0EikKBWRyYWZ0GAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0UmVxdWVzdBIRCgl3aXRoaW5fbXMYAiABKAQi3gIKEkNoZWNrRmxvd3NSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEi4KB3ZlcmRpY3QYAiABKA4yHS5yaW5nd2FsbC52MS5GbG93Q2hlY2tWZXJkaWN0EicKBmJyb2tlbhgDIAMoCzIXLnJpbmd3YWxsLnYxLkJyb2tlbkZsb3cSKwoKdW5hbnN3ZXJlZBgEIAMoCzIXLnJpbmd3YWxsLnYxLkJyb2tlbkZsb3cSLQoHbWlzc2luZxgFIAMoCzIcLnJpbmd3YWxsLnYxLk1pc3NpbmdFdmlkZW5jZRIUCgxicm9rZW5fY291bnQYBiABKA0SFQoNbWlzc2luZ19jb3VudBgHIAEoDRIUCgx1bnRpbF91bml4X3MYCCABKAQSKgoJZXBoZW1lcmFsGAkgAygLMhcucmluZ3dhbGwudjEuQnJva2VuRmxvdyJ5CgpCcm9rZW5GbG93EhAKCHdvcmtsb2FkGAEgASgJEiYKBmNhbGxlchgCIAEoCzIWLnJpbmd3YWxsLnYxLkZsb3dQYXJ0eRIfCgRmbG93GAMgASgLMhEucmluZ3dhbGwudjEuRmxvdxIQCghvdXRib3VuZBgEIAEoCCL7AQoIRmxvd0ZpbGUSFAoMdGltZV91bml4X21zGAEgASgEEhUKDXNpbmNlX3VuaXhfbXMYAiABKAQSKAoHcmVjb3JkcxgDIAMoCzIXLnJpbmd3YWxsLnYxLkZsb3dSZWNvcmQSLQoHbWlzc2luZxgEIAMoCzIcLnJpbmd3YWxsLnYxLk1pc3NpbmdFdmlkZW5jZRIxChBvdXRib3VuZF9yZWNvcmRzGAUgAygLMhcucmluZ3dhbGwudjEuRmxvd1JlY29yZBI2ChBvdXRib3VuZF9taXNzaW5nGAYgAygLMhwucmluZ3dhbGwudjEuTWlzc2luZ0V2aWRlbmNlKnoKCkZsb3dBbnN3ZXISGwoXRkxPV19BTlNXRVJfVU5TUEVDSUZJRUQQABIYChRGTE9XX0FOU1dFUl9BTlNXRVJFRBABEhoKFkZMT1dfQU5TV0VSX1VOQU5TV0VSRUQQAhIZChVGTE9XX0FOU1dFUl9FUEhFTUVSQUwQAyqFAQoLRmxvd1ZlcmRpY3QSHAoYRkxPV19WRVJESUNUX1VOU1BFQ0lGSUVEEAASGAoURkxPV19WRVJESUNUX0FMTE9XRUQQARIcChhGTE9XX1ZFUkRJQ1RfTk9UX0FMTE9XRUQQAhIgChxGTE9XX1ZFUkRJQ1RfQUxXQVlTX0FDQ0VQVEVEEAMq6wMKC0Zsb3dHYXBLaW5kEh0KGUZMT1dfR0FQX0tJTkRfVU5TUEVDSUZJRUQQABIaChZGTE9XX0dBUF9LSU5EX1NFVF9GVUxMEAESHgoaRkxPV19HQVBfS0lORF9BR0VOVF9TSUxFTlQQAhIfChtGTE9XX0dBUF9LSU5EX1RBQkxFX1JFTU9WRUQQAxIgChxGTE9XX0dBUF9LSU5EX0hPU1RfUkVTVEFSVEVEEAQSHgoaRkxPV19HQVBfS0lORF9OT19DT05OVFJBQ0sQBRIbChdGTE9XX0dBUF9LSU5EX05PX0tFUk5FTBAGEiAKHEZMT1dfR0FQX0tJTkRfQ0xPQ0tfU0VUX0JBQ0sQBxIZChVGTE9XX0dBUF9LSU5EX05PX1BBR0UQCBIcChhGTE9XX0dBUF9LSU5EX09OX0lUU19XQVkQCRIZChVGTE9XX0dBUF9LSU5EX09GRkxJTkUQChIgChxGTE9XX0dBUF9LSU5EX1NPVVJDRV9JTl9QQVJUEAsSJwojRkxPV19HQVBfS0lORF9PVVRCT1VORF9OT1RfUkVDT1JERUQQDBIgChxGTE9XX0dBUF9LSU5EX1RBUkdFVF9JTl9QQVJUEA0SHgoaRkxPV19HQVBfS0lORF9WUlJQX1NUQU5EQlkQDiqSAQoQRmxvd0NoZWNrVmVyZGljdBIiCh5GTE9XX0NIRUNLX1ZFUkRJQ1RfVU5TUEVDSUZJRUQQABIbChdGTE9XX0NIRUNLX1ZFUkRJQ1RfU0FGRRABEh0KGUZMT1dfQ0hFQ0tfVkVSRElDVF9VTlNBRkUQAhIeChpGTE9XX0NIRUNLX1ZFUkRJQ1RfVU5LTk9XThADYgZwcm90bzM", [file_ringwall_v1_config, file_ringwall_v1_policy, file_ringwall_v1_registry]);
+  fileDesc("ChZyaW5nd2FsbC92MS9mbG93LnByb3RvEgtyaW5nd2FsbC52MSJ3CgdGbG93R2FwEiYKBGtpbmQYASABKA4yGC5yaW5nd2FsbC52MS5GbG93R2FwS2luZBITCgtmcm9tX3VuaXhfcxgCIAEoBBIRCgl0b191bml4X3MYAyABKAQSDAoEbG9zdBgEIAEoBBIOCgZkZXRhaWwYBSABKAkikAIKBEZsb3cSDgoGc291cmNlGAEgASgMEhUKDXByZWZpeF9sZW5ndGgYAiABKA0SEAoIcHJvdG9jb2wYAyABKA0SDAoEcG9ydBgEIAEoDRITCgtjb25uZWN0aW9ucxgFIAEoBBIMCgRvcGVuGAYgASgNEhQKDGZpcnN0X3VuaXhfcxgHIAEoBBITCgtsYXN0X3VuaXhfcxgIIAEoBBInCgZhbnN3ZXIYCSABKA4yFy5yaW5nd2FsbC52MS5GbG93QW5zd2VyEikKB3ZlcmRpY3QYCiABKA4yGC5yaW5nd2FsbC52MS5GbG93VmVyZGljdBIMCgRydWxlGAsgASgNEhEKCWRlbmllZF9ieRgMIAEoDSK5AwoIRmxvd1BhZ2USCwoDZGF5GAEgASgNEgoKAmlkGAIgASgGEgwKBHBhcnQYAyABKA0SDQoFcGFydHMYBCABKA0SEwoLZnJvbV91bml4X3MYBSABKAQSFAoMdW50aWxfdW5peF9zGAYgASgEEiAKBWZsb3dzGAcgAygLMhEucmluZ3dhbGwudjEuRmxvdxIiCgRnYXBzGAggAygLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIQCghydWxlX2lkcxgJIAMoCRINCgVlcG9jaBgKIAEoBBIPCgd2ZXJzaW9uGAsgASgEEg4KBmRpZ2VzdBgMIAEoDBIqCgRtb2RlGA0gASgOMhwucmluZ3dhbGwudjEuRW5mb3JjZW1lbnRNb2RlEikKDm91dGJvdW5kX2Zsb3dzGA4gAygLMhEucmluZ3dhbGwudjEuRmxvdxIrCg1vdXRib3VuZF9nYXBzGA8gAygLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIcChRvdXRib3VuZF9mcm9tX3VuaXhfcxgQIAEoBBIiCgNydW4YESABKAsyFS5yaW5nd2FsbC52MS5HdWVzdFJ1biJICghHdWVzdFJ1bhIUCgxzaW5jZV91bml4X3MYASABKAQSEgoKZnJvbV9zdGFydBgCIAEoCBISCgplbmRfdW5peF9zGAMgASgEItABCgtGbG93Sm91cm5hbBIQCgh3b3JrbG9hZBgBIAEoCRINCgV0YWJsZRgCIAEoCRIMCgRib290GAMgASgJEhMKC3JlYWRfdW5peF9zGAQgASgEEgwKBGxvc3QYBSABKAQSFAoMbG9zdF9hbnN3ZXJzGAYgASgEEiIKB2NvdW50ZWQYByADKAsyES5yaW5nd2FsbC52MS5GbG93EiQKBXBhZ2VzGAggAygLMhUucmluZ3dhbGwudjEuRmxvd1BhZ2USDwoHbGFzdF9pZBgJIAEoBiKbAQoQR3Vlc3RGbG93Sm91cm5hbBIpCgdyZWFkaW5nGAEgASgLMhgucmluZ3dhbGwudjEuRmxvd0pvdXJuYWwSMAoIY291bnRlcnMYAiADKAsyHi5yaW5nd2FsbC52MS5HdWVzdEZsb3dDb3VudGVycxIqCgRydW5zGAMgAygLMhwucmluZ3dhbGwudjEuR3Vlc3RSdW5Kb3VybmFsIloKEUd1ZXN0Rmxvd0NvdW50ZXJzEg8KB2FkZHJlc3MYASABKAkSEAoIb3V0Ym91bmQYAiABKAgSIgoHY291bnRlZBgDIAMoCzIRLnJpbmd3YWxsLnYxLkZsb3ci1AEKD0d1ZXN0UnVuSm91cm5hbBIQCgh3b3JrbG9hZBgBIAEoCRIQCghpbnN0YW5jZRgCIAEoCRIRCglhZGRyZXNzZXMYAyADKAkSIgoDcnVuGAQgASgLMhUucmluZ3dhbGwudjEuR3Vlc3RSdW4SDwoHaGFkX2dhcBgFIAEoCBIpCgdpbmJvdW5kGAYgASgLMhgucmluZ3dhbGwudjEuRmxvd0pvdXJuYWwSKgoIb3V0Ym91bmQYByABKAsyGC5yaW5nd2FsbC52MS5GbG93Sm91cm5hbCJGChNHdWVzdEZsb3dXYXRlcm1hcmtzEi8KBmd1ZXN0cxgBIAMoCzIfLnJpbmd3YWxsLnYxLkd1ZXN0Rmxvd1dhdGVybWFyayJUChJHdWVzdEZsb3dXYXRlcm1hcmsSEAoId29ya2xvYWQYASABKAkSEAoIZmxvd3NfaWQYAiABKAQSGgoSZmxvd3NfdW50aWxfdW5peF9zGAMgASgEIjUKC0Zsb3dzU3RvcmVkEgsKA2RheRgBIAEoDRIKCgJpZBgCIAEoBhINCgVndWVzdBgDIAEoCSKTAgoKRmxvd1JlY29yZBIQCgh3b3JrbG9hZBgBIAEoCRIzCgZsYWJlbHMYAiADKAsyIy5yaW5nd2FsbC52MS5GbG93UmVjb3JkLkxhYmVsc0VudHJ5EiMKBHBhZ2UYAyABKAsyFS5yaW5nd2FsbC52MS5GbG93UGFnZRInCgdwYXJ0aWVzGAQgAygLMhYucmluZ3dhbGwudjEuRmxvd1BhcnR5EhQKDGZsb3dfcGFydGllcxgFIAMoDRIdChVvdXRib3VuZF9mbG93X3BhcnRpZXMYBiADKA0SDAoEaG9zdBgHIAEoCRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIr8BCglGbG93UGFydHkSEAoId29ya2xvYWQYASABKAkSMgoGbGFiZWxzGAIgAygLMiIucmluZ3dhbGwudjEuRmxvd1BhcnR5LkxhYmVsc0VudHJ5EhUKDWFkZHJlc3NfZ3JvdXAYAyABKAkSJgoGb3RoZXJzGAQgAygLMhYucmluZ3dhbGwudjEuRmxvd1BhcnR5Gi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEigwEKEVN0b3JlRmxvd3NSZXF1ZXN0EhAKCHdvcmtsb2FkGAEgASgJEiMKBHBhZ2UYAiABKAsyFS5yaW5nd2FsbC52MS5GbG93UGFnZRIMCgRob3N0GAMgASgJEikKCmd1ZXN0X3BhZ2UYBCABKAsyFS5yaW5nd2FsbC52MS5GbG93UGFnZSJKChJTdG9yZUZsb3dzUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIOCgZzdG9yZWQYAiABKAgikQEKEExpc3RGbG93c1JlcXVlc3QSKwoGZmlsdGVyGAEgASgLMhsucmluZ3dhbGwudjEuV29ya2xvYWRGaWx0ZXISFQoNc2luY2VfdW5peF9tcxgCIAEoBBIYChBvbmx5X25vdF9hbGxvd2VkGAMgASgIEg0KBWFmdGVyGAQgASgJEhAKCG91dGJvdW5kGAUgASgIIrIBChFMaXN0Rmxvd3NSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEigKB3JlY29yZHMYAiADKAsyFy5yaW5nd2FsbC52MS5GbG93UmVjb3JkEi0KB21pc3NpbmcYAyADKAsyHC5yaW5nd2FsbC52MS5NaXNzaW5nRXZpZGVuY2USDAoEbmV4dBgEIAEoCRIQCghvdXRib3VuZBgFIAEoCCJoCg9NaXNzaW5nRXZpZGVuY2USEAoId29ya2xvYWQYASABKAkSIQoDZ2FwGAIgASgLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIOCgZyZWFzb24YAyABKAkSEAoIb3V0Ym91bmQYBCABKAgivwEKEUdyb3VwRmxvd3NSZXF1ZXN0EisKBmZpbHRlchgBIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyEhUKDXNpbmNlX3VuaXhfbXMYAiABKAQSDAoEa2V5cxgDIAMoCRIYChBvbmx5X25vdF9hbGxvd2VkGAQgASgIEiwKB2NhbGxlcnMYBSABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlchIQCghvdXRib3VuZBgGIAEoCCKTAQoSR3JvdXBGbG93c1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISJgoGZ3JvdXBzGAIgAygLMhYucmluZ3dhbGwudjEuRmxvd0dyb3VwEgwKBG1vcmUYAyABKAgSDwoHbWlzc2luZxgEIAEoDRIQCghvdXRib3VuZBgFIAEoCCKKAQoJRmxvd0dyb3VwEg4KBmNhbGxlchgBIAMoCRIOCgZjYWxsZWUYAiADKAkSEAoIcHJvdG9jb2wYAyABKA0SDAoEcG9ydBgEIAEoDRITCgtjb25uZWN0aW9ucxgFIAEoBBITCgtsYXN0X3VuaXhfcxgGIAEoBBITCgtub3RfYWxsb3dlZBgHIAEoBCJRChFDaGVja0Zsb3dzUmVxdWVzdBIpCgVkcmFmdBgBIAEoCzIaLnJpbmd3YWxsLnYxLkNvbW1pdFJlcXVlc3QSEQoJd2l0aGluX21zGAIgASgEIt4CChJDaGVja0Zsb3dzUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIuCgd2ZXJkaWN0GAIgASgOMh0ucmluZ3dhbGwudjEuRmxvd0NoZWNrVmVyZGljdBInCgZicm9rZW4YAyADKAsyFy5yaW5nd2FsbC52MS5Ccm9rZW5GbG93EisKCnVuYW5zd2VyZWQYBCADKAsyFy5yaW5nd2FsbC52MS5Ccm9rZW5GbG93Ei0KB21pc3NpbmcYBSADKAsyHC5yaW5nd2FsbC52MS5NaXNzaW5nRXZpZGVuY2USFAoMYnJva2VuX2NvdW50GAYgASgNEhUKDW1pc3NpbmdfY291bnQYByABKA0SFAoMdW50aWxfdW5peF9zGAggASgEEioKCWVwaGVtZXJhbBgJIAMoCzIXLnJpbmd3YWxsLnYxLkJyb2tlbkZsb3cieQoKQnJva2VuRmxvdxIQCgh3b3JrbG9hZBgBIAEoCRImCgZjYWxsZXIYAiABKAsyFi5yaW5nd2FsbC52MS5GbG93UGFydHkSHwoEZmxvdxgDIAEoCzIRLnJpbmd3YWxsLnYxLkZsb3cSEAoIb3V0Ym91bmQYBCABKAgi+wEKCEZsb3dGaWxlEhQKDHRpbWVfdW5peF9tcxgBIAEoBBIVCg1zaW5jZV91bml4X21zGAIgASgEEigKB3JlY29yZHMYAyADKAsyFy5yaW5nd2FsbC52MS5GbG93UmVjb3JkEi0KB21pc3NpbmcYBCADKAsyHC5yaW5nd2FsbC52MS5NaXNzaW5nRXZpZGVuY2USMQoQb3V0Ym91bmRfcmVjb3JkcxgFIAMoCzIXLnJpbmd3YWxsLnYxLkZsb3dSZWNvcmQSNgoQb3V0Ym91bmRfbWlzc2luZxgGIAMoCzIcLnJpbmd3YWxsLnYxLk1pc3NpbmdFdmlkZW5jZSp6CgpGbG93QW5zd2VyEhsKF0ZMT1dfQU5TV0VSX1VOU1BFQ0lGSUVEEAASGAoURkxPV19BTlNXRVJfQU5TV0VSRUQQARIaChZGTE9XX0FOU1dFUl9VTkFOU1dFUkVEEAISGQoVRkxPV19BTlNXRVJfRVBIRU1FUkFMEAMqhQEKC0Zsb3dWZXJkaWN0EhwKGEZMT1dfVkVSRElDVF9VTlNQRUNJRklFRBAAEhgKFEZMT1dfVkVSRElDVF9BTExPV0VEEAESHAoYRkxPV19WRVJESUNUX05PVF9BTExPV0VEEAISIAocRkxPV19WRVJESUNUX0FMV0FZU19BQ0NFUFRFRBADKq4ECgtGbG93R2FwS2luZBIdChlGTE9XX0dBUF9LSU5EX1VOU1BFQ0lGSUVEEAASGgoWRkxPV19HQVBfS0lORF9TRVRfRlVMTBABEh4KGkZMT1dfR0FQX0tJTkRfQUdFTlRfU0lMRU5UEAISHwobRkxPV19HQVBfS0lORF9UQUJMRV9SRU1PVkVEEAMSIAocRkxPV19HQVBfS0lORF9IT1NUX1JFU1RBUlRFRBAEEh4KGkZMT1dfR0FQX0tJTkRfTk9fQ09OTlRSQUNLEAUSGwoXRkxPV19HQVBfS0lORF9OT19LRVJORUwQBhIgChxGTE9XX0dBUF9LSU5EX0NMT0NLX1NFVF9CQUNLEAcSGQoVRkxPV19HQVBfS0lORF9OT19QQUdFEAgSHAoYRkxPV19HQVBfS0lORF9PTl9JVFNfV0FZEAkSGQoVRkxPV19HQVBfS0lORF9PRkZMSU5FEAoSIAocRkxPV19HQVBfS0lORF9TT1VSQ0VfSU5fUEFSVBALEicKI0ZMT1dfR0FQX0tJTkRfT1VUQk9VTkRfTk9UX1JFQ09SREVEEAwSIAocRkxPV19HQVBfS0lORF9UQVJHRVRfSU5fUEFSVBANEh4KGkZMT1dfR0FQX0tJTkRfVlJSUF9TVEFOREJZEA4SIAocRkxPV19HQVBfS0lORF9BRERSRVNTX1JFVVNFRBAPEh8KG0ZMT1dfR0FQX0tJTkRfR1VFU1RfVE9PX05FVxAQKpIBChBGbG93Q2hlY2tWZXJkaWN0EiIKHkZMT1dfQ0hFQ0tfVkVSRElDVF9VTlNQRUNJRklFRBAAEhsKF0ZMT1dfQ0hFQ0tfVkVSRElDVF9TQUZFEAESHQoZRkxPV19DSEVDS19WRVJESUNUX1VOU0FGRRACEh4KGkZMT1dfQ0hFQ0tfVkVSRElDVF9VTktOT1dOEANiBnByb3RvMw", [file_ringwall_v1_config, file_ringwall_v1_policy, file_ringwall_v1_registry]);
 
 /**
  * An interval in which a host's flow data is incomplete.
@@ -288,6 +288,13 @@ export type FlowPage = Message<"ringwall.v1.FlowPage"> & {
    * @generated from field: uint64 outbound_from_unix_s = 16;
    */
   outboundFromUnixS: bigint;
+
+  /**
+   * Set if the workload is a guest.
+   *
+   * @generated from field: ringwall.v1.GuestRun run = 17;
+   */
+  run?: GuestRun | undefined;
 };
 
 /**
@@ -296,6 +303,42 @@ export type FlowPage = Message<"ringwall.v1.FlowPage"> & {
  */
 export const FlowPageSchema: GenMessage<FlowPage> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_flow, 2);
+
+/**
+ * A period in which one host recorded one instance of a guest at the same addresses. Each run has
+ * its own pages, so a pod that is recreated under its name does not replace its earlier flows.
+ *
+ * @generated from message ringwall.v1.GuestRun
+ */
+export type GuestRun = Message<"ringwall.v1.GuestRun"> & {
+  /**
+   * Start of the recording, in Unix seconds. It identifies the run among those of the guest.
+   *
+   * @generated from field: uint64 since_unix_s = 1;
+   */
+  sinceUnixS: bigint;
+
+  /**
+   * True if the recording began before the guest could send or receive anything.
+   *
+   * @generated from field: bool from_start = 2;
+   */
+  fromStart: boolean;
+
+  /**
+   * End of the run, in Unix seconds; 0 while it lasts.
+   *
+   * @generated from field: uint64 end_unix_s = 3;
+   */
+  endUnixS: bigint;
+};
+
+/**
+ * Describes the message ringwall.v1.GuestRun.
+ * Use `create(GuestRunSchema)` to create a new message.
+ */
+export const GuestRunSchema: GenMessage<GuestRun> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_flow, 3);
 
 /**
  * The flow state that an agent persists on disk.
@@ -372,7 +415,196 @@ export type FlowJournal = Message<"ringwall.v1.FlowJournal"> & {
  * Use `create(FlowJournalSchema)` to create a new message.
  */
 export const FlowJournalSchema: GenMessage<FlowJournal> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 3);
+  messageDesc(file_ringwall_v1_flow, 4);
+
+/**
+ * The flow state of all of a host's guests, which an agent persists on disk.
+ *
+ * @generated from message ringwall.v1.GuestFlowJournal
+ */
+export type GuestFlowJournal = Message<"ringwall.v1.GuestFlowJournal"> & {
+  /**
+   * The host's workload id and the last read of the guests' table. It has no counters or pages.
+   *
+   * @generated from field: ringwall.v1.FlowJournal reading = 1;
+   */
+  reading?: FlowJournal | undefined;
+
+  /**
+   * The table's counters at that read.
+   *
+   * @generated from field: repeated ringwall.v1.GuestFlowCounters counters = 2;
+   */
+  counters: GuestFlowCounters[];
+
+  /**
+   * Current runs, and finished ones that are not yet confirmed as stored.
+   *
+   * @generated from field: repeated ringwall.v1.GuestRunJournal runs = 3;
+   */
+  runs: GuestRunJournal[];
+};
+
+/**
+ * Describes the message ringwall.v1.GuestFlowJournal.
+ * Use `create(GuestFlowJournalSchema)` to create a new message.
+ */
+export const GuestFlowJournalSchema: GenMessage<GuestFlowJournal> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_flow, 5);
+
+/**
+ * The kernel's counters for one guest address and direction.
+ *
+ * @generated from message ringwall.v1.GuestFlowCounters
+ */
+export type GuestFlowCounters = Message<"ringwall.v1.GuestFlowCounters"> & {
+  /**
+   * The guest's address.
+   *
+   * @generated from field: string address = 1;
+   */
+  address: string;
+
+  /**
+   * True for flows from that address.
+   *
+   * @generated from field: bool outbound = 2;
+   */
+  outbound: boolean;
+
+  /**
+   * The counters. One with prefix length 0 counts the connections that were not recorded.
+   *
+   * @generated from field: repeated ringwall.v1.Flow counted = 3;
+   */
+  counted: Flow[];
+};
+
+/**
+ * Describes the message ringwall.v1.GuestFlowCounters.
+ * Use `create(GuestFlowCountersSchema)` to create a new message.
+ */
+export const GuestFlowCountersSchema: GenMessage<GuestFlowCounters> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_flow, 6);
+
+/**
+ * The pages of one run of a guest.
+ *
+ * @generated from message ringwall.v1.GuestRunJournal
+ */
+export type GuestRunJournal = Message<"ringwall.v1.GuestRunJournal"> & {
+  /**
+   * The guest's workload id.
+   *
+   * @generated from field: string workload = 1;
+   */
+  workload: string;
+
+  /**
+   * WorkloadRecord.instance.
+   *
+   * @generated from field: string instance = 2;
+   */
+  instance: string;
+
+  /**
+   * The guest's addresses during the run.
+   *
+   * @generated from field: repeated string addresses = 3;
+   */
+  addresses: string[];
+
+  /**
+   * The run's times. Its last pages may not have been written yet.
+   *
+   * @generated from field: ringwall.v1.GuestRun run = 4;
+   */
+  run?: GuestRun | undefined;
+
+  /**
+   * True if any page of the run had a gap.
+   *
+   * @generated from field: bool had_gap = 5;
+   */
+  hadGap: boolean;
+
+  /**
+   * Inbound pages.
+   *
+   * @generated from field: ringwall.v1.FlowJournal inbound = 6;
+   */
+  inbound?: FlowJournal | undefined;
+
+  /**
+   * Outbound pages.
+   *
+   * @generated from field: ringwall.v1.FlowJournal outbound = 7;
+   */
+  outbound?: FlowJournal | undefined;
+};
+
+/**
+ * Describes the message ringwall.v1.GuestRunJournal.
+ * Use `create(GuestRunJournalSchema)` to create a new message.
+ */
+export const GuestRunJournalSchema: GenMessage<GuestRunJournal> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_flow, 7);
+
+/**
+ * How far a host has reported the flows of its running guests. It replaces the previous message.
+ *
+ * @generated from message ringwall.v1.GuestFlowWatermarks
+ */
+export type GuestFlowWatermarks = Message<"ringwall.v1.GuestFlowWatermarks"> & {
+  /**
+   * One for each running guest.
+   *
+   * @generated from field: repeated ringwall.v1.GuestFlowWatermark guests = 1;
+   */
+  guests: GuestFlowWatermark[];
+};
+
+/**
+ * Describes the message ringwall.v1.GuestFlowWatermarks.
+ * Use `create(GuestFlowWatermarksSchema)` to create a new message.
+ */
+export const GuestFlowWatermarksSchema: GenMessage<GuestFlowWatermarks> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_flow, 8);
+
+/**
+ * Heartbeat.flows_id and Heartbeat.flows_until_unix_s of one guest.
+ *
+ * @generated from message ringwall.v1.GuestFlowWatermark
+ */
+export type GuestFlowWatermark = Message<"ringwall.v1.GuestFlowWatermark"> & {
+  /**
+   * The guest's workload id.
+   *
+   * @generated from field: string workload = 1;
+   */
+  workload: string;
+
+  /**
+   * FlowPage.id of the latest transmission that added a flow, gap or day.
+   *
+   * @generated from field: uint64 flows_id = 2;
+   */
+  flowsId: bigint;
+
+  /**
+   * Time up to which that transmission contains every new flow, in Unix seconds.
+   *
+   * @generated from field: uint64 flows_until_unix_s = 3;
+   */
+  flowsUntilUnixS: bigint;
+};
+
+/**
+ * Describes the message ringwall.v1.GuestFlowWatermark.
+ * Use `create(GuestFlowWatermarkSchema)` to create a new message.
+ */
+export const GuestFlowWatermarkSchema: GenMessage<GuestFlowWatermark> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_flow, 9);
 
 /**
  * Tells an agent that a page is stored, so that it need not send the page again.
@@ -393,6 +625,13 @@ export type FlowsStored = Message<"ringwall.v1.FlowsStored"> & {
    * @generated from field: fixed64 id = 2;
    */
   id: bigint;
+
+  /**
+   * Up.guest of the page; empty for the host's own.
+   *
+   * @generated from field: string guest = 3;
+   */
+  guest: string;
 };
 
 /**
@@ -400,7 +639,7 @@ export type FlowsStored = Message<"ringwall.v1.FlowsStored"> & {
  * Use `create(FlowsStoredSchema)` to create a new message.
  */
 export const FlowsStoredSchema: GenMessage<FlowsStored> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 4);
+  messageDesc(file_ringwall_v1_flow, 10);
 
 /**
  * A record of the FLOWS stream: one workload's page for one day, with its sources identified.
@@ -450,6 +689,13 @@ export type FlowRecord = Message<"ringwall.v1.FlowRecord"> & {
    * @generated from field: repeated uint32 outbound_flow_parties = 6;
    */
   outboundFlowParties: number[];
+
+  /**
+   * For a guest, the host that sent the page; otherwise empty.
+   *
+   * @generated from field: string host = 7;
+   */
+  host: string;
 };
 
 /**
@@ -457,7 +703,7 @@ export type FlowRecord = Message<"ringwall.v1.FlowRecord"> & {
  * Use `create(FlowRecordSchema)` to create a new message.
  */
 export const FlowRecordSchema: GenMessage<FlowRecord> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 5);
+  messageDesc(file_ringwall_v1_flow, 11);
 
 /**
  * The owner of a source address at the time it was first seen.
@@ -499,7 +745,7 @@ export type FlowParty = Message<"ringwall.v1.FlowParty"> & {
  * Use `create(FlowPartySchema)` to create a new message.
  */
 export const FlowPartySchema: GenMessage<FlowParty> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 6);
+  messageDesc(file_ringwall_v1_flow, 12);
 
 /**
  * Sends a page to the flow-keeper that owns the workload's partition.
@@ -520,6 +766,21 @@ export type StoreFlowsRequest = Message<"ringwall.v1.StoreFlowsRequest"> & {
    * @generated from field: ringwall.v1.FlowPage page = 2;
    */
   page?: FlowPage | undefined;
+
+  /**
+   * For a guest, the host that sent the page.
+   *
+   * @generated from field: string host = 3;
+   */
+  host: string;
+
+  /**
+   * Replaces `page` for a guest. The guest may have been deregistered, so only a flow-keeper that
+   * checks `host` must see the page.
+   *
+   * @generated from field: ringwall.v1.FlowPage guest_page = 4;
+   */
+  guestPage?: FlowPage | undefined;
 };
 
 /**
@@ -527,7 +788,7 @@ export type StoreFlowsRequest = Message<"ringwall.v1.StoreFlowsRequest"> & {
  * Use `create(StoreFlowsRequestSchema)` to create a new message.
  */
 export const StoreFlowsRequestSchema: GenMessage<StoreFlowsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 7);
+  messageDesc(file_ringwall_v1_flow, 13);
 
 /**
  * Response to StoreFlowsRequest.
@@ -555,7 +816,7 @@ export type StoreFlowsResponse = Message<"ringwall.v1.StoreFlowsResponse"> & {
  * Use `create(StoreFlowsResponseSchema)` to create a new message.
  */
 export const StoreFlowsResponseSchema: GenMessage<StoreFlowsResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 8);
+  messageDesc(file_ringwall_v1_flow, 14);
 
 /**
  * Lists observed flows.
@@ -604,7 +865,7 @@ export type ListFlowsRequest = Message<"ringwall.v1.ListFlowsRequest"> & {
  * Use `create(ListFlowsRequestSchema)` to create a new message.
  */
 export const ListFlowsRequestSchema: GenMessage<ListFlowsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 9);
+  messageDesc(file_ringwall_v1_flow, 15);
 
 /**
  * Response to ListFlowsRequest.
@@ -653,7 +914,7 @@ export type ListFlowsResponse = Message<"ringwall.v1.ListFlowsResponse"> & {
  * Use `create(ListFlowsResponseSchema)` to create a new message.
  */
 export const ListFlowsResponseSchema: GenMessage<ListFlowsResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 10);
+  messageDesc(file_ringwall_v1_flow, 16);
 
 /**
  * A gap in one workload's flow data.
@@ -695,7 +956,7 @@ export type MissingEvidence = Message<"ringwall.v1.MissingEvidence"> & {
  * Use `create(MissingEvidenceSchema)` to create a new message.
  */
 export const MissingEvidenceSchema: GenMessage<MissingEvidence> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 11);
+  messageDesc(file_ringwall_v1_flow, 17);
 
 /**
  * Aggregates flows by source and destination labels.
@@ -751,7 +1012,7 @@ export type GroupFlowsRequest = Message<"ringwall.v1.GroupFlowsRequest"> & {
  * Use `create(GroupFlowsRequestSchema)` to create a new message.
  */
 export const GroupFlowsRequestSchema: GenMessage<GroupFlowsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 12);
+  messageDesc(file_ringwall_v1_flow, 18);
 
 /**
  * Response to GroupFlowsRequest.
@@ -800,7 +1061,7 @@ export type GroupFlowsResponse = Message<"ringwall.v1.GroupFlowsResponse"> & {
  * Use `create(GroupFlowsResponseSchema)` to create a new message.
  */
 export const GroupFlowsResponseSchema: GenMessage<GroupFlowsResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 13);
+  messageDesc(file_ringwall_v1_flow, 19);
 
 /**
  * Flows between two groups to one port.
@@ -863,7 +1124,7 @@ export type FlowGroup = Message<"ringwall.v1.FlowGroup"> & {
  * Use `create(FlowGroupSchema)` to create a new message.
  */
 export const FlowGroupSchema: GenMessage<FlowGroup> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 14);
+  messageDesc(file_ringwall_v1_flow, 20);
 
 /**
  * Replays observed flows against a draft commit.
@@ -892,7 +1153,7 @@ export type CheckFlowsRequest = Message<"ringwall.v1.CheckFlowsRequest"> & {
  * Use `create(CheckFlowsRequestSchema)` to create a new message.
  */
 export const CheckFlowsRequestSchema: GenMessage<CheckFlowsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 15);
+  messageDesc(file_ringwall_v1_flow, 21);
 
 /**
  * Response to CheckFlowsRequest.
@@ -970,7 +1231,7 @@ export type CheckFlowsResponse = Message<"ringwall.v1.CheckFlowsResponse"> & {
  * Use `create(CheckFlowsResponseSchema)` to create a new message.
  */
 export const CheckFlowsResponseSchema: GenMessage<CheckFlowsResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 16);
+  messageDesc(file_ringwall_v1_flow, 22);
 
 /**
  * A flow that a draft would deny.
@@ -1012,7 +1273,7 @@ export type BrokenFlow = Message<"ringwall.v1.BrokenFlow"> & {
  * Use `create(BrokenFlowSchema)` to create a new message.
  */
 export const BrokenFlowSchema: GenMessage<BrokenFlow> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 17);
+  messageDesc(file_ringwall_v1_flow, 23);
 
 /**
  * Recorded flows in a file, for checking a plan without access to the control plane.
@@ -1068,7 +1329,7 @@ export type FlowFile = Message<"ringwall.v1.FlowFile"> & {
  * Use `create(FlowFileSchema)` to create a new message.
  */
 export const FlowFileSchema: GenMessage<FlowFile> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_flow, 18);
+  messageDesc(file_ringwall_v1_flow, 24);
 
 /**
  * Whether the destination responded to a flow.
@@ -1276,6 +1537,20 @@ export const FlowGapKind = {
    * @generated from enum value: FLOW_GAP_KIND_VRRP_STANDBY = 14;
    */
   VRRP_STANDBY: 14,
+
+  /**
+   * A guest's address changed hands, and the host cannot tell which guest a connection belonged to.
+   *
+   * @generated from enum value: FLOW_GAP_KIND_ADDRESS_REUSED = 15;
+   */
+  ADDRESS_REUSED: 15,
+
+  /**
+   * Neither a guest nor a replica of it had started yet.
+   *
+   * @generated from enum value: FLOW_GAP_KIND_GUEST_TOO_NEW = 16;
+   */
+  GUEST_TOO_NEW: 16,
 } as const;
 
 /**

@@ -67,6 +67,9 @@ importers:
       '@ringwall/lock-file':
         specifier: workspace:*
         version: link:../lock-file
+      '@ringwall/reader':
+        specifier: workspace:*
+        version: link:../reader
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../rendered
@@ -615,6 +618,9 @@ importers:
 
   services/agent:
     dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
       '@ringwall/agent':
         specifier: workspace:*
         version: link:../../packages/agent

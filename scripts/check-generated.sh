@@ -3,11 +3,17 @@
 set -eu
 fresh=$(mktemp -d)
 trap 'rm -rf "$fresh"' EXIT
-sed "s#packages/wire/src/gen#$fresh#" buf.gen.yaml > "$fresh/../buf.gen.$$.yaml"
-buf generate --template "$fresh/../buf.gen.$$.yaml"
-rm -f "$fresh/../buf.gen.$$.yaml"
-diff -r "$fresh" packages/wire/src/gen || {
-  echo "The generated code does not match proto/: run 'pnpm generate' and commit it."
-  exit 1
+
+# check TEMPLATE FOLDER
+check() {
+  sed "s#$2#$fresh/gen#" "$1" > "$fresh/buf.gen.yaml"
+  buf generate --template "$fresh/buf.gen.yaml"
+  diff -r "$fresh/gen" "$2" || {
+    echo "The code in $2 does not match its .proto files: run 'pnpm generate' and commit it."
+    exit 1
+  }
 }
+
+check buf.gen.yaml packages/wire/src/gen
+check services/agent/buf.gen.yaml services/agent/src/nri/gen
 echo "generated code is up to date"

@@ -47,7 +47,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   telemetry: ["actor"],
   bus: ["actor", "keys", "streams", "telemetry", "wire"],
   "config-tree": ["actor", "bus", "byte-order", "policy", "streams", "wire"],
-  agent: ["actor", "addresses", "lock-file", "rendered", "streams", "wire"],
+  agent: ["actor", "addresses", "lock-file", "reader", "rendered", "streams", "wire"],
   installation: ["client"],
   devenv: [
     "analysis",

@@ -16,6 +16,14 @@ export { type FleetWorkload, parseFleetFile } from "./fleet-file.ts";
 export { FlowJournal } from "./flows/flow-journal.ts";
 export { createFlowSource, parsePrefixes, removeFlowTables } from "./flows/flow-source.ts";
 export { KernelFlowTable } from "./flows/kernel-flow-table.ts";
+export {
+  type BoundGuest,
+  type BoundGuests,
+  canonicalAddress,
+  type LocalGuest,
+} from "./guests/bindings.ts";
+export { type GuestProgress, TableEnforcer, type TableEnforcerOptions } from "./guests/enforcer.ts";
+export { parseGuestsFile } from "./guests/guests-file.ts";
 export { AddressMonitor } from "./host/address-monitor.ts";
 export { type AgentDeps, AgentDriver } from "./host/agent-driver.ts";
 export { AgentHost, type AgentHostOptions, type HostedWorkload } from "./host/agent-host.ts";

@@ -1,0 +1,168 @@
+import { BlockList } from "node:net";
+import { normalizeCidr, parseIp } from "@ringwall/addresses";
+import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
+import type { GuestBody, GuestList } from "./guest.ts";
+import type { GuestBinding, GuestTable } from "./guest-backend.ts";
+
+/** A guest and the addresses that it holds. */
+export interface BoundGuest {
+  readonly workload: string;
+  /** A policy applies only if it was rendered for this instance. Empty for guests other than pods. */
+  readonly instance: string;
+  readonly addresses: readonly string[];
+  /** When the guest started, in Unix milliseconds. Present only if it had sent no packet by then. */
+  readonly startedMs?: number;
+}
+
+/** The guests that hold an address, with or without a policy. Addresses are canonical. */
+export interface BoundGuests {
+  readonly guests: readonly BoundGuest[];
+  /** The prefixes from which the guests get their addresses. */
+  readonly networks: readonly string[];
+}
+
+/** A guest that runs on this host, according to the container runtime or the guests file. */
+export interface LocalGuest extends BoundGuest {
+  /** Unique on the host: the id of a pod's sandbox, or else the workload id. */
+  readonly key: string;
+  /** If true, the guest is open until its policy arrives. */
+  readonly isExempt: boolean;
+}
+
+/** Everything from which a host's guest table follows. */
+export interface BindingInputs {
+  readonly list: GuestList & { readonly hasEnforced?: boolean };
+  /** The guests that run here. Undefined to use the addresses in the registry. */
+  readonly running: readonly LocalGuest[] | undefined;
+  /** The body that each running guest had before, by key. It stays if the list has no other. */
+  readonly previous: ReadonlyMap<string, GuestBody>;
+  /** Bodies that the host cannot load. */
+  readonly refused: ReadonlySet<BodyDigest>;
+  /** Replaces the networks of `list`, unless it is empty. */
+  readonly networks: readonly string[];
+  /** Closes guests without a policy even if no guest is enforced. */
+  readonly alwaysCloses: boolean;
+}
+
+/** A guest table, and what it means for each guest. */
+export interface Bindings {
+  readonly table: GuestTable;
+  readonly bound: BoundGuests;
+  /** The body of each running guest that has one, by key. */
+  readonly bodies: ReadonlyMap<string, GuestBody>;
+  /** Guests of the list whose policy does not apply to all of their addresses, or to none. Sorted. */
+  readonly unbound: readonly string[];
+}
+
+/** Returns an address in canonical form without a prefix length, or undefined if it is invalid. */
+export function canonicalAddress(text: string): string | undefined {
+  const [address = ""] = text.trim().split("/");
+  return parseIp(address) === undefined ? undefined : normalizeCidr(address).split("/")[0];
+}
+
+/** True if the body drops what it does not allow. */
+export function isEnforced(body: GuestBody): boolean {
+  return body.policy.mode === EnforcementMode.ENFORCED;
+}
+
+/** Returns the body that `list` has for this instance of a guest. */
+export function listedBody(list: GuestList, guest: LocalGuest): GuestBody | undefined {
+  const listed = list.guests.get(guest.workload);
+  return listed?.instance === guest.instance ? listed.body : undefined;
+}
+
+/** Decides which rules apply to each address. */
+export function bindGuests(inputs: BindingInputs): Bindings {
+  const { list, previous, refused } = inputs;
+  const running = (inputs.running ?? registeredGuests(list)).map((guest) => ({
+    ...guest,
+    addresses: [...new Set(guest.addresses.flatMap((address) => canonicalAddress(address) ?? []))],
+  }));
+  const bodies = new Map<string, GuestBody>();
+  for (const guest of running) {
+    const body = listedBody(list, guest) ?? previous.get(guest.key);
+    if (body !== undefined) bodies.set(guest.key, body);
+  }
+  const all = [...[...list.guests.values()].map(({ body }) => body), ...bodies.values()];
+  // The registry cannot name the exempt pods while the control plane is down. Closing unknown
+  // addresses without a local source would keep a control plane in the cluster from starting.
+  const hasEnforced = list.hasEnforced === true || all.some(isEnforced);
+  const closesUnbound = inputs.alwaysCloses || (inputs.running !== undefined && hasEnforced);
+
+  const bindings = new Map<string, GuestBinding>();
+  const rulesOf = ({ key, isExempt }: LocalGuest): GuestBinding["rules"] => {
+    const body = bodies.get(key);
+    if (body === undefined) return closesUnbound && !isExempt ? "closed" : "open";
+    if (!refused.has(body.digest)) return body;
+    return isEnforced(body) ? "closed" : "open";
+  };
+  for (const guest of running) {
+    const binding = { workload: guest.workload, rules: rulesOf(guest) };
+    for (const address of guest.addresses) {
+      const rival = bindings.get(address);
+      bindings.set(address, rival === undefined ? binding : resolveConflict(rival, binding));
+    }
+  }
+
+  const bound = new Set<string>();
+  for (const guest of running) {
+    const body = listedBody(list, guest);
+    const rules = guest.addresses.map((address) => bindings.get(address)?.rules);
+    const applies = rules.every((each) => typeof each === "object" && each.digest === body?.digest);
+    if (rules.length > 0 && applies) bound.add(guest.workload);
+  }
+  const loaded = new Map(all.map((body) => [body.digest, body]));
+  const networks =
+    inputs.networks.length > 0 ? inputs.networks : trustedNetworks(list, bindings.keys());
+  return {
+    bound: { guests: running.filter(({ addresses }) => addresses.length > 0), networks },
+    table: {
+      bindings,
+      bodies: [...loaded.values()].filter(({ digest }) => !refused.has(digest)),
+      networks,
+      closesUnbound,
+    },
+    bodies,
+    unbound: [...list.guests.keys()].filter((workload) => !bound.has(workload)).sort(),
+  };
+}
+
+function registeredGuests(list: GuestList): readonly LocalGuest[] {
+  return [...list.guests.values()].map(({ workload, instance, addresses }) => ({
+    key: workload,
+    workload,
+    instance,
+    addresses,
+    isExempt: false,
+  }));
+}
+
+/** Of two guests that claim one address, either may be its holder, so neither's allow rules count. */
+function resolveConflict(first: GuestBinding, second: GuestBinding): GuestBinding {
+  const both = [first.rules, second.rules];
+  const names = both.map((rules) => (typeof rules === "string" ? rules : rules.digest));
+  if (names[0] === names[1]) return first;
+  const filters = both.some(
+    (rules) => rules === "closed" || (rules !== "open" && isEnforced(rules)),
+  );
+  return { workload: first.workload, rules: filters ? "closed" : "open" };
+}
+
+/**
+ * Returns the registry's networks, or none if guests run here but all outside of them. A network
+ * plugin with its own address management, such as Calico, ignores a node's pod CIDRs, and may give
+ * their addresses to pods on other nodes. Closing those addresses here would cut such pods off.
+ */
+function trustedNetworks({ networks }: GuestList, bound: Iterable<string>): readonly string[] {
+  const addresses = [...bound];
+  const familyOf = (text: string) => (text.includes(":") ? "ipv6" : "ipv4");
+  const inside = new BlockList();
+  for (const network of networks) {
+    const [address = "", length] = normalizeCidr(network).split("/");
+    if (parseIp(address) !== undefined && Number(length) <= (address.includes(":") ? 128 : 32)) {
+      inside.addSubnet(address, Number(length), familyOf(address));
+    }
+  }
+  const isUsed = addresses.some((address) => inside.check(address, familyOf(address)));
+  return isUsed || addresses.length === 0 ? networks : [];
+}

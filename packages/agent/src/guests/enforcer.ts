@@ -1,0 +1,370 @@
+import type { Clock } from "@ringwall/actor";
+import type { BodyDigest } from "@ringwall/wire";
+import { AgentError } from "../errors.ts";
+import type { AgentLog } from "../host/agent-log.ts";
+import { Semaphore } from "../host/semaphore.ts";
+import { DRIFT_MS, RETRY_MS } from "../session/contract.ts";
+import {
+  type Bindings,
+  type BoundGuests,
+  bindGuests,
+  isEnforced,
+  type LocalGuest,
+  listedBody,
+} from "./bindings.ts";
+import type { GuestEnforcer, GuestList, GuestStatus } from "./guest.ts";
+import type { GuestBackend } from "./guest-backend.ts";
+
+export interface TableEnforcerOptions {
+  readonly backend: GuestBackend;
+  /** Where addresses come from at first: the registry, or calls of `replace`, `add` and `delete`. */
+  readonly source: "registry" | "local";
+  /** The table that an earlier process left in the kernel. Default: none. */
+  readonly found?: { readonly isEnforcing: boolean } | undefined;
+  /** The prefixes from which guests get their addresses. Default: those in the registry. */
+  readonly networks?: readonly string[];
+  /** Closes guests without a policy even if no guest is enforced. Default: false. */
+  readonly alwaysCloses?: boolean;
+  /** Without a clock, drift checks and retries run only when `check` is called. */
+  readonly clock?: Pick<Clock, "after">;
+  readonly log?: AgentLog;
+  readonly count?: (name: string, by: number, labels: Readonly<Record<string, string>>) => void;
+}
+
+/** Where the addresses come from. `guests` is undefined until the local source has listed them. */
+type Source =
+  | { readonly kind: "registry" }
+  | { readonly kind: "local"; readonly guests: ReadonlyMap<string, LocalGuest> | undefined };
+
+/** How far a running guest's rules are. */
+export interface GuestProgress {
+  readonly hasPolicy: boolean;
+  /** True if the kernel's table was built with this guest in it. */
+  readonly isInstalled: boolean;
+  /** True if the guest is enforced or closed, so that it must not run without its rules. */
+  readonly needsRules: boolean;
+}
+
+const NO_REFUSALS: ReadonlyMap<BodyDigest, string> = new Map();
+const NO_GUESTS: GuestList = { guests: new Map(), networks: [] };
+
+/**
+ * Keeps a host's guest table current. One install runs at a time, and the next one takes all changes
+ * that arrived meanwhile.
+ */
+export class TableEnforcer implements GuestEnforcer {
+  readonly #options: TableEnforcerOptions;
+  readonly #mutex = new Semaphore(1);
+  readonly #listeners = new Set<() => void>();
+  readonly #refused = new Set<BodyDigest>();
+  readonly #unwatch: (() => void) | undefined;
+  #source: Source;
+  #list: GuestList | undefined;
+  #installed: (Bindings & { readonly source: Source }) | undefined;
+  #isStale = false;
+  #isFlushQueued = false;
+  #hasHeardGateway = false;
+  /** True from the start on an enforcing table until every running guest has a policy again. */
+  #inheritsClosing: boolean;
+  /** True while the table that was found is better than one built from a lost store. */
+  #awaitsLostPolicies: boolean;
+  readonly #problems = { source: "", backend: "", bypass: "" };
+  #status: GuestStatus = { unbound: [], problem: "" };
+  #cancelTimer: (() => void) | undefined;
+  #isStopped = false;
+
+  constructor(options: TableEnforcerOptions) {
+    this.#options = options;
+    this.#source =
+      options.source === "local" ? { kind: "local", guests: undefined } : { kind: "registry" };
+    this.#inheritsClosing = options.found?.isEnforcing ?? false;
+    this.#awaitsLostPolicies = this.#inheritsClosing;
+    this.#unwatch = options.backend.watch?.(() => this.#scheduleCheck(0));
+    this.#scheduleCheck(DRIFT_MS);
+  }
+
+  apply(
+    list: GuestList & { readonly isRestored?: boolean },
+  ): Promise<ReadonlyMap<BodyDigest, string>> {
+    return this.#mutex.run(async () => {
+      if (this.#list === undefined && list.isRestored) {
+        // There is no earlier list to return to, so this one counts even if its install fails.
+        this.#list = list;
+        this.#isStale = true;
+      }
+      this.#hasHeardGateway ||= !list.isRestored;
+      if (this.#hasHeardGateway || list.guests.size > 0) this.#awaitsLostPolicies = false;
+      return this.#install(list);
+    });
+  }
+
+  isRunning(workload: string): boolean {
+    if (this.#source.kind === "registry") return false;
+    const { guests } = this.#source;
+    if (guests === undefined) return true;
+    const instance = this.#list?.guests.get(workload)?.instance;
+    return [...guests.values()].some(
+      (guest) => guest.workload === workload && guest.instance === (instance ?? guest.instance),
+    );
+  }
+
+  status(): GuestStatus {
+    return this.#status;
+  }
+
+  /** The guests that hold an address in the table. Undefined until their source has listed them. */
+  bound(): BoundGuests | undefined {
+    return this.#waitingReason() === "" ? this.#installed?.bound : undefined;
+  }
+
+  watch(changed: () => void): () => void {
+    this.#listeners.add(changed);
+    return () => this.#listeners.delete(changed);
+  }
+
+  /** The table in the kernel. Undefined until this enforcer has installed one. */
+  get table(): Bindings["table"] | undefined {
+    return this.#installed?.table;
+  }
+
+  /** Why the table may be out of date. Unlike `status`, it ignores packets that skip the table. */
+  get outdatedReason(): string {
+    return this.#problems.source || this.#problems.backend || this.#waitingReason();
+  }
+
+  /** Sets all guests that run on this host. The registry's addresses no longer count. */
+  replace(guests: readonly LocalGuest[]): void {
+    this.#setSource({ kind: "local", guests: new Map(guests.map((each) => [each.key, each])) });
+  }
+
+  /** Adds a guest that is starting. A former holder of one of its addresses has stopped. */
+  add(guest: LocalGuest): void {
+    const running = this.#running;
+    if (running === undefined || running.has(guest.key)) return;
+    this.#awaitsLostPolicies = false;
+    const others = [...running.values()].filter(
+      ({ addresses }) => !addresses.some((address) => guest.addresses.includes(address)),
+    );
+    this.replace([...others, guest]);
+  }
+
+  /** Removes a guest that has stopped. */
+  delete(key: string): void {
+    const running = this.#running;
+    if (running?.has(key)) this.replace([...running.values()].filter((each) => each.key !== key));
+  }
+
+  /** Returns to the addresses in the registry. */
+  useRegistry(): void {
+    if (this.#source.kind !== "registry") this.#setSource({ kind: "registry" });
+  }
+
+  /** Reports why the local source is out of date, or with an empty text, that it works. */
+  setSourceProblem(problem: string): void {
+    this.#problems.source = problem;
+    void this.#mutex.run(async () => this.#publish());
+  }
+
+  /** Returns how far a running guest's rules are, or undefined for an unknown key. */
+  progress(key: string): GuestProgress | undefined {
+    const guest = this.#running?.get(key);
+    if (guest === undefined) return undefined;
+    const source = this.#installed?.source;
+    const isInstalled = source?.kind === "local" && source.guests?.has(key) === true;
+    const { bodies, table } = this.#bind(this.#list ?? NO_GUESTS);
+    const body = bodies.get(key);
+    return {
+      hasPolicy: body !== undefined,
+      isInstalled,
+      needsRules: body === undefined ? table.closesUnbound && !guest.isExempt : isEnforced(body),
+    };
+  }
+
+  /** Resolves once every change so far has been installed, or has failed. */
+  settled(): Promise<void> {
+    return this.#mutex.run(() => Promise.resolve());
+  }
+
+  /** Retries a failed install, repairs external changes and looks for packets that skip the table. */
+  check(): Promise<void> {
+    const { backend, log, count } = this.#options;
+    return this.#mutex.run(async () => {
+      if (this.#isStopped) return;
+      this.#scheduleCheck(DRIFT_MS);
+      this.#awaitsLostPolicies = false;
+      await this.#flush();
+      if (this.#installed === undefined || this.#isStale) return;
+      try {
+        const { repaired, detail } = await backend.repairDrift();
+        if (repaired > 0) {
+          count?.("agent_drift_repairs_total", repaired, {});
+          log?.("warn", "guest rules repaired", { repaired, detail });
+        }
+        this.#problems.backend = "";
+        this.#problems.bypass = await backend.findBypass();
+      } catch (thrown) {
+        this.#fail(thrown);
+      }
+      this.#publish();
+    });
+  }
+
+  /** Stops the checks, and waits for a running install. The rules stay. */
+  stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#cancelTimer?.();
+    this.#unwatch?.();
+    return this.settled();
+  }
+
+  get #running(): ReadonlyMap<string, LocalGuest> | undefined {
+    return this.#source.kind === "local" ? this.#source.guests : undefined;
+  }
+
+  #setSource(source: Source): void {
+    this.#source = source;
+    this.#isStale = true;
+    if (this.#isFlushQueued) return;
+    this.#isFlushQueued = true;
+    void this.#mutex.run(() => {
+      this.#isFlushQueued = false;
+      return this.#flush();
+    });
+  }
+
+  async #flush(): Promise<void> {
+    if (!this.#isStale || this.#list === undefined || this.#isStopped) return;
+    // `#install` has reported the failure and scheduled a retry.
+    await this.#install(this.#list).catch(() => undefined);
+  }
+
+  /** Says what is missing to build a table that binds the running guests. Empty if nothing is. */
+  #waitingReason(): string {
+    if (this.#source.kind === "registry") {
+      return this.#hasHeardGateway || !this.#list?.guests.size
+        ? ""
+        : "waiting for the guests' addresses from the registry";
+    }
+    if (this.#source.guests === undefined) return "waiting for the list of running guests";
+    return this.#awaitsLostPolicies ? "waiting for the guests' policies" : "";
+  }
+
+  /** True while the table of an earlier process knows more about the running guests than this one. */
+  #keepsFoundTable(): boolean {
+    if (this.#options.found === undefined || this.#installed !== undefined) return false;
+    return this.#source.kind === "registry" ? !this.#hasHeardGateway : this.#waitingReason() !== "";
+  }
+
+  #bind(list: GuestList): Bindings {
+    const { networks = [], alwaysCloses = false } = this.#options;
+    const isLocal = this.#source.kind === "local";
+    const running = isLocal ? [...(this.#running?.values() ?? [])] : undefined;
+    const lacksPolicy = running?.some((each) => !each.isExempt && !listedBody(list, each));
+    return bindGuests({
+      list,
+      running,
+      previous: this.#installed?.source.kind === "local" ? this.#installed.bodies : new Map(),
+      refused: this.#refused,
+      networks,
+      alwaysCloses: alwaysCloses || (this.#inheritsClosing && lacksPolicy === true),
+    });
+  }
+
+  /** Installs the table for `list`, and makes `list` the current one unless the host refuses it. */
+  async #install(list: GuestList): Promise<ReadonlyMap<BodyDigest, string>> {
+    try {
+      if (this.#keepsFoundTable()) {
+        this.#list = list;
+        return NO_REFUSALS;
+      }
+      for (;;) {
+        const source = this.#source;
+        const next = this.#bind(list);
+        const refused = await this.#options.backend.install(next.table);
+        if (refused.size === 0) {
+          await this.#commit(list, { ...next, source });
+          return NO_REFUSALS;
+        }
+        if (!this.#setAside(refused)) return refused;
+      }
+    } catch (thrown) {
+      throw this.#fail(thrown);
+    } finally {
+      this.#publish();
+    }
+  }
+
+  /**
+   * Leaves refused bodies of the current list out of the table, which closes their enforced guests.
+   * Such a body was stored, or accepted while the found table was kept. Returns false if there is none.
+   */
+  #setAside(refused: ReadonlyMap<BodyDigest, string>): boolean {
+    const before = this.#refused.size;
+    for (const { workload, body } of this.#list?.guests.values() ?? []) {
+      const detail = refused.get(body.digest);
+      if (detail === undefined || this.#refused.has(body.digest)) continue;
+      this.#refused.add(body.digest);
+      this.#options.log?.("error", "the host refused a guest's policy", {
+        guest: workload,
+        detail,
+      });
+    }
+    return this.#refused.size > before;
+  }
+
+  async #commit(list: GuestList, next: Bindings & { readonly source: Source }): Promise<void> {
+    const before = this.#installed?.table.bindings;
+    const { bindings } = next.table;
+    this.#list = list;
+    this.#installed = next;
+    this.#isStale = next.source !== this.#source;
+    this.#problems.backend = "";
+    const running = next.source.kind === "local" ? next.source.guests : undefined;
+    if (running && [...running.values()].every((each) => each.isExempt || listedBody(list, each))) {
+      this.#inheritsClosing = false;
+    }
+    const used = new Set([...list.guests.values()].map(({ body }) => body.digest));
+    for (const { digest } of next.bodies.values()) used.add(digest);
+    for (const digest of this.#refused) if (!used.has(digest)) this.#refused.delete(digest);
+    // A starting pod waits for this call. The status follows once the bypass check has run.
+    this.#notify();
+    if (before?.size !== bindings.size || [...bindings.keys()].some((key) => !before.has(key))) {
+      this.#problems.bypass = await this.#options.backend.findBypass().catch((thrown: unknown) => {
+        this.#scheduleCheck(RETRY_MS);
+        return AgentError.from(thrown, "backend-unavailable").message;
+      });
+    }
+  }
+
+  #fail(thrown: unknown): AgentError {
+    const error = AgentError.from(thrown, "backend-unavailable");
+    this.#options.count?.("agent_host_faults_total", 1, { part: "kernel" });
+    this.#problems.backend = `cannot install the guests' rules: ${error.message}`;
+    this.#isStale = true;
+    this.#scheduleCheck(RETRY_MS);
+    return error;
+  }
+
+  #publish(): void {
+    const unbound = this.#installed?.unbound ?? [...(this.#list?.guests.keys() ?? [])].sort();
+    const problem = this.outdatedReason || this.#problems.bypass;
+    const before = this.#status;
+    if (problem === before.problem && unbound.join() === before.unbound.join()) return;
+    this.#status = { unbound, problem };
+    if (problem !== before.problem) {
+      if (problem === "") this.#options.log?.("info", "guest rules are up to date", {});
+      else this.#options.log?.("warn", "guest rules may not be in force", { reason: problem });
+    }
+    this.#notify();
+  }
+
+  #notify(): void {
+    for (const changed of [...this.#listeners]) changed();
+  }
+
+  #scheduleCheck(delayMs: number): void {
+    this.#cancelTimer?.();
+    if (this.#isStopped) return;
+    this.#cancelTimer = this.#options.clock?.after(delayMs, () => void this.check());
+  }
+}

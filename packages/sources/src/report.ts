@@ -7,7 +7,7 @@ import {
 
 /**
  * A source's complete description of a workload. Every source must set each field explicitly, even
- * if empty. Only `serviceAnnotations` is optional.
+ * if empty. Only `serviceAnnotations` and the fields of guests are optional.
  */
 export interface WorkloadDescription {
   readonly id: string;
@@ -26,6 +26,10 @@ export interface WorkloadDescription {
     readonly service: string;
     readonly annotations: Readonly<Record<string, string>>;
   }[];
+  /** The workload whose agent is to enforce this one. */
+  readonly host?: string;
+  /** Tells apart guests that reuse an id. */
+  readonly instance?: string;
   readonly outbounds: readonly string[];
   readonly attributes: Readonly<Record<string, string>>;
   /** True if it is shutting down or not ready: still a peer, but not a route endpoint. */
@@ -51,6 +55,8 @@ export function workloadReport(described: WorkloadDescription): ReportWorkloadRe
       service,
       annotations: sorted(annotations),
     })),
+    host: described.host ?? "",
+    instance: described.instance ?? "",
     outbounds: [...described.outbounds],
     attributes: sorted(described.attributes),
     draining: described.draining,

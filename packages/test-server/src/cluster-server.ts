@@ -27,11 +27,13 @@ export interface Kubeconfig {
   readonly users: readonly object[];
 }
 
+const KINDS: Readonly<Record<string, string>> = { pods: "Pod", services: "Service", nodes: "Node" };
+
 const POD = /^\/api\/v1\/namespaces\/([^/]+)\/pods\/([^/]+)$/;
 
 /**
- * A fake Kubernetes API server over HTTPS. It lists and watches pods and services and reviews
- * tokens, with resource versions, pagination, closed and expired watches, and injected failures.
+ * A fake Kubernetes API server over HTTPS. It lists and watches pods, services and nodes and
+ * reviews tokens, with resource versions, pagination, closed and expired watches, and injected failures.
  */
 export class ClusterServer {
   readonly #objects = new Map<string, Stored>();
@@ -44,9 +46,11 @@ export class ClusterServer {
   #oldest = 0;
   /** Number of upcoming requests to fail with status 500. */
   failures = 0;
+  /** Kinds that may not be read, as if RBAC lacked them. */
+  readonly forbidden = new Set<string>();
   /** While true, new requests get no response, as over a dead connection. */
   isUnresponsive = false;
-  /** Number of list calls, not counting continuation pages or `limit=1` resource version probes. */
+  /** Number of pod and service lists, not counting continuation pages or `limit=1` resource version probes. */
   lists = 0;
 
   /** Starts the server and returns a kubeconfig for it. */
@@ -74,13 +78,15 @@ export class ClusterServer {
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { pathname, searchParams } = new URL(request.url ?? "/", "https://localhost");
     const [, namespace = "", name = ""] = POD.exec(pathname) ?? [];
-    const kind = pathname.endsWith("/pods") ? "Pod" : "Service";
+    const kind = KINDS[pathname.slice(pathname.lastIndexOf("/") + 1)] ?? "";
     if (this.isUnresponsive) return;
     if (this.failures > 0) {
       this.failures -= 1;
       send(response, 500, { kind: "Status", code: 500, message: "on purpose" });
     } else if (pathname === "/apis/authentication.k8s.io/v1/tokenreviews") {
       send(response, 201, this.tokens.review(JSON.parse(await text(request))));
+    } else if (this.forbidden.has(kind)) {
+      send(response, 403, { kind: "Status", code: 403, reason: "Forbidden" });
     } else if (name !== "") {
       const pod = this.#pod(namespace, name);
       send(response, pod ? 200 : 404, pod ?? { kind: "Status", code: 404, reason: "NotFound" });
@@ -197,7 +203,7 @@ export class ClusterServer {
     const all = [...this.#objects.values()].filter((each) => each.kind === kind);
     const start = Number(query.get("continue") ?? 0);
     const end = start + Number(query.get("limit") ?? all.length);
-    this.lists += start === 0 && query.get("limit") !== "1" ? 1 : 0;
+    this.lists += kind !== "Node" && start === 0 && query.get("limit") !== "1" ? 1 : 0;
     const items = all.slice(start, end).map(({ kind: _, ...item }) => item);
     const metadata = {
       resourceVersion: String(this.#version),

@@ -13,6 +13,8 @@ import { ALL_PARTITIONS } from "@ringwall/streams";
 import { type Inputs, InputsSchema } from "@ringwall/wire";
 import type { RegistrarContext } from "./context.ts";
 import { Enrolment } from "./enrolment/enrolment.ts";
+import { GuestReconciler } from "./guests/guest-reconciler.ts";
+import { hostDirectory } from "./guests/host-directory.ts";
 import { LeaseKeeper } from "./leases/lease-keeper.ts";
 import { leaseOperations } from "./leases/lease-operations.ts";
 import { EXPIRE_AFTER_MS, type RegistrarEnv, STALE_AFTER_MS } from "./options.ts";
@@ -32,7 +34,7 @@ export const LEASE_SLOT = "registrar.leases";
 const SLOT_NAMES = [...ALL_PARTITIONS.map((each) => `registrar.${each}`), LEASE_SLOT];
 
 const FOLLOW_AGAIN_MS = 300;
-const GAUGE_MS = 5_000;
+const UPKEEP_MS = 5_000;
 
 /**
  * The registrar owns workloads and their endpoint rows, is the only writer of REGISTRY, tracks
@@ -53,6 +55,7 @@ export class Registrar implements Reducer {
   readonly #readiness: Readiness;
   readonly #enrolment: Enrolment;
   readonly #revocations: RevocationKeeper;
+  readonly #guests: GuestReconciler;
   #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
   #readState: "reading" | "current" = "reading";
   #slotsStarted = false;
@@ -72,9 +75,17 @@ export class Registrar implements Reducer {
         this.#writers[partition]?.submit(job),
       ),
     );
+    const hosts = hostDirectory(registry, (each) => this.#enrolment.isNodeNamespace(each));
+    this.#guests = new GuestReconciler({
+      registry,
+      hosts,
+      isServing: (partition) => this.#writes[partition]?.isOpen === true,
+      submit: (partition, job) => this.#writers[partition]?.submit(job),
+    });
     const host = {
       context,
       registry,
+      hosts,
       scopes: new Scopes(options.scopes),
       serving: (partition: number, serving: boolean) => {
         const operations = this.#writes[partition];
@@ -137,7 +148,10 @@ export class Registrar implements Reducer {
 
   #start(): void {
     this.#metrics.begin();
-    this.#context.tasks.every(GAUGE_MS, () => this.#metrics.measure(this.#watches.size));
+    this.#context.tasks.every(UPKEEP_MS, () => {
+      this.#metrics.measure(this.#watches.size);
+      this.#guests.sweep();
+    });
     this.#revocations.start(() => this.#readState === "current");
     this.#enrolment.start();
     this.#watches.start();
@@ -182,6 +196,7 @@ export class Registrar implements Reducer {
     this.#revocations.changed(change);
     this.#metrics.changed(change);
     this.#watches.changed();
+    this.#guests.changed(change);
     this.#leases.changed(change, this.#moment.monotonicMs);
   }
 

@@ -8,6 +8,8 @@ import { readLabelChanges } from "./label.ts";
 interface AdmitOptions {
   readonly namespace?: string;
   readonly key?: string;
+  readonly host?: string;
+  readonly node?: boolean;
   readonly replace?: boolean;
 }
 
@@ -26,6 +28,11 @@ export function workloadCommand(context: CommandContext): Command {
     .argument("[labels...]", "key=value labels to register the workload with")
     .option("--namespace <name>", "namespace whose services the workload may serve")
     .option("--key <key>", "public key of its agent, as shown by `ringwall get workloads`")
+    .option(
+      "--host <id>",
+      "make it a guest, such as a container or VM, that this host's agent enforces",
+    )
+    .option("--node", "make it a Kubernetes node, whose agent enforces the pods scheduled on it")
     .option("--replace", "replace all labels that the workload was registered with")
     .action((id: string, labels: string[], options: AdmitOptions, command: Command) =>
       withSession(context, command, (session) => admit(session, id, labels, options)),
@@ -57,6 +64,7 @@ async function admit(
   options: AdmitOptions,
 ): Promise<void> {
   checkId(id);
+  if (options.host !== undefined) checkId(options.host);
   const { set, remove } = readLabelChanges(texts);
   if (remove.length > 0) {
     throw new OperatorError(
@@ -74,6 +82,8 @@ async function admit(
         labels: set,
         namespace: options.namespace ?? "",
         keys: options.key === undefined ? [] : [options.key],
+        host: options.host ?? "",
+        node: options.node === true,
         keepLabels: options.replace !== true,
       },
       { partition: partitionOf(id) },

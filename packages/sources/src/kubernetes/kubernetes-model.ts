@@ -7,7 +7,7 @@ import { type Pod, readPod } from "./pod.ts";
 import { podLabels } from "./pod-labels.ts";
 import { podReport } from "./pod-report.ts";
 import { readService, type Service, selects } from "./service.ts";
-import { podWorkloadId } from "./workload-id.ts";
+import { hasTruncatedId, podWorkloadId } from "./workload-id.ts";
 
 /** Maximum tombstones per kind. They stop a late event from resurrecting a deleted object. */
 const DELETED_KEPT = 100_000;
@@ -16,7 +16,7 @@ const DELETED_KEPT = 100_000;
 export interface KubernetesProblem {
   /** `<namespace>/<name>` of the object, or its path in the input document. */
   readonly object: string;
-  readonly code: "not-an-object" | "no-name" | "labels-dropped";
+  readonly code: "not-an-object" | "no-name" | "labels-dropped" | "id-taken";
   readonly message: string;
 }
 
@@ -29,6 +29,8 @@ export interface KubernetesChanges {
 
 interface ModelOptions {
   readonly strict?: boolean;
+  /** If true, a pod gets no report until it is scheduled on a node. */
+  readonly scheduledOnly?: boolean;
   /** Called when an object gets a problem, or its problem changes. */
   readonly onProblem?: (problem: KubernetesProblem) => void;
 }
@@ -39,6 +41,7 @@ interface ModelOptions {
  */
 export class KubernetesModel {
   readonly #strict: boolean;
+  readonly #scheduledOnly: boolean;
   readonly #onProblem: ModelOptions["onProblem"];
   readonly #pods = new Map<string, Pod>();
   readonly #services = new Map<string, Service>();
@@ -53,6 +56,7 @@ export class KubernetesModel {
   constructor(options: ModelOptions = {}) {
     this.#onProblem = options.onProblem;
     this.#strict = options.strict ?? false;
+    this.#scheduledOnly = options.scheduledOnly ?? false;
   }
 
   /** The current conversion problems, at most one per object. */
@@ -148,12 +152,24 @@ export class KubernetesModel {
     link(this.#podsByWorkload, id, pod.uid);
     link(this.#podsByNamespace, pod.namespace, pod.uid);
     this.#dirty.add(id);
-    const { dropped } = podLabels(pod);
-    if (dropped.length > 0) {
-      const message = `too many labels; a digest replaces these: ${dropped.join(", ")}`;
-      this.#problem(`${pod.namespace}/${pod.name}`, "labels-dropped", message);
-    } else {
-      this.#problems.delete(`${pod.namespace}/${pod.name}`);
+    this.#checkPods(id);
+  }
+
+  /** Updates the problems of the pods that map to a workload id. */
+  #checkPods(id: string): void {
+    const owner = this.#newest(id);
+    for (const pod of this.#podsOf(id)) {
+      const object = nameOf(pod);
+      const { dropped } = podLabels(pod);
+      if (owner !== undefined && !pod.finished && nameOf(owner) !== object) {
+        const message = `not registered: its id ${id} belongs to ${nameOf(owner)}; rename the pod`;
+        this.#problem(object, "id-taken", message);
+      } else if (dropped.length > 0) {
+        const message = `too many labels; a digest replaces these: ${dropped.join(", ")}`;
+        this.#problem(object, "labels-dropped", message);
+      } else {
+        this.#problems.delete(object);
+      }
     }
   }
 
@@ -179,8 +195,9 @@ export class KubernetesModel {
     this.#pods.delete(uid);
     unlink(this.#podsByWorkload, id, uid);
     unlink(this.#podsByNamespace, pod.namespace, uid);
-    this.#problems.delete(`${pod.namespace}/${pod.name}`);
+    this.#problems.delete(nameOf(pod));
     this.#dirty.add(id);
+    this.#checkPods(id);
   }
 
   #dropService(uid: string): void {
@@ -205,7 +222,7 @@ export class KubernetesModel {
 
   #reportOf(id: string): ReportWorkloadRequest | undefined {
     const pod = this.#newest(id);
-    if (pod === undefined) return undefined;
+    if (pod === undefined || (this.#scheduledOnly && pod.node === "")) return undefined;
     const services = [...(this.#servicesByNamespace.get(pod.namespace) ?? [])]
       .flatMap((uid) => this.#services.get(uid) ?? [])
       .filter((service) => selects(service, pod.labels))
@@ -215,13 +232,19 @@ export class KubernetesModel {
 
   /**
    * Returns the newest unfinished pod for a workload id. A replaced pod of the same name may
-   * linger.
+   * linger. If different names map to the id, a truncated one wins: the other name spells out its
+   * hash, which does not happen by accident.
    */
   #newest(id: string): Pod | undefined {
-    const pods = [...(this.#podsByWorkload.get(id) ?? [])]
-      .flatMap((uid) => this.#pods.get(uid) ?? [])
-      .filter((pod) => !pod.finished);
-    return pods.sort((a, b) => b.createdUnixMs - a.createdUnixMs || (a.uid < b.uid ? 1 : -1))[0];
+    const pods = this.#podsOf(id)
+      .filter((pod) => !pod.finished)
+      .sort((a, b) => b.createdUnixMs - a.createdUnixMs || (a.uid < b.uid ? 1 : -1));
+    const first = pods.findLast((pod) => hasTruncatedId(pod.namespace, pod.name)) ?? pods.at(-1);
+    return first && pods.find((pod) => nameOf(pod) === nameOf(first));
+  }
+
+  #podsOf(id: string): Pod[] {
+    return [...(this.#podsByWorkload.get(id) ?? [])].flatMap((uid) => this.#pods.get(uid) ?? []);
   }
 
   #problem(object: string, code: KubernetesProblem["code"], message: string): void {
@@ -230,6 +253,10 @@ export class KubernetesModel {
     this.#problems.set(object, problem);
     this.#onProblem?.(problem);
   }
+}
+
+function nameOf({ namespace, name }: Pod): string {
+  return `${namespace}/${name}`;
 }
 
 function link(index: Map<string, Set<string>>, key: string, uid: string): void {

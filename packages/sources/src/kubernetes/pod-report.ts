@@ -10,14 +10,14 @@ import {
 } from "./pod-annotations.ts";
 import { podLabels } from "./pod-labels.ts";
 import type { Service } from "./service.ts";
-import { podWorkloadId } from "./workload-id.ts";
+import { nodeWorkloadId, podWorkloadId } from "./workload-id.ts";
 
 /**
- * Builds the report for a running pod, given the services that select it. A pod that is not ready
+ * Builds the report for an unfinished pod, given the services that select it. A pod that is not ready
  * or is being deleted stays a peer, but is an endpoint only of services that set
  * `publishNotReadyAddresses`; without such a service it is draining. A host-network pod serves at
  * its node's address but is not a peer, because allowing that address would allow everything on
- * the node.
+ * the node. It is not a guest either: the node's own policy covers it.
  */
 export function podReport(
   pod: Pod,
@@ -26,6 +26,7 @@ export function podReport(
 ): ReportWorkloadRequest {
   const isReady = pod.ready && !pod.deleting;
   const draining = !isReady && !services.some((service) => service.publishesNotReady);
+  const isGuest = pod.node !== "" && !pod.hostNetwork;
   const keys = serviceKeys(pod, services);
   const annotations = podAnnotations(pod, services);
   const serviceAnnotations = keys.flatMap((key) => {
@@ -48,8 +49,15 @@ export function podReport(
     services: keys,
     annotations,
     serviceAnnotations,
+    ...(isGuest ? { host: nodeWorkloadId(pod.node), instance: pod.runtimeUid } : {}),
     outbounds: [],
-    attributes: { namespace: pod.namespace, node: pod.node, pod: pod.name, uid: pod.uid },
+    attributes: {
+      namespace: pod.namespace,
+      node: pod.node,
+      pod: pod.name,
+      uid: pod.uid,
+      ...(pod.hostNetwork ? { network: "host" } : {}),
+    },
     draining,
     existingOnly: false,
     strict: options.strict,

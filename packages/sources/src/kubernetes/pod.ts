@@ -15,6 +15,8 @@ export interface Pod extends Meta {
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
   readonly node: string;
+  /** The UID that the container runtime knows; empty if unknown. */
+  readonly runtimeUid: string;
   readonly serviceAccount: string;
   readonly hostNetwork: boolean;
   /** Unix milliseconds; 0 if unknown. */
@@ -43,6 +45,7 @@ export function readPod(value: Json): Pod | undefined {
     labels: stringMap(metadata.labels),
     annotations: stringMap(metadata.annotations),
     node: asString(spec.nodeName),
+    runtimeUid: runtimeUid(metadata),
     serviceAccount: asString(spec.serviceAccountName) || asString(spec.serviceAccount) || "default",
     hostNetwork: spec.hostNetwork === true,
     createdUnixMs: Date.parse(asString(metadata.creationTimestamp)) || 0,
@@ -52,6 +55,15 @@ export function readPod(value: Json): Pod | undefined {
     ips: podIps(status),
     ports: containerPorts(spec),
   };
+}
+
+/**
+ * A static pod appears in the API as a mirror pod with a UID of its own. The kubelet puts the UID
+ * that it gave the runtime into an annotation.
+ */
+function runtimeUid(metadata: Json): string {
+  const mirrored = asString(asObject(metadata.annotations)["kubernetes.io/config.mirror"]);
+  return [mirrored, asString(metadata.uid)].find((uid) => /^[\w.-]{1,128}$/.test(uid)) ?? "";
 }
 
 function isReady(status: Json): boolean {

@@ -12,7 +12,16 @@ const DIGEST_DIGITS = 16;
  * over 64 characters is truncated and ends in a hash of the full id.
  */
 export function podWorkloadId(namespace: string, name: string): string {
-  return shortened(`${namespace}_${name.replaceAll(".", "__")}`);
+  return shortened(fullPodId(namespace, name));
+}
+
+/** True if the pod's id is truncated. A pod with a shorter name can spell out the same id. */
+export function hasTruncatedId(namespace: string, name: string): boolean {
+  return fullPodId(namespace, name).length > ID_MAX;
+}
+
+function fullPodId(namespace: string, name: string): string {
+  return `${namespace}_${name.replaceAll(".", "__")}`;
 }
 
 /**

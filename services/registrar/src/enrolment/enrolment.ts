@@ -67,6 +67,11 @@ export class Enrolment {
     operations.open();
   }
 
+  /** True if Kubernetes nodes join into this namespace. */
+  isNodeNamespace(namespace: string): boolean {
+    return this.#tokens.isNodeNamespace(namespace);
+  }
+
   *#create({
     token,
   }: CreateTokenRequest): Task<MessageInitShape<typeof CreateTokenResponseSchema>> {

@@ -38,6 +38,15 @@ export class TokenStore {
     return [...this.#known.values()].sort((a, b) => Number(a.createdUnixMs - b.createdUnixMs));
   }
 
+  /** True if a token for pods that is not revoked puts nodes into this namespace. */
+  isNodeNamespace(namespace: string): boolean {
+    for (const token of this.#known.values()) {
+      if (token.serviceAccount !== "" && token.namespace === namespace && !token.revoked)
+        return true;
+    }
+    return false;
+  }
+
   #handleRecord(stored: StoredRecord): void {
     const key = stored.subject.slice(stored.subject.lastIndexOf(".") + 1);
     const token = readToken(stored);

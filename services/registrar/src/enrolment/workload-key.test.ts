@@ -6,10 +6,10 @@ import {
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import type { WriteDecision } from "../reports/report.ts";
-import { Scopes } from "../reports/scopes.ts";
+import { writeContext } from "../testing/write-context.ts";
 import { enrolKey, retireReplacedKeys } from "./workload-key.ts";
 
-const CONTEXT = { scopes: new Scopes(), wallMs: 1, removedMark: undefined };
+const CONTEXT = writeContext();
 
 function hostWith(keys: string[], retiredKeys: string[] = []): WorkloadRecord {
   return create(WorkloadRecordSchema, { id: "web-1", keys, retiredKeys });

@@ -1,14 +1,15 @@
 import { create } from "@bufbuild/protobuf";
 import {
   type EnrolWorkloadRequest,
+  NodeRole,
   Presence,
   type WorkloadRecord,
   WorkloadRecordSchema,
   WorkloadSource,
 } from "@ringwall/wire";
+import { hasAdmittedGuests, isPod, type WriteContext } from "../guests/guest-rules.ts";
 import {
   enforcedMark,
-  type ReportContext,
   refused,
   restrictToNamespace,
   sortedMap,
@@ -29,7 +30,7 @@ const RETIRED_KEPT = 4;
 export function enrolKey(
   request: EnrolWorkloadRequest,
   existing: WorkloadRecord | undefined,
-  context: ReportContext,
+  context: WriteContext,
 ): WriteDecision {
   const { id, key, namespace, labels, subnets, exact, renews, vouched } = request;
   const faults = validateWorkloadId(id);
@@ -38,9 +39,22 @@ export function enrolKey(
     return { kind: "record", record: existing, problems: [] };
   }
   if (renews !== "") return renewKey(existing, key, renews);
+  if (existing !== undefined && existing.host !== "") {
+    const why = `it is a guest of ${existing.host}, whose agent enforces it`;
+    return refused("id-taken", `no agent can join as workload ${id}: ${why}`);
+  }
+  // The guests of a deregistered host must not go to whoever takes its name.
+  if (existing === undefined && (!exact || vouched) && hasAdmittedGuests(id, context.hosts)) {
+    const how = `ringwall token create --id ${id}`;
+    return refused(
+      "id-taken",
+      `${id} is the host of other workloads; join with a token from ${how}`,
+    );
+  }
   // A cluster's administrator can name nodes freely, so a node could impersonate a host outside the
   // cluster. Limit it to the token's namespace.
-  const isForeign = vouched && existing?.namespace !== namespace;
+  const isForeign =
+    vouched && existing !== undefined && (existing.namespace !== namespace || isPod(existing));
   if (existing !== undefined && (!exact || isForeign)) {
     const how = `ringwall token create --id ${id}`;
     return refused(
@@ -52,7 +66,9 @@ export function enrolKey(
     const how = `ringwall token create --id ${id}`;
     return refused("key-revoked", `workload ${id} was revoked; to rejoin, use a token from ${how}`);
   }
-  const own = { keys: [key], subnets, timeUnixMs: BigInt(context.wallMs) };
+  const unvouched = exact ? (existing?.nodeRole ?? NodeRole.UNSPECIFIED) : NodeRole.NONE;
+  const nodeRole = vouched ? NodeRole.NODE : unvouched;
+  const own = { keys: [key], subnets, nodeRole, timeUnixMs: BigInt(context.wallMs) };
   if (existing === undefined) {
     const record = create(WorkloadRecordSchema, {
       id,
@@ -66,7 +82,7 @@ export function enrolKey(
     });
     return { kind: "record", record, problems: [] };
   }
-  const isAdapters = existing.source === WorkloadSource.KUBERNETES;
+  const isAdapters = isPod(existing);
   const says = Object.keys(labels).length > 0 && !isAdapters;
   const home = namespace === "" || isAdapters ? existing.namespace : namespace;
   const record = {

@@ -95,7 +95,8 @@ export class LeaseKeeper {
   /** Updates a workload's lease after its REGISTRY record changed. */
   changed({ id, before, after }: RegistryChange, nowMs: number): void {
     if (this.#clock === undefined) return;
-    if (after === undefined || after.record.source === WorkloadSource.KUBERNETES) {
+    const isPod = after?.record.source === WorkloadSource.KUBERNETES;
+    if (after === undefined || isPod || after.record.host !== "") {
       this.#table.drop(id);
     } else if (isRevoked(after.record)) {
       this.#table.grant(id, "expired", nowMs);

@@ -18,6 +18,8 @@ export class RegistryIndexes {
    * independently.
    */
   readonly addresses = new InvertedIndex();
+  /** Guests by their host, and pods by their node. */
+  readonly hosts = new InvertedIndex();
   readonly #servers = new InvertedIndex();
   readonly #callers = new InvertedIndex();
   readonly #labels = new InvertedIndex();
@@ -62,6 +64,7 @@ export class RegistryIndexes {
     if (after === undefined) this.ids.remove(id);
     const [was, is] = [before?.record, after?.record];
     this.addresses.move(id, peerAddresses(was), peerAddresses(is));
+    this.hosts.move(id, hostOf(was), hostOf(is));
     // Label sets are interned, so an identity comparison is enough.
     if (was?.labels !== is?.labels) this.#labels.move(id, labelTerms(was), labelTerms(is));
     this.#servers.move(id, servedBy(was), servedBy(is));
@@ -78,6 +81,7 @@ export class RegistryIndexes {
   clear(): void {
     this.ids.clear();
     this.addresses.clear();
+    this.hosts.clear();
     this.#servers.clear();
     this.#callers.clear();
     this.#labels.clear();
@@ -108,6 +112,11 @@ function labelTerms(record: WorkloadRecord | undefined): readonly string[] {
 
 function peerAddresses(record: WorkloadRecord | undefined): readonly string[] {
   return record === undefined || record.presence === Presence.EXPIRED ? NONE : record.addresses;
+}
+
+function hostOf(record: WorkloadRecord | undefined): readonly string[] {
+  const host = record?.node || record?.host;
+  return host ? [host] : NONE;
 }
 
 function servedBy(record: WorkloadRecord | undefined): readonly string[] {

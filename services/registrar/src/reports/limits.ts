@@ -9,6 +9,9 @@ export const REPORT_LIMITS = {
   outbounds: 1_000,
   /** Addresses of one workload. */
   addresses: 1_024,
+  /** Addresses of a guest, and pod CIDRs of a node. The record's headers repeat both. */
+  guestAddresses: 64,
+  guestNetworks: 16,
   /** Services times service addresses. More rows than this could never fit in a record. */
   rows: 32_768,
   /** The number of descriptive attributes, and the size of each key and value. */

@@ -7,6 +7,8 @@ import { REPORT_LIMITS } from "./limits.ts";
 
 const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
+const INSTANCE = /^[\w.-]{0,128}$/;
+
 const SOURCES: readonly WorkloadSource[] = Object.values(WorkloadSource);
 
 /** Returns all validation errors that cause a report to be refused entirely. */
@@ -20,6 +22,10 @@ export function validateReport(request: ReportWorkloadRequest): string[] {
   if (request.source !== WorkloadSource.AGENT) {
     for (const fault of [...validateLabels(request.labels), ...validateKeys(request.keys)])
       faults.push(fault);
+    if (request.host !== "") faults.push(...validateWorkloadId(request.host));
+    if (!INSTANCE.test(request.instance)) {
+      faults.push("the instance is not allowed: at most 128 of [A-Za-z0-9._-]");
+    }
   }
   faults.push(
     ...validateCount("services", request.services.length, REPORT_LIMITS.services),

@@ -1,5 +1,6 @@
 import { create, equals } from "@bufbuild/protobuf";
 import {
+  NodeRole,
   Presence,
   type ReportWorkloadRequest,
   type RowProblem,
@@ -185,6 +186,8 @@ function applyInventory(
     host: existing?.host ?? "",
     instance: existing?.instance ?? "",
     guestNetworks: existing?.guestNetworks ?? [],
+    node: existing?.node ?? "",
+    nodeRole: existing?.nodeRole ?? NodeRole.UNSPECIFIED,
   };
   // Spreading this into the literal would make the engine add every later field one by one.
   Object.assign(record, enforcedMark(existing, context));
@@ -267,7 +270,7 @@ function isDeclared(record: WorkloadRecord): boolean {
 }
 
 /** Returns the lease stage last recorded for a workload, as a presence. */
-function leaseOf(record: WorkloadRecord | undefined): Presence {
+export function leaseOf(record: WorkloadRecord | undefined): Presence {
   return record?.presence === Presence.STALE || record?.presence === Presence.EXPIRED
     ? record.presence
     : Presence.LIVE;

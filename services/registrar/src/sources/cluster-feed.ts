@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { isOlder } from "@ringwall/sources";
-import { type Cluster, type ClusterEvent, KINDS, type Kind } from "./cluster.ts";
+import { type Cluster, type ClusterEvent, KINDS, type Kind, statusOf } from "./cluster.ts";
 
 const BACKOFF_FIRST_MS = 1_000;
 const BACKOFF_MAX_MS = 30_000;
@@ -14,8 +14,8 @@ interface FeedEvents {
   listed(kind: Kind, items: readonly unknown[]): void;
   /** Delivers a change to one object after the list. */
   changed(event: ClusterEvent): void;
-  /** Reports a failed read, which will be retried. */
-  failed(kind: Kind, detail: string): void;
+  /** Reports a failed read, which will be retried. `status` is the HTTP status, if any. */
+  failed(kind: Kind, detail: string, status: number | undefined): void;
 }
 
 /** Runs the Kubernetes list-and-watch loop for each kind until `signal` aborts. */
@@ -23,8 +23,9 @@ export async function followCluster(
   cluster: Cluster,
   events: FeedEvents,
   signal: AbortSignal,
+  kinds: readonly Kind[] = KINDS,
 ): Promise<void> {
-  await Promise.all(KINDS.map((kind) => new KindFeed(cluster, events, kind).run(signal)));
+  await Promise.all(kinds.map((kind) => new KindFeed(cluster, events, kind).run(signal)));
 }
 
 class KindFeed {
@@ -49,7 +50,8 @@ class KindFeed {
         version = await this.#watch(version, signal);
       } catch (error) {
         if (signal.aborted) return;
-        this.#events.failed(this.#kind, error instanceof Error ? error.message : String(error));
+        const detail = error instanceof Error ? error.message : String(error);
+        this.#events.failed(this.#kind, detail, statusOf(error));
         await this.#pause(signal);
       }
     }
@@ -78,7 +80,7 @@ class KindFeed {
       case "expired":
         return undefined;
       case "failed":
-        this.#events.failed(this.#kind, end.detail);
+        this.#events.failed(this.#kind, end.detail, end.status);
         await this.#pause(signal);
         return version;
       case "closed":

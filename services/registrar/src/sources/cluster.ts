@@ -1,17 +1,22 @@
 import type { KubeConfig, ObservableMiddleware } from "@kubernetes/client-node";
 
-/** Kinds that are read from a cluster. */
-export const KINDS = ["Pod", "Service"] as const;
+/** The API path of each kind that is read from a cluster. */
+const PATHS = {
+  Pod: "/api/v1/pods",
+  Service: "/api/v1/services",
+  Node: "/api/v1/nodes",
+} as const;
 
-export type Kind = (typeof KINDS)[number];
+export type Kind = keyof typeof PATHS;
+
+/** The kinds from which pods' workloads are derived. */
+export const KINDS: readonly Kind[] = ["Pod", "Service"];
 
 /** Page size of list requests. */
 const PAGE = 500;
 
 /** Deadline of one list request. The API server's own default is the same. */
 const REQUEST_TIMEOUT_MS = 60_000;
-
-const PATHS: Readonly<Record<Kind, string>> = { Pod: "/api/v1/pods", Service: "/api/v1/services" };
 
 /** All objects of one kind. */
 interface ClusterList {
@@ -32,7 +37,7 @@ type WatchEnd =
   | { readonly kind: "closed"; readonly resourceVersion: string }
   /** The resource version is too old to resume from. The caller must relist. */
   | { readonly kind: "expired" }
-  | { readonly kind: "failed"; readonly detail: string };
+  | { readonly kind: "failed"; readonly detail: string; readonly status?: number | undefined };
 
 /** Read access to a Kubernetes cluster. */
 export interface Cluster {
@@ -75,6 +80,7 @@ export async function createClusterClient(
         post: (context) => new Observable(Promise.resolve(context)),
       };
       const options = { middleware: [abortable], middlewareMergeStrategy: "append" as const };
+      if (kind === "Node") return await api.listNode(request, options);
       return kind === "Pod"
         ? await api.listPodForAllNamespaces(request, options)
         : await api.listServiceForAllNamespaces(request, options);
@@ -167,13 +173,13 @@ function watchOnce(begin: Begin, { kind, signal, onEvent, ...call }: WatchCall):
     const end = (error: unknown) => {
       signal.removeEventListener("abort", stop);
       const cause = status ?? error;
-      if (codeOf(cause) === 410) {
+      if (statusOf(cause) === 410) {
         resolve({ kind: "expired" });
       } else if (cause === null || cause === undefined || isTimeout(cause) || signal.aborted) {
         resolve({ kind: "closed", resourceVersion });
       } else {
         const { message } = Object(cause) as { message?: unknown };
-        resolve({ kind: "failed", detail: String(message ?? cause) });
+        resolve({ kind: "failed", detail: String(message ?? cause), status: statusOf(cause) });
       }
     };
     const stop = () => {
@@ -188,7 +194,8 @@ function watchOnce(begin: Begin, { kind, signal, onEvent, ...call }: WatchCall):
   });
 }
 
-function codeOf(value: unknown): number | undefined {
+/** Returns the HTTP status of a failed request, if the server answered. */
+export function statusOf(value: unknown): number | undefined {
   const object = Object(value) as { code?: unknown; statusCode?: unknown };
   const code = object.statusCode ?? object.code;
   return typeof code === "number" ? code : undefined;

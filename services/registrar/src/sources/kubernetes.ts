@@ -5,6 +5,7 @@ import { type ReportWorkloadRequest, type WorkloadRecord, WorkloadSource } from 
 import { type Cluster, type ClusterEvent, KINDS, type Kind } from "./cluster.ts";
 import { followCluster } from "./cluster-feed.ts";
 import { MissingPods } from "./missing-pods.ts";
+import { NodeSync } from "./node-sync.ts";
 import { RegistryWriter } from "./registry-writer.ts";
 
 /** Changes within this time are written together. */
@@ -44,7 +45,10 @@ export async function runKubernetes(
     if (parts.isActive()) {
       const turn = new AbortController();
       const ended = AbortSignal.any([signal, turn.signal]);
-      const running = new KubernetesSync(parts, ended).run();
+      const running = Promise.all([
+        new KubernetesSync(parts, ended).run(),
+        new NodeSync(parts, ended).run(),
+      ]);
       while (!ended.aborted && parts.isActive()) await pause(POLL_INTERVAL_MS, ended);
       turn.abort();
       await running;
@@ -59,6 +63,7 @@ class KubernetesSync {
   readonly #deps: KubernetesAdapterDeps;
   readonly #signal: AbortSignal;
   readonly #model = new KubernetesModel({
+    scheduledOnly: true,
     onProblem: ({ object, code, message }) =>
       this.#deps.log("warn", "a Kubernetes object was not fully converted", {
         object,

@@ -142,7 +142,7 @@ export class RegistryWriter {
   async #remove(partition: number, id: string) {
     const { error } = await this.#api.call(
       "workload.deregister",
-      { id },
+      { id, podOnly: true },
       { partition, internal: true },
     );
     return { error, problems: [] };

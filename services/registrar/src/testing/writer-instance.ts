@@ -7,6 +7,7 @@ import {
   WorkloadRecordSchema,
   WorkloadSource,
 } from "@ringwall/wire";
+import { hostDirectory } from "../guests/host-directory.ts";
 import { Registry } from "../registry/registry.ts";
 import { Scopes } from "../reports/scopes.ts";
 import type { JobOutcome } from "../writes/job.ts";
@@ -38,6 +39,7 @@ export class WriterInstance {
         context: this.context,
         registry: this.registry,
         scopes: new Scopes(),
+        hosts: hostDirectory(this.registry, () => false),
         serving: (_, serving) => {
           this.serving = serving;
         },

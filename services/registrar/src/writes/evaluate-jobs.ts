@@ -1,5 +1,6 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { type WorkloadRecord, WorkloadRecordSchema } from "@ringwall/wire";
+import type { HostDirectory } from "../guests/host-directory.ts";
 import { REPORT_LIMITS } from "../reports/limits.ts";
 import { refused } from "../reports/report.ts";
 import type { Scopes } from "../reports/scopes.ts";
@@ -26,14 +27,14 @@ const NOTHING = new Uint8Array();
 export function evaluateJobs(
   before: Current,
   jobs: readonly Job[],
-  judging: { scopes: Scopes; wallMs: number; ownerKey: OwnerKey },
+  judging: { scopes: Scopes; hosts: HostDirectory; wallMs: number; ownerKey: OwnerKey },
 ): EvaluatedJobs {
-  const { scopes, wallMs, ownerKey } = judging;
+  const { scopes, hosts, wallMs, ownerKey } = judging;
   let { record } = before;
   let reported = false;
   const results: Result[] = [];
   for (const { id, operation } of jobs) {
-    const context = { scopes, wallMs, removedMark: ownerKey.markOf(id) };
+    const context = { scopes, hosts, wallMs, removedMark: ownerKey.markOf(id) };
     const result = applyOperation({ ...before, record }, operation, context);
     if (result.kind === "next") {
       const reports = operation.kind === "report";

@@ -7,7 +7,7 @@ import {
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { revokeKeys } from "../enrolment/workload-key.ts";
-import { Scopes } from "../reports/scopes.ts";
+import { writeContext } from "../testing/write-context.ts";
 import { applyOperation } from "./operation.ts";
 
 describe("operate", () => {
@@ -15,7 +15,7 @@ describe("operate", () => {
     const host = { id: "web-1", source: WorkloadSource.AGENT };
     const record = revokeKeys(create(WorkloadRecordSchema, { ...host, keys: ["key"] }));
     const request = create(ReportWorkloadRequestSchema, { ...host, speaker: "key" });
-    const context = { scopes: new Scopes(), wallMs: 1, removedMark: undefined };
+    const context = writeContext();
 
     expect(
       applyOperation({ record, sequence: 1 }, { kind: "report", request }, context),

@@ -4,6 +4,8 @@ import {
   type AdmitWorkloadRequest,
   type CommitPlace,
   type EnrolWorkloadRequest,
+  type NodeReport,
+  NodeRole,
   Presence,
   type PresenceMark,
   type ReportWorkloadRequest,
@@ -13,9 +15,18 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import { enrolKey, isRevoked, retireReplacedKeys, revokeKeys } from "../enrolment/workload-key.ts";
+import { reconcile } from "../guests/guest-reconciler.ts";
+import {
+  assignHost,
+  evaluateHostedReport,
+  followHost,
+  guestFault,
+  isPod,
+  type WriteContext,
+} from "../guests/guest-rules.ts";
+import { evaluateNode, isNodeLabel, labelNode } from "../guests/node-rules.ts";
 import {
   enforcedMark,
-  evaluateReport,
   keysAfter,
   presenceOf,
   type Refusal,
@@ -39,7 +50,9 @@ export type Operation =
   | { readonly kind: "admit"; readonly request: AdmitWorkloadRequest }
   | { readonly kind: "enrol"; readonly request: EnrolWorkloadRequest }
   | { readonly kind: "revoke" }
-  | { readonly kind: "deregister" }
+  | { readonly kind: "deregister"; readonly podOnly?: boolean }
+  | { readonly kind: "node"; readonly report: NodeReport }
+  | { readonly kind: "reconcile" }
   | { readonly kind: "enforced"; readonly enforced: boolean; readonly at?: CommitPlace }
   | { readonly kind: "presence"; readonly mark: PresenceMark };
 
@@ -65,8 +78,23 @@ export type Result =
 export function applyOperation(
   current: Current,
   operation: Operation,
-  context: ReportContext,
+  context: WriteContext,
 ): Result {
+  const result = decide(current, operation, context);
+  if (result.kind === "refused" || result.record === undefined) return result;
+  // These hold for every record, whichever operation wrote it.
+  const labelled =
+    operation.kind === "node"
+      ? result.record
+      : labelNode(result.record, current.record?.labels ?? {});
+  const record = followHost(labelled, context.hosts);
+  const fault = guestFault(record);
+  if (fault !== undefined) return refused("too_large", fault);
+  if (record === result.record) return result;
+  return next(current, { ...record, timeUnixMs: BigInt(context.wallMs) }, result.problems);
+}
+
+function decide(current: Current, operation: Operation, context: WriteContext): Result {
   switch (operation.kind) {
     case "report":
       return toResult(current, applyReport(operation.request, current.record, context));
@@ -75,9 +103,19 @@ export function applyOperation(
     case "enrol":
       return toResult(current, enrolKey(operation.request, current.record, context));
     case "revoke":
-      return amend(current, context, revokeKeys);
-    case "deregister":
-      return next(current, undefined);
+      return revoke(current, context);
+    case "deregister": {
+      const isKept = operation.podOnly && current.record !== undefined && !isPod(current.record);
+      return next(current, isKept ? current.record : undefined);
+    }
+    case "node": {
+      const decision = evaluateNode(operation.report, current.record, context.hosts);
+      return decision.kind === "refused"
+        ? decision
+        : amend(current, context, () => decision.record);
+    }
+    case "reconcile":
+      return amend(current, context, (record) => reconcile(record, context.hosts));
     case "enforced":
       return operation.enforced
         ? amend(current, context, (record) => markEnforced(record, operation.at))
@@ -95,22 +133,29 @@ export function applyOperation(
   }
 }
 
+function revoke(current: Current, context: ReportContext): Result {
+  const { id, host = "" } = current.record ?? {};
+  if (host === "") return amend(current, context, revokeKeys);
+  const how = `quarantine ${id}, or revoke ${host}`;
+  return refused("conflict", `${id} is a guest of ${host} and has no agent to revoke; ${how}`);
+}
+
 function applyReport(
   request: ReportWorkloadRequest,
   existing: WorkloadRecord | undefined,
-  context: ReportContext,
+  context: WriteContext,
 ): WriteDecision {
   // A report that was in flight during a revocation must not bring the host back.
   if (request.speaker !== "" && existing !== undefined && isRevoked(existing)) {
     return { kind: "record", record: existing, problems: [] };
   }
-  const verdict = evaluateReport(request, existing, context);
+  const verdict = evaluateHostedReport(request, existing, context);
   return verdict.kind === "record" && request.source === WorkloadSource.AGENT
     ? { ...verdict, record: retireReplacedKeys(request.speaker, verdict.record) }
     : verdict;
 }
 
-function admit(request: AdmitWorkloadRequest, current: Current, context: ReportContext): Result {
+function admit(request: AdmitWorkloadRequest, current: Current, context: WriteContext): Result {
   const existing = current.record;
   const kept = request.keepLabels ? (existing?.labels ?? {}) : {};
   const labels = sortedMap({ ...kept, ...request.labels });
@@ -130,6 +175,19 @@ function admit(request: AdmitWorkloadRequest, current: Current, context: ReportC
     const has = others.map(([key, value]) => `${key}=${value}`).join(" ");
     const how = "use `ringwall label` to change a label, or --replace to replace them all";
     return refused("conflict", `workload ${request.id} already exists with ${has}; ${how}`);
+  }
+  const isNode = request.node || existing?.nodeRole === NodeRole.NODE;
+  const reserved = Object.keys(request.labels).find(
+    (key) => isNode && isNodeLabel(key) && existing?.labels[key] !== request.labels[key],
+  );
+  if (reserved !== undefined) {
+    return refused(
+      "conflict",
+      `label ${reserved} of a node comes from Kubernetes; change it there`,
+    );
+  }
+  if (request.node && (request.host || existing?.host)) {
+    return refused("conflict", `workload ${request.id} can't be both a node and a guest`);
   }
   const namespace = request.namespace === "" ? (existing?.namespace ?? "") : request.namespace;
   const timeUnixMs = BigInt(context.wallMs);
@@ -153,7 +211,8 @@ function admit(request: AdmitWorkloadRequest, current: Current, context: ReportC
           timeUnixMs,
           ...restrictToNamespace(namespace, existing, context.scopes),
         };
-  return next(current, record);
+  const nodeRole = request.node ? NodeRole.NODE : record.nodeRole;
+  return toResult(current, assignHost({ ...record, nodeRole }, request.host, context.hosts));
 }
 
 function withPresence(record: WorkloadRecord, lease: Presence): WorkloadRecord {

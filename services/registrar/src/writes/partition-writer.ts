@@ -11,6 +11,7 @@ import {
 import { append, HEADER, type Write } from "@ringwall/streams";
 import { PartitionOwnerSchema } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
+import type { HostDirectory } from "../guests/host-directory.ts";
 import type { Registry } from "../registry/registry.ts";
 import { registryPosition } from "../registry/stored-workload.ts";
 import { refused } from "../reports/report.ts";
@@ -52,6 +53,7 @@ interface WriterHost {
   readonly context: RegistrarContext;
   readonly registry: Registry;
   readonly scopes: Scopes;
+  readonly hosts: HostDirectory;
   /** Called when a partition starts or stops accepting requests. */
   readonly serving: (partition: number, serving: boolean) => void;
   /** Called when a workload turns out to be gone although its removal was never read. */
@@ -299,11 +301,11 @@ export class PartitionWriter {
   #evaluate(jobs: readonly Job[]): WrittenWorkload | undefined {
     const [first] = jobs;
     if (first === undefined) return undefined;
-    const { context, scopes } = this.#host;
+    const { context, scopes, hosts } = this.#host;
     const { id } = first;
     const before = this.#latest.get(id);
     const moment = context.moment();
-    const judging = { scopes, wallMs: moment.wallMs, ownerKey: this.#ownerKey };
+    const judging = { scopes, hosts, wallMs: moment.wallMs, ownerKey: this.#ownerKey };
     const { record, payload, results } = evaluateJobs(before, jobs, judging);
     const evaluated = jobs.slice(0, results.length);
     this.#queue.putBack(jobs.slice(results.length));

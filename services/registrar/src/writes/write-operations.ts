@@ -72,8 +72,8 @@ export function writeOperations(
       reply({ ...first, more });
     });
   });
-  operations.addDirect("workload.deregister", ({ id }, reply, delivery) =>
-    write(delivery, id, { kind: "deregister" }, (settlement) => reply(answer(settlement))),
+  operations.addDirect("workload.deregister", ({ id, podOnly }, reply, delivery) =>
+    write(delivery, id, { kind: "deregister", podOnly }, (settlement) => reply(answer(settlement))),
   );
   operations.addDirect("workload.admit", (request, reply, delivery) =>
     write(delivery, request.id, { kind: "admit", request }, (settlement) =>
@@ -93,9 +93,17 @@ export function writeOperations(
     const each = workloads.map((id) => [id, operation] as const);
     writeAll(delivery, each, (settlements) => reply(joinedAnswer(settlements)));
   });
-  operations.addDirect("workload.presence", ({ marks }, reply, delivery) => {
-    const each = marks.map((mark) => [mark.workload, { kind: "presence", mark }] as const);
-    writeAll(delivery, each, (settlements) => reply(joinedAnswer(settlements)));
+  operations.addDirect("workload.presence", ({ marks, nodes }, reply, delivery) => {
+    const each = [
+      ...nodes.map((report) => [report.id, { kind: "node", report }] as const),
+      ...marks.map((mark) => [mark.workload, { kind: "presence", mark }] as const),
+    ];
+    writeAll(delivery, each, (settlements) => {
+      const isUnjoined = (outcome?: JobOutcome) =>
+        outcome?.kind === "refused" && outcome.code === "not_found";
+      const unjoined = nodes.filter((_, at) => isUnjoined(settlements[at])).map(({ id }) => id);
+      reply({ ...joinedAnswer(settlements.filter((outcome) => !isUnjoined(outcome))), unjoined });
+    });
   });
   return operations;
 }

@@ -28,8 +28,23 @@ export function recordOf(
   return { subject, payload, headers, ...(trace === undefined ? {} : { trace }) };
 }
 
-/** Copies the agent keys into headers, because gateways read only a record's headers. */
-function headersOf({ keys, retiredKeys }: WorkloadRecord): Headers {
+/** Copies keys and guests' fields into headers, because gateways read only a record's headers. */
+function headersOf(record: WorkloadRecord): Headers {
+  const { host, addresses, instance, guestNetworks } = record;
+  if (host !== "") {
+    return {
+      ...TYPE,
+      [HEADER.host]: host,
+      ...(addresses.length === 0 ? {} : { [HEADER.guestAddresses]: addresses.join(",") }),
+      ...(instance === "" ? {} : { [HEADER.guestInstance]: instance }),
+    };
+  }
+  return guestNetworks.length === 0
+    ? keyHeaders(record)
+    : { ...keyHeaders(record), [HEADER.guestNetworks]: guestNetworks.join(",") };
+}
+
+function keyHeaders({ keys, retiredKeys }: WorkloadRecord): Headers {
   const retired = retiredKeys.length === 0 ? {} : { [HEADER.retiredKeys]: retiredKeys.join(",") };
   return keys.length === 0 ? TYPE : { ...TYPE, [HEADER.keys]: keys.join(","), ...retired };
 }

@@ -18,7 +18,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/registry.proto.
  */
 export const file_ringwall_v1_registry: GenFile = /*@__PURE__*/
-  fileDesc("ChpyaW5nd2FsbC92MS9yZWdpc3RyeS5wcm90bxILcmluZ3dhbGwudjEilQUKDldvcmtsb2FkUmVjb3JkEgoKAmlkGAEgASgJEisKBnNvdXJjZRgCIAEoDjIbLnJpbmd3YWxsLnYxLldvcmtsb2FkU291cmNlEjcKBmxhYmVscxgDIAMoCzInLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkLkxhYmVsc0VudHJ5EhEKCWFkZHJlc3NlcxgEIAMoCRImCgRyb3dzGAUgAygLMhgucmluZ3dhbGwudjEuRW5kcG9pbnRSb3cSEQoJb3V0Ym91bmRzGAYgAygJEicKCHByZXNlbmNlGAcgASgOMhUucmluZ3dhbGwudjEuUHJlc2VuY2USEAoIZW5mb3JjZWQYCCABKAgSPwoKYXR0cmlidXRlcxgJIAMoCzIrLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkLkF0dHJpYnV0ZXNFbnRyeRIUCgx0aW1lX3VuaXhfbXMYCiABKAQSEQoJbmFtZXNwYWNlGAsgASgJEhAKCGRyYWluaW5nGAwgASgIEg4KBmxlYXNlZBgNIAEoCBItCgtlbmZvcmNlZF9hdBgOIAEoCzIYLnJpbmd3YWxsLnYxLkNvbW1pdFBsYWNlEgwKBGtleXMYFCADKAkSDwoHc3VibmV0cxgVIAMoCRIUCgxyZXRpcmVkX2tleXMYFiADKAkSDAoEaG9zdBgXIAEoCRIQCghpbnN0YW5jZRgYIAEoCRIWCg5ndWVzdF9uZXR3b3JrcxgZIAMoCRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjEKD0F0dHJpYnV0ZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBItQCCgtFbmRwb2ludFJvdxIPCgdzZXJ2aWNlGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSDAoEcG9ydBgDIAEoDRINCgVwb3J0cxgEIAMoDRI/Cgxwb3J0X2NsYXNzZXMYBSADKAsyKS5yaW5nd2FsbC52MS5FbmRwb2ludFJvdy5Qb3J0Q2xhc3Nlc0VudHJ5Eg4KBndlaWdodBgGIAEoDRI4CghtZXRhZGF0YRgHIAMoCzImLnJpbmd3YWxsLnYxLkVuZHBvaW50Um93Lk1ldGFkYXRhRW50cnkaSgoQUG9ydENsYXNzZXNFbnRyeRILCgNrZXkYASABKA0SJQoFdmFsdWUYAiABKA4yFi5yaW5nd2FsbC52MS5Qb3J0Q2xhc3M6AjgBGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKGBgoVUmVwb3J0V29ya2xvYWRSZXF1ZXN0EgoKAmlkGAEgASgJEisKBnNvdXJjZRgCIAEoDjIbLnJpbmd3YWxsLnYxLldvcmtsb2FkU291cmNlEj4KBmxhYmVscxgDIAMoCzIuLnJpbmd3YWxsLnYxLlJlcG9ydFdvcmtsb2FkUmVxdWVzdC5MYWJlbHNFbnRyeRIRCglhZGRyZXNzZXMYBCADKAkSEAoIc2VydmljZXMYBSADKAkSSAoLYW5ub3RhdGlvbnMYBiADKAsyMy5yaW5nd2FsbC52MS5SZXBvcnRXb3JrbG9hZFJlcXVlc3QuQW5ub3RhdGlvbnNFbnRyeRIRCglvdXRib3VuZHMYByADKAkSRgoKYXR0cmlidXRlcxgIIAMoCzIyLnJpbmd3YWxsLnYxLlJlcG9ydFdvcmtsb2FkUmVxdWVzdC5BdHRyaWJ1dGVzRW50cnkSEQoJbmFtZXNwYWNlGAkgASgJEg4KBnN0cmljdBgKIAEoCBIVCg1leGlzdGluZ19vbmx5GAsgASgIEhAKCGRyYWluaW5nGAwgASgIEhkKEXNlcnZpY2VfYWRkcmVzc2VzGA0gAygJEgwKBGtleXMYDiADKAkSDwoHc3BlYWtlchgPIAEoCRIwCgRtb3JlGBAgAygLMiIucmluZ3dhbGwudjEuUmVwb3J0V29ya2xvYWRSZXF1ZXN0EjwKE3NlcnZpY2VfYW5ub3RhdGlvbnMYESADKAsyHy5yaW5nd2FsbC52MS5TZXJ2aWNlQW5ub3RhdGlvbnMSDAoEaG9zdBgSIAEoCRIQCghpbnN0YW5jZRgTIAEoCRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoxCg9BdHRyaWJ1dGVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKgAQoSU2VydmljZUFubm90YXRpb25zEg8KB3NlcnZpY2UYASABKAkSRQoLYW5ub3RhdGlvbnMYAiADKAsyMC5yaW5nd2FsbC52MS5TZXJ2aWNlQW5ub3RhdGlvbnMuQW5ub3RhdGlvbnNFbnRyeRoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEivwEKFlJlcG9ydFdvcmtsb2FkUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBBIPCgdjaGFuZ2VkGAMgASgIEikKCHByb2JsZW1zGAQgAygLMhcucmluZ3dhbGwudjEuUm93UHJvYmxlbRIxCgRtb3JlGAUgAygLMiMucmluZ3dhbGwudjEuUmVwb3J0V29ya2xvYWRSZXNwb25zZSJ/CgpSb3dQcm9ibGVtEgwKBGNvZGUYASABKAkSDwoHc2VydmljZRgCIAEoCRISCgphbm5vdGF0aW9uGAMgASgJEg0KBWVudHJ5GAQgASgJEg0KBXZhbHVlGAUgASgJEg8KB21lc3NhZ2UYBiABKAkSDwoHcmVmdXNlZBgHIAEoCCInChlEZXJlZ2lzdGVyV29ya2xvYWRSZXF1ZXN0EgoKAmlkGAEgASgJIlQKGkRlcmVnaXN0ZXJXb3JrbG9hZFJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISEAoIcmV2aXNpb24YAiABKAQi1AEKFEFkbWl0V29ya2xvYWRSZXF1ZXN0EgoKAmlkGAEgASgJEj0KBmxhYmVscxgCIAMoCzItLnJpbmd3YWxsLnYxLkFkbWl0V29ya2xvYWRSZXF1ZXN0LkxhYmVsc0VudHJ5EhEKCW5hbWVzcGFjZRgDIAEoCRIMCgRrZXlzGAQgAygJEhMKC2tlZXBfbGFiZWxzGAUgASgIEgwKBGhvc3QYBiABKAkaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJPChVBZG1pdFdvcmtsb2FkUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBCJBCg5Xb3JrbG9hZEZpbHRlchILCgNpZHMYASADKAkSEAoIc2VsZWN0b3IYAiABKAkSEAoIc2VydmljZXMYAyADKAkiqwEKFExpc3RXb3JrbG9hZHNSZXF1ZXN0EisKBmZpbHRlchgBIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyEhkKEWF0X2xlYXN0X3JldmlzaW9uGAIgASgEEg0KBWFmdGVyGAMgASgJEg0KBWxpbWl0GAQgASgNEhcKD2luY2x1ZGVfcmVmdXNlZBgFIAEoCBIUCgxvbmx5X3JlZnVzZWQYBiABKAgitwEKFUxpc3RXb3JrbG9hZHNSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEi4KCXdvcmtsb2FkcxgDIAMoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkEigKB3JlZnVzZWQYBCADKAsyFy5yaW5nd2FsbC52MS5SZWZ1c2VkUm93EgwKBG1vcmUYBSABKAgiVQoKUmVmdXNlZFJvdxIQCgh3b3JrbG9hZBgBIAEoCRIlCgNyb3cYAiABKAsyGC5yaW5nd2FsbC52MS5FbmRwb2ludFJvdxIOCgZyZWFzb24YAyABKAkioAEKFVdhdGNoV29ya2xvYWRzUmVxdWVzdBINCgVpbmJveBgBIAEoCRIrCgZmaWx0ZXIYAiABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlchIXCg9yZXN1bWVfcmV2aXNpb24YAyABKAQSMgoNcmVzdW1lX2ZpbHRlchgEIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyIl8KDVdhdGNoUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCgh3YXRjaF9pZBgCIAEoCRIWCg5jcmVkaXRfc3ViamVjdBgDIAEoCSI+CgtXYXRjaENyZWRpdBIQCgh3YXRjaF9pZBgBIAEoCRIOCgZmcmFtZXMYAiABKA0SDQoFY2xvc2UYAyABKAgixAEKCldhdGNoRnJhbWUSCwoDc2VxGAEgASgEEhAKCHJldmlzaW9uGAIgASgEEjEKCXdvcmtsb2FkcxgDIAEoCzIcLnJpbmd3YWxsLnYxLldvcmtsb2FkQ2hhbmdlc0gAEi8KCHZlcnNpb25zGAQgASgLMhsucmluZ3dhbGwudjEuVmVyc2lvbkNoYW5nZXNIABIZCg9lbmRfb2Zfc25hcHNob3QYBSABKAhIABIQCgZyZXN5bmMYBiABKAhIAEIGCgRib2R5IlAKD1dvcmtsb2FkQ2hhbmdlcxIsCgd1cHNlcnRzGAEgAygLMhsucmluZ3dhbGwudjEuV29ya2xvYWRSZWNvcmQSDwoHcmVtb3ZlcxgCIAMoCSI7Cg5WZXJzaW9uQ2hhbmdlcxIpCgZldmVudHMYASADKAsyGS5yaW5nd2FsbC52MS5WZXJzaW9uRXZlbnQiuQEKDFZlcnNpb25FdmVudBIQCgh3b3JrbG9hZBgBIAEoCRINCgVlcG9jaBgCIAEoBBIUCgxmcm9tX3ZlcnNpb24YAyABKAQSEgoKdG9fdmVyc2lvbhgEIAEoBBIPCgdjaGFuZ2VzGAUgAygJEgsKA2FjaxgGIAEoCRIqCgRtb2RlGAcgASgOMhwucmluZ3dhbGwudjEuRW5mb3JjZW1lbnRNb2RlEhQKDHRpbWVfdW5peF9tcxgIIAEoBCIwCgpMZWFzZUJhdGNoEg8KB2dhdGV3YXkYASABKAkSEQoJd29ya2xvYWRzGAIgAygJImAKE01hcmtFbmZvcmNlZFJlcXVlc3QSEQoJd29ya2xvYWRzGAEgAygJEhAKCGVuZm9yY2VkGAIgASgIEiQKAmF0GAMgASgLMhgucmluZ3dhbGwudjEuQ29tbWl0UGxhY2UiTgoUTWFya0VuZm9yY2VkUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBCKjAgoOUGFydGl0aW9uT3duZXISEAoIaW5zdGFuY2UYASABKAkSFAoMdGltZV91bml4X21zGAIgASgEEhgKEGVuZm9yY2VkX3JlbW92ZWQYAyADKAkSKgoGY2xhaW1zGAQgAygLMhoucmluZ3dhbGwudjEuUmVnaXN0cnlQbGFjZRJPChNlbmZvcmNlZF9yZW1vdmVkX2F0GAUgAygLMjIucmluZ3dhbGwudjEuUGFydGl0aW9uT3duZXIuRW5mb3JjZWRSZW1vdmVkQXRFbnRyeRpSChZFbmZvcmNlZFJlbW92ZWRBdEVudHJ5EgsKA2tleRgBIAEoCRInCgV2YWx1ZRgCIAEoCzIYLnJpbmd3YWxsLnYxLkNvbW1pdFBsYWNlOgI4ASI3Cg1SZWdpc3RyeVBsYWNlEhAKCHJldmlzaW9uGAEgASgEEhQKDHRpbWVfdW5peF9tcxgCIAEoBCJrCgxQcmVzZW5jZU1hcmsSEAoId29ya2xvYWQYASABKAkSJwoIcHJlc2VuY2UYAiABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRIQCghyZXZpc2lvbhgDIAEoBBIOCgZyZXZva2UYBCABKAgiPwoTTWFya1ByZXNlbmNlUmVxdWVzdBIoCgVtYXJrcxgBIAMoCzIZLnJpbmd3YWxsLnYxLlByZXNlbmNlTWFyayJOChRNYXJrUHJlc2VuY2VSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEIhIKEEdldExlYXNlc1JlcXVlc3QikwEKEUdldExlYXNlc1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISDgoGbGVhc2VkGAIgASgNEg0KBXN0YWxlGAMgASgNEg8KB2V4cGlyZWQYBCABKA0SKAoGZnJvemVuGAUgAygLMhgucmluZ3dhbGwudjEuTGVhc2VGcmVlemUiawoLTGVhc2VGcmVlemUSJAoFc3RhZ2UYASABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRIVCg1zaW5jZV91bml4X21zGAIgASgEEgwKBGhlbGQYAyABKA0SEQoJd29ya2xvYWRzGAQgAygJIiMKEUxpZnRGcmVlemVSZXF1ZXN0Eg4KBnJlYXNvbhgBIAEoCSJKChJMaWZ0RnJlZXplUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIOCgZsaWZ0ZWQYAiABKA0iPwoRR2V0U2VydmljZVJlcXVlc3QSDwoHc2VydmljZRgBIAEoCRIZChFhdF9sZWFzdF9yZXZpc2lvbhgCIAEoBCJ3ChJHZXRTZXJ2aWNlUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBBIpCgdzZXJ2aWNlGAMgASgLMhgucmluZ3dhbGwudjEuU2VydmljZVZpZXciswEKC1NlcnZpY2VWaWV3Eg8KB3NlcnZpY2UYASABKAkSJwoFcG9ydHMYAiADKAsyGC5yaW5nd2FsbC52MS5TZXJ2aWNlUG9ydBIvCgllbmRwb2ludHMYAyADKAsyHC5yaW5nd2FsbC52MS5TZXJ2aWNlRW5kcG9pbnQSDwoHY2FsbGVycxgEIAMoCRIoCgdyZWZ1c2VkGAUgAygLMhcucmluZ3dhbGwudjEuUmVmdXNlZFJvdyJsCgtTZXJ2aWNlUG9ydBIMCgRwb3J0GAEgASgNEicKB2VsZWN0ZWQYAiABKA4yFi5yaW5nd2FsbC52MS5Qb3J0Q2xhc3MSJgoFdm90ZXMYAyADKAsyFy5yaW5nd2FsbC52MS5DbGFzc1ZvdGVzIloKCkNsYXNzVm90ZXMSKgoKcG9ydF9jbGFzcxgBIAEoDjIWLnJpbmd3YWxsLnYxLlBvcnRDbGFzcxINCgV2b3RlcxgCIAEoDRIRCgl3b3JrbG9hZHMYAyADKAki+wEKD1NlcnZpY2VFbmRwb2ludBIQCgh3b3JrbG9hZBgBIAEoCRIRCglhZGRyZXNzZXMYAiADKAkSDAoEcG9ydBgDIAEoDRINCgVwb3J0cxgEIAMoDRIOCgZ3ZWlnaHQYBSABKA0SJwoIcHJlc2VuY2UYBiABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRI8CghtZXRhZGF0YRgHIAMoCzIqLnJpbmd3YWxsLnYxLlNlcnZpY2VFbmRwb2ludC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJOChNMaXN0U2VydmljZXNSZXF1ZXN0Eg0KBWFmdGVyGAEgASgJEg0KBWxpbWl0GAIgASgNEhkKEWF0X2xlYXN0X3JldmlzaW9uGAMgASgEIosBChRMaXN0U2VydmljZXNSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEi0KCHNlcnZpY2VzGAMgAygLMhsucmluZ3dhbGwudjEuU2VydmljZVN1bW1hcnkSDAoEbW9yZRgEIAEoCCJCCg5TZXJ2aWNlU3VtbWFyeRIPCgdzZXJ2aWNlGAEgASgJEhEKCWVuZHBvaW50cxgCIAEoDRIMCgRsaXZlGAMgASgNIjEKEUxpc3RDbGFpbXNSZXF1ZXN0Eg0KBWFmdGVyGAEgASgJEg0KBWxpbWl0GAIgASgNIoUBChJMaXN0Q2xhaW1zUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBBIpCgZjbGFpbXMYAyADKAsyGS5yaW5nd2FsbC52MS5BZGRyZXNzQ2xhaW0SDAoEbW9yZRgEIAEoCCIyCgxBZGRyZXNzQ2xhaW0SDwoHYWRkcmVzcxgBIAEoCRIRCgl3b3JrbG9hZHMYAiADKAkqZAoJUG9ydENsYXNzEhoKFlBPUlRfQ0xBU1NfVU5TUEVDSUZJRUQQABITCg9QT1JUX0NMQVNTX0hUVFAQARISCg5QT1JUX0NMQVNTX1RDUBACEhIKDlBPUlRfQ0xBU1NfVURQEAMqqQEKDldvcmtsb2FkU291cmNlEh8KG1dPUktMT0FEX1NPVVJDRV9VTlNQRUNJRklFRBAAEhkKFVdPUktMT0FEX1NPVVJDRV9BR0VOVBABEh0KGVdPUktMT0FEX1NPVVJDRV9JTlZFTlRPUlkQAhIeChpXT1JLTE9BRF9TT1VSQ0VfS1VCRVJORVRFUxADEhwKGFdPUktMT0FEX1NPVVJDRV9PUEVSQVRPUhAEKngKCFByZXNlbmNlEhgKFFBSRVNFTkNFX1VOU1BFQ0lGSUVEEAASEQoNUFJFU0VOQ0VfTElWRRABEhIKDlBSRVNFTkNFX1NUQUxFEAISFQoRUFJFU0VOQ0VfRFJBSU5JTkcQAxIUChBQUkVTRU5DRV9FWFBJUkVEEARiBnByb3RvMw", [file_ringwall_v1_config, file_ringwall_v1_inputs, file_ringwall_v1_policy]);
+  fileDesc("ChpyaW5nd2FsbC92MS9yZWdpc3RyeS5wcm90bxILcmluZ3dhbGwudjEizQUKDldvcmtsb2FkUmVjb3JkEgoKAmlkGAEgASgJEisKBnNvdXJjZRgCIAEoDjIbLnJpbmd3YWxsLnYxLldvcmtsb2FkU291cmNlEjcKBmxhYmVscxgDIAMoCzInLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkLkxhYmVsc0VudHJ5EhEKCWFkZHJlc3NlcxgEIAMoCRImCgRyb3dzGAUgAygLMhgucmluZ3dhbGwudjEuRW5kcG9pbnRSb3cSEQoJb3V0Ym91bmRzGAYgAygJEicKCHByZXNlbmNlGAcgASgOMhUucmluZ3dhbGwudjEuUHJlc2VuY2USEAoIZW5mb3JjZWQYCCABKAgSPwoKYXR0cmlidXRlcxgJIAMoCzIrLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkLkF0dHJpYnV0ZXNFbnRyeRIUCgx0aW1lX3VuaXhfbXMYCiABKAQSEQoJbmFtZXNwYWNlGAsgASgJEhAKCGRyYWluaW5nGAwgASgIEg4KBmxlYXNlZBgNIAEoCBItCgtlbmZvcmNlZF9hdBgOIAEoCzIYLnJpbmd3YWxsLnYxLkNvbW1pdFBsYWNlEgwKBGtleXMYFCADKAkSDwoHc3VibmV0cxgVIAMoCRIUCgxyZXRpcmVkX2tleXMYFiADKAkSDAoEaG9zdBgXIAEoCRIQCghpbnN0YW5jZRgYIAEoCRIWCg5ndWVzdF9uZXR3b3JrcxgZIAMoCRIMCgRub2RlGBogASgJEigKCW5vZGVfcm9sZRgbIAEoDjIVLnJpbmd3YWxsLnYxLk5vZGVSb2xlGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMQoPQXR0cmlidXRlc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEi1AIKC0VuZHBvaW50Um93Eg8KB3NlcnZpY2UYASABKAkSDwoHYWRkcmVzcxgCIAEoCRIMCgRwb3J0GAMgASgNEg0KBXBvcnRzGAQgAygNEj8KDHBvcnRfY2xhc3NlcxgFIAMoCzIpLnJpbmd3YWxsLnYxLkVuZHBvaW50Um93LlBvcnRDbGFzc2VzRW50cnkSDgoGd2VpZ2h0GAYgASgNEjgKCG1ldGFkYXRhGAcgAygLMiYucmluZ3dhbGwudjEuRW5kcG9pbnRSb3cuTWV0YWRhdGFFbnRyeRpKChBQb3J0Q2xhc3Nlc0VudHJ5EgsKA2tleRgBIAEoDRIlCgV2YWx1ZRgCIAEoDjIWLnJpbmd3YWxsLnYxLlBvcnRDbGFzczoCOAEaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIoYGChVSZXBvcnRXb3JrbG9hZFJlcXVlc3QSCgoCaWQYASABKAkSKwoGc291cmNlGAIgASgOMhsucmluZ3dhbGwudjEuV29ya2xvYWRTb3VyY2USPgoGbGFiZWxzGAMgAygLMi4ucmluZ3dhbGwudjEuUmVwb3J0V29ya2xvYWRSZXF1ZXN0LkxhYmVsc0VudHJ5EhEKCWFkZHJlc3NlcxgEIAMoCRIQCghzZXJ2aWNlcxgFIAMoCRJICgthbm5vdGF0aW9ucxgGIAMoCzIzLnJpbmd3YWxsLnYxLlJlcG9ydFdvcmtsb2FkUmVxdWVzdC5Bbm5vdGF0aW9uc0VudHJ5EhEKCW91dGJvdW5kcxgHIAMoCRJGCgphdHRyaWJ1dGVzGAggAygLMjIucmluZ3dhbGwudjEuUmVwb3J0V29ya2xvYWRSZXF1ZXN0LkF0dHJpYnV0ZXNFbnRyeRIRCgluYW1lc3BhY2UYCSABKAkSDgoGc3RyaWN0GAogASgIEhUKDWV4aXN0aW5nX29ubHkYCyABKAgSEAoIZHJhaW5pbmcYDCABKAgSGQoRc2VydmljZV9hZGRyZXNzZXMYDSADKAkSDAoEa2V5cxgOIAMoCRIPCgdzcGVha2VyGA8gASgJEjAKBG1vcmUYECADKAsyIi5yaW5nd2FsbC52MS5SZXBvcnRXb3JrbG9hZFJlcXVlc3QSPAoTc2VydmljZV9hbm5vdGF0aW9ucxgRIAMoCzIfLnJpbmd3YWxsLnYxLlNlcnZpY2VBbm5vdGF0aW9ucxIMCgRob3N0GBIgASgJEhAKCGluc3RhbmNlGBMgASgJGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjEKD0F0dHJpYnV0ZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIqABChJTZXJ2aWNlQW5ub3RhdGlvbnMSDwoHc2VydmljZRgBIAEoCRJFCgthbm5vdGF0aW9ucxgCIAMoCzIwLnJpbmd3YWxsLnYxLlNlcnZpY2VBbm5vdGF0aW9ucy5Bbm5vdGF0aW9uc0VudHJ5GjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASK/AQoWUmVwb3J0V29ya2xvYWRSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEg8KB2NoYW5nZWQYAyABKAgSKQoIcHJvYmxlbXMYBCADKAsyFy5yaW5nd2FsbC52MS5Sb3dQcm9ibGVtEjEKBG1vcmUYBSADKAsyIy5yaW5nd2FsbC52MS5SZXBvcnRXb3JrbG9hZFJlc3BvbnNlIn8KClJvd1Byb2JsZW0SDAoEY29kZRgBIAEoCRIPCgdzZXJ2aWNlGAIgASgJEhIKCmFubm90YXRpb24YAyABKAkSDQoFZW50cnkYBCABKAkSDQoFdmFsdWUYBSABKAkSDwoHbWVzc2FnZRgGIAEoCRIPCgdyZWZ1c2VkGAcgASgIIjkKGURlcmVnaXN0ZXJXb3JrbG9hZFJlcXVlc3QSCgoCaWQYASABKAkSEAoIcG9kX29ubHkYAiABKAgiVAoaRGVyZWdpc3Rlcldvcmtsb2FkUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBCLiAQoUQWRtaXRXb3JrbG9hZFJlcXVlc3QSCgoCaWQYASABKAkSPQoGbGFiZWxzGAIgAygLMi0ucmluZ3dhbGwudjEuQWRtaXRXb3JrbG9hZFJlcXVlc3QuTGFiZWxzRW50cnkSEQoJbmFtZXNwYWNlGAMgASgJEgwKBGtleXMYBCADKAkSEwoLa2VlcF9sYWJlbHMYBSABKAgSDAoEaG9zdBgGIAEoCRIMCgRub2RlGAcgASgIGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiTwoVQWRtaXRXb3JrbG9hZFJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISEAoIcmV2aXNpb24YAiABKAQiQQoOV29ya2xvYWRGaWx0ZXISCwoDaWRzGAEgAygJEhAKCHNlbGVjdG9yGAIgASgJEhAKCHNlcnZpY2VzGAMgAygJIqsBChRMaXN0V29ya2xvYWRzUmVxdWVzdBIrCgZmaWx0ZXIYASABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlchIZChFhdF9sZWFzdF9yZXZpc2lvbhgCIAEoBBINCgVhZnRlchgDIAEoCRINCgVsaW1pdBgEIAEoDRIXCg9pbmNsdWRlX3JlZnVzZWQYBSABKAgSFAoMb25seV9yZWZ1c2VkGAYgASgIIrcBChVMaXN0V29ya2xvYWRzUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBBIuCgl3b3JrbG9hZHMYAyADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFJlY29yZBIoCgdyZWZ1c2VkGAQgAygLMhcucmluZ3dhbGwudjEuUmVmdXNlZFJvdxIMCgRtb3JlGAUgASgIIlUKClJlZnVzZWRSb3cSEAoId29ya2xvYWQYASABKAkSJQoDcm93GAIgASgLMhgucmluZ3dhbGwudjEuRW5kcG9pbnRSb3cSDgoGcmVhc29uGAMgASgJIqABChVXYXRjaFdvcmtsb2Fkc1JlcXVlc3QSDQoFaW5ib3gYASABKAkSKwoGZmlsdGVyGAIgASgLMhsucmluZ3dhbGwudjEuV29ya2xvYWRGaWx0ZXISFwoPcmVzdW1lX3JldmlzaW9uGAMgASgEEjIKDXJlc3VtZV9maWx0ZXIYBCABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlciJfCg1XYXRjaFJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISEAoId2F0Y2hfaWQYAiABKAkSFgoOY3JlZGl0X3N1YmplY3QYAyABKAkiPgoLV2F0Y2hDcmVkaXQSEAoId2F0Y2hfaWQYASABKAkSDgoGZnJhbWVzGAIgASgNEg0KBWNsb3NlGAMgASgIIsQBCgpXYXRjaEZyYW1lEgsKA3NlcRgBIAEoBBIQCghyZXZpc2lvbhgCIAEoBBIxCgl3b3JrbG9hZHMYAyABKAsyHC5yaW5nd2FsbC52MS5Xb3JrbG9hZENoYW5nZXNIABIvCgh2ZXJzaW9ucxgEIAEoCzIbLnJpbmd3YWxsLnYxLlZlcnNpb25DaGFuZ2VzSAASGQoPZW5kX29mX3NuYXBzaG90GAUgASgISAASEAoGcmVzeW5jGAYgASgISABCBgoEYm9keSJQCg9Xb3JrbG9hZENoYW5nZXMSLAoHdXBzZXJ0cxgBIAMoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkEg8KB3JlbW92ZXMYAiADKAkiOwoOVmVyc2lvbkNoYW5nZXMSKQoGZXZlbnRzGAEgAygLMhkucmluZ3dhbGwudjEuVmVyc2lvbkV2ZW50IrkBCgxWZXJzaW9uRXZlbnQSEAoId29ya2xvYWQYASABKAkSDQoFZXBvY2gYAiABKAQSFAoMZnJvbV92ZXJzaW9uGAMgASgEEhIKCnRvX3ZlcnNpb24YBCABKAQSDwoHY2hhbmdlcxgFIAMoCRILCgNhY2sYBiABKAkSKgoEbW9kZRgHIAEoDjIcLnJpbmd3YWxsLnYxLkVuZm9yY2VtZW50TW9kZRIUCgx0aW1lX3VuaXhfbXMYCCABKAQiMAoKTGVhc2VCYXRjaBIPCgdnYXRld2F5GAEgASgJEhEKCXdvcmtsb2FkcxgCIAMoCSJgChNNYXJrRW5mb3JjZWRSZXF1ZXN0EhEKCXdvcmtsb2FkcxgBIAMoCRIQCghlbmZvcmNlZBgCIAEoCBIkCgJhdBgDIAEoCzIYLnJpbmd3YWxsLnYxLkNvbW1pdFBsYWNlIk4KFE1hcmtFbmZvcmNlZFJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISEAoIcmV2aXNpb24YAiABKAQiowIKDlBhcnRpdGlvbk93bmVyEhAKCGluc3RhbmNlGAEgASgJEhQKDHRpbWVfdW5peF9tcxgCIAEoBBIYChBlbmZvcmNlZF9yZW1vdmVkGAMgAygJEioKBmNsYWltcxgEIAMoCzIaLnJpbmd3YWxsLnYxLlJlZ2lzdHJ5UGxhY2USTwoTZW5mb3JjZWRfcmVtb3ZlZF9hdBgFIAMoCzIyLnJpbmd3YWxsLnYxLlBhcnRpdGlvbk93bmVyLkVuZm9yY2VkUmVtb3ZlZEF0RW50cnkaUgoWRW5mb3JjZWRSZW1vdmVkQXRFbnRyeRILCgNrZXkYASABKAkSJwoFdmFsdWUYAiABKAsyGC5yaW5nd2FsbC52MS5Db21taXRQbGFjZToCOAEiNwoNUmVnaXN0cnlQbGFjZRIQCghyZXZpc2lvbhgBIAEoBBIUCgx0aW1lX3VuaXhfbXMYAiABKAQiawoMUHJlc2VuY2VNYXJrEhAKCHdvcmtsb2FkGAEgASgJEicKCHByZXNlbmNlGAIgASgOMhUucmluZ3dhbGwudjEuUHJlc2VuY2USEAoIcmV2aXNpb24YAyABKAQSDgoGcmV2b2tlGAQgASgIImcKE01hcmtQcmVzZW5jZVJlcXVlc3QSKAoFbWFya3MYASADKAsyGS5yaW5nd2FsbC52MS5QcmVzZW5jZU1hcmsSJgoFbm9kZXMYAiADKAsyFy5yaW5nd2FsbC52MS5Ob2RlUmVwb3J0IpQBCgpOb2RlUmVwb3J0EgoKAmlkGAEgASgJEjMKBmxhYmVscxgCIAMoCzIjLnJpbmd3YWxsLnYxLk5vZGVSZXBvcnQuTGFiZWxzRW50cnkSFgoOZ3Vlc3RfbmV0d29ya3MYAyADKAkaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJgChRNYXJrUHJlc2VuY2VSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEhAKCHVuam9pbmVkGAMgAygJIhIKEEdldExlYXNlc1JlcXVlc3QikwEKEUdldExlYXNlc1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISDgoGbGVhc2VkGAIgASgNEg0KBXN0YWxlGAMgASgNEg8KB2V4cGlyZWQYBCABKA0SKAoGZnJvemVuGAUgAygLMhgucmluZ3dhbGwudjEuTGVhc2VGcmVlemUiawoLTGVhc2VGcmVlemUSJAoFc3RhZ2UYASABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRIVCg1zaW5jZV91bml4X21zGAIgASgEEgwKBGhlbGQYAyABKA0SEQoJd29ya2xvYWRzGAQgAygJIiMKEUxpZnRGcmVlemVSZXF1ZXN0Eg4KBnJlYXNvbhgBIAEoCSJKChJMaWZ0RnJlZXplUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIOCgZsaWZ0ZWQYAiABKA0iPwoRR2V0U2VydmljZVJlcXVlc3QSDwoHc2VydmljZRgBIAEoCRIZChFhdF9sZWFzdF9yZXZpc2lvbhgCIAEoBCJ3ChJHZXRTZXJ2aWNlUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBBIpCgdzZXJ2aWNlGAMgASgLMhgucmluZ3dhbGwudjEuU2VydmljZVZpZXciswEKC1NlcnZpY2VWaWV3Eg8KB3NlcnZpY2UYASABKAkSJwoFcG9ydHMYAiADKAsyGC5yaW5nd2FsbC52MS5TZXJ2aWNlUG9ydBIvCgllbmRwb2ludHMYAyADKAsyHC5yaW5nd2FsbC52MS5TZXJ2aWNlRW5kcG9pbnQSDwoHY2FsbGVycxgEIAMoCRIoCgdyZWZ1c2VkGAUgAygLMhcucmluZ3dhbGwudjEuUmVmdXNlZFJvdyJsCgtTZXJ2aWNlUG9ydBIMCgRwb3J0GAEgASgNEicKB2VsZWN0ZWQYAiABKA4yFi5yaW5nd2FsbC52MS5Qb3J0Q2xhc3MSJgoFdm90ZXMYAyADKAsyFy5yaW5nd2FsbC52MS5DbGFzc1ZvdGVzIloKCkNsYXNzVm90ZXMSKgoKcG9ydF9jbGFzcxgBIAEoDjIWLnJpbmd3YWxsLnYxLlBvcnRDbGFzcxINCgV2b3RlcxgCIAEoDRIRCgl3b3JrbG9hZHMYAyADKAki+wEKD1NlcnZpY2VFbmRwb2ludBIQCgh3b3JrbG9hZBgBIAEoCRIRCglhZGRyZXNzZXMYAiADKAkSDAoEcG9ydBgDIAEoDRINCgVwb3J0cxgEIAMoDRIOCgZ3ZWlnaHQYBSABKA0SJwoIcHJlc2VuY2UYBiABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRI8CghtZXRhZGF0YRgHIAMoCzIqLnJpbmd3YWxsLnYxLlNlcnZpY2VFbmRwb2ludC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJOChNMaXN0U2VydmljZXNSZXF1ZXN0Eg0KBWFmdGVyGAEgASgJEg0KBWxpbWl0GAIgASgNEhkKEWF0X2xlYXN0X3JldmlzaW9uGAMgASgEIosBChRMaXN0U2VydmljZXNSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEi0KCHNlcnZpY2VzGAMgAygLMhsucmluZ3dhbGwudjEuU2VydmljZVN1bW1hcnkSDAoEbW9yZRgEIAEoCCJCCg5TZXJ2aWNlU3VtbWFyeRIPCgdzZXJ2aWNlGAEgASgJEhEKCWVuZHBvaW50cxgCIAEoDRIMCgRsaXZlGAMgASgNIjEKEUxpc3RDbGFpbXNSZXF1ZXN0Eg0KBWFmdGVyGAEgASgJEg0KBWxpbWl0GAIgASgNIoUBChJMaXN0Q2xhaW1zUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBBIpCgZjbGFpbXMYAyADKAsyGS5yaW5nd2FsbC52MS5BZGRyZXNzQ2xhaW0SDAoEbW9yZRgEIAEoCCIyCgxBZGRyZXNzQ2xhaW0SDwoHYWRkcmVzcxgBIAEoCRIRCgl3b3JrbG9hZHMYAiADKAkqZAoJUG9ydENsYXNzEhoKFlBPUlRfQ0xBU1NfVU5TUEVDSUZJRUQQABITCg9QT1JUX0NMQVNTX0hUVFAQARISCg5QT1JUX0NMQVNTX1RDUBACEhIKDlBPUlRfQ0xBU1NfVURQEAMqqQEKDldvcmtsb2FkU291cmNlEh8KG1dPUktMT0FEX1NPVVJDRV9VTlNQRUNJRklFRBAAEhkKFVdPUktMT0FEX1NPVVJDRV9BR0VOVBABEh0KGVdPUktMT0FEX1NPVVJDRV9JTlZFTlRPUlkQAhIeChpXT1JLTE9BRF9TT1VSQ0VfS1VCRVJORVRFUxADEhwKGFdPUktMT0FEX1NPVVJDRV9PUEVSQVRPUhAEKngKCFByZXNlbmNlEhgKFFBSRVNFTkNFX1VOU1BFQ0lGSUVEEAASEQoNUFJFU0VOQ0VfTElWRRABEhIKDlBSRVNFTkNFX1NUQUxFEAISFQoRUFJFU0VOQ0VfRFJBSU5JTkcQAxIUChBQUkVTRU5DRV9FWFBJUkVEEAQqTQoITm9kZVJvbGUSGQoVTk9ERV9ST0xFX1VOU1BFQ0lGSUVEEAASEgoOTk9ERV9ST0xFX05PREUQARISCg5OT0RFX1JPTEVfTk9ORRACYgZwcm90bzM", [file_ringwall_v1_config, file_ringwall_v1_inputs, file_ringwall_v1_policy]);
 
 /**
  * One workload with all its endpoint rows. It is the value of a single REGISTRY key, so that a
@@ -173,6 +173,21 @@ export type WorkloadRecord = Message<"ringwall.v1.WorkloadRecord"> & {
    * @generated from field: repeated string guest_networks = 25;
    */
   guestNetworks: string[];
+
+  /**
+   * For a pod, the workload id of the node that it is scheduled on. It becomes `host` once that
+   * workload has joined as a node. Empty for a pod on the host's network.
+   *
+   * @generated from field: string node = 26;
+   */
+  node: string;
+
+  /**
+   * Whether the workload may be the host of pods.
+   *
+   * @generated from field: ringwall.v1.NodeRole node_role = 27;
+   */
+  nodeRole: NodeRole;
 };
 
 /**
@@ -375,7 +390,8 @@ export type ReportWorkloadRequest = Message<"ringwall.v1.ReportWorkloadRequest">
   serviceAnnotations: ServiceAnnotations[];
 
   /**
-   * WorkloadRecord.host; ignored from agents.
+   * For a pod, WorkloadRecord.node. Otherwise WorkloadRecord.host, and empty keeps the stored host.
+   * Ignored from agents.
    *
    * @generated from field: string host = 18;
    */
@@ -548,6 +564,13 @@ export type DeregisterWorkloadRequest = Message<"ringwall.v1.DeregisterWorkloadR
    * @generated from field: string id = 1;
    */
   id: string;
+
+  /**
+   * If true, a workload that is not a pod is kept.
+   *
+   * @generated from field: bool pod_only = 2;
+   */
+  podOnly: boolean;
 };
 
 /**
@@ -632,6 +655,13 @@ export type AdmitWorkloadRequest = Message<"ringwall.v1.AdmitWorkloadRequest"> &
    * @generated from field: string host = 6;
    */
   host: string;
+
+  /**
+   * If true, the workload is a Kubernetes node, and its agent enforces the pods scheduled on it.
+   *
+   * @generated from field: bool node = 7;
+   */
+  node: boolean;
 };
 
 /**
@@ -1377,6 +1407,14 @@ export type MarkPresenceRequest = Message<"ringwall.v1.MarkPresenceRequest"> & {
    * @generated from field: repeated ringwall.v1.PresenceMark marks = 1;
    */
   marks: PresenceMark[];
+
+  /**
+   * Node objects of a cluster. They travel in this request because issued credentials permit it,
+   * and because a registrar that does not know the field writes nothing.
+   *
+   * @generated from field: repeated ringwall.v1.NodeReport nodes = 2;
+   */
+  nodes: NodeReport[];
 };
 
 /**
@@ -1385,6 +1423,41 @@ export type MarkPresenceRequest = Message<"ringwall.v1.MarkPresenceRequest"> & {
  */
 export const MarkPresenceRequestSchema: GenMessage<MarkPresenceRequest> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_registry, 27);
+
+/**
+ * What a Kubernetes cluster knows about one of its nodes.
+ *
+ * @generated from message ringwall.v1.NodeReport
+ */
+export type NodeReport = Message<"ringwall.v1.NodeReport"> & {
+  /**
+   * The node's workload id.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * Replaces the workload's labels whose keys begin with "kubernetes.io/node/".
+   *
+   * @generated from field: map<string, string> labels = 2;
+   */
+  labels: { [key: string]: string };
+
+  /**
+   * The node's pod CIDRs.
+   *
+   * @generated from field: repeated string guest_networks = 3;
+   */
+  guestNetworks: string[];
+};
+
+/**
+ * Describes the message ringwall.v1.NodeReport.
+ * Use `create(NodeReportSchema)` to create a new message.
+ */
+export const NodeReportSchema: GenMessage<NodeReport> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_registry, 28);
 
 /**
  * Response to MarkPresenceRequest.
@@ -1405,6 +1478,13 @@ export type MarkPresenceResponse = Message<"ringwall.v1.MarkPresenceResponse"> &
    * @generated from field: uint64 revision = 2;
    */
   revision: bigint;
+
+  /**
+   * Ids in `nodes` that have not joined as a node, and were skipped.
+   *
+   * @generated from field: repeated string unjoined = 3;
+   */
+  unjoined: string[];
 };
 
 /**
@@ -1412,7 +1492,7 @@ export type MarkPresenceResponse = Message<"ringwall.v1.MarkPresenceResponse"> &
  * Use `create(MarkPresenceResponseSchema)` to create a new message.
  */
 export const MarkPresenceResponseSchema: GenMessage<MarkPresenceResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 28);
+  messageDesc(file_ringwall_v1_registry, 29);
 
 /**
  * Reads a summary of the workload leases.
@@ -1427,7 +1507,7 @@ export type GetLeasesRequest = Message<"ringwall.v1.GetLeasesRequest"> & {
  * Use `create(GetLeasesRequestSchema)` to create a new message.
  */
 export const GetLeasesRequestSchema: GenMessage<GetLeasesRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 29);
+  messageDesc(file_ringwall_v1_registry, 30);
 
 /**
  * Response to GetLeasesRequest.
@@ -1476,7 +1556,7 @@ export type GetLeasesResponse = Message<"ringwall.v1.GetLeasesResponse"> & {
  * Use `create(GetLeasesResponseSchema)` to create a new message.
  */
 export const GetLeasesResponseSchema: GenMessage<GetLeasesResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 30);
+  messageDesc(file_ringwall_v1_registry, 31);
 
 /**
  * A presence transition that is suspended because too many workloads went silent at once.
@@ -1518,7 +1598,7 @@ export type LeaseFreeze = Message<"ringwall.v1.LeaseFreeze"> & {
  * Use `create(LeaseFreezeSchema)` to create a new message.
  */
 export const LeaseFreezeSchema: GenMessage<LeaseFreeze> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 31);
+  messageDesc(file_ringwall_v1_registry, 32);
 
 /**
  * Lifts the freeze: an operator confirms that the workloads it protects are really gone.
@@ -1539,7 +1619,7 @@ export type LiftFreezeRequest = Message<"ringwall.v1.LiftFreezeRequest"> & {
  * Use `create(LiftFreezeRequestSchema)` to create a new message.
  */
 export const LiftFreezeRequestSchema: GenMessage<LiftFreezeRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 32);
+  messageDesc(file_ringwall_v1_registry, 33);
 
 /**
  * Response to LiftFreezeRequest.
@@ -1567,7 +1647,7 @@ export type LiftFreezeResponse = Message<"ringwall.v1.LiftFreezeResponse"> & {
  * Use `create(LiftFreezeResponseSchema)` to create a new message.
  */
 export const LiftFreezeResponseSchema: GenMessage<LiftFreezeResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 33);
+  messageDesc(file_ringwall_v1_registry, 34);
 
 /**
  * Reads one service as callers see it.
@@ -1595,7 +1675,7 @@ export type GetServiceRequest = Message<"ringwall.v1.GetServiceRequest"> & {
  * Use `create(GetServiceRequestSchema)` to create a new message.
  */
 export const GetServiceRequestSchema: GenMessage<GetServiceRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 34);
+  messageDesc(file_ringwall_v1_registry, 35);
 
 /**
  * Response to GetServiceRequest.
@@ -1630,7 +1710,7 @@ export type GetServiceResponse = Message<"ringwall.v1.GetServiceResponse"> & {
  * Use `create(GetServiceResponseSchema)` to create a new message.
  */
 export const GetServiceResponseSchema: GenMessage<GetServiceResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 35);
+  messageDesc(file_ringwall_v1_registry, 36);
 
 /**
  * One service as callers see it.
@@ -1679,7 +1759,7 @@ export type ServiceView = Message<"ringwall.v1.ServiceView"> & {
  * Use `create(ServiceViewSchema)` to create a new message.
  */
 export const ServiceViewSchema: GenMessage<ServiceView> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 36);
+  messageDesc(file_ringwall_v1_registry, 37);
 
 /**
  * One port of a service. Each endpoint row votes for the port's class.
@@ -1714,7 +1794,7 @@ export type ServicePort = Message<"ringwall.v1.ServicePort"> & {
  * Use `create(ServicePortSchema)` to create a new message.
  */
 export const ServicePortSchema: GenMessage<ServicePort> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 37);
+  messageDesc(file_ringwall_v1_registry, 38);
 
 /**
  * Votes for one class.
@@ -1749,7 +1829,7 @@ export type ClassVotes = Message<"ringwall.v1.ClassVotes"> & {
  * Use `create(ClassVotesSchema)` to create a new message.
  */
 export const ClassVotesSchema: GenMessage<ClassVotes> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 38);
+  messageDesc(file_ringwall_v1_registry, 39);
 
 /**
  * One workload that serves a service.
@@ -1812,7 +1892,7 @@ export type ServiceEndpoint = Message<"ringwall.v1.ServiceEndpoint"> & {
  * Use `create(ServiceEndpointSchema)` to create a new message.
  */
 export const ServiceEndpointSchema: GenMessage<ServiceEndpoint> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 39);
+  messageDesc(file_ringwall_v1_registry, 40);
 
 /**
  * Lists services.
@@ -1847,7 +1927,7 @@ export type ListServicesRequest = Message<"ringwall.v1.ListServicesRequest"> & {
  * Use `create(ListServicesRequestSchema)` to create a new message.
  */
 export const ListServicesRequestSchema: GenMessage<ListServicesRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 40);
+  messageDesc(file_ringwall_v1_registry, 41);
 
 /**
  * Response to ListServicesRequest.
@@ -1889,7 +1969,7 @@ export type ListServicesResponse = Message<"ringwall.v1.ListServicesResponse"> &
  * Use `create(ListServicesResponseSchema)` to create a new message.
  */
 export const ListServicesResponseSchema: GenMessage<ListServicesResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 41);
+  messageDesc(file_ringwall_v1_registry, 42);
 
 /**
  * One service in a listing.
@@ -1924,7 +2004,7 @@ export type ServiceSummary = Message<"ringwall.v1.ServiceSummary"> & {
  * Use `create(ServiceSummarySchema)` to create a new message.
  */
 export const ServiceSummarySchema: GenMessage<ServiceSummary> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 42);
+  messageDesc(file_ringwall_v1_registry, 43);
 
 /**
  * Lists address conflicts: addresses that more than one present workload reports.
@@ -1952,7 +2032,7 @@ export type ListClaimsRequest = Message<"ringwall.v1.ListClaimsRequest"> & {
  * Use `create(ListClaimsRequestSchema)` to create a new message.
  */
 export const ListClaimsRequestSchema: GenMessage<ListClaimsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 43);
+  messageDesc(file_ringwall_v1_registry, 44);
 
 /**
  * Response to ListClaimsRequest.
@@ -1994,7 +2074,7 @@ export type ListClaimsResponse = Message<"ringwall.v1.ListClaimsResponse"> & {
  * Use `create(ListClaimsResponseSchema)` to create a new message.
  */
 export const ListClaimsResponseSchema: GenMessage<ListClaimsResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 44);
+  messageDesc(file_ringwall_v1_registry, 45);
 
 /**
  * One address and the workloads that report it.
@@ -2022,7 +2102,7 @@ export type AddressClaim = Message<"ringwall.v1.AddressClaim"> & {
  * Use `create(AddressClaimSchema)` to create a new message.
  */
 export const AddressClaimSchema: GenMessage<AddressClaim> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 45);
+  messageDesc(file_ringwall_v1_registry, 46);
 
 /**
  * Application protocol class of a port. The enum is open: unknown values are preserved in storage.
@@ -2169,4 +2249,46 @@ export type Presence = (typeof Presence)[keyof typeof Presence] | UnknownEnum;
  */
 export const PresenceSchema: GenEnum<Presence> = /*@__PURE__*/
   enumDesc(file_ringwall_v1_registry, 2);
+
+/**
+ * Whether a workload is a Kubernetes node.
+ *
+ * @generated from enum ringwall.v1.NodeRole
+ */
+export const NodeRole = {
+  /**
+   * Not recorded. The workload becomes a node if a pod is scheduled on it and it is in the
+   * namespace of a join token for pods.
+   *
+   * @generated from enum value: NODE_ROLE_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * Kubernetes vouched for its join, or an operator admitted it as a node.
+   *
+   * @generated from enum value: NODE_ROLE_NODE = 1;
+   */
+  NODE: 1,
+
+  /**
+   * It chose its own id with a join token's pattern, so its name proves nothing.
+   *
+   * @generated from enum value: NODE_ROLE_NONE = 2;
+   */
+  NONE: 2,
+} as const;
+
+/**
+ * Whether a workload is a Kubernetes node.
+ *
+ * @generated from enum ringwall.v1.NodeRole
+ */
+export type NodeRole = (typeof NodeRole)[keyof typeof NodeRole] | UnknownEnum;
+
+/**
+ * Describes the enum ringwall.v1.NodeRole.
+ */
+export const NodeRoleSchema: GenEnum<NodeRole> = /*@__PURE__*/
+  enumDesc(file_ringwall_v1_registry, 3);
 

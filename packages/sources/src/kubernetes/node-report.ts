@@ -1,0 +1,49 @@
+import { create } from "@bufbuild/protobuf";
+import { isLabelKey, LABELS_PER_WORKLOAD_MAX } from "@ringwall/labels";
+import { isCidr } from "@ringwall/policy";
+import { type NodeReport, NodeReportSchema } from "@ringwall/wire";
+import { asArray, asObject, asString, stringMap } from "./json.ts";
+import { digestOf, mapLabelValue } from "./pod-labels.ts";
+import { nodeWorkloadId } from "./workload-id.ts";
+
+/** Label of the workloads that joined as nodes. No pod can set a key with a second slash. */
+export const NODE_LABEL = "kubernetes.io/role/node";
+
+/**
+ * Prefix of the labels copied from a Node object. A kubelet can give its own node almost any label,
+ * such as `app=db`, so without the prefix it could match rules that are meant for other workloads.
+ */
+export const NODE_LABEL_PREFIX = "kubernetes.io/node/";
+
+/** Converts a Node object, or returns undefined if it has no name. */
+export function nodeReport(value: unknown): NodeReport | undefined {
+  const metadata = asObject(asObject(value).metadata);
+  const spec = asObject(asObject(value).spec);
+  const name = asString(metadata.name);
+  if (name === "") return undefined;
+  const labels = Object.entries(stringMap(metadata.labels))
+    .map(([key, text]) => [nodeLabelKey(key), text === "" ? "true" : mapLabelValue(text)] as const)
+    .sort(([a], [b]) => compareNodeLabelKeys(a, b))
+    .slice(0, LABELS_PER_WORKLOAD_MAX);
+  const cidrs = [spec.podCIDR, ...asArray(spec.podCIDRs)].map(asString).filter(isCidr);
+  return create(NodeReportSchema, {
+    id: nodeWorkloadId(name),
+    labels: Object.fromEntries(labels),
+    guestNetworks: [...new Set(cidrs)],
+  });
+}
+
+/**
+ * Orders a node's label keys by which to keep if not all fit. The keys that Kubernetes defines come
+ * first, so that hundreds of hardware feature labels do not displace a role or a zone.
+ */
+export function compareNodeLabelKeys(a: string, b: string): number {
+  return Number(STANDARD_KEY.test(b)) - Number(STANDARD_KEY.test(a)) || (a < b ? -1 : 1);
+}
+
+const STANDARD_KEY = /^kubernetes\.io\/node\/(?:[a-z-]+\.)?kubernetes\.io\//;
+
+function nodeLabelKey(key: string): string {
+  const prefixed = `${NODE_LABEL_PREFIX}${key}`;
+  return isLabelKey(prefixed) ? prefixed : `${NODE_LABEL_PREFIX}${digestOf(key)}`;
+}

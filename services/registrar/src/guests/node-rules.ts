@@ -1,0 +1,64 @@
+import { LABELS_PER_WORKLOAD_MAX } from "@ringwall/labels";
+import { isCidr } from "@ringwall/policy";
+import { compareNodeLabelKeys, NODE_LABEL, NODE_LABEL_PREFIX } from "@ringwall/sources";
+import { type NodeReport, NodeRole, type WorkloadRecord } from "@ringwall/wire";
+import { REPORT_LIMITS } from "../reports/limits.ts";
+import { refused, sortedMap, type WriteDecision } from "../reports/report.ts";
+import { validateLabels } from "../reports/report-check.ts";
+import { isPod } from "./guest-rules.ts";
+import type { HostDirectory } from "./host-directory.ts";
+
+type Labels = Readonly<Record<string, string>>;
+
+/**
+ * Records the role of a node that the cluster names, but whose join did not record one: it joined
+ * under an earlier release, or with a token for exactly its id. Otherwise returns the same object.
+ */
+export function recognizeNode(record: WorkloadRecord, hosts: HostDirectory): WorkloadRecord {
+  const isNode =
+    record.nodeRole === NodeRole.UNSPECIFIED &&
+    record.keys.length > 0 &&
+    !isPod(record) &&
+    hosts.isNodeNamespace(record.namespace);
+  return isNode ? { ...record, nodeRole: NodeRole.NODE } : record;
+}
+
+/** Applies a Node object to the workload that joined as that node. */
+export function evaluateNode(
+  { id, labels, guestNetworks }: NodeReport,
+  existing: WorkloadRecord | undefined,
+  hosts: HostDirectory,
+): WriteDecision {
+  const node = existing && recognizeNode(existing, hosts);
+  if (node?.nodeRole !== NodeRole.NODE) {
+    return refused("not_found", `no workload has joined as node ${id.slice(0, 80)}`);
+  }
+  const faults = validateLabels(labels);
+  if (guestNetworks.length > REPORT_LIMITS.guestNetworks || !guestNetworks.every(isCidr)) {
+    faults.push(`node ${id} must have at most ${REPORT_LIMITS.guestNetworks} valid pod CIDRs`);
+  }
+  if (faults.length > 0) return refused("invalid", faults.join("; "));
+  return { kind: "record", record: labelNode({ ...node, guestNetworks }, labels), problems: [] };
+}
+
+/**
+ * Gives a node the label that marks it, and the labels of `fromCluster` that come from its Node
+ * object. If they do not all fit, the labels from an operator or a token come first.
+ */
+export function labelNode(record: WorkloadRecord, fromCluster: Labels): WorkloadRecord {
+  if (record.nodeRole !== NodeRole.NODE) return record;
+  const entries = [
+    ...Object.entries(record.labels).filter(([key]) => !isNodeLabel(key)),
+    [NODE_LABEL, "true"] as const,
+    ...Object.entries(fromCluster)
+      .filter(([key]) => key.startsWith(NODE_LABEL_PREFIX))
+      .sort(([a], [b]) => compareNodeLabelKeys(a, b)),
+  ];
+  const labels = sortedMap(Object.fromEntries(entries.slice(0, LABELS_PER_WORKLOAD_MAX)));
+  return { ...record, labels };
+}
+
+/** True for the keys that the registrar maintains on a node. */
+export function isNodeLabel(key: string): boolean {
+  return key === NODE_LABEL || key.startsWith(NODE_LABEL_PREFIX);
+}

@@ -1,0 +1,17 @@
+import type { WorkloadRecord } from "@ringwall/wire";
+import type { WriteContext } from "../guests/guest-rules.ts";
+import { Scopes } from "../reports/scopes.ts";
+
+/** Returns the context of a write to a registry with these records. Nodes join into `nodes`. */
+export function writeContext(records = new Map<string, WorkloadRecord>()): WriteContext {
+  return {
+    scopes: new Scopes(),
+    wallMs: 1,
+    removedMark: undefined,
+    hosts: {
+      get: (id) => records.get(id),
+      dependents: (id) => [...records.values()].filter(({ host, node }) => (node || host) === id),
+      isNodeNamespace: (namespace) => namespace === "nodes",
+    },
+  };
+}

@@ -23,12 +23,14 @@ export {
   type LocalGuest,
 } from "./guests/bindings.ts";
 export { type GuestProgress, TableEnforcer, type TableEnforcerOptions } from "./guests/enforcer.ts";
+export type { GuestState } from "./guests/guest-record.ts";
 export { parseGuestsFile } from "./guests/guests-file.ts";
 export { AddressMonitor } from "./host/address-monitor.ts";
 export { type AgentDeps, AgentDriver } from "./host/agent-driver.ts";
 export { AgentHost, type AgentHostOptions, type HostedWorkload } from "./host/agent-host.ts";
 export type { AgentLog } from "./host/agent-log.ts";
 export { type ConntrackUsage, conntrackUsage } from "./host/conntrack-usage.ts";
+export type { GuestLink, HostedGuests } from "./host/guest-driver.ts";
 export { createAddressReader } from "./host/local-addresses.ts";
 export { type AgentTransport, type CoreConnection, natsTransport } from "./host/transport.ts";
 export {
@@ -45,6 +47,7 @@ export type { PolicyRecord } from "./record.ts";
 export {
   type AgentActor,
   createAgentActor,
+  type SynchronousGuests,
   type SynchronousHost,
 } from "./session/agent-actor.ts";
 export type {
@@ -56,6 +59,13 @@ export type {
 export type { SessionStatus } from "./session/phase.ts";
 export { AgentSession } from "./session/session.ts";
 export { ANY_WORKLOAD, FileStore } from "./store/file-store.ts";
+export { GuestFileStore } from "./store/guest-file-store.ts";
+export {
+  type GuestStore,
+  MemoryGuestStore,
+  restoreGuests,
+  type StoredGuests,
+} from "./store/guest-store.ts";
 export { MemoryStore } from "./store/memory-store.ts";
 export type { PolicyStore, StoredState } from "./store/policy-store.ts";
 export { lockRuleset, lockStateDirectory } from "./store/state-lock.ts";

@@ -101,11 +101,23 @@ export function assemble(
   lookup: ContentLookup,
   version: bigint,
 ): Canonical<WorkloadPolicy> {
+  return assembleFromSets(manifestBytes, (digest, kind) => readSet(digest, kind, lookup), version);
+}
+
+/**
+ * Like `assemble`, for a caller that holds decoded sets. A wrong set is detected, because the
+ * policy must have the manifest's digest.
+ */
+export function assembleFromSets(
+  manifestBytes: Uint8Array,
+  getSet: (digest: string, kind: SetKind) => Canonical<string[]>,
+  version: bigint,
+): Canonical<WorkloadPolicy> {
   const manifest = decodeManifest(manifestBytes);
   const readRule = (rule: RuleManifest): ResolvedRule => ({
     $typeName: "ringwall.v1.ResolvedRule",
     ruleId: rule.id,
-    peerCidrs: readSet(toHex(rule.peers), "peers", lookup),
+    peerCidrs: getSet(toHex(rule.peers), "peers"),
     protocol: rule.protocol,
     ports: rule.ports,
   });
@@ -130,14 +142,14 @@ export function assemble(
           $typeName: "ringwall.v1.RouteSplit",
           key: split.key,
           weight: split.weight,
-          endpoints: readSet(toHex(split.endpoints), "endpoints", lookup),
+          endpoints: getSet(toHex(split.endpoints), "endpoints"),
         })),
         virtualAddressV4: route.virtualAddressV4,
         virtualAddressV6: route.virtualAddressV6,
       }),
     ),
   });
-  const wanted = digestOfBytes(CONTENT_TYPES.body, manifestBytes);
+  const wanted = manifestDigest(manifestBytes);
   if (bodyDigest(policy) !== wanted) {
     throw new RenderedError(
       "corrupt-content",
@@ -145,6 +157,11 @@ export function assemble(
     );
   }
   return policy;
+}
+
+/** Returns the digest of the body that an encoded BodyManifest describes. */
+export function manifestDigest(manifestBytes: Uint8Array): string {
+  return digestOfBytes(CONTENT_TYPES.body, manifestBytes);
 }
 
 function readSet(digest: string, kind: SetKind, lookup: ContentLookup): Canonical<string[]> {

@@ -11,7 +11,16 @@ export {
   type PolicyInput,
   withVersion,
 } from "./canonical.ts";
-export { assemble, type Content, type ContentLookup, content, references } from "./content.ts";
+export { changeSet } from "./change-set.ts";
+export {
+  assemble,
+  assembleFromSets,
+  type Content,
+  type ContentLookup,
+  content,
+  manifestDigest,
+  references,
+} from "./content.ts";
 export * from "./decide/index.ts";
 export { describe, describeChanges } from "./describe.ts";
 export { delta, diff } from "./diff.ts";

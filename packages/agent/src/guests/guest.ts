@@ -25,6 +25,10 @@ export interface GuestList {
   readonly guests: ReadonlyMap<string, Guest>;
   /** The prefixes from which the guests get their addresses, according to the registry. */
   readonly networks: readonly string[];
+  /** True while the list comes from the store alone, so that it has no addresses. */
+  readonly isRestored?: boolean;
+  /** True if a guest is enforced, or may be: the stored guests were lost. */
+  readonly hasEnforced?: boolean;
 }
 
 /** How far the guests' policies are in force. */

@@ -15,8 +15,10 @@ import {
 } from "../session/contract.ts";
 import type { SessionStatus } from "../session/phase.ts";
 import { AgentSession } from "../session/session.ts";
+import type { StoredGuests } from "../store/guest-store.ts";
 import type { PolicyStore } from "../store/policy-store.ts";
 import type { AgentLog } from "./agent-log.ts";
+import { GuestDriver, type GuestLink, type HostedGuests } from "./guest-driver.ts";
 import { Semaphore } from "./semaphore.ts";
 import type { AgentTransport } from "./transport.ts";
 
@@ -34,12 +36,15 @@ export interface AgentDeps {
   readonly semaphore: Semaphore;
   /** The source of observed flows. If absent, flows are not recorded. */
   readonly flows?: FlowSource | "no kernel";
+  /** Present if the agent enforces policies for guests. */
+  readonly guests?: HostedGuests;
 }
 
 /** Runs one agent: performs its session's effects on the bus, the backend and the store. */
 export class AgentDriver {
   readonly #deps: AgentDeps;
   readonly #session: AgentSession;
+  readonly #guests: GuestDriver | undefined;
   readonly #timers = new Map<string, () => void>();
   /** A mutex, because calls to a backend must not overlap. */
   readonly #hostMutex = new Semaphore(1);
@@ -51,14 +56,17 @@ export class AgentDriver {
   /** Undefined until the first report, which clears the list of a previous run. */
   #reportedRefused: string | undefined;
 
-  private constructor(parts: AgentDeps, state: BootState) {
+  private constructor(parts: AgentDeps, state: BootState, stored: StoredGuests | undefined) {
     this.#deps = parts;
-    this.#session = new AgentSession(parts.env, state);
+    this.#session = new AgentSession(parts.env, state, stored);
+    this.#guests =
+      parts.guests &&
+      new GuestDriver(parts.guests, this.#session, (message) => this.#step(message));
   }
 
   /**
-   * Installs the stored policy and returns the agent, which does not dial until `start`. Rejects
-   * with `store-unwritable` if no policy is stored and the store is not writable.
+   * Installs the stored policy and guests, and returns the agent, which does not dial until `start`.
+   * Rejects with `store-unwritable` if no policy is stored and the store is not writable.
    */
   static async boot(parts: AgentDeps): Promise<AgentDriver> {
     const state = await parts.semaphore.run(() => boot(parts.store, parts.backend));
@@ -68,10 +76,18 @@ export class AgentDriver {
         fault,
       });
     }
-    const driver = new AgentDriver(parts, state);
+    const stored = await parts.guests?.store.load();
+    for (const fault of stored?.faults ?? []) {
+      parts.log("error", "error while restoring the stored guests", {
+        workload: parts.env.workload,
+        fault,
+      });
+    }
+    const driver = new AgentDriver(parts, state, stored);
     driver.#startDriftDetection(state.outcome.kind === "applied" ? DRIFT_MS : RETRY_MS);
     // The countdown must not wait for a connection: the stored policy may be what prevents one.
     if (state.rollback !== undefined) driver.#step({ kind: "timer", id: TIMERS.rollback });
+    await driver.#guests?.restore(parts.clock);
     if (parts.flows !== undefined) driver.#startFlowRecorder(parts.flows);
     return driver;
   }
@@ -83,6 +99,11 @@ export class AgentDriver {
 
   get backend(): EnforcementBackend {
     return this.#deps.backend;
+  }
+
+  /** Undefined if the agent takes no guests. */
+  get guests(): GuestLink | undefined {
+    return this.#guests;
   }
 
   /** Starts dialling. A later call moves the agent to another transport. */
@@ -115,6 +136,11 @@ export class AgentDriver {
     this.#step({ kind: "inventory", report: inventory });
   }
 
+  /** Updates the inventory of one of the host's guests. */
+  reportGuest(guest: string, inventory: InventoryReport): void {
+    this.#step({ kind: "guest-inventory", guest, report: inventory });
+  }
+
   /** Ends the session. The policy stays installed. */
   async stop(): Promise<void> {
     this.#step({ kind: "stop" });
@@ -126,6 +152,7 @@ export class AgentDriver {
     this.#timers.clear();
     // Wait for any apply in progress, so that the kernel and the disk agree.
     await this.#hostMutex.run(() => Promise.resolve());
+    await this.#guests?.stop();
     await this.#recorder?.stop();
   }
 
@@ -237,6 +264,10 @@ export class AgentDriver {
         break;
       case "flows-stored":
         this.#recorder?.onStored(effect.day, effect.id);
+        break;
+      case "install-guests":
+      case "save-guests":
+        this.#guests?.perform(effect);
         break;
       default:
         effect satisfies never;

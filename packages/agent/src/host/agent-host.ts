@@ -8,6 +8,7 @@ import type { SessionStatus } from "../session/phase.ts";
 import type { PolicyStore } from "../store/policy-store.ts";
 import { AgentDriver } from "./agent-driver.ts";
 import type { AgentLog } from "./agent-log.ts";
+import type { HostedGuests } from "./guest-driver.ts";
 import { Semaphore } from "./semaphore.ts";
 import { systemClock } from "./system-clock.ts";
 import type { AgentTransport } from "./transport.ts";
@@ -39,6 +40,8 @@ export interface HostedWorkload {
   readonly inventory?: InventoryReport;
   /** The source of observed flows. If absent, flows are not recorded. */
   readonly flows?: FlowSource | "no kernel";
+  /** Present if the agent enforces policies for guests. */
+  readonly guests?: HostedGuests;
 }
 
 /**
@@ -87,6 +90,7 @@ export class AgentHost {
       semaphore: this.#semaphore,
       ...(this.#options.span === undefined ? {} : { span: this.#options.span }),
       ...(hosted.flows === undefined ? {} : { flows: hosted.flows }),
+      ...(hosted.guests === undefined ? {} : { guests: hosted.guests }),
     });
     this.#agents.set(workload, agent);
     if (hosted.inventory !== undefined) agent.report(hosted.inventory);

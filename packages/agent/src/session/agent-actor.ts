@@ -1,8 +1,19 @@
 import type { Effect, Message, Reducer, StepClock } from "@ringwall/actor";
 import type { Canonical } from "@ringwall/rendered";
-import type { InventoryReport, WorkloadPolicy } from "@ringwall/wire";
+import type { BodyDigest, InventoryReport, WorkloadPolicy } from "@ringwall/wire";
 import type { ApplyOutcome, ApplyRequest } from "../apply.ts";
 import type { BootState } from "../boot.ts";
+import { AgentError } from "../errors.ts";
+import type { GuestEnforcer, GuestList } from "../guests/guest.ts";
+import {
+  failedInstall,
+  type InstallGuestsEffect,
+  installOutcome,
+  listToInstall,
+  type SaveGuestsEffect,
+} from "../guests/guest-effects.ts";
+import type { GuestState } from "../guests/guest-record.ts";
+import type { StoredGuests } from "../store/guest-store.ts";
 import type { AgentEnv, AgentMessage } from "./contract.ts";
 import type { SessionStatus } from "./phase.ts";
 import { AgentSession } from "./session.ts";
@@ -15,6 +26,16 @@ export interface SynchronousHost {
   apply(order: ApplyRequest): ApplyOutcome;
   /** Repairs drift and returns the number of differences. */
   drift(expected: Canonical<WorkloadPolicy>): number;
+  /** Present if the host takes guests. */
+  readonly guests?: SynchronousGuests;
+}
+
+/** A synchronous stand-in for a host's GuestEnforcer and GuestStore. A failure is thrown. */
+export interface SynchronousGuests extends Pick<GuestEnforcer, "isRunning" | "status"> {
+  load(): StoredGuests;
+  /** Like `GuestEnforcer.apply`. */
+  apply(list: GuestList): ReadonlyMap<BodyDigest, string>;
+  save(state: GuestState): void;
 }
 
 /** An agent session wrapped as an actor. */
@@ -49,6 +70,10 @@ export function createAgentActor(
           effects.push(...take({ kind: "drift", repaired, detail: "" }, moment));
           break;
         }
+        case "install-guests":
+        case "save-guests":
+          if (host.guests) effects.push(...take(performOnGuests(host.guests, effect), moment));
+          break;
         case "save-rollback":
         case "clear-rollback":
         case "flows-stored":
@@ -62,6 +87,14 @@ export function createAgentActor(
     return effects;
   }
 
+  /** A synchronous host has no notifications, so each timer checks its guests for changes. */
+  function pollGuests(moment: StepClock): Effect[] {
+    const { guests } = host;
+    if (guests === undefined || session?.guests === undefined) return [];
+    const hasStopped = session.guests.departed.some((workload) => !guests.isRunning(workload));
+    return take({ kind: "guests-changed", status: guests.status(), hasStopped }, moment);
+  }
+
   return {
     get status() {
       return session?.status;
@@ -69,7 +102,8 @@ export function createAgentActor(
     step: (message: Message, moment: StepClock): readonly Effect[] => {
       switch (message.kind) {
         case "start": {
-          session = new AgentSession(env, host.boot());
+          session = new AgentSession(env, host.boot(), host.guests?.load());
+          const restored = take({ kind: "restore-guests" }, moment);
           const listen: Effect = {
             kind: "listen",
             listener: "down",
@@ -77,16 +111,35 @@ export function createAgentActor(
           };
           const told =
             inventory === undefined ? [] : take({ kind: "inventory", report: inventory }, moment);
-          return [listen, ...told, ...take(message, moment)];
+          return [...restored, listen, ...told, ...take(message, moment)];
         }
         case "reconnected":
         case "stop":
-        case "timer":
         case "delivery":
           return take(message, moment);
+        case "timer":
+          return [...pollGuests(moment), ...take(message, moment)];
         default:
           return [];
       }
     },
   };
+}
+
+function performOnGuests(
+  guests: SynchronousGuests,
+  effect: InstallGuestsEffect | SaveGuestsEffect,
+): AgentMessage {
+  try {
+    if (effect.kind === "save-guests") {
+      guests.save(effect.state);
+      return { kind: "guests-saved", error: undefined };
+    }
+    const list = listToInstall(effect, guests);
+    return { kind: "guests-installed", outcome: installOutcome(list, guests.apply(list), guests) };
+  } catch (thrown) {
+    return effect.kind === "save-guests"
+      ? { kind: "guests-saved", error: AgentError.from(thrown, "store-unwritable").message }
+      : { kind: "guests-installed", outcome: failedInstall(thrown) };
+  }
 }

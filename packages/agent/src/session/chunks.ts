@@ -1,6 +1,5 @@
 import { createHash } from "node:crypto";
-import { unmarshal } from "@ringwall/rendered";
-import type { SnapshotChunk, WorkloadPolicy } from "@ringwall/wire";
+import type { SnapshotChunk } from "@ringwall/wire";
 
 /** Maximum snapshot size: the limit for a rendered policy, plus room for its version. */
 export const SNAPSHOT_LIMIT_BYTES = 33 * 1024 * 1024;
@@ -9,22 +8,29 @@ export const SNAPSHOT_LIMIT_BYTES = 33 * 1024 * 1024;
 export const CHUNK_LIMIT = 1024;
 
 /** The state of a snapshot after a chunk was added. */
-export type ChunkResult =
+export type ChunkResult<T> =
   | { readonly kind: "more" }
-  | { readonly kind: "whole"; readonly policy: WorkloadPolicy }
+  | { readonly kind: "whole"; readonly value: T }
   | { readonly kind: "bad"; readonly detail: string };
 
 /**
- * Reassembles a snapshot from chunks that arrive in order. A chunk with index 0 starts a new
- * snapshot.
+ * Reassembles and decodes a snapshot, or a push for guests, from chunks that arrive in order. A
+ * chunk with index 0 starts a new one.
  */
-export class ChunkAssembler {
+export class ChunkAssembler<T> {
+  readonly #decode: (bytes: Uint8Array) => T;
+  readonly #limitBytes: number;
   #id = 0n;
   #count = 0;
   #parts: Uint8Array[] = [];
   #bytes = 0;
 
-  add(chunk: SnapshotChunk): ChunkResult {
+  constructor(decode: (bytes: Uint8Array) => T, limitBytes = SNAPSHOT_LIMIT_BYTES) {
+    this.#decode = decode;
+    this.#limitBytes = limitBytes;
+  }
+
+  add(chunk: SnapshotChunk): ChunkResult<T> {
     if (chunk.index === 0) {
       this.clear();
       this.#id = chunk.id;
@@ -40,8 +46,8 @@ export class ChunkAssembler {
       );
     }
     this.#bytes += chunk.data.length;
-    if (this.#bytes > SNAPSHOT_LIMIT_BYTES) {
-      return this.#reject(`snapshot exceeds ${SNAPSHOT_LIMIT_BYTES} bytes`);
+    if (this.#bytes > this.#limitBytes) {
+      return this.#reject(`snapshot exceeds ${this.#limitBytes} bytes`);
     }
     this.#parts.push(chunk.data);
     return this.#parts.length < this.#count ? { kind: "more" } : this.#finish(chunk.sha256);
@@ -55,20 +61,20 @@ export class ChunkAssembler {
     this.#id = 0n;
   }
 
-  #finish(sha256: Uint8Array): ChunkResult {
+  #finish(sha256: Uint8Array): ChunkResult<T> {
     const whole = Buffer.concat(this.#parts);
     if (!createHash("sha256").update(whole).digest().equals(sha256)) {
       return this.#reject("reassembled snapshot does not match its SHA-256 checksum");
     }
     this.clear();
     try {
-      return { kind: "whole", policy: unmarshal(whole) };
+      return { kind: "whole", value: this.#decode(whole) };
     } catch (thrown) {
       return { kind: "bad", detail: `snapshot can't be read: ${String(thrown)}` };
     }
   }
 
-  #reject(detail: string): ChunkResult {
+  #reject(detail: string): ChunkResult<T> {
     this.clear();
     return { kind: "bad", detail };
   }

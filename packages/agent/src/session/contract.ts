@@ -1,8 +1,14 @@
 import type { Effect, Message } from "@ringwall/actor";
 import type { Canonical } from "@ringwall/rendered";
-import type { FlowPage, InventoryReport, WorkloadPolicy } from "@ringwall/wire";
+import type { FlowPage, InventoryReport, Up, WorkloadPolicy } from "@ringwall/wire";
 import type { ApplyOutcome, ApplyRequest } from "../apply.ts";
 import type { CounterReading } from "../backend/backend.ts";
+import type { GuestStatus } from "../guests/guest.ts";
+import type {
+  GuestInstallOutcome,
+  InstallGuestsEffect,
+  SaveGuestsEffect,
+} from "../guests/guest-effects.ts";
 import type { PolicyRecord } from "../record.ts";
 import type { PendingRollback } from "../store/policy-store.ts";
 
@@ -47,7 +53,23 @@ export type AgentMessage =
   /** The result of a `read-counters` effect. `reading` is undefined if there are no counters. */
   | { readonly kind: "counters"; readonly reading: CounterReading | undefined }
   /** Updates the flow watermark that heartbeats carry, optionally with part of a page to send. */
-  | { readonly kind: "flows"; readonly reach: FlowWatermark; readonly part: FlowPage | undefined };
+  | { readonly kind: "flows"; readonly reach: FlowWatermark; readonly part: FlowPage | undefined }
+  | GuestMessage;
+
+/** The messages about a host's guests. A session without guests ignores them. */
+export type GuestMessage =
+  /** Installs the stored guests. Send it once, before `start`. */
+  | { readonly kind: "restore-guests" }
+  /** The result of an `install-guests` effect. */
+  | { readonly kind: "guests-installed"; readonly outcome: GuestInstallOutcome }
+  /** The result of a `save-guests` effect. `error` is undefined on success. */
+  | { readonly kind: "guests-saved"; readonly error: string | undefined }
+  /** The enforcer's state has changed. `hasStopped` if a departed guest no longer runs. */
+  | { readonly kind: "guests-changed"; readonly status: GuestStatus; readonly hasStopped: boolean }
+  /** A guest's inventory, which is also sent in every later session. */
+  | { readonly kind: "guest-inventory"; readonly guest: string; readonly report: InventoryReport }
+  /** Sends a message about a guest. It is dropped if no session is open. */
+  | { readonly kind: "guest-up"; readonly guest: string; readonly body: Up["body"] };
 
 /** Installs and stores a policy. The result is an `applied` message. At most one runs at a time. */
 export interface ApplyEffect extends ApplyRequest {
@@ -103,7 +125,9 @@ export type AgentEffect =
   | CheckDriftEffect
   | ReadValidatorVersionEffect
   | ReadCountersEffect
-  | FlowsStoredEffect;
+  | FlowsStoredEffect
+  | InstallGuestsEffect
+  | SaveGuestsEffect;
 
 /** Ids of a session's timers. */
 export const TIMERS = {
@@ -112,6 +136,14 @@ export const TIMERS = {
   drift: "drift",
   counters: "counters",
   rollback: "rollback",
+} as const;
+
+/** Ids of the timers that only a session with guests uses. */
+export const GUEST_TIMERS = {
+  retry: "guests-retry",
+  refused: "guests-refused",
+  status: "guests-status",
+  reports: "guests-reports",
 } as const;
 
 /** Default heartbeat interval, used unless the gateway sets one. */

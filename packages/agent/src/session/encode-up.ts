@@ -8,12 +8,14 @@ import {
   type EnforcementMode,
   type FlowPage,
   field,
+  type GuestClaims,
   HeartbeatSchema,
   type Hello,
   type IdentityProbe,
   type InventoryReport,
   protocolOfIpNumber,
   type Seniority,
+  type Up,
   UpSchema,
 } from "@ringwall/wire";
 import type { CounterReading, WouldDropReading } from "../backend/backend.ts";
@@ -52,6 +54,8 @@ export interface HelloState {
   readonly seniority: Seniority;
   /** True if the agent has seen a newer session of its workload than its own. */
   readonly displaced: boolean;
+  /** Undefined if the agent takes no guests. */
+  readonly guests?: GuestClaims | undefined;
 }
 
 /** Encodes a Hello. */
@@ -76,6 +80,7 @@ export function encodeHello(env: AgentEnv, parts: HelloState): Uint8Array {
   };
   if (parts.latest?.inputs !== undefined) hello.inputs = parts.latest.inputs;
   if (parts.inventory !== undefined) hello.inventory = parts.inventory;
+  if (parts.guests !== undefined) hello.guests = parts.guests;
   return toBinary(
     UpSchema,
     create(UpSchema, { session: parts.lastSession, body: { case: "hello", value: hello } }),
@@ -162,6 +167,11 @@ export function encodeInventory(session: bigint, report: InventoryReport): Uint8
   );
 }
 
+/** Encodes any message about a guest, or about the host if `guest` is empty. */
+export function encodeUp(session: bigint, guest: string, body: Up["body"]): Uint8Array {
+  return toBinary(UpSchema, { $typeName: "ringwall.v1.Up", session, guest, body });
+}
+
 /** Encodes an objection to another agent's Hello. */
 export function encodeObjection(session: bigint, probe: IdentityProbe): Uint8Array {
   return toBinary(
@@ -205,7 +215,8 @@ function claimedDigest(record: PolicyRecord | undefined, installed: boolean): Ui
   return record === undefined || !installed ? NO_BYTES : digestBytes(record.digest);
 }
 
-function truncateDetail(detail: string): string {
+/** Truncates an error message to the 1 KiB that the protocol allows. */
+export function truncateDetail(detail: string): string {
   // A UTF-16 code unit takes at most three bytes in UTF-8.
   if (detail.length * 3 <= DETAIL_LIMIT) return detail;
   const bytes = Buffer.from(detail, "utf8");

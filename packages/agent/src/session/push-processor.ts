@@ -1,3 +1,4 @@
+import { unmarshal } from "@ringwall/rendered";
 import { AckStatus, type BodyDigest, type Down, EnforcementMode } from "@ringwall/wire";
 import type { ApplyOutcome } from "../apply.ts";
 import type { BootState } from "../boot.ts";
@@ -30,7 +31,7 @@ export const QUEUE_LIMIT = 128;
  * the intake outlives sessions.
  */
 export class PushProcessor {
-  readonly #chunks = new ChunkAssembler();
+  readonly #chunks = new ChunkAssembler(unmarshal);
   /** The policy on disk, which a restart returns to. */
   #stored: PolicyRecord | undefined;
   /** The latest policy that the previous process left, whether or not it was fully stored. */
@@ -246,7 +247,7 @@ export class PushProcessor {
       case "chunk": {
         const result = this.#chunks.add(down.body.value);
         if (result.kind === "bad") this.#ack(down, AckStatus.OUT_OF_STEP, result.detail);
-        return result.kind === "whole" ? { kind: "snapshot", policy: result.policy } : undefined;
+        return result.kind === "whole" ? { kind: "snapshot", policy: result.value } : undefined;
       }
       default:
         this.#ack(down, AckStatus.OUT_OF_STEP, "push has a type that this agent does not support");

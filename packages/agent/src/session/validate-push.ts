@@ -1,7 +1,8 @@
 import { apply, bodyDigest, type Canonical, canonical, RenderedError } from "@ringwall/rendered";
-import { copyInputs, isBelow } from "@ringwall/streams";
-import type { BodyDigest, Down, Inputs, PolicyDelta, WorkloadPolicy } from "@ringwall/wire";
+import { copyInputs } from "@ringwall/streams";
+import type { Down, PolicyDelta, WorkloadPolicy } from "@ringwall/wire";
 import { digestToHex } from "../digest.ts";
+import { type PolicyPosition, staleReason } from "../policy-position.ts";
 import type { PolicyRecord } from "../record.ts";
 
 /** The decision on a push: accept it, or report to the gateway that the agent is out of step. */
@@ -34,7 +35,8 @@ export function validatePush(
   if (digest === undefined) {
     return outOfStep(`push has a digest of ${down.digest.length} bytes, expected 32`);
   }
-  const old = latest === undefined ? undefined : staleReason(latest, down, digest);
+  const pushed = { epoch: down.epoch, version: down.headVersion, digest, inputs: down.inputs };
+  const old = latest && staleReason(positionOf(latest), pushed);
   if (old !== undefined) return outOfStep(old);
   const result = resultOf(have, body);
   if (typeof result === "string") return outOfStep(result);
@@ -46,29 +48,6 @@ export function validatePush(
   const { workloadId: workload, epoch } = down;
   const inputs = copyInputs(down.inputs);
   return { kind: "take", record: { workload, epoch, digest: actual, inputs, policy: result } };
-}
-
-function staleReason(have: PolicyRecord, down: Down, digest: BodyDigest): string | undefined {
-  // A newer epoch does not justify older inputs: the sending gateway may not know yet what has been
-  // applied in the meantime.
-  if (isBelow(down.inputs, have.inputs)) {
-    return `push has inputs ${formatInputs(down.inputs)}, the agent has ${formatInputs(have.inputs)}`;
-  }
-  if (down.epoch > have.epoch) return undefined;
-  if (down.epoch < have.epoch) return `push has epoch ${down.epoch}, the agent has ${have.epoch}`;
-  if (down.headVersion < have.policy.version) {
-    return `push has version ${down.headVersion}, the agent has ${have.policy.version}`;
-  }
-  if (down.headVersion === have.policy.version && digest !== have.digest) {
-    return `version ${down.headVersion} has a different digest on this agent`;
-  }
-  return undefined;
-}
-
-function formatInputs(inputs: Inputs | undefined): string {
-  return inputs === undefined
-    ? "none"
-    : `${inputs.generation}/${inputs.configSequence}/${inputs.registryRevision}`;
 }
 
 /** The cached result of a push. It lives only as long as an agent references the policy. */
@@ -113,6 +92,10 @@ function computePolicy(
     if (thrown instanceof RenderedError) return thrown.message;
     throw thrown;
   }
+}
+
+function positionOf({ epoch, policy, digest, inputs }: PolicyRecord): PolicyPosition {
+  return { epoch, version: policy.version, digest, inputs };
 }
 
 function outOfStep(detail: string): PushVerdict {

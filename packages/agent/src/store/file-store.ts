@@ -2,12 +2,12 @@ import { mkdir, readFile, rm } from "node:fs/promises";
 import { uptime } from "node:os";
 import { join } from "node:path";
 import type { BodyDigest } from "@ringwall/wire";
-import { AgentError } from "../errors.ts";
 import type { PolicyRecord } from "../record.ts";
 import { commitFile, prepareFile, removeFile, replaceFile } from "./durable-file.ts";
 import { decodePolicyFile, encodePolicyFile, type ReadPolicy } from "./policy-file.ts";
 import type { PendingRollback, PolicyStore, StoredState } from "./policy-store.ts";
 import { appliesTo, decodeRollbackFile, encodeRollbackFile } from "./rollback-file.ts";
+import { unwritableError } from "./unwritable.ts";
 
 const POLICY_FILE = "policy";
 const PREVIOUS_POLICY_FILE = "policy.before";
@@ -228,12 +228,7 @@ export class FileStore implements PolicyStore {
     try {
       await write();
     } catch (thrown) {
-      const why = thrown instanceof Error ? thrown.message : String(thrown);
-      throw new AgentError(
-        "store-unwritable",
-        `state directory ${this.#directory} can't be written (${why}); check free disk space and the agent's write permission`,
-        { cause: thrown },
-      );
+      throw unwritableError(this.#directory, thrown);
     }
   }
 }

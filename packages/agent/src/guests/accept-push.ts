@@ -1,0 +1,58 @@
+import { copyInputs } from "@ringwall/streams";
+import type { GuestHead, GuestPush } from "@ringwall/wire";
+import { digestToHex } from "../digest.ts";
+import { staleReason } from "../policy-position.ts";
+import { BodyAssembler } from "./body-assembler.ts";
+import type { GuestRecord, GuestState } from "./guest-record.ts";
+
+/** The result of validating a push for guests. */
+export interface AcceptedPush {
+  /** The guests after the push. A guest whose head was rejected is unchanged. */
+  readonly state: GuestState;
+  /** Why heads were rejected, by workload id. */
+  readonly rejected: ReadonlyMap<string, string>;
+}
+
+/**
+ * Validates each head of a push as a host's own push is validated, and assembles its body. `latest`
+ * is the lower bound for heads. The objects of `installed` can be referred to as well.
+ */
+export function acceptPush(
+  latest: GuestState,
+  installed: GuestState,
+  push: GuestPush,
+): AcceptedPush {
+  const held = [...installed.guests.values(), ...latest.guests.values()].map(({ body }) => body);
+  const assembler = new BodyAssembler(held, push);
+  const guests = new Map(latest.guests);
+  const rejected = new Map<string, string>();
+  for (const workload of push.gone) {
+    const record = guests.get(workload);
+    // The registry may give a departed guest's addresses to another guest.
+    if (record !== undefined) guests.set(workload, { ...record, addresses: [], isDeparted: true });
+  }
+  for (const head of push.heads) {
+    const record = acceptHead(guests.get(head.workload), head, push, assembler);
+    if (typeof record === "string") rejected.set(head.workload, record);
+    else guests.set(head.workload, record);
+  }
+  return { state: { guests, networks: push.networks?.cidrs ?? latest.networks }, rejected };
+}
+
+function acceptHead(
+  have: GuestRecord | undefined,
+  head: GuestHead,
+  push: GuestPush,
+  assembler: BodyAssembler,
+): GuestRecord | string {
+  const { workload, epoch, version, instance, addresses } = head;
+  if (workload === "") return "push names no guest";
+  const digest = digestToHex(head.digest);
+  if (digest === undefined) return `push has a digest of ${head.digest.length} bytes, expected 32`;
+  const position = { epoch, version, digest, inputs: copyInputs(push.inputs[head.inputsIndex]) };
+  const stale = have && staleReason(have, position);
+  if (stale !== undefined) return stale;
+  const body = assembler.body(digest);
+  if (typeof body === "string") return body;
+  return { workload, ...position, body, instance, addresses, isDeparted: false };
+}

@@ -1,0 +1,80 @@
+import { toBinary } from "@bufbuild/protobuf";
+import {
+  assembleFromSets,
+  type Canonical,
+  changeSet,
+  manifestDigest,
+  RenderedError,
+} from "@ringwall/rendered";
+import { BodyManifestSchema, type GuestPush, type SetChange, SetKind, toHex } from "@ringwall/wire";
+import { createHeldBody, type HeldBody } from "./guest-record.ts";
+
+/**
+ * Assembles the bodies of one push from its objects and those that the agent holds. Each set and
+ * body is built and verified once, however many guests use it.
+ */
+export class BodyAssembler {
+  /** By hex digest: the object, or the reason why it could not be built. */
+  readonly #bodies = new Map<string, HeldBody | string>();
+  readonly #sets = new Map<string, Canonical<string[]> | string>();
+  readonly #manifests = new Map<string, Uint8Array>();
+
+  constructor(held: Iterable<HeldBody>, push: GuestPush) {
+    for (const body of held) {
+      if (this.#bodies.has(body.digest)) continue;
+      this.#bodies.set(body.digest, body);
+      if (push.manifests.length === 0) continue;
+      for (const [digest, set] of body.sets) this.#sets.set(digest, set);
+    }
+    for (const manifest of push.manifests) {
+      const bytes = toBinary(BodyManifestSchema, manifest);
+      this.#manifests.set(manifestDigest(bytes), bytes);
+    }
+    if (push.manifests.length > 0) for (const change of push.sets) this.#addSet(change);
+  }
+
+  /** Returns the body with this digest, or the reason why it can't be assembled. */
+  body(digest: string): HeldBody | string {
+    const body = this.#bodies.get(digest) ?? orReason(() => this.#assemble(digest));
+    this.#bodies.set(digest, body);
+    return body;
+  }
+
+  #addSet({ kind, from, to, added, removed }: SetChange): void {
+    const digest = toHex(to);
+    if (typeof this.#sets.get(digest) === "object") return;
+    const build = () => {
+      if (kind !== SetKind.PEERS && kind !== SetKind.ENDPOINTS) {
+        return `set ${digest} has a type that this agent does not support`;
+      }
+      const base = from.length === 0 ? undefined : this.#set(toHex(from));
+      const name = kind === SetKind.PEERS ? "peers" : "endpoints";
+      return changeSet(base, { kind: name, added, removed, digest });
+    };
+    this.#sets.set(digest, orReason(build));
+  }
+
+  #set(digest: string): Canonical<string[]> {
+    const set = this.#sets.get(digest) ?? `the agent does not have set ${digest}`;
+    if (typeof set === "string") throw new RenderedError("missing-content", set);
+    return set;
+  }
+
+  #assemble(digest: string): HeldBody | string {
+    const bytes = this.#manifests.get(digest);
+    if (bytes === undefined) return `the agent does not have body ${digest}`;
+    return createHeldBody(
+      assembleFromSets(bytes, (set) => this.#set(set), 0n),
+      bytes,
+    );
+  }
+}
+
+function orReason<T>(build: () => T): T | string {
+  try {
+    return build();
+  } catch (thrown) {
+    if (thrown instanceof RenderedError) return thrown.message;
+    throw thrown;
+  }
+}

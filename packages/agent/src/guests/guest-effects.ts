@@ -1,0 +1,59 @@
+import type { BodyDigest } from "@ringwall/wire";
+import { AgentError } from "../errors.ts";
+import type { GuestEnforcer, GuestList, GuestStatus } from "./guest.ts";
+import { type GuestState, isEnforced } from "./guest-record.ts";
+
+/**
+ * Hands the guests to the enforcer, without departed ones that have stopped. The result is a
+ * `guests-installed` message. At most one guest effect runs at a time.
+ */
+export interface InstallGuestsEffect {
+  readonly kind: "install-guests";
+  readonly state: GuestState;
+  /** True until a gateway has sent or withdrawn a guest. */
+  readonly isRestored: boolean;
+  /** True while the stored guests are lost and no gateway has replaced them. */
+  readonly isLost: boolean;
+}
+
+/** Stores the installed guests. The result is a `guests-saved` message. */
+export interface SaveGuestsEffect {
+  readonly kind: "save-guests";
+  readonly state: GuestState;
+}
+
+/** The outcome of an `install-guests` effect. */
+export type GuestInstallOutcome =
+  | { readonly kind: "installed"; readonly state: GuestState; readonly status: GuestStatus }
+  /** The host refused these bodies, with this error output. Nothing has changed. */
+  | { readonly kind: "refused"; readonly bodies: ReadonlyMap<BodyDigest, string> }
+  | { readonly kind: "failed"; readonly detail: string };
+
+/** Returns the argument for `GuestEnforcer.apply`. */
+export function listToInstall(
+  { state, isRestored, isLost }: InstallGuestsEffect,
+  enforcer: Pick<GuestEnforcer, "isRunning">,
+): GuestList & GuestState {
+  const guests = new Map(state.guests);
+  for (const { workload, isDeparted } of state.guests.values()) {
+    if (isDeparted && !enforcer.isRunning(workload)) guests.delete(workload);
+  }
+  const hasEnforced = isLost || [...guests.values()].some(isEnforced);
+  return { guests, networks: state.networks, isRestored, hasEnforced };
+}
+
+/** Converts the result of `GuestEnforcer.apply`. */
+export function installOutcome(
+  state: GuestState,
+  refused: ReadonlyMap<BodyDigest, string>,
+  enforcer: Pick<GuestEnforcer, "status">,
+): GuestInstallOutcome {
+  return refused.size > 0
+    ? { kind: "refused", bodies: refused }
+    : { kind: "installed", state, status: enforcer.status() };
+}
+
+/** Converts an error thrown by `GuestEnforcer.apply`. */
+export function failedInstall(thrown: unknown): GuestInstallOutcome {
+  return { kind: "failed", detail: AgentError.from(thrown, "backend-unavailable").message };
+}

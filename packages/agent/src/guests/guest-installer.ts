@@ -1,0 +1,215 @@
+import { AckStatus, type BodyDigest, type GuestHead, type GuestPush } from "@ringwall/wire";
+import type { StoredGuests } from "../store/guest-store.ts";
+import { acceptPush } from "./accept-push.ts";
+import type {
+  GuestInstallOutcome,
+  InstallGuestsEffect,
+  SaveGuestsEffect,
+} from "./guest-effects.ts";
+import {
+  createStandIn,
+  type GuestRecord,
+  type GuestState,
+  hasStandIn,
+  NO_GUESTS,
+} from "./guest-record.ts";
+
+/** A guest whose pushed policy was not applied. */
+export interface GuestRejection {
+  readonly head: GuestHead;
+  readonly status: AckStatus;
+  readonly detail: string;
+}
+
+/** A failure of the host, after which the same guests must be installed again. */
+export interface HostFault {
+  readonly part: "kernel" | "disk";
+  readonly detail: string;
+}
+
+/** The next step of an update: an effect to perform, or the update's result. */
+export type InstallerStep =
+  | InstallGuestsEffect
+  | SaveGuestsEffect
+  | {
+      readonly kind: "done";
+      readonly rejections: readonly GuestRejection[];
+      readonly fault: HostFault | undefined;
+    };
+
+/** The most recent body that the host refused for a guest, with the host's error output. */
+export interface GuestRefusal {
+  readonly digest: BodyDigest;
+  readonly detail: string;
+}
+
+/** A read-only view of the guests that an agent holds. */
+export interface HeldGuests {
+  /** The guests that the enforcer has accepted last. Empty until it has accepted any. */
+  readonly inForce: GuestState;
+  /** Guests that a gateway has withdrawn, and that are kept while they run. */
+  readonly departed: readonly string[];
+}
+
+interface Update {
+  readonly heads: readonly GuestHead[];
+  readonly rejected: Map<string, Omit<GuestRejection, "head">>;
+}
+
+/**
+ * Takes a host's guests through one update at a time: validate, install, store. A refused body is
+ * replaced by its guest's previous one, and the others go ahead. It outlives sessions.
+ */
+export class GuestInstaller implements HeldGuests {
+  readonly refusals = new Map<string, GuestRefusal>();
+  /** The latest accepted guests, installed or not. Older heads are rejected. */
+  #latest: GuestState;
+  /** The guests that the host accepted last, in this process or the one before. */
+  #installed: GuestState;
+  #hasInstalled = false;
+  /** The guests that were last both installed and stored by this process. */
+  #settled = NO_GUESTS;
+  #isRestored = true;
+  #isLost: boolean;
+  #update: Update | undefined;
+
+  constructor(stored: StoredGuests) {
+    this.#latest = stored.latest;
+    this.#installed = stored.saved;
+    this.#isLost = stored.isLost;
+  }
+
+  get latest(): GuestState {
+    return this.#latest;
+  }
+
+  get inForce(): GuestState {
+    return this.#hasInstalled ? this.#installed : NO_GUESTS;
+  }
+
+  get departed(): readonly string[] {
+    return [...this.#latest.guests.values()].flatMap((guest) =>
+      guest.isDeparted ? guest.workload : [],
+    );
+  }
+
+  /** True from `begin` until the step `done`. */
+  get isBusy(): boolean {
+    return this.#update !== undefined;
+  }
+
+  /** Returns the policy that may still be in force for a guest whose latest one is not. */
+  previous(workload: string): GuestRecord | undefined {
+    return this.#installed.guests.get(workload);
+  }
+
+  /** True if this policy is installed and stored. */
+  isSettled(record: GuestRecord): boolean {
+    const isSame = (other: GuestRecord | undefined) =>
+      other?.body === record.body &&
+      other.epoch === record.epoch &&
+      other.version === record.version;
+    return (
+      !hasStandIn(record) &&
+      isSame(this.#settled.guests.get(record.workload)) &&
+      isSame(this.previous(record.workload))
+    );
+  }
+
+  /** Starts an update. Without a push, it installs and stores the latest guests again. */
+  begin(push?: GuestPush): InstallerStep {
+    this.#update = { heads: push?.heads ?? [], rejected: new Map() };
+    if (push !== undefined) {
+      const { state, rejected } = acceptPush(this.#latest, this.#installed, push);
+      for (const [workload, detail] of rejected) {
+        this.#update.rejected.set(workload, { status: AckStatus.OUT_OF_STEP, detail });
+      }
+      for (const workload of push.gone) this.refusals.delete(workload);
+      this.#latest = state;
+      // A gateway that withholds every policy sends no addresses either.
+      this.#isRestored &&= push.heads.length === rejected.size && push.gone.length === 0;
+      this.#isLost &&= state.guests.size === 0;
+    }
+    return this.#install();
+  }
+
+  onInstalled(outcome: GuestInstallOutcome): InstallerStep {
+    if (outcome.kind === "failed") return this.#finish({ part: "kernel", detail: outcome.detail });
+    if (outcome.kind === "refused") return this.#onRefused(outcome.bodies);
+    const { guests, networks } = outcome.state;
+    this.#latest = { guests, networks };
+    this.#installed = this.#latest;
+    this.#hasInstalled = true;
+    for (const [workload, { digest }] of this.refusals) {
+      if (guests.get(workload)?.body.digest === digest) this.refusals.delete(workload);
+    }
+    // Storing an empty list would hide the loss from the next process.
+    return this.#isLost ? this.#finish(undefined) : { kind: "save-guests", state: this.#latest };
+  }
+
+  onSaved(error: string | undefined): InstallerStep {
+    if (error !== undefined) return this.#finish({ part: "disk", detail: error });
+    this.#settled = this.#installed;
+    return this.#finish(undefined);
+  }
+
+  #install(): InstallGuestsEffect {
+    const [isRestored, isLost] = [this.#isRestored, this.#isLost];
+    return { kind: "install-guests", state: this.#latest, isRestored, isLost };
+  }
+
+  #onRefused(bodies: ReadonlyMap<BodyDigest, string>): InstallerStep {
+    const guests = new Map(this.#latest.guests);
+    let isChanged = false;
+    for (const record of this.#latest.guests.values()) {
+      const { workload, digest } = record;
+      const detail = bodies.get(record.body.digest);
+      if (detail === undefined || hasStandIn(record)) continue;
+      const fallback = this.#fallbackFor(record);
+      if (fallback === record) continue;
+      if (fallback === undefined) guests.delete(workload);
+      else guests.set(workload, fallback);
+      isChanged = true;
+      if (this.#update?.rejected.get(workload)?.status === AckStatus.REFUSED) continue;
+      this.refusals.set(workload, { digest, detail });
+      // A head with another digest is not at fault: it was rejected before it was installed.
+      if (!this.#update?.rejected.has(workload)) {
+        this.#update?.rejected.set(workload, { status: AckStatus.REFUSED, detail });
+      }
+    }
+    // A host that refuses only what is already in force, or a stand-in, has a fault of its own.
+    if (!isChanged) return this.#finish({ part: "kernel", detail: [...bodies.values()][0] ?? "" });
+    this.#latest = { guests, networks: this.#latest.networks };
+    return this.#install();
+  }
+
+  /** Returns what a guest keeps when its body is refused; the same record if that is in force. */
+  #fallbackFor(record: GuestRecord): GuestRecord | undefined {
+    const previous = this.previous(record.workload);
+    if (previous === undefined) return undefined;
+    if (previous.body.digest !== record.body.digest) {
+      // The addresses of a new instance must not get the rules of the old one.
+      const addresses = previous.instance === record.instance ? record.addresses : [];
+      return { ...previous, addresses, isDeparted: record.isDeparted };
+    }
+    return this.#hasInstalled
+      ? record
+      : { ...record, body: createStandIn(record.body.policy.mode) };
+  }
+
+  #finish(fault: HostFault | undefined): InstallerStep {
+    const update = this.#update;
+    this.#update = undefined;
+    // A host failure is not the body's fault, so the gateway is asked to resend it.
+    const prefix = fault?.part === "disk" ? "FAILED: in force, but not stored" : "FAILED";
+    const failure = fault && {
+      status: AckStatus.OUT_OF_STEP,
+      detail: `${prefix}: ${fault.detail}`,
+    };
+    const rejections = (update?.heads ?? []).flatMap((head) => {
+      const rejection = update?.rejected.get(head.workload) ?? failure;
+      return rejection === undefined ? [] : { head, ...rejection };
+    });
+    return { kind: "done", rejections, fault };
+  }
+}

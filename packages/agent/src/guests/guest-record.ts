@@ -1,0 +1,90 @@
+import { create, fromBinary } from "@bufbuild/protobuf";
+import { bodyDigest, type Canonical, canonical, content } from "@ringwall/rendered";
+import {
+  BodyManifestSchema,
+  EnforcementMode,
+  Protocol,
+  RuleAction,
+  RuleDirection,
+  RuleTier,
+  toHex,
+  type WorkloadPolicy,
+  WorkloadPolicySchema,
+} from "@ringwall/wire";
+import type { PolicyPosition } from "../policy-position.ts";
+import type { Guest, GuestBody } from "./guest.ts";
+
+/** A body with the sets that it refers to. */
+export interface HeldBody extends GuestBody {
+  /** By hex digest. */
+  readonly sets: ReadonlyMap<string, Canonical<string[]>>;
+}
+
+/** A guest and its policy. `digest` differs from that of `body` if the body is a stand-in. */
+export interface GuestRecord extends Guest, PolicyPosition {
+  readonly body: HeldBody;
+  /**
+   * True if a gateway has withdrawn the guest, which is kept until it stops running. Not stored: a
+   * restarted agent claims the guest, and a gateway withdraws it again.
+   */
+  readonly isDeparted: boolean;
+}
+
+/** A host's guests, by workload id. */
+export interface GuestState {
+  readonly guests: ReadonlyMap<string, GuestRecord>;
+  readonly networks: readonly string[];
+}
+
+export const NO_GUESTS: GuestState = { guests: new Map(), networks: [] };
+
+/** Indexes the sets of a policy by the digests in its manifest. */
+export function createHeldBody(
+  policy: Canonical<WorkloadPolicy>,
+  manifestBytes: Uint8Array,
+): HeldBody {
+  const manifest = fromBinary(BodyManifestSchema, manifestBytes);
+  const sets = new Map<string, Canonical<string[]>>();
+  const add = (digest: Uint8Array | undefined, texts: string[] | undefined) => {
+    // The cast is safe: every set of a canonical policy is canonical.
+    if (digest && texts) sets.set(toHex(digest), texts as Canonical<string[]>);
+  };
+  for (const [at, rule] of manifest.rules.entries()) {
+    add(rule.peers, policy.inboundRules[at]?.peerCidrs);
+  }
+  for (const [at, { match }] of manifest.orderedRules.entries()) {
+    add(match?.peers, policy.orderedRules[at]?.match?.peerCidrs);
+  }
+  for (const [at, { splits }] of manifest.routes.entries()) {
+    for (const [index, split] of splits.entries()) {
+      add(split.endpoints, policy.outboundRoutes[at]?.splits[index]?.endpoints);
+    }
+  }
+  return { digest: bodyDigest(policy), manifest, policy, sets };
+}
+
+/**
+ * Returns the body for a guest whose own is damaged or refused. It has the same mode and denies
+ * both directions. Leaving the guest out would open it if it is exempt.
+ */
+export function createStandIn(mode: EnforcementMode): HeldBody {
+  const closesOutbound = {
+    match: { ruleId: "closed-out/any", protocol: Protocol.ANY, peerCidrs: ["0.0.0.0/0", "::/0"] },
+    direction: RuleDirection.OUTBOUND,
+    action: RuleAction.DENY,
+    tier: RuleTier.ORDINARY,
+    order: 1,
+  };
+  const policy = canonical(create(WorkloadPolicySchema, { mode, orderedRules: [closesOutbound] }));
+  const { digest, objects } = content(policy);
+  return createHeldBody(policy, objects.get(digest) ?? new Uint8Array());
+}
+
+/** True if the guest has a stand-in instead of its own body. */
+export function hasStandIn(record: GuestRecord): boolean {
+  return record.body.digest !== record.digest;
+}
+
+export function isEnforced(record: GuestRecord | undefined): boolean {
+  return record?.body.policy.mode === EnforcementMode.ENFORCED;
+}

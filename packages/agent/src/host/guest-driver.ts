@@ -1,0 +1,155 @@
+import type { Clock } from "@ringwall/actor";
+import { withVersion } from "@ringwall/rendered";
+import type { Up } from "@ringwall/wire";
+import { AgentError } from "../errors.ts";
+import type { GuestEnforcer } from "../guests/guest.ts";
+import {
+  failedInstall,
+  type GuestInstallOutcome,
+  type InstallGuestsEffect,
+  installOutcome,
+  listToInstall,
+  type SaveGuestsEffect,
+} from "../guests/guest-effects.ts";
+import { type GuestState, hasStandIn, NO_GUESTS } from "../guests/guest-record.ts";
+import type { PolicyRecord } from "../record.ts";
+import type { GuestMessage } from "../session/contract.ts";
+import type { AgentSession } from "../session/session.ts";
+import type { GuestStore } from "../store/guest-store.ts";
+
+/** The longest time for which restoring the guests may delay the host's own session. */
+const RESTORE_TIMEOUT_MS = 10_000;
+
+/** What an agent needs to take guests. The caller starts and stops the enforcer. */
+export interface HostedGuests {
+  readonly enforcer: GuestEnforcer;
+  readonly store: GuestStore;
+}
+
+/** Lets other parts of an agent follow its guests' policies and send messages about them. */
+export interface GuestLink {
+  /** The installed policies, by workload id. The same object until they change. */
+  policies(): ReadonlyMap<string, PolicyRecord>;
+  /** Calls `changed` after each install. Returns a function that stops this. */
+  watch(changed: () => void): () => void;
+  /** True while a session is open. */
+  isOpen(): boolean;
+  /** Sends a message about a guest. It is dropped if no session is open. */
+  send(guest: string, body: Up["body"]): void;
+}
+
+/**
+ * Performs a session's effects for guests. It shares no lock with the host's own policy, so that a
+ * slow or failing enforcer never delays that.
+ */
+export class GuestDriver implements GuestLink {
+  readonly #enforcer: GuestEnforcer;
+  readonly #store: GuestStore;
+  readonly #session: AgentSession;
+  readonly #step: (message: GuestMessage) => void;
+  readonly #watchers = new Set<() => void>();
+  #policies = { of: NO_GUESTS, records: new Map<string, PolicyRecord>() };
+  /** The effect in progress. */
+  #running: Promise<void> | undefined;
+  #unwatch: (() => void) | undefined;
+
+  constructor(guests: HostedGuests, session: AgentSession, step: (message: GuestMessage) => void) {
+    this.#enforcer = guests.enforcer;
+    this.#store = guests.store;
+    this.#session = session;
+    this.#step = step;
+  }
+
+  /** Hands the stored guests to the enforcer. The session retries if that fails. */
+  async restore(clock: Clock): Promise<void> {
+    this.#unwatch = this.#enforcer.watch(() => this.#reportChange());
+    this.#step({ kind: "restore-guests" });
+    await new Promise<void>((resolve) => {
+      const cancel = clock.after(RESTORE_TIMEOUT_MS, resolve);
+      void this.#idle().then(cancel).then(resolve);
+    });
+  }
+
+  perform(effect: InstallGuestsEffect | SaveGuestsEffect): void {
+    const result =
+      effect.kind === "install-guests" ? this.#install(effect) : this.#save(effect.state);
+    this.#running = result.then((message) => {
+      this.#running = undefined;
+      this.#step(message);
+      if (message.kind !== "guests-installed" || message.outcome.kind !== "installed") return;
+      this.#reportChange();
+      for (const changed of this.#watchers) changed();
+    });
+  }
+
+  /** Waits for the effect in progress. The guests' rules stay installed. */
+  async stop(): Promise<void> {
+    this.#unwatch?.();
+    await this.#idle();
+  }
+
+  policies(): ReadonlyMap<string, PolicyRecord> {
+    const state = this.#session.guests?.inForce ?? NO_GUESTS;
+    if (this.#policies.of !== state) {
+      const records = new Map<string, PolicyRecord>();
+      for (const guest of state.guests.values()) {
+        if (hasStandIn(guest)) continue;
+        const { workload, epoch, digest, inputs } = guest;
+        const policy = withVersion(guest.body.policy, guest.version);
+        records.set(workload, { workload, epoch, digest, inputs, policy });
+      }
+      this.#policies = { of: state, records };
+    }
+    return this.#policies.records;
+  }
+
+  watch(changed: () => void): () => void {
+    this.#watchers.add(changed);
+    return () => this.#watchers.delete(changed);
+  }
+
+  isOpen(): boolean {
+    return this.#session.status.phase === "open";
+  }
+
+  send(guest: string, body: Up["body"]): void {
+    this.#step({ kind: "guest-up", guest, body });
+  }
+
+  async #idle(): Promise<void> {
+    while (this.#running !== undefined) await this.#running;
+  }
+
+  #reportChange(): void {
+    const departed = this.#session.guests?.departed ?? [];
+    const hasStopped = departed.some((workload) => !this.#enforcer.isRunning(workload));
+    this.#step({ kind: "guests-changed", status: this.#enforcer.status(), hasStopped });
+  }
+
+  async #install(effect: InstallGuestsEffect): Promise<GuestMessage> {
+    const enforcer = this.#enforcer;
+    let outcome: GuestInstallOutcome;
+    try {
+      // Written first, so that a process that is killed never leaves newer rules than its store
+      // has. A full disk must not block a stricter policy, so only `save` reports a failure.
+      if (!effect.isLost) {
+        await this.#store.prepare?.(listToInstall(effect, enforcer)).catch(() => undefined);
+      }
+      // Listed again, because a departed guest may have started in the meantime.
+      const list = listToInstall(effect, enforcer);
+      outcome = installOutcome(list, await enforcer.apply(list), enforcer);
+    } catch (thrown) {
+      outcome = failedInstall(thrown);
+    }
+    return { kind: "guests-installed", outcome };
+  }
+
+  async #save(state: GuestState): Promise<GuestMessage> {
+    try {
+      await this.#store.save(state);
+      return { kind: "guests-saved", error: undefined };
+    } catch (thrown) {
+      return { kind: "guests-saved", error: AgentError.from(thrown, "store-unwritable").message };
+    }
+  }
+}

@@ -1,0 +1,75 @@
+import { create } from "@bufbuild/protobuf";
+import {
+  EnforcementMode,
+  GuestAckSchema,
+  type GuestClaims,
+  GuestClaimsSchema,
+  HelloSchema,
+} from "@ringwall/wire";
+import { digestBytes } from "../digest.ts";
+import type { GuestStatus } from "../guests/guest.ts";
+import type { GuestInstaller, GuestRejection } from "../guests/guest-installer.ts";
+import { isEnforced } from "../guests/guest-record.ts";
+import { encodeUp, truncateDetail } from "./encode-up.ts";
+
+/** Maximum number of claims, so that a Hello fits in one message. */
+const MAX_CLAIMS = 500;
+
+/** Only this many guests per message get a whole error message, which can take 1 KiB. */
+const MAX_FULL_DETAILS = 16;
+const SHORT_DETAIL_LENGTH = 64;
+
+/**
+ * Builds the claims for a Hello. As for a host, a policy that is not both installed and stored is
+ * claimed without a digest, and a guest counts as enforced while an enforced body may be in force.
+ */
+export function claimGuests(installer: GuestInstaller, retriesRefused: boolean): GuestClaims {
+  const { latest, refusals } = installer;
+  const enforces = (workload: string) =>
+    isEnforced(latest.guests.get(workload)) || isEnforced(installer.previous(workload));
+  // Enforced guests come first, because only its claim protects a guest from being weakened.
+  const workloads = [...new Set([...latest.guests.keys(), ...refusals.keys()])]
+    .sort((a, b) => Number(enforces(b)) - Number(enforces(a)))
+    .slice(0, MAX_CLAIMS);
+  let details = 0;
+  const claims = workloads.map((workload) => {
+    const claim = create(HelloSchema, { retriesRefused });
+    const record = latest.guests.get(workload);
+    const refusal = refusals.get(workload);
+    if (record !== undefined) {
+      claim.epoch = record.epoch;
+      claim.appliedVersion = record.version;
+      claim.mode = enforces(workload) ? EnforcementMode.ENFORCED : record.body.policy.mode;
+      if (record.inputs !== undefined) claim.inputs = record.inputs;
+      if (installer.isSettled(record)) claim.digest = digestBytes(record.digest);
+    }
+    if (refusal !== undefined) {
+      claim.refusedDigests = [digestBytes(refusal.digest)];
+      if (details++ < MAX_FULL_DETAILS) claim.refusedDetail = truncateDetail(refusal.detail);
+    }
+    return { workload, claim };
+  });
+  return create(GuestClaimsSchema, { claims });
+}
+
+/** Encodes a GuestAck. `seq` is 0 if it answers no push. */
+export function encodeGuestAck(
+  session: bigint,
+  seq: bigint,
+  rejections: readonly GuestRejection[],
+  { unbound, problem }: GuestStatus,
+): Uint8Array {
+  const exceptions = rejections.map(({ head, status, detail: full }, index) => {
+    const { workload, epoch, version, digest } = head;
+    const detail =
+      index < MAX_FULL_DETAILS ? truncateDetail(full) : full.slice(0, SHORT_DETAIL_LENGTH);
+    return { workload, ack: { epoch, version, digest, status, detail, seq } };
+  });
+  const value = create(GuestAckSchema, {
+    seq,
+    exceptions,
+    unbound: [...unbound],
+    problem: truncateDetail(problem),
+  });
+  return encodeUp(session, "", { case: "guestsAck", value });
+}

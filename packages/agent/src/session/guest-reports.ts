@@ -1,0 +1,54 @@
+import type { InventoryReport } from "@ringwall/wire";
+import { GUEST_TIMERS } from "./contract.ts";
+import { encodeUp } from "./encode-up.ts";
+import type { Link } from "./link.ts";
+
+/** Reports are paced, because a gateway drops all messages of a host that exceeds 200 a second. */
+const BATCH_SIZE = 15;
+const BATCH_INTERVAL_MS = 250;
+
+/** Sends the inventory of each guest when it changes, and again in every new session. */
+export class GuestReports {
+  readonly #link: Link;
+  readonly #reports = new Map<string, InventoryReport>();
+  readonly #unsent = new Set<string>();
+  /** Reports sent since the timer was set. */
+  #sent = 0;
+
+  constructor(link: Link) {
+    this.#link = link;
+  }
+
+  set(guest: string, report: InventoryReport): void {
+    this.#reports.set(guest, report);
+    this.resend([guest]);
+  }
+
+  /** Sends the reports of these guests again. Default: all. */
+  resend(guests: Iterable<string> = this.#reports.keys()): void {
+    for (const guest of guests) if (this.#reports.has(guest)) this.#unsent.add(guest);
+    this.#flush();
+  }
+
+  /** Forgets the report of a guest that has left both the host and the registry. */
+  forgetIfEmpty(guest: string): void {
+    if (this.#reports.get(guest)?.addresses.length === 0) this.#reports.delete(guest);
+  }
+
+  onTimer(): void {
+    this.#sent = 0;
+    this.#flush();
+  }
+
+  #flush(): void {
+    if (this.#link.session === undefined) return;
+    for (const guest of this.#unsent) {
+      if (this.#sent >= BATCH_SIZE) return;
+      this.#unsent.delete(guest);
+      const value = this.#reports.get(guest);
+      if (value === undefined) continue;
+      if (this.#sent++ === 0) this.#link.setTimer(GUEST_TIMERS.reports, BATCH_INTERVAL_MS);
+      this.#link.send((session) => encodeUp(session, guest, { case: "inventory", value }));
+    }
+  }
+}

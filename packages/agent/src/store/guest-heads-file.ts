@@ -1,0 +1,75 @@
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { EnforcementMode, GuestPushSchema, type Inputs } from "@ringwall/wire";
+import { digestBytes, digestToHex } from "../digest.ts";
+import type { GuestState } from "../guests/guest-record.ts";
+import type { PolicyPosition } from "../policy-position.ts";
+import { frame, unframe } from "./frame.ts";
+
+const HEADS_MAGIC = "RWGUEST1";
+
+/** A guest as the file of heads has it. The mode is repeated here in case the body is lost. */
+export interface StoredHead extends PolicyPosition {
+  readonly workload: string;
+  readonly instance: string;
+  readonly mode: EnforcementMode;
+}
+
+export interface StoredHeads {
+  /** The workload id of the host. */
+  readonly host: string;
+  readonly heads: readonly StoredHead[];
+  readonly networks: readonly string[];
+}
+
+/**
+ * Encodes a file of heads. Its frame holds the host's id, a GuestPush with heads, inputs and
+ * networks, and one byte with the mode of each head; each part follows its length as a varint.
+ * Addresses are left out, because other guests may have them after a reboot.
+ */
+export function encodeHeadsFile(host: string, { guests, networks }: GuestState): Uint8Array {
+  const records = [...guests.values()];
+  const indexes = new Map<Inputs, number>();
+  for (const { inputs } of records) {
+    if (inputs !== undefined && !indexes.has(inputs)) indexes.set(inputs, indexes.size);
+  }
+  const push = create(GuestPushSchema, {
+    heads: records.map(({ workload, epoch, version, digest, inputs, instance }) => ({
+      workload,
+      epoch,
+      version,
+      digest: digestBytes(digest),
+      inputsIndex: (inputs && indexes.get(inputs)) ?? indexes.size,
+      instance,
+    })),
+    inputs: [...indexes.keys()],
+    networks: { cidrs: [...networks] },
+  });
+  const modes = Uint8Array.from(records, ({ body }) => body.policy.mode);
+  const payload = new BinaryWriter().string(host).bytes(toBinary(GuestPushSchema, push));
+  return frame(HEADS_MAGIC, payload.bytes(modes).finish());
+}
+
+/** Decodes a file of heads. Returns the reason if it is invalid. */
+export function decodeHeadsFile(bytes: Uint8Array): StoredHeads | string {
+  const framed = unframe(HEADS_MAGIC, bytes);
+  if (!framed.ok) return framed.why;
+  try {
+    const reader = new BinaryReader(framed.payload);
+    const host = reader.string();
+    const push = fromBinary(GuestPushSchema, reader.bytes());
+    const modes = reader.bytes();
+    const heads: StoredHead[] = [];
+    for (const [at, head] of push.heads.entries()) {
+      const { workload, epoch, version, instance } = head;
+      const digest = digestToHex(head.digest);
+      const mode = Object.values(EnforcementMode).find((known) => known === modes[at]);
+      if (digest === undefined || mode === undefined) return `guest "${workload}" is incomplete`;
+      const inputs = push.inputs[head.inputsIndex];
+      heads.push({ workload, epoch, version, digest, inputs, instance, mode });
+    }
+    return { host, heads, networks: push.networks?.cidrs ?? [] };
+  } catch (thrown) {
+    return `it can't be read: ${String(thrown)}`;
+  }
+}

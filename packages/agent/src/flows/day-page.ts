@@ -97,3 +97,8 @@ export class DayPage {
     this.news += 1;
   }
 }
+
+/** Returns the keys of a page's flows, in page order. */
+export function keysOf(page: DayPage | undefined): readonly FlowKey[] {
+  return [...(page?.flows.values() ?? [])].map(({ key }) => key);
+}

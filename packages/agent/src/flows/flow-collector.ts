@@ -6,7 +6,7 @@ import type { Redirects } from "./parse-flow-table.ts";
 import type { RecordingTable } from "./recording-table.ts";
 
 /** Interval between conntrack polls for open connections. */
-const CONNTRACK_POLL_MS = 600_000;
+export const CONNTRACK_POLL_MS = 600_000;
 /** Interval at which the journal is saved when it has no urgent changes. */
 const SAVE_MS = 600_000;
 /** Average rate limit in bytes per second, which makes large pages be sent and saved less often. */
@@ -35,13 +35,16 @@ export class FlowCollector {
   /** Offset of the wall clock from the monotonic clock at the last reading, to detect clock jumps. */
   #offsetMs: number;
   #lastPoll = { atMs: Number.NEGATIVE_INFINITY, day: 0 };
-  #saved = { atMs: Number.NEGATIVE_INFINITY, news: -1, bytes: 0 };
+  readonly #saves: SaveSchedule;
+  /** The days in the file, and the day of its last reading. Undefined until the first save. */
+  #inFile: { readonly days: readonly number[]; readonly today: number } | undefined;
   #redirects: { readonly flows: Redirects; readonly fromS: number } | undefined;
 
   constructor(source: DirectionSource, clock: Clock, tryStep: TryStep) {
     this.#source = source;
     this.#clock = clock;
     this.#try = tryStep;
+    this.#saves = new SaveSchedule(clock);
     this.#offsetMs = clock.wallMs() - clock.monotonicMs();
   }
 
@@ -92,20 +95,44 @@ export class FlowCollector {
     if (error !== "") this.#journal.recordPollFailure(error, pollS);
   }
 
-  /** Saves the journal if it has changed and the rate limit allows it, or if the last save is old. */
   async saveIfDue(): Promise<void> {
-    const { atMs, news, bytes } = this.#saved;
-    const isNews = changeCountOf(this.#journal) !== news;
-    const restMs = this.#clock.monotonicMs() - atMs;
-    if (restMs >= (isNews ? rateLimitDelayMs(bytes) : SAVE_MS)) await this.save();
+    if (this.#saves.isDue(changeCountOf(this.#journal))) await this.save();
   }
 
   async save(): Promise<void> {
     await this.#try("disk", async () => {
-      const news = changeCountOf(this.#journal);
-      const bytes = await this.#source.file.save(this.#journal);
-      this.#saved = { atMs: this.#clock.monotonicMs(), news, bytes };
+      const { pages, today } = this.#journal;
+      const changes = changeCountOf(this.#journal);
+      this.#saves.saved(changes, await this.#source.file.save(this.#journal));
+      this.#inFile = today && { days: pages.map(({ day }) => day), today: today.day };
     });
+  }
+
+  /** True if the saved journal is past this day and has no page for it. */
+  hasDroppedFromFile(day: number): boolean {
+    const file = this.#inFile;
+    return file !== undefined && day < file.today && !file.days.includes(day);
+  }
+}
+
+/** Decides when a journal is saved. `changes` is a number that differs after each urgent change. */
+export class SaveSchedule {
+  readonly #clock: Clock;
+  #saved = { atMs: Number.NEGATIVE_INFINITY, changes: -1, bytes: 0 };
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** True if the journal has changed and the rate limit allows a save, or if the last save is old. */
+  isDue(changes: number): boolean {
+    const saved = this.#saved;
+    const restMs = this.#clock.monotonicMs() - saved.atMs;
+    return restMs >= (changes === saved.changes ? SAVE_MS : rateLimitDelayMs(saved.bytes));
+  }
+
+  saved(changes: number, bytes: number): void {
+    this.#saved = { atMs: this.#clock.monotonicMs(), changes, bytes };
   }
 }
 
@@ -114,6 +141,7 @@ export function rateLimitDelayMs(bytes: number): number {
   return Math.min((bytes * 1000) / BYTES_PER_S, LONGEST_DELAY_MS);
 }
 
-function changeCountOf({ pages }: FlowJournal): number {
+/** Returns a number that differs after each urgent change to a journal. */
+export function changeCountOf({ pages }: FlowJournal): number {
   return pages.reduce((sum, { day, news }) => sum + day + news, 0);
 }

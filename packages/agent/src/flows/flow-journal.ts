@@ -77,12 +77,9 @@ export class FlowJournal {
     return this.#lastId;
   }
 
-  /**
-   * Returns an id for sending a page: the time in milliseconds, adjusted to be strictly increasing.
-   */
+  /** Returns an id for sending a page. */
   nextId(wallMs: number): bigint {
-    const byClock = BigInt(Math.floor(wallMs));
-    this.#lastId = byClock > this.#lastId ? byClock : this.#lastId + 1n;
+    this.#lastId = nextPageId(this.#lastId, wallMs);
     return this.#lastId;
   }
 
@@ -112,7 +109,7 @@ export class FlowJournal {
       // The skipped time was not observed. The host may also have been off, with its clock stopped.
       const detail = "the host's clock was set forward";
       const fromS = Math.min(last?.readS ?? beganS, nowS - aheadS);
-      this.#addGap({ kind: FlowGapKind.AGENT_SILENT, fromS, toS: nowS, detail });
+      this.addGap({ kind: FlowGapKind.AGENT_SILENT, fromS, toS: nowS, detail });
     }
     const counted = new Map<string, FlowCounter>();
     let leftOut = 0;
@@ -132,19 +129,33 @@ export class FlowJournal {
       flow.connections += grown;
       flow.lastS = Math.max(flow.lastS, lastS);
     }
-    const isWhole = !isSame || !hasMissingEntries(last, counted, nowS);
-    if (!isWhole) this.#addGap({ kind: FlowGapKind.TABLE_REMOVED, fromS: last.readS, toS: nowS });
+    const isWhole = !isSame || !hasMissingEntries(last.counted, counted, nowS);
+    if (!isWhole) this.addGap({ kind: FlowGapKind.TABLE_REMOVED, fromS: last.readS, toS: nowS });
     const { table, lost, lostAnswers } = reading;
     const missed = leftOut + lost - (isSame && last.lost <= lost ? last.lost : 0);
     if (missed > 0) {
       const fromS = Math.max(beganS, today.fromS);
-      this.#addGap({ kind: FlowGapKind.SET_FULL, fromS, toS: nowS, lost: missed });
+      this.addGap({ kind: FlowGapKind.SET_FULL, fromS, toS: nowS, lost: missed });
     }
     if (lostAnswers !== (isSame ? last.lostAnswers : 0)) this.#answerLostS = nowS;
     this.#findAnswers(today, reading, nowS);
     this.#last = { table, boot: this.#boot, readS: nowS, lost, lostAnswers, counted };
     this.#addPollGap(nowS);
     return isWhole;
+  }
+
+  /**
+   * Adds the connections since the last reading, for a caller that keeps the kernel's counters
+   * itself. All numbers in `changes` are increases.
+   */
+  addChanges(changes: FlowTableReading, nowS: number, aheadS = 0): void {
+    this.addReading(changes, nowS, aheadS);
+    this.#last = this.#last && { ...this.#last, lost: 0, lostAnswers: 0, counted: new Map() };
+  }
+
+  /** Adds a gap to the pages of the days that it overlaps. */
+  addGap(gap: Pick<Gap, "kind" | "fromS" | "toS"> & Partial<Gap>): void {
+    for (const page of this.#pages.values()) page.addGap({ lost: 0, detail: "", ...gap });
   }
 
   /** Records the open connections, including those that predate the flow table. */
@@ -168,7 +179,7 @@ export class FlowJournal {
     }
     if (lost > 0) {
       const fromS = Math.max(formerS ?? today.fromS, today.fromS);
-      this.#addGap({ kind: FlowGapKind.SET_FULL, fromS, toS: nowS, lost });
+      this.addGap({ kind: FlowGapKind.SET_FULL, fromS, toS: nowS, lost });
     }
   }
 
@@ -186,7 +197,7 @@ export class FlowJournal {
   #addPollGap(nowS: number): void {
     const detail = this.#pollError;
     const fromS = this.#lastPollS ?? this.#today?.fromS ?? nowS;
-    if (detail !== "") this.#addGap({ kind: FlowGapKind.NO_CONNTRACK, fromS, toS: nowS, detail });
+    if (detail !== "") this.addGap({ kind: FlowGapKind.NO_CONNTRACK, fromS, toS: nowS, detail });
   }
 
   /**
@@ -226,25 +237,27 @@ export class FlowJournal {
     const { readS: fromS } = last;
     const forgottenS = nowS - FLOW_TIMEOUT_S;
     if (nowS < fromS - SLACK_S) {
-      this.#addGap({ kind: FlowGapKind.CLOCK_SET_BACK, fromS: nowS, toS: fromS });
+      this.addGap({ kind: FlowGapKind.CLOCK_SET_BACK, fromS: nowS, toS: fromS });
     }
     if (last.table !== reading.table) {
       const isRestart = last.boot !== this.#boot;
       const kind = isRestart ? FlowGapKind.HOST_RESTARTED : FlowGapKind.TABLE_REMOVED;
-      this.#addGap({ kind, fromS, toS: Math.max(beganS, fromS) });
+      this.addGap({ kind, fromS, toS: Math.max(beganS, fromS) });
     } else if (forgottenS > fromS) {
-      this.#addGap({ kind: FlowGapKind.AGENT_SILENT, fromS, toS: forgottenS });
+      this.addGap({ kind: FlowGapKind.AGENT_SILENT, fromS, toS: forgottenS });
     }
-  }
-
-  #addGap(gap: Pick<Gap, "kind" | "fromS" | "toS"> & Partial<Gap>): void {
-    for (const page of this.#pages.values()) page.addGap({ lost: 0, detail: "", ...gap });
   }
 
   #findAnswers(today: DayPage, reading: FlowTableReading, nowS: number): void {
     const evidence = { reading, nowS, answerLostS: this.#answerLostS };
     for (const flow of today.flows.values()) setAnswer(today, flow, classifyAnswer(flow, evidence));
   }
+}
+
+/** Returns the page id after `lastId`: the time in milliseconds, adjusted to be strictly increasing. */
+export function nextPageId(lastId: bigint, wallMs: number): bigint {
+  const byClock = BigInt(Math.floor(wallMs));
+  return byClock > lastId ? byClock : lastId + 1n;
 }
 
 /** Sets a flow's answer. A flow that becomes noise, or stops being noise, changes verdicts and so is news. */
@@ -259,7 +272,11 @@ function setAnswer(page: DayPage, flow: ObservedFlow, answer: FlowAnswer): void 
  * Returns the number of connections since the last reading. The counter of an entry that expired
  * and was recreated restarts at 0.
  */
-function counterDelta(before: FlowCounter | undefined, packets: number, lastS: number): number {
+export function counterDelta(
+  before: FlowCounter | undefined,
+  packets: number,
+  lastS: number,
+): number {
   if (before === undefined || packets < before.packets) return packets;
   const grown = packets - before.packets;
   return grown === 0 && lastS > before.lastS + FLOW_TIMEOUT_S / 2 ? 1 : grown;
@@ -268,12 +285,12 @@ function counterDelta(before: FlowCounter | undefined, packets: number, lastS: n
 /**
  * True if an entry is missing that can't have expired yet, which means it was deleted externally.
  */
-function hasMissingEntries(
-  last: LastReading,
+export function hasMissingEntries(
+  before: ReadonlyMap<string, FlowCounter>,
   counted: ReadonlyMap<string, FlowCounter>,
   nowS: number,
 ): boolean {
-  for (const [text, { lastS }] of last.counted) {
+  for (const [text, { lastS }] of before) {
     if (lastS + FLOW_TIMEOUT_S > nowS + EXPIRY_S && !counted.has(text)) return true;
   }
   return false;

@@ -1,5 +1,4 @@
 import { create } from "@bufbuild/protobuf";
-import type { Clock } from "@ringwall/actor";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { FlowGapKind, type FlowPage, FlowVerdict, WorkloadPolicySchema } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -11,54 +10,10 @@ import { FlowJournal } from "./flow-journal.ts";
 import { FlowRecorder, type FlowSource } from "./flow-recorder.ts";
 import { sinceName } from "./flow-table-script.ts";
 import type { FlowTableEntry } from "./parse-flow-table.ts";
+import { HandClock, MORNING_S } from "./testing/hand-clock.ts";
 
-const MORNING_S = 20_000 * DAY_S + 36_000;
 const MINUTE_MS = 60_000;
 const WEB = { source: "10.0.0.2", length: 32, protocol: 17, port: 53, packets: 1, idleS: 0 };
-
-/** A clock that the test advances manually. */
-class HandClock implements Clock {
-  /** Offset of the wall clock from the monotonic clock. */
-  aheadMs = 0;
-  #nowMs = 0;
-  readonly #calls = new Set<{ readonly atMs: number; readonly call: () => void }>();
-
-  wallMs(): number {
-    return MORNING_S * 1000 + this.#nowMs + this.aheadMs;
-  }
-
-  monotonicMs(): number {
-    return this.#nowMs;
-  }
-
-  random(): number {
-    return 0.5;
-  }
-
-  after(delayMs: number, call: () => void): () => void {
-    const entry = { atMs: this.#nowMs + delayMs, call };
-    this.#calls.add(entry);
-    return () => this.#calls.delete(entry);
-  }
-
-  soon(call: () => void): void {
-    this.after(0, call);
-  }
-
-  /** Advances the clock, letting pending promises settle between timers. */
-  async pass(durationMs: number): Promise<void> {
-    const untilMs = this.#nowMs + durationMs;
-    for (;;) {
-      await new Promise((resolve) => setImmediate(resolve));
-      const [next] = [...this.#calls].sort((a, b) => a.atMs - b.atMs);
-      if (next === undefined || next.atMs > untilMs) break;
-      this.#calls.delete(next);
-      this.#nowMs = next.atMs;
-      next.call();
-    }
-    this.#nowMs = untilMs;
-  }
-}
 
 describe("FlowRecorder", () => {
   let clock: HandClock;
@@ -226,6 +181,29 @@ describe("FlowRecorder", () => {
     outbound.isFailing = false;
     await clock.pass(MINUTE_MS);
     expect(pages.at(-1)?.outboundGaps).toEqual([]);
+  });
+
+  it("keeps a finished day's outbound page until the inbound file has dropped that day", async () => {
+    const saved = { inbound: [0], outbound: [0] };
+    let isInboundFailing = false;
+    const fileOf = (direction: keyof typeof saved): FlowSource["file"] => ({
+      load: () => Promise.resolve({ journal: new FlowJournal("b"), fault: "" }),
+      save: async (journal) => {
+        if (direction === "inbound" && isInboundFailing) throw new Error("disk full");
+        saved[direction] = journal.pages.map(({ day }) => day);
+        return 100;
+      },
+    });
+    const { kernel, ...rest } = source();
+    const outbound = { kernel, file: fileOf("outbound") };
+    await start({ ...rest, kernel, file: fileOf("inbound"), outbound });
+    await clock.pass((DAY_S - 36_000 + 1) * 1000);
+    isInboundFailing = true;
+    await clock.pass(20 * MINUTE_MS);
+    expect(saved).toEqual({ inbound: [20_000, 20_001], outbound: [20_000, 20_001] });
+    isInboundFailing = false;
+    await clock.pass(MINUTE_MS);
+    expect(saved).toEqual({ inbound: [20_001], outbound: [20_001] });
   });
 
   it("resumes from the stored journal after a restart", async () => {

@@ -91,13 +91,17 @@ export function flowSetNames(distance: (typeof DISTANCES)[number], family: strin
 }
 
 /** Returns the script that recreates the table with empty sets, in one transaction. */
-export function flowTableScript(exact: readonly string[], layout = INBOUND_LAYOUT): string {
+export function flowTableScript(
+  exact: readonly string[],
+  layout = INBOUND_LAYOUT,
+  addressScript = nearScript(exact, layout),
+): string {
   return [
     removeFlowTableScript(layout).trimEnd(),
     `table ${layout.table} {`,
     ...layout.definition,
     "}",
-    nearScript(exact, layout),
+    addressScript,
   ].join("\n");
 }
 

@@ -1,7 +1,12 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { FlowJournalSchema, FlowSchema } from "@ringwall/wire";
+import {
+  type Flow,
+  type FlowJournal as FlowJournalMessage,
+  FlowJournalSchema,
+  FlowSchema,
+} from "@ringwall/wire";
 import { replaceFile } from "../store/durable-file.ts";
 import { frame, unframe } from "../store/frame.ts";
 import { type FlowCounter, FlowJournal, type LastReading } from "./flow-journal.ts";
@@ -30,64 +35,103 @@ export class JournalFile {
    * `fault` if it is unusable.
    */
   async load(boot: string): Promise<{ readonly journal: FlowJournal; readonly fault: string }> {
-    try {
-      const framed = unframe(MAGIC, await readFile(this.#path));
-      if (!framed.ok) throw new Error(framed.why);
-      const message = fromBinary(FlowJournalSchema, framed.payload);
-      if (message.workload !== this.#workload) {
-        throw new Error(`it belongs to workload "${message.workload}"`);
-      }
-      const counted = new Map<string, FlowCounter>();
-      for (const flow of message.counted) {
-        const key = decodeFlowKey(flow);
-        const { connections, lastUnixS } = flow;
-        counted.set(formatFlowKey(key), {
-          key,
-          packets: Number(connections),
-          lastS: Number(lastUnixS),
-        });
-      }
-      const last: LastReading = {
-        table: message.table,
-        boot: message.boot,
-        counted,
-        readS: Number(message.readUnixS),
-        lost: Number(message.lost),
-        lostAnswers: Number(message.lostAnswers),
-      };
-      return {
-        journal: new FlowJournal(boot, last, message.pages.map(decodePage), message.lastId),
-        fault: "",
-      };
-    } catch (thrown) {
-      const isNew = thrown instanceof Error && "code" in thrown && thrown.code === "ENOENT";
-      const fault = isNew ? "" : `${this.#path} can't be used: ${String(thrown)}`;
-      return { journal: new FlowJournal(boot), fault };
-    }
+    const { value, fault } = await readJournalFile(this.#path, MAGIC, (payload) => {
+      const message = fromBinary(FlowJournalSchema, payload);
+      checkOwner(message, this.#workload);
+      return decodeJournal(message, boot);
+    });
+    return { journal: value ?? new FlowJournal(boot), fault };
   }
 
   /** Saves the journal and returns its size in bytes. Rejects with the file system's error. */
-  async save({ last, lastId, pages }: FlowJournal): Promise<number> {
-    if (last === undefined) return 0;
-    const message = create(FlowJournalSchema, {
-      workload: this.#workload,
-      lastId,
+  async save(journal: FlowJournal): Promise<number> {
+    if (journal.last === undefined) return 0;
+    const message = { ...encodeJournal(journal), workload: this.#workload };
+    const bytes = frame(MAGIC, toBinary(FlowJournalSchema, message));
+    await replaceFile(this.#path, bytes);
+    return bytes.length;
+  }
+}
+
+/**
+ * Reads and decodes a journal file. Returns no value if the file is missing or unusable, with the
+ * reason in `fault` if it is unusable.
+ */
+export async function readJournalFile<Value>(
+  path: string,
+  magic: string,
+  decode: (payload: Uint8Array) => Value,
+): Promise<{ readonly value: Value | undefined; readonly fault: string }> {
+  try {
+    const framed = unframe(magic, await readFile(path));
+    if (!framed.ok) throw new Error(framed.why);
+    return { value: decode(framed.payload), fault: "" };
+  } catch (thrown) {
+    const isNew = thrown instanceof Error && "code" in thrown && thrown.code === "ENOENT";
+    return { value: undefined, fault: isNew ? "" : `${path} can't be used: ${String(thrown)}` };
+  }
+}
+
+/** Throws if another workload's agent wrote the journal. */
+export function checkOwner(message: FlowJournalMessage, workload: string): void {
+  if (message.workload !== workload) {
+    throw new Error(`it belongs to workload "${message.workload}"`);
+  }
+}
+
+/** Converts a journal to its message, without the workload id. */
+export function encodeJournal({
+  last,
+  lastId,
+  pages,
+}: Pick<FlowJournal, "last" | "lastId" | "pages">): FlowJournalMessage {
+  return create(FlowJournalSchema, {
+    lastId,
+    pages: pages.map(encodePage),
+    ...(last && {
       table: last.table,
       boot: last.boot,
       readUnixS: BigInt(last.readS),
       lost: BigInt(last.lost),
       lostAnswers: BigInt(last.lostAnswers),
-      counted: [...last.counted.values()].map(({ key, packets, lastS }) =>
-        create(FlowSchema, {
-          ...encodeFlowKey(key),
-          connections: BigInt(packets),
-          lastUnixS: BigInt(lastS),
-        }),
-      ),
-      pages: pages.map(encodePage),
-    });
-    const bytes = frame(MAGIC, toBinary(FlowJournalSchema, message));
-    await replaceFile(this.#path, bytes);
-    return bytes.length;
-  }
+      counted: encodeCounters(last.counted),
+    }),
+  });
+}
+
+/** Restores a journal. `boot` is the kernel's current boot id. */
+export function decodeJournal(message: FlowJournalMessage, boot: string): FlowJournal {
+  const pages = message.pages.map(decodePage);
+  return new FlowJournal(boot, decodeLastReading(message), pages, message.lastId);
+}
+
+export function decodeLastReading(message: FlowJournalMessage): LastReading {
+  return {
+    table: message.table,
+    boot: message.boot,
+    counted: decodeCounters(message.counted),
+    readS: Number(message.readUnixS),
+    lost: Number(message.lost),
+    lostAnswers: Number(message.lostAnswers),
+  };
+}
+
+export function encodeCounters(counted: ReadonlyMap<string, FlowCounter>): Flow[] {
+  return [...counted.values()].map(({ key, packets, lastS }) =>
+    create(FlowSchema, {
+      ...encodeFlowKey(key),
+      connections: BigInt(packets),
+      lastUnixS: BigInt(lastS),
+    }),
+  );
+}
+
+export function decodeCounters(flows: readonly Flow[]): Map<string, FlowCounter> {
+  return new Map(
+    flows.map((flow) => {
+      const key = decodeFlowKey(flow);
+      const counter = { key, packets: Number(flow.connections), lastS: Number(flow.lastUnixS) };
+      return [formatFlowKey(key), counter];
+    }),
+  );
 }

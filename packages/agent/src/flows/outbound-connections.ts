@@ -11,7 +11,7 @@ export interface OutboundConnection {
 }
 
 /** The protocol, then the source address and port of the original direction and of the reply. */
-const CONNTRACK_LINE =
+export const CONNTRACK_LINE =
   /^(tcp|udp)\s.*?src=(\S+) dst=\S+ sport=(\d+) .*?src=(\S+) dst=\S+ sport=(\d+)/gm;
 
 /** The client and server ports of DHCPv4 and DHCPv6, which no policy can deny. */

@@ -90,7 +90,7 @@ interface Listing {
  * Parses the output of `nft -n -j list table`. Returns undefined if the table's structure is not
  * what the agent created, because it may then have missed any traffic.
  */
-function parseListing(json: string, layout: TableLayout): Listing | undefined {
+export function parseListing(json: string, layout: TableLayout): Listing | undefined {
   const document: unknown = JSON.parse(json);
   const list = isJsonObject(document) && Array.isArray(document.nftables) ? document.nftables : [];
   const sets = new Map<string, readonly unknown[]>();
@@ -223,7 +223,7 @@ function mergeRedirected(
 }
 
 /** Adds an entry to `members`, summing it with an entry that has the same key. */
-function addEntry(members: Map<string, FlowTableEntry>, entry: FlowTableEntry): void {
+export function addEntry(members: Map<string, FlowTableEntry>, entry: FlowTableEntry): void {
   const key = formatFlowKey(entry);
   const { packets, idleS } = members.get(key) ?? { packets: 0, idleS: entry.idleS };
   members.set(key, {
@@ -250,12 +250,13 @@ function parseEntry(member: unknown, length: number): readonly FlowTableEntry[] 
   return [{ source, length, protocol, port: Number(port), packets, idleS }];
 }
 
-function parseElement(
+/** Returns the parts of a set element's key, and its counter and age. */
+export function parseElement(
   member: unknown,
 ): [readonly unknown[], { readonly packets: number; readonly idleS: number }] {
   const elem = isJsonObject(member) && isJsonObject(member.elem) ? member.elem : {};
   const { val, expires, counter } = elem as Fields;
-  const parts = isJsonObject(val) && Array.isArray(val.concat) ? val.concat : [];
+  const parts = isJsonObject(val) && Array.isArray(val.concat) ? val.concat : [val];
   const left = typeof expires === "number" ? expires : FLOW_TIMEOUT_S;
   return [parts, { packets: packetsOf(counter), idleS: Math.max(0, FLOW_TIMEOUT_S - left - 1) }];
 }

@@ -32,11 +32,11 @@ export interface KernelFlowTableOptions {
   readonly readProc?: ReadProc;
 }
 
-/** Creates, repairs and reads an nftables table in which the kernel records one direction's flows. */
-export abstract class RecordingTable {
+/** Creates, repairs and reads an nftables table in which the kernel records flows. */
+export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow> {
   protected readonly options: KernelFlowTableOptions;
   protected readonly layout: TableLayout;
-  /** The last script loaded for the near sets. Empty until this process has loaded one. */
+  /** The last `addressScript` that was loaded. Empty until this process has loaded one. */
   #near = "";
 
   protected constructor(options: KernelFlowTableOptions, layout: TableLayout) {
@@ -45,22 +45,20 @@ export abstract class RecordingTable {
   }
 
   /** Reads the flow table without repairing it. Returns undefined if it is missing or modified. */
-  abstract list(): Promise<FlowTableReading | undefined>;
+  abstract list(): Promise<Reading | undefined>;
 
-  /** Returns the open TCP and UDP connections of this direction. */
-  abstract listOpenFlows(): Promise<readonly OpenFlow[]>;
+  /** Returns the open TCP and UDP connections of the kind that the table records. */
+  abstract listOpenFlows(): Promise<readonly Open[]>;
 
   /**
    * Reads the flow table. The reading is complete up to `atS`; traffic that arrives during the read
    * may be missing. A table from an earlier release is upgraded first, and a missing or modified
    * one is recreated. Rejects with `backend-unavailable` on a host failure.
    */
-  async read(
-    nowS: () => number,
-  ): Promise<{ readonly reading: FlowTableReading; readonly atS: number }> {
+  async read(nowS: () => number): Promise<{ readonly reading: Reading; readonly atS: number }> {
     const beforeS = nowS();
     const found = await this.list();
-    const near = nearScript(this.exact(), this.layout);
+    const near = this.addressScript();
     let sinceS = 0;
     if (found === undefined) {
       if (!(await this.upgrade(nowS))) sinceS = await this.recreate(nowS);
@@ -82,13 +80,13 @@ export abstract class RecordingTable {
    */
   async recreate(nowS: () => number): Promise<number> {
     const { layout } = this;
-    const exact = this.exact();
-    await this.load(flowTableScript(exact, layout));
+    const addresses = this.addressScript();
+    await this.load(flowTableScript(this.exact(), layout, addresses));
     await this.loadOptionalRules();
     const random = Math.floor(Math.random() * 0xffff_ffff).toString(16);
     const sinceS = nowS() + 1;
     await this.load(`add chain ${layout.table} ${sinceName(sinceS, random, layout)}\n`);
-    this.#near = nearScript(exact, layout);
+    this.#near = addresses;
     return sinceS;
   }
 
@@ -100,6 +98,11 @@ export abstract class RecordingTable {
   /** Updates the rules of an earlier release's table, keeping its flows. Returns false if it cannot. */
   protected async upgrade(_nowS: () => number): Promise<boolean> {
     return false;
+  }
+
+  /** Returns the script that fills the sets of addresses. It is loaded whenever it changes. */
+  protected addressScript(): string {
+    return nearScript(this.exact(), this.layout);
   }
 
   /** Adds the rules that not every kernel supports. */

@@ -23,7 +23,12 @@ export const AGGREGATE_PREFIX_LENGTH = { 4: 24, 6: 48 } as const;
  * the CIDRs in `exact`.
  */
 export function nearNets(exact: readonly string[]) {
-  const cover = peerCover([...PRIVATE, ...exact.map(packetCidr)], "flow-exact");
+  return disjointNets([...PRIVATE, ...exact]);
+}
+
+/** Returns the union of CIDRs by family, as the elements of an interval set. */
+export function disjointNets(cidrs: readonly string[]) {
+  const cover = peerCover(cidrs.map(packetCidr), "flow-exact");
   return { 4: [...cover.nets4, ...cover.hosts4], 6: [...cover.nets6, ...cover.hosts6] };
 }
 
@@ -41,7 +46,12 @@ export function createSourceAggregator(exact: readonly string[]) {
     if (findOverlap(ranges[family], parseRange(source)) !== undefined) {
       return { source, length: family === 6 ? 128 : 32 };
     }
-    const length = AGGREGATE_PREFIX_LENGTH[family];
-    return { source: formatIp(maskIp(parseIp(source) ?? [], length)), length };
+    return { source: maskAddress(source), length: AGGREGATE_PREFIX_LENGTH[family] };
   };
+}
+
+/** Returns the first address of an address's /24 or /48. */
+export function maskAddress(address: string): string {
+  const length = AGGREGATE_PREFIX_LENGTH[address.includes(":") ? 6 : 4];
+  return formatIp(maskIp(parseIp(address) ?? [], length));
 }

@@ -77,6 +77,7 @@ export class GuestDriver implements GuestLink {
       this.#running = undefined;
       this.#step(message);
       if (message.kind !== "guests-installed" || message.outcome.kind !== "installed") return;
+      // A departed guest may have stopped during the install.
       this.#reportChange();
       for (const changed of this.#watchers) changed();
     });

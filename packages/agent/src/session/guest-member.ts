@@ -59,6 +59,7 @@ export class GuestMember {
   #current: QueuedPush | undefined;
   /** True if the guests must be installed again even without a push. */
   #isUpdateDue = false;
+  #isInstalling = false;
   /** Consecutive updates that ended in a host failure. */
   #failures = 0;
   #status: GuestStatus = { unbound: [], problem: "" };
@@ -134,8 +135,9 @@ export class GuestMember {
       case "guests-changed":
         this.#status = message.status;
         this.#scheduleStatus();
-        // After a failure, the retry removes the stopped guests.
-        if (message.hasStopped && this.#failures === 0) this.#requestUpdate();
+        // An install in progress, or the retry after a failure, removes the stopped guests.
+        if (message.hasStopped && !this.#isInstalling && this.#failures === 0)
+          this.#requestUpdate();
         break;
       case "guest-inventory":
         this.#reports.set(message.guest, message.report);
@@ -183,6 +185,7 @@ export class GuestMember {
   }
 
   #advance(step: InstallerStep): void {
+    this.#isInstalling = step.kind === "install-guests";
     if (step.kind !== "done") {
       this.#link.emit(step);
       return;

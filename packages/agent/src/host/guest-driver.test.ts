@@ -1,0 +1,228 @@
+import { createHash } from "node:crypto";
+import { create, toBinary } from "@bufbuild/protobuf";
+import { bodyDigest, withVersion } from "@ringwall/rendered";
+import {
+  AckStatus,
+  EnforcementMode,
+  type GuestPush,
+  GuestPushSchema,
+  InventoryReportSchema,
+} from "@ringwall/wire";
+import { describe, expect, it } from "vitest";
+import { digestBytes } from "../digest.ts";
+import { body, wholePush } from "../guests/testing/pushes.ts";
+import { restoreGuests } from "../store/guest-store.ts";
+import { GuestBench, settle } from "./testing/guest-bench.ts";
+
+const WIDE = body(80, ["10.0.0.0/8"]);
+const NARROW = body(80, ["10.0.0.1/32"]);
+const OTHER = body(443, ["10.0.0.9/32"]);
+const gone = (...workloads: string[]) => create(GuestPushSchema, { gone: workloads });
+
+describe("an agent with guests", () => {
+  it("installs a push with one call, answers once and claims the guests", async () => {
+    const node = await GuestBench.with({ a: WIDE, b: OTHER });
+    expect(node.enforcer.calls.map((list) => list.guests.size)).toEqual([0, 2]);
+    expect(node.acks.map(({ seq, exceptions }) => [seq, exceptions])).toEqual([
+      [0n, []],
+      [2n, []],
+    ]);
+    expect(node.agent?.guests?.policies().get("a")?.policy).toEqual(withVersion(WIDE, 1n));
+    expect((await node.claims()).a).toMatchObject({
+      appliedVersion: 1n,
+      digest: bodyDigest(WIDE),
+      mode: EnforcementMode.ENFORCED,
+      inputs: { registryRevision: 5n },
+    });
+  });
+
+  it("keeps the previous body of a refused guest, and forgets the refused objects", async () => {
+    const node = await GuestBench.with({ a: WIDE, b: WIDE });
+    node.enforcer.refuses.add(bodyDigest(NARROW));
+    expect(await node.push(wholePush(2n, { a: NARROW, b: OTHER, c: NARROW }))).toEqual({
+      a: "refused: syntax error",
+      c: "refused: syntax error",
+    });
+    expect(node.policies).toEqual({ a: WIDE, b: OTHER });
+    expect(await node.claims()).toMatchObject({
+      a: { appliedVersion: 1n, digest: bodyDigest(WIDE), refusedDetail: "syntax error" },
+      c: { appliedVersion: 0n, refusedDigests: [expect.anything()], retriesRefused: false },
+    });
+    const headsOnly = { ...wholePush(2n, { d: WIDE, e: NARROW }), manifests: [], sets: [] };
+    expect(await node.push(headsOnly)).toEqual({ e: expect.stringContaining("not have body") });
+
+    await node.advance(24 * 3600 * 1000);
+    await node.advance(15_000);
+    const { claim } = node.hello.guests?.claims[0] ?? {};
+    expect(claim).toMatchObject({ refusedDigests: [], retriesRefused: true });
+  });
+
+  it("does not give a new instance the rules of the old one when its body is refused", async () => {
+    const node = await GuestBench.with({ a: WIDE });
+    node.enforcer.refuses.add(bodyDigest(NARROW));
+    const push = wholePush(2n, { a: NARROW });
+    for (const head of push.heads) head.instance = "uid-new";
+    await node.push(push);
+    const guest = node.enforcer.installed?.guests.get("a");
+    expect(guest).toMatchObject({ instance: "uid-a", addresses: [] });
+  });
+
+  it("retries after a kernel failure, and accepts nothing older meanwhile", async () => {
+    const node = await GuestBench.with({ a: OTHER });
+    node.enforcer.fault = "fails";
+    expect(await node.push(wholePush(3n, { a: NARROW }))).toEqual({
+      a: "out of step: FAILED: no memory",
+    });
+    expect((await node.push(wholePush(2n, { a: WIDE }))).a).toContain("the agent has 3");
+    expect((await node.claims()).a).toMatchObject({ appliedVersion: 3n, digest: "" });
+    node.enforcer.fault = undefined;
+    await node.advance(1000);
+    expect(node.policies).toEqual({ a: NARROW });
+    expect((await node.claims()).a).toMatchObject({ digest: bodyDigest(NARROW) });
+  });
+
+  it("installs a policy on a full disk, but does not acknowledge or claim it", async () => {
+    const node = await GuestBench.with({ a: WIDE });
+    node.store.isFull = true;
+    expect(await node.push(wholePush(2n, { a: NARROW }))).toEqual({
+      a: "out of step: FAILED: in force, but not stored: disk full",
+    });
+    expect(node.policies).toEqual({ a: NARROW });
+    expect((await node.claims()).a).toMatchObject({ digest: "" });
+    node.store.isFull = false;
+    await node.advance(1000);
+    expect((await node.store.load()).saved.guests.get("a")?.version).toBe(2n);
+  });
+
+  it("claims a guest as enforced until its weaker policy is installed", async () => {
+    const node = await GuestBench.with({ a: NARROW });
+    node.enforcer.fault = "fails";
+    await node.push(wholePush(2n, { a: body(80, [], EnforcementMode.VISIBILITY) }));
+    expect((await node.claims()).a).toMatchObject({ mode: EnforcementMode.ENFORCED });
+  });
+
+  it("applies the host's own policy while the enforcer hangs, even since boot", async () => {
+    const node = new GuestBench();
+    node.enforcer.fault = "hangs";
+    const started = node.restart();
+    await settle();
+    await node.advance(10_000);
+    await started;
+    await node.send({ body: { case: "guests", value: wholePush(1n, { a: WIDE }) } });
+    const value = withVersion(OTHER, 1n);
+    const head = { epoch: 1n, headVersion: 1n, digest: digestBytes(bodyDigest(value)) };
+    await node.send({ ...head, body: { case: "snapshot", value } });
+    expect(node.ups.at(-1)?.body).toMatchObject({
+      case: "ack",
+      value: { status: AckStatus.APPLIED },
+    });
+  });
+
+  it("keeps a withdrawn guest while it runs, also across a restart", async () => {
+    const node = await GuestBench.with({ a: WIDE, b: OTHER });
+    node.enforcer.running.add("a");
+    node.enforcer.calls.length = 0;
+    await node.push(gone("a", "b"));
+    expect(node.enforcer.calls).toHaveLength(1);
+    expect(node.policies).toEqual({ a: WIDE });
+    node.enforcer.running.clear();
+    await node.restart();
+    expect(node.policies).toEqual({ a: WIDE });
+    expect(Object.keys(await node.claims())).toEqual(["a"]);
+
+    node.enforcer.running.add("a");
+    await node.push(gone("a"));
+    node.enforcer.running.clear();
+    node.enforcer.changed();
+    await settle();
+    expect(node.policies).toEqual({});
+    expect((await node.store.load()).latest.guests.size).toBe(0);
+  });
+
+  it("restores guests without addresses, until a gateway sends a head", async () => {
+    const node = await GuestBench.with({ a: WIDE });
+    await node.restart();
+    await node.push(create(GuestPushSchema));
+    const networks = ["10.244.0.0/24"];
+    expect(node.enforcer.installed).toMatchObject({
+      isRestored: true,
+      hasEnforced: true,
+      networks,
+    });
+    expect(node.enforcer.installed?.guests.get("a")?.addresses).toEqual([]);
+    await node.push({ ...wholePush(1n, { a: WIDE }), manifests: [], sets: [] });
+    expect(node.enforcer.installed?.isRestored).toBe(false);
+    expect(node.enforcer.installed?.guests.get("a")?.addresses).toEqual(["10.244.0.2"]);
+  });
+
+  it("closes a stored guest whose body the host refuses at boot", async () => {
+    const node = await GuestBench.with({ a: WIDE, b: OTHER });
+    node.enforcer.refuses.add(bodyDigest(WIDE));
+    await node.restart();
+    const closed = { mode: EnforcementMode.ENFORCED, inboundRules: [] };
+    expect(node.policies).toMatchObject({ a: closed, b: OTHER });
+    expect((await node.claims()).a).toMatchObject({ digest: "", mode: EnforcementMode.ENFORCED });
+    expect(await node.push(wholePush(1n, { a: WIDE }))).toEqual({ a: "refused: syntax error" });
+  });
+
+  it("assumes that lost guests were enforced, and does not store the empty list", async () => {
+    const node = new GuestBench();
+    node.store.loads = { ...restoreGuests(), isLost: true };
+    await node.restart();
+    await node.push({
+      ...gone(),
+      networks: { $typeName: "ringwall.v1.GuestNetworks", cidrs: ["10.244.0.0/24"] },
+    });
+    expect(node.enforcer.installed?.hasEnforced).toBe(true);
+    node.store.loads = undefined;
+    expect((await node.store.load()).saved.networks).toEqual([]);
+    await node.push(wholePush(1n, { a: body(80, [], EnforcementMode.VISIBILITY) }));
+    expect(node.enforcer.installed?.hasEnforced).toBe(false);
+  });
+
+  it("reports a burst of status changes in one message", async () => {
+    const node = await GuestBench.with({ a: WIDE, b: WIDE });
+    node.ups.length = 0;
+    for (const unbound of [["a"], ["a", "b"]]) {
+      node.enforcer.current = { unbound, problem: "bridged packets skip netfilter" };
+      node.enforcer.changed();
+    }
+    await node.advance(100);
+    node.enforcer.changed();
+    await node.advance(100);
+    expect(node.acks).toMatchObject([{ seq: 0n, ...node.enforcer.current }]);
+  });
+
+  it("reassembles a chunked push, and reconnects instead of acknowledging a damaged one", async () => {
+    const node = await GuestBench.with({});
+    const sendChunks = async (push: GuestPush, isDamaged: boolean) => {
+      const bytes = toBinary(GuestPushSchema, push);
+      const sha256 = createHash("sha256").update(bytes).digest();
+      const parts = [bytes.subarray(0, 40), bytes.subarray(isDamaged ? 41 : 40)];
+      for (const [index, data] of parts.entries()) {
+        await node.send({ body: { case: "guestChunk", value: { index, count: 2, sha256, data } } });
+      }
+    };
+    await sendChunks(wholePush(1n, { a: NARROW }), false);
+    await sendChunks(wholePush(2n, { a: WIDE }), true);
+    expect(node.acks.map(({ seq }) => seq)).toEqual([0n, 2n, 4n]);
+    expect(node.policies).toEqual({ a: NARROW });
+    expect(node.agent?.status.phase).toBe("dialling");
+  });
+
+  it("paces its guests' reports, and repeats them for a first head and a new session", async () => {
+    const node = await GuestBench.with({});
+    const reported = () => node.ups.filter(({ body }) => body.case === "inventory").length;
+    const report = create(InventoryReportSchema, { addresses: ["10.244.0.2"] });
+    for (let n = 0; n < 20; n += 1) node.agent?.reportGuest(`g${n}`, report);
+    expect(reported()).toBe(15);
+    await node.advance(250);
+    await node.push(wholePush(1n, { g3: WIDE }));
+    await node.push(wholePush(2n, { g3: NARROW }));
+    expect(reported()).toBe(21);
+    expect(node.ups.findLast(({ body }) => body.case === "inventory")?.guest).toBe("g3");
+    await node.claims();
+    await node.advance(250);
+    expect(reported()).toBe(41);
+  });
+});

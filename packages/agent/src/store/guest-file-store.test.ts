@@ -1,0 +1,172 @@
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { EnforcementMode, RuleAction, RuleDirection } from "@ringwall/wire";
+import { beforeEach, describe, expect, it } from "vitest";
+import { type GuestState, hasStandIn } from "../guests/guest-record.ts";
+import { body, stateWith } from "../guests/testing/pushes.ts";
+import { FileStore } from "./file-store.ts";
+import { GuestFileStore } from "./guest-file-store.ts";
+
+const WIDE = body(80, ["10.0.0.0/8"]);
+const NARROW = body(80, ["10.0.0.1/32"]);
+const OTHER = body(443, ["10.0.0.9/32"]);
+
+let root: string;
+beforeEach(async () => {
+  root = await mkdtemp(join(tmpdir(), "ringwall-guests-"));
+  return () => rm(root, { recursive: true, force: true });
+});
+
+const open = (host = "node-1") => new GuestFileStore(host, join(root, "state"), join(root, "run"));
+const path = (name = "") => join(root, "state", "guests", name);
+const packs = async () => (await readdir(path())).filter((name) => name.includes(".pack"));
+const policies = ({ guests }: GuestState) =>
+  Object.fromEntries([...guests].map(([id, guest]) => [id, guest.body.policy]));
+
+/** Stores guest `a` with a wide policy and then with a narrow one. */
+async function storeHistory(): Promise<GuestState> {
+  const store = open();
+  const first = stateWith(1n, { a: WIDE });
+  await store.save(first);
+  const second = stateWith(2n, { a: NARROW }, first);
+  await store.save(second);
+  return second;
+}
+
+describe("GuestFileStore", () => {
+  it("restores policies and networks, but no addresses", async () => {
+    expect(await open().load()).toMatchObject({ isLost: false, faults: [] });
+    const state = stateWith(7n, { a: NARROW, b: NARROW, c: OTHER });
+    await open().save(state);
+    const { latest, faults } = await open().load();
+    expect(faults).toEqual([]);
+    expect(latest.networks).toEqual(["10.244.0.0/24"]);
+    expect([...latest.guests.values()]).toEqual(
+      [...state.guests.values()].map((guest) => ({ ...guest, addresses: [] })),
+    );
+    expect(latest.guests.get("a")?.body).toBe(latest.guests.get("b")?.body);
+    expect(await readFile(path("heads"), "latin1")).not.toContain("10.244.0.2");
+  });
+
+  it("leaves the state directory usable for an agent without guests", async () => {
+    await storeHistory();
+    expect(await readdir(join(root, "state"))).toEqual(["guests"]);
+    const stored = await new FileStore("node-1", join(root, "state")).load();
+    expect(stored).toEqual({ record: undefined, faults: [] });
+  });
+
+  it("writes one pack for an update, and nothing if only addresses have changed", async () => {
+    const store = open();
+    const bodies = Array.from({ length: 110 }, (_, n) => [
+      `g${n}`,
+      body(n + 1, [`10.0.0.${n}/32`]),
+    ]);
+    const state = stateWith(1n, Object.fromEntries(bodies));
+    await store.prepare(state);
+    await store.save(state);
+    expect(await packs()).toHaveLength(1);
+    const before = await stat(path("heads"), { bigint: true });
+    const moved = [...state.guests].map(
+      ([id, guest]) => [id, { ...guest, addresses: [] }] as const,
+    );
+    await store.save({ ...state, guests: new Map(moved) });
+    expect(await stat(path("heads"), { bigint: true })).toEqual(before);
+  });
+
+  it("deletes unused objects, also those that share a pack with used ones", async () => {
+    const large = (n: number) =>
+      body(
+        80,
+        Array.from({ length: 250 }, (_, at) => `10.${n}.0.${at}/32`),
+      );
+    let state = stateWith(1n, { small: OTHER, large: large(0) });
+    await open().save(state);
+    await writeFile(path(`${"0".repeat(32)}.pack.tmp`), "left by a killed process");
+    const store = open();
+    state = (await store.load()).latest;
+    for (let n = 1; n <= 5; n += 1) {
+      state = stateWith(BigInt(n + 1), { large: large(n) }, state);
+      await store.save(state);
+    }
+    expect(await packs()).toHaveLength(1);
+    expect(policies((await open().load()).latest)).toEqual({ small: OTHER, large: large(5) });
+  });
+
+  it("returns a policy that a killed process had only prepared as the latest", async () => {
+    const store = open();
+    const first = stateWith(1n, { a: WIDE });
+    await store.save(first);
+    await store.prepare(stateWith(2n, { a: NARROW }, first));
+    const { saved, latest } = await open().load();
+    expect([policies(saved), policies(latest)]).toEqual([{ a: WIDE }, { a: NARROW }]);
+  });
+
+  it("keeps the latest policies in the spare directory while the disk fails", async () => {
+    const store = open();
+    const first = stateWith(1n, { a: WIDE });
+    await store.save(first);
+    await mkdir(path("heads.next.tmp"));
+    const second = stateWith(2n, { a: NARROW }, first);
+    await expect(store.save(second)).rejects.toMatchObject({ code: "store-unwritable" });
+    const restarted = open();
+    const { latest } = await restarted.load();
+    expect(policies(latest)).toEqual({ a: NARROW });
+
+    await rm(path("heads.next.tmp"), { recursive: true });
+    await restarted.save(latest);
+    expect(await readdir(join(root, "run"))).toEqual([]);
+    expect(policies((await open().load()).saved)).toEqual({ a: NARROW });
+  });
+
+  const damages = {
+    missing: (file: string) => rm(file),
+    empty: (file: string) => writeFile(file, ""),
+    corrupt: async (file: string) => writeFile(file, (await readFile(file)).fill(7, 50, 54)),
+  };
+  describe.each(Object.entries(damages))("with a file that is %s", (_title, damage) => {
+    it.each(["heads", "heads.next"])("recovers the latest policies without %s", async (name) => {
+      await storeHistory();
+      await damage(path(name));
+      const { saved, latest, isLost } = await open().load();
+      expect([policies(saved), policies(latest), isLost]).toEqual([
+        { a: NARROW },
+        { a: NARROW },
+        false,
+      ]);
+    });
+
+    it("reports the guests as lost without both files of heads", async () => {
+      await storeHistory();
+      for (const name of ["heads", "heads.next"]) await damage(path(name));
+      const { latest, isLost, faults } = await open().load();
+      expect([latest.guests.size, isLost]).toEqual([0, true]);
+      expect(faults.at(-1)).toContain("no list of stored guests can be used");
+    });
+
+    it("closes a guest whose body is lost, until the body is saved again", async () => {
+      const state = await storeHistory();
+      for (const name of await packs()) await damage(path(name));
+      const store = open();
+      const { latest, faults } = await store.load();
+      expect(faults.at(-1)).toContain('the stored policy of guest "a" is damaged');
+      expect([...latest.guests.values()].map(hasStandIn)).toEqual([true]);
+      expect(policies(latest).a).toMatchObject({
+        mode: EnforcementMode.ENFORCED,
+        inboundRules: [],
+        orderedRules: [{ direction: RuleDirection.OUTBOUND, action: RuleAction.DENY }],
+      });
+      await store.save(latest);
+      await store.save(state);
+      const repaired = await open().load();
+      expect([policies(repaired.latest), repaired.faults]).toEqual([{ a: NARROW }, []]);
+    });
+  });
+
+  it("never restores the guests of another host", async () => {
+    await storeHistory();
+    const { latest, isLost, faults } = await open("node-2").load();
+    expect([latest.guests.size, isLost]).toEqual([0, true]);
+    expect(faults[0]).toContain('it belongs to workload "node-1"');
+  });
+});

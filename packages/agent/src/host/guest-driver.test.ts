@@ -36,6 +36,17 @@ describe("an agent with guests", () => {
     });
   });
 
+  it("sends the claims that do not fit in a Hello right after the HelloAck", async () => {
+    const ids = Array.from({ length: 1001 }, (_, n) => `g${n}`);
+    const node = await GuestBench.with(Object.fromEntries(ids.map((id) => [id, WIDE])));
+    await node.claims();
+    const later = node.ups.flatMap(({ body }) => (body.case === "guestClaims" ? body.value : []));
+    const messages = [node.hello.guests, ...later];
+    expect(messages.map((message) => message?.claims.length)).toEqual([500, 500, 1]);
+    expect(node.hello.guests?.total).toBe(1001);
+    expect(later[1]?.claims).toMatchObject([{ workload: "g1000", instance: "uid-g1000" }]);
+  });
+
   it("keeps the previous body of a refused guest, and forgets the refused objects", async () => {
     const node = await GuestBench.with({ a: WIDE, b: WIDE });
     node.enforcer.refuses.add(bodyDigest(NARROW));

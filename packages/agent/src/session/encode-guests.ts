@@ -12,21 +12,28 @@ import type { GuestInstaller, GuestRejection } from "../guests/guest-installer.t
 import { isEnforced } from "../guests/guest-record.ts";
 import { encodeUp, truncateDetail } from "./encode-up.ts";
 
-/** Maximum number of claims, so that a Hello fits in one message. */
-const MAX_CLAIMS = 500;
+/** Limits of session.proto: claims in all, and in one message. */
+const MAX_CLAIMS = 10_000;
+const CLAIMS_PER_MESSAGE = 500;
 
 /** Only this many guests per message get a whole error message, which can take 1 KiB. */
 const MAX_FULL_DETAILS = 16;
 const SHORT_DETAIL_LENGTH = 64;
 
 /**
- * Builds the claims for a Hello. As for a host, a policy that is not both installed and stored is
- * claimed without a digest, and a guest counts as enforced while an enforced body may be in force.
+ * Builds the claims for a Hello, followed by any that do not fit in it. As for a host, a policy that
+ * is not both installed and stored is claimed without a digest, and a guest counts as enforced while
+ * an enforced body may be in force.
  */
-export function claimGuests(installer: GuestInstaller, retriesRefused: boolean): GuestClaims {
+export function claimGuests(
+  installer: GuestInstaller,
+  retriesRefused: boolean,
+): readonly GuestClaims[] {
   const { latest, refusals } = installer;
-  const enforces = (workload: string) =>
-    isEnforced(latest.guests.get(workload)) || isEnforced(installer.previous(workload));
+  const enforces = (workload: string) => {
+    const [record, previous] = [latest.guests.get(workload), installer.previous(workload)];
+    return isEnforced(record) || (isEnforced(previous) && previous?.instance === record?.instance);
+  };
   // Enforced guests come first, because only its claim protects a guest from being weakened.
   const workloads = [...new Set([...latest.guests.keys(), ...refusals.keys()])]
     .sort((a, b) => Number(enforces(b)) - Number(enforces(a)))
@@ -47,9 +54,16 @@ export function claimGuests(installer: GuestInstaller, retriesRefused: boolean):
       claim.refusedDigests = [digestBytes(refusal.digest)];
       if (details++ < MAX_FULL_DETAILS) claim.refusedDetail = truncateDetail(refusal.detail);
     }
-    return { workload, claim };
+    return { workload, claim, instance: record?.instance ?? "" };
   });
-  return create(GuestClaimsSchema, { claims });
+  const total = claims.length > CLAIMS_PER_MESSAGE ? claims.length : 0;
+  const messages = [
+    create(GuestClaimsSchema, { claims: claims.splice(0, CLAIMS_PER_MESSAGE), total }),
+  ];
+  while (claims.length > 0) {
+    messages.push(create(GuestClaimsSchema, { claims: claims.splice(0, CLAIMS_PER_MESSAGE) }));
+  }
+  return messages;
 }
 
 /** Encodes a GuestAck. `seq` is 0 if it answers no push. */

@@ -68,6 +68,8 @@ export class GuestMember {
   readonly #timers = new Set<string>();
   /** True until a gateway has been told that it may resend bodies that this host refused. */
   #retriesRefused = true;
+  /** The claims that did not fit in the last Hello. */
+  #laterClaims: readonly GuestClaims[] = [];
 
   constructor(link: Link, stored: StoredGuests) {
     this.#link = link;
@@ -84,8 +86,11 @@ export class GuestMember {
     return this.#queue.length >= QUEUE_LIMIT;
   }
 
-  claims(): GuestClaims {
-    return claimGuests(this.#installer, this.#retriesRefused);
+  /** Returns the claims for a Hello that is about to be sent. */
+  claims(): GuestClaims | undefined {
+    const [first, ...others] = claimGuests(this.#installer, this.#retriesRefused);
+    this.#laterClaims = others;
+    return first;
   }
 
   /** Discards queued pushes and chunks. An update in progress continues. */
@@ -100,6 +105,9 @@ export class GuestMember {
 
   onOpened(): void {
     this.#retriesRefused = false;
+    for (const value of this.#laterClaims) {
+      this.#link.send((session) => encodeUp(session, "", { case: "guestClaims", value }));
+    }
     this.#acknowledge(0n, []);
     this.#reports.resend();
   }

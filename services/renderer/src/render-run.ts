@@ -272,6 +272,7 @@ export class RenderRun {
     if (inputs === undefined || state.kind !== "admitted") return;
     const { monotonicMs: beganMs } = moment();
     const joined = this.#traces.take();
+    const withInstances = this.#registry.takeInstanceChanges();
     this.#debounce.close(beganMs);
     const { configuration, edits } = state;
     if (configuration !== this.#applied) {
@@ -303,7 +304,8 @@ export class RenderRun {
     for (const id of weakened.keys()) this.#review(partitionOf(id), id);
     const trace = joined === undefined ? undefined : this.#span(joined, inputs, changed);
     for (const [partition, writer] of this.#writers.entries()) {
-      writer.enqueueChanges(touched[partition] ?? [], isAccepted, trace);
+      const needsBatch = isAccepted || withInstances.has(partition);
+      writer.enqueueChanges(touched[partition] ?? [], needsBatch, trace);
     }
     this.#revisit(oversized);
     this.#unchanged.wake();

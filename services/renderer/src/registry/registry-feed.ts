@@ -23,6 +23,8 @@ export class RegistryFeed {
   readonly #unreadable = new Map<number, Set<string>>();
   /** By partition, the sequence of the newest record that added a mark. */
   readonly #markedAt = new Map<number, number>();
+  /** Partitions in which the record of a workload with an instance has changed. */
+  #withInstances = new Set<number>();
   #revision = 0;
   #hasGap = false;
   #last = { sequence: 0, timeUnixMs: 0 };
@@ -80,6 +82,17 @@ export class RegistryFeed {
     return hadGap;
   }
 
+  /**
+   * Returns the partitions in which a pod's record has changed since the last call. They need a
+   * batch even if no body changes: a gateway pushes a pod's body only once the partition is rendered
+   * from that record, because an older body may be that of an earlier pod with the same id.
+   */
+  takeInstanceChanges(): ReadonlySet<number> {
+    const partitions = this.#withInstances;
+    this.#withInstances = new Set();
+    return partitions;
+  }
+
   /** Notes that everything up to a sequence has been delivered. */
   advanceTo(sequence: number): void {
     this.#revision = Math.max(this.#revision, sequence);
@@ -115,6 +128,7 @@ export class RegistryFeed {
       this.#unreadable.set(partition, (unreadable ?? new Set()).add(id));
       return { kind: "unreadable", id };
     }
+    if (workload.instance !== "") this.#withInstances.add(partition);
     if (workload.enforced) {
       this.#marks.set(id, workload.enforcedAt);
     } else {

@@ -29,6 +29,6 @@ export { equal } from "./equal.ts";
 export { RenderedError, type RenderedErrorCode } from "./errors.ts";
 export { marshal, unmarshal } from "./marshal.ts";
 export { SCHEMA_LEVEL, schemaLevelOf } from "./schema-level.ts";
-export { knownDifference } from "./set-difference.ts";
+export { knownDifference, setDifference } from "./set-difference.ts";
 export { endpointSet, peerSet } from "./sets.ts";
 export { varintBytes, WireWriter } from "./wire-writer.ts";

@@ -41,6 +41,7 @@ export {
   type ServiceKeyText,
   type WorkloadId,
 } from "./ids.ts";
+export { NOT_ENFORCED_DETAIL } from "./not-enforced-detail.ts";
 export { formatProtocolPorts, type ProtocolPorts, parseProtocolPorts } from "./protocol-ports.ts";
 export {
   ipProtocolNumber,

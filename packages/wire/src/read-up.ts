@@ -1,6 +1,13 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { FlowPage } from "./gen/ringwall/v1/flow_pb.ts";
-import { type Up, UpSchema } from "./gen/ringwall/v1/session_pb.ts";
+import {
+  type GuestAck,
+  type GuestClaims,
+  type Hello,
+  type PolicyAck,
+  type Up,
+  UpSchema,
+} from "./gen/ringwall/v1/session_pb.ts";
 
 /** Limits on the fields of an `Up`. Each is above what a real agent sends. */
 const MOST = {
@@ -15,6 +22,12 @@ const MOST = {
   flowsPerPart: 4096,
   gaps: 128,
   gapDetailBytes: 256,
+  /** Claims, or exceptions, in one message. */
+  guestsPerMessage: 500,
+  guestsPerHost: 10_000,
+  guestId: 253,
+  guestInstance: 256,
+  refusalsPerGuest: 8,
 } as const;
 
 const KNOWN_FIELDS = { readUnknownFields: false };
@@ -27,7 +40,7 @@ const KNOWN_FIELDS = { readUnknownFields: false };
 export function readUp(bytes: Uint8Array): Up | undefined {
   try {
     const up = fromBinary(UpSchema, bytes, KNOWN_FIELDS);
-    return isWithinLimits(up.body) ? up : undefined;
+    return isIdWithinLimits(up.guest) && isWithinLimits(up.body) ? up : undefined;
   } catch {
     return undefined;
   }
@@ -36,17 +49,15 @@ export function readUp(bytes: Uint8Array): Up | undefined {
 function isWithinLimits(body: Up["body"]): boolean {
   switch (body.case) {
     case "hello": {
-      const { appliedVersion, inputs, refusedDetail, agentVersion } = body.value;
-      return (
-        appliedVersion <= MOST.number &&
-        (inputs?.commitId.length ?? 0) <= MOST.digestBytes &&
-        Math.max(refusedDetail.length, agentVersion.length) <= MOST.detail
-      );
+      const { guests } = body.value;
+      return isHelloWithinLimits(body.value) && (!guests || areClaimsWithinLimits(guests));
     }
-    case "ack": {
-      const { version, detail } = body.value;
-      return version <= MOST.number && detail.length <= MOST.detail;
-    }
+    case "guestClaims":
+      return areClaimsWithinLimits(body.value);
+    case "ack":
+      return isAckWithinLimits(body.value);
+    case "guestsAck":
+      return isGuestAckWithinLimits(body.value);
     case "heartbeat":
       return body.value.version <= MOST.number;
     case "flows":
@@ -54,6 +65,55 @@ function isWithinLimits(body: Up["body"]): boolean {
     default:
       return true;
   }
+}
+
+function isHelloWithinLimits({
+  appliedVersion,
+  inputs,
+  refusedDetail,
+  agentVersion,
+}: Hello): boolean {
+  return (
+    appliedVersion <= MOST.number &&
+    (inputs?.commitId.length ?? 0) <= MOST.digestBytes &&
+    Math.max(refusedDetail.length, agentVersion.length) <= MOST.detail
+  );
+}
+
+function isAckWithinLimits({ version, detail }: PolicyAck): boolean {
+  return version <= MOST.number && detail.length <= MOST.detail;
+}
+
+function isIdWithinLimits(guest: string): boolean {
+  return guest.length <= MOST.guestId;
+}
+
+function areClaimsWithinLimits({ claims, total }: GuestClaims): boolean {
+  const isClaimWithinLimits = (claim: Hello) =>
+    isHelloWithinLimits(claim) && claim.refusedDigests.length <= MOST.refusalsPerGuest;
+  return (
+    total <= MOST.guestsPerHost &&
+    claims.length <= MOST.guestsPerMessage &&
+    claims.every(
+      ({ workload, instance, claim }) =>
+        isIdWithinLimits(workload) &&
+        instance.length <= MOST.guestInstance &&
+        (claim === undefined || isClaimWithinLimits(claim)),
+    )
+  );
+}
+
+function isGuestAckWithinLimits({ seq, exceptions, unbound, problem }: GuestAck): boolean {
+  return (
+    seq <= MOST.number &&
+    problem.length <= MOST.detail &&
+    unbound.length <= MOST.guestsPerHost &&
+    unbound.every(isIdWithinLimits) &&
+    exceptions.length <= MOST.guestsPerMessage &&
+    exceptions.every(
+      ({ workload, ack }) => isIdWithinLimits(workload) && (!ack || isAckWithinLimits(ack)),
+    )
+  );
 }
 
 function isPageWithinLimits(page: FlowPage): boolean {

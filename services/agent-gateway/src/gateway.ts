@@ -61,11 +61,11 @@ class Gateway implements ServiceReducer {
     });
     const heads = createHeadLookup(logs, content.bodies);
     const pages = new StatusPageWriter(context, heads);
-    const sessions = createSessions(context, logs, content, pages);
+    const sessions = createSessions(context, logs, content, pages, (id) => others.sessionOf(id));
     const events = new VersionEvents(context, content);
     const changes = new LogChanges({ context, logs, events, ...sessions });
     const watch = new GatewayFailureDetector(instance);
-    const others = new OtherGateways(context, logs, {
+    const others: OtherGateways = new OtherGateways(context, logs, {
       onPage: (gateway, listed) => {
         watch.monitor(gateway);
         events.addStatusUpdates(listed);

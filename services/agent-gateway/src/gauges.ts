@@ -35,7 +35,7 @@ export class Gauges {
   }
 
   #measure(): void {
-    const { logs, content, table, reports } = this.#deps;
+    const { logs, content, table, guests, reports } = this.#deps;
     const { outbox } = this.#deps.context;
     const counts = new Map<AgentState, number>();
     let pending = 0;
@@ -45,11 +45,20 @@ export class Gauges {
       pending += sync.pending.length;
       if (shown.hasDuplicate) duplicates += 1;
     }
+    const guestCounts = new Map<AgentState, number>();
+    let notEnforced = 0;
+    for (const { shown, presence } of guests.listed.values()) {
+      if (!presence.isOpen) continue;
+      guestCounts.set(shown.state, (guestCounts.get(shown.state) ?? 0) + 1);
+      if (!shown.isEnforceable) notEnforced += 1;
+    }
+    outbox.gauge("ringwall_guests_not_enforced", notEnforced);
     for (const [state, value] of STATES) {
+      outbox.gauge("ringwall_guests", guestCounts.get(value) ?? 0, { state });
       outbox.gauge("ringwall_agents", counts.get(value) ?? 0, { state });
     }
-    const { objects, bodies, deltas } = content;
-    for (const [of, { keptBytes }] of Object.entries({ bodies, deltas, objects })) {
+    const { objects, bodies, deltas, sets } = content;
+    for (const [of, { keptBytes }] of Object.entries({ bodies, deltas, objects, sets })) {
       outbox.gauge("ringwall_content_kept_bytes", keptBytes, { of });
     }
     outbox.gauge("ringwall_duplicate_agents", duplicates);

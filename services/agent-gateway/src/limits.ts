@@ -21,6 +21,18 @@ export const UNREGISTERED_LIMIT = 10_000;
 /** Maximum payload of one push. A larger snapshot is sent in chunks of this size. */
 export const MESSAGE_BYTES = 512 * 1024;
 
+/** Added to a host's rate limit for each of its guests, whose reports it sends too. */
+export const MESSAGES_PER_GUEST = 2;
+
+/** Maximum number of heads, and of departed guests, in one push. Bounds its acknowledgement. */
+export const GUESTS_PER_PUSH = 500;
+
+/** A push takes no further guest once its manifests and sets have reached this size. */
+export const GUEST_PUSH_BYTES = 8 * 1024 * 1024;
+
+/** Longest time for which a push waits for the heads of other guests of the same host. */
+export const GATHER_MS = 100;
+
 /** If an agent reports a version more than this far above the head, its workload is HELD. */
 export const CLAIM_LIMIT = 2 ** 20;
 

@@ -13,6 +13,19 @@ export const GATEWAY_METRICS: readonly MetricDescription[] = [
   gauge("ringwall_agents", "Agents connected to this gateway, by state", {
     state: ["synced", "pending", "degraded", "held", "unknown", "removed"],
   }),
+  gauge("ringwall_guests", "Guests whose hosts are connected to this gateway, by state", {
+    state: ["synced", "pending", "degraded", "held", "unknown", "removed"],
+  }),
+  gauge(
+    "ringwall_guests_not_enforced",
+    "Guests whose connected host does not filter their packets",
+  ),
+  counter("ringwall_guest_pushes_total", "Pushes of guests' policies, each for one host"),
+  counter("ringwall_guest_push_bytes_total", "Size of the pushes of guests' policies"),
+  counter(
+    "ringwall_foreign_guests_total",
+    "Claims, acknowledgements and reports for a workload that is not a guest of their sender",
+  ),
   gauge("ringwall_duplicate_agents", "Workloads whose identity a second live agent uses"),
   gauge("ringwall_unacked_pushes", "Unacknowledged pushes"),
   counter("ringwall_pushes_total", "Pushes sent", { kind: ["snapshot", "delta"] }),
@@ -93,7 +106,7 @@ export const GATEWAY_METRICS: readonly MetricDescription[] = [
   counter("ringwall_would_drop_reports_total", "Flows that simulating hosts would have dropped"),
   gauge("ringwall_bodies_pending", "Policies that the gateway is still loading from NATS"),
   gauge("ringwall_content_kept_bytes", "Memory used to cache content recently sent to agents", {
-    of: ["bodies", "deltas", "objects"],
+    of: ["bodies", "deltas", "objects", "sets"],
   }),
   gauge("ringwall_content_missing", "Objects missing from CONTENT"),
   gauge("ringwall_content_corrupt", "Policies whose content does not match its digest"),

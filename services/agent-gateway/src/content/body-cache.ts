@@ -14,6 +14,8 @@ export interface Body {
   readonly digest: string;
   /** The policy, with `version` set to 0. */
   readonly policy: Canonical<WorkloadPolicy>;
+  /** The encoded BodyManifest. */
+  readonly manifest: Uint8Array;
   readonly weight: number;
   /** The encoded policy without a version. Filled in when the first snapshot is sent. */
   snapshot: Uint8Array | undefined;
@@ -190,7 +192,7 @@ export class BodyCache {
     const policy = assemble(manifest, (object) => assembly.parts.get(object), 0n);
     let weight = 1000;
     for (const part of assembly.parts.values()) weight += part.length * MEMORY_PER_BYTE;
-    this.#cache.set(digest, { digest, policy, weight, snapshot: undefined });
+    this.#cache.set(digest, { digest, policy, manifest, weight, snapshot: undefined });
     this.#modes.set(digest, policy.mode);
     this.#assemblies.delete(digest);
     this.#changed(digest);

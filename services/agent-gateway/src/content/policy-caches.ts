@@ -3,6 +3,7 @@ import type { Logs } from "../logs/logs.ts";
 import { BodyCache } from "./body-cache.ts";
 import { DeltaCache } from "./delta-cache.ts";
 import { ObjectCache } from "./object-cache.ts";
+import { SetChangeCache } from "./set-change-cache.ts";
 
 /**
  * Heartbeat intervals between cache rotations. Each heartbeat of a synced agent touches its body,
@@ -25,11 +26,12 @@ interface BodyEvents {
   readonly isAwaited: (digest: string) => boolean;
 }
 
-/** The gateway's policy caches: stored objects, assembled bodies, and deltas between bodies. */
+/** The gateway's policy caches: stored objects, assembled bodies, and the changes between them. */
 export class PolicyCaches {
   readonly objects: ObjectCache;
   readonly bodies: BodyCache;
   readonly deltas: DeltaCache;
+  readonly sets = new SetChangeCache();
   readonly #context: GatewayContext;
   readonly #logs: Logs;
   readonly #events: BodyEvents;
@@ -53,6 +55,7 @@ export class PolicyCaches {
     tasks.every(Math.max(MIN_ROTATION_MS, ROTATION_HEARTBEATS * heartbeatMs), () => {
       this.bodies.rotate();
       this.deltas.rotate();
+      this.sets.rotate();
       this.objects.rotate();
     });
     tasks.every(CLEANUP_INTERVAL_MS, () => this.bodies.abandonUnneeded(this.#events.isAwaited));

@@ -19,7 +19,7 @@ function keptBytes(bench: Bench): number {
       .filter(({ name }) => name === "ringwall_content_kept_bytes")
       .map(({ labels, value }) => [labels?.of, value]),
   );
-  expect([...newest.keys()].sort()).toEqual(["bodies", "deltas", "objects"]);
+  expect([...newest.keys()].sort()).toEqual(["bodies", "deltas", "objects", "sets"]);
   return [...newest.values()].reduce((sum, value) => sum + value, 0);
 }
 

@@ -96,8 +96,8 @@ export class GatewayInbox {
     for (const gone of watch.recordBeacon(gateway, context.moment().monotonicMs)) {
       context.outbox.count("ringwall_gateways_gone_total");
       const sessions = this.#unlisted.take(gone);
-      for (const [workload, { session }] of others.entriesOf(gone)) {
-        if (!sessions.has(workload)) sessions.set(workload, session);
+      for (const [workload, { session, host }] of others.entriesOf(gone)) {
+        if (host === "" && !sessions.has(workload)) sessions.set(workload, session);
       }
       for (const [workload, session] of sessions) {
         if (table.get(workload) === undefined) {

@@ -25,6 +25,8 @@ interface OtherGatewaysEvents {
 export interface ListedAgent {
   readonly page: string;
   readonly session: number;
+  /** The host of a guest; empty for any other workload. */
+  readonly host: string;
   readonly parked: readonly string[];
   readonly state: AgentState;
   /** Empty if synced. */
@@ -192,6 +194,7 @@ function entryOf(page: string, status: WorkloadStatus, seenUnixMs: bigint): List
   return {
     page,
     session: Number(status.session),
+    host: status.host,
     parked: status.parkedDigests.length === 0 ? NO_DIGESTS : status.parkedDigests.map(toHex),
     state: status.state,
     detail: status.state === AgentState.SYNCED ? "" : status.detail,

@@ -26,7 +26,7 @@ const REREAD_DELAY_MS = 5000;
 interface LogEvents {
   /** Called when a condition that blocks pushes may have changed. */
   readonly moved: () => void;
-  /** Called when a workload was added to or removed from the registry, or its keys changed. */
+  /** Called when a workload was added to or removed from the registry, or its headers changed. */
   readonly registered: (workload: string) => void;
   /** Called when REGISTRY was recreated or rolled back. */
   readonly registryLost: () => void;
@@ -55,6 +55,8 @@ export class Logs {
    * Cache of positive `hasInputs` results. Cleared on each CONFIG record and REGISTRY owner record.
    */
   #knownInputs = new WeakSet<Inputs>();
+  /** The registry revision that the last VERSIONS record is from. */
+  #renderedRevision = 0n;
   #isRereading = false;
   #config = new ConfigLog("ids");
   /** Evidence that a commit once existed, to distinguish a lost store from a new one. May be empty. */
@@ -101,9 +103,13 @@ export class Logs {
     const registry = { stream: "REGISTRY", from: "last-per-subject" } as const;
     this.read({ ...registry, filters: [names.registryAll], headersOnly: true }, "REGISTRY", {
       record: (record) => {
+        const wasBehind = this.registry.revision < this.#renderedRevision;
         const changed = this.registry.applyRecord(record);
         if (changed !== undefined) this.#events.registered(changed);
+        // Guests wait until the gateway has read the revision that their heads are from.
+        if (wasBehind && this.registry.revision >= this.#renderedRevision) this.#events.moved();
       },
+      caughtUp: (sequence) => this.registry.advanceTo(sequence),
       lost: () => {
         this.registry.clear();
         this.#events.registryLost();
@@ -128,11 +134,14 @@ export class Logs {
   }
 
   /** Follows a stream indefinitely. Nothing is pushed until the reader has caught up. */
-  read(what: FollowOptions, name: string, follower: Omit<FollowCallbacks, "caughtUp">): void {
+  read(what: FollowOptions, name: string, follower: FollowCallbacks): void {
     this.#unread.add(name);
     this.#context.tasks.keepFollowing(what, {
       ...follower,
-      caughtUp: () => this.#markCaughtUp(name),
+      caughtUp: (sequence) => {
+        follower.caughtUp?.(sequence);
+        this.#markCaughtUp(name);
+      },
       lost: (detail) => {
         this.#unread.add(name);
         follower.lost?.(detail);
@@ -242,7 +251,8 @@ export class Logs {
       return;
     }
     const { partition, log } = taken;
-    const { unreadEpoch } = log;
+    const { unreadEpoch, inputs } = log;
+    this.#renderedRevision = inputs?.registryRevision ?? 0n;
     if (unreadEpoch > (this.#rereadEpochs.get(partition) ?? 0n)) {
       // The record is in an epoch whose start was not read: the log was rolled back and grew again
       // within the range that a checkpoint covers.

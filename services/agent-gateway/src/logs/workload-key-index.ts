@@ -7,6 +7,7 @@ import {
   parseRegistryKey,
   TakeoverHistory,
 } from "@ringwall/streams";
+import { GuestIndex } from "./guest-index.ts";
 
 /**
  * An index of registered workloads and their authorized keys, built from REGISTRY headers alone.
@@ -14,18 +15,32 @@ import {
 export class WorkloadKeyIndex {
   /** Partition takeovers. Used to detect revisions from another incarnation of the stream. */
   readonly owners = new TakeoverHistory();
+  readonly guests = new GuestIndex();
   readonly #keys = new Map<string, string>();
   readonly #retired = new Map<string, string>();
   readonly #names: Names;
+  #revision = 0;
 
   constructor(names: Names) {
     this.#names = names;
   }
 
+  /** The REGISTRY sequence read so far. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** Notes that everything up to a sequence has been delivered. */
+  advanceTo(sequence: number): void {
+    this.#revision = Math.max(this.#revision, sequence);
+  }
+
   /**
-   * Applies a record. Returns the workload's id if it was added or removed, or its keys changed.
+   * Applies a record. Returns the workload's id if it was added or removed, or if its keys or its
+   * entry in `guests` changed.
    */
   applyRecord(record: StoredRecord): string | undefined {
+    this.advanceTo(record.sequence);
     const key = parseRegistryKey(this.#names, record.subject);
     if (key?.kind !== "workload") return undefined;
     const { id } = key;
@@ -35,9 +50,10 @@ export class WorkloadKeyIndex {
     } else {
       this.#retired.set(copyString(id), copyString(retired));
     }
+    const hasGuestChange = this.guests.apply(id, record);
     if (isRemoval(record)) return this.#keys.delete(id) ? id : undefined;
     const keys = record.headers[HEADER.keys] ?? "";
-    if (this.#keys.get(id) === keys) return undefined;
+    if (this.#keys.get(id) === keys) return hasGuestChange ? id : undefined;
     this.#keys.set(copyString(id), copyString(keys));
     return id;
   }
@@ -50,14 +66,23 @@ export class WorkloadKeyIndex {
 
   /**
    * Returns `key` if it may act for the workload, which any key may while the workload is
-   * unregistered. Otherwise returns undefined. Prefers the registry's copy of the string, because a
-   * substring of a subject would keep the whole subject in memory.
+   * unregistered, and none while it is a guest. Otherwise returns undefined. Prefers the registry's
+   * copy of the string, because a substring of a subject would keep the whole subject in memory.
    */
   authorizeKey(workload: string, key: string): string | undefined {
     const keys = this.#keys.get(workload);
     if (keys === undefined) return key;
+    if (this.guests.get(workload) !== undefined) return undefined;
     if (keys.includes(",")) return keys.split(",").find((known) => known === key);
     return keys !== "" && keys === key ? keys : undefined;
+  }
+
+  /**
+   * True if the agent of `host` may act for `guest`. The host must be registered, because any key
+   * can open a session under an unregistered id.
+   */
+  isGuestOf(guest: string, host: string): boolean {
+    return this.guests.get(guest)?.host === host && this.has(host);
   }
 
   /** True if the workload's host has rotated this key out. */
@@ -74,5 +99,7 @@ export class WorkloadKeyIndex {
   clear(): void {
     this.#keys.clear();
     this.#retired.clear();
+    this.guests.clear();
+    this.#revision = 0;
   }
 }

@@ -1,7 +1,7 @@
 import type { Delivery } from "@ringwall/actor";
 import { isWorkloadId } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
-import { MESSAGES_PER_SECOND } from "../limits.ts";
+import { MESSAGES_PER_GUEST, MESSAGES_PER_SECOND } from "../limits.ts";
 import type { WorkloadKeyIndex } from "../logs/workload-key-index.ts";
 import { RateLimit } from "./rate-limit.ts";
 
@@ -32,7 +32,10 @@ export class AgentAuthorizer {
    */
   authorizeWithRateLimit(delivery: Delivery): AgentIdentity | undefined {
     const speaker = this.authorize(delivery);
-    if (speaker === undefined || !this.#rateLimit.isExceededBy(speaker.workload)) return speaker;
+    if (speaker === undefined) return undefined;
+    const { workload } = speaker;
+    const extra = this.#registry.guests.of(workload).size * MESSAGES_PER_GUEST;
+    if (!this.#rateLimit.isExceededBy(workload, extra)) return speaker;
     this.#context.outbox.count("ringwall_dropped_ups_total");
     return undefined;
   }

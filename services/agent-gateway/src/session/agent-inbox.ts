@@ -1,11 +1,11 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import type { Delivery, StepClock } from "@ringwall/actor";
-import { copyInputs, copyString, partitionOf } from "@ringwall/streams";
+import { copyString, partitionOf } from "@ringwall/streams";
 import {
   AgentState,
-  EnforcementMode,
   type Hello,
   HelloAckSchema,
+  InventoryReportSchema,
   type PolicyAck,
   readUp,
   SessionTakenSchema,
@@ -13,18 +13,20 @@ import {
 } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { OtherGateways } from "../gateways/other-gateways.ts";
+import { GuestAcks } from "../guests/guest-acks.ts";
 import { DEAD_INTERVALS, SESSION_LIMIT } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
 import { SessionStatus } from "../status/session-status.ts";
 import type { VersionEvents } from "../watch/version-events.ts";
 import type { AgentAuthorizer, AgentIdentity } from "./agent-authorizer.ts";
 import { IdentityProbes } from "./identity-probes.ts";
+import { initialSyncState } from "./initial-sync-state.ts";
 import { Presence } from "./presence.ts";
 import { profileOf } from "./profile.ts";
-import { markParked, mergeHelloRefusals, NO_REFUSALS, parkedOf } from "./refusals.ts";
-import type { Session } from "./session.ts";
+import { markParked, NO_REFUSALS, parkedOf } from "./refusals.ts";
+import type { Guest, Session } from "./session.ts";
 import type { Sessions } from "./sessions.ts";
-import { type PushOutcome, SyncState, toPolicyVersion } from "./sync-state.ts";
+import type { SyncState } from "./sync-state.ts";
 
 /**
  * A Hello repeated within this time is not answered again: during a reconnect storm, the repeat is
@@ -45,10 +47,12 @@ interface AgentInboxDeps extends Sessions {
 export class AgentInbox {
   readonly #deps: AgentInboxDeps;
   readonly #probes: IdentityProbes;
+  readonly #guestAcks: GuestAcks;
 
   constructor(parts: AgentInboxDeps) {
     this.#deps = parts;
     this.#probes = new IdentityProbes(parts);
+    this.#guestAcks = new GuestAcks(parts);
   }
 
   /** Subscribes to messages from the agents whose sessions are on this gateway. */
@@ -139,7 +143,8 @@ export class AgentInbox {
     }
     const moment = context.moment();
     session.presence.recordMessage(moment);
-    this.#dispatch(session, up.body, moment);
+    if (up.guest === "") this.#dispatch(session, up.body, moment);
+    else this.#handleGuestUp(session, up);
   }
 
   #sessionNumber(workload: string, hello: Hello): number {
@@ -157,7 +162,7 @@ export class AgentInbox {
    * or delivered out of order.
    */
   #open({ key, workload }: AgentIdentity, number: number, hello: Hello, isLate: boolean): void {
-    const { context, logs, table, reports, reconciler } = this.#deps;
+    const { context, logs, table, guests, reports, reconciler } = this.#deps;
     const { names, instance, outbox, moment } = context;
     const last = table.last(workload)?.agent;
     const agent = {
@@ -186,6 +191,7 @@ export class AgentInbox {
     if (hello.inventory !== undefined) reports.add(session, hello.inventory);
     outbox.count("ringwall_sessions_opened_total");
     reconciler.reconcile(session);
+    guests.open(session, hello.guests);
   }
 
   /**
@@ -195,23 +201,11 @@ export class AgentInbox {
    */
   #createSyncState(workload: string, hello: Hello, isLate: boolean): SyncState {
     const { table, others } = this.#deps;
-    const has = toPolicyVersion(hello.epoch, hello.appliedVersion, hello.digest);
     const listed = parkedOf(table.last(workload)?.sync.refusals ?? NO_REFUSALS);
     const known = hello.retriesRefused
       ? NO_REFUSALS
       : markParked([...others.parkedOf(workload), ...listed]);
-    const enforces = hello.mode === EnforcementMode.ENFORCED;
-    return new SyncState({
-      has,
-      inputs: copyInputs(hello.inputs),
-      enforces,
-      isPlaceLost: enforces && (hello.unstoredInForce || hello.inputs === undefined),
-      refusals: mergeHelloRefusals(known, hello, has.digest),
-      lastError: hello.refusedDetail,
-      // The gateway that first got a late Hello may have pushed, and the host may have refused.
-      // Send a snapshot, because a refused snapshot is not retried.
-      needsSnapshot: isLate || (has.version > 0 && has.digest === ""),
-    });
+    return initialSyncState(hello, known, isLate);
   }
 
   #acknowledge(session: Session): void {
@@ -230,20 +224,52 @@ export class AgentInbox {
   }
 
   #handleAck(session: Session, ack: PolicyAck, moment: StepClock): void {
-    this.#recordOutcome(session, session.sync.handleAck(ack, moment));
+    this.#deps.reconciler.recordOutcome(session, session.sync.handleAck(ack, moment));
     session.shown.touch();
     this.#deps.events.acked(session.agent.workload, ack);
     this.#deps.reconciler.reconcile(session);
   }
 
-  #recordOutcome(session: Session, { applied, dropped, counters }: PushOutcome): void {
-    const { context, traces, downs } = this.#deps;
-    traces.dropped(session, dropped);
-    if (applied !== undefined) traces.acked(session, applied);
-    // The agent keeps an unconfirmed policy only if a gateway reaches it in time, and the next
-    // regular pulse may be too late.
-    if (applied?.rollbackAtMs !== undefined) downs.sendPulse(session, applied.head.version);
-    for (const counter of counters) context.outbox.count(counter);
+  /** Handles a message about a guest, if the registry assigns that guest to the sender. */
+  #handleGuestUp(session: Session, { guest: workload, body }: Up): void {
+    const { context, logs, guests } = this.#deps;
+    const guest = guests.of(session)?.members.get(workload);
+    if (guest !== undefined && logs.registry.isGuestOf(workload, session.agent.workload)) {
+      this.#dispatchForGuest(guest, body);
+    } else if (logs.registry.has(workload)) {
+      context.outbox.count("ringwall_foreign_guests_total");
+    }
+  }
+
+  #dispatchForGuest(guest: Guest, body: Up["body"]): void {
+    const { context, logs, reports } = this.#deps;
+    switch (body.case) {
+      case "inventory":
+        // The addresses of a pod, which has an instance, come from its cluster alone.
+        if (logs.registry.guests.get(guest.agent.workload)?.instance === "") {
+          reports.add(guest, create(InventoryReportSchema, { addresses: body.value.addresses }));
+        }
+        return;
+      default:
+        context.outbox.count("ringwall_malformed_ups_total");
+    }
+  }
+
+  /** Passes a message to the session's guests, if its agent takes guests or has any. */
+  #dispatchForGuests(session: Session, body: Up["body"]): void {
+    const { guests, queue } = this.#deps;
+    const hosted = guests.of(session);
+    if (hosted === undefined) return;
+    if (body.case === "farewell") {
+      for (const { shown } of hosted.members.values()) {
+        shown.setState(AgentState.OFFLINE, "its host's agent was stopped");
+      }
+      return;
+    }
+    if (body.case === "guestsAck") this.#guestAcks.handleAck(hosted, body.value);
+    if (body.case === "heartbeat") this.#guestAcks.handleHeartbeat(hosted);
+    if (body.case === "guestClaims" && hosted.claimsDue > 0) guests.addClaims(hosted, body.value);
+    queue.addGuestsOf(hosted);
   }
 
   #dispatch(session: Session, body: Up["body"], moment: StepClock): void {
@@ -256,13 +282,18 @@ export class AgentInbox {
         return;
       case "heartbeat": {
         const { version } = sync.has;
-        this.#recordOutcome(session, sync.handleHeartbeat(body.value, moment, patienceMs));
+        reconciler.recordOutcome(session, sync.handleHeartbeat(body.value, moment, patienceMs));
         shown.setDriftCount(body.value.driftCount);
         shown.setFlowPosition(body.value);
         if (sync.has.version !== version) shown.touch();
         reconciler.reconcile(session);
+        this.#dispatchForGuests(session, body);
         return;
       }
+      case "guestsAck":
+      case "guestClaims":
+        this.#dispatchForGuests(session, body);
+        return;
       case "inventory":
         reports.add(session, body.value);
         return;
@@ -278,6 +309,7 @@ export class AgentInbox {
         // Backdate the last message, so that the next liveness check ends the session.
         session.presence.recordShutdown(moment.monotonicMs - patienceMs - 1);
         shown.setState(AgentState.OFFLINE, "stopped");
+        this.#dispatchForGuests(session, body);
         return;
       default:
         context.outbox.count("ringwall_malformed_ups_total");

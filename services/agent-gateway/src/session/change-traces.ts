@@ -1,5 +1,5 @@
 import { type Outbox, SPAN_LINKS_LIMIT, type SpanEffect, type StepClock } from "@ringwall/actor";
-import type { Session } from "./session.ts";
+import type { Member } from "./session.ts";
 import type { PendingPush } from "./sync-state.ts";
 import type { ChangeTrace, DueChange } from "./trace-state.ts";
 
@@ -11,17 +11,17 @@ const NO_TRACES: readonly string[] = [];
 export class ChangeTraces {
   readonly #out: Outbox;
   readonly #moment: () => StepClock;
-  /** Each session's change that has not been sent yet. */
-  readonly #due = new Map<Session, DueChange>();
+  /** Each member's change that has not been sent yet. */
+  readonly #due = new Map<Member, DueChange>();
 
   constructor(out: Outbox, moment: () => StepClock) {
     this.#out = out;
     this.#moment = moment;
   }
 
-  /** Marks a change as due to the session. An earlier unsent change is coalesced into it. */
-  assign(session: Session, change: ChangeTrace): void {
-    const former = this.#due.get(session);
+  /** Marks a change as due to the member. An earlier unsent change is coalesced into it. */
+  assign(member: Member, change: ChangeTrace): void {
+    const former = this.#due.get(member);
     let links = NO_TRACES;
     if (former !== undefined) {
       const { trace } = former.change;
@@ -31,24 +31,24 @@ export class ChangeTraces {
       this.#close(former.change);
     }
     change.open += 1;
-    this.#due.set(session, { change, links });
+    this.#due.set(member, { change, links });
   }
 
-  /** Removes and returns the session's due change, to attach it to an outgoing push. */
-  send(session: Session): DueChange | undefined {
-    const due = this.#due.get(session);
-    this.#due.delete(session);
+  /** Removes and returns the member's due change, to attach it to an outgoing push. */
+  send(member: Member): DueChange | undefined {
+    const due = this.#due.get(member);
+    this.#due.delete(member);
     return due;
   }
 
-  /** Cancels the session's due change, because the session ended or the agent already has it. */
-  unassign(session: Session): void {
-    const due = this.send(session);
+  /** Cancels the member's due change, because the session ended or the agent already has it. */
+  unassign(member: Member): void {
+    const due = this.send(member);
     if (due !== undefined) this.#close(due.change);
   }
 
   /** Records the latency and the span of an acknowledged push. */
-  acked(session: Session, push: PendingPush): void {
+  acked(member: Member, push: PendingPush): void {
     const { monotonicMs, wallMs } = this.#moment();
     this.#out.observe("ringwall_push_ack_seconds", (monotonicMs - push.sentMs) / 1000);
     const change = push.due?.change;
@@ -58,22 +58,22 @@ export class ChangeTraces {
       this.#out.observe("ringwall_convergence_seconds", value);
     }
     change.acked += 1;
-    this.#span(session, push);
+    this.#span(member, push);
     this.#close(change);
   }
 
   /** Ends the spans of pushes that were refused or lost, or whose session ended. */
-  dropped(session: Session, pushes: readonly PendingPush[]): void {
+  dropped(member: Member, pushes: readonly PendingPush[]): void {
     for (const push of pushes) {
       if (push.due !== undefined) {
-        this.#span(session, push, "not acknowledged");
+        this.#span(member, push, "not acknowledged");
         this.#close(push.due.change);
       }
     }
   }
 
   /** Emits the span of one push, from the VERSIONS record to the acknowledgement. */
-  #span({ agent }: Session, { due, trace, head, kind }: PendingPush, failed?: string): void {
+  #span({ agent }: Member, { due, trace, head, kind }: PendingPush, failed?: string): void {
     const parent = due?.change.trace;
     if (due === undefined || parent === undefined || trace === undefined) return;
     const { change, links } = due;

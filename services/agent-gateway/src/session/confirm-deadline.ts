@@ -1,7 +1,7 @@
 import type { StepClock } from "@ringwall/actor";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
-import type { Session } from "./session.ts";
+import type { Member } from "./session.ts";
 
 /** The minimum time that an agent gets to install a policy and reach a gateway again. */
 const MIN_ROLLBACK_MS = 5000;
@@ -21,10 +21,18 @@ export class ConfirmDeadline {
     this.#logs = logs;
   }
 
+  /**
+   * Returns the deadline that a push carries. A guest has none: its rules cannot cut its host's own
+   * connection, so the control plane's reversal reaches it like any other change.
+   */
+  forPush(member: Member): number | undefined {
+    return member.link === undefined ? this.#of(member) : undefined;
+  }
+
   /** Returns the monotonic deadline if the head would bring the agent an unconfirmed commit. */
-  of(session: Session): number | undefined {
+  #of(member: Member): number | undefined {
     const { unconfirmed } = this.#logs.config;
-    if (unconfirmed === undefined || !this.#delivers(session, unconfirmed.commit.sequence)) {
+    if (unconfirmed === undefined || !this.#delivers(member, unconfirmed.commit.sequence)) {
       return undefined;
     }
     const { storedUnixMs, withinMs } = unconfirmed;
@@ -36,18 +44,18 @@ export class ConfirmDeadline {
    * True if the head would bring the agent a commit that was not confirmed in time and whose
    * reversal is not rendered yet. Pushing it would cut off a host that has just rolled back.
    */
-  isMissed(session: Session): boolean {
-    const deadlineMs = this.of(session);
+  isMissed(member: Member): boolean {
+    const deadlineMs = this.#of(member);
     if (deadlineMs !== undefined && deadlineMs <= this.#context.moment().monotonicMs) return true;
     const { takenBack } = this.#logs.config;
     if (takenBack === undefined) return false;
-    const { reached } = this.#logs.partition(session.agent.partition);
+    const { reached } = this.#logs.partition(member.agent.partition);
     const isRendered = (reached?.configSequence ?? 0n) >= takenBack.by;
-    return !isRendered && this.#delivers(session, takenBack.sequence);
+    return !isRendered && this.#delivers(member, takenBack.sequence);
   }
 
   /** True if the commit changed the workload's policy and the agent does not have that change. */
-  #delivers({ agent, sync }: Session, sequence: number): boolean {
+  #delivers({ agent, sync }: Member, sequence: number): boolean {
     const { changes, epoch } = this.#logs.partition(agent.partition);
     const changed = changes.of(BigInt(sequence));
     // After a checkpoint or a new epoch, the log no longer says which workloads a commit changed.

@@ -1,12 +1,13 @@
 import { isBelow } from "@ringwall/streams";
 import { AgentState } from "@ringwall/wire";
+import { hasRecord, whyNotForInstance } from "../guests/guest-decision.ts";
 import { CLAIM_LIMIT } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
-import type { Session } from "./session.ts";
+import type { Member } from "./session.ts";
 import { isSame, type PolicyVersion, type SyncState } from "./sync-state.ts";
 
-/** The next action for a session. */
+/** The next action for a member. */
 export type Decision =
   /** Send nothing, and show this state and reason in STATUS. */
   | { readonly kind: "silent"; readonly state: AgentState; readonly detail: string }
@@ -18,25 +19,28 @@ export type Decision =
   | { readonly kind: "push"; readonly head: PolicyVersion; readonly as: "any" | "snapshot" };
 
 /**
- * Decides a session's next action from the logs. Fails safe: missing, lost or stale control-plane
+ * Decides a member's next action from the logs. Fails safe: missing, lost or stale control-plane
  * state never causes a push.
  */
-export function decideAction(session: Session, logs: Logs): Decision {
+export function decideAction(member: Member, logs: Logs): Decision {
   if (logs.loading !== "") return withhold(AgentState.PENDING, logs.loading);
   if (logs.held !== "") return withhold(AgentState.HELD, `control plane is held: ${logs.held}`);
-  const { workload } = session.agent;
-  const partition = logs.partition(session.agent.partition);
+  const { workload } = member.agent;
+  const partition = logs.partition(member.agent.partition);
   const head = partition.heads.get(workload);
-  const known = checkWorkload(session, logs, head?.digest);
+  const known = checkWorkload(member, logs, head?.digest);
   if (known !== undefined) return known;
   if (logs.config.head === undefined) {
     return withhold(AgentState.PENDING, "no commit yet; run `ringwall apply` to create one");
   }
   if (head === undefined) return withhold(AgentState.PENDING, "not rendered yet");
-  const ground = checkLog(session.sync, partition, logs, head.version);
+  const ground = checkLog(member.sync, partition, logs, head.version);
   if (ground !== undefined) return ground;
   const point = { epoch: partition.epoch, version: head.version, digest: head.digest };
-  if (isSame(session.sync.has, point)) return { kind: "synced" };
+  const hasHeadRecord = member.link === undefined || hasRecord(member, logs);
+  if (hasHeadRecord && isSame(member.sync.has, point)) return { kind: "synced" };
+  const doubt = member.link === undefined ? "" : whyNotForInstance(member, logs);
+  if (doubt !== "") return withhold(AgentState.PENDING, doubt);
   // The head may derive from lost state that the operator has given up by accepting. Push only what
   // is rendered in the new generation.
   return logs.isOverruled(partition)
@@ -44,11 +48,11 @@ export function decideAction(session: Session, logs: Logs): Decision {
         AgentState.PENDING,
         "an operator accepted the restored state; policies are being re-rendered",
       )
-    : decidePush(session, point);
+    : decidePush(member, point);
 }
 
 function checkWorkload(
-  { agent, sync }: Session,
+  { agent, sync }: Member,
   logs: Logs,
   headDigest: string | undefined,
 ): Decision | undefined {
@@ -106,7 +110,7 @@ function checkLog(
   return undefined;
 }
 
-function decidePush({ sync }: Session, head: PolicyVersion): Decision {
+function decidePush({ sync }: Member, head: PolicyVersion): Decision {
   const { has, sent, pending, refusals } = sync;
   if (contradicts(has, head)) return { kind: "contradiction" };
   if (refusals.get(head.digest) === "parked") {

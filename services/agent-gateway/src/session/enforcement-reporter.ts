@@ -2,7 +2,7 @@ import { attempt, EffectFailed, type Task } from "@ringwall/actor";
 import { callService } from "@ringwall/bus";
 import type { CommitPosition } from "@ringwall/streams";
 import type { GatewayContext } from "../context.ts";
-import type { Session } from "./session.ts";
+import type { Member } from "./session.ts";
 
 const REPEAT_MS = 5000;
 
@@ -13,23 +13,23 @@ const REPEAT_MS = 5000;
  */
 export class EnforcementReporter {
   readonly #context: GatewayContext;
-  /** Monotonic time of each session's last report. */
-  readonly #reportedMs = new WeakMap<Session, number>();
+  /** Monotonic time of each member's last report. */
+  readonly #reportedMs = new WeakMap<Member, number>();
 
   constructor(context: GatewayContext) {
     this.#context = context;
   }
 
   /** Reports that the host enforces as of commit `at`. Sends at most one report per `REPEAT_MS`. */
-  report(session: Session, at: CommitPosition | undefined): void {
+  report(member: Member, at: CommitPosition | undefined): void {
     const { monotonicMs } = this.#context.moment();
-    if (monotonicMs - (this.#reportedMs.get(session) ?? Number.NEGATIVE_INFINITY) >= REPEAT_MS) {
-      this.#reportedMs.set(session, monotonicMs);
-      this.#context.tasks.start(this.#send(session, at));
+    if (monotonicMs - (this.#reportedMs.get(member) ?? Number.NEGATIVE_INFINITY) >= REPEAT_MS) {
+      this.#reportedMs.set(member, monotonicMs);
+      this.#context.tasks.start(this.#send(member, at));
     }
   }
 
-  *#send({ agent }: Session, place: CommitPosition | undefined): Task<void> {
+  *#send({ agent }: Member, place: CommitPosition | undefined): Task<void> {
     const { names, outbox } = this.#context;
     const { generation = 0n, configSequence = 0n } = place ?? {};
     const at = { generation, configSequence };

@@ -13,6 +13,8 @@ const NO_BYTES = new Uint8Array();
 const REVOKED_REASON =
   "this host's key was revoked or replaced; run `ringwall agent join` with a new token";
 
+const GUEST_REASON = "this workload is now a guest: the agent of its host enforces it";
+
 interface LogChangesDeps extends Sessions {
   readonly context: GatewayContext;
   readonly logs: Logs;
@@ -27,21 +29,32 @@ export class LogChanges {
     this.#deps = parts;
   }
 
-  /** Handles a workload that was added to or removed from the registry, or whose keys changed. */
+  /** Handles a workload that was added to or removed from the registry, or whose headers changed. */
   onRegistryChange(workload: string): void {
+    const { logs, table, guests } = this.#deps;
+    this.#reviewSession(workload);
+    const session = table.get(workload);
+    if (session !== undefined) guests.reviewHost(session);
+    const host = logs.registry.guests.get(workload)?.host;
+    guests.reviewGuest(workload, host === undefined ? undefined : table.get(host));
+  }
+
+  #reviewSession(workload: string): void {
     const { context, logs, table, reports, queue, downs } = this.#deps;
     const session = table.get(workload);
     const isKnown = logs.registry.has(workload);
+    const isGuest = logs.registry.guests.get(workload) !== undefined;
     if (isKnown) table.markRegistered(workload);
     if (session === undefined) {
-      // Stop listing the offline agent of a removed workload.
-      if (!isKnown) table.forget(workload);
+      // Stop listing the offline agent of a workload that was removed or has become a guest.
+      if (!isKnown || isGuest) table.forget(workload);
     } else if (logs.registry.authorizeKey(workload, session.agent.key) === undefined) {
       table.forget(workload);
       context.outbox.count("ringwall_revoked_sessions_total");
+      const reason = isGuest ? GUEST_REASON : REVOKED_REASON;
       downs.sendUnsequenced(session.agent, {
         session: BigInt(session.agent.session),
-        body: { case: "directive", value: { kind: DirectiveKind.REENROL, reason: REVOKED_REASON } },
+        body: { case: "directive", value: { kind: DirectiveKind.REENROL, reason } },
       });
     } else if (isKnown && !reports.onRegistered(session)) {
       // End the session too. If this directive is lost, the agent's next message finds no session
@@ -55,7 +68,8 @@ export class LogChanges {
 
   /** Handles a recreated or rolled-back REGISTRY: makes all agents reconnect and report again. */
   onRegistryLost(): void {
-    const { table, downs } = this.#deps;
+    const { table, guests, downs } = this.#deps;
+    guests.unassignAll();
     downs.requestReconnectAll(table.sessions, "the registry lost the agent's inventory report");
   }
 
@@ -64,24 +78,27 @@ export class LogChanges {
     record: StoredRecord,
     { partition, log, change }: AppliedVersionRecord<Partition>,
   ): void {
-    const { table, traces, reconciler, queue, events } = this.#deps;
+    const { table, guests, traces, reconciler, queue, events } = this.#deps;
     events.reached(record.sequence);
     if (change === undefined) return;
     const trace = this.#trace(record, partition, log);
     for (const advance of change.advances) {
-      const session = table.get(advance.workload);
-      if (session !== undefined) {
-        traces.assign(session, trace);
-        queue.add(session);
+      const member = table.get(advance.workload) ?? guests.get(advance.workload);
+      if (member !== undefined) {
+        traces.assign(member, trace);
+        queue.add(member);
       }
       events.addAdvance(advance, log.epoch);
     }
     for (const workload of change.touched) {
-      const session = table.get(workload);
-      if (session !== undefined) queue.add(session);
+      const member = table.get(workload) ?? guests.get(workload);
+      if (member !== undefined) queue.add(member);
     }
-    for (const session of change.all ? table.sessions : reconciler.blocked) {
-      if (session.agent.partition === partition) queue.add(session);
+    const affected = change.all
+      ? [...table.sessions, ...guests.listed.values()]
+      : reconciler.blocked;
+    for (const member of affected) {
+      if (member.agent.partition === partition) queue.add(member);
     }
   }
 

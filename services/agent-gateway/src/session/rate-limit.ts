@@ -11,12 +11,12 @@ export class RateLimit {
     this.#perSecond = perSecond;
   }
 
-  /** Counts one message. Returns true if the sender has exceeded the limit in this window. */
-  isExceededBy(speaker: string): boolean {
+  /** Counts one message. Returns true if the sender has exceeded the limit by more than `extra`. */
+  isExceededBy(speaker: string, extra = 0): boolean {
     if (this.#counts.size === 0) this.#tasks.start(this.#resetAfterWindow());
     const said = (this.#counts.get(speaker) ?? 0) + 1;
     this.#counts.set(speaker, said);
-    return said > this.#perSecond;
+    return said > this.#perSecond + extra;
   }
 
   *#resetAfterWindow(): Task<void> {

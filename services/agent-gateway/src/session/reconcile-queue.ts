@@ -1,29 +1,23 @@
 import { type Task, type Tasks, yieldToMailbox } from "@ringwall/actor";
-import type { Session } from "./session.ts";
 
-/** Maximum number of sessions reconciled in one step. */
-const SLICE = 256;
-
-/** A deduplicating work queue of sessions to reconcile. Works in slices to keep each step short. */
-export class ReconcileQueue {
+/** A deduplicating work queue. Works in slices to keep each step short. */
+export class ReconcileQueue<Item> {
   readonly #tasks: Tasks;
-  readonly #reconcile: (session: Session) => void;
-  readonly #waiting = new Set<Session>();
+  readonly #slice: number;
+  readonly #reconcile: (item: Item) => void;
+  readonly #waiting = new Set<Item>();
   #isRunning = false;
 
-  constructor(tasks: Tasks, reconcile: (session: Session) => void) {
+  /** `slice` is the maximum number of items that are reconciled in one step. */
+  constructor(tasks: Tasks, slice: number, reconcile: (item: Item) => void) {
     this.#tasks = tasks;
+    this.#slice = slice;
     this.#reconcile = reconcile;
   }
 
-  /** Enqueues a session unless it is already queued. */
-  add(session: Session): void {
-    this.#waiting.add(session);
-  }
-
-  /** Enqueues the sessions that are not already queued. */
-  addAll(sessions: Iterable<Session>): void {
-    for (const session of sessions) this.#waiting.add(session);
+  /** Enqueues an item unless it is already queued. */
+  add(item: Item): void {
+    this.#waiting.add(item);
   }
 
   /**
@@ -39,14 +33,14 @@ export class ReconcileQueue {
     this.#isRunning = false;
   }
 
-  /** Reconciles one slice of the queue. Returns true if sessions remain. */
+  /** Reconciles one slice of the queue. Returns true if items remain. */
   #reconcileSlice(): boolean {
-    let budget = SLICE;
-    for (const session of this.#waiting) {
+    let budget = this.#slice;
+    for (const item of this.#waiting) {
       if (budget === 0) return true;
       budget -= 1;
-      this.#waiting.delete(session);
-      this.#reconcile(session);
+      this.#waiting.delete(item);
+      this.#reconcile(item);
     }
     return false;
   }

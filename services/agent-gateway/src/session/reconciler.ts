@@ -5,6 +5,7 @@ import { AgentState, EnforcementMode } from "@ringwall/wire";
 import type { Body, BodyCache } from "../content/body-cache.ts";
 import type { DeltaCache } from "../content/delta-cache.ts";
 import type { GatewayContext } from "../context.ts";
+import { hasEarlierInstance } from "../guests/guest-decision.ts";
 import { MESSAGE_BYTES, WINDOW } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
 import { encodeVarintFields } from "../wire/down-encoder.ts";
@@ -14,8 +15,8 @@ import { ConfirmDeadline } from "./confirm-deadline.ts";
 import { type Decision, decideAction, pendingState } from "./decision.ts";
 import type { DownSender } from "./down-sender.ts";
 import type { EnforcementReporter } from "./enforcement-reporter.ts";
-import type { Session } from "./session.ts";
-import type { PendingPush, PolicyVersion } from "./sync-state.ts";
+import type { Member, Session } from "./session.ts";
+import type { PendingPush, PolicyVersion, PushOutcome } from "./sync-state.ts";
 import type { VersionConflicts } from "./version-conflicts.ts";
 
 const NO_BYTES = new Uint8Array();
@@ -45,16 +46,26 @@ interface ReconcilerDeps {
   readonly enforcementReporter: EnforcementReporter;
 }
 
+/** A head that may be pushed now. `as` is "snapshot" if the push must not build on earlier ones. */
+export interface DuePush {
+  readonly head: PolicyVersion;
+  readonly body: Body;
+  readonly as: "any" | "snapshot";
+}
+
 /**
- * Brings each agent to its head (newest version) by pushing deltas or snapshots, with at most
- * `WINDOW` unacknowledged pushes per agent.
+ * Decides when each workload gets its head (newest version), and pushes the agents' own heads as
+ * deltas or snapshots, with at most `WINDOW` unacknowledged pushes per agent. GuestPusher sends the
+ * heads of guests.
  */
 export class Reconciler {
   readonly #deps: ReconcilerDeps;
-  /** Sessions that are waiting for a body to load, by digest. */
-  readonly #awaiting = new Map<string, Set<Session>>();
-  readonly #blocked = new Set<Session>();
+  /** Members that are waiting for a body to load, by digest. */
+  readonly #awaiting = new Map<string, Set<Member>>();
+  readonly #blocked = new Set<Member>();
   readonly #deadline: ConfirmDeadline;
+  /** Monotonic time at which each session was last asked to reconnect. */
+  readonly #reconnectedMs = new WeakMap<Session, number>();
   #isStopped = false;
 
   constructor(parts: ReconcilerDeps) {
@@ -62,36 +73,45 @@ export class Reconciler {
     this.#deadline = new ConfirmDeadline(parts.context, parts.logs);
   }
 
-  /** Sessions that are waiting for an external change, or for a retry delay to pass. */
-  get blocked(): ReadonlySet<Session> {
+  /** Members that are waiting for an external change, or for a retry delay to pass. */
+  get blocked(): ReadonlySet<Member> {
     return this.#blocked;
   }
 
-  /** True if a session is waiting for the body to load. */
+  /** True after `stop`. */
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
+  /** True if a member is waiting for the body to load. */
   awaits(digest: string): boolean {
     return this.#awaiting.has(digest);
   }
 
-  /** Removes and returns the sessions that were waiting for a body. */
-  takeAwaiting(digest: string): Iterable<Session> {
-    const sessions = this.#awaiting.get(digest) ?? [];
+  /** Removes and returns the members that were waiting for a body. */
+  takeAwaiting(digest: string): Iterable<Member> {
+    const members = this.#awaiting.get(digest) ?? [];
     this.#awaiting.delete(digest);
     if (this.#deps.bodies.modeOf(digest) !== EnforcementMode.UNSPECIFIED) {
       // STATUS shows the mode, and the page may have been written before the mode was known.
-      for (const { shown } of sessions) shown.touch();
+      for (const { shown } of members) shown.touch();
     }
-    return sessions;
+    return members;
   }
 
-  /** Forgets a session that has ended. */
-  forget(session: Session): void {
-    const { traces } = this.#deps;
-    this.#blocked.delete(session);
-    traces.dropped(session, session.sync.end());
-    traces.unassign(session);
-    for (const [digest, sessions] of this.#awaiting) {
-      sessions.delete(session);
-      if (sessions.size === 0) this.#awaiting.delete(digest);
+  /** Forgets a member whose session has ended. */
+  forget(member: Member): void {
+    this.#deps.traces.dropped(member, member.sync.end());
+    this.stopWaiting(member);
+  }
+
+  /** Forgets what a member is waiting for. Its pending pushes can still be acknowledged. */
+  stopWaiting(member: Member): void {
+    this.#blocked.delete(member);
+    this.#deps.traces.unassign(member);
+    for (const [digest, members] of this.#awaiting) {
+      members.delete(member);
+      if (members.size === 0) this.#awaiting.delete(digest);
     }
   }
 
@@ -105,125 +125,190 @@ export class Reconciler {
     return decideAction(session, this.#deps.logs);
   }
 
-  /** Decides the session's next action, performs it and updates the status. */
+  /** Decides the next action for the agent's own policy, performs it and updates the status. */
   reconcile(session: Session): void {
+    const due = this.evaluate(session);
+    if (due !== undefined) this.#push(session, due);
+  }
+
+  /** Decides a member's next action and updates its status. Returns the push if one is due. */
+  evaluate(member: Member): DuePush | undefined {
     const { logs, traces, bodies, conflicts } = this.#deps;
-    const { sync, shown } = session;
-    const decision = decideAction(session, logs);
-    this.#blocked.delete(session);
+    const { sync, shown } = member;
+    const decision = decideAction(member, logs);
+    this.#blocked.delete(member);
     switch (decision.kind) {
       case "silent":
         if (sync.pending.length === 0 && decision.state !== AgentState.DEGRADED) {
-          this.#blocked.add(session);
+          this.#blocked.add(member);
         }
         shown.setState(decision.state, decision.detail);
-        return;
+        return undefined;
       case "synced":
-        traces.unassign(session);
-        this.#showHead(session, AgentState.SYNCED, shown.reportProblem);
+        traces.unassign(member);
+        this.#showHead(member, AgentState.SYNCED, shown.reportProblem);
         // Keep the body cached: it is the base of the next delta, and STATUS shows its mode.
-        if (bodies.get(sync.sent.digest) === undefined) this.#await(session, sync.sent.digest);
-        return;
+        if (bodies.get(sync.sent.digest) === undefined) this.#await(member, sync.sent.digest);
+        return undefined;
       case "contradiction":
-        this.#blocked.add(session);
-        shown.setState(
-          AgentState.PENDING,
-          `the agent's version conflicts with VERSIONS ${conflicts.resolve(session)}`,
+        this.#block(
+          member,
+          `the agent's version conflicts with VERSIONS ${conflicts.resolve(member)}`,
         );
-        return;
+        return undefined;
       case "push":
-        this.#pushIfAllowed(session, decision);
-        return;
+        return this.#isStopped ? undefined : this.#checkPush(member, decision);
       default:
-        decision satisfies never;
+        return decision satisfies never;
     }
   }
 
   /**
-   * Pushes the head, unless a safety check, an agent that is too old for it, an unloaded body, a
-   * backoff or a full window prevents it.
+   * Returns a body that the member's agent holds, "wait" while it is being loaded, or "none" if it
+   * is missing from CONTENT.
    */
-  #pushIfAllowed(
-    session: Session,
-    { head, as }: Extract<Decision, { readonly kind: "push" }>,
-  ): void {
-    if (this.#isStopped) return;
-    const { context, bodies, enforcementReporter } = this.#deps;
-    const { sync, shown } = session;
-    if (this.#deadline.isMissed(session)) {
-      shown.setState(
-        AgentState.PENDING,
-        "the new policy is from a commit that was not confirmed in time",
-      );
-      this.#blocked.add(session);
-      return;
+  loadBase(member: Member, digest: string): Body | "wait" | "none" {
+    const { bodies } = this.#deps;
+    const body = bodies.get(digest);
+    if (body !== undefined) return body;
+    if (bodies.isMissing(digest)) {
+      bodies.abandon(digest);
+      return "none";
     }
-    const body = bodies.get(head.digest);
-    if (body !== undefined && this.#wouldWeaken(session, body)) {
-      enforcementReporter.report(session, this.#enforcedAt(session));
-      shown.setState(
-        AgentState.PENDING,
-        "the host is enforced, and no commit has weakened its mode",
-      );
-      this.#blocked.add(session);
-      return;
-    }
-    const level = session.agent.profile.schemaLevel;
-    if (body !== undefined && level < schemaLevelOf(body.policy)) {
-      // Nothing needs polling: a new head or a new Hello causes the next reconciliation.
-      shown.setState(AgentState.DEGRADED, tooOldDetail(level, schemaLevelOf(body.policy)));
-      return;
-    }
-    this.#showHead(session, pendingState(sync), sync.lastError);
-    if (body === undefined) {
-      this.#await(session, head.digest);
-    } else if (context.moment().monotonicMs < sync.retryAtMs) {
-      this.#blocked.add(session);
-    } else if (sync.pending.length < WINDOW && !sync.isSending) {
-      this.#push(session, head, body, as);
-    }
+    this.#await(member, digest);
+    return "wait";
   }
 
-  #push(session: Session, head: PolicyVersion, body: Body, as: "any" | "snapshot"): void {
-    const { bodies, downs, transfers } = this.#deps;
-    if (session.sync.refusals.get(head.digest) === "tried") {
-      this.#forceReconnect(session);
-      return;
+  /** Records a pending push. The caller must send it in this step, or queue it for chunks. */
+  track(
+    member: Member,
+    sent: Pick<PendingPush, "seq" | "head" | "kind" | "enforces">,
+  ): PendingPush {
+    const { context, logs, traces } = this.#deps;
+    const { monotonicMs, random } = context.moment();
+    const due = traces.send(member);
+    const trace = due?.change.trace;
+    const push: PendingPush = {
+      seq: sent.seq,
+      head: sent.head,
+      inputs: logs.partition(member.agent.partition).inputs,
+      kind: sent.kind,
+      enforces: sent.enforces,
+      sentMs: monotonicMs,
+      rollbackAtMs: this.#deadline.forPush(member),
+      due,
+      trace: trace === undefined ? undefined : childTrace(trace, random),
+    };
+    member.sync.push(push);
+    return push;
+  }
+
+  /** Records the spans and metrics of an acknowledgement, a heartbeat or a timeout. */
+  recordOutcome(member: Member, { applied, dropped, counters }: PushOutcome): void {
+    const { context, traces, downs } = this.#deps;
+    traces.dropped(member, dropped);
+    if (applied !== undefined) traces.acked(member, applied);
+    // The agent keeps an unconfirmed policy only if a gateway reaches it in time, and the next
+    // regular pulse may be too late.
+    if (applied?.rollbackAtMs !== undefined && member.link === undefined) {
+      downs.sendPulse(member, applied.head.version);
     }
-    const from = session.sync.sent;
+    for (const counter of counters) context.outbox.count(counter);
+  }
+
+  /**
+   * Returns the push, unless a safety check, an agent that is too old for it, an unloaded body, a
+   * backoff or a full window prevents it.
+   */
+  #checkPush(
+    member: Member,
+    { head, as }: Extract<Decision, { readonly kind: "push" }>,
+  ): DuePush | undefined {
+    const { context, bodies } = this.#deps;
+    const { sync } = member;
+    if (this.#deadline.isMissed(member)) {
+      this.#block(member, "the new policy is from a commit that was not confirmed in time");
+      return undefined;
+    }
+    const body = bodies.get(head.digest);
+    if (body !== undefined && !this.#mayReceive(member, body)) return undefined;
+    this.#showHead(member, pendingState(sync), sync.lastError);
+    const window = member.link === undefined ? WINDOW : 1;
+    if (body === undefined) {
+      this.#await(member, head.digest);
+    } else if (context.moment().monotonicMs < sync.retryAtMs) {
+      this.#blocked.add(member);
+    } else if (sync.pending.length < window && !sync.isSending) {
+      if (sync.refusals.get(head.digest) !== "tried") return { head, body, as };
+      this.#forceReconnect(member);
+    }
+    return undefined;
+  }
+
+  /** False, with the reason in STATUS, if the body would weaken the workload or is too new. */
+  #mayReceive(member: Member, body: Body): boolean {
+    if (this.#wouldWeaken(member, body)) {
+      this.#deps.enforcementReporter.report(member, this.#enforcedAt(member));
+      const what = member.link === undefined ? "host" : "guest";
+      this.#block(member, `the ${what} is enforced, and no commit has weakened its mode`);
+      return false;
+    }
+    const level = member.agent.profile.schemaLevel;
+    if (level >= schemaLevelOf(body.policy)) return true;
+    // Nothing needs polling: a new head or a new Hello causes the next reconciliation.
+    member.shown.setState(AgentState.DEGRADED, tooOldDetail(level, schemaLevelOf(body.policy)));
+    return false;
+  }
+
+  #push(session: Session, { head, body, as }: DuePush): void {
+    const { context, bodies, downs, transfers } = this.#deps;
+    const { sync } = session;
+    const from = sync.sent;
     const hasBase = as === "any" && from.version > 0 && from.digest !== "";
     const step = hasBase ? this.#deltaBetween(session, from.digest, head.digest) : "none";
     if (step === "wait") return;
-    if (step !== "none" && step.length <= MESSAGE_BYTES) {
-      const { trace } = this.#track(session, head, body, "delta");
-      downs.send(session, "delta", encodeVarintFields(from.version, head.version), step, trace);
+    const isDelta = step !== "none" && step.length <= MESSAGE_BYTES;
+    const kind = isDelta ? "delta" : "snapshot";
+    const bytes = isDelta ? step : bodies.snapshot(body);
+    const own = isDelta
+      ? encodeVarintFields(from.version, head.version)
+      : encodeVarintFields(head.version);
+    const isChunked = !isDelta && bytes.length + 11 > MESSAGE_BYTES;
+    const seq = isChunked ? Number.POSITIVE_INFINITY : sync.seq + 1;
+    const enforces = body.policy.mode === EnforcementMode.ENFORCED;
+    const push = this.track(session, { seq, head, kind, enforces });
+    context.outbox.count("ringwall_pushes_total", { kind });
+    if (!isChunked) {
+      downs.send(session, kind, own, bytes, push.trace);
       return;
     }
-    const bytes = bodies.snapshot(body);
-    const isChunked = bytes.length + 11 > MESSAGE_BYTES;
-    const push = this.#track(session, head, body, "snapshot", isChunked);
-    if (isChunked) {
-      transfers.begin(session, push, bytes);
-    } else {
-      downs.send(session, "snapshot", encodeVarintFields(head.version), bytes, push.trace);
-    }
+    transfers.begin(session, {
+      field: "chunk",
+      parts: [own, bytes],
+      trace: push.trace,
+      isWanted: () => sync.pending.includes(push),
+      sent: () => sync.sentLastChunk(context.moment().monotonicMs),
+    });
   }
 
   /**
    * True if the push would take an enforcing host out of enforcement without a later commit that
    * asks for it. After data loss, the host may be the only record that it was enforced. The caller
-   * then informs the registry, which causes an enforcing policy to be rendered.
+   * then informs the registry, which causes an enforcing policy to be rendered. A guest's new
+   * instance is a new workload, so the mode of the earlier instance does not count.
    */
-  #wouldWeaken(session: Session, { policy }: Body): boolean {
-    const { agent, sync } = session;
+  #wouldWeaken(member: Member, { policy }: Body): boolean {
+    const { agent, sync } = member;
+    const { logs } = this.#deps;
+    if (member.link !== undefined && hasEarlierInstance(member, logs)) return false;
     const enforces = sync.enforces || sync.pending.some((push) => push.enforces);
-    const weakened = this.#deps.logs.config.weakenedBy(agent.workload);
+    const weakened = logs.config.weakenedBy(agent.workload);
     return (
-      enforces && WEAKER.has(policy.mode) && !isLaterCommit(weakened, this.#enforcedAt(session))
+      enforces && WEAKER.has(policy.mode) && !isLaterCommit(weakened, this.#enforcedAt(member))
     );
   }
 
-  #enforcedAt({ sync }: Session): CommitPosition | undefined {
+  #enforcedAt({ sync }: Member): CommitPosition | undefined {
     const { generation, head } = this.#deps.logs.config;
     return sync.enforcedAt(head && { generation, configSequence: BigInt(head.sequence) });
   }
@@ -232,15 +317,16 @@ export class Reconciler {
    * Makes the agent reconnect after two pushes of a body had no known outcome. The host may have
    * refused the body, which may be resent only once. The next Hello lists the refusals.
    */
-  #forceReconnect(session: Session): void {
+  #forceReconnect(member: Member): void {
     const { context, downs } = this.#deps;
-    session.sync.suspendUntil(context.moment().monotonicMs + RECONNECT_DELAY_MS);
-    this.#blocked.add(session);
-    downs.requestReconnect(
-      session.agent,
-      session.agent.session,
-      "the outcome of a policy push is unknown",
-    );
+    const { monotonicMs } = context.moment();
+    const link = member.link ?? member;
+    member.sync.suspendUntil(monotonicMs + RECONNECT_DELAY_MS);
+    this.#blocked.add(member);
+    const lastMs = this.#reconnectedMs.get(link) ?? Number.NEGATIVE_INFINITY;
+    if (monotonicMs - lastMs < RECONNECT_DELAY_MS) return;
+    this.#reconnectedMs.set(link, monotonicMs);
+    downs.requestReconnectAll([link], "the outcome of a policy push is unknown");
   }
 
   /**
@@ -252,53 +338,23 @@ export class Reconciler {
     const { bodies, deltas } = this.#deps;
     const shared = deltas.between(from, to);
     if (shared !== undefined) return shared;
-    if (bodies.isMissing(from)) {
-      bodies.abandon(from);
-      return "none";
-    }
-    for (const digest of [from, to]) {
-      if (bodies.get(digest) === undefined) this.#await(session, digest);
-    }
+    if (this.loadBase(session, from) === "none") return "none";
+    if (bodies.get(to) === undefined) this.#await(session, to);
     return "wait";
   }
 
-  /**
-   * Records a pending push. The caller must send it as the session's next message, or in chunks.
-   */
-  #track(
-    session: Session,
-    head: PolicyVersion,
-    { policy }: Body,
-    kind: PendingPush["kind"],
-    isChunked = false,
-  ): PendingPush {
-    const { context, logs, traces } = this.#deps;
-    const { monotonicMs, random } = context.moment();
-    const due = traces.send(session);
-    const trace = due?.change.trace;
-    const push: PendingPush = {
-      seq: isChunked ? Number.POSITIVE_INFINITY : session.sync.seq + 1,
-      head,
-      inputs: logs.partition(session.agent.partition).inputs,
-      kind,
-      enforces: policy.mode === EnforcementMode.ENFORCED,
-      sentMs: monotonicMs,
-      rollbackAtMs: this.#deadline.of(session),
-      due,
-      trace: trace === undefined ? undefined : childTrace(trace, random),
-    };
-    session.sync.push(push);
-    context.outbox.count("ringwall_pushes_total", { kind });
-    return push;
+  #block(member: Member, detail: string): void {
+    member.shown.setState(AgentState.PENDING, detail);
+    this.#blocked.add(member);
   }
 
-  #await(session: Session, digest: string): void {
-    const sessions = this.#awaiting.get(digest) ?? new Set();
-    sessions.add(session);
-    this.#awaiting.set(digest, sessions);
+  #await(member: Member, digest: string): void {
+    const members = this.#awaiting.get(digest) ?? new Set();
+    members.add(member);
+    this.#awaiting.set(digest, members);
   }
 
-  #showHead({ agent, shown }: Session, state: AgentState, detail: string): void {
+  #showHead({ agent, shown }: Member, state: AgentState, detail: string): void {
     const refused = this.#deps.logs.partition(agent.partition).refused.get(agent.workload);
     if (refused === undefined) {
       shown.setState(state, detail);

@@ -4,7 +4,7 @@ import { callService } from "@ringwall/bus";
 import { type InventoryReport, InventoryReportSchema, WorkloadSource } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { WorkloadKeyIndex } from "../logs/workload-key-index.ts";
-import type { Session } from "./session.ts";
+import type { Member } from "./session.ts";
 
 /** Maximum number of concurrent requests to the registrars. */
 const WINDOW = 256;
@@ -16,7 +16,7 @@ const RETRY_CAP_MS = 15_000;
 const TRANSIENT_CODES = new Set(["unavailable", "held", "conflict"]);
 
 interface Report {
-  readonly session: Session;
+  readonly member: Member;
   readonly inventory: InventoryReport;
   attempts: number;
 }
@@ -34,20 +34,20 @@ interface Answer {
 export class ReportForwarder {
   readonly #context: GatewayContext;
   readonly #registry: WorkloadKeyIndex;
-  readonly #settled: (session: Session) => void;
+  readonly #settled: (member: Member) => void;
   readonly #queue: TaskQueue;
   /** Each workload's latest report that has no final answer yet. */
   readonly #latest = new Map<string, Report>();
   /** Workloads with a queued or running request. */
   readonly #queued = new Set<string>();
   /** Encoded reports of unregistered workloads, to be sent once they are registered. */
-  readonly #unknown = new WeakMap<Session, Uint8Array | "not-kept">();
+  readonly #unknown = new WeakMap<Member, Uint8Array | "not-kept">();
 
-  /** `settled` is called for each session whose report was stored or refused. */
+  /** `settled` is called for each member whose report was stored or refused. */
   constructor(
     context: GatewayContext,
     registry: WorkloadKeyIndex,
-    settled: (session: Session) => void,
+    settled: (member: Member) => void,
   ) {
     this.#context = context;
     this.#registry = registry;
@@ -61,14 +61,14 @@ export class ReportForwarder {
   }
 
   /** Queues an agent's report, replacing any earlier one that is still unanswered. */
-  add(session: Session, inventory: InventoryReport): void {
-    const { workload } = session.agent;
+  add(member: Member, inventory: InventoryReport): void {
+    const { workload } = member.agent;
     if (this.#registry.has(workload)) {
-      this.#unknown.delete(session);
-      this.#latest.set(workload, { session, inventory, attempts: 0 });
+      this.#unknown.delete(member);
+      this.#latest.set(workload, { member, inventory, attempts: 0 });
       this.#send(workload);
     } else {
-      this.#buffer(session, inventory);
+      this.#buffer(member, inventory);
     }
   }
 
@@ -76,23 +76,23 @@ export class ReportForwarder {
    * Call when the workload is registered. Sends its buffered report at once, skipping any backoff.
    * Returns false if the report was too large to buffer, so the agent must send it again.
    */
-  onRegistered(session: Session): boolean {
-    const kept = this.#unknown.get(session);
-    if (kept instanceof Uint8Array) this.add(session, fromBinary(InventoryReportSchema, kept));
-    else this.#send(session.agent.workload);
+  onRegistered(member: Member): boolean {
+    const kept = this.#unknown.get(member);
+    if (kept instanceof Uint8Array) this.add(member, fromBinary(InventoryReportSchema, kept));
+    else this.#send(member.agent.workload);
     return kept !== "not-kept";
   }
 
-  /** Discards the report of a session that has ended. */
-  forget(session: Session): void {
-    const { workload } = session.agent;
-    if (this.#latest.get(workload)?.session === session) this.#latest.delete(workload);
+  /** Discards the report of a member that is no longer served. */
+  forget(member: Member): void {
+    const { workload } = member.agent;
+    if (this.#latest.get(workload)?.member === member) this.#latest.delete(workload);
   }
 
-  #buffer(session: Session, inventory: InventoryReport): void {
+  #buffer(member: Member, inventory: InventoryReport): void {
     const bytes = toBinary(InventoryReportSchema, inventory);
-    this.#unknown.set(session, bytes.length <= UNKNOWN_BYTES ? bytes : "not-kept");
-    this.forget(session);
+    this.#unknown.set(member, bytes.length <= UNKNOWN_BYTES ? bytes : "not-kept");
+    this.forget(member);
   }
 
   #send(workload: string): void {
@@ -113,9 +113,9 @@ export class ReportForwarder {
     else this.#send(workload);
   }
 
-  *#request({ session, inventory }: Report): Task<Answer> {
+  *#request({ member, inventory }: Report): Task<Answer> {
     const { names } = this.#context;
-    const { workload, partition } = session.agent;
+    const { workload, partition } = member.agent;
     const { addresses, services, annotations, outbounds, attributes, draining } = inventory;
     const report = {
       addresses,
@@ -126,9 +126,10 @@ export class ReportForwarder {
       draining,
       id: workload,
       source: WorkloadSource.AGENT,
-      speaker: session.agent.key,
+      speaker: member.agent.key,
       // Only a join or an operator may create a workload. An agent's report never does.
       existingOnly: true,
+      host: member.link?.agent.workload ?? "",
     };
     const answer = yield* attempt(callService(names, "workload.report", report, { partition }));
     if (answer instanceof EffectFailed) return { code: "unavailable", problem: "" };
@@ -138,8 +139,8 @@ export class ReportForwarder {
   }
 
   #handleAnswer(report: Report, { code, problem }: Answer): void {
-    const { session } = report;
-    const { workload } = session.agent;
+    const { member } = report;
+    const { workload } = member.agent;
     const { outbox, tasks } = this.#context;
     if (TRANSIENT_CODES.has(code)) {
       outbox.count("ringwall_reports_total", { result: "retried" });
@@ -148,15 +149,15 @@ export class ReportForwarder {
     }
     outbox.count("ringwall_reports_total", { result: code === "" ? "stored" : "refused" });
     this.#latest.delete(workload);
-    if (code === "not_found") this.#buffer(session, report.inventory);
+    if (code === "not_found") this.#buffer(member, report.inventory);
     // An unregistered workload already has its own state in STATUS.
     const isShown = problem !== "" && code !== "not_found";
-    session.shown.setReportProblem(isShown ? `report refused: ${problem}` : "");
-    this.#settled(session);
+    member.shown.setReportProblem(isShown ? `report refused: ${problem}` : "");
+    this.#settled(member);
   }
 
   *#retry(report: Report): Task<void> {
-    const { workload } = report.session.agent;
+    const { workload } = report.member.agent;
     report.attempts += 1;
     const { attempts } = report;
     yield* pause(Math.min(RETRY_CAP_MS, RETRY_MS * 2 ** Math.min(attempts - 1, 10)));

@@ -5,6 +5,13 @@ import type { Session } from "./session.ts";
 /** Number of groups that the liveness sweep splits the sessions into, per heartbeat interval. */
 const SWEEP_GROUPS = 10;
 
+/** Callbacks for the end of a session. */
+interface SessionEvents {
+  readonly ended: (session: Session) => void;
+  /** Called after `ended`, when the session leaves STATUS. */
+  readonly unlisted: (session: Session) => void;
+}
+
 /**
  * This gateway's sessions, by workload. An offline agent's last session stays listed until the
  * agent connects elsewhere, so operators can see which agents are missing and which bodies they
@@ -12,16 +19,15 @@ const SWEEP_GROUPS = 10;
  */
 export class SessionTable {
   readonly #pages: StatusPageWriter;
-  readonly #ended: (session: Session) => void;
+  readonly #events: SessionEvents;
   readonly #listed = new Map<string, Session>();
   /** Workloads with an open session that have been unregistered since their Hello. */
   readonly #unregistered = new Set<string>();
   #sweepGroup = 0;
 
-  /** `ended` is called for each session when it ends. */
-  constructor(pages: StatusPageWriter, ended: (session: Session) => void) {
+  constructor(pages: StatusPageWriter, events: SessionEvents) {
     this.#pages = pages;
-    this.#ended = ended;
+    this.#events = events;
   }
 
   /** The workloads of all listed sessions, open or ended. */
@@ -70,7 +76,7 @@ export class SessionTable {
     if (session.presence.isOpen) {
       session.presence.end();
       this.#unregistered.delete(session.agent.workload);
-      this.#ended(session);
+      this.#events.ended(session);
     }
   }
 
@@ -85,6 +91,7 @@ export class SessionTable {
     if (session === undefined) return;
     this.#pages.remove(session);
     this.markOffline(session);
+    this.#events.unlisted(session);
   }
 
   /** Returns the next tenth of the open sessions, round-robin. */

@@ -1,5 +1,8 @@
 import type { PolicyCaches } from "../content/policy-caches.ts";
 import type { GatewayContext } from "../context.ts";
+import { GuestPusher } from "../guests/guest-pusher.ts";
+import { GuestTable } from "../guests/guest-table.ts";
+import type { HostedGuests } from "../guests/hosted-guests.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { StatusPageWriter } from "../status/page-writer.ts";
 import { ChangeTraces } from "./change-traces.ts";
@@ -10,42 +13,95 @@ import { FlowForwarder } from "./flow-forwarder.ts";
 import { ReconcileQueue } from "./reconcile-queue.ts";
 import { Reconciler } from "./reconciler.ts";
 import { ReportForwarder } from "./report-forwarder.ts";
-import type { Session } from "./session.ts";
+import type { Member, Session } from "./session.ts";
 import { SessionTable } from "./session-table.ts";
 import { VersionConflicts } from "./version-conflicts.ts";
+
+/** Maximum number of sessions reconciled in one step. */
+const SESSIONS_PER_STEP = 256;
+
+/** Maximum number of hosts whose guests are reconciled in one step. */
+const HOSTS_PER_STEP = 8;
 
 /** The components that store and serve sessions. */
 export type Sessions = ReturnType<typeof createSessions>;
 
-/** Creates and wires up the components that store and serve sessions. */
+/**
+ * Creates and wires up the components that store and serve sessions. `listedSession` returns the
+ * highest session number under which another gateway lists a workload.
+ */
 export function createSessions(
   context: GatewayContext,
   logs: Logs,
-  { bodies, deltas }: PolicyCaches,
+  content: PolicyCaches,
   pages: StatusPageWriter,
+  listedSession: (workload: string) => number,
 ) {
-  const table = new SessionTable(pages, (session) => {
-    reconciler.forget(session);
-    reports.forget(session);
+  const table = new SessionTable(pages, {
+    ended: (session) => {
+      for (const member of [session, ...(guests.of(session)?.all ?? [])]) {
+        reconciler.forget(member);
+        reports.forget(member);
+      }
+    },
+    unlisted: (session) => guests.forget(session),
   });
-  const queue: ReconcileQueue = new ReconcileQueue(context.tasks, (session) => {
+  const guests: GuestTable = new GuestTable({
+    context,
+    logs,
+    pages,
+    listedSession,
+    changed: (hosted) => hostQueue.add(hosted),
+    unassigned: (guest) => {
+      reconciler.stopWaiting(guest);
+      reports.forget(guest);
+    },
+  });
+  // Guests have a queue of their own, so that a host's policy never waits behind theirs.
+  const sessionQueue = new ReconcileQueue<Session>(context.tasks, SESSIONS_PER_STEP, (session) => {
     if (session.presence.isOpen) reconciler.reconcile(session);
   });
-  const reevaluate = (session: Session) => queue.add(session);
+  const hostQueue = new ReconcileQueue<HostedGuests>(context.tasks, HOSTS_PER_STEP, (hosted) =>
+    pusher.serve(hosted),
+  );
+  const reevaluate = (member: Member): void => {
+    if (member.link === undefined) sessionQueue.add(member);
+    else guests.markDirty(member);
+  };
+  const queue = {
+    add: reevaluate,
+    addAll(members: Iterable<Member>): void {
+      for (const member of members) reevaluate(member);
+    },
+    addGuestsOf: (hosted: HostedGuests): void => hostQueue.add(hosted),
+    work(): void {
+      sessionQueue.work();
+      hostQueue.work();
+    },
+  };
   const reports: ReportForwarder = new ReportForwarder(context, logs.registry, reevaluate);
   const traces = new ChangeTraces(context.outbox, context.moment);
   const downs = new DownSender(context, logs);
   const reconciler: Reconciler = new Reconciler({
     context,
     logs,
-    bodies,
-    deltas,
+    bodies: content.bodies,
+    deltas: content.deltas,
     downs,
     traces,
     transfers: new ChunkedSender(context, downs),
     conflicts: new VersionConflicts(context, logs, reevaluate),
     enforcementReporter: new EnforcementReporter(context),
   });
+  const requeue = queue.addGuestsOf;
+  const pusher: GuestPusher = new GuestPusher({
+    context,
+    logs,
+    content,
+    downs,
+    reconciler,
+    requeue,
+  });
   const flows = new FlowForwarder(context, downs);
-  return { table, queue, reports, flows, traces, downs, reconciler };
+  return { table, guests, queue, reports, flows, traces, downs, reconciler };
 }

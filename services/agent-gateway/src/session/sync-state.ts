@@ -66,11 +66,11 @@ const NO_PUSHES: readonly PendingPush[] = [];
 const NOTHING: PushOutcome = { dropped: NO_PUSHES, counters: [] };
 
 /**
- * A session's delivery state machine: the version that the agent has, and the pushes in flight. It
+ * A workload's delivery state machine: the version that the agent has, and the pushes in flight. It
  * changes only through these methods.
  */
 export class SyncState {
-  /** Sequence number of the last sequenced Down. */
+  /** Sequence number of the last sequenced Down. Guests use their host's, and leave this at 0. */
   seq = 0;
   /** The version that the agent reports having. */
   has: PolicyVersion;
@@ -224,6 +224,11 @@ export class SyncState {
       return this.#resync(moment);
     }
     return NOTHING;
+  }
+
+  /** Gives up on the pending pushes, whose acknowledgement is overdue. */
+  handleTimeout(moment: StepClock): PushOutcome {
+    return this.#resync(moment);
   }
 
   #apply(push: PendingPush, index: number, moment: StepClock): PushOutcome {

@@ -3,7 +3,7 @@ import { callService } from "@ringwall/bus";
 import { fromHex } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
-import type { Session } from "./session.ts";
+import type { Member } from "./session.ts";
 
 const RETRY_MS = 5000;
 
@@ -22,52 +22,52 @@ interface Answer {
 export class VersionConflicts {
   readonly #context: GatewayContext;
   readonly #logs: Logs;
-  readonly #reconcile: (session: Session) => void;
+  readonly #reconcile: (member: Member) => void;
   /** Sessions with a conflict in progress, by partition. Each partition handles one at a time. */
-  readonly #open = new Map<number, Set<Session>>();
-  readonly #answers = new WeakMap<Session, Answer>();
+  readonly #open = new Map<number, Set<Member>>();
+  readonly #answers = new WeakMap<Member, Answer>();
 
-  /** `reconcile` is called for a session when its request to a version-keeper has finished. */
-  constructor(context: GatewayContext, logs: Logs, reconcile: (session: Session) => void) {
+  /** `reconcile` is called for a member when its request to a version-keeper has finished. */
+  constructor(context: GatewayContext, logs: Logs, reconcile: (member: Member) => void) {
     this.#context = context;
     this.#logs = logs;
     this.#reconcile = reconcile;
   }
 
   /**
-   * Starts resolving a session's conflict, unless that was tried within `RETRY_MS`. Returns the
+   * Starts resolving a member's conflict, unless that was tried within `RETRY_MS`. Returns the
    * previous attempt's error, or an empty string.
    */
-  resolve(session: Session): string {
-    const answer = this.#answers.get(session);
+  resolve(member: Member): string {
+    const answer = this.#answers.get(member);
     if (answer === undefined || this.#context.moment().monotonicMs >= answer.untilMs) {
-      const { partition } = session.agent;
+      const { partition } = member.agent;
       const isOpen = this.#open.has(partition);
       const conflicts = this.#open.get(partition) ?? new Set();
-      this.#open.set(partition, conflicts.add(session));
+      this.#open.set(partition, conflicts.add(member));
       if (!isOpen) this.#context.tasks.start(this.#resolveAll(partition, conflicts));
     }
     return answer?.problem ?? "";
   }
 
-  *#resolveAll(partition: number, conflicts: ReadonlySet<Session>): Task<void> {
+  *#resolveAll(partition: number, conflicts: ReadonlySet<Member>): Task<void> {
     const last = yield* attempt(readLast("VERSIONS", this.#context.names.version(partition)));
     // A lagging reader will catch up, and the sessions are re-evaluated when it does.
     const isBehind = (sequence: number) => sequence > this.#logs.partition(partition).lastSequence;
     if (!(last instanceof EffectFailed) && !isBehind(last?.sequence ?? 0)) {
-      for (const session of conflicts) {
-        if (!session.presence.isOpen) continue;
-        const problem = yield* this.#sendClaim(session);
+      for (const member of conflicts) {
+        if (!member.presence.isOpen) continue;
+        const problem = yield* this.#sendClaim(member);
         const untilMs = this.#context.moment().monotonicMs + RETRY_MS;
-        this.#answers.set(session, { problem, untilMs });
-        this.#reconcile(session);
+        this.#answers.set(member, { problem, untilMs });
+        this.#reconcile(member);
       }
     }
     this.#open.delete(partition);
   }
 
   /** Sends the agent's version to the partition's version-keeper. Returns the error, or "". */
-  *#sendClaim({ agent, sync }: Session): Task<string> {
+  *#sendClaim({ agent, sync }: Member): Task<string> {
     const { names, outbox } = this.#context;
     const { epoch, version, digest } = sync.has;
     const claim = {

@@ -3,6 +3,7 @@ import { attempt, EffectFailed, pause, type Task, yieldToMailbox } from "@ringwa
 import { append, purgeHeaders } from "@ringwall/streams";
 import {
   AgentState,
+  EnforcementMode,
   fromHex,
   StatusPageSchema,
   type WorkloadStatus,
@@ -11,7 +12,7 @@ import {
 import type { GatewayContext } from "../context.ts";
 import { DETAIL_LIMIT, PAGE_SIZE } from "../limits.ts";
 import { parkedOf } from "../session/refusals.ts";
-import type { Session } from "../session/session.ts";
+import type { Member } from "../session/session.ts";
 import type { HeadLookup, HeadView } from "./head-view.ts";
 import type { Listing } from "./session-status.ts";
 
@@ -30,10 +31,10 @@ const MAX_DELAY_MS = 2000;
 /** Minimum interval between debounced writes of one page. */
 const MIN_WRITE_INTERVAL_MS = 900;
 
-/** One STATUS page: up to 256 sessions, and the timestamps that schedule its next write. */
+/** One STATUS page: up to 256 members, and the timestamps that schedule its next write. */
 class Page implements Listing {
   readonly index: number;
-  readonly sessions = new Array<Session | undefined>(PAGE_SIZE).fill(undefined);
+  readonly members = new Array<Member | undefined>(PAGE_SIZE).fill(undefined);
   readonly #nowMs: () => number;
   used = 0;
   isWriting = false;
@@ -67,7 +68,7 @@ class Page implements Listing {
 }
 
 /**
- * Writes this gateway's sessions to STATUS, in pages of up to 256 workloads. Writes are debounced,
+ * Writes this gateway's members to STATUS, in pages of up to 256 workloads. Writes are debounced,
  * so a fleet-wide change does not rewrite pages while it is being delivered. Each page has at most
  * one write in flight.
  */
@@ -87,23 +88,23 @@ export class StatusPageWriter {
     this.#context.tasks.start(this.#run());
   }
 
-  /** Assigns the session a position on a page. */
-  add(session: Session): void {
+  /** Assigns the member a position on a page. */
+  add(member: Member): void {
     const place = this.#free.pop() ?? this.#grow();
     const page = this.#pages[Math.floor(place / PAGE_SIZE)];
     if (page !== undefined) {
-      page.sessions[place % PAGE_SIZE] = session;
+      page.members[place % PAGE_SIZE] = member;
       page.used += 1;
       page.touch();
-      session.shown.setPage(page, place);
+      member.shown.setPage(page, place);
     }
   }
 
-  /** Removes the session from its page. */
-  remove({ shown }: Session): void {
+  /** Removes the member from its page. */
+  remove({ shown }: Member): void {
     const page = this.#pages[Math.floor(shown.place / PAGE_SIZE)];
     if (page !== undefined) {
-      page.sessions[shown.place % PAGE_SIZE] = undefined;
+      page.members[shown.place % PAGE_SIZE] = undefined;
       page.used -= 1;
       page.touch();
       this.#free.push(shown.place);
@@ -134,25 +135,25 @@ export class StatusPageWriter {
   *#write(page: Page): Task<void> {
     const { names, instance, moment } = this.#context;
     const { monotonicMs, wallMs } = moment();
-    const sessions = page.sessions.filter((session) => session !== undefined);
-    const isEmpty = sessions.length === 0;
+    const members = page.members.filter((member) => member !== undefined);
+    const isEmpty = members.length === 0;
     page.clean(monotonicMs);
     page.isWriting = true;
     const write = append({
       stream: "STATUS",
       subject: names.status(instance, page.index),
-      payload: isEmpty ? new Uint8Array() : this.#encodePage(sessions, wallMs),
+      payload: isEmpty ? new Uint8Array() : this.#encodePage(members, wallMs),
       headers: isEmpty ? purgeHeaders() : {},
     });
     if ((yield* attempt(write)) instanceof EffectFailed) page.touch();
     page.isWriting = false;
   }
 
-  #encodePage(sessions: readonly Session[], wallMs: number): Uint8Array {
+  #encodePage(members: readonly Member[], wallMs: number): Uint8Array {
     const { instance: gateway } = this.#context;
-    const workloads = sessions.map((session) => {
-      const { workload, partition } = session.agent;
-      return statusOf(session, gateway, this.#heads(workload, partition));
+    const workloads = members.map((member) => {
+      const { workload, partition } = member.agent;
+      return statusOf(member, gateway, this.#heads(workload, partition));
     });
     const seenUnixMs = BigInt(Math.trunc(wallMs));
     return toBinary(StatusPageSchema, create(StatusPageSchema, { gateway, seenUnixMs, workloads }));
@@ -167,11 +168,19 @@ export class StatusPageWriter {
   }
 }
 
-/** Builds a session's STATUS entry. */
-export function statusOf(session: Session, gateway: string, head: HeadView): WorkloadStatus {
-  const { agent, sync, presence, shown } = session;
+const NO_POLICY = { version: 0, digest: "" };
+
+/** Returns the policy that the agent has for a member. A guest's new instance starts without one. */
+export function ackedOf({ sync, shown }: Member): { version: number; digest: string } {
+  return shown.hasOutdatedInstance ? NO_POLICY : sync.has;
+}
+
+/** Builds a member's STATUS entry. */
+export function statusOf(member: Member, gateway: string, head: HeadView): WorkloadStatus {
+  const { agent, sync, presence, shown, link } = member;
+  const acked = ackedOf(member);
   // A plain literal is faster than `create`, which looks up each field by name. This runs for every
-  // session after every change.
+  // member after every change.
   return {
     $typeName: "ringwall.v1.WorkloadStatus",
     workload: agent.workload,
@@ -179,31 +188,32 @@ export function statusOf(session: Session, gateway: string, head: HeadView): Wor
     detail: shown.detail.slice(0, DETAIL_LIMIT),
     epoch: head.epoch,
     headVersion: BigInt(head.version),
-    ackedVersion: BigInt(sync.has.version),
-    ackedDigest: fromHex(sync.has.digest),
+    ackedVersion: BigInt(acked.version),
+    ackedDigest: fromHex(acked.digest),
     parkedDigests: parkedOf(sync.refusals).map(fromHex),
     seenUnixMs: BigInt(Math.trunc(presence.seenUnixMs)),
     gateway,
     session: BigInt(agent.session),
     agentVersion: agent.profile.version,
-    facts: agent.profile.facts,
+    facts: link === undefined ? agent.profile.facts : {},
     driftCount: shown.driftCount,
-    mode: head.mode,
+    mode: shown.isEnforceable ? head.mode : EnforcementMode.UNSPECIFIED,
     ackedUnixMs: BigInt(Math.trunc(sync.ackedUnixMs)),
     flowsId: shown.flowsId,
     flowsUntilUnixS: shown.flowsUntilUnixS,
     schemaLevel: agent.profile.schemaLevel,
-    host: "",
+    host: link?.agent.workload ?? "",
     inputs: sync.inputs,
   };
 }
 
 /** Builds the status of a workload that has no session on any gateway. */
-export function offlineStatus(workload: string, head: HeadView): WorkloadStatus {
+export function offlineStatus(workload: string, host: string, head: HeadView): WorkloadStatus {
   return create(WorkloadStatusSchema, {
     workload,
+    host,
     state: AgentState.OFFLINE,
-    detail: "no session",
+    detail: host === "" ? "no session" : `its host ${host} has no session`,
     epoch: head.epoch,
     headVersion: BigInt(head.version),
     mode: head.mode,

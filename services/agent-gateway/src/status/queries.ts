@@ -10,18 +10,20 @@ import {
   type ListStatusResponse,
   ListStatusResponseSchema,
   MissingAgentSchema,
+  NOT_ENFORCED_DETAIL,
   type WorkloadStatus,
   WorkloadStatusSchema,
 } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { ListedAgent, OtherGateways } from "../gateways/other-gateways.ts";
+import type { GuestTable } from "../guests/guest-table.ts";
 import { DEAD_INTERVALS } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
-import type { Session } from "../session/session.ts";
+import type { Member } from "../session/session.ts";
 import type { SessionTable } from "../session/session-table.ts";
 import type { HeadLookup, HeadView } from "./head-view.ts";
-import { offlineStatus, statusOf } from "./page-writer.ts";
+import { ackedOf, offlineStatus, statusOf } from "./page-writer.ts";
 
 const LIST_DEFAULT = 500;
 const LIST_LIMIT = 1000;
@@ -40,6 +42,7 @@ interface QueryDeps {
   readonly context: GatewayContext;
   readonly logs: Logs;
   readonly table: SessionTable;
+  readonly guests: GuestTable;
   readonly others: OtherGateways;
   readonly heads: HeadLookup;
 }
@@ -158,9 +161,9 @@ export class StatusQueries {
     const session = this.#session(workload);
     if (session !== undefined) {
       const { state, detail } = session.presence.isOpen ? session.shown : OFFLINE;
-      return { state, detail, ackedVersion: session.sync.has.version };
+      return { state, detail, ackedVersion: ackedOf(session).version };
     }
-    const entry = this.#deps.others.entries.get(workload);
+    const entry = this.#entry(workload);
     if (entry === undefined) return { ...OFFLINE, ackedVersion: 0 };
     return this.#isSilent(entry) ? { ...entry, ...OFFLINE } : entry;
   }
@@ -173,9 +176,11 @@ export class StatusQueries {
       const status = statusOf(session, context.instance, head);
       return session.presence.isOpen ? status : offline(status);
     }
-    const entry = others.entries.get(workload);
+    const entry = this.#entry(workload);
     const told = others.status(workload);
-    if (entry === undefined || told === undefined) return offlineStatus(workload, head);
+    if (entry === undefined || told === undefined) {
+      return offlineStatus(workload, this.#hostOf(workload), head);
+    }
     const status = clone(WorkloadStatusSchema, told);
     status.headVersion = BigInt(head.version);
     status.epoch = head.epoch;
@@ -183,10 +188,22 @@ export class StatusQueries {
   }
 
   /** Returns our open or ended session of a workload, unless another gateway has a newer one. */
-  #session(workload: string): Session | undefined {
-    const { table, others } = this.#deps;
-    const session = table.last(workload);
-    return others.sessionOf(workload) > (session?.agent.session ?? 0) ? undefined : session;
+  #session(workload: string): Member | undefined {
+    const { table, guests } = this.#deps;
+    const member = guests.listed.get(workload) ?? table.last(workload);
+    return (this.#entry(workload)?.session ?? 0) > (member?.agent.session ?? 0)
+      ? undefined
+      : member;
+  }
+
+  /** Returns another gateway's entry, unless it is from a host that the workload has left. */
+  #entry(workload: string): ListedAgent | undefined {
+    const entry = this.#deps.others.entries.get(workload);
+    return entry?.host === this.#hostOf(workload) ? entry : undefined;
+  }
+
+  #hostOf(workload: string): string {
+    return this.#deps.logs.registry.guests.get(workload)?.host ?? "";
   }
 
   #isSilent(entry: ListedAgent): boolean {
@@ -205,8 +222,8 @@ export class StatusQueries {
 
   /** Returns the workloads that any gateway lists a session for. */
   #agents(): Set<string> {
-    const { table, others } = this.#deps;
-    return new Set([...others.entries.keys(), ...table.workloads]);
+    const { table, guests, others } = this.#deps;
+    return new Set([...others.entries.keys(), ...table.workloads, ...guests.listed.keys()]);
   }
 
   #known(): ReadonlySet<string> {
@@ -235,6 +252,7 @@ function missingReason(
 ): string | undefined {
   if (state === AgentState.HELD) return "held";
   if (state === AgentState.UNKNOWN) return "unknown";
+  if (detail.startsWith(NOT_ENFORCED_DETAIL)) return "degraded";
   if (version > 0 && ackedVersion >= version) return undefined;
   if (state === AgentState.OFFLINE) return "offline";
   return state === AgentState.DEGRADED ? degraded(detail) : "behind";

@@ -1,4 +1,11 @@
-import { AgentState, DUPLICATE_DETAIL, type Heartbeat } from "@ringwall/wire";
+import { AgentState, DUPLICATE_DETAIL, type Heartbeat, NOT_ENFORCED_DETAIL } from "@ringwall/wire";
+
+/** States that say less about a guest than the fact that it is not enforced. */
+const REPLACEABLE_STATES: ReadonlySet<AgentState> = new Set([
+  AgentState.SYNCED,
+  AgentState.PENDING,
+  AgentState.DEGRADED,
+]);
 
 /** A page of STATUS that lists sessions. */
 export interface Listing {
@@ -12,6 +19,10 @@ export class SessionStatus {
   #detail = "";
   /** Addresses of a second live agent with the same identity; undefined if there is none. */
   #duplicate: string | undefined;
+  /** Why a guest's rules are not in force on its host; empty if they are. */
+  #notEnforced = "";
+  /** True if the policy that the host has for a guest belongs to an earlier instance. */
+  hasOutdatedInstance = false;
   driftCount = 0n;
   /**
    * The id of the host's newest page of flows, and the time up to which it covers all new flows.
@@ -24,12 +35,13 @@ export class SessionStatus {
   /** The session's position across this gateway's STATUS pages; -1 if it is not listed. */
   place = -1;
 
-  /** A workload that is otherwise synced is DEGRADED while it has a duplicate. */
+  /** A workload that is otherwise synced is DEGRADED while it has a duplicate, or is not enforced. */
   get state(): AgentState {
-    return this.#showsDuplicate ? AgentState.DEGRADED : this.#state;
+    return this.#showsDuplicate || this.#showsNotEnforced ? AgentState.DEGRADED : this.#state;
   }
 
   get detail(): string {
+    if (this.#showsNotEnforced) return `${NOT_ENFORCED_DETAIL} ${this.#notEnforced}`;
     return this.#showsDuplicate ? `${DUPLICATE_DETAIL} ${this.#duplicate}` : this.#detail;
   }
 
@@ -39,6 +51,29 @@ export class SessionStatus {
 
   get #showsDuplicate(): boolean {
     return this.hasDuplicate && this.#state === AgentState.SYNCED;
+  }
+
+  get isEnforceable(): boolean {
+    return this.#notEnforced === "";
+  }
+
+  get #showsNotEnforced(): boolean {
+    return !this.isEnforceable && REPLACEABLE_STATES.has(this.#state);
+  }
+
+  /** Sets why a guest's rules are not in force on its host, or "". */
+  setNotEnforced(reason: string): void {
+    if (this.#notEnforced !== reason) {
+      this.#notEnforced = reason;
+      this.touch();
+    }
+  }
+
+  setOutdatedInstance(isOutdated: boolean): void {
+    if (this.hasOutdatedInstance !== isOutdated) {
+      this.hasOutdatedInstance = isOutdated;
+      this.touch();
+    }
   }
 
   /** Sets the addresses of the duplicate agent, or clears them. */

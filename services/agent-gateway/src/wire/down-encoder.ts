@@ -32,6 +32,8 @@ export const BODY_FIELDS = {
   directive: 12,
   pulse: 13,
   flowsStored: 14,
+  guests: 18,
+  guestChunk: 19,
 } as const;
 
 const NOTHING = new Uint8Array();
@@ -67,7 +69,7 @@ export function encodeDown(
     at += frame.inputs.length;
   }
   at = field(buffer, at, 0x78, frame.rollbackMs ?? 0);
-  buffer[at++] = (BODY_FIELDS[body] << 3) | 2;
+  at = varint(buffer, at, (BODY_FIELDS[body] << 3) | 2);
   at = varint(buffer, at, bodyBytes);
   buffer.set(own, at);
   buffer.set(shared, at + own.length);

@@ -1,0 +1,127 @@
+import { create } from "@bufbuild/protobuf";
+import { AckStatus, fromHex, type GuestAck, type PolicyAck, PolicyAckSchema } from "@ringwall/wire";
+import type { GatewayContext } from "../context.ts";
+import type { DownSender } from "../session/down-sender.ts";
+import type { Reconciler } from "../session/reconciler.ts";
+import type { VersionEvents } from "../watch/version-events.ts";
+import type { HostedGuests, PushInFlight, SentHead } from "./hosted-guests.ts";
+
+/** A host gets one heartbeat interval to answer a push or send its claims, and at least this long. */
+const MIN_PATIENCE_MS = 5000;
+
+interface GuestAcksDeps {
+  readonly context: GatewayContext;
+  readonly downs: DownSender;
+  readonly reconciler: Reconciler;
+  readonly events: VersionEvents;
+}
+
+/**
+ * Turns the outcome of a GuestPush into one outcome per guest. The caller then queues the host,
+ * whose dirty guests need to be evaluated.
+ */
+export class GuestAcks {
+  readonly #deps: GuestAcksDeps;
+
+  constructor(parts: GuestAcksDeps) {
+    this.#deps = parts;
+  }
+
+  /** Handles a GuestAck. It affects only the guests of the push in flight and the host's members. */
+  handleAck(hosted: HostedGuests, ack: GuestAck): void {
+    this.#noteBindings(hosted, ack);
+    const flight = hosted.inFlight;
+    if (flight?.seq !== Number(ack.seq)) return;
+    hosted.inFlight = undefined;
+    const exceptions = new Map(ack.exceptions.map((each) => [each.workload, each]));
+    for (const sent of flight.heads) {
+      const exception = exceptions.get(sent.guest.agent.workload);
+      exceptions.delete(sent.guest.agent.workload);
+      const isRefused = exception?.ack?.status === AckStatus.REFUSED;
+      const failure = isRefused ? AckStatus.REFUSED : AckStatus.OUT_OF_STEP;
+      const status = exception === undefined ? AckStatus.APPLIED : failure;
+      this.#settle(hosted, sent, ackOf(sent, status, exception?.ack?.detail ?? ""));
+    }
+    if (exceptions.size > 0) {
+      this.#deps.context.outbox.count("ringwall_foreign_guests_total", undefined, exceptions.size);
+    }
+  }
+
+  /**
+   * Recovers from lost messages to the gateway. The agent itself notices lost messages from the
+   * gateway, by their sequence numbers, and opens a new session.
+   */
+  handleHeartbeat(hosted: HostedGuests): void {
+    const { context, downs } = this.#deps;
+    const { link, inFlight } = hosted;
+    const overdueMs = context.moment().monotonicMs - Math.max(MIN_PATIENCE_MS, context.heartbeatMs);
+    if (hosted.claimsDue > 0 && hosted.claimedMs < overdueMs) {
+      downs.requestReconnectAll([link], "some claims for guests did not arrive");
+    }
+    if (inFlight !== undefined && Number.isFinite(inFlight.seq) && inFlight.sentMs < overdueMs) {
+      this.#abandon(hosted, inFlight);
+    }
+    // As for hosts, each heartbeat refreshes the shown state and keeps the bodies cached.
+    for (const guest of hosted.all) hosted.dirty.add(guest);
+  }
+
+  #settle(hosted: HostedGuests, { guest, body, record }: SentHead, ack: PolicyAck): void {
+    const { context, reconciler, events } = this.#deps;
+    reconciler.recordOutcome(guest, guest.sync.handleAck(ack, context.moment()));
+    if (ack.status === AckStatus.APPLIED) {
+      hosted.setHeld(guest, body);
+      guest.placement.delivered = record;
+      guest.placement.instance = record.instance;
+    } else if (ack.status === AckStatus.OUT_OF_STEP) {
+      hosted.setHeld(guest, undefined);
+    }
+    guest.shown.touch();
+    events.acked(guest.agent.workload, ack);
+    hosted.dirty.add(guest);
+  }
+
+  /** Gives up on a push whose outcome is unknown. The next push repeats it without assumptions. */
+  #abandon(hosted: HostedGuests, { heads, gone }: PushInFlight): void {
+    const { context, reconciler } = this.#deps;
+    hosted.inFlight = undefined;
+    hosted.networks = undefined;
+    for (const { guest } of heads) {
+      reconciler.recordOutcome(guest, guest.sync.handleTimeout(context.moment()));
+      hosted.setHeld(guest, undefined);
+      guest.placement.delivered = undefined;
+    }
+    for (const guest of gone) {
+      const { workload } = guest.agent;
+      const isBack = hosted.members.has(workload) || hosted.unassigned.has(workload);
+      if (!isBack) hosted.unassigned.set(workload, guest);
+    }
+  }
+
+  #noteBindings(hosted: HostedGuests, { unbound: listed, problem }: GuestAck): void {
+    const { members, unassigned, unbound: before } = hosted;
+    const unbound = new Set(listed.filter((id) => members.has(id) || unassigned.has(id)));
+    const changed =
+      problem === hosted.problem
+        ? [...before, ...unbound].filter((id) => before.has(id) !== unbound.has(id))
+        : members.keys();
+    for (const id of changed) {
+      const guest = members.get(id);
+      if (guest !== undefined) hosted.dirty.add(guest);
+    }
+    hosted.unbound = unbound;
+    hosted.problem = problem;
+  }
+}
+
+/** Builds a guest's acknowledgement from what was pushed, so that a host cannot name other versions. */
+function ackOf({ push }: SentHead, status: AckStatus, detail: string): PolicyAck {
+  const { epoch, version, digest } = push.head;
+  return create(PolicyAckSchema, {
+    epoch,
+    version: BigInt(version),
+    digest: fromHex(digest),
+    seq: BigInt(push.seq),
+    status,
+    detail,
+  });
+}

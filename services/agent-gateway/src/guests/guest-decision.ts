@@ -1,0 +1,57 @@
+import { isBelow } from "@ringwall/streams";
+import type { Logs } from "../logs/logs.ts";
+import type { Guest } from "../session/session.ts";
+
+/**
+ * Returns why the guest's head cannot be attributed to its registered instance; empty if it can. A
+ * pod can be recreated under the same id with other labels, and a head does not name its instance.
+ * So the partition must be rendered from a revision that has this instance, and from none that the
+ * gateway has not read, which might have the next one.
+ */
+export function whyNotForInstance({ agent, placement }: Guest, logs: Logs): string {
+  const record = logs.registry.guests.get(agent.workload);
+  if (record === undefined || record.instance === "") return "";
+  // The host already holds a head of this instance, and heads only advance.
+  const isKnown = placement.instance === record.instance;
+  const { reached, inputs, refused } = logs.partition(agent.partition);
+  if (!isKnown && (reached?.registryRevision ?? 0n) < record.sinceRevision) {
+    return "not rendered yet";
+  }
+  const refusal = refused.get(agent.workload);
+  if (!isKnown && refusal !== undefined) return `not rendered: ${refusal}`;
+  return (inputs?.registryRevision ?? 0n) > logs.registry.revision
+    ? "the gateway has not yet read the registry that the policy is from"
+    : "";
+}
+
+/** True if the host has acknowledged the guest's registered instance and addresses. */
+export function hasRecord({ agent, placement }: Guest, logs: Logs): boolean {
+  return placement.delivered === logs.registry.guests.get(agent.workload);
+}
+
+/** True if the host's policy for the guest belongs to an earlier instance. */
+export function hasEarlierInstance({ agent, placement }: Guest, logs: Logs): boolean {
+  const record = logs.registry.guests.get(agent.workload);
+  return (
+    placement.instance !== "" && record !== undefined && record.instance !== placement.instance
+  );
+}
+
+/**
+ * True if a host may drop the policy of a guest that the registry does not assign to it. A missing
+ * record alone is no proof: the registry may have lost it, or this gateway may not have read it.
+ */
+export function hasDeparted({ agent, sync, placement }: Guest, logs: Logs): boolean {
+  if (placement.hasLeft) return true;
+  const { inputs } = sync;
+  const { generation, head } = logs.config;
+  if (head === undefined || !logs.hasInputs(inputs)) return false;
+  if (inputs?.generation === generation && inputs.registryRevision > logs.registry.revision) {
+    return false;
+  }
+  if (logs.registry.has(agent.workload)) return true;
+  const partition = logs.partition(agent.partition);
+  const isCurrent =
+    partition.blocked === "" && !logs.isOverruled(partition) && !isBelow(partition.inputs, inputs);
+  return isCurrent && (partition.heads.get(agent.workload)?.digest ?? "") === "";
+}

@@ -1,0 +1,203 @@
+import { pause, type Task } from "@ringwall/actor";
+import { EnforcementMode } from "@ringwall/wire";
+import { objectsOf } from "../content/body-objects.ts";
+import type { PolicyCaches } from "../content/policy-caches.ts";
+import type { GatewayContext } from "../context.ts";
+import { GATHER_MS, GUEST_PUSH_BYTES, GUESTS_PER_PUSH, MESSAGE_BYTES } from "../limits.ts";
+import type { Logs } from "../logs/logs.ts";
+import { ChunkedSender } from "../session/chunked-sender.ts";
+import type { DownSender } from "../session/down-sender.ts";
+import type { DuePush, Reconciler } from "../session/reconciler.ts";
+import type { Guest } from "../session/session.ts";
+import { hasDeparted, hasEarlierInstance } from "./guest-decision.ts";
+import type { HostedGuests, PushInFlight, ReadyHead, SentHead } from "./hosted-guests.ts";
+import { PushBuilder } from "./push-builder.ts";
+
+const NO_BYTES = new Uint8Array();
+
+interface GuestPusherDeps {
+  readonly context: GatewayContext;
+  readonly logs: Logs;
+  readonly content: PolicyCaches;
+  readonly downs: DownSender;
+  readonly reconciler: Reconciler;
+  /** Queues a host for another call of `serve`. */
+  readonly requeue: (hosted: HostedGuests) => void;
+}
+
+/**
+ * Collects the heads that the reconciler allows for a host's guests, and sends them together. One
+ * push is in flight per host, so the gateway always knows which objects the host holds.
+ */
+export class GuestPusher {
+  readonly #deps: GuestPusherDeps;
+  /** Separate from the sender of snapshots, so that no host's own policy waits behind guests. */
+  readonly #transfers: ChunkedSender;
+
+  constructor(parts: GuestPusherDeps) {
+    this.#deps = parts;
+    this.#transfers = new ChunkedSender(parts.context, parts.downs);
+  }
+
+  /** Evaluates a host's dirty guests, and sends the next push if it is due. */
+  serve(hosted: HostedGuests): void {
+    if (!hosted.link.presence.isOpen || hosted.claimsDue > 0) return;
+    const evaluated = new Set<Guest>();
+    for (const guest of hosted.dirty) {
+      this.#evaluate(hosted, guest);
+      hosted.dirty.delete(guest);
+      evaluated.add(guest);
+    }
+    if (!this.#maySend(hosted) || this.#isGathering(hosted)) return;
+    // A decision from an earlier step may no longer hold.
+    for (const guest of [...hosted.ready.keys(), ...hosted.departed]) {
+      if (!evaluated.has(guest)) this.#evaluate(hosted, guest);
+    }
+    this.#send(hosted);
+  }
+
+  #evaluate(hosted: HostedGuests, guest: Guest): void {
+    const { logs, reconciler } = this.#deps;
+    const { workload } = guest.agent;
+    if (hosted.members.get(workload) === guest) {
+      guest.shown.setNotEnforced(this.#whyNotEnforced(hosted, guest));
+      guest.shown.setOutdatedInstance(hasEarlierInstance(guest, logs));
+      const due = hosted.takesGuests ? reconciler.evaluate(guest) : undefined;
+      hosted.setReady(guest, due && this.#prepare(hosted, guest, due));
+    } else if (hosted.unassigned.get(workload) === guest && hasDeparted(guest, logs)) {
+      hosted.departed.add(guest);
+    } else {
+      hosted.departed.delete(guest);
+    }
+  }
+
+  #whyNotEnforced({ link, takesGuests, problem, unbound }: HostedGuests, guest: Guest): string {
+    const host = link.agent.workload;
+    if (!takesGuests) {
+      return `the agent of ${host} takes no guests; start a current agent with --pods or --guests`;
+    }
+    if (problem !== "") return `${host} cannot filter its guests' packets: ${problem}`;
+    const { workload } = guest.agent;
+    const record = guest.placement.delivered ?? this.#deps.logs.registry.guests.get(workload);
+    return unbound.has(workload) && record?.addresses !== ""
+      ? `${host} has this guest's policy, but knows no address of the guest`
+      : "";
+  }
+
+  /** Returns undefined while the body that the guest has claimed is being loaded. */
+  #prepare(hosted: HostedGuests, guest: Guest, { head, body, as }: DuePush): ReadyHead | undefined {
+    const { logs, reconciler } = this.#deps;
+    const record = logs.registry.guests.get(guest.agent.workload);
+    const claimed = guest.sync.has.digest;
+    if (as === "any" && claimed !== "" && guest.placement.held === undefined) {
+      const base = reconciler.loadBase(guest, claimed);
+      if (base === "wait") return undefined;
+      if (base !== "none") hosted.setHeld(guest, objectsOf(base));
+    }
+    const objects = objectsOf(body);
+    return (
+      record && {
+        head,
+        record,
+        body: objects,
+        enforces: body.policy.mode === EnforcementMode.ENFORCED,
+        isWhole: as === "snapshot",
+        supersedes: hosted.held.supersededBy(guest.placement.held, objects),
+      }
+    );
+  }
+
+  #maySend({ link, takesGuests, inFlight }: HostedGuests): boolean {
+    const { logs, reconciler } = this.#deps;
+    const isTrusted = logs.loading === "" && logs.held === "" && !reconciler.isStopped;
+    const isRegistered = logs.registry.has(link.agent.workload);
+    return takesGuests && inFlight === undefined && isTrusted && isRegistered;
+  }
+
+  /**
+   * True while the push should wait for more heads. A host's guests lie in many partitions, so a
+   * wide change arrives in pieces, and each piece would make the host keep two copies of a set.
+   */
+  #isGathering(hosted: HostedGuests): boolean {
+    const { tasks, moment } = this.#deps.context;
+    const nowMs = moment().monotonicMs;
+    const isOverdue = nowMs >= (hosted.gatherUntilMs ?? Number.POSITIVE_INFINITY);
+    if (isOverdue || !hosted.wouldSplitSharedObject) {
+      hosted.gatherUntilMs = undefined;
+      return false;
+    }
+    if (hosted.gatherUntilMs === undefined) {
+      hosted.gatherUntilMs = nowMs + GATHER_MS;
+      tasks.start(this.#endGathering(hosted, hosted.gatherUntilMs));
+    }
+    return true;
+  }
+
+  *#endGathering(hosted: HostedGuests, untilMs: number): Task<void> {
+    yield* pause(GATHER_MS);
+    if (hosted.gatherUntilMs !== untilMs) return;
+    // A timer can fire slightly before the clock reaches its time.
+    hosted.gatherUntilMs = Number.NEGATIVE_INFINITY;
+    this.#deps.requeue(hosted);
+  }
+
+  #send(hosted: HostedGuests): void {
+    const { context, logs, content } = this.#deps;
+    const networks = logs.registry.guests.networksOf(hosted.link.agent.workload);
+    const hasNewNetworks = networks !== hosted.networks;
+    if (hosted.ready.size + hosted.departed.size === 0 && !hasNewNetworks) return;
+    const gone = [...hosted.departed].slice(0, GUESTS_PER_PUSH);
+    const builder = new PushBuilder(hosted.held, content.sets);
+    const heads = this.#addHeads(hosted, builder);
+    for (const guest of gone) {
+      hosted.departed.delete(guest);
+      hosted.unassigned.delete(guest.agent.workload);
+      hosted.setHeld(guest, undefined);
+    }
+    hosted.networks = networks;
+    const ids = gone.map(({ agent }) => agent.workload);
+    const bytes = builder.finish(ids, hasNewNetworks ? networks : undefined);
+    hosted.inFlight = { seq: Number.POSITIVE_INFINITY, sentMs: 0, heads, gone };
+    context.outbox.count("ringwall_guest_pushes_total");
+    context.outbox.count("ringwall_guest_push_bytes_total", undefined, bytes.length);
+    this.#transmit(hosted, hosted.inFlight, bytes);
+  }
+
+  /** Moves ready heads into the push until it is full. The others go with the next push. */
+  #addHeads(hosted: HostedGuests, builder: PushBuilder): SentHead[] {
+    const { logs, reconciler } = this.#deps;
+    const heads: SentHead[] = [];
+    const seq = hosted.link.sync.seq + 1;
+    const wholeFirst = [...hosted.ready].sort(([, a], [, b]) => +b.isWhole - +a.isWhole);
+    for (const [guest, ready] of wholeFirst) {
+      if (heads.length >= GUESTS_PER_PUSH || builder.objectBytes >= GUEST_PUSH_BYTES) break;
+      const { head, body, record, isWhole, enforces } = ready;
+      const { inputs } = logs.partition(guest.agent.partition);
+      hosted.setReady(guest, undefined);
+      if (inputs === undefined) continue;
+      if (isWhole) builder.addWhole(body);
+      else builder.addMissing(body, guest.placement.held);
+      builder.addHead(guest.agent.workload, head, inputs, record);
+      const kind = isWhole || guest.sync.has.version === 0 ? "snapshot" : "delta";
+      heads.push({ ...ready, guest, push: reconciler.track(guest, { seq, head, kind, enforces }) });
+    }
+    return heads;
+  }
+
+  #transmit(hosted: HostedGuests, flight: PushInFlight, bytes: Uint8Array): void {
+    const { context, downs } = this.#deps;
+    const { link } = hosted;
+    const trace = flight.heads.find(({ push }) => push.trace !== undefined)?.push.trace;
+    const sent = () => {
+      flight.seq = link.sync.seq;
+      flight.sentMs = context.moment().monotonicMs;
+    };
+    if (bytes.length <= MESSAGE_BYTES) {
+      downs.send(link, "guests", NO_BYTES, bytes, trace);
+      sent();
+    } else {
+      const isWanted = () => link.presence.isOpen && hosted.inFlight === flight;
+      this.#transfers.begin(link, { field: "guestChunk", parts: [bytes], trace, isWanted, sent });
+    }
+  }
+}

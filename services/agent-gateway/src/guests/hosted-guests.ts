@@ -1,0 +1,107 @@
+import type { BodyObjects } from "../content/body-objects.ts";
+import type { GuestRecord } from "../logs/guest-index.ts";
+import type { Guest, Session } from "../session/session.ts";
+import type { PendingPush, PolicyVersion } from "../session/sync-state.ts";
+import { HeldObjects, ObjectCounts } from "./held-objects.ts";
+
+/** A guest's head that may be pushed, and waits for the host's next push. */
+export interface ReadyHead {
+  readonly head: PolicyVersion;
+  readonly record: GuestRecord;
+  readonly body: BodyObjects;
+  readonly enforces: boolean;
+  /** True if the push must not rely on objects that the host holds. */
+  readonly isWhole: boolean;
+  /** Digests of the held objects that the head supersedes. */
+  readonly supersedes: readonly string[];
+}
+
+/** A guest's head in a push that was sent. */
+export interface SentHead extends ReadyHead {
+  readonly guest: Guest;
+  readonly push: PendingPush;
+}
+
+/** The GuestPush that waits for its acknowledgement. */
+export interface PushInFlight {
+  /** Sequence number of the push's last message; Infinity while chunks remain to be sent. */
+  seq: number;
+  /** Monotonic time at which that message was sent. */
+  sentMs: number;
+  readonly heads: readonly SentHead[];
+  readonly gone: readonly Guest[];
+}
+
+/** The guests of one session, and the state of their delivery. */
+export class HostedGuests {
+  readonly link: Session;
+  /** False if the agent's Hello does not say that it enforces policies for guests. */
+  readonly takesGuests: boolean;
+  /** The guests that the registry assigns to this host, by id. Each has a row in STATUS. */
+  readonly members = new Map<string, Guest>();
+  /**
+   * Guests that the agent may hold but the registry does not assign to it, by id. They get nothing
+   * but `gone`. Their state is kept, because a registry that lost data may assign them again.
+   */
+  readonly unassigned = new Map<string, Guest>();
+  /** Guests whose state must be evaluated again. */
+  readonly dirty = new Set<Guest>();
+  /** Unassigned guests that the next push lists as `gone`. */
+  readonly departed = new Set<Guest>();
+  readonly held = new HeldObjects();
+  /** Number of claims that the agent has announced but not sent yet. */
+  claimsDue = 0;
+  /** Monotonic time at which the last claims arrived. */
+  claimedMs = 0;
+  inFlight: PushInFlight | undefined;
+  /** Monotonic time at which the next push stops waiting for more heads; undefined if it is not. */
+  gatherUntilMs: number | undefined;
+  /** The networks that the agent was sent last; undefined if it may lack them. */
+  networks: string | undefined;
+  /** From the last GuestAck: guests without an address, and why no guest's packets are filtered. */
+  unbound: ReadonlySet<string> = new Set();
+  problem = "";
+  readonly #ready = new Map<Guest, ReadyHead>();
+  /** The objects that the host holds for the guests in `#ready`. */
+  readonly #heldForReady = new ObjectCounts();
+
+  constructor(link: Session, takesGuests: boolean) {
+    this.link = link;
+    this.takesGuests = takesGuests;
+  }
+
+  /** The members and the unassigned guests. */
+  get all(): readonly Guest[] {
+    return [...this.members.values(), ...this.unassigned.values()];
+  }
+
+  /** The heads for the next push. */
+  get ready(): ReadonlyMap<Guest, ReadyHead> {
+    return this.#ready;
+  }
+
+  /** True if the next push would supersede an object that guests outside of it still have. */
+  get wouldSplitSharedObject(): boolean {
+    const isShared = (digest: string) => this.held.count(digest) > this.#heldForReady.count(digest);
+    for (const { supersedes } of this.#ready.values()) {
+      if (supersedes.some(isShared)) return true;
+    }
+    return false;
+  }
+
+  /** Sets a guest's head for the next push, or withdraws it. */
+  setReady(guest: Guest, head: ReadyHead | undefined): void {
+    if (this.#ready.has(guest) !== (head !== undefined)) {
+      this.#heldForReady.add(guest.placement.held, head === undefined ? -1 : 1);
+    }
+    if (head === undefined) this.#ready.delete(guest);
+    else this.#ready.set(guest, head);
+  }
+
+  /** Records which objects the host holds for a guest, and withdraws the guest's ready head. */
+  setHeld(guest: Guest, body: BodyObjects | undefined): void {
+    this.setReady(guest, undefined);
+    this.held.replace(guest.placement.held, body);
+    guest.placement.held = body;
+  }
+}

@@ -1,0 +1,17 @@
+import type { BodyObjects } from "../content/body-objects.ts";
+import type { GuestRecord } from "../logs/guest-index.ts";
+
+/** What a host holds for one guest, apart from the version. */
+export interface GuestPlacement {
+  /** The instance that the host's policy for the guest belongs to; empty if unknown. */
+  instance: string;
+  /**
+   * The record of the last head that the host acknowledged in this session. Agents do not store
+   * addresses, so each session starts without one.
+   */
+  delivered: GuestRecord | undefined;
+  /** The objects that the host is known to hold for the guest. */
+  held: BodyObjects | undefined;
+  /** True if this gateway has read a record that removes the guest or moves it elsewhere. */
+  hasLeft: boolean;
+}

@@ -1,0 +1,108 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import {
+  fromHex,
+  type GuestHead,
+  GuestHeadSchema,
+  GuestPushSchema,
+  type Inputs,
+  varint,
+} from "@ringwall/wire";
+import type { BodyObjects } from "../content/body-objects.ts";
+import type { SetChangeCache } from "../content/set-change-cache.ts";
+import type { GuestRecord } from "../logs/guest-index.ts";
+import type { PolicyVersion } from "../session/sync-state.ts";
+import type { HeldObjects } from "./held-objects.ts";
+
+/** Protobuf tags of the GuestPush fields whose values are already encoded. */
+const MANIFEST_TAG = 0x0a;
+const SET_TAG = 0x12;
+
+/** Builds one encoded GuestPush, in which each object that the host lacks appears once. */
+export class PushBuilder {
+  readonly #held: HeldObjects;
+  readonly #changes: SetChangeCache;
+  readonly #included = new Set<string>();
+  readonly #fields: Uint8Array[] = [];
+  readonly #heads: GuestHead[] = [];
+  readonly #inputs: Inputs[] = [];
+  readonly #inputsIndex = new Map<string, number>();
+  #objectBytes = 0;
+
+  constructor(held: HeldObjects, changes: SetChangeCache) {
+    this.#held = held;
+    this.#changes = changes;
+  }
+
+  /** Size of the manifests and sets so far. */
+  get objectBytes(): number {
+    return this.#objectBytes;
+  }
+
+  /** Adds a body's objects without relying on any that the host holds. Call before `addMissing`. */
+  addWhole(body: BodyObjects): void {
+    if (!this.#addObject(MANIFEST_TAG, body.digest, () => body.manifest)) return;
+    for (const set of body.sets.values()) {
+      this.#addObject(SET_TAG, set.digest, () => this.#changes.encode(undefined, set));
+    }
+  }
+
+  /** Adds the objects of a body that the host lacks. `own` is the guest's previous body. */
+  addMissing(body: BodyObjects, own: BodyObjects | undefined): void {
+    const held = this.#held;
+    if (held.count(body.digest) > 0) return;
+    if (!this.#addObject(MANIFEST_TAG, body.digest, () => body.manifest)) return;
+    for (const [key, set] of body.sets) {
+      if (held.count(set.digest) > 0) continue;
+      this.#addObject(SET_TAG, set.digest, () => this.#changes.encode(held.baseFor(key, own), set));
+    }
+  }
+
+  addHead(workload: string, head: PolicyVersion, inputs: Inputs, record: GuestRecord): void {
+    this.#heads.push(
+      create(GuestHeadSchema, {
+        workload,
+        epoch: head.epoch,
+        version: BigInt(head.version),
+        digest: fromHex(head.digest),
+        inputsIndex: this.#indexOf(inputs),
+        addresses: splitList(record.addresses),
+        instance: record.instance,
+      }),
+    );
+  }
+
+  /** Returns the encoded push. `networks` is separated by commas, or undefined if unchanged. */
+  finish(gone: string[], networks: string | undefined): Uint8Array {
+    const rest = create(GuestPushSchema, {
+      heads: this.#heads,
+      inputs: this.#inputs,
+      gone,
+      ...(networks !== undefined && { networks: { cidrs: splitList(networks) } }),
+    });
+    return Buffer.concat([...this.#fields, toBinary(GuestPushSchema, rest)]);
+  }
+
+  /** Returns false if the push already has the object. */
+  #addObject(tag: number, digest: string, encode: () => Uint8Array): boolean {
+    if (this.#included.has(digest)) return false;
+    this.#included.add(digest);
+    const bytes = encode();
+    const prefix = new Uint8Array(6);
+    prefix[0] = tag;
+    this.#fields.push(prefix.subarray(0, varint(prefix, 1, bytes.length)), bytes);
+    this.#objectBytes += bytes.length;
+    return true;
+  }
+
+  #indexOf(inputs: Inputs): number {
+    const { generation, configSequence, registryRevision, registryTimeUnixMs } = inputs;
+    const key = `${generation}/${configSequence}/${registryRevision}/${registryTimeUnixMs}`;
+    const index = this.#inputsIndex.get(key) ?? this.#inputs.push(inputs) - 1;
+    this.#inputsIndex.set(key, index);
+    return index;
+  }
+}
+
+function splitList(text: string): string[] {
+  return text === "" ? [] : text.split(",");
+}

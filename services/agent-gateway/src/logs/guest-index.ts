@@ -1,0 +1,83 @@
+import type { StoredRecord } from "@ringwall/actor";
+import { copyString, HEADER, isRemoval } from "@ringwall/streams";
+
+/** What the headers of a guest's REGISTRY record say. The object is replaced when they change. */
+export interface GuestRecord {
+  readonly host: string;
+  /** Tells apart guests that reuse an id. Empty unless the guest is a pod. */
+  readonly instance: string;
+  /** Separated by commas. */
+  readonly addresses: string;
+  /** Sequence of the first record that this gateway has read for this instance. */
+  readonly sinceRevision: number;
+}
+
+const NO_GUESTS: ReadonlySet<string> = new Set();
+
+/** An index of guests and their hosts, built from REGISTRY headers alone. */
+export class GuestIndex {
+  readonly #records = new Map<string, GuestRecord>();
+  readonly #byHost = new Map<string, Set<string>>();
+  readonly #networks = new Map<string, string>();
+
+  /** Returns a guest's record; undefined for any other workload. */
+  get(workload: string): GuestRecord | undefined {
+    return this.#records.get(workload);
+  }
+
+  /** Returns the ids of the workloads that name this one as their host. */
+  of(host: string): ReadonlySet<string> {
+    return this.#byHost.get(host) ?? NO_GUESTS;
+  }
+
+  /** Returns the prefixes from which a host's guests get their addresses, separated by commas. */
+  networksOf(host: string): string {
+    return this.#networks.get(host) ?? "";
+  }
+
+  /** Applies a workload's record. Returns true if the index has changed. */
+  apply(id: string, record: StoredRecord): boolean {
+    const headers = isRemoval(record) ? {} : record.headers;
+    const hasNewNetworks = this.#setNetworks(id, headers[HEADER.guestNetworks] ?? "");
+    const before = this.#records.get(id);
+    const host = headers[HEADER.host] ?? "";
+    if (host === "") return this.#delete(id) || hasNewNetworks;
+    const instance = headers[HEADER.guestInstance] ?? "";
+    const addresses = headers[HEADER.guestAddresses] ?? "";
+    const isSameInstance = before?.host === host && before.instance === instance;
+    if (isSameInstance && before.addresses === addresses) return hasNewNetworks;
+    const after = {
+      host: copyString(host),
+      instance: copyString(instance),
+      addresses: copyString(addresses),
+      sinceRevision: isSameInstance ? before.sinceRevision : record.sequence,
+    };
+    this.#delete(id);
+    const guest = copyString(id);
+    this.#records.set(guest, after);
+    this.#byHost.set(after.host, (this.#byHost.get(host) ?? new Set<string>()).add(guest));
+    return true;
+  }
+
+  clear(): void {
+    this.#records.clear();
+    this.#byHost.clear();
+    this.#networks.clear();
+  }
+
+  #setNetworks(id: string, networks: string): boolean {
+    if (this.networksOf(id) === networks) return false;
+    if (networks === "") this.#networks.delete(id);
+    else this.#networks.set(copyString(id), copyString(networks));
+    return true;
+  }
+
+  #delete(id: string): boolean {
+    const record = this.#records.get(id);
+    if (record === undefined) return false;
+    const siblings = this.#byHost.get(record.host);
+    siblings?.delete(id);
+    if (siblings?.size === 0) this.#byHost.delete(record.host);
+    return this.#records.delete(id);
+  }
+}

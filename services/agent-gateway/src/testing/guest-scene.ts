@@ -1,0 +1,188 @@
+import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { bodyDigest } from "@ringwall/rendered";
+import { HEADER, partitionOf, purgeHeaders } from "@ringwall/streams";
+import { AGENT_KEY } from "@ringwall/testkit";
+import {
+  type Down,
+  fromHex,
+  type GuestAckSchema,
+  type GuestClaimsSchema,
+  type GuestPush,
+  GuestPushSchema,
+  type Hello,
+  type Inputs,
+  UpSchema,
+  type WorkloadPolicy,
+} from "@ringwall/wire";
+import { Bench } from "./bench.ts";
+import { batch, epoch, inputsAt, registered, stored } from "./records.ts";
+
+export const HOST = "node-1";
+
+/** The headers of a guest's REGISTRY record. */
+interface Placement {
+  readonly host?: string;
+  readonly instance?: string;
+  readonly addresses?: string;
+}
+
+/** A gateway with the registered host `HOST`, and helpers that play its agent and the logs. */
+export class GuestScene {
+  readonly bench: Bench;
+  /** The sequence of the last REGISTRY record. */
+  revision = 1;
+  /** The commit that `render` renders from. */
+  commit = 1;
+  readonly #heads = new Map<string, { version: number; digest: string }>();
+  readonly #begun = new Set([partitionOf(HOST)]);
+  readonly #sessions = new Map<string, bigint>();
+  #nonce = 100n;
+
+  constructor(instance = "gw1") {
+    this.bench = Bench.ready(HOST, instance);
+  }
+
+  /** Registers a workload with these headers, besides its key. */
+  register(workload: string, headers: Record<string, string> = {}): void {
+    const entry = registered("rw", workload);
+    this.revision += 1;
+    this.bench.feed({ ...entry, headers: { ...entry.headers, ...headers } });
+  }
+
+  /** Registers a guest, by default on `HOST`. */
+  admit(workload: string, { host = HOST, instance, addresses }: Placement = {}): void {
+    this.register(workload, {
+      [HEADER.host]: host,
+      ...(instance !== undefined && { [HEADER.guestInstance]: instance }),
+      ...(addresses !== undefined && { [HEADER.guestAddresses]: addresses }),
+    });
+  }
+
+  deregister(workload: string): void {
+    this.revision += 1;
+    const removal = { payload: new Uint8Array(), headers: purgeHeaders() };
+    this.bench.feed({ ...registered("rw", workload), ...removal });
+  }
+
+  /** Gives the workloads a body, with one VERSIONS record per partition. */
+  render(policy: WorkloadPolicy, workloads: readonly string[], revision = this.revision): void {
+    for (const entry of stored("rw", policy)) this.bench.feed(entry);
+    const digest = bodyDigest(policy);
+    const inputs = inputsAt(this.commit, revision);
+    for (const partition of new Set(workloads.map(partitionOf))) {
+      const members = workloads.filter((id) => partitionOf(id) === partition);
+      this.#append(members[0] ?? "", members, digest, inputs);
+    }
+  }
+
+  /** Renders a workload's partition from the current inputs, and gives nobody a body. */
+  renderWithout(workload: string): void {
+    this.#append(workload, [], "", inputsAt(this.commit, this.revision));
+  }
+
+  /** Appends a record to the partition of the workload `first`. */
+  #append(first: string, members: readonly string[], digest: string, inputs: Inputs): void {
+    if (!this.#begun.has(partitionOf(first))) {
+      this.#begun.add(partitionOf(first));
+      this.bench.feed(epoch("rw", first, 1n, { inputs: inputsAt(1) }));
+    }
+    const steps = members.flatMap((workload) => {
+      const from = this.#heads.get(workload) ?? { version: 0, digest: "" };
+      if (from.digest === digest) return [];
+      this.#heads.set(workload, { version: from.version + 1, digest });
+      const versions = { fromVersion: BigInt(from.version), toVersion: BigInt(from.version + 1) };
+      const digests = { fromDigest: fromHex(from.digest), toDigest: fromHex(digest) };
+      return [{ ...digests, advances: [{ workload, ...versions }] }];
+    });
+    this.bench.feed(batch("rw", first, { inputs, steps }));
+  }
+
+  /** Opens a session of an agent that takes guests, unless `guests` is null. */
+  hello(
+    guests: MessageInitShape<typeof GuestClaimsSchema> | null = {},
+    host = HOST,
+    init: Partial<Pick<Hello, "facts" | "schemaLevel">> = {},
+  ): void {
+    this.#nonce += 1n;
+    const last = this.#sessions.get(host) ?? 0n;
+    const hello = { ...init, nonce: this.#nonce, lastSession: last, ...(guests && { guests }) };
+    this.#sessions.set(host, this.bench.hello(host, hello, last));
+  }
+
+  /** Sends a message in a host's session. `guest` is the guest that it is about. */
+  up(body: NonNullable<MessageInitShape<typeof UpSchema>["body"]>, host = HOST, guest = ""): void {
+    const { bench } = this;
+    const up = create(UpSchema, { session: this.#sessions.get(host) ?? 0n, body, guest });
+    bench.deliver(bench.names.agent(AGENT_KEY, host).up(bench.instance), toBinary(UpSchema, up));
+  }
+
+  /** Acknowledges the host's last push of guests. */
+  ack(init: MessageInitShape<typeof GuestAckSchema> = {}, host = HOST): void {
+    const seq = this.#downs(host).at(-1)?.seq ?? 0n;
+    this.up({ case: "guestsAck", value: { seq, ...init } }, host);
+  }
+
+  /** Acknowledges pushes until no further one follows. */
+  settle(host = HOST): void {
+    for (let sent = -1; sent !== this.#downs(host).length; this.ack({}, host)) {
+      sent = this.#downs(host).length;
+    }
+  }
+
+  /** Lets `seconds` pass while the agent of `HOST` sends its heartbeats. */
+  beat(seconds: number): void {
+    for (let passed = 0; passed < seconds; passed += 10) {
+      this.bench.wait(10_001);
+      this.up({ case: "heartbeat", value: {} });
+    }
+  }
+
+  /** Returns the complete pushes of guests that a host was sent, oldest first. */
+  pushes(host = HOST): GuestPush[] {
+    let parts: Uint8Array[] = [];
+    return this.#downs(host).flatMap(({ body }) => {
+      if (body.case !== "guestChunk") return body.case === "guests" ? [body.value] : [];
+      parts = [...(body.value.index === 0 ? [] : parts), body.value.data];
+      const isComplete = parts.length === body.value.count;
+      return isComplete ? [fromBinary(GuestPushSchema, Buffer.concat(parts))] : [];
+    });
+  }
+
+  /** Returns the last push of guests. Throws if there is none. */
+  push(host = HOST): GuestPush {
+    const push = this.pushes(host).at(-1);
+    if (push === undefined) throw new Error(`no guests were pushed to ${host}`);
+    return push;
+  }
+
+  /** Returns the ids of all heads that a host was sent, oldest first. */
+  pushedGuests(host = HOST): string[] {
+    return this.pushes(host).flatMap(({ heads }) => heads.map(({ workload }) => workload));
+  }
+
+  /** Forgets the messages sent so far. */
+  clear(): void {
+    this.bench.effects = [];
+  }
+
+  #downs(host: string): Down[] {
+    return this.bench
+      .downs(host)
+      .filter(({ body }) => body.case === "guests" || body.case === "guestChunk");
+  }
+}
+
+/** Returns a scene in which `HOST` has acknowledged version 1 of each guest. */
+export function syncedGuests(
+  policy: WorkloadPolicy,
+  guests: readonly string[],
+  placement: Placement = {},
+): GuestScene {
+  const scene = new GuestScene();
+  for (const guest of guests) scene.admit(guest, placement);
+  scene.render(policy, guests);
+  scene.hello();
+  scene.settle();
+  scene.clear();
+  return scene;
+}

@@ -286,7 +286,8 @@ function connectionOptions(
   };
 }
 
-const SCHEMES = /^(?:nats|tls):$/;
+// Kubernetes gives a pod the address of a Service as tcp://HOST:PORT.
+const SCHEMES = /^(?:nats|tls|tcp):$/;
 
 function parseServers(text: string): string[] {
   return text.split(",").map((part) => {

@@ -21,6 +21,12 @@ it("exempts the ports of all valid URLs, with 4222 as the default", async () => 
   expect(exemption.fact).toBe("tcp/4222,tcp/7422,udp/53,tcp/53");
 });
 
+it("exempts the port of a Service address as Kubernetes writes it", async () => {
+  const exemption = new NatsExemption(LOG);
+  await exemption.allow("tcp://[fd00:96::7]:4223");
+  expect(exemption.fact).toBe("tcp/4223,udp/53,tcp/53");
+});
+
 it("exempts the port of a server that joins the cluster later", async () => {
   const [a, b] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
   const start = async (listen: string, peer: string) => {

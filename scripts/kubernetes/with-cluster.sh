@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Runs a command against a new cluster (see cluster.sh) that has this checkout's image, and removes
+# the cluster afterwards. Needs a Docker engine to build the image.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+cluster() { bash scripts/kubernetes/cluster.sh "$@"; }
+export RINGWALL_TEST_IMAGE=ringwall:kubernetes
+nats_image=$(grep -m1 -o 'nats:2[.0-9]*' deploy/helm/ringwall/values.yaml)
+
+trap 'wait; cluster down --keep' EXIT
+cluster down --keep
+cluster up &
+starting=$!
+docker build --quiet --file deploy/Dockerfile --tag "$RINGWALL_TEST_IMAGE" . >/dev/null
+docker image inspect "$nats_image" >/dev/null 2>&1 || docker pull --quiet "$nats_image"
+wait "$starting"
+docker save "$RINGWALL_TEST_IMAGE" "$nats_image" | cluster load -
+docker image rm "$RINGWALL_TEST_IMAGE" >/dev/null
+echo "The cluster and the image are ready after $SECONDS s."
+cluster exec "$@"

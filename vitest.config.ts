@@ -3,7 +3,8 @@ import { defineConfig } from "vitest/config";
 const ALL = [
   "{packages,services}/*/src/**/*.test.ts",
   "test/{model,project,resilience,vectors}/**/*.test.ts",
-  "test/release/{compatibility,kubernetes,packages}/**/*.test.ts",
+  "test/release/{compatibility,packages}/**/*.test.ts",
+  "test/release/kubernetes/*.test.ts",
   "test/system/e2e/**/*.test.ts",
 ];
 

@@ -1,5 +1,6 @@
 // Chooses the program of the image by its first argument.
 const ENTRIES = [
+  "control-plane",
   "registrar",
   "renderer",
   "version-keeper",

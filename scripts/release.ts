@@ -1,7 +1,8 @@
 /**
  * `pnpm release` builds all release artifacts into dist/release: the npm package, the host packages
- * (.deb, .rpm, tarball), the libraries, a bill of materials and their SHA-256 sums.
+ * (.deb, .rpm, tarball), the libraries, the Helm chart, a bill of materials and their SHA-256 sums.
  */
+import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -28,6 +29,9 @@ try {
   const notes = await packForHosts({ root, version, npmPackage, scratch, out });
   for (const note of notes) process.stderr.write(`${note}\n`);
   for (const folder of libraryFolders()) pack(folder, out);
+  // A packaged chart is a tarball of its folder. `helm package` would give it the npm package's name.
+  const chart = join(out, `ringwall-chart-${version}.tgz`);
+  execFileSync("tar", ["-czf", chart, "-C", join(root, "deploy/helm"), "ringwall"]);
   const bill = JSON.stringify(billOfMaterials(root, version, bundles), null, 2);
   writeFileSync(join(out, "ringwall.cdx.json"), `${bill}\n`);
 } finally {

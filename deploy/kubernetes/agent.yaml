@@ -1,4 +1,6 @@
-# One agent for each node, in the node's own network: it enforces for the host, not for its pods.
+# Generated from deploy/helm/ringwall by `pnpm kubernetes:generate`. Do not edit.
+---
+# One agent on each node. It runs in the node's network, so it starts without pod networking or DNS.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -15,6 +17,7 @@ spec:
       serviceAccountName: agent
       automountServiceAccountToken: false
       hostNetwork: true
+      # Only the first join resolves a name.
       dnsPolicy: ClusterFirstWithHostNet
       priorityClassName: system-node-critical
       tolerations:
@@ -24,41 +27,37 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: agent
-          image: ringwall
+          image: "ringwall:0.1.0"
+          imagePullPolicy: IfNotPresent
           args: ["agent"]
           env:
-            # Names the workload, a dot as two underscores. Its key is made on the node and stays there.
             - name: RINGWALL_NODE
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
-            - { name: RINGWALL_BACKEND, value: nftables }
-            - { name: RINGWALL_STATE_DIR, value: /var/lib/ringwall }
-            # Read once, when the node has no key of its own yet.
-            - { name: RINGWALL_JOIN, value: /etc/ringwall/join/line }
-            - { name: RINGWALL_POD_TOKEN, value: /etc/ringwall/join/pod-token }
-            # What a node must never lose: SSH, the kubelet, the API server and etcd where it runs.
             - { name: RINGWALL_ALWAYS_ACCEPT, value: "tcp/22,tcp/10250,tcp/6443,tcp/2379,tcp/2380" }
-            - { name: RINGWALL_HTTP_HOST, value: 127.0.0.1 }
+            - { name: RINGWALL_BACKEND, value: "nftables" }
+            - { name: RINGWALL_EXEMPT_NAMESPACES, value: "ringwall,kube-system" }
+            - { name: RINGWALL_HTTP_HOST, value: "127.0.0.1" }
             - { name: RINGWALL_HTTP_PORT, value: "18088" }
+            - { name: RINGWALL_JOIN, value: "/etc/ringwall/join/line" }
+            - { name: RINGWALL_NATS_URL, value: "$(NATS_PORT)" }
+            - { name: RINGWALL_PODS, value: "auto" }
+            - { name: RINGWALL_POD_TOKEN, value: "/etc/ringwall/join/pod-token" }
+            - { name: RINGWALL_STATE_DIR, value: "/var/lib/ringwall" }
           startupProbe:
-            exec:
-              {
-                command:
-                  [
-                    "node",
-                    "-e",
-                    "fetch('http://127.0.0.1:18088/livez').then(r=>process.exit(r.ok?0:1),()=>process.exit(1))",
-                  ],
-              }
+            httpGet: { host: 127.0.0.1, path: /livez, port: 18088 }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 60
+          readinessProbe:
+            httpGet: { host: 127.0.0.1, path: /readyz, port: 18088 }
             periodSeconds: 5
             timeoutSeconds: 5
-            failureThreshold: 24
-          readinessProbe:
-            exec: { command: ["node", "/opt/ringwall/entrypoint.mjs", "health"] }
-            periodSeconds: 20
-            timeoutSeconds: 5
           resources:
-            requests: { cpu: 20m, memory: 64Mi }
-            limits: { memory: 256Mi }
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 20m
+              memory: 96Mi
           securityContext:
             runAsUser: 0
             allowPrivilegeEscalation: false
@@ -68,6 +67,7 @@ spec:
             - { name: state, mountPath: /var/lib/ringwall }
             - { name: run, mountPath: /run/ringwall }
             - { name: join, mountPath: /etc/ringwall/join, readOnly: true }
+            - { name: nri, mountPath: /var/run/nri, readOnly: true }
       volumes:
         - name: state
           hostPath: { path: /var/lib/ringwall, type: DirectoryOrCreate }
@@ -80,5 +80,8 @@ spec:
             defaultMode: 0400
             sources:
               - secret: { name: ringwall-join }
-              # The cluster's word for which node this is.
+              # Proves to the registrar which node this pod runs on.
               - serviceAccountToken: { path: pod-token, audience: ringwall, expirationSeconds: 600 }
+        # Mount the directory, because the runtime recreates its socket when it restarts.
+        - name: nri
+          hostPath: { path: "/var/run/nri", type: DirectoryOrCreate }

@@ -1,3 +1,5 @@
+# Generated from deploy/helm/ringwall by `pnpm kubernetes:generate`. Do not edit.
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

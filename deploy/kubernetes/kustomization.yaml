@@ -1,4 +1,4 @@
-# kubectl apply -k deploy/kubernetes, after the Secrets of README.md are there.
+# kubectl apply -k deploy/kubernetes, after you have created the Secrets: see README.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: ringwall
@@ -11,9 +11,6 @@ resources:
   - services.yaml
   - disruption.yaml
   - agent.yaml
-configMapGenerator:
-  - name: nats-config
-    files: [nats.conf]
 images:
   - { name: ringwall, newName: ringwall, newTag: "0.1.0" }
   - { name: nats, newName: nats, newTag: "2.14.6" }

@@ -1,8 +1,68 @@
+# Generated from deploy/helm/ringwall by `pnpm kubernetes:generate`. Do not edit.
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: nats-config
+data:
+  nats.conf: |
+    # The NATS configuration of the ha profile. The StatefulSet sets the variables.
+    # Generated: update it with `npm test -- test/system/e2e/nats-config.test.ts --update`.
+    server_name: $NATS_NAME
+    listen: "0.0.0.0:4222"
+    http: "0.0.0.0:8222"
+    max_payload: 1MB
+    # Disconnect a frozen client within 15 s, so that it receives no more requests.
+    ping_interval: "5s"
+    ping_max: 2
+    # Allow time for many hosts that connect at once.
+    authorization { timeout: 10 }
+
+    jetstream {
+      store_dir: "/data"
+      # Sync before acknowledging; otherwise a power failure can lose two minutes.
+      sync_interval: always
+      max_memory_store: 256MB
+      max_file_store: 8GB
+    }
+
+    tls {
+      cert_file: "/etc/nats/keys/server.pem"
+      key_file: "/etc/nats/keys/server.key"
+    }
+
+    cluster {
+      name: "ringwall"
+      listen: "0.0.0.0:6222"
+      advertise: $NATS_ADVERTISE
+      # Mutual TLS: both ends of a route must present a certificate from ca_file.
+      tls {
+        cert_file: "/etc/nats/keys/route.pem"
+        key_file: "/etc/nats/keys/route.key"
+        ca_file: "/etc/nats/keys/ca.pem"
+        verify: true
+        timeout: 5
+      }
+      routes: [
+        "nats-route://nats-0.nats-peers:6222"
+        "nats-route://nats-1.nats-peers:6222"
+        "nats-route://nats-2.nats-peers:6222"
+      ]
+    }
+
+    # Keeps the account updates from `ringwall keys apply` across restarts.
+    resolver { type: full, dir: "/data/accounts" }
+    include "keys/accounts.conf"
+
+    # A server that is told to stop first lets its clients move to the others.
+    lame_duck_duration: "30s"
+---
 apiVersion: v1
 kind: Service
 metadata:
   name: nats
 spec:
+  type: ClusterIP
   selector: { app.kubernetes.io/name: nats }
   ports:
     - { name: client, port: 4222 }
@@ -34,6 +94,8 @@ spec:
   template:
     metadata:
       labels: { app.kubernetes.io/name: nats }
+      annotations:
+        checksum/config: d83dfe7970c8b6db1dcd8f908ddfbfb7c743a3c3f427f2348e650db3bcd21755
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60
@@ -51,7 +113,7 @@ spec:
                 matchLabels: { app.kubernetes.io/name: nats }
       containers:
         - name: nats
-          image: nats
+          image: "nats:2.14.6"
           args: ["--config", "/etc/nats/nats.conf"]
           env:
             - name: NATS_NAME
@@ -63,8 +125,8 @@ spec:
             - { name: monitor, containerPort: 8222 }
           startupProbe:
             httpGet: { path: "/healthz?js-server-only=true", port: monitor }
-            periodSeconds: 5
-            failureThreshold: 60
+            periodSeconds: 2
+            failureThreshold: 150
           readinessProbe:
             httpGet: { path: "/healthz?js-server-only=true", port: monitor }
             periodSeconds: 5
@@ -76,8 +138,11 @@ spec:
             preStop:
               exec: { command: ["nats-server", "--signal", "ldm=1"] }
           resources:
-            requests: { cpu: 250m, memory: 256Mi }
-            limits: { memory: 1Gi }
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 250m
+              memory: 256Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

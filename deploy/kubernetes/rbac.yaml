@@ -1,5 +1,7 @@
-# Only the registrar asks the cluster anything: pods and services become workloads and rows, and it has
-# the tokens reviewed with which agents join.
+# Generated from deploy/helm/ringwall by `pnpm kubernetes:generate`. Do not edit.
+---
+# Only the registrar uses the Kubernetes API. It reads pods, nodes and network policies, and has the
+# tokens reviewed with which agents join.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -12,7 +14,7 @@ metadata:
   name: ringwall
 automountServiceAccountToken: false
 ---
-# Its pods join, each for its own node; give it to nothing else.
+# A pod with this account can join as the node that it runs on. Give it to no other pod.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -25,8 +27,14 @@ metadata:
   name: ringwall-registrar
 rules:
   - apiGroups: [""]
-    resources: ["pods", "services"]
+    resources: ["namespaces", "nodes", "pods", "services"]
     verbs: ["get", "list", "watch"]
+  - apiGroups: ["networking.k8s.io"]
+    resources: ["networkpolicies"]
+    verbs: ["list", "watch"]
+  - apiGroups: ["policy.networking.k8s.io"]
+    resources: ["clusternetworkpolicies", "adminnetworkpolicies", "baselineadminnetworkpolicies"]
+    verbs: ["list", "watch"]
   - apiGroups: ["authentication.k8s.io"]
     resources: ["tokenreviews"]
     verbs: ["create"]

@@ -1,12 +1,11 @@
-# The services, two instances each; policies flow without the flow-keeper as well. A held control plane is
-# not ready on purpose and must not be restarted for it: liveness asks only whether the process answers.
+# Generated from deploy/helm/ringwall by `pnpm kubernetes:generate`. Do not edit.
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: registrar
 spec:
   replicas: 2
-  # One at a time: the other instance carries on with all slots.
   strategy:
     rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }
   selector:
@@ -25,6 +24,7 @@ spec:
         runAsNonRoot: true
         runAsUser: 10001
         runAsGroup: 10001
+        fsGroup: 10001
         seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:
         - maxSkew: 1
@@ -34,39 +34,51 @@ spec:
             matchLabels: { app.kubernetes.io/name: registrar }
       containers:
         - name: registrar
-          image: ringwall
+          image: "ringwall:0.1.0"
+          imagePullPolicy: IfNotPresent
           args: ["registrar"]
           env:
-            - { name: RINGWALL_KEYS, value: /etc/ringwall/keys }
-            - { name: RINGWALL_NATS_MONITOR_URL, value: "http://nats-0.nats-peers:8222" }
-            - { name: RINGWALL_ENVIRONMENT, value: prod }
-            - { name: RINGWALL_REPLICAS, value: "3" }
+            - { name: RINGWALL_ENVIRONMENT, value: "prod" }
+            - { name: RINGWALL_KEYS, value: "/etc/ringwall/keys" }
             - { name: RINGWALL_KUBERNETES, value: "on" }
+            - { name: RINGWALL_NATS_MONITOR_URL, value: "http://nats-0.nats-peers:8222" }
+            - { name: RINGWALL_NATS_URL, value: "$(NATS_PORT)" }
+            - { name: RINGWALL_REPLICAS, value: "3" }
+            - { name: RINGWALL_REVOCATIONS_DIR, value: "/var/lib/ringwall" }
           ports:
             - { name: http, containerPort: 8080 }
           startupProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2
             failureThreshold: 60
+          # A held control plane is not ready on purpose, and must not be restarted for that.
           livenessProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 20
+            timeoutSeconds: 5
             failureThreshold: 3
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 5
+            timeoutSeconds: 5
           resources:
-            requests: { cpu: 100m, memory: 320Mi }
-            limits: { memory: 1Gi }
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 100m
+              memory: 320Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: ["ALL"] }
           volumeMounts:
             - { name: keys, mountPath: /etc/ringwall/keys, readOnly: true }
+            - { name: revocations, mountPath: /var/lib/ringwall }
       volumes:
         - name: keys
           secret: { secretName: ringwall-keys-registrar }
+        - name: revocations
+          emptyDir: {}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -74,7 +86,6 @@ metadata:
   name: renderer
 spec:
   replicas: 2
-  # One at a time: the other instance carries on with all slots.
   strategy:
     rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }
   selector:
@@ -93,6 +104,7 @@ spec:
         runAsNonRoot: true
         runAsUser: 10001
         runAsGroup: 10001
+        fsGroup: 10001
         seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:
         - maxSkew: 1
@@ -102,33 +114,39 @@ spec:
             matchLabels: { app.kubernetes.io/name: renderer }
       containers:
         - name: renderer
-          image: ringwall
+          image: "ringwall:0.1.0"
+          imagePullPolicy: IfNotPresent
           args: ["renderer"]
           env:
-            - { name: RINGWALL_KEYS, value: /etc/ringwall/keys }
-            - { name: RINGWALL_NATS_MONITOR_URL, value: "http://nats-0.nats-peers:8222" }
-            - { name: RINGWALL_ENVIRONMENT, value: prod }
-            - { name: RINGWALL_REPLICAS, value: "3" }
-            # docs/adr/0004-large-pages-for-the-renderer.md
-            - { name: GLIBC_TUNABLES, value: glibc.malloc.hugetlb=1 }
-            # Node would keep sixteen times the room for young objects, and be no faster: docs/sizing.md
+            - { name: GLIBC_TUNABLES, value: "glibc.malloc.hugetlb=1" }
             - { name: NODE_OPTIONS, value: "--max-semi-space-size=4" }
+            - { name: RINGWALL_ENVIRONMENT, value: "prod" }
+            - { name: RINGWALL_KEYS, value: "/etc/ringwall/keys" }
+            - { name: RINGWALL_NATS_MONITOR_URL, value: "http://nats-0.nats-peers:8222" }
+            - { name: RINGWALL_NATS_URL, value: "$(NATS_PORT)" }
+            - { name: RINGWALL_REPLICAS, value: "3" }
           ports:
             - { name: http, containerPort: 8080 }
           startupProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2
             failureThreshold: 60
+          # A held control plane is not ready on purpose, and must not be restarted for that.
           livenessProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 20
+            timeoutSeconds: 5
             failureThreshold: 3
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 5
+            timeoutSeconds: 5
           resources:
-            requests: { cpu: 100m, memory: 320Mi }
-            limits: { memory: 2Gi }
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 100m
+              memory: 320Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -145,7 +163,6 @@ metadata:
   name: version-keeper
 spec:
   replicas: 2
-  # One at a time: the other instance carries on with all slots.
   strategy:
     rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }
   selector:
@@ -164,6 +181,7 @@ spec:
         runAsNonRoot: true
         runAsUser: 10001
         runAsGroup: 10001
+        fsGroup: 10001
         seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:
         - maxSkew: 1
@@ -173,12 +191,14 @@ spec:
             matchLabels: { app.kubernetes.io/name: version-keeper }
       containers:
         - name: version-keeper
-          image: ringwall
+          image: "ringwall:0.1.0"
+          imagePullPolicy: IfNotPresent
           args: ["version-keeper"]
           env:
-            - { name: RINGWALL_KEYS, value: /etc/ringwall/keys }
+            - { name: RINGWALL_ENVIRONMENT, value: "prod" }
+            - { name: RINGWALL_KEYS, value: "/etc/ringwall/keys" }
             - { name: RINGWALL_NATS_MONITOR_URL, value: "http://nats-0.nats-peers:8222" }
-            - { name: RINGWALL_ENVIRONMENT, value: prod }
+            - { name: RINGWALL_NATS_URL, value: "$(NATS_PORT)" }
             - { name: RINGWALL_REPLICAS, value: "3" }
           ports:
             - { name: http, containerPort: 8080 }
@@ -186,16 +206,22 @@ spec:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2
             failureThreshold: 60
+          # A held control plane is not ready on purpose, and must not be restarted for that.
           livenessProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 20
+            timeoutSeconds: 5
             failureThreshold: 3
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 5
+            timeoutSeconds: 5
           resources:
-            requests: { cpu: 100m, memory: 192Mi }
-            limits: { memory: 1Gi }
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 100m
+              memory: 192Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -212,7 +238,6 @@ metadata:
   name: agent-gateway
 spec:
   replicas: 2
-  # One at a time: the other instance carries on with all slots.
   strategy:
     rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }
   selector:
@@ -231,6 +256,7 @@ spec:
         runAsNonRoot: true
         runAsUser: 10001
         runAsGroup: 10001
+        fsGroup: 10001
         seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:
         - maxSkew: 1
@@ -240,12 +266,14 @@ spec:
             matchLabels: { app.kubernetes.io/name: agent-gateway }
       containers:
         - name: agent-gateway
-          image: ringwall
+          image: "ringwall:0.1.0"
+          imagePullPolicy: IfNotPresent
           args: ["agent-gateway"]
           env:
-            - { name: RINGWALL_KEYS, value: /etc/ringwall/keys }
+            - { name: RINGWALL_ENVIRONMENT, value: "prod" }
+            - { name: RINGWALL_KEYS, value: "/etc/ringwall/keys" }
             - { name: RINGWALL_NATS_MONITOR_URL, value: "http://nats-0.nats-peers:8222" }
-            - { name: RINGWALL_ENVIRONMENT, value: prod }
+            - { name: RINGWALL_NATS_URL, value: "$(NATS_PORT)" }
             - { name: RINGWALL_REPLICAS, value: "3" }
           ports:
             - { name: http, containerPort: 8080 }
@@ -253,16 +281,22 @@ spec:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2
             failureThreshold: 60
+          # A held control plane is not ready on purpose, and must not be restarted for that.
           livenessProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 20
+            timeoutSeconds: 5
             failureThreshold: 3
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 5
+            timeoutSeconds: 5
           resources:
-            requests: { cpu: 100m, memory: 256Mi }
-            limits: { memory: 1Gi }
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 100m
+              memory: 256Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -279,7 +313,6 @@ metadata:
   name: flow-keeper
 spec:
   replicas: 2
-  # One at a time: the other instance carries on with all slots.
   strategy:
     rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }
   selector:
@@ -298,6 +331,7 @@ spec:
         runAsNonRoot: true
         runAsUser: 10001
         runAsGroup: 10001
+        fsGroup: 10001
         seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:
         - maxSkew: 1
@@ -307,31 +341,38 @@ spec:
             matchLabels: { app.kubernetes.io/name: flow-keeper }
       containers:
         - name: flow-keeper
-          image: ringwall
+          image: "ringwall:0.1.0"
+          imagePullPolicy: IfNotPresent
           args: ["flow-keeper"]
           env:
-            - { name: RINGWALL_KEYS, value: /etc/ringwall/keys }
-            - { name: RINGWALL_NATS_MONITOR_URL, value: "http://nats-0.nats-peers:8222" }
-            - { name: RINGWALL_ENVIRONMENT, value: prod }
-            - { name: RINGWALL_REPLICAS, value: "3" }
-            # Node would keep four times the room for young objects, and be no faster: docs/sizing.md
             - { name: NODE_OPTIONS, value: "--max-semi-space-size=16" }
+            - { name: RINGWALL_ENVIRONMENT, value: "prod" }
+            - { name: RINGWALL_KEYS, value: "/etc/ringwall/keys" }
+            - { name: RINGWALL_NATS_MONITOR_URL, value: "http://nats-0.nats-peers:8222" }
+            - { name: RINGWALL_NATS_URL, value: "$(NATS_PORT)" }
+            - { name: RINGWALL_REPLICAS, value: "3" }
           ports:
             - { name: http, containerPort: 8080 }
           startupProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2
             failureThreshold: 60
+          # A held control plane is not ready on purpose, and must not be restarted for that.
           livenessProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 20
+            timeoutSeconds: 5
             failureThreshold: 3
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 5
+            timeoutSeconds: 5
           resources:
-            requests: { cpu: 100m, memory: 192Mi }
-            limits: { memory: 1Gi }
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 100m
+              memory: 192Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -98,7 +98,7 @@ export const SUITES = [
   },
   {
     name: "kubernetes",
-    description: "the Kubernetes manifests",
+    description: "the Helm chart and the Kubernetes manifests",
     command: "node test/release/kubernetes/run.ts",
     timeoutMinutes: 5,
   },

@@ -5,7 +5,7 @@ import { ROOT_FOLDER, SERVER_FOLDER, SERVICE_NAMES } from "./folders.ts";
 import type { Root } from "./root.ts";
 import { readRouteHosts, writeRouteCertificate } from "./route-certificate.ts";
 
-/** The names under which the servers of deploy/kubernetes/nats.yaml reach each other. */
+/** The names under which the servers of the Helm chart reach each other. */
 const ROUTE_HOSTS = ["nats-0.nats-peers", "nats-1.nats-peers", "nats-2.nats-peers"];
 /** The folders that the manifests mount. The others, such as `admin`, are for clients. */
 const MOUNTED: ReadonlySet<string> = new Set([SERVER_FOLDER, ...SERVICE_NAMES]);

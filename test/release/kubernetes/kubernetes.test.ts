@@ -36,7 +36,7 @@ describe("the manifest check", () => {
 
 it("the agent's DaemonSet shares /run/ringwall with the node", () => {
   const folder = fileURLToPath(new URL("../../../deploy/kubernetes", import.meta.url));
-  const agent = readKustomization(folder).manifests.find(({ kind }) => kind === "DaemonSet");
+  const agent = readKustomization(folder).find(({ kind }) => kind === "DaemonSet");
   const pod = at(agent?.object, "spec", "template", "spec");
   const mount = records(at(pod, "containers"))
     .flatMap((container) => records(container.volumeMounts))

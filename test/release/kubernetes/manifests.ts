@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { isRecord } from "./check-object.ts";
@@ -11,40 +11,22 @@ export interface Manifest {
   readonly object: Readonly<Record<string, unknown>>;
 }
 
-/** The resources and images of a kustomization. */
-export interface Kustomization {
-  readonly manifests: readonly Manifest[];
-  /** Names of the images that are pinned to a tag. */
-  readonly pinned: ReadonlySet<string>;
-  /** Files that are missing or can't be read. */
-  readonly problems: readonly string[];
+/** Reads the objects of the files that a kustomization lists. */
+export function readKustomization(folder: string): Manifest[] {
+  const read = (file: string) => parseManifests(file, readFileSync(join(folder, file), "utf8"));
+  return texts(read("kustomization.yaml")[0]?.object.resources).flatMap(read);
 }
 
-/** Reads a kustomization and the files that it references. */
-export function readKustomization(folder: string): Kustomization {
-  const [root] = documents(join(folder, "kustomization.yaml"));
-  const problems: string[] = [];
-  const manifests = texts(root?.resources).flatMap((file) => {
-    const path = join(folder, file);
-    if (!existsSync(path)) {
-      problems.push(`kustomization.yaml names ${file}, which is not there`);
-      return [];
-    }
-    return documents(path).map((object) => manifest(file, object));
+/** Parses the documents of a YAML file. Throws on a syntax error or a duplicate key. */
+export function parseManifests(file: string, text: string): Manifest[] {
+  return parseAllDocuments(text, { strict: true, uniqueKeys: true }).flatMap((document) => {
+    const [error] = document.errors;
+    if (error !== undefined) throw new Error(`${file}: ${error.message}`);
+    const object: unknown = document.toJS();
+    if (!isRecord(object)) return [];
+    const name = String(at(object, "metadata", "name"));
+    return [{ file, kind: String(object.kind), name, object }];
   });
-  for (const generator of records(root?.configMapGenerator)) {
-    const data: Record<string, string> = {};
-    for (const file of texts(generator.files)) {
-      if (existsSync(join(folder, file))) data[file] = readFileSync(join(folder, file), "utf8");
-      else problems.push(`kustomization.yaml names ${file}, which is not there`);
-    }
-    const metadata = { name: generator.name };
-    manifests.push(
-      manifest("kustomization.yaml", { apiVersion: "v1", kind: "ConfigMap", metadata, data }),
-    );
-  }
-  const images = records(root?.images).filter((image) => typeof image.newTag === "string");
-  return { manifests, pinned: new Set(images.map(({ name }) => String(name))), problems };
 }
 
 /** The value at a path of field names. */
@@ -59,24 +41,4 @@ export function records(value: unknown): readonly Readonly<Record<string, unknow
 
 function texts(value: unknown): readonly string[] {
   return Array.isArray(value) ? value.filter((each) => typeof each === "string") : [];
-}
-
-function documents(path: string): Readonly<Record<string, unknown>>[] {
-  return parseAllDocuments(readFileSync(path, "utf8"), { strict: true, uniqueKeys: true }).flatMap(
-    (document) => {
-      const [error] = document.errors;
-      if (error !== undefined) throw new Error(`${path}: ${error.message}`);
-      const value: unknown = document.toJS();
-      return isRecord(value) ? [value] : [];
-    },
-  );
-}
-
-function manifest(file: string, object: Readonly<Record<string, unknown>>): Manifest {
-  return {
-    file,
-    kind: String(object.kind),
-    name: String(at(object, "metadata", "name")),
-    object,
-  };
 }

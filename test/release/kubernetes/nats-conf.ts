@@ -7,16 +7,14 @@ import { initKeys, kubernetesSecrets } from "@ringwall/keys";
 import { natsServerBinary } from "@ringwall/testkit";
 
 /**
- * Checks nats.conf against the Secret that `ringwall keys init` prints: a real nats-server must accept
+ * Checks a nats.conf against the Secret that `ringwall keys init` prints: a real nats-server must accept
  * it, and the route certificate must name every route's host. Returns the problems.
  */
-export async function checkNatsConf(folder: string): Promise<string[]> {
+export async function checkNatsConf(text: string, servers: number): Promise<string[]> {
   const home = mkdtempSync(join(tmpdir(), "ringwall-nats-conf-"));
   try {
     await mountSecret(join(home, "all-keys"), join(home, "keys"));
-    const conf = readFileSync(join(folder, "nats.conf"), "utf8")
-      .replaceAll("/data", join(home, "data"))
-      .replaceAll("/etc/nats/", `${home}/`);
+    const conf = text.replaceAll("/data", join(home, "data")).replaceAll("/etc/nats/", `${home}/`);
     writeFileSync(join(home, "nats.conf"), conf);
     const test = spawnSync(natsServerBinary(), ["-t", "-c", join(home, "nats.conf")], {
       encoding: "utf8",
@@ -25,7 +23,8 @@ export async function checkNatsConf(folder: string): Promise<string[]> {
     if (test.status !== 0) return [`nats.conf: ${(test.stderr || test.stdout).trim()}`];
     const certificate = new X509Certificate(readFileSync(join(home, "keys", "route.pem")));
     const hosts = [...conf.matchAll(/nats-route:\/\/([^:]+):/g)].map(([, host = ""]) => host);
-    if (hosts.length === 0) return ["nats.conf has no routes"];
+    if (Math.max(hosts.length, 1) !== servers)
+      return [`${hosts.length} routes for ${servers} servers`];
     return hosts
       .filter((host) => certificate.checkHost(host) === undefined)
       .map((host) => `the route certificate does not name ${host}`);

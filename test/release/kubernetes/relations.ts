@@ -1,7 +1,7 @@
 import { isRecord } from "./check-object.ts";
-import { at, type Kustomization, type Manifest, records } from "./manifests.ts";
+import { at, type Manifest, records } from "./manifests.ts";
 
-/** Secrets that the operator creates, as README.md describes. */
+/** Secrets that the operator creates, as docs/kubernetes.md describes. */
 const OPERATORS_SECRETS: ReadonlySet<string> = new Set([
   ...["nats", "registrar", "renderer", "version-keeper", "agent-gateway", "flow-keeper"].map(
     (folder) => `ringwall-keys-${folder}`,
@@ -14,7 +14,7 @@ const WORKLOADS: ReadonlySet<string> = new Set(["Deployment", "StatefulSet", "Da
  * Checks what the API types cannot: references between objects, and production settings such as
  * probes, resource limits and security contexts.
  */
-export function checkRelations({ manifests, pinned }: Kustomization): string[] {
+export function checkRelations(manifests: readonly Manifest[]): string[] {
   const workloads = manifests.filter(({ kind }) => WORKLOADS.has(kind));
   return [
     ...selectors(manifests, workloads),
@@ -22,7 +22,7 @@ export function checkRelations({ manifests, pinned }: Kustomization): string[] {
       ...ownLabels(workload),
       ...references(workload, manifests),
       ...containersOf(workload).flatMap((container) =>
-        needs(container, pinned).map((problem) => `${workload.name}: ${problem}`),
+        needs(container).map((problem) => `${workload.name}: ${problem}`),
       ),
     ]),
     ...budgets(manifests, workloads),
@@ -63,7 +63,7 @@ function ownLabels(workload: Manifest): string[] {
 function budgets(manifests: readonly Manifest[], workloads: readonly Manifest[]): string[] {
   const all = manifests.filter(({ kind }) => kind === "PodDisruptionBudget");
   return workloads
-    .filter(({ kind }) => kind !== "DaemonSet")
+    .filter(({ object }) => Number(at(object, "spec", "replicas")) > 1)
     .filter(
       (workload) =>
         all.filter(({ object }) => selects(at(object, "spec", "selector", "matchLabels"), workload))
@@ -113,15 +113,12 @@ function references(workload: Manifest, manifests: readonly Manifest[]): string[
   return problems;
 }
 
-function needs(
-  container: Readonly<Record<string, unknown>>,
-  pinned: ReadonlySet<string>,
-): string[] {
+function needs(container: Readonly<Record<string, unknown>>): string[] {
   const problems: string[] = [];
   const demand = (holds: boolean, what: string) => {
     if (!holds) problems.push(what);
   };
-  demand(pinned.has(String(container.image)), `image ${String(container.image)} has no tag`);
+  demand(String(container.image).includes(":"), `image ${String(container.image)} has no tag`);
   demand(container.readinessProbe !== undefined, "no readinessProbe");
   demand(container.startupProbe !== undefined, "no startupProbe");
   demand(at(container, "resources", "requests", "cpu") !== undefined, "no cpu request");

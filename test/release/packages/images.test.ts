@@ -26,6 +26,13 @@ describe("container images", () => {
     const { images }: Kustomization = parse(read("deploy/kubernetes/kustomization.yaml"));
     expect(compose.services.nats?.image).toBe(`nats:${version}`);
     expect(images.find(({ name }) => name === "nats")?.newTag).toBe(version);
+    expect(parse(read("deploy/helm/ringwall/values.yaml")).nats.image).toBe(`nats:${version}`);
+  });
+
+  it("the chart has the version of the release", () => {
+    const { version } = JSON.parse(read("packages/cli/package.json"));
+    const chart = parse(read("deploy/helm/ringwall/Chart.yaml"));
+    expect(chart).toMatchObject({ version, appVersion: version });
   });
 
   it("Compose does not pull the Ringwall image by default", () => {

@@ -39,7 +39,21 @@ it("deploy/nats/compose.conf is the generated configuration", async () => {
   await expect(text).toMatchFileSnapshot(join(ROOT, "deploy/nats/compose.conf"));
 });
 
-it("deploy/kubernetes/nats.conf is the generated configuration", async () => {
+const LAME_DUCK = `
+# A server that is told to stop first lets its clients move to the others.
+lame_duck_duration: "30s"
+`;
+
+const ROUTES = {
+  listen: "0.0.0.0:6222",
+  advertise: "$NATS_ADVERTISE",
+  peers: [0, 1, 2].map((index) => `nats-${index}.nats-peers:6222`),
+};
+
+it.each([
+  { profile: "small", more: {} },
+  { profile: "ha", more: { cluster: ROUTES } },
+])("the chart's nats-$profile.conf is the generated configuration", async ({ profile, more }) => {
   const config = formatServerConfig({
     name: "$NATS_NAME",
     listen: "0.0.0.0:4222",
@@ -47,20 +61,14 @@ it("deploy/kubernetes/nats.conf is the generated configuration", async () => {
     storeDir: "/data",
     keysDir: "/etc/nats/keys",
     includeDir: "keys",
-    cluster: {
-      listen: "0.0.0.0:6222",
-      advertise: "$NATS_ADVERTISE",
-      peers: [0, 1, 2].map((index) => `nats-${index}.nats-peers:6222`),
-    },
+    ...more,
   });
   // nats-server expands only variables that are not quoted.
-  const text = `# The three NATS servers of nats.yaml, which sets the variables.
+  const text = `# The NATS configuration of the ${profile} profile. The StatefulSet sets the variables.
 ${GENERATED}
-${config.replace(/"(\$\w+)"/g, "$1")}
-# A server that is told to stop first lets its clients move to the others.
-lame_duck_duration: "30s"
-`;
-  await expect(text).toMatchFileSnapshot(join(ROOT, "deploy/kubernetes/nats.conf"));
+${config.replace(/"(\$\w+)"/g, "$1")}${profile === "ha" ? LAME_DUCK : ""}`;
+  const file = join(ROOT, `deploy/helm/ringwall/files/nats-${profile}.conf`);
+  await expect(text).toMatchFileSnapshot(file);
 });
 
 it("nats-server accepts deploy/nats/nats.conf unedited", { timeout: 60_000 }, async () => {

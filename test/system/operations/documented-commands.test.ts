@@ -7,6 +7,7 @@ import { ScratchCheckout } from "./scratch-checkout.ts";
 
 const INSTALL = "test/system/e2e/server-init.test.ts runs these commands";
 const PACKAGES = "test/release/install runs these commands, as root";
+const CLUSTER = "test/release/kubernetes/cluster runs these commands on a cluster";
 const RESTORE = "test/system/operations/restore.test.ts runs it";
 
 /**
@@ -60,7 +61,13 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "upgrade=routes": "needs a cluster; `pnpm kubernetes:check` checks its files",
   "kubectl get ns,pods,svc,netpol -A -o json > cluster.json":
     "needs a cluster; test/system/e2e/kubernetes-policies.test.ts runs the ringwall commands",
-  "kubectl create namespace ringwall": "needs a cluster; `pnpm kubernetes:check` checks its files",
+  "kubernetes=keys": CLUSTER,
+  "kubernetes=install": CLUSTER,
+  "kubernetes=connect": CLUSTER,
+  "kubernetes=join": CLUSTER,
+  "kubernetes=simulate": CLUSTER,
+  "kubernetes=enforce": CLUSTER,
+  "kubernetes=database": CLUSTER,
 };
 
 /** Output that the commands of each page must produce. */

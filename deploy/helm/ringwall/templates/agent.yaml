@@ -1,0 +1,96 @@
+{{- $agent := .Values.agent }}
+{{- $usesNri := has $agent.pods (list "auto" "nri") }}
+{{- $env := dict
+  "RINGWALL_BACKEND" "nftables"
+  "RINGWALL_STATE_DIR" "/var/lib/ringwall"
+  "RINGWALL_NATS_URL" (include "ringwall.natsUrl" .)
+  "RINGWALL_JOIN" "/etc/ringwall/join/line"
+  "RINGWALL_POD_TOKEN" "/etc/ringwall/join/pod-token"
+  "RINGWALL_ALWAYS_ACCEPT" (join "," $agent.alwaysAccept)
+  "RINGWALL_PODS" $agent.pods
+  "RINGWALL_EXEMPT_NAMESPACES" (prepend $agent.exemptNamespaces .Release.Namespace | uniq | join ",")
+  "RINGWALL_HTTP_HOST" "127.0.0.1"
+  "RINGWALL_HTTP_PORT" (toString (int $agent.httpPort)) -}}
+# One agent on each node. It runs in the node's network, so it starts without pod networking or DNS.
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: agent
+spec:
+  selector:
+    matchLabels: { app.kubernetes.io/name: agent }
+  updateStrategy:
+    rollingUpdate: { maxUnavailable: 10% }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: agent }
+    spec:
+      serviceAccountName: agent
+      automountServiceAccountToken: false
+      hostNetwork: true
+      # Only the first join resolves a name.
+      dnsPolicy: ClusterFirstWithHostNet
+      priorityClassName: system-node-critical
+      tolerations:
+        - { operator: Exists }
+      {{- with $agent.nodeSelector }}
+      nodeSelector: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - { name: {{ quote . }} }
+        {{- end }}
+      {{- end }}
+      terminationGracePeriodSeconds: 15
+      securityContext:
+        seccompProfile: { type: RuntimeDefault }
+      containers:
+        - name: agent
+          {{- include "ringwall.image" . | nindent 10 }}
+          args: ["agent"]
+          env:
+            - name: RINGWALL_NODE
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
+            {{- include "ringwall.env" (mergeOverwrite $env $agent.env) | trim | nindent 12 }}
+          startupProbe:
+            httpGet: { host: 127.0.0.1, path: /livez, port: {{ int $agent.httpPort }} }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 60
+          readinessProbe:
+            httpGet: { host: 127.0.0.1, path: /readyz, port: {{ int $agent.httpPort }} }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources: {{- toYaml $agent.resources | nindent 12 }}
+          securityContext:
+            runAsUser: 0
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: ["ALL"], add: ["NET_ADMIN"] }
+          volumeMounts:
+            - { name: state, mountPath: /var/lib/ringwall }
+            - { name: run, mountPath: /run/ringwall }
+            - { name: join, mountPath: /etc/ringwall/join, readOnly: true }
+            {{- if $usesNri }}
+            - { name: nri, mountPath: /var/run/nri, readOnly: true }
+            {{- end }}
+      volumes:
+        - name: state
+          hostPath: { path: /var/lib/ringwall, type: DirectoryOrCreate }
+        # Holds the lock that keeps a second agent off the node, and policies that the disk cannot
+        # take. Both must be shared with the node and outlive the pod.
+        - name: run
+          hostPath: { path: /run/ringwall, type: DirectoryOrCreate }
+        - name: join
+          projected:
+            defaultMode: 0400
+            sources:
+              - secret: { name: ringwall-join }
+              # Proves to the registrar which node this pod runs on.
+              - serviceAccountToken: { path: pod-token, audience: ringwall, expirationSeconds: 600 }
+        {{- if $usesNri }}
+        # Mount the directory, because the runtime recreates its socket when it restarts.
+        - name: nri
+          hostPath: { path: {{ quote $agent.nriDirectory }}, type: DirectoryOrCreate }
+        {{- end }}

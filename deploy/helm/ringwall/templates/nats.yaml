@@ -1,0 +1,108 @@
+{{- $isHa := eq .Values.profile "ha" }}
+{{- $replicas := ternary 3 1 $isHa }}
+{{- $config := .Files.Get (printf "files/nats-%s.conf" .Values.profile) }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace "nats" }}
+{{- if and .spec.replicas (ne (gt (int .spec.replicas) 1) $isHa) }}
+{{- fail (printf "this installation has %v NATS server(s), so it cannot use the profile %s; keep its profile, or install a new one" .spec.replicas $.Values.profile) }}
+{{- end }}
+{{- end -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: nats-config
+data:
+  nats.conf: | {{- trim $config | nindent 4 }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: nats
+spec:
+  type: {{ .Values.nats.serviceType }}
+  selector: { app.kubernetes.io/name: nats }
+  ports:
+    - { name: client, port: 4222 }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: nats-peers
+spec:
+  clusterIP: None
+  # Servers find each other before they are ready: readiness needs a quorum.
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: nats }
+  ports:
+    - { name: client, port: 4222 }
+    - { name: route, port: 6222 }
+    - { name: monitor, port: 8222 }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: nats
+spec:
+  serviceName: nats-peers
+  replicas: {{ $replicas }}
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app.kubernetes.io/name: nats }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: nats }
+      annotations:
+        checksum/config: {{ sha256sum $config }}
+    spec:
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 60
+      {{- include "ringwall.controlPlanePod" (dict "root" . "user" 10002) | nindent 6 }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app.kubernetes.io/name: nats }
+      containers:
+        - name: nats
+          image: {{ quote .Values.nats.image }}
+          args: ["--config", "/etc/nats/nats.conf"]
+          env:
+            - name: NATS_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - { name: NATS_ADVERTISE, value: "$(NATS_NAME).nats-peers:6222" }
+          ports:
+            - { name: client, containerPort: 4222 }
+            - { name: route, containerPort: 6222 }
+            - { name: monitor, containerPort: 8222 }
+          startupProbe:
+            httpGet: { path: "/healthz?js-server-only=true", port: monitor }
+            periodSeconds: 2
+            failureThreshold: 150
+          readinessProbe:
+            httpGet: { path: "/healthz?js-server-only=true", port: monitor }
+            periodSeconds: 5
+          livenessProbe:
+            httpGet: { path: "/healthz?js-enabled-only=true", port: monitor }
+            periodSeconds: 20
+            failureThreshold: 3
+          {{- if $isHa }}
+          lifecycle:
+            preStop:
+              exec: { command: ["nats-server", "--signal", "ldm=1"] }
+          {{- end }}
+          resources: {{- toYaml .Values.nats.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: ["ALL"] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: config, mountPath: /etc/nats/nats.conf, subPath: nats.conf, readOnly: true }
+            - { name: keys, mountPath: /etc/nats/keys, readOnly: true }
+      volumes:
+        - name: config
+          configMap: { name: nats-config }
+        - name: keys
+          secret: { secretName: ringwall-keys-nats }
+  volumeClaimTemplates:
+    {{- include "ringwall.claim" (dict "root" . "name" "data" "size" .Values.nats.storage) | nindent 4 }}

@@ -1,0 +1,51 @@
+# Only the registrar uses the Kubernetes API. It reads pods, nodes and network policies, and has the
+# tokens reviewed with which agents join.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: registrar
+automountServiceAccountToken: false
+---
+{{- if eq .Values.profile "ha" }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: ringwall
+automountServiceAccountToken: false
+---
+{{- end }}
+# A pod with this account can join as the node that it runs on. Give it to no other pod.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: agent
+automountServiceAccountToken: false
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: ringwall-registrar
+rules:
+  - apiGroups: [""]
+    resources: ["namespaces", "nodes", "pods", "services"]
+    verbs: ["get", "list", "watch"]
+  - apiGroups: ["networking.k8s.io"]
+    resources: ["networkpolicies"]
+    verbs: ["list", "watch"]
+  - apiGroups: ["policy.networking.k8s.io"]
+    resources: ["clusternetworkpolicies", "adminnetworkpolicies", "baselineadminnetworkpolicies"]
+    verbs: ["list", "watch"]
+  - apiGroups: ["authentication.k8s.io"]
+    resources: ["tokenreviews"]
+    verbs: ["create"]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: ringwall-registrar
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: ringwall-registrar
+subjects:
+  - { kind: ServiceAccount, name: registrar, namespace: {{ .Release.Namespace }} }

@@ -1,0 +1,67 @@
+# small: one NATS server, and all services in one process.
+# ha: three NATS servers on three nodes, and two instances of each service.
+# An installation cannot change its profile.
+profile: small
+
+# The name of this control plane's environment.
+environment: prod
+
+image:
+  # Build deploy/Dockerfile, and push the image to a registry that your nodes can reach.
+  repository: ringwall
+  # Default: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets with registry credentials, for all pods.
+  pullSecrets: []
+
+# The StorageClass of all volumes. Default: the cluster's default class.
+storageClass: ""
+
+nats:
+  image: nats:2.14.6
+  storage: 10Gi
+  # Use NodePort or LoadBalancer if hosts outside the cluster join.
+  serviceType: ClusterIP
+  resources:
+    requests: { cpu: 250m, memory: 256Mi }
+    limits: { memory: 1Gi }
+
+revocations:
+  # Keep the revocation journal on a PersistentVolume. If false, it lasts as long as its pod.
+  persistent: true
+
+controlPlane:
+  # Variables for every service: see docs/reference/configuration.md.
+  env: {}
+  # Placement of the services and the NATS servers.
+  nodeSelector: {}
+  tolerations: []
+  # `control-plane` is the small profile's process. The others belong to the ha profile.
+  resources:
+    control-plane: { requests: { cpu: 100m, memory: 320Mi }, limits: { memory: 2Gi } }
+    registrar: { requests: { cpu: 100m, memory: 320Mi }, limits: { memory: 1Gi } }
+    renderer: { requests: { cpu: 100m, memory: 320Mi }, limits: { memory: 2Gi } }
+    version-keeper: { requests: { cpu: 100m, memory: 192Mi }, limits: { memory: 1Gi } }
+    agent-gateway: { requests: { cpu: 100m, memory: 256Mi }, limits: { memory: 1Gi } }
+    flow-keeper: { requests: { cpu: 100m, memory: 192Mi }, limits: { memory: 1Gi } }
+
+agent:
+  # How the agent learns the addresses of pods.
+  # nri: from the container runtime, before a pod starts. registry: from the API server, later.
+  # auto: nri if the runtime offers it, else registry. "off": enforce nodes only.
+  pods: auto
+  # The directory on the node that holds the runtime's nri.sock.
+  nriDirectory: /var/run/nri
+  # Pods of these namespaces, and of the release's, are open until their policy arrives.
+  exemptNamespaces: [kube-system]
+  # Ports that stay open on every node: SSH, the kubelet, the API server and etcd.
+  alwaysAccept: [tcp/22, tcp/10250, tcp/6443, tcp/2379, tcp/2380]
+  # The port of /livez, /readyz and /metrics, on each node's loopback address.
+  httpPort: 18088
+  # More variables: see docs/reference/configuration.md.
+  env: {}
+  nodeSelector: {}
+  resources:
+    requests: { cpu: 20m, memory: 96Mi }
+    limits: { memory: 512Mi }

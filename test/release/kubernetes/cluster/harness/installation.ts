@@ -1,0 +1,86 @@
+import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import type { V1Pod } from "@kubernetes/client-node";
+import { CHART, provideHelm } from "../../../../../scripts/kubernetes/helm.ts";
+import { MAIN, NODE } from "../../../../support/cli/command.ts";
+import { kubectl, list, TEST_LABEL } from "./kubectl.ts";
+import { CONTROLS_MACHINES } from "./machines.ts";
+import { converge, ringwall } from "./ringwall.ts";
+import { documentedBlock, retry, run, runDocumented, startScript } from "./shell.ts";
+
+/**
+ * Installs Ringwall with the commands of docs/kubernetes.md, and enforces all pods. Sets the
+ * variables that the rest of the harness reads. Disposing of the result uninstalls it.
+ *
+ * If RINGWALL_TEST_DIR is set, the keys are kept there, and the installation is kept and reused.
+ */
+export async function install(): Promise<AsyncDisposable> {
+  const kept = process.env.RINGWALL_TEST_DIR;
+  const directory = kept ? resolve(kept) : mkdtempSync(join(tmpdir(), "ringwall-kubernetes-"));
+  prepareEnvironment(directory);
+  const isInstalled = existsSync(join(directory, "keys"));
+  // This fails if the namespace exists, so the suite never removes somebody's installation.
+  if (!isInstalled) await runDocumented("keys");
+  await using stack = new AsyncDisposableStack();
+  // The port-forward ends whenever its pod does.
+  stack.use(startScript(`while :; do ${documentedBlock("connect")}wait; sleep 1; done`));
+  // The project's cluster is removed as a whole.
+  if (!kept && !CONTROLS_MACHINES) stack.defer(uninstall);
+  if (!isInstalled) {
+    for (const block of ["install", "join"]) await runDocumented(block);
+    await retry(converge);
+    for (const block of ["simulate", "enforce"]) await runDocumented(block);
+  }
+  return stack.move();
+}
+
+function prepareEnvironment(directory: string): void {
+  const [, repository, tag] = /^(.+):([^:/]+)$/.exec(process.env.RINGWALL_TEST_IMAGE ?? "") ?? [];
+  if (tag === undefined) {
+    throw new Error("set RINGWALL_TEST_IMAGE to REPOSITORY:TAG of an image of deploy/Dockerfile");
+  }
+  if (!process.env.KUBECONFIG) {
+    throw new Error("set KUBECONFIG to a disposable cluster: the suite enforces all of its pods");
+  }
+  const bin = join(directory, "bin");
+  mkdirSync(bin, { recursive: true });
+  writeFileSync(join(bin, "ringwall"), `#!/bin/sh\nexec '${NODE}' '${MAIN}' "$@"\n`, {
+    mode: 0o755,
+  });
+  Object.assign(process.env, {
+    PATH: `${bin}:${process.env.PATH}:${dirname(provideHelm())}`,
+    KUBECONFIG: process.env.KUBECONFIG.split(":")
+      .map((file) => resolve(file))
+      .join(":"),
+    RINGWALL_TEST_DIR: directory,
+    RINGWALL_CONTEXT: join(directory, "keys", "admin"),
+    CHART,
+    IMAGE: repository,
+    TAG: tag,
+  });
+}
+
+async function uninstall(): Promise<void> {
+  await kubectl("delete", "namespace", "-l", TEST_LABEL);
+  const agents = await list<V1Pod>("pods", "-n", "ringwall", "-l", "app.kubernetes.io/name=agent");
+  const running = agents.filter(({ status }) => status?.phase === "Running");
+  if (running.length > 0) {
+    await ringwall("delete", "inventory", "pods", "--wait", "120");
+  }
+  // A node that kept its keys could not join the next installation.
+  for (const { metadata } of running) {
+    await kubectl(
+      "exec",
+      "-n",
+      "ringwall",
+      metadata?.name ?? "",
+      "--",
+      "sh",
+      "-c",
+      "rm -rf /var/lib/ringwall/*",
+    );
+  }
+  await run("helm", ["uninstall", "ringwall", "-n", "ringwall", "--ignore-not-found"]);
+  await kubectl("delete", "namespace", "ringwall");
+}

@@ -1,0 +1,25 @@
+import { run } from "./shell.ts";
+
+/** Set by `scripts/kubernetes/cluster.sh exec`. */
+const SCRIPT = process.env.RINGWALL_CLUSTER_SCRIPT;
+
+/** True on the project's own cluster. Tests that control machines are skipped on any other. */
+export const CONTROLS_MACHINES: boolean = SCRIPT !== undefined;
+
+/** The addresses of the machine `outside`. */
+export const OUTSIDE_ADDRESSES: readonly string[] = ["10.200.0.100", "fd00:200::100"];
+
+/** Runs a command of scripts/kubernetes/cluster.sh. */
+export function cluster(...args: readonly string[]): Promise<string> {
+  if (SCRIPT === undefined) throw new Error("this needs the project's own cluster");
+  return run("bash", [SCRIPT, ...args]);
+}
+
+/** Runs a shell script inside a machine of the project's cluster. */
+export function onMachine(
+  machine: string,
+  script: string,
+  ...args: readonly string[]
+): Promise<string> {
+  return cluster("on", machine, "bash", "-euc", script, "bash", ...args);
+}

@@ -1,0 +1,84 @@
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { connectBus } from "@ringwall/bus/client";
+import { convergenceOf, type FleetSnapshot, readFleet } from "@ringwall/client";
+import { contextFile, readContext } from "@ringwall/keys";
+import { BusOperator } from "../../../../../packages/cli/src/connection/bus-operator.ts";
+import type { Pod } from "./pods.ts";
+import { retry, run, workDirectory } from "./shell.ts";
+
+/** Runs the CLI as the admin. */
+export function ringwall(...args: readonly string[]): Promise<string> {
+  return run("ringwall", args);
+}
+
+/** Commits documents, and waits until the affected workloads have the change. */
+export async function applyDocuments(text: string): Promise<string> {
+  await writeFile(join(workDirectory(), "documents.yaml"), text);
+  return ringwall("apply", "-f", "documents.yaml", "--wait", "120");
+}
+
+/** What Ringwall must know before a test goes on. */
+export interface Expected {
+  readonly pods?: readonly Pod[];
+  /** NetworkPolicies as `NAMESPACE.NAME`. */
+  readonly policies?: readonly string[];
+  /** Namespaces that must have no other policies. */
+  readonly namespaces?: readonly string[];
+}
+
+/** A connection to the operator API, for tests that read too often to start the CLI each time. */
+export class Admin extends BusOperator {
+  static async connect(): Promise<Admin> {
+    const context = readContext(contextFile(join(workDirectory(), "keys", "admin")));
+    return new Admin(await connectBus({ ...context, name: "kubernetes-tests", prefix: "rw" }));
+  }
+
+  /** Waits until Ringwall has read these objects from the cluster, and every agent has the result. */
+  async converge(expected: Expected = {}): Promise<FleetSnapshot> {
+    const fleet = await retry(async () => {
+      const fleet = await readFleet(this);
+      const problems = differences(fleet, expected);
+      if (problems.length > 0) throw new Error(problems.join("\n"));
+      return fleet;
+    });
+    // Convergence is reported for commits only, so commit something that changes no policy.
+    await applyDocuments(`kind: AddressGroup
+name: barrier
+description: ${crypto.randomUUID()}
+cidrs: [192.0.2.0/24]
+`);
+    await retry(async () => {
+      const { converged, missing } = await convergenceOf(this);
+      const lines = missing.map(
+        ({ workload, reason, detail }) => `${workload}: ${reason} ${detail}`,
+      );
+      if (!converged) throw new Error(`not converged:\n${lines.join("\n")}`);
+    });
+    return fleet;
+  }
+}
+
+/** Calls `Admin.converge` on a connection of its own. */
+export async function converge(expected: Expected = {}): Promise<void> {
+  await using admin = await Admin.connect();
+  await admin.converge(expected);
+}
+
+function differences(fleet: FleetSnapshot, expected: Expected): string[] {
+  const { pods = [], policies = [], namespaces = [] } = expected;
+  const known = fleet.configuration.rulesets.flatMap(
+    ({ name }) => /^k8s\.([^_]+)$/.exec(name)?.[1] ?? [],
+  );
+  const isStale = (policy: string) =>
+    namespaces.includes(policy.split(".")[0] ?? "") && !policies.includes(policy);
+  const isRegistered = ({ id, addresses }: Pod) => {
+    const registered = fleet.records.get(id)?.addresses.map((each) => each.split("/")[0]) ?? [];
+    return addresses.every((address) => registered.includes(address));
+  };
+  return [
+    ...pods.filter((pod) => !isRegistered(pod)).map(({ id }) => `${id} is not registered`),
+    ...policies.filter((policy) => !known.includes(policy)).map((policy) => `${policy} is missing`),
+    ...known.filter(isStale).map((policy) => `${policy} has not been removed`),
+  ];
+}

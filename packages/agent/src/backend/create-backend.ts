@@ -18,6 +18,8 @@ export interface BackendDeps {
   readonly alwaysSend?: readonly AlwaysAccept[];
   /** The agent's own connections, which outbound rules never deny. Default: none. */
   readonly agent?: AgentTraffic;
+  /** True if the agent enforces guests. Outbound rules then never deny traffic to them. */
+  readonly hasGuests?: boolean;
   /** Checks scripts with the host's nft, for the file backend. */
   readonly checker: NftChecker;
   /** The nft binary, for the nftables backend. */
@@ -30,12 +32,13 @@ export interface BackendDeps {
 
 /** Creates a backend by name. Throws AgentError `option-invalid` for an unknown name. */
 export function createBackend(name: string, parts: BackendDeps): EnforcementBackend {
-  const { stateDir, alwaysAccept, alwaysSend, agent, logPerSecond } = parts;
+  const { stateDir, alwaysAccept, alwaysSend, agent, hasGuests, logPerSecond } = parts;
   const compile = {
     alwaysAccept,
     logPerSecond,
     ...(alwaysSend && { alwaysSend }),
     ...(agent && { agent }),
+    ...(hasGuests && { hasGuests }),
   };
   switch (name) {
     case "nftables":

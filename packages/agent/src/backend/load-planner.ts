@@ -7,7 +7,7 @@ import { countElements, countRules, type Ruleset } from "../nftables/ruleset.ts"
 import type { ReferenceListing } from "./reference-listing.ts";
 
 /** The monitor is paused for loads with more set elements and rules than this. */
-const MONITORED_LOAD = 1000;
+export const MONITORED_LOAD = 1000;
 
 /** The ruleset that the backend loaded last, and its reference listing for drift checks. */
 export interface Installed {

@@ -158,7 +158,19 @@ export async function forgetFlow(command: readonly string[], flow: PortlessFlow)
   await runConntrack(command, deleteArguments(flow));
 }
 
-function runConntrack(command: readonly string[], args: readonly string[]): Promise<string> {
+/** Deletes the conntrack entries of all connections from and to an address, also through NAT. */
+export async function forgetAddress(command: readonly string[], address: string): Promise<void> {
+  const family = FAMILY_FLAGS[address.includes(":") ? "ip6" : "ip"];
+  for (const end of ["--orig-src", "--reply-src"]) {
+    await runConntrack(command, ["-D", "-f", family, end, address], "deleted");
+  }
+}
+
+function runConntrack(
+  command: readonly string[],
+  args: readonly string[],
+  action = "listed",
+): Promise<string> {
   const [binary = "conntrack", ...rest] = command;
   return new Promise((resolve, reject) => {
     const child = spawn(binary, [...rest, ...args], {
@@ -175,7 +187,7 @@ function runConntrack(command: readonly string[], args: readonly string[]): Prom
     });
     const fail = (why: string) => {
       clearTimeout(timer);
-      const message = `established flows can't be listed (${why}): install conntrack`;
+      const message = `established flows can't be ${action} (${why}): install conntrack`;
       reject(new AgentError("backend-unavailable", message));
     };
     child.once("error", (error) => fail(error.message));

@@ -2,33 +2,40 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError } from "../errors.ts";
 import { type RulesetListing, sameRules } from "../nftables/compare.ts";
 import { type DeniedFlow, deniedListings, readDenied } from "../nftables/denied.ts";
-import { LIST_TERSELY, type LiveTable, readLiveTable } from "../nftables/live-table.ts";
-import { type DeniedSets, type Ruleset, TABLE } from "../nftables/ruleset.ts";
+import { type LiveTable, readLiveTable, terseListCommand } from "../nftables/live-table.ts";
+import { type DeniedSets, TABLE, type TableContents } from "../nftables/ruleset.ts";
 import { NftSession } from "./nftables-session.ts";
 import { runNft } from "./run-nft.ts";
 
 /**
- * Lists the agent's table. `listTerse` and `listFull` return undefined if the table does not exist, and
+ * Lists one of the agent's tables. `listTerse` and `listFull` return undefined if the table does not exist, and
  * reject with `backend-unavailable` on any other failure.
  */
 export class NftLister {
   readonly #nft: readonly string[];
+  readonly #table: string;
   readonly #session: NftSession;
 
-  constructor(nft: readonly string[]) {
+  constructor(nft: readonly string[], table = TABLE) {
     this.#nft = nft;
+    this.#table = table;
     // The directory is unused: a list session is given no script files.
     this.#session = new NftSession({ command: nft, directory: "/", purpose: "list" });
   }
 
   /** Lists the table without set elements. */
   listTerse(): Promise<LiveTable | undefined> {
-    return this.#list(`-t ${LIST_TERSELY}`);
+    return this.#list(`-t ${terseListCommand(this.#table)}`);
   }
 
   /** Lists the table with set elements. */
   listFull(): Promise<LiveTable | undefined> {
-    return this.#list(`list table ${TABLE}`);
+    return this.#list(`list table ${this.#table}`);
+  }
+
+  /** Lists the elements of one set. Empty if the set does not exist. */
+  async listElements(set: string): Promise<readonly unknown[]> {
+    return (await this.#list(`list set ${this.#table} ${set}`))?.members.get(set) ?? [];
   }
 
   /** The denied flows of one direction, newest last. */
@@ -43,13 +50,13 @@ export class NftLister {
    * Lists the structure of a ruleset that was just loaded. Returns undefined if the live table does
    * not match it. Calls must not overlap.
    */
-  async listStructure(ruleset: Ruleset): Promise<RulesetListing | undefined> {
+  async listStructure(ruleset: TableContents): Promise<RulesetListing | undefined> {
     // Yield first, so that the listing does not delay the caller waiting for the load.
     await nextTurn();
     try {
-      const json = await this.#session.list(LIST_TERSELY);
+      const json = await this.#session.list(terseListCommand(this.#table));
       const live = json === undefined ? await this.listTerse() : readLiveTable(json);
-      const asLoaded = live?.body === ruleset.body && sameRules(ruleset, live);
+      const asLoaded = live !== undefined && live.body === ruleset.body && sameRules(ruleset, live);
       return asLoaded ? { ruleset, frame: live.frame } : undefined;
     } catch {
       // Without a reference listing, the next drift check reloads the table and reports any error.

@@ -8,6 +8,8 @@ import { Signatures } from "./signatures.ts";
 export interface NftMonitorOptions {
   /** Command that runs nft. */
   readonly command: readonly string[];
+  /** The table to watch. Default: that of the host's own policy. */
+  readonly table?: string;
   /** Runs an nft transaction as the agent. */
   readonly load: (script: string) => Promise<NftResponse>;
   /** Called when another process changed the agent's table, or when events were lost. */
@@ -18,10 +20,6 @@ const RESTART_MIN_MS = 1_000;
 const RESTART_MAX_MS = 60_000;
 /** Changes within this interval are coalesced into one notification. */
 const NOTIFY_DELAY_MS = 100;
-/**
- * Matches a line about the agent's table, but not about a table whose name merely starts the same.
- */
-const OWN_TABLE = new RegExp(` ${TABLE}(?: |$)`);
 
 /** What the monitor's lines have shown so far for the current transaction. */
 type TransactionState = "other tables" | "the table" | "a signature";
@@ -37,12 +35,17 @@ export class NftMonitor {
   #timer: NodeJS.Timeout | undefined;
   #notifyTimer: NodeJS.Timeout | undefined;
   #delayMs = RESTART_MIN_MS;
-  readonly #signatures = new Signatures();
+  readonly #signatures: Signatures;
+  /** Matches a line about the table, but not about a table whose name merely starts the same. */
+  readonly #ownTable: RegExp;
   #paused = false;
   #tracker: ExternalChangeTracker | undefined;
 
   constructor(options: NftMonitorOptions) {
+    const { table = TABLE } = options;
     this.#options = options;
+    this.#signatures = new Signatures(table);
+    this.#ownTable = new RegExp(` ${table}(?: |$)`);
     this.#start();
   }
 
@@ -132,7 +135,7 @@ export class NftMonitor {
       this.#notify();
       return "other tables";
     }
-    if (shown === "a signature" || !OWN_TABLE.test(line)) return shown;
+    if (shown === "a signature" || !this.#ownTable.test(line)) return shown;
     const signature = this.#signatures.read(line);
     if (signature === undefined) return "the table";
     this.#tracker?.observeSignature(signature);

@@ -16,13 +16,19 @@ export interface Signature {
  */
 export class Signatures {
   readonly #prefix = `by_${randomBytes(3).toString("hex")}_`;
-  readonly #line = new RegExp(`^add chain ${TABLE} ${this.#prefix}(\\d+)`);
+  readonly #table: string;
+  readonly #line: RegExp;
   #counter = 0;
+
+  constructor(table = TABLE) {
+    this.#table = table;
+    this.#line = new RegExp(`^add chain ${table} ${this.#prefix}(\\d+)`);
+  }
 
   /** Returns a new, unique signature. */
   next(): Signature {
     this.#counter += 1;
-    const chain = `chain ${TABLE} ${this.#prefix}${this.#counter}`;
+    const chain = `chain ${this.#table} ${this.#prefix}${this.#counter}`;
     return { number: this.#counter, script: `add ${chain}\ndelete ${chain}\n` };
   }
 

@@ -1,6 +1,6 @@
 import { Protocol } from "@ringwall/wire";
 import { type AlwaysAccept, DNS, trafficOf } from "../always-accept.ts";
-import { EVALUATED_CONNECTION_RULES, SENT_CONNECTION_RULES } from "./conntrack-labels.ts";
+import { EVALUATED_CONNECTION_RULES, SENT_CONNECTION_RULES, TO_GUEST } from "./conntrack-labels.ts";
 import { checkPort, inexpressible } from "./inexpressible.ts";
 import { formatPortRange } from "./port-cover.ts";
 import { dialledProtocolMatches, FAMILIES, joinRule, protocolMatch } from "./protocol-match.ts";
@@ -22,7 +22,8 @@ const NEIGHBOUR_DISCOVERY = {
   why: "neighbour discovery",
 };
 
-const ICMP_ERRORS = [
+/** The ICMP errors that path MTU discovery needs. */
+export const ICMP_ERRORS = [
   {
     match: "icmp type { destination-unreachable, time-exceeded, parameter-problem }",
     why: "ICMP errors",
@@ -33,6 +34,12 @@ const ICMP_ERRORS = [
     why: "ICMPv6 errors",
   },
 ];
+
+/** The messages of a DHCPv4 client, to any server. */
+export const DHCP_REQUESTS = {
+  match: "meta nfproto ipv4 udp sport 68 udp dport 67",
+  why: "DHCPv4 client",
+};
 
 /**
  * Traffic that every host accepts, in addition to loopback and replies, because its networking
@@ -63,7 +70,7 @@ export const ESSENTIAL_OUTBOUND: typeof ESSENTIAL_TRAFFIC = [
   },
   { match: "ip daddr 224.0.0.0/4 meta l4proto 2", why: "IGMP report" },
   ...ICMP_ERRORS,
-  { match: "meta nfproto ipv4 udp sport 68 udp dport 67", why: "DHCPv4 client" },
+  DHCP_REQUESTS,
   { match: "ip6 saddr fe80::/10 udp sport 546 udp dport 547", why: "DHCPv6 client" },
 ];
 
@@ -95,6 +102,7 @@ export function dialledAlwaysAcceptRules(alwaysAccept: readonly AlwaysAccept[]):
 export function outboundBaselineRules(
   alwaysSend: readonly AlwaysAccept[],
   alwaysAccept: readonly AlwaysAccept[],
+  hasGuests = false,
 ): readonly string[] {
   return [
     // After DNAT in this hook, `oif` still names the route to the original destination.
@@ -102,6 +110,7 @@ export function outboundBaselineRules(
     send("ct state established,related ct direction reply", "established"),
     ...SENT_CONNECTION_RULES,
     send("fib daddr type local", "loopback"),
+    ...(hasGuests ? [send(TO_GUEST.match, "guests")] : []),
     ...ESSENTIAL_OUTBOUND.map(({ match, why }) => send(match, why)),
     ...alwaysAccept.flatMap(answerMatches).map((match) => send(match, "always accept")),
     ...alwaysSend.flatMap(exemptionMatches).map((match) => send(match, "always send")),

@@ -1,12 +1,12 @@
 import { type AddressRange, parseV4, parseV6, rangeOf } from "@ringwall/addresses";
 import { isJsonObject, type LiveTable, ruleNames, type TableStructure } from "./live-table.ts";
-import { type AddressSet, changedChains, type Ruleset } from "./ruleset.ts";
+import { type AddressSet, changedChains, type TableContents } from "./ruleset.ts";
 
 const MAX_EXAMPLES = 3;
 
 /** A ruleset together with nft's listing of its structure. */
 export interface RulesetListing {
-  readonly ruleset: Ruleset;
+  readonly ruleset: TableContents;
   readonly frame: TableStructure;
 }
 
@@ -17,7 +17,7 @@ export interface RulesetListing {
  * by the address ranges they cover.
  */
 export function findDifferences(
-  expected: Ruleset,
+  expected: TableContents,
   frame: TableStructure | undefined,
   live: LiveTable | undefined,
 ): readonly string[] {
@@ -51,8 +51,8 @@ export function differsOnlyWhereUpdated(before: RulesetListing, after: RulesetLi
 /**
  * Returns the chains and sets of `ruleset` that `other` lacks, and the chains whose rules differ.
  */
-function changedParts(ruleset: Ruleset, other: Ruleset): readonly string[] {
-  const setNames = ({ addressSets, flowSets }: Ruleset) =>
+function changedParts(ruleset: TableContents, other: TableContents): readonly string[] {
+  const setNames = ({ addressSets, flowSets }: TableContents) =>
     [...addressSets, ...flowSets].map(({ name }) => name);
   const known = new Set(setNames(other));
   return [
@@ -68,7 +68,7 @@ function differingParts(one: TableStructure, other: TableStructure): readonly st
 }
 
 /** True if the live table has the expected rules, compared by chain name and comment only. */
-export function sameRules(expected: Ruleset, live: LiveTable): boolean {
+export function sameRules(expected: TableContents, live: LiveTable): boolean {
   // nft lists chains either in declaration order or by name, so chain order is ignored.
   const wanted = [...ruleNames(expected)];
   return byChain(wanted) === byChain(live.rules);

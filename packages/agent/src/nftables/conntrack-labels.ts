@@ -2,10 +2,35 @@
  * Conntrack label bits. They are the highest of the kernel's 128, because other software uses the
  * lowest.
  * - `addressed`: the connection's destination before NAT was this host.
- * - `judged`: this table evaluated the connection when it began, whatever the rules are now.
+ * - `evaluated`: this table evaluated the connection when it began, whatever the rules are now.
  * - `sent`: the outbound rules evaluated the connection when it began.
+ * - `fromGuest`, `intoGuest`: a guest's outbound or inbound rules evaluated it when it began.
+ * - `toOwnGuest`: this host opened the connection to one of its guests.
  */
-const LABELS = { evaluated: 127, addressed: 126, sent: 125 } as const;
+const LABELS = {
+  evaluated: 127,
+  addressed: 126,
+  sent: 125,
+  fromGuest: 124,
+  intoGuest: 123,
+  toOwnGuest: 122,
+} as const;
+
+/** A conntrack label, as an nft match and as the statement that sets it. */
+export interface ConntrackLabel {
+  readonly match: string;
+  readonly set: string;
+}
+
+function label(bit: number): ConntrackLabel {
+  return { match: `ct label ${bit}`, set: `ct label set ${bit}` };
+}
+
+/** The labels of connections that a guest's rules have evaluated, by direction. */
+export const GUEST_LABELS = { outbound: label(LABELS.fromGuest), inbound: label(LABELS.intoGuest) };
+
+/** The label of a connection from this host to one of its guests. The guests' table sets it. */
+export const TO_GUEST = label(LABELS.toOwnGuest);
 
 /** Matches a connection whose destination before NAT was this host. */
 export const ADDRESSED_HERE = `ct label ${LABELS.addressed}`;
@@ -30,21 +55,32 @@ export const ADDRESSED_CHAIN = {
 export const SET_EVALUATED_LABEL = `ct label set ${LABELS.evaluated}`;
 
 /**
- * Accepts established and related packets of labelled connections. Only unconfirmed conntrack
+ * Returns the rules that label a connection and accept its later packets. Only unconfirmed conntrack
  * entries get the label, because the kernel discards such an entry, label included, if its first
  * packet is dropped. `ct state new` is not enough: a connection that predates the table can still
  * be in that state, and ICMP errors from its peer are attributed to its entry.
  */
-export const EVALUATED_CONNECTION_RULES = [
-  `ct status & confirmed == 0 ${SET_EVALUATED_LABEL} comment "begins"`,
-  `ct state established,related ct label ${LABELS.evaluated} counter accept comment "baseline: established"`,
-] as const;
+export function connectionRules(
+  { match, set }: ConntrackLabel,
+  comment: string,
+): readonly [begins: string, established: string] {
+  return [
+    `ct status & confirmed == 0 ${set} comment "begins"`,
+    `ct state established,related ${match} counter accept comment "${comment}"`,
+  ];
+}
+
+/** The `connectionRules` for connections to this host. */
+export const EVALUATED_CONNECTION_RULES = connectionRules(
+  label(LABELS.evaluated),
+  "baseline: established",
+);
 
 /** Statement that labels a connection as evaluated by the outbound rules. */
 export const SET_SENT_LABEL = `ct label set ${LABELS.sent}`;
 
-/** The counterpart of `EVALUATED_CONNECTION_RULES` for connections that this host opens. */
-export const SENT_CONNECTION_RULES = [
-  `ct status & confirmed == 0 ${SET_SENT_LABEL} comment "begins"`,
-  `ct state established,related ct label ${LABELS.sent} counter accept comment "always sent: established"`,
-] as const;
+/** The `connectionRules` for connections that this host opens. */
+export const SENT_CONNECTION_RULES = connectionRules(
+  label(LABELS.sent),
+  "always sent: established",
+);

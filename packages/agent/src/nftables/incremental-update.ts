@@ -12,6 +12,7 @@ import {
   isSameChain,
   type Ruleset,
   TABLE,
+  type TableContents,
 } from "./ruleset.ts";
 import { tableScript } from "./script.ts";
 
@@ -112,11 +113,12 @@ function updateRules(from: Ruleset, to: Ruleset): IncrementalUpdate | undefined 
  * Returns the commands that write `chains`, declare `addressSets` and delete what `to` lacks. Changed
  * chains are flushed before anything they reference is deleted, and refilled last.
  */
-function structureChanges(
-  from: Ruleset,
-  to: Ruleset,
+export function structureChanges(
+  from: TableContents,
+  to: TableContents,
   chains: readonly Chain[],
   addressSets: readonly AddressSet[] = [],
+  table = TABLE,
 ): string[] {
   const names = new Set([...to.chains, ...to.addressSets, ...to.flowSets].map(({ name }) => name));
   const before = new Set([...from.chains, ...from.flowSets].map(({ name }) => name));
@@ -127,14 +129,14 @@ function structureChanges(
     ...chains.filter(({ name }) => before.has(name)),
   ];
   return [
-    ...emptied.map(({ name }) => `flush chain ${TABLE} ${name}`),
-    ...gone.map(({ name }) => `delete chain ${TABLE} ${name}`),
+    ...emptied.map(({ name }) => `flush chain ${table} ${name}`),
+    ...gone.map(({ name }) => `delete chain ${table} ${name}`),
     ...[...from.addressSets, ...from.flowSets]
       .filter(({ name }) => !names.has(name))
-      .map(({ name }) => `delete set ${TABLE} ${name}`),
+      .map(({ name }) => `delete set ${table} ${name}`),
     ...(chains.length + addressSets.length === 0
       ? []
-      : [tableScript({ addressSets, flowSets, chains })]),
+      : [tableScript({ addressSets, flowSets, chains }, table)]),
   ];
 }
 
@@ -148,14 +150,15 @@ function isMostOf(changed: number, { addressSets }: Ruleset): boolean {
 }
 
 function additions(changes: readonly SetChange[]): string[] {
-  return changes.flatMap(({ set, added }) => element("add", set.name, added));
+  return changes.flatMap(({ set, added }) => elementCommands("add", set.name, added));
 }
 
 function removals(changes: readonly SetChange[]): string[] {
-  return changes.flatMap(({ set, removed }) => element("delete", set.name, removed));
+  return changes.flatMap(({ set, removed }) => elementCommands("delete", set.name, removed));
 }
 
-function toScript(commands: readonly string[]): string {
+/** Joins commands into the script of one transaction. */
+export function toScript(commands: readonly string[]): string {
   return [...commands, ""].join("\n");
 }
 
@@ -214,12 +217,14 @@ function isExchange({ set, removed, added }: SetChange): boolean {
   return set.interval && removed.length > 0 && added.length > 0;
 }
 
-function element(
+/** Returns the command that adds or deletes elements, or no command if there are none. */
+export function elementCommands(
   verb: "add" | "delete",
   set: string,
   elements: readonly string[],
+  table = TABLE,
 ): readonly string[] {
   return elements.length === 0
     ? []
-    : [`${verb} element ${TABLE} ${set} { ${elements.join(", ")} }`];
+    : [`${verb} element ${table} ${set} { ${elements.join(", ")} }`];
 }

@@ -7,8 +7,7 @@ import {
   INPUT_CHAIN,
   modeOfComment,
   OUTBOUND_DENIED_SETS,
-  type Ruleset,
-  TABLE,
+  type TableContents,
 } from "./ruleset.ts";
 
 /**
@@ -29,7 +28,7 @@ export interface LiveTable {
   readonly mode: EnforcementMode;
   /** `chain comment` of each rule in order. */
   readonly rules: readonly string[];
-  /** Elements of each address set, by set name. */
+  /** Elements of each address set or map, by name. */
   readonly members: ReadonlyMap<string, readonly unknown[]>;
   /** Packets per comment in the chains of policy rules. */
   readonly packets: ReadonlyMap<string, bigint>;
@@ -38,11 +37,13 @@ export interface LiveTable {
 }
 
 /**
- * Command that lists the table, for use with `-t` (omit set elements). nft 1.0 still fetches the
+ * Returns the command that lists a table, for use with `-t` (omit set elements). nft 1.0 still fetches the
  * elements (0.2 s for 60,000) unless the command also lists a ruleset. The `arp` ruleset serves
  * that purpose: it is empty on nearly every host, and its output is ignored.
  */
-export const LIST_TERSELY = `list ruleset arp ; list table ${TABLE}`;
+export function terseListCommand(table: string): string {
+  return `list ruleset arp ; list table ${table}`;
+}
 
 type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -73,7 +74,7 @@ export function readLiveTable(printed: string): LiveTable {
       body = name.slice(BODY_CHAIN.length) as BodyDigest;
       continue;
     }
-    if (kind === "set" && !FLOW_SETS.has(name)) {
+    if ((kind === "set" || kind === "map") && !FLOW_SETS.has(name)) {
       members.set(name, Array.isArray(value.elem) ? value.elem : []);
     }
     // Any flag counts as a change: the agent sets none, and nft releases print the dormant flag
@@ -96,7 +97,7 @@ export function readLiveTable(printed: string): LiveTable {
 }
 
 /** Returns `chain comment` for each rule of a ruleset, in order. */
-export function ruleNames(ruleset: Ruleset): readonly string[] {
+export function ruleNames(ruleset: TableContents): readonly string[] {
   return ruleset.chains.flatMap(({ name, rules }) =>
     rules.map((rule) => `${name} ${/ comment "([^"]*)"$/.exec(rule)?.[1] ?? ""}`),
   );

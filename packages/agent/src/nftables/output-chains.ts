@@ -22,7 +22,7 @@ export const OUTBOUND_FLOW_SETS: readonly FlowSet[] = declareDeniedSets(
 
 /** Returns the fixed outbound chains. A packet that no rule matches is accepted. */
 export function outputChains(mode: EnforcementMode, options: CompileOptions): readonly Chain[] {
-  const { alwaysSend = DNS, alwaysAccept = [], agent, logPerSecond } = options;
+  const { alwaysSend = DNS, alwaysAccept = [], agent, hasGuests, logPerSecond } = options;
   return [
     {
       name: PATHS.output.denied,
@@ -39,7 +39,7 @@ export function outputChains(mode: EnforcementMode, options: CompileOptions): re
       // After route translation, the rejection of unrouted addresses and flow recording.
       hook: "type filter hook output priority filter + 10; policy accept;",
       rules: [
-        ...outboundBaselineRules(alwaysSend, alwaysAccept),
+        ...outboundBaselineRules(alwaysSend, alwaysAccept, hasGuests),
         `jump ${PATHS.output.rules} comment "rules"`,
       ],
     },

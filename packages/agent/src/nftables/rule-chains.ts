@@ -16,7 +16,8 @@ import {
 } from "./ruleset.ts";
 import { Sections } from "./sections.ts";
 
-const KINDS = [
+/** The four nftables sets that can hold the peers of a rule. */
+export const SET_KINDS = [
   { key: "hosts4", family: "ip", type: "ipv4_addr", interval: false },
   { key: "nets4", family: "ip", type: "ipv4_addr", interval: true },
   { key: "hosts6", family: "ip6", type: "ipv6_addr", interval: false },
@@ -83,7 +84,7 @@ export function compileRuleChains(
     const add = (isOutbound ? output : input).begin(rule, number);
     const addPublished = isOutbound ? undefined : published.begin(rule, number);
     const cover = peerCover(peers, id, known?.peers);
-    for (const { key, family, type, interval } of KINDS) {
+    for (const { key, family, type, interval } of SET_KINDS) {
       const name = `r${number}_${key}`;
       const elements = cover[key];
       const matches = rule.matches[family];
@@ -106,7 +107,7 @@ export function compileRuleChains(
 }
 
 /** Collects the chains that evaluate rules on one packet path. */
-interface PathBuilder {
+export interface PathBuilder {
   /** Starts the next rule. Returns a function that adds one nft rule for it, given the match. */
   begin(rule: PolicyRule, number: number): (match: string) => void;
   chains(): readonly Chain[];
@@ -128,7 +129,7 @@ function flatPath(name: string): PathBuilder {
  * A path with one chain per tier. A deny rule goes to a chain that ends in a verdict. A pass rule is
  * a `return`, so it must be in the tier's own chain: in a section it would leave only that section.
  */
-function tieredPath(path: PacketPath, guard: readonly string[]): PathBuilder {
+export function tieredPath(path: PacketPath, guard: readonly string[]): PathBuilder {
   const tiers = new Map<RuleTier, Sections>();
   const nameOf = (tier: RuleTier) => `${path.rules}_${tierName(tier)}`;
   return {

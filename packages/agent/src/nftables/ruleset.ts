@@ -133,13 +133,18 @@ export interface CompiledRule {
   readonly peers: readonly string[];
 }
 
-/** A compiled policy. */
-export interface Ruleset {
-  /** Digest of the policy's body. */
-  readonly body: BodyDigest;
+/** The sets and chains of a table. */
+export interface TableContents {
+  /** Digest of the policy's body, if the table holds exactly one policy. */
+  readonly body?: BodyDigest;
   readonly addressSets: readonly AddressSet[];
   readonly flowSets: readonly FlowSet[];
   readonly chains: readonly Chain[];
+}
+
+/** A compiled policy. */
+export interface Ruleset extends TableContents {
+  readonly body: BodyDigest;
   /** True if the policy has a deny or pass rule, so that a peer missing from a set can gain access. */
   readonly hasDenyOrPass: boolean;
   /** Policy rules by id. */
@@ -159,7 +164,7 @@ export function countRules(chains: readonly Chain[]): number {
 }
 
 /** Returns the chains of `to` that are new or whose rules differ from those in `from`. */
-export function changedChains(from: Ruleset, to: Ruleset): readonly Chain[] {
+export function changedChains(from: TableContents, to: TableContents): readonly Chain[] {
   const before = new Map(from.chains.map((chain) => [chain.name, chain]));
   return to.chains.filter((chain) => !isSameChain(before.get(chain.name), chain));
 }

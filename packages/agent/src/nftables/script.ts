@@ -1,5 +1,12 @@
 import { memoize } from "./memoize.ts";
-import { type AddressSet, BODY_CHAIN, type Chain, type Ruleset, TABLE } from "./ruleset.ts";
+import {
+  type AddressSet,
+  BODY_CHAIN,
+  type Chain,
+  type Ruleset,
+  TABLE,
+  type TableContents,
+} from "./ruleset.ts";
 
 /**
  * Returns the script that replaces the whole table. It is one transaction, so packets see either
@@ -27,8 +34,8 @@ export function sampleScript(ruleset: Ruleset, elements: number): string {
 }
 
 /** Returns an idempotent script that deletes the table. */
-export function removeScript(): string {
-  return `table ${TABLE}\ndelete table ${TABLE}\n`;
+export function removeScript(table = TABLE): string {
+  return `table ${table}\ndelete table ${table}\n`;
 }
 
 /** Returns the script that replaces the rules of an existing chain. */
@@ -38,18 +45,19 @@ export function replaceChainScript(chain: Chain): string {
 }
 
 function script(ruleset: Ruleset, limit: number): string {
-  return `${removeScript()}${tableScript(ruleset, limit)}`;
+  return `${removeScript()}${tableScript(ruleset, TABLE, limit)}`;
 }
 
 /**
  * Returns a script that declares the given sets and chains and leaves the rest of the table as is.
  */
 export function tableScript(
-  { addressSets, flowSets, chains }: Pick<Ruleset, "addressSets" | "flowSets" | "chains">,
+  { addressSets, flowSets, chains }: TableContents,
+  table = TABLE,
   limit = Number.POSITIVE_INFINITY,
 ): string {
   return [
-    `table ${TABLE} {`,
+    `table ${table} {`,
     ...addressSets.map((set) => `  ${declaration(set, limit)}`),
     ...flowSets.map((set) => `  ${set.declaration}`),
     ...chains.map(formatChain),

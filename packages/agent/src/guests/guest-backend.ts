@@ -29,9 +29,14 @@ export interface GuestBackend {
   /**
    * Brings the kernel to `table`, incrementally if this backend installed the current rules.
    * Returns the bodies that the host refused, with its error output. If there are any, the previous
-   * rules stay.
+   * rules stay. An address that loses its binding or changes its workload loses its connections.
    */
   install(table: GuestTable): Promise<ReadonlyMap<BodyDigest, string>>;
+  /**
+   * Describes the rules in the kernel, which a previous agent may have left. Undefined if there are
+   * none. They are enforcing if they deny any traffic.
+   */
+  current(): Promise<{ readonly isEnforcing: boolean } | undefined>;
   /** Says why packets of the bound guests skip the rules. Empty if none do. */
   findBypass(): Promise<string>;
   /** Compares the live rules with the installed table and repairs any difference. */

@@ -1,0 +1,38 @@
+import { RuleDirection } from "@ringwall/wire";
+import { inexpressible } from "../../nftables/inexpressible.ts";
+import { memoize } from "../../nftables/memoize.ts";
+import { type PolicyRule, policyRules } from "../../nftables/policy-rules.ts";
+import type { GuestBody } from "../guest.ts";
+import type { Direction } from "./hooks.ts";
+
+/** A rule of a guest's body. */
+export interface GuestRule {
+  readonly rule: PolicyRule;
+  readonly direction: Direction;
+  /**
+   * Identifies the rule's peers and its action. Rules with one key share their nftables sets. The
+   * action is part of the key because it decides the order in which a set may change.
+   */
+  readonly setKey: string;
+}
+
+/** Returns a body's rules by id, in evaluation order. Throws AgentError `policy-not-expressible`. */
+export const bodyRules = memoize(
+  ({ manifest, policy }: GuestBody): ReadonlyMap<string, GuestRule> => {
+    const listed = [
+      ...manifest.rules,
+      ...manifest.orderedRules.flatMap(({ match }) => match ?? []),
+    ];
+    const digests = new Map(
+      listed.map(({ id, peers }) => [id, Buffer.from(peers).toString("hex")]),
+    );
+    return new Map(
+      policyRules(policy).map((rule) => {
+        const digest = digests.get(rule.id);
+        if (digest === undefined) throw inexpressible(`rule "${rule.id}" is not in the manifest`);
+        const direction = rule.direction === RuleDirection.OUTBOUND ? "outbound" : "inbound";
+        return [rule.id, { rule, direction, setKey: `${rule.action} ${digest}` }];
+      }),
+    );
+  },
+);

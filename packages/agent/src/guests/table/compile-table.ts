@@ -1,0 +1,162 @@
+import { formatIp, maskIp, parseIp, parseLength } from "@ringwall/addresses";
+import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
+import { AgentError } from "../../errors.ts";
+import { toNftComment } from "../../nftables/comment.ts";
+import { LOAD_GUARD_SETS } from "../../nftables/load-guard.ts";
+import type { Chain, TableContents } from "../../nftables/ruleset.ts";
+import type { GuestBody } from "../guest.ts";
+import type { GuestBinding, GuestTable } from "../guest-backend.ts";
+import { BINDING_SETS, type Bindings, type CompiledBinding, checkAddress } from "./bindings.ts";
+import { type BodyChains, compileBody } from "./body-chains.ts";
+import { bodyRules } from "./body-rules.ts";
+import { fixedChains, type Perimeter, waitingChain } from "./fixed-chains.ts";
+import { DIRECTIONS } from "./hooks.ts";
+import { assignSets, NO_SETS, type SetMoves, type SharedSets } from "./shared-sets.ts";
+
+/** A compiled `GuestTable`. */
+export interface CompiledTable extends TableContents {
+  readonly source: GuestTable;
+  readonly bindings: Bindings;
+  readonly sets: SharedSets;
+}
+
+/** What compilation needs to know about the host. */
+export interface TableOptions extends Pick<Perimeter, "uplinks" | "guestBridges"> {
+  /** Log rate limit for denied packets, per second. Default: 1. 0 disables logging. */
+  readonly logPerSecond?: number | undefined;
+}
+
+/** A compiled table, or the bodies that cannot be expressed, with the reason. */
+export type Compilation =
+  | { readonly ok: true; readonly table: CompiledTable }
+  | { readonly ok: false; readonly refused: ReadonlyMap<BodyDigest, string> };
+
+/**
+ * Compiles the table. If `before` is given, its sets keep their names where that is safe. Throws
+ * AgentError `option-invalid` for an address or a network that is not one.
+ */
+export function compileTable(
+  source: GuestTable,
+  options: TableOptions,
+  before?: CompiledTable,
+): Compilation {
+  const refused = new Map<BodyDigest, string>();
+  const attempt = <Result>(body: GuestBody, work: () => Result): Result[] => {
+    try {
+      return [work()];
+    } catch (thrown) {
+      refused.set(body.digest, refusalOf(thrown));
+      return [];
+    }
+  };
+  const bodies = bodiesOf(source).flatMap((body) =>
+    attempt(body, () => ({ body, rules: [...bodyRules(body).values()] })),
+  );
+  const sets = assignSets(
+    bodies.flatMap(({ rules }) => rules),
+    before?.sets ?? NO_SETS,
+    before === undefined || refused.size > 0 ? new Map() : setMoves(before.source, source),
+    (key, thrown) => {
+      const users = bodies.filter(({ rules }) => rules.some(({ setKey }) => setKey === key));
+      for (const { body } of users) refused.set(body.digest, refusalOf(thrown));
+    },
+  );
+  const bodyChains = bodies
+    .filter(({ body }) => !refused.has(body.digest))
+    .flatMap(({ body }) => attempt(body, () => compileBody(body, sets)));
+  if (refused.size > 0) return { ok: false, refused };
+  const perimeter = {
+    ...options,
+    isEnforcing: isEnforcing(source),
+    closedNetworks: closedNetworks(source),
+  };
+  const bindings = [...source.bindings].map(
+    ([address, binding]) => [checkAddress(address), compileBinding(binding, sets)] as const,
+  );
+  const table = {
+    source,
+    sets,
+    bindings: new Map(bindings),
+    addressSets: [...[...sets.byKey.values()].flatMap(({ parts }) => parts), ...LOAD_GUARD_SETS],
+    flowSets: BINDING_SETS,
+    chains: [...fixedChains(perimeter, options.logPerSecond), ...distinctChains(bodyChains)],
+  };
+  return { ok: true, table };
+}
+
+/** True if the table denies traffic of any guest. */
+export function isEnforcing({ closesUnbound, bindings }: GuestTable): boolean {
+  return (
+    closesUnbound ||
+    [...bindings.values()].some(({ rules }) =>
+      typeof rules === "string"
+        ? rules === "closed"
+        : rules.policy.mode === EnforcementMode.ENFORCED,
+    )
+  );
+}
+
+/** Returns the bound bodies and those to keep loaded, each once. */
+export function bodiesOf({ bindings, bodies }: GuestTable): readonly GuestBody[] {
+  const bound = [...bindings.values()].flatMap(({ rules }) =>
+    typeof rules === "string" ? [] : [rules],
+  );
+  return [...new Map([...bound, ...bodies].map((body) => [body.digest, body])).values()];
+}
+
+/** Returns the canonical prefixes in which unbound addresses are closed. */
+export function closedNetworks({ closesUnbound, networks }: GuestTable): readonly string[] {
+  return closesUnbound ? [...new Set(networks.map(checkNetwork))].sort() : [];
+}
+
+function checkNetwork(text: string): string {
+  const slash = text.lastIndexOf("/");
+  const groups = slash < 0 ? undefined : parseIp(text.slice(0, slash));
+  const length = groups === undefined ? -1 : parseLength(text, slash + 1, groups.length * 16);
+  if (groups !== undefined && length >= 0) return `${formatIp(maskIp(groups, length))}/${length}`;
+  throw new AgentError("option-invalid", `guest network "${text}" is not a CIDR`);
+}
+
+function compileBinding({ workload, rules }: GuestBinding, sets: SharedSets): CompiledBinding {
+  const holder = toNftComment(workload);
+  if (typeof rules === "string") {
+    const [outbound, inbound] = [waitingChain("outbound", rules), waitingChain("inbound", rules)];
+    return { holder, outbound, inbound };
+  }
+  const { outbound, inbound } = compileBody(rules, sets);
+  return { holder, outbound: outbound.entry, inbound: inbound.entry };
+}
+
+function distinctChains(bodies: readonly BodyChains[]): Chain[] {
+  const all = bodies.flatMap((body) => DIRECTIONS.map((direction) => body[direction]));
+  return [...new Map(all.map(({ entry, chains }) => [entry, chains])).values()].flat();
+}
+
+/** Follows each bound guest's rules, by their ids, from one table to the next. */
+function setMoves(from: GuestTable, to: GuestTable): SetMoves {
+  const moves = new Map<string, Set<string>>();
+  const followed = new Set<string>();
+  for (const [address, { rules: body }] of from.bindings) {
+    if (typeof body === "string") continue;
+    const next = to.bindings.get(address)?.rules;
+    const nextBody = typeof next === "object" ? next : undefined;
+    const pair = `${body.digest} ${nextBody?.digest}`;
+    if (followed.has(pair)) continue;
+    followed.add(pair);
+    const nextRules = nextBody && bodyRules(nextBody);
+    for (const [id, { setKey }] of bodyRules(body)) {
+      const targets = moves.get(setKey) ?? new Set<string>();
+      moves.set(setKey, targets);
+      const target = nextRules?.get(id)?.setKey;
+      if (target !== undefined) targets.add(target);
+    }
+  }
+  return moves;
+}
+
+function refusalOf(thrown: unknown): string {
+  if (thrown instanceof AgentError && thrown.code === "policy-not-expressible") {
+    return thrown.message;
+  }
+  throw thrown;
+}

@@ -1,0 +1,181 @@
+/** The chains around the guests' rules. */
+import { EnforcementMode } from "@ringwall/wire";
+import { connectionRules, GUEST_LABELS, TO_GUEST } from "../../nftables/conntrack-labels.ts";
+import { logRules, modeRule } from "../../nftables/denial-rules.ts";
+import { inexpressible } from "../../nftables/inexpressible.ts";
+import { FAMILIES } from "../../nftables/protocol-match.ts";
+import { type Chain, MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "../../nftables/ruleset.ts";
+import { boundMatch, familyOf, GUEST_SETS, mapName } from "./bindings.ts";
+import { DIRECTIONS, type Direction, GUEST_ESSENTIAL, GUEST_HOOKS, HOST_TRAFFIC } from "./hooks.ts";
+
+/** The settings that shape the fixed chains. */
+export interface Perimeter {
+  /** True if any guest can be denied traffic. Otherwise the table drops nothing at all. */
+  readonly isEnforcing: boolean;
+  /** Prefixes in which an address without a binding is closed. */
+  readonly closedNetworks: readonly string[];
+  /** Bridges that serve only `closedNetworks`. */
+  readonly guestBridges: readonly string[];
+  /** Interfaces with a default route. */
+  readonly uplinks: readonly string[];
+}
+
+/** The field that holds the guest's own address. */
+const GUEST_FIELD = { outbound: "saddr", inbound: "daddr" } as const;
+
+const MODE_NAMES = new Map<EnforcementMode, string>([
+  [EnforcementMode.ENFORCED, "enforced"],
+  [EnforcementMode.SIMULATION, "simulation"],
+  [EnforcementMode.VISIBILITY, "visibility"],
+]);
+
+/** The `chain comment` of a rule that only an enforcing table has. */
+export const ENFORCING_RULE = "sources loopback";
+
+/** Returns the name of the chain that handles a denied packet. Throws for an unknown mode. */
+export function deniedChain(direction: Direction, mode: EnforcementMode): string {
+  const name = MODE_NAMES.get(mode);
+  if (name === undefined) throw inexpressible(`mode ${mode} is not known to this agent`);
+  return `denied_${direction}_${name}`;
+}
+
+/** Returns the name of the chain for a guest that has no policy yet. */
+export function waitingChain(direction: Direction, rules: "open" | "closed"): string {
+  return rules === "open" ? "unfiltered" : `closed_${direction}`;
+}
+
+/** Returns the rules that precede a policy's own. */
+export function bodyPrologue(direction: Direction): string[] {
+  return [...connectionRules(GUEST_LABELS[direction], "established"), jumpToExempt(direction)];
+}
+
+/** Returns all fixed chains, each before the chains that refer to it. Their names never vary. */
+export function fixedChains(perimeter: Perimeter, logPerSecond: number | undefined): Chain[] {
+  return [
+    chain("unfiltered", ['accept comment "no policy yet"']),
+    ...DIRECTIONS.flatMap((direction) => [
+      chain(`exempt_${direction}`, exemptRules(direction)),
+      ...deniedChains(direction, logPerSecond),
+      chain(waitingChain(direction, "closed"), [
+        jumpToExempt(direction),
+        ...logRules(`guest ${direction} without a policy`, logPerSecond),
+        'counter drop comment "no policy"',
+      ]),
+      chain(`unbound_${direction}`, unboundRules(direction, perimeter)),
+      baseChain(direction, dispatchRules(direction)),
+    ]),
+    baseChain("to_host", dispatchRules("outbound")),
+    baseChain("from_host", fromHostRules(perimeter)),
+    chain("link_local", [
+      'ct state established,related ct direction reply accept comment "established"',
+      ...essentialRules("outbound"),
+      'counter drop comment "link-local source"',
+    ]),
+    chain("reverse_path", [
+      // A guest's link-local address has no binding, so it would escape the outbound rules.
+      'ip6 saddr fe80::/10 goto link_local comment "link-local"',
+      'ip6 saddr :: goto link_local comment "no address yet"',
+      'ip saddr 0.0.0.0 goto link_local comment "no address yet"',
+      'fib saddr . iif oif missing counter drop comment "forged source"',
+    ]),
+    baseChain("sources", perimeter.isEnforcing ? sourceRules(perimeter) : []),
+  ];
+}
+
+function dispatchRules(direction: Direction): string[] {
+  const [, established] = connectionRules(GUEST_LABELS[direction], "established");
+  return [
+    'ct state established,related ct direction reply accept comment "reply"',
+    established,
+    ...FAMILIES.map(
+      (family) =>
+        `${family} ${GUEST_FIELD[direction]} vmap @${mapName(direction, family)} comment "guests"`,
+    ),
+    `goto unbound_${direction} comment "no binding"`,
+  ];
+}
+
+function exemptRules(direction: Direction): string[] {
+  // The host's own addresses can lie in a guest network: that of a bridge or of a tunnel.
+  const ofHost = direction === "outbound" ? ["fib saddr type local"] : ['oif "lo"', HOST_TRAFFIC];
+  return [
+    ...ofHost.map((match) => `${match} accept comment "the host itself"`),
+    ...FAMILIES.map(
+      (family) =>
+        `${family} saddr . ${family} daddr @${GUEST_SETS[family]} accept comment "the guest itself"`,
+    ),
+    ...essentialRules(direction),
+  ];
+}
+
+function essentialRules(direction: Direction): string[] {
+  return GUEST_ESSENTIAL[direction].map(({ match, why }) => `${match} accept comment "${why}"`);
+}
+
+function deniedChains(direction: Direction, logPerSecond: number | undefined): Chain[] {
+  const comments = direction === "inbound" ? MODE_COMMENTS : OUTBOUND_MODE_COMMENTS;
+  return [...MODE_NAMES.keys()].map((mode) =>
+    chain(deniedChain(direction, mode), [
+      ...logRules(`guest ${direction} not allowed`, logPerSecond),
+      modeRule(mode, comments, GUEST_LABELS[direction].set),
+    ]),
+  );
+}
+
+/** Networks are matched without a set, because a new interval set is briefly empty (load-guard.ts). */
+function unboundRules(direction: Direction, perimeter: Perimeter): string[] {
+  if (!perimeter.isEnforcing) return [];
+  // A lookup in a map can miss while its element is replaced, so bound addresses are matched too.
+  const matches = guestMatches(GUEST_FIELD[direction], perimeter);
+  // Broadcast, multicast and link-local destinations reach every guest on a bridge.
+  if (direction === "inbound") matches.push(...perimeter.guestBridges.map((n) => `oifname "${n}"`));
+  return matches.map(
+    (match) => `${match} goto ${waitingChain(direction, "closed")} comment "unbound guest"`,
+  );
+}
+
+function fromHostRules(perimeter: Perimeter): string[] {
+  return guestMatches("daddr", perimeter).map(
+    (match) => `ct state new ${match} ${TO_GUEST.set} comment "to a guest"`,
+  );
+}
+
+/**
+ * Applies the reverse-path check to packets that claim a guest's address, and to all packets from
+ * the kinds of interface that guests have. The second part stops a guest that sends from a foreign
+ * address to escape its outbound rules, even before it is bound. Uplinks and shared bridges carry
+ * other machines' traffic, whose routes may be asymmetric.
+ */
+function sourceRules(perimeter: Perimeter): string[] {
+  const check = (why: string) => (match: string) => `${match} goto reverse_path comment "${why}"`;
+  const kinds = ['"veth"', '"netkit"', '"tun" meta iiftype ether'];
+  return [
+    'iif "lo" accept comment "loopback"',
+    ...perimeter.guestBridges.map((name) => `iifname "${name}"`).map(check("guest bridge")),
+    'meta iifkind "bridge" accept comment "shared bridge"',
+    ...guestMatches("saddr", perimeter).map(check("guest address")),
+    ...perimeter.uplinks.map((name) => `iifname "${name}" accept comment "uplink"`),
+    ...kinds.map((kind) => `meta iifkind ${kind}`).map(check("guest interface")),
+  ];
+}
+
+/** Returns alternative matches for a packet whose address in `field` belongs to a guest. */
+function guestMatches(field: "saddr" | "daddr", { closedNetworks }: Perimeter): string[] {
+  return [
+    ...FAMILIES.map((family) => boundMatch(family, field)),
+    ...closedNetworks.map((network) => `${familyOf(network)} ${field} ${network}`),
+  ];
+}
+
+function jumpToExempt(direction: Direction): string {
+  return `jump exempt_${direction} comment "exempt"`;
+}
+
+function chain(name: string, rules: readonly string[]): Chain {
+  return { name, hook: "", rules };
+}
+
+function baseChain(name: keyof typeof GUEST_HOOKS, rules: readonly string[]): Chain {
+  const { hook, priority } = GUEST_HOOKS[name];
+  return { name, hook: `type filter hook ${hook} priority ${priority}; policy accept;`, rules };
+}

@@ -1,0 +1,52 @@
+/** Where the guests' table sees packets, and which packets it never denies. */
+import {
+  DHCP_REQUESTS,
+  ESSENTIAL_OUTBOUND,
+  ESSENTIAL_TRAFFIC,
+  ICMP_ERRORS,
+} from "../../nftables/baseline.ts";
+
+/** The table that holds the policies of all guests of a host. */
+export const GUEST_TABLE = "inet ringwall_guests";
+
+/** The direction of a connection, as seen by a guest. */
+export type Direction = "outbound" | "inbound";
+
+/** The directions in the order in which a packet between two guests is evaluated. */
+export const DIRECTIONS: readonly Direction[] = ["outbound", "inbound"];
+
+/** The base chains, by name. */
+export const GUEST_HOOKS = {
+  /** After conntrack (-200) and before destination NAT (-100). */
+  sources: { hook: "prerouting", priority: -190 },
+  /** After destination NAT and IPVS, and before source NAT (100). */
+  outbound: { hook: "postrouting", priority: 90 },
+  inbound: { hook: "postrouting", priority: 95 },
+  /** After IPVS (99), which takes packets for a virtual address out of this hook. */
+  to_host: { hook: "input", priority: 101 },
+  /** After destination NAT (-100), and before the host's own outbound rules and flow recording. */
+  from_host: { hook: "output", priority: -50 },
+} as const;
+
+/**
+ * Matches, on postrouting, a packet that a process of this host sent. Neither half is enough: a guest
+ * can forge a local IPv6 source, and a bridged frame from a tap device belongs to a local socket.
+ */
+export const HOST_TRAFFIC = "meta skuid >= 0 fib saddr type local";
+
+type Traffic = typeof ESSENTIAL_TRAFFIC;
+
+/** ICMP errors about a guest's connections pass as related packets, so others need no exemption. */
+function withoutIcmpErrors(traffic: Traffic): Traffic {
+  return traffic.filter((entry) => !ICMP_ERRORS.includes(entry));
+}
+
+/** Traffic without which a guest's network would not work. A guest cannot use it to leave its link. */
+export const GUEST_ESSENTIAL: Readonly<Record<Direction, Traffic>> = {
+  inbound: withoutIcmpErrors(ESSENTIAL_TRAFFIC),
+  outbound: withoutIcmpErrors(ESSENTIAL_OUTBOUND).map((entry) =>
+    entry === DHCP_REQUESTS
+      ? { ...entry, match: `${entry.match} fib daddr type { local, broadcast }` }
+      : entry,
+  ),
+};

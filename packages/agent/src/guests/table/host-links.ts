@@ -1,0 +1,185 @@
+/** Reads from /proc and /sys how the host reaches its guests. */
+import { readFile } from "node:fs/promises";
+import { type AddressRange, parseV4, parseV6, rangeOf } from "@ringwall/addresses";
+import type { Family } from "../../nftables/protocol-match.ts";
+import { familyOf } from "./bindings.ts";
+import type { Perimeter } from "./fixed-chains.ts";
+
+/** Returns a file of the host's network namespace, or undefined if it cannot be read. */
+export type ReadHostFile = (path: string) => Promise<string | undefined>;
+
+/** Reads a file of this process's network namespace. */
+export const readLocalFile: ReadHostFile = (path) => readFile(path, "utf8").catch(() => undefined);
+
+interface Route extends AddressRange {
+  readonly family: Family;
+  readonly length: number;
+  readonly device: string;
+  /** The RTF_ flags of linux/route.h and linux/ipv6_route.h. */
+  readonly flags: number;
+}
+
+const RTF_GATEWAY = 0x2;
+const RTF_REJECT = 0x200;
+const RTF_ADDRCONF = 0x4_0000;
+const RTF_ANYCAST = 0x10_0000;
+const RTF_LOCAL = 0x8000_0000;
+const BITS = { ip: 32, ip6: 128 } as const;
+/** Interface names that are safe in an nft string and in a path. */
+const DEVICE_NAME = /^\w[\w.@+-]*$/;
+/** The names of the switches that pass a bridge's packets to netfilter end in these. */
+const BRIDGE_SWITCH = { ip: "iptables", ip6: "ip6tables" } as const;
+
+/** Finds the uplinks, and the bridges that serve only `networks`. */
+export async function readLinks(
+  read: ReadHostFile,
+  networks: readonly string[],
+): Promise<Pick<Perimeter, "uplinks" | "guestBridges">> {
+  const routes = await readRoutes(read);
+  // A guest could send a router advertisement, so a route learned from one makes no uplink.
+  const uplinks = devicesOf(
+    routes.filter(({ length, flags }) => length === 0 && (flags & RTF_ADDRCONF) === 0),
+  );
+  const prefixes = networks.map(prefixOf);
+  const serving = devicesOf(
+    routes.filter(
+      (route) =>
+        isDirect(route) &&
+        route.length < BITS[route.family] &&
+        prefixes.some((prefix) => contains(prefix, route)),
+    ),
+  );
+  const guestBridges: string[] = [];
+  for (const device of serving.filter((each) => !uplinks.includes(each))) {
+    if ((await bridgeSwitch(read, device, "ip")) !== undefined) guestBridges.push(device);
+  }
+  return { uplinks, guestBridges };
+}
+
+/** Says why packets of these addresses skip netfilter. Empty if no reason is found. */
+export async function findLinkBypass(
+  read: ReadHostFile,
+  addresses: readonly string[],
+): Promise<string> {
+  if (addresses.length === 0) return "";
+  const routes = (await readRoutes(read)).sort((a, b) => b.length - a.length);
+  const uplinks = devicesOf(routes.filter(({ length }) => length === 0));
+  const used = new Set(
+    addresses.map(prefixOf).flatMap((host) => routes.find((route) => contains(route, host)) ?? []),
+  );
+  let isAnyAttached = false;
+  for (const route of used) {
+    const { device, family } = route;
+    if (device === "cilium_host") return "Cilium forwards the guests' packets past nftables";
+    if (!isDirect(route)) continue;
+    const filters = await bridgeFilters(read, device, family);
+    if (filters === false) {
+      return (
+        `packets between guests on bridge ${device} skip nftables: load the kernel module ` +
+        `br_netfilter and set net.bridge.bridge-nf-call-${BRIDGE_SWITCH[family]}=1`
+      );
+    }
+    isAnyAttached ||=
+      filters === true || route.length === BITS[family] || !uplinks.includes(device);
+  }
+  if (isAnyAttached || (await hasFilteringBridge(read, familyOf(addresses[0] ?? "")))) return "";
+  return (
+    "no guest is attached through a route or a bridge with br_netfilter, so their packets do " +
+    "not pass this host's nftables (as with macvlan, ipvlan or SR-IOV)"
+  );
+}
+
+/** A bridge needs no route to its guests: the host may have no address on it. */
+async function hasFilteringBridge(read: ReadHostFile, family: Family): Promise<boolean> {
+  for (const [, device = ""] of ((await read("/proc/net/dev")) ?? "").matchAll(/^ *(\S+):/gm)) {
+    if ((await bridgeFilters(read, device, family)) === true) return true;
+  }
+  return false;
+}
+
+/** True if a bridge passes its packets to netfilter. Undefined if the device is no bridge. */
+async function bridgeFilters(
+  read: ReadHostFile,
+  device: string,
+  family: Family,
+): Promise<boolean | undefined> {
+  const own = await bridgeSwitch(read, device, family);
+  if (own === undefined) return undefined;
+  // Without br_netfilter this file is missing, and the bridge's own switch has no effect.
+  const all = await read(`/proc/sys/net/bridge/bridge-nf-call-${BRIDGE_SWITCH[family]}`);
+  return all !== undefined && (all.trim() !== "0" || own.trim() !== "0");
+}
+
+function bridgeSwitch(read: ReadHostFile, device: string, family: Family) {
+  return read(`/sys/class/net/${device}/bridge/nf_call_${BRIDGE_SWITCH[family]}`);
+}
+
+async function readRoutes(read: ReadHostFile): Promise<Route[]> {
+  const [v4, v6] = await Promise.all([read("/proc/net/route"), read("/proc/net/ipv6_route")]);
+  const rows = (text = "") =>
+    text.split("\n").flatMap((line) => (line.trim() === "" ? [] : [line.trim().split(/\s+/)]));
+  const routes = [...rows(v4).slice(1).map(parseRoute4), ...rows(v6).map(parseRoute6)];
+  return routes.filter(
+    ({ device, flags }) =>
+      DEVICE_NAME.test(device) &&
+      device !== "lo" &&
+      (flags & (RTF_REJECT | RTF_LOCAL | RTF_ANYCAST)) === 0,
+  );
+}
+
+function parseRoute4([
+  device = "",
+  target = "0",
+  ,
+  flags = "0",
+  ,
+  ,
+  ,
+  mask = "0",
+]: string[]): Route {
+  // The kernel prints the bytes of an address as one number in the host's byte order.
+  const bytes = Uint32Array.of(Number.parseInt(target, 16));
+  const address = BigInt(new DataView(bytes.buffer).getUint32(0));
+  const length = Number.parseInt(mask, 16).toString(2).replaceAll("0", "").length;
+  const range = rangeOf(address, length, BITS.ip);
+  return { ...range, family: "ip", length, device, flags: Number.parseInt(flags, 16) };
+}
+
+function parseRoute6([
+  target = "0",
+  bits = "0",
+  ,
+  ,
+  ,
+  ,
+  ,
+  ,
+  flags = "0",
+  device = "",
+]: string[]): Route {
+  const length = Number.parseInt(bits, 16);
+  const range = rangeOf(BigInt(`0x${target}`), length, BITS.ip6);
+  return { ...range, family: "ip6", length, device, flags: Number.parseInt(flags, 16) };
+}
+
+type Prefix = AddressRange & { readonly family: Family };
+
+/** Parses a canonical address or prefix. */
+function prefixOf(text: string): Prefix {
+  const family = familyOf(text);
+  const [address = "", length = BITS[family]] = text.split("/");
+  const number = family === "ip" ? BigInt(parseV4(address)) : (parseV6(address) ?? 0n);
+  return { family, ...rangeOf(number, Number(length), BITS[family]) };
+}
+
+function contains(outer: Prefix, inner: Prefix): boolean {
+  return outer.family === inner.family && outer.first <= inner.first && inner.last <= outer.last;
+}
+
+function isDirect({ flags, length }: Route): boolean {
+  return (flags & RTF_GATEWAY) === 0 && length > 0;
+}
+
+function devicesOf(routes: readonly Route[]): string[] {
+  return [...new Set(routes.map(({ device }) => device))].sort();
+}

@@ -1,0 +1,50 @@
+import type { BodyDigest } from "@ringwall/wire";
+import type { DriftReport } from "../../backend/backend.ts";
+import type { GuestBackend, GuestTable } from "../guest-backend.ts";
+import { bodiesOf, isEnforcing } from "./compile-table.ts";
+
+/** An in-memory backend that enforces nothing, for simulation and delivery benchmarks. */
+export class MemoryGuestBackend implements GuestBackend {
+  /** Digests of the bodies that this backend refuses to install. */
+  readonly refuses = new Set<BodyDigest>();
+  /** Number of successful installs. */
+  installs = 0;
+  /** What `findBypass` reports. */
+  bypass = "";
+  #table: GuestTable | undefined;
+
+  /** The installed table. */
+  get table(): GuestTable | undefined {
+    return this.#table;
+  }
+
+  install(table: GuestTable): Promise<ReadonlyMap<BodyDigest, string>> {
+    const refused = new Map<BodyDigest, string>();
+    for (const { digest } of this.refuses.size === 0 ? [] : bodiesOf(table)) {
+      if (!this.refuses.has(digest)) continue;
+      refused.set(digest, "the memory backend is configured to refuse this policy");
+    }
+    if (refused.size === 0) {
+      this.#table = table;
+      this.installs += 1;
+    }
+    return Promise.resolve(refused);
+  }
+
+  current(): Promise<{ readonly isEnforcing: boolean } | undefined> {
+    return Promise.resolve(this.#table && { isEnforcing: isEnforcing(this.#table) });
+  }
+
+  findBypass(): Promise<string> {
+    return Promise.resolve(this.bypass);
+  }
+
+  repairDrift(): Promise<DriftReport> {
+    return Promise.resolve({ repaired: 0, detail: "" });
+  }
+
+  remove(): Promise<void> {
+    this.#table = undefined;
+    return Promise.resolve();
+  }
+}

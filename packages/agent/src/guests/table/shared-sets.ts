@@ -1,0 +1,151 @@
+/** Decides which nftables sets hold the peers of each rule, so that few elements have to change. */
+import { RuleAction } from "@ringwall/wire";
+import { type PeerCover, peerCover } from "../../nftables/peer-cover.ts";
+import type { PolicyRule } from "../../nftables/policy-rules.ts";
+import type { Family } from "../../nftables/protocol-match.ts";
+import { SET_KINDS } from "../../nftables/rule-chains.ts";
+import { type AddressSet, countElements } from "../../nftables/ruleset.ts";
+import type { GuestRule } from "./body-rules.ts";
+
+/** The nftables sets of all rules that have the same action and peers. */
+export interface SharedSet {
+  /** The number in the names of the nftables sets. It stays when the peers change in place. */
+  readonly number: number;
+  readonly action: RuleAction;
+  readonly peers: readonly string[];
+  readonly cover: PeerCover;
+  /** The ids of the rules that use the set, or that used it last. */
+  readonly ruleIds: ReadonlySet<string>;
+  readonly parts: readonly (AddressSet & { readonly family: Family })[];
+}
+
+/** The shared sets of a table. */
+export interface SharedSets {
+  /** By `GuestRule.setKey`, spare sets last. */
+  readonly byKey: ReadonlyMap<string, SharedSet>;
+  readonly nextNumber: number;
+}
+
+/**
+ * For each set that a bound guest uses, the keys that those guests' rules have in the next table.
+ * Packets can reach only these sets.
+ */
+export type SetMoves = ReadonlyMap<string, ReadonlySet<string>>;
+
+/** The shared sets of an empty table. */
+export const NO_SETS: SharedSets = { byKey: new Map(), nextNumber: 0 };
+
+/**
+ * When a change reaches the users of a set in two pushes, the first needs a copy. Keeping this many
+ * unused sets turns that copy into a small change the next time.
+ */
+const MAX_SPARES = 4;
+/** A set with fewer elements is cheap to load, and is not kept as a spare. */
+const MIN_SPARE_ELEMENTS = 256;
+/** A change of up to this many peers is made in place, however small the set is. */
+const ALWAYS_IN_PLACE = 16;
+
+/**
+ * Returns the sets for `rules`. A set that is no longer needed is reused for other peers if all its
+ * users move there, or if no packet can reach it and the same rule had it. Calls `refuse` for a rule
+ * whose peers cannot be expressed.
+ */
+export function assignSets(
+  rules: readonly GuestRule[],
+  before: SharedSets,
+  moves: SetMoves,
+  refuse: (setKey: string, error: unknown) => void,
+): SharedSets {
+  const needed = new Map<string, { rule: PolicyRule; ruleIds: Set<string> }>();
+  for (const { rule, setKey } of rules) {
+    const entry = needed.get(setKey) ?? { rule, ruleIds: new Set<string>() };
+    needed.set(setKey, entry);
+    entry.ruleIds.add(rule.id);
+  }
+  const free = new Map([...before.byKey].filter(([key]) => !needed.has(key)));
+  const byKey = new Map<string, SharedSet>();
+  let { nextNumber } = before;
+  for (const [key, { rule, ruleIds }] of needed) {
+    const same = before.byKey.get(key);
+    if (same !== undefined) {
+      byKey.set(key, { ...same, ruleIds });
+      continue;
+    }
+    try {
+      const { action, peers } = rule;
+      const reused = takeReusable(key, rule, ruleIds, free, moves);
+      const cover = peerCover(peers, rule.id);
+      const number = reused?.number ?? nextNumber++;
+      byKey.set(key, {
+        number,
+        action,
+        peers,
+        cover,
+        ruleIds,
+        parts: partsOf(number, rule, cover),
+      });
+    } catch (thrown) {
+      refuse(key, thrown);
+    }
+  }
+  const liveIds = new Set(rules.map(({ rule }) => rule.id));
+  const spares = [...free].filter(
+    ([, set]) => countElements(set.parts) >= MIN_SPARE_ELEMENTS && overlaps(set.ruleIds, liveIds),
+  );
+  for (const [key, set] of spares.slice(0, MAX_SPARES)) byKey.set(key, set);
+  return { byKey, nextNumber };
+}
+
+/** Removes from `free`, and returns, a set that can change in place to the peers of `rule`. */
+function takeReusable(
+  key: string,
+  rule: PolicyRule,
+  ruleIds: ReadonlySet<string>,
+  free: Map<string, SharedSet>,
+  moves: SetMoves,
+): SharedSet | undefined {
+  const inUse: [string, SharedSet][] = [];
+  const unused: [string, SharedSet][] = [];
+  for (const [formerKey, set] of free) {
+    if (set.action !== rule.action) continue;
+    const targets = moves.get(formerKey);
+    if (targets === undefined) {
+      if (overlaps(set.ruleIds, ruleIds)) unused.push([formerKey, set]);
+    } else if (targets.size === 1 && targets.has(key) && rule.action !== RuleAction.PASS) {
+      // A change to a pass rule can both open and close, so no order of in-place changes is safe.
+      inUse.push([formerKey, set]);
+    }
+  }
+  for (const [formerKey, set] of [...inUse, ...unused]) {
+    if (!isSmallChange(set.cover, peerCover(rule.peers, rule.id, set.peers))) continue;
+    free.delete(formerKey);
+    return set;
+  }
+  return undefined;
+}
+
+/** Prefixes never change in place: an interval set cannot hold the old and the new ones together. */
+function isSmallChange(from: PeerCover, to: PeerCover): boolean {
+  const count = (key: keyof PeerCover) => {
+    const { removed, added } = to[key].diffSince(from[key]);
+    return removed.length + added.length;
+  };
+  if (count("nets4") + count("nets6") > 0) return false;
+  const limit = (to.hosts4.length + to.hosts6.length) / 2 + ALWAYS_IN_PLACE;
+  return count("hosts4") + count("hosts6") <= limit;
+}
+
+/** Sets of hosts exist even when empty, so that the first peer of a family changes no chain. */
+function partsOf(number: number, { action }: PolicyRule, cover: PeerCover): SharedSet["parts"] {
+  return SET_KINDS.flatMap(({ key, family, type, interval }) => {
+    const [firstNet] = family === "ip" ? cover.nets4 : cover.nets6;
+    const isNeeded = interval ? firstNet !== undefined : firstNet?.endsWith("/0") !== true;
+    const name = `s${number}_${key}`;
+    const denies = action === RuleAction.DENY;
+    return isNeeded ? [{ name, family, type, interval, elements: cover[key], denies }] : [];
+  });
+}
+
+function overlaps(some: ReadonlySet<string>, others: ReadonlySet<string>): boolean {
+  return [...some].some((id) => others.has(id));
+}

@@ -643,6 +643,9 @@ importers:
         specifier: workspace:*
         version: link:../../packages/wire
     devDependencies:
+      '@ringwall/rendered':
+        specifier: workspace:*
+        version: link:../../packages/rendered
       '@ringwall/testkit':
         specifier: workspace:*
         version: link:../../packages/testkit

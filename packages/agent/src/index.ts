@@ -19,12 +19,14 @@ export { KernelFlowTable } from "./flows/kernel-flow-table.ts";
 export {
   type BoundGuest,
   type BoundGuests,
-  canonicalAddress,
   type LocalGuest,
+  NRI_SOCKET,
 } from "./guests/bindings.ts";
 export { type GuestProgress, TableEnforcer, type TableEnforcerOptions } from "./guests/enforcer.ts";
 export type { GuestState } from "./guests/guest-record.ts";
 export { parseGuestsFile } from "./guests/guests-file.ts";
+export { MemoryGuestBackend } from "./guests/table/memory-guest-backend.ts";
+export { NftablesGuestBackend, removeGuestTable } from "./guests/table/nftables-guest-backend.ts";
 export { AddressMonitor } from "./host/address-monitor.ts";
 export { type AgentDeps, AgentDriver } from "./host/agent-driver.ts";
 export { AgentHost, type AgentHostOptions, type HostedWorkload } from "./host/agent-host.ts";
@@ -32,6 +34,7 @@ export type { AgentLog } from "./host/agent-log.ts";
 export { type ConntrackUsage, conntrackUsage } from "./host/conntrack-usage.ts";
 export type { GuestLink, HostedGuests } from "./host/guest-driver.ts";
 export { createAddressReader } from "./host/local-addresses.ts";
+export { systemClock } from "./host/system-clock.ts";
 export { type AgentTransport, type CoreConnection, natsTransport } from "./host/transport.ts";
 export {
   type HostInventory,

@@ -1,15 +1,18 @@
 import { createServer, type Server } from "node:http";
 import type { SessionStatus } from "@ringwall/agent";
+import type { Guests } from "./guests.ts";
 
 /** The data behind the agent's HTTP endpoints. */
 export interface AgentView {
   statuses(): readonly SessionStatus[];
+  /** Undefined if the agent takes no guests. */
+  readonly guests?: Guests | undefined;
   metricsPage(): Promise<string>;
 }
 
 /**
- * Serves `/livez`, `/readyz` (503 with the workloads that have no session), `/status` (JSON) and
- * `/metrics`. Rejects when the port is taken.
+ * Serves `/livez`, `/readyz` (503 while a workload has no session or the guests' rules are out of
+ * date), `/status` (JSON) and `/metrics`. Rejects when the port is taken.
  */
 export async function startAgentHealth(
   host: string,
@@ -27,12 +30,17 @@ export async function startAgentHealth(
       case "/readyz": {
         const closed = view.statuses().filter(({ phase }) => phase !== "open");
         const lines = closed.map(({ workload }) => `${workload} has no session`);
-        send(closed.length === 0 ? 200 : 503, `${lines.join("\n") || "ok"}\n`);
+        const outdated = view.guests?.enforcer.outdatedReason;
+        if (outdated) lines.push(`guests: ${outdated}`);
+        send(lines.length === 0 ? 200 : 503, `${lines.join("\n") || "ok"}\n`);
         break;
       }
-      case "/status":
-        send(200, `${JSON.stringify(view.statuses(), numbersAsText)}\n`, "application/json");
+      case "/status": {
+        const guests = view.guests?.view();
+        const statuses = view.statuses().map((status) => ({ ...status, guests }));
+        send(200, `${JSON.stringify(statuses, numbersAsText)}\n`, "application/json");
         break;
+      }
       case "/metrics":
         view.metricsPage().then(
           (page) => send(200, page),

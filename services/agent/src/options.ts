@@ -1,4 +1,4 @@
-import { BACKENDS } from "@ringwall/agent";
+import { BACKENDS, NRI_SOCKET } from "@ringwall/agent";
 import { choice, count, type OwnValues, ownOptions, text } from "@ringwall/bus";
 
 /** The agent's options, in addition to those of every service. An empty string means "not set". */
@@ -34,6 +34,26 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
     "yes: cut established connections that a new policy does not allow (needs conntrack)",
   ),
   flowExact: text("", "public CIDRs whose flows are recorded per source address, comma-separated"),
+  guests: text("", "file that lists this host's containers and VMs with their addresses"),
+  pods: choice(
+    "off",
+    ["off", "auto", "nri", "registry"],
+    "enforce this node's pods, with addresses from: nri, registry, auto (NRI if available)",
+  ),
+  nriSocket: text(NRI_SOCKET, "the container runtime's NRI socket"),
+  exemptNamespaces: text(
+    "ringwall,kube-system",
+    "namespaces whose pods are open until their policy arrives, comma-separated",
+  ),
+  guestNetworks: text(
+    "",
+    "CIDRs that only this host's guests use, comma-separated (default: the node's pod CIDRs)",
+  ),
+  closeUnknown: choice(
+    "auto",
+    ["auto", "always"],
+    "when guests without a policy are closed: always, auto (once a guest is enforced)",
+  ),
 });
 
 /** The agent's option values, parsed from flags and environment variables. */

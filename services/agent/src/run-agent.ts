@@ -6,16 +6,20 @@ import { join, resolve } from "node:path";
 import {
   AgentError,
   AgentHost,
+  type AgentHostOptions,
   createBackend,
   createFlowSource,
   FileStore,
   formatAlwaysAccept,
+  GuestFileStore,
   inventoryReport,
   lockRuleset,
   lockStateDirectory,
+  NftablesGuestBackend,
   natsTransport,
   nftChecker,
   parsePrefixes,
+  systemClock,
 } from "@ringwall/agent";
 import {
   type Bus,
@@ -27,6 +31,8 @@ import {
 import { names } from "@ringwall/streams";
 import { startTelemetry, type Telemetry } from "@ringwall/telemetry";
 import { readBackendOptions } from "./backend-options.ts";
+import { type GuestOptions, readGuestOptions } from "./guest-options.ts";
+import { Guests } from "./guests.ts";
 import { startAgentHealth } from "./health.ts";
 import { Identity } from "./identity.ts";
 import { mayRenew } from "./may-renew.ts";
@@ -49,6 +55,9 @@ export class AgentProcess {
   readonly #options: ServiceOptions<AgentOptions>;
   readonly #telemetry: Telemetry;
   readonly #host: AgentHost;
+  readonly #observers: Required<Pick<AgentHostOptions, "log" | "count">>;
+  #guests: Guests | undefined;
+  #guestBackend: NftablesGuestBackend | undefined;
   readonly #reported = new Map<string, string>();
   #workloads: readonly WorkloadConfig[] = [];
   #buses: readonly Bus[] = [];
@@ -64,12 +73,15 @@ export class AgentProcess {
     this.#telemetry = telemetry;
     this.#identity = new Identity(names(options.prefix), options);
     this.#nats = new NatsExemption(telemetry.log);
-    this.#host = new AgentHost({
-      agentVersion: SERVICE_VERSION,
-      subjects: (workload) => this.#identity.subjects(workload),
+    this.#observers = {
       log: (level, message, fields) => telemetry.perform({ kind: "log", level, message, fields }),
       count: (name, by, labels) =>
         telemetry.perform({ kind: "count", name: `ringwall_${name}`, by, labels }),
+    };
+    this.#host = new AgentHost({
+      ...this.#observers,
+      agentVersion: SERVICE_VERSION,
+      subjects: (workload) => this.#identity.subjects(workload),
       span: (span) => telemetry.perform(span),
     });
   }
@@ -107,6 +119,8 @@ export class AgentProcess {
     this.#shutdown.abort();
     for (const timer of this.#timers) clearInterval(timer);
     await this.#host.stop();
+    await this.#guests?.stop();
+    this.#guestBackend?.close();
     await Promise.all(this.#buses.map((bus) => bus.close()));
     this.#server?.close();
     this.#server?.closeAllConnections();
@@ -116,6 +130,7 @@ export class AgentProcess {
 
   async #start(signal: AbortSignal): Promise<void> {
     const workloads = await readWorkloads(this.#options.own);
+    const guestOptions = readGuestOptions(this.#options.own);
     const locks = workloads.map(({ stateDir }) => this.#lock(() => lockStateDirectory(stateDir)));
     if (this.#options.own.backend === "nftables") {
       const take = async () => {
@@ -126,12 +141,14 @@ export class AgentProcess {
     }
     await Promise.all(locks);
     this.#workloads = workloads;
+    if (guestOptions !== undefined) await this.#startGuests(guestOptions);
     await this.#boot(workloads);
     const { own, httpPort, httpHost } = this.#options;
     watchHost(own, this.#telemetry, () => void this.#refreshInventory(), this.#shutdown.signal);
     if (httpPort !== undefined) {
       this.#server = await startAgentHealth(httpHost, httpPort, {
         statuses: () => this.#host.statuses(),
+        guests: this.#guests,
         metricsPage: () => this.#telemetry.metrics.page(),
       });
     }
@@ -178,14 +195,26 @@ export class AgentProcess {
     }
   }
 
+  async #startGuests(options: GuestOptions): Promise<void> {
+    const { stateDir, nft, logPerSecond } = this.#options.own;
+    const backend = new NftablesGuestBackend({ directory: stateDir, nft: [nft], logPerSecond });
+    this.#guestBackend = backend;
+    // A table that cannot be read may be enforcing, so it is kept like one that is.
+    const found = await backend.current().catch(() => ({ isEnforcing: true }));
+    this.#guests = new Guests(options, { ...this.#observers, backend, found, clock: systemClock });
+    await this.#guests.start();
+  }
+
   async #boot(workloads: readonly WorkloadConfig[]): Promise<void> {
     const { own } = this.#options;
+    const guests = this.#guests;
     const nats = this.#nats;
     await nats.allow(await this.#identity.serverUrls());
     const parts = {
       ...(await readBackendOptions(own, workloads)),
       checker: nftChecker(own.nft),
       agent: nats.traffic,
+      hasGuests: guests !== undefined,
     };
     const { alwaysAccept, alwaysSend } = parts;
     const facts = {
@@ -196,6 +225,7 @@ export class AgentProcess {
         return nats.fact;
       },
     };
+    if (guests !== undefined) guests.addFactsTo(facts);
     const flowOptions = {
       alwaysAccept,
       alwaysSend,
@@ -206,12 +236,22 @@ export class AgentProcess {
     await Promise.all(
       workloads.map(async ({ workload, stateDir, inventory }) => {
         const backend = createBackend(own.backend, { ...parts, stateDir });
-        const store = new FileStore(workload, stateDir, this.#fallbackDirectoryOf(stateDir));
+        const fallback = this.#fallbackDirectoryOf(stateDir);
+        const store = new FileStore(workload, stateDir, fallback);
         const flows =
           own.backend === "nftables"
             ? await createFlowSource({ ...flowOptions, workload, stateDir })
             : "no kernel";
-        const agent = await this.#host.add({ workload, store, backend, facts, flows });
+        const hosted = guests && {
+          guests: {
+            enforcer: guests.enforcer,
+            store: new GuestFileStore(workload, stateDir, fallback),
+          },
+        };
+        const agent = await this.#host.add({ workload, store, backend, facts, flows, ...hosted });
+        guests?.reportAddressesTo((guest, addresses) =>
+          agent.reportGuest(guest, inventoryReport({ addresses })),
+        );
         if (agent.status.version === 0n) {
           // Without a stored policy, fail now if the backend is unusable, instead of at the first
           // push. With one, the agent retries until it is installed.

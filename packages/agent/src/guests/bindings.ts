@@ -4,6 +4,9 @@ import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
 import type { GuestBody, GuestList } from "./guest.ts";
 import type { GuestBinding, GuestTable } from "./guest-backend.ts";
 
+/** The default socket on which containerd and CRI-O tell plugins about starting pods. */
+export const NRI_SOCKET = "/var/run/nri/nri.sock";
+
 /** A guest and the addresses that it holds. */
 export interface BoundGuest {
   readonly workload: string;
@@ -31,7 +34,7 @@ export interface LocalGuest extends BoundGuest {
 
 /** Everything from which a host's guest table follows. */
 export interface BindingInputs {
-  readonly list: GuestList & { readonly hasEnforced?: boolean };
+  readonly list: GuestList;
   /** The guests that run here. Undefined to use the addresses in the registry. */
   readonly running: readonly LocalGuest[] | undefined;
   /** The body that each running guest had before, by key. It stays if the list has no other. */
@@ -42,6 +45,8 @@ export interface BindingInputs {
   readonly networks: readonly string[];
   /** Closes guests without a policy even if no guest is enforced. */
   readonly alwaysCloses: boolean;
+  /** True if this process found no table in the kernel, as after a reboot. */
+  readonly isAfterReboot: boolean;
 }
 
 /** A guest table, and what it means for each guest. */
@@ -80,6 +85,7 @@ export function bindGuests(inputs: BindingInputs): Bindings {
   }));
   const bodies = new Map<string, GuestBody>();
   for (const guest of running) {
+    if (guest.isExempt && !previous.has(guest.key) && hasMoved(guest, inputs)) continue;
     const body = listedBody(list, guest) ?? previous.get(guest.key);
     if (body !== undefined) bodies.set(guest.key, body);
   }
@@ -125,6 +131,16 @@ export function bindGuests(inputs: BindingInputs): Bindings {
     bodies,
     unbound: [...list.guests.keys()].filter((workload) => !bound.has(workload)).sort(),
   };
+}
+
+/**
+ * True if the guest may have another address than when its policy was rendered. After a power cut, its
+ * peers do too, so that policy would keep the control plane's pods from reaching each other and DNS.
+ */
+function hasMoved(guest: LocalGuest, { list, isAfterReboot }: BindingInputs): boolean {
+  if (list.isRestored) return isAfterReboot || guest.startedMs !== undefined;
+  const registered = (list.guests.get(guest.workload)?.addresses ?? []).map(canonicalAddress);
+  return registered.length > 0 && !guest.addresses.some((each) => registered.includes(each));
 }
 
 function registeredGuests(list: GuestList): readonly LocalGuest[] {

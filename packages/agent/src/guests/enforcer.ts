@@ -83,9 +83,7 @@ export class TableEnforcer implements GuestEnforcer {
     this.#scheduleCheck(DRIFT_MS);
   }
 
-  apply(
-    list: GuestList & { readonly isRestored?: boolean },
-  ): Promise<ReadonlyMap<BodyDigest, string>> {
+  apply(list: GuestList): Promise<ReadonlyMap<BodyDigest, string>> {
     return this.#mutex.run(async () => {
       if (this.#list === undefined && list.isRestored) {
         // There is no earlier list to return to, so this one counts even if its install fails.
@@ -120,6 +118,11 @@ export class TableEnforcer implements GuestEnforcer {
   watch(changed: () => void): () => void {
     this.#listeners.add(changed);
     return () => this.#listeners.delete(changed);
+  }
+
+  /** Where the addresses come from now. */
+  get source(): Source["kind"] {
+    return this.#source.kind;
   }
 
   /** The table in the kernel. Undefined until this enforcer has installed one. */
@@ -234,8 +237,11 @@ export class TableEnforcer implements GuestEnforcer {
 
   async #flush(): Promise<void> {
     if (!this.#isStale || this.#list === undefined || this.#isStopped) return;
-    // `#install` has reported the failure and scheduled a retry.
-    await this.#install(this.#list).catch(() => undefined);
+    // If it rejects, `#install` has reported the failure and scheduled a retry.
+    const refused = await this.#install(this.#list).catch(() => NO_REFUSALS);
+    if (refused.size === 0) return;
+    this.#fail([...refused.values()].join("; "));
+    this.#publish();
   }
 
   /** Says what is missing to build a table that binds the running guests. Empty if nothing is. */
@@ -266,6 +272,7 @@ export class TableEnforcer implements GuestEnforcer {
       previous: this.#installed?.source.kind === "local" ? this.#installed.bodies : new Map(),
       refused: this.#refused,
       networks,
+      isAfterReboot: this.#options.found === undefined,
       alwaysCloses: alwaysCloses || (this.#inheritsClosing && lacksPolicy === true),
     });
   }
@@ -346,7 +353,8 @@ export class TableEnforcer implements GuestEnforcer {
   }
 
   #publish(): void {
-    const unbound = this.#installed?.unbound ?? [...(this.#list?.guests.keys() ?? [])].sort();
+    if (this.#list === undefined) return;
+    const unbound = this.#installed?.unbound ?? [...this.#list.guests.keys()].sort();
     const problem = this.outdatedReason || this.#problems.bypass;
     const before = this.#status;
     if (problem === before.problem && unbound.join() === before.unbound.join()) return;

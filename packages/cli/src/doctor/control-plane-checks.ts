@@ -12,6 +12,7 @@ import { copiedLines, listCopiedHosts } from "../copied-hosts.ts";
 import { messageOf } from "../errors.ts";
 import { NEEDED_SERVICES } from "../service-problems.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
+import { readGuestChecks } from "./guest-checks.ts";
 
 /** The only optional service of a control plane. */
 const FLOW_KEEPER = "flow-keeper";
@@ -44,6 +45,7 @@ export async function controlPlaneChecks(
   if (missing.length > 0) return checks;
   try {
     checks.push(...(await checkConfiguration(operator)), ...(await checkAgents(operator)));
+    checks.push(...(await readGuestChecks(operator)));
   } catch (error) {
     if (error instanceof OperatorError && error.code === "denied") {
       const found = "not checked: your role may not read it";

@@ -3,6 +3,7 @@ import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { platform, release } from "node:os";
 import { conntrackUsage, nftChecker } from "@ringwall/agent";
 import { type Check, fail, ok, warn } from "./check.ts";
+import { guestSourceChecks } from "./guest-checks.ts";
 import { versionCheck } from "./host-versions.ts";
 import { addressCheck, conntrackCheck } from "./network-checks.ts";
 import { nodeCheck } from "./node-check.ts";
@@ -52,6 +53,7 @@ export async function hostChecks(
           await checkNftStatements(),
           conntrackCheck(conntrackUsage()),
           addressCheck(environment),
+          ...guestSourceChecks(environment),
         ]
       : [nonLinuxWarning()]),
     checkStateDirectory(environment.RINGWALL_STATE_DIR || STATE_DIRECTORY),

@@ -1,10 +1,8 @@
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
-import { parseEnv } from "node:util";
 import type { ConntrackUsage } from "@ringwall/agent";
+import { agentSetting } from "./agent-settings.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 
-const AGENT_SETTINGS = "/etc/ringwall/agent.env";
 const CONNTRACK_WARN_PERCENT = 80;
 /** A full table hovers just below its limit, because entries expire all the time. */
 const CONNTRACK_FULL_PERCENT = 99;
@@ -93,7 +91,7 @@ function listLinks(): readonly Link[] | undefined {
 
 /** Bare addresses of RINGWALL_ADDRESSES, from the environment or the packaged agent's settings. */
 function configuredAddresses(environment: Readonly<Record<string, string | undefined>>): string[] {
-  return (environment.RINGWALL_ADDRESSES ?? agentSettings().RINGWALL_ADDRESSES ?? "")
+  return agentSetting(environment, "RINGWALL_ADDRESSES")
     .split(",")
     .map((entry) =>
       entry
@@ -102,13 +100,4 @@ function configuredAddresses(environment: Readonly<Record<string, string | undef
         .toLowerCase(),
     )
     .filter((entry) => entry !== "");
-}
-
-function agentSettings(): Readonly<Record<string, string | undefined>> {
-  try {
-    return { ...parseEnv(readFileSync(AGENT_SETTINGS, "utf8")) };
-  } catch {
-    // No packaged agent is installed, or doctor does not run as root.
-    return {};
-  }
 }

@@ -1,0 +1,308 @@
+import { create } from "@bufbuild/protobuf";
+import { bodyDigest, canonical } from "@ringwall/rendered";
+import {
+  type BodyDigest,
+  BodyManifestSchema,
+  EnforcementMode,
+  Protocol,
+  WorkloadPolicySchema,
+} from "@ringwall/wire";
+import { describe, expect, it } from "vitest";
+import { AgentError } from "../errors.ts";
+import type { LocalGuest } from "./bindings.ts";
+import { TableEnforcer, type TableEnforcerOptions } from "./enforcer.ts";
+import type { Guest, GuestBody, GuestList } from "./guest.ts";
+import type { GuestBackend, GuestTable } from "./guest-backend.ts";
+
+function bodyOf(mode: EnforcementMode, peer: string): GuestBody {
+  const inboundRules = [{ ruleId: "r/icmp", protocol: Protocol.ICMP, peerCidrs: [peer] }];
+  const policy = canonical(create(WorkloadPolicySchema, { mode, inboundRules }));
+  return { digest: bodyDigest(policy), manifest: create(BodyManifestSchema), policy };
+}
+
+const BODIES = {
+  web: bodyOf(EnforcementMode.ENFORCED, "10.0.0.1/32"),
+  db: bodyOf(EnforcementMode.ENFORCED, "10.0.0.2/32"),
+  visible: bodyOf(EnforcementMode.VISIBILITY, "10.0.0.3/32"),
+};
+const NETWORKS = ["10.244.1.0/24"];
+
+function guest(workload: string, body: keyof typeof BODIES, more: Partial<Guest> = {}): Guest {
+  return { workload, body: BODIES[body], instance: "uid", addresses: [], ...more };
+}
+
+function pushed(...guests: Guest[]): GuestList {
+  return { guests: new Map(guests.map((each) => [each.workload, each])), networks: NETWORKS };
+}
+
+function stored(...guests: Guest[]): GuestList {
+  return { ...pushed(...guests), isRestored: true };
+}
+
+function pod(workload: string, host: number, more: Partial<LocalGuest> = {}): LocalGuest {
+  const addresses = [`10.244.1.${host}`];
+  return { key: workload, workload, instance: "uid", addresses, isExempt: false, ...more };
+}
+
+/** A backend whose faults and timing a test controls. */
+class FaultyBackend implements GuestBackend {
+  readonly tables: GuestTable[] = [];
+  readonly refuses = new Set<BodyDigest>();
+  gate: Promise<void> = Promise.resolve();
+  isBroken = false;
+  bypass = "";
+  drift = 0;
+  changed = () => {};
+
+  async install(table: GuestTable) {
+    await this.gate;
+    if (this.isBroken) throw new AgentError("backend-unavailable", "nft is missing");
+    const refused = table.bodies.filter(({ digest }) => this.refuses.has(digest));
+    if (refused.length === 0) this.tables.push(table);
+    return new Map(refused.map(({ digest }) => [digest, "too large"]));
+  }
+  current = async () => undefined;
+  findBypass = async () => this.bypass;
+  repairDrift = async () => ({ repaired: this.drift, detail: "table missing" });
+  remove = async () => {};
+  watch(changed: () => void) {
+    this.changed = changed;
+    return () => {};
+  }
+}
+
+function setUp(options: Partial<TableEnforcerOptions> = {}) {
+  const backend = new FaultyBackend();
+  const enforcer = new TableEnforcer({ backend, source: "local", ...options });
+  /** The rules of each address by its last number, and `unknown` for the rest of the network. */
+  const rules = async () => {
+    await enforcer.settled();
+    const table = backend.tables.at(-1);
+    if (table === undefined) return "not installed";
+    const entries = [...table.bindings].map(([address, binding]) => [
+      address.split(".").at(-1),
+      Object.entries(BODIES).find(([, body]) => body === binding.rules)?.[0] ?? binding.rules,
+    ]);
+    return { ...Object.fromEntries(entries), unknown: table.closesUnbound ? "closed" : "open" };
+  };
+  return { backend, enforcer, rules };
+}
+
+describe("binding running guests", () => {
+  it("closes guests without a policy once one is enforced, except the exempt", async () => {
+    const { enforcer, rules } = setUp();
+    enforcer.replace([pod("a", 2), pod("new", 3), pod("dns", 4, { isExempt: true })]);
+    await enforcer.apply(pushed(guest("a", "visible")));
+    expect(await rules()).toEqual({ 2: "visible", 3: "open", 4: "open", unknown: "open" });
+    await enforcer.apply(pushed(guest("a", "visible"), guest("scheduled", "web")));
+    expect(await rules()).toEqual({ 2: "visible", 3: "closed", 4: "open", unknown: "closed" });
+    expect(enforcer.status()).toEqual({ unbound: ["scheduled"], problem: "" });
+    await enforcer.apply(pushed(guest("a", "visible"), guest("new", "web"), guest("dns", "db")));
+    expect(await rules()).toEqual({ 2: "visible", 3: "web", 4: "db", unknown: "closed" });
+  });
+
+  it("closes a node's first pod before its policy arrives, with alwaysCloses", async () => {
+    const { enforcer, rules } = setUp({ alwaysCloses: true });
+    enforcer.replace([pod("first", 2)]);
+    await enforcer.apply(pushed());
+    expect(await rules()).toEqual({ 2: "closed", unknown: "closed" });
+  });
+
+  it("never gives a pod the policy of another pod with the same name", async () => {
+    const { enforcer, rules } = setUp();
+    enforcer.replace([pod("db-0", 2)]);
+    await enforcer.apply(pushed(guest("db-0", "web")));
+    enforcer.add(pod("db-0", 3, { key: "second", instance: "next" }));
+    expect(await rules()).toEqual({ 2: "web", 3: "closed", unknown: "closed" });
+    await enforcer.apply(pushed(guest("db-0", "db", { instance: "next" })));
+    expect(await rules()).toEqual({ 2: "web", 3: "db", unknown: "closed" });
+  });
+
+  it("keeps the rules of a running guest that is deregistered", async () => {
+    const { enforcer, rules } = setUp();
+    expect(enforcer.isRunning("a")).toBe(true);
+    enforcer.replace([pod("a", 2)]);
+    await enforcer.apply(pushed(guest("a", "web")));
+    await enforcer.apply(pushed());
+    expect(await rules()).toEqual({ 2: "web", unknown: "closed" });
+    enforcer.delete("a");
+    expect(await rules()).toEqual({ unknown: "open" });
+    expect(enforcer.isRunning("a")).toBe(false);
+  });
+
+  it("gives a reused address to the new pod, even if the old one stops later", async () => {
+    const { enforcer, rules } = setUp();
+    enforcer.replace([pod("old", 2)]);
+    await enforcer.apply(pushed(guest("old", "web"), guest("new", "db")));
+    enforcer.add(pod("new", 2));
+    enforcer.delete("old");
+    expect(await rules()).toEqual({ 2: "db", unknown: "closed" });
+  });
+
+  it("uses configured networks, and ignores pod CIDRs that no pod is in", async () => {
+    const elsewhere = [pod("a", 2, { addresses: ["192.168.7.2"] })];
+    for (const [networks, running, expected] of [
+      [[], [pod("a", 2)], NETWORKS],
+      [[], elsewhere, []],
+      [["192.168.7.0/26"], elsewhere, ["192.168.7.0/26"]],
+    ] as const) {
+      const { enforcer } = setUp({ networks });
+      enforcer.replace(running);
+      await enforcer.apply(pushed(guest("a", "web")));
+      expect(enforcer.bound()).toMatchObject({ guests: running, networks: expected });
+    }
+  });
+});
+
+describe("binding the registry's addresses", () => {
+  it("leaves unknown addresses open, and closes one that two guests claim", async () => {
+    const { enforcer, rules } = setUp({ source: "registry" });
+    const at = (host: number) => ({ addresses: [`10.244.1.${host}/32`] });
+    await enforcer.apply(
+      pushed(guest("a", "web", at(2)), guest("b", "db", at(3)), guest("c", "visible", at(3))),
+    );
+    expect(await rules()).toEqual({ 2: "web", 3: "closed", unknown: "open" });
+    expect(enforcer.status().unbound).toEqual(["b", "c"]);
+    expect(enforcer.isRunning("a")).toBe(false);
+  });
+
+  it("keeps the table that it found until a gateway has sent the addresses", async () => {
+    const { enforcer, rules } = setUp({ source: "registry", found: { isEnforcing: true } });
+    await enforcer.apply(stored(guest("a", "web")));
+    expect(await rules()).toBe("not installed");
+    await enforcer.apply(pushed(guest("a", "web", { addresses: ["10.244.1.2"] })));
+    expect(await rules()).toEqual({ 2: "web", unknown: "open" });
+  });
+});
+
+describe("a restart", () => {
+  it("keeps the table that it found until it has both the policies and the guests", async () => {
+    const { backend, enforcer, rules } = setUp({ found: { isEnforcing: true } });
+    await enforcer.apply(stored(guest("a", "web")));
+    await enforcer.check();
+    expect(await rules()).toBe("not installed");
+    expect(enforcer.status()).toEqual({
+      unbound: ["a"],
+      problem: "waiting for the list of running guests",
+    });
+    enforcer.replace([pod("a", 2)]);
+    expect(await rules()).toEqual({ 2: "web", unknown: "closed" });
+    expect(backend.tables).toHaveLength(1);
+    expect(enforcer.status()).toEqual({ unbound: [], problem: "" });
+  });
+
+  it("fails closed after a reboot, and lets the control plane start without a gateway", async () => {
+    const { enforcer, rules } = setUp();
+    await enforcer.apply(stored(guest("a", "web")));
+    expect(await rules()).toEqual({ unknown: "closed" });
+    expect(enforcer.bound()).toBeUndefined();
+    enforcer.replace([]);
+    enforcer.add(pod("nats", 2, { isExempt: true }));
+    enforcer.add(pod("a", 3));
+    expect(await rules()).toEqual({ 2: "open", 3: "web", unknown: "closed" });
+  });
+
+  it("keeps an exempt pod open after a reboot until the registry has its new address", async () => {
+    const { enforcer, rules } = setUp();
+    enforcer.replace([pod("nats", 2, { isExempt: true })]);
+    await enforcer.apply(stored(guest("nats", "db")));
+    expect(await rules()).toEqual({ 2: "open", unknown: "closed" });
+    await enforcer.apply(pushed(guest("nats", "db", { addresses: ["10.244.1.9"] })));
+    expect(await rules()).toEqual({ 2: "open", unknown: "closed" });
+    expect(enforcer.status().unbound).toEqual(["nats"]);
+    await enforcer.apply(pushed(guest("nats", "web", { addresses: ["10.244.1.2/32"] })));
+    expect(await rules()).toEqual({ 2: "web", unknown: "closed" });
+  });
+
+  it("keeps an exempt pod's policy when only the agent restarts", async () => {
+    const { enforcer, rules } = setUp({ found: { isEnforcing: true } });
+    enforcer.replace([pod("nats", 2, { isExempt: true })]);
+    await enforcer.apply(stored(guest("nats", "db")));
+    expect(await rules()).toEqual({ 2: "db", unknown: "closed" });
+  });
+
+  it("opens no pod when the stored policies are lost", async () => {
+    const { enforcer, rules } = setUp({ found: { isEnforcing: true } });
+    enforcer.replace([pod("a", 2), pod("b", 3), pod("nats", 4, { isExempt: true })]);
+    await enforcer.apply(stored());
+    expect(await rules()).toBe("not installed");
+    await enforcer.check();
+    expect(await rules()).toEqual({ 2: "closed", 3: "closed", 4: "open", unknown: "closed" });
+    await enforcer.apply(pushed(guest("a", "visible")));
+    expect(await rules()).toEqual({ 2: "visible", 3: "closed", 4: "open", unknown: "closed" });
+    await enforcer.apply(pushed(guest("a", "visible"), guest("b", "visible")));
+    expect(await rules()).toEqual({ 2: "visible", 3: "visible", 4: "open", unknown: "open" });
+  });
+
+  it("closes only the guest whose stored policy the kernel refuses", async () => {
+    const { backend, enforcer, rules } = setUp();
+    backend.refuses.add(BODIES.db.digest);
+    enforcer.replace([pod("a", 2), pod("b", 3)]);
+    expect(await enforcer.apply(stored(guest("a", "web"), guest("b", "db")))).toEqual(new Map());
+    expect(await rules()).toEqual({ 2: "web", 3: "closed", unknown: "closed" });
+    expect(enforcer.status().unbound).toEqual(["b"]);
+  });
+});
+
+describe("installs", () => {
+  it("takes all changes that arrive during one install in the next", async () => {
+    const { backend, enforcer } = setUp();
+    enforcer.replace([]);
+    await enforcer.apply(pushed(guest("a", "web")));
+    const gate = Promise.withResolvers<void>();
+    backend.gate = gate.promise;
+    for (let host = 2; host < 112; host += 1) enforcer.add(pod(`p${host}`, host));
+    expect(enforcer.progress("p2")?.isInstalled).toBe(false);
+    gate.resolve();
+    await enforcer.settled();
+    expect(backend.tables.map(({ bindings }) => bindings.size)).toEqual([0, 1, 110]);
+    expect(enforcer.progress("p111")).toEqual({
+      hasPolicy: false,
+      isInstalled: true,
+      needsRules: true,
+    });
+  });
+
+  it("changes nothing when the kernel refuses a pushed policy", async () => {
+    const { backend, enforcer, rules } = setUp();
+    enforcer.replace([pod("a", 2)]);
+    await enforcer.apply(pushed(guest("a", "web")));
+    backend.refuses.add(BODIES.db.digest);
+    const refused = await enforcer.apply(pushed(guest("a", "db")));
+    expect(refused).toEqual(new Map([[BODIES.db.digest, "too large"]]));
+    enforcer.add(pod("b", 3));
+    expect(await rules()).toEqual({ 2: "web", 3: "closed", unknown: "closed" });
+  });
+
+  it("retries a failed install, repairs drift and reports a bypass", async () => {
+    const timers: { delayMs: number; call: () => void }[] = [];
+    const counted: string[] = [];
+    const after = (delayMs: number, call: () => void) => {
+      timers.push({ delayMs, call });
+      return () => {};
+    };
+    const { backend, enforcer, rules } = setUp({
+      clock: { after },
+      count: (name, by) => counted.push(`${name} ${by}`),
+    });
+    enforcer.replace([pod("a", 2)]);
+    backend.isBroken = true;
+    await expect(enforcer.apply(stored(guest("a", "web")))).rejects.toThrow("nft is missing");
+    expect(enforcer.status().problem).toBe("cannot install the guests' rules: nft is missing");
+    backend.isBroken = false;
+    expect(timers.at(-1)?.delayMs).toBe(1000);
+    timers.at(-1)?.call();
+    expect(await rules()).toEqual({ 2: "web", unknown: "closed" });
+    expect(enforcer.status().problem).toBe("");
+
+    backend.drift = 2;
+    backend.bypass = "bridged packets skip netfilter";
+    backend.changed();
+    expect(timers.at(-1)?.delayMs).toBe(0);
+    timers.at(-1)?.call();
+    await enforcer.settled();
+    expect(counted).toEqual(["agent_host_faults_total 1", "agent_drift_repairs_total 2"]);
+    expect(enforcer.status().problem).toBe("bridged packets skip netfilter");
+    expect(enforcer.outdatedReason).toBe("");
+  });
+});

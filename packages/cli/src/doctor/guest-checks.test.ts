@@ -1,0 +1,53 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { create } from "@bufbuild/protobuf";
+import { AgentState, WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
+import { expect, it, onTestFinished } from "vitest";
+import type { Check } from "./check.ts";
+import { guestChecks, guestSourceChecks } from "./guest-checks.ts";
+
+const lines = (checks: readonly Check[]) =>
+  checks.map(({ verdict, subject, found }) => `${verdict} ${subject}: ${found}`);
+
+it("doctor checks the guests file and the NRI socket that the agent is set to use", async () => {
+  const directory = await mkdtemp(join(tmpdir(), "ringwall-doctor-"));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const [file, socket] = [join(directory, "guests.yaml"), join(directory, "nri.sock")];
+  const check = (RINGWALL_GUESTS: string, RINGWALL_PODS: string) =>
+    lines(guestSourceChecks({ RINGWALL_GUESTS, RINGWALL_PODS, RINGWALL_NRI_SOCKET: socket }));
+  expect(check("", "")).toEqual([]);
+  await writeFile(file, "db: 10.0.0.2");
+  expect(check(file, "off")).toEqual([`ok guests file: ${file} lists 1 guest`]);
+  await writeFile(file, "db: nowhere");
+  expect(check(file, "off")).toEqual([
+    `fail guests file: ${file}: db: "nowhere" is not an IP address`,
+  ]);
+  expect(check("", "nri")).toEqual([`fail pod addresses: no NRI socket at ${socket}`]);
+  expect(check("", "auto")).toEqual([
+    "warn pod addresses: a new pod is open until the registry has its address",
+  ]);
+});
+
+it("doctor names nodes without NRI or pod CIDRs, and degraded guests", () => {
+  const host = (workload: string, facts: Record<string, string>) =>
+    create(WorkloadStatusSchema, { workload, facts });
+  const guest = { workload: "shop_db", host: "n1", state: AgentState.DEGRADED, detail: "why" };
+  const statuses = [
+    host("n1", { guests: "nri" }),
+    host("n2", { guests: "nri", guest_networks: "10.2.0.0/24" }),
+    host("n3", { guests: "nri" }),
+    host("n4", { guests: "registry" }),
+    create(WorkloadStatusSchema, guest),
+  ];
+  const records = [create(WorkloadRecordSchema, { id: "n1", guestNetworks: ["10.1.0.0/24"] })];
+  expect(lines(guestChecks(statuses, records))).toEqual([
+    "warn nodes without NRI: n4",
+    "warn unknown pod CIDRs: n3",
+    "warn degraded guests: shop_db",
+  ]);
+  expect(lines(guestChecks(statuses.slice(0, 2), records))).toEqual([
+    "ok pod addresses: from NRI on 2 nodes",
+  ]);
+  expect(guestChecks([host("web", { backend: "nftables" })], [])).toEqual([]);
+});

@@ -1,0 +1,99 @@
+import { readFileSync, statSync } from "node:fs";
+import { NRI_SOCKET, parseGuestsFile } from "@ringwall/agent";
+import { count, listStatus, listWorkloads, type Operator } from "@ringwall/client";
+import { groupBy } from "@ringwall/policy";
+import { AgentState, type WorkloadRecord, type WorkloadStatus } from "@ringwall/wire";
+import { messageOf } from "../errors.ts";
+import { agentSetting, type Variables } from "./agent-settings.ts";
+import { type Check, fail, ok, warn } from "./check.ts";
+
+const MAX_LISTED = 3;
+const WITHOUT_NRI = "a new pod is open until the registry has its address";
+const ENABLE_NRI = "enable NRI in containerd 2.1 or newer, or in CRI-O";
+
+/** Checks the source from which this host's agent takes its guests' addresses, if it has one. */
+export function guestSourceChecks(environment: Variables): readonly Check[] {
+  const file = agentSetting(environment, "RINGWALL_GUESTS");
+  const pods = agentSetting(environment, "RINGWALL_PODS") || "off";
+  const socket = agentSetting(environment, "RINGWALL_NRI_SOCKET") || NRI_SOCKET;
+  return [
+    ...(file === "" ? [] : [checkGuestsFile(file)]),
+    ...(pods === "off" ? [] : [checkPodSource(pods, socket)]),
+  ];
+}
+
+function checkGuestsFile(path: string): Check {
+  const subject = "guests file";
+  try {
+    const guests = parseGuestsFile(path, readFileSync(path));
+    return ok(subject, `${path} lists ${count(guests.length, "guest")}`);
+  } catch (error) {
+    return fail(subject, messageOf(error), "fix the file; the agent then reloads it");
+  }
+}
+
+function checkPodSource(pods: string, socket: string): Check {
+  const subject = "pod addresses";
+  if (pods === "registry") return warn(subject, WITHOUT_NRI, "set RINGWALL_PODS=auto to use NRI");
+  try {
+    if (statSync(socket, { throwIfNoEntry: false })?.isSocket()) {
+      return ok(subject, `NRI socket ${socket}`);
+    }
+  } catch (error) {
+    return warn(subject, messageOf(error), "run doctor as root");
+  }
+  return pods === "nri"
+    ? fail(subject, `no NRI socket at ${socket}`, ENABLE_NRI)
+    : warn(subject, WITHOUT_NRI, ENABLE_NRI);
+}
+
+/** Checks how the fleet's guests are enforced. Returns nothing for a fleet without guests. */
+export async function readGuestChecks(operator: Operator): Promise<readonly Check[]> {
+  const statuses = await listStatus(operator);
+  const hasNri = statuses.some(({ facts }) => facts.guests === "nri");
+  return guestChecks(statuses, hasNri ? (await listWorkloads(operator)).workloads : []);
+}
+
+/** Derives the checks of `readGuestChecks` from the fleet's statuses and registry records. */
+export function guestChecks(
+  statuses: readonly WorkloadStatus[],
+  records: readonly WorkloadRecord[],
+): readonly Check[] {
+  const hostsWith = (source: string) => statuses.filter(({ facts }) => facts.guests === source);
+  const withNetworks = new Set(
+    records.filter(({ guestNetworks }) => guestNetworks.length > 0).map(({ id }) => id),
+  );
+  const nri = hostsWith("nri");
+  const fallbacks = hostsWith("registry");
+  const lackNetworks = nri.filter(
+    ({ workload, facts }) => !facts.guest_networks && !withNetworks.has(workload),
+  );
+  const checks: Check[] = [];
+  if (fallbacks.length > 0) {
+    checks.push(warn("nodes without NRI", listed(fallbacks), `${WITHOUT_NRI}; ${ENABLE_NRI}`));
+  } else if (nri.length > 0) {
+    checks.push(ok("pod addresses", `from NRI on ${count(nri.length, "node")}`));
+  }
+  if (lackNetworks.length > 0) {
+    const todo = "pods that start while the agent is down are open; set --guest-networks";
+    checks.push(warn("unknown pod CIDRs", listed(lackNetworks), todo));
+  }
+  return [...checks, ...degradedGuestChecks(statuses)];
+}
+
+/** One warning for each reason why guests are degraded, most frequent first. */
+function degradedGuestChecks(statuses: readonly WorkloadStatus[]): readonly Check[] {
+  const degraded = statuses.filter(
+    ({ host, state }) => host !== "" && state === AgentState.DEGRADED,
+  );
+  return [...groupBy(degraded, ({ detail }) => detail)]
+    .sort(([, a], [, b]) => b.length - a.length)
+    .slice(0, MAX_LISTED)
+    .map(([reason, guests]) => warn("degraded guests", listed(guests), reason));
+}
+
+function listed(statuses: readonly WorkloadStatus[]): string {
+  const names = statuses.slice(0, MAX_LISTED).map(({ workload }) => workload);
+  const more = statuses.length - names.length;
+  return `${names.join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
+}

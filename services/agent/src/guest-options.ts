@@ -1,0 +1,51 @@
+import { AgentError, parsePrefixes } from "@ringwall/agent";
+import type { AgentOptions } from "./options.ts";
+
+/** A Kubernetes namespace is an RFC 1123 label. */
+const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
+
+/** How an agent finds its guests' addresses, and what applies to guests without a policy. */
+export interface GuestOptions {
+  readonly source:
+    | { readonly kind: "file"; readonly path: string }
+    | { readonly kind: "registry" }
+    | { readonly kind: "nri"; readonly socket: string; readonly mayFallBack: boolean };
+  readonly networks: readonly string[];
+  readonly exemptNamespaces: ReadonlySet<string>;
+  readonly alwaysCloses: boolean;
+}
+
+/**
+ * Reads the options for guests. Returns undefined if the agent takes none. Throws AgentError
+ * `option-invalid`.
+ */
+export function readGuestOptions(values: AgentOptions): GuestOptions | undefined {
+  const { guests, pods, nriSocket } = values;
+  if (guests === "" && pods === "off") {
+    if (values.guestNetworks === "" && values.closeUnknown === "auto") return undefined;
+    throw invalid("--guest-networks and --close-unknown need --guests or --pods");
+  }
+  const flag = guests === "" ? "--pods" : "--guests";
+  if (guests !== "" && pods !== "off") throw invalid("give only one of --guests and --pods");
+  if (values.estate !== "") throw invalid(`${flag} cannot be combined with --estate`);
+  if (values.backend !== "nftables") throw invalid(`${flag} needs --backend nftables`);
+  const namespaces = values.exemptNamespaces.split(/[\s,]+/).filter(Boolean);
+  const malformed = namespaces.find((name) => !NAMESPACE.test(name));
+  if (malformed !== undefined) {
+    throw invalid(`--exempt-namespaces: "${malformed}" is not the name of a namespace`);
+  }
+  const podSource: GuestOptions["source"] =
+    pods === "registry"
+      ? { kind: "registry" }
+      : { kind: "nri", socket: nriSocket, mayFallBack: pods === "auto" };
+  return {
+    source: guests === "" ? podSource : { kind: "file", path: guests },
+    networks: parsePrefixes(values.guestNetworks),
+    exemptNamespaces: new Set(namespaces),
+    alwaysCloses: values.closeUnknown === "always",
+  };
+}
+
+function invalid(message: string): AgentError {
+  return new AgentError("option-invalid", message);
+}

@@ -1,0 +1,156 @@
+import { existsSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
+import {
+  type AgentLog,
+  type LocalGuest,
+  TableEnforcer,
+  type TableEnforcerOptions,
+} from "@ringwall/agent";
+import type { GuestOptions } from "./guest-options.ts";
+import { watchGuestsFile } from "./guests-file-watcher.ts";
+import { NriPlugin } from "./nri/nri-plugin.ts";
+
+/** How long the stored policies wait for a container runtime that accepts but does not answer. */
+const FIRST_ATTEMPT_MS = 3000;
+
+export interface GuestsDeps
+  extends Pick<TableEnforcerOptions, "backend" | "found" | "clock" | "count"> {
+  readonly log: AgentLog;
+}
+
+/** The guests' part of the agent's `/status`. */
+export interface GuestsView {
+  /** Where the addresses come from. */
+  readonly source: "file" | "nri" | "registry";
+  /** The number of addresses with a policy, and of those that are open or closed without one. */
+  readonly addresses: Readonly<Record<"bound" | "open" | "closed", number>>;
+  /** The prefixes in which an unknown address is closed. */
+  readonly closedNetworks: readonly string[];
+  readonly unbound: readonly string[];
+  readonly problem: string;
+}
+
+type AddressReporter = (guest: string, addresses: readonly string[]) => void;
+
+/** Feeds a host's guest enforcer from the configured source of addresses. */
+export class Guests {
+  readonly enforcer: TableEnforcer;
+  readonly #options: GuestOptions;
+  readonly #log: AgentLog;
+  readonly #stopped = new AbortController();
+  /** The addresses in the guests file. Undefined until a valid file has been read. */
+  #listed: ReadonlyMap<string, readonly string[]> | undefined;
+  #reported: ReadonlyMap<string, readonly string[]> = new Map();
+  #report: AddressReporter | undefined;
+  #plugin: NriPlugin | undefined;
+  #lacksNetworks = false;
+
+  constructor(options: GuestOptions, deps: GuestsDeps) {
+    const { source, networks, alwaysCloses } = options;
+    const lacksNri = source.kind === "nri" && source.mayFallBack && !existsSync(source.socket);
+    if (lacksNri) {
+      const message = "no NRI socket; pods are open until the registry has their addresses";
+      deps.log("warn", message, { socket: source.socket });
+    }
+    this.#options = options;
+    this.#log = deps.log;
+    this.enforcer = new TableEnforcer({
+      ...deps,
+      source: source.kind === "registry" || lacksNri ? "registry" : "local",
+      networks,
+      alwaysCloses,
+    });
+    this.enforcer.watch(() =>
+      source.kind === "file" ? this.#reportAddresses() : this.#checkNetworks(),
+    );
+  }
+
+  /**
+   * Starts the source, and waits for its first answer. The first table then binds the running guests
+   * at once, instead of closing them for a moment.
+   */
+  async start(): Promise<void> {
+    const { source, exemptNamespaces } = this.#options;
+    const { enforcer } = this;
+    if (source.kind === "file") {
+      const listener = {
+        loaded: (guests: readonly LocalGuest[]) => this.#onFileLoaded(guests),
+        failed: (reason: string) => enforcer.setSourceProblem(reason),
+      };
+      await watchGuestsFile(source.path, listener, this.#stopped.signal);
+    } else if (source.kind === "nri") {
+      this.#plugin = new NriPlugin({ ...source, enforcer, exemptNamespaces, log: this.#log });
+      const timeout = delay(FIRST_ATTEMPT_MS, undefined, { ref: false });
+      await Promise.race([this.#plugin.firstAttempt, timeout]);
+    }
+  }
+
+  /** Calls `report` with the addresses of each guest in the file, now and when they change. */
+  reportAddressesTo(report: AddressReporter): void {
+    this.#report = report;
+    this.#reportAddresses();
+  }
+
+  get source(): GuestsView["source"] {
+    return this.enforcer.source === "registry" ? "registry" : this.#options.source.kind;
+  }
+
+  /** Adds to the host's facts. `guests` is read for each Hello, because the source can change. */
+  addFactsTo(facts: Record<string, string>): void {
+    Object.defineProperty(facts, "guests", { enumerable: true, get: () => this.source });
+    const { networks } = this.#options;
+    if (networks.length > 0) facts.guest_networks = networks.join(",");
+  }
+
+  view(): GuestsView {
+    const { table } = this.enforcer;
+    const addresses = { bound: 0, open: 0, closed: 0 };
+    for (const { rules } of table?.bindings.values() ?? []) {
+      addresses[typeof rules === "string" ? rules : "bound"] += 1;
+    }
+    const closedNetworks = table?.closesUnbound ? table.networks : [];
+    return { source: this.source, addresses, closedNetworks, ...this.enforcer.status() };
+  }
+
+  /** Stops the source. The rules stay. */
+  async stop(): Promise<void> {
+    this.#stopped.abort();
+    this.#plugin?.stop();
+    await this.enforcer.stop();
+  }
+
+  #onFileLoaded(guests: readonly LocalGuest[]): void {
+    this.enforcer.replace(guests);
+    this.enforcer.setSourceProblem("");
+    this.#log("info", "guests file loaded", { guests: guests.length });
+    this.#listed = new Map(guests.map(({ workload, addresses }) => [workload, addresses]));
+    this.#reportAddresses();
+  }
+
+  /**
+   * A guest that the file lacks has no address. It may have left the file while the agent was down,
+   * and its peers must not go on admitting whoever has its address now.
+   */
+  #reportAddresses(): void {
+    if (this.#listed === undefined || this.#report === undefined) return;
+    const next = new Map(this.#listed);
+    for (const guest of this.enforcer.status().unbound) next.set(guest, next.get(guest) ?? []);
+    const before = this.#reported;
+    this.#reported = next;
+    for (const guest of new Set([...before.keys(), ...next.keys()])) {
+      const addresses = next.get(guest) ?? [];
+      if (addresses.join() !== before.get(guest)?.join()) this.#report(guest, addresses);
+    }
+  }
+
+  #checkNetworks(): void {
+    const { table } = this.enforcer;
+    const lacksNetworks = table?.closesUnbound === true && table.networks.length === 0;
+    if (lacksNetworks && !this.#lacksNetworks) {
+      const message =
+        "this node's pod CIDRs are unknown, so pods that start while the agent is down are open; set --guest-networks";
+      this.#log("warn", message, {});
+    }
+    this.#lacksNetworks = lacksNetworks;
+  }
+}

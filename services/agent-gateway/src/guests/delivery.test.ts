@@ -211,6 +211,24 @@ describe("claims for guests", () => {
     ]);
   });
 
+  it("do not hold up a guest whose claimed body is no longer stored", () => {
+    const scene = syncedGuests(TEN, ids(2));
+    scene.render(B, ["pod-1"]);
+    scene.render(ELEVEN, ["pod-1"]);
+    const claims = [claim(TEN, 1), claim(C, 2)].map((each, at) => ({
+      workload: `pod-${at}`,
+      claim: each,
+    }));
+    scene.hello({ claims });
+    scene.settle();
+    for (const { tag, stream } of scene.bench.all("read-last")) {
+      if (stream === "CONTENT") scene.bench.step({ kind: "read", tag, record: undefined });
+    }
+    scene.bench.wait(100);
+    expect(scene.push().heads).toMatchObject([{ workload: "pod-1", version: 3n }]);
+    expect(setsOf(scene.push())).toEqual([[true, 1, 0]]);
+  });
+
   it("may follow the Hello, and no guest is pushed before the last has arrived", () => {
     const scene = syncedGuests(TEN, ids(600));
     const claims = ids(600).map((workload) => ({ workload, claim: claim(TEN, 1) }));

@@ -41,7 +41,7 @@ export function hasEarlierInstance({ agent, placement }: Guest, logs: Logs): boo
  * True if a host may drop the policy of a guest that the registry does not assign to it. A missing
  * record alone is no proof: the registry may have lost it, or this gateway may not have read it.
  */
-export function hasDeparted({ agent, sync, placement }: Guest, logs: Logs): boolean {
+export function hasDeparted({ agent, link, sync, placement }: Guest, logs: Logs): boolean {
   if (placement.hasLeft) return true;
   const { inputs } = sync;
   const { generation, head } = logs.config;
@@ -49,7 +49,12 @@ export function hasDeparted({ agent, sync, placement }: Guest, logs: Logs): bool
   if (inputs?.generation === generation && inputs.registryRevision > logs.registry.revision) {
     return false;
   }
-  if (logs.registry.has(agent.workload)) return true;
+  const { registry } = logs;
+  const host = registry.guests.get(agent.workload)?.host;
+  if (host !== undefined) return host !== link.agent.workload;
+  // A record with keys is that of a host. One with neither keys nor a host may be a pod whose node
+  // has not joined again yet.
+  if (registry.has(agent.workload)) return registry.keysOf(agent.workload).length > 0;
   const partition = logs.partition(agent.partition);
   const isCurrent =
     partition.blocked === "" && !logs.isOverruled(partition) && !isBelow(partition.inputs, inputs);

@@ -88,11 +88,11 @@ export class GuestPusher {
   #prepare(hosted: HostedGuests, guest: Guest, { head, body, as }: DuePush): ReadyHead | undefined {
     const { logs, reconciler } = this.#deps;
     const record = logs.registry.guests.get(guest.agent.workload);
-    const claimed = guest.sync.has.digest;
-    if (as === "any" && claimed !== "" && guest.placement.held === undefined) {
+    const { claimed } = guest.placement;
+    if (claimed !== "") {
       const base = reconciler.loadBase(guest, claimed);
       if (base === "wait") return undefined;
-      if (base !== "none") hosted.setHeld(guest, objectsOf(base));
+      hosted.setHeld(guest, base === "none" ? undefined : objectsOf(base));
     }
     const objects = objectsOf(body);
     return (

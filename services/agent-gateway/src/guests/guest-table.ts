@@ -102,10 +102,11 @@ export class GuestTable {
 
   /** Handles a workload's changed record. `host` is the open session of its host, if it has one. */
   reviewGuest(workload: string, host: Session | undefined): void {
+    const { registry } = this.#deps.logs;
     const guest = this.#members.get(workload);
     if (guest !== undefined) {
-      if (!this.#deps.logs.registry.isGuestOf(workload, guest.link.agent.workload)) {
-        guest.placement.hasLeft = true;
+      if (!registry.isGuestOf(workload, guest.link.agent.workload)) {
+        guest.placement.hasLeft = !registry.has(workload);
         this.#unassign(guest);
       }
       this.markDirty(guest);
@@ -166,6 +167,8 @@ export class GuestTable {
   }
 
   #create(link: Session, workload: string, claim: Hello, instance: string): Guest {
+    const sync = initialSyncState(claim, NO_REFUSALS, false);
+    const claimed = sync.has.digest;
     return {
       link,
       agent: {
@@ -175,10 +178,10 @@ export class GuestTable {
         // The row must outrank one that a former host left behind, whose session may be newer.
         session: Math.max(link.agent.session, this.#deps.listedSession(workload) + 1),
       },
-      sync: initialSyncState(claim, NO_REFUSALS, false),
+      sync,
       presence: link.presence,
       shown: new SessionStatus(),
-      placement: { instance, delivered: undefined, held: undefined, hasLeft: false },
+      placement: { instance, claimed, delivered: undefined, held: undefined, hasLeft: false },
     };
   }
 }

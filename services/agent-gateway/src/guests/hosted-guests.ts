@@ -103,5 +103,6 @@ export class HostedGuests {
     this.setReady(guest, undefined);
     this.held.replace(guest.placement.held, body);
     guest.placement.held = body;
+    guest.placement.claimed = "";
   }
 }

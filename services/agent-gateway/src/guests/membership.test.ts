@@ -129,6 +129,15 @@ describe("a guest", () => {
     expect(scene.pushes()).toEqual([]);
   });
 
+  it("is not called gone while its record names no host, as before its node has joined again", () => {
+    const scene = syncedGuests(A, ["pod-0"], { instance: "uid-1" });
+    scene.register("pod-0", { [HEADER.keys]: "" });
+    scene.beat(10);
+    expect(scene.pushes()).toEqual([]);
+    scene.admit("pod-0", { instance: "uid-1" });
+    expect(scene.push()).toMatchObject({ gone: [], manifests: [], heads: [{ version: 1n }] });
+  });
+
   it("that is claimed but unknown is gone once the gateway has read as far as the claim", () => {
     const scene = syncedGuests(A, []);
     const claimed = { ...claim(A, 1), inputs: inputsAt(1, scene.revision + 1) };

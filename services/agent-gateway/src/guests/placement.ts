@@ -10,8 +10,10 @@ export interface GuestPlacement {
    * addresses, so each session starts without one.
    */
   delivered: GuestRecord | undefined;
+  /** Digest of the claimed body until that body is loaded or found missing; otherwise empty. */
+  claimed: string;
   /** The objects that the host is known to hold for the guest. */
   held: BodyObjects | undefined;
-  /** True if this gateway has read a record that removes the guest or moves it elsewhere. */
+  /** True if this gateway has read the record that removes the guest. */
   hasLeft: boolean;
 }

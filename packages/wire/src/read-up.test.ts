@@ -2,12 +2,17 @@ import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { WireType } from "@bufbuild/protobuf/wire";
 import { describe, expect, it } from "vitest";
 import { InputsSchema } from "./gen/ringwall/v1/inputs_pb.ts";
-import { UpSchema } from "./gen/ringwall/v1/session_pb.ts";
+import { type GuestClaimSchema, UpSchema } from "./gen/ringwall/v1/session_pb.ts";
 import { readUp } from "./read-up.ts";
 
 type Body = NonNullable<MessageInitShape<typeof UpSchema>["body"]>;
 
 const bytesOf = (body: Body) => toBinary(UpSchema, create(UpSchema, { body }));
+const many = (count: number, item: unknown = {}) => new Array(count).fill(item);
+const claiming = (claim: MessageInitShape<typeof GuestClaimSchema>): Body => ({
+  case: "guestClaims",
+  value: { claims: [claim] },
+});
 const SAFE = Number.MAX_SAFE_INTEGER;
 const LAST_SECOND = Date.UTC(10_000, 0) / 1000 - 1;
 
@@ -52,6 +57,26 @@ describe("readUp", () => {
       256,
       (n) => ({ case: "flows", value: { gaps: [{ detail: "x".repeat(n) }] } }),
     ],
+    ["claims in a Hello", 500, (n) => ({ case: "hello", value: { guests: { claims: many(n) } } })],
+    ["later claims", 500, (n) => ({ case: "guestClaims", value: { claims: many(n) } })],
+    ["announced claims", 10_000, (total) => ({ case: "hello", value: { guests: { total } } })],
+    ["a claimed id", 253, (n) => claiming({ workload: "x".repeat(n) })],
+    ["a claimed instance", 256, (n) => claiming({ instance: "x".repeat(n) })],
+    ["a guest's version", SAFE, (n) => claiming({ claim: { appliedVersion: BigInt(n) } })],
+    [
+      "a guest's refusals",
+      8,
+      (n) => claiming({ claim: { refusedDigests: many(n, Buffer.alloc(32)) } }),
+    ],
+    ["exceptions", 500, (n) => ({ case: "guestsAck", value: { exceptions: many(n) } })],
+    [
+      "an exception's detail",
+      1024,
+      (n) => ({ case: "guestsAck", value: { exceptions: [{ ack: { detail: "x".repeat(n) } }] } }),
+    ],
+    ["unbound guests", 10_000, (n) => ({ case: "guestsAck", value: { unbound: many(n, "x") } })],
+    ["an unbound id", 253, (n) => ({ case: "guestsAck", value: { unbound: ["x".repeat(n)] } })],
+    ["a host's problem", 1024, (n) => ({ case: "guestsAck", value: { problem: "x".repeat(n) } })],
   ])("accepts a value at its limit and refuses one above it: %s", (_, limit, body) => {
     expect(readUp(bytesOf(body(limit)))).toBeDefined();
     expect(readUp(bytesOf(body(limit + 1)))).toBeUndefined();

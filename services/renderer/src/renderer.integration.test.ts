@@ -100,6 +100,19 @@ describe("renderer", () => {
     await batchesOf("db", (each) => each.at(-1)?.batch.removed[0] === "db");
   });
 
+  it("writes a batch for a recreated pod even if its body is unchanged", async () => {
+    await plane.commit({ [RULESET]: rules(5432) });
+    await plane.workload("db", { labels: { app: "db" }, instance: "uid-1" });
+    await ready(await start("one"));
+    await batchesOf("db", (each) => each.length > 0);
+    const revision = await plane.workload("db", { labels: { app: "db" }, instance: "uid-2" });
+    const batches = await batchesOf(
+      "db",
+      (each) => each.at(-1)?.batch.inputs?.registryRevision === BigInt(revision),
+    );
+    expect(batches.at(-1)?.batch).toMatchObject({ full: false, set: [] });
+  });
+
   it("writes a single record for a commit that changes nothing", async () => {
     await plane.commit({ [RULESET]: rules(5432) });
     const service = await start("one");

@@ -190,6 +190,13 @@ describe("a guest's row in STATUS", () => {
     expect(scene.bench.status("pod-1").detail).toContain("skip netfilter");
     scene.ack({ seq: 0n });
     expect(missing()).toEqual([]);
+    scene.render(A, [HOST]);
+    scene.bench.ack(scene.bench.push(HOST));
+    scene.ack({ seq: 0n, unbound: ["pod-0"] });
+    scene.bench.wait(45_000);
+    expect(scene.bench.convergence().missing).toMatchObject([
+      { workload: "pod-0", reason: "offline" },
+    ]);
   });
 
   it("is read by other gateways, which ignore it once the guest has another host", () => {

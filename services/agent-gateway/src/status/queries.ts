@@ -51,6 +51,7 @@ interface QueryDeps {
 interface DeliveryState {
   readonly state: AgentState;
   readonly detail: string;
+  /** 0 for a guest whose rules are not in force, whatever its host has acknowledged. */
   readonly ackedVersion: number;
 }
 
@@ -161,11 +162,14 @@ export class StatusQueries {
     const session = this.#session(workload);
     if (session !== undefined) {
       const { state, detail } = session.presence.isOpen ? session.shown : OFFLINE;
-      return { state, detail, ackedVersion: ackedOf(session).version };
+      const ackedVersion = session.shown.isEnforceable ? ackedOf(session).version : 0;
+      return { state, detail, ackedVersion };
     }
     const entry = this.#entry(workload);
     if (entry === undefined) return { ...OFFLINE, ackedVersion: 0 };
-    return this.#isSilent(entry) ? { ...entry, ...OFFLINE } : entry;
+    const { state, detail } = this.#isSilent(entry) ? OFFLINE : entry;
+    const isEnforceable = !entry.detail.startsWith(NOT_ENFORCED_DETAIL);
+    return { state, detail, ackedVersion: isEnforceable ? entry.ackedVersion : 0 };
   }
 
   #status(workload: string): WorkloadStatus {
@@ -252,7 +256,6 @@ function missingReason(
 ): string | undefined {
   if (state === AgentState.HELD) return "held";
   if (state === AgentState.UNKNOWN) return "unknown";
-  if (detail.startsWith(NOT_ENFORCED_DETAIL)) return "degraded";
   if (version > 0 && ackedVersion >= version) return undefined;
   if (state === AgentState.OFFLINE) return "offline";
   return state === AgentState.DEGRADED ? degraded(detail) : "behind";

@@ -20,6 +20,7 @@ export {
   text,
 } from "./own-options.ts";
 export { LEASE_MS } from "./peer-liveness.ts";
+export { type RecordStore, recordStore } from "./record-store.ts";
 export { runService, type ServiceMain } from "./run-service.ts";
 export { runServices, type ServicePart, servicePart } from "./run-services.ts";
 export { type RunningService, SERVICE_VERSION, startService } from "./service.ts";

@@ -9,6 +9,7 @@ import { type AlwaysAcceptReport, readAlwaysAccept } from "./always-accept.ts";
 import { mapParallel } from "./blobs.ts";
 import { textOf } from "./bytes.ts";
 import type { Change } from "./change.ts";
+import { clusterMerger } from "./cluster-policies.ts";
 import { OperatorError } from "./errors.ts";
 import type { LiveFile } from "./live-file.ts";
 import type { Operator } from "./operator.ts";
@@ -56,7 +57,17 @@ export async function readConfigurations(
   const documents = new PolicyTree();
   for (const { layer, path, text } of texts) documents.put(layer, path, text);
   const lost = files.map(({ layer, path }) => `${layer}/${path}`).filter((name) => !held.has(name));
-  return { ...computeBeforeAfter(documents, change), lost };
+  return { ...(await mergeBeforeAfter(operator, computeBeforeAfter(documents, change))), lost };
+}
+
+/** Adds the Kubernetes policies that each side follows. */
+export async function mergeBeforeAfter(
+  operator: Operator,
+  sides: Pick<BeforeAfter, "before" | "after" | "tree">,
+): Promise<Pick<BeforeAfter, "before" | "after" | "tree">> {
+  const merge = await clusterMerger(operator, sides.before, sides.after);
+  const after = merge(sides.after);
+  return { before: merge(sides.before), after, tree: { ...sides.tree, configuration: after } };
 }
 
 /**

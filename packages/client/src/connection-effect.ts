@@ -16,6 +16,7 @@ import {
 import { type AlwaysAcceptPort, unaffectedPorts, unaffectedSendPorts } from "./always-accept.ts";
 import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change } from "./change.ts";
+import { clusterMerger } from "./cluster-policies.ts";
 import { count } from "./count.ts";
 import { OperatorError } from "./errors.ts";
 import type { Operator } from "./operator.ts";
@@ -80,7 +81,8 @@ export async function pastEffect(
   const { workloads } = await listWorkloads(operator);
   const specs = workloads.map((record) => ({ ...workloadSpec(record), enforced: false }));
   const [older, newer] = [readTree(before).configuration, readTree(after).configuration];
-  return effectOf(older, newer, specs);
+  const merge = await clusterMerger(operator, older, newer);
+  return effectOf(merge(older), merge(newer), specs);
 }
 
 function effectOf(

@@ -1,5 +1,6 @@
 import { hasOutboundRules, testFindings } from "@ringwall/analysis";
 import {
+  clusterHoldReason,
   type Finding,
   folderOf,
   type ParsedTree,
@@ -9,6 +10,7 @@ import {
 import { type AlwaysAcceptReport, readAlwaysAccept } from "./always-accept.ts";
 import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change } from "./change.ts";
+import { withLivePolicies } from "./cluster-policies.ts";
 import { withSizeLimitError } from "./connection-effect.ts";
 import { type FindingLine, OperatorError } from "./errors.ts";
 import type { Operator } from "./operator.ts";
@@ -32,7 +34,8 @@ export async function runTests(
 ): Promise<readonly FindingLine[]> {
   if (countTests(documents) === 0) return [];
   const { workloads } = await listWorkloads(operator);
-  return locate(withSizeLimitError(() => testFindings(documents, workloads.map(workloadSpec))));
+  const tree = await withLivePolicies(operator, documents);
+  return locate(withSizeLimitError(() => testFindings(tree, workloads.map(workloadSpec))));
 }
 
 /** The outcome of tests that take always-accept ports into account. */
@@ -53,13 +56,16 @@ export async function runHostTests(
   const { workloads } = await listWorkloads(operator);
   const report = await readAlwaysAccept(operator, workloads);
   const specs = workloads.map(workloadSpec);
+  const tree = await withLivePolicies(operator, documents);
+  const reason = clusterHoldReason(tree.configuration);
+  if (reason !== undefined) {
+    throw new OperatorError("refused", `the tests cannot be decided, because ${reason}`);
+  }
   return {
     failed: locate(
-      withSizeLimitError(() =>
-        testFindings(documents, specs, undefined, report.ports, report.sends),
-      ),
+      withSizeLimitError(() => testFindings(tree, specs, undefined, report.ports, report.sends)),
     ),
-    warnings: locate(alwaysAcceptWarnings(documents, specs, report)),
+    warnings: locate(alwaysAcceptWarnings(tree, specs, report)),
     unknown: report.unknown,
   };
 }

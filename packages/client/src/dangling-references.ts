@@ -2,6 +2,7 @@ import { LabelIndex } from "@ringwall/engine";
 import {
   authoredRules,
   type Configuration,
+  isClusterRuleset,
   pathOf,
   readTree,
   type SelectorSpec,
@@ -85,7 +86,7 @@ export function unmatchedSelectors(
     const message = unmatchedText(selector, workloads);
     ends.push({ unit, path, rule: "selector-unmatched", message });
   };
-  for (const spec of configuration.rulesets) {
+  for (const spec of configuration.rulesets.filter((each) => !isClusterRuleset(each))) {
     const unit = pathOf({ kind: "Ruleset", spec });
     look(unit, "scope", spec.scope);
     for (const { rule, list, position } of authoredRules(spec)) {

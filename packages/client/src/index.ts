@@ -9,10 +9,11 @@ export {
   unknownPortsText,
 } from "./always-accept.ts";
 export { authorText } from "./author-text.ts";
-export { type BeforeAfter, computeBeforeAfter } from "./before-after.ts";
+export { type BeforeAfter, computeBeforeAfter, mergeBeforeAfter } from "./before-after.ts";
 export { getBlob, mapParallel, restoreLostBlobs, sha256 } from "./blobs.ts";
 export { ByteOperator } from "./byte-operator.ts";
 export type { Change, FrozenAgents, ModeEffect, Put, Removal } from "./change.ts";
+export { readClusterIndex, readClusterPolicies, withLivePolicies } from "./cluster-policies.ts";
 export {
   type CommitOutcome,
   conflictError,

@@ -2,6 +2,7 @@ import { type Configuration, type Finding, readTree } from "@ringwall/policy";
 import { type CommitSummary, toHex, type WaitingCommit } from "@ringwall/wire";
 import { getBlob, mapParallel } from "./blobs.ts";
 import { textOf } from "./bytes.ts";
+import { withLivePolicies } from "./cluster-policies.ts";
 import { readConfigTree } from "./config-tree.ts";
 import type { LayerName, LiveFile } from "./live-file.ts";
 import type { Operator } from "./operator.ts";
@@ -63,13 +64,18 @@ export interface LiveConfiguration {
   readonly findings: readonly Finding[];
 }
 
-/** Reads the effective configuration at the head. Reuses `known` if the head has not changed. */
+/**
+ * Reads the effective configuration at the head, with the Kubernetes policies that it follows.
+ * Reuses the documents in `known` if the head has not changed.
+ */
 export async function readConfiguration(
   operator: Operator,
   known?: LiveConfiguration,
 ): Promise<LiveConfiguration> {
   const tree = await readLiveTree(operator);
-  if (known !== undefined && headId(tree) === headId(known.tree)) return { ...known, tree };
+  if (known !== undefined && headId(tree) === headId(known.tree)) {
+    return withLivePolicies(operator, { ...known, tree });
+  }
   const { configuration, findings } = readTree(await readTexts(operator, tree.files));
-  return { tree, configuration, findings };
+  return withLivePolicies(operator, { tree, configuration, findings });
 }

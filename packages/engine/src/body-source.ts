@@ -23,8 +23,10 @@ export type Head = (
     }
   | {
       readonly kind: "refused";
-      /** Names the exceeded limit, with the actual and the allowed value. */
+      /** Names the exceeded limit, with the actual and the allowed value, or the missing input. */
       readonly reason: string;
+      /** Set if some of the workload's rulesets are unavailable, so that its body is unknown. */
+      readonly isHeld?: true;
     }
 ) & {
   readonly mode: ModeName;

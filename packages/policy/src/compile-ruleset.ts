@@ -16,6 +16,7 @@ const ORDERS_PER_PRIORITY = 1000;
 const TIERS: Readonly<Record<TierName, RuleTier>> = {
   admin: RuleTier.ADMIN,
   baseline: RuleTier.BASELINE,
+  default: RuleTier.DEFAULT,
 };
 const ACTIONS: Readonly<Record<ActionName, RuleAction>> = {
   allow: RuleAction.ALLOW,

@@ -83,6 +83,7 @@ export type FindingRule =
   | "flow-denied"
   | "flow-unknown"
   // Needs the registry.
+  | "kubernetes-policies"
   | "selector-unmatched";
 
 /** A validation error or warning about a document or configuration. */

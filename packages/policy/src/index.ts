@@ -10,6 +10,20 @@ export { append } from "./append.ts";
 export { type AuthoredRule, authoredRules, type RuleList } from "./authored-rules.ts";
 export { containsCidr, isAddress, isCidr } from "./cidr.ts";
 export {
+  clusterHoldReason,
+  followsCluster,
+  holdReasonOf,
+  isClusterRuleset,
+  withClusterPolicies,
+} from "./cluster/merge.ts";
+export {
+  CLUSTER_FORMAT,
+  isIntact,
+  type StoredClusterPolicies,
+  type StoredRuleset,
+  storedRuleset,
+} from "./cluster/stored-rulesets.ts";
+export {
   CLOSED_IN,
   CLOSED_OUT,
   type CompileContext,

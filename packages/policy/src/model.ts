@@ -9,8 +9,11 @@ export type SelectorSpec = Readonly<Record<string, readonly string[]>>;
 /** Enforcement mode as written in documents, weakest first. */
 export type ModeName = "visibility" | "simulation" | "enforced";
 
-/** The tier of a ruleset: `admin` comes before ordinary rulesets, `baseline` after them. */
-export type TierName = "admin" | "baseline";
+/**
+ * The tier of a ruleset: `admin` comes before ordinary rulesets, `baseline` after them. `default`
+ * comes last. It holds Kubernetes' default for pods, and documents cannot use it.
+ */
+export type TierName = "admin" | "baseline" | "default";
 
 /** What a rule does with a connection that it matches. */
 export type ActionName = "allow" | "deny" | "pass";
@@ -191,6 +194,19 @@ export interface ConnectionTestsSpec {
   readonly tests: readonly ConnectionTestSpec[];
 }
 
+/**
+ * Applies the network policies of the cluster that the registrar watches. As in Kubernetes, a pod
+ * that no policy or ordinary ruleset selects accepts every connection.
+ */
+export interface KubernetesPoliciesSpec {
+  /** The prefix of the names of the cluster's rulesets. */
+  readonly name: string;
+  /** A note for people, such as a ticket number. It has no effect. */
+  readonly description?: string;
+  /** Selects the pods that the policies apply to. Other workloads are never affected. */
+  readonly scope: SelectorSpec;
+}
+
 /** The admitted configuration that policy bodies are rendered from. */
 export interface Configuration {
   readonly rulesets: readonly RulesetSpec[];
@@ -198,6 +214,8 @@ export interface Configuration {
   readonly addressGroups: readonly AddressGroupSpec[];
   readonly routes: readonly TrafficRouteSpec[];
   readonly inventory: readonly InventorySpec[];
+  /** They take effect through `withClusterPolicies`. */
+  readonly kubernetesPolicies?: readonly KubernetesPoliciesSpec[];
   /** Stored, but neither rendered nor used. */
   readonly alertSinks?: readonly AlertSinkSpec[];
   /** Not rendered. They are run against the rules. */

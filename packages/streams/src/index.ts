@@ -21,6 +21,7 @@ export { ALL_PARTITIONS, DEFAULT_PREFIX, type Names, names, PARTITIONS } from ".
 export { PART_BYTES, partCount, readObject, splitObject } from "./objects.ts";
 export { partitionOf } from "./partition.ts";
 export * from "./records.ts";
+export { ClusterRecords } from "./registry/cluster-records.ts";
 export { parseRegistryKey } from "./registry/registry-key.ts";
 export { isRemoval, readOwner, readWorkload } from "./registry/registry-values.ts";
 export { CLOCK_SKEW_MS, TakeoverHistory } from "./registry/takeover-history.ts";

@@ -41,6 +41,11 @@ export function names(prefix: string = DEFAULT_PREFIX) {
     registryOwners: `${bucket("REGISTRY")}.w.*.OWNER`,
     /** Filter over all keys of a partition. The partition's fence covers these subjects. */
     registryPartition: (partition: number) => `${bucket("REGISTRY")}.w.${partition}.>`,
+    /** Subject of the key that lists the rulesets of a Kubernetes cluster's policies. */
+    clusterIndex: `${bucket("REGISTRY")}.k.INDEX`,
+    clusterRuleset: (digest: string) => `${bucket("REGISTRY")}.k.r.${digest}`,
+    /** Filter over the index and the rulesets, which share one fence. */
+    clusterAll: `${bucket("REGISTRY")}.k.>`,
     registryAll: `${bucket("REGISTRY")}.>`,
     /** Subject of a join token, by its public key. */
     token: (key: string) => `${bucket("TOKENS")}.${key}`,

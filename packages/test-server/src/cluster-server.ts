@@ -27,13 +27,27 @@ export interface Kubeconfig {
   readonly users: readonly object[];
 }
 
-const KINDS: Readonly<Record<string, string>> = { pods: "Pod", services: "Service", nodes: "Node" };
+/** The kind at each path. */
+const KINDS: Readonly<Record<string, string>> = {
+  "/api/v1/pods": "Pod",
+  "/api/v1/services": "Service",
+  "/api/v1/nodes": "Node",
+  "/api/v1/namespaces": "Namespace",
+  "/apis/networking.k8s.io/v1/networkpolicies": "NetworkPolicy",
+  "/apis/policy.networking.k8s.io/v1alpha2/clusternetworkpolicies": "ClusterNetworkPolicy",
+  "/apis/policy.networking.k8s.io/v1alpha1/adminnetworkpolicies": "AdminNetworkPolicy",
+  "/apis/policy.networking.k8s.io/v1alpha1/baselineadminnetworkpolicies":
+    "BaselineAdminNetworkPolicy",
+};
+
+const CUSTOM_KINDS = ["ClusterNetworkPolicy", "AdminNetworkPolicy", "BaselineAdminNetworkPolicy"];
 
 const POD = /^\/api\/v1\/namespaces\/([^/]+)\/pods\/([^/]+)$/;
 
 /**
- * A fake Kubernetes API server over HTTPS. It lists and watches pods, services and nodes and
- * reviews tokens, with resource versions, pagination, closed and expired watches, and injected failures.
+ * A fake Kubernetes API server over HTTPS. It lists and watches pods, services, nodes, namespaces
+ * and network policies, and reviews tokens. It has resource versions, pagination, closed and expired
+ * watches, and injected failures.
  */
 export class ClusterServer {
   readonly #objects = new Map<string, Stored>();
@@ -46,8 +60,12 @@ export class ClusterServer {
   #oldest = 0;
   /** Number of upcoming requests to fail with status 500. */
   failures = 0;
-  /** Kinds that may not be read, as if RBAC lacked them. */
-  readonly forbidden = new Set<string>();
+  /** Kinds that may not be read, as if RBAC lacked them. At first, those that policies need. */
+  readonly forbidden = new Set<string>(["Namespace", "NetworkPolicy", ...CUSTOM_KINDS]);
+  /** Kinds whose CustomResourceDefinition is not installed. */
+  readonly absent = new Set<string>(CUSTOM_KINDS);
+  /** Kinds for which every request fails with status 500. */
+  readonly failing = new Set<string>();
   /** While true, new requests get no response, as over a dead connection. */
   isUnresponsive = false;
   /** Number of pod and service lists, not counting continuation pages or `limit=1` resource version probes. */
@@ -78,7 +96,7 @@ export class ClusterServer {
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { pathname, searchParams } = new URL(request.url ?? "/", "https://localhost");
     const [, namespace = "", name = ""] = POD.exec(pathname) ?? [];
-    const kind = KINDS[pathname.slice(pathname.lastIndexOf("/") + 1)] ?? "";
+    const kind = KINDS[pathname] ?? "";
     if (this.isUnresponsive) return;
     if (this.failures > 0) {
       this.failures -= 1;
@@ -87,6 +105,10 @@ export class ClusterServer {
       send(response, 201, this.tokens.review(JSON.parse(await text(request))));
     } else if (this.forbidden.has(kind)) {
       send(response, 403, { kind: "Status", code: 403, reason: "Forbidden" });
+    } else if (this.failing.has(kind)) {
+      send(response, 500, { kind: "Status", code: 500, message: "on purpose" });
+    } else if (this.absent.has(kind)) {
+      send(response, 404, { kind: "Status", code: 404, reason: "NotFound" });
     } else if (name !== "") {
       const pod = this.#pod(namespace, name);
       send(response, pod ? 200 : 404, pod ?? { kind: "Status", code: 404, reason: "NotFound" });
@@ -203,7 +225,8 @@ export class ClusterServer {
     const all = [...this.#objects.values()].filter((each) => each.kind === kind);
     const start = Number(query.get("continue") ?? 0);
     const end = start + Number(query.get("limit") ?? all.length);
-    this.lists += kind !== "Node" && start === 0 && query.get("limit") !== "1" ? 1 : 0;
+    this.lists +=
+      (kind === "Pod" || kind === "Service") && start === 0 && query.get("limit") !== "1" ? 1 : 0;
     const items = all.slice(start, end).map(({ kind: _, ...item }) => item);
     const metadata = {
       resourceVersion: String(this.#version),

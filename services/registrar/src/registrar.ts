@@ -185,7 +185,11 @@ export class Registrar implements Reducer {
 
   #record(record: StoredRecord): void {
     const folded = this.#registry.apply(record);
-    if (folded === undefined) return;
+    if (folded === undefined) {
+      this.#watches.changed();
+      this.#context.tasks.signal(REGISTRY_ADVANCED);
+      return;
+    }
     if (folded.change !== undefined) this.#changed(folded.change);
     this.#revocations.record(record);
     this.#writers[folded.partition]?.onRecordApplied(record);

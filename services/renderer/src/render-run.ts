@@ -26,6 +26,7 @@ import { Heads } from "./partition/heads.ts";
 import { PartitionWriter } from "./partition/partition-writer.ts";
 import { UnchangedWriter } from "./partition/unchanged-writer.ts";
 import { closeGap } from "./registry/close-gap.ts";
+import { ClusterInput } from "./registry/cluster-input.ts";
 import { RegistryFeed } from "./registry/registry-feed.ts";
 
 const WAKE = "wake";
@@ -44,6 +45,7 @@ export class RenderRun {
   readonly #lost: (why: string) => void;
   readonly #config: ConfigReader;
   readonly #registry: RegistryFeed;
+  readonly #cluster: ClusterInput;
   readonly #tree: HeadTree;
   readonly #gate: RenderGate;
   readonly #engine = new Engine();
@@ -65,6 +67,7 @@ export class RenderRun {
     this.#context = context;
     this.#lost = lost;
     this.#registry = new RegistryFeed(context.names);
+    this.#cluster = new ClusterInput(this.#registry.cluster);
     this.#content = new ContentStore(context);
     this.#debounce = new Debounce(context.options.quietMs, context.options.windowMs);
     const wake = () => context.tasks.signal(WAKE);
@@ -183,6 +186,9 @@ export class RenderRun {
         this.#noteChange(moment().monotonicMs);
         break;
       }
+      case "cluster":
+        this.#noteChange(moment().monotonicMs);
+        break;
       case "unreadable":
         outbox.count("ringwall_registry_unreadable_total");
         outbox.log("error", "a registry record can't be read by this build", {
@@ -245,6 +251,8 @@ export class RenderRun {
         yield* pause(waitMs);
       } else if (this.#registry.takeGap()) {
         yield* closeGap(this.#context, this.#registry);
+      } else if (this.#cluster.shouldWait(this.#tree.configuration, moment().monotonicMs)) {
+        yield* pause(options.quietMs);
       } else {
         yield* this.#flush();
       }
@@ -274,7 +282,8 @@ export class RenderRun {
     const joined = this.#traces.take();
     const withInstances = this.#registry.takeInstanceChanges();
     this.#debounce.close(beganMs);
-    const { configuration, edits } = state;
+    const configuration = this.#cluster.merge(state.configuration);
+    const edits = configuration === state.configuration ? state.edits : undefined;
     if (configuration !== this.#applied) {
       this.#applied = configuration;
       this.#engine.apply([{ kind: "configuration", configuration, edits }]);

@@ -1,8 +1,24 @@
-import { type StreamState, scan, streamState, type Task } from "@ringwall/actor";
-import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
-import { isLaterCommit, parseRegistryKey, readWorkload } from "@ringwall/streams";
+import {
+  readLast,
+  type StoredRecord,
+  type StreamState,
+  scan,
+  streamState,
+  type Task,
+} from "@ringwall/actor";
+import {
+  type Configuration,
+  followsCluster,
+  type WorkloadSpec,
+  withClusterPolicies,
+  workloadSpec,
+} from "@ringwall/policy";
+import { ClusterRecords, isLaterCommit, parseRegistryKey, readWorkload } from "@ringwall/streams";
 import type { CommitPlace, WorkloadRecord } from "@ringwall/wire";
 import type { KeeperLogs } from "./context.ts";
+
+/** A scan misses an index that is replaced meanwhile, so it is repeated up to this many times. */
+const CLUSTER_READS_MAX = 3;
 
 /** A workload as currently registered. */
 export interface FleetMember extends WorkloadSpec {
@@ -16,8 +32,12 @@ export interface FleetMember extends WorkloadSpec {
 export class Fleet {
   readonly #context: KeeperLogs;
   #read: { readonly state: StreamState; readonly records: readonly WorkloadRecord[] } | undefined;
+  readonly #cluster: ClusterRecords;
+  /** The index record in `#cluster`. */
+  #index: StoredRecord | undefined;
 
   constructor(context: KeeperLogs) {
+    this.#cluster = new ClusterRecords(context.names);
     this.#context = context;
   }
 
@@ -29,6 +49,35 @@ export class Fleet {
       const enforced = record.enforced && !isLaterCommit(log.weakenedBy(id), enforcedAt);
       return { ...workloadSpec(record), enforced, enforcedAt: enforced ? enforcedAt : undefined };
     });
+  }
+
+  /** Adds the Kubernetes policies to a configuration that follows them. Throws EffectFailed. */
+  *merge(configuration: Configuration): Task<Configuration> {
+    if (!followsCluster(configuration)) return configuration;
+    yield* this.#readCluster();
+    return withClusterPolicies(configuration, this.#cluster);
+  }
+
+  /** Reads the `k.` records until the index that was read is the latest one. */
+  *#readCluster(): Task<void> {
+    const { names, tasks } = this.#context;
+    const keys = {
+      stream: "REGISTRY",
+      filters: [names.clusterAll],
+      from: "last-per-subject",
+    } as const;
+    for (let tries = 0; tries < CLUSTER_READS_MAX; tries += 1) {
+      const latest = yield* readLast("REGISTRY", names.clusterIndex);
+      const known = this.#index;
+      if (latest?.sequence === known?.sequence && latest?.timeUnixMs === known?.timeUnixMs) return;
+      const stored: StoredRecord[] = [];
+      yield* scan(tasks, keys, (record) => {
+        stored.push(record);
+      });
+      this.#index = stored.findLast(({ subject }) => subject === names.clusterIndex);
+      this.#cluster.clear();
+      for (const record of stored) this.#cluster.apply(record);
+    }
   }
 
   /**

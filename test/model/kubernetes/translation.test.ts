@@ -13,22 +13,28 @@ import { clusters, EXTERNALS, PROBES } from "./random-cluster.ts";
 const RUNS = Number(process.env.RINGWALL_TEST_CLUSTERS ?? 200);
 
 describe("translated network policies", { timeout: 60_000 + RUNS * 500 }, () => {
-  it("decide every connection as the API describes, on the same side", () => {
-    const verdicts = new Set<string | undefined>();
-    fc.assert(
-      fc.property(clusters, (cluster) => {
-        const refusal = translateCluster(cluster);
-        const wrong = connectionsOf(cluster.pods, EXTERNALS, PROBES).find((connection) => {
-          const expected = evaluate(cluster, connection);
-          verdicts.add(expected);
-          return refusal(connection) !== expected;
-        });
-        expect(wrong).toBeUndefined();
-      }),
-      { numRuns: RUNS },
-    );
-    expect(verdicts).toEqual(new Set([undefined, "ingress", "egress", "both"]));
-  });
+  it.each([
+    ["follow", RUNS],
+    ["import", RUNS / 4],
+  ] as const)(
+    "decide every connection as the API describes, on the same side (%s)",
+    (way, runs) => {
+      const verdicts = new Set<string | undefined>();
+      fc.assert(
+        fc.property(clusters, (cluster) => {
+          const refusal = translateCluster(cluster, way);
+          const wrong = connectionsOf(cluster.pods, EXTERNALS, PROBES).find((connection) => {
+            const expected = evaluate(cluster, connection);
+            verdicts.add(expected);
+            return refusal(connection) !== expected;
+          });
+          expect(wrong).toBeUndefined();
+        }),
+        { numRuns: Math.ceil(runs) },
+      );
+      expect(verdicts).toEqual(new Set([undefined, "ingress", "egress", "both"]));
+    },
+  );
 
   it("do not depend on the order of the objects", () => {
     fc.assert(

@@ -1,11 +1,20 @@
-/** Decides connections in a cluster with the shipped translation, engine and `decide`. */
+/** Decides connections in a cluster with the shipped translation, merge, engine and `decide`. */
+import { create } from "@bufbuild/protobuf";
 import { packetCidr } from "@ringwall/addresses";
 import { renderPolicies } from "@ringwall/engine/testing";
-import { admit, containsCidr, type WorkloadSpec } from "@ringwall/policy";
+import {
+  admit,
+  CLUSTER_FORMAT,
+  type Configuration,
+  containsCidr,
+  storedRuleset,
+  type WorkloadSpec,
+  withClusterPolicies,
+} from "@ringwall/policy";
 import { decideOne, rulesInOrder } from "@ringwall/rendered/decide";
-import { kubernetesReports, podWorkloadId } from "@ringwall/sources";
-import { kubernetesRulesets } from "@ringwall/sources/policies";
-import { parseProtocol, RuleDirection } from "@ringwall/wire";
+import { KubernetesModel, kubernetesReports, podWorkloadId } from "@ringwall/sources";
+import { kubernetesRulesets, PolicyModel } from "@ringwall/sources/policies";
+import { ClusterPolicyIndexSchema, parseProtocol, RuleDirection } from "@ringwall/wire";
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -93,13 +102,43 @@ export function connectionsOf(
   );
 }
 
-/** Translates and renders a cluster. Throws if admission refuses the rulesets. */
-export function translateCluster(cluster: Cluster): (connection: Connection) => Refusal {
-  const list = kubectlList(cluster);
-  const { rulesets } = kubernetesRulesets(list);
-  const configuration = { rulesets, services: [], addressGroups: [], routes: [], inventory: [] };
+const EMPTY = { rulesets: [], services: [], addressGroups: [], routes: [], inventory: [] };
+
+/** Returns what `import kubernetes --policies` prints. Throws if admission refuses it. */
+function importedConfiguration(list: unknown): Configuration {
+  const configuration = { ...EMPTY, rulesets: kubernetesRulesets(list).rulesets };
   const findings = admit(configuration);
   if (findings.length > 0) throw new Error(`not admitted: ${JSON.stringify(findings)}`);
+  return configuration;
+}
+
+/** Translates, encodes and merges the policies as the registrar and the renderer do. */
+function followedConfiguration({ items }: { readonly items: readonly unknown[] }): Configuration {
+  const [pods, policies] = [new KubernetesModel(), new PolicyModel()];
+  for (const item of items) {
+    pods.put(item);
+    policies.put(item);
+  }
+  const stored = policies.translate(pods.pods()).rulesets.map(storedRuleset);
+  const index = create(ClusterPolicyIndexSchema, {
+    format: CLUSTER_FORMAT,
+    rulesets: stored.map(({ digest }) => digest),
+  });
+  const document = { name: "cluster", scope: { "kubernetes.io/namespace?": ["*"] } };
+  return withClusterPolicies(
+    { ...EMPTY, kubernetesPolicies: [document] },
+    { index, rulesets: new Map(stored.map((each) => [each.digest, each])) },
+  );
+}
+
+/** Translates and renders a cluster whose policies are followed, or else imported. */
+export function translateCluster(
+  cluster: Cluster,
+  way: "follow" | "import" = "follow",
+): (connection: Connection) => Refusal {
+  const list = kubectlList(cluster);
+  const configuration =
+    way === "follow" ? followedConfiguration(list) : importedConfiguration(list);
   const workloads = kubernetesReports(list).reports.map(
     ({ id, labels, addresses }): WorkloadSpec => ({
       id,

@@ -17,7 +17,7 @@ export interface Member extends Effective {
 export type Direction = "inbound" | "outbound";
 
 /** The tiers in the order of evaluation. */
-export const TIERS = ["admin", "ordinary", "baseline"] as const;
+export const TIERS = ["admin", "ordinary", "baseline", "default"] as const;
 
 /** An enabled rule with everything that its ruleset and services contribute. */
 export interface Authored {

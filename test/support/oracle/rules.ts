@@ -35,7 +35,12 @@ export interface OracleOrdering {
 
 const DIRECTIONS = { inbound: RuleDirection.INBOUND, outbound: RuleDirection.OUTBOUND };
 const ACTIONS = { allow: RuleAction.ALLOW, deny: RuleAction.DENY, pass: RuleAction.PASS };
-const TIERS = { admin: RuleTier.ADMIN, ordinary: RuleTier.ORDINARY, baseline: RuleTier.BASELINE };
+const TIERS = {
+  admin: RuleTier.ADMIN,
+  ordinary: RuleTier.ORDINARY,
+  baseline: RuleTier.BASELINE,
+  default: RuleTier.DEFAULT,
+};
 
 const EVERYBODY = ["0.0.0.0/0", "::/0"];
 
@@ -62,7 +67,7 @@ export function rulesOf(
     const isClosed = (direction: Direction) =>
       own.some(({ ruleset }) => closes(ruleset, direction));
     const hasInboundBaseline = rules.some(
-      ({ ordered }) => ordered?.tier === TIERS.baseline && ordered.direction === DIRECTIONS.inbound,
+      ({ ordered }) => ordered?.direction === DIRECTIONS.inbound && ordered.tier >= TIERS.baseline,
     );
     if (isClosed("inbound") && hasInboundBaseline) rules.push(...closing("closed-in", "inbound"));
     if (isClosed("outbound")) rules.push(...closing("closed-out", "outbound"));

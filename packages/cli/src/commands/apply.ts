@@ -61,7 +61,7 @@ export function applyCommand(context: CommandContext): Command {
   const command = new Command("apply")
     .summary("commit YAML files or a declared repo to the live configuration")
     .description(
-      "Commits Ruleset, Service, AddressGroup, TrafficRoute, Inventory and AlertSink " +
+      "Commits Ruleset, Service, AddressGroup, TrafficRoute, Inventory, KubernetesPolicies and AlertSink " +
         "documents in one step.\nA directory is a declared repo (targets/ and gateways/) or any " +
         "folder of YAML or JSON files; - is stdin.\nWith --file, nothing is deleted. All findings are " +
         "shown at once, with file, line and path.\nWith --repo, the live configuration is made " +

@@ -8,10 +8,11 @@ import {
   readFleet,
   tryListStatus,
 } from "@ringwall/client";
-import type { RulesetSpec } from "@ringwall/policy";
+import { isClusterRuleset, type RulesetSpec } from "@ringwall/policy";
 import type { WorkloadStatus } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { ExitStatus } from "../errors.ts";
+import { warnIfClusterHeld } from "../output/cluster-policies.ts";
 import { descriptionLines } from "../output/descriptions.ts";
 import { formatExplanation } from "../output/explanation.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -70,6 +71,7 @@ async function explain(
   const operator = await session.operator();
   const fleet = await readFleet(operator);
   checkConnectionEnds(fleet, from, to);
+  warnIfClusterHeld(session.out, fleet.configuration);
   const verdictWith = (statuses: readonly WorkloadStatus[]) => {
     const statusOf = (id: string) => statuses.find(({ workload }) => workload === id);
     try {
@@ -117,6 +119,12 @@ function descriptionsOf(
     if (ruleset.description !== undefined) descriptions.set(ruleset.name, ruleset.description);
     const description = ruleset[rule.list ?? "rules"]?.[rule.position]?.description;
     if (description !== undefined) descriptions.set(ruleLabel(rule), description);
+  }
+  // A NetworkPolicy mostly decides by isolating a pod, and its description is its Kubernetes name.
+  const denials = [verdict.outbound?.deniedBy, verdict.deniedBy, verdict.inboundDeniedBy];
+  const closing = new Set(denials.flatMap((denial) => denial?.closedBy ?? []));
+  for (const { name, description } of rulesets.filter(isClusterRuleset)) {
+    if (closing.has(name) && description !== undefined) descriptions.set(name, description);
   }
   return descriptions;
 }

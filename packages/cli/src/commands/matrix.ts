@@ -13,6 +13,7 @@ import {
   unknownPortsText,
 } from "@ringwall/client";
 import { Command } from "commander";
+import { warnIfClusterHeld } from "../output/cluster-policies.ts";
 import { rangeJson } from "../output/connections.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { parseFilterOption, toFilterInput } from "./workload-filter.ts";
@@ -47,6 +48,7 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
   for (const filter of [query.callers, query.called]) parseFilterOption(filter);
   const operator = await session.operator();
   const estate = await readFleet(operator);
+  warnIfClusterHeld(session.out, estate.configuration);
   const report = await readAlwaysAccept(operator, estate.registry.workloads);
   const workloads = estate.workloads.map(({ workload }) => workload);
   const reach = new Reachability(estate.configuration, workloads);

@@ -30,6 +30,7 @@ import { countsText, driftLines, planJson, planLines, scopeLines } from "../decl
 import { warningsWithShadowed } from "../declared/shadow-warnings.ts";
 import { ExitStatus, exitCodeOf } from "../errors.ts";
 import { confirmReverts } from "../input/reverted-commits.ts";
+import { warnIfClusterHeld } from "../output/cluster-policies.ts";
 import { connectionLines, connectionParts, connectionsJson } from "../output/connections.ts";
 import { markdownLines } from "../output/markdown.ts";
 import { flowVerdictJson, verdictLines } from "../output/observed-flows.ts";
@@ -121,6 +122,7 @@ async function planRepo(session: Session, options: PlanCommandOptions): Promise<
   const planned = await makePlan(session, chosen, repo, options);
   showWarnings(session, warningsWithShadowed(repo));
   const sides = await planBeforeAfter(session, planned, options.flows);
+  if (sides !== undefined) warnIfClusterHeld(session.out, sides.after);
   const change = planChange(planned.plan);
   const isLive = planned.reading.config !== undefined;
   const modes = {

@@ -19,6 +19,11 @@ import {
 import { AgentState, type ServiceStatusResponse } from "@ringwall/wire";
 import { Command } from "commander";
 import { type CopiedHost, copiedLines, listCopiedHosts } from "../copied-hosts.ts";
+import {
+  type ClusterStatus,
+  clusterStatusLines,
+  readClusterStatus,
+} from "../output/cluster-policies.ts";
 import { paintState } from "../output/states.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { checkStatus } from "./status-check.ts";
@@ -48,9 +53,9 @@ async function status(session: Session): Promise<void> {
   }
   const tree = await readLiveTree(operator);
   const sequence = tree.head?.inputs?.configSequence ?? 0n;
-  const [agents, kept, convergence, copied, frozen] = await Promise.all([
+  const [agents, { kept, kubernetes }, convergence, copied, frozen] = await Promise.all([
     countStates(operator),
-    keptHosts(operator),
+    fleetStatus(operator),
     convergenceOf(operator),
     listCopiedHosts(operator),
     listFrozenAgents(operator),
@@ -87,23 +92,25 @@ async function status(session: Session): Promise<void> {
     copied,
     ...(frozen.length === 0 ? {} : { frozen }),
     kept,
+    ...(kubernetes && { kubernetes }),
   };
   const waits = pendingCommitText(tree.waiting);
   out.result(document, () => formatStatus(session, services, document, waits));
 }
 
 /**
- * Returns the hosts that stay enforced although the inventory gives them a weaker mode. Returns
- * undefined if the registry or the tree cannot be read.
+ * Returns the hosts that stay enforced although the inventory gives them a weaker mode, and the state
+ * of the Kubernetes policies. Both are undefined if the registry or the tree cannot be read.
  */
-async function keptHosts(operator: Operator) {
+async function fleetStatus(operator: Operator) {
   try {
-    const views = workloadViews(await readFleet(operator), []);
-    return views
+    const fleet = await readFleet(operator);
+    const kept = workloadViews(fleet, [])
       .filter((view) => view.keptThough !== "")
       .map(({ id, keptThough }) => ({ id, keptThough }));
+    return { kept, kubernetes: await readClusterStatus(operator, fleet) };
   } catch (error) {
-    if (error instanceof OperatorError) return undefined;
+    if (error instanceof OperatorError) return { kept: undefined, kubernetes: undefined };
     throw error;
   }
 }
@@ -152,12 +159,24 @@ interface StatusDocument {
   /** Workloads whose agent is too old for its policy. Absent if there are none. */
   readonly frozen?: readonly string[];
   readonly kept: readonly { readonly id: string; readonly keptThough: string }[] | undefined;
+  /** Absent without a KubernetesPolicies document. */
+  readonly kubernetes?: ClusterStatus;
 }
 
 function formatStatus(
   session: Session,
   services: readonly ServiceStatusResponse[],
-  { environment, head, convergence, heldReason, agents, copied, frozen, kept }: StatusDocument,
+  {
+    environment,
+    head,
+    convergence,
+    heldReason,
+    agents,
+    copied,
+    frozen,
+    kept,
+    kubernetes,
+  }: StatusDocument,
   waits: string,
 ): string[] {
   const { out } = session;
@@ -191,6 +210,9 @@ function formatStatus(
       `frozen         ${paint.red("agent too old, gets no updates until you upgrade it:")}`,
       `               ${formatIdList(frozen)}`,
     );
+  }
+  for (const [at, line] of (kubernetes ? clusterStatusLines(out, kubernetes) : []).entries()) {
+    lines.push(`${at === 0 ? "kubernetes" : "          "}     ${line}`);
   }
   const modes =
     kept === undefined

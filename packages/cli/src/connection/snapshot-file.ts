@@ -7,6 +7,7 @@ import {
   mapParallel,
   type Operator,
   OperatorError,
+  readClusterPolicies,
   readConfigTree,
   sha256,
   tryListStatus,
@@ -30,10 +31,11 @@ import { decodeInput } from "../input/read-input.ts";
 
 /** Exports all workloads and the live tree to a snapshot file. Returns the workload count. */
 export async function writeSnapshotFile(operator: Operator, file: string): Promise<number> {
-  const [tree, { workloads }, statuses = []] = await Promise.all([
+  const [tree, { workloads }, statuses = [], { index, rulesets }] = await Promise.all([
     readConfigTree(operator),
     listWorkloads(operator),
     tryListStatus(operator),
+    readClusterPolicies(operator),
   ]);
   const files = await mapParallel(tree.files, async ({ layer, path, sha256: digest }) => ({
     layer: wireLayer(layer),
@@ -53,6 +55,7 @@ export async function writeSnapshotFile(operator: Operator, file: string): Promi
       }),
     ),
     files,
+    ...(index && { clusterPolicies: { index, rulesets: [...rulesets.values()] } }),
     ...(hasLedger ? { ledger: await getBlob(operator, tree.ledgerSha256) } : {}),
   });
   await writeFile(file, `${toJsonString(EstateFileSchema, estate)}\n`, { mode: 0o600 });
@@ -157,7 +160,7 @@ export class SnapshotOperator implements Operator {
       case "config.commits":
         return { commits: [], more: false };
       case "workload.list":
-        return { workloads, more: false };
+        return { workloads, more: false, clusterPolicies: this.#snapshot.clusterPolicies };
       case "status.list":
         return {
           workloads: Object.entries(alwaysAccept).map(([workload, ports]) => {

@@ -3,6 +3,7 @@ import {
   computeBeforeAfter,
   countTests,
   listWorkloads,
+  mergeBeforeAfter,
   OperatorError,
   readAlwaysAccept,
   touchesInventory,
@@ -40,6 +41,6 @@ export async function planBeforeAfter(
       else documents.put(layer, path, live.text() ?? "");
     }
   }
-  const sides = computeBeforeAfter(documents, change);
+  const sides = await mergeBeforeAfter(operator, computeBeforeAfter(documents, change));
   return { ...sides, workloads: workloads.map(workloadSpec), lost: [], alwaysAccept };
 }

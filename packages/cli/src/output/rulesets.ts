@@ -20,7 +20,7 @@ export function needsOrder({ tier, outbound }: RulesetSpec): boolean {
   return tier !== undefined || outbound !== undefined;
 }
 
-const TIER_RANKS = { admin: 0, ordinary: 1, baseline: 2 };
+const TIER_RANKS = { admin: 0, ordinary: 1, baseline: 2, default: 3 };
 
 interface Row {
   readonly spec: RulesetSpec;

@@ -6,7 +6,9 @@ import {
   listServices,
   type Operator,
   unwrapResponse,
+  withLivePolicies,
 } from "@ringwall/client";
+import { followsCluster } from "@ringwall/policy";
 import {
   type CommitSummary,
   type ConvergenceResponse,
@@ -53,6 +55,8 @@ export class LiveFleet {
   /** Unix milliseconds of the newest answer. */
   heardUnixMs = 0;
   #head: CommitSummary | undefined;
+  /** True if the Kubernetes policies may have changed since the configuration was read. */
+  #hasClusterChanged = false;
   /** Current delay between polls of the rollout progress. */
   #rolloutPollMs = COMMIT_MS;
   /**
@@ -134,7 +138,9 @@ export class LiveFleet {
     const states = new StateReader(this.#operator, this.states, this.#signal);
     void this.#poll(this.workloads, async () => {
       const take = (records: Records) => this.workloads.set(records);
-      await followWorkloads(this.#operator, this.workloads.value, take, this.#signal);
+      await followWorkloads(this.#operator, this.workloads.value, take, this.#signal, () => {
+        this.#hasClusterChanged = true;
+      });
       return 0;
     });
     void this.#poll(this.states, () => states.read());
@@ -144,7 +150,14 @@ export class LiveFleet {
       return 0;
     });
     void this.#poll(this.configuration, async () => {
-      if (await this.#hasNewCommit()) this.configuration.set(await reader.read(this.#operator));
+      const { value } = this.configuration;
+      const isOutdated =
+        this.#hasClusterChanged && value !== undefined && followsCluster(value.configuration);
+      if ((await this.#hasNewCommit()) || isOutdated) {
+        this.#hasClusterChanged = false;
+        const live = await withLivePolicies(this.#operator, await reader.read(this.#operator));
+        this.configuration.set(live);
+      }
       return COMMIT_MS;
     });
     void this.#poll(this.convergence, () => this.#pollRollout());

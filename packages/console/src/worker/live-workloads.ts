@@ -10,25 +10,33 @@ export interface Records {
 
 /**
  * Watches the registry. The first snapshot is published incrementally. After an interruption, the
- * new snapshot replaces the known records only once it is complete.
+ * new snapshot replaces the known records only once it is complete. `clusterChanged` is called
+ * when the policies of the Kubernetes cluster may have changed.
  */
 export async function followWorkloads(
   operator: Operator,
   known: Records | undefined,
   take: (records: Records) => void,
   signal: AbortSignal,
+  clusterChanged: () => void = () => undefined,
 ): Promise<void> {
   let byId = new Map(known?.byId);
   let isWhole = known !== undefined;
   let hasPicture = known !== undefined;
-  const frames = operator.follow("workload.watch", (inbox) => ({ inbox }), signal);
+  const frames = operator.follow(
+    "workload.watch",
+    (inbox) => ({ inbox, clusterPolicies: true }),
+    signal,
+  );
   for await (const { seq, body } of frames) {
     // This watch never resumes: each new stream starts with a snapshot.
     if (seq === 1n || body.case === "resync") {
       byId = new Map();
       isWhole = false;
     }
+    if (body.case === "endOfSnapshot") clusterChanged();
     if (body.case === "workloads") {
+      if (body.value.clusterPolicies !== undefined) clusterChanged();
       for (const record of body.value.upserts) byId.set(record.id, record);
       for (const id of body.value.removes) byId.delete(id);
     }

@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { holdReasonOf } from "@ringwall/policy";
 import { WireWriter } from "@ringwall/rendered";
 import type { ContentObject } from "../body-source.ts";
 import type { EngineState } from "../state.ts";
@@ -123,6 +124,12 @@ export class Bodies {
 
   /** Computes a class's current head and takes a reference to it. */
   #headOf(policyClass: PolicyClass): InternedHead {
+    for (const { spec } of policyClass.list.rulesets) {
+      const reason = holdReasonOf(spec);
+      if (reason === undefined) continue;
+      const head = { kind: "refused", reason, isHeld: true, mode: policyClass.mode } as const;
+      return this.#heads.hold(`${head.mode} ${reason}`, (id) => new InternedHead(id, head));
+    }
     const tooMany = countRefusal(policyClass, this.#sets);
     if (tooMany !== undefined) return this.#holdRefused(tooMany, policyClass);
     this.#writeHashed(policyClass);

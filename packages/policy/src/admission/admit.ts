@@ -9,7 +9,7 @@ import { checkAlertSinks } from "./alert-sinks.ts";
 import { checkConnectionTests } from "./connection-tests.ts";
 import { findEmptyLists } from "./empty-lists.ts";
 import { checkEntries } from "./entries.ts";
-import { checkName } from "./grammar.ts";
+import { checkName, checkSelector } from "./grammar.ts";
 import { checkInventory } from "./inventory.ts";
 import { checkCidr, checkRuleset } from "./ruleset.ts";
 
@@ -32,7 +32,7 @@ export function admit(configuration: Configuration, options: AdmitOptions = {}):
     findings.push({ path, rule, message });
   };
   const { rulesets, services, addressGroups, routes, inventory } = configuration;
-  const { alertSinks = [], connectionTests = [] } = configuration;
+  const { kubernetesPolicies = [], alertSinks = [], connectionTests = [] } = configuration;
   const known = {
     hasService: createNameLookup("Service", services, options.unreadable),
     hasAddressGroup: createNameLookup("AddressGroup", addressGroups, options.unreadable),
@@ -65,6 +65,10 @@ export function admit(configuration: Configuration, options: AdmitOptions = {}):
     checkRoute(route, `routes[${index}]`, note);
   });
   checkInventory(inventory, note);
+  kubernetesPolicies.forEach(({ name, scope }, index) => {
+    checkName(name, `kubernetesPolicies[${index}].name`, note);
+    checkSelector(scope, `kubernetesPolicies[${index}].scope`, note);
+  });
   checkAlertSinks(alertSinks, note);
   checkConnectionTests(connectionTests, note);
   for (const [list, specs] of Object.entries<readonly Named[]>({ ...configuration })) {

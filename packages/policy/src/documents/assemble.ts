@@ -45,6 +45,7 @@ const LISTS: Readonly<Record<DocumentKind, keyof Configuration>> = {
   AddressGroup: "addressGroups",
   TrafficRoute: "routes",
   Inventory: "inventory",
+  KubernetesPolicies: "kubernetesPolicies",
   AlertSink: "alertSinks",
   ConnectionTests: "connectionTests",
 };

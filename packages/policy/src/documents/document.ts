@@ -3,6 +3,7 @@ import type {
   AlertSinkSpec,
   ConnectionTestsSpec,
   InventorySpec,
+  KubernetesPoliciesSpec,
   RulesetSpec,
   ServiceSpec,
   TrafficRouteSpec,
@@ -15,6 +16,7 @@ export interface DocumentSpecs {
   readonly AddressGroup: AddressGroupSpec;
   readonly TrafficRoute: TrafficRouteSpec;
   readonly Inventory: InventorySpec;
+  readonly KubernetesPolicies: KubernetesPoliciesSpec;
   readonly AlertSink: AlertSinkSpec;
   readonly ConnectionTests: ConnectionTestsSpec;
 }
@@ -34,6 +36,7 @@ export const DOCUMENT_TYPES: Readonly<Record<DocumentKind, string>> = {
   AddressGroup: "address-group",
   TrafficRoute: "traffic-route",
   Inventory: "inventory",
+  KubernetesPolicies: "kubernetes-policies",
   AlertSink: "alert-sink",
   ConnectionTests: "connection-tests",
 };

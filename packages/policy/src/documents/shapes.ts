@@ -178,6 +178,11 @@ const SHAPES: { readonly [Kind in DocumentKind]: Shape<DocumentSpecs[Kind]> } = 
     mode,
     outbounds: listOrText(text),
   },
+  KubernetesPolicies: {
+    name: requiredKey(word("name")),
+    description,
+    scope: requiredKey(selector),
+  },
   AlertSink: {
     name: requiredKey(word("name")),
     description,

@@ -2,6 +2,7 @@ import { matches } from "@ringwall/labels";
 import type { SelectorSpec } from "@ringwall/policy";
 import type { Pod } from "../kubernetes/pod.ts";
 import {
+  digestOf,
   HOST_NETWORK_LABEL,
   mapLabelKey,
   mapLabelValue,
@@ -24,7 +25,12 @@ export type Depend = (dependency: Dependency) => void;
 /** A pod with its workload labels. */
 export interface LabelledPod extends PodLabels {
   readonly pod: Pod;
+  /** Equal for pods with the same complete labels. */
+  readonly key: string;
 }
+
+/** Most pods stay the same object from one translation to the next. */
+const labelled = new WeakMap<Pod, LabelledPod>();
 
 /** Every selector includes these, so it matches only pods, and none on the host's network. */
 const POD_NETWORK: readonly Requirement[] = [
@@ -37,6 +43,7 @@ export class ClusterIndex {
   readonly #namespaces: readonly Labels[];
   readonly #pods: readonly LabelledPod[];
   readonly #overflowing: readonly LabelledPod[];
+  readonly #states = new Map<Dependency, string>();
 
   constructor(namespaces: ReadonlyMap<string, Labels>, pods: readonly Pod[]) {
     this.#namespaces = [...namespaces].map(([name, labels]) => ({
@@ -46,8 +53,33 @@ export class ClusterIndex {
       [NAMESPACE_NAME_LABEL]: mapLabelValue(name),
       [NAMESPACE_LABEL]: mapLabelValue(name),
     }));
-    this.#pods = pods.map((pod) => ({ pod, ...podLabels(pod) }));
+    this.#pods = pods.map(labelledPod);
     this.#overflowing = this.#pods.filter(({ dropped }) => dropped.length > 0);
+  }
+
+  /** Returns a digest that changes whenever a part of the cluster changes in a relevant way. */
+  stateOf(part: Dependency): string {
+    const state =
+      this.#states.get(part) ?? digestOf([...new Set(this.#describe(part))].sort().join("\n"));
+    this.#states.set(part, state);
+    return state;
+  }
+
+  #describe(part: Dependency): string[] {
+    const withNames = () =>
+      this.#pods.filter(({ pod }) => pod.ports.some(({ name }) => name !== ""));
+    switch (part) {
+      case "namespaces":
+        return this.#namespaces.map((labels) => JSON.stringify(labels));
+      case "named-ports":
+        return withNames().map(({ key }) => key);
+      case "pod-addresses":
+        return withNames().map(({ key, pod }) => `${key} ${pod.ips}`);
+      case "pod-labels":
+        return this.#overflowing.map(({ key }) => key);
+      default:
+        return part satisfies never;
+    }
   }
 
   /** Returns the selected pods. */
@@ -92,4 +124,13 @@ export class ClusterIndex {
       .flatMap((labels) => labels[NAMESPACE_LABEL] ?? []);
     return [{ key: NAMESPACE_LABEL, operator: "In", values }];
   }
+}
+
+function labelledPod(pod: Pod): LabelledPod {
+  const known = labelled.get(pod);
+  if (known !== undefined) return known;
+  const labels = podLabels(pod);
+  const result = { pod, ...labels, key: digestOf(JSON.stringify(labels.complete)) };
+  labelled.set(pod, result);
+  return result;
 }

@@ -7,6 +7,7 @@ import {
   type FlowTable,
 } from "@ringwall/analysis";
 import { ApiFailure, callService } from "@ringwall/bus";
+import { withClusterPolicies } from "@ringwall/policy";
 import type { CheckFlowsRequest, CheckFlowsResponse } from "@ringwall/wire";
 import { createGapLookup, LAG_S } from "./evidence.ts";
 import type { QueryDeps } from "./query-deps.ts";
@@ -34,7 +35,8 @@ export function* checkDraft(
   const evidence = (table: FlowTable) => ({ table, missing: createGapLookup(table, hosts, span) });
   const weakened = draft.weakens;
   const steps = checkFlows({
-    ...sides,
+    before: withClusterPolicies(sides.before, estate.cluster),
+    after: withClusterPolicies(sides.after, estate.cluster),
     workloads,
     weakened,
     span,

@@ -2,7 +2,13 @@ import { create } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
-import { type ConfigLog, isLaterCommit, parseRegistryKey, readWorkload } from "@ringwall/streams";
+import {
+  ClusterRecords,
+  type ConfigLog,
+  isLaterCommit,
+  parseRegistryKey,
+  readWorkload,
+} from "@ringwall/streams";
 import { type CommitPlace, type FlowParty, FlowPartySchema } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import { AddressHistory } from "./address-history.ts";
@@ -19,6 +25,7 @@ interface Member {
 /** The flow-keeper's view of REGISTRY: the current workloads and their address history. */
 export class RegistryView {
   readonly addresses = new AddressHistory();
+  readonly cluster: ClusterRecords;
   readonly #context: FlowContext;
   readonly #caughtUp: () => void;
   readonly #members = new Map<string, Member>();
@@ -27,6 +34,7 @@ export class RegistryView {
   #lastRecordMs = 0;
 
   constructor(context: FlowContext, caughtUp: () => void) {
+    this.cluster = new ClusterRecords(context.names);
     this.#context = context;
     this.#caughtUp = caughtUp;
   }
@@ -53,6 +61,7 @@ export class RegistryView {
     this.#isCurrent = false;
     this.#members.clear();
     this.addresses.clear();
+    this.cluster.clear();
     const filters = [names.registryAll];
     this.#end = tasks.follow(
       { stream: "REGISTRY", filters, from: "last-per-subject" },
@@ -99,6 +108,7 @@ export class RegistryView {
   #applyRecord(stored: StoredRecord): void {
     const { names, moment } = this.#context;
     this.#lastRecordMs = moment().monotonicMs;
+    if (this.cluster.apply(stored)) return;
     const key = parseRegistryKey(names, stored.subject);
     const record = key?.kind === "workload" ? readWorkload(key.id, stored) : "unreadable";
     // Keep the previous value: a corrupt record is not a removal.

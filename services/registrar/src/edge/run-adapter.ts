@@ -1,6 +1,7 @@
 import {
   api,
   connectBus,
+  recordStore,
   resolveAccess,
   type ServiceOptions,
   type ServiceReducer,
@@ -33,6 +34,8 @@ export async function runAdapter(
     const parts = {
       cluster: await createClusterClient(config),
       api: api(bus),
+      records: recordStore(bus, "REGISTRY"),
+      names: bus.names,
       isActive: () => registrar.status?.().slots?.includes(LEASE_SLOT) === true,
       // Use the same format as the services' logs.
       log: (level: string, message: string, fields: object) => {

@@ -3,6 +3,7 @@ import { ApiFailure, Operations } from "@ringwall/bus";
 import type { RegistrarContext } from "../context.ts";
 import type { Registry } from "../registry/registry.ts";
 import { firstAfter } from "../registry/sorted-ids.ts";
+import { answerClusterQuery } from "./cluster-policies.ts";
 import { listWorkloads } from "./list-workloads.ts";
 import { pageLimit } from "./page.ts";
 import { serviceSummary, serviceView } from "./service-view.ts";
@@ -39,6 +40,10 @@ export function readOperations(context: RegistrarContext, registry: Registry): O
   const reached = (revision: bigint) => reachRevision(context, registry, Number(revision));
   operations.add("workload.list", function* (request) {
     yield* reached(request.atLeastRevision);
+    if (request.clusterPolicies !== undefined) {
+      const clusterPolicies = answerClusterQuery(registry.cluster, request.clusterPolicies);
+      return { revision: BigInt(registry.revision), clusterPolicies };
+    }
     try {
       return listWorkloads(registry, request);
     } catch (error) {

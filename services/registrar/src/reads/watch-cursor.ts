@@ -1,6 +1,6 @@
 import { create, type UnknownField } from "@bufbuild/protobuf";
 import type { WatchNext } from "@ringwall/bus";
-import { encodedField, WorkloadChangesSchema } from "@ringwall/wire";
+import { type ClusterPolicyIndex, encodedField, WorkloadChangesSchema } from "@ringwall/wire";
 import type { LoggedChange } from "../registry/change-log.ts";
 import type { Registry } from "../registry/registry.ts";
 import { firstAfter } from "../registry/sorted-ids.ts";
@@ -26,6 +26,8 @@ interface WatchStart {
   readonly resumeFilter: CompiledFilter | undefined;
   /** Monotonic deadline for the registry to reach `resumeRevision`. */
   readonly untilMs: number;
+  /** Also send the index of the cluster's policies, at first and whenever it changes. */
+  readonly clusterPolicies?: boolean;
 }
 
 /**
@@ -71,6 +73,8 @@ export class WatchCursor {
    * latest change is sent.
    */
   readonly #possiblyHeld = new Set<string>();
+  readonly #wantsIndex: boolean;
+  #sentIndex: ClusterPolicyIndex | undefined;
 
   constructor(registry: Registry, start: WatchStart) {
     const { filter, resumeRevision, resumeFilter, untilMs } = start;
@@ -78,6 +82,7 @@ export class WatchCursor {
     this.#incarnation = registry.incarnation;
     this.#filter = filter;
     this.#untilMs = untilMs;
+    this.#wantsIndex = start.clusterPolicies === true;
     const snapshot = resumeRevision === 0;
     this.#position = snapshot ? registry.revision : resumeRevision;
     this.#oldest = this.#position;
@@ -101,10 +106,18 @@ export class WatchCursor {
       case "end":
         return this.#end(new Frame(maxBytes - FRAME_MARGIN));
       case "follow":
-        return this.#follow(new Frame(maxBytes - FRAME_MARGIN));
+        return this.#changedIndex() ?? this.#follow(new Frame(maxBytes - FRAME_MARGIN));
       default:
         return this.#phase satisfies never;
     }
+  }
+
+  #changedIndex(): WatchNext | undefined {
+    const { index } = this.#registry.cluster;
+    if (!this.#wantsIndex || index === this.#sentIndex) return undefined;
+    this.#sentIndex = index;
+    const value = create(WorkloadChangesSchema, { clusterPolicies: index ? { index } : {} });
+    return { body: { case: "workloads", value }, revision: BigInt(this.#resumeRevision) };
   }
 
   #start(former: CompiledFilter | undefined, frame: Frame): WatchNext {

@@ -32,13 +32,14 @@ export class WorkloadWatches {
     this.operations = new Operations({ names, context: tasks, queue: READ_QUEUE });
     this.operations.addDirect(
       "workload.watch",
-      ({ filter, resumeRevision, resumeFilter, inbox }, reply) => {
+      ({ filter, resumeRevision, resumeFilter, inbox, clusterPolicies }, reply) => {
         try {
           const cursor = new WatchCursor(registry, {
             filter: compileFilter(filter),
             resumeRevision: Number(resumeRevision),
             resumeFilter: resumeFilter === undefined ? undefined : compileFilter(resumeFilter),
             untilMs: moment().monotonicMs + REVISION_WAIT_MS,
+            clusterPolicies,
           });
           this.#server.open(inbox, cursor, reply);
         } catch (error) {

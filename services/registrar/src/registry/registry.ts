@@ -1,5 +1,6 @@
 import type { StoredRecord } from "@ringwall/actor";
 import {
+  ClusterRecords,
   type Names,
   PARTITIONS,
   parseRegistryKey,
@@ -57,6 +58,8 @@ export class Registry {
   });
   /** This instance's writes that have not been read back yet. */
   readonly writes = new OwnWrites();
+  /** The policies of the Kubernetes cluster. */
+  readonly cluster: ClusterRecords;
   readonly #names: Names;
   readonly #interner = new RecordInterner();
   readonly #workloads = new Map<string, StoredWorkload>();
@@ -72,6 +75,7 @@ export class Registry {
 
   constructor(names: Names) {
     this.#names = names;
+    this.cluster = new ClusterRecords(names);
   }
 
   /** The sequence of the last record applied. */
@@ -125,9 +129,10 @@ export class Registry {
     return this.#owners.get(partition);
   }
 
-  /** Applies a record. Returns undefined if its key is not one that a registrar writes. */
+  /** Applies a record. Returns undefined if its key belongs to no partition. */
   apply(stored: StoredRecord): AppliedRecord | undefined {
     this.#revision = Math.max(this.#revision, stored.sequence);
+    if (this.cluster.apply(stored)) return undefined;
     const own = this.writes.take(stored);
     const key = own?.key ?? parseRegistryKey(this.#names, stored.subject);
     if (key === undefined) {
@@ -182,6 +187,7 @@ export class Registry {
     this.#unreadable.clear();
     this.indexes.clear();
     this.log.clear();
+    this.cluster.clear();
     this.#foreign = 0;
     this.#incarnation += 1;
     this.#revision = 0;

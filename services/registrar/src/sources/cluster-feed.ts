@@ -5,11 +5,17 @@ import { type Cluster, type ClusterEvent, KINDS, type Kind, statusOf } from "./c
 const BACKOFF_FIRST_MS = 1_000;
 const BACKOFF_MAX_MS = 30_000;
 
+/** How often to look for a kind that the cluster does not have yet. */
+const ABSENT_KIND_MS = 5_000;
+const NOT_FOUND = 404;
+
 /** A watch that stays open for this long was working, even if the cluster had no changes. */
 const HEALTHY_WATCH_MS = 1_000;
 
 /** Callbacks of a cluster feed. */
 interface FeedEvents {
+  /** If true, a kind is listed again after a failure, instead of resuming its watch. */
+  readonly relistsAfterFailure?: boolean;
   /** Delivers the complete list of a kind, which replaces all earlier state. */
   listed(kind: Kind, items: readonly unknown[]): void;
   /** Delivers a change to one object after the list. */
@@ -52,6 +58,9 @@ class KindFeed {
         if (signal.aborted) return;
         const detail = error instanceof Error ? error.message : String(error);
         this.#events.failed(this.#kind, detail, statusOf(error));
+        if (this.#events.relistsAfterFailure === true) version = undefined;
+        if (statusOf(error) === NOT_FOUND)
+          this.#backoffMs = Math.min(this.#backoffMs, ABSENT_KIND_MS);
         await this.#pause(signal);
       }
     }
@@ -82,7 +91,7 @@ class KindFeed {
       case "failed":
         this.#events.failed(this.#kind, end.detail, end.status);
         await this.#pause(signal);
-        return version;
+        return this.#events.relistsAfterFailure === true ? undefined : version;
       case "closed":
         // Back off, to avoid a busy loop against a server that closes immediately.
         if (!wasHealthy) await this.#pause(signal);

@@ -5,6 +5,12 @@ const PATHS = {
   Pod: "/api/v1/pods",
   Service: "/api/v1/services",
   Node: "/api/v1/nodes",
+  Namespace: "/api/v1/namespaces",
+  NetworkPolicy: "/apis/networking.k8s.io/v1/networkpolicies",
+  ClusterNetworkPolicy: "/apis/policy.networking.k8s.io/v1alpha2/clusternetworkpolicies",
+  AdminNetworkPolicy: "/apis/policy.networking.k8s.io/v1alpha1/adminnetworkpolicies",
+  BaselineAdminNetworkPolicy:
+    "/apis/policy.networking.k8s.io/v1alpha1/baselineadminnetworkpolicies",
 } as const;
 
 export type Kind = keyof typeof PATHS;
@@ -67,11 +73,14 @@ export async function createClusterClient(
   config: KubeConfig,
   requestTimeoutMs: number = REQUEST_TIMEOUT_MS,
 ): Promise<Cluster> {
-  const { CoreV1Api, Observable, Watch } = await import("@kubernetes/client-node");
+  const { CoreV1Api, CustomObjectsApi, Observable, Watch } = await import(
+    "@kubernetes/client-node"
+  );
   const api = config.makeApiClient(CoreV1Api);
+  const groups = config.makeApiClient(CustomObjectsApi);
   const watch = new Watch(config);
   const pageOf = (kind: Kind, request: PageRequest, signal: AbortSignal) =>
-    withDeadline(requestTimeoutMs, signal, async (deadline) => {
+    withDeadline(requestTimeoutMs, signal, async (deadline): Promise<Page> => {
       const abortable: ObservableMiddleware = {
         pre: (context) => {
           context.setSignal(deadline);
@@ -81,9 +90,17 @@ export async function createClusterClient(
       };
       const options = { middleware: [abortable], middlewareMergeStrategy: "append" as const };
       if (kind === "Node") return await api.listNode(request, options);
-      return kind === "Pod"
-        ? await api.listPodForAllNamespaces(request, options)
-        : await api.listServiceForAllNamespaces(request, options);
+      if (kind === "Namespace") return await api.listNamespace(request, options);
+      if (kind === "Pod") return await api.listPodForAllNamespaces(request, options);
+      if (kind === "Service") return await api.listServiceForAllNamespaces(request, options);
+      // The typed client would rename `from`, and drop the unknown fields that must fail closed.
+      const [group = "", version = "", plural = ""] = PATHS[kind].split("/").slice(2);
+      const { items, metadata } = await groups.listClusterCustomObject(
+        { ...request, group, version, plural },
+        options,
+      );
+      if (!Array.isArray(items)) throw new Error(`the list of ${plural} has no items`);
+      return { items, metadata: { ...metadata, _continue: metadata?.continue } };
     });
   return {
     version: async (kind, signal) =>
@@ -113,6 +130,11 @@ export async function createClusterClient(
         { kind, resourceVersion, signal, onEvent },
       ),
   };
+}
+
+interface Page {
+  readonly items: readonly unknown[];
+  readonly metadata?: { readonly resourceVersion?: string; readonly _continue?: string };
 }
 
 interface PageRequest {

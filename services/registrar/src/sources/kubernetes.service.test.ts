@@ -1,5 +1,5 @@
 import { KubeConfig } from "@kubernetes/client-node";
-import { api, type RunningService } from "@ringwall/bus";
+import { api, type RunningService, recordStore } from "@ringwall/bus";
 import { ClusterServer, eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { WorkloadSource } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
@@ -39,6 +39,8 @@ async function startAdapter(isActive = () => true): Promise<void> {
   const parts = {
     cluster: await createClusterClient(config),
     api: api(service.bus),
+    records: recordStore(service.bus, "REGISTRY"),
+    names: service.bus.names,
     isActive,
     log: (level: string, message: string) => lines.push(`${level}: ${message}`),
   };

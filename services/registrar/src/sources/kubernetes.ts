@@ -2,10 +2,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Api } from "@ringwall/bus";
 import { KubernetesModel } from "@ringwall/sources";
 import { type ReportWorkloadRequest, type WorkloadRecord, WorkloadSource } from "@ringwall/wire";
-import { type Cluster, type ClusterEvent, KINDS, type Kind } from "./cluster.ts";
+import { type ClusterEvent, KINDS, type Kind } from "./cluster.ts";
 import { followCluster } from "./cluster-feed.ts";
 import { MissingPods } from "./missing-pods.ts";
 import { NodeSync } from "./node-sync.ts";
+import { PolicySync, type PolicySyncDeps } from "./policy-sync.ts";
 import { RegistryWriter } from "./registry-writer.ts";
 
 /** Changes within this time are written together. */
@@ -23,12 +24,10 @@ const REMOVE_SHARE = 0.3;
 
 const LIST_RETRY_MS = 1_000;
 
-interface KubernetesAdapterDeps {
-  readonly cluster: Cluster;
+interface KubernetesAdapterDeps extends PolicySyncDeps {
   readonly api: Api;
   /** Returns true while this instance is the one that syncs the cluster. */
   readonly isActive: () => boolean;
-  readonly log: (level: "info" | "warn" | "error", message: string, fields: object) => void;
 }
 
 /**
@@ -46,12 +45,13 @@ export async function runKubernetes(
       const turn = new AbortController();
       const ended = AbortSignal.any([signal, turn.signal]);
       const running = Promise.all([
-        new KubernetesSync(parts, ended).run(),
+        new KubernetesSync(parts, ended).run(() => turn.abort()),
         new NodeSync(parts, ended).run(),
       ]);
       while (!ended.aborted && parts.isActive()) await pause(POLL_INTERVAL_MS, ended);
       turn.abort();
       await running;
+      await pause(POLL_INTERVAL_MS, signal);
     } else {
       await pause(POLL_INTERVAL_MS, signal);
     }
@@ -71,24 +71,39 @@ class KubernetesSync {
         detail: message,
       }),
   });
-  readonly #writer: RegistryWriter;
+  /** Every write of a pod goes through it, so that pods and policies change in a safe order. */
+  readonly #writer: PolicySync;
   readonly #unlisted = new Set<Kind>(KINDS);
   readonly #missing = new MissingPods();
+  /** Number of searches for missing pods that are running. */
+  #searches = 0;
   #flushTimer: NodeJS.Timeout | undefined;
 
   constructor(parts: KubernetesAdapterDeps, signal: AbortSignal) {
     this.#deps = parts;
     this.#signal = signal;
-    this.#writer = new RegistryWriter(parts.api, signal, ({ id, error, problems }) => {
+    const writer = new RegistryWriter(parts.api, signal, ({ id, error, problems }) => {
       if (error !== undefined || problems.length > 0) {
         const codes = problems.map((problem) => problem.code);
         const fields = { workload: id, problems: codes, error: error?.message ?? "" };
         parts.log("warn", "a pod's registration has problems", fields);
       }
     });
+    this.#writer = new PolicySync(parts, { writer, takePods: () => this.#takePods() }, signal);
   }
 
-  async run(): Promise<void> {
+  /** Runs until the signal aborts. Calls `end` if the sync must start over. */
+  async run(end: () => void): Promise<void> {
+    await Promise.all([this.#readPods(), this.#writer.read(), this.#writer.write().finally(end)]);
+  }
+
+  #takePods(): ReturnType<KubernetesModel["pods"]> | undefined {
+    if (this.#unlisted.size > 0 || this.#searches > 0) return undefined;
+    this.#flush();
+    return this.#model.pods();
+  }
+
+  async #readPods(): Promise<void> {
     await followCluster(
       this.#deps.cluster,
       {
@@ -141,7 +156,10 @@ class KubernetesSync {
   }
 
   async #removeMissingPods(): Promise<void> {
+    this.#searches += 1;
     const stored = await this.#storedPods();
+    this.#searches -= 1;
+    this.#writer.wake();
     if (this.#signal.aborted) return;
     const present = this.#model.reports();
     const ids = new Set(present.map((report) => report.id));

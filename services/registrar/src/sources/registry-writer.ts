@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { create, toBinary } from "@bufbuild/protobuf";
+import { type Deferred, deferred } from "@ringwall/actor";
 import { type Api, BusError } from "@ringwall/bus";
 import { partitionOf } from "@ringwall/streams";
 import {
@@ -40,6 +41,7 @@ export class RegistryWriter {
   readonly #pending = new Map<number, Map<string, DesiredState>>();
   readonly #busy = new Set<number>();
   #running = 0;
+  #idle: Deferred<void> | undefined;
 
   constructor(
     api: Pick<Api, "call">,
@@ -49,6 +51,18 @@ export class RegistryWriter {
     this.#api = api;
     this.#signal = signal;
     this.#onWritten = onWritten;
+  }
+
+  /** True if every write has been answered. */
+  get isIdle(): boolean {
+    return this.#running === 0;
+  }
+
+  /** Resolves once every write has been answered, or the signal has aborted. */
+  async idle(): Promise<void> {
+    if (this.isIdle) return;
+    this.#idle ??= deferred<void>();
+    await this.#idle.promise;
   }
 
   report(request: ReportWorkloadRequest): void {
@@ -77,6 +91,10 @@ export class RegistryWriter {
       const partition = [...this.#pending.keys()].find((each) => !this.#busy.has(each));
       if (partition === undefined || this.#signal.aborted) {
         this.#running -= 1;
+        if (this.isIdle) {
+          this.#idle?.resolve();
+          this.#idle = undefined;
+        }
         return;
       }
       this.#busy.add(partition);

@@ -34,9 +34,10 @@ export class OversizedWorkloads {
   /** Call right after a flush. Returns the workloads whose oversized body changed. */
   update({ steps, removed }: BodyChanges, engine: Engine): readonly string[] {
     for (const { to, workloads } of steps) {
-      if (to.kind === "body" && this.#bodies.size === 0) continue;
+      const isOversized = to.kind === "refused" && to.isHeld !== true;
+      if (!isOversized && this.#bodies.size === 0) continue;
       for (const id of workloads) {
-        if (to.kind === "body") this.#bodies.delete(id);
+        if (!isOversized) this.#bodies.delete(id);
         else if (!this.#bodies.has(id)) this.#bodies.set(id, undefined);
       }
     }

@@ -45,7 +45,7 @@ interface PartitionWriterDeps {
   readonly oversized: OversizedWorkloads;
 }
 
-/** A workload whose policy exceeds a limit. */
+/** A workload whose policy exceeds a limit, or whose rulesets are unavailable. */
 interface Refused {
   readonly id: string;
   readonly reason: string;
@@ -338,7 +338,9 @@ export class PartitionWriter {
         if (emitted.delete(id)) removed.push(id);
         continue;
       }
-      if (head.kind === "refused") {
+      if (head.kind === "refused" && head.isHeld === true) {
+        refused.push({ id, reason: head.reason, wanted: undefined, last: undefined });
+      } else if (head.kind === "refused") {
         const last = before?.get(id)?.split(" ", 1)[0] || oversized.versionedBody(id);
         refused.push({ id, reason: head.reason, wanted: oversized.bodyOf(id), last });
       } else if (emitted.get(id) !== head.digest) {

@@ -1,7 +1,13 @@
 import type { StoredRecord } from "@ringwall/actor";
 import type { SourceChange } from "@ringwall/engine";
 import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
-import { isLaterCommit, type Names, parseRegistryKey, readWorkload } from "@ringwall/streams";
+import {
+  ClusterRecords,
+  isLaterCommit,
+  type Names,
+  parseRegistryKey,
+  readWorkload,
+} from "@ringwall/streams";
 import type { CommitPlace } from "@ringwall/wire";
 
 /** The effect of one REGISTRY record. */
@@ -9,10 +15,13 @@ export type RegistryChange =
   | { readonly kind: "change"; readonly id: string; readonly change: SourceChange }
   /** The record is not a workload but a partition's owner key. */
   | { readonly kind: "none" }
+  /** The record is part of the Kubernetes cluster's policies. */
+  | { readonly kind: "cluster" }
   | { readonly kind: "unreadable"; readonly id: string };
 
 /** The renderer's view of REGISTRY: all workloads, and the revision read so far. */
 export class RegistryFeed {
+  readonly cluster: ClusterRecords;
   readonly #names: Names;
   readonly #workloads = new Map<string, WorkloadSpec>();
   /** Stored `enforced` marks, each with the commit that justified it. */
@@ -31,6 +40,7 @@ export class RegistryFeed {
 
   constructor(names: Names) {
     this.#names = names;
+    this.cluster = new ClusterRecords(names);
   }
 
   /** The REGISTRY sequence read so far. */
@@ -112,6 +122,7 @@ export class RegistryFeed {
     this.#hasGap ||= record.sequence > this.#revision + 1;
     this.advanceTo(record.sequence);
     this.#last = { sequence: record.sequence, timeUnixMs: record.timeUnixMs };
+    if (this.cluster.apply(record)) return { kind: "cluster" };
     const key = parseRegistryKey(this.#names, record.subject);
     if (key?.kind !== "workload") return { kind: "none" };
     const { id, partition } = key;

@@ -273,7 +273,11 @@ export class Committer {
     if (hasErrors(oversized)) return { kind: "rejected", response: rejected(warnings) };
     const hasTests = (configuration.connectionTests ?? []).length > 0;
     const broken = hasTests
-      ? runTests(result, yield* fleet.members(), head ?? EMPTY_CONFIGURATION)
+      ? runTests(
+          { ...result, configuration: yield* fleet.merge(configuration) },
+          yield* fleet.members(),
+          yield* fleet.merge(head ?? EMPTY_CONFIGURATION),
+        )
       : [];
     if (hasErrors(broken) && override === "") {
       return { kind: "rejected", response: rejected([...broken, ...warnings]) };
@@ -287,11 +291,13 @@ export class Committer {
   }
 
   /** Returns the flow guard's reasons to reject the commit, if any. */
-  *#guard(request: CommitRequest, base: Base, after: Configuration): Task<readonly Finding[]> {
+  *#guard(request: CommitRequest, base: Base, proposed: Configuration): Task<readonly Finding[]> {
     const { context, fleet } = this.#deps;
     if (context.options.guard === 0) return [];
     const workloads = yield* fleet.members();
-    return yield* guardFindings(context, { request, before: this.#before(base), after, workloads });
+    const before = yield* fleet.merge(this.#before(base));
+    const after = yield* fleet.merge(proposed);
+    return yield* guardFindings(context, { request, before, after, workloads });
   }
 
   /**

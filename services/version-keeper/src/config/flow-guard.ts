@@ -1,7 +1,12 @@
 import { attempt, EffectFailed, type Task } from "@ringwall/actor";
 import { cidrOf, closingWorkloads, FleetTooLargeError, targetText } from "@ringwall/analysis";
 import { callService } from "@ringwall/bus";
-import type { Configuration, Finding, WorkloadSpec } from "@ringwall/policy";
+import {
+  type Configuration,
+  clusterHoldReason,
+  type Finding,
+  type WorkloadSpec,
+} from "@ringwall/policy";
 import {
   type BrokenFlow,
   type CheckFlowsResponse,
@@ -33,7 +38,12 @@ export function* guardFindings(
   { names, options }: KeeperContext,
   draft: GuardedDraft,
 ): Task<readonly Finding[]> {
-  if (options.guard === 0 || !closesAnything(draft)) return [];
+  if (options.guard === 0) return [];
+  const unavailable = clusterHoldReason(draft.after);
+  if (unavailable !== undefined && scopesOf(draft.after) !== scopesOf(draft.before)) {
+    return [unknown(`the commit can't be checked against observed flows: ${unavailable}`)];
+  }
+  if (!closesAnything(draft)) return [];
   const question = { draft: draft.request, withinMs: BigInt(options.guard) };
   const answer = yield* attempt(
     callService(names, "flow.check", question, { timeoutMs: TIMEOUT_MS }),
@@ -47,6 +57,10 @@ export function* guardFindings(
   const findings = findingsOf(answer);
   const [first] = findings;
   return first === undefined ? [] : [...findings, { ...first, message: windowText(options.guard) }];
+}
+
+function scopesOf({ kubernetesPolicies = [] }: Configuration): string {
+  return JSON.stringify(kubernetesPolicies.map(({ scope }) => scope));
 }
 
 /** The guard's window comes only from its own option. A client's verdict may cover a shorter one. */

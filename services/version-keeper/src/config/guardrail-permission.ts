@@ -1,6 +1,7 @@
 /**
  * Only operators may change guardrails: tiered rulesets, and the services and address groups that
- * they name. Documents are protected by path, in both layers, so an overlay cannot hide one.
+ * they name. KubernetesPolicies documents count too: they open pods and bring in tiered rulesets.
+ * Documents are protected by path, in both layers, so an overlay cannot hide one.
  */
 import type { Sender, Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
@@ -42,6 +43,7 @@ const GUARDRAIL_KINDS: ReadonlySet<string | undefined> = new Set<DocumentKind>([
   "Ruleset",
   "Service",
   "AddressGroup",
+  "KubernetesPolicies",
 ]);
 
 /**
@@ -73,7 +75,7 @@ export function* checkGuardrailPermission(
     ...former,
   ]);
   addRulesets(guardrails, after.rulesets);
-  const touched = paths.map((path) => guardrails.get(path)).find(Boolean);
+  const touched = paths.map((path) => describeGuardrail(guardrails, path)).find(Boolean);
   if (touched !== undefined) {
     const message = `${sender.name} is ${sender.role} and may not change ${touched}; let an operator apply it`;
     throw new ApiFailure("denied", message);
@@ -88,7 +90,14 @@ export function* changesGuardrail(deps: GuardrailDeps, commit: CommitEntry): Tas
     ...versionsOf(deps, commit),
     ...hiddenUsers(deps, paths),
   ]);
-  return paths.some((path) => guardrails.has(path));
+  return paths.some((path) => describeGuardrail(guardrails, path) !== undefined);
+}
+
+function describeGuardrail(guardrails: Guardrails, path: string): string | undefined {
+  const document = readPath(path);
+  return document?.kind === "KubernetesPolicies"
+    ? `the KubernetesPolicies document ${document.name}`
+    : guardrails.get(path);
 }
 
 function candidatePaths(change: TreeChange): string[] {

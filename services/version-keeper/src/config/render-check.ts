@@ -5,6 +5,7 @@ import {
   type AssembledConfiguration,
   authoredPeerFindings,
   type Configuration,
+  clusterHoldReason,
   type Finding,
   groupBy,
   hasErrors,
@@ -47,11 +48,20 @@ export class RenderCheck {
     return [...authored, { path: "", rule: "limit", message, warning: true }];
   }
 
-  *#renderFindings(after: Configuration, before: Configuration): Task<readonly Finding[]> {
+  *#renderFindings(proposed: Configuration, current: Configuration): Task<readonly Finding[]> {
+    const after = yield* this.#fleet.merge(proposed);
+    const findings = yield* this.#limitFindings(after, current);
+    const reason = clusterHoldReason(after);
+    if (reason === undefined) return findings;
+    const message = `pods keep their version, and the commit was not checked for them, because ${reason}`;
+    return [...findings, { path: "", rule: "kubernetes-policies", message, warning: true }];
+  }
+
+  *#limitFindings(after: Configuration, current: Configuration): Task<readonly Finding[]> {
     const recent = yield* this.#fleet.records(TOLERATED_CHANGE);
     if ((yield* this.#render(after, recent)).size === 0) return [];
     const records = yield* this.#fleet.records();
-    const previous = yield* this.#render(before, records);
+    const previous = yield* this.#render(yield* this.#fleet.merge(current), records);
     const refusals = [...(yield* this.#render(after, records))];
     const groups = groupBy(
       refusals,
@@ -87,7 +97,7 @@ export class RenderCheck {
     }
     for (const { to, workloads } of changes.steps) {
       for (const id of workloads) {
-        if (to.kind === "refused") this.#refusals.set(id, to.reason);
+        if (to.kind === "refused" && to.isHeld !== true) this.#refusals.set(id, to.reason);
         else this.#refusals.delete(id);
       }
     }

@@ -219,6 +219,7 @@ function Progress({ arrival: { progress }, isReading }: ProgressProps) {
 
 const KIND_NAMES: Readonly<Record<Issue["kind"], readonly [name: string, tone: string]>> = {
   held: ["Control plane held", "bad"],
+  "pods-held": ["Pods not updated", "bad"],
   degraded: ["DEGRADED", "bad"],
   "agent-held": ["HELD", "bad"],
   unknown: ["UNKNOWN", "warn"],

@@ -6,7 +6,7 @@ import {
   unmatchedSelectors,
   workloadViews,
 } from "@ringwall/client";
-import { presenceName } from "@ringwall/policy";
+import { clusterHoldReason, presenceName } from "@ringwall/policy";
 import type { ConvergenceResponse } from "@ringwall/wire";
 import {
   type Counts,
@@ -153,7 +153,9 @@ function documentIssues(live: LiveFleet, picture: FleetView): Issue[] {
     const waits = pendingCommitText(configuration.tree.waiting);
     const kept = estate.workloads.filter(({ modeOrigin }) => modeOrigin.kind === "kept");
     const views = workloadViews({ ...estate, workloads: kept }, []);
+    const held = clusterHoldReason(estate.configuration);
     return [
+      ...(held === undefined ? [] : [createIssue("pods-held", "Kubernetes", held, "status")]),
       ...(waits === "" ? [] : [createIssue("waiting", "configuration", waits, "confirm")]),
       ...views.map((view) => ({
         ...createIssue(

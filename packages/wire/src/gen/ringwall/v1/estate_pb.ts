@@ -9,7 +9,7 @@ import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
 import type { CommitSummary, Layer } from "./config_pb.ts";
 import { file_ringwall_v1_config } from "./config_pb.ts";
-import type { WorkloadRecord } from "./registry_pb.ts";
+import type { ClusterPolicyRecords, WorkloadRecord } from "./registry_pb.ts";
 import { file_ringwall_v1_registry } from "./registry_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -17,7 +17,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/estate.proto.
  */
 export const file_ringwall_v1_estate: GenFile = /*@__PURE__*/
-  fileDesc("ChhyaW5nd2FsbC92MS9lc3RhdGUucHJvdG8SC3Jpbmd3YWxsLnYxIsQCCgpFc3RhdGVGaWxlEhQKDHRpbWVfdW5peF9tcxgBIAEoBBITCgtlbnZpcm9ubWVudBgCIAEoCRIoCgRoZWFkGAMgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIuCgl3b3JrbG9hZHMYBCADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFJlY29yZBIqCgVmaWxlcxgFIAMoCzIbLnJpbmd3YWxsLnYxLkVzdGF0ZVRyZWVGaWxlEg4KBmxlZGdlchgGIAEoDBJACg1hbHdheXNfYWNjZXB0GAcgAygLMikucmluZ3dhbGwudjEuRXN0YXRlRmlsZS5BbHdheXNBY2NlcHRFbnRyeRozChFBbHdheXNBY2NlcHRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIk8KDkVzdGF0ZVRyZWVGaWxlEiEKBWxheWVyGAEgASgOMhIucmluZ3dhbGwudjEuTGF5ZXISDAoEcGF0aBgCIAEoCRIMCgRkYXRhGAMgASgMYgZwcm90bzM", [file_ringwall_v1_config, file_ringwall_v1_registry]);
+  fileDesc("ChhyaW5nd2FsbC92MS9lc3RhdGUucHJvdG8SC3Jpbmd3YWxsLnYxIoEDCgpFc3RhdGVGaWxlEhQKDHRpbWVfdW5peF9tcxgBIAEoBBITCgtlbnZpcm9ubWVudBgCIAEoCRIoCgRoZWFkGAMgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIuCgl3b3JrbG9hZHMYBCADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFJlY29yZBIqCgVmaWxlcxgFIAMoCzIbLnJpbmd3YWxsLnYxLkVzdGF0ZVRyZWVGaWxlEg4KBmxlZGdlchgGIAEoDBJACg1hbHdheXNfYWNjZXB0GAcgAygLMikucmluZ3dhbGwudjEuRXN0YXRlRmlsZS5BbHdheXNBY2NlcHRFbnRyeRI7ChBjbHVzdGVyX3BvbGljaWVzGAggASgLMiEucmluZ3dhbGwudjEuQ2x1c3RlclBvbGljeVJlY29yZHMaMwoRQWx3YXlzQWNjZXB0RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJPCg5Fc3RhdGVUcmVlRmlsZRIhCgVsYXllchgBIAEoDjISLnJpbmd3YWxsLnYxLkxheWVyEgwKBHBhdGgYAiABKAkSDAoEZGF0YRgDIAEoDGIGcHJvdG8z", [file_ringwall_v1_config, file_ringwall_v1_registry]);
 
 /**
  * Workloads and the live tree at one moment, written as JSON.
@@ -73,6 +73,13 @@ export type EstateFile = Message<"ringwall.v1.EstateFile"> & {
    * @generated from field: map<string, string> always_accept = 7;
    */
   alwaysAccept: { [key: string]: string };
+
+  /**
+   * The policies of the Kubernetes cluster; absent if the registry has none.
+   *
+   * @generated from field: ringwall.v1.ClusterPolicyRecords cluster_policies = 8;
+   */
+  clusterPolicies?: ClusterPolicyRecords | undefined;
 };
 
 /**

@@ -1,0 +1,57 @@
+import {
+  count,
+  type LiveConfiguration,
+  type Operator,
+  OperatorError,
+  readClusterIndex,
+} from "@ringwall/client";
+import { type Configuration, clusterHoldReason, followsCluster } from "@ringwall/policy";
+import type { Out } from "./out.ts";
+
+/** The state of the Kubernetes policies that the configuration follows. */
+export interface ClusterStatus {
+  readonly policies: number;
+  /** Why pods in scope keep their version; empty if they do not. */
+  readonly heldReason: string;
+  /** The first of the policies that were not translated exactly. */
+  readonly problems: readonly { readonly object: string; readonly message: string }[];
+  readonly problemCount: number;
+}
+
+/** Warns if an answer is computed without the cluster's current policies. */
+export function warnIfClusterHeld(out: Out, configuration: Configuration): void {
+  const reason = clusterHoldReason(configuration);
+  if (reason !== undefined) out.warn(`answers for pods may be wrong, because ${reason}`);
+}
+
+/** Returns undefined if the configuration has no KubernetesPolicies document. */
+export async function readClusterStatus(
+  operator: Operator,
+  { configuration }: LiveConfiguration,
+): Promise<ClusterStatus | undefined> {
+  if (!followsCluster(configuration)) return undefined;
+  const index = await readClusterIndex(operator).catch((error: unknown) => {
+    // The configuration's hold reason already tells that the registrar did not answer.
+    if (!(error instanceof OperatorError)) throw error;
+  });
+  return {
+    policies: index?.policies ?? 0,
+    heldReason: clusterHoldReason(configuration) ?? "",
+    problems: (index?.problems ?? []).map(({ object, message }) => ({ object, message })),
+    problemCount: index?.problemCount ?? 0,
+  };
+}
+
+/** Formats the state for `ringwall status`. */
+export function clusterStatusLines({ paint }: Out, status: ClusterStatus): string[] {
+  const { policies, heldReason, problems, problemCount } = status;
+  if (heldReason !== "") {
+    return [paint.red("pods in scope keep their version, and new ones get none:"), heldReason];
+  }
+  const more = problemCount - problems.length;
+  return [
+    `following ${policies} network ${policies === 1 ? "policy" : "policies"}`,
+    ...problems.map(({ object, message }) => paint.yellow(`${object}: ${message}`)),
+    ...(more > 0 ? [`and ${count(more, "more problem")}; see the registrar's log`] : []),
+  ];
+}

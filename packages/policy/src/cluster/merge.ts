@@ -1,0 +1,149 @@
+/** Merges a Kubernetes cluster's policies into the configuration. Every reader uses this merge. */
+import { authoredRules } from "../authored-rules.ts";
+import { DEFAULT_PRIORITY } from "../compile-ruleset.ts";
+import { LIMITS } from "../limits.ts";
+import type { Configuration, KubernetesPoliciesSpec, RulesetSpec, SelectorSpec } from "../model.ts";
+import { authoredRuleId } from "../rule-id.ts";
+import { readClusterRulesets, type StoredClusterPolicies } from "./stored-rulesets.ts";
+
+/** Joins the names of a document and a ruleset. No authored name contains it. */
+const SEPARATOR = ":";
+
+/** Only pods have this label. */
+const PODS: SelectorSpec = { "kubernetes.io/namespace?": ["*"] };
+
+/** Puts a cluster's tiered rulesets after all authored ones, such as a quarantine, of their tier. */
+const PRIORITY_OFFSET = LIMITS.priority + 1;
+
+const DEFAULT_ALLOW: RulesetSpec = {
+  name: "default-allow",
+  description: "Kubernetes allows connections to pods that no policy isolates",
+  tier: "default",
+  priority: 0,
+  scope: PODS,
+  rules: [
+    {
+      name: "default",
+      peers: [{ cidr: "0.0.0.0/0" }, { cidr: "::/0" }],
+      entries: [{ protocol: "any" }],
+    },
+  ],
+};
+
+/** A ruleset without rules. The workloads in its scope keep their version and get no new one. */
+interface HoldingRuleset extends RulesetSpec {
+  readonly holdReason: string;
+}
+
+/** Each cluster ruleset as limited to a document's scope; null if it selects nothing there. */
+const limited = new WeakMap<KubernetesPoliciesSpec, WeakMap<RulesetSpec, RulesetSpec | null>>();
+
+/** True if a configuration has a KubernetesPolicies document. */
+export function followsCluster({ kubernetesPolicies = [] }: Configuration): boolean {
+  return kubernetesPolicies.length > 0;
+}
+
+/** True for a ruleset that `withClusterPolicies` added. */
+export function isClusterRuleset({ name }: Pick<RulesetSpec, "name">): boolean {
+  return name.includes(SEPARATOR);
+}
+
+/**
+ * Adds a cluster's rulesets and Kubernetes' default for the pods in the scope of each
+ * KubernetesPolicies document, replacing those of an earlier call. Without such a document, it
+ * returns `configuration` itself. If the cluster's policies are unavailable, it also adds a ruleset
+ * with a `holdReasonOf`. The result is for rendering and analysis: admission would refuse it.
+ */
+export function withClusterPolicies(
+  configuration: Configuration,
+  stored: StoredClusterPolicies,
+): Configuration {
+  if (!followsCluster(configuration)) return configuration;
+  const { rulesets, unavailable } = readClusterRulesets(stored);
+  const authored = configuration.rulesets.filter((spec) => !isClusterRuleset(spec));
+  const explicitIds = new Set(
+    authored.flatMap(authoredRules).flatMap(({ rule }) => rule.id?.toLowerCase() ?? []),
+  );
+  const added = (configuration.kubernetesPolicies ?? []).flatMap((document) => [
+    ...[...rulesets, DEFAULT_ALLOW]
+      .flatMap((spec) => limitToScope(spec, document) ?? [])
+      .map((spec) => withFreeRuleIds(spec, explicitIds)),
+    ...(unavailable === undefined ? [] : [holdingRuleset(document, unavailable)]),
+  ]);
+  return { ...configuration, rulesets: [...authored, ...added] };
+}
+
+/** Returns why the workloads in a ruleset's scope must keep their version, if they must. */
+export function holdReasonOf(spec: RulesetSpec | HoldingRuleset): string | undefined {
+  return "holdReason" in spec ? spec.holdReason : undefined;
+}
+
+/** Returns why a merged configuration lacks the cluster's current policies, if it does. */
+export function clusterHoldReason(configuration: Configuration): string | undefined {
+  return followsCluster(configuration)
+    ? configuration.rulesets.map(holdReasonOf).find((reason) => reason !== undefined)
+    : undefined;
+}
+
+function holdingRuleset(document: KubernetesPoliciesSpec, unavailable: string): HoldingRuleset {
+  const holdReason = `the Kubernetes policies are unavailable: ${unavailable}`;
+  return {
+    name: `${document.name}${SEPARATOR}unavailable`,
+    description: holdReason,
+    tier: "default",
+    priority: 0,
+    scope: intersect(document.scope, PODS) ?? {},
+    rules: [],
+    holdReason,
+  };
+}
+
+function limitToScope(spec: RulesetSpec, document: KubernetesPoliciesSpec): RulesetSpec | null {
+  const known = limited.get(document) ?? new WeakMap<RulesetSpec, RulesetSpec | null>();
+  limited.set(document, known);
+  const cached = known.get(spec);
+  if (cached !== undefined) return cached;
+  const scope = intersect(spec.scope, document.scope, PODS);
+  const isRanked = spec.tier === "admin" || spec.tier === "baseline";
+  const result = scope && {
+    ...spec,
+    name: `${document.name}${SEPARATOR}${spec.name}`,
+    scope,
+    ...(isRanked && { priority: PRIORITY_OFFSET + (spec.priority ?? DEFAULT_PRIORITY) }),
+  };
+  known.set(spec, result);
+  return result;
+}
+
+/** Returns the selector that matches what all selectors match, or null if no value is common. */
+function intersect(...selectors: readonly SelectorSpec[]): SelectorSpec | null {
+  if (selectors.some((selector) => Object.keys(selector).length === 0)) return null;
+  const terms = new Map<string, readonly string[]>();
+  for (const [key, values] of selectors.flatMap((selector) => Object.entries(selector))) {
+    const others = terms.get(key) ?? values;
+    if (key.endsWith("!")) {
+      const excluded = [...new Set([...others, ...values])];
+      terms.set(key, excluded.includes("*") ? ["*"] : excluded);
+    } else {
+      const wanted = new Set(values);
+      const common = others.filter((value) => wanted.has(value));
+      if (common.length === 0) return null;
+      terms.set(key, common);
+    }
+  }
+  // `key=a` implies `key=*`.
+  return Object.fromEntries(
+    [...terms].filter(([key]) => !(key.endsWith("?") && terms.has(key.slice(0, -1)))),
+  );
+}
+
+/**
+ * Of two rules with one id, only one is rendered. An authored rule with an explicit `id` could
+ * thus displace a cluster's denial, so the cluster's ruleset is renamed, which changes its ids.
+ */
+function withFreeRuleIds(spec: RulesetSpec, taken: ReadonlySet<string>): RulesetSpec {
+  const collides =
+    taken.size > 0 &&
+    authoredRules(spec).some(({ rule, list }) => taken.has(authoredRuleId(spec.name, rule, list)));
+  return collides ? withFreeRuleIds({ ...spec, name: `${spec.name}+` }, taken) : spec;
+}

@@ -1,0 +1,82 @@
+import { describe, expect, it } from "vitest";
+import { KubernetesModel } from "../kubernetes/kubernetes-model.ts";
+import { PolicyModel } from "./policy-model.ts";
+
+const policy = (name: string, ingress: object, podSelector = {}) => ({
+  kind: "NetworkPolicy",
+  metadata: { namespace: "shop", name },
+  spec: { podSelector, ingress: [ingress] },
+});
+const pod = (name: string, ports: readonly number[], labels = {}) => ({
+  kind: "Pod",
+  metadata: { namespace: "shop", name, labels },
+  spec: { containers: [{ ports: ports.map((containerPort) => ({ name: "sql", containerPort })) }] },
+});
+
+function cluster(...objects: readonly object[]) {
+  const [pods, policies] = [new KubernetesModel(), new PolicyModel()];
+  const put = (...more: readonly object[]) => {
+    for (const object of more) {
+      pods.put(object);
+      policies.put(object);
+    }
+    return policies.translate(pods.pods());
+  };
+  return { put, first: put(...objects) };
+}
+
+describe("PolicyModel", () => {
+  const manyLabels = Object.fromEntries(
+    Array.from({ length: 70 }, (_, at) => [`k${at + 10}`, "v"]),
+  );
+
+  it.each([
+    ["a replica with the same port", pod("b", [1]), []],
+    [
+      "a new number of a port name",
+      pod("b", [2]),
+      ["k8s.shop.named", "k8s.shop.named_sql.tcp.1", "k8s.shop.named_sql.tcp.2"],
+    ],
+    [
+      "a namespace",
+      { kind: "Namespace", metadata: { name: "lab", labels: { a: "b" } } },
+      ["k8s.shop.team"],
+    ],
+    ["a policy", policy("plain", {}), ["k8s.shop.plain"]],
+  ])("translates only the policies that depend on %s", (_, object, names) => {
+    const { put, first } = cluster(
+      pod("a", [1]),
+      policy("plain", { ports: [{ port: 80 }] }),
+      policy("named", { ports: [{ port: "sql" }] }),
+      policy("team", { from: [{ namespaceSelector: { matchLabels: { a: "b" } } }] }),
+    );
+    const changed = put(object).rulesets.filter((spec) => !first.rulesets.includes(spec));
+    expect(changed.map(({ name }) => name)).toEqual(names);
+  });
+
+  it("selects a new pod by a label that does not fit among its registered ones", () => {
+    const { put } = cluster(policy("last", {}, { matchLabels: { k79: "v" } }));
+    const names = put(pod("a", [], manyLabels)).rulesets.map(({ name }) => name);
+    expect(names).toEqual(["k8s.shop.last", "k8s.shop.last_by-digest"]);
+  });
+
+  it("isolates the namespace with the most rulesets if the cluster has too many", () => {
+    const model = new PolicyModel();
+    for (const name of ["a", "b", "c"]) model.put(policy(name, {}));
+    model.put({ ...policy("d", {}), metadata: { namespace: "lab", name: "d" } });
+    expect(model.translate([], 4).problems).toEqual([]);
+    const { rulesets, problems } = model.translate([], 3);
+    expect(rulesets).toMatchObject([
+      { name: "k8s.lab.d" },
+      { name: "k8s-isolated.shop", rules: [], outbound: [] },
+    ]);
+    expect(problems).toMatchObject([{ object: "Namespace shop" }]);
+  });
+
+  it("closes the pods of a policy that needs too many rulesets", () => {
+    const ports = Array.from({ length: 300 }, (_, at) => at + 1);
+    const { first } = cluster(pod("a", ports), policy("named", { ports: [{ port: "sql" }] }));
+    expect(first.rulesets).toMatchObject([{ name: "k8s.shop.named", rules: [] }]);
+    expect(first.problems[0]?.message).toMatch(/limit is 256.*allows nothing for its pods/);
+  });
+});

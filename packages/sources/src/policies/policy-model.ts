@@ -1,0 +1,104 @@
+import { groupBy, type RulesetSpec } from "@ringwall/policy";
+import type { Pod } from "../kubernetes/pod.ts";
+import { PolicyTranslator, type TranslatedPolicy } from "./policy-translator.ts";
+import { type PolicyObject, type PolicyProblem, readCluster } from "./read-cluster.ts";
+
+/** A cluster's policies as rulesets, without Kubernetes' default. */
+export interface ClusterTranslation {
+  /** In order of the policies' names. A ruleset that did not change is the same object. */
+  readonly rulesets: readonly RulesetSpec[];
+  readonly policies: number;
+  readonly problems: readonly PolicyProblem[];
+}
+
+/** The policies and namespaces of a cluster, kept current by lists and watch events. */
+export class PolicyModel {
+  readonly #policies = new Map<string, PolicyObject>();
+  readonly #namespaces = new Map<string, Readonly<Record<string, string>>>();
+  readonly #translator = new PolicyTranslator();
+
+  hasNamespace(name: string): boolean {
+    return this.#namespaces.has(name);
+  }
+
+  /** Adds or replaces a policy or namespace. Other objects are ignored. */
+  put(object: unknown): void {
+    const { policies, namespaces } = readCluster(object);
+    for (const policy of policies) this.#policies.set(policy.name, policy);
+    for (const [name, labels] of namespaces) this.#namespaces.set(name, labels);
+  }
+
+  delete(object: unknown): void {
+    const { policies, namespaces } = readCluster(object);
+    for (const { name } of policies) this.#policies.delete(name);
+    for (const name of namespaces.keys()) this.#namespaces.delete(name);
+  }
+
+  /** Replaces all objects of a kind, such as `Namespace` or `NetworkPolicy`. */
+  replace(kind: string, items: readonly unknown[]): void {
+    if (kind === "Namespace") this.#namespaces.clear();
+    for (const [name, policy] of this.#policies) {
+      if (policy.kind === kind) this.#policies.delete(name);
+    }
+    for (const item of items) this.put(item);
+  }
+
+  /**
+   * Translates the policies for these pods. The result is wrong for a pod that is left out. Beyond
+   * `maxRulesets`, the namespaces that need the most are isolated instead, so that the users of one
+   * namespace cannot use up the limit for all others.
+   */
+  translate(pods: readonly Pod[], maxRulesets = Number.POSITIVE_INFINITY): ClusterTranslation {
+    const policies = [...this.#policies.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    const translate = (some: readonly PolicyObject[]) =>
+      this.#translator.translate({ policies: some, namespaces: this.#namespaces, pods });
+    const all = translate(policies);
+    const crowded = crowdedNamespaces(all, maxRulesets);
+    const translated = [
+      ...all.filter(({ namespace }) => namespace === undefined || !crowded.has(namespace)),
+      ...translate([...crowded].map(isolation)),
+    ];
+    const message = `the cluster's policies need more than ${maxRulesets} rulesets; this namespace is isolated and allows nothing`;
+    return {
+      rulesets: translated.flatMap(({ rulesets }) => rulesets),
+      policies: policies.length,
+      problems: [
+        ...[...crowded].map(
+          (name): PolicyProblem => ({ object: `Namespace ${name}`, code: "inexact", message }),
+        ),
+        ...translated.flatMap(({ problems }) => problems),
+      ],
+    };
+  }
+}
+
+/** Returns the fewest namespaces that must shrink to one ruleset each to meet the limit. */
+function crowdedNamespaces(policies: readonly TranslatedPolicy[], limit: number): Set<string> {
+  const sizeOf = (some: readonly TranslatedPolicy[]) =>
+    some.reduce((sum, { rulesets }) => sum + rulesets.length, 0);
+  const crowded = new Set<string>();
+  let excess = sizeOf(policies) - limit;
+  if (excess <= 0) return crowded;
+  const sizes = [...groupBy(policies, ({ namespace }) => namespace)].map(([name, own]) => ({
+    name,
+    size: sizeOf(own),
+  }));
+  for (const { name, size } of sizes.sort((a, b) => b.size - a.size)) {
+    if (name === undefined || size <= 1 || excess <= 0) continue;
+    crowded.add(name);
+    excess -= size - 1;
+  }
+  return crowded;
+}
+
+/** Returns a NetworkPolicy that isolates a namespace in both directions. */
+function isolation(namespace: string): PolicyObject {
+  return {
+    kind: "NetworkPolicy",
+    namespace,
+    title: `Namespace ${namespace} has too many policies`,
+    name: `k8s-isolated.${namespace}`,
+    resourceVersion: "",
+    spec: { podSelector: {}, policyTypes: ["Ingress", "Egress"] },
+  };
+}

@@ -1,0 +1,192 @@
+import {
+  admit,
+  authoredPeerFindings,
+  documentCostFinding,
+  LIMITS,
+  type RulesetSpec,
+  rulesetDocument,
+} from "@ringwall/policy";
+import { ClusterIndex, type Dependency } from "./cluster-index.ts";
+import { type PolicyContext, policyRulesets } from "./policy-rulesets.ts";
+import type { ClusterObjects, PolicyObject, PolicyProblem } from "./read-cluster.ts";
+import {
+  DENY_ALL,
+  type Policy,
+  type Rule,
+  readAdminPolicy,
+  readNetworkPolicy,
+  type Warn,
+} from "./read-policy.ts";
+
+/** A ruleset must fit in one NATS message. */
+const RULESET_BYTES_MAX = 512 * 1024;
+
+/** Each number that a port name has takes one ruleset. */
+const RULESETS_PER_POLICY_MAX = 256;
+
+/** The result of translating one policy. */
+export interface TranslatedPolicy {
+  readonly title: string;
+  /** Undefined for the cluster-wide kinds. */
+  readonly namespace: string | undefined;
+  readonly rulesets: readonly RulesetSpec[];
+  readonly problems: readonly PolicyProblem[];
+  readonly dependencies: ReadonlySet<Dependency>;
+}
+
+/** A policy that has been read, with its latest translation. */
+interface KnownPolicy {
+  readonly policy: Policy;
+  readonly warnings: readonly string[];
+  latest?: {
+    readonly result: TranslatedPolicy;
+    readonly priority: number | undefined;
+    /** The state of each part of the cluster that the result is valid for. */
+    readonly states: ReadonlyMap<Dependency, string>;
+  };
+}
+
+/**
+ * Translates policies into rulesets. Anything that cannot be translated fails closed. A policy is
+ * translated again only if it, or a part of the cluster that it depends on, has changed.
+ */
+export class PolicyTranslator {
+  readonly #known = new WeakMap<PolicyObject, KnownPolicy>();
+
+  /** Returns a result for each policy, in order. An unchanged result is the same object. */
+  translate({ policies, namespaces, pods }: Omit<ClusterObjects, "problems">): TranslatedPolicy[] {
+    if (policies.length === 0) return [];
+    const cluster = new ClusterIndex(namespaces, pods);
+    const priorities = baselinePriorities(policies.map((object) => this.#read(object).policy));
+    return policies.map((object) => {
+      const known = this.#read(object);
+      const { policy, latest } = known;
+      const priority =
+        policy.rank?.tier === "baseline" ? priorities.get(policy.rank.priority) : undefined;
+      const isCurrent =
+        latest !== undefined &&
+        latest.priority === priority &&
+        [...latest.states].every(([part, state]) => cluster.stateOf(part) === state);
+      if (isCurrent) return latest.result;
+      const result = translatePolicy(object, known, priorities, cluster);
+      // Any selector may need a correction once a pod has too many labels.
+      const parts = [...result.dependencies, "pod-labels" as const];
+      const states = new Map(parts.map((part) => [part, cluster.stateOf(part)]));
+      known.latest = { result, priority, states };
+      return result;
+    });
+  }
+
+  #read(object: PolicyObject): KnownPolicy {
+    const cached = this.#known.get(object);
+    if (cached !== undefined) return cached;
+    const { kind, namespace, spec } = object;
+    const warnings: string[] = [];
+    const warn: Warn = (message) => warnings.push(message);
+    const policy =
+      namespace === undefined
+        ? readAdminPolicy(spec, kind, warn)
+        : readNetworkPolicy(spec, namespace, warn);
+    const known = { policy, warnings };
+    this.#known.set(object, known);
+    return known;
+  }
+}
+
+function translatePolicy(
+  { name, title, namespace }: PolicyObject,
+  { policy, warnings }: KnownPolicy,
+  priorities: ReadonlyMap<number, number>,
+  cluster: ClusterIndex,
+): TranslatedPolicy {
+  const messages = [...warnings];
+  const dependencies = new Set<Dependency>();
+  const warn: Warn = (message) => messages.push(message);
+  const depend = (dependency: Dependency) => dependencies.add(dependency);
+  const context = { name, description: title, cluster, depend };
+  const rulesets = storableRulesets(placeBeforeDefault(policy, priorities, warn), context, warn);
+  const problems = messages.map(
+    (message): PolicyProblem => ({ object: title, code: "inexact", message }),
+  );
+  return { title, namespace, rulesets, problems, dependencies };
+}
+
+/** Renumbers baseline priorities to free the last one, keeping their order and changing few. */
+function baselinePriorities(policies: readonly Policy[]): Map<number, number> {
+  const used = policies.flatMap(({ rank }) => (rank?.tier === "baseline" ? [rank.priority] : []));
+  const renumbered = new Map<number, number>();
+  let next: number = LIMITS.priority;
+  for (const priority of [...new Set(used)].sort((a, b) => b - a)) {
+    next = Math.min(priority, next - 1);
+    renumbered.set(priority, next);
+  }
+  return renumbered;
+}
+
+/** An import has its default in the baseline tier, so a pass there would skip it and must allow. */
+function placeBeforeDefault(
+  policy: Policy,
+  priorities: ReadonlyMap<number, number>,
+  warn: Warn,
+): Policy {
+  if (policy.rank?.tier !== "baseline") return policy;
+  const priority = priorities.get(policy.rank.priority) ?? 0;
+  if (priority < 0) {
+    warn("too many baseline priorities; the policy denies everything for its pods");
+    return closed({ ...policy, rank: { tier: "baseline", priority: 0 } });
+  }
+  return mapRules({ ...policy, rank: { tier: "baseline", priority } }, (rules) =>
+    rules.map((rule) => (rule.action === "pass" ? { ...rule, action: "allow" } : rule)),
+  );
+}
+
+/** Returns a policy's rulesets or, if they exceed a limit, rulesets that close its pods. */
+function storableRulesets(policy: Policy, context: PolicyContext, warn: Warn): RulesetSpec[] {
+  const whole = policyRulesets(policy, context);
+  const problem = admissionProblem(whole);
+  if (problem === undefined) return whole;
+  const outcome = policy.rank === undefined ? "allows nothing" : "denies everything";
+  const { namespaces } = policy.subject;
+  // The subject itself may be too large, so widen it until it fits.
+  for (const [subject, whom] of [
+    [policy.subject, "its pods"],
+    [{ namespaces, pods: [] }, "all pods in its namespaces"],
+  ] as const) {
+    const rulesets = policyRulesets(closed({ ...policy, subject }), context);
+    if (admissionProblem(rulesets) !== undefined) continue;
+    warn(`cannot be stored (${problem}); the policy ${outcome} for ${whom}`);
+    return rulesets;
+  }
+  warn(`cannot be stored (${problem}); the policy ${outcome} for all pods`);
+  return policyRulesets(closed({ ...policy, subject: { namespaces: [], pods: [] } }), context);
+}
+
+function closed(policy: Policy): Policy {
+  return mapRules(policy, () => (policy.rank === undefined ? [] : [DENY_ALL]));
+}
+
+function mapRules(policy: Policy, change: (rules: readonly Rule[]) => Rule[]): Policy {
+  const { ingress, egress } = policy;
+  return {
+    ...policy,
+    ...(ingress && { ingress: change(ingress) }),
+    ...(egress && { egress: change(egress) }),
+  };
+}
+
+/** Returns the first reason why a commit of the rulesets would be refused, without its advice. */
+function admissionProblem(rulesets: readonly RulesetSpec[]): string | undefined {
+  if (rulesets.length > RULESETS_PER_POLICY_MAX) {
+    return `${rulesets.length} rulesets, but the limit is ${RULESETS_PER_POLICY_MAX}`;
+  }
+  const configuration = { rulesets, services: [], addressGroups: [], routes: [], inventory: [] };
+  const finding = admit(configuration)[0] ?? authoredPeerFindings(configuration)[0];
+  if (finding !== undefined) return finding.message.split(";")[0];
+  const isTooLarge = rulesets.some((ruleset) => {
+    if (Buffer.byteLength(JSON.stringify(ruleset)) > RULESET_BYTES_MAX) return true;
+    // Indented JSON is larger than the same document in YAML.
+    const text = JSON.stringify(rulesetDocument(ruleset), undefined, 2);
+    return text.length > LIMITS.documentBytes || documentCostFinding(text, "") !== undefined;
+  });
+  return isTooLarge ? "the document is too large" : undefined;
+}

@@ -1,0 +1,24 @@
+import { create } from "@bufbuild/protobuf";
+import type { ClusterRecords } from "@ringwall/streams";
+import {
+  type ClusterPolicyQuery,
+  type ClusterPolicyRecords,
+  ClusterPolicyRecordsSchema,
+} from "@ringwall/wire";
+import { PAGE_BYTES } from "./page.ts";
+
+/** Returns the index, or as many of the requested rulesets as fit in a response. */
+export function answerClusterQuery(
+  cluster: ClusterRecords,
+  { digests }: ClusterPolicyQuery,
+): ClusterPolicyRecords {
+  const { index } = cluster;
+  if (digests.length === 0) return create(ClusterPolicyRecordsSchema, index && { index });
+  const found = digests.flatMap((digest) => cluster.rulesets.get(digest) ?? []);
+  let bytes = 0;
+  const end = found.findIndex(({ digest, text }, at) => {
+    bytes += digest.length + Buffer.byteLength(text);
+    return at > 0 && bytes > PAGE_BYTES;
+  });
+  return create(ClusterPolicyRecordsSchema, { rulesets: end < 0 ? found : found.slice(0, end) });
+}

@@ -1,0 +1,263 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { deferred, EffectFailed } from "@ringwall/actor";
+import type { RecordStore } from "@ringwall/bus";
+import { type RulesetSpec, type StoredRuleset, storedRuleset } from "@ringwall/policy";
+import type { ClusterTranslation, PolicyModel } from "@ringwall/sources/policies";
+import type { Names } from "@ringwall/streams";
+import type { ReportWorkloadRequest } from "@ringwall/wire";
+import type { Cluster } from "./cluster.ts";
+import { type Log, PolicyFeed } from "./policy-feed.ts";
+import { type PolicyState, PolicyStore, policyIndex } from "./policy-store.ts";
+import type { RegistryWriter } from "./registry-writer.ts";
+
+/** Policy changes within this time are written together. */
+const BATCH_WINDOW_MS = 50;
+
+/** How often the stored index is checked, and the delay after a failed write. */
+const POLL_INTERVAL_MS = 1_000;
+
+/** How long pods wait for policies that cannot be read, before those are declared unavailable. */
+const POD_WAIT_MS = 10_000;
+
+/** These limits keep the index within one frame of a watch. */
+const RULESETS_MAX = 15_000;
+const PROBLEMS_LISTED = 50;
+const PROBLEM_CHARACTERS = 300;
+
+const UPDATING = "the registrar is updating them together with the pods";
+
+type Pods = Parameters<PolicyModel["translate"]>[0];
+
+/** What the sync of policies needs from the adapter. */
+export interface PolicySyncDeps {
+  readonly cluster: Cluster;
+  /** REGISTRY. */
+  readonly records: RecordStore;
+  readonly names: Names;
+  readonly log: Log;
+  /** Overrides `POD_WAIT_MS`. */
+  readonly podWaitMs?: number;
+}
+
+/** The adapter's side for pods. */
+interface PodSource {
+  readonly writer: Pick<RegistryWriter, "report" | "remove" | "isIdle" | "idle">;
+  /** Queues all known changes of pods and returns the pods; undefined while they are incomplete. */
+  readonly takePods: () => Pods | undefined;
+}
+
+/**
+ * Stores a cluster's translated policies, and orders the writes of pods with them. Rulesets depend
+ * on namespaces and on the pods' ports and labels, and new rulesets with old pods, or the reverse,
+ * could allow what both states deny. So when both change, the index is first marked as updating,
+ * which stops the rendering of pods. The pods are written next, and the new index last.
+ */
+export class PolicySync {
+  readonly #deps: PolicySyncDeps;
+  readonly #pods: PodSource;
+  readonly #signal: AbortSignal;
+  readonly #feed: PolicyFeed;
+  /** The pods that wait for their turn: a report, or undefined for a removal. */
+  readonly #queue = new Map<string, ReportWorkloadRequest | undefined>();
+  readonly #encoded = new WeakMap<RulesetSpec, StoredRuleset>();
+  #loggedProblems: ReadonlySet<string> = new Set();
+  #store: PolicyStore | undefined;
+  /** Monotonic time since which reports have been waiting for policies that cannot be read. */
+  #waitingSinceMs: number | undefined;
+  #woken = deferred<void>();
+  #isDue = true;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(deps: PolicySyncDeps, pods: PodSource, signal: AbortSignal) {
+    this.#deps = deps;
+    this.#pods = pods;
+    this.#signal = signal;
+    this.#feed = new PolicyFeed(deps.log);
+  }
+
+  /** Queues a pod's report. */
+  report(request: ReportWorkloadRequest): void {
+    this.#queue.set(request.id, request);
+    this.wake();
+  }
+
+  /** Queues a pod's removal. */
+  remove(id: string): void {
+    this.#queue.set(id, undefined);
+    this.wake();
+  }
+
+  /** Requests another round of writes. */
+  wake(): void {
+    this.#isDue = true;
+    this.#woken.resolve();
+  }
+
+  /** Reads the cluster's policies until the signal aborts. */
+  async read(): Promise<void> {
+    const changed = () => {
+      this.#timer ??= setTimeout(() => {
+        this.#timer = undefined;
+        this.wake();
+      }, BATCH_WINDOW_MS);
+    };
+    await this.#feed.run(this.#deps.cluster, changed, this.#signal);
+    clearTimeout(this.#timer);
+    this.wake();
+  }
+
+  /**
+   * Writes until the signal aborts, or until REGISTRY turns out to differ from what was written. The
+   * stored pods are then unknown too, so the caller must start over with new lists.
+   */
+  async write(): Promise<void> {
+    let checkedMs = performance.now();
+    while (!this.#signal.aborted) {
+      try {
+        if (performance.now() - checkedMs >= POLL_INTERVAL_MS) {
+          checkedMs = performance.now();
+          if ((await this.#store?.isCurrent()) === false) return this.#logRestart("it has changed");
+        }
+        if (this.#isDue || this.#waitingSinceMs !== undefined) await this.#round();
+        await this.#waitForChange();
+      } catch (error) {
+        if (!(error instanceof EffectFailed)) throw error;
+        if (error.code === "fence-lost") return this.#logRestart(error.message);
+        await this.#recover(error);
+      }
+    }
+  }
+
+  async #waitForChange(): Promise<void> {
+    if (this.#isDue || this.#signal.aborted) return;
+    this.#woken = deferred<void>();
+    const timer = setTimeout(this.#woken.resolve, POLL_INTERVAL_MS);
+    await this.#woken.promise;
+    clearTimeout(timer);
+  }
+
+  #logRestart(detail: string): void {
+    const message = "the registry differs from what was written; reading Kubernetes again";
+    this.#deps.log("warn", message, { detail });
+  }
+
+  /** Keeps the store. If the failed write was stored after all, the next one loses the fence. */
+  async #recover(error: EffectFailed): Promise<void> {
+    if (this.#signal.aborted) return;
+    const message = "the cluster's policies can't be stored; trying again";
+    this.#deps.log("warn", message, { detail: error.message });
+    this.#isDue = true;
+    // A removal is safe under any rulesets, and must not wait.
+    this.#release(this.#take(() => false));
+    await delay(POLL_INTERVAL_MS, undefined, { signal: this.#signal }).catch(() => undefined);
+  }
+
+  async #round(): Promise<void> {
+    const { records, names } = this.#deps;
+    this.#store ??= await PolicyStore.open(records, names, this.#signal);
+    const store = this.#store;
+    const { state } = this.#feed;
+    const pods = state.kind === "current" ? this.#pods.takePods() : undefined;
+    this.#isDue = false;
+    if (state.kind !== "behind") this.#waitingSinceMs = undefined;
+    if (state.kind === "current") {
+      if (pods !== undefined)
+        await this.#sync(store, this.#feed.model.translate(pods, RULESETS_MAX));
+    } else if (state.kind === "forbidden" || this.#hasWaited()) {
+      await this.#declareUnavailable(store, state.reason);
+    } else {
+      this.#release(this.#take(() => false));
+    }
+  }
+
+  /** The stored policies stay in force through an outage, until a new or changed pod needs them. */
+  #hasWaited(): boolean {
+    if (![...this.#queue.values()].some((report) => report !== undefined)) return false;
+    this.#waitingSinceMs ??= performance.now();
+    return performance.now() - this.#waitingSinceMs >= (this.#deps.podWaitMs ?? POD_WAIT_MS);
+  }
+
+  /** Stops the rendering of pods in scope, so that pods can be written without their policies. */
+  async #declareUnavailable(store: PolicyStore, reason: string): Promise<void> {
+    if (store.index !== undefined || this.#feed.wasGranted) {
+      await store.write(unavailable(store, reason, false));
+    }
+    this.#release(this.#take(() => true));
+  }
+
+  async #sync(store: PolicyStore, translation: ClusterTranslation): Promise<void> {
+    const { length } = translation.rulesets;
+    if (length > RULESETS_MAX) {
+      return this.#declareUnavailable(
+        store,
+        `they need ${length} rulesets, but the limit is ${RULESETS_MAX}`,
+      );
+    }
+    const state = this.#encode(translation);
+    const { writer } = this.#pods;
+    // Namespace selectors cannot account for a pod whose namespace has not been read yet.
+    const pods = this.#take(({ namespace }) => this.#feed.model.hasNamespace(namespace));
+    if (store.has(state)) return this.#release(pods);
+    if (pods.size > 0 || !writer.isIdle) {
+      try {
+        await store.write(unavailable(store, UPDATING, true));
+      } catch (error) {
+        for (const [id, report] of pods) if (!this.#queue.has(id)) this.#queue.set(id, report);
+        throw error;
+      }
+      this.#release(pods);
+      await writer.idle();
+    }
+    if (!this.#signal.aborted) await store.write(state);
+  }
+
+  /** Takes all removals from the queue, and the reports that `isReady` accepts. */
+  #take(
+    isReady: (report: ReportWorkloadRequest) => boolean,
+  ): Map<string, ReportWorkloadRequest | undefined> {
+    const taken = new Map(
+      [...this.#queue].filter(([, report]) => report === undefined || isReady(report)),
+    );
+    for (const id of taken.keys()) this.#queue.delete(id);
+    return taken;
+  }
+
+  #release(pods: ReadonlyMap<string, ReportWorkloadRequest | undefined>): void {
+    for (const [id, report] of pods) {
+      if (report === undefined) this.#pods.writer.remove(id);
+      else this.#pods.writer.report(report);
+    }
+  }
+
+  #encode({ rulesets: specs, policies, problems }: ClusterTranslation): PolicyState {
+    const rulesets = specs.map((spec) => {
+      const stored = this.#encoded.get(spec) ?? storedRuleset(spec);
+      this.#encoded.set(spec, stored);
+      return stored;
+    });
+    const shortened = problems.map(({ object, message }) => ({
+      object,
+      message: [...message].slice(0, PROBLEM_CHARACTERS).join(""),
+    }));
+    for (const { object, message } of shortened) {
+      if (this.#loggedProblems.has(`${object} ${message}`)) continue;
+      this.#deps.log("warn", "a network policy was not translated exactly", {
+        object,
+        detail: message,
+      });
+    }
+    this.#loggedProblems = new Set(shortened.map(({ object, message }) => `${object} ${message}`));
+    const index = policyIndex({
+      rulesets: rulesets.map(({ digest }) => digest),
+      policies,
+      problems: shortened.slice(0, PROBLEMS_LISTED),
+      problemCount: problems.length,
+    });
+    return { index, rulesets };
+  }
+}
+
+/** Keeps the last rulesets listed, so that they can be inspected and need not be stored again. */
+function unavailable({ index }: PolicyStore, reason: string, updating: boolean): PolicyState {
+  return { index: { ...(index ?? policyIndex({})), unavailable: reason, updating }, rulesets: [] };
+}

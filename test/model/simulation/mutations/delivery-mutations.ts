@@ -22,7 +22,7 @@ export const DELIVERY: readonly Mutation[] = [
     patches: [
       {
         file: `${AGENT}/session/validate-push.ts`,
-        find: "latest === undefined ? undefined : staleReason(latest, down, digest)",
+        find: "latest && staleReason(positionOf(latest), pushed)",
         replace: 'staleReason === undefined ? "" : undefined',
       },
       {
@@ -85,7 +85,7 @@ export const DELIVERY: readonly Mutation[] = [
     words: "the agent does not check which workload a push is for",
     patches: [
       {
-        file: `${AGENT}/session/session.ts`,
+        file: `${AGENT}/session/link.ts`,
         find: "    if (down.workloadId !== this.#env.workload) {",
         replace: "    if (down.workloadId === undefined) {",
       },

@@ -52,7 +52,9 @@ export { encodeFlowCheck, encodeMissingEvidence } from "./flows/check-response.t
 export { type HostFlowStatus, missingEvidence } from "./flows/evidence.ts";
 export { FlowTable, type Span } from "./flows/flow-table.ts";
 export { groupFlows } from "./flows/group-flows.ts";
+export { missingGuestEvidence } from "./flows/guest-evidence.ts";
 export { protocolOf, recordedPort, targetText } from "./flows/protocol.ts";
+export { deletedGuests } from "./flows/replicas.ts";
 export {
   addressBytes,
   candidatesOf,

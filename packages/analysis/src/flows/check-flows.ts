@@ -17,6 +17,7 @@ import { BrokenFlows, mergeAcrossDays, type WorkloadFlow } from "./broken-flows.
 import type { FlowTable, Span } from "./flow-table.ts";
 import { splitNoise } from "./noise.ts";
 import { protocolOf, recordedPort, targetText, VRRP } from "./protocol.ts";
+import { type ReplicaHistory, replicaHistories } from "./replicas.ts";
 import { candidatesOf, recordedCaller, type Source, withLaterHolders } from "./source.ts";
 import type { FlowDirection, ObservedFlow, StoredDay } from "./stored-day.ts";
 import { standbyAdvertisements } from "./vrrp-standby.ts";
@@ -80,8 +81,16 @@ export interface FlowCheck {
 interface ClosingEnd {
   readonly workload: string;
   readonly direction: FlowDirection;
-  readonly days: readonly StoredDay[];
-  readonly gaps: readonly FlowGap[];
+  /** Its own pages, and for a pod those of its replicas. */
+  readonly days: readonly CountedDay[];
+  readonly gaps: readonly WorkloadGap[];
+}
+
+/** A page with the cutoff time for its flows. */
+interface CountedDay {
+  readonly day: StoredDay;
+  /** 0 for a page whose flows may have recurred without the host resending it. */
+  readonly sinceS: number;
 }
 
 /**
@@ -94,17 +103,18 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
   const { before, after, workloads, weakened, table, outbound, span } = question;
   const closing = closingWorkloads(before, after, workloads, weakened);
   yield;
+  const registered = new Set(workloads.map(({ id }) => id));
   // Take a snapshot: these lists are immutable, even if the tables change between yields.
   const ends = [
-    ...closingEnds(closing.inbound, "inbound", question, span),
-    ...closingEnds(closing.outbound, "outbound", outbound, span),
+    ...closingEnds(closing.inbound, "inbound", question, span, registered),
+    ...closingEnds(closing.outbound, "outbound", outbound, span, registered),
   ];
   const standby = standbyAdvertisements(table, outbound?.table, workloads, span);
   const callers = new Callers(question.holdersSince, sizeOf(ends.flatMap(({ days }) => days)));
   for (const [at, { days }] of ends.entries()) {
-    for (const day of days) {
-      const newestS = day === days.at(-1) ? day.untilS : undefined;
-      for (const source of day.sources(sinceOf(day, days, span))) callers.add(source, newestS);
+    for (const { day, sinceS } of days) {
+      const newestS = sinceS === 0 ? day.untilS : undefined;
+      for (const source of day.sources(sinceS)) callers.add(source, newestS);
     }
     if (at % WORKLOADS_PER_STEP === 0) yield;
   }
@@ -128,7 +138,7 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
     if (at % WORKLOADS_PER_STEP === 0) yield;
     const { workload, direction, days, gaps } = end;
     const closed: ObservedFlow[] = [];
-    for (const flow of flowsInSpan(days, span)) {
+    for (const flow of flowsOf(days)) {
       const party = callers.places[next] ?? -1;
       next += 1;
       // Always-accept ports stay open whatever the policy says, so no draft can close them.
@@ -146,7 +156,7 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
       direction,
       noise.filter((flow) => !isUnanswered(flow)),
     );
-    for (const gap of gaps) unknown.push({ workload, direction, gap });
+    for (const gap of gaps) unknown.push(gap);
   }
   for (const [at, { workload, direction, isExact, gap }] of standby.entries()) {
     const outcome = outcomeOf({ workload, direction }, callers.list.length + at, {
@@ -181,36 +191,54 @@ function closingEnds(
   workloads: readonly string[],
   direction: FlowDirection,
   evidence: FlowEvidence | undefined,
-  { sinceS, untilS }: Span,
+  span: Span,
+  registered: ReadonlySet<string>,
 ): readonly ClosingEnd[] {
-  const notRecorded = create(FlowGapSchema, {
-    kind: FlowGapKind.OUTBOUND_NOT_RECORDED,
-    fromUnixS: BigInt(sinceS),
-    toUnixS: BigInt(untilS),
+  const notRecorded = gapOf(FlowGapKind.OUTBOUND_NOT_RECORDED, span.sinceS, span.untilS);
+  const histories = evidence && replicaHistories(evidence.table, workloads);
+  const reported = new Set<string>();
+  const gapsOf = (workload: string) => {
+    if (reported.has(workload)) return [];
+    reported.add(workload);
+    const gaps = evidence?.missing(workload) ?? [notRecorded];
+    return gaps.map((gap) => ({ workload, direction, gap }));
+  };
+  const daysOf = (id: string) => evidence?.table.days(id) ?? [];
+  const isInSpan = (id: string) =>
+    registered.has(id) || (daysOf(id).at(-1)?.lastRunningS ?? 0) >= span.sinceS;
+  return [...workloads].sort(compareBytes).map((workload) => {
+    const history = histories?.get(workload);
+    const ids = [workload, ...(history?.replicas.filter(isInSpan) ?? [])];
+    const tooNew = tooNewGap(history, span).map((gap) => ({ workload, direction, gap }));
+    return {
+      workload,
+      direction,
+      days: ids.flatMap((id) => countedDays(daysOf(id), span)),
+      gaps: [...tooNew, ...ids.flatMap(gapsOf)],
+    };
   });
-  return [...workloads].sort(compareBytes).map((workload) => ({
-    workload,
-    direction,
-    days: evidence?.table.days(workload) ?? [],
-    gaps: evidence?.missing(workload) ?? [notRecorded],
-  }));
 }
 
-/** Yields a workload's flows that count for `span`. */
-function* flowsInSpan(days: readonly StoredDay[], span: Span): Generator<ObservedFlow, void, void> {
-  for (const day of days) yield* day.flows(sinceOf(day, days, span));
+/** A guest's own data is complete from its start, but says nothing about the rest of the window. */
+function tooNewGap(history: ReplicaHistory | undefined, { sinceS }: Span): readonly FlowGap[] {
+  if (history === undefined || history.sinceS <= sinceS) return [];
+  return [gapOf(FlowGapKind.GUEST_TOO_NEW, sinceS, history.sinceS)];
 }
 
-/**
- * Returns the cutoff time for a day's flows. The newest page has none, because its flows may have
- * recurred without the host resending it.
- */
-function sinceOf(day: StoredDay, days: readonly StoredDay[], { sinceS }: Span): number {
-  return day === days.at(-1) ? 0 : sinceS;
+function gapOf(kind: FlowGapKind, fromS: number, toS: number): FlowGap {
+  return create(FlowGapSchema, { kind, fromUnixS: BigInt(fromS), toUnixS: BigInt(toS) });
 }
 
-function sizeOf(days: readonly StoredDay[]): number {
-  return days.reduce((sum, { size }) => sum + size, 0);
+function countedDays(days: readonly StoredDay[], { sinceS }: Span): readonly CountedDay[] {
+  return days.map((day) => ({ day, sinceS: day === days.at(-1) && !day.hasEnded ? 0 : sinceS }));
+}
+
+function* flowsOf(days: readonly CountedDay[]): Generator<ObservedFlow, void, void> {
+  for (const { day, sinceS } of days) yield* day.flows(sinceS);
+}
+
+function sizeOf(days: readonly CountedDay[]): number {
+  return days.reduce((sum, { day }) => sum + day.size, 0);
 }
 
 /**

@@ -36,7 +36,7 @@ export function missingEvidence(
   const isNewest = (page: StoredDay) => page.day === today && page.id >= (status?.pageId ?? 0);
   for (let day = Math.floor(sinceS / DAY_S); day * DAY_S < untilS; day += 1) {
     const [fromS, toS] = [Math.max(sinceS, day * DAY_S), Math.min(untilS, (day + 1) * DAY_S)];
-    const page = days.find((each) => each.day === day);
+    const page = days.findLast((each) => each.day === day);
     if (page === undefined) {
       addGap(gaps, fromS, toS, isLate(day, untilS) ? lateKind(status) : FlowGapKind.NO_PAGE);
       continue;

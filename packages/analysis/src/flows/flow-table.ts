@@ -40,24 +40,26 @@ export class FlowTable {
     return this.#workloads.keys();
   }
 
-  /** Stores a workload's page for one day, replacing any earlier one. */
+  /** Stores a workload's page for one day and run, replacing any earlier one. */
   put(record: FlowRecord): StoredDay {
     const stored = new StoredDay(
       record,
       (cidr, party) => this.#intern(cidr, party ?? EMPTY_PARTY),
       this.direction,
     );
-    this.remove(record.workload, stored.day);
-    const days = [...this.days(record.workload), stored].sort((a, b) => a.day - b.day);
+    this.remove(record.workload, stored.day, stored.runS);
+    const days = [...this.days(record.workload), stored].sort(
+      (a, b) => a.day - b.day || a.runS - b.runS,
+    );
     this.#workloads.set(record.workload, days);
     this.#flows += stored.size;
     return stored;
   }
 
-  /** Removes a workload's page for one day. */
-  remove(workload: string, day: number): void {
+  /** Removes a workload's page for one day. `runS` is the start of a guest's run. */
+  remove(workload: string, day: number, runS = 0): void {
     const days = this.#workloads.get(workload) ?? [];
-    const gone = days.find((each) => each.day === day);
+    const gone = days.find((each) => each.day === day && each.runS === runS);
     if (gone === undefined) return;
     this.#flows -= gone.size;
     if (days.length === 1) this.#workloads.delete(workload);

@@ -10,6 +10,7 @@ import {
   FlowRecordSchema,
   FlowSchema,
   FlowVerdict,
+  type GuestRun,
 } from "@ringwall/wire";
 import { VRRP } from "./protocol.ts";
 import { addressBytes, cidrOf, type Source } from "./source.ts";
@@ -40,6 +41,9 @@ export interface ObservedFlow {
   /** Id of the rule that denied it; empty if none did. */
   readonly deniedBy: string;
 }
+
+/** A host resends a running guest's page at least this often, in seconds. */
+const RESEND_S = 3600;
 
 /** Number of 32-bit integers that hold one flow's numeric fields. */
 const WIDTH = 6;
@@ -77,6 +81,10 @@ export class StoredDay {
   readonly untilS: number;
   readonly gaps: readonly FlowGap[];
   readonly labels: Readonly<Record<string, string>>;
+  /** For a guest, the run that the page belongs to. A guest can have several on one day. */
+  readonly run: GuestRun | undefined;
+  /** For a guest, the host that sent the page. */
+  readonly host: string;
   /** True if one of the flows is VRRP. */
   readonly hasVrrp: boolean;
   readonly #sources: readonly Source[];
@@ -86,7 +94,7 @@ export class StoredDay {
   /** `intern` deduplicates sources, so that equal ones share one object. */
   constructor(record: FlowRecord, intern: Intern, direction: FlowDirection) {
     const { page, parties, labels } = record;
-    const { day, id, untilUnixS, ruleIds } = page ?? NO_PAGE;
+    const { day, id, untilUnixS, ruleIds, run } = page ?? NO_PAGE;
     const data = flowDataOf(record, direction);
     const { fromUnixS, gaps, flows, flowParties } = data ?? NO_DATA;
     this.direction = direction;
@@ -98,6 +106,8 @@ export class StoredDay {
     this.untilS = Number(untilUnixS);
     this.gaps = gaps;
     this.labels = labels;
+    this.run = run;
+    this.host = record.host;
     this.#rules = ruleIds;
     this.#sources = flows.map(({ source, prefixLength }, at) =>
       intern(cidrOf(source, prefixLength), parties[flowParties[at] ?? 0]),
@@ -114,6 +124,21 @@ export class StoredDay {
       ];
       this.#numbers.set(row, at * WIDTH);
     }
+  }
+
+  /** The start of a guest's run, which identifies it. 0 for other workloads. */
+  get runS(): number {
+    return Number(this.run?.sinceUnixS ?? 0n);
+  }
+
+  /** True if the page belongs to a run that has ended, so that its flows cannot have recurred. */
+  get hasEnded(): boolean {
+    return (this.run?.endUnixS ?? 0n) !== 0n;
+  }
+
+  /** For the newest page of a run that is over, the latest time at which the guest may have run. */
+  get lastRunningS(): number {
+    return this.hasEnded ? Number(this.run?.endUnixS) : this.untilS + RESEND_S;
   }
 
   /** Number of flows. */
@@ -201,6 +226,7 @@ export class StoredDay {
         day: this.day,
         id: BigInt(this.id),
         parts: 1,
+        ...(this.run && { run: this.run }),
         ruleIds: [...rules.keys()].slice(1),
         untilUnixS: BigInt(this.untilS),
         ...(isInbound

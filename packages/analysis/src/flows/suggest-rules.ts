@@ -7,6 +7,7 @@ import { createDenyTest, type RuleDocuments } from "./denied-by-rule.ts";
 import { FleetIndex, type Labelled, type Labels } from "./fleet-index.ts";
 import type { FlowTable, Span } from "./flow-table.ts";
 import { protocolOf, recordedPort } from "./protocol.ts";
+import { deletedGuests, stableLabels } from "./replicas.ts";
 import {
   type DraftPeer,
   type DraftRule,
@@ -76,7 +77,10 @@ export function suggestRules(request: SuggestionRequest): Suggestion {
   const index = new FleetIndex(fleet);
   const callers = new CallerResolver(request, index);
   const { direction } = table;
-  const isDenied = createDenyTest(request.configuration, fleet, table, span);
+  // The next pod of a deleted pod's kind needs the same rules.
+  const isRegistered = (id: string) => index.labelsOf(id) !== undefined;
+  const recorded = [...fleet, ...deletedGuests(table, isRegistered, span.sinceS)];
+  const isDenied = createDenyTest(request.configuration, recorded, table, span);
   const required = selectorTerms(selector).filter(
     ({ operator }) => operator === "in" || operator === "present",
   );
@@ -84,7 +88,7 @@ export function suggestRules(request: SuggestionRequest): Suggestion {
   const drafts = new Map<string, RulesetDraft>();
   const calls = new Map<string, Call[]>();
   const omitted: OmittedFlow[] = [];
-  for (const { id, labels } of fleet.filter((each) => isSelected(each, selector))) {
+  for (const { id, labels } of recorded.filter((each) => isSelected(each, selector))) {
     const scope = pickLabels(labels, scopeKeys);
     const key = JSON.stringify(scope);
     const draft = drafts.get(key) ?? new RulesetDraft(scope);
@@ -232,10 +236,15 @@ class CallerResolver {
   }
 }
 
-/** Returns the labels with these keys. A workload that lacks one keeps all its labels: fewer would match other groups. */
+/**
+ * Returns the labels with these keys. A workload that lacks one keeps all its labels, because fewer
+ * would match other groups. A pod loses those of its revision, so that a rule outlasts a rollout.
+ */
 function pickLabels(labels: Labels, keys: readonly string[] | undefined): Labels {
   const picked = keys?.every((key) => Object.hasOwn(labels, key)) === true ? keys : undefined;
-  const entries = Object.entries(labels).filter(([key]) => picked?.includes(key) ?? true);
+  const entries = picked
+    ? Object.entries(labels).filter(([key]) => picked.includes(key))
+    : Object.entries(stableLabels(labels));
   return Object.fromEntries(entries.sort(([a], [b]) => compareBytes(a, b)));
 }
 

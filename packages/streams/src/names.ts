@@ -59,8 +59,9 @@ export function names(prefix: string = DEFAULT_PREFIX) {
       `${prefix}.checkpoint.${kind}.${partition}.${slot}.${index}`,
     audit: `${prefix}.audit`,
     /** Subject of a workload's flows on one day. `day` counts from the Unix epoch. */
-    flow: (partition: number, workload: string, day: number) =>
-      `${prefix}.flow.${partition}.${workload}.${day}`,
+    /** `runS` is the start of a guest's run. */
+    flow: (partition: number, workload: string, day: number, runS = 0) =>
+      `${prefix}.flow.${partition}.${workload}.${day}${runS === 0 ? "" : `-${runS}`}`,
     flows: `${prefix}.flow.*.*.*`,
     owner: (key: string) => `${bucket("OWNERS")}.${key}`,
     status: (gateway: string, page: number) => `${bucket("STATUS")}.${gateway}.${page}`,

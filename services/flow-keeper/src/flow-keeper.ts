@@ -16,6 +16,7 @@ import { HostStatuses } from "./estate/host-statuses.ts";
 import { RegistryView } from "./estate/registry-view.ts";
 import { DEFAULT_OPTIONS, type FlowOptions } from "./options.ts";
 import { FlowLog } from "./pages/flow-log.ts";
+import { checkGuestPage } from "./pages/guest-pages.ts";
 import { PageAssembler } from "./pages/page-assembler.ts";
 import { PageWriter } from "./pages/page-writer.ts";
 import { FlowTrimmer } from "./pages/trimmer.ts";
@@ -61,8 +62,8 @@ class FlowKeeper implements ServiceReducer {
     this.#drafts = new Drafts(context, caughtUp);
     this.#hosts = new HostStatuses(context);
     this.#log = new FlowLog(context, caughtUp);
-    this.#writer = new PageWriter(context, this.#registry, this.#drafts);
-    this.#trimmer = new FlowTrimmer(context, this.#log, () =>
+    this.#writer = new PageWriter(context, this.#registry, this.#drafts, this.#log.tables.inbound);
+    this.#trimmer = new FlowTrimmer(context, this.#log, this.#registry, () =>
       this.#slots.owned.has(partitionSlot(0)),
     );
     this.#writes = ALL_PARTITIONS.map((partition) => this.#storeOperation(partition));
@@ -143,15 +144,19 @@ class FlowKeeper implements ServiceReducer {
     return operations;
   }
 
-  *#store(
-    partition: number,
-    { workload, page: part }: StoreFlowsRequest,
-  ): Task<{ stored: boolean }> {
-    const isOwn = partitionOf(workload) === partition;
-    const page = part === undefined || !isOwn ? undefined : this.#assembler.add(workload, part);
+  *#store(partition: number, request: StoreFlowsRequest): Task<{ stored: boolean }> {
+    const { workload, guestPage } = request;
+    if (partitionOf(workload) !== partition) return { stored: false };
+    const host = guestPage === undefined ? "" : request.host;
+    if (guestPage !== undefined) {
+      checkGuestPage(this.#registry, this.#log.tables.inbound, { workload, host, page: guestPage });
+    }
+    // Only guests have runs. A host that could name one could also hide its gaps.
+    const part = guestPage ?? (request.page && { ...request.page, run: undefined });
+    const page = part && this.#assembler.add(workload, part);
     if (page === undefined) return { stored: false };
     try {
-      yield* this.#writer.store(workload, page);
+      yield* this.#writer.store(workload, page, host);
       return { stored: true };
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);

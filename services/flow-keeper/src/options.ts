@@ -7,6 +7,11 @@ export const OWN_OPTIONS = ownOptions("RINGWALL_", {
     { least: 1 },
     "size limit of stored flows in bytes; the oldest are deleted first",
   ),
+  flowGuestRecords: count(
+    50_000,
+    { least: 1 },
+    "maximum daily flow records of deleted pods and other guests; the oldest are deleted first",
+  ),
 });
 
 /** The parsed values of `OWN_OPTIONS`. */

@@ -16,9 +16,10 @@ const WEEK_S = 7 * 86_400;
 
 /** Evaluates a draft against the observed flows. Throws ApiFailure and EffectFailed. */
 export function* checkDraft(
-  { context, drafts, estate, log, hosts }: QueryDeps,
+  deps: QueryDeps,
   { draft, withinMs }: CheckFlowsRequest,
 ): Task<CheckFlowsResponse> {
+  const { context, drafts, estate, log } = deps;
   if (draft === undefined) throw new ApiFailure("invalid", "the request has no draft");
   const withinS = Math.ceil(Number(withinMs) / 1_000) || WEEK_S;
   if (withinS <= LAG_S) {
@@ -32,7 +33,7 @@ export function* checkDraft(
   const nowS = Math.floor(context.moment().wallMs / 1_000);
   const span = { sinceS: nowS - withinS, untilS: nowS };
   const workloads = estate.members(drafts.log);
-  const evidence = (table: FlowTable) => ({ table, missing: createGapLookup(table, hosts, span) });
+  const evidence = (table: FlowTable) => ({ table, missing: createGapLookup(table, deps, span) });
   const weakened = draft.weakens;
   const steps = checkFlows({
     before: withClusterPolicies(sides.before, estate.cluster),

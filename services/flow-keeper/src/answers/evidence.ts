@@ -1,6 +1,13 @@
-import { type FlowTable, missingEvidence, type Span } from "@ringwall/analysis";
-import type { FlowGap } from "@ringwall/wire";
+import { create } from "@bufbuild/protobuf";
+import {
+  type FlowTable,
+  missingEvidence,
+  missingGuestEvidence,
+  type Span,
+} from "@ringwall/analysis";
+import { type FlowGap, FlowGapKind, FlowGapSchema } from "@ringwall/wire";
 import type { HostStatuses } from "../estate/host-statuses.ts";
+import type { QueryDeps } from "./query-deps.ts";
 
 /**
  * Seconds by which flow data may lag. Agents poll the kernel every minute and send a heartbeat
@@ -11,13 +18,26 @@ export const LAG_S = 180;
 /** Returns a function that lists the gaps in a workload's flow data, from one STATUS snapshot taken at its first call. */
 export function createGapLookup(
   table: FlowTable,
-  hosts: HostStatuses,
+  { hosts, estate, log }: Pick<QueryDeps, "hosts" | "estate" | "log">,
   { sinceS, untilS }: Span,
 ): (workload: string) => readonly FlowGap[] {
   let reports: ReturnType<HostStatuses["read"]> | undefined;
+  let purgedS: number | undefined;
   const span = { sinceS, untilS: untilS - LAG_S };
+  const isRegistered = (id: string) => estate.get(id) !== undefined;
   return (workload) => {
     reports ??= hosts.read();
-    return missingEvidence(table.days(workload), reports.get(workload), span);
+    const [days, status] = [table.days(workload), reports.get(workload)];
+    if (days.at(-1)?.run === undefined) return missingEvidence(days, status, span);
+    const gaps = missingGuestEvidence(days, status, span, isRegistered(workload));
+    purgedS ??= log.purgedBeforeS(isRegistered);
+    if (purgedS <= sinceS || !isRegistered(workload)) return gaps;
+    const purged = create(FlowGapSchema, {
+      kind: FlowGapKind.NO_PAGE,
+      fromUnixS: BigInt(sinceS),
+      toUnixS: BigInt(purgedS),
+      detail: "flows of deleted guests may have been purged",
+    });
+    return [purged, ...gaps];
   };
 }

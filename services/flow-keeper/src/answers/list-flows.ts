@@ -30,7 +30,7 @@ export interface Listing {
   readonly span: Span;
   /** List only the flows that no rule allows. */
   readonly onlyNotAllowed: boolean;
-  /** Pagination cursor from the previous response: a workload id and, optionally, its last day. */
+  /** Pagination cursor from the previous response: a workload id and, optionally, its last day and run. */
   readonly after: string;
 }
 
@@ -39,12 +39,12 @@ export interface Listing {
  * filtered by time: hosts resend it only for new flows, so any of its flows may have recurred.
  */
 export function* listFlows(
-  { hosts, estate }: QueryDeps,
+  deps: QueryDeps,
   { table, selected, span, onlyNotAllowed, after }: Listing,
 ): Task<MessageInitShape<typeof ListFlowsResponseSchema>> {
-  const evidence = createGapLookup(table, hosts, span);
+  const evidence = createGapLookup(table, deps, span);
   const isWanted = flowFilter(onlyNotAllowed);
-  const [first = "", day = ""] = after.split(" ");
+  const [first = "", day = "", run = "0"] = after.split(" ");
   const records: FlowRecord[] = [];
   const missing: MissingEvidence[] = [];
   let bytes = 0;
@@ -57,24 +57,28 @@ export function* listFlows(
       missing.push(...evidence(id).map((gap) => encodeMissingEvidence(id, gap, table.direction)));
     const days = table.days(id);
     for (const stored of days) {
-      const isNewest = stored === days.at(-1);
-      if (isSplit && stored.day <= Number(day)) continue;
-      if (stored.untilS < span.sinceS && !isNewest) continue;
+      const isNewest = stored === days.at(-1) && !stored.hasEnded;
+      if (isSplit && (stored.day - Number(day) || stored.runS - Number(run)) <= 0) continue;
+      if (stored.untilS < span.sinceS && stored !== days.at(-1)) continue;
       const sinceS = isNewest ? 0 : span.sinceS;
       const record = stored.record(id, sinceS, isWanted, ({ cidr, party }) =>
-        isNewest ? withLaterHolders(party, estate.holdersSince(cidr, stored.untilS)) : party,
+        isNewest ? withLaterHolders(party, deps.estate.holdersSince(cidr, stored.untilS)) : party,
       );
       // In an unfiltered list, keep empty pages: they show that there was no traffic.
       if (onlyNotAllowed && record.parties.length === 0) continue;
       records.push(create(FlowRecordSchema, { ...record, labels: { ...labels } }));
       bytes += toBinary(FlowRecordSchema, record).length;
-      if (bytes > RESPONSE_BYTES) return { records, missing, next: `${id} ${stored.day}` };
+      if (bytes > RESPONSE_BYTES) return { records, missing, next: cursorAfter(id, stored) };
     }
     looked += 1;
     if (missing.length > MAX_GAPS) return { records, missing, next: id };
     if (looked % WORKLOADS_PER_STEP === 0) yield* yieldToMailbox();
   }
   return { records, missing, next: "" };
+}
+
+function cursorAfter(id: string, { day, runS }: { day: number; runS: number }): string {
+  return runS === 0 ? `${id} ${day}` : `${id} ${day} ${runS}`;
 }
 
 /** A response ends once it has more gaps than this. Each takes about 100 bytes. */

@@ -1,5 +1,5 @@
 import { type Task, yieldToMailbox } from "@ringwall/actor";
-import { groupFlows, type Span } from "@ringwall/analysis";
+import { deletedGuests, groupFlows, type Span } from "@ringwall/analysis";
 import { ApiFailure, type Operations } from "@ringwall/bus";
 import type { WorkloadFilter } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
@@ -16,8 +16,8 @@ const MAX_KEYS = 8;
 /** Registers the `flow.*` operations. */
 export function addFlowOperations(operations: Operations, parts: QueryDeps): void {
   operations.add("flow.list", function* ({ filter, sinceUnixMs, onlyNotAllowed, after, outbound }) {
-    const selected = yield* select(parts, filter);
     const span = spanSince(parts.context, sinceUnixMs);
+    const selected = yield* select(parts, filter, span);
     const table = parts.log.tables[outbound ? "outbound" : "inbound"];
     return {
       outbound,
@@ -29,10 +29,10 @@ export function addFlowOperations(operations: Operations, parts: QueryDeps): voi
     if (keys.length === 0 || keys.length > MAX_KEYS) {
       throw new ApiFailure("invalid", `got ${keys.length} label keys; expected 1 to ${MAX_KEYS}`);
     }
-    const selected = yield* select(parts, filter);
     const span = spanSince(parts.context, sinceUnixMs);
+    const selected = yield* select(parts, filter, span);
     const table = parts.log.tables[outbound ? "outbound" : "inbound"];
-    const calling = callers && new Set((yield* select(parts, callers)).map(({ id }) => id));
+    const calling = callers && new Set((yield* select(parts, callers, span)).map(({ id }) => id));
     const isWanted = flowFilter(onlyNotAllowed);
     const groups = groupFlows(
       table,
@@ -42,7 +42,7 @@ export function addFlowOperations(operations: Operations, parts: QueryDeps): voi
       (flow) => isWanted(flow) && calling?.has(flow.source.party.workload) !== false,
     );
     yield* yieldToMailbox();
-    const evidence = createGapLookup(table, parts.hosts, span);
+    const evidence = createGapLookup(table, parts, span);
     return {
       outbound,
       groups: groups.slice(0, MAX_GROUPS).map((group) => ({
@@ -62,12 +62,16 @@ export function addFlowOperations(operations: Operations, parts: QueryDeps): voi
   operations.add("flow.check", (request) => checkDraft(parts, request));
 }
 
+/** Selects among the registered workloads and the deleted guests that ran during `span`. */
 function* select(
-  { drafts, estate }: QueryDeps,
+  { drafts, estate, log }: QueryDeps,
   filter: WorkloadFilter | undefined,
+  { sinceS }: Span,
 ): Task<readonly SelectedWorkload[]> {
   const configuration = yield* drafts.head();
-  return selectWorkloads(configuration, estate.members(drafts.log), filter);
+  const workloads = estate.members(drafts.log);
+  const deleted = deletedGuests(log.tables.inbound, (id) => estate.get(id) !== undefined, sinceS);
+  return selectWorkloads(configuration, workloads, filter, deleted);
 }
 
 function spanSince({ moment }: FlowContext, sinceUnixMs: bigint): Span {

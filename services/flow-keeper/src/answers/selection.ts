@@ -10,19 +10,23 @@ export interface SelectedWorkload {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** Returns the workloads that match a filter, sorted by id. Throws ApiFailure `invalid`. */
+/** Returns the workloads and deleted guests that match a filter, sorted by id. Throws ApiFailure `invalid`. */
 export function selectWorkloads(
   configuration: Configuration,
   workloads: readonly WorkloadSpec[],
   filter: WorkloadFilter | undefined,
+  deleted: readonly SelectedWorkload[] = [],
 ): readonly SelectedWorkload[] {
   const { ids = [], selector = "", services = [] } = filter ?? {};
   const wanted = selector === "" ? undefined : readSelector(selector);
   const known = new Set(ids);
   const roles = workloadRoles(configuration, workloads);
-  return workloads
-    .flatMap(({ id, rows }, at): SelectedWorkload[] => {
-      const labels = roles[at]?.labels ?? {};
+  const all = [
+    ...workloads.map(({ id, rows }, at) => ({ id, rows, labels: roles[at]?.labels ?? {} })),
+    ...deleted.map(({ id, labels }) => ({ id, rows: [], labels })),
+  ];
+  return all
+    .flatMap(({ id, rows, labels }): SelectedWorkload[] => {
       const isOne =
         (known.size === 0 || known.has(id)) &&
         (wanted === undefined || matches(wanted, labels)) &&

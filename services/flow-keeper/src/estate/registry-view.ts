@@ -12,12 +12,15 @@ import {
 import { type CommitPlace, type FlowParty, FlowPartySchema } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import { AddressHistory } from "./address-history.ts";
+import { FormerGuests } from "./former-guests.ts";
 
 /** Tombstones expire after a day, so a reconnect after this long without records re-reads all. */
 const RELOAD_AFTER_MS = 12 * 3_600_000;
 
 interface Member {
   readonly spec: WorkloadSpec;
+  /** For a guest, its host; otherwise empty. */
+  readonly host: string;
   /** The commit that justified the workload's `enforced` mark. */
   readonly enforcedAt: CommitPlace | undefined;
 }
@@ -26,6 +29,7 @@ interface Member {
 export class RegistryView {
   readonly addresses = new AddressHistory();
   readonly cluster: ClusterRecords;
+  readonly formerGuests = new FormerGuests();
   readonly #context: FlowContext;
   readonly #caughtUp: () => void;
   readonly #members = new Map<string, Member>();
@@ -97,10 +101,20 @@ export class RegistryView {
     return this.#members.get(id)?.spec;
   }
 
+  /** Returns a workload, or a recently deleted guest. */
+  lastKnown(id: string): WorkloadSpec | undefined {
+    return this.get(id) ?? this.formerGuests.get(id);
+  }
+
+  /** Returns a registered guest's host. Empty for any other id. */
+  hostOf(id: string): string {
+    return this.#members.get(id)?.host ?? "";
+  }
+
   /** Returns an address's holders since `sinceS` if it has changed hands, with current labels. */
   holdersSince(cidr: string, sinceS: number): readonly FlowParty[] {
     return this.addresses.holdersIfReassigned(cidr, sinceS).map((workload) => {
-      const labels = { ...this.get(workload)?.labels };
+      const labels = { ...this.lastKnown(workload)?.labels };
       return create(FlowPartySchema, { workload, labels });
     });
   }
@@ -114,11 +128,17 @@ export class RegistryView {
     // Keep the previous value: a corrupt record is not a removal.
     if (key?.kind !== "workload" || record === "unreadable") return;
     const present = record === "removed" ? undefined : record;
-    this.addresses.record(key.id, present, Math.floor(stored.timeUnixMs / 1_000));
+    const timeS = Math.floor(stored.timeUnixMs / 1_000);
+    this.addresses.record(key.id, present, timeS);
+    const before = this.#members.get(key.id);
+    if (before !== undefined && before.host !== "" && before.host !== present?.host) {
+      this.formerGuests.add(before.spec, before.host, timeS);
+    }
     if (present === undefined) {
       this.#members.delete(key.id);
     } else {
-      this.#members.set(key.id, { spec: workloadSpec(present), enforcedAt: present.enforcedAt });
+      const { host, enforcedAt } = present;
+      this.#members.set(key.id, { spec: workloadSpec(present), host, enforcedAt });
     }
   }
 }

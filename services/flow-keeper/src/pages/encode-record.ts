@@ -10,6 +10,8 @@ const MAX_FLOWS = 8_192;
 /** A page whose remote addresses have been attributed. */
 export interface AttributedPage {
   readonly workload: string;
+  /** For a guest, the host that sent the page. */
+  readonly host?: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly page: FlowPage;
   readonly inbound: readonly AttributedFlow[];
@@ -41,7 +43,7 @@ function* shrink(
 
 /** Without `mostOutbound`, the record says that outbound flows are not recorded. */
 function encode(
-  { workload, labels, page, ...flows }: AttributedPage,
+  { workload, host = "", labels, page, ...flows }: AttributedPage,
   mostInbound: number,
   mostOutbound: number | undefined,
 ): Uint8Array {
@@ -56,6 +58,7 @@ function encode(
   };
   const record = create(FlowRecordSchema, {
     workload,
+    host,
     labels: { ...labels },
     flowParties: inbound.flows.map(indexOf),
     outboundFlowParties: outbound.flows.map(indexOf),

@@ -3,10 +3,18 @@ import { DAY_S, FlowTable } from "@ringwall/analysis";
 import { FLOW_DAYS, readFlowRecord } from "@ringwall/streams";
 import type { FlowContext } from "../context.ts";
 
+/** Above this share of a limit, older pages may have been purged. */
+const NEARLY_FULL = 0.9;
+
 /** A page's position in FLOWS and its stored size. */
 interface PagePosition {
   readonly workload: string;
   readonly day: number;
+  /** The start of a guest's run; 0 for other workloads. */
+  readonly runS: number;
+  readonly hasEnded: boolean;
+  /** When it was stored, in Unix seconds. */
+  readonly storedS: number;
   readonly sequence: number;
   readonly bytes: number;
 }
@@ -73,12 +81,40 @@ export class FlowLog {
     const { wallMs } = this.#context.moment();
     const oldest = Math.floor(wallMs / 1_000 / DAY_S) - FLOW_DAYS;
     for (const [subject, place] of this.#positions) {
-      if (place.sequence < firstSequence || place.day < oldest) {
-        this.#positions.delete(subject);
-        this.#bytes -= place.bytes;
-        for (const table of Object.values(this.tables)) table.remove(place.workload, place.day);
-      }
+      if (place.sequence < firstSequence || place.day < oldest) this.remove(subject);
     }
+  }
+
+  /** Removes a page from memory. */
+  remove(subject: string): void {
+    const place = this.#positions.get(subject);
+    if (place === undefined) return;
+    this.#positions.delete(subject);
+    this.#bytes -= place.bytes;
+    const { workload, day, runS } = place;
+    for (const table of Object.values(this.tables)) table.remove(workload, day, runS);
+  }
+
+  /** Returns the pages of guests that have ended or were deleted, by subject, oldest first. */
+  formerGuestPages(isRegistered: (workload: string) => boolean): readonly [string, PagePosition][] {
+    return [...this.#positions]
+      .filter(([, page]) => page.runS !== 0 && (page.hasEnded || !isRegistered(page.workload)))
+      .sort(([, a], [, b]) => a.sequence - b.sequence);
+  }
+
+  /**
+   * Returns the Unix second before which former guests' pages may have been purged, or 0. Unlike a
+   * registered workload's missing page, such a page leaves no trace.
+   */
+  purgedBeforeS(isRegistered: (workload: string) => boolean): number {
+    const { flowBytes, flowGuestRecords } = this.#context.options;
+    const former = this.formerGuestPages(isRegistered);
+    if (former.length > flowGuestRecords * NEARLY_FULL) return former[0]?.[1].storedS ?? 0;
+    if (this.#bytes <= flowBytes * NEARLY_FULL) return 0;
+    return [...this.#positions.values()].reduce(
+      (min, { storedS }) => Math.min(min, storedS),
+      Infinity,
+    );
   }
 
   #applyRecord(stored: StoredRecord): void {
@@ -93,7 +129,15 @@ export class FlowLog {
     // The server also stores the subject and headers.
     const bytes = stored.payload.length + subject.length + 128;
     this.#bytes += bytes - (this.#positions.get(subject)?.bytes ?? 0);
-    this.#positions.set(subject, { workload: record.workload, day: page.day, sequence, bytes });
+    this.#positions.set(subject, {
+      workload: record.workload,
+      day: page.day,
+      runS: Number(page.run?.sinceUnixS ?? 0n),
+      hasEnded: (page.run?.endUnixS ?? 0n) !== 0n,
+      storedS: Math.floor(stored.timeUnixMs / 1_000),
+      sequence,
+      bytes,
+    });
     for (const table of Object.values(this.tables)) table.put(record);
   }
 }

@@ -1,5 +1,5 @@
 import { EffectFailed, readLast, type Task } from "@ringwall/actor";
-import { DAY_S, type FlowDirection } from "@ringwall/analysis";
+import { DAY_S, type FlowDirection, type FlowTable } from "@ringwall/analysis";
 import { ApiFailure } from "@ringwall/bus";
 import { append, FLOW_DAYS, partitionOf, readFlowRecord } from "@ringwall/streams";
 import type { Flow, FlowPage, FlowRecord } from "@ringwall/wire";
@@ -18,20 +18,29 @@ export class PageWriter {
   readonly #context: FlowContext;
   readonly #registry: RegistryView;
   readonly #drafts: Drafts;
+  /** The stored pages. They have the labels of guests that were deleted before this instance started. */
+  readonly #table: FlowTable;
 
-  constructor(context: FlowContext, estate: RegistryView, drafts: Drafts) {
+  constructor(context: FlowContext, estate: RegistryView, drafts: Drafts, table: FlowTable) {
+    this.#table = table;
     this.#context = context;
     this.#registry = estate;
     this.#drafts = drafts;
   }
 
   /**
-   * Stores a page unless it or a newer one is already stored. Throws EffectFailed and ApiFailure.
+   * Stores a page unless it or a newer one is already stored. For a guest, `host` is the sender.
+   * Throws EffectFailed and ApiFailure.
    */
-  *store(workload: string, page: FlowPage): Task<void> {
+  *store(workload: string, page: FlowPage, host = ""): Task<void> {
     this.#checkDay(page.day);
     const { names, nextWrite, outbox } = this.#context;
-    const subject = names.flow(partitionOf(workload), workload, page.day);
+    const subject = names.flow(
+      partitionOf(workload),
+      workload,
+      page.day,
+      Number(page.run?.sinceUnixS ?? 0n),
+    );
     yield* refreshHead(this.#drafts);
     for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
       const stored = yield* readLast("FLOWS", subject);
@@ -40,7 +49,7 @@ export class PageWriter {
         outbox.count("ringwall_flow_pages_total", { result: "older" });
         return;
       }
-      const payload = yield* this.#encode(workload, page, before);
+      const payload = yield* this.#encode(workload, host, page, before);
       const fence = { sequence: stored?.sequence ?? 0, write: nextWrite() };
       const headers = { "Rw-Type": "FlowRecord" };
       try {
@@ -67,7 +76,12 @@ export class PageWriter {
     }
   }
 
-  *#encode(workload: string, page: FlowPage, before: FlowRecord | undefined): Task<Uint8Array> {
+  *#encode(
+    workload: string,
+    host: string,
+    page: FlowPage,
+    before: FlowRecord | undefined,
+  ): Task<Uint8Array> {
     this.#registry.checkCurrent();
     const attributor = (direction: FlowDirection) =>
       new SourceAttributor(this.#registry, this.#drafts.known, before, direction);
@@ -79,10 +93,14 @@ export class PageWriter {
       });
     };
     const sources = attributor("inbound");
+    const isKnown = host === "" || this.#registry.lastKnown(workload) !== undefined;
     return yield* encodeRecord({
       workload,
+      host,
       page,
-      labels: sources.labelsOf(workload),
+      labels: isKnown
+        ? sources.labelsOf(workload)
+        : (this.#table.days(workload).at(-1)?.labels ?? {}),
       inbound: attribute(sources, page.flows),
       outbound: attribute(attributor("outbound"), page.outboundFlows),
     });

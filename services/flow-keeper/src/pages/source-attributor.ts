@@ -43,7 +43,7 @@ export class SourceAttributor {
 
   /** Returns a workload's effective labels. Empty for an unknown workload. */
   labelsOf(id: string): Readonly<Record<string, string>> {
-    const workload = this.#registry.get(id);
+    const workload = this.#registry.lastKnown(id);
     return workload === undefined ? {} : effectiveWorkload(this.#inventory, workload).labels;
   }
 

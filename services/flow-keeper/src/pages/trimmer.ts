@@ -1,5 +1,6 @@
 import { ask, attempt, EffectFailed, streamState, type Task } from "@ringwall/actor";
 import type { FlowContext } from "../context.ts";
+import type { RegistryView } from "../estate/registry-view.ts";
 import type { FlowLog } from "./flow-log.ts";
 
 /** How often the size of FLOWS is checked. */
@@ -9,10 +10,12 @@ const CHECK_INTERVAL_MS = 60_000;
 export class FlowTrimmer {
   readonly #context: FlowContext;
   readonly #log: FlowLog;
+  readonly #registry: RegistryView;
   readonly #isOwner: () => boolean;
 
-  /** Only the instance for which `isOwner` is true purges. Every instance evicts purged pages. */
-  constructor(context: FlowContext, log: FlowLog, isOwner: () => boolean) {
+  /** Only the instance for which `isOwner` is true purges by size. Every instance evicts purged pages. */
+  constructor(context: FlowContext, log: FlowLog, registry: RegistryView, isOwner: () => boolean) {
+    this.#registry = registry;
     this.#context = context;
     this.#log = log;
     this.#isOwner = isOwner;
@@ -26,7 +29,22 @@ export class FlowTrimmer {
     });
   }
 
+  /**
+   * Purges the oldest pages of former guests, so that they cannot displace those of other workloads.
+   * Every instance does this, because none would notice another's purge of a single subject.
+   */
+  *#trimFormerGuests(): Task<void> {
+    if (!this.#registry.isCurrent) return;
+    const pages = this.#log.formerGuestPages((id) => this.#registry.get(id) !== undefined);
+    for (const [subject] of pages.slice(0, -this.#context.options.flowGuestRecords)) {
+      const trim = ask((tag) => ({ kind: "trim", tag, stream: "FLOWS", subject, all: true }));
+      if ((yield* attempt(trim)) instanceof EffectFailed) return;
+      this.#log.remove(subject);
+    }
+  }
+
   *#trim(): Task<void> {
+    yield* this.#trimFormerGuests();
     const { names, options, outbox } = this.#context;
     const below = this.#isOwner() ? this.#log.purgeBoundary(options.flowBytes) : 0;
     if (below > 0) {

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { partitionOf } from "@ringwall/streams";
+import { HEADER, partitionOf } from "@ringwall/streams";
 import { type SimActor, SimBus } from "@ringwall/testkit";
 import {
   AgentState,
@@ -17,6 +17,7 @@ import {
   WorkloadRecordSchema,
 } from "@ringwall/wire";
 import { createFlowKeeper } from "../flow-keeper.ts";
+import type { FlowOptions } from "../options.ts";
 import { BusWriter } from "./bus-writer.ts";
 import { CountedHost, storeRequest } from "./counted-host.ts";
 
@@ -45,7 +46,7 @@ export class FlowWorld {
   readonly #killed = new Set<string>();
   #minute = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, options: Partial<FlowOptions> = {}) {
     this.bus = new SimBus({ seed });
     const { names } = this.bus;
     this.#writer = BusWriter.join(this.bus);
@@ -58,7 +59,7 @@ export class FlowWorld {
             names,
             instance: `f${number}l${life}`,
             environment: "prod",
-            options: {},
+            options,
           }),
         mayCrash: true,
       }),
@@ -89,6 +90,18 @@ export class FlowWorld {
       subject,
       payload: toBinary(WorkloadRecordSchema, record),
     });
+  }
+
+  /** Registers a guest, or deletes it. */
+  setGuest(id: string, guest: { host: string; labels: Record<string, string> } | undefined): void {
+    const record = create(WorkloadRecordSchema, { id, presence: Presence.LIVE, ...guest });
+    this.#writer.write({
+      stream: "REGISTRY",
+      subject: this.bus.names.registryWorkload(partitionOf(id), id),
+      payload: guest === undefined ? new Uint8Array() : toBinary(WorkloadRecordSchema, record),
+      headers: guest === undefined ? { [HEADER.kvOperation]: "PURGE" } : {},
+    });
+    this.bus.run(2_000);
   }
 
   /** Swaps the addresses of two workloads. */

@@ -117,7 +117,7 @@ function isGuestAckWithinLimits({ seq, exceptions, unbound, problem }: GuestAck)
 }
 
 function isPageWithinLimits(page: FlowPage): boolean {
-  const { id, fromUnixS, untilUnixS, outboundFromUnixS, ruleIds } = page;
+  const { id, fromUnixS, untilUnixS, outboundFromUnixS, ruleIds, run } = page;
   const areTimes = (from: bigint, to: bigint) => from <= MOST.unixS && to <= MOST.unixS;
   const flows = [...page.flows, ...page.outboundFlows];
   const gaps = [...page.gaps, ...page.outboundGaps];
@@ -125,6 +125,7 @@ function isPageWithinLimits(page: FlowPage): boolean {
     id <= MOST.number &&
     areTimes(fromUnixS, untilUnixS) &&
     areTimes(outboundFromUnixS, untilUnixS) &&
+    areTimes(run?.sinceUnixS ?? 0n, run?.endUnixS ?? 0n) &&
     Math.max(flows.length, ruleIds.length) <= MOST.flowsPerPart &&
     flows.every((flow) => areTimes(flow.firstUnixS, flow.lastUnixS)) &&
     Math.max(page.gaps.length, page.outboundGaps.length) <= MOST.gaps &&

@@ -232,9 +232,13 @@ export class AgentInbox {
 
   /** Handles a message about a guest, if the registry assigns that guest to the sender. */
   #handleGuestUp(session: Session, { guest: workload, body }: Up): void {
-    const { context, logs, guests } = this.#deps;
-    const guest = guests.of(session)?.members.get(workload);
-    if (guest !== undefined && logs.registry.isGuestOf(workload, session.agent.workload)) {
+    const { context, logs, guests, flows } = this.#deps;
+    const host = session.agent.workload;
+    const hosted = guests.of(session);
+    const guest = hosted?.members.get(workload);
+    if (body.case === "flows" && hosted !== undefined && logs.registry.has(host)) {
+      flows.addForGuest(session, workload, body.value, logs.registry.isGuestOf(workload, host));
+    } else if (guest !== undefined && logs.registry.isGuestOf(workload, host)) {
       this.#dispatchForGuest(guest, body);
     } else if (logs.registry.has(workload)) {
       context.outbox.count("ringwall_foreign_guests_total");
@@ -266,6 +270,12 @@ export class AgentInbox {
       }
       return;
     }
+    if (body.case === "guestFlows") {
+      for (const watermark of body.value.guests) {
+        hosted.members.get(watermark.workload)?.shown.setFlowPosition(watermark);
+      }
+      return;
+    }
     if (body.case === "guestsAck") this.#guestAcks.handleAck(hosted, body.value);
     if (body.case === "heartbeat") this.#guestAcks.handleHeartbeat(hosted);
     if (body.case === "guestClaims" && hosted.claimsDue > 0) guests.addClaims(hosted, body.value);
@@ -292,6 +302,7 @@ export class AgentInbox {
       }
       case "guestsAck":
       case "guestClaims":
+      case "guestFlows":
         this.#dispatchForGuests(session, body);
         return;
       case "inventory":

@@ -1,6 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { attempt, EffectFailed, type Task, TaskQueue, yieldToMailbox } from "@ringwall/actor";
 import { callService } from "@ringwall/bus";
+import { partitionOf } from "@ringwall/streams";
 import { type FlowPage, FlowsStoredSchema } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { DownSender } from "./down-sender.ts";
@@ -33,22 +34,36 @@ export class FlowForwarder {
    * otherwise invent ids and evict real data from FLOWS.
    */
   add(session: Session, page: FlowPage, isRegistered: boolean): void {
-    if (!isRegistered || this.#waiting >= WAITING_LIMIT) {
+    this.#enqueue(session, "", page, isRegistered);
+  }
+
+  /**
+   * Queues one part of a guest's page. A guest's last pages arrive after it has left its host, so
+   * these pass too. The flow-keeper then checks that the sender was the host.
+   */
+  addForGuest(session: Session, guest: string, page: FlowPage, isGuestOfHost: boolean): void {
+    const hasEnded = (page.run?.endUnixS ?? 0n) !== 0n;
+    this.#enqueue(session, guest, page, isGuestOfHost || hasEnded);
+  }
+
+  #enqueue(session: Session, guest: string, page: FlowPage, isAccepted: boolean): void {
+    if (!isAccepted || this.#waiting >= WAITING_LIMIT) {
       this.#count("dropped");
       return;
     }
     this.#waiting += 1;
-    this.#queue.add(() => this.#forward(session, page));
+    this.#queue.add(() => this.#forward(session, guest, page));
   }
 
-  *#forward(session: Session, page: FlowPage): Task<void> {
-    const { workload, partition } = session.agent;
+  *#forward(session: Session, guest: string, page: FlowPage): Task<void> {
+    const { workload } = session.agent;
+    const partition = guest === "" ? session.agent.partition : partitionOf(guest);
+    const request =
+      guest === "" ? { workload, page } : { workload: guest, host: workload, guestPage: page };
     yield* yieldToMailbox();
     this.#waiting -= 1;
     const options = { partition, timeoutMs: TIMEOUT_MS };
-    const answer = yield* attempt(
-      callService(this.#context.names, "flow.store", { workload, page }, options),
-    );
+    const answer = yield* attempt(callService(this.#context.names, "flow.store", request, options));
     if (answer instanceof EffectFailed) {
       this.#count("dropped");
       return;
@@ -59,7 +74,7 @@ export class FlowForwarder {
       const { day, id } = page;
       this.#downs.sendFlowsStored(
         session,
-        toBinary(FlowsStoredSchema, create(FlowsStoredSchema, { day, id })),
+        toBinary(FlowsStoredSchema, create(FlowsStoredSchema, { day, id, guest })),
       );
     }
   }

@@ -102,7 +102,10 @@ export class SessionStatus {
   }
 
   /** Stores the heartbeat's flow position. It is published with the page's ten-second refresh. */
-  setFlowPosition({ flowsId, flowsUntilUnixS }: Heartbeat): void {
+  setFlowPosition({
+    flowsId,
+    flowsUntilUnixS,
+  }: Pick<Heartbeat, "flowsId" | "flowsUntilUnixS">): void {
     this.flowsId = flowsId;
     this.flowsUntilUnixS = flowsUntilUnixS;
   }

@@ -15,6 +15,8 @@ export { AgentError, type AgentErrorCode } from "./errors.ts";
 export { type FleetWorkload, parseFleetFile } from "./fleet-file.ts";
 export { FlowJournal } from "./flows/flow-journal.ts";
 export { createFlowSource, parsePrefixes, removeFlowTables } from "./flows/flow-source.ts";
+export { GuestFlowRecorder } from "./flows/guests/guest-flow-recorder.ts";
+export { createGuestFlowSource } from "./flows/guests/guest-flow-source.ts";
 export { KernelFlowTable } from "./flows/kernel-flow-table.ts";
 export {
   type BoundGuest,

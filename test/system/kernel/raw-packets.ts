@@ -12,7 +12,7 @@ const SEND = `
 /** Sends IPv4 packets of any IP protocol from one machine of a lab to another. */
 export async function sendRaw(
   from: Machine,
-  to: Machine,
+  to: Pick<Machine, "address">,
   protocol: number,
   count = 1,
 ): Promise<void> {

@@ -3,6 +3,7 @@ import { bootId } from "@ringwall/lock-file";
 import { AgentError } from "../errors.ts";
 import type { AlwaysAccept } from "../nftables/baseline.ts";
 import type { FlowSource } from "./flow-recorder.ts";
+import { GuestFlowTable } from "./guests/guest-flow-table.ts";
 import { JournalFile } from "./journal-file.ts";
 import { KernelFlowTable } from "./kernel-flow-table.ts";
 import { OutboundFlowTable, type OutboundFlowTableOptions } from "./outbound-flow-table.ts";
@@ -38,6 +39,7 @@ export async function createFlowSource(options: FlowSourceOptions): Promise<Flow
 export async function removeFlowTables(options: KernelFlowTableOptions): Promise<void> {
   await new KernelFlowTable(options).remove();
   await new OutboundFlowTable(options).remove();
+  await new GuestFlowTable(options).remove();
 }
 
 /** Parses a comma-separated list of prefixes and addresses. Throws AgentError `option-invalid`. */

@@ -5,6 +5,7 @@ import type { EnforcementBackend } from "../backend/backend.ts";
 import { type BootState, boot } from "../boot.ts";
 import { AgentError } from "../errors.ts";
 import { FlowRecorder, type FlowSource } from "../flows/flow-recorder.ts";
+import { GuestFlowRecorder } from "../flows/guests/guest-flow-recorder.ts";
 import {
   type AgentEffect,
   type AgentEnv,
@@ -52,6 +53,7 @@ export class AgentDriver {
   #unsubscribe: (() => void) | undefined;
   #unwatch: (() => void) | undefined;
   #recorder: FlowRecorder | undefined;
+  #guestRecorder: GuestFlowRecorder | undefined;
   #stopped = false;
   /** Undefined until the first report, which clears the list of a previous run. */
   #reportedRefused: string | undefined;
@@ -89,6 +91,7 @@ export class AgentDriver {
     if (state.rollback !== undefined) driver.#step({ kind: "timer", id: TIMERS.rollback });
     await driver.#guests?.restore(parts.clock);
     if (parts.flows !== undefined) driver.#startFlowRecorder(parts.flows);
+    driver.#startGuestFlowRecorder();
     return driver;
   }
 
@@ -153,7 +156,7 @@ export class AgentDriver {
     // Wait for any apply in progress, so that the kernel and the disk agree.
     await this.#hostMutex.run(() => Promise.resolve());
     await this.#guests?.stop();
-    await this.#recorder?.stop();
+    await Promise.all([this.#recorder?.stop(), this.#guestRecorder?.stop()]);
   }
 
   /** Starts drift detection, which does not depend on a NATS connection. */
@@ -175,6 +178,20 @@ export class AgentDriver {
       policy: () => this.#session.inForce,
       isOpen: () => this.#session.status.phase === "open",
       send: (reach, part) => this.#step({ kind: "flows", reach, part }),
+    });
+  }
+
+  #startGuestFlowRecorder(): void {
+    const { env, clock, log, count, guests } = this.#deps;
+    const link = this.#guests;
+    if (link === undefined || guests?.flows === undefined) return;
+    this.#guestRecorder = new GuestFlowRecorder({
+      ...guests.flows,
+      workload: env.workload,
+      clock,
+      log,
+      count,
+      link,
     });
   }
 
@@ -263,7 +280,8 @@ export class AgentDriver {
         });
         break;
       case "flows-stored":
-        this.#recorder?.onStored(effect.day, effect.id);
+        if (effect.guest === undefined) this.#recorder?.onStored(effect.day, effect.id);
+        else this.#guestRecorder?.onStored(effect.guest, effect.day, effect.id);
         break;
       case "install-guests":
       case "save-guests":

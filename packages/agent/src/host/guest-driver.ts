@@ -2,6 +2,7 @@ import type { Clock } from "@ringwall/actor";
 import { withVersion } from "@ringwall/rendered";
 import type { Up } from "@ringwall/wire";
 import { AgentError } from "../errors.ts";
+import type { GuestFlowRecorderDeps } from "../flows/guests/guest-flow-recorder.ts";
 import type { GuestEnforcer } from "../guests/guest.ts";
 import {
   failedInstall,
@@ -24,6 +25,8 @@ const RESTORE_TIMEOUT_MS = 10_000;
 export interface HostedGuests {
   readonly enforcer: GuestEnforcer;
   readonly store: GuestStore;
+  /** If absent, the guests' flows are not recorded. */
+  readonly flows?: Pick<GuestFlowRecorderDeps, "source" | "enforcer">;
 }
 
 /** Lets other parts of an agent follow its guests' policies and send messages about them. */

@@ -112,6 +112,8 @@ export interface ReadCountersEffect {
 /** Notifies the flow recorder that the control plane has stored a page of flows. */
 export interface FlowsStoredEffect {
   readonly kind: "flows-stored";
+  /** The guest that the page is about. Absent for the host's own. */
+  readonly guest?: string;
   readonly day: number;
   readonly id: bigint;
 }

@@ -252,7 +252,8 @@ export class Link {
     } else if (body.case === "directive") {
       this.#onDirective(body.value);
     } else if (body.case === "flowsStored") {
-      this.#out.push({ kind: "flows-stored", day: body.value.day, id: body.value.id });
+      const { day, id, guest } = body.value;
+      this.#out.push({ kind: "flows-stored", day, id, ...(guest !== "" && { guest }) });
     } else if (down.seq <= phase.lastSeq) {
       this.count("agent_repeated_downs_total");
     } else if (down.seq !== phase.lastSeq + 1n || this.#listener.isFull(down)) {

@@ -25,6 +25,13 @@ describe("AgentSession and flow pages", () => {
     expect(bench.ups.map(({ body }) => body.case)).toEqual(["hello"]);
   });
 
+  it("reports which guest a stored page is about", () => {
+    const bench = opened();
+    const value = { day: 20_000, id: 7n, guest: "web" };
+    bench.down({ body: { case: "flowsStored", value } });
+    expect(bench.effects.at(-1)).toEqual({ kind: "flows-stored", ...value });
+  });
+
   it("reports a stored page without affecting the push sequence", () => {
     const bench = opened();
     bench.down({ body: { case: "flowsStored", value: { day: 20_000, id: 7n } } });

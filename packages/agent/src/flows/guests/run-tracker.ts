@@ -1,0 +1,99 @@
+import { normalizeCidr } from "@ringwall/addresses";
+import type { BoundGuest, BoundGuests } from "../../guests/bindings.ts";
+import { sinceOf } from "../flow-table-script.ts";
+import { findOverlap, parseRange } from "../ranges.ts";
+import type { GuestLedger } from "./guest-ledger.ts";
+import { GuestRun } from "./guest-run.ts";
+
+/** How long a guest may have used its address before a source without start events reported it. */
+const LATE_BINDING_S = 30;
+
+/** Begins and ends runs as guests get and lose their addresses. */
+export class RunTracker {
+  readonly #ledger: GuestLedger;
+  readonly #boot: string;
+  /** The prefixes that the kernel records, and the Unix second since which it has recorded each. */
+  #recorded: ReadonlyMap<string, number> = new Map();
+
+  constructor(ledger: GuestLedger, boot: string) {
+    this.#ledger = ledger;
+    this.#boot = boot;
+  }
+
+  /**
+   * Returns the prefixes that the kernel must record. Whole networks are among them, so that a new
+   * guest is recorded from its first packet without a change to the table.
+   */
+  prefixes({ guests, networks }: BoundGuests): readonly string[] {
+    const addresses = guests.flatMap((guest) => guest.addresses);
+    const outside = addresses.filter((each) => !networks.some((net) => contains(net, each)));
+    return [...networks, ...outside.map(normalizeCidr)].sort();
+  }
+
+  /** Notes that the kernel has recorded `prefixes` since `sinceS` at the latest. */
+  setRecorded(prefixes: readonly string[], sinceS: number): void {
+    this.#recorded = new Map(prefixes.map((each) => [each, this.#recorded.get(each) ?? sinceS]));
+  }
+
+  /**
+   * Ends the runs of guests that have gone, and begins runs for new guests whose addresses the kernel
+   * records. Returns true if a guest has come or gone.
+   */
+  update(guests: readonly BoundGuest[], nowS: number): boolean {
+    const ledger = this.#ledger;
+    const fresh = new Map(guests.map((guest) => [keyOf(guest), guest]));
+    let hasEnded = false;
+    for (const run of ledger.runs) {
+      if (run.endS !== undefined) continue;
+      if (fresh.delete(keyOf(run.identity))) run.lastSeenS = undefined;
+      else {
+        run.endS = Math.max(nowS, run.identity.sinceS);
+        hasEnded = true;
+      }
+    }
+    const begun = [...fresh.values()].flatMap((guest) => this.#begin(guest, nowS) ?? []);
+    if (begun.length > 0) ledger.runs = [...ledger.runs, ...begun];
+    return hasEnded || fresh.size > 0;
+  }
+
+  #begin(guest: BoundGuest, nowS: number): GuestRun | undefined {
+    const { last, runs } = this.#ledger;
+    const { workload, instance, startedMs } = guest;
+    const addresses = [...guest.addresses].sort();
+    const recordedS = Math.max(...addresses.map((each) => this.#recordedSince(each)));
+    if (last === undefined || !Number.isFinite(recordedS)) return undefined;
+    // Traffic up to the last reading has already been divided among the other runs.
+    const knownS = Math.max(recordedS, sinceOf(last.table), last.readS);
+    const startedS = Math.floor((startedMs ?? 0) / 1000);
+    const isFromStart = startedS >= knownS;
+    const earlier = runs.filter(({ identity }) => identity.workload === workload);
+    const sinceS = Math.max(
+      isFromStart ? startedS : Math.max(nowS, knownS),
+      // The start identifies the run.
+      ...earlier.map(({ identity }) => identity.sinceS + 1),
+    );
+    // When an agent sees an address change hands, it deletes the address's connections.
+    const mayInherit =
+      startedMs === undefined &&
+      addresses.some((each) => this.#ledger.hasEarlierTraffic(each, sinceS - LATE_BINDING_S));
+    const identity = { workload, instance, addresses, sinceS, isFromStart, mayInherit };
+    return GuestRun.begin(identity, last.table, this.#boot);
+  }
+
+  /** Returns since when the kernel has recorded an address, or Infinity if it does not. */
+  #recordedSince(address: string): number {
+    const times = [...this.#recorded].flatMap(([prefix, sinceS]) =>
+      contains(prefix, address) ? [sinceS] : [],
+    );
+    return Math.min(...times);
+  }
+}
+
+function keyOf({ workload, instance, addresses }: BoundGuest): string {
+  return [workload, instance, ...[...addresses].sort()].join(" ");
+}
+
+function contains(prefix: string, address: string): boolean {
+  if (prefix.includes(":") !== address.includes(":")) return false;
+  return findOverlap([parseRange(prefix)], parseRange(address)) !== undefined;
+}

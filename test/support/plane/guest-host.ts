@@ -1,0 +1,120 @@
+import { join } from "node:path";
+import {
+  type AgentDriver,
+  AgentHost,
+  FileStore,
+  GuestFileStore,
+  inventoryReport,
+  MemoryBackend,
+  MemoryGuestBackend,
+  natsTransport,
+  TableEnforcer,
+} from "@ringwall/agent";
+import { type Bus, connectBus } from "@ringwall/bus";
+import { names } from "@ringwall/streams";
+import { AGENT_KEY, accessTo } from "@ringwall/testkit";
+import type { WorkloadPolicy } from "@ringwall/wire";
+
+interface MemoryGuests {
+  readonly enforcer: TableEnforcer;
+  readonly backend: MemoryGuestBackend;
+  readonly store: GuestFileStore;
+}
+
+/**
+ * A host with guests that runs in this process, with a real session and state directory. Its rules
+ * are kept in memory, and are lost with each `start`, as in a reboot.
+ */
+export class GuestHost implements AsyncDisposable {
+  readonly id: string;
+  readonly #url: string;
+  readonly #directory: string;
+  /** The address of each guest that runs here. */
+  readonly #running = new Map<string, string>();
+  #process: { host: AgentHost; agent: AgentDriver; guests: MemoryGuests; bus?: Bus } | undefined;
+
+  constructor(id: string, natsUrl: string, parentDirectory: string) {
+    this.id = id;
+    this.#url = natsUrl;
+    this.#directory = join(parentDirectory, id);
+  }
+
+  /** Restores the stored policies, without connecting. */
+  async start(): Promise<void> {
+    await this[Symbol.asyncDispose]();
+    const host = new AgentHost({
+      agentVersion: "test",
+      subjects: (workload) => names().agent(AGENT_KEY, workload),
+    });
+    const backend = new MemoryGuestBackend();
+    const enforcer = new TableEnforcer({ backend, source: "local" });
+    const guests = { backend, enforcer, store: new GuestFileStore(this.id, this.#directory) };
+    const store = new FileStore(this.id, this.#directory);
+    const agent = await host.add({
+      workload: this.id,
+      store,
+      backend: new MemoryBackend(),
+      guests,
+    });
+    this.#process = { host, agent, guests };
+    await this.#bind(this.#running.keys());
+  }
+
+  async connect(): Promise<void> {
+    const bus = await connectBus({ ...(await accessTo(this.#url, "agents")), name: this.id });
+    this.#started.bus = bus;
+    this.#started.host.open([natsTransport(bus.nc)]);
+  }
+
+  /** Starts a guest with this address, or stops it without one, as a `--guests` file would. */
+  async setGuest(workload: string, address?: string): Promise<void> {
+    if (address === undefined) this.#running.delete(workload);
+    else this.#running.set(workload, address);
+    await this.#bind([workload]);
+  }
+
+  get guests(): MemoryGuests {
+    return this.#started.guests;
+  }
+
+  /** The guests whose policies the agent holds, sorted. */
+  get held(): readonly string[] {
+    return [...(this.#started.agent.guests?.policies().keys() ?? [])].sort();
+  }
+
+  /** Returns what the table does with an address. Undefined if the address is not bound. */
+  rulesOf(address: string): WorkloadPolicy | "open" | "closed" | undefined {
+    const rules = this.guests.backend.table?.bindings.get(address)?.rules;
+    return typeof rules === "object" ? rules.policy : rules;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#process?.host.stop();
+    await this.#process?.guests.enforcer.stop();
+    await this.#process?.bus?.close();
+    this.#process = undefined;
+  }
+
+  get #started() {
+    if (this.#process === undefined) throw new Error(`${this.id} is not started`);
+    return this.#process;
+  }
+
+  async #bind(changed: Iterable<string>): Promise<void> {
+    const { agent, guests } = this.#started;
+    guests.enforcer.replace(
+      [...this.#running].map(([workload, address]) => ({
+        key: workload,
+        workload,
+        instance: "",
+        addresses: [address],
+        isExempt: false,
+      })),
+    );
+    for (const workload of changed) {
+      const address = this.#running.get(workload);
+      agent.reportGuest(workload, inventoryReport({ addresses: address ? [address] : [] }));
+    }
+    await guests.enforcer.settled();
+  }
+}

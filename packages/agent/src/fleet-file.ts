@@ -9,15 +9,18 @@ export interface FleetWorkload extends HostInventory {
    * The workload's state directory. Default: a directory named after its id, next to the others.
    */
   readonly stateDir?: string;
+  /** If true, the agent takes guests, and keeps their rules in memory without enforcing them. */
+  readonly guests?: boolean;
 }
 
 const LISTS = ["addresses", "services", "outbounds"] as const;
+const FLAGS = ["draining", "guests"] as const;
 const MAPS = ["annotations", "attributes"] as const;
 
 /**
  * Parses a fleet file: a list of `{workload, stateDir?, addresses?, services?, annotations?,
- * outbounds?, attributes?, draining?}`. Throws AgentError `estate-invalid`, listing all validation
- * errors.
+ * outbounds?, attributes?, draining?, guests?}`. Throws AgentError `estate-invalid`, listing all
+ * validation errors.
  */
 export function parseFleetFile(value: unknown): readonly FleetWorkload[] {
   if (!Array.isArray(value)) {
@@ -42,7 +45,7 @@ function parseEntry(entry: unknown, at: string, faults: string[]): FleetWorkload
     faults.push(`${at}: is not an object`);
     return { workload: at };
   }
-  const known = new Set<string>(["workload", "stateDir", "draining", ...LISTS, ...MAPS]);
+  const known = new Set<string>(["workload", "stateDir", ...FLAGS, ...LISTS, ...MAPS]);
   const fields = new Map<string, unknown>(Object.entries(entry));
   for (const key of fields.keys()) {
     if (!known.has(key)) {
@@ -57,14 +60,16 @@ function parseEntry(entry: unknown, at: string, faults: string[]): FleetWorkload
   if (stateDir !== undefined && (typeof stateDir !== "string" || stateDir === "")) {
     faults.push(`${at}.stateDir: is not a path`);
   }
-  const draining = fields.get("draining");
-  if (draining !== undefined && typeof draining !== "boolean") {
-    faults.push(`${at}.draining: is not true or false`);
+  for (const key of FLAGS) {
+    if (fields.has(key) && typeof fields.get(key) !== "boolean") {
+      faults.push(`${at}.${key}: is not true or false`);
+    }
   }
   return {
     workload: typeof id === "string" ? id : at,
     ...(typeof stateDir === "string" ? { stateDir } : {}),
-    ...(draining === true ? { draining } : {}),
+    ...(fields.get("draining") === true ? { draining: true } : {}),
+    ...(fields.get("guests") === true ? { guests: true } : {}),
     ...Object.fromEntries(
       LISTS.map((key) => [key, parseStringList(fields.get(key), `${at}.${key}`, faults)]),
     ),

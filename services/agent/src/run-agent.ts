@@ -15,11 +15,13 @@ import {
   inventoryReport,
   lockRuleset,
   lockStateDirectory,
+  MemoryGuestBackend,
   NftablesGuestBackend,
   natsTransport,
   nftChecker,
   parsePrefixes,
   systemClock,
+  TableEnforcer,
 } from "@ringwall/agent";
 import {
   type Bus,
@@ -234,7 +236,7 @@ export class AgentProcess {
       exact: parsePrefixes(own.flowExact),
     };
     await Promise.all(
-      workloads.map(async ({ workload, stateDir, inventory }) => {
+      workloads.map(async ({ workload, stateDir, inventory, hasMemoryGuests }) => {
         const backend = createBackend(own.backend, { ...parts, stateDir });
         const fallback = this.#fallbackDirectoryOf(stateDir);
         const store = new FileStore(workload, stateDir, fallback);
@@ -242,11 +244,11 @@ export class AgentProcess {
           own.backend === "nftables"
             ? await createFlowSource({ ...flowOptions, workload, stateDir })
             : "no kernel";
-        const hosted = guests && {
-          guests: {
-            enforcer: guests.enforcer,
-            store: new GuestFileStore(workload, stateDir, fallback),
-          },
+        const enforcer = hasMemoryGuests
+          ? new TableEnforcer({ backend: new MemoryGuestBackend(), source: "registry" })
+          : guests?.enforcer;
+        const hosted = enforcer && {
+          guests: { enforcer, store: new GuestFileStore(workload, stateDir, fallback) },
         };
         const agent = await this.#host.add({ workload, store, backend, facts, flows, ...hosted });
         guests?.reportAddressesTo((guest, addresses) =>

@@ -17,6 +17,8 @@ export interface WorkloadConfig {
   readonly workload: string;
   readonly stateDir: string;
   readonly inventory: () => Promise<HostInventory>;
+  /** True if the `--estate` file gives this workload guests, whose rules stay in memory. */
+  readonly hasMemoryGuests?: boolean;
 }
 
 /**
@@ -29,7 +31,15 @@ export async function readWorkloads(values: AgentOptions): Promise<readonly Work
     throw new AgentError("option-invalid", "give exactly one of --workload, --node and --estate");
   }
   if (estate !== "") {
-    return (await readFleetFile(estate)).map((entry) => ({
+    const entries = await readFleetFile(estate);
+    if (values.backend === "nftables" && entries.some(({ guests }) => guests)) {
+      throw new AgentError(
+        "estate-invalid",
+        `"guests" in ${estate} enforces nothing, so it can't be used with --backend nftables; run one agent with --guests instead`,
+      );
+    }
+    return entries.map((entry) => ({
+      hasMemoryGuests: entry.guests === true,
       workload: entry.workload,
       stateDir: entry.stateDir ?? join(stateDir, entry.workload),
       inventory: () => Promise.resolve(entry),

@@ -63,10 +63,17 @@ async function demo(session: Session, options: DemoCommandOptions): Promise<void
   const bytes = await readFile(file).catch((error: unknown) => {
     throw new OperatorError("usage", `${file} can't be read: ${messageOf(error)}`);
   });
+  const workloads = readEstateFile(decodeInput(file, bytes), file);
+  const guest = workloads.find(({ host }) => host !== undefined);
+  if (guest !== undefined) {
+    throw new OperatorError("usage", `${file}: the demo can't run the guest ${guest.id}`, {
+      hint: "remove its `host`, or use `ringwall dev`",
+    });
+  }
   await runDemo(session, {
     root: INSTALLATION_ROOT,
     example,
-    workloads: readEstateFile(decodeInput(file, bytes), file),
+    workloads,
     port: await freePort(),
     environment: session.globals.environment ?? DEFAULT_ENVIRONMENT,
     once: options.once === true,

@@ -18,6 +18,13 @@ describe("readEstateFile", () => {
     expect(addresses.some((address) => address.includes("."))).toBe(true);
   });
 
+  it("accepts as a guest's host only a listed workload that is not a guest", () => {
+    const read = (host: string) =>
+      readEstateFile(`workloads: [{id: a, host: ${host}}, {id: b, host: c}, {id: c}]`, "e.yaml");
+    expect(read("c").map(({ host }) => host)).toEqual(["c", "c", undefined]);
+    for (const host of ["a", "b", "nobody", "[]"]) expect(() => read(host)).toThrow("1 findings");
+  });
+
   it("refuses deep nesting", () => {
     expect(() => readEstateFile(`workloads: ${"[".repeat(100_000)}`, "e.yaml")).toThrow(
       "e.yaml:1: maps and lists are nested deeper than 128 levels",

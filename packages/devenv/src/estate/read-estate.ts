@@ -11,6 +11,11 @@ export interface EstateWorkload {
   readonly id: string;
   /** Namespace of the workload's services; empty if not set. */
   readonly namespace: string;
+  /**
+   * Makes this workload a guest, which has no agent: the id of the workload whose agent holds its
+   * policy. Only `ringwall dev` supports it.
+   */
+  readonly host?: string;
   /** Labels that selectors match against. */
   readonly labels: Readonly<Record<string, string>>;
   /** IP addresses with prefix length, such as `10.20.1.11/24`. */
@@ -27,13 +32,14 @@ export interface EstateWorkload {
 
 const MAPS = ["labels", "annotations", "attributes"] as const;
 const LISTS = ["addresses", "services", "outbounds"] as const;
-const KEYS: ReadonlySet<string> = new Set(["id", "namespace", ...MAPS, ...LISTS]);
+const KEYS: ReadonlySet<string> = new Set(["id", "namespace", "host", ...MAPS, ...LISTS]);
 
 type ReportFinding = (path: string, rule: string, message: string) => void;
 
 /**
- * Reads an estate file: `workloads`, a list of `{id, namespace?, labels?, addresses?, services?,
- * annotations?, outbounds?, attributes?}`. Throws SetupError `invalid` with all findings at once.
+ * Reads an estate file: `workloads`, a list of `{id, namespace?, host?, labels?, addresses?,
+ * services?, annotations?, outbounds?, attributes?}`. Throws SetupError `invalid` with all findings
+ * at once.
  */
 export function readEstateFile(text: string, file: string): EstateWorkload[] {
   const { workloads, problems } = readWithRepair(text, (source) => readWorkloads(source, file));
@@ -67,6 +73,11 @@ function readWorkloads(
     return { workloads: [], problems: [problem] };
   }
   const seen = new Set<string>();
+  const hosts = new Set(
+    list.flatMap((entry: unknown) =>
+      isRecord(entry) && entry.host === undefined ? [entry.id] : [],
+    ),
+  );
   const workloads = list.map((entry: unknown, index) => {
     const fault: ReportFinding = (path, rule, message) => {
       const at = ["workloads", index, ...(path === "" ? [] : path.split("\0"))];
@@ -76,6 +87,13 @@ function readWorkloads(
     const workload = readWorkload(entry, fault);
     if (seen.has(workload.id)) fault("id", "duplicate-name", `${workload.id} is listed twice`);
     seen.add(workload.id);
+    if (workload.host !== undefined && !hosts.has(workload.host)) {
+      fault(
+        "host",
+        "workload-id",
+        `"${workload.host}" must be a workload in this file that is not a guest`,
+      );
+    }
     return workload;
   });
   return { workloads, problems: findings };
@@ -89,7 +107,7 @@ function readWorkload(entry: unknown, fault: ReportFinding): EstateWorkload {
       fault(key, "key-unknown", `unknown key "${key}"; valid keys are ${[...KEYS].join(", ")}`);
     }
   }
-  const { id, namespace } = fields;
+  const { id, namespace, host } = fields;
   if (typeof id !== "string" || !isWorkloadId(id)) {
     fault(
       "id",
@@ -100,6 +118,7 @@ function readWorkload(entry: unknown, fault: ReportFinding): EstateWorkload {
   if (namespace !== undefined && typeof namespace !== "string") {
     fault("namespace", "type", "must be a string");
   }
+  if (host !== undefined && typeof host !== "string") fault("host", "type", "must be a string");
   const labels = readStringMap(fields, "labels", fault);
   for (const [key, value] of Object.entries(labels)) {
     if (!isLabelKey(key)) fault(`labels\0${key}`, "label-key", `"${key}" is not a valid label key`);
@@ -109,6 +128,7 @@ function readWorkload(entry: unknown, fault: ReportFinding): EstateWorkload {
   return {
     id: typeof id === "string" ? id : "",
     namespace: typeof namespace === "string" ? namespace : "",
+    ...(typeof host === "string" ? { host } : {}),
     labels,
     addresses: list(fields, "addresses", fault),
     services: list(fields, "services", fault),

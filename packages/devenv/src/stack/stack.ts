@@ -88,11 +88,18 @@ export class Stack implements AsyncDisposable {
     for (const program of programs) this.#services.push(this.#node(program, []));
   }
 
-  /** Starts one process with an agent for each workload. */
+  /** Starts one process with an agent for each workload that is not a guest. */
   async startAgents(workloads: readonly EstateWorkload[]): Promise<void> {
     const { state } = this.#options;
     const file = join(state.root, "agents.json");
-    await writeFile(file, `${JSON.stringify(workloads.map(agentEntry), null, 2)}\n`);
+    const hosts = new Set(workloads.map(({ host }) => host));
+    const entries = workloads
+      .filter(({ host }) => host === undefined)
+      .map((workload) => ({
+        ...agentEntry(workload),
+        ...(hosts.has(workload.id) && { guests: true }),
+      }));
+    await writeFile(file, `${JSON.stringify(entries, null, 2)}\n`);
     this.#agents = this.#node("agent", [
       "--estate",
       file,

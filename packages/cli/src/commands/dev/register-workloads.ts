@@ -21,11 +21,20 @@ export async function registerFleet(
   workloads: readonly EstateWorkload[],
   key: string,
 ): Promise<RegistrationResult> {
-  const answers = await mapParallel(workloads, (workload) => report(operator, workload, key));
+  const reportAll = (list: readonly EstateWorkload[]) =>
+    mapParallel(list, async (workload) => {
+      const { changed, problems } = await report(operator, workload, key);
+      return { id: workload.id, changed, problems };
+    });
+  // A guest's host must be registered first.
+  const answers = [
+    ...(await reportAll(workloads.filter(({ host }) => host === undefined))),
+    ...(await reportAll(workloads.filter(({ host }) => host !== undefined))),
+  ];
   return {
     changed: answers.filter(({ changed }) => changed).length,
-    problems: answers.flatMap(({ problems }, index) =>
-      problems.map((problem) => ({ workload: workloads[index]?.id ?? "", problem })),
+    problems: answers.flatMap(({ id, problems }) =>
+      problems.map((problem) => ({ workload: id, problem })),
     ),
   };
 }
@@ -41,7 +50,7 @@ function report(operator: Operator, workload: EstateWorkload, key: string) {
     outbounds: [...workload.outbounds],
     attributes: { ...workload.attributes },
     namespace: workload.namespace,
-    keys: [key],
+    ...(workload.host === undefined ? { keys: [key] } : { host: workload.host }),
   };
   const options = { partition: partitionOf(workload.id), timeoutMs: REPORT_TIMEOUT_MS };
   return withRetry(async () => {

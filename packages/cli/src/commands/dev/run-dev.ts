@@ -92,11 +92,11 @@ export async function runDev(session: Session, options: DevOptions): Promise<voi
     await prepare(operator, presenter, options, signal, known, reach);
     const { authority } = keysIn(reach.keys)();
     const place = { url: stack.natsUrl, prefix, authority };
-    const ids = options.workloads.map(({ id }) => id);
+    const ids = options.workloads.flatMap(({ id, host }) => (host === undefined ? [id] : []));
     const key = await joinFleet(operator, place, state.agentKeys, ids);
     await register(operator, presenter, options.workloads, key);
     await stack.startAgents(options.workloads);
-    presenter.step(`${options.workloads.length} agents are connecting`);
+    presenter.step(`${ids.length} agents are connecting`);
     await using served = options.exitWhenSynced
       ? undefined
       : await openConsole(operator, reach, presenter);

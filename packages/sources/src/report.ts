@@ -30,6 +30,8 @@ export interface WorkloadDescription {
   readonly host?: string;
   /** Tells apart guests that reuse an id. */
   readonly instance?: string;
+  /** True for a pod on its node's network. */
+  readonly hostNetwork?: boolean;
   readonly outbounds: readonly string[];
   readonly attributes: Readonly<Record<string, string>>;
   /** True if it is shutting down or not ready: still a peer, but not a route endpoint. */
@@ -57,6 +59,7 @@ export function workloadReport(described: WorkloadDescription): ReportWorkloadRe
     })),
     host: described.host ?? "",
     instance: described.instance ?? "",
+    hostNetwork: described.hostNetwork ?? false,
     outbounds: [...described.outbounds],
     attributes: sorted(described.attributes),
     draining: described.draining,

@@ -20,6 +20,8 @@ export const HEADER = {
   guestInstance: "Rw-Guest-Instance",
   /** The prefixes from which a host's guests get their addresses, separated by commas. */
   guestNetworks: "Rw-Guest-Networks",
+  /** Present on the record of a pod that is on its node's network, and so needs no agent. */
+  hostNetwork: "Rw-Host-Network",
   trace: "traceparent",
   /** The sender's identity and signature on a request. */
   auth: "Rw-Auth",

@@ -26,7 +26,6 @@ export function podReport(
 ): ReportWorkloadRequest {
   const isReady = pod.ready && !pod.deleting;
   const draining = !isReady && !services.some((service) => service.publishesNotReady);
-  const isGuest = pod.node !== "" && !pod.hostNetwork;
   const keys = serviceKeys(pod, services);
   const annotations = podAnnotations(pod, services);
   const serviceAnnotations = keys.flatMap((key) => {
@@ -49,15 +48,10 @@ export function podReport(
     services: keys,
     annotations,
     serviceAnnotations,
-    ...(isGuest ? { host: nodeWorkloadId(pod.node), instance: pod.runtimeUid } : {}),
+    ...(pod.node === "" ? {} : { host: nodeWorkloadId(pod.node), instance: pod.runtimeUid }),
+    hostNetwork: pod.hostNetwork,
     outbounds: [],
-    attributes: {
-      namespace: pod.namespace,
-      node: pod.node,
-      pod: pod.name,
-      uid: pod.uid,
-      ...(pod.hostNetwork ? { network: "host" } : {}),
-    },
+    attributes: { namespace: pod.namespace, node: pod.node, pod: pod.name, uid: pod.uid },
     draining,
     existingOnly: false,
     strict: options.strict,

@@ -18,6 +18,7 @@ export class WorkloadKeyIndex {
   readonly guests = new GuestIndex();
   readonly #keys = new Map<string, string>();
   readonly #retired = new Map<string, string>();
+  readonly #hostNetwork = new Set<string>();
   readonly #names: Names;
   #revision = 0;
 
@@ -49,6 +50,11 @@ export class WorkloadKeyIndex {
       this.#retired.delete(id);
     } else {
       this.#retired.set(copyString(id), copyString(retired));
+    }
+    if (record.headers[HEADER.hostNetwork] === undefined) {
+      this.#hostNetwork.delete(id);
+    } else {
+      this.#hostNetwork.add(copyString(id));
     }
     const hasGuestChange = this.guests.apply(id, record);
     if (isRemoval(record)) return this.#keys.delete(id) ? id : undefined;
@@ -90,6 +96,11 @@ export class WorkloadKeyIndex {
     return this.#retired.get(workload)?.split(",").includes(key) === true;
   }
 
+  /** True for a pod on its node's network. No agent ever takes its policy. */
+  isOnHostNetwork(workload: string): boolean {
+    return this.#hostNetwork.has(workload);
+  }
+
   /** True if the workload is registered. */
   has(workload: string): boolean {
     return this.#keys.has(workload);
@@ -99,6 +110,7 @@ export class WorkloadKeyIndex {
   clear(): void {
     this.#keys.clear();
     this.#retired.clear();
+    this.#hostNetwork.clear();
     this.guests.clear();
     this.#revision = 0;
   }

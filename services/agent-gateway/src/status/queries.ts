@@ -141,6 +141,9 @@ export class StatusQueries {
       }
       for (const workload of refused.keys()) due.set(workload, heads.get(workload)?.version ?? 0);
     }
+    for (const workload of due.keys()) {
+      if (this.#deps.logs.registry.isOnHostNetwork(workload)) due.delete(workload);
+    }
     for (const workload of this.#agents()) {
       const isKnown = this.#partition(workload).heads.has(workload);
       if (!isKnown && UNKNOWN_POLICY_STATES.has(this.#deliveryState(workload).state))
@@ -217,8 +220,10 @@ export class StatusQueries {
 
   /**
    * True if the workload has a head or a connected agent. A removed, offline workload has neither.
+   * A host-network pod has no state of its own.
    */
   #isListed(workload: string): boolean {
+    if (this.#deps.logs.registry.isOnHostNetwork(workload)) return false;
     return (
       this.#head(workload).version > 0 || this.#deliveryState(workload).state !== AgentState.OFFLINE
     );

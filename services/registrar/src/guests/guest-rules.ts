@@ -58,6 +58,7 @@ function evaluatePod(
   if (decision.kind === "record") {
     // The record is new, so it can be completed in place.
     decision.record.node = request.host;
+    decision.record.hostNetwork = request.hostNetwork;
     decision.record.instance = request.instance;
   }
   return decision;
@@ -126,13 +127,14 @@ export function hasAdmittedGuests(id: string, hosts: HostDirectory): boolean {
 
 /**
  * Returns the record with the fields that follow from its host's record, or the same object if they
- * are current. A pod is the guest of its node once that has joined as one, unless the pod has an
- * agent of its own. Any other guest has no lease, and is as present as its host.
+ * are current. A pod is the guest of its node once that has joined as one, unless the pod is on
+ * the node's network or has an agent of its own. Any other guest has no lease, and is as present as its host.
  */
 export function followHost(record: WorkloadRecord, hosts: HostDirectory): WorkloadRecord {
   if (record.host === "" && record.node === "") return record;
   if (isPod(record)) {
-    const isHosted = record.keys.length === 0 && hosts.get(record.node)?.nodeRole === NodeRole.NODE;
+    const needsHost = record.keys.length === 0 && !record.hostNetwork;
+    const isHosted = needsHost && hosts.get(record.node)?.nodeRole === NodeRole.NODE;
     const host = isHosted ? record.node : "";
     return host === record.host ? record : { ...record, host };
   }

@@ -187,6 +187,7 @@ function applyInventory(
     instance: existing?.instance ?? "",
     guestNetworks: existing?.guestNetworks ?? [],
     node: existing?.node ?? "",
+    hostNetwork: false,
     nodeRole: existing?.nodeRole ?? NodeRole.UNSPECIFIED,
   };
   // Spreading this into the literal would make the engine add every later field one by one.

@@ -1,7 +1,7 @@
 import { KubeConfig } from "@kubernetes/client-node";
 import { api, type RunningService, recordStore } from "@ringwall/bus";
 import { ClusterServer, eventually, type NatsServer, startNats } from "@ringwall/testkit";
-import { WorkloadSource } from "@ringwall/wire";
+import { type WorkloadRecord, WorkloadSource } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { kubernetesEstate, podJson } from "../testing/kubernetes-estate.ts";
 import { freshPrefix, registrarClient, startRegistrar } from "../testing/registrar-client.ts";
@@ -59,13 +59,19 @@ async function ids(): Promise<string[]> {
   return workloads.map((record) => record.id);
 }
 
-async function labelsOf(id: string): Promise<Readonly<Record<string, string>>> {
+async function recordOf(id: string): Promise<WorkloadRecord | undefined> {
   const { workloads } = await registrarClient(service).list({ limit: 1_000 });
-  return workloads.find((record) => record.id === id)?.labels ?? {};
+  return workloads.find((record) => record.id === id);
+}
+
+async function labelsOf(id: string): Promise<Readonly<Record<string, string>>> {
+  return (await recordOf(id))?.labels ?? {};
 }
 
 interface PodParts {
   readonly ready?: boolean;
+  readonly node?: string;
+  readonly phase?: string;
   readonly ips?: readonly string[];
   readonly labels?: Readonly<Record<string, string>>;
 }
@@ -87,6 +93,44 @@ describe("the Kubernetes adapter", () => {
     await settled(["shop_a", "shop_b"]);
     cluster.delete(pod("a"));
     await settled(["shop_b"]);
+  });
+
+  it("hands pods, labels and pod CIDRs to a node that joins after they were read", async () => {
+    const node = (zone: string) => ({
+      kind: "Node",
+      metadata: { name: "node-0", labels: { zone } },
+      spec: { podCIDRs: ["10.4.0.0/24", "fd00:4::/64"] },
+    });
+    const zone = async () => (await labelsOf("node-0"))["kubernetes.io/node/zone"];
+    cluster.put(node("a"));
+    cluster.put(pod("pending", { ips: [], node: "" }));
+    cluster.put(pod("scheduled", { ips: [], phase: "Pending" }));
+    await startAdapter();
+    await settled(["shop_scheduled"]);
+    expect(await recordOf("shop_scheduled")).toMatchObject({
+      host: "",
+      instance: "uid-shop-scheduled",
+    });
+    await registrarClient(service).admit({ id: "node-0", node: true });
+    await eventually(
+      "the host",
+      () => recordOf("shop_scheduled"),
+      (each) => each?.host === "node-0",
+    );
+    await eventually("the label", zone, (each) => each === "a");
+    expect((await recordOf("node-0"))?.guestNetworks).toEqual(["10.4.0.0/24", "fd00:4::/64"]);
+    cluster.put(node("b"));
+    cluster.put(pod("scheduled", { phase: "Succeeded" }));
+    await eventually("the new label", zone, (each) => each === "b");
+    await settled(["node-0"]);
+  });
+
+  it("warns and still registers pods if it may not read nodes", async () => {
+    cluster.forbidden.add("Node");
+    cluster.put(pod("a"));
+    await startAdapter();
+    await settled(["shop_a"]);
+    await eventually("the warning", () => lines.join().includes("may not read nodes"));
   });
 
   it("logs a pod that has too many labels", async () => {

@@ -39,6 +39,7 @@ function headersOf(record: WorkloadRecord): Headers {
       ...(instance === "" ? {} : { [HEADER.guestInstance]: instance }),
     };
   }
+  if (record.hostNetwork && record.keys.length === 0) return { ...TYPE, [HEADER.hostNetwork]: "1" };
   return guestNetworks.length === 0
     ? keyHeaders(record)
     : { ...keyHeaders(record), [HEADER.guestNetworks]: guestNetworks.join(",") };

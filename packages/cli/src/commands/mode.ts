@@ -6,17 +6,20 @@ import {
   OperatorError,
   readFleet,
   readTexts,
+  tryListStatus,
   unmatchedText,
 } from "@ringwall/client";
 import { LabelsError, matches, parseBoundedSelector } from "@ringwall/labels";
 import type { ModeName, SelectorSpec } from "@ringwall/policy";
-import { isWorkloadId } from "@ringwall/wire";
+import { isWorkloadId, NodeRole } from "@ringwall/wire";
 import { Argument, Command, Option } from "commander";
 import { editUnit, newUnit, ownUnit, unitPut } from "../input/inventory-unit.ts";
+import { readWorkloadName } from "../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { commitEdit, type EditOptions, reportEdit } from "./commit-edit.ts";
 import { checkExpected } from "./expected-count.ts";
 import { flowWindowOption } from "./flow-window.ts";
+import { natsPathWarning } from "./nats-path.ts";
 import {
   authorOption,
   confirmWithinOption,
@@ -52,7 +55,11 @@ export function modeCommand(context: CommandContext): Command {
         "their own inventory units.\nWithout --expect, only reports the number of matches. You " +
         "can also pass a single workload id.",
     )
-    .argument("<selector>", "labels, for example 'role=db|cache env=prod', or one id")
+    .argument(
+      "<selector>",
+      "labels, for example 'role=db|cache env=prod', or one id",
+      readWorkloadName,
+    )
     .addArgument(
       new Argument("<mode>", "enforcement mode").choices(["visibility", "simulation", "enforced"]),
     )
@@ -90,6 +97,7 @@ async function setMode(
   const isId = isWorkloadId(selectorText);
   const selector = isId ? {} : readSelector(selectorText);
   const message = options.message ?? `mode '${selectorText}' ${mode}`;
+  let hasWarned = false;
   let matched: readonly string[] = [];
   const edited = await commitEdit(session, { ...options, message }, async (operator) => {
     const estate = await readFleet(operator);
@@ -101,6 +109,14 @@ async function setMode(
       throw new OperatorError("refused", `${message}; nothing was written`);
     }
     matched = chosen.map(({ workload }) => workload.id);
+    const hasNodes = estate.registry.workloads.some(({ nodeRole }) => nodeRole === NodeRole.NODE);
+    if (mode === "enforced" && hasNodes && !hasWarned) {
+      const statuses = (await tryListStatus(operator)) ?? [];
+      const [warning, ...details] = natsPathWarning(estate, statuses, new Set(matched));
+      hasWarned = warning !== undefined;
+      if (warning !== undefined) session.out.warn(warning);
+      session.out.note(details.map((line) => `  ${line}`));
+    }
     if (!isId || options.expect !== undefined) {
       checkExpected(matched, options.expect, `ringwall mode '${selectorText}' ${mode}`);
     }

@@ -1,0 +1,72 @@
+# The traffic that Kubernetes nodes need. Apply it before you enforce a node:
+#
+#   ringwall apply -f deploy/kubernetes/node-baseline.yaml
+#
+# Remove the entries that your network plugin does not use. These are inbound rules. If you give
+# nodes outbound rules, allow the same traffic there.
+kind: Ruleset
+name: kubernetes-nodes
+description: What Kubernetes nodes need from each other and from pods
+scope:
+  kubernetes.io/role/node: ["true"]
+rules:
+  - name: tunnels
+    description: VXLAN, Geneve, WireGuard, IP-in-IP and IPsec
+    peers:
+      - workloads:
+          kubernetes.io/role/node: ["true"]
+    entries:
+      - protocol: udp
+        ports: ["4789", "8472", "6081", "51820-51821", "51871", "500", "4500"]
+      - protocol: ip-4
+      - protocol: esp
+  - name: routing
+    description: BGP and Calico's Typha
+    peers:
+      - workloads:
+          kubernetes.io/role/node: ["true"]
+    entries:
+      - protocol: tcp
+        ports: ["179", "5473"]
+  - name: health
+    description: Health checks of kube-proxy and Cilium. Add your load balancers as peers.
+    peers:
+      - workloads:
+          kubernetes.io/role/node: ["true"]
+    entries:
+      - protocol: tcp
+        ports: ["10256", "4240"]
+      - protocol: icmp
+  - name: api-server
+    peers:
+      - workloads:
+          kubernetes.io/role/node: ["true"]
+      - workloads:
+          kubernetes.io/namespace: "*"
+    entries:
+      - protocol: tcp
+        ports: ["6443"]
+  - name: kubelet
+    description: For the API server and metrics-server
+    peers:
+      - workloads:
+          kubernetes.io/role/node: ["true"]
+      - workloads:
+          kubernetes.io/namespace: [kube-system]
+    entries:
+      - protocol: tcp
+        ports: ["10250"]
+---
+kind: Ruleset
+name: kubernetes-etcd
+description: etcd, between control plane nodes
+scope:
+  kubernetes.io/node/node-role.kubernetes.io/control-plane: "*"
+rules:
+  - name: etcd
+    peers:
+      - workloads:
+          kubernetes.io/node/node-role.kubernetes.io/control-plane: "*"
+    entries:
+      - protocol: tcp
+        ports: ["2379-2380"]

@@ -25,7 +25,12 @@ export interface AlwaysAcceptReport {
   readonly unknown: readonly string[];
   /** The always-send ports by workload id, which outbound rules do not filter. */
   readonly sends?: ReadonlyMap<string, readonly PortRange[]>;
+  /** The host of each guest, which always reaches it. Absent if there are no guests. */
+  readonly hosts?: ReadonlyMap<string, string>;
 }
+
+/** The caveat for any output that shows what the rules deny to guests. */
+export const OWN_HOST_TEXT = "a pod or other guest is always reachable from its own host";
 
 /** One always-accept port and the workloads that keep it open. */
 export interface AlwaysAcceptPort {
@@ -69,7 +74,12 @@ export function alwaysAcceptReport(
   const ports = new Map<string, readonly PortRange[]>();
   const sends = new Map<string, readonly PortRange[]>();
   const unknown: string[] = [];
-  for (const { id, leased } of records) {
+  const hosts = new Map<string, string>();
+  for (const { id, leased, host } of records) {
+    if (host !== "") {
+      hosts.set(id, host);
+      continue;
+    }
     const status = byId.get(id);
     const reported = alwaysAcceptOf(status);
     if (reported === undefined) {
@@ -78,7 +88,7 @@ export function alwaysAcceptReport(
     const sent = alwaysSendOf(status) ?? [];
     if (sent.length > 0) sends.set(id, sent);
   }
-  return { ports, unknown, ...(sends.size > 0 && { sends }) };
+  return { ports, unknown, ...(sends.size > 0 && { sends }), ...(hosts.size > 0 && { hosts }) };
 }
 
 /** Like `listStatus`, but returns undefined if no gateway answers: rules can be evaluated without one. */

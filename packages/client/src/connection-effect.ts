@@ -32,6 +32,8 @@ export interface ConnectionEffect extends ConnectionChanges {
   readonly alwaysAccept?: readonly AlwaysAcceptPort[];
   /** Ports within `outbound` that agents always let out; absent if not read or without `outbound`. */
   readonly alwaysSend?: readonly AlwaysAcceptPort[];
+  /** Guests within `closes`, which their own hosts still reach; absent if there are none. */
+  readonly guests?: readonly string[];
 }
 
 /**
@@ -61,8 +63,11 @@ export function computeConnectionEffect(
   }
   const effect = effectOf(before, after, workloads, weakened);
   if (alwaysAccept === undefined) return effect;
+  const closed = new Set(effect.closes.flatMap(({ called }) => called));
+  const guests = [...closed].filter((id) => alwaysAccept.hosts?.has(id)).sort();
   return {
     ...effect,
+    ...(guests.length > 0 && { guests }),
     alwaysAccept: unaffectedPorts(alwaysAccept, effect),
     ...(effect.outbound && { alwaysSend: unaffectedSendPorts(alwaysAccept, effect) }),
   };

@@ -63,7 +63,9 @@ export async function runHostTests(
   }
   return {
     failed: locate(
-      withSizeLimitError(() => testFindings(tree, specs, undefined, report.ports, report.sends)),
+      withSizeLimitError(() =>
+        testFindings(tree, specs, undefined, report.ports, report.sends, report.hosts),
+      ),
     ),
     warnings: locate(alwaysAcceptWarnings(tree, specs, report)),
     unknown: report.unknown,
@@ -97,11 +99,11 @@ function alwaysAcceptWarnings(
   report: AlwaysAcceptReport | undefined,
 ): Finding[] {
   const hasSends = report?.sends !== undefined && hasOutboundRules(tree.configuration);
-  if (report === undefined || (report.ports.size === 0 && !hasSends)) return [];
+  if (report === undefined || (report.ports.size === 0 && !hasSends && !report.hosts)) return [];
   const keyOf = ({ file, line, path }: Finding) => `${file}:${line}:${path}`;
   return withSizeLimitError(() => {
     const byRules = new Set(testFindings(tree, workloads).map(keyOf));
-    return testFindings(tree, workloads, undefined, report.ports, report.sends)
+    return testFindings(tree, workloads, undefined, report.ports, report.sends, report.hosts)
       .filter((finding) => !byRules.has(keyOf(finding)))
       .map((finding): Finding => ({ ...finding, warning: true }));
   });

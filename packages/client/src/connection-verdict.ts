@@ -1,8 +1,14 @@
 import { type ConnectionExplanation, explainConnection } from "@ringwall/analysis";
-import { ALL_PORTS, formatTargets, type PortRange } from "@ringwall/policy";
 import {
-  AgentState,
+  ALL_PORTS,
+  containsCidr,
+  formatTargets,
+  isAddress,
+  type PortRange,
+} from "@ringwall/policy";
+import {
   icmpPorts,
+  Presence,
   Protocol,
   protocolHasPorts,
   type WorkloadRecord,
@@ -10,6 +16,13 @@ import {
 } from "@ringwall/wire";
 import { alwaysAcceptOf, alwaysSendOf, overlaps, unknownPortsText } from "./always-accept.ts";
 import type { ConnectionQuery } from "./connection-query.ts";
+import {
+  hasNeverEnforced,
+  hostOf,
+  isEnforcementUnknown,
+  notEnforcedReason,
+  sharedNodeOf,
+} from "./enforcement.ts";
 import type { FleetSnapshot } from "./fleet.ts";
 
 export type { ConnectionQuery } from "./connection-query.ts";
@@ -19,11 +32,15 @@ export interface ConnectionVerdict extends Omit<ConnectionExplanation, "by"> {
   /**
    * Why it passes, or `none`. `always-accept` and `always-send`: an agent keeps the port open.
    * `no-agent`: the rules would deny it, but no agent has ever installed a policy on that end.
+   * `own-host`: the destination is a guest, and the source is its host or the guest itself.
    */
-  readonly by: ConnectionExplanation["by"] | "always-accept" | "always-send" | "no-agent";
+  readonly by: ConnectionExplanation["by"] | Exemption["by"] | "own-host";
   /** True if the port is open to everyone, even if a rule allows it too. Null if that is unknown. */
   readonly alwaysAccept: boolean | null;
-  /** Present if it is denied only at ends whose agent is too old to install the current rules. */
+  /**
+   * Present if it is denied only at ends that may not apply the current rules: the agent is too old,
+   * a guest's host is offline, or source NAT may give a pod its node's address.
+   */
   readonly mayPass?: true;
   /** Caveats about the agents, one sentence each. */
   readonly notes: readonly string[];
@@ -52,6 +69,84 @@ export function connectionVerdict(
   query: ConnectionQuery,
   statusOf: (id: string) => WorkloadStatus | undefined = () => undefined,
 ): ConnectionVerdict {
+  const nodeOf = (id: string) => {
+    const node = sharedNodeOf(fleet.records.get(id));
+    return fleet.records.has(node) ? node : id;
+  };
+  const [from, to] = [nodeOf(query.from), nodeOf(query.to)];
+  const asked = { ...query, from, to };
+  const verdict = withSourceNat(
+    fleet,
+    asked,
+    verdictOfEnds(fleet, to === query.to ? status : statusOf(to), asked, statusOf),
+  );
+  if (from === query.from && to === query.to) return verdict;
+  const shared = [query.from, query.to]
+    .filter((id) => nodeOf(id) !== id)
+    .map((id) => `${id} is on the network of ${nodeOf(id)}, and counts as that node`);
+  const destination = to === query.to ? {} : { destination: to };
+  return { ...verdict, ...destination, notes: [...shared, ...verdict.notes] };
+}
+
+/**
+ * Adds a caveat if a pod calls a host whose rules treat the pod and its node differently. Most
+ * clusters masquerade traffic to anything but pods, and the registry can't tell which do.
+ */
+function withSourceNat(
+  fleet: FleetSnapshot,
+  { from, to, port, protocol, icmpTypes }: ConnectionQuery,
+  verdict: ConnectionVerdict,
+): ConnectionVerdict {
+  const pod = recordOf(fleet, from);
+  const called = fleet.records.get(verdict.destination ?? to);
+  if (!pod?.node || pod.host === "" || called?.node !== "" || called.id === pod.host)
+    return verdict;
+  if (!fleet.records.has(pod.host) || verdict.alwaysAccept === true) return verdict;
+  const workloads = fleet.workloads.map(({ workload }) => workload);
+  const asNode = explainConnection(fleet.configuration, workloads, pod.host, to, port, protocol, {
+    icmpTypes,
+  });
+  const acceptsNode = asNode.rules.length > 0;
+  if (acceptsNode === verdict.rules.length > 0) return verdict;
+  const { outbound } = verdict;
+  const isSent = outbound === undefined || outbound.allowed || outbound.mode !== "enforced";
+  const notes = [
+    ...verdict.notes,
+    "if the cluster masquerades this traffic (source NAT), it comes from the node:",
+    `the rules of ${called.id} ${acceptsNode ? "allow" : "do not allow"} it from ${pod.host}`,
+  ];
+  return { ...verdict, ...(!verdict.allowed && acceptsNode && isSent && { mayPass: true }), notes };
+}
+
+/** Returns the record of the workload with this id or address. */
+function recordOf({ records, registry }: FleetSnapshot, name: string): WorkloadRecord | undefined {
+  if (!isAddress(name)) return records.get(name);
+  return registry.workloads.find(
+    ({ addresses, presence }) =>
+      presence !== Presence.EXPIRED && addresses.some((each) => containsCidr(each, name)),
+  );
+}
+
+/** Says why no rule applies, if a guest is called by its own host or by itself. */
+function ownHostReason(
+  fleet: FleetSnapshot,
+  from: string,
+  guest: string | null,
+): string | undefined {
+  const host = hostOf(fleet.records.get(guest ?? ""));
+  const source = host === "" ? undefined : recordOf(fleet, from)?.id;
+  if (source === undefined || (source !== host && source !== guest)) return undefined;
+  return source === host
+    ? `${host} is the host of ${guest}, and always reaches it`
+    : "a guest always reaches itself";
+}
+
+function verdictOfEnds(
+  fleet: FleetSnapshot,
+  status: WorkloadStatus | undefined,
+  query: ConnectionQuery,
+  statusOf: (id: string) => WorkloadStatus | undefined,
+): ConnectionVerdict {
   const { from, to, port, protocol, icmpTypes } = query;
   const workloads = fleet.workloads.map(({ workload }) => workload);
   const explain = (unfiltered: readonly Exemption["end"][] = []) =>
@@ -61,6 +156,13 @@ export function connectionVerdict(
     });
   const explained = explain();
   const { destination = to, outbound } = explained;
+  const ownHost = ownHostReason(fleet, from, destination);
+  if (ownHost !== undefined) {
+    const passes = { ...explained, allowed: true, alwaysAccept: false, uncovered: [] };
+    return explained.by === "rule"
+      ? { ...passes, notes: [] }
+      : { ...passes, by: "own-host", reason: `passes: ${ownHost}`, notes: [ownHost] };
+  }
   const theirs = destination === null ? undefined : (status ?? statusOf(destination));
   const receiver =
     destination === null ? undefined : receiverReport(fleet, destination, theirs, query);
@@ -73,7 +175,9 @@ export function connectionVerdict(
     : undefined;
   const exemptions = [sender?.exemption, receiver?.exemption].flatMap((each) => each ?? []);
   const isAccepted = receiver?.exemption?.by === "always-accept";
-  const isUnknown = receiver !== undefined && !receiver.exemption && !alwaysAcceptOf(theirs);
+  const isGuest = hostOf(fleet.records.get(destination ?? "")) !== "";
+  const isUnknown =
+    receiver !== undefined && !receiver.exemption && !isGuest && !alwaysAcceptOf(theirs);
   const verdict = { ...explained, alwaysAccept: isUnknown ? null : isAccepted };
   const notes = exemptions.map(({ why }) => why);
   if (explained.by === "rule") {
@@ -91,12 +195,16 @@ export function connectionVerdict(
     (exemptions.length > 0 && explain(exemptions.map(({ end }) => end)).allowed);
   if (!passes) {
     const caveats = [sender, receiver].flatMap((each) => each?.caveats ?? []);
-    const frozen = [
-      ...(outbound && isFrozen(statusOf(outbound.workload)) ? (["source"] as const) : []),
-      ...(isFrozen(theirs) ? (["destination"] as const) : []),
+    const isInDoubt = (id: string, own: WorkloadStatus | undefined) =>
+      isFrozen(own) || isEnforcementUnknown(fleet.records.get(id), own);
+    const doubted = [
+      ...(outbound && isInDoubt(outbound.workload, statusOf(outbound.workload))
+        ? (["source"] as const)
+        : []),
+      ...(destination !== null && isInDoubt(destination, theirs) ? (["destination"] as const) : []),
     ];
     const mayPass =
-      frozen.length > 0 && explain([...frozen, ...exemptions.map(({ end }) => end)]).allowed;
+      doubted.length > 0 && explain([...doubted, ...exemptions.map(({ end }) => end)]).allowed;
     return { ...verdict, ...(mayPass && { mayPass }), notes: [...notes, ...caveats] };
   }
   // The source's exemption comes first, and is present only if its rules deny the connection.
@@ -114,7 +222,9 @@ function receiverReport(
   query: ConnectionQuery,
 ): AgentReport {
   const end = "destination";
-  if (hasNeverEnforced(fleet.records.get(id), status)) return withoutAgent(end, id);
+  const record = fleet.records.get(id);
+  if (hasNeverEnforced(record, status)) return withoutAgent(end, id, status);
+  if (hostOf(record) !== "") return guestReport(record, status);
   const ports = alwaysAcceptOf(status);
   const open = exemptPart(ports, query);
   if (open !== undefined) {
@@ -133,7 +243,9 @@ function senderReport(
   query: ConnectionQuery,
 ): AgentReport {
   const end = "source";
-  if (hasNeverEnforced(fleet.records.get(id), status)) return withoutAgent(end, id);
+  const record = fleet.records.get(id);
+  if (hasNeverEnforced(record, status)) return withoutAgent(end, id, status);
+  if (hostOf(record) !== "") return guestReport(record, status);
   const ports = alwaysSendOf(status);
   const open = exemptPart(ports, query);
   if (open !== undefined) {
@@ -149,8 +261,23 @@ function senderReport(
   return { caveats };
 }
 
-function withoutAgent(end: Exemption["end"], id: string): AgentReport {
-  const why = `no agent has ever installed a policy on ${id}`;
+/** A guest has no always-accept or always-send ports. */
+function guestReport(
+  record: WorkloadRecord | undefined,
+  status: WorkloadStatus | undefined,
+): AgentReport {
+  const caveat = `${hostOf(record)}, the host of ${record?.id}, is offline, so this may still pass`;
+  return { caveats: isEnforcementUnknown(record, status) ? [caveat] : [] };
+}
+
+function withoutAgent(
+  end: Exemption["end"],
+  id: string,
+  status: WorkloadStatus | undefined,
+): AgentReport {
+  const reason = notEnforcedReason(status);
+  const why =
+    reason === undefined ? `no agent has ever installed a policy on ${id}` : `${id}: ${reason}`;
   return { exemption: { end, by: "no-agent", why }, caveats: [] };
 }
 
@@ -177,18 +304,4 @@ function exemptPart(
   const found = (exempt ?? []).filter((range) => overlaps(asked, range));
   if (found.length === 0) return undefined;
   return protocolHasPorts(protocol) ? "the port" : formatTargets(found);
-}
-
-/**
- * True if no agent has ever installed a policy on the workload. Gateways forget offline agents when
- * they restart, so without a session the registry's record of an agent decides.
- */
-export function hasNeverEnforced(
-  record: WorkloadRecord | undefined,
-  status: WorkloadStatus | undefined,
-): boolean {
-  if (status === undefined || status.session === 0n) return record?.leased !== true;
-  // A held agent runs a policy that the control plane does not know.
-  const hasPolicy = status.ackedVersion > 0n || status.ackedDigest.length > 0;
-  return !hasPolicy && status.state !== AgentState.HELD;
 }

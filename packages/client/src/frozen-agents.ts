@@ -48,11 +48,14 @@ export function findFrozenAgents(
 ): FrozenAgents {
   const byId = new Map(statuses.map((status) => [status.workload, status]));
   const hasSession = (id: string) => (byId.get(id)?.session ?? 0n) > 0n;
-  const candidates = records.filter(({ id, keys, leased }) =>
-    hasSession(id)
-      ? (byId.get(id)?.schemaLevel ?? 0) < ORDERED_RULES_LEVEL
-      : leased || keys.length > 0,
-  );
+  // An agent that takes guests supports ordered rules, and any other gets no guest's policy.
+  const candidates = records
+    .filter(({ host }) => host === "")
+    .filter(({ id, keys, leased }) =>
+      hasSession(id)
+        ? (byId.get(id)?.schemaLevel ?? 0) < ORDERED_RULES_LEVEL
+        : leased || keys.length > 0,
+    );
   const already = withOrderedRules(before, candidates);
   const ids = [...withOrderedRules(after, candidates)].sort();
   const lists = {

@@ -1,9 +1,11 @@
+export { type Admission, admitWorkload } from "./admit-workload.ts";
 export {
   ALWAYS_ACCEPT_FACT,
   type AlwaysAcceptPort,
   type AlwaysAcceptReport,
   alwaysAcceptPorts,
   alwaysAcceptReport,
+  OWN_HOST_TEXT,
   readAlwaysAccept,
   tryListStatus,
   unknownPortsText,
@@ -46,11 +48,18 @@ export {
 export {
   type ConnectionVerdict,
   connectionVerdict,
-  hasNeverEnforced,
 } from "./connection-verdict.ts";
 export { convergenceOf } from "./convergence.ts";
 export { count } from "./count.ts";
 export { findDanglingReferences, unmatchedSelectors } from "./dangling-references.ts";
+export {
+  detailOf,
+  hasNeverEnforced,
+  hostOf,
+  isEnforcementUnknown,
+  notEnforcedReason,
+  sharedNodeOf,
+} from "./enforcement.ts";
 export { enumName } from "./enum-name.ts";
 export {
   type FindingLine,

@@ -1,5 +1,6 @@
 import { type EffectiveWorkload, presenceName } from "@ringwall/policy";
 import { Presence, type WorkloadRecord, WorkloadSource, type WorkloadStatus } from "@ringwall/wire";
+import { detailOf, hostOf, sharedNodeOf } from "./enforcement.ts";
 import type { FleetSnapshot } from "./fleet.ts";
 import { modeName, stateName } from "./status.ts";
 import { effectiveFile, inventoryPath } from "./tree.ts";
@@ -24,6 +25,8 @@ export interface WorkloadView {
   readonly source: string;
   readonly namespace: string;
   readonly attributes: Readonly<Record<string, string>>;
+  /** For a guest, the workload whose agent enforces it. Absent for any other workload. */
+  readonly host?: string;
   readonly agent: string;
   readonly facts: Readonly<Record<string, string>>;
 }
@@ -98,10 +101,13 @@ export function workloadViews(
   statuses: readonly WorkloadStatus[],
 ): WorkloadView[] {
   const byId = new Map(statuses.map((status) => [status.workload, status]));
+  const effectiveById = new Map(estate.workloads.map((each) => [each.workload.id, each]));
   return estate.workloads.map((effective) => {
     const { id } = effective.workload;
     const record = estate.records.get(id);
-    const status = byId.get(id);
+    // A host-network pod has the mode and state of its node.
+    const node = effectiveById.get(sharedNodeOf(record));
+    const status = byId.get(sharedNodeOf(record) || id);
     const source = sourceName(record?.source ?? WorkloadSource.UNSPECIFIED);
     return {
       id,
@@ -115,15 +121,17 @@ export function workloadViews(
           record?.source === WorkloadSource.AGENT ? "operator" : source,
         ),
       })),
-      mode: effective.mode,
-      modeSource: originText(estate, effective.modeOrigin, source),
+      mode: (node ?? effective).mode,
+      modeSource: node
+        ? `its node ${node.workload.id}`
+        : originText(estate, effective.modeOrigin, source),
       keptThough: keptThough(effective),
       version: status?.headVersion ?? 0n,
       acked: status?.ackedVersion ?? 0n,
       state: status === undefined ? "OFFLINE" : stateName(status.state),
       detail: lacksKey(record)
         ? `${record?.presence === Presence.EXPIRED ? "revoked" : "has not joined"}; rejoin it with \`ringwall token create --id ${id}\``
-        : (status?.detail ?? "no agent has connected"),
+        : detailOf(record, status),
       addresses: effective.workload.addresses,
       services: (record?.rows ?? []).map((row) => row.service),
       outbounds: effective.outbounds,
@@ -131,6 +139,7 @@ export function workloadViews(
       source,
       namespace: record?.namespace ?? "",
       attributes: record?.attributes ?? {},
+      ...(hostOf(record) !== "" && { host: hostOf(record) }),
       agent: status?.agentVersion ?? "",
       facts: status?.facts ?? {},
     };

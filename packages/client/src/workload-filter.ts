@@ -37,9 +37,16 @@ export function parseFilter(text: string): WorkloadFilter {
       state === undefined
         ? selector
         : { ...selector, state: [...state, ...state.map((name) => name.toUpperCase())] },
-    words: bare.filter((term) => !term.startsWith("!")).map((word) => word.toLowerCase()),
+    words: bare.filter((term) => !term.startsWith("!")).map(idPart),
     without: bare.filter((term) => term.startsWith("!")).map((term) => term.slice(1)),
   };
+}
+
+/** Lets a pod's `namespace/name` match its id, which is `namespace_name`. */
+function idPart(word: string): string {
+  return word.includes("/")
+    ? word.toLowerCase().replace("/", "_").replaceAll(".", "__")
+    : word.toLowerCase();
 }
 
 /** True if a workload matches the filter. A label named `state` or `mode` shadows that field. */

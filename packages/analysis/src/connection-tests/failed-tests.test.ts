@@ -45,6 +45,20 @@ const paths = (...given: Parameters<typeof failedTests>) =>
   failedTests(...given).map(({ path, isNew }) => `${path}${isNew ? "" : " (known)"}`);
 
 describe("failedTests", () => {
+  it("lets only a guest's own host through, whatever the rules of either end say", () => {
+    const hosts = new Map([["pay-1", "web-1"]]);
+    const from = (workload: string) => ({ from: { workload }, to: PAYMENTS, denied: ["22/tcp"] });
+    const open = tree([WEB], from("web-1"), from("web-2"));
+    const silent = { name: "silent", scope: WEB.workloads, outbound: [] };
+    for (const configuration of [open, { ...open, rulesets: [...open.rulesets, silent] }]) {
+      expect(
+        failedTests(configuration, ESTATE, undefined, undefined, undefined, hosts),
+      ).toMatchObject([
+        { test: 0, connection: { callers: { addresses: ["10.0.0.1"] }, called: ["pay-1"] } },
+      ]);
+    }
+  });
+
   it("evaluates rules, not modes: traffic that only visibility mode passes is not allowed", () => {
     const test = { from: WEB, to: PAYMENTS, allowed: ["8444/tcp"], denied: ["22/tcp"] };
     expect(paths(tree([WEB], test), ESTATE)).toEqual([]);

@@ -12,6 +12,7 @@ import {
   type Destination,
   type ExemptPorts,
   type ExpiredSource,
+  type GuestHosts,
   isAddressParty,
   TestParties,
 } from "./test-parties.ts";
@@ -61,7 +62,8 @@ type Failure = Omit<FailedTest, "document" | "test">;
  * Runs a configuration's connection tests against the rules of both ends, for every matching pair,
  * as if every workload were enforced. With `before`, `isNew` marks the failures that the change
  * causes. Ports in `alwaysAccept` count as if an inbound rule allowed them from every address. Ports
- * in `alwaysSend` count as allowed outbound where a test expects a denial.
+ * in `alwaysSend` count as allowed outbound where a test expects a denial. A guest in `hosts` accepts
+ * everything from its host.
  */
 export function failedTests(
   configuration: Configuration,
@@ -69,10 +71,18 @@ export function failedTests(
   before?: Configuration,
   alwaysAccept: ExemptPorts = new Map(),
   alwaysSend: ExemptPorts = new Map(),
+  hosts: GuestHosts = new Map(),
 ): readonly FailedTest[] {
   const documents = configuration.connectionTests ?? [];
   if (documents.every(({ tests }) => tests.length === 0)) return [];
-  const evaluator = new TestEvaluator(configuration, workloads, before, alwaysAccept, alwaysSend);
+  const evaluator = new TestEvaluator(
+    configuration,
+    workloads,
+    before,
+    alwaysAccept,
+    alwaysSend,
+    hosts,
+  );
   return documents.flatMap(({ tests }, document) =>
     tests.flatMap((test, at) =>
       evaluator.evaluate(test).map((failure) => ({ document, test: at, ...failure })),
@@ -96,10 +106,14 @@ class TestEvaluator {
     before: Configuration | undefined,
     alwaysAccept: ExemptPorts,
     alwaysSend: ExemptPorts,
+    hosts: GuestHosts,
   ) {
     const tests = testsOf(configuration);
     const parties = tests.flatMap(({ from, to }) => [from, to]);
-    const named = new Set(parties.flatMap(({ workload }) => workload ?? []));
+    const named = new Set([
+      ...parties.flatMap(({ workload }) => workload ?? []),
+      ...hosts.values(),
+    ]);
     const ranges = [
       ...tests.flatMap(({ allowed = [], denied = [] }) =>
         [...allowed, ...denied].map(targetRanges),
@@ -115,7 +129,7 @@ class TestEvaluator {
       ],
       protocols: [...new Set(ranges.flat().map(({ protocol }) => protocol))],
     });
-    this.#parties = new TestParties(this.#fleet, workloads, alwaysAccept);
+    this.#parties = new TestParties(this.#fleet, workloads, alwaysAccept, hosts);
     this.#before = before && this.#fleet.before;
     this.#known = new Set(before && testsOf(before).map((test) => JSON.stringify(test)));
     this.#alwaysSend = this.#fleet.hasOutbound ? this.#parties.sendGrants(alwaysSend) : [];
@@ -210,15 +224,19 @@ class TestEvaluator {
     destination: Destination,
     check: Check,
   ): Violation[] {
-    const { profile, endpoint, open } = destination;
+    const { profile, endpoint, open, fromHost } = destination;
     const { classes, everything, hasOutbound } = this.#fleet;
     const byRules = profile === undefined ? everything : rules.into(profile);
     const accepted = open.length === 0 ? byRules : [...byRules, ...open];
-    if (endpoint === undefined) return [...violations(classes, callers, accepted, check)];
+    if (endpoint === undefined) {
+      return [...violations(classes, callers, [...accepted, ...fromHost], check)];
+    }
     const sent = hasOutbound ? this.#restrict(rules, accepted, endpoint.member, expired) : accepted;
     // One class can mix workloads with and without the exemption, so it never proves `allowed`.
     const exempt = check.mustPass ? [] : intersectGrants(accepted, this.#alwaysSend);
-    return [...violations(classes, callers & endpoint.callers, [...sent, ...exempt], check)];
+    return [
+      ...violations(classes, callers & endpoint.callers, [...sent, ...exempt, ...fromHost], check),
+    ];
   }
 
   /** Removes from `accepted` what the sources' outbound rules deny to an address class. */

@@ -11,7 +11,7 @@ import { icmpTypesOfPorts, Protocol, protocolHasPorts, protocolName } from "@rin
 import type { Callers } from "../connections/address-classes.ts";
 import { ExplainError, explainConnection } from "../explain/explain-connection.ts";
 import { type FailedTest, failedTests } from "./failed-tests.ts";
-import { type ExemptPorts, isAddressParty } from "./test-parties.ts";
+import { type ExemptPorts, type GuestHosts, isAddressParty } from "./test-parties.ts";
 
 /** Maximum number of findings that name the responsible rule, which is slow on a large fleet. */
 const MAX_EXPLAINED = 20;
@@ -19,7 +19,7 @@ const MAX_EXPLAINED = 20;
 /**
  * Runs the connection tests and returns failures as findings with file and line. Failures that the
  * change did not cause are warnings: those that also occur with `before`, and tests that matched no
- * workload from the start. `failedTests` describes `alwaysAccept` and `alwaysSend`.
+ * workload from the start. `failedTests` describes the other parameters.
  */
 export function testFindings(
   { configuration, sources }: AssembledConfiguration,
@@ -27,13 +27,15 @@ export function testFindings(
   before?: Configuration,
   alwaysAccept: ExemptPorts = new Map(),
   alwaysSend: ExemptPorts = new Map(),
+  hosts: GuestHosts = new Map(),
 ): Finding[] {
   const enforced = workloads.map((each) => ({ ...each, enforced: true }));
-  const failures = failedTests(configuration, workloads, before, alwaysAccept, alwaysSend);
+  const failures = failedTests(configuration, workloads, before, alwaysAccept, alwaysSend, hosts);
   const findings = failures.map((failed, at): Finding => {
     const path = `connectionTests[${failed.document}].tests[${failed.test}].${failed.path}`;
     const why =
       alwaysAcceptReason(alwaysAccept, failed) ??
+      ownHostReason(workloads, hosts, failed) ??
       (at < MAX_EXPLAINED ? reasonOf(configuration, enforced, failed, alwaysSend) : "");
     const message = `${describeFailure(configuration, workloads, failed)}${why}`;
     return { path, rule: "test-failed", message, ...(failed.isNew ? {} : { warning: true }) };
@@ -89,6 +91,19 @@ function alwaysAcceptReason(
   const [to = ""] = called;
   const isOpen = containsTraffic(alwaysAccept.get(to) ?? [], protocol, port);
   return isOpen ? `: it is an always-accept port of ${to}` : undefined;
+}
+
+/** Names the cause if the first source is the host of the first destination. */
+function ownHostReason(
+  workloads: readonly WorkloadSpec[],
+  hosts: GuestHosts,
+  { connection, path }: FailedTest,
+): string | undefined {
+  if (connection === undefined || path.startsWith("allowed[")) return undefined;
+  const host = hosts.get(connection.called[0] ?? "");
+  const own = host === undefined ? undefined : workloads.find(({ id }) => id === host);
+  const isOwn = own?.addresses.includes(connection.callers.addresses[0] ?? "") === true;
+  return isOwn ? ": a guest's own host always reaches it" : undefined;
 }
 
 /** Names the rule that decides the connection, or the closest rule if none does. */

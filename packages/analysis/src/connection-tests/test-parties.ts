@@ -10,6 +10,9 @@ import type { RuleSide } from "../connections/rule-side.ts";
 /** Traffic that agents exempt from their rules, by workload id. */
 export type ExemptPorts = ReadonlyMap<string, readonly PortRange[]>;
 
+/** The id of each guest's host, by the guest's id. */
+export type GuestHosts = ReadonlyMap<string, string>;
+
 /** Destinations of a test that every source reaches alike. */
 export interface Destination {
   /** Undefined for addresses outside the fleet, which accept everything. */
@@ -19,6 +22,8 @@ export interface Destination {
   readonly endpoint: Endpoint | undefined;
   /** The always-accept ports. */
   readonly open: readonly Grant[];
+  /** For guests, all traffic from their host. The rules of neither end apply to it. */
+  readonly fromHost: readonly Grant[];
 }
 
 /** Last addresses of expired workloads that have the same labels and address class. */
@@ -38,8 +43,15 @@ export class TestParties {
   /** Every address that no workload has. */
   readonly #outside: BitSet;
   readonly #alwaysAccept: ExemptPorts;
+  readonly #hosts: GuestHosts;
 
-  constructor(fleet: ComparedFleet, workloads: readonly WorkloadSpec[], alwaysAccept: ExemptPorts) {
+  constructor(
+    fleet: ComparedFleet,
+    workloads: readonly WorkloadSpec[],
+    alwaysAccept: ExemptPorts,
+    hosts: GuestHosts,
+  ) {
+    this.#hosts = hosts;
     this.#fleet = fleet;
     this.#workloads = workloads;
     this.#alwaysAccept = alwaysAccept;
@@ -123,6 +135,7 @@ export class TestParties {
       workloads: [],
       endpoint: endpointOf(member),
       open: [],
+      fromHost: [],
     }));
     const held = addresses & ~this.#outside;
     if (held === EMPTY) return outside;
@@ -143,15 +156,23 @@ export class TestParties {
     return workload !== undefined && routesOf(workload).length > 0;
   }
 
-  /** Splits workloads into destinations with equal always-accept ports. */
+  /** Splits workloads into destinations with equal always-accept ports and the same host. */
   #split(profile: number, positions: readonly number[], endpoint?: Endpoint): Destination[] {
     const all = positions.flatMap((at) => this.#workloads[at] ?? []);
-    if (this.#alwaysAccept.size === 0) return [{ profile, workloads: all, endpoint, open: [] }];
+    if (this.#alwaysAccept.size === 0 && this.#hosts.size === 0) {
+      return [{ profile, workloads: all, endpoint, open: [], fromHost: [] }];
+    }
     const portsOf = (workload?: WorkloadSpec) => this.#alwaysAccept.get(workload?.id ?? "") ?? [];
-    const groups = groupBy(all, (workload) => JSON.stringify(portsOf(workload)));
+    const hostOf = (workload?: WorkloadSpec) => this.#hosts.get(workload?.id ?? "") ?? "";
+    const groups = groupBy(all, (workload) =>
+      JSON.stringify([portsOf(workload), hostOf(workload)]),
+    );
     return Array.from(groups.values(), (workloads) => {
       const open = this.#grants(portsOf(workloads[0]), this.#fleet.classes.all);
-      return { profile, workloads, endpoint, open };
+      const peers = this.addresses(this.#fleet.after, { workload: hostOf(workloads[0]) });
+      const fromHost =
+        peers === EMPTY ? [] : this.#fleet.everything.map((all) => ({ ...all, peers }));
+      return { profile, workloads, endpoint, open, fromHost };
     });
   }
 

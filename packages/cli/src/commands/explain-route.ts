@@ -1,6 +1,7 @@
-import { count, rankText, readFleet, routeView } from "@ringwall/client";
+import { count, hostOf, rankText, readFleet, routeView } from "@ringwall/client";
 import { type Route, type RouteVerdict, routeName, type SplitShare } from "@ringwall/routes";
 import { Command } from "commander";
+import { readWorkloadName } from "../input/workload-name.ts";
 import { descriptionLines } from "../output/descriptions.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 
@@ -9,7 +10,7 @@ export function explainRouteCommand(context: CommandContext): Command {
   return new Command("route")
     .summary("rank the candidate routes for an outbound service")
     .description("Ranks the routes for an outbound service of a workload, and explains the choice.")
-    .argument("<dataplane>", "source workload")
+    .argument("<dataplane>", "source workload", readWorkloadName)
     .argument("<service>", "destination service, <namespace>/<service>")
     .action((dataplane: string, service: string, _options: unknown, command: Command) =>
       withSession(context, command, (session) => explain(session, dataplane, service)),
@@ -24,8 +25,10 @@ async function explain(session: Session, id: string, service: string): Promise<v
   const description = estate.configuration.routes.find(
     (route) => selected !== undefined && routeName(route) === routeName(selected),
   )?.description;
+  const host = hostOf(estate.records.get(id));
   const document = {
     workload: id,
+    ...(host !== "" && { host }),
     service,
     declared: isDeclared,
     selected: selected === undefined ? null : routeJson(selected, shares),
@@ -44,6 +47,7 @@ async function explain(session: Session, id: string, service: string): Promise<v
         : `${paint.bold(id)} reaches ${service} by ${paint.bold(routeName(selected))}: ${splitText(shares)}`,
       ...(selected === undefined ? [] : descriptionLines([[routeName(selected), description]])),
     ];
+    if (host !== "") lines.push(paint.yellow(`${id} is a guest, and guests get no routes`));
     if (!isDeclared) {
       lines.push(
         paint.yellow(

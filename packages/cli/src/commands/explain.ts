@@ -12,6 +12,7 @@ import { isClusterRuleset, type RulesetSpec } from "@ringwall/policy";
 import type { WorkloadStatus } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { ExitStatus } from "../errors.ts";
+import { readWorkloadName } from "../input/workload-name.ts";
 import { warnIfClusterHeld } from "../output/cluster-policies.ts";
 import { descriptionLines } from "../output/descriptions.ts";
 import { formatExplanation } from "../output/explanation.ts";
@@ -33,10 +34,10 @@ export function explainCommand(context: CommandContext): Command {
       "Shows whether a connection is allowed, and which end and which rule decided, or else the " +
         "closest rule and why it does not match. PASSES means that the rules deny the connection " +
         "but nothing blocks it: the end that denies it is not enforced, has no agent, or always " +
-        "accepts or sends the port.",
+        "accepts or sends the port; or the source is the host of the guest that it calls.",
     )
-    .argument("<from>", "source workload id or address")
-    .argument("<to>", "destination workload id, address or prefix")
+    .argument("<from>", "source workload id, pod's namespace/name or address", readWorkloadName)
+    .argument("<to>", "destination workload, pod, address or prefix", readWorkloadName)
     .argument("<target>", "for example 5432/tcp, 53/udp, icmp, icmp/echo-request, gre, ip-89")
     .addOption(
       new Option("--expect <verdict>", "exit with 1 if the verdict differs").choices([
@@ -53,7 +54,7 @@ export function explainCommand(context: CommandContext): Command {
       withSession(context, command, async (session) => {
         const { allowed, mayPass = false } = await explain(session, from, to, target);
         const { expect } = options;
-        // If only frozen agents deny the connection, neither verdict is certain.
+        // If the connection may pass although the rules deny it, neither verdict is certain.
         if (expect !== undefined && (mayPass || (expect === "allowed") !== allowed)) {
           throw new ExitStatus(EXIT_UNEXPECTED_VERDICT);
         }

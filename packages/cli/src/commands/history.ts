@@ -11,6 +11,7 @@ import {
 } from "@ringwall/client";
 import { type CommitSummary, type HistoryEntry, toHex } from "@ringwall/wire";
 import { Command, Option } from "commander";
+import { readWorkloadName } from "../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { readPositive } from "./options.ts";
 
@@ -28,7 +29,7 @@ export function historyCommand(context: CommandContext): Command {
       "Lists the commits of the configuration. With a workload id, lists that workload's " +
         "policy versions instead, newest first, each with its changes.",
     )
-    .argument("[id]", "workload id")
+    .argument("[id]", "workload id, or a pod's namespace/name", readWorkloadName)
     .addOption(
       new Option("-n, --limit <count>", "maximum number of entries")
         .default(20)

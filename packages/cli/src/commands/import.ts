@@ -51,8 +51,7 @@ export function importCommand(context: CommandContext): Command {
         "the services that select them. Labels, addresses, ports and readiness are read in the " +
         "same way as when the registrar watches a cluster. With --policies, it registers nothing " +
         "and prints rulesets for the network policies in the output of " +
-        "`kubectl get ns,pods,netpol -A -o json`. The rulesets are for analysis: Ringwall does " +
-        "not enforce policy on pods.",
+        "`kubectl get ns,pods,netpol -A -o json`. They do not follow later changes in the cluster.",
     )
     .requiredOption("-f, --file <file...>", "JSON or YAML from kubectl, - for stdin")
     .addOption(

@@ -9,6 +9,7 @@ import {
 import { isLabelKey, isLabelValue } from "@ringwall/labels";
 import { Command } from "commander";
 import { editUnit, newUnit, type OwnUnit, ownUnit, unitPut } from "../input/inventory-unit.ts";
+import { readWorkloadName } from "../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { commitEdit, type EditOptions, reportEdit } from "./commit-edit.ts";
 import {
@@ -74,7 +75,7 @@ export function labelCommand(context: CommandContext): Command {
       "Sets labels of one workload by committing to its own inventory unit, which overrides " +
         "the workload's source and selector-based units.\nkey- removes a label from that unit.",
     )
-    .argument("<id>", "workload id")
+    .argument("<id>", "workload id, or a pod's namespace/name", readWorkloadName)
     .argument("<changes...>", "key=value to set, key- to remove")
     .option("-m, --message <text>", "commit message")
     .option("--dry-run", "validate and preview the connection changes")

@@ -8,6 +8,7 @@ import {
   type MatrixSide,
   type MatrixView,
   matrixView,
+  OWN_HOST_TEXT,
   readAlwaysAccept,
   readFleet,
   unknownPortsText,
@@ -63,6 +64,7 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
     hasOutbound ? alwaysAcceptPorts(sends, idsOf(side)) : [];
   const called = new Set(view.columns.flatMap(idsOf));
   const unknown = report.unknown.filter((id) => called.has(id));
+  const hosts = [...(report.hosts ?? [])].filter(([guest]) => called.has(guest));
   const document = {
     by: query.by,
     callers: view.rows.map((side) => ({
@@ -84,9 +86,11 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
       },
     }),
     alwaysAcceptUnknown: unknown,
+    ...(hosts.length > 0 && { hosts: Object.fromEntries(hosts) }),
   };
   session.out.result(document, () => [
     ...formatMatrix(session, view, query.by, { enforced, alwaysOpen, alwaysSent, hasOutbound }),
+    ...(hosts.length === 0 ? [] : [session.out.paint.yellow(OWN_HOST_TEXT)]),
     ...(unknown.length === 0 ? [] : [session.out.paint.yellow(unknownPortsText(unknown))]),
   ]);
 }

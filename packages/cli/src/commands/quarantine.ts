@@ -11,6 +11,7 @@ import {
 } from "@ringwall/client";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command, Option } from "commander";
+import { readWorkloadName } from "../input/workload-name.ts";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { commitEdit, type EditOptions, type EditResult } from "./commit-edit.ts";
@@ -56,12 +57,15 @@ export function quarantineCommand(context: CommandContext): Command {
         "quarantine holds if the host is compromised. Reports what it cannot cut.\nWith a " +
         "selector and without --expect, only reports the number of matches.",
     )
-    .argument("[target]", "a workload id, or labels such as 'role=web zone=b'")
+    .argument("[target]", "a workload id, or labels such as 'role=web zone=b'", readWorkloadName)
     .addOption(
       new Option(
         "--allow <source>",
         "a forensics host that may still connect: id, selector, address or prefix; repeatable",
-      ).argParser((text, earlier: readonly string[] | undefined) => [...(earlier ?? []), text]),
+      ).argParser((text, earlier: readonly string[] | undefined) => [
+        ...(earlier ?? []),
+        readWorkloadName(text),
+      ]),
     )
     .addOption(
       new Option("--release", "lift the quarantine and restore the previous mode").conflicts([

@@ -9,6 +9,7 @@ import {
 } from "@ringwall/client";
 import type { VersionEvent } from "@ringwall/wire";
 import { Command } from "commander";
+import { readWorkloadNames } from "../input/workload-name.ts";
 import type { Out } from "../output/out.ts";
 import { visibleLength } from "../output/paint.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -25,7 +26,7 @@ export function watchCommand(context: CommandContext): Command {
       "Prints each new policy version with its changes, and each agent's acknowledgement, " +
         "until you press Ctrl-C.",
     )
-    .argument("[ids...]", "only these workloads")
+    .argument("[ids...]", "only these workloads", readWorkloadNames)
     .option("--no-acks", "omit acknowledgements")
     .action((ids: string[], options: WatchOptions, command: Command) =>
       withSession(context, command, (session) => watch(session, ids, options)),

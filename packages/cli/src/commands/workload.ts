@@ -1,7 +1,8 @@
-import { missingWorkload, OperatorError, unwrapResponse } from "@ringwall/client";
+import { admitWorkload, missingWorkload, OperatorError, unwrapResponse } from "@ringwall/client";
 import { partitionOf } from "@ringwall/streams";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command } from "commander";
+import { readWorkloadName } from "../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { readLabelChanges } from "./label.ts";
 
@@ -44,7 +45,7 @@ export function workloadCommand(context: CommandContext): Command {
       "Removes a workload, so it is no longer a peer in any policy. Its agent keeps its last " +
         "policy, and its version counter is kept permanently.",
     )
-    .argument("<id>", "workload id")
+    .argument("<id>", "workload id, or a pod's namespace/name", readWorkloadName)
     .action((id: string, _options: unknown, command: Command) =>
       withSession(context, command, (session) => deregister(session, id)),
     );
@@ -64,7 +65,8 @@ async function admit(
   options: AdmitOptions,
 ): Promise<void> {
   checkId(id);
-  if (options.host !== undefined) checkId(options.host);
+  const { host } = options;
+  if (host !== undefined) checkId(host);
   const { set, remove } = readLabelChanges(texts);
   if (remove.length > 0) {
     throw new OperatorError(
@@ -72,25 +74,9 @@ async function admit(
       "`workload admit` cannot remove labels with key-; use --replace",
     );
   }
-  const operator = await session.operator();
-  const { revision } = unwrapResponse(
-    "workload.admit",
-    await operator.call(
-      "workload.admit",
-      {
-        id,
-        labels: set,
-        namespace: options.namespace ?? "",
-        keys: options.key === undefined ? [] : [options.key],
-        host: options.host ?? "",
-        node: options.node === true,
-        keepLabels: options.replace !== true,
-      },
-      { partition: partitionOf(id) },
-    ),
-  );
-  session.out.result({ workload: id, labels: set, revision }, () => [
-    `admitted ${id}: registry revision ${revision}`,
+  const revision = await admitWorkload(await session.operator(), { ...options, id, labels: set });
+  session.out.result({ workload: id, labels: set, revision, ...(host && { host }) }, () => [
+    `admitted ${id}${host ? ` as a guest of ${host}` : ""}: registry revision ${revision}`,
   ]);
 }
 

@@ -74,6 +74,10 @@ function keepPolicyFields(record: WorkloadRecord): WorkloadRecord {
     presence,
     enforced,
     leased,
+    host: record.host,
+    node: record.node,
+    nodeRole: record.nodeRole,
+    hostNetwork: record.hostNetwork,
   });
 }
 

@@ -58,7 +58,7 @@ export function printPolicies({ out }: Session, document: unknown, strict: boole
   out.result({ rulesets: rulesets.map(rulesetDocument), findings, repeatWhen }, () =>
     rulesetText(rulesets).trimEnd().split("\n"),
   );
-  out.note("These rulesets are for analysis: Ringwall does not enforce policy on pods.");
+  out.note("These rulesets take effect on pods in the mode enforced whose node runs an agent.");
   out.note("Repeat the import when:");
   for (const trigger of repeatWhen) out.note(`  - ${trigger}`);
 }

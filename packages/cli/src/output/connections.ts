@@ -13,6 +13,7 @@ import {
   type AlwaysAcceptPort,
   type ConnectionEffect,
   type FlowImpact,
+  OWN_HOST_TEXT,
   observedTraffic,
 } from "@ringwall/client";
 import { formatSelector } from "@ringwall/labels";
@@ -49,6 +50,7 @@ export function connectionLines(
     names,
     alwaysAccept = [],
     alwaysSend = [],
+    guests,
   }: ConnectionEffect,
   paint: Paint,
   { all = false }: { readonly all?: boolean } = {},
@@ -82,6 +84,7 @@ export function connectionLines(
           ),
         ]),
     ...outside,
+    ...(guests === undefined ? [] : [paint.yellow(OWN_HOST_TEXT)]),
     ...(alwaysAccept.length === 0
       ? []
       : section(paint.yellow(ALWAYS_ACCEPT_TITLE), alwaysAccept, (port) => openText(port, names))),
@@ -135,6 +138,7 @@ export function connectionParts(
     names,
     alwaysAccept = [],
     alwaysSend = [],
+    guests,
   }: ConnectionEffect,
   effect?: FlowImpact,
 ): MarkdownPart[] {
@@ -157,6 +161,7 @@ export function connectionParts(
     ...part(`Closes ${closes.length}`, closes, effect),
     ...leaving("Opens", outbound.opens),
     ...leaving("Closes", outbound.closes),
+    ...(guests === undefined ? [] : [{ title: "Guests", lines: [OWN_HOST_TEXT] }]),
     ...(open.length === 0 ? [] : [{ title: "Open to everyone (always-accept)", lines: open }]),
     ...(sent.length === 0 ? [] : [{ title: "Always let out (always-send)", lines: sent }]),
     ...(moves.length === 0 ? [] : [{ title: `Moves ${moves.length}`, lines }]),
@@ -165,7 +170,7 @@ export function connectionParts(
 
 /** Converts a change's effect on connections to JSON, with every id and address. */
 export function connectionsJson(effect: ConnectionEffect) {
-  const { opens, closes, outbound, moves, names, alwaysAccept, alwaysSend } = effect;
+  const { opens, closes, outbound, moves, names, alwaysAccept, alwaysSend, guests } = effect;
   const write = ({ connections, ...change }: ConnectionChange) => ({
     text: changeText({ ...change, connections }, names),
     ...change,
@@ -191,6 +196,7 @@ export function connectionsJson(effect: ConnectionEffect) {
     moves,
     ...(alwaysAccept === undefined ? {} : { alwaysAccept }),
     ...(alwaysSend && { alwaysSend }),
+    ...(guests && { guests }),
   };
 }
 

@@ -72,6 +72,8 @@ export interface VersionRow {
 /** Data for the workload detail screen. */
 export interface WorkloadAnswer {
   readonly row: WorkloadRow;
+  /** The host of a guest or of a host-network pod. Else empty. */
+  readonly host: string;
   readonly labels: readonly {
     readonly key: string;
     readonly value: string;

@@ -3,10 +3,12 @@ import { Reachability } from "@ringwall/analysis";
 import {
   type AlwaysAcceptReport,
   alwaysAcceptReport,
+  detailOf,
   type FilterableWorkload,
   type FleetSnapshot,
   type LiveConfiguration,
   modeName,
+  sharedNodeOf,
   stateName,
 } from "@ringwall/client";
 import {
@@ -136,16 +138,20 @@ export class FleetView {
       const areKnown = this.areStatesKnown;
       const states = areKnown ? this.#live.states.value : undefined;
       const isConfigured = this.#live.configuration.value !== undefined;
+      const modes = new Map(estate.workloads.map(({ workload, mode }) => [workload.id, mode]));
       const registered = estate.workloads.map((effective): FleetMember => {
         const { id } = effective.workload;
-        const status = states?.get(id);
+        const record = estate.records.get(id);
+        // A host-network pod has the mode and state of its node.
+        const subject = sharedNodeOf(record) || id;
+        const status = states?.get(subject);
         return {
           id,
           effective,
           labels: effective.labels,
-          mode: isConfigured ? effective.mode : "",
+          mode: isConfigured ? (modes.get(subject) ?? effective.mode) : "",
           state: !areKnown ? "" : status === undefined ? "OFFLINE" : stateName(status.state),
-          detail: areKnown ? (status?.detail ?? "no agent has connected") : "",
+          detail: areKnown ? detailOf(record, status) : "",
           version: Number(status?.headVersion ?? 0n),
           acked: Number(status?.ackedVersion ?? 0n),
         };
@@ -178,7 +184,10 @@ export class FleetView {
     const current = this.memoize("always-accept", this.stamp, () => {
       const states = this.areStatesKnown ? this.#live.states.value : undefined;
       const report = alwaysAcceptReport(this.estate?.registry.workloads ?? [], states?.values());
-      return { report, key: JSON.stringify([[...report.ports], report.unknown]) };
+      return {
+        report,
+        key: JSON.stringify([[...report.ports], report.unknown, report.hosts?.size]),
+      };
     });
     return this.memoize("always-accept-stamp", current.key, () => {
       this.#alwaysAcceptChanges += 1;

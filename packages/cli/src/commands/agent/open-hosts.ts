@@ -35,22 +35,34 @@ export class OpenHosts {
   /** Cache of whether a policy body lists one of the prefixes, by digest. Hosts share bodies. */
   readonly #verdicts = new Map<string, Promise<boolean | undefined>>();
 
-  private constructor(operator: Operator, revoked: EffectiveWorkload, allowing: Set<string>) {
+  private constructor(
+    operator: Operator,
+    id: string,
+    revoked: readonly EffectiveWorkload[],
+    allowing: Set<string>,
+  ) {
     this.#operator = operator;
-    this.#revoked = revoked.workload.id;
-    this.#prefixes = new Set(revoked.workload.addresses.map(normalizeCidr));
+    this.#revoked = id;
+    this.#prefixes = new Set(
+      revoked.flatMap(({ workload }) => workload.addresses.map(normalizeCidr)),
+    );
     this.#allowing = allowing;
   }
 
   /** Reads the rules and the registry once. Throws OperatorError. */
   static async of(operator: Operator, id: string): Promise<OpenHosts> {
     const estate = await readFleet(operator);
-    const revoked = findWorkload(estate, id);
-    const rulesets = rulesetsAllowing(estate.configuration, revoked);
+    // Guests other than pods expire with their host.
+    const guests = estate.workloads.filter(({ workload }) => {
+      const record = estate.records.get(workload.id);
+      return record?.host === id && record.node === "";
+    });
+    const revoked = [findWorkload(estate, id), ...guests];
+    const rulesets = revoked.flatMap((each) => rulesetsAllowing(estate.configuration, each));
     const allowing = estate.workloads
       .filter(({ labels }) => rulesets.some(({ scope }) => matches(scope, labels)))
       .map(({ workload }) => workload.id);
-    return new OpenHosts(operator, revoked, new Set(allowing));
+    return new OpenHosts(operator, id, revoked, new Set(allowing));
   }
 
   /** The hosts that are open now, in order of their ids. Throws OperatorError. */
@@ -58,8 +70,10 @@ export class OpenHosts {
     if (this.#prefixes.size === 0) return [];
     // A host that is not in sync may run rules that have left the configuration since.
     const candidates = (await listStatus(this.#operator)).filter(
-      ({ workload, state }) =>
-        workload !== this.#revoked && (this.#allowing.has(workload) || state !== AgentState.SYNCED),
+      ({ workload, host, state }) =>
+        workload !== this.#revoked &&
+        host !== this.#revoked &&
+        (this.#allowing.has(workload) || state !== AgentState.SYNCED),
     );
     const open = await mapParallel(candidates, async (status): Promise<OpenHost[]> => {
       const { workload, state, detail, ackedVersion } = status;

@@ -1,6 +1,7 @@
 import { missingWorkload, OperatorError, unwrapResponse } from "@ringwall/client";
 import { partitionOf } from "@ringwall/streams";
 import { Command } from "commander";
+import { readWorkloadName } from "../../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { readSeconds } from "../options.ts";
 import { DEFAULT_WAIT_SECONDS } from "../wait-converged.ts";
@@ -24,7 +25,7 @@ export function agentRevokeCommand(context: CommandContext): Command {
         "workloads that share it. Block a compromised host from the NATS servers too.\nLists the other hosts that have not yet removed its " +
         "addresses from their rules. You can run the command again to check.",
     )
-    .argument("<id>", "workload id")
+    .argument("<id>", "workload id", readWorkloadName)
     .option(
       "--wait [seconds]",
       "wait until no host lists it as a peer; on timeout, list the remaining hosts and exit with code 7 " +

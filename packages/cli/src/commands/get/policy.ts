@@ -2,6 +2,7 @@ import { toJson } from "@bufbuild/protobuf";
 import { modeName, readConfiguration, readPolicy, ruleNames, shortHex } from "@ringwall/client";
 import { toHex, WorkloadPolicySchema } from "@ringwall/wire";
 import { Command, Option } from "commander";
+import { readWorkloadName } from "../../input/workload-name.ts";
 import { evaluationOrder, orderedRuleLines } from "../../output/ordered-rules.ts";
 import { routeTable, ruleTable } from "../../output/policy.ts";
 import { paintMode } from "../../output/states.ts";
@@ -19,7 +20,7 @@ export function getPolicyCommand(context: CommandContext): Command {
     .description(
       "Shows the policy sent to a workload's agent: its rules in evaluation order, with addresses, and its routes.",
     )
-    .argument("<id>", "workload id")
+    .argument("<id>", "workload id, or a pod's namespace/name", readWorkloadName)
     .addOption(
       new Option("--version <number>", "a retained version; 0 is the latest")
         .default(0)

@@ -11,6 +11,7 @@ import {
 } from "@ringwall/client";
 import { Command } from "commander";
 import { writeSnapshotFile } from "../../connection/snapshot-file.ts";
+import { readWorkloadNames } from "../../input/workload-name.ts";
 import { labelText } from "../../output/labels.ts";
 import type { Out } from "../../output/out.ts";
 import { paintMode, paintState } from "../../output/states.ts";
@@ -30,7 +31,11 @@ export function getWorkloadsCommand(context: CommandContext): Command {
       "Lists workloads with effective labels, mode, version and the state of their agents. With one " +
         "id, or with --json, it also shows the source of each label.",
     )
-    .argument("[ids...]", "workload ids, or a selector such as role=web")
+    .argument(
+      "[ids...]",
+      "workload ids, pods as namespace/name, or a selector such as role=web",
+      readWorkloadNames,
+    )
     .option("-l, --selector <selector>", "filter by labels, `state` or `mode`")
     .option("--export <file>", "write all workloads and the configuration to a file, for --estate")
     .action((ids: string[], options: WorkloadsOptions, command: Command) =>
@@ -91,6 +96,8 @@ export function labelsOf(view: WorkloadView): Record<string, string> {
   return Object.fromEntries(view.labels.map(({ key, value }) => [key, value]));
 }
 
+const HOST_COLUMN = { title: "HOST", cell: (view: WorkloadView) => view.host ?? "-" };
+
 /** Formats the workload table and its summary lines. */
 export function workloadTable(out: Out, views: readonly WorkloadView[]): string[] {
   const { paint } = out;
@@ -99,6 +106,7 @@ export function workloadTable(out: Out, views: readonly WorkloadView[]): string[
     ...out.table(
       [
         { title: "WORKLOAD", cell: (view: WorkloadView) => paint.bold(view.id) },
+        ...(views.some(({ host }) => host !== undefined) ? [HOST_COLUMN] : []),
         { title: "LABELS", cell: (view) => labelText(labelsOf(view)), flexible: true },
         { title: "ADDRESSES", cell: (view) => view.addresses.join(" ") || "-", flexible: true },
         { title: "MODE", cell: (view) => paintMode(view.mode, paint) },
@@ -125,6 +133,7 @@ function describeWorkload(out: Out, view: WorkloadView): string[] {
     ["state", `${paintState(view.state, paint)}${view.detail === "" ? "" : ` ${view.detail}`}`],
     ["mode", `${paintMode(view.mode, paint)} ${paint.dim(`from ${view.modeSource}`)}`],
     ...keptEnforcedLines([view]).map((line): [string, string] => ["", line]),
+    ...(view.host === undefined ? [] : [["host", view.host] satisfies [string, string]]),
     ["version", versionText(view)],
     ["addresses", view.addresses.join(" ") || "none"],
     ["services", view.services.join(" ") || "none"],

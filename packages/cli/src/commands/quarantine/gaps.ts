@@ -4,7 +4,9 @@ import {
   type FleetSnapshot,
   formatIdList,
   hasNeverEnforced,
+  hostOf,
   type Quarantine,
+  sharedNodeOf,
 } from "@ringwall/client";
 import { groupBy } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
@@ -35,6 +37,10 @@ export interface QuarantineGaps {
   readonly alwaysSendAgent: readonly ExemptTraffic[];
   /** Workloads whose always-accept and always-send ports are unknown. */
   readonly unknownPorts: readonly string[];
+  /** Quarantined guests, which their own hosts still reach. Absent if there are none. */
+  readonly guests?: readonly string[];
+  /** Guests of quarantined hosts that are not quarantined themselves. Absent if there are none. */
+  readonly guestsOfHosts?: readonly string[];
   /** Always true: a new rule does not reliably end connections that are already open. */
   readonly establishedConnections: true;
 }
@@ -59,6 +65,8 @@ export function findGaps(
   const enforcing: string[] = [];
   for (const { workload, mode } of workloads) {
     const { id } = workload;
+    // A host-network pod is a peer only as its node.
+    if (sharedNodeOf(records.get(id)) !== "" && !hosts.has(id)) continue;
     const hasAgent = !hasNeverEnforced(records.get(id), byId.get(id));
     if (hasAgent && (mode === "enforced" || hosts.has(id))) enforcing.push(id);
     else (hosts.has(id) ? withoutAgent : notEnforced).push(id);
@@ -72,6 +80,11 @@ export function findGaps(
       ([traffic, found]) => ({ traffic, workloads: [...new Set(found.map(({ id }) => id))] }),
     ).filter(({ traffic }) => traffic !== "");
   };
+  const isGuest = (id: string) => hostOf(records.get(id)) !== "";
+  const guests = [...hosts].filter(isGuest);
+  const guestsOfHosts = [...records.values()]
+    .filter(({ id, host }) => hosts.has(host) && !hosts.has(id))
+    .map(({ id }) => id);
   return {
     notEnforced,
     notReachable: enforcing.filter(
@@ -86,7 +99,11 @@ export function findGaps(
     alwaysAccept: exempt(ALWAYS_ACCEPT_FACT),
     alwaysSend: exempt("always_send"),
     alwaysSendAgent: exempt("always_send_agent"),
-    unknownPorts: enforcing.filter((id) => byId.get(id)?.facts[ALWAYS_ACCEPT_FACT] === undefined),
+    unknownPorts: enforcing.filter(
+      (id) => !isGuest(id) && byId.get(id)?.facts[ALWAYS_ACCEPT_FACT] === undefined,
+    ),
+    ...(guests.length > 0 && { guests }),
+    ...(guestsOfHosts.length > 0 && { guestsOfHosts }),
     establishedConnections: true,
   };
 }
@@ -125,6 +142,8 @@ export function gapLines(gaps: QuarantineGaps): string[] {
     ...listed("hosts whose agent only writes its rules to a file", gaps.fileBackend),
     ...listed("quarantined without an agent, so only peers' rules apply", gaps.withoutAgent),
     ...listed("quarantined without a known address", gaps.withoutAddress),
+    ...listed("quarantined guests, which their own hosts still reach", gaps.guests ?? []),
+    ...listed("guests that a quarantined host can reach and impersonate", gaps.guestsOfHosts ?? []),
     ...ports("always-accept", gaps.alwaysAccept),
     ...ports("always-send", gaps.alwaysSend),
     ...ports("the agent's user may send", gaps.alwaysSendAgent),

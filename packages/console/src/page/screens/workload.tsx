@@ -43,6 +43,11 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
         <Figure name="Mode">
           <ModeBadge name={row.mode} /> <span class="caption">from {modeSource}</span>
         </Figure>
+        {answer.host === "" ? null : (
+          <Figure name="Host">
+            <ViewLink to={{ view: "workloads", id: answer.host }}>{answer.host}</ViewLink>
+          </Figure>
+        )}
         <Figure name="Version">{versionText(row.version, row.acked)}</Figure>
         <Figure name="Addresses">
           <span class="addresses">{row.addresses.join("  ") || "none"}</span>
@@ -90,7 +95,7 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
           </table>
         </Section>
         <Section title="Services and routes">
-          <Routes services={services} routes={answer.routes} />
+          <Routes services={services} routes={answer.routes} isHosted={answer.host !== ""} />
         </Section>
       </div>
       <Section title="Versions">
@@ -180,9 +185,10 @@ function LoadableContent<Value>({ part, what, children }: LoadableContentProps<V
 interface RoutesProps {
   readonly services: WorkloadAnswer["services"];
   readonly routes: Loadable<readonly RouteRow[]>;
+  readonly isHosted: boolean;
 }
 
-function Routes({ services, routes }: RoutesProps) {
+function Routes({ services, routes, isHosted }: RoutesProps) {
   return (
     <>
       <p>
@@ -196,7 +202,9 @@ function Routes({ services, routes }: RoutesProps) {
       <LoadableContent part={routes} what="routes">
         {(rows) =>
           rows.length === 0 ? (
-            <p class="quiet">Declares no outbound services.</p>
+            <p class="quiet">
+              {isHosted ? "Pods and other guests get no routes." : "Declares no outbound services."}
+            </p>
           ) : (
             <ul class="routes">
               {rows.map(({ service, route, splits, address }) => (

@@ -9,11 +9,13 @@ import {
   type ConnectionVerdict,
   checkConnectionEnds,
   connectionVerdict,
+  type FleetSnapshot,
   parseConnectionTarget,
   rankText,
   routeView,
 } from "@ringwall/client";
 import { routeName } from "@ringwall/routes";
+import { WorkloadSource } from "@ringwall/wire";
 import type {
   ConnectionAnswer,
   EndAnswer,
@@ -26,14 +28,24 @@ import type { FleetView } from "../fleet-view.ts";
 /** Whether a connection passes, and why. Throws OperatorError or ExplainError. */
 export function connectionAnswer(
   picture: FleetView,
-  { from, to, target }: ExplainQueries["connection"]["ask"],
+  ask: ExplainQueries["connection"]["ask"],
 ): ConnectionAnswer | undefined {
   const estate = picture.ruled;
   if (estate === undefined) return undefined;
-  const query = { from, to, ...parseConnectionTarget(target) };
+  const [from, to] = [idOf(estate, ask.from), idOf(estate, ask.to)];
+  const query = { from, to, ...parseConnectionTarget(ask.target) };
   checkConnectionEnds(estate, from, to);
   const statusOf = (id: string) => picture.statusOf(id);
   return answerOf(connectionVerdict(estate, statusOf(to), query, statusOf), to);
+}
+
+/** Resolves a pod's `namespace/name`. Returns any other text unchanged. */
+function idOf({ registry }: FleetSnapshot, text: string): string {
+  const pod = registry.workloads.find(
+    ({ source, namespace, attributes }) =>
+      source === WorkloadSource.KUBERNETES && `${namespace}/${attributes.pod}` === text,
+  );
+  return pod?.id ?? text;
 }
 
 function answerOf(verdict: ConnectionVerdict, to: string): ConnectionAnswer {

@@ -9,6 +9,7 @@ import {
   type MatrixView,
   matrixView,
   OperatorError,
+  OWN_HOST_TEXT,
   unknownPortsText,
 } from "@ringwall/client";
 import { formatTargets } from "@ringwall/policy";
@@ -130,6 +131,9 @@ function alwaysAcceptNotes(picture: FleetView, columns: readonly MatrixSide[]): 
   const unknown = report.unknown.filter((id) => called.has(id));
   return [
     ...(open.length === 0 ? [] : [`Open to everyone (always-accept): ${open.join(", ")}.`]),
+    ...(ids.some((id) => report.hosts?.has(id))
+      ? [`Whatever the rules say, ${OWN_HOST_TEXT}.`]
+      : []),
     ...(unknown.length === 0 ? [] : [`The ${unknownPortsText(unknown)}.`]),
   ];
 }

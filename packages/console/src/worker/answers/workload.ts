@@ -2,21 +2,28 @@ import {
   alwaysAcceptPorts,
   findQuarantines,
   hasNeverEnforced,
+  hostOf,
+  isEnforcementUnknown,
+  notEnforcedReason,
   type Operator,
   OperatorError,
   readPolicy,
   ruleNames,
+  sharedNodeOf,
   unregisteredAgentViews,
   unwrapResponse,
   withRuleNames,
   workloadViews,
 } from "@ringwall/client";
-import { type OutboundRoute, RuleDirection } from "@ringwall/wire";
+import { type OutboundRoute, RuleDirection, type WorkloadRecord } from "@ringwall/wire";
 import type { Loadable, RouteRow, VersionRow, WorkloadAnswer } from "../../shared/workloads.ts";
 import { problemOf } from "../cached-value.ts";
 import { type FleetMember, type FleetView, rowOf } from "../fleet-view.ts";
 import type { LiveFleet } from "../live-fleet.ts";
 import { ruleRows } from "./rule-rows.ts";
+
+const NO_POLICY = "no agent has ever installed a policy here";
+const HOST_OFFLINE = "Its host is offline, so these rules may not be in force.";
 
 /**
  * Returns a workload's details, or undefined while loading. Throws OperatorError for an unknown id.
@@ -38,11 +45,13 @@ export async function workloadAnswer(
   }
   const status = picture.statusOf(id);
   const statuses = status === undefined ? [] : [status];
-  const only = estate.workloads.filter(({ workload }) => workload.id === id);
+  const only = estate.workloads.filter(
+    ({ workload }) => workload.id === id || workload.id === sharedNodeOf(estate.records.get(id)),
+  );
   const view = [
     ...workloadViews({ ...estate, workloads: only }, statuses),
     ...unregisteredAgentViews(estate, statuses),
-  ][0];
+  ].find((each) => each.id === id);
   const record = estate.records.get(id);
   const [policy, versions] = await Promise.all([
     load(async () => (await readPolicy(operator, id, 0n)).policy),
@@ -50,6 +59,7 @@ export async function workloadAnswer(
   ]);
   return {
     row: rowOf(member),
+    host: hostOf(record) || sharedNodeOf(record),
     labels: view?.labels ?? [],
     modeSource: view?.modeSource ?? "",
     keptThough: view?.keptThough ?? "",
@@ -72,7 +82,9 @@ export async function workloadAnswer(
     ),
     rules: mapLoadable(policy, (found) => ruleRows(picture, found, RuleDirection.INBOUND)),
     outbound: mapLoadable(policy, (found) => ruleRows(picture, found, RuleDirection.OUTBOUND)),
-    routes: mapLoadable(policy, ({ outboundRoutes }) => outboundRoutes.map(routeRow)),
+    routes: mapLoadable(policy, ({ outboundRoutes }) =>
+      hostOf(record) === "" ? outboundRoutes.map(routeRow) : [],
+    ),
     versions,
   };
 }
@@ -83,10 +95,14 @@ export function reachNote(
   { id, mode }: Pick<FleetMember, "id" | "mode">,
 ): string {
   if (mode === "") return "";
+  const [record, status] = [picture.estate?.records.get(id), picture.statusOf(id)];
+  if (sharedNodeOf(record) !== "") return sharedNodeNote(record);
   if (mode !== "enforced") return `In ${mode} mode, all other traffic is allowed too.`;
-  if (hasNeverEnforced(picture.estate?.records.get(id), picture.statusOf(id))) {
-    return "All other traffic is allowed too: no agent has ever installed a policy here.";
+  if (hasNeverEnforced(record, status)) {
+    return `All other traffic is allowed too: ${notEnforcedReason(status) ?? NO_POLICY}.`;
   }
+  if (isEnforcementUnknown(record, status)) return HOST_OFFLINE;
+  if (hostOf(record) !== "") return "Its host always reaches it. All other traffic is denied.";
   const report = picture.alwaysAccept;
   if (report.unknown.includes(id)) {
     return "Its always-accept ports are unknown. All other traffic is denied.";
@@ -103,16 +119,22 @@ export function sendNote(
   { id, mode }: Pick<FleetMember, "id" | "mode">,
 ): string {
   if (mode === "") return "";
+  const [record, status] = [picture.estate?.records.get(id), picture.statusOf(id)];
+  if (sharedNodeOf(record) !== "") return sharedNodeNote(record);
   if (mode !== "enforced") return `In ${mode} mode, denied traffic still leaves.`;
-  const status = picture.statusOf(id);
-  if (hasNeverEnforced(picture.estate?.records.get(id), status)) {
-    return "Denied traffic still leaves: no agent has ever installed a policy here.";
+  if (hasNeverEnforced(record, status)) {
+    return `Denied traffic still leaves: ${notEnforcedReason(status) ?? NO_POLICY}.`;
   }
+  if (hostOf(record) !== "") return isEnforcementUnknown(record, status) ? HOST_OFFLINE : "";
   const { always_send: everyone, always_send_agent: agent } = status?.facts ?? {};
   if (everyone === undefined) return "Its always-send ports are unknown.";
   const listed = (title: string, ports = "") =>
     ports === "" ? [] : [`${title}: ${ports.replaceAll(",", ", ")}.`];
   return [...listed("Always sent", everyone), ...listed("From the agent's user", agent)].join(" ");
+}
+
+function sharedNodeNote(record: WorkloadRecord | undefined): string {
+  return `These rules do not apply: the pod is on the network of ${sharedNodeOf(record)}.`;
 }
 
 async function load<Value>(read: () => Promise<Value>): Promise<Loadable<Value>> {

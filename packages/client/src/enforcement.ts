@@ -1,0 +1,71 @@
+/** Whether an agent enforces a workload: its own agent, or that of its host. */
+import {
+  AgentState,
+  NOT_ENFORCED_DETAIL,
+  type WorkloadRecord,
+  type WorkloadStatus,
+} from "@ringwall/wire";
+
+/** Returns the host of a guest, or the empty string for any other workload. */
+export function hostOf(record: WorkloadRecord | undefined): string {
+  return record?.host ?? "";
+}
+
+/** Returns the node whose policy applies to a host-network pod, or else the empty string. */
+export function sharedNodeOf(record: WorkloadRecord | undefined): string {
+  return record?.hostNetwork === true && record.keys.length === 0 ? record.node : "";
+}
+
+/**
+ * True if no agent has ever installed a policy on the workload, or its host reports that a guest's
+ * policy is not in force. Gateways forget offline agents when they restart, so without a session
+ * the registry's record of an agent or a host decides.
+ */
+export function hasNeverEnforced(
+  record: WorkloadRecord | undefined,
+  status: WorkloadStatus | undefined,
+): boolean {
+  if (status?.detail.startsWith(NOT_ENFORCED_DETAIL) === true) return true;
+  if (status === undefined || status.session === 0n) {
+    return record?.leased !== true && hostOf(record) === "";
+  }
+  // A held agent runs a policy that the control plane does not know.
+  const hasPolicy = status.ackedVersion > 0n || status.ackedDigest.length > 0;
+  return !hasPolicy && status.state !== AgentState.HELD;
+}
+
+/** Returns a guest's host's reason for not enforcing it, if it has given one. */
+export function notEnforcedReason(status: WorkloadStatus | undefined): string | undefined {
+  const detail = status?.detail ?? "";
+  return detail.startsWith(NOT_ENFORCED_DETAIL)
+    ? detail.slice(NOT_ENFORCED_DETAIL.length).trim()
+    : undefined;
+}
+
+/**
+ * True for a guest whose host is offline. Unlike a host's own rules, a guest's depend on a running
+ * agent that binds them to its current addresses, so they may or may not be in force.
+ */
+export function isEnforcementUnknown(
+  record: WorkloadRecord | undefined,
+  status: WorkloadStatus | undefined,
+): boolean {
+  return hostOf(record) !== "" && (status?.state ?? AgentState.OFFLINE) === AgentState.OFFLINE;
+}
+
+function absentDetail(record: WorkloadRecord | undefined): string {
+  const node = record?.node ?? "";
+  if (hostOf(record) !== "") return `its host ${hostOf(record)} is not connected`;
+  return node === "" ? "no agent has connected" : `${node} has not joined as a node`;
+}
+
+/** Explains why a workload is in its state, also for guests and pods without a session. */
+export function detailOf(
+  record: WorkloadRecord | undefined,
+  status: WorkloadStatus | undefined,
+): string {
+  if (sharedNodeOf(record) !== "") return `on the network of ${sharedNodeOf(record)}`;
+  const isHosted = hostOf(record) !== "" || (record?.node ?? "") !== "";
+  const hasNoSession = status?.state === AgentState.OFFLINE && status.session === 0n;
+  return status === undefined || (isHosted && hasNoSession) ? absentDetail(record) : status.detail;
+}

@@ -1,0 +1,245 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import type { NftablesGuestBackend } from "@ringwall/agent";
+import { inNetns } from "@ringwall/devenv";
+import { decideOne, rulesInOrder } from "@ringwall/rendered";
+import { eventually } from "@ringwall/testkit";
+import { Protocol, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
+import fc from "fast-check";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import {
+  ADDRESSES,
+  GUESTS,
+  GuestLab,
+  guestBody,
+  type Name,
+  type Probe,
+  peersOf,
+  tableOf,
+} from "../../support/kernel/guest-lab.ts";
+import { EVERYBODY, type OrderedText, withOrdered } from "../../support/kernel/ordered-policies.ts";
+import { enforced } from "../../support/kernel/policies.ts";
+import { kernelSuite } from "./kernel-suite.ts";
+
+/** Number of updates under a flood. A tenth as many random policies are probed. */
+const STEPS = Number(process.env.RINGWALL_GUEST_STEPS ?? "60");
+const DEADLINE_MS = 120_000 + STEPS * 300;
+const SEED = Number(process.env.RINGWALL_GUEST_SEED ?? Date.now() | 0);
+const TABLE = "inet ringwall_guests";
+
+const MACHINES = [...GUESTS, "far" as const];
+const PROBES = MACHINES.flatMap((from) =>
+  MACHINES.filter((to) => to !== from).flatMap((to): Probe[] => [
+    { from, to, port: 80 },
+    { from, to, port: 90 },
+    { from, to, port: 80, isTcp: true },
+  ]),
+);
+
+/** Rules without their peers. Policies that share them differ only in their sets. */
+const shape = fc.array(
+  fc.tuple(
+    fc.constantFrom("in", "in", "out"),
+    fc.constantFrom("admin", "ordinary", "baseline"),
+    fc.constantFrom("allow", "allow", "deny", "pass"),
+    fc.constantFrom("any", "udp", "udp/80", "udp/85-95", "tcp/80"),
+  ),
+  { minLength: 3, maxLength: 8 },
+);
+const peers = fc.oneof(
+  { arbitrary: fc.subarray(MACHINES).map((names) => peersOf(...names)), weight: 6 },
+  { arbitrary: fc.constant(EVERYBODY), weight: 1 },
+);
+
+/** Returns policies of which each five in a row have the same rules, with other peers. */
+function drawPolicies(count: number, seed: number) {
+  const shapes = fc.sample(shape, { seed, numRuns: Math.ceil(count / 5) });
+  const drawn = fc.sample(peers, { seed, numRuns: count * 8 });
+  return Array.from({ length: count }, (_, at) => {
+    const rules = shapes[Math.floor(at / 5)] ?? [];
+    return withOrdered(
+      enforced([]),
+      rules.map((rule): OrderedText => [...rule, drawn.pop() ?? []]),
+    );
+  });
+}
+
+function allows(policy: WorkloadPolicy, direction: RuleDirection, peer: Name, probe: Probe) {
+  const protocol = probe.isTcp === true ? Protocol.TCP : Protocol.UDP;
+  const names = ["0.0.0.0/0", ...peersOf(peer)];
+  return decideOne(
+    rulesInOrder(policy, direction),
+    { direction, protocol, port: probe.port ?? 80 },
+    ({ peerCidrs }) => peerCidrs.some((cidr) => names.includes(cidr)),
+  ).allowed;
+}
+
+/** Sends UDP datagrams to port 9 as fast as it can, until it is killed or its time is over. */
+const FLOOD = `
+  use Socket;
+  my ($address, $seconds) = @ARGV;
+  alarm $seconds;
+  socket(my $udp, AF_INET, SOCK_DGRAM, 0) or die "socket: $!";
+  my $to = sockaddr_in(9, inet_aton($address));
+  send($udp, "x", 0, $to) while 1;
+`;
+
+const WITNESS = `table ip witness {
+  chain arrived { type filter hook postrouting priority 0; udp dport 9 counter; }
+  chain passed { type filter hook postrouting priority 99; udp dport 9 counter drop; }
+}`;
+
+kernelSuite("changes to the table of guests", () => {
+  let lab: GuestLab;
+  let backend: NftablesGuestBackend;
+
+  beforeAll(async () => {
+    lab = await GuestLab.open("gc");
+    backend = lab.backend();
+    expect(await lab.unexpected(PROBES)).toEqual([]);
+  });
+
+  afterAll(() => lab?.[Symbol.asyncDispose]());
+
+  /** Starts a backend that reads each of the host's files once, which makes installs faster. */
+  const restart = (files = new Map<string, Promise<string | undefined>>()) => {
+    backend.close();
+    const readHostFile = (path: string) => {
+      const text = files.get(path) ?? lab.sh("node", `cat ${path}`).catch(() => undefined);
+      files.set(path, text);
+      return text;
+    };
+    backend = lab.backend({ readHostFile });
+  };
+  const handle = async () =>
+    /handle (\d+)/.exec(await lab.sh("node", `nft -a list table ${TABLE}`))?.[1];
+
+  it(
+    "gives the verdicts of decide for random policies, without a reload",
+    async () => {
+      restart();
+      await backend.install(tableOf({}));
+      const loaded = await handle();
+      const rounds = Math.ceil(STEPS / 10);
+      const [some, others] = [drawPolicies(rounds, SEED), drawPolicies(2 * rounds, SEED + 1)];
+      for (const [round, shared] of some.entries()) {
+        const [routed2 = shared, bridged2 = shared] = others.slice(2 * round);
+        const policies = { routed1: shared, bridged1: shared, routed2, bridged2 };
+        expect(await backend.install(tableOf(policies))).toEqual(new Map());
+        const passes = ({ from, to, ...rest }: Probe) =>
+          (from === "far" ||
+            from === "node" ||
+            allows(policies[from], RuleDirection.OUTBOUND, to, { from, to, ...rest })) &&
+          (to === "far" ||
+            to === "node" ||
+            allows(policies[to], RuleDirection.INBOUND, from, { from, to, ...rest }));
+        const dropped = PROBES.filter((probe) => !passes(probe));
+        const found = await lab.unexpected(PROBES.filter(passes), dropped);
+        expect(found, `seed ${SEED}, round ${round}`).toEqual([]);
+      }
+      expect(await backend.repairDrift()).toEqual({ repaired: 0, detail: "" });
+      expect(await handle()).toBe(loaded);
+    },
+    DEADLINE_MS,
+  );
+
+  it(
+    `lets no packet of a denied sender through in ${STEPS} updates`,
+    async () => {
+      const probe = { from: "far", to: "routed1", port: 9 } as const;
+      const drawn = drawPolicies(STEPS * 6, SEED);
+      const denying = drawn.filter(
+        (policy) => !allows(policy, RuleDirection.INBOUND, "far", probe),
+      );
+      await lab.nft("node", WITNESS);
+      const counted = async (chain: string) =>
+        Number(/packets (\d+)/.exec(await lab.nft("node", `list chain ip witness ${chain}`))?.[1]);
+      await backend.install(tableOf({ routed1: "closed" }));
+      const command = ["perl", "-e", FLOOD, ADDRESSES.routed1[0], `${DEADLINE_MS / 1000}`];
+      const [ip = "ip", ...args] = inNetns(lab.netns("far"), command);
+      const flood = spawn(ip, args, { stdio: "ignore" });
+      const ended = once(flood, "close");
+      try {
+        const before = await eventually("packets arrive", () => counted("arrived"), Boolean);
+        for (const [step, policy] of denying.slice(0, STEPS).entries()) {
+          if (step % 20 === 19) restart();
+          // The other guest shares sets, and its policy may allow the sender.
+          const guests = { routed1: policy, routed2: drawn[step] ?? policy };
+          await backend.install(
+            step % 7 === 6 ? tableOf({ routed2: policy }) : tableOf(guests, step % 3 === 0),
+          );
+        }
+        expect(await counted("arrived")).toBeGreaterThan(before);
+      } finally {
+        flood.kill();
+        await ended;
+      }
+      expect(await counted("passed"), `seed ${SEED}`).toBe(0);
+    },
+    DEADLINE_MS,
+  );
+
+  it("refuses a body that cannot be expressed and keeps the rules", async () => {
+    await backend.install(tableOf({ routed1: "closed", routed2: "open" }));
+    const bad = enforced([{ to: "tcp 80", from: ["::ffff:10.0.0.0/104"] }]);
+    const refused = await backend.install(tableOf({ routed1: "open", routed2: bad }));
+    expect([...refused]).toEqual([[guestBody(bad).digest, expect.stringContaining("IPv4-mapped")]]);
+    const found = await lab.unexpected(
+      [{ from: "far", to: "routed2" }],
+      [{ from: "far", to: "routed1" }],
+    );
+    expect(found).toEqual([]);
+  });
+
+  it("finds the body that nft rejects and keeps the rules", async () => {
+    // This nft has no interactive mode, and gets a syntax error in place of one port.
+    const script = `case "$1" in -i) exit 1;; -j) exec nft "$@";; esac; sed 's/dport 666/dport ?/' | nft "$@"`;
+    const picky = lab.backend({ nft: inNetns(lab.netns("node"), ["sh", "-c", script, "nft"]) });
+    await picky.install(tableOf({ routed1: "closed" }));
+    const [good, bad] = ["udp 80", "udp 666"].map((to) => enforced([{ to, from: EVERYBODY }]));
+    if (good === undefined || bad === undefined) throw new Error("no policies");
+    const refused = await picky.install(tableOf({ routed1: good, routed2: bad }));
+    expect([...refused]).toEqual([
+      [guestBody(bad).digest, expect.stringContaining("syntax error")],
+    ]);
+    expect(await picky.repairDrift()).toEqual({ repaired: 0, detail: "" });
+    const found = await lab.unexpected(
+      [{ from: "node", to: "routed1" }],
+      [{ from: "far", to: "routed1" }],
+    );
+    expect(found).toEqual([]);
+  });
+
+  it("reports and repairs what another process changes", async () => {
+    restart();
+    const policy = enforced([{ to: "udp 80", from: peersOf("routed2") }]);
+    await backend.install(tableOf({ routed1: policy, routed2: "open" }));
+    const [guest, far] = [ADDRESSES.routed1[0], ADDRESSES.far[0]];
+    const element = `element ${TABLE} inbound4`;
+    for (const [change, detail] of [
+      [`add element ${TABLE} s0_hosts4 { ${far} }`, "set s0_hosts4 differs"],
+      [`delete ${element} { ${guest} }; add ${element} { ${guest} : accept }`, "inbound4 differ"],
+      [`delete element ${TABLE} guests4 { ${guest} . ${guest} }`, "guests4 differ"],
+      [`insert rule ${TABLE} inbound accept`, "chains or rules differ"],
+      [
+        `add chain ${TABLE} sources { type filter hook prerouting priority -190; policy drop; }`,
+        "chains or rules differ",
+      ],
+      [`delete table ${TABLE}`, "the table is missing"],
+    ] as const) {
+      expect(await backend.repairDrift()).toEqual({ repaired: 0, detail: "" });
+      await lab.nft("node", change);
+      expect((await backend.repairDrift()).detail).toContain(detail);
+    }
+    const found = await lab.unexpected(
+      [{ from: "routed2", to: "routed1" }],
+      [{ from: "far", to: "routed1" }],
+    );
+    expect(found).toEqual([]);
+    let notices = 0;
+    const stop = backend.watch(() => notices++);
+    const tamper = () => lab.nft("node", `insert rule ${TABLE} inbound accept`).then(() => notices);
+    await eventually("the monitor reports a change", tamper, Boolean);
+    stop();
+  });
+});

@@ -1,4 +1,4 @@
-import { removeFlowTables } from "@ringwall/agent";
+import { NftablesGuestBackend, removeFlowTables } from "@ringwall/agent";
 import { Command } from "commander";
 import { stopIfInterrupted } from "../../connection/interruption.ts";
 import { type CommandContext, withSession } from "../../session.ts";
@@ -9,7 +9,7 @@ export function agentDownCommand(context: CommandContext): Command {
   const command = new Command("down")
     .summary("remove the agent's rules (stopping the agent keeps them)")
     .description(
-      "Removes the tables `inet ringwall`, `inet ringwall_seen` and " +
+      "Removes the tables `inet ringwall`, `inet ringwall_guests`, `inet ringwall_seen` and " +
         "`inet ringwall_seen_out`, the names of outbound " +
         "services and the ruleset that the next boot would load. The stored policy is kept, and the agent " +
         "applies it at its next start. Stop a running agent first, or it will restore the rules.",
@@ -18,14 +18,21 @@ export function agentDownCommand(context: CommandContext): Command {
     withSession(context, invoked, async ({ out, interrupted }) => {
       const backend = localBackend(options);
       const before = await withAgentErrors(() => backend.current());
+      const guests = new NftablesGuestBackend({ directory: options.stateDir, nft: [options.nft] });
+      const hadGuests = (await withAgentErrors(() => guests.current())) !== undefined;
       await stopIfInterrupted(interrupted);
       await withAgentErrors(() => backend.remove());
+      if (hadGuests) await withAgentErrors(() => guests.remove());
       await withAgentErrors(() => removeFlowTables({ nft: [options.nft] }));
-      out.result({ removed: before !== undefined, body: before?.digest ?? "" }, () => [
-        before === undefined
-          ? "no rules were in force"
-          : `removed the rules of policy ${before.digest ?? "unknown"}`,
-      ]);
+      const removed = [
+        ...(before === undefined
+          ? []
+          : [`removed the rules of policy ${before.digest ?? "unknown"}`]),
+        ...(hadGuests ? ["removed the rules of this host's guests"] : []),
+      ];
+      out.result({ removed: removed.length > 0, body: before?.digest ?? "" }, () =>
+        removed.length > 0 ? removed : ["no rules were in force"],
+      );
     }),
   );
 }

@@ -1,0 +1,165 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { run } from "@ringwall/cli";
+import { BUS_URLS, BusRelay, inNetns, Netlab, runTool } from "@ringwall/devenv";
+import { AGENT_KEY, eventually } from "@ringwall/testkit";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { AgentProcess } from "../../support/kernel/agent-process.ts";
+import { Machine } from "../../support/kernel/machine.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { kernelSuite } from "./kernel-suite.ts";
+
+const DEADLINE_MS = 120_000;
+/** How long a call that must be dropped is given. */
+const SILENCE_MS = 500;
+const SQL = { protocol: "tcp", port: 5432 } as const;
+const ADDRESSES = { db: "10.30.0.2", first: "10.30.0.3", second: "10.30.0.4" };
+const RULESET = `kind: Ruleset
+name: db
+scope: role=db
+rules:
+  - peers: [{ workloads: role=web }]
+    entries: [{ protocol: tcp, ports: [5432] }]
+`;
+
+// A real agent and a real control plane.
+kernelSuite("an agent with --guests", () => {
+  let plane: CliControlPlane;
+  let lab: Netlab;
+  let bus: BusRelay;
+  let directory: string;
+  let host: Machine;
+  let agent: AgentProcess;
+  const guests: Machine[] = [];
+
+  const file = () => join(directory, "guests.yaml");
+  const listWeb = (address: string) => writeFile(file(), `db: ${ADDRESSES.db}\nweb: ${address}\n`);
+
+  function startAgent(): void {
+    const args = ["--guests", file(), "--addresses", host.address()];
+    agent = new AgentProcess(host.host, {
+      stateDir: join(directory, "state"),
+      natsUrl: BUS_URLS.v4,
+      args,
+    });
+  }
+
+  /** Runs the CLI in this process, which is much faster, and returns its output. */
+  async function ringwall(...args: string[]): Promise<string> {
+    let output = "";
+    const stream = { write: (text: string) => (output += text) };
+    const reach = ["--nats-url", plane.nats.url, "--context", plane.nats.keysOf("admin")];
+    const code = await run([...reach, ...args], {
+      stdout: stream,
+      stderr: stream,
+      environment: {},
+      interrupted: new AbortController().signal,
+      connect: connectOperator,
+    });
+    if (args[0] !== "doctor") expect(code, output).toBe(0);
+    return output;
+  }
+
+  const allSynced = () =>
+    eventually(
+      "the host and both guests are SYNCED",
+      () => ringwall("get", "workloads", "--json"),
+      (text) => text.match(/"state": ?"SYNCED"/g)?.length === 3,
+      DEADLINE_MS,
+    );
+
+  function runIn(machine: Machine, script: string): Promise<string> {
+    const [ip = "ip", ...args] = inNetns(machine.host.netns, ["sh", "-ec", script]);
+    return runTool(ip, args);
+  }
+
+  /** Attaches a guest by a routed veth pair. */
+  async function addGuest(name: string, address: string): Promise<void> {
+    const guest = await Machine.add(lab, name, { addresses: [], ports: [SQL] });
+    guests.push(guest);
+    await runIn(
+      host,
+      `ip link add v-${name} type veth peer name eth0 netns ${guest.host.netns}
+      ip address add 10.30.0.1/32 dev v-${name}; ip link set v-${name} up
+      ip route add ${address} dev v-${name}`,
+    );
+    await runIn(
+      guest,
+      `ip address add ${address}/32 dev eth0; ip link set eth0 up
+      ip route add default via 10.30.0.1 dev eth0 onlink`,
+    );
+  }
+
+  /** Waits until the calls of the first and the second caller to the database end like this. */
+  async function expectCalls(first: string, second: string): Promise<void> {
+    const call = ({ peer }: Machine) => peer.try({ ...SQL, address: ADDRESSES.db }, SILENCE_MS);
+    const calls = async () => (await Promise.all(guests.slice(1).map(call))).join();
+    const wanted = `${first},${second}`;
+    await eventually(`the calls are ${wanted}`, calls, (found) => found === wanted, DEADLINE_MS);
+  }
+
+  const guestStatus = async () => JSON.stringify((await agent.status())?.guests ?? null);
+  const statusHas = (text: string) =>
+    eventually(`/status has ${text}`, guestStatus, (found) => found.includes(text), DEADLINE_MS);
+
+  beforeAll(async () => {
+    directory = await mkdtemp(join(tmpdir(), "ringwall-guests-"));
+    plane = await CliControlPlane.start({ workloads: [] });
+    lab = await Netlab.open("gf");
+    bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
+    host = await Machine.add(lab, "hv", { addresses: ["10.20.6.11/24"] });
+    await runIn(host, "echo 1 > /proc/sys/net/ipv4/ip_forward");
+    for (const [name, address] of Object.entries(ADDRESSES)) await addGuest(name, address);
+    await ringwall("workload", "admit", "hv", "--key", AGENT_KEY, "role=hv");
+    for (const name of ["db", "web"]) {
+      await ringwall("workload", "admit", name, "--host", "hv", `role=${name}`);
+    }
+    await writeFile(join(directory, "rules.yaml"), RULESET);
+    await ringwall("apply", "-f", join(directory, "rules.yaml"));
+    await listWeb(ADDRESSES.first);
+    startAgent();
+    await allSynced();
+  }, DEADLINE_MS);
+
+  afterAll(async () => {
+    await agent?.stop();
+    for (const machine of [host, ...guests]) await machine?.[Symbol.asyncDispose]();
+    bus?.[Symbol.dispose]();
+    await lab?.[Symbol.asyncDispose]();
+    await plane?.[Symbol.asyncDispose]();
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  it("enforces a label rule between guests, and follows the file", async () => {
+    await expectCalls("open", "open");
+    await ringwall("mode", "db", "enforced");
+    await expectCalls("open", "silent");
+    await listWeb(ADDRESSES.second);
+    await expectCalls("silent", "open");
+  });
+
+  it("keeps the rules when the file is invalid, also across a restart", async () => {
+    await writeFile(file(), "db: nowhere\n");
+    const doctor = () => ringwall("doctor");
+    const namesReason = (text: string) => text.includes("is not an IP address");
+    await eventually("doctor names the reason", doctor, namesReason, DEADLINE_MS);
+    await agent.crash();
+    startAgent();
+    await statusHas("is not an IP address");
+    await expectCalls("silent", "open");
+    await listWeb(ADDRESSES.second);
+    await allSynced();
+  });
+
+  it("restores the rules after a reboot without the control plane", async () => {
+    expect(await agent.stop()).toBe(0);
+    await plane.stop();
+    await host.nft("flush", "ruleset");
+    await expectCalls("open", "open");
+    startAgent();
+    await expectCalls("silent", "open");
+    await statusHas('"bound":2');
+  });
+});

@@ -41,8 +41,7 @@ rules:
     peers:
       - workloads:
           kubernetes.io/role/node: ["true"]
-      - workloads:
-          kubernetes.io/namespace: "*"
+      - workloads: kubernetes.io/namespace=*
     entries:
       - protocol: tcp
         ports: ["6443"]
@@ -61,12 +60,12 @@ kind: Ruleset
 name: kubernetes-etcd
 description: etcd, between control plane nodes
 scope:
-  kubernetes.io/node/node-role.kubernetes.io/control-plane: "*"
+  kubernetes.io/node/node-role.kubernetes.io/control-plane: ["true"]
 rules:
   - name: etcd
     peers:
       - workloads:
-          kubernetes.io/node/node-role.kubernetes.io/control-plane: "*"
+          kubernetes.io/node/node-role.kubernetes.io/control-plane: ["true"]
     entries:
       - protocol: tcp
         ports: ["2379-2380"]

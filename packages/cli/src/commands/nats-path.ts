@@ -48,7 +48,7 @@ export function natsPathWarning(
       "NATS runs in pods, and no rule allows VXLAN, Geneve or IP-in-IP between their",
       "nodes and these (apply deploy/kubernetes/node-baseline.yaml):",
     ),
-    "Add --confirm-within 5m to revert the change unless you confirm it.",
+    "With --confirm-within 5m, a host that is cut off reverts. A pod does not.",
   ];
 }
 

@@ -9,6 +9,7 @@ import {
   type AgentHostOptions,
   createBackend,
   createFlowSource,
+  createGuestFlowSource,
   FileStore,
   formatAlwaysAccept,
   GuestFileStore,
@@ -247,8 +248,16 @@ export class AgentProcess {
         const enforcer = hasMemoryGuests
           ? new TableEnforcer({ backend: new MemoryGuestBackend(), source: "registry" })
           : guests?.enforcer;
+        const source =
+          enforcer === undefined || hasMemoryGuests
+            ? undefined
+            : await createGuestFlowSource({ ...flowOptions, workload, stateDir });
         const hosted = enforcer && {
-          guests: { enforcer, store: new GuestFileStore(workload, stateDir, fallback) },
+          guests: {
+            enforcer,
+            store: new GuestFileStore(workload, stateDir, fallback),
+            flows: { enforcer, source },
+          },
         };
         const agent = await this.#host.add({ workload, store, backend, facts, flows, ...hosted });
         guests?.reportAddressesTo((guest, addresses) =>

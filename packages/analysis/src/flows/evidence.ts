@@ -110,7 +110,7 @@ const REASONS: Readonly<Record<FlowGapKind, string>> = {
   [FlowGapKind.TARGET_IN_PART]: "a flow's ICMP type or SCTP port is not recorded",
   [FlowGapKind.VRRP_STANDBY]: "VRRP would be denied after a failover",
   [FlowGapKind.ADDRESS_REUSED]: "traffic at its address may have been another guest's",
-  [FlowGapKind.GUEST_TOO_NEW]: "neither it nor a replica of it was running yet",
+  [FlowGapKind.GUEST_TOO_NEW]: "neither it nor a replica of it was recorded yet",
 };
 
 const OUTBOUND_REASONS: Readonly<Partial<Record<FlowGapKind, string>>> = {

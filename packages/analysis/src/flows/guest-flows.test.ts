@@ -96,7 +96,7 @@ describe("checking a change against the flows of pods", () => {
     const other = run("db-1-a", { from: 1, to: 11 });
     expect(enforce(["web-2-a"], young, other)).toEqual([
       "unknown",
-      "web-2-a: neither it nor a replica of it was running yet",
+      "web-2-a: neither it nor a replica of it was recorded yet",
     ]);
   });
 

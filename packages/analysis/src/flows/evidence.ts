@@ -122,6 +122,10 @@ export function gapReason(
   { kind, lost, detail }: FlowGap,
   direction: FlowDirection = "inbound",
 ): string {
+  // The detail of a guest's missing page is the whole reason.
+  if (kind === FlowGapKind.NO_PAGE && detail !== "") {
+    return direction === "inbound" ? detail : `outbound: ${detail}`;
+  }
   // An unknown kind from a newer agent still counts as a gap.
   const cause = REASONS[kind] ?? REASONS[FlowGapKind.UNSPECIFIED];
   const reason = direction === "inbound" ? cause : `outbound: ${OUTBOUND_REASONS[kind] ?? cause}`;

@@ -85,7 +85,7 @@ function enforce(registered: readonly string[], ...records: readonly FlowRecord[
   return [
     verdict,
     ...broken.map(({ workload, source }) => `${source.cidr} -> ${workload}`),
-    ...missing.map(({ workload, gap }) => `${workload}: ${gap.detail || gapReason(gap)}`),
+    ...missing.map(({ workload, gap }) => `${workload}: ${gapReason(gap)}`),
   ];
 }
 

@@ -204,11 +204,17 @@ describe("pods from NRI", () => {
     await start("--pods", "auto");
     await push(["shop_a"]);
     expect([guests.source, installed()]).toEqual(["registry", { "10.9.9.9": "shop_a" }]);
+    const facts = {};
+    const announced: object[] = [];
+    guests.addFactsTo(facts, () => announced.push({ ...facts }));
+    // The pushed address is outside the node's pod CIDR.
+    expect(facts).toEqual({ guests: "registry", guest_networks: "unused" });
     runtime.parts = [{ pods: [sandbox("a", 2)] }];
     await runtime.start();
     await handshakes(1);
     await guests.enforcer.settled();
-    expect([guests.source, installed()]).toEqual(["nri", { "10.244.1.2": "shop_a" }]);
+    expect(installed()).toEqual({ "10.244.1.2": "shop_a" });
+    expect(announced).toEqual([{ guests: "nri" }]);
   });
 
   it("fails closed with --pods nri while there is no runtime", async () => {

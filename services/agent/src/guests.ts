@@ -95,11 +95,23 @@ export class Guests {
     return this.enforcer.source === "registry" ? "registry" : this.#options.source.kind;
   }
 
-  /** Adds to the host's facts. `guests` is read for each Hello, because the source can change. */
-  addFactsTo(facts: Record<string, string>): void {
-    Object.defineProperty(facts, "guests", { enumerable: true, get: () => this.source });
-    const { networks } = this.#options;
-    if (networks.length > 0) facts.guest_networks = networks.join(",");
+  /**
+   * Adds to the host's facts, and keeps them current. Facts travel only in a Hello, so `changed` must
+   * start a new session. Otherwise `doctor` would go on showing NRI for a node that has fallen back.
+   */
+  addFactsTo(facts: Record<string, string>, changed: () => void): void {
+    const update = () => {
+      const before = JSON.stringify(facts);
+      const networks = this.enforcer.ignoresNetworks ? "unused" : this.#options.networks.join(",");
+      facts.guests = this.source;
+      if (networks === "") delete facts.guest_networks;
+      else facts.guest_networks = networks;
+      return JSON.stringify(facts) !== before;
+    };
+    update();
+    this.enforcer.watch(() => {
+      if (update()) changed();
+    });
   }
 
   view(): GuestsView {

@@ -228,7 +228,10 @@ export class AgentProcess {
         return nats.fact;
       },
     };
-    if (guests !== undefined) guests.addFactsTo(facts);
+    guests?.addFactsTo(facts, () => {
+      if (this.#buses.length === 0) return;
+      for (const { workload } of workloads) this.#host.get(workload)?.reconnected();
+    });
     const flowOptions = {
       alwaysAccept,
       alwaysSend,

@@ -130,6 +130,11 @@ export class TableEnforcer implements GuestEnforcer {
     return this.#installed?.table;
   }
 
+  /** True if the registry has guest networks that are left out, because no guest is in them. */
+  get ignoresNetworks(): boolean {
+    return this.table?.networks.length === 0 && Boolean(this.#list?.networks.length);
+  }
+
   /** Why the table may be out of date. Unlike `status`, it ignores packets that skip the table. */
   get outdatedReason(): string {
     return this.#problems.source || this.#problems.backend || this.#waitingReason();

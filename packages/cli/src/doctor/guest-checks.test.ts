@@ -37,13 +37,14 @@ it("doctor names nodes without NRI or pod CIDRs, and degraded guests", () => {
     host("n1", { guests: "nri" }),
     host("n2", { guests: "nri", guest_networks: "10.2.0.0/24" }),
     host("n3", { guests: "nri" }),
+    host("calico", { guests: "nri", guest_networks: "unused" }),
     host("n4", { guests: "registry" }),
     create(WorkloadStatusSchema, guest),
   ];
   const records = [create(WorkloadRecordSchema, { id: "n1", guestNetworks: ["10.1.0.0/24"] })];
   expect(lines(guestChecks(statuses, records))).toEqual([
     "warn nodes without NRI: n4",
-    "warn unknown pod CIDRs: n3",
+    "warn unknown pod CIDRs: n3, calico",
     "warn degraded guests: shop_db",
   ]);
   expect(lines(guestChecks(statuses.slice(0, 2), records))).toEqual([

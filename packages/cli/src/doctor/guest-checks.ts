@@ -66,7 +66,8 @@ export function guestChecks(
   const nri = hostsWith("nri");
   const fallbacks = hostsWith("registry");
   const lackNetworks = nri.filter(
-    ({ workload, facts }) => !facts.guest_networks && !withNetworks.has(workload),
+    ({ workload, facts }) =>
+      facts.guest_networks === "unused" || (!facts.guest_networks && !withNetworks.has(workload)),
   );
   const checks: Check[] = [];
   if (fallbacks.length > 0) {

@@ -96,7 +96,9 @@ export async function runDev(session: Session, options: DevOptions): Promise<voi
     const key = await joinFleet(operator, place, state.agentKeys, ids);
     await register(operator, presenter, options.workloads, key);
     await stack.startAgents(options.workloads);
-    presenter.step(`${ids.length} agents are connecting`);
+    presenter.step(
+      ids.length === 1 ? "1 agent is connecting" : `${ids.length} agents are connecting`,
+    );
     await using served = options.exitWhenSynced
       ? undefined
       : await openConsole(operator, reach, presenter);

@@ -148,7 +148,8 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
 
   it("get no more policies once their host is revoked, and keep their rules", async () => {
     await ringwall(["agent", "revoke", two.id]);
-    await stateIs("OFFLINE", "db");
+    // The row that the stopped gateway left behind must not come back.
+    expect((await stateIs("OFFLINE", "db"))?.detail).toContain("its host host-2");
     expect(await apply(5435, 1, 7)).toContain("db");
     expect(databaseAllows()).toMatch(/ on 5434$/);
     expect(two.held).toEqual(["db", "web"]);

@@ -203,10 +203,15 @@ export class StatusQueries {
       : member;
   }
 
-  /** Returns another gateway's entry, unless it is from a host that the workload has left. */
+  /**
+   * Returns another gateway's entry, unless it is from a host that the workload has left or that
+   * was revoked. A gateway that has stopped leaves its entries behind.
+   */
   #entry(workload: string): ListedAgent | undefined {
     const entry = this.#deps.others.entries.get(workload);
-    return entry?.host === this.#hostOf(workload) ? entry : undefined;
+    const host = this.#hostOf(workload);
+    const isRevoked = host !== "" && this.#deps.logs.registry.keysOf(host).length === 0;
+    return entry?.host === host && !isRevoked ? entry : undefined;
   }
 
   #hostOf(workload: string): string {

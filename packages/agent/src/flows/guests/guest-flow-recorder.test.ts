@@ -209,6 +209,18 @@ describe("GuestFlowRecorder", () => {
     expect(pageOf("a")).toMatchObject({ run: { fromStart: false }, flows: [{ open: 1 }] });
   });
 
+  it("claims the start of a guest that is bound late only if no reading took its traffic", async () => {
+    await start();
+    const startedMs = clock.wallMs();
+    count(TWO, WEB);
+    await clock.pass(MINUTE_MS);
+    guests = [pod("quiet", ONE), pod("busy", TWO)].map((each) => ({ ...each, startedMs }));
+    notify();
+    await clock.pass(11_000);
+    expect(pageOf("quiet")).toMatchObject({ run: { fromStart: true }, gaps: [] });
+    expect(pageOf("busy")).toMatchObject({ run: { fromStart: false } });
+  });
+
   it("gives an address's new holder none of the previous holder's flows", async () => {
     await start();
     startPod("old", ONE);

@@ -116,11 +116,11 @@ export class GuestLedger {
     }
   }
 
-  /** True if the kernel has counted traffic of an address before `beforeS`. */
-  hasEarlierTraffic(address: string, beforeS: number): boolean {
+  /** True if the kernel has counted a flow of an address whose last time satisfies `matches`. */
+  hasTraffic(address: string, matches: (lastS: number) => boolean): boolean {
     return DIRECTIONS.some((direction) => {
       const { counted } = this.counters.get(addressKey(direction, address)) ?? {};
-      return [...(counted?.values() ?? [])].some(({ lastS }) => lastS < beforeS);
+      return [...(counted?.values() ?? [])].some(({ lastS }) => matches(lastS));
     });
   }
 }

@@ -62,20 +62,22 @@ export class RunTracker {
     const addresses = [...guest.addresses].sort();
     const recordedS = Math.max(...addresses.map((each) => this.#recordedSince(each)));
     if (last === undefined || !Number.isFinite(recordedS)) return undefined;
-    // Traffic up to the last reading has already been divided among the other runs.
-    const knownS = Math.max(recordedS, sinceOf(last.table), last.readS);
+    const hasTraffic = (matches: (lastS: number) => boolean) =>
+      addresses.some((each) => this.#ledger.hasTraffic(each, matches));
+    const knownS = Math.max(recordedS, sinceOf(last.table));
     const startedS = Math.floor((startedMs ?? 0) / 1000);
-    const isFromStart = startedS >= knownS;
+    // A reading may have come between a guest's start and its binding, and taken some of its traffic.
+    const wasMissed = startedS < last.readS && hasTraffic((lastS) => lastS >= startedS - 1);
+    const isFromStart = startedS >= knownS && !wasMissed;
     const earlier = runs.filter(({ identity }) => identity.workload === workload);
     const sinceS = Math.max(
-      isFromStart ? startedS : Math.max(nowS, knownS),
+      isFromStart ? startedS : Math.max(nowS, knownS, last.readS),
       // The start identifies the run.
       ...earlier.map(({ identity }) => identity.sinceS + 1),
     );
     // When an agent sees an address change hands, it deletes the address's connections.
     const mayInherit =
-      startedMs === undefined &&
-      addresses.some((each) => this.#ledger.hasEarlierTraffic(each, sinceS - LATE_BINDING_S));
+      startedMs === undefined && hasTraffic((lastS) => lastS < sinceS - LATE_BINDING_S);
     const identity = { workload, instance, addresses, sinceS, isFromStart, mayInherit };
     return GuestRun.begin(identity, last.table, this.#boot);
   }

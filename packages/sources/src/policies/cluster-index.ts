@@ -1,5 +1,5 @@
 import { matches } from "@ringwall/labels";
-import type { SelectorSpec } from "@ringwall/policy";
+import { groupBy, type SelectorSpec } from "@ringwall/policy";
 import type { Pod } from "../kubernetes/pod.ts";
 import {
   digestOf,
@@ -41,7 +41,8 @@ const POD_NETWORK: readonly Requirement[] = [
 /** Resolves the selections of policies against a cluster's namespaces and pods. */
 export class ClusterIndex {
   readonly #namespaces: readonly Labels[];
-  readonly #pods: readonly LabelledPod[];
+  /** The pods, grouped by equal labels. Selectors are matched once for each group. */
+  readonly #groups: readonly { readonly first: LabelledPod; readonly all: LabelledPod[] }[];
   readonly #overflowing: readonly LabelledPod[];
   readonly #states = new Map<Dependency, string>();
 
@@ -53,8 +54,12 @@ export class ClusterIndex {
       [NAMESPACE_NAME_LABEL]: mapLabelValue(name),
       [NAMESPACE_LABEL]: mapLabelValue(name),
     }));
-    this.#pods = pods.map(labelledPod);
-    this.#overflowing = this.#pods.filter(({ dropped }) => dropped.length > 0);
+    this.#groups = [...groupBy(pods.map(labelledPod), ({ key }) => key).values()].flatMap((all) =>
+      all[0] === undefined ? [] : [{ first: all[0], all }],
+    );
+    this.#overflowing = this.#groups
+      .map(({ first }) => first)
+      .filter(({ dropped }) => dropped.length > 0);
   }
 
   /** Returns a digest that changes whenever a part of the cluster changes in a relevant way. */
@@ -67,14 +72,14 @@ export class ClusterIndex {
 
   #describe(part: Dependency): string[] {
     const withNames = () =>
-      this.#pods.filter(({ pod }) => pod.ports.some(({ name }) => name !== ""));
+      this.#groups.filter(({ first }) => first.pod.ports.some(({ name }) => name !== ""));
     switch (part) {
       case "namespaces":
         return this.#namespaces.map((labels) => JSON.stringify(labels));
       case "named-ports":
-        return withNames().map(({ key }) => key);
+        return withNames().map(({ first }) => first.key);
       case "pod-addresses":
-        return withNames().map(({ key, pod }) => `${key} ${pod.ips}`);
+        return withNames().flatMap(({ all }) => all.map(({ key, pod }) => `${key} ${pod.ips}`));
       case "pod-labels":
         return this.#overflowing.map(({ key }) => key);
       default:
@@ -85,7 +90,9 @@ export class ClusterIndex {
   /** Returns the selected pods. */
   pods(selection: PodSelection, depend: Depend): LabelledPod[] {
     const selector = this.#selector(selection, depend);
-    return this.#pods.filter(({ complete }) => matches(selector, complete));
+    return this.#groups
+      .filter(({ first }) => matches(selector, first.complete))
+      .flatMap(({ all }) => all);
   }
 
   /**

@@ -163,6 +163,9 @@ export class PolicySync {
     if (state.kind === "current") {
       if (pods !== undefined)
         await this.#sync(store, this.#feed.model.translate(pods, RULESETS_MAX));
+    } else if (store.index === undefined && !this.#feed.wasGranted) {
+      // Nobody means to follow the policies, and without an index no pod in scope is rendered.
+      this.#release(this.#take(() => true));
     } else if (state.kind === "forbidden" || this.#hasWaited()) {
       await this.#declareUnavailable(store, state.reason);
     } else {
@@ -179,9 +182,7 @@ export class PolicySync {
 
   /** Stops the rendering of pods in scope, so that pods can be written without their policies. */
   async #declareUnavailable(store: PolicyStore, reason: string): Promise<void> {
-    if (store.index !== undefined || this.#feed.wasGranted) {
-      await store.write(unavailable(store, reason, false));
-    }
+    await store.write(unavailable(store, reason, false));
     this.#release(this.#take(() => true));
   }
 

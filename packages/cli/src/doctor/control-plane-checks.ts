@@ -12,6 +12,7 @@ import { copiedLines, listCopiedHosts } from "../copied-hosts.ts";
 import { messageOf } from "../errors.ts";
 import { NEEDED_SERVICES } from "../service-problems.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
+import { checkClusterPolicies } from "./cluster-policy-checks.ts";
 import { readGuestChecks } from "./guest-checks.ts";
 
 /** The only optional service of a control plane. */
@@ -126,7 +127,7 @@ async function checkVersions({ bus }: BusOperator, own: string): Promise<Check> 
 }
 
 async function checkConfiguration(operator: BusOperator): Promise<readonly Check[]> {
-  const { head } = await readLiveTree(operator);
+  const { head, files } = await readLiveTree(operator);
   const { heldReason, converged, acked, agents: wanted } = await convergenceOf(operator);
   const subject = head?.inputs ? `commit ${head.inputs.configSequence}` : "configuration";
   if (heldReason !== "") {
@@ -142,6 +143,7 @@ async function checkConfiguration(operator: BusOperator): Promise<readonly Check
           `${acked} of ${wanted} agents have it`,
           "ringwall trace shows which agents are missing",
         ),
+    ...(await checkClusterPolicies(operator, files)),
   ];
 }
 

@@ -46,7 +46,10 @@ export async function readClusterStatus(
 export function clusterStatusLines({ paint }: Out, status: ClusterStatus): string[] {
   const { policies, heldReason, problems, problemCount } = status;
   if (heldReason !== "") {
-    return [paint.red("pods in scope keep their version, and new ones get none:"), heldReason];
+    return [
+      paint.red("pods in scope keep their version, and new ones get none,"),
+      ...`because ${heldReason}`.split(/(?<=[:;]) /),
+    ];
   }
   const more = problemCount - problems.length;
   return [

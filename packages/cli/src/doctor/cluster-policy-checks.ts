@@ -1,0 +1,29 @@
+import { count, type Operator, readConfiguration } from "@ringwall/client";
+import { folderOf } from "@ringwall/policy";
+import { readClusterStatus } from "../output/cluster-policies.ts";
+import { type Check, fail, ok, warn } from "./check.ts";
+
+const SUBJECT = "network policies";
+
+/** Checks the Kubernetes policies, if the tree with these files follows them. */
+export async function checkClusterPolicies(
+  operator: Operator,
+  files: readonly { readonly path: string }[],
+): Promise<Check[]> {
+  if (!files.some(({ path }) => path.startsWith(`${folderOf("KubernetesPolicies")}/`))) return [];
+  const status = await readClusterStatus(operator, await readConfiguration(operator));
+  if (status === undefined) return [];
+  const { heldReason, policies, problemCount } = status;
+  if (heldReason !== "") {
+    return [fail(SUBJECT, heldReason, "pods get no updates; see the registrar's log")];
+  }
+  return problemCount === 0
+    ? [ok(SUBJECT, `${policies} followed`)]
+    : [
+        warn(
+          SUBJECT,
+          `${count(problemCount, "problem")} in translation`,
+          "`ringwall status` lists them",
+        ),
+      ];
+}

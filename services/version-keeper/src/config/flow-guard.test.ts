@@ -1,7 +1,9 @@
 import { create } from "@bufbuild/protobuf";
-import { CheckFlowsResponseSchema, FlowCheckVerdict } from "@ringwall/wire";
+import { withClusterPolicies } from "@ringwall/policy";
+import { CheckFlowsResponseSchema, CommitRequestSchema, FlowCheckVerdict } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { findingsOf } from "./flow-guard.ts";
+import type { KeeperContext } from "../context.ts";
+import { findingsOf, guardFindings } from "./flow-guard.ts";
 
 const { SAFE, UNSAFE, UNKNOWN, UNSPECIFIED } = FlowCheckVerdict;
 
@@ -10,6 +12,20 @@ describe("the flow guard", () => {
     const count = (verdict: FlowCheckVerdict) =>
       findingsOf(create(CheckFlowsResponseSchema, { verdict })).length;
     expect([SAFE, UNSAFE, UNKNOWN, UNSPECIFIED].map(count)).toEqual([0, 1, 1, 1]);
+  });
+
+  it("does not pass a commit that starts to follow Kubernetes policies that are unavailable", () => {
+    const before = { rulesets: [], services: [], addressGroups: [], routes: [], inventory: [] };
+    const document = { name: "k", scope: { app: ["web"] } };
+    const after = withClusterPolicies(
+      { ...before, kubernetesPolicies: [document] },
+      { index: undefined, rulesets: new Map() },
+    );
+    // The guard decides before it uses anything else of its context.
+    const context = { options: { guard: 1 } } as KeeperContext;
+    const draft = { request: create(CommitRequestSchema), before, after, workloads: [] };
+    expect(guardFindings(context, draft).next().value).toMatchObject([{ rule: "flow-unknown" }]);
+    expect(guardFindings(context, { ...draft, before: after }).next().value).toEqual([]);
   });
 
   it("lists denied flows before missing data, and counts the omitted ones", () => {

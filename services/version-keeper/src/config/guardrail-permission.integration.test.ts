@@ -26,6 +26,10 @@ const HIDDEN = ruleset(
   "hidden",
   "tier: baseline\nrules: [{peers: [{addressGroup: tunnels}], entries: [{protocol: gre}]}]",
 );
+const FOLLOW: TestFile = {
+  path: "policy/kubernetes-policies/k/kubernetes-policies.yaml",
+  text: "kind: KubernetesPolicies\nname: k\nscope: kubernetes.io/namespace=*\n",
+};
 const TREE = [
   GUARD,
   HIDDEN,
@@ -75,6 +79,7 @@ describe("tiered rulesets", () => {
     ["edit its address group", [group("lab", "192.0.2.0/24")], "address group lab, which"],
     ["edit the group of a hidden one", [group("tunnels", "192.0.2.0/24")], "ruleset hidden"],
     ["overlay its service", [overlay(serviceFile("ssh", 23))], "service ssh, which"],
+    ["follow a cluster's policies", [FOLLOW], "KubernetesPolicies document k"],
     ["delete the whole tree", TREE.map(removal), "-tier ruleset"],
   ])("let an operator, but not an author, %s", async (_title, files, named) => {
     const head = await operator.headInputs();

@@ -44,6 +44,30 @@ export const LOSSES: readonly Loss[] = [
   loss(["STATUS"], "wiped"),
 ];
 
+/** A loss that concerns the policies of a followed Kubernetes cluster. */
+export type ClusterLoss =
+  | "RBAC revoked"
+  | "index removed"
+  | "index damaged"
+  | "ruleset removed"
+  | "REGISTRY older"
+  | "REGISTRY wiped";
+
+/**
+ * What each of these losses does to the pods in scope. They never get a policy that lacks the
+ * cluster's rulesets. "pods wait" means that they keep their version, and new ones get none, until
+ * the registrar has read the cluster again. "held" also needs `accept-state`. The simulator has no
+ * Kubernetes, so test/system/e2e/followed-cluster.test.ts checks these rows.
+ */
+export const CLUSTER_LOSSES: ReadonlyMap<ClusterLoss, "pods wait" | "held"> = new Map([
+  ["RBAC revoked", "pods wait"],
+  ["index removed", "pods wait"],
+  ["index damaged", "pods wait"],
+  ["ruleset removed", "pods wait"],
+  ["REGISTRY older", "held"],
+  ["REGISTRY wiped", "held"],
+]);
+
 function loss(streams: readonly StreamName[], how: LossKind): Loss {
   return { streams, how, outcome: outcomeOf(streams, how) };
 }

@@ -1,0 +1,334 @@
+import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { fromBinary, fromJson } from "@bufbuild/protobuf";
+import { type Bus, connectBus, recordStore } from "@ringwall/bus";
+import { containsCidr } from "@ringwall/policy";
+import { decideOne, rulesInOrder } from "@ringwall/rendered/decide";
+import { partitionOf, purgeHeaders } from "@ringwall/streams";
+import { eventually } from "@ringwall/testkit";
+import {
+  ClusterPolicyIndexSchema,
+  Protocol,
+  RuleDirection,
+  VersionRecordSchema,
+  WorkloadPolicySchema,
+} from "@ringwall/wire";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { BusOperator, connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { run } from "../../../packages/cli/src/run.ts";
+import { LiveFleet } from "../../../packages/console/src/worker/live-fleet.ts";
+import { CLUSTER_LOSSES, type ClusterLoss } from "../../model/simulation/losses/losses.ts";
+import { type Cluster, startCluster } from "../../support/plane/cluster.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
+
+const DEADLINE_MS = 90_000;
+const [WEB, LAB] = ["10.4.0.2", "10.4.1.1"];
+const DOCUMENT = "kind: KubernetesPolicies\nname: cluster\nscope: kubernetes.io/namespace=shop\n";
+
+let cluster: Cluster;
+let plane: CliControlPlane;
+let bus: Bus;
+
+function pod(namespace: string, name: string, app: string, ip: string): object {
+  return {
+    kind: "Pod",
+    metadata: { namespace, name, uid: `${namespace}-${name}`, labels: { app } },
+    spec: { nodeName: "node-1" },
+    status: { phase: "Running", podIP: ip },
+  };
+}
+
+function allowWeb(port: number, namespace = "shop"): object {
+  const from = [{ podSelector: { matchLabels: { app: "web" } } }];
+  return {
+    kind: "NetworkPolicy",
+    metadata: { namespace, name: "db" },
+    spec: { podSelector: { matchLabels: { app: "db" } }, ingress: [{ from, ports: [{ port }] }] },
+  };
+}
+
+/** Runs the CLI in this process, which is much cheaper than starting one. */
+async function ringwall(...args: readonly string[]) {
+  let [stdout, stderr] = ["", ""];
+  const reach = ["--nats-url", plane.nats.url, "--context", plane.nats.keysOf("admin")];
+  const code = await run([...reach, ...args], {
+    stdout: { write: (text) => (stdout += text) },
+    stderr: { write: (text) => (stderr += text) },
+    environment: {},
+    interrupted: new AbortController().signal,
+    connect: connectOperator,
+  });
+  return { code, stdout, stderr, text: stdout + stderr };
+}
+
+async function apply(text: string) {
+  const file = join(plane.directory, "documents.yaml");
+  await writeFile(file, text);
+  return ringwall("apply", "-f", file, "--env", "prod");
+}
+
+function until(pattern: RegExp, ...args: readonly string[]): Promise<unknown> {
+  return eventually(
+    `${pattern} from ${args[0]}`,
+    () => ringwall(...args),
+    ({ text }) => pattern.test(text),
+    DEADLINE_MS,
+  );
+}
+
+async function latest(id: string) {
+  const { code, stdout } = await ringwall("get", "policy", id, "--json");
+  return code === 0 ? fromJson(WorkloadPolicySchema, JSON.parse(stdout).policy) : undefined;
+}
+
+/** Decides a connection by a workload's latest version. Undefined if it has none. */
+async function allows(id: string, source: string, port: number): Promise<boolean | undefined> {
+  const policy = await latest(id);
+  if (policy === undefined) return undefined;
+  const direction = RuleDirection.INBOUND;
+  return decideOne(
+    rulesInOrder(policy, direction),
+    { direction, protocol: Protocol.TCP, port },
+    ({ peerCidrs }) => peerCidrs.some((cidr) => containsCidr(cidr, `${source}/32`)),
+  ).allowed;
+}
+
+function reaches(id: string, source: string, port: number, wanted = true): Promise<unknown> {
+  return eventually(
+    `${source} to ${id}:${port} being ${wanted}`,
+    () => allows(id, source, port),
+    (found) => found === wanted,
+    DEADLINE_MS,
+  );
+}
+
+/** Waits until the version-keeper has recorded that a workload gets no new version. */
+async function isWaiting(id: string): Promise<void> {
+  const refusals = async () => {
+    const last = await recordStore(bus, "VERSIONS").readLast(bus.names.version(partitionOf(id)));
+    const record = last && fromBinary(VersionRecordSchema, last.payload).record;
+    return record?.case === "batch" ? record.value.refused : [];
+  };
+  await eventually(
+    `the refusal of ${id}`,
+    refusals,
+    (all) => all.some(({ workload }) => workload === id),
+    DEADLINE_MS,
+  );
+}
+
+beforeAll(async () => {
+  cluster = await startCluster();
+  const { server } = cluster;
+  server.forbidden.clear();
+  for (const name of ["shop", "lab"]) server.put({ kind: "Namespace", metadata: { name } });
+  server.put(pod("shop", "db", "db", "10.4.0.1"));
+  server.put(pod("shop", "web", "web", WEB));
+  server.put(pod("lab", "db", "db", LAB));
+  server.put(allowWeb(5432));
+  server.put({ ...allowWeb(5432, "lab"), spec: { podSelector: {}, ingress: [{}] } });
+  plane = await CliControlPlane.start({ workloads: [], environment: cluster.environment });
+  bus = await connectBus({ ...plane.nats.access, name: "test" });
+  await until(/lab_db.*shop_db.*shop_web/s, "get", "workloads");
+}, 180_000);
+
+afterAll(async () => {
+  plane?.freeze("registrar", false);
+  await bus?.close();
+  await cluster?.[Symbol.asyncDispose]();
+  await plane?.[Symbol.asyncDispose]();
+}, 60_000);
+
+describe("a followed cluster", { timeout: 240_000 }, () => {
+  it("has no effect until the document is applied, and then only in its scope", async () => {
+    const first = await apply("kind: Service\nname: sql\nentries: [tcp/5432]\n");
+    expect(first.code, first.stderr).toBe(0);
+    await reaches("shop_db", WEB, 5432, false);
+    expect((await ringwall("status")).stdout).not.toContain("kubernetes");
+    expect((await apply(DOCUMENT)).code).toBe(0);
+    await reaches("shop_db", WEB, 5432);
+    await reaches("shop_web", LAB, 80);
+    expect(await allows("shop_db", LAB, 5432)).toBe(false);
+    expect(await latest("lab_db")).toMatchObject({ version: 1n, orderedRules: [] });
+    await until(/kubernetes +following 2 network policies/, "status");
+  });
+
+  it("names the deciding policy in explain, and shows it in the matrix", async () => {
+    const explain = async (from: string) =>
+      (await ringwall("explain", from, "shop_db", "5432/tcp")).text;
+    expect(await explain("shop_web")).toMatch(/^ALLOWED.*NetworkPolicy shop\/db/s);
+    expect(await explain("lab_db")).toMatch(/closes\s+inbound.*NetworkPolicy shop\/db/s);
+    expect((await ringwall("matrix", "--by", "id")).stdout).toMatch(
+      /^shop_web +shop_db .*5432\/tcp/m,
+    );
+    expect((await ringwall("get", "rulesets")).stdout).toContain("cluster:k8s.shop.db");
+  });
+
+  it("lets a baseline ruleset precede Kubernetes' default, and runs tests on the merge", async () => {
+    const baseline = `kind: Ruleset
+name: no-telnet
+tier: baseline
+priority: 1000
+scope: app=web
+rules:
+  - { action: pass, peers: [{ cidr: 0.0.0.0/0 }], entries: [tcp/22] }
+  - { action: deny, peers: [{ cidr: 0.0.0.0/0 }], entries: [tcp/22-23] }
+---
+kind: ConnectionTests
+name: sql
+tests: [{ from: shop_web, to: shop_db, allowed: [5432/tcp] }]
+`;
+    const applied = await apply(baseline);
+    expect(applied.code, applied.stdout + applied.stderr).toBe(0);
+    await reaches("shop_web", LAB, 23, false);
+    expect(await allows("shop_web", LAB, 22)).toBe(true);
+    expect((await ringwall("test")).stdout).toContain("all passed");
+    const file = join(plane.directory, "export.json");
+    await ringwall("get", "workloads", "--export", file);
+    expect((await ringwall("test", "--estate", file)).stdout).toContain("all passed");
+    const narrower = await apply(DOCUMENT.replace("=shop", "=lab"));
+    expect(narrower.stdout + narrower.stderr).toContain("test-failed");
+    expect(narrower.code).not.toBe(0);
+  });
+
+  it("pulls the document, and plans what another scope closes", async () => {
+    const mode = await ringwall(
+      "mode",
+      "kubernetes.io/namespace=shop",
+      "enforced",
+      "--expect",
+      "2",
+    );
+    expect(mode.code, mode.text).toBe(0);
+    const repo = join(plane.directory, "repo");
+    await mkdir(repo);
+    const at = ["--repo", repo, "--gateway", "acme", "--env", "prod"];
+    await ringwall("pull", ...at, "--yes");
+    const unit = join(repo, "gateways/acme/resources/policy/kubernetes-policies/cluster");
+    expect(await readFile(join(unit, "kubernetes-policies.yaml"), "utf8")).toContain(
+      "KubernetesPolicies",
+    );
+    await writeFile(join(unit, "kubernetes-policies.yaml"), DOCUMENT.replace("=shop", "=lab"));
+    expect((await ringwall("plan", ...at, "--flows")).text).toMatch(
+      /closes \d.*app=web.*app=db.*tcp\/5432/s,
+    );
+  });
+
+  it("keeps the console's configuration current", async () => {
+    await using operator = new BusOperator(
+      await connectBus({ ...plane.nats.access, name: "console" }),
+    );
+    const stop = new AbortController();
+    onTestFinished(() => stop.abort());
+    const live = new LiveFleet(operator, () => undefined, stop.signal);
+    live.start();
+    const shows = (name: string) =>
+      eventually(
+        name,
+        () =>
+          live.configuration.value?.configuration.rulesets.some((each) => each.name === name) &&
+          live.workloads.value?.isWhole,
+      );
+    await shows("cluster:k8s.shop.db");
+    cluster.server.put({ ...allowWeb(1), metadata: { namespace: "shop", name: "more" } });
+    await shows("cluster:k8s.shop.more");
+  });
+
+  it("renders a changed policy only for the pods that it selects", async () => {
+    const before = await latest("shop_web");
+    cluster.server.put(allowWeb(5433));
+    await reaches("shop_db", WEB, 5433);
+    expect(await allows("shop_db", WEB, 5432)).toBe(false);
+    expect((await latest("shop_web"))?.version).toBe(before?.version);
+    expect((await ringwall("test")).text).toContain("test-failed");
+  });
+
+  /** Writes a `k.` key while the registrar is suspended and cannot repair it. */
+  const damage = async (
+    subjectOf: (digests: readonly string[]) => string,
+    payload?: Uint8Array,
+  ) => {
+    plane.freeze("registrar");
+    const registry = recordStore(bus, "REGISTRY");
+    const { sequence = 0, payload: index = new Uint8Array() } =
+      (await registry.readLast(bus.names.clusterIndex)) ?? {};
+    await registry.append({
+      subject: subjectOf(fromBinary(ClusterPolicyIndexSchema, index).rulesets),
+      payload: payload ?? new Uint8Array(),
+      headers: payload === undefined ? purgeHeaders() : {},
+      expect: { sequence, filter: bus.names.clusterAll },
+    });
+    return async () => plane.freeze("registrar", false);
+  };
+
+  /** Replaces REGISTRY alone, by an older copy or an empty one. */
+  const replaceRegistry = async (isOlder: boolean) => {
+    const stream = bus.names.stream("REGISTRY");
+    const records = isOlder
+      ? await recordStore(bus, "REGISTRY").scan(
+          bus.names.registryAll,
+          AbortSignal.timeout(DEADLINE_MS),
+        )
+      : [];
+    cluster.server.put(allowWeb(isOlder ? 7000 : 7001));
+    await reaches("shop_db", WEB, isOlder ? 7000 : 7001);
+    plane.freeze("registrar");
+    const { config } = await bus.jsm.streams.info(stream);
+    await bus.jsm.streams.delete(stream);
+    await bus.jsm.streams.add(config);
+    for (const { subject, payload } of records.filter((each) => each.payload.length > 0)) {
+      await bus.nc.request(subject, payload);
+    }
+    plane.freeze("registrar", false);
+    return async () => {
+      const { head } = JSON.parse((await ringwall("status", "--json")).stdout);
+      const accepted = await ringwall("accept-state", "--expect", `${head.sequence}`);
+      expect(accepted.code, accepted.text).toBe(0);
+    };
+  };
+
+  /** Causes each loss, and returns its remedy. */
+  const causes: Readonly<Record<ClusterLoss, () => Promise<() => Promise<void>>>> = {
+    "RBAC revoked": async () => {
+      cluster.server.forbidden.add("NetworkPolicy");
+      cluster.server.closeWatches();
+      await until(/ClusterRole lacks\s+list\s+and\s+watch\s+on\s+NetworkPolicy/, "status");
+      expect((await ringwall("doctor")).stdout).toMatch(/network policies.*ClusterRole/s);
+      cluster.server.put(pod("shop", "new", "db", "10.4.0.9"));
+      await isWaiting("shop_new");
+      expect(await latest("shop_new")).toBeUndefined();
+      expect((await ringwall("explain", "lab_db", "shop_db", "1/tcp")).stderr).toContain(
+        "may be wrong",
+      );
+      expect((await ringwall("test")).text).toContain("cannot be decided");
+      return async () => cluster.server.forbidden.clear();
+    },
+    "index removed": () => damage(() => bus.names.clusterIndex),
+    "index damaged": () => damage(() => bus.names.clusterIndex, new Uint8Array([255, 255])),
+    "ruleset removed": () => damage((digests) => bus.names.clusterRuleset(digests.at(-1) ?? "")),
+    "REGISTRY older": () => replaceRegistry(true),
+    "REGISTRY wiped": () => replaceRegistry(false),
+  };
+
+  it.each([...CLUSTER_LOSSES].map(([loss, outcome], at) => [loss, outcome, 6000 + at] as const))(
+    "opens no pod after the loss %s: %s",
+    async (loss, outcome, port) => {
+      const before = await latest("shop_db");
+      const remedy = await causes[loss]();
+      if (outcome === "held") {
+        await until(/held/, "status");
+      } else {
+        await isWaiting("shop_db");
+        expect(await latest("shop_db")).toEqual(before);
+      }
+      cluster.server.put(allowWeb(port));
+      await remedy();
+      await reaches("shop_db", WEB, port);
+      const last = (await latest("shop_db"))?.version ?? 0n;
+      for (let version = before?.version ?? 1n; version <= last; version += 1n) {
+        const { stdout } = await ringwall("get", "policy", "shop_db", "--version", `${version}`);
+        expect(stdout).toContain("cluster:k8s.shop.db");
+      }
+    },
+  );
+});

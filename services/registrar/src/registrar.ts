@@ -121,6 +121,11 @@ export class Registrar implements Reducer {
     this.#enrolment = new Enrolment(context, env.signers, revoked);
   }
 
+  /** Changes whenever this instance finds that REGISTRY was recreated or rolled back. */
+  get registryIncarnation(): number {
+    return this.#registry.incarnation;
+  }
+
   /** Returns this instance's fields for `service.status`. */
   status(): { readonly slots: readonly string[]; readonly inputs: Inputs } {
     return {

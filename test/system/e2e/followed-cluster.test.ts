@@ -281,6 +281,7 @@ tests: [{ from: shop_web, to: shop_db, allowed: [5432/tcp] }]
     }
     plane.freeze("registrar", false);
     return async () => {
+      await until(/^shop_db .*10\.4\.0\.1.*^shop_web .*10\.4\.0\.2/ms, "get", "workloads");
       const { head } = JSON.parse((await ringwall("status", "--json")).stdout);
       const accepted = await ringwall("accept-state", "--expect", `${head.sequence}`);
       expect(accepted.code, accepted.text).toBe(0);
@@ -316,7 +317,8 @@ tests: [{ from: shop_web, to: shop_db, allowed: [5432/tcp] }]
       const before = await latest("shop_db");
       const remedy = await causes[loss]();
       if (outcome === "held") {
-        await until(/held/, "status");
+        // An acceptance covers only what the renderer wrote before it noticed the loss.
+        await until(/^renderer .* held: /m, "status");
       } else {
         await isWaiting("shop_db");
         expect(await latest("shop_db")).toEqual(before);

@@ -6,7 +6,7 @@ import {
   type ServiceOptions,
   type ServiceReducer,
 } from "@ringwall/bus";
-import { LEASE_SLOT } from "../registrar.ts";
+import { LEASE_SLOT, Registrar } from "../registrar.ts";
 import { createClusterClient, defaultConfig } from "../sources/cluster.ts";
 import { runKubernetes } from "../sources/kubernetes.ts";
 import { answerPodReviews, podReviewer } from "../sources/pod-review.ts";
@@ -37,6 +37,7 @@ export async function runAdapter(
       records: recordStore(bus, "REGISTRY"),
       names: bus.names,
       isActive: () => registrar.status?.().slots?.includes(LEASE_SLOT) === true,
+      incarnation: () => (registrar instanceof Registrar ? registrar.registryIncarnation : 0),
       // Use the same format as the services' logs.
       log: (level: string, message: string, fields: object) => {
         const line = { level, time: Date.now(), ...base, ...fields, message };

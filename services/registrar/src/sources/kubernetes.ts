@@ -28,6 +28,11 @@ interface KubernetesAdapterDeps extends PolicySyncDeps {
   readonly api: Api;
   /** Returns true while this instance is the one that syncs the cluster. */
   readonly isActive: () => boolean;
+  /**
+   * Returns a number that changes when REGISTRY was lost. The sync then starts over, because until
+   * then the registrar has answered reports of lost pods as unchanged.
+   */
+  readonly incarnation?: () => number;
 }
 
 /**
@@ -42,13 +47,16 @@ export async function runKubernetes(
 ): Promise<void> {
   while (!signal.aborted) {
     if (parts.isActive()) {
+      const incarnation = parts.incarnation?.();
       const turn = new AbortController();
       const ended = AbortSignal.any([signal, turn.signal]);
       const running = Promise.all([
         new KubernetesSync(parts, ended).run(() => turn.abort()),
         new NodeSync(parts, ended).run(),
       ]);
-      while (!ended.aborted && parts.isActive()) await pause(POLL_INTERVAL_MS, ended);
+      while (!ended.aborted && parts.isActive() && parts.incarnation?.() === incarnation) {
+        await pause(POLL_INTERVAL_MS, ended);
+      }
       turn.abort();
       await running;
       await pause(POLL_INTERVAL_MS, signal);

@@ -4,7 +4,7 @@ import { fromBinary, fromJson } from "@bufbuild/protobuf";
 import { type Bus, connectBus, recordStore } from "@ringwall/bus";
 import { containsCidr } from "@ringwall/policy";
 import { decideOne, rulesInOrder } from "@ringwall/rendered/decide";
-import { partitionOf, purgeHeaders } from "@ringwall/streams";
+import { purgeHeaders } from "@ringwall/streams";
 import { eventually } from "@ringwall/testkit";
 import {
   ClusterPolicyIndexSchema,
@@ -28,6 +28,8 @@ const DOCUMENT = "kind: KubernetesPolicies\nname: cluster\nscope: kubernetes.io/
 let cluster: Cluster;
 let plane: CliControlPlane;
 let bus: Bus;
+/** The workloads that the version-keeper has refused since the current loss. */
+const refused = new Set<string>();
 
 function pod(namespace: string, name: string, app: string, ip: string): object {
   return {
@@ -103,18 +105,8 @@ function reaches(id: string, source: string, port: number, wanted = true): Promi
 }
 
 /** Waits until the version-keeper has recorded that a workload gets no new version. */
-async function isWaiting(id: string): Promise<void> {
-  const refusals = async () => {
-    const last = await recordStore(bus, "VERSIONS").readLast(bus.names.version(partitionOf(id)));
-    const record = last && fromBinary(VersionRecordSchema, last.payload).record;
-    return record?.case === "batch" ? record.value.refused : [];
-  };
-  await eventually(
-    `the refusal of ${id}`,
-    refusals,
-    (all) => all.some(({ workload }) => workload === id),
-    DEADLINE_MS,
-  );
+function isWaiting(id: string): Promise<unknown> {
+  return eventually(`the refusal of ${id}`, () => refused.has(id), Boolean, DEADLINE_MS);
 }
 
 beforeAll(async () => {
@@ -129,6 +121,13 @@ beforeAll(async () => {
   server.put({ ...allowWeb(5432, "lab"), spec: { podSelector: {}, ingress: [{}] } });
   plane = await CliControlPlane.start({ workloads: [], environment: cluster.environment });
   bus = await connectBus({ ...plane.nats.access, name: "test" });
+  bus.nc.subscribe(`${bus.names.prefix}.version.*`, {
+    callback: (_, { data }) => {
+      const { record } = fromBinary(VersionRecordSchema, data);
+      if (record.case === "batch")
+        for (const each of record.value.refused) refused.add(each.workload);
+    },
+  });
   await until(/lab_db.*shop_db.*shop_web/s, "get", "workloads");
 }, 180_000);
 
@@ -315,6 +314,7 @@ tests: [{ from: shop_web, to: shop_db, allowed: [5432/tcp] }]
     "opens no pod after the loss %s: %s",
     async (loss, outcome, port) => {
       const before = await latest("shop_db");
+      refused.clear();
       const remedy = await causes[loss]();
       if (outcome === "held") {
         // An acceptance covers only what the renderer wrote before it noticed the loss.

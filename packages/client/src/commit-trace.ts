@@ -1,7 +1,9 @@
 import { partitionOf } from "@ringwall/streams";
 import type { TraceCommitResponse, WorkloadStatus, WorkloadTrace } from "@ringwall/wire";
+import { sharedNodeOf } from "./enforcement.ts";
 import { OperatorError } from "./errors.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
+import { listWorkloads } from "./registry.ts";
 import { listStatus } from "./status.ts";
 
 /** Rollout progress of one workload whose policy a commit changed. */
@@ -39,6 +41,22 @@ const PAGES_LIMIT = 1_000;
 /** Generous, because tracing an old commit scans the streams. */
 const TIMEOUT_MS = 60_000;
 
+/** Returns those of the workloads that are on their node's network, and so never acknowledge. */
+async function hostNetworkPods(operator: Operator, ids: readonly string[]): Promise<Set<string>> {
+  if (ids.length === 0) return new Set();
+  const wanted = new Set(ids);
+  // A trace must also work while no registrar answers.
+  const { workloads } = await listWorkloads(operator).catch((error: unknown) => {
+    if (error instanceof OperatorError && error.code === "transport") return { workloads: [] };
+    throw error;
+  });
+  return new Set(
+    workloads
+      .filter((each) => wanted.has(each.id) && sharedNodeOf(each) !== "")
+      .map(({ id }) => id),
+  );
+}
+
 /** Follows a commit from CONFIG through RENDERED and VERSIONS to the agents' acknowledgements. */
 export async function traceCommit(operator: Operator, sequence: bigint): Promise<CommitTrace> {
   const { answer, steps } = await readTrace(operator, sequence);
@@ -52,6 +70,10 @@ export async function traceCommit(operator: Operator, sequence: bigint): Promise
   const ids = steps.map(({ workload }) => workload);
   const statuses = ids.length === 0 ? [] : await listStatus(operator, ids);
   const byId = new Map(statuses.map((status) => [status.workload, status]));
+  const agentless = await hostNetworkPods(
+    operator,
+    ids.filter((id) => !byId.has(id)),
+  );
   return {
     sequence,
     commitId,
@@ -61,22 +83,24 @@ export async function traceCommit(operator: Operator, sequence: bigint): Promise
     rendered,
     versioned,
     storedUnixMs: Number(answer.storedUnixMs),
-    workloads: steps.map((step) => {
-      const { workload: id, fromVersion, version } = step;
-      const partition = partitionOf(id);
-      const status = byId.get(id);
-      return {
-        id,
-        partition,
-        fromVersion,
-        version,
-        status,
-        renderedUnixMs: rendered.get(partition) ?? 0,
-        versionedUnixMs: versioned.get(partition) ?? 0,
-        hasIt: version > 0n && (status?.ackedVersion ?? 0n) >= version,
-        ackedUnixMs: ackedAt(step, status),
-      };
-    }),
+    workloads: steps
+      .filter(({ workload }) => !agentless.has(workload))
+      .map((step) => {
+        const { workload: id, fromVersion, version } = step;
+        const partition = partitionOf(id);
+        const status = byId.get(id);
+        return {
+          id,
+          partition,
+          fromVersion,
+          version,
+          status,
+          renderedUnixMs: rendered.get(partition) ?? 0,
+          versionedUnixMs: versioned.get(partition) ?? 0,
+          hasIt: version > 0n && (status?.ackedVersion ?? 0n) >= version,
+          ackedUnixMs: ackedAt(step, status),
+        };
+      }),
   };
 }
 

@@ -119,9 +119,9 @@ function withSourceNat(
 }
 
 /** Returns the record of the workload with this id or address. */
-function recordOf({ records, registry }: FleetSnapshot, name: string): WorkloadRecord | undefined {
+function recordOf({ records }: FleetSnapshot, name: string): WorkloadRecord | undefined {
   if (!isAddress(name)) return records.get(name);
-  return registry.workloads.find(
+  return [...records.values()].find(
     ({ addresses, presence }) =>
       presence !== Presence.EXPIRED && addresses.some((each) => containsCidr(each, name)),
   );

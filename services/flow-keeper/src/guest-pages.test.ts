@@ -67,6 +67,15 @@ it("stores a guest's pages only from its host, also after the guest is deleted",
   expect(list(world).records).toMatchObject([{ workload: "pod", labels: LABELS }]);
 });
 
+it("expects no flow data from a pod on its node's network", () => {
+  const world = new FlowWorld(1);
+  world.setGuest("pod", { host: "db", labels: LABELS });
+  world.setGuest("proxy", { host: "", labels: LABELS, hostNetwork: true });
+  const missing = list(world).missing.map(({ workload }) => workload);
+  expect(missing).toContain("pod");
+  expect(missing).not.toContain("proxy");
+});
+
 it("keeps both runs of a guest that moves, and lets neither host replace the other's", () => {
   const world = new FlowWorld(1);
   const send = (host: string, sinceS: number, hasEnded: boolean) =>

@@ -26,6 +26,7 @@ export function createGapLookup(
   const span = { sinceS, untilS: untilS - LAG_S };
   const isRegistered = (id: string) => estate.get(id) !== undefined;
   return (workload) => {
+    if (estate.isOnHostNetwork(workload)) return [];
     reports ??= hosts.read();
     const [days, status] = [table.days(workload), reports.get(workload)];
     if (days.at(-1)?.run === undefined) return missingEvidence(days, status, span);

@@ -21,6 +21,7 @@ interface Member {
   readonly spec: WorkloadSpec;
   /** For a guest, its host; otherwise empty. */
   readonly host: string;
+  readonly isOnHostNetwork: boolean;
   /** The commit that justified the workload's `enforced` mark. */
   readonly enforcedAt: CommitPlace | undefined;
 }
@@ -111,6 +112,11 @@ export class RegistryView {
     return this.#members.get(id)?.host ?? "";
   }
 
+  /** True for a pod on its node's network. Its traffic is its node's, and its own rules never apply. */
+  isOnHostNetwork(id: string): boolean {
+    return this.#members.get(id)?.isOnHostNetwork === true;
+  }
+
   /** Returns an address's holders since `sinceS` if it has changed hands, with current labels. */
   holdersSince(cidr: string, sinceS: number): readonly FlowParty[] {
     return this.addresses.holdersIfReassigned(cidr, sinceS).map((workload) => {
@@ -137,8 +143,9 @@ export class RegistryView {
     if (present === undefined) {
       this.#members.delete(key.id);
     } else {
-      const { host, enforcedAt } = present;
-      this.#members.set(key.id, { spec: workloadSpec(present), host, enforcedAt });
+      const { host, hostNetwork, keys, enforcedAt } = present;
+      const isOnHostNetwork = hostNetwork && keys.length === 0;
+      this.#members.set(key.id, { spec: workloadSpec(present), host, isOnHostNetwork, enforcedAt });
     }
   }
 }

@@ -93,7 +93,10 @@ export class FlowWorld {
   }
 
   /** Registers a guest, or deletes it. */
-  setGuest(id: string, guest: { host: string; labels: Record<string, string> } | undefined): void {
+  setGuest(
+    id: string,
+    guest: { host: string; labels: Record<string, string>; hostNetwork?: boolean } | undefined,
+  ): void {
     const record = create(WorkloadRecordSchema, { id, presence: Presence.LIVE, ...guest });
     this.#writer.write({
       stream: "REGISTRY",

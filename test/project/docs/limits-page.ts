@@ -108,6 +108,8 @@ const WORKLOADS = section(
   [
     ["Labels", count(LIMITS.labelsPerWorkload)],
     ["Addresses", count(REPORT_LIMITS.addresses)],
+    ["Addresses of a guest", count(REPORT_LIMITS.guestAddresses)],
+    ["Pod CIDRs of a node", count(REPORT_LIMITS.guestNetworks)],
     ["Services", count(REPORT_LIMITS.services)],
     ["Outbound services", count(REPORT_LIMITS.outbounds)],
     ["Endpoints (services times service addresses)", count(REPORT_LIMITS.rows)],

@@ -6,6 +6,7 @@ import { type Inputs, RenderBatchSchema } from "@ringwall/wire";
 import type { Host, HostWatcher } from "../host/host.ts";
 import { ConfigOracle } from "./config-oracle.ts";
 import { checkExpiry } from "./expiry-checks.ts";
+import { GuestChecks } from "./guest-checks.ts";
 import { hex, short } from "./hex.ts";
 import { HostChecks } from "./host-checks.ts";
 import { inputsText, isBelow } from "./inputs.ts";
@@ -15,7 +16,7 @@ import { RefusalChecks } from "./refusal-checks.ts";
 import { RegistryOracle } from "./registry-oracle.ts";
 import { RenderOracle } from "./render-oracle.ts";
 import { UnchangedChecks } from "./unchanged-checks.ts";
-import { type PartitionFold, VersionOracle } from "./version-oracle.ts";
+import { type LogHead, type PartitionFold, VersionOracle } from "./version-oracle.ts";
 import { Violation } from "./violation.ts";
 
 /** Most subscriptions that may be open on the simulated bus. More indicates a subscription leak. */
@@ -32,6 +33,7 @@ export class Checker implements HostWatcher {
   readonly renders = new RenderOracle();
   readonly hosts: HostChecks;
   readonly openings: OpeningChecks;
+  readonly guests: GuestChecks;
   readonly refusals = new RefusalChecks();
   readonly #unchanged = new UnchangedChecks();
   readonly #bus: SimBus;
@@ -55,12 +57,15 @@ export class Checker implements HostWatcher {
       versions: this.versions,
     });
     this.openings = new OpeningChecks({ config: this.config, registry: this.registry });
+    const { config, registry, renders, versions, openings } = this;
+    this.guests = new GuestChecks({ config, registry, renders, versions, openings });
     bus.onStored((stream, record) => this.#stored(stream, record));
   }
 
   /** Starts checking a host. */
   watch(host: Host): void {
     this.#hosts.set(host.workload, host);
+    if (host.guests !== undefined) this.guests.watch(host.workload, host.guests.source);
   }
 
   /** Number of version batches compared with a full render. */
@@ -83,6 +88,10 @@ export class Checker implements HostWatcher {
     this.#wrote.add(host);
   }
 
+  rebooted(host: Host): void {
+    this.guests.hosts.get(host.workload)?.rebooted();
+  }
+
   /**
    * Checks newly stored policies. Runs after pending promises have settled, outside the agent's
    * call stack, so that the agent's code cannot catch a Violation.
@@ -90,6 +99,7 @@ export class Checker implements HostWatcher {
   settleHosts(): void {
     for (const host of this.#wrote) this.hosts.stored(host);
     this.#wrote.clear();
+    for (const checks of this.guests.hosts.values()) checks.flush();
   }
 
   /** Runs a host's time-based checks. Call it after virtual time has advanced. */
@@ -101,6 +111,7 @@ export class Checker implements HostWatcher {
   forget(host: Host): void {
     this.hosts.forget(host);
     this.openings.forget(host);
+    this.guests.hosts.get(host.workload)?.forget();
   }
 
   /** Resets the oracles of streams that were wiped or rolled back. */
@@ -149,7 +160,8 @@ export class Checker implements HostWatcher {
         if (down.workloadId !== workload) {
           throw new Violation("I9", `${gateway} sends ${down.workloadId}'s policy to ${workload}`);
         }
-        this.openings.pushed(workload, hex(down.digest), down.inputs);
+        if (down.body.case === "guests") this.guests.pushed(workload, down.body.value);
+        else this.openings.pushed(workload, hex(down.digest), down.inputs);
       }
     }
   }
@@ -187,6 +199,7 @@ export class Checker implements HostWatcher {
       case "REGISTRY": {
         const before = new Map(this.registry.current);
         this.registry.take(record);
+        this.guests.registered();
         const tree = this.config.tree(this.config.head);
         if (tree !== undefined) checkExpiry(tree.configuration, before, this.registry.current);
         break;
@@ -200,6 +213,9 @@ export class Checker implements HostWatcher {
         } else {
           this.#checkBatchOrder(record);
         }
+        break;
+      case "STATUS":
+        this.guests.shown(record);
         break;
       case "VERSIONS": {
         const fold = this.versions.take(record);
@@ -246,6 +262,12 @@ export class Checker implements HostWatcher {
       : fold.inputs;
   }
 
+  /** Returns a workload's current head in the version log. */
+  head(workload: string): LogHead | undefined {
+    const subject = this.#bus.names.version(this.partitionOf(workload));
+    return this.versions.partition(subject).heads.get(workload);
+  }
+
   /** Checks that a partition reported as unchanged matches a full render of the newer inputs. */
   #checkUnchanged(partition: number, record: StoredRecord): void {
     const fold = this.versions.partition(this.#bus.names.version(partition));
@@ -269,8 +291,12 @@ export class Checker implements HostWatcher {
     const states = this.registry.statesAt(Number(inputs.registryRevision));
     let difference = "";
     for (const state of states.toReversed()) {
-      difference = this.differenceFrom(fold, partition, this.renders.bodies(tree, state));
-      if (difference === "") return;
+      const bodies = this.renders.bodies(tree, state);
+      difference = this.differenceFrom(fold, partition, bodies);
+      if (difference === "") {
+        this.guests.rendered(fold.heads.keys(), state, bodies);
+        return;
+      }
     }
     const words = `${record.subject} ${record.sequence} (commit ${short(tree.id)}, registry`;
     throw new Violation("I6", `${words} ${inputs.registryRevision}): ${difference}`);

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { Configuration } from "@ringwall/policy";
 import { Presence, type WorkloadRecord } from "@ringwall/wire";
 import { renderByDefinition } from "../../../support/oracle/render.ts";
@@ -17,7 +18,7 @@ export function checkExpiry(configuration: Configuration, before: Records, after
   const expired = [...before].find(
     ([id, record]) => !isExpired(record) && isExpired(after.get(id)),
   );
-  if (expired === undefined) return;
+  if (expired === undefined || isReadmitted(expired[1], after.get(expired[0]))) return;
   const render = (records: Records) =>
     renderByDefinition(
       configuration,
@@ -35,4 +36,9 @@ export function checkExpiry(configuration: Configuration, before: Records, after
       );
     }
   }
+}
+
+/** A guest is as present as its host, so it can expire in the write that moves or relabels it. */
+function isReadmitted(before: WorkloadRecord, after: WorkloadRecord | undefined): boolean {
+  return before.host !== after?.host || !isDeepStrictEqual(before.labels, after.labels);
 }

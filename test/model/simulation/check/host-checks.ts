@@ -165,6 +165,7 @@ export class HostChecks {
   }
 }
 
-function isOlder(a: Place, b: Place): boolean {
+/** True if `a` has a lower epoch than `b`, or the same epoch and a lower version. */
+export function isOlder(a: Place, b: Place): boolean {
   return a.epoch < b.epoch || (a.epoch === b.epoch && a.version < b.version);
 }

@@ -29,8 +29,8 @@ interface Push {
   readonly inputs: Inputs | undefined;
 }
 
-/** The last ruleset that a host loaded and the traffic it allowed. Kept across reboots. */
-interface Last {
+/** A policy that a kernel loaded, and the traffic that it allows. */
+export interface Loaded {
   readonly body: string;
   readonly open: Openness;
   readonly inputs: Inputs | undefined;
@@ -43,7 +43,8 @@ interface Last {
  */
 export class OpeningChecks {
   readonly #parts: OpeningParts;
-  readonly #last = new Map<Host, Last>();
+  /** The last ruleset of each host. Kept across reboots. */
+  readonly #last = new Map<Host, Loaded>();
   /** When each healthy host with a stored policy was first seen without a ruleset. */
   readonly #bareSinceMs = new Map<Host, number>();
   readonly #declared = new Map<string, ReadonlyMap<string, Openness>>();
@@ -75,9 +76,7 @@ export class OpeningChecks {
     const after = { body, open, inputs: this.#inputsOf(host, body) };
     this.#last.set(host, after);
     // Skip the check after a reboot: the policy on disk is the best that the host has.
-    if (before !== undefined && before.open !== ALL_OPEN && !wasBare) {
-      this.#check(workload, before, after);
-    }
+    if (before !== undefined && !wasBare) this.checkStep(workload, before, after);
   }
 
   /**
@@ -107,7 +106,8 @@ export class OpeningChecks {
     return pushes[from]?.inputs;
   }
 
-  #check(workload: string, before: Last, after: Last): void {
+  /** Checks one change of the policy of a host or a guest. */
+  checkStep(workload: string, before: Loaded, after: Loaded): void {
     const opened = after.open & ~before.open;
     if (opened === 0n) return;
     const { config } = this.#parts;

@@ -60,6 +60,13 @@ export function opennessOf(policy: WorkloadPolicy): Openness {
   );
 }
 
+/** Like `opennessOf`, cached by the policy's digest. */
+export function opennessOfPolicy(digest: string, policy: WorkloadPolicy): Openness {
+  const open = opennessByDigest.get(digest) ?? opennessOf(policy);
+  opennessByDigest.set(digest, open);
+  return open;
+}
+
 /** Like `opennessOf`, for a body of the reference renderer. */
 export function opennessOfBody({ digest, objects }: OracleBody): Openness {
   let open = opennessByDigest.get(digest);

@@ -86,6 +86,7 @@ function holds(tree: TreeState | undefined, { layer, path, text }: EstateFile): 
 }
 
 function isSame(a: Readonly<Record<string, string>>, b: Readonly<Record<string, string>>): boolean {
-  const keys = Object.keys(a);
+  // The registrar adds a label to nodes.
+  const keys = Object.keys(a).filter((key) => !key.startsWith("kubernetes.io/"));
   return keys.length === Object.keys(b).length && keys.every((key) => a[key] === b[key]);
 }

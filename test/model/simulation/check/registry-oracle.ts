@@ -24,6 +24,8 @@ export interface RegistryState {
   readonly workloads: ReadonlyMap<string, WorkloadSpec>;
   /** For each workload, the commit at which its `enforced` mark was set. */
   readonly marks: ReadonlyMap<string, CommitPlace | undefined>;
+  /** For each workload, the UID of its pod. Empty for other workloads. */
+  readonly instances: ReadonlyMap<string, string | undefined>;
 }
 
 /** One incarnation of the stream, between wipes or restores. */
@@ -210,8 +212,10 @@ export class RegistryOracle {
     if (known !== undefined) return known;
     const workloads = new Map<string, WorkloadSpec>();
     const marks = new Map<string, CommitPlace | undefined>();
+    const instances = new Map<string, string | undefined>();
     for (const { id, spec, record } of life.changes.slice(0, upTo)) {
       marks.set(id, record?.enforcedAt);
+      instances.set(id, record?.instance);
       if (spec === undefined) {
         workloads.delete(id);
       } else {
@@ -223,7 +227,7 @@ export class RegistryOracle {
       const { generation, configSequence } = marks.get(id) ?? {};
       return `${generation} ${configSequence}`;
     });
-    const state = { content: JSON.stringify([named, places]), workloads, marks };
+    const state = { content: JSON.stringify([named, places]), workloads, marks, instances };
     life.states.set(upTo, state);
     return state;
   }

@@ -1,5 +1,5 @@
 /** The invariants of the design, by number. */
-export type InvariantId = `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12}` | "crash";
+export type InvariantId = `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13}` | "crash";
 
 /** Description of each invariant. */
 export const INVARIANTS: Readonly<Record<InvariantId, string>> = {
@@ -15,6 +15,7 @@ export const INVARIANTS: Readonly<Record<InvariantId, string>> = {
   I10: "of two writers exactly one succeeds, and the loser's work is not lost",
   I11: "no loss, wipe, restore or fault makes an enforced host more open",
   I12: "expiry or revocation never opens: what passes afterwards passed before",
+  I13: "a guest is shown as synced only with a policy that its host has installed and stored",
   crash: "no reducer throws",
 };
 

@@ -27,6 +27,13 @@ export class Disk {
     return this.#files.get(path);
   }
 
+  /** Returns the names of the files in a directory. A directory without files does not exist. */
+  list(directory: string): string[] {
+    const paths = [...this.#files.keys()].filter((path) => path.startsWith(`${directory}/`));
+    if (paths.length === 0) throw new DiskError("ENOENT", "no such file or directory", directory);
+    return paths.map((path) => path.slice(directory.length + 1));
+  }
+
   /** Creates or empties a file. */
   truncate(path: string): void {
     this.#change(path);
@@ -53,9 +60,12 @@ export class Disk {
     this.#files.delete(from);
   }
 
+  /** Removes a file, or a directory with its files. */
   remove(path: string): void {
     this.#change(path);
-    this.#files.delete(path);
+    for (const each of this.#files.keys()) {
+      if (each === path || each.startsWith(`${path}/`)) this.#files.delete(each);
+    }
   }
 
   /** Returns a snapshot of all files, for `restore`. */

@@ -39,6 +39,10 @@ export function mkdir(path: string): Promise<void> {
   return at(path, () => undefined);
 }
 
+export function readdir(path: string): Promise<string[]> {
+  return at(path, (disk) => disk.list(path));
+}
+
 export function readFile(path: string, encoding?: BufferEncoding): Promise<Buffer | string> {
   return at(path, (disk) => {
     const bytes = Buffer.from(disk.read(path));

@@ -2,6 +2,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { type BodyDigest, type Down, DownSchema } from "@ringwall/wire";
 import { Disk } from "./disk.ts";
+import type { GuestMachine } from "./guest-machine.ts";
 import { directoryOf } from "./hosts.ts";
 import { Kernel } from "./kernel.ts";
 
@@ -21,6 +22,7 @@ export interface HostWatcher {
   loaded(host: Host, wasBare: boolean): void;
   /** Called when a policy is written to disk. */
   stored(host: Host): void;
+  rebooted(host: Host): void;
 }
 
 const BOOT_FILE = "boot.nft";
@@ -45,6 +47,8 @@ export class Host {
   /** Files that are lost on reboot, like a tmpfs. */
   readonly memory = new Disk();
   readonly kernel: Kernel;
+  /** Undefined if the host takes no guests. */
+  readonly guests: GuestMachine | undefined;
   readonly #watcher: HostWatcher;
   readonly #images: ReadonlyMap<string, Uint8Array>[] = [];
   #process: HostProcess | undefined;
@@ -54,7 +58,8 @@ export class Host {
   /** Digests that the host's agent remembers refusing. */
   refused: readonly BodyDigest[] = [];
 
-  constructor(workload: string, watcher: HostWatcher) {
+  constructor(workload: string, watcher: HostWatcher, guests?: GuestMachine) {
+    this.guests = guests;
     this.workload = workload;
     this.directory = directoryOf(workload);
     this.#watcher = watcher;
@@ -69,6 +74,8 @@ export class Host {
   /** Simulates a reboot: clears the kernel's ruleset and the files in `memory`. */
   restarted(): void {
     this.kernel.clear();
+    if (this.guests !== undefined) this.guests.table = undefined;
+    this.#watcher.rebooted(this);
     this.memory.restore(new Map());
   }
 

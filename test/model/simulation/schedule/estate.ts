@@ -89,6 +89,11 @@ export function firstFiles(): readonly EstateFile[] {
   ];
 }
 
+/** A file that enforces every workload with an `env` label. */
+export function enforcingFile(): EstateFile {
+  return modeFile("baseline", undefined, "enforced");
+}
+
 /** Returns a random change to one file. */
 export function someFile(pick: Choice): EstateFile {
   switch (pick(["ruleset", "ruleset", "ruleset", "group", "mode", "mode", "unit", "route"])) {

@@ -1,10 +1,11 @@
 import type { StreamName } from "@ringwall/streams";
 import { derivedSeed, type Faults, seededRandom } from "@ringwall/testkit";
 import { badFile, someDeclaration, someFile, someInventory, WORKLOADS } from "./estate.ts";
+import { FIRST_GUEST_SEED, someGuestChange } from "./guests.ts";
 import type { Action, Move, Setting } from "./move.ts";
 import { FIRST_ORDERED_SEED, someOrderedRuleset, someVisitor } from "./ordered-rules.ts";
 
-type WeightedKind = Exclude<Action["kind"], "visit">;
+type WeightedKind = Exclude<Action["kind"], "visit" | "guest">;
 
 const SERVICES = ["registrar", "renderer", "keeper", "gateway"] as const;
 
@@ -128,6 +129,9 @@ const CLUSTER_SHARE = 0.04;
 /** Share of the moves that a seed with ordered rules spends on them, on expiry and on revocation. */
 const ORDERED_SHARE = 0.2;
 
+/** Share of the moves that a seed with guests spends on them. */
+const GUEST_SHARE = 0.3;
+
 /** Longer than a lease lasts with short intervals. */
 const EXPIRY_MS = 50_000;
 
@@ -174,6 +178,8 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
   const laterWeights = LATER.filter(() => later.random() < 0.7);
   const cluster = dice(seed, "cluster");
   const ordered = dice(seed, "ordered");
+  const guests = dice(seed, "guests");
+  const hasGuests = seed >= FIRST_GUEST_SEED;
   const moves: Move[] = [];
   for (let step = 0; step < steps; step += 1) {
     const action = someAction(weights, instances, chance);
@@ -183,9 +189,13 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
     const isOrdered = seed >= FIRST_ORDERED_SEED && ordered.random() < ORDERED_SHARE;
     const usual = isCluster ? someAction(CLUSTER, instances, cluster) : anywhere;
     const move = { action: usual, thenMs: someGap(chance) };
-    moves.push(isOrdered ? { ...move, ...orderedMove(step, hurried, ordered) } : move);
+    if (hasGuests && guests.random() < GUEST_SHARE) {
+      moves.push({ ...move, action: { kind: "guest", change: someGuestChange(step, guests) } });
+    } else {
+      moves.push(isOrdered ? { ...move, ...orderedMove(step, hurried, ordered) } : move);
+    }
   }
-  return { instances, hurried, moves };
+  return { instances, hurried, hasGuests, moves };
 }
 
 function orderedMove(step: number, hurried: boolean, { pick, below }: Dice): Partial<Move> {

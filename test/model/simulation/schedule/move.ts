@@ -3,6 +3,7 @@ import type { Faults } from "@ringwall/testkit";
 import type { DiskTrouble } from "../host/disk.ts";
 import type { KernelTrouble } from "../host/kernel.ts";
 import type { Declaration, EstateFile, HostInventory } from "./estate.ts";
+import type { GuestChange } from "./guests.ts";
 
 /** The operation or fault in one step of a schedule. `forMs` is the duration of a fault. */
 export type Action =
@@ -105,6 +106,7 @@ export type Action =
       readonly how: "garble" | "misdeliver";
       readonly forMs: number;
     }
+  | { readonly kind: "guest"; readonly change: GuestChange }
   | { readonly kind: "nothing" };
 
 /** One step of a schedule: an action, then some virtual time. */
@@ -118,6 +120,8 @@ export interface Setting {
   readonly instances: number;
   /** If true, services use short intervals, so that a run covers what takes hours in production. */
   readonly hurried: boolean;
+  /** If true, some hosts take guests. */
+  readonly hasGuests?: boolean;
   readonly moves: readonly Move[];
 }
 
@@ -130,5 +134,5 @@ export function describeAction(action: Action): string {
 
 function show(value: unknown): string {
   const text = typeof value === "string" ? value : JSON.stringify(value);
-  return text.length > 160 ? `${text.slice(0, 157)}...` : text;
+  return text.length > 200 ? `${text.slice(0, 197)}...` : text;
 }

@@ -9,7 +9,9 @@ import {
 import type { Names } from "@ringwall/streams";
 import { AGENT_KEY } from "@ringwall/testkit";
 import type { InventoryReport } from "@ringwall/wire";
+import type { GuestHostChecks } from "../check/guest-host-checks.ts";
 import type { Host, HostProcess } from "../host/host.ts";
+import { AgentGuests } from "./agent-guests.ts";
 
 const CALL_MS = 0.2;
 const DOWN = "down";
@@ -18,6 +20,8 @@ const DOWN = "down";
 export interface AgentParts {
   readonly names: Names;
   readonly host: Host;
+  /** Undefined if the host takes no guests. */
+  readonly guestChecks: GuestHostChecks | undefined;
   /** Returns the host's current inventory. */
   readonly inventory: () => InventoryReport;
   /** Returns a tampered copy of an incoming push, or undefined to leave it intact. */
@@ -39,6 +43,7 @@ export class AgentActor implements Reducer, HostProcess {
   readonly #agents: AgentHost;
   readonly #calls = new Map<string, () => void>();
   readonly #reconnected: (() => void)[] = [];
+  #guests: AgentGuests | undefined;
   #take: ((payload: Uint8Array) => void) | undefined;
   #moment: StepClock | undefined;
   #tags = 0;
@@ -65,7 +70,7 @@ export class AgentActor implements Reducer, HostProcess {
         this.#boot().catch(() => this.#parts.ended());
         break;
       case "stop":
-        void this.#agents.stop();
+        void this.#agents.stop().then(() => this.#guests?.stop());
         break;
       case "reconnected":
         for (const call of this.#reconnected) call();
@@ -107,18 +112,33 @@ export class AgentActor implements Reducer, HostProcess {
     this.#agents.get(this.#parts.host.workload)?.report(this.#parts.inventory());
   }
 
+  /** Tells the agent that a guest has started or stopped on its host. */
+  guestsChanged(): void {
+    this.#guests?.synchronize();
+  }
+
   async #boot(): Promise<void> {
+    this.#guests = this.#createGuests();
     const { host, inventory } = this.#parts;
     const { workload, directory } = host;
     const nft = `${directory}/nft`;
     const parts = { alwaysAccept: [], checker: nftChecker(nft), nft, cutEstablished: false };
-    await this.#agents.add({
+    const agent = await this.#agents.add({
       workload,
       store: new FileStore(workload, directory, host.spare),
       backend: createBackend("nftables", { ...parts, stateDir: directory, logPerSecond: 0 }),
       inventory: inventory(),
+      ...(this.#guests && { guests: this.#guests.hosted() }),
     });
     this.#agents.open([this.#transport()]);
+    this.#guests?.startReporting((guest, report) => agent.reportGuest(guest, report));
+  }
+
+  #createGuests(): AgentGuests | undefined {
+    const { host, guestChecks: checks } = this.#parts;
+    const machine = host.guests;
+    if (machine === undefined || checks === undefined) return undefined;
+    return new AgentGuests({ host, machine, checks, process: this, clock: this.#clock() });
   }
 
   #transport(): AgentTransport {

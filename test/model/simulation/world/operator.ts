@@ -1,4 +1,3 @@
-import { hash } from "node:crypto";
 import {
   create,
   type DescMessage,
@@ -19,12 +18,12 @@ import {
   CommitResponseSchema,
   DeregisterWorkloadRequestSchema,
   DeregisterWorkloadResponseSchema,
-  type FilePut,
   type Finding,
   GetTreeRequestSchema,
   GetTreeResponseSchema,
   type Inputs,
-  Layer,
+  ListStatusRequestSchema,
+  ListStatusResponseSchema,
   PutBlobRequestSchema,
   PutBlobResponseSchema,
   ReportWorkloadRequestSchema,
@@ -32,9 +31,11 @@ import {
   RevokeAgentRequestSchema,
   RevokeAgentResponseSchema,
   WorkloadSource,
+  type WorkloadStatus,
 } from "@ringwall/wire";
-import { hex } from "../check/hex.ts";
 import { type Declaration, ENVIRONMENT, type EstateFile } from "../schedule/estate.ts";
+import { type GuestDeclaration, isPod } from "../schedule/guests.ts";
+import { blobOf, changesAgainst, wireFile } from "./tree-changes.ts";
 
 const TIMEOUT_MS = 5000;
 const RETRY_MS = 400;
@@ -50,6 +51,10 @@ export type Wish =
   | { readonly kind: "revoke"; readonly workload: string }
   /** Admits a workload by id only. */
   | { readonly kind: "admit"; readonly workload: string }
+  /** Admits a host as a Kubernetes node. */
+  | { readonly kind: "node"; readonly workload: string }
+  | { readonly kind: "guest"; readonly guest: GuestDeclaration }
+  | { readonly kind: "status"; readonly listed: (rows: readonly WorkloadStatus[]) => void }
   /** `commits` returns the number of commits that the operator expects CONFIG to hold. */
   | { readonly kind: "accept"; readonly commits: () => number };
 
@@ -63,6 +68,8 @@ export interface OperatorWatcher {
   declared(declaration: Declaration): void;
   deregistered(workload: string): void;
 }
+
+type Admission = MessageInitShape<typeof AdmitWorkloadRequestSchema> & { readonly id: string };
 
 type Script = Generator<Effect, void, Message>;
 
@@ -149,7 +156,15 @@ export class Operator implements Reducer {
       case "revoke":
         return this.#revoke(wish.workload);
       case "admit":
-        return this.#admit(wish.workload);
+        return this.#admit({ id: wish.workload });
+      case "node":
+        return this.#admit({ id: wish.workload, node: true, keepLabels: true });
+      case "guest": {
+        const { workload: id, host, labels } = wish.guest;
+        return isPod(id) ? this.#reportPod(wish.guest) : this.#admit({ id, host, labels });
+      }
+      case "status":
+        return this.#listStatus(wish.listed);
       case "accept":
         return this.#accept(wish.commits());
     }
@@ -258,14 +273,41 @@ export class Operator implements Reducer {
     return answer !== undefined;
   }
 
-  *#admit(id: string): Generator<Effect, boolean, Message> {
+  *#admit(request: Admission): Generator<Effect, boolean, Message> {
     const answer = yield* this.#call(
-      this.#names.api("workload.admit", partitionOf(id)),
+      this.#names.api("workload.admit", partitionOf(request.id)),
       AdmitWorkloadRequestSchema,
       AdmitWorkloadResponseSchema,
-      { id },
+      request,
+    );
+    // "not_found" means that the guest's host is not registered.
+    return answer !== undefined && [undefined, "not_found"].includes(answer.error?.code);
+  }
+
+  *#reportPod(pod: GuestDeclaration): Generator<Effect, boolean, Message> {
+    const { workload: id, host, instance, labels } = pod;
+    const source = WorkloadSource.KUBERNETES;
+    const answer = yield* this.#call(
+      this.#names.api("workload.report", partitionOf(id)),
+      ReportWorkloadRequestSchema,
+      ReportWorkloadResponseSchema,
+      { id, source, namespace: "shop", host, instance, labels, addresses: [...pod.addresses] },
     );
     return answer !== undefined && answer.error === undefined;
+  }
+
+  *#listStatus(
+    listed: (rows: readonly WorkloadStatus[]) => void,
+  ): Generator<Effect, boolean, Message> {
+    const subject = this.#names.api("status.list");
+    const answer = yield* this.#call(
+      subject,
+      ListStatusRequestSchema,
+      ListStatusResponseSchema,
+      {},
+    );
+    listed(answer?.workloads ?? []);
+    return true;
   }
 
   *#accept(commits: number): Generator<Effect, boolean, Message> {
@@ -308,59 +350,13 @@ export class Operator implements Reducer {
   }
 }
 
-interface Blob {
-  readonly data: Uint8Array<ArrayBuffer>;
-  readonly sha256: Uint8Array<ArrayBuffer>;
-  readonly hex: string;
-}
-
-/** Cache of `blobOf`, shared by all seeds that run in this process. */
-const blobs = new Map<string, Blob>();
-
-function blobOf(text: string): Blob {
-  let blob = blobs.get(text);
-  if (blob === undefined) {
-    const data = new TextEncoder().encode(text);
-    const hex = hash("sha256", data);
-    blob = { data, sha256: new Uint8Array(Buffer.from(hex, "hex")), hex };
-    blobs.set(text, blob);
-  }
-  return blob;
-}
-
-interface Placed {
-  readonly layer: EstateFile["layer"];
-  readonly path: string;
-}
-
-function changesAgainst(
-  live: readonly FilePut[],
-  wanted: readonly EstateFile[],
-): { puts: (Placed & { text: string })[]; deletes: Placed[] } {
-  const held = new Map(
-    live.map(({ layer, path, sha256: digest }) => [`${layer} ${path}`, hex(digest)]),
-  );
-  const puts: (Placed & { text: string })[] = [];
-  const deletes: Placed[] = [];
-  for (const { layer, path, text } of wanted) {
-    const digest = held.get(`${wireFile({ layer, path }).layer} ${path}`);
-    if (text === undefined) {
-      if (digest !== undefined) deletes.push({ layer, path });
-    } else if (digest !== blobOf(text).hex) {
-      puts.push({ layer, path, text });
-    }
-  }
-  return { puts, deletes };
-}
-
-function wireFile({ layer, path }: Placed): { layer: Layer; path: string } {
-  return { layer: layer === "core" ? Layer.CORE : Layer.ENVIRONMENT, path };
-}
-
-function workloadOf(wish: Wish): string | undefined {
+/** Returns the workload whose record a request replaces or removes. */
+export function workloadOf(wish: Wish): string | undefined {
   switch (wish.kind) {
     case "declare":
       return wish.declaration.workload;
+    case "guest":
+      return wish.guest.workload;
     case "deregister":
     case "admit":
       return wish.workload;

@@ -5,6 +5,7 @@ import { InventoryReportSchema } from "@ringwall/wire";
 import type { Host } from "../host/host.ts";
 import type { KernelTrouble } from "../host/kernel.ts";
 import type { Action } from "../schedule/move.ts";
+import { GuestFleet } from "./guest-fleet.ts";
 import type { Member, World } from "./world.ts";
 
 /** Delay before a host's init system retries loading the ruleset at boot. */
@@ -19,6 +20,7 @@ const REVOKED_MS = 5000;
 /** Performs a schedule's actions in a world and ends temporary faults when they expire. */
 export class Performer {
   readonly #world: World;
+  readonly #guests: GuestFleet;
   #noises: Partial<Faults>[] = [];
   #full: (readonly StreamName[])[] = [];
   #leaderless: (readonly StreamName[])[] = [];
@@ -28,6 +30,7 @@ export class Performer {
 
   constructor(world: World) {
     this.#world = world;
+    this.#guests = new GuestFleet(world);
     world.bus.onStep((actor) => this.#countDown(actor.name));
   }
 
@@ -91,6 +94,9 @@ export class Performer {
         break;
       case "noise":
         this.#noise(action.faults, action.forMs);
+        break;
+      case "guest":
+        this.#guests.perform(action.change);
         break;
       case "nothing":
         break;

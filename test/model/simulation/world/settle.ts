@@ -4,6 +4,7 @@ import { AgentState, StatusPageSchema } from "@ringwall/wire";
 import { hex, short } from "../check/hex.ts";
 import { Violation } from "../check/violation.ts";
 import type { Performer } from "./perform.ts";
+import { misreportedGuest, unsettledGuest } from "./settle-guests.ts";
 import type { World } from "./world.ts";
 
 /**
@@ -35,7 +36,7 @@ export async function settle(world: World, performer: Performer): Promise<void> 
     problem = unsettled(world);
     if (problem === "") {
       performer.mendDisks();
-      problem = unstored(world);
+      problem = unstored(world) || (await misreported(world));
     }
     if (problem === "") return;
     if (world.mayBeHeld && bus.nowMs >= acceptMs) {
@@ -78,7 +79,7 @@ export function unsettled(world: World): string {
     const difference = checker.differenceFrom(fold, partition, bodies);
     if (difference !== "") return difference;
   }
-  return unsettledHost(world, bodies);
+  return unsettledHost(world, bodies) || unsettledGuest(world, bodies);
 }
 
 function unsettledHost(world: World, bodies: ReadonlyMap<string, string | undefined>): string {
@@ -108,6 +109,18 @@ function unstored(world: World): string {
     }
   }
   return "";
+}
+
+/** Asks a gateway for the guests' states. Describes the first wrong one, or returns "". */
+async function misreported(world: World): Promise<string> {
+  if (world.checker.guests.hosts.size === 0) return "";
+  world.statuses = [];
+  const listed = (rows: World["statuses"]) => {
+    world.statuses = rows;
+  };
+  world.wish(0, { kind: "status", listed });
+  await world.run(LOOK_MS);
+  return misreportedGuest(world);
 }
 
 /** Summarizes service readiness and agent status for error messages. */

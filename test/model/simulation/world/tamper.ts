@@ -1,7 +1,7 @@
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import { type Down, DownSchema } from "@ringwall/wire";
 
-/** Corrupts a push by adding a peer to its first rule. Returns undefined if it has no rule. */
+/** Corrupts a push by adding a peer to its first rule or set. Returns undefined if it has none. */
 export function garbled(payload: Uint8Array): Uint8Array | undefined {
   const down = fromBinary(DownSchema, payload);
   const { body } = down;
@@ -10,6 +10,11 @@ export function garbled(payload: Uint8Array): Uint8Array | undefined {
     if (rule === undefined) return undefined;
     rule.peerCidrs.push("198.51.100.1/32");
     return toBinary(DownSchema, down);
+  }
+  if (body.case === "guests") {
+    const set = body.value.sets[0];
+    set?.added.push("198.51.100.1/32");
+    return set && toBinary(DownSchema, down);
   }
   const change = body.case === "delta" ? body.value.changes[0]?.change : undefined;
   if (change?.case === "addPeers" || change?.case === "removePeers") {
@@ -25,7 +30,8 @@ export function garbled(payload: Uint8Array): Uint8Array | undefined {
 
 /**
  * Returns the `foreign` push with the session id and sequence of `payload`. These can collide when
- * two sessions open in the same millisecond. Returns undefined unless both messages are pushes.
+ * two sessions open in the same millisecond. Returns undefined unless both messages are pushes
+ * for hosts, or pushes for the guests of two different hosts.
  */
 export function misdelivered(
   payload: Uint8Array,
@@ -33,7 +39,10 @@ export function misdelivered(
 ): Uint8Array | undefined {
   const mine = fromBinary(DownSchema, payload);
   const other = foreign === undefined ? undefined : fromBinary(DownSchema, foreign);
-  if (!isPush(mine) || other === undefined || !isPush(other)) return undefined;
+  if (other === undefined) return undefined;
+  const areForGuests = mine.body.case === "guests" && other.body.case === "guests";
+  const fits = areForGuests ? other.workloadId !== mine.workloadId : isPush(mine) && isPush(other);
+  if (!fits) return undefined;
   const { session, seq } = mine;
   return toBinary(DownSchema, { ...other, session, seq });
 }

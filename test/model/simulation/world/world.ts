@@ -1,19 +1,30 @@
 import { create } from "@bufbuild/protobuf";
 import type { StreamName } from "@ringwall/streams";
 import { type SimActor, SimBus, type StreamCopy } from "@ringwall/testkit";
-import { type InventoryReport, InventoryReportSchema } from "@ringwall/wire";
+import { type InventoryReport, InventoryReportSchema, type WorkloadStatus } from "@ringwall/wire";
 import { Checker } from "../check/checker.ts";
+import { GuestMachine } from "../host/guest-machine.ts";
 import { Host } from "../host/host.ts";
 import { enter } from "../host/hosts.ts";
-import { addressesOf, type EstateFile, firstFiles, WORKLOADS } from "../schedule/estate.ts";
+import {
+  addressesOf,
+  type EstateFile,
+  enforcingFile,
+  firstFiles,
+  WORKLOADS,
+} from "../schedule/estate.ts";
+import { NODES } from "../schedule/guests.ts";
 import type { Setting } from "../schedule/move.ts";
 import { AgentActor } from "./agent-actor.ts";
 import { Observed } from "./observed.ts";
-import { Operator, type Wish } from "./operator.ts";
+import { Operator, type Wish, workloadOf } from "./operator.ts";
 import { createService, SERVICES, type Service } from "./services.ts";
 import { garbled, misdelivered } from "./tamper.ts";
 
 const OPERATORS = 2;
+
+/** The operator that declares the guests. */
+const GUEST_OPERATOR = 1;
 
 const TREES_KEPT = 10;
 
@@ -21,7 +32,7 @@ const TREES_KEPT = 10;
 const RESTART_MS = 2000;
 
 /** An adapter's request about one workload. */
-type AdapterWish = Extract<Wish, { kind: "declare" | "deregister" }>;
+type AdapterWish = Extract<Wish, { kind: "declare" | "deregister" | "guest" }>;
 
 /** How pushes to an agent are damaged. */
 export type Tampering = "garble" | "misdeliver" | undefined;
@@ -61,6 +72,8 @@ export class World {
   beforeLoss: ReadonlyMap<StreamName, StreamCopy> | undefined;
   /** True once CONFIG or REGISTRY was lost. An operator may then have to accept the state. */
   mayBeHeld = false;
+  /** The last answer to `status.list`. Only a world with guests asks for it. */
+  statuses: readonly WorkloadStatus[] = [];
 
   constructor(seed: number, setting: Setting) {
     this.#setting = setting;
@@ -79,6 +92,7 @@ export class World {
       this.operators.push({ operator, actor });
     }
     this.commit(0, firstFiles());
+    if (setting.hasGuests) this.commit(0, [enforcingFile()]);
     for (const workload of WORKLOADS) {
       const labels = { role: workload.slice(0, workload.indexOf("-")), env: "prod" };
       this.declare({
@@ -144,17 +158,18 @@ export class World {
 
   /** Has an adapter declare or deregister a workload. */
   declare(wish: AdapterWish): void {
-    const workload = wish.kind === "declare" ? wish.declaration.workload : wish.workload;
+    const workload = workloadOf(wish) ?? "";
     this.declared.set(workload, wish);
     this.#wishOf(workload, wish);
+    if (wish.kind === "declare" && this.members.get(workload)?.host.guests !== undefined) {
+      this.#wishOf(workload, { kind: "node", workload });
+    }
   }
 
   /** Queues a request with the operator that is responsible for the workload. */
   #wishOf(workload: string, wish: Wish): void {
-    this.wish(
-      WORKLOADS.findIndex((each) => each === workload),
-      wish,
-    );
+    const index = WORKLOADS.findIndex((each) => each === workload);
+    this.wish(index < 0 ? GUEST_OPERATOR : index, wish);
   }
 
   /** Queues a request with an operator and wakes it. */
@@ -212,12 +227,14 @@ export class World {
 
   #spawnAgent(workload: string): void {
     const name = `agent-${workload}`;
-    const host = new Host(workload, this.checker);
+    const source = this.#setting.hasGuests ? NODES.get(workload) : undefined;
+    const host = new Host(workload, this.checker, source && new GuestMachine(source));
     this.#hosts.set(workload, host);
     this.checker.watch(host);
     const parts = {
       names: this.bus.names,
       host,
+      guestChecks: this.checker.guests.hosts.get(workload),
       inventory: () => member.inventory,
       tampered: (payload: Uint8Array) => this.#tampered(member, payload),
       wake: (delayMs: number, tag: string) =>

@@ -1,0 +1,125 @@
+import { fromBinary } from "@bufbuild/protobuf";
+import type { StoredRecord } from "@ringwall/actor";
+import { AgentState, type GuestPush, type Inputs, StatusPageSchema } from "@ringwall/wire";
+import { type AddressSource, GUESTS, guestPrefix } from "../schedule/guests.ts";
+import type { ConfigOracle } from "./config-oracle.ts";
+import { GuestHostChecks } from "./guest-host-checks.ts";
+import { hex, short } from "./hex.ts";
+import type { OpeningChecks } from "./opening-checks.ts";
+import type { RegistryOracle, RegistryState } from "./registry-oracle.ts";
+import type { Bodies, RenderOracle } from "./render-oracle.ts";
+import type { VersionOracle } from "./version-oracle.ts";
+import { Violation } from "./violation.ts";
+
+interface GuestCheckParts {
+  readonly config: ConfigOracle;
+  readonly registry: RegistryOracle;
+  readonly renders: RenderOracle;
+  readonly versions: VersionOracle;
+  readonly openings: OpeningChecks;
+}
+
+/** A guest's policy, as a gateway sends it or a host holds it. */
+interface Head {
+  readonly workload: string;
+  readonly instance: string;
+  readonly epoch: bigint;
+  readonly version: bigint;
+  readonly digest: string;
+  readonly inputs: Inputs | undefined;
+}
+
+/** Checks what the control plane stores, sends and shows about guests. */
+export class GuestChecks {
+  readonly #parts: GuestCheckParts;
+  readonly #hosts = new Map<string, GuestHostChecks>();
+  /** Each guest, instance and host that REGISTRY ever had together. */
+  readonly #assigned = new Set<string>();
+  /** Each guest, instance and body of the renders that a partition was checked against. */
+  readonly #rendered = new Set<string>();
+
+  constructor(parts: GuestCheckParts) {
+    this.#parts = parts;
+  }
+
+  /** The checks of the hosts that take guests. */
+  get hosts(): ReadonlyMap<string, GuestHostChecks> {
+    return this.#hosts;
+  }
+
+  /** Starts checking a host that takes guests. */
+  watch(host: string, source: AddressSource): void {
+    const { openings } = this.#parts;
+    this.#hosts.set(host, new GuestHostChecks({ host, source, guests: this, openings }));
+  }
+
+  /** Checks, after a write to REGISTRY, that no guest has an address that another host reported. */
+  registered(): void {
+    for (const guest of GUESTS) {
+      const record = this.#parts.registry.current.get(guest);
+      if (record === undefined || record.host === "") continue;
+      const { host, instance, addresses } = record;
+      this.#assigned.add(`${guest} ${instance} ${host}`);
+      const foreign = addresses.find((address) => !address.startsWith(guestPrefix(host)));
+      if (foreign !== undefined) {
+        throw new Violation("I9", `${guest} is on ${host}, and has another host's ${foreign}`);
+      }
+    }
+  }
+
+  /** Notes that a partition's heads for `guests` equal the render of a registry state. */
+  rendered(guests: Iterable<string>, state: RegistryState, bodies: Bodies): void {
+    for (const guest of guests) {
+      this.#rendered.add(`${guest} ${state.instances.get(guest)} ${bodies.get(guest)}`);
+    }
+  }
+
+  /** Checks a push that a gateway sends to a host. */
+  pushed(host: string, { heads, inputs }: GuestPush): void {
+    for (const head of heads) {
+      this.checkHead(host, { ...head, digest: hex(head.digest), inputs: inputs[head.inputsIndex] });
+    }
+  }
+
+  /** Checks that a policy is for a guest of this host, and was rendered for that instance. */
+  checkHead(host: string, head: Head): void {
+    const { workload, instance, epoch, version, digest } = head;
+    const words = `${host} gets ${epoch}/${version} ${short(digest)} for ${workload} "${instance}"`;
+    if (!this.#assigned.has(`${workload} ${instance} ${host}`)) {
+      throw new Violation("I9", `${words}, which never was its guest`);
+    }
+    if (!this.#parts.versions.named(workload, epoch, version, digest)) {
+      throw new Violation("I2", `${words}, which no log ever named`);
+    }
+    if (!this.#wasRendered(head)) {
+      throw new Violation("I2", `${words}, which was rendered for another instance`);
+    }
+  }
+
+  /** Checks that a page of STATUS calls a guest synced only with a policy that its host had. */
+  shown({ payload }: StoredRecord): void {
+    if (this.#hosts.size === 0) return;
+    for (const row of fromBinary(StatusPageSchema, payload).workloads) {
+      const { workload, host, state, ackedVersion, ackedDigest } = row;
+      if (host === "" || state !== AgentState.SYNCED) continue;
+      if (this.#hosts.get(host)?.hasSettled(workload, ackedVersion, hex(ackedDigest)) !== true) {
+        const words = `${workload} is synced at version ${ackedVersion}`;
+        throw new Violation("I13", `${words}, which ${host} never had in force and on disk`);
+      }
+    }
+  }
+
+  #wasRendered({ workload, instance, digest, inputs }: Head): boolean {
+    if (this.#rendered.has(`${workload} ${instance} ${digest}`)) return true;
+    const { config, registry, renders } = this.#parts;
+    const tree = inputs && config.tree(hex(inputs.commitId));
+    if (inputs === undefined || tree === undefined) return false;
+    return registry
+      .statesAt(Number(inputs.registryRevision))
+      .some(
+        (state) =>
+          state.instances.get(workload) === instance &&
+          renders.bodies(tree, state).get(workload) === digest,
+      );
+  }
+}

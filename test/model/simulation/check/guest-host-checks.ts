@@ -1,0 +1,140 @@
+import type { GuestState, LocalGuest } from "@ringwall/agent";
+import { bodyDigest } from "@ringwall/rendered";
+import type { GuestTable } from "../../../../packages/agent/src/guests/guest-backend.ts";
+import {
+  type GuestRecord,
+  hasStandIn,
+} from "../../../../packages/agent/src/guests/guest-record.ts";
+import type { AddressSource } from "../schedule/guests.ts";
+import type { GuestChecks } from "./guest-checks.ts";
+import { short } from "./hex.ts";
+import { isOlder } from "./host-checks.ts";
+import type { Loaded, OpeningChecks } from "./opening-checks.ts";
+import { ALL_OPEN, opennessOfPolicy } from "./openness.ts";
+import { Violation } from "./violation.ts";
+
+interface GuestHostParts {
+  readonly host: string;
+  readonly source: AddressSource;
+  readonly guests: GuestChecks;
+  readonly openings: OpeningChecks;
+}
+
+/** Checks what one host installs and stores for its guests. */
+export class GuestHostChecks {
+  readonly #parts: GuestHostParts;
+  /** The latest record that the enforcer was given for each guest, instance and body. */
+  readonly #offered = new Map<string, GuestRecord>();
+  /** The guests and versions that were ever installed and stored. */
+  readonly #settled = new Set<string>();
+  #latest: GuestState["guests"] = new Map();
+  #accepted: GuestState["guests"] = new Map();
+  #saved: GuestState["guests"] = new Map();
+  /** The last policy in the kernel of each running guest, by key. */
+  #loaded = new Map<string, Loaded>();
+  /** Checks that wait for `flush`, because the agent's code would catch a Violation. */
+  #pending: (() => void)[] = [];
+
+  constructor(parts: GuestHostParts) {
+    this.#parts = parts;
+  }
+
+  /** The guests that the enforcer accepted last. */
+  get held(): GuestState["guests"] {
+    return this.#accepted;
+  }
+
+  /** True if the host ever had this version of a guest's policy both installed and stored. */
+  hasSettled(workload: string, version: bigint, digest: string): boolean {
+    return this.#settled.has(`${workload} ${version} ${digest}`);
+  }
+
+  /** Notes a reboot, after which the policies on disk are the best that the host has. */
+  rebooted(): void {
+    this.#loaded.clear();
+  }
+
+  /** Discards the host's history because it was restored from an older disk image. */
+  forget(): void {
+    this.#saved = new Map();
+  }
+
+  /** Observes the guests that the session hands to the enforcer. */
+  offered({ guests }: GuestState): void {
+    const [before, saved] = [this.#latest, this.#saved];
+    this.#latest = guests;
+    for (const record of guests.values()) {
+      if (before.get(record.workload) === record) continue;
+      this.#offered.set(`${record.workload} ${record.instance} ${record.body.digest}`, record);
+      this.#pending.push(() => this.#checkRecord(record, saved.get(record.workload)));
+    }
+  }
+
+  accepted({ guests }: GuestState): void {
+    this.#accepted = guests;
+  }
+
+  saved({ guests }: GuestState): void {
+    this.#saved = guests;
+    for (const { workload, version, body } of guests.values()) {
+      this.#settled.add(`${workload} ${version} ${body.digest}`);
+    }
+  }
+
+  /** Runs the pending checks. Call it outside the agent's call stack. */
+  flush(): void {
+    const pending = this.#pending;
+    this.#pending = [];
+    for (const check of pending) check();
+  }
+
+  /** Checks a table that the kernel has loaded. `running` are the guests that the enforcer knew of. */
+  loaded({ bindings }: GuestTable, running: readonly LocalGuest[]): void {
+    const { host, source, openings } = this.#parts;
+    const loaded = new Map<string, Loaded>();
+    for (const { key, workload, instance, addresses } of source === "local"
+      ? running
+      : this.#registered()) {
+      const rules = bindings.get(addresses[0] ?? "")?.rules ?? "open";
+      const before = this.#loaded.get(key);
+      if (rules === "closed") {
+        if (before !== undefined) loaded.set(key, before);
+        continue;
+      }
+      let after: Loaded = { body: "no rules", open: ALL_OPEN, inputs: undefined };
+      if (rules !== "open") {
+        const record = this.#offered.get(`${workload} ${instance} ${rules.digest}`);
+        if (record === undefined) {
+          const words = `${host} applies ${short(rules.digest)} to ${workload} "${instance}"`;
+          throw new Violation("I9", `${words}, which got no such policy`);
+        }
+        const open = opennessOfPolicy(rules.digest, rules.policy);
+        after = { body: rules.digest, open, inputs: record.inputs };
+        if (hasStandIn(record)) after = before ?? { ...after, open: ALL_OPEN };
+      }
+      if (before !== undefined) openings.checkStep(workload, before, after);
+      loaded.set(key, after);
+    }
+    this.#loaded = loaded;
+  }
+
+  /** Returns the guests that a host without a local source knows an address of. */
+  #registered(): readonly LocalGuest[] {
+    return [...this.#latest.values()]
+      .filter(({ addresses }) => addresses.length > 0)
+      .map((record) => ({ ...record, key: record.instance, isExempt: false }));
+  }
+
+  #checkRecord(record: GuestRecord, saved: GuestRecord | undefined): void {
+    const { host, guests } = this.#parts;
+    const { workload, epoch, version, digest, body } = record;
+    guests.checkHead(host, record);
+    if (!hasStandIn(record) && bodyDigest(body.policy) !== digest) {
+      throw new Violation("I3", `${host} assembled another body as ${short(digest)}`);
+    }
+    if (saved !== undefined && isOlder(record, saved)) {
+      const words = `${host} installs ${epoch}/${version} of ${workload}`;
+      throw new Violation("I1", `${words}, it had stored ${saved.epoch}/${saved.version}`);
+    }
+  }
+}

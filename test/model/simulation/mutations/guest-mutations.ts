@@ -1,0 +1,78 @@
+import { FIRST_GUEST_SEED } from "../schedule/guests.ts";
+import type { Mutation } from "./mutation.ts";
+
+/** Bugs that show only with pods and other guests. */
+export const GUEST: readonly Mutation[] = [
+  {
+    name: "push-an-earlier-instances-policy",
+    words: "a gateway sends a recreated pod the policy that was rendered for its predecessor",
+    firstSeed: FIRST_GUEST_SEED,
+    patches: [
+      {
+        file: "agent-gateway/src/guests/guest-decision.ts",
+        find: "const isKnown = placement.instance === record.instance;",
+        replace: "const isKnown = true;",
+      },
+    ],
+  },
+  {
+    name: "serve-a-guest-that-has-moved",
+    words: "a gateway goes on sending a guest's policy to the host that the guest has left",
+    firstSeed: FIRST_GUEST_SEED,
+    patches: [
+      {
+        file: "agent-gateway/src/guests/guest-table.ts",
+        find: "if (!registry.isGuestOf(workload, guest.link.agent.workload)) {",
+        replace: "if (!registry.has(workload)) {",
+      },
+    ],
+  },
+  {
+    name: "bind-another-instance",
+    words: "the agent applies a pod's policy to every pod of that name",
+    firstSeed: FIRST_GUEST_SEED,
+    patches: [
+      {
+        file: "agent/src/guests/bindings.ts",
+        find: "listed?.instance === guest.instance ? listed.body : undefined",
+        replace: "listed?.body",
+      },
+    ],
+  },
+  {
+    name: "ignore-a-guests-exception",
+    words: "a gateway counts a guest's policy as applied although the host rejected it",
+    firstSeed: FIRST_GUEST_SEED,
+    patches: [
+      {
+        file: "agent-gateway/src/guests/guest-acks.ts",
+        find: "exception === undefined ? AckStatus.APPLIED : failure",
+        replace: "AckStatus.APPLIED",
+      },
+    ],
+  },
+  {
+    name: "show-an-unbound-guest-as-synced",
+    words: "a gateway shows a guest as synced whose host knows no address of it",
+    firstSeed: FIRST_GUEST_SEED,
+    patches: [
+      {
+        file: "agent-gateway/src/guests/guest-pusher.ts",
+        find: 'unbound.has(workload) && record?.addresses !== ""',
+        replace: "false",
+      },
+    ],
+  },
+  {
+    name: "weaken-a-guest-without-a-commit",
+    words: "a gateway takes a guest out of enforced mode after a loss of data",
+    firstSeed: FIRST_GUEST_SEED,
+    patches: [
+      {
+        file: "agent-gateway/src/session/reconciler.ts",
+        find: "member.link !== undefined && hasEarlierInstance(member, logs)",
+        replace: "member.link !== undefined",
+      },
+    ],
+  },
+];

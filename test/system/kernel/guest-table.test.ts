@@ -85,12 +85,15 @@ kernelSuite("the table of guests", () => {
     // The node's packets arrive only if neighbour discovery passes.
     await lab.sh("node", "ip -6 neigh flush dev cni0", "ip -6 neigh flush dev routed1");
     await check([...FROM_NODE, { from: "node", to: "bridged1", source: BRIDGE }], PATHS);
-    expect(await backend.current()).toEqual({ isEnforcing: true });
+    const bound = [...tableOf(guests).bindings];
+    const holders = new Map(bound.map(([address, { workload }]) => [address, workload]));
+    expect(await backend.current()).toEqual({ isEnforcing: true, holders });
   });
 
   it("lets everything through for open bindings in a closed network", async () => {
     await install(everyGuest("open"));
     await check(PATHS);
+    expect((await backend.current())?.holders).toEqual(new Map());
   });
 
   it.each([
@@ -101,7 +104,7 @@ kernelSuite("the table of guests", () => {
     await check([...PATHS, { from: "routed1", to: "far", source: ["192.0.2.1", "fd99::1"] }]);
     const chain = await lab.nft("node", `list chain inet ringwall_guests denied_inbound_${name}`);
     expect(chain).toMatch(new RegExp(`packets [1-9].*"${comment}"`));
-    expect(await backend.current()).toEqual({ isEnforcing: false });
+    expect(await backend.current()).toMatchObject({ isEnforcing: false });
   });
 
   it("evaluates a connection through a Service by its real ends", async () => {

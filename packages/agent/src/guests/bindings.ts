@@ -1,8 +1,8 @@
 import { BlockList } from "node:net";
 import { normalizeCidr, parseIp } from "@ringwall/addresses";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
-import type { GuestBody, GuestList } from "./guest.ts";
-import type { GuestBinding, GuestTable } from "./guest-backend.ts";
+import type { Guest, GuestBody, GuestList } from "./guest.ts";
+import { type FoundTable, type GuestBinding, type GuestTable, holderOf } from "./guest-backend.ts";
 
 /** The default socket on which containerd and CRI-O tell plugins about starting pods. */
 export const NRI_SOCKET = "/var/run/nri/nri.sock";
@@ -45,8 +45,10 @@ export interface BindingInputs {
   readonly networks: readonly string[];
   /** Closes guests without a policy even if no guest is enforced. */
   readonly alwaysCloses: boolean;
-  /** True if this process found no table in the kernel, as after a reboot. */
-  readonly isAfterReboot: boolean;
+  /** The table that this process found in the kernel. Undefined after a reboot. */
+  readonly found: FoundTable | undefined;
+  /** Guests that came from the store, so that their registered addresses are unknown. */
+  readonly restored: Pick<WeakSet<Guest>, "has">;
 }
 
 /** A guest table, and what it means for each guest. */
@@ -79,7 +81,7 @@ export function listedBody(list: GuestList, guest: LocalGuest): GuestBody | unde
 /** Decides which rules apply to each address. */
 export function bindGuests(inputs: BindingInputs): Bindings {
   const { list, previous, refused } = inputs;
-  const running = (inputs.running ?? registeredGuests(list)).map((guest) => ({
+  const running = (inputs.running ?? registeredGuests(inputs)).map((guest) => ({
     ...guest,
     addresses: [...new Set(guest.addresses.flatMap((address) => canonicalAddress(address) ?? []))],
   }));
@@ -103,7 +105,7 @@ export function bindGuests(inputs: BindingInputs): Bindings {
     return isEnforced(body) ? "closed" : "open";
   };
   for (const guest of running) {
-    const binding = { workload: guest.workload, rules: rulesOf(guest) };
+    const binding = { workload: guest.workload, instance: guest.instance, rules: rulesOf(guest) };
     for (const address of guest.addresses) {
       const rival = bindings.get(address);
       bindings.set(address, rival === undefined ? binding : resolveConflict(rival, binding));
@@ -137,20 +139,42 @@ export function bindGuests(inputs: BindingInputs): Bindings {
  * True if the guest may have another address than when its policy was rendered. After a power cut, its
  * peers do too, so that policy would keep the control plane's pods from reaching each other and DNS.
  */
-function hasMoved(guest: LocalGuest, { list, isAfterReboot }: BindingInputs): boolean {
-  if (list.isRestored) return isAfterReboot || guest.startedMs !== undefined;
-  const registered = (list.guests.get(guest.workload)?.addresses ?? []).map(canonicalAddress);
+function hasMoved(guest: LocalGuest, { list, found, restored }: BindingInputs): boolean {
+  const listed = list.guests.get(guest.workload);
+  if (listed !== undefined && restored.has(listed)) {
+    if (found === undefined || guest.startedMs !== undefined) return true;
+    // The previous agent may have left the guest open for this very reason.
+    const { holders } = found;
+    return (
+      holders !== undefined &&
+      !guest.addresses.some((each) => holders.get(each) === holderOf(guest))
+    );
+  }
+  const registered = (listed?.addresses ?? []).map(canonicalAddress);
   return registered.length > 0 && !guest.addresses.some((each) => registered.includes(each));
 }
 
-function registeredGuests(list: GuestList): readonly LocalGuest[] {
-  return [...list.guests.values()].map(({ workload, instance, addresses }) => ({
-    key: workload,
-    workload,
-    instance,
-    addresses,
-    isExempt: false,
-  }));
+/**
+ * Returns the guests with their registered addresses. A gateway can send them in several pushes, or
+ * withhold some. A restored guest therefore keeps those addresses that it had in the found table and
+ * that no other guest has registered.
+ */
+function registeredGuests({ list, found, restored }: BindingInputs): readonly LocalGuest[] {
+  const guests = [...list.guests.values()];
+  const holders = guests.some((guest) => restored.has(guest)) ? found?.holders : undefined;
+  const registered = new Set(
+    holders && guests.flatMap(({ addresses }) => addresses.map(canonicalAddress)),
+  );
+  const byHolder = new Map<string, string[]>();
+  for (const [address, holder] of holders ?? []) {
+    if (!registered.has(address)) byHolder.set(holder, [...(byHolder.get(holder) ?? []), address]);
+  }
+  return guests.map((guest) => {
+    const { workload, instance } = guest;
+    const inherited = restored.has(guest) ? byHolder.get(holderOf(guest)) : undefined;
+    const addresses = inherited ?? guest.addresses;
+    return { key: workload, workload, instance, addresses, isExempt: false };
+  });
 }
 
 /** Of two guests that claim one address, either may be its holder, so neither's allow rules count. */
@@ -161,7 +185,7 @@ function resolveConflict(first: GuestBinding, second: GuestBinding): GuestBindin
   const filters = both.some(
     (rules) => rules === "closed" || (rules !== "open" && isEnforced(rules)),
   );
-  return { workload: first.workload, rules: filters ? "closed" : "open" };
+  return { ...first, rules: filters ? "closed" : "open" };
 }
 
 /**

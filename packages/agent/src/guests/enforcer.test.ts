@@ -12,7 +12,7 @@ import { AgentError } from "../errors.ts";
 import type { LocalGuest } from "./bindings.ts";
 import { TableEnforcer, type TableEnforcerOptions } from "./enforcer.ts";
 import type { Guest, GuestBody, GuestList } from "./guest.ts";
-import type { GuestBackend, GuestTable } from "./guest-backend.ts";
+import { type GuestBackend, type GuestTable, holderOf } from "./guest-backend.ts";
 
 function bodyOf(mode: EnforcementMode, peer: string): GuestBody {
   const inboundRules = [{ ruleId: "r/icmp", protocol: Protocol.ICMP, peerCidrs: [peer] }];
@@ -139,6 +139,16 @@ describe("binding running guests", () => {
     expect(await rules()).toEqual({ 2: "db", unknown: "closed" });
   });
 
+  it("gives an address a new holder when a pod is recreated under its name", async () => {
+    const { backend, enforcer } = setUp();
+    enforcer.replace([pod("db-0", 2)]);
+    await enforcer.apply(pushed(guest("db-0", "web")));
+    enforcer.add(pod("db-0", 2, { key: "second", instance: "next" }));
+    await enforcer.settled();
+    const holders = backend.tables.flatMap(({ bindings }) => [...bindings.values()].map(holderOf));
+    expect(holders.slice(-2)).toEqual(["db-0/uid", "db-0/next"]);
+  });
+
   it("uses configured networks, and ignores pod CIDRs that no pod is in", async () => {
     const elsewhere = [pod("a", 2, { addresses: ["192.168.7.2"] })];
     for (const [networks, running, expected] of [
@@ -172,6 +182,31 @@ describe("binding the registry's addresses", () => {
     expect(await rules()).toBe("not installed");
     await enforcer.apply(pushed(guest("a", "web", { addresses: ["10.244.1.2"] })));
     expect(await rules()).toEqual({ 2: "web", unknown: "open" });
+  });
+
+  it("keeps the found addresses of guests that the gateway has not sent yet", async () => {
+    const holders = new Map([
+      ["10.244.1.2", "a/uid"],
+      ["10.244.1.3", "b/uid"],
+      ["10.244.1.4", "c/uid"],
+      ["10.244.1.5", "d/earlier-uid"],
+    ]);
+    const found = { isEnforcing: true, holders };
+    const { backend, enforcer, rules } = setUp({ source: "registry", found });
+    const others = [guest("b", "db"), guest("c", "db"), guest("d", "db")];
+    await enforcer.apply(stored(guest("a", "web"), ...others));
+    const first = pushed(guest("a", "web", { addresses: ["10.244.1.4/32"] }), ...others);
+
+    backend.isBroken = true;
+    await expect(enforcer.apply(first)).rejects.toThrow("nft is missing");
+    backend.isBroken = false;
+    await enforcer.check();
+    expect(await rules()).toEqual({ 2: "web", 3: "db", 4: "db", unknown: "open" });
+
+    await enforcer.apply(first);
+    expect(await rules()).toEqual({ 3: "db", 4: "web", unknown: "open" });
+    await enforcer.apply(pushed(guest("b", "db")));
+    expect(await rules()).toEqual({ unknown: "open" });
   });
 });
 
@@ -214,11 +249,31 @@ describe("a restart", () => {
     expect(await rules()).toEqual({ 2: "web", unknown: "closed" });
   });
 
-  it("keeps an exempt pod's policy when only the agent restarts", async () => {
-    const { enforcer, rules } = setUp({ found: { isEnforcing: true } });
+  it("keeps an exempt pod open after a reboot while only other guests are pushed", async () => {
+    const { enforcer, rules } = setUp();
+    const nats = guest("nats", "db");
     enforcer.replace([pod("nats", 2, { isExempt: true })]);
-    await enforcer.apply(stored(guest("nats", "db")));
-    expect(await rules()).toEqual({ 2: "db", unknown: "closed" });
+    await enforcer.apply(stored(nats));
+    await enforcer.apply(pushed(nats, guest("a", "web")));
+    expect(await rules()).toEqual({ 2: "open", unknown: "closed" });
+  });
+
+  it("holds back a pod that starts before the stored policies are read", async () => {
+    const { enforcer } = setUp();
+    enforcer.replace([pod("a", 2), pod("nats", 3, { isExempt: true })]);
+    await enforcer.settled();
+    expect(enforcer.progress("a")).toMatchObject({ isInstalled: false, needsRules: true });
+    expect(enforcer.progress("nats")).toMatchObject({ needsRules: false });
+    await enforcer.apply(stored());
+    expect(enforcer.progress("a")).toMatchObject({ isInstalled: true, needsRules: false });
+  });
+
+  it("keeps exempt pods filtered or open as they were when only the agent restarts", async () => {
+    const holders = new Map([["10.244.1.2", "nats/uid"]]);
+    const { enforcer, rules } = setUp({ found: { isEnforcing: true, holders } });
+    enforcer.replace([pod("nats", 2, { isExempt: true }), pod("dns", 3, { isExempt: true })]);
+    await enforcer.apply(stored(guest("nats", "db"), guest("dns", "db")));
+    expect(await rules()).toEqual({ 2: "db", 3: "open", unknown: "closed" });
   });
 
   it("opens no pod when the stored policies are lost", async () => {

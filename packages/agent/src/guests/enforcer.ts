@@ -12,15 +12,15 @@ import {
   type LocalGuest,
   listedBody,
 } from "./bindings.ts";
-import type { GuestEnforcer, GuestList, GuestStatus } from "./guest.ts";
-import type { GuestBackend } from "./guest-backend.ts";
+import type { Guest, GuestEnforcer, GuestList, GuestStatus } from "./guest.ts";
+import type { FoundTable, GuestBackend } from "./guest-backend.ts";
 
 export interface TableEnforcerOptions {
   readonly backend: GuestBackend;
   /** Where addresses come from at first: the registry, or calls of `replace`, `add` and `delete`. */
   readonly source: "registry" | "local";
   /** The table that an earlier process left in the kernel. Default: none. */
-  readonly found?: { readonly isEnforcing: boolean } | undefined;
+  readonly found?: FoundTable | undefined;
   /** The prefixes from which guests get their addresses. Default: those in the registry. */
   readonly networks?: readonly string[];
   /** Closes guests without a policy even if no guest is enforced. Default: false. */
@@ -41,7 +41,7 @@ export interface GuestProgress {
   readonly hasPolicy: boolean;
   /** True if the kernel's table was built with this guest in it. */
   readonly isInstalled: boolean;
-  /** True if the guest is enforced or closed, so that it must not run without its rules. */
+  /** True if the guest is enforced or closed, or may be, so that it must not run without its rules. */
   readonly needsRules: boolean;
 }
 
@@ -57,6 +57,7 @@ export class TableEnforcer implements GuestEnforcer {
   readonly #mutex = new Semaphore(1);
   readonly #listeners = new Set<() => void>();
   readonly #refused = new Set<BodyDigest>();
+  readonly #restored = new WeakSet<Guest>();
   readonly #unwatch: (() => void) | undefined;
   #source: Source;
   #list: GuestList | undefined;
@@ -85,6 +86,7 @@ export class TableEnforcer implements GuestEnforcer {
 
   apply(list: GuestList): Promise<ReadonlyMap<BodyDigest, string>> {
     return this.#mutex.run(async () => {
+      if (list.isRestored) for (const guest of list.guests.values()) this.#restored.add(guest);
       if (this.#list === undefined && list.isRestored) {
         // There is no earlier list to return to, so this one counts even if its install fails.
         this.#list = list;
@@ -181,10 +183,12 @@ export class TableEnforcer implements GuestEnforcer {
     const isInstalled = source?.kind === "local" && source.guests?.has(key) === true;
     const { bodies, table } = this.#bind(this.#list ?? NO_GUESTS);
     const body = bodies.get(key);
+    // Until the store has been read, any guest may be enforced.
+    const mayClose = this.#list === undefined || table.closesUnbound;
     return {
       hasPolicy: body !== undefined,
       isInstalled,
-      needsRules: body === undefined ? table.closesUnbound && !guest.isExempt : isEnforced(body),
+      needsRules: body === undefined ? mayClose && !guest.isExempt : isEnforced(body),
     };
   }
 
@@ -277,7 +281,8 @@ export class TableEnforcer implements GuestEnforcer {
       previous: this.#installed?.source.kind === "local" ? this.#installed.bodies : new Map(),
       refused: this.#refused,
       networks,
-      isAfterReboot: this.#options.found === undefined,
+      found: this.#options.found,
+      restored: this.#restored,
       alwaysCloses: alwaysCloses || (this.#inheritsClosing && lacksPolicy === true),
     });
   }

@@ -1,10 +1,13 @@
 import type { BodyDigest } from "@ringwall/wire";
 import type { DriftReport } from "../backend/backend.ts";
+import { toNftComment } from "../nftables/comment.ts";
 import type { GuestBody } from "./guest.ts";
 
 /** What applies to one address of a guest. */
 export interface GuestBinding {
   readonly workload: string;
+  /** Tells apart guests that reuse an id. Default: empty. */
+  readonly instance?: string;
   /** Until its policy arrives, a guest is closed in both directions, or open if it is exempt. */
   readonly rules: GuestBody | "open" | "closed";
 }
@@ -21,6 +24,19 @@ export interface GuestTable {
   readonly closesUnbound: boolean;
 }
 
+/** The rules in the kernel, which a previous agent may have left. */
+export interface FoundTable {
+  /** True if the rules deny any traffic. */
+  readonly isEnforcing: boolean;
+  /** The holder of each address that has a policy or is closed. Absent if they cannot be read. */
+  readonly holders?: ReadonlyMap<string, string>;
+}
+
+/** Returns the name under which a table records that this guest holds an address. */
+export function holderOf({ workload, instance }: Omit<GuestBinding, "rules">): string {
+  return toNftComment(instance ? `${workload}/${instance}` : workload);
+}
+
 /**
  * Enforces the policies of a host's guests. Calls must not overlap. A host failure rejects with
  * AgentError `backend-unavailable`.
@@ -29,14 +45,11 @@ export interface GuestBackend {
   /**
    * Brings the kernel to `table`, incrementally if this backend installed the current rules.
    * Returns the bodies that the host refused, with its error output. If there are any, the previous
-   * rules stay. An address that loses its binding or changes its workload loses its connections.
+   * rules stay. An address that loses its binding or changes its holder loses its connections.
    */
   install(table: GuestTable): Promise<ReadonlyMap<BodyDigest, string>>;
-  /**
-   * Describes the rules in the kernel, which a previous agent may have left. Undefined if there are
-   * none. They are enforcing if they deny any traffic.
-   */
-  current(): Promise<{ readonly isEnforcing: boolean } | undefined>;
+  /** Describes the rules in the kernel. Undefined if there are none. */
+  current(): Promise<FoundTable | undefined>;
   /** Says why packets of the bound guests skip the rules. Empty if none do. */
   findBypass(): Promise<string>;
   /** Compares the live rules with the installed table and repairs any difference. */

@@ -25,7 +25,10 @@ export interface GuestList {
   readonly guests: ReadonlyMap<string, Guest>;
   /** The prefixes from which the guests get their addresses, according to the registry. */
   readonly networks: readonly string[];
-  /** True while the list comes from the store alone, so that it has no addresses. */
+  /**
+   * True while the list comes from the store alone, so that it has no addresses. Later lists have the
+   * same `Guest` object for each guest that no gateway has sent yet.
+   */
   readonly isRestored?: boolean;
   /** True if a guest is enforced, or may be: the stored guests were lost. */
   readonly hasEnforced?: boolean;

@@ -9,7 +9,7 @@ import { DIRECTIONS, type Direction, GUEST_TABLE } from "./hooks.ts";
 
 /** What the kernel holds for one address: the chain for each direction, and who has the address. */
 export interface CompiledBinding extends Readonly<Record<Direction, string>> {
-  /** The workload as an nft comment. A restarted agent reads it to detect a reused address. */
+  /** The result of `holderOf`. A restarted agent reads it to detect a reused address. */
   readonly holder: string;
 }
 
@@ -127,7 +127,8 @@ export function readHolder(listed: unknown): [address: string, holder: string][]
   return Array.isArray(pair) && pair[0] === pair[1] ? toEntry(pair[0], element.comment) : [];
 }
 
-function readChain(listed: unknown): [address: string, chain: string][] {
+/** Parses a listed element of a verdict map into its address and chain. Empty for a foreign one. */
+export function readChain(listed: unknown): [address: string, chain: string][] {
   const [address, verdict]: readonly unknown[] = Array.isArray(listed) ? listed : [];
   const jump = isJsonObject(verdict) ? verdict.goto : undefined;
   return toEntry(address, isJsonObject(jump) ? jump.target : undefined);

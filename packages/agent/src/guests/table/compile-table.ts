@@ -1,11 +1,10 @@
 import { formatIp, maskIp, parseIp, parseLength } from "@ringwall/addresses";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
 import { AgentError } from "../../errors.ts";
-import { toNftComment } from "../../nftables/comment.ts";
 import { LOAD_GUARD_SETS } from "../../nftables/load-guard.ts";
 import type { Chain, TableContents } from "../../nftables/ruleset.ts";
 import type { GuestBody } from "../guest.ts";
-import type { GuestBinding, GuestTable } from "../guest-backend.ts";
+import { type GuestBinding, type GuestTable, holderOf } from "../guest-backend.ts";
 import { BINDING_SETS, type Bindings, type CompiledBinding, checkAddress } from "./bindings.ts";
 import { type BodyChains, compileBody } from "./body-chains.ts";
 import { bodyRules } from "./body-rules.ts";
@@ -117,8 +116,9 @@ function checkNetwork(text: string): string {
   throw new AgentError("option-invalid", `guest network "${text}" is not a CIDR`);
 }
 
-function compileBinding({ workload, rules }: GuestBinding, sets: SharedSets): CompiledBinding {
-  const holder = toNftComment(workload);
+function compileBinding(binding: GuestBinding, sets: SharedSets): CompiledBinding {
+  const { rules } = binding;
+  const holder = holderOf(binding);
   if (typeof rules === "string") {
     const [outbound, inbound] = [waitingChain("outbound", rules), waitingChain("inbound", rules)];
     return { holder, outbound, inbound };

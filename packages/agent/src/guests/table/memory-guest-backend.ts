@@ -1,6 +1,6 @@
 import type { BodyDigest } from "@ringwall/wire";
 import type { DriftReport } from "../../backend/backend.ts";
-import type { GuestBackend, GuestTable } from "../guest-backend.ts";
+import { type FoundTable, type GuestBackend, type GuestTable, holderOf } from "../guest-backend.ts";
 import { bodiesOf, isEnforcing } from "./compile-table.ts";
 
 /** An in-memory backend that enforces nothing, for simulation and delivery benchmarks. */
@@ -31,8 +31,11 @@ export class MemoryGuestBackend implements GuestBackend {
     return Promise.resolve(refused);
   }
 
-  current(): Promise<{ readonly isEnforcing: boolean } | undefined> {
-    return Promise.resolve(this.#table && { isEnforcing: isEnforcing(this.#table) });
+  current(): Promise<FoundTable | undefined> {
+    const table = this.#table;
+    const filtered = [...(table?.bindings ?? [])].filter(([, { rules }]) => rules !== "open");
+    const holders = new Map(filtered.map(([address, binding]) => [address, holderOf(binding)]));
+    return Promise.resolve(table && { isEnforcing: isEnforcing(table), holders });
   }
 
   findBypass(): Promise<string> {

@@ -9,10 +9,11 @@ import { ReferenceListing } from "../../backend/reference-listing.ts";
 import { runNft } from "../../backend/run-nft.ts";
 import { AgentError } from "../../errors.ts";
 import { findDifferences } from "../../nftables/compare.ts";
+import { FAMILIES } from "../../nftables/protocol-match.ts";
 import { removeScript } from "../../nftables/script.ts";
 import type { GuestBody } from "../guest.ts";
-import type { GuestBackend, GuestTable } from "../guest-backend.ts";
-import { bindingDifferences, GUEST_SETS, readHolder } from "./bindings.ts";
+import type { FoundTable, GuestBackend, GuestTable } from "../guest-backend.ts";
+import { bindingDifferences, GUEST_SETS, mapName, readChain, readHolder } from "./bindings.ts";
 import {
   bodiesOf,
   type CompiledTable,
@@ -21,7 +22,7 @@ import {
   isEnforcing,
   type TableOptions,
 } from "./compile-table.ts";
-import { ENFORCING_RULE } from "./fixed-chains.ts";
+import { ENFORCING_RULE, waitingChain } from "./fixed-chains.ts";
 import { FormerConnections } from "./former-connections.ts";
 import { GUEST_TABLE } from "./hooks.ts";
 import { findLinkBypass, type ReadHostFile, readLinks, readLocalFile } from "./host-links.ts";
@@ -88,9 +89,16 @@ export class NftablesGuestBackend implements GuestBackend {
     return NONE_REFUSED;
   }
 
-  async current(): Promise<{ readonly isEnforcing: boolean } | undefined> {
-    const live = await this.#lister.listTerse();
-    return live && { isEnforcing: live.rules.includes(ENFORCING_RULE) };
+  async current(): Promise<FoundTable | undefined> {
+    const live = await this.#lister.listFull();
+    if (live === undefined) return undefined;
+    const elements = (names: string[]) => names.flatMap((name) => live.members.get(name) ?? []);
+    const holders = new Map(elements(Object.values(GUEST_SETS)).flatMap(readHolder));
+    const maps = FAMILIES.map((family) => mapName("inbound", family));
+    for (const [address, chain] of elements(maps).flatMap(readChain)) {
+      if (chain === waitingChain("inbound", "open")) holders.delete(address);
+    }
+    return { isEnforcing: live.rules.includes(ENFORCING_RULE), holders };
   }
 
   async findBypass(): Promise<string> {

@@ -28,7 +28,7 @@ export { type GuestProgress, TableEnforcer, type TableEnforcerOptions } from "./
 export type { GuestState } from "./guests/guest-record.ts";
 export { parseGuestsFile } from "./guests/guests-file.ts";
 export { MemoryGuestBackend } from "./guests/table/memory-guest-backend.ts";
-export { NftablesGuestBackend, removeGuestTable } from "./guests/table/nftables-guest-backend.ts";
+export { NftablesGuestBackend } from "./guests/table/nftables-guest-backend.ts";
 export { AddressMonitor } from "./host/address-monitor.ts";
 export { type AgentDeps, AgentDriver } from "./host/agent-driver.ts";
 export { AgentHost, type AgentHostOptions, type HostedWorkload } from "./host/agent-host.ts";

@@ -52,6 +52,7 @@ class FaultyBackend implements GuestBackend {
   isBroken = false;
   bypass = "";
   drift = 0;
+  foreign: readonly string[] = [];
   changed = () => {};
 
   async install(table: GuestTable) {
@@ -63,6 +64,7 @@ class FaultyBackend implements GuestBackend {
   }
   current = async () => undefined;
   findBypass = async () => this.bypass;
+  findForeignNetworks = async () => this.foreign;
   repairDrift = async () => ({ repaired: this.drift, detail: "table missing" });
   remove = async () => {};
   watch(changed: () => void) {
@@ -161,6 +163,17 @@ describe("binding running guests", () => {
       await enforcer.apply(pushed(guest("a", "web")));
       expect(enforcer.bound()).toMatchObject({ guests: running, networks: expected });
     }
+  });
+
+  it("ignores a pod CIDR while a part of it belongs to another node", async () => {
+    const { backend, enforcer } = setUp();
+    backend.foreign = NETWORKS;
+    enforcer.replace([pod("a", 2)]);
+    await enforcer.apply(pushed(guest("a", "web")));
+    expect(enforcer.table?.networks).toEqual([]);
+    backend.foreign = [];
+    await enforcer.check();
+    expect(enforcer.table?.networks).toEqual(NETWORKS);
   });
 });
 

@@ -12,6 +12,7 @@ import {
   type LocalGuest,
   listedBody,
 } from "./bindings.ts";
+import { ForeignNetworks } from "./foreign-networks.ts";
 import type { Guest, GuestEnforcer, GuestList, GuestStatus } from "./guest.ts";
 import type { FoundTable, GuestBackend } from "./guest-backend.ts";
 
@@ -58,6 +59,7 @@ export class TableEnforcer implements GuestEnforcer {
   readonly #listeners = new Set<() => void>();
   readonly #refused = new Set<BodyDigest>();
   readonly #restored = new WeakSet<Guest>();
+  readonly #foreign: ForeignNetworks;
   readonly #unwatch: (() => void) | undefined;
   #source: Source;
   #list: GuestList | undefined;
@@ -76,6 +78,7 @@ export class TableEnforcer implements GuestEnforcer {
 
   constructor(options: TableEnforcerOptions) {
     this.#options = options;
+    this.#foreign = new ForeignNetworks(options.backend);
     this.#source =
       options.source === "local" ? { kind: "local", guests: undefined } : { kind: "registry" };
     this.#inheritsClosing = options.found?.isEnforcing ?? false;
@@ -94,6 +97,7 @@ export class TableEnforcer implements GuestEnforcer {
       }
       this.#hasHeardGateway ||= !list.isRestored;
       if (this.#hasHeardGateway || list.guests.size > 0) this.#awaitsLostPolicies = false;
+      await this.#foreign.follow(list);
       return this.#install(list);
     });
   }
@@ -204,6 +208,7 @@ export class TableEnforcer implements GuestEnforcer {
       if (this.#isStopped) return;
       this.#scheduleCheck(DRIFT_MS);
       this.#awaitsLostPolicies = false;
+      if (await this.#foreign.refresh()) this.#isStale = true;
       await this.#flush();
       if (this.#installed === undefined || this.#isStale) return;
       try {
@@ -276,7 +281,7 @@ export class TableEnforcer implements GuestEnforcer {
     const running = isLocal ? [...(this.#running?.values() ?? [])] : undefined;
     const lacksPolicy = running?.some((each) => !each.isExempt && !listedBody(list, each));
     return bindGuests({
-      list,
+      list: this.#foreign.removeFrom(list),
       running,
       previous: this.#installed?.source.kind === "local" ? this.#installed.bodies : new Map(),
       refused: this.#refused,

@@ -52,6 +52,8 @@ export interface GuestBackend {
   current(): Promise<FoundTable | undefined>;
   /** Says why packets of the bound guests skip the rules. Empty if none do. */
   findBypass(): Promise<string>;
+  /** Returns those of `networks` of which the host routes a part to another machine. Never rejects. */
+  findForeignNetworks?(networks: readonly string[]): Promise<readonly string[]>;
   /** Compares the live rules with the installed table and repairs any difference. */
   repairDrift(): Promise<DriftReport>;
   /** Calls `changed` when another process modifies the rules. Returns a function that stops this. */

@@ -1,6 +1,13 @@
 /** Reads from /proc and /sys how the host reaches its guests. */
 import { readFile } from "node:fs/promises";
-import { type AddressRange, parseV4, parseV6, rangeOf } from "@ringwall/addresses";
+import {
+  type AddressRange,
+  parseIp,
+  parseLength,
+  parseV4,
+  parseV6,
+  rangeOf,
+} from "@ringwall/addresses";
 import type { Family } from "../../nftables/protocol-match.ts";
 import { familyOf } from "./bindings.ts";
 import type { Perimeter } from "./fixed-chains.ts";
@@ -54,6 +61,26 @@ export async function readLinks(
     if ((await bridgeSwitch(read, device, "ip")) !== undefined) guestBridges.push(device);
   }
   return { uplinks, guestBridges };
+}
+
+/** Returns those of `networks` that contain a smaller prefix with a route through a gateway. */
+export async function findForeignNetworks(
+  read: ReadHostFile,
+  networks: readonly string[],
+): Promise<readonly string[]> {
+  if (networks.length === 0) return [];
+  // A guest could cause a route with a router advertisement, or a host route with a redirect.
+  const remote = (await readRoutes(read)).filter(
+    ({ family, length, flags }) =>
+      (flags & (RTF_GATEWAY | RTF_ADDRCONF)) === RTF_GATEWAY && length < BITS[family],
+  );
+  return networks.filter((network) => {
+    const [address = "", length = ""] = network.split("/");
+    const bits = (parseIp(address)?.length ?? 0) * 16;
+    if (bits === 0 || parseLength(length, 0, bits) < 0) return false;
+    const prefix = prefixOf(network);
+    return remote.some((route) => contains(prefix, route) && !contains(route, prefix));
+  });
 }
 
 /** Says why packets of these addresses skip netfilter. Empty if no reason is found. */

@@ -25,7 +25,13 @@ import {
 import { ENFORCING_RULE, waitingChain } from "./fixed-chains.ts";
 import { FormerConnections } from "./former-connections.ts";
 import { GUEST_TABLE } from "./hooks.ts";
-import { findLinkBypass, type ReadHostFile, readLinks, readLocalFile } from "./host-links.ts";
+import {
+  findForeignNetworks,
+  findLinkBypass,
+  type ReadHostFile,
+  readLinks,
+  readLocalFile,
+} from "./host-links.ts";
 import { planFullLoad, planUpdate, type TableUpdate } from "./table-update.ts";
 
 export interface NftablesGuestBackendOptions {
@@ -106,6 +112,10 @@ export class NftablesGuestBackend implements GuestBackend {
     return (await findLinkBypass(this.#read, addresses)) || (this.#connections?.problem() ?? "");
   }
 
+  findForeignNetworks(networks: readonly string[]): Promise<readonly string[]> {
+    return findForeignNetworks(this.#read, networks);
+  }
+
   async repairDrift(): Promise<DriftReport> {
     const table = this.#table;
     if (table === undefined) return { repaired: 0, detail: "" };
@@ -136,7 +146,8 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#table = undefined;
     this.#listing = undefined;
     this.#connections = undefined;
-    await removeGuestTable(this.#nft);
+    const { ok, words } = await runNft(this.#nft, ["-f", "-"], removeScript(GUEST_TABLE));
+    if (!ok) throw new AgentError("backend-unavailable", words);
     this.close();
   }
 
@@ -230,10 +241,4 @@ export class NftablesGuestBackend implements GuestBackend {
     const { ok, words } = await runNft(this.#nft, ["-c", "-f", "-"], script);
     return ok ? undefined : words;
   }
-}
-
-/** Deletes the guests' table if it exists. Rejects with `backend-unavailable`. */
-export async function removeGuestTable(nft: readonly string[]): Promise<void> {
-  const { ok, words } = await runNft(nft, ["-f", "-"], removeScript(GUEST_TABLE));
-  if (!ok) throw new AgentError("backend-unavailable", words);
 }

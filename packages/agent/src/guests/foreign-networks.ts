@@ -1,0 +1,35 @@
+import type { GuestList } from "./guest.ts";
+import type { GuestBackend } from "./guest-backend.ts";
+
+/**
+ * Tracks which of the registry's networks hold other machines' addresses. Calico ignores a node's pod
+ * CIDR, and can give one block of it to this node and the next block to another.
+ */
+export class ForeignNetworks {
+  readonly #backend: GuestBackend;
+  #checked: readonly string[] = [];
+  #foreign: readonly string[] = [];
+
+  constructor(backend: GuestBackend) {
+    this.#backend = backend;
+  }
+
+  /** Checks the networks of `list`, unless they were checked last. */
+  async follow({ networks }: GuestList): Promise<void> {
+    if (networks.join() === this.#checked.join()) return;
+    this.#checked = networks;
+    await this.refresh();
+  }
+
+  /** Checks the same networks again. Returns true if the result has changed. */
+  async refresh(): Promise<boolean> {
+    const before = this.#foreign;
+    this.#foreign = (await this.#backend.findForeignNetworks?.(this.#checked)) ?? [];
+    return before.join() !== this.#foreign.join();
+  }
+
+  /** Returns `list` without the foreign networks. */
+  removeFrom(list: GuestList): GuestList {
+    return { ...list, networks: list.networks.filter((each) => !this.#foreign.includes(each)) };
+  }
+}

@@ -9,6 +9,8 @@ const PAGES_LIMIT = 100_000;
 export interface FlowQuery {
   /** Label selector for the workloads that recorded the flows; empty matches all. */
   readonly selector: string;
+  /** Only this workload. Default: every workload that the selector matches. */
+  readonly workload?: string;
   readonly sinceMs: number;
   /** Return only flows that no rule allows. Default: false. */
   readonly onlyNotAllowed?: boolean;
@@ -31,22 +33,38 @@ export class OutboundFlowsUnavailableError extends OperatorError {
   }
 }
 
+/** One page of recorded flows. */
+export interface FlowListPage extends RecordedFlows {
+  /** Cursor of the next page; empty on the last page. */
+  readonly next: string;
+}
+
+/** Fetches the page after a cursor, or the first page for an empty one. Throws OperatorError. */
+export async function listFlowPage(
+  operator: Operator,
+  query: FlowQuery,
+  after: string,
+): Promise<FlowListPage> {
+  const { selector, workload = "", sinceMs, onlyNotAllowed = false, outbound = false } = query;
+  const body = {
+    filter: { selector, ...(workload !== "" && { ids: [workload] }) },
+    sinceUnixMs: BigInt(sinceMs),
+    onlyNotAllowed,
+    outbound,
+    after,
+  };
+  const answer = unwrapResponse(VERB, await operator.call(VERB, body));
+  if (answer.outbound !== outbound) throw new OutboundFlowsUnavailableError();
+  return answer;
+}
+
 /** Fetches all pages of the selected workloads' recorded flows. Throws OperatorError. */
 export async function listFlows(operator: Operator, query: FlowQuery): Promise<RecordedFlows> {
-  const { selector, sinceMs, onlyNotAllowed = false, outbound = false } = query;
   const records: FlowRecord[] = [];
   const missing: MissingEvidence[] = [];
   let after = "";
   for (let page = 0; page < PAGES_LIMIT; page += 1) {
-    const body = {
-      filter: { selector },
-      sinceUnixMs: BigInt(sinceMs),
-      onlyNotAllowed,
-      outbound,
-      after,
-    };
-    const answer = unwrapResponse(VERB, await operator.call(VERB, body));
-    if (answer.outbound !== outbound) throw new OutboundFlowsUnavailableError();
+    const answer = await listFlowPage(operator, query, after);
     records.push(...answer.records);
     for (const gap of answer.missing) missing.push(gap);
     if (answer.next === "") return { records, missing };

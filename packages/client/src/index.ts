@@ -52,6 +52,7 @@ export {
 export { convergenceOf } from "./convergence.ts";
 export { count } from "./count.ts";
 export { findDanglingReferences, unmatchedSelectors } from "./dangling-references.ts";
+export { parseDuration } from "./duration.ts";
 export {
   detailOf,
   hasNeverEnforced,
@@ -69,6 +70,7 @@ export {
   type OperatorErrorDetails,
 } from "./errors.ts";
 export { type FleetSnapshot, findWorkload, missingWorkload, readFleet } from "./fleet.ts";
+export { type FlowMatcher, peerMatcher, portMatcher } from "./flow-filter.ts";
 export {
   checkFlowImpact,
   checkRecordedFlowImpact,
@@ -78,7 +80,17 @@ export {
   observedTraffic,
 } from "./flow-impact.ts";
 export {
+  denyRuleOf,
+  type FlowRow,
+  flowRowKey,
+  secondsToIso,
+  targetJson,
+  toFlowRows,
+} from "./flow-rows.ts";
+export {
+  type FlowListPage,
   type FlowQuery,
+  listFlowPage,
   listFlows,
   OutboundFlowsUnavailableError,
   type RecordedFlows,

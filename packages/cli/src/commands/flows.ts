@@ -3,20 +3,26 @@ import { create, toJsonString } from "@bufbuild/protobuf";
 import { FlowTable } from "@ringwall/analysis";
 import {
   count,
+  denyRuleOf,
+  type FlowMatcher,
   type FlowQuery,
   listFlows,
   OperatorError,
   OutboundFlowsUnavailableError,
+  peerMatcher,
+  portMatcher,
   type RecordedFlows,
   readConfiguration,
   ruleNames,
+  secondsToIso,
+  targetJson,
   timeText,
+  toFlowRows,
   unwrapResponse,
 } from "@ringwall/client";
 import { FlowFileSchema, type MissingEvidence } from "@ringwall/wire";
 import { Command } from "commander";
-import { denyRuleOf, flowTable, secondsToIso, toFlowRows } from "../output/flow-rows.ts";
-import { targetJson } from "../output/flow-target.ts";
+import { flowTable } from "../output/flow-table.ts";
 import type { Out } from "../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { sinceOption } from "./options.ts";
@@ -28,6 +34,9 @@ interface FlowsOptions {
   readonly since: number;
   readonly notAllowed?: boolean;
   readonly outbound?: boolean;
+  readonly workload?: string;
+  readonly peer?: string;
+  readonly port?: string;
   readonly group?: string;
   readonly export?: string;
 }
@@ -45,6 +54,12 @@ export function flowsCommand(context: CommandContext): Command {
     .addOption(sinceOption("24h"))
     .option("--outbound", "list the flows that these workloads started instead")
     .option("--not-allowed", "only flows that no rule allows")
+    .option("--workload <id>", "only flows that this workload recorded")
+    .option(
+      "--peer <peer>",
+      "only flows whose other end is this workload id, selector, address, prefix or group:NAME",
+    )
+    .option("--port <port>", "only flows to this port, for example 443, 53/udp or icmp")
     .option("--group <keys>", "group both ends by these labels, for example role or app,env")
     .option("--export <file>", "write both directions to a file, for `ringwall plan --recorded`")
     .action((selector: string, options: FlowsOptions, command: Command) =>
@@ -55,7 +70,14 @@ export function flowsCommand(context: CommandContext): Command {
 async function flows(session: Session, selector: string, options: FlowsOptions): Promise<void> {
   const sinceMs = Date.now() - options.since;
   const { notAllowed: onlyNotAllowed = false, outbound = false } = options;
-  const query = { selector, sinceMs, onlyNotAllowed, outbound };
+  const { workload = "", peer = "", port = "" } = options;
+  const query = { selector, workload, sinceMs, onlyNotAllowed, outbound };
+  if (`${workload}${peer}${port}` !== "" && (options.export ?? options.group) !== undefined) {
+    throw new OperatorError(
+      "usage",
+      "--workload, --peer and --port cannot be combined with --export or --group",
+    );
+  }
   if (options.export !== undefined) {
     if (onlyNotAllowed || options.group !== undefined) {
       throw new OperatorError("usage", "--export cannot be combined with --not-allowed or --group");
@@ -66,7 +88,8 @@ async function flows(session: Session, selector: string, options: FlowsOptions):
   } else if (options.group !== undefined) {
     await listFlowGroups(session, query, options.group);
   } else {
-    await list(session, query);
+    const [isPeer, isPort] = [peerMatcher(peer), portMatcher(port)];
+    await list(session, query, (flow) => isPeer(flow) && isPort(flow));
   }
 }
 
@@ -148,15 +171,22 @@ async function listFlowGroups(
   ]);
 }
 
-async function list({ out, operator }: Session, query: Required<FlowQuery>): Promise<void> {
+async function list(
+  { out, operator }: Session,
+  query: Required<FlowQuery>,
+  isWanted: FlowMatcher,
+): Promise<void> {
   const { selector, sinceMs, outbound } = query;
   const found = await listFlows(await operator(), query);
   const table = new FlowTable(outbound ? "outbound" : "inbound");
   for (const record of found.records) table.put(record);
   const span = { sinceS: Math.floor(sinceMs / 1000) };
-  const recorded = [...table.workloads].map((id) => ({ id, seen: [...table.flowsTo(id, span)] }));
+  const recorded = [...table.workloads].map((id) => ({
+    id,
+    seen: [...table.flowsTo(id, span)].filter(isWanted),
+  }));
   const needsNames = recorded.some(({ seen }) =>
-    seen.some((flow) => denyRuleOf(flow) !== undefined),
+    seen.some((flow) => flow.rule !== "" || denyRuleOf(flow) !== undefined),
   );
   const names = needsNames
     ? ruleNames((await readConfiguration(await operator())).configuration)
@@ -189,6 +219,8 @@ function formatFlowGaps({ paint }: Out, missing: readonly MissingEvidence[]): re
     "",
     paint.yellow(`flow data is incomplete for ${count(reasons.size, "workload")}:`),
     ...shown.map(([workload, reason]) => `  ${workload}: ${reason}`),
-    ...(reasons.size > shown.length ? [`  and ${reasons.size - shown.length} others`] : []),
+    ...(reasons.size > shown.length
+      ? [`  and ${count(reasons.size - shown.length, "other")}`]
+      : []),
   ];
 }

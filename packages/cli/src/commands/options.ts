@@ -1,3 +1,4 @@
+import { parseDuration } from "@ringwall/client";
 import { InvalidArgumentError, Option } from "commander";
 
 /** Parses a non-negative integer. */
@@ -31,13 +32,12 @@ export function readSeconds(text: string): number {
   return seconds;
 }
 
-const UNITS_MS = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-
 /** Parses a duration such as 90s, 30m, 24h or 7d into milliseconds. */
 export function readDuration(text: string): number {
-  const [, count, unit = ""] = /^([1-9]\d{0,5})([smhd])$/.exec(text) ?? [];
-  if (count === undefined) throw new InvalidArgumentError("Write a time: 90s, 30m, 24h or 7d.");
-  return Number(count) * (UNITS_MS[unit as keyof typeof UNITS_MS] ?? 0); // checked by the regex
+  const durationMs = parseDuration(text);
+  if (durationMs === undefined)
+    throw new InvalidArgumentError("Write a time: 90s, 30m, 24h or 7d.");
+  return durationMs;
 }
 
 /** `--author`: a name to record next to the identity that signs the change. */

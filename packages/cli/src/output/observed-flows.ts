@@ -1,7 +1,12 @@
 import { cidrOf, targetText } from "@ringwall/analysis";
-import { count, enumName, type FlowImpact, type ObservedTraffic } from "@ringwall/client";
+import {
+  count,
+  enumName,
+  type FlowImpact,
+  type ObservedTraffic,
+  targetJson,
+} from "@ringwall/client";
 import { type BrokenFlow, FlowCheckVerdict, type FlowParty } from "@ringwall/wire";
-import { targetJson } from "./flow-target.ts";
 import type { Paint } from "./paint.ts";
 
 const LINES_SHOWN = 10;

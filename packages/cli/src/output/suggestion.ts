@@ -1,7 +1,6 @@
 import type { OmittedFlow, Suggestion } from "@ringwall/analysis";
-import { count } from "@ringwall/client";
+import { count, targetJson } from "@ringwall/client";
 import { groupBy } from "@ringwall/policy";
-import { targetJson } from "./flow-target.ts";
 import { rulesetText } from "./ruleset-text.ts";
 
 /** Maximum number of omitted flows listed for each reason. */

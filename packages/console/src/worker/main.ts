@@ -2,6 +2,7 @@ import { SocketOperator } from "@ringwall/client/socket";
 import type { ToWorker } from "../shared/queries.ts";
 import { ConnectionTracker } from "./connection-tracker.ts";
 import { FleetView } from "./fleet-view.ts";
+import { FlowStore } from "./flow-store.ts";
 import { LiveFleet } from "./live-fleet.ts";
 import { createQueryHandlers } from "./query-handlers.ts";
 import { Subscriptions } from "./subscriptions.ts";
@@ -16,8 +17,9 @@ address.protocol = address.protocol.replace("http", "ws");
 const operator = new SocketOperator(address.href, (state) => link.update(state));
 const live = new LiveFleet(operator, () => subscriptions.changed(), new AbortController().signal);
 const picture = new FleetView(live);
+const flows = new FlowStore(operator, () => subscriptions.changed());
 const subscriptions = new Subscriptions(
-  createQueryHandlers({ operator, live, picture, link }),
+  createQueryHandlers({ operator, live, picture, link, flows }),
   (message) => postMessage(message),
 );
 

@@ -17,6 +17,7 @@ import { workloadAnswer } from "./answers/workload.ts";
 import { workloadsAnswer } from "./answers/workloads.ts";
 import type { ConnectionTracker } from "./connection-tracker.ts";
 import type { FleetView } from "./fleet-view.ts";
+import type { FlowStore } from "./flow-store.ts";
 import type { LiveFleet } from "./live-fleet.ts";
 
 /** The data sources for answering queries. */
@@ -25,6 +26,7 @@ export interface Sources {
   readonly live: LiveFleet;
   readonly picture: FleetView;
   readonly link: ConnectionTracker;
+  readonly flows: FlowStore;
 }
 
 type QueryHandlers = {

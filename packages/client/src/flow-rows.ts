@@ -1,13 +1,24 @@
-import type { FlowDirection, ObservedFlow, Source } from "@ringwall/analysis";
-import { enumName, timeText } from "@ringwall/client";
+import {
+  type FlowDirection,
+  type ObservedFlow,
+  protocolOf,
+  recordedPort,
+  type Source,
+  targetText,
+} from "@ringwall/analysis";
 import { CLOSED_IN, CLOSED_OUT } from "@ringwall/policy";
-import { FlowAnswer, FlowVerdict } from "@ringwall/wire";
-import { targetJson } from "./flow-target.ts";
-import type { Out } from "./out.ts";
+import {
+  FlowAnswer,
+  FlowVerdict,
+  Protocol,
+  protocolName,
+  protocolOfIpNumber,
+} from "@ringwall/wire";
+import { enumName } from "./enum-name.ts";
 
 /**
  * Flows from one source to one port, merged across days and addresses. `connections` is a sum;
- * `open`, `last`, `verdict`, `deniedBy` and `answer` come from the most recent flow.
+ * `open`, `last`, `verdict`, the rule and `answer` come from the most recent flow.
  */
 export interface FlowRow {
   readonly from: string;
@@ -21,6 +32,8 @@ export interface FlowRow {
   readonly open: number;
   readonly last: string;
   readonly verdict: string;
+  /** The allow rule that decided, by name or else by id. */
+  readonly allowedBy?: string;
   /** The deny rule that decided, by name or else by id. */
   readonly deniedBy?: string;
   readonly answer: string;
@@ -38,7 +51,8 @@ export function toFlowRows(
     const target = targetJson(flow.protocol, flow.port);
     const remote = formatSource(flow.source);
     const [from, to] = direction === "inbound" ? [remote, workload] : [workload, remote];
-    const key = `${remote} ${target.target}`;
+    const key = flowRowKey(flow);
+    const [allowRule = ""] = flow.rule.split("/");
     const denyRule = denyRuleOf(flow);
     const { addresses = [], connections = 0 } = rows.get(key) ?? {};
     rows.set(key, {
@@ -50,6 +64,7 @@ export function toFlowRows(
       open: flow.open,
       last: secondsToIso(flow.lastS),
       verdict: enumName(FlowVerdict, flow.verdict),
+      ...(allowRule !== "" && { allowedBy: ruleNames.get(allowRule) ?? allowRule }),
       ...(denyRule !== undefined && { deniedBy: ruleNames.get(denyRule) ?? denyRule }),
       answer: enumName(FlowAnswer, flow.answer),
     });
@@ -57,46 +72,16 @@ export function toFlowRows(
   return [...rows.values()].sort((a, b) => b.connections - a.connections);
 }
 
+/** Returns the key that a workload's flows share if they belong to one row. */
+export function flowRowKey({ source, protocol, port }: ObservedFlow): string {
+  return `${formatSource(source)} ${targetJson(protocol, port).target}`;
+}
+
 /** Returns the id of the authored rule that denied a flow. The rule that closes a direction has no author. */
 export function denyRuleOf({ deniedBy }: ObservedFlow): string | undefined {
   const isClosing = deniedBy === CLOSED_IN.id || deniedBy === CLOSED_OUT.id;
   // Not `provenance`, which throws: a host can report any text as a rule id.
   return deniedBy === "" || isClosing ? undefined : deniedBy.split("/")[0];
-}
-
-/** Formats rows as a table. */
-export function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[] {
-  const { paint } = out;
-  return out.table<FlowRow>(
-    [
-      { title: "FROM", cell: ({ from }) => paint.bold(from) },
-      { title: "TO", cell: ({ to }) => paint.bold(to) },
-      { title: "PORT", cell: ({ target, protocol }) => protocol ?? target },
-      { title: "CONNECTIONS", cell: connectionsText, align: "right" },
-      { title: "LAST", cell: ({ last }) => timeText(last) },
-      {
-        title: "",
-        cell: ({ verdict, deniedBy, answer }) =>
-          [
-            ...(verdict === "NOT_ALLOWED"
-              ? [
-                  paint.yellow(
-                    deniedBy === undefined ? "no rule allows it" : `denied by ${deniedBy}`,
-                  ),
-                ]
-              : []),
-            ...(answer === "UNANSWERED" ? ["unanswered"] : []),
-            ...(answer === "EPHEMERAL" ? ["past ephemeral port"] : []),
-          ].join(", "),
-        flexible: true,
-      },
-    ],
-    rows,
-  );
-}
-
-function connectionsText({ connections, open }: FlowRow): string {
-  return connections === 0 ? `${open} open` : `${connections}`;
 }
 
 /** Formats a flow's remote end as a workload id, an address group and address, or a bare address. */
@@ -109,4 +94,21 @@ function formatSource({ cidr, party }: Source): string {
 /** Formats Unix seconds as an ISO 8601 time. */
 export function secondsToIso(seconds: number): string {
   return new Date(seconds * 1000).toISOString();
+}
+
+/**
+ * Converts a flow's protocol and port to JSON fields. Except for ICMP, a flow without a port has
+ * `target: "protocol 112"`, which scripts rely on, and its name in `protocol`.
+ */
+export function targetJson(
+  ipProtocol: number,
+  port: number,
+): { readonly target: string; readonly protocol?: string } {
+  if (recordedPort(ipProtocol, port) !== undefined || protocolOf(ipProtocol) === Protocol.ICMP) {
+    return { target: targetText(ipProtocol, port) };
+  }
+  return {
+    target: `protocol ${ipProtocol}`,
+    protocol: protocolName(protocolOfIpNumber(ipProtocol)),
+  };
 }

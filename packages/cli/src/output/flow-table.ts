@@ -1,0 +1,37 @@
+import { type FlowRow, timeText } from "@ringwall/client";
+import type { Out } from "./out.ts";
+
+/** Formats rows as a table. */
+export function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[] {
+  const { paint } = out;
+  return out.table<FlowRow>(
+    [
+      { title: "FROM", cell: ({ from }) => paint.bold(from) },
+      { title: "TO", cell: ({ to }) => paint.bold(to) },
+      { title: "PORT", cell: ({ target, protocol }) => protocol ?? target },
+      { title: "CONNECTIONS", cell: connectionsText, align: "right" },
+      { title: "LAST", cell: ({ last }) => timeText(last) },
+      {
+        title: "",
+        cell: ({ verdict, deniedBy, answer }) =>
+          [
+            ...(verdict === "NOT_ALLOWED"
+              ? [
+                  paint.yellow(
+                    deniedBy === undefined ? "no rule allows it" : `denied by ${deniedBy}`,
+                  ),
+                ]
+              : []),
+            ...(answer === "UNANSWERED" ? ["unanswered"] : []),
+            ...(answer === "EPHEMERAL" ? ["past ephemeral port"] : []),
+          ].join(", "),
+        flexible: true,
+      },
+    ],
+    rows,
+  );
+}
+
+function connectionsText({ connections, open }: FlowRow): string {
+  return connections === 0 ? `${open} open` : `${connections}`;
+}

@@ -1,0 +1,190 @@
+import { FlowTable, type Span } from "@ringwall/analysis";
+import { type FlowQuery, listFlowPage, type Operator } from "@ringwall/client";
+import type { MissingEvidence } from "@ringwall/wire";
+import type { FlowGaps } from "../shared/flows.ts";
+import type { Problem } from "../shared/queries.ts";
+import { DataUnavailableError, problemOf } from "./cached-value.ts";
+
+/** Minimum age of a result before it is fetched again. Hosts report only periodically. */
+const REFRESH_MS = 30_000;
+/** A result is kept for at least this multiple of the time that fetching it took. */
+const REFRESH_FACTOR = 20;
+/** Delay before retrying while the flow-keeper is unreachable. */
+const RETRY_MS = 2_000;
+/** Pages fetched after the latest `stamp` call. A selection that no screen shows stops loading. */
+const PAGES_AHEAD = 8;
+/** Time after which a selection that no screen shows is dropped. */
+const UNUSED_MS = 20_000;
+const MAX_GAPS_LISTED = 100;
+
+/** The flows to fetch. */
+export interface FlowSelection extends Partial<Omit<FlowQuery, "sinceMs">> {
+  /** Length of the window that ends now. */
+  readonly windowMs: number;
+}
+
+/** The flows fetched so far. While pages arrive, the same object grows. */
+export interface LoadedFlows {
+  readonly table: FlowTable;
+  readonly span: Span;
+  /** The workloads whose records have all arrived, in byte order. */
+  readonly workloads: readonly string[];
+  readonly missing: readonly MissingEvidence[];
+  /** False until the last page has arrived. Until then, an absent flow proves nothing. */
+  readonly isComplete: boolean;
+}
+
+/** One pass over the pages of a selection. */
+class Download implements LoadedFlows {
+  readonly table: FlowTable;
+  readonly span: Span;
+  readonly workloads: string[] = [];
+  readonly missing: MissingEvidence[] = [];
+  readonly startedMs = Date.now();
+  isComplete = false;
+  readonly #query: FlowQuery;
+  #cursor = "";
+  /** The latest workload. Its records may continue on the next page. */
+  #current: string | undefined;
+
+  constructor({ windowMs, selector = "", ...rest }: FlowSelection) {
+    // The service reads 0 as "24 hours ago".
+    const sinceMs = Math.max(1, this.startedMs - windowMs);
+    this.#query = { ...rest, selector, sinceMs };
+    this.table = new FlowTable(rest.outbound === true ? "outbound" : "inbound");
+    this.span = { sinceS: Math.floor(sinceMs / 1_000), untilS: Math.ceil(this.startedMs / 1_000) };
+  }
+
+  async fetchPage(operator: Operator): Promise<void> {
+    const { records, missing, next } = await listFlowPage(operator, this.#query, this.#cursor);
+    for (const record of records) {
+      this.table.put(record);
+      this.#advanceTo(record.workload);
+    }
+    for (const gap of missing) this.missing.push(gap);
+    this.#cursor = next;
+    this.isComplete = next === "";
+    if (this.isComplete) this.#advanceTo(undefined);
+  }
+
+  #advanceTo(workload: string | undefined): void {
+    if (this.#current !== undefined && this.#current !== workload)
+      this.workloads.push(this.#current);
+    this.#current = workload;
+  }
+}
+
+interface Entry {
+  shown: Download | undefined;
+  download: Download | undefined;
+  problem: Problem | undefined;
+  version: number;
+  isFetching: boolean;
+  /** Pages that may still be fetched without another `stamp` call. */
+  credit: number;
+  usedMs: number;
+  dueMs: number;
+}
+
+/**
+ * Fetches and caches recorded flows. The first download of a selection is published page by page. A
+ * refresh replaces it only when complete.
+ */
+export class FlowStore {
+  readonly #operator: Operator;
+  readonly #changed: () => void;
+  readonly #entries = new Map<string, Entry>();
+  #version = 0;
+
+  constructor(operator: Operator, changed: () => void) {
+    this.#operator = operator;
+    this.#changed = changed;
+  }
+
+  /** Returns a cache key for `read`, and starts, continues or refreshes the download. */
+  stamp(selection: FlowSelection): string {
+    const [key, nowMs] = [keyOf(selection), Date.now()];
+    const entry = this.#entries.get(key) ?? {
+      shown: undefined,
+      download: undefined,
+      problem: undefined,
+      version: 0,
+      isFetching: false,
+      credit: 0,
+      usedMs: 0,
+      dueMs: 0,
+    };
+    this.#entries.set(key, entry);
+    entry.usedMs = nowMs;
+    entry.credit = PAGES_AHEAD;
+    for (const [other, { usedMs }] of this.#entries) {
+      if (nowMs - usedMs > UNUSED_MS) this.#entries.delete(other);
+    }
+    if (!entry.isFetching && nowMs >= entry.dueMs) void this.#fetch(entry, selection);
+    return `flows ${entry.version}`;
+  }
+
+  /**
+   * Returns the flows fetched so far, or undefined before the first page. Throws DataUnavailableError:
+   * `denied` if the role may not see flows, and `away` if no flow-keeper responds.
+   */
+  read(selection: FlowSelection): LoadedFlows | undefined {
+    const entry = this.#entries.get(keyOf(selection));
+    if (entry?.problem !== undefined) throw new DataUnavailableError(entry.problem);
+    return entry?.shown;
+  }
+
+  async #fetch(entry: Entry, selection: FlowSelection): Promise<void> {
+    const download = entry.download ?? new Download(selection);
+    entry.download = download;
+    entry.isFetching = true;
+    try {
+      while (entry.credit > 0 && !download.isComplete) {
+        entry.credit -= 1;
+        await download.fetchPage(this.#operator);
+        if (download.isComplete || entry.shown?.isComplete !== true) {
+          this.#publish(entry, download, undefined);
+        }
+        this.#changed();
+      }
+      if (download.isComplete) {
+        const tookMs = Date.now() - download.startedMs;
+        entry.download = undefined;
+        entry.dueMs = Date.now() + Math.max(REFRESH_MS, tookMs * REFRESH_FACTOR);
+      }
+    } catch (error) {
+      const problem = problemOf(error);
+      entry.download = undefined;
+      entry.dueMs = Date.now() + (problem.kind === "away" ? RETRY_MS : REFRESH_MS);
+      this.#publish(entry, undefined, problem);
+      this.#changed();
+    }
+    entry.isFetching = false;
+  }
+
+  #publish(entry: Entry, shown: Download | undefined, problem: Problem | undefined): void {
+    this.#version += 1;
+    entry.version = this.#version;
+    entry.shown = shown;
+    entry.problem = problem;
+  }
+}
+
+function keyOf(selection: FlowSelection): string {
+  const { windowMs, selector = "", workload = "", outbound, onlyNotAllowed } = selection;
+  return JSON.stringify([windowMs, selector, workload, outbound === true, onlyNotAllowed === true]);
+}
+
+/** Summarizes gaps for the page. */
+export function gapsOf(missing: readonly MissingEvidence[]): FlowGaps {
+  return {
+    workloads: new Set(missing.map(({ workload }) => workload)).size,
+    total: missing.length,
+    listed: missing.slice(0, MAX_GAPS_LISTED).map(({ workload, reason, gap }) => ({
+      workload,
+      reason,
+      fromUnixMs: Number(gap?.fromUnixS ?? 0n) * 1_000,
+      untilUnixMs: Number(gap?.toUnixS ?? 0n) * 1_000,
+    })),
+  };
+}

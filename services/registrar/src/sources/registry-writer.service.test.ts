@@ -57,6 +57,34 @@ describe("RegistryWriter", () => {
     expect(requests).toBeLessThan(WORKLOADS / 10);
   });
 
+  it("stores the labels of pods whose services exceed a limit, and becomes idle", async () => {
+    const service = await startRegistrar(nats, freshPrefix());
+    const ended = new AbortController();
+    const errors: string[] = [];
+    const writer = new RegistryWriter(api(service.bus), ended.signal, ({ id, error }) => {
+      if (error !== undefined) errors.push(`${id} ${error.code}`);
+    });
+    const report = (id: string, count: number, annotations: Record<string, string>) => {
+      const services = Array.from({ length: count }, (_, at) => `shop/s${at}`);
+      const serviceAnnotations = services.map((each) => ({ service: each, annotations }));
+      const pod = { id, source: WorkloadSource.KUBERNETES, namespace: "shop", labels: { a: id } };
+      writer.report(create(ReportWorkloadRequestSchema, { ...pod, services, serviceAnnotations }));
+    };
+    try {
+      report("large", 6, { "config.aether.io/note": "x".repeat(200_000) });
+      report("many", 1_001, {});
+      await writer.idle();
+      expect(errors.sort()).toEqual(["large too_large", "many invalid"]);
+      await eventually("both pods", async () => {
+        const { workloads } = await registrarClient(service).list({});
+        return workloads.map(({ labels }) => labels.a).join() === "large,many";
+      });
+    } finally {
+      ended.abort();
+      await service.stop();
+    }
+  });
+
   it("completes when an older registrar handles only one workload per request", async () => {
     const older = (calls: Api): Pick<Api, "call"> => ({
       call: (name, request, options) => calls.call(name, { ...request, more: [] }, options),

@@ -5,6 +5,7 @@ import { type Api, BusError } from "@ringwall/bus";
 import { partitionOf } from "@ringwall/streams";
 import {
   type ApiError,
+  ApiErrorSchema,
   type ReportWorkloadRequest,
   ReportWorkloadRequestSchema,
   type RowProblem,
@@ -13,9 +14,12 @@ import {
 /** Maximum concurrent requests, each for a different partition. */
 const CONCURRENCY = 8;
 
-/** A request is full once it reaches this many workloads or this many bytes. */
+/** A request with several workloads has at most this many, and this many bytes. */
 const MAX_BATCH_REPORTS = 256;
 const MAX_BATCH_BYTES = 256 * 1024;
+
+/** A larger report does not fit in a NATS message, so it would be retried forever. */
+const MAX_REPORT_BYTES = 900 * 1024;
 
 const RETRY_MS = 500;
 
@@ -120,11 +124,11 @@ export class RegistryWriter {
     const taken = new Map<string, DesiredState>();
     let bytes = 0;
     for (const [id, wish] of wishes) {
-      if (taken.size > 0 && (wish === undefined || bytes >= MAX_BATCH_BYTES)) break;
+      bytes += wish === undefined ? 0 : sizeOf(wish);
+      if (taken.size > 0 && (wish === undefined || bytes > MAX_BATCH_BYTES)) break;
       taken.set(id, wish);
       wishes.delete(id);
       if (wish === undefined || taken.size === MAX_BATCH_REPORTS) break;
-      bytes += toBinary(ReportWorkloadRequestSchema, wish).length;
     }
     this.#pending.delete(partition);
     if (wishes.size > 0) this.#pending.set(partition, wishes);
@@ -142,7 +146,7 @@ export class RegistryWriter {
       const answers =
         first === undefined
           ? [await this.#remove(partition, ids[0] ?? "")]
-          : await this.#report(partition, create(ReportWorkloadRequestSchema, { ...first, more }));
+          : await this.#report(partition, first, more);
       return answers.flatMap(({ error, problems }, index) =>
         error?.code === "unavailable" ? [] : [{ id: ids[index] ?? "", error, problems }],
       );
@@ -152,9 +156,34 @@ export class RegistryWriter {
     }
   }
 
-  async #report(partition: number, request: ReportWorkloadRequest) {
+  async #report(partition: number, first: ReportWorkloadRequest, more: ReportWorkloadRequest[]) {
+    if (more.length === 0 && sizeOf(first) > MAX_REPORT_BYTES) {
+      this.#retryWithoutServices(first);
+      const message = `the report has more than ${MAX_REPORT_BYTES} bytes`;
+      return [{ error: create(ApiErrorSchema, { code: "too_large", message }), problems: [] }];
+    }
+    const request = create(ReportWorkloadRequestSchema, { ...first, more });
     const answer = await this.#api.call("workload.report", request, { partition, internal: true });
-    return [answer, ...answer.more];
+    const answers = [answer, ...answer.more];
+    // Otherwise the error may be about the whole request.
+    if (answer.more.length === more.length) {
+      for (const [at, report] of [first, ...more].entries()) {
+        const code = answers[at]?.error?.code;
+        if (code === "invalid" || code === "too_large") this.#retryWithoutServices(report);
+      }
+    }
+    return answers;
+  }
+
+  /**
+   * Whoever may edit a pod or a Service can make the pod's report exceed a limit. Its labels and
+   * addresses must still be stored, or it would keep the rules and the access of its earlier ones.
+   */
+  #retryWithoutServices(report: ReportWorkloadRequest): void {
+    const { id, services, annotations } = report;
+    if (services.length + Object.keys(annotations).length === 0) return;
+    if (this.#pending.get(partitionOf(id))?.has(id) === true) return;
+    this.#enqueue(id, { ...report, services: [], annotations: {}, serviceAnnotations: [] });
   }
 
   async #remove(partition: number, id: string) {
@@ -165,4 +194,8 @@ export class RegistryWriter {
     );
     return { error, problems: [] };
   }
+}
+
+function sizeOf(report: ReportWorkloadRequest): number {
+  return toBinary(ReportWorkloadRequestSchema, report).length;
 }

@@ -1,17 +1,8 @@
 import { partitionOf } from "@ringwall/streams";
-import type { WorkloadRecord } from "@ringwall/wire";
 import type { Registry, RegistryChange } from "../registry/registry.ts";
 import type { Job } from "../writes/job.ts";
-import { followHost, isPod } from "./guest-rules.ts";
 import type { HostDirectory } from "./host-directory.ts";
-import { recognizeNode } from "./node-rules.ts";
-
-/** Returns the record as other records require it to be, or the same object if it is current. */
-export function reconcile(record: WorkloadRecord, hosts: HostDirectory): WorkloadRecord {
-  const node = recognizeNode(record, hosts);
-  if (node !== record && hosts.dependents(record.id).some(isPod)) return node;
-  return followHost(record, hosts);
-}
+import { reconcile } from "./node-rules.ts";
 
 interface ReconcilerDeps {
   readonly registry: Registry;

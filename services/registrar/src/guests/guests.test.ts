@@ -182,7 +182,10 @@ describe("a pod", () => {
       "node-1",
       create(WorkloadRecordSchema, { id: "node-1", namespace: "nodes", keys: ["key"] }),
     );
+    // Naming a host in `spec.nodeName` proves nothing until a kubelet has started the pod.
     reportPod("shop_web");
+    expect(reconciled("node-1")?.nodeRole).toBe(NodeRole.UNSPECIFIED);
+    report("shop_web", { source: KUBERNETES, host: "node-1", addresses: ["10.4.0.2"] });
     expect(reconciled("node-1")?.nodeRole).toBe(NodeRole.NODE);
     expect(reconciled("shop_web")?.host).toBe("node-1");
   });

@@ -5,7 +5,7 @@ import { type NodeReport, NodeRole, type WorkloadRecord } from "@ringwall/wire";
 import { REPORT_LIMITS } from "../reports/limits.ts";
 import { refused, sortedMap, type WriteDecision } from "../reports/report.ts";
 import { validateLabels } from "../reports/report-check.ts";
-import { isPod } from "./guest-rules.ts";
+import { followHost, isPod } from "./guest-rules.ts";
 import type { HostDirectory } from "./host-directory.ts";
 
 type Labels = Readonly<Record<string, string>>;
@@ -14,13 +14,28 @@ type Labels = Readonly<Record<string, string>>;
  * Records the role of a node that the cluster names, but whose join did not record one: it joined
  * under an earlier release, or with a token for exactly its id. Otherwise returns the same object.
  */
-export function recognizeNode(record: WorkloadRecord, hosts: HostDirectory): WorkloadRecord {
+function recognizeNode(record: WorkloadRecord, hosts: HostDirectory): WorkloadRecord {
   const isNode =
     record.nodeRole === NodeRole.UNSPECIFIED &&
     record.keys.length > 0 &&
     !isPod(record) &&
     hosts.isNodeNamespace(record.namespace);
   return isNode ? { ...record, nodeRole: NodeRole.NODE } : record;
+}
+
+/** Returns the record as other records require it to be, or the same object if it is current. */
+export function reconcile(record: WorkloadRecord, hosts: HostDirectory): WorkloadRecord {
+  const node = recognizeNode(record, hosts);
+  if (node !== record && hosts.dependents(record.id).some(provesNode)) return node;
+  return followHost(record, hosts);
+}
+
+/**
+ * Anyone who can create a pod can name any host as its node. But only a kubelet gives a pod an
+ * address, and only a privileged user creates one on the node's network.
+ */
+function provesNode(record: WorkloadRecord): boolean {
+  return isPod(record) && (record.addresses.length > 0 || record.hostNetwork);
 }
 
 /** Applies a Node object to the workload that joined as that node. */

@@ -15,7 +15,6 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import { enrolKey, isRevoked, retireReplacedKeys, revokeKeys } from "../enrolment/workload-key.ts";
-import { reconcile } from "../guests/guest-reconciler.ts";
 import {
   assignHost,
   evaluateHostedReport,
@@ -24,7 +23,7 @@ import {
   isPod,
   type WriteContext,
 } from "../guests/guest-rules.ts";
-import { evaluateNode, isNodeLabel, labelNode } from "../guests/node-rules.ts";
+import { evaluateNode, isNodeLabel, labelNode, reconcile } from "../guests/node-rules.ts";
 import {
   enforcedMark,
   keysAfter,

@@ -73,6 +73,30 @@ describe("PolicyModel", () => {
     expect(problems).toMatchObject([{ object: "Namespace shop" }]);
   });
 
+  const from = Array.from({ length: 200 }, (_, at) => ({ ipBlock: { cidr: `10.0.${at}.0/24` } }));
+
+  it("isolates the namespace with the largest rulesets if they are too large together", () => {
+    const model = new PolicyModel();
+    model.put(policy("large", { from }));
+    for (const name of ["a", "b"]) {
+      model.put({ ...policy(name, {}), metadata: { namespace: "lab", name } });
+    }
+    const { rulesets, problems } = model.translate([], 10, 4_000);
+    expect(rulesets.map(({ name }) => name)).toEqual([
+      "k8s.lab.a",
+      "k8s.lab.b",
+      "k8s-isolated.shop",
+    ]);
+    expect(problems[0]?.message).toMatch(/more than 4000 bytes/);
+  });
+
+  it("closes the pods of a policy whose port names multiply its size", () => {
+    const ports = Array.from({ length: 150 }, (_, at) => at + 1);
+    const { first } = cluster(pod("a", ports), policy("named", { from, ports: [{ port: "sql" }] }));
+    expect(first.rulesets).toMatchObject([{ name: "k8s.shop.named", rules: [] }]);
+    expect(first.problems[0]?.message).toMatch(/too large/);
+  });
+
   it("closes the pods of a policy that needs too many rulesets", () => {
     const ports = Array.from({ length: 300 }, (_, at) => at + 1);
     const { first } = cluster(pod("a", ports), policy("named", { ports: [{ port: "sql" }] }));

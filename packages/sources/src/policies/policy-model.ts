@@ -3,6 +3,12 @@ import type { Pod } from "../kubernetes/pod.ts";
 import { PolicyTranslator, type TranslatedPolicy } from "./policy-translator.ts";
 import { type PolicyObject, type PolicyProblem, readCluster } from "./read-cluster.ts";
 
+/** Every service keeps all rulesets in memory, so their total size needs a limit too. */
+const CLUSTER_BYTES_MAX = 32 * 1024 * 1024;
+
+/** No ruleset that isolates a namespace is larger. */
+const ISOLATION_BYTES = 512;
+
 /** A cluster's policies as rulesets, without Kubernetes' default. */
 export interface ClusterTranslation {
   /** In order of the policies' names. A ruleset that did not change is the same object. */
@@ -45,38 +51,52 @@ export class PolicyModel {
 
   /**
    * Translates the policies for these pods. The result is wrong for a pod that is left out. Beyond
-   * `maxRulesets`, the namespaces that need the most are isolated instead, so that the users of one
-   * namespace cannot use up the limit for all others.
+   * `maxRulesets` or `maxBytes`, the namespaces that need the most are isolated instead, so that the
+   * users of one namespace cannot use up a limit for all others.
    */
-  translate(pods: readonly Pod[], maxRulesets = Number.POSITIVE_INFINITY): ClusterTranslation {
+  translate(
+    pods: readonly Pod[],
+    maxRulesets = Number.POSITIVE_INFINITY,
+    maxBytes = CLUSTER_BYTES_MAX,
+  ): ClusterTranslation {
     const policies = [...this.#policies.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
     const translate = (some: readonly PolicyObject[]) =>
       this.#translator.translate({ policies: some, namespaces: this.#namespaces, pods });
     const all = translate(policies);
-    const crowded = crowdedNamespaces(all, maxRulesets);
+    const large = new Set(crowdedNamespaces(all, maxBytes, ({ bytes }) => bytes, ISOLATION_BYTES));
+    const countOf = ({ rulesets }: TranslatedPolicy) => rulesets.length;
+    const others = all.filter(({ namespace }) => namespace === undefined || !large.has(namespace));
+    const crowded = new Set([
+      ...large,
+      ...crowdedNamespaces(others, maxRulesets - large.size, countOf, 1),
+    ]);
     const translated = [
-      ...all.filter(({ namespace }) => namespace === undefined || !crowded.has(namespace)),
+      ...others.filter(({ namespace }) => namespace === undefined || !crowded.has(namespace)),
       ...translate([...crowded].map(isolation)),
     ];
-    const message = `the cluster's policies need more than ${maxRulesets} rulesets; this namespace is isolated and allows nothing`;
+    const problemOf = (name: string): PolicyProblem => {
+      const limit = large.has(name) ? `${maxBytes} bytes` : `${maxRulesets} rulesets`;
+      const message = `the cluster's policies need more than ${limit}; this namespace is isolated and allows nothing`;
+      return { object: `Namespace ${name}`, code: "inexact", message };
+    };
     return {
       rulesets: translated.flatMap(({ rulesets }) => rulesets),
       policies: policies.length,
-      problems: [
-        ...[...crowded].map(
-          (name): PolicyProblem => ({ object: `Namespace ${name}`, code: "inexact", message }),
-        ),
-        ...translated.flatMap(({ problems }) => problems),
-      ],
+      problems: [...[...crowded].map(problemOf), ...translated.flatMap(({ problems }) => problems)],
     };
   }
 }
 
-/** Returns the fewest namespaces that must shrink to one ruleset each to meet the limit. */
-function crowdedNamespaces(policies: readonly TranslatedPolicy[], limit: number): Set<string> {
+/** Returns the fewest namespaces that must shrink to at most `isolatedSize` each to meet the limit. */
+function crowdedNamespaces(
+  policies: readonly TranslatedPolicy[],
+  limit: number,
+  measure: (policy: TranslatedPolicy) => number,
+  isolatedSize: number,
+): string[] {
   const sizeOf = (some: readonly TranslatedPolicy[]) =>
-    some.reduce((sum, { rulesets }) => sum + rulesets.length, 0);
-  const crowded = new Set<string>();
+    some.reduce((sum, policy) => sum + measure(policy), 0);
+  const crowded: string[] = [];
   let excess = sizeOf(policies) - limit;
   if (excess <= 0) return crowded;
   const sizes = [...groupBy(policies, ({ namespace }) => namespace)].map(([name, own]) => ({
@@ -84,9 +104,9 @@ function crowdedNamespaces(policies: readonly TranslatedPolicy[], limit: number)
     size: sizeOf(own),
   }));
   for (const { name, size } of sizes.sort((a, b) => b.size - a.size)) {
-    if (name === undefined || size <= 1 || excess <= 0) continue;
-    crowded.add(name);
-    excess -= size - 1;
+    if (name === undefined || size <= isolatedSize || excess <= 0) continue;
+    crowded.push(name);
+    excess -= size - isolatedSize;
   }
   return crowded;
 }

@@ -24,12 +24,17 @@ const RULESET_BYTES_MAX = 512 * 1024;
 /** Each number that a port name has takes one ruleset. */
 const RULESETS_PER_POLICY_MAX = 256;
 
+/** Each of those rulesets repeats the peers, which multiplies the size of a policy. */
+const POLICY_BYTES_MAX = 1024 * 1024;
+
 /** The result of translating one policy. */
 export interface TranslatedPolicy {
   readonly title: string;
   /** Undefined for the cluster-wide kinds. */
   readonly namespace: string | undefined;
   readonly rulesets: readonly RulesetSpec[];
+  /** The stored size of the rulesets. */
+  readonly bytes: number;
   readonly problems: readonly PolicyProblem[];
   readonly dependencies: ReadonlySet<Dependency>;
 }
@@ -108,7 +113,8 @@ function translatePolicy(
   const problems = messages.map(
     (message): PolicyProblem => ({ object: title, code: "inexact", message }),
   );
-  return { title, namespace, rulesets, problems, dependencies };
+  const bytes = rulesets.reduce((sum, ruleset) => sum + bytesOf(ruleset), 0);
+  return { title, namespace, rulesets, bytes, problems, dependencies };
 }
 
 /** Renumbers baseline priorities to free the last one, keeping their order and changing few. */
@@ -179,14 +185,23 @@ function admissionProblem(rulesets: readonly RulesetSpec[]): string | undefined 
   if (rulesets.length > RULESETS_PER_POLICY_MAX) {
     return `${rulesets.length} rulesets, but the limit is ${RULESETS_PER_POLICY_MAX}`;
   }
+  let bytes = 0;
+  for (const ruleset of rulesets) {
+    bytes += bytesOf(ruleset);
+    if (bytes > POLICY_BYTES_MAX) return "the document is too large";
+  }
   const configuration = { rulesets, services: [], addressGroups: [], routes: [], inventory: [] };
   const finding = admit(configuration)[0] ?? authoredPeerFindings(configuration)[0];
   if (finding !== undefined) return finding.message.split(";")[0];
   const isTooLarge = rulesets.some((ruleset) => {
-    if (Buffer.byteLength(JSON.stringify(ruleset)) > RULESET_BYTES_MAX) return true;
+    if (bytesOf(ruleset) > RULESET_BYTES_MAX) return true;
     // Indented JSON is larger than the same document in YAML.
     const text = JSON.stringify(rulesetDocument(ruleset), undefined, 2);
     return text.length > LIMITS.documentBytes || documentCostFinding(text, "") !== undefined;
   });
   return isTooLarge ? "the document is too large" : undefined;
+}
+
+function bytesOf(ruleset: RulesetSpec): number {
+  return Buffer.byteLength(JSON.stringify(ruleset));
 }

@@ -53,6 +53,7 @@ export { type HostFlowStatus, missingEvidence } from "./flows/evidence.ts";
 export { FlowTable, type Span } from "./flows/flow-table.ts";
 export { groupFlows } from "./flows/group-flows.ts";
 export { missingGuestEvidence } from "./flows/guest-evidence.ts";
+export { closingHeldPods } from "./flows/held-pods.ts";
 export { protocolOf, recordedPort, targetText } from "./flows/protocol.ts";
 export { deletedGuests } from "./flows/replicas.ts";
 export {

@@ -15,6 +15,7 @@ export {
   holdReasonOf,
   isClusterRuleset,
   withClusterPolicies,
+  withHeldPodsIsolated,
 } from "./cluster/merge.ts";
 export {
   CLUSTER_FORMAT,

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { compareBytes } from "@ringwall/byte-order";
-import type { Configuration, WorkloadSpec } from "@ringwall/policy";
+import { type Configuration, clusterHoldReason, type WorkloadSpec } from "@ringwall/policy";
 import {
   FlowAnswer,
   type FlowGap,
@@ -15,6 +15,7 @@ import { closingWorkloads } from "../connections/connection-changes.ts";
 import { RecordedConnections } from "../connections/recorded-connections.ts";
 import { BrokenFlows, mergeAcrossDays, type WorkloadFlow } from "./broken-flows.ts";
 import type { FlowTable, Span } from "./flow-table.ts";
+import { closingHeldPods } from "./held-pods.ts";
 import { splitNoise } from "./noise.ts";
 import { protocolOf, recordedPort, targetText, VRRP } from "./protocol.ts";
 import { type ReplicaHistory, replicaHistories } from "./replicas.ts";
@@ -132,7 +133,7 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
   };
   yield;
   const [broken, unanswered, ephemeral] = [new BrokenFlows(), new BrokenFlows(), new BrokenFlows()];
-  const unknown: WorkloadGap[] = [];
+  const unknown = heldPodGaps(question);
   let next = 0;
   for (const [at, end] of ends.entries()) {
     if (at % WORKLOADS_PER_STEP === 0) yield;
@@ -185,6 +186,13 @@ export function checkFlowsSync(question: FlowCheckInput): FlowCheck {
     const step = steps.next();
     if (step.done === true) return step.value;
   }
+}
+
+function heldPodGaps({ before, after, workloads, weakened, span }: FlowCheckInput): WorkloadGap[] {
+  const detail = clusterHoldReason(after) ?? "";
+  const gap = { ...gapOf(FlowGapKind.NO_PAGE, span.sinceS, span.untilS), detail };
+  const held = closingHeldPods(before, after, workloads, weakened);
+  return held.map((workload) => ({ workload, direction: "inbound", gap }));
 }
 
 function closingEnds(

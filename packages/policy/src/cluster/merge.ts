@@ -33,6 +33,8 @@ const DEFAULT_ALLOW: RulesetSpec = {
 /** A ruleset without rules. The workloads in its scope keep their version and get no new one. */
 interface HoldingRuleset extends RulesetSpec {
   readonly holdReason: string;
+  /** True if the hold ends within moments, and the other rulesets are those of just before. */
+  readonly isUpdating: boolean;
 }
 
 /** Each cluster ruleset as limited to a document's scope; null if it selects nothing there. */
@@ -60,6 +62,7 @@ export function withClusterPolicies(
 ): Configuration {
   if (!followsCluster(configuration)) return configuration;
   const { rulesets, unavailable } = readClusterRulesets(stored);
+  const isUpdating = stored.index?.updating === true;
   const authored = configuration.rulesets.filter((spec) => !isClusterRuleset(spec));
   const explicitIds = new Set(
     authored.flatMap(authoredRules).flatMap(({ rule }) => rule.id?.toLowerCase() ?? []),
@@ -68,7 +71,7 @@ export function withClusterPolicies(
     ...[...rulesets, DEFAULT_ALLOW]
       .flatMap((spec) => limitToScope(spec, document) ?? [])
       .map((spec) => withFreeRuleIds(spec, explicitIds)),
-    ...(unavailable === undefined ? [] : [holdingRuleset(document, unavailable)]),
+    ...(unavailable === undefined ? [] : [holdingRuleset(document, unavailable, isUpdating)]),
   ]);
   return { ...configuration, rulesets: [...authored, ...added] };
 }
@@ -85,7 +88,26 @@ export function clusterHoldReason(configuration: Configuration): string | undefi
     : undefined;
 }
 
-function holdingRuleset(document: KubernetesPoliciesSpec, unavailable: string): HoldingRuleset {
+/**
+ * Returns a merged configuration in which the pods whose policies are unavailable are isolated in
+ * both directions, as those policies might demand. Returns the same object if there are none.
+ */
+export function withHeldPodsIsolated(configuration: Configuration): Configuration {
+  const isLasting = (spec: RulesetSpec | HoldingRuleset) =>
+    "holdReason" in spec && !spec.isUpdating;
+  if (!followsCluster(configuration) || !configuration.rulesets.some(isLasting))
+    return configuration;
+  const rulesets = configuration.rulesets.map((spec) =>
+    isLasting(spec) ? { name: spec.name, scope: spec.scope, rules: [], outbound: [] } : spec,
+  );
+  return { ...configuration, rulesets };
+}
+
+function holdingRuleset(
+  document: KubernetesPoliciesSpec,
+  unavailable: string,
+  isUpdating: boolean,
+): HoldingRuleset {
   const holdReason = `the Kubernetes policies are unavailable: ${unavailable}`;
   return {
     name: `${document.name}${SEPARATOR}unavailable`,
@@ -95,6 +117,7 @@ function holdingRuleset(document: KubernetesPoliciesSpec, unavailable: string): 
     scope: intersect(document.scope, PODS) ?? {},
     rules: [],
     holdReason,
+    isUpdating,
   };
 }
 

@@ -1,5 +1,11 @@
 import { attempt, EffectFailed, type Task } from "@ringwall/actor";
-import { cidrOf, closingWorkloads, FleetTooLargeError, targetText } from "@ringwall/analysis";
+import {
+  cidrOf,
+  closingHeldPods,
+  closingWorkloads,
+  FleetTooLargeError,
+  targetText,
+} from "@ringwall/analysis";
 import { callService } from "@ringwall/bus";
 import {
   type Configuration,
@@ -103,7 +109,8 @@ function describeFlow({ workload, caller, flow, outbound }: BrokenFlow): string 
 function closesAnything({ request, before, after, workloads }: GuardedDraft): boolean {
   try {
     const { inbound, outbound } = closingWorkloads(before, after, workloads, request.weakens);
-    return inbound.length + outbound.length > 0;
+    const held = closingHeldPods(before, after, workloads, request.weakens);
+    return inbound.length + outbound.length + held.length > 0;
   } catch (error) {
     if (error instanceof FleetTooLargeError) return true;
     throw error;

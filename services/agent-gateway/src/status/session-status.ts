@@ -42,6 +42,10 @@ export class SessionStatus {
 
   get detail(): string {
     if (this.#showsNotEnforced) return `${NOT_ENFORCED_DETAIL} ${this.#notEnforced}`;
+    // Clients and other gateways recognize by the detail that a guest is not enforced.
+    if (!this.isEnforceable && this.#state !== AgentState.OFFLINE) {
+      return `${NOT_ENFORCED_DETAIL} ${this.#notEnforced}; ${this.#detail}`;
+    }
     return this.#showsDuplicate ? `${DUPLICATE_DETAIL} ${this.#duplicate}` : this.#detail;
   }
 

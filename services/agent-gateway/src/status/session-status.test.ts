@@ -1,0 +1,16 @@
+import { AgentState } from "@ringwall/wire";
+import { describe, expect, it } from "vitest";
+import { SessionStatus } from "./session-status.ts";
+
+describe("SessionStatus", () => {
+  it.each([AgentState.HELD, AgentState.UNKNOWN])(
+    "says in state %i too that a guest is not enforced",
+    (state) => {
+      const status = new SessionStatus();
+      status.setState(state, "its own reason");
+      status.setNotEnforced("no address");
+      expect(status.state).toBe(state);
+      expect(status.detail).toBe("not enforced: no address; its own reason");
+    },
+  );
+});

@@ -1,0 +1,20 @@
+/**
+ * Measures pods on the project's own Kubernetes cluster, with Ringwall installed by the chart:
+ *
+ *     bash scripts/ci/with-docker.sh bash scripts/kubernetes/with-cluster.sh npx pnpm bench pods
+ */
+import { install } from "../release/kubernetes/cluster/harness/installation.ts";
+import { twoNodes } from "../release/kubernetes/cluster/harness/kubectl.ts";
+import { reportMachine } from "./harness.ts";
+import { measureFirstPacket } from "./pods/first-packet.ts";
+import { measureNewPeer } from "./pods/new-peer.ts";
+import { measureThroughput } from "./pods/throughput.ts";
+
+export async function bench(): Promise<void> {
+  reportMachine("pods");
+  await using _installation = await install();
+  const nodes = await twoNodes();
+  await measureFirstPacket(nodes);
+  await measureThroughput(nodes);
+  await measureNewPeer(nodes);
+}

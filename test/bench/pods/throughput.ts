@@ -1,0 +1,108 @@
+import {
+  agentOf,
+  apply,
+  kubectl,
+  namespace,
+  networkPolicy,
+  removeNamespaces,
+} from "../../release/kubernetes/cluster/harness/kubectl.ts";
+import { onMachine } from "../../release/kubernetes/cluster/harness/machines.ts";
+import { type Pod, startPods } from "../../release/kubernetes/cluster/harness/pods.ts";
+import { converge } from "../../release/kubernetes/cluster/harness/ringwall.ts";
+import { percentiles, report } from "../harness.ts";
+
+const NAMESPACE = "bench-throughput";
+const ROUNDS = 9;
+const PORT = 8081;
+
+const SINK = `require("node:net")
+  .createServer((socket) => socket.on("error", () => {}).resume()).listen(${PORT});`;
+
+/** Prints the Mbit/s of one TCP stream, then the connections per second, over a second each. */
+const SOURCE = `const { once } = require("node:events");
+const connect = async () => {
+  const socket = require("node:net").connect(${PORT}, process.argv[1]);
+  await once(socket, "connect");
+  return socket;
+};
+const perSecond = async (step) => {
+  const began = performance.now();
+  let count = 0;
+  for (; performance.now() - began < 1000; count++) await step();
+  return (count * 1000) / (performance.now() - began);
+};
+(async () => {
+  const [stream, megabit] = [await connect(), Buffer.alloc(125000)];
+  console.log(await perSecond(() => new Promise((resolve) => stream.write(megabit, resolve))));
+  stream.destroy();
+  console.log(await perSecond(async () => (await connect()).resetAndDestroy()));
+})();`;
+
+/**
+ * Measures TCP between enforced pods on two nodes. Rounds with Ringwall alternate with baseline
+ * rounds, in which its tables are dormant and so detached from the kernel's hooks.
+ */
+export async function measureThroughput(nodes: readonly [string, string]): Promise<void> {
+  const peers = [{ podSelector: {} }];
+  await apply([
+    ...namespace(NAMESPACE),
+    networkPolicy(NAMESPACE, "inside", {
+      podSelector: {},
+      policyTypes: ["Ingress", "Egress"],
+      ingress: [{ from: peers, ports: [{ port: PORT }] }],
+      egress: [{ to: peers, ports: [{ port: PORT }] }],
+    }),
+  ]);
+  const readinessProbe = { tcpSocket: { port: PORT }, periodSeconds: 2 };
+  const [source, sink] = await startPods([
+    { namespace: NAMESPACE, name: "source", node: nodes[0] },
+    {
+      namespace: NAMESPACE,
+      name: "sink",
+      node: nodes[1],
+      container: { command: ["node", "-e", SINK], readinessProbe },
+    },
+  ]);
+  await converge({ pods: [source, sink], policies: [`${NAMESPACE}.inside`] });
+  const [enforced, baseline]: [number[][], number[][]] = [[], []];
+  for (let round = 0; round < ROUNDS; round++) {
+    enforced.push(await send(source, sink));
+    baseline.push(await withoutRingwall(nodes, () => send(source, sink)));
+  }
+  const cases = [
+    ["one TCP stream", "Mbit/s"],
+    ["new TCP connections", "per second"],
+  ] as const;
+  for (const [index, [name, unit]] of cases.entries()) {
+    const median = (rounds: number[][]) =>
+      Math.round(percentiles(rounds.map((figures) => figures[index] ?? 0)).p50);
+    const [p50, without] = [median(enforced), median(baseline)];
+    const ratio = Number((p50 / without).toFixed(2));
+    report({ bench: "pods", case: name, unit, p50, samples: ROUNDS, baseline: without, ratio });
+  }
+  await removeNamespaces(NAMESPACE);
+}
+
+async function send(source: Pod, sink: Pod): Promise<number[]> {
+  const command = ["node", "-e", SOURCE, sink.addresses[0] ?? ""];
+  const output = await kubectl("exec", "-n", NAMESPACE, source.name, "--", ...command);
+  return output.trim().split("\n").map(Number);
+}
+
+/** Runs `work` with dormant tables. The agents are paused, or they would repair the tables. */
+async function withoutRingwall<T>(nodes: readonly string[], work: () => Promise<T>): Promise<T> {
+  await using stack = new AsyncDisposableStack();
+  for (const node of nodes) {
+    const agent = (await agentOf(node)).metadata?.name ?? "";
+    const pid = (await onMachine(node, "pgrep -o -f '[e]ntrypoint.mjs agent'")).trim();
+    const setFlags = async (flags: string) => {
+      const script = `nft list tables | grep ringwall | sed 's/.*/add & { ${flags} }/' | nft -f -`;
+      await kubectl("exec", "-n", "ringwall", agent, "--", "sh", "-c", script);
+    };
+    await onMachine(node, 'kill -STOP "$1"', pid);
+    stack.defer(async () => void (await onMachine(node, 'kill -CONT "$1"', pid)));
+    await setFlags("flags dormant;");
+    stack.defer(() => setFlags(""));
+  }
+  return await work();
+}

@@ -5,6 +5,7 @@ import { ViewLink } from "./parts/view-link.tsx";
 import { ChangesScreen } from "./screens/changes.tsx";
 import { CommitScreen } from "./screens/commit.tsx";
 import { ExplainScreen } from "./screens/explain.tsx";
+import { MapScreen } from "./screens/map/map.tsx";
 import { MatrixScreen } from "./screens/matrix.tsx";
 import { OverviewScreen } from "./screens/overview.tsx";
 import { WorkloadScreen } from "./screens/workload.tsx";
@@ -18,6 +19,7 @@ const NAMES: readonly (readonly [view: View, name: string])[] = [
   ["workloads", "Workloads"],
   ["changes", "Changes"],
   ["ask", "Explain"],
+  ["map", "Map"],
 ];
 
 /** The root component. */
@@ -73,6 +75,8 @@ function Screen() {
       );
     case "ask":
       return <ExplainScreen />;
+    case "map":
+      return <MapScreen />;
   }
 }
 

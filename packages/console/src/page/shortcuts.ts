@@ -5,7 +5,7 @@ const CLOSED_BY_ESCAPE = ["from", "group", "id", "commit"] as const;
 
 /** Global keyboard shortcuts. */
 export const SHORTCUTS: readonly (readonly [key: string, does: string])[] = [
-  ["1 – 5", "go to a screen"],
+  [`1 – ${VIEWS.length}`, "go to a screen"],
   ["/", "filter"],
   ["↑ ↓ ← →", "move in lists and in the matrix"],
   ["Enter", "open"],

@@ -35,7 +35,7 @@ export function CellPanel({ query, from, to }: CellPanelProps) {
     };
   }, []);
   return (
-    <aside class="panel" ref={panel} tabIndex={-1} aria-label="Rules for the selected matrix cell">
+    <aside class="panel" ref={panel} tabIndex={-1} aria-label="Rules between the selected groups">
       <button type="button" class="plain close" onClick={closePanel} aria-label="Close">
         ×
       </button>
@@ -153,6 +153,11 @@ interface DrillDownProps {
   readonly next: string;
 }
 
+/** Narrows a filter to the workloads of one group. */
+export function groupFilter(filter: string, { kind, key }: MatrixGroup, by: string): string {
+  return `${filter} ${kind === "without" ? `!${by}` : `${by}=${key}`}`.trim();
+}
+
 /** Drill-down links: to finer groups, to single workloads, and then to a single connection. */
 function DrillDown({ callers, called, query, next }: DrillDownProps) {
   const { by } = query;
@@ -168,19 +173,17 @@ function DrillDown({ callers, called, query, next }: DrillDownProps) {
       </p>
     );
   }
-  const inside = (filter: string, group: MatrixGroup) =>
-    `${filter} ${group.kind === "without" ? `!${by}` : `${by}=${group.key}`}`.trim();
   if (callers.kind === "rest" || called.kind === "rest") return null;
   const isOutside = callers.kind === "addresses";
   const narrowed = {
-    callers: isOutside ? query.callers : inside(query.callers, callers),
-    called: inside(query.called, called),
+    callers: isOutside ? query.callers : groupFilter(query.callers, callers, by),
+    called: groupFilter(query.called, called, by),
     ...(viewState.value.hide === undefined ? {} : { hide: viewState.value.hide }),
   };
   return (
     <p class="further">
       {next === "" || next === "id" ? null : (
-        <ViewLink class="button" to={{ view: "talk", by: next, ...narrowed }}>
+        <ViewLink class="button" to={{ view: viewState.value.view, by: next, ...narrowed }}>
           Split by {next}
         </ViewLink>
       )}

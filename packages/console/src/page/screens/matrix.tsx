@@ -2,12 +2,12 @@ import type { FlowsAnswer, MatrixAnswer, MatrixGroup } from "../../shared/matrix
 import { type MatrixParams, matrixKey } from "../../shared/queries.ts";
 import { type QueryState, useQuery } from "../client.ts";
 import { Command, shellQuote } from "../parts/command.tsx";
-import { FilterField } from "../parts/filter-field.tsx";
 import { formatCount } from "../parts/numbers.ts";
 import { QueryResult } from "../parts/problem.tsx";
 import { updateViewState, viewState } from "../view-state.ts";
 import { AlwaysAcceptNotes, CellPanel } from "./cell-panel.tsx";
 import { FlowLegend } from "./flow-marks.tsx";
+import { GroupControls } from "./group-controls.tsx";
 import { MatrixTable } from "./matrix-table.tsx";
 import { Neighbours } from "./neighbours.tsx";
 
@@ -29,7 +29,9 @@ export function MatrixScreen() {
         <h1>Connectivity</h1>
         <Command command={matrixCommand({ ...query, by: key || "role" })} />
       </div>
-      <Controls answer={answered.answer} query={query} />
+      <GroupControls answer={answered.answer} query={query}>
+        <HideEverywhere answer={answered.answer} />
+      </GroupControls>
       <QueryResult of={answered} what="rules">
         {(answer) => (
           <>
@@ -62,61 +64,22 @@ export function matrixCommand({ by, callers, called }: MatrixParams): string {
   return `matrix --by ${shellQuote(by)}${option("callers", callers)}${option("called", called)}`;
 }
 
-interface ControlsProps {
-  /** Undefined until the first matrix loads, or if the fleet is too large for an unfiltered one. */
-  readonly answer: MatrixAnswer | undefined;
-  readonly query: MatrixParams;
-}
-
-function Controls({ answer, query }: ControlsProps) {
+function HideEverywhere({ answer }: { readonly answer: MatrixAnswer | undefined }) {
   const isHidden = viewState.value.hide === "everywhere";
   const everywhere = answer?.rows.filter(isEverywhere) ?? [];
-  const set = (parts: Readonly<Record<string, string>>) =>
-    updateViewState({ from: "", to: "", group: "", ...parts }, true);
+  if (everywhere.length === 0 && !isHidden) return null;
   return (
-    <div class="controls">
-      {answer === undefined ? null : (
-        <label>
-          <span class="caption">Group by</span>
-          <select value={answer.by} onChange={(event) => set({ by: event.currentTarget.value })}>
-            {answer.keys.map(({ key, values }) => (
-              <option key={key} value={key}>
-                {key} ({values})
-              </option>
-            ))}
-            <option value="id">individual workloads ({answer.workloads})</option>
-          </select>
-        </label>
-      )}
-      <FilterField
-        label="Sources"
-        value={query.callers}
-        placeholder="all workloads"
-        problem={answer?.problems.callers ?? ""}
-        isFirst={true}
-        onInput={(callers) => set({ callers })}
+    <label class="check">
+      <input
+        type="checkbox"
+        checked={isHidden}
+        onChange={(event) =>
+          updateViewState({ hide: event.currentTarget.checked ? "everywhere" : "" }, true)
+        }
       />
-      <FilterField
-        label="Destinations"
-        value={query.called}
-        placeholder="all workloads"
-        problem={answer?.problems.called ?? ""}
-        onInput={(called) => set({ called })}
-      />
-      {everywhere.length === 0 && !isHidden ? null : (
-        <label class="check">
-          <input
-            type="checkbox"
-            checked={isHidden}
-            onChange={(event) =>
-              updateViewState({ hide: event.currentTarget.checked ? "everywhere" : "" }, true)
-            }
-          />
-          Hide {formatCount(everywhere.length, "source")} that{" "}
-          {everywhere.length === 1 ? "reaches" : "reach"} every group
-        </label>
-      )}
-    </div>
+      Hide {formatCount(everywhere.length, "source")} that{" "}
+      {everywhere.length === 1 ? "reaches" : "reach"} every group
+    </label>
   );
 }
 

@@ -1,0 +1,117 @@
+import { useMemo, useState } from "preact/hooks";
+import type { MatrixGroup } from "../../../shared/matrix.ts";
+import { formatCount, formatNumber } from "../../parts/numbers.ts";
+import { updateViewState, viewState } from "../../view-state.ts";
+import { groupName } from "../matrix-table.tsx";
+import type { EdgeKind, MapEdge, MapNode, TrafficGraph } from "./graph.ts";
+import { type Link, layOut, NODE } from "./layout.ts";
+
+export const EDGE_NAMES: Readonly<Record<EdgeKind, string>> = {
+  denied: "denied or would be denied",
+  used: "allowed and seen",
+  unused: "allowed but unused",
+  unknown: "allowed, use not known",
+};
+
+/** Longest name that fits in a node. */
+const NAME_LENGTH = 16;
+
+/** Opens the panel of an edge. */
+export function selectEdge({ from, to }: MapEdge): void {
+  updateViewState({ from: from.group.key, to: to.group.key, group: "" });
+}
+
+/** The map as a picture. The table below it offers the same edges to the keyboard. */
+export function Diagram({ graph, by }: { readonly graph: TrafficGraph; readonly by: string }) {
+  const [pointed, setPointed] = useState("");
+  // Sorted, so that the picture stays in place when only the counts change.
+  const links = graph.edges
+    .map(({ id, from, to }): Link => [id, from.id, to.id])
+    .sort(([a], [b]) => (a < b ? -1 : 1));
+  const { width, height, corners, paths } = useMemo(() => layOut(links), [JSON.stringify(links)]);
+  const selected = viewState.value;
+  const isHighlighted = ({ from, to }: MapEdge) => {
+    if (pointed !== "") return from.id === pointed || to.id === pointed;
+    if (selected.group) return from.group.key === selected.group || to.group.key === selected.group;
+    return !selected.from || (from.group.key === selected.from && to.group.key === selected.to);
+  };
+  return (
+    <div class="diagram">
+      <svg viewBox={`0 0 ${width} ${height}`} style={{ "--width": `${width}px` }}>
+        <title>{`Traffic between groups by ${by}`}</title>
+        <defs>
+          {Object.keys(EDGE_NAMES).map((kind) => (
+            <Arrowhead key={kind} kind={kind} />
+          ))}
+        </defs>
+        {/* Reversed, so that denied traffic is drawn on top. */}
+        {[...graph.edges].reverse().map((edge) => (
+          <g
+            key={edge.id}
+            class={`edge ${edge.kind}${isHighlighted(edge) ? "" : " faded"}`}
+            onPointerUp={() => selectEdge(edge)}
+          >
+            <title>{`${groupName(edge.from.group, by)} → ${groupName(edge.to.group, by)}: ${EDGE_NAMES[edge.kind]}`}</title>
+            <path class="target" d={paths.get(edge.id)} />
+            <path class="line" d={paths.get(edge.id)} marker-end={`url(#arrow-${edge.kind})`} />
+          </g>
+        ))}
+        {graph.nodes.map((node) => (
+          <foreignObject key={node.id} {...corners.get(node.id)} {...NODE}>
+            <NodeButton node={node} by={by} point={setPointed} />
+          </foreignObject>
+        ))}
+      </svg>
+    </div>
+  );
+}
+
+function Arrowhead({ kind }: { readonly kind: string }) {
+  return (
+    <marker
+      id={`arrow-${kind}`}
+      class={`edge ${kind}`}
+      markerUnits="userSpaceOnUse"
+      markerWidth="8"
+      markerHeight="8"
+      refX="7"
+      refY="4"
+      orient="auto"
+    >
+      <path d="M0,0 L8,4 L0,8 z" />
+    </marker>
+  );
+}
+
+interface NodeButtonProps {
+  readonly node: MapNode;
+  readonly by: string;
+  /** Called with the node's id while it has the pointer or the focus, and with "" afterwards. */
+  readonly point: (id: string) => void;
+}
+
+function NodeButton({ node: { id, group }, by, point }: NodeButtonProps) {
+  const name = groupName(group, by);
+  return (
+    <button
+      type="button"
+      class={`node ${group.kind}`}
+      title={name.length > NAME_LENGTH ? name : undefined}
+      aria-pressed={viewState.value.group === group.key}
+      onClick={() => updateViewState({ group: group.key, from: "", to: "" })}
+      onPointerEnter={() => point(id)}
+      onPointerLeave={() => point("")}
+      onFocus={() => point(id)}
+      onBlur={() => point("")}
+    >
+      <strong>{name}</strong> <span>{describeGroup(group)}</span>
+    </button>
+  );
+}
+
+/** Says how large a group is and how much of it is enforced. */
+export function describeGroup({ kind, size, open }: MatrixGroup): string {
+  if (kind === "addresses") return "addresses";
+  if (size > 0 && open === size) return formatCount(size, "workload");
+  return `${formatNumber(size - open)} of ${formatNumber(size)} enforced`;
+}

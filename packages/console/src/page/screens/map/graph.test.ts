@@ -1,0 +1,95 @@
+import { describe, expect, it } from "vitest";
+import { flowCellKey } from "../../../shared/matrix.ts";
+import { MAX_EDGES, MAX_NODES, trafficGraph } from "./graph.ts";
+import { layOut, NODE } from "./layout.ts";
+
+const group = (key) => ({
+  key,
+  kind: "label",
+  groups: 1,
+  size: 1,
+  cidrs: [],
+  open: 0,
+  isEverywhere: key === "monitor",
+});
+
+/** Builds a graph from allowed pairs, and from observed ones as [connections, not allowed]. */
+function graphOf(names, allowed, observed, { isWhole = true, ...options } = {}) {
+  const groups = names.map(group);
+  const cells = names.map((from) =>
+    names.map((to) => ({ verdict: allowed.includes(`${from}>${to}`) ? "all" : "none", ports: "" })),
+  );
+  const counts = Object.entries(observed ?? {}).map(([pair, [connections, notAllowed]]) => [
+    flowCellKey(...pair.split(">").map(group)),
+    { connections, notAllowed },
+  ]);
+  return trafficGraph(
+    { rows: groups, columns: groups, cells },
+    observed && { cells: new Map(counts), isWhole },
+    { isSymmetric: true, showsEverywhere: true, showsUnused: true, ...options },
+  );
+}
+
+const edgesOf = ({ edges }) =>
+  edges.map(({ from, to, kind }) => `${from.group.key}>${to.group.key} ${kind}`);
+
+describe("the map", () => {
+  const names = ["web", "api", "db", "monitor", "alone"];
+  const allowed = ["web>api", "api>db", "monitor>db"];
+  const observed = { "web>api": [9, 0], "web>db": [2, 2], "monitor>web": [1, 1] };
+
+  it("marks edges as denied, used or unused, and leaves out groups without any", () => {
+    const graph = graphOf(names, allowed, observed);
+    expect(edgesOf(graph)).toEqual([
+      "web>db denied",
+      "monitor>web denied",
+      "web>api used",
+      "api>db unused",
+      "monitor>db unused",
+    ]);
+    expect(graph.nodes).toHaveLength(4);
+  });
+
+  it("calls nothing unused if the record has gaps or is unavailable", () => {
+    expect(edgesOf(graphOf(names, ["api>db"], {}, { isWhole: false }))).toEqual(["api>db unknown"]);
+    expect(edgesOf(graphOf(names, ["api>db"], undefined))).toEqual(["api>db unknown"]);
+  });
+
+  it("never hides denied traffic", () => {
+    const hiding = { showsEverywhere: false, showsUnused: false };
+    expect(edgesOf(graphOf(names, allowed, observed, hiding))).toEqual([
+      "web>db denied",
+      "monitor>web denied",
+      "web>api used",
+    ]);
+  });
+
+  it("keeps sources and destinations apart if their filters differ", () => {
+    const graph = graphOf(["prod"], ["prod>prod"], {}, { isSymmetric: false });
+    expect(graph.nodes).toHaveLength(2);
+  });
+
+  it("stays within its limits, keeps denied traffic, and counts what it omits", () => {
+    const many = Array.from({ length: 40 }, (_, index) => `g${index}`);
+    const pairs = many.flatMap((from) => many.map((to) => `${from}>${to}`));
+    const graph = graphOf(many, pairs, { "g39>g38": [1, 1] });
+    expect(graph.nodes).toHaveLength(MAX_NODES);
+    expect(graph.edges).toHaveLength(MAX_EDGES);
+    expect(graph.omitted).toBe(pairs.length - MAX_EDGES);
+    expect(edgesOf(graph)[0]).toBe("g39>g38 denied");
+  });
+
+  it("lays out cycles and loops without overlapping nodes", () => {
+    const pairs = ["web>api", "api>web", "api>api", "api>db", "db>web", "monitor>db"];
+    const { edges } = graphOf(names, pairs, {});
+    const { corners, paths } = layOut(edges.map(({ id, from, to }) => [id, from.id, to.id]));
+    for (const path of paths.values()) expect(path).toMatch(/^M[-\d., QLc]+$/);
+    const all = [...corners.values()];
+    for (const a of all) {
+      const overlapping = all.filter(
+        (b) => Math.abs(a.x - b.x) < NODE.width && Math.abs(a.y - b.y) < NODE.height,
+      );
+      expect(overlapping).toEqual([a]);
+    }
+  });
+});

@@ -1,0 +1,163 @@
+import type { FlowsAnswer, MatrixAnswer } from "../../../shared/matrix.ts";
+import { type MatrixParams, matrixKey } from "../../../shared/queries.ts";
+import { type QueryState, useQuery } from "../../client.ts";
+import { Command, shellQuote } from "../../parts/command.tsx";
+import { FlowProblem } from "../../parts/flow-notes.tsx";
+import { formatCount } from "../../parts/numbers.ts";
+import { Loading, QueryResult } from "../../parts/problem.tsx";
+import { updateViewState, viewState } from "../../view-state.ts";
+import { CellPanel } from "../cell-panel.tsx";
+import { GroupControls } from "../group-controls.tsx";
+import { Diagram } from "./diagram.tsx";
+import { EdgeSample, EdgeTable } from "./edge-table.tsx";
+import { type EdgeKind, MAX_EDGES, MAX_NODES, trafficGraph } from "./graph.ts";
+import { GroupPanel } from "./group-panel.tsx";
+
+/** The map: groups of workloads, and the last day's traffic between them. */
+export function MapScreen() {
+  const { by = "", callers = "", called = "" } = viewState.value;
+  const answered = useQuery("matrix", { by, callers, called });
+  const query: MatrixParams = { by: by || (answered.answer?.by ?? ""), callers, called };
+  // Flow data is aggregated by label, so it is not available per workload.
+  const isByLabel = query.by !== "id";
+  const { answer: last, problem } = useQuery("seen", { ...query, by: isByLabel ? query.by : "" });
+  const isCurrent = problem === undefined && last?.matrix === matrixKey(query);
+  const seen = { answer: isCurrent ? last : undefined, problem };
+  const isReady = !isByLabel || isCurrent || problem !== undefined;
+  return (
+    <div class="screen talk map">
+      <div class="head">
+        <h1>Map</h1>
+        <Command command={flowsCommand(query)} />
+      </div>
+      <GroupControls answer={answered.answer} query={{ by, callers, called }}>
+        <Switches answer={answered.answer} />
+      </GroupControls>
+      <QueryResult of={answered} what="rules">
+        {(answer) =>
+          isReady && answer.by === query.by ? (
+            <TrafficMap answer={answer} query={query} seen={seen} />
+          ) : (
+            <Loading what="flows" />
+          )
+        }
+      </QueryResult>
+    </div>
+  );
+}
+
+function flowsCommand({ by, called }: MatrixParams): string {
+  const selector = called === "" ? "" : ` ${shellQuote(called)}`;
+  return `flows${selector}${by === "" || by === "id" ? "" : ` --group ${shellQuote(by)}`}`;
+}
+
+function Switches({ answer }: { readonly answer: MatrixAnswer | undefined }) {
+  const everywhere = answer?.rows.filter((row) => row.isEverywhere).length ?? 0;
+  return (
+    <div class="switches">
+      <Switch name="unused" value="hide" label="Hide unused" />
+      {everywhere === 0 ? null : (
+        <Switch
+          name="everywhere"
+          value="show"
+          label={`Show ${formatCount(everywhere, "source")} with access to every group`}
+        />
+      )}
+    </div>
+  );
+}
+
+function Switch(props: { readonly name: string; readonly value: string; readonly label: string }) {
+  const { name, value, label } = props;
+  return (
+    <label class="check">
+      <input
+        type="checkbox"
+        checked={viewState.value[name] === value}
+        onChange={({ currentTarget }) =>
+          updateViewState({ [name]: currentTarget.checked ? value : "" }, true)
+        }
+      />
+      {label}
+    </label>
+  );
+}
+
+interface TrafficMapProps {
+  readonly answer: MatrixAnswer;
+  readonly query: MatrixParams;
+  readonly seen: QueryState<FlowsAnswer>;
+}
+
+/** With fewer destinations than this, reaching all of them is nothing special. */
+const FEW_DESTINATIONS = 6;
+
+function TrafficMap({ answer, query, seen }: TrafficMapProps) {
+  const { from = "", to = "", group = "", unused, everywhere } = viewState.value;
+  const graph = trafficGraph(answer, seen.answer, {
+    isSymmetric: query.callers === query.called,
+    showsEverywhere: everywhere === "show" || answer.columns.length < FEW_DESTINATIONS,
+    showsUnused: unused !== "hide",
+  });
+  const kinds: readonly EdgeKind[] =
+    seen.answer === undefined
+      ? ["unknown"]
+      : ["used", "denied", seen.answer.isWhole ? "unused" : "unknown"];
+  const isEdgeOpen = from !== "" && to !== "";
+  return (
+    <>
+      <p class="legend caption">
+        {seen.answer === undefined ? null : <span>Last 24 hours:</span>}
+        {kinds.map((kind) => (
+          <EdgeSample key={kind} kind={kind} />
+        ))}
+      </p>
+      <Notes seen={seen} omitted={graph.omitted} />
+      {graph.edges.length === 0 ? (
+        <p class="note">There is no traffic to show between these groups.</p>
+      ) : (
+        <div class={isEdgeOpen || group !== "" ? "beside" : undefined}>
+          <div class="drawn">
+            <Diagram graph={graph} by={answer.by} />
+            <EdgeTable edges={graph.edges} by={answer.by} />
+          </div>
+          {isEdgeOpen ? (
+            <CellPanel key={`${from} ${to}`} query={query} from={from} to={to} />
+          ) : (
+            <GroupPanel answer={answer} query={query} group={group} />
+          )}
+        </div>
+      )}
+    </>
+  );
+}
+
+/** Says what the map does not show. */
+function Notes(props: { readonly seen: QueryState<FlowsAnswer>; readonly omitted: number }) {
+  const { answer, problem } = props.seen;
+  const { omitted } = props;
+  return (
+    <>
+      {problem === undefined ? null : <FlowProblem problem={problem} />}
+      {answer === undefined || answer.isWhole ? null : (
+        <p class="note warn">
+          {answer.missing === 0
+            ? "The flow data is truncated"
+            : `The flow record of ${formatCount(answer.missing, "workload")} has gaps`}
+          , so nothing is marked as unused.
+        </p>
+      )}
+      {answer === undefined || answer.strangers === 0 ? null : (
+        <p class="caption">
+          Not drawn: {formatCount(answer.strangers, "source")} outside the fleet that no rule names.
+        </p>
+      )}
+      {omitted === 0 ? null : (
+        <p class="note">
+          Not drawn: {formatCount(omitted, "less busy edge")}. The map shows at most {MAX_NODES}{" "}
+          groups and {MAX_EDGES} edges, denied traffic first. Filter it to see the others.
+        </p>
+      )}
+    </>
+  );
+}

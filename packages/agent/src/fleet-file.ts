@@ -1,5 +1,6 @@
 import { isWorkloadId } from "@ringwall/wire";
 import { AgentError } from "./errors.ts";
+import { parseSampleFlows, type SampleFlow } from "./flows/sample-flows.ts";
 import type { HostInventory } from "./inventory.ts";
 
 /** One workload of a fleet file (`--estate`). */
@@ -11,6 +12,8 @@ export interface FleetWorkload extends HostInventory {
   readonly stateDir?: string;
   /** If true, the agent takes guests, and keeps their rules in memory without enforcing them. */
   readonly guests?: boolean;
+  /** If present, the agent reports this made-up traffic, marked as sample data. */
+  readonly sampleFlows?: readonly SampleFlow[];
 }
 
 const LISTS = ["addresses", "services", "outbounds"] as const;
@@ -19,8 +22,8 @@ const MAPS = ["annotations", "attributes"] as const;
 
 /**
  * Parses a fleet file: a list of `{workload, stateDir?, addresses?, services?, annotations?,
- * outbounds?, attributes?, draining?, guests?}`. Throws AgentError `estate-invalid`, listing all
- * validation errors.
+ * outbounds?, attributes?, draining?, guests?, sampleFlows?}`. Throws AgentError `estate-invalid`,
+ * listing all validation errors.
  */
 export function parseFleetFile(value: unknown): readonly FleetWorkload[] {
   if (!Array.isArray(value)) {
@@ -45,7 +48,14 @@ function parseEntry(entry: unknown, at: string, faults: string[]): FleetWorkload
     faults.push(`${at}: is not an object`);
     return { workload: at };
   }
-  const known = new Set<string>(["workload", "stateDir", ...FLAGS, ...LISTS, ...MAPS]);
+  const known = new Set<string>([
+    "workload",
+    "stateDir",
+    ...FLAGS,
+    ...LISTS,
+    ...MAPS,
+    "sampleFlows",
+  ]);
   const fields = new Map<string, unknown>(Object.entries(entry));
   for (const key of fields.keys()) {
     if (!known.has(key)) {
@@ -70,6 +80,9 @@ function parseEntry(entry: unknown, at: string, faults: string[]): FleetWorkload
     ...(typeof stateDir === "string" ? { stateDir } : {}),
     ...(fields.get("draining") === true ? { draining: true } : {}),
     ...(fields.get("guests") === true ? { guests: true } : {}),
+    ...(fields.has("sampleFlows") && {
+      sampleFlows: parseSampleFlows(fields.get("sampleFlows"), `${at}.sampleFlows`, faults),
+    }),
     ...Object.fromEntries(
       LISTS.map((key) => [key, parseStringList(fields.get(key), `${at}.${key}`, faults)]),
     ),

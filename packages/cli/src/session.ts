@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import { type CommandTrace, startTrace, TracedOperator } from "./connection/command-trace.ts";
 import { checkEnvironment } from "./connection/environment.ts";
 import { InterruptibleOperator } from "./connection/interruptible-operator.ts";
+import { SampleNoticeOperator } from "./connection/sample-notice.ts";
 import { SnapshotOperator } from "./connection/snapshot-file.ts";
 import { type Globals, globalsOf } from "./globals.ts";
 import { Out, type TextSink } from "./output/out.ts";
@@ -82,5 +83,10 @@ async function connect(
     throw error;
   }
   const traced = trace === undefined ? operator : new TracedOperator(operator, trace.traceparent);
-  return new InterruptibleOperator(traced, context.interrupted, (text) => out.note(text));
+  const note = (text: string) => out.note(text);
+  return new InterruptibleOperator(
+    new SampleNoticeOperator(traced, note),
+    context.interrupted,
+    note,
+  );
 }

@@ -1,4 +1,5 @@
 export { type EstateWorkload, readEstateFile } from "./estate/read-estate.ts";
+export { readSampleTraffic, type SampleTraffic } from "./estate/sample-traffic.ts";
 export { BUS_URLS, BusRelay } from "./netns/bus-relay.ts";
 export { DemoLab } from "./netns/demo-lab.ts";
 export {

@@ -240,14 +240,16 @@ export class AgentProcess {
       exact: parsePrefixes(own.flowExact),
     };
     await Promise.all(
-      workloads.map(async ({ workload, stateDir, inventory, hasMemoryGuests }) => {
+      workloads.map(async ({ workload, stateDir, inventory, hasMemoryGuests, sampleFlows }) => {
         const backend = createBackend(own.backend, { ...parts, stateDir });
         const fallback = this.#fallbackDirectoryOf(stateDir);
         const store = new FileStore(workload, stateDir, fallback);
         const flows =
           own.backend === "nftables"
             ? await createFlowSource({ ...flowOptions, workload, stateDir })
-            : "no kernel";
+            : sampleFlows === undefined
+              ? "no kernel"
+              : { sample: sampleFlows };
         const enforcer = hasMemoryGuests
           ? new TableEnforcer({ backend: new MemoryGuestBackend(), source: "registry" })
           : guests?.enforcer;

@@ -19,6 +19,8 @@ export interface WorkloadConfig {
   readonly inventory: () => Promise<HostInventory>;
   /** True if the `--estate` file gives this workload guests, whose rules stay in memory. */
   readonly hasMemoryGuests?: boolean;
+  /** Made-up traffic from the `--estate` file. */
+  readonly sampleFlows?: FleetWorkload["sampleFlows"];
 }
 
 /**
@@ -38,8 +40,15 @@ export async function readWorkloads(values: AgentOptions): Promise<readonly Work
         `"guests" in ${estate} enforces nothing, so it can't be used with --backend nftables; run one agent with --guests instead`,
       );
     }
+    if (values.backend !== "file" && entries.some(({ sampleFlows }) => sampleFlows)) {
+      throw new AgentError(
+        "estate-invalid",
+        `"sampleFlows" in ${estate} is made-up traffic, so it needs --backend file`,
+      );
+    }
     return entries.map((entry) => ({
       hasMemoryGuests: entry.guests === true,
+      sampleFlows: entry.sampleFlows,
       workload: entry.workload,
       stateDir: entry.stateDir ?? join(stateDir, entry.workload),
       inventory: () => Promise.resolve(entry),

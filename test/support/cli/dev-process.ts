@@ -53,7 +53,7 @@ export class DevProcess {
   #stderr = "";
   #last: DevEvent | undefined;
 
-  constructor(stateDir: string, port: number, isSeparate = SEPARATE) {
+  constructor(stateDir: string, port: number, isSeparate = SEPARATE, hasSampleTraffic = false) {
     this.#stateDir = stateDir;
     this.#other = BESIDE === undefined ? undefined : new OtherRelease(BESIDE, stateDir, port);
     this.serverKeys = join(stateDir, "keys", "nats");
@@ -66,6 +66,7 @@ export class DevProcess {
       "--state-dir",
       stateDir,
       ...(isSeparate ? ["--separate"] : []),
+      ...(hasSampleTraffic ? [] : ["--no-sample-traffic"]),
     ];
     const child = spawn(NODE, [MAIN, ...args], {
       cwd: ROOT,

@@ -1,10 +1,11 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "@ringwall/testkit";
+import { eventually, freePort } from "@ringwall/testkit";
 import type { Browser, Page } from "playwright-core";
 import { launchBrowser } from "../../support/browser/browser.ts";
 import { ConsoleProcess } from "../../support/browser/console-process.ts";
+import { runCommand } from "../../support/cli/command.ts";
 import { DevProcess } from "../../support/cli/dev-process.ts";
 
 /** Options of `openShop`. */
@@ -13,6 +14,8 @@ interface ShopOptions {
   readonly isSeparate?: boolean;
   /** Port of the console; default: a free one. */
   readonly port?: number;
+  /** If true, the agents report the example's sample traffic. Default: false. */
+  readonly hasSampleTraffic?: boolean;
 }
 
 /** The shop under `ringwall dev`, with a console and a page that shows it. */
@@ -27,14 +30,32 @@ export interface OpenShop extends AsyncDisposable {
   server: ConsoleProcess;
 }
 
+/** Waits until the flow data of the last week has no gaps. */
+function sampleTrafficStored(dev: DevProcess): Promise<unknown> {
+  const args = ["flows", "--since", "7d", "--group", "role", "--json", ...dev.reach];
+  const gaps = async (): Promise<unknown> =>
+    JSON.parse((await runCommand(args)).stdout).withoutEvidence;
+  return eventually("the sample traffic is stored", gaps, (count) => count === 0, 120_000);
+}
+
 /** Starts everything and waits until the page shows the fleet's status. */
-export async function openShop({ isSeparate, port }: ShopOptions = {}): Promise<OpenShop> {
+export async function openShop({
+  isSeparate,
+  port,
+  hasSampleTraffic,
+}: ShopOptions = {}): Promise<OpenShop> {
   await using started = new AsyncDisposableStack();
   const directory = await mkdtemp(join(tmpdir(), "ringwall-console-"));
   started.defer(() => rm(directory, { recursive: true, force: true }));
-  const dev = new DevProcess(join(directory, "state"), await freePort(), isSeparate);
+  const dev = new DevProcess(
+    join(directory, "state"),
+    await freePort(),
+    isSeparate,
+    hasSampleTraffic,
+  );
   started.defer(async () => void (await dev.stop()));
   await dev.synced();
+  if (hasSampleTraffic) await sampleTrafficStored(dev);
   const server = await ConsoleProcess.start(dev.reach, port);
   started.defer(() => shop.server.stop());
   const browser = await launchBrowser();

@@ -4,8 +4,9 @@ import { applyPolicy } from "../apply.ts";
 import type { EnforcementBackend } from "../backend/backend.ts";
 import { type BootState, boot } from "../boot.ts";
 import { AgentError } from "../errors.ts";
-import { FlowRecorder, type FlowSource } from "../flows/flow-recorder.ts";
+import { FlowRecorder, type FlowRecorderDeps, type FlowSource } from "../flows/flow-recorder.ts";
 import { GuestFlowRecorder } from "../flows/guests/guest-flow-recorder.ts";
+import { SampleRecorder, type SampleSource } from "../flows/sample-recorder.ts";
 import {
   type AgentEffect,
   type AgentEnv,
@@ -36,7 +37,7 @@ export interface AgentDeps {
   /** A semaphore shared by all agents in the process, which limits concurrent boots and applies. */
   readonly semaphore: Semaphore;
   /** The source of observed flows. If absent, flows are not recorded. */
-  readonly flows?: FlowSource | "no kernel";
+  readonly flows?: FlowSource | SampleSource | "no kernel";
   /** Present if the agent enforces policies for guests. */
   readonly guests?: HostedGuests;
 }
@@ -52,7 +53,7 @@ export class AgentDriver {
   #transport: AgentTransport | undefined;
   #unsubscribe: (() => void) | undefined;
   #unwatch: (() => void) | undefined;
-  #recorder: FlowRecorder | undefined;
+  #recorder: FlowRecorder | SampleRecorder | undefined;
   #guestRecorder: GuestFlowRecorder | undefined;
   #stopped = false;
   /** Undefined until the first report, which clears the list of a previous run. */
@@ -167,18 +168,20 @@ export class AgentDriver {
     });
   }
 
-  #startFlowRecorder(flows: FlowSource | "no kernel"): void {
+  #startFlowRecorder(flows: FlowSource | SampleSource | "no kernel"): void {
     const { env, clock, log, count } = this.#deps;
-    this.#recorder = new FlowRecorder({
+    const deps: Omit<FlowRecorderDeps, "source"> = {
       workload: env.workload,
       clock,
       log,
       count,
-      source: flows === "no kernel" ? undefined : flows,
       policy: () => this.#session.inForce,
       isOpen: () => this.#session.status.phase === "open",
       send: (reach, part) => this.#step({ kind: "flows", reach, part }),
-    });
+    };
+    if (flows === "no kernel") this.#recorder = new FlowRecorder({ ...deps, source: undefined });
+    else if ("sample" in flows) this.#recorder = new SampleRecorder({ ...deps, ...flows });
+    else this.#recorder = new FlowRecorder({ ...deps, source: flows });
   }
 
   #startGuestFlowRecorder(): void {

@@ -3,6 +3,7 @@ import type { InventoryReport } from "@ringwall/wire";
 import type { EnforcementBackend } from "../backend/backend.ts";
 import { AgentError } from "../errors.ts";
 import type { FlowSource } from "../flows/flow-recorder.ts";
+import type { SampleSource } from "../flows/sample-recorder.ts";
 import type { AgentSubjects } from "../session/contract.ts";
 import type { SessionStatus } from "../session/phase.ts";
 import type { PolicyStore } from "../store/policy-store.ts";
@@ -39,7 +40,7 @@ export interface HostedWorkload {
   /** The workload's inventory. If absent, none is reported. */
   readonly inventory?: InventoryReport;
   /** The source of observed flows. If absent, flows are not recorded. */
-  readonly flows?: FlowSource | "no kernel";
+  readonly flows?: FlowSource | SampleSource | "no kernel";
   /** Present if the agent enforces policies for guests. */
   readonly guests?: HostedGuests;
 }

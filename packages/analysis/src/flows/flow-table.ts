@@ -25,6 +25,7 @@ export class FlowTable {
   readonly #workloads = new Map<string, StoredDay[]>();
   readonly #sources = new Map<string, Source>();
   #flows = 0;
+  #sampleDays = 0;
 
   constructor(direction: FlowDirection = "inbound") {
     this.direction = direction;
@@ -33,6 +34,11 @@ export class FlowTable {
   /** Number of flows. A flow seen on several days counts once per day. */
   get size(): number {
     return this.#flows;
+  }
+
+  /** True if any stored page is sample data. */
+  get hasSample(): boolean {
+    return this.#sampleDays > 0;
   }
 
   /** Ids of the workloads with recorded data. */
@@ -53,6 +59,7 @@ export class FlowTable {
     );
     this.#workloads.set(record.workload, days);
     this.#flows += stored.size;
+    if (stored.isSample) this.#sampleDays += 1;
     return stored;
   }
 
@@ -62,6 +69,7 @@ export class FlowTable {
     const gone = days.find((each) => each.day === day && each.runS === runS);
     if (gone === undefined) return;
     this.#flows -= gone.size;
+    if (gone.isSample) this.#sampleDays -= 1;
     if (days.length === 1) this.#workloads.delete(workload);
     else
       this.#workloads.set(
@@ -74,6 +82,7 @@ export class FlowTable {
     this.#workloads.clear();
     this.#sources.clear();
     this.#flows = 0;
+    this.#sampleDays = 0;
   }
 
   /** Returns a workload's stored days, oldest first. */

@@ -87,6 +87,8 @@ export class StoredDay {
   readonly host: string;
   /** True if one of the flows is VRRP. */
   readonly hasVrrp: boolean;
+  /** True if the flows are made up for an example. */
+  readonly isSample: boolean;
   readonly #sources: readonly Source[];
   readonly #numbers: Uint32Array;
   readonly #rules: readonly string[];
@@ -94,12 +96,13 @@ export class StoredDay {
   /** `intern` deduplicates sources, so that equal ones share one object. */
   constructor(record: FlowRecord, intern: Intern, direction: FlowDirection) {
     const { page, parties, labels } = record;
-    const { day, id, untilUnixS, ruleIds, run } = page ?? NO_PAGE;
+    const { day, id, untilUnixS, ruleIds, run, sample } = page ?? NO_PAGE;
     const data = flowDataOf(record, direction);
     const { fromUnixS, gaps, flows, flowParties } = data ?? NO_DATA;
     this.direction = direction;
     this.isRecorded = data !== undefined;
     this.hasVrrp = flows.some(({ protocol }) => protocol === VRRP);
+    this.isSample = sample;
     this.day = day;
     this.id = Number(id);
     this.fromS = Number(fromUnixS);
@@ -226,6 +229,7 @@ export class StoredDay {
         day: this.day,
         id: BigInt(this.id),
         parts: 1,
+        sample: this.isSample,
         ...(this.run && { run: this.run }),
         ruleIds: [...rules.keys()].slice(1),
         untilUnixS: BigInt(this.untilS),

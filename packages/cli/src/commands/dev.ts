@@ -1,11 +1,17 @@
+import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { OperatorError } from "@ringwall/client";
-import { type EstateWorkload, readEstateFile } from "@ringwall/devenv";
+import {
+  type EstateWorkload,
+  readEstateFile,
+  readSampleTraffic,
+  type SampleTraffic,
+} from "@ringwall/devenv";
 import { INSTALLATION_ROOT, SHOP_EXAMPLE } from "@ringwall/installation";
 import { Command, Option } from "commander";
 import { messageOf, systemCode } from "../errors.ts";
-import { decodeInput } from "../input/read-input.ts";
+import { decodeInput, readInput } from "../input/read-input.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { runDev } from "./dev/run-dev.ts";
 import { readPort, readSeconds } from "./options.ts";
@@ -16,6 +22,7 @@ interface DevCommandOptions {
   readonly example?: string;
   readonly fresh?: boolean;
   readonly separate?: boolean;
+  readonly sampleTraffic: boolean;
   readonly exitWhenSynced?: boolean;
   readonly timeout: number;
 }
@@ -45,6 +52,7 @@ export function devCommand(context: CommandContext): Command {
     .option("--example <dir>", "estate.yaml and declared repo (default: examples/shop)")
     .option("--fresh", "start with an empty state")
     .option("--separate", "run each service as its own process, not all of them in one")
+    .option("--no-sample-traffic", "ignore the example's sample-traffic.yaml: report no flows")
     .option("--exit-when-synced", "stop everything once every workload is SYNCED")
     .addOption(
       new Option("--timeout <seconds>", "with --exit-when-synced, exit with 7 after this time")
@@ -58,10 +66,12 @@ export function devCommand(context: CommandContext): Command {
 
 async function dev(session: Session, options: DevCommandOptions): Promise<void> {
   const example = options.example ?? SHOP_EXAMPLE;
+  const workloads = await readEstate(join(example, "estate.yaml"));
   await runDev(session, {
     root: INSTALLATION_ROOT,
     example,
-    workloads: await readEstate(join(example, "estate.yaml")),
+    workloads,
+    traffic: options.sampleTraffic ? await readTraffic(example, workloads) : undefined,
     stateDirectory: options.stateDir,
     fresh: options.fresh === true,
     separate: options.separate === true,
@@ -70,6 +80,15 @@ async function dev(session: Session, options: DevCommandOptions): Promise<void> 
     exitWhenSynced: options.exitWhenSynced === true,
     timeoutSeconds: options.timeout,
   });
+}
+
+async function readTraffic(
+  example: string,
+  workloads: readonly EstateWorkload[],
+): Promise<SampleTraffic | undefined> {
+  const file = join(example, "sample-traffic.yaml");
+  if (!existsSync(file)) return undefined;
+  return readSampleTraffic(decodeInput(file, await readInput(file)), file, workloads);
 }
 
 async function readEstate(file: string): Promise<EstateWorkload[]> {

@@ -12,6 +12,7 @@ import {
 } from "@ringwall/installation";
 import { initKeys, SERVICE_NAMES } from "@ringwall/keys";
 import type { EstateWorkload } from "../estate/read-estate.ts";
+import type { SampleTraffic } from "../estate/sample-traffic.ts";
 import { checkPort, writeNatsConfiguration } from "./nats-server.ts";
 import type { StateDirectory } from "./state-directory.ts";
 import { SupervisedProcess } from "./supervised-process.ts";
@@ -89,7 +90,7 @@ export class Stack implements AsyncDisposable {
   }
 
   /** Starts one process with an agent for each workload that is not a guest. */
-  async startAgents(workloads: readonly EstateWorkload[]): Promise<void> {
+  async startAgents(workloads: readonly EstateWorkload[], traffic?: SampleTraffic): Promise<void> {
     const { state } = this.#options;
     const file = join(state.root, "agents.json");
     const hosts = new Set(workloads.map(({ host }) => host));
@@ -98,6 +99,7 @@ export class Stack implements AsyncDisposable {
       .map((workload) => ({
         ...agentEntry(workload),
         ...(hosts.has(workload.id) && { guests: true }),
+        sampleFlows: traffic?.get(workload.id),
       }));
     await writeFile(file, `${JSON.stringify(entries, null, 2)}\n`);
     this.#agents = this.#node("agent", [

@@ -49,7 +49,7 @@ export function* checkDraft(
   context.outbox.count("ringwall_flow_checks_total", { verdict: check.verdict });
   const tookMs = context.moment().monotonicMs - startedMs;
   context.outbox.observe("ringwall_flow_check_seconds", tookMs / 1_000);
-  return encodeFlowCheck(check, nowS - LAG_S);
+  return { ...encodeFlowCheck(check, nowS - LAG_S), sample: log.tables.inbound.hasSample };
 }
 
 /** Runs a check to completion, yielding to the mailbox between its phases. */

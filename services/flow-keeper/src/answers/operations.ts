@@ -21,6 +21,7 @@ export function addFlowOperations(operations: Operations, parts: QueryDeps): voi
     const table = parts.log.tables[outbound ? "outbound" : "inbound"];
     return {
       outbound,
+      sample: table.hasSample,
       ...(yield* listFlows(parts, { table, selected, span, onlyNotAllowed, after })),
     };
   });
@@ -45,6 +46,7 @@ export function addFlowOperations(operations: Operations, parts: QueryDeps): voi
     const evidence = createGapLookup(table, parts, span);
     return {
       outbound,
+      sample: table.hasSample,
       groups: groups.slice(0, MAX_GROUPS).map((group) => ({
         // `groupFlows` calls the remote end the caller.
         caller: [...(outbound ? group.callee : group.caller)],

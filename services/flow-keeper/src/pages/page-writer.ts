@@ -85,8 +85,13 @@ export class PageWriter {
     this.#registry.checkCurrent();
     const attributor = (direction: FlowDirection) =>
       new SourceAttributor(this.#registry, this.#drafts.known, before, direction);
+    const nowS = BigInt(Math.floor(this.#context.moment().wallMs / 1_000));
     const attribute = (names: SourceAttributor, flows: readonly Flow[]) => {
-      const parties = names.attribute(flows);
+      // Sample flows predate the registry, so their addresses belong to the current holders.
+      const dated = page.sample
+        ? flows.map((flow) => ({ ...flow, firstUnixS: nowS, lastUnixS: nowS }))
+        : flows;
+      const parties = names.attribute(dated);
       return flows.flatMap((flow, at) => {
         const party = parties[at];
         return party === undefined ? [] : [{ flow, party }];

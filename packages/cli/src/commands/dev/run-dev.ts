@@ -17,6 +17,7 @@ import {
   holdsPolicies,
   openStateDirectory,
   ProcessRecords,
+  type SampleTraffic,
   Stack,
   stopOrphanedProcesses,
 } from "@ringwall/devenv";
@@ -40,6 +41,8 @@ export interface DevOptions {
   readonly root: string;
   readonly example: string;
   readonly workloads: readonly EstateWorkload[];
+  /** Made-up traffic for the agents to report. */
+  readonly traffic: SampleTraffic | undefined;
   readonly stateDirectory: string;
   readonly fresh: boolean;
   readonly port: number;
@@ -95,10 +98,11 @@ export async function runDev(session: Session, options: DevOptions): Promise<voi
     const ids = options.workloads.flatMap(({ id, host }) => (host === undefined ? [id] : []));
     const key = await joinFleet(operator, place, state.agentKeys, ids);
     await register(operator, presenter, options.workloads, key);
-    await stack.startAgents(options.workloads);
+    await stack.startAgents(options.workloads, options.traffic);
     presenter.step(
       ids.length === 1 ? "1 agent is connecting" : `${ids.length} agents are connecting`,
     );
+    if (options.traffic !== undefined) presenter.step("the agents report a week of sample traffic");
     await using served = options.exitWhenSynced
       ? undefined
       : await openConsole(operator, reach, presenter);

@@ -1,30 +1,40 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { OperatorError } from "@ringwall/client";
 import { Command, Option } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { checkEnvironment } from "../connection/environment.ts";
 import { findBundle } from "../console/find-bundle.ts";
 import { readPages } from "../console/pages.ts";
 import { CONSOLE_PORT, serveConsole } from "../console/serve-console.ts";
+import { readClientSecret, type SharedOptions, sharedOptions } from "../console/shared/options.ts";
+import {
+  CALLBACK_PATH,
+  parseListenAddress,
+  readSharedSettings,
+  type SharedSettings,
+} from "../console/shared/settings.ts";
 import { connectionArguments, type Globals } from "../globals.ts";
+import type { Address } from "../server/address.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { readPort } from "./options.ts";
 import { cliVersion } from "./version.ts";
 
-interface ConsoleOptions {
+interface ConsoleOptions extends SharedOptions {
   readonly port: number;
   readonly open?: boolean;
 }
 
 /** `ringwall console`. */
 export function consoleCommand(context: CommandContext): Command {
-  return new Command("console")
+  const command = new Command("console")
     .summary("view the fleet in a browser")
     .description(
       "Serves a read-only web console on this machine. It shows hosts that need attention, " +
         "which connections are allowed and why, and the rollout of each change.\nAnyone who " +
         "opens the printed URL can read everything that your credentials can. For remote " +
-        "access: ssh -L 4280:127.0.0.1:4280 HOST",
+        "access: ssh -L 4280:127.0.0.1:4280 HOST\nTo share it with a team, use --listen " +
+        "with OpenID Connect sign-in and TLS.",
     )
     .addOption(
       new Option("--port <port>", "port on 127.0.0.1; 0 picks a free port")
@@ -33,23 +43,70 @@ export function consoleCommand(context: CommandContext): Command {
         .argParser((text) => readPort(text, 0)),
     )
     .option("--open", "open the console in the browser")
-    .action((options: ConsoleOptions, command: Command) =>
-      withSession(context, command, (session) => serve(session, options)),
+    .action((options: ConsoleOptions) =>
+      withSession(context, command, (session) => {
+        const address = parseListenAddress(options.listen || "127.0.0.1", options.port);
+        const settings = readSharedSettings(options, address);
+        if (settings === undefined) return servePersonal(session, address, options);
+        return serveShared(session, settings, options);
+      }),
     );
+  for (const option of sharedOptions()) command.addOption(option);
+  return command;
 }
 
-async function serve(session: Session, { port, open }: ConsoleOptions): Promise<void> {
+async function serveShared(
+  session: Session,
+  settings: SharedSettings,
+  options: ConsoleOptions,
+): Promise<void> {
+  const { out, globals, interrupted } = session;
+  const clientSecret = await readClientSecret(options, session.context.environment);
+  const pages = await readPages(await findBundle());
+  // Imported here, so that other commands do not load the OpenID Connect library.
+  const { serveSharedConsole } = await import("../console/shared/serve-shared.ts");
+  await using operator = await connectOperator(globals, out, interrupted);
+  await checkEnvironment(operator, globals.environment);
+  // Users run the copied commands with their own credentials, so the server's options stay here.
+  const ringwall = globals.prefix === "rw" ? "ringwall" : `ringwall --prefix ${globals.prefix}`;
+  const about = { ringwall, command: "", version: cliVersion() };
+  const log = (message: string) => out.note(message);
+  const deps = { operator, pages, settings, clientSecret, about, log };
+  await using served = await serveSharedConsole(deps);
+  const { url } = served;
+  const redirectUri = new URL(CALLBACK_PATH, url).href;
+  out.event({ event: "listening", url, redirectUri }, () => [
+    out.paint.bold(url),
+    `redirect URI for your provider: ${redirectUri}`,
+  ]);
+  if (options.open === true) openBrowser(url, (text) => out.warn(text));
+  if (!interrupted.aborted)
+    await Promise.race([once(interrupted, "abort"), operator.bus.nc.closed()]);
+  if (interrupted.aborted) return;
+  // Exit, so that a supervisor notices and restarts the console with its current keys.
+  throw new OperatorError("denied", "NATS closed the console's connection", {
+    hint: "its keys may have expired or been revoked: see `ringwall operator list`",
+  });
+}
+
+async function servePersonal(
+  session: Session,
+  { host, port }: Address,
+  { open }: ConsoleOptions,
+): Promise<void> {
   const { out, globals, interrupted } = session;
   const pages = await readPages(await findBundle());
   await using operator = await connectOperator(globals, out, interrupted);
   await checkEnvironment(operator, globals.environment);
   const options = formatConnectionOptions(globals);
+  const listen =
+    host === "127.0.0.1" ? "" : ` --listen ${shellQuote(host === "::1" ? "[::1]" : host)}`;
   const about = (taken: number) => ({
     ringwall: `ringwall${options}`,
-    command: `ringwall${options} console${taken === CONSOLE_PORT ? "" : ` --port ${taken}`}`,
+    command: `ringwall${options} console${listen}${taken === CONSOLE_PORT ? "" : ` --port ${taken}`}`,
     version: cliVersion(),
   });
-  await using served = await serveConsole({ operator, pages, port, about });
+  await using served = await serveConsole({ operator, pages, host, port, about });
   const { url } = served;
   out.event({ event: "listening", url }, () => [out.paint.bold(url), "press Ctrl-C to stop"]);
   // Pass a single-use invitation instead of the real URL, because every local user can read process

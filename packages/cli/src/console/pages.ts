@@ -10,7 +10,8 @@ const TYPES: Readonly<Record<string, string>> = {
   ".svg": "image/svg+xml",
 };
 
-const HEADERS = {
+/** The headers of every response. */
+export const SECURITY_HEADERS = {
   "Content-Security-Policy":
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; " +
     "connect-src 'self'; worker-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -45,7 +46,7 @@ export function servePage(
 ): void {
   const end = (status: number, text: string, more = {}) => {
     const type = "text/plain; charset=utf-8";
-    response.writeHead(status, { ...HEADERS, "Content-Type": type, ...more });
+    response.writeHead(status, { ...SECURITY_HEADERS, "Content-Type": type, ...more });
     response.end(request.method === "HEAD" ? undefined : text);
   };
   if (!isSameOriginLoopback(request.headers)) {
@@ -83,6 +84,6 @@ export function servePage(
     end(404, "There is no such page.\n");
     return;
   }
-  response.writeHead(200, { ...HEADERS, "Content-Type": page.type });
+  response.writeHead(200, { ...SECURITY_HEADERS, "Content-Type": page.type });
   response.end(request.method === "HEAD" ? undefined : page.bytes);
 }

@@ -11,6 +11,8 @@ import {
 } from "@ringwall/wire";
 import type { WebSocket } from "ws";
 import type { BusOperator } from "../connection/bus-operator.ts";
+import { mayCall } from "./shared/roles.ts";
+import type { UserSession } from "./shared/sessions.ts";
 
 /** Maximum in-flight calls per tab. At the limit, reading from its socket is paused. */
 const MAX_CALLS = 64;
@@ -22,20 +24,30 @@ const MAX_TIMEOUT_MS = 120_000;
 
 type Body = MessageInitShape<typeof ConsoleFrameSchema>["body"];
 
-/** Proxies one browser tab's WebSocket to the operator API. Only read-only verbs are allowed. */
+/**
+ * Proxies one browser tab's WebSocket to the operator API. Only read-only verbs are allowed, and for
+ * a signed-in user only those of their role, until their session ends.
+ */
 export class Tab {
+  /** Undefined on a console without sign-in. */
+  readonly session: UserSession | undefined;
   readonly #socket: WebSocket;
   readonly #operator: BusOperator;
   readonly #streams = new Map<number, AbortController>();
   #calls = 0;
 
-  constructor(socket: WebSocket, operator: BusOperator) {
+  constructor(socket: WebSocket, operator: BusOperator, session?: UserSession) {
+    this.session = session;
     this.#socket = socket;
     this.#operator = operator;
     // An error also closes the socket, so the close handler does the cleanup.
     socket.on("error", () => undefined);
     socket.on("message", (data) => this.#handleMessage(data));
+    // A closing socket sends nothing more, not even the responses to calls that are in flight.
+    const close = () => socket.close(1008, "the session has ended");
+    session?.ended.addEventListener("abort", close);
     socket.on("close", () => {
+      session?.ended.removeEventListener("abort", close);
       for (const stream of this.#streams.values()) stream.abort();
     });
   }
@@ -50,6 +62,7 @@ export class Tab {
   }
 
   #handleMessage(data: unknown): void {
+    if (this.session?.ended.aborted) return;
     const frame = data instanceof Buffer ? readMessage(PageFrameSchema, data) : undefined;
     if (frame === undefined) {
       this.#socket.close(1007, "invalid PageFrame");
@@ -73,6 +86,7 @@ export class Tab {
 
   async #request(call: number, { verb, request, kind, timeoutMs }: PageCall): Promise<void> {
     if (!READ_ONLY_VERBS.has(verb)) throw readOnlyError(verb);
+    this.#checkRole(verb);
     this.#checkBus(verb);
     this.#trackInFlight(1);
     try {
@@ -94,6 +108,7 @@ export class Tab {
   async #follow(call: number, { verb, request }: PageCall): Promise<void> {
     const stream = READ_ONLY_STREAMS.find((each) => each === verb);
     if (stream === undefined) throw readOnlyError(verb);
+    this.#checkRole(verb);
     this.#checkBus(verb);
     const schema = CALLS[stream].request;
     const asked = readMessage(schema, request);
@@ -123,6 +138,13 @@ export class Tab {
     this.#calls += more;
     if (this.#calls >= MAX_CALLS) this.#socket.pause();
     else if (this.#socket.isPaused) this.#socket.resume();
+  }
+
+  #checkRole(verb: string): void {
+    if (this.session === undefined || mayCall(this.session.role, verb)) return;
+    throw new OperatorError("denied", `your role may not call ${verb}`, {
+      hint: "ask the console's administrator for the observer role",
+    });
   }
 
   /** Fails fast while NATS is disconnected, instead of letting the call time out. */

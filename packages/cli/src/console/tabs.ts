@@ -1,5 +1,6 @@
 import type { WebSocket } from "ws";
 import type { BusOperator } from "../connection/bus-operator.ts";
+import type { User } from "./shared/sessions.ts";
 import type { Tab } from "./tab.ts";
 
 /** Information about the serving CLI process, sent to each browser tab. */
@@ -39,6 +40,11 @@ export class Tabs {
     this.#sendStatus(tab);
   }
 
+  /** Returns the number of tabs that a signed-in user has open. */
+  countOf({ subject }: User): number {
+    return [...this.#open].filter(({ session }) => session?.subject === subject).length;
+  }
+
   end(): void {
     clearInterval(this.#heartbeat);
   }
@@ -60,7 +66,8 @@ export class Tabs {
 
   #sendStatus(tab: Tab): void {
     const [connected, sinceUnixMs] = [this.#connected, BigInt(this.#sinceUnixMs)];
-    const value = { connected, sinceUnixMs, ...this.#about };
+    const { name: user = "", role = "" } = tab.session ?? {};
+    const value = { connected, sinceUnixMs, ...this.#about, user, role };
     void tab.send(0, { case: "link", value });
   }
 }

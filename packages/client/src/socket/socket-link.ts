@@ -15,10 +15,13 @@ export type Link =
       /** CLI invocation, with options, that reaches the same control plane. */
       readonly ringwall: string;
       readonly version: string;
+      /** The signed-in user and their role. Empty on a console without sign-in. */
+      readonly user: string;
+      readonly role: string;
     }
   /**
    * `gone`: the process is unreachable. `refused`: a new process is running, and this browser has
-   * not opened its URL with the new token.
+   * not opened its URL with the new token; or the user's session has ended.
    */
   | { readonly state: "closed"; readonly reason: "gone" | "refused" };
 
@@ -67,11 +70,12 @@ export class SocketLink {
   }
 
   /** Handles a status frame from the server. */
-  handleStatus({ connected, sinceUnixMs, command, ringwall, version }: ConsoleLink): void {
+  handleStatus(status: ConsoleLink): void {
+    const { connected, sinceUnixMs, command, ringwall, version, user, role } = status;
     const known = this.#link;
     const since = Number(sinceUnixMs);
     if (known.state === "open" && known.nats === connected && known.sinceUnixMs === since) return;
-    const more = { command, ringwall, version };
+    const more = { command, ringwall, version, user, role };
     this.#setState({ state: "open", nats: connected, sinceUnixMs: since, ...more });
   }
 

@@ -1,4 +1,5 @@
 import { useRef } from "preact/hooks";
+import { Account } from "./account.tsx";
 import { link } from "./client.ts";
 import { Notices } from "./notices.tsx";
 import { ViewLink } from "./parts/view-link.tsx";
@@ -45,6 +46,7 @@ export function App() {
           ))}
         </nav>
         <ConnectionIndicator />
+        <Account />
         <button type="button" class="plain" onClick={showKeys} aria-label="Keyboard shortcuts">
           <kbd>?</kbd>
         </button>

@@ -35,6 +35,13 @@ function ConnectionNotice({ now }: { readonly now: LinkAnswer }) {
         </Banner>
       );
     case "gone":
+      if (now.role !== "") {
+        return (
+          <Banner tone="warn" title="The console is unreachable">
+            {asOf} This page reconnects by itself.
+          </Banner>
+        );
+      }
       return (
         <Banner tone="warn" title="The console has stopped">
           {asOf} To reconnect, restart it and open the URL that it prints:{" "}
@@ -42,6 +49,8 @@ function ConnectionNotice({ now }: { readonly now: LinkAnswer }) {
         </Banner>
       );
     case "refused":
+      // A signed-in user's page reloads instead: see account.tsx.
+      if (now.role !== "") return null;
       return (
         <Banner tone="warn" title="This page's session has expired">
           The console was restarted. Open the new URL that it printed.

@@ -11,6 +11,9 @@ export interface LinkAnswer {
   readonly command: string;
   /** Prefix for copied commands, including the flags that select this control plane. */
   readonly ringwall: string;
+  /** The signed-in user and their role. Empty on a console without sign-in. */
+  readonly user: string;
+  readonly role: "" | "viewer" | "observer";
   /** Time of the latest response, in Unix milliseconds. 0 before the first. */
   readonly heardUnixMs: number;
   /** Services with no responding instance. Undefined if unknown. */

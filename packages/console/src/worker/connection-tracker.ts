@@ -10,6 +10,9 @@ export class ConnectionTracker {
   command = "ringwall console";
   /** Prefix for CLI commands that address the same control plane. */
   ringwall = "ringwall";
+  /** The signed-in user and their role. Empty on a console without sign-in. */
+  user = "";
+  role: LinkAnswer["role"] = "";
   readonly #changed: () => void;
 
   constructor(changed: () => void) {
@@ -22,6 +25,8 @@ export class ConnectionTracker {
       this.#wasOpen = true;
       this.command = state.command;
       this.ringwall = state.ringwall;
+      this.user = state.user;
+      this.role = state.role === "viewer" || state.role === "observer" ? state.role : "";
     }
     this.#changed();
   }
@@ -39,6 +44,6 @@ export class ConnectionTracker {
   }
 
   stamp(live: LiveFleet): string {
-    return `${this.name} ${this.command} ${live.away} ${live.held} ${live.acceptCommand} ${live.configuration.stamp}`;
+    return `${this.name} ${this.command} ${this.user} ${this.role} ${live.away} ${live.held} ${live.acceptCommand} ${live.configuration.stamp}`;
   }
 }

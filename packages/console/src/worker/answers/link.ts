@@ -15,6 +15,8 @@ export function linkAnswer(
     state: link.name,
     command: link.command,
     ringwall: link.ringwall,
+    user: link.user,
+    role: link.role,
     heardUnixMs: live.heardUnixMs,
     away: picture.isOld ? [] : live.away,
     held: live.held,

@@ -13,7 +13,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/console.proto.
  */
 export const file_ringwall_v1_console: GenFile = /*@__PURE__*/
-  fileDesc("ChlyaW5nd2FsbC92MS9jb25zb2xlLnByb3RvEgtyaW5nd2FsbC52MSJbCglQYWdlRnJhbWUSDAoEY2FsbBgBIAEoDRImCgViZWdpbhgCIAEoCzIVLnJpbmd3YWxsLnYxLlBhZ2VDYWxsSAASEAoGY2FuY2VsGAMgASgISABCBgoEYm9keSJmCghQYWdlQ2FsbBIMCgR2ZXJiGAEgASgJEg8KB3JlcXVlc3QYAiABKAwSJwoEa2luZBgDIAEoDjIZLnJpbmd3YWxsLnYxLlBhZ2VDYWxsS2luZBISCgp0aW1lb3V0X21zGAQgASgNIp8BCgxDb25zb2xlRnJhbWUSDAoEY2FsbBgBIAEoDRIQCgZhbnN3ZXIYAiABKAxIABIuCgdmYWlsdXJlGAMgASgLMhsucmluZ3dhbGwudjEuQ29uc29sZUZhaWx1cmVIABINCgNlbmQYBCABKAhIABIoCgRsaW5rGAUgASgLMhgucmluZ3dhbGwudjEuQ29uc29sZUxpbmtIAEIGCgRib2R5Ij0KDkNvbnNvbGVGYWlsdXJlEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCRIMCgRoaW50GAMgASgJImsKC0NvbnNvbGVMaW5rEhEKCWNvbm5lY3RlZBgBIAEoCBIVCg1zaW5jZV91bml4X21zGAIgASgEEg8KB2NvbW1hbmQYAyABKAkSEAoIcmluZ3dhbGwYBCABKAkSDwoHdmVyc2lvbhgFIAEoCSp5CgxQYWdlQ2FsbEtpbmQSHgoaUEFHRV9DQUxMX0tJTkRfVU5TUEVDSUZJRUQQABIWChJQQUdFX0NBTExfS0lORF9PTkUQARIWChJQQUdFX0NBTExfS0lORF9BTEwQAhIZChVQQUdFX0NBTExfS0lORF9GT0xMT1cQA2IGcHJvdG8z");
+  fileDesc("ChlyaW5nd2FsbC92MS9jb25zb2xlLnByb3RvEgtyaW5nd2FsbC52MSJbCglQYWdlRnJhbWUSDAoEY2FsbBgBIAEoDRImCgViZWdpbhgCIAEoCzIVLnJpbmd3YWxsLnYxLlBhZ2VDYWxsSAASEAoGY2FuY2VsGAMgASgISABCBgoEYm9keSJmCghQYWdlQ2FsbBIMCgR2ZXJiGAEgASgJEg8KB3JlcXVlc3QYAiABKAwSJwoEa2luZBgDIAEoDjIZLnJpbmd3YWxsLnYxLlBhZ2VDYWxsS2luZBISCgp0aW1lb3V0X21zGAQgASgNIp8BCgxDb25zb2xlRnJhbWUSDAoEY2FsbBgBIAEoDRIQCgZhbnN3ZXIYAiABKAxIABIuCgdmYWlsdXJlGAMgASgLMhsucmluZ3dhbGwudjEuQ29uc29sZUZhaWx1cmVIABINCgNlbmQYBCABKAhIABIoCgRsaW5rGAUgASgLMhgucmluZ3dhbGwudjEuQ29uc29sZUxpbmtIAEIGCgRib2R5Ij0KDkNvbnNvbGVGYWlsdXJlEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCRIMCgRoaW50GAMgASgJIocBCgtDb25zb2xlTGluaxIRCgljb25uZWN0ZWQYASABKAgSFQoNc2luY2VfdW5peF9tcxgCIAEoBBIPCgdjb21tYW5kGAMgASgJEhAKCHJpbmd3YWxsGAQgASgJEg8KB3ZlcnNpb24YBSABKAkSDAoEdXNlchgGIAEoCRIMCgRyb2xlGAcgASgJKnkKDFBhZ2VDYWxsS2luZBIeChpQQUdFX0NBTExfS0lORF9VTlNQRUNJRklFRBAAEhYKElBBR0VfQ0FMTF9LSU5EX09ORRABEhYKElBBR0VfQ0FMTF9LSU5EX0FMTBACEhkKFVBBR0VfQ0FMTF9LSU5EX0ZPTExPVxADYgZwcm90bzM");
 
 /**
  * A message from the page to the console server.
@@ -239,6 +239,20 @@ export type ConsoleLink = Message<"ringwall.v1.ConsoleLink"> & {
    * @generated from field: string version = 5;
    */
   version: string;
+
+  /**
+   * Name of the signed-in user, for display; empty on a console without sign-in.
+   *
+   * @generated from field: string user = 6;
+   */
+  user: string;
+
+  /**
+   * Role of the signed-in user, "viewer" or "observer"; empty on a console without sign-in.
+   *
+   * @generated from field: string role = 7;
+   */
+  role: string;
 };
 
 /**

@@ -1,6 +1,5 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { OperatorError } from "@ringwall/client";
 import { Command, Option } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { checkEnvironment } from "../connection/environment.ts";
@@ -80,13 +79,7 @@ async function serveShared(
     `redirect URI for your provider: ${redirectUri}`,
   ]);
   if (options.open === true) openBrowser(url, (text) => out.warn(text));
-  if (!interrupted.aborted)
-    await Promise.race([once(interrupted, "abort"), operator.bus.nc.closed()]);
-  if (interrupted.aborted) return;
-  // Exit, so that a supervisor notices and restarts the console with its current keys.
-  throw new OperatorError("denied", "NATS closed the console's connection", {
-    hint: "its keys may have expired or been revoked: see `ringwall operator list`",
-  });
+  if (!interrupted.aborted) await once(interrupted, "abort");
 }
 
 async function servePersonal(

@@ -3,9 +3,11 @@ import { join, resolve } from "node:path";
 import { OperatorError } from "@ringwall/client";
 import { findProgram, provideNatsServer } from "@ringwall/installation";
 import { Command } from "commander";
+import { type SharedOptions, sharedOptions } from "../console/shared/options.ts";
 import { messageOf } from "../errors.ts";
 import { withKeyErrors } from "../input/key-errors.ts";
 import { type Address, natsUrl, parseAddress, parseCluster } from "../server/address.ts";
+import { readConsoleSetup } from "../server/console-setup.ts";
 import { SERVER_DIRECTORY, setDefaultKeys } from "../server/default-keys.ts";
 import { folderOf, requireEmpty, writeInstallation } from "../server/installation.ts";
 import { nextSteps } from "../server/next-steps.ts";
@@ -14,7 +16,7 @@ import { serviceProgram } from "../server/service-access.ts";
 import { SYSTEM_STORE } from "../server/units.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 
-interface InitOptions {
+interface InitOptions extends SharedOptions {
   readonly url?: string;
   readonly cluster?: string;
   readonly dir?: string;
@@ -26,12 +28,13 @@ const CLUSTER_DIRECTORY = "ringwall-cluster";
 /** `ringwall server init`. */
 export function serverCommand(context: CommandContext): Command {
   const server = new Command("server").description("Set up a production control plane.");
-  server
+  const initCommand = server
     .command("init")
     .summary("write the keys, configuration and systemd units of a control plane")
     .description(
       "Writes keys, a NATS configuration, systemd units and an admin context into an empty " +
-        "directory, and prints the next steps. Starts nothing and never overwrites an installation.",
+        "directory, and prints the next steps. Starts nothing and never overwrites an installation.\n" +
+        "With --public-url and the sign-in options, it also sets up a shared web console.",
     )
     .option("--url <host>", "HOST or HOST:PORT at which your hosts reach the control plane")
     .option("--cluster <a,b,c>", "write one folder for each of three servers, each HOST[:PORT]")
@@ -43,6 +46,7 @@ export function serverCommand(context: CommandContext): Command {
     .action((options: InitOptions, command: Command) =>
       withSession(context, command, (session) => withKeyErrors(() => init(session, options))),
     );
+  for (const option of sharedOptions()) initCommand.addOption(option);
   return server;
 }
 
@@ -53,6 +57,7 @@ async function init(session: Session, options: InitOptions): Promise<void> {
   const isCluster = addresses.length > 1;
   const directory = resolve(options.dir ?? (isCluster ? CLUSTER_DIRECTORY : SERVER_DIRECTORY));
   await checkNames(prefix, environment);
+  const consoleSetup = await readConsoleSetup(options, session.context.environment);
   await requireEmpty(directory, "`server init` never overwrites; choose another --dir");
   if (options.systemd && directory === SERVER_DIRECTORY) {
     await requireEmpty(
@@ -68,10 +73,12 @@ async function init(session: Session, options: InitOptions): Promise<void> {
     : undefined;
   const nats = await provideNatsServer(session.context.environment, (text) => out.note(text));
   const natsServer = await realpath(nats.path);
-  const servers = addresses.map((address): Server => {
+  const servers = addresses.map((address, index): Server => {
     const peers = addresses.filter((other) => other !== address);
     const name = serverName(address, peers);
-    return { name, address, peers, prefix, environment, natsServer, systemd };
+    // Sessions are in the console's memory, so only one server of a cluster runs it.
+    const console = index === 0 ? consoleSetup : undefined;
+    return { name, address, peers, prefix, environment, natsServer, systemd, console };
   });
   const installation = { directory, url, prefix, servers };
   await writeInstallation(installation);

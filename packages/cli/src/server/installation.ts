@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { OperatorError } from "@ringwall/client";
 import { initKeys, SERVICE_NAMES } from "@ringwall/keys";
 import { systemCode } from "../errors.ts";
+import { writeConsoleSecrets } from "./console-setup.ts";
 import { type Server, writeServerFolder } from "./server-folder.ts";
 
 /** Everything that `ringwall server init` writes. */
@@ -59,7 +60,12 @@ async function writeFiles(installation: Installation): Promise<void> {
   const keys = join(directory, "keys");
   const isCluster = servers.length > 1;
   const routeHosts = [...new Set(servers.map(({ address }) => address.host))];
-  await initKeys(keys, { prefix, url, nowMs: Date.now(), ...(isCluster && { routeHosts }) });
+  const root = await initKeys(keys, {
+    prefix,
+    url,
+    nowMs: Date.now(),
+    ...(isCluster && { routeHosts }),
+  });
   for (const server of servers) {
     const folder = folderOf(installation, server);
     if (isCluster) {
@@ -67,6 +73,9 @@ async function writeFiles(installation: Installation): Promise<void> {
       for (const name of SERVER_KEYS) {
         await cp(join(keys, name), join(folder, "keys", name), { recursive: true });
       }
+    }
+    if (server.console !== undefined) {
+      await writeConsoleSecrets(folder, server.console, { keys, root, prefix, url });
     }
     await writeServerFolder(folder, server);
   }

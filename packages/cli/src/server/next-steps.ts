@@ -1,9 +1,10 @@
 import { join } from "node:path";
-import { portOf } from "./address.ts";
+import { CALLBACK_PATH } from "../console/shared/settings.ts";
+import { hostPort, portOf } from "./address.ts";
 import { SERVER_DIRECTORY } from "./default-keys.ts";
 import { folderOf, type Installation } from "./installation.ts";
 import { NATS_COPY, needsNatsCopy, type Server } from "./server-folder.ts";
-import { ENVIRONMENT_FILE } from "./units.ts";
+import { CONSOLE_ENVIRONMENT_FILE, ENVIRONMENT_FILE } from "./units.ts";
 
 /** Returns the lines that tell the user how to start an installation and add the first host. */
 export function nextSteps(installation: Installation, isDefaultContext: boolean): string[] {
@@ -21,6 +22,7 @@ export function nextSteps(installation: Installation, isDefaultContext: boolean)
     "Then create a join token for your first host:",
     `  ringwall${flags} token create --id HOST_ID`,
     "",
+    ...servers.flatMap(consoleSteps),
     ...firewallSteps(servers),
     `Back up ${join(directory, "keys", "root")} and keep it offline:`,
     "anyone who has it controls the whole fleet.",
@@ -57,6 +59,21 @@ function startCommands(server: Server, directory: string): string[] {
     `  cd ${shellWord(directory)}`,
     `  ${needsNatsCopy(server) ? NATS_COPY : shellWord(server.natsServer)} --config nats.conf &`,
     `  env $(cat ${ENVIRONMENT_FILE}) ringwall serve &`,
+  ];
+}
+
+function consoleSteps({ name, systemd, console: setup }: Server): string[] {
+  if (setup === undefined) return [];
+  const start = [
+    "Start it in the server's folder:",
+    `  (set -a; . ./${CONSOLE_ENVIRONMENT_FILE}; exec ringwall console) &`,
+  ];
+  return [
+    `The console listens on ${hostPort(setup.listen.host, setup.listen.port)} of ${name}.`,
+    ...(systemd === undefined ? start : []),
+    "Register its redirect URI with your identity provider:",
+    `  ${new URL(CALLBACK_PATH, setup.url)}`,
+    "",
   ];
 }
 

@@ -3,8 +3,9 @@ import { dirname, join } from "node:path";
 import { INSTALLATION_ROOT } from "@ringwall/installation";
 import { formatServerConfig } from "@ringwall/keys";
 import { type Address, hostPort, loopbackOf, natsUrl, type PortName, portOf } from "./address.ts";
+import type { ConsoleSetup } from "./console-setup.ts";
 import { isVisibleToServices, type ServiceProgram } from "./service-access.ts";
-import { ENVIRONMENT_FILE, formatUnits, SYSTEM_STORE } from "./units.ts";
+import { CONSOLE_ENVIRONMENT_FILE, ENVIRONMENT_FILE, formatUnits, SYSTEM_STORE } from "./units.ts";
 
 /** Where a server's folder holds its copy of nats-server. */
 export const NATS_COPY = "bin/nats-server";
@@ -23,6 +24,8 @@ export interface Server {
   readonly systemd:
     | { readonly directory: string; readonly controlPlane: ServiceProgram }
     | undefined;
+  /** Set for the one server that runs the shared console. */
+  readonly console?: ConsoleSetup | undefined;
 }
 
 /**
@@ -42,11 +45,13 @@ export async function writeServerFolder(folder: string, server: Server): Promise
     systemd &&
     formatUnits({
       ...systemd,
+      console: server.console?.program,
       natsServer: isCopied ? join(systemd.directory, NATS_COPY) : server.natsServer,
     });
   const files = {
     "nats.conf": natsConfig(server),
     [ENVIRONMENT_FILE]: variables(server),
+    ...(server.console && { [CONSOLE_ENVIRONMENT_FILE]: consoleVariables(server, server.console) }),
     ...units,
   };
   // Explicit modes: the services must reach these files whatever the caller's umask is.
@@ -79,14 +84,30 @@ function natsConfig({ name, address, peers, systemd }: Server): string {
   });
 }
 
-function variables({ address, peers, prefix, environment }: Server): string {
+function localNatsUrl({ address, peers }: Server): string {
   // The public name may point to a load balancer, or may not resolve on the server itself.
-  const local = { host: localHost(address), port: address.port };
+  return natsUrl([{ host: localHost(address), port: address.port }, ...peers]);
+}
+
+function consoleVariables(server: Server, setup: ConsoleSetup): string {
+  const values = {
+    RINGWALL_NATS_URL: localNatsUrl(server),
+    RINGWALL_PREFIX: server.prefix,
+    ...setup.variables,
+  };
+  // Group names can have any character. systemd and the shell both read this quoting.
+  return Object.entries(values)
+    .map(([name, value]) => `${name}="${value.replaceAll(/["\\$`]/g, "\\$&")}"\n`)
+    .join("");
+}
+
+function variables(server: Server): string {
+  const { address, peers, prefix, environment } = server;
   const values = {
     RINGWALL_KEYS: "keys",
-    RINGWALL_NATS_URL: natsUrl([local, ...peers]),
+    RINGWALL_NATS_URL: localNatsUrl(server),
     RINGWALL_NATS_MONITOR_URL: `http://${monitorAddress(address)}`,
-    RINGWALL_HTTP_HOST: local.host,
+    RINGWALL_HTTP_HOST: localHost(address),
     RINGWALL_HTTP_PORT: portOf(address, "health"),
     RINGWALL_REPLICAS: peers.length + 1,
     RINGWALL_PREFIX: prefix,

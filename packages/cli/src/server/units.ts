@@ -4,11 +4,16 @@ import type { ServiceProgram } from "./service-access.ts";
 
 const NATS = "ringwall-nats";
 const CONTROL_PLANE = "ringwall-control-plane";
+const CONSOLE = "ringwall-console";
 
 /** The NATS store of a server that systemd runs. */
 export const SYSTEM_STORE = `/var/lib/${NATS}`;
 /** Name of the file with the control plane's variables. */
 export const ENVIRONMENT_FILE = "control-plane.env";
+/** The shared console's variables, its keys, and its client secret and certificate. */
+export const CONSOLE_ENVIRONMENT_FILE = "console.env";
+export const CONSOLE_KEYS = "keys/console";
+export const CONSOLE_FOLDER = "console";
 
 /** The absolute paths that the units refer to. */
 export interface UnitPaths {
@@ -16,6 +21,8 @@ export interface UnitPaths {
   readonly directory: string;
   readonly natsServer: string;
   readonly controlPlane: ServiceProgram;
+  /** Undefined if the server runs no console. */
+  readonly console?: ServiceProgram | undefined;
 }
 
 const SANDBOX = `DynamicUser=yes
@@ -47,6 +54,7 @@ export function formatUnits(paths: UnitPaths): Record<string, string> {
   return {
     [`${NATS}.service`]: natsUnit(paths),
     [`${CONTROL_PLANE}.service`]: controlPlaneUnit(paths),
+    ...(paths.console && { [`${CONSOLE}.service`]: consoleUnit(paths.directory, paths.console) }),
   };
 }
 
@@ -95,13 +103,37 @@ StateDirectory=${CONTROL_PLANE}
 StateDirectoryMode=0700
 Environment=RINGWALL_REVOCATIONS_DIR=%S/${CONTROL_PLANE}
 
-${SANDBOX}
-# V8 uses memory protection keys, which @system-service does not include.
-SystemCallFilter=pkey_alloc pkey_free pkey_mprotect
-${mounts.map((path) => `BindReadOnlyPaths=${quote(path)}\n`).join("")}
+${nodeSandbox(mounts)}
 [Install]
 WantedBy=multi-user.target
 `;
+}
+
+function consoleUnit(directory: string, { node, script, mounts }: ServiceProgram): string {
+  return `[Unit]
+Description=Ringwall web console
+Wants=${NATS}.service
+After=${NATS}.service
+
+[Service]
+Type=exec
+EnvironmentFile=${escapeSpecifiers(`${directory}/${CONSOLE_ENVIRONMENT_FILE}`)}
+${privateCopy(CONSOLE, directory, [CONSOLE_KEYS, CONSOLE_FOLDER])}
+ExecStart=${quote(node)} ${quote(script)} console
+Restart=always
+RestartSec=5
+
+${nodeSandbox(mounts)}
+[Install]
+WantedBy=multi-user.target
+`;
+}
+
+function nodeSandbox(mounts: readonly string[]): string {
+  return `${SANDBOX}
+# V8 uses memory protection keys, which @system-service does not include.
+SystemCallFilter=pkey_alloc pkey_free pkey_mprotect
+${mounts.map((path) => `BindReadOnlyPaths=${quote(path)}\n`).join("")}`;
 }
 
 // LoadCredential= would do this, but it needs systemd 247 and flattens directories.

@@ -65,3 +65,32 @@ agent:
   resources:
     requests: { cpu: 20m, memory: 96Mi }
     limits: { memory: 512Mi }
+
+# A web console with sign-in. docs/shared-console.md lists the Secrets that it needs.
+console:
+  enabled: false
+  # The console's address in browsers, such as https://console.example.com.
+  publicUrl: ""
+  tls:
+    # console: the pod serves HTTPS with the certificate in `secretName`.
+    # proxy: an Ingress or a Gateway does, and reaches the pod over plain HTTP.
+    termination: console
+    secretName: ringwall-console-tls
+  oidc:
+    issuer: ""
+    clientId: ""
+    # Scopes to request besides openid.
+    scopes: [profile, email]
+    groupsClaim: groups
+    # Trust the provider's CA in the key `ca.crt` of the Secret ringwall-console-oidc.
+    privateCa: false
+  # Groups that see everything except flows, and groups that also see flows.
+  viewerGroups: []
+  observerGroups: []
+  sessionLifetime: 8h
+  serviceType: ClusterIP
+  # More variables. On an IPv6 cluster, set RINGWALL_CONSOLE_LISTEN to "[::]:8080".
+  env: {}
+  resources:
+    requests: { cpu: 20m, memory: 128Mi }
+    limits: { memory: 512Mi }

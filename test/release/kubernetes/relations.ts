@@ -7,6 +7,10 @@ const OPERATORS_SECRETS: ReadonlySet<string> = new Set([
     (folder) => `ringwall-keys-${folder}`,
   ),
   "ringwall-join",
+  // See docs/shared-console.md.
+  "ringwall-keys-console",
+  "ringwall-console-oidc",
+  "ringwall-console-tls",
 ]);
 const WORKLOADS: ReadonlySet<string> = new Set(["Deployment", "StatefulSet", "DaemonSet"]);
 

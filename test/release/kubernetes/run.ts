@@ -5,10 +5,18 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import {
+  SHARED_OPTION_NAMES,
+  variableOf,
+} from "../../../packages/cli/src/console/shared/options.ts";
+import {
+  parseListenAddress,
+  readSharedSettings,
+} from "../../../packages/cli/src/console/shared/settings.ts";
 import { renderChart } from "../../../scripts/kubernetes/helm.ts";
 import { PLAIN_FOLDER, plainManifests } from "../../../scripts/kubernetes/plain-manifests.ts";
 import { checkObject } from "./check-object.ts";
-import { at, type Manifest, parseManifests, readKustomization } from "./manifests.ts";
+import { at, type Manifest, parseManifests, readKustomization, records } from "./manifests.ts";
 import { checkNatsConf } from "./nats-conf.ts";
 import { checkRelations } from "./relations.ts";
 
@@ -27,6 +35,12 @@ const CUSTOM = [
   "controlPlane.env.RINGWALL_GUARD=7d,controlPlane.nodeSelector.pool=system",
   "controlPlane.tolerations[0].operator=Exists,revocations.persistent=false",
   "agent.pods=off,agent.env.RINGWALL_CUT_ESTABLISHED=yes,agent.nodeSelector.pool=web",
+].join(",");
+
+const CONSOLE = [
+  "console.enabled=true,console.publicUrl=https://console.example.com",
+  "console.oidc.issuer=https://id.example.com,console.oidc.clientId=ringwall",
+  "console.observerGroups={Network Security}",
 ].join(",");
 
 let passed = 0;
@@ -52,12 +66,28 @@ function find(manifests: readonly Manifest[], title: string): unknown {
   return manifests.find(({ kind, name }) => `${kind} ${name}` === title)?.object;
 }
 
-function isRefused(values: string): boolean {
+/** Checks that `ringwall console` accepts the variables that the chart gives it. */
+function checkConsoleOptions(manifests: readonly Manifest[]): string[] {
+  const pod = at(find(manifests, "Deployment console"), "spec", "template", "spec");
+  const [container] = records(at(pod, "containers"));
+  const variables = new Map(records(container?.env).map(({ name, value }) => [name, `${value}`]));
+  const options = Object.fromEntries(
+    SHARED_OPTION_NAMES.map((name) => [name, variables.get(variableOf(name))]),
+  );
+  try {
+    const settings = readSharedSettings(options, parseListenAddress(options.listen ?? "", 0));
+    return settings?.groups.observer.join() === "Network Security" ? [] : ["its groups differ"];
+  } catch (error) {
+    return [String(error)];
+  }
+}
+
+function isRefused(values: string, reason = "schema"): boolean {
   try {
     renderChart("--set", values);
     return false;
   } catch (error) {
-    return String(error).includes("schema");
+    return String(error).includes(reason);
   }
 }
 
@@ -67,6 +97,21 @@ for (const values of ["profile=small", "profile=ha", CUSTOM]) {
 }
 for (const values of ["profile=large", "agent.pod=nri", "agent.httpPort=0"]) {
   check(values, isRefused(values) ? [] : ["the values schema accepts it"]);
+}
+for (const tls of ["console.tls.termination=console", "console.tls.termination=proxy"]) {
+  const manifests = parseManifests("chart", renderChart("--set", `${CONSOLE},${tls}`));
+  check(
+    `${tls}: objects`,
+    manifests.flatMap(({ object }) => checkObject(object)),
+  );
+  check(`${tls}: relations`, checkRelations(manifests));
+  check(`${tls}: options`, checkConsoleOptions(manifests));
+}
+for (const [values, reason] of [
+  ["console.oidc.issuer=", "set console.oidc.issuer"],
+  ["console.tls.termination=proxy,console.serviceType=NodePort", "must be ClusterIP"],
+]) {
+  check(`${values}`, isRefused(`${CONSOLE},${values}`, reason) ? [] : ["the chart accepts it"]);
 }
 
 const plain = readKustomization(PLAIN_FOLDER);

@@ -34,6 +34,10 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "ringwall flows role=db":
     "needs callers; test/system/kernel/demo.test.ts asks for flows, as root",
   "ssh -L 4280:127.0.0.1:4280 HOST": "needs another machine",
+  "console=share":
+    "needs an identity provider; test/system/console/sign-in.test.ts uses these options",
+  "console=helm":
+    "needs a cluster and an identity provider; `pnpm kubernetes:check` renders the chart",
   "import=join": "test/system/operations/import-fleet.test.ts runs it",
   "install=init": INSTALL,
   "install=deb": PACKAGES,

@@ -150,7 +150,7 @@ const IMPURE_LIBRARIES = /^(@nats-io\/|pino|@opentelemetry\/|prom-client)/;
 
 /** Only packages/streams may decode stored records or define the ordering of inputs. */
 const STREAMS_ONLY =
-  /(?:fromBinary|readMessage)\(\s*(?:ConfigRecord|ChangeList|WorkloadRecord|PartitionOwner|RenderBatch|VersionRecord|VersionCheckpoint|ConfigCheckpoint|StatusPage|FlowRecord|TokenRecord|AuditRecord)Schema|function isBelow\(/;
+  /(?:fromBinary|readMessage)\(\s*(?:ConfigRecord|ChangeList|WorkloadRecord|PartitionOwner|RenderBatch|VersionRecord|VersionCheckpoint|ConfigCheckpoint|StatusPage|FlowRecord|TokenRecord|AuditRecord|AlertState)Schema|function isBelow\(/;
 
 const IMPORT =
   /(?:^|\n)\s*(?:import|export)\s+(type\s+)?([^"';]*?)\s*from\s*"([^"]+)"|import\(\s*"([^"]+)"\s*\)|(?:^|\n)\s*import\s+"([^"]+)"/g;

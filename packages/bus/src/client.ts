@@ -6,7 +6,7 @@ export { type Bus, type BusLog, serverPorts } from "./connect.ts";
 export { connectBus } from "./connect-with-expiry.ts";
 export { CopyRefused, copyStreams } from "./copy-streams.ts";
 export { BusError, isDenied } from "./errors.ts";
-export { EXPIRY_KINDS, type Expiry, type ExpiryKind, readExpiries } from "./expiry.ts";
+export { EXPIRY_KINDS, type Expiry, type ExpiryKind, isExpiring, readExpiries } from "./expiry.ts";
 export { joinHost } from "./join.ts";
 export { pushAccounts } from "./push-accounts.ts";
 export { fetchStoreUsage, STORE_WARN_RATIO } from "./store-usage.ts";

@@ -1,6 +1,6 @@
 import type { Context } from "@ringwall/keys";
 import type { Metrics } from "@ringwall/telemetry";
-import { type ExpiryKind, readExpiries } from "./expiry.ts";
+import { type Expiry, type ExpiryKind, readExpiries } from "./expiry.ts";
 
 const POLL_INTERVAL_MS = 60_000;
 
@@ -10,6 +10,7 @@ export class ExpiryGauge {
   readonly #stopped: AbortSignal;
   readonly #contexts: Context[] = [];
   readonly #reported = new Set<ExpiryKind>();
+  readonly #latest = new Map<string, Expiry>();
 
   /** Polls until `stopped` aborts. */
   constructor(metrics: Metrics, stopped: AbortSignal) {
@@ -17,6 +18,11 @@ export class ExpiryGauge {
     this.#stopped = stopped;
     const timer = setInterval(() => void this.refresh(), POLL_INTERVAL_MS).unref();
     stopped.addEventListener("abort", () => clearInterval(timer));
+  }
+
+  /** The last known dates. An unreachable server keeps its date. Empty before the first reading. */
+  get latest(): readonly Expiry[] {
+    return [...this.#latest.values()];
   }
 
   /** Includes the files and servers of one more connection. */
@@ -29,6 +35,8 @@ export class ExpiryGauge {
   async refresh(): Promise<void> {
     const reads = this.#contexts.map((each) => readExpiries(each, this.#stopped));
     const expiries = (await Promise.all(reads)).flat();
+    this.#latest.delete("credentials ");
+    for (const each of expiries) this.#latest.set(`${each.kind} ${each.server ?? ""}`, each);
     for (const { kind } of expiries) this.#reported.add(kind);
     for (const kind of this.#reported) {
       const dates = expiries.filter((each) => each.kind === kind).map(({ atMs }) => atMs / 1000);

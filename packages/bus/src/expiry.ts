@@ -36,6 +36,20 @@ export const EXPIRY_KINDS: Readonly<Record<ExpiryKind, { name: string; renewal: 
   },
 };
 
+const DAY_MS = 86_400_000;
+/** Days before expiry from which operators are warned. The Prometheus rules use the same numbers. */
+const WARN_DAYS: Readonly<Record<ExpiryKind, number>> = {
+  server_certificate: 30,
+  ca_certificate: 30,
+  client_certificate: 7,
+  credentials: 7,
+};
+
+/** True if the date has passed, or is near enough to warn about. */
+export function isExpiring({ kind, atMs }: Expiry, nowMs: number): boolean {
+  return atMs - nowMs < WARN_DAYS[kind] * DAY_MS;
+}
+
 const DEFAULT_PORT = 4222;
 const PROBE_TIMEOUT_MS = 5000;
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;

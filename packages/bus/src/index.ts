@@ -25,6 +25,6 @@ export { runService, type ServiceMain } from "./run-service.ts";
 export { runServices, type ServicePart, servicePart } from "./run-services.ts";
 export { type RunningService, SERVICE_VERSION, startService } from "./service.ts";
 export { type ServiceContext, serviceContext } from "./service-context.ts";
-export type { ServiceEnv, ServiceReducer } from "./service-definition.ts";
+export type { InfrastructureHealth, ServiceEnv, ServiceReducer } from "./service-definition.ts";
 export { partitionOfSlot, Slots } from "./slots.ts";
 export { WATCH_LIMIT, WATCH_SILENCE_MS, type WatchNext, WatchServer } from "./watch-server.ts";

@@ -1,9 +1,17 @@
 import type { Reducer } from "@ringwall/actor";
 import type { Names } from "@ringwall/streams";
 import type { TelemetryOptions } from "@ringwall/telemetry";
-import type { Inputs } from "@ringwall/wire";
+import type { AlertStatus, Inputs } from "@ringwall/wire";
+import type { Expiry } from "./expiry.ts";
 import type { HealthView } from "./health.ts";
 import type { ServiceOptions } from "./options.ts";
+
+/** What a service's process has measured about NATS and its own keys. */
+export interface InfrastructureHealth {
+  /** Messages about a store that is nearly full or refuses writes. */
+  readonly storeProblems: readonly string[];
+  readonly expiries: readonly Expiry[];
+}
 
 /** The arguments for creating a service's reducer. */
 export interface ServiceEnv<Own extends object = object> {
@@ -18,11 +26,17 @@ export interface ServiceEnv<Own extends object = object> {
    * Sampling ratio for work that arrives without a trace. 0 if spans are not exported; default 1.
    */
   readonly traceRatio?: number;
+  /** Returns the latest measurements. Absent if the reducer does not run on a real server. */
+  readonly infrastructure?: () => InfrastructureHealth;
 }
 
 /** A service's reducer. `status` supplies the `service.status` fields other than readiness. */
 export interface ServiceReducer extends Reducer {
-  status?(): { readonly slots?: readonly string[]; readonly inputs?: Inputs | undefined };
+  status?(): {
+    readonly slots?: readonly string[];
+    readonly inputs?: Inputs | undefined;
+    readonly alerts?: AlertStatus | undefined;
+  };
 }
 
 /** Everything that `startService` needs to run a service. */

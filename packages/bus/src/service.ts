@@ -270,7 +270,8 @@ class Service<Own extends object> implements RunningService {
       description,
       metadata: { environment },
     });
-    this.#store = new StoreMonitor(bus, options.monitorUrl);
+    const store = new StoreMonitor(bus, options.monitorUrl);
+    this.#store = store;
     this.#driver = new NatsDriver({
       bus,
       ...(this.#agents === undefined ? {} : { agents: this.#agents }),
@@ -290,6 +291,10 @@ class Service<Own extends object> implements RunningService {
       options: own,
       keys: options.keys,
       traceRatio: this.telemetry.traceRatio,
+      infrastructure: () => ({
+        storeProblems: [...store.warnings, ...store.problems],
+        expiries: this.#expiry.latest,
+      }),
     });
     this.#serveStatus(bus);
     this.#actor = runActor(this.#reducer, this.#driver, systemClock, (kind, tookMs) => {
@@ -338,7 +343,7 @@ class Service<Own extends object> implements RunningService {
         }
         count?.countRequest();
         const [reason = ""] = this.problems();
-        const { slots = [], inputs } = this.#reducer?.status?.() ?? {};
+        const { slots = [], inputs, alerts } = this.#reducer?.status?.() ?? {};
         const status = create(ServiceStatusResponseSchema, {
           instance: options.instance,
           service,
@@ -347,6 +352,7 @@ class Service<Own extends object> implements RunningService {
           slots: [...slots],
           environment: options.environment,
           inputs,
+          alerts,
         });
         respondToInbox(message, toBinary(ServiceStatusResponseSchema, status));
       },

@@ -1,6 +1,7 @@
 import { Command } from "commander";
 import { acceptStateCommand } from "./commands/accept-state.ts";
 import { agentCommand } from "./commands/agent.ts";
+import { alertsCommand } from "./commands/alerts.ts";
 import { applyCommand } from "./commands/apply.ts";
 import { auditCommand } from "./commands/audit.ts";
 import { completionCommand } from "./commands/completion.ts";
@@ -97,6 +98,7 @@ const GROUPS: readonly (readonly [string, readonly CommandFactory[]])[] = [
           .addCommand(importCsvCommand(context))
           .addCommand(importAnsibleCommand(context)),
       leasesCommand,
+      alertsCommand,
       topologyCommand,
       migrateCommand,
       doctorCommand,

@@ -72,6 +72,7 @@ export type FindingRule =
   // Alert sinks.
   | "url"
   | "events"
+  | "event-unknown"
   // Connection tests.
   | "test-party"
   | "test-ports"
@@ -119,6 +120,7 @@ export function hasErrors(findings: readonly Finding[]): boolean {
 /** Checks that existing trees may predate. They are errors only in newly written files. */
 const FOR_NEW_FILES: ReadonlySet<FindingRule> = new Set([
   "cidr-host-bits",
+  "event-unknown",
   "ports-empty",
   "selector-size",
 ]);

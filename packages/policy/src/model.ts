@@ -216,7 +216,7 @@ export interface Configuration {
   readonly inventory: readonly InventorySpec[];
   /** They take effect through `withClusterPolicies`. */
   readonly kubernetesPolicies?: readonly KubernetesPoliciesSpec[];
-  /** Stored, but neither rendered nor used. */
+  /** Not rendered. The version-keeper sends alerts to them. */
   readonly alertSinks?: readonly AlertSinkSpec[];
   /** Not rendered. They are run against the rules. */
   readonly connectionTests?: readonly ConnectionTestsSpec[];
@@ -249,13 +249,13 @@ export interface WorkloadSpec {
   readonly enforced: boolean;
 }
 
-/** A destination for alerts. It is validated and stored, but Ringwall sends nothing to it. */
+/** A webhook that receives alerts. The server must allow its host with `--alert-hosts`. */
 export interface AlertSinkSpec {
   /** The name of the sink. */
   readonly name: string;
   /** A note for people, such as a ticket number. It has no effect. */
   readonly description?: string;
-  /** `http` or `https`, without credentials in it. */
+  /** An `http` or `https` URL without credentials, or `secret:NAME` for a URL that the server keeps. */
   readonly url: string;
   /** Names of the events for this sink; all events when absent. */
   readonly events?: readonly string[];

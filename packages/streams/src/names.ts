@@ -33,6 +33,11 @@ export function names(prefix: string = DEFAULT_PREFIX) {
     stream: (logical: string) => `${BUCKETS.has(logical) ? "KV_" : ""}${prefix}-${logical}`,
     configCommit: `${prefix}.config.commit`,
     blob: (sha256Hex: string, index: number) => `${prefix}.blob.${sha256Hex}.${index}`,
+    /**
+     * Subject of the alert sender's state in BLOBS. "alerts" is not a digest, so it cannot collide
+     * with a file, and no other reader of that stream sees it.
+     */
+    alertState: `${prefix}.blob.alerts.0`,
     /** Subject of a workload's key in the REGISTRY bucket. */
     registryWorkload: (partition: number, workload: string) =>
       `${bucket("REGISTRY")}.w.${partition}.${workload}`,
@@ -64,6 +69,8 @@ export function names(prefix: string = DEFAULT_PREFIX) {
       `${prefix}.flow.${partition}.${workload}.${day}${runS === 0 ? "" : `-${runS}`}`,
     flows: `${prefix}.flow.*.*.*`,
     owner: (key: string) => `${bucket("OWNERS")}.${key}`,
+    /** Subject of the OWNERS key under which the registrar reports a mass expiry freeze. */
+    leaseFreeze: `${bucket("OWNERS")}.lease-freeze`,
     status: (gateway: string, page: number) => `${bucket("STATUS")}.${gateway}.${page}`,
     statusAll: `${bucket("STATUS")}.>`,
     /** `<prefix>.api.<noun>.<verb>[.<partition>]` */

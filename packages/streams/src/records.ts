@@ -1,11 +1,15 @@
 import type { StoredRecord } from "@ringwall/actor";
 import {
+  type AlertState,
+  AlertStateSchema,
   type AuditRecord,
   AuditRecordSchema,
   type ConfigRecord,
   ConfigRecordSchema,
   type FlowRecord,
   FlowRecordSchema,
+  type GetLeasesResponse,
+  GetLeasesResponseSchema,
   type RenderBatch,
   RenderBatchSchema,
   readMessage,
@@ -52,4 +56,14 @@ export function readToken({ payload }: Stored): TokenRecord | undefined {
 /** Decodes an AUDIT record. Returns undefined if this build cannot read it. */
 export function readAuditRecord(stored: Stored): AuditRecord | undefined {
   return readMessage(AuditRecordSchema, stored.payload);
+}
+
+/** Decodes the alert sender's state. Returns undefined if this build cannot read it. */
+export function readAlertState(stored: Stored): AlertState | undefined {
+  return readMessage(AlertStateSchema, stored.payload);
+}
+
+/** Decodes the registrar's report of a freeze. Returns undefined if this build cannot read it. */
+export function readLeaseFreeze(stored: Stored): GetLeasesResponse | undefined {
+  return readMessage(GetLeasesResponseSchema, stored.payload);
 }

@@ -6,6 +6,7 @@ import {
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";
+import * as alerts from "./gen/ringwall/v1/alerts_pb.ts";
 import * as audit from "./gen/ringwall/v1/audit_pb.ts";
 import * as config from "./gen/ringwall/v1/config_pb.ts";
 import * as flow from "./gen/ringwall/v1/flow_pb.ts";
@@ -49,6 +50,7 @@ export const CALLS = {
   "config.commit": people(config.CommitRequestSchema, config.CommitResponseSchema),
   "config.commits": people(config.ListCommitsRequestSchema, config.ListCommitsResponseSchema),
   "config.get-blob": people(config.GetBlobRequestSchema, config.GetBlobResponseSchema),
+  "config.test-alert": people(alerts.TestAlertRequestSchema, alerts.TestAlertResponseSchema),
   "config.trace": people(config.TraceCommitRequestSchema, config.TraceCommitResponseSchema),
   "config.tree": people(config.GetTreeRequestSchema, config.GetTreeResponseSchema),
   "flow.check": both(flow.CheckFlowsRequestSchema, flow.CheckFlowsResponseSchema),

@@ -1,3 +1,4 @@
+export { ALERT_EVENTS, type AlertEvent, alertSecretName } from "./alerts.ts";
 export {
   answerOf,
   CALLS,
@@ -11,6 +12,7 @@ export {
 } from "./calls.ts";
 export { DUPLICATE_DETAIL } from "./duplicate-detail.ts";
 export { type Encoded, encoded, encodedField } from "./encoded.ts";
+export * from "./gen/ringwall/v1/alerts_pb.ts";
 export * from "./gen/ringwall/v1/audit_pb.ts";
 export * from "./gen/ringwall/v1/config_pb.ts";
 export * from "./gen/ringwall/v1/console_pb.ts";

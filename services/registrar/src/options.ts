@@ -63,6 +63,8 @@ export interface RegistrarEnv {
   readonly signers?: AgentSigners;
   /** Persists revocations across restarts. If absent, they are kept only in memory. */
   readonly journal?: RevocationJournal;
+  /** Reports a mass expiry freeze in OWNERS, where the alert sender reads it. Default false. */
+  readonly publishesFreeze?: boolean;
   /** Fraction of untraced registrations that start a new trace. Default 1. */
   readonly traceRatio?: number;
 }

@@ -15,7 +15,9 @@ import {
   VersionLog,
   VersionReader,
 } from "@ringwall/streams";
-import type { Inputs } from "@ringwall/wire";
+import type { AlertStatus, Inputs } from "@ringwall/wire";
+import { AlertSender } from "./alerts/alert-sender.ts";
+import type { Webhooks } from "./alerts/webhooks.ts";
 import { CheckpointWriter } from "./checkpoints/checkpoint-writer.ts";
 import { BlobStore } from "./config/blob-store.ts";
 import { Committer } from "./config/committer.ts";
@@ -36,6 +38,7 @@ import { PartitionOwner } from "./versions/partition-owner.ts";
 
 const partitionSlot = (partition: number) => `keeper.${partition}`;
 const CONFIG_SLOT = "keeper.config";
+/** Its owner collects unused content and sends alerts. */
 const COLLECTOR_SLOT = "collector";
 
 /** Delay before retrying an unreadable head commit. */
@@ -48,8 +51,13 @@ const ALERT_COUNTERS = [
   "ringwall_checkpoints_failed_total",
 ] as const;
 
+interface KeeperEnv extends ServiceEnv<Partial<KeeperOptions>> {
+  /** The HTTP client for alerts. Without one, no alerts are sent. */
+  readonly webhooks?: Webhooks;
+}
+
 /** Creates the reducer for one version-keeper instance. */
-export function createKeeper(env: ServiceEnv<Partial<KeeperOptions>>): ServiceReducer {
+export function createKeeper(env: KeeperEnv): ServiceReducer {
   return new Keeper(env);
 }
 
@@ -70,12 +78,13 @@ class Keeper implements ServiceReducer {
   readonly #checkpoints: CheckpointWriter;
   readonly #collector: GarbageCollector;
   readonly #confirmWatch: RollbackTimer;
+  readonly #alerts: AlertSender | undefined;
   #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
   /** True while the partitions of the owned slots are served. */
   #serves = false;
   #stopped = false;
 
-  constructor(env: ServiceEnv<Partial<KeeperOptions>>) {
+  constructor(env: KeeperEnv) {
     const { names, instance } = env;
     const options = { ...DEFAULT_OPTIONS, ...env.options };
     const service = serviceContext(env, options, () => this.#moment);
@@ -144,6 +153,8 @@ class Keeper implements ServiceReducer {
     const waitProblem = () => confirming.problem;
     const parts = { blobs, content, committer, held, waitProblem };
     this.#operations = keeperOperations(context, parts);
+    const { webhooks, infrastructure } = env;
+    this.#alerts = webhooks && new AlertSender({ context, held, head, webhooks, infrastructure });
   }
 
   /** True once all records present at startup have been read. */
@@ -156,14 +167,17 @@ class Keeper implements ServiceReducer {
     this.#moment = moment;
     if (message.kind === "failed" && message.code === "full") this.#checkpoints.makeRoom();
     outbox.pass(this.#slots.step(message, moment));
-    if (!tasks.handleMessage(message)) this.#handleMessage(message);
+    const isHandled = tasks.handleMessage(message) || this.#alerts?.handleMessage(message);
+    if (!isHandled) this.#handleMessage(message);
     if (!this.#stopped) this.#afterUpdate();
     return outbox.takeEffects();
   }
 
-  status(): { slots: string[]; inputs: Inputs | undefined } {
+  status(): { slots: string[]; inputs: Inputs | undefined; alerts?: AlertStatus } {
     const { log } = this.#context.config;
-    return { slots: [...this.#slots.owned], inputs: log.head && commitInputs(log, log.head) };
+    const inputs = log.head && commitInputs(log, log.head);
+    const alerts = this.#alerts?.status();
+    return { slots: [...this.#slots.owned], inputs, ...(alerts && { alerts }) };
   }
 
   #handleMessage(message: Message): void {
@@ -176,10 +190,12 @@ class Keeper implements ServiceReducer {
         this.#collector.start();
         this.#checkpoints.start();
         this.#confirmWatch.start();
+        this.#alerts?.initMetrics();
         break;
       case "stop":
         this.#stopped = true;
         this.#serve(() => false);
+        this.#alerts?.update(false);
         break;
       case "reconnected":
         this.#held.reconnected();
@@ -222,6 +238,7 @@ class Keeper implements ServiceReducer {
       this.#operations.open();
       this.#heldOperation.open();
     }
+    this.#alerts?.update(this.#slots.owned.has(COLLECTOR_SLOT));
     const speaks = caughtUp && this.#operations.isOpen;
     this.#context.outbox.setReadiness(
       speaks ? (this.#held.reason ?? "") : "the version-keeper is still reading its streams",

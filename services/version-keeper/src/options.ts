@@ -1,5 +1,6 @@
-import { count, defaultsOf, ms, type OwnValues, ownOptions } from "@ringwall/bus";
+import { count, defaultsOf, ms, type OwnValues, ownOptions, text } from "@ringwall/bus";
 import { FLOW_DAYS } from "@ringwall/streams";
+import { parseAllowedHosts } from "./alerts/allowed-hosts.ts";
 
 const SECOND_MS = 1000;
 const HOUR_MS = 3600 * SECOND_MS;
@@ -69,6 +70,18 @@ export const OWN_OPTIONS = {
       allowed: "off, or hours or days up to 14d, such as 12h or 7d",
       read: readGuard,
     },
+    alertHosts: {
+      default: "",
+      help: "hosts that alerts may be posted to, comma-separated; empty: none",
+      allowed: "HOST or HOST:PORT, comma-separated, such as chat.example.org,10.0.0.9:8080",
+      read: parseAllowedHosts,
+    },
+    alertSecretsDir: text("", "directory with one file for each secret:NAME URL of an alert sink"),
+    alertDelayMs: ms(
+      30 * SECOND_MS,
+      { least: 100, most: HOUR_MS },
+      "how long a condition must last before it fires an alert",
+    ),
   }),
 };
 

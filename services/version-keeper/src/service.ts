@@ -1,4 +1,5 @@
 import type { ServiceMain } from "@ringwall/bus";
+import { HttpWebhooks } from "./edge/http-webhooks.ts";
 import { createKeeper } from "./keeper.ts";
 import type { KeeperOptions } from "./options.ts";
 import { OWN_OPTIONS } from "./options.ts";
@@ -9,5 +10,5 @@ export const keeperService: ServiceMain<KeeperOptions> = {
   description: "Keeps the versions of the configuration and of every workload's policy",
   own: OWN_OPTIONS,
   createsStreams: true,
-  create: createKeeper,
+  create: (env) => createKeeper({ ...env, webhooks: new HttpWebhooks(env.options) }),
 };

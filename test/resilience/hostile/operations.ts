@@ -35,6 +35,7 @@ export const LEAST_ROLE: Readonly<Record<string, PersonRole>> = {
   "audit.list": "operator",
   "agent.revocations": "admin",
   "config.accept": "admin",
+  "config.test-alert": "admin",
   "token.create": "admin",
   "token.list": "admin",
   "token.revoke": "admin",

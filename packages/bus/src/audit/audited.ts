@@ -48,6 +48,7 @@ const EXTRACTORS: {
     claimedAuthor: author,
     ...(error && { error }),
   }),
+  "config.test-alert": ({ sink }) => sink,
   "workload.report": ({ id }, { changed, error }) =>
     changed || error !== undefined ? id : undefined,
   "workload.admit": ({ id }) => id,

@@ -19,6 +19,7 @@ import {
 import { AgentState, type ServiceStatusResponse } from "@ringwall/wire";
 import { Command } from "commander";
 import { type CopiedHost, copiedLines, listCopiedHosts } from "../copied-hosts.ts";
+import { type AlertsJson, alertLines, alertsJson } from "../output/alerts.ts";
 import {
   type ClusterStatus,
   clusterStatusLines,
@@ -60,6 +61,7 @@ async function status(session: Session): Promise<void> {
     listCopiedHosts(operator),
     listFrozenAgents(operator),
   ]);
+  const alerts = alertsJson(services, tree.files);
   const document = {
     environment: tree.environment,
     services: services.map(serviceJson),
@@ -93,6 +95,7 @@ async function status(session: Session): Promise<void> {
     ...(frozen.length === 0 ? {} : { frozen }),
     kept,
     ...(kubernetes && { kubernetes }),
+    ...(alerts && { alerts }),
   };
   const waits = pendingCommitText(tree.waiting);
   out.result(document, () => formatStatus(session, services, document, waits));
@@ -161,6 +164,8 @@ interface StatusDocument {
   readonly kept: readonly { readonly id: string; readonly keptThough: string }[] | undefined;
   /** Absent without a KubernetesPolicies document. */
   readonly kubernetes?: ClusterStatus;
+  /** Absent without an AlertSink document. */
+  readonly alerts?: AlertsJson;
 }
 
 function formatStatus(
@@ -176,6 +181,7 @@ function formatStatus(
     frozen,
     kept,
     kubernetes,
+    alerts,
   }: StatusDocument,
   waits: string,
 ): string[] {
@@ -213,6 +219,9 @@ function formatStatus(
   }
   for (const [at, line] of (kubernetes ? clusterStatusLines(out, kubernetes) : []).entries()) {
     lines.push(`${at === 0 ? "kubernetes" : "          "}     ${line}`);
+  }
+  for (const [at, line] of (alerts ? alertLines(out, alerts) : []).entries()) {
+    lines.push(`${at === 0 ? "alerts" : "      "}         ${line}`);
   }
   const modes =
     kept === undefined

@@ -1,15 +1,8 @@
-import { EXPIRY_KINDS, type Expiry, type ExpiryKind } from "@ringwall/bus/client";
+import { EXPIRY_KINDS, type Expiry, isExpiring } from "@ringwall/bus/client";
 import { count, timeText } from "@ringwall/client";
 import { type Check, fail, ok, warn } from "./check.ts";
 
 const DAY_MS = 86_400_000;
-/** Days before expiry from which doctor warns. The alert rules use the same numbers. */
-const WARN_DAYS: Readonly<Record<ExpiryKind, number>> = {
-  server_certificate: 30,
-  ca_certificate: 30,
-  client_certificate: 7,
-  credentials: 7,
-};
 
 /** Returns one check for each certificate, and one for credentials that have an expiry date. */
 export function expiryChecks(expiries: readonly Expiry[], nowMs: number): Check[] {
@@ -17,8 +10,8 @@ export function expiryChecks(expiries: readonly Expiry[], nowMs: number): Check[
     const { name, renewal } = EXPIRY_KINDS[kind];
     const date = `${timeText(new Date(atMs).toISOString())}${server ? ` (${server})` : ""}`;
     if (atMs <= nowMs) return fail(name, `expired ${date}`, renewal);
+    if (!isExpiring({ kind, atMs }, nowMs)) return ok(name, `valid until ${date}`);
     const days = Math.floor((atMs - nowMs) / DAY_MS);
-    if (days >= WARN_DAYS[kind]) return ok(name, `valid until ${date}`);
     const left = days === 0 ? "less than a day" : count(days, "day");
     return warn(name, `${left} left, until ${date}`, renewal);
   });

@@ -151,6 +151,21 @@ describe("admit", () => {
     expect(finding?.message).not.toContain("hunter2");
   });
 
+  it("accepts a secret's name as an alert sink's URL, but not a path", () => {
+    expect(summary({ alertSinks: [{ name: "ops", url: "secret:ops-chat" }] })).toEqual([]);
+    expect(summary({ alertSinks: [{ name: "ops", url: "secret:../keys" }] })).toEqual([
+      "alertSinks[0].url url",
+    ]);
+  });
+
+  it("refuses an unknown alert event only in a file that is being written", () => {
+    const sink = { name: "ops", url: "https://example.org/", events: ["held", "outage"] };
+    const found = admit({ ...NONE, alertSinks: [sink] }).map((each) => ({ ...each, file: "a" }));
+    expect(found).toMatchObject([{ path: "alertSinks[0].events[1]", rule: "event-unknown" }]);
+    expect(hasErrors(downgradeUnlessWritten(found))).toBe(false);
+    expect(hasErrors(downgradeUnlessWritten(found, new Set(["a"])))).toBe(true);
+  });
+
   it("refuses names that can't be folders and rulesets with too many rules", () => {
     const rules = Array.from({ length: 1_001 }, (_, at) => ({ ...RULE, name: `r${at}` }));
     expect(summary({ rulesets: [{ name: "../x", scope: { a: ["b"] }, rules }] })).toEqual([

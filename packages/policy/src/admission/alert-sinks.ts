@@ -1,3 +1,4 @@
+import { ALERT_EVENTS, alertSecretName } from "@ringwall/wire";
 import type { AlertSinkSpec } from "../model.ts";
 import type { AddFinding } from "./add-finding.ts";
 import { checkName } from "./grammar.ts";
@@ -15,6 +16,9 @@ export function checkAlertSinks(sinks: readonly AlertSinkSpec[], note: AddFindin
       if (!EVENT.test(event)) {
         const message = `event name "${event}" is invalid; use lowercase letters, digits and -`;
         note(`${prefix}.events[${position}]`, "events", message);
+      } else if (!ALERT_EVENTS.some((known) => known === event)) {
+        const message = `event "${event}" is unknown; use one of ${ALERT_EVENTS.join(", ")}`;
+        note(`${prefix}.events[${position}]`, "event-unknown", message);
       }
     });
     if (sink.events?.length === 0) {
@@ -29,11 +33,16 @@ export function checkAlertSinks(sinks: readonly AlertSinkSpec[], note: AddFindin
 
 /** Returns the validation error for a sink URL, if any. The message never includes credentials. */
 function urlProblem(text: string): string | undefined {
+  if (text.startsWith("secret:")) {
+    return alertSecretName(text) === undefined
+      ? "is not a valid secret name; use secret:NAME, with up to 63 lowercase letters, digits, - and _"
+      : undefined;
+  }
   if (!URL.canParse(text))
     return "is not a valid URL; use one such as https://alerts.example.org/hook";
   const url = new URL(text);
   if (url.protocol !== "https:" && url.protocol !== "http:") {
-    return `scheme ${url.protocol} is not supported; use an https or http URL`;
+    return `scheme ${url.protocol} is not supported; use an https or http URL, or secret:NAME`;
   }
   return url.username === "" && url.password === ""
     ? undefined

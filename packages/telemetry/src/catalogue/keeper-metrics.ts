@@ -63,6 +63,10 @@ export const KEEPER_METRICS: readonly MetricDescription[] = [
     "ringwall_content_wanted_total",
     "Requests to other services for missing parts of policies",
   ),
+  counter("ringwall_alert_deliveries_total", "Attempts to deliver an alert to a sink", {
+    result: ["delivered", "failed"],
+  }),
+  gauge("ringwall_alert_sinks_failing", "Alert sinks that notifications do not reach"),
   counter("ringwall_api_failures_total", "API requests to the version-keeper that failed", {
     operation: [
       "config.blob",

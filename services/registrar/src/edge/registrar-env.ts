@@ -22,7 +22,7 @@ export function registrarEnv(env: ServiceEnv<RegistrarFlags>): RegistrarEnv {
   const signers = env.keys === undefined ? {} : { signers: readSigners(env.keys) };
   const directory = revocationsDir || env.keys;
   const journal = directory ? { journal: openJournal(directory) } : {};
-  return { ...env, options: { ...given, ...read }, ...signers, ...journal };
+  return { ...env, options: { ...given, ...read }, ...signers, ...journal, publishesFreeze: true };
 }
 
 function readScopes(file: string): Record<string, Scope> {

@@ -13,6 +13,7 @@ import {
 import type { RegistrarContext } from "../context.ts";
 import { isRevoked } from "../enrolment/workload-key.ts";
 import type { Registry, RegistryChange } from "../registry/registry.ts";
+import type { FreezePublisher } from "./freeze-publisher.ts";
 import { LeaseClock, TICK_MS } from "./lease-clock.ts";
 import { type LeaseStage, LeaseTable } from "./lease-table.ts";
 import { MassExpiryGuard, WINDOW_MS } from "./mass-expiry-guard.ts";
@@ -26,6 +27,7 @@ interface LeaseSettings {
   readonly registry: Registry;
   readonly staleAfterMs: number;
   readonly expireAfterMs: number;
+  readonly publisher?: FreezePublisher | undefined;
 }
 
 type Lapse = "stale" | "expired";
@@ -141,6 +143,8 @@ export class LeaseKeeper {
       outbox.gauge("ringwall_registrar_leases", this.#table.count(stage), { stage });
     }
     for (const stage of LAPSES) this.#setFreezeGauge(stage, this.#guards[stage].frozen ? 1 : 0);
+    const isFrozen = LAPSES.some((stage) => this.#guards[stage].frozen);
+    this.#settings.publisher?.update(isFrozen, (wallMs) => this.report(nowMs, wallMs));
   }
 
   /**

@@ -1,0 +1,71 @@
+import { count, timeText } from "@ringwall/client";
+import { DOCUMENT_TYPES, POLICY_MODULE } from "@ringwall/policy";
+import type { ServiceStatusResponse } from "@ringwall/wire";
+import type { Out } from "./out.ts";
+
+const SINK_FOLDER = `${POLICY_MODULE}/${DOCUMENT_TYPES.AlertSink}/`;
+const NO_SENDER = "no version-keeper is sending alerts yet";
+
+/** The `alerts` field of `status --json`. */
+export interface AlertsJson {
+  /** The instance that sends alerts; null if there is none. */
+  readonly sender: string | null;
+  /** A problem that concerns all sinks; empty if there is none. */
+  readonly problem: string;
+  readonly firing: readonly string[];
+  readonly sinks: readonly {
+    readonly name: string;
+    readonly failing: boolean;
+    readonly problem: string;
+    readonly queued: number;
+    readonly dropped: number;
+    readonly lastDelivered: string | null;
+  }[];
+}
+
+/** Returns the sender's report, or undefined if neither the sender nor the tree has a sink. */
+export function alertsJson(
+  services: readonly ServiceStatusResponse[],
+  files: readonly { readonly path: string }[],
+): AlertsJson | undefined {
+  const sender = services.find(({ alerts }) => alerts !== undefined);
+  if (sender?.alerts === undefined) {
+    const hasSinks = files.some(({ path }) => path.startsWith(SINK_FOLDER));
+    return hasSinks ? { sender: null, problem: NO_SENDER, firing: [], sinks: [] } : undefined;
+  }
+  const { problem, firing, sinks } = sender.alerts;
+  return {
+    sender: sender.instance,
+    problem,
+    firing,
+    sinks: sinks.map(({ name, problem, queued, dropped, deliveredUnixMs }) => ({
+      name,
+      failing: problem !== "",
+      problem,
+      queued,
+      dropped,
+      lastDelivered:
+        deliveredUnixMs === 0n ? null : new Date(Number(deliveredUnixMs)).toISOString(),
+    })),
+  };
+}
+
+/** Formats the alert lines of `status`. */
+export function alertLines({ paint }: Out, { problem, firing, sinks }: AlertsJson): string[] {
+  const lines = problem === "" ? [] : [paint.red(problem)];
+  if (firing.length > 0) lines.push(paint.yellow(`firing: ${firing.join(", ")}`));
+  for (const sink of sinks) {
+    const delivered =
+      sink.lastDelivered === null
+        ? "nothing sent yet"
+        : `last delivery ${timeText(sink.lastDelivered)}`;
+    const parts = [
+      sink.failing ? paint.red("failing") : delivered,
+      ...(sink.queued === 0 ? [] : [`${count(sink.queued, "notification")} waiting`]),
+      ...(sink.dropped === 0 ? [] : [`${sink.dropped} dropped`]),
+    ];
+    lines.push(`${sink.name}: ${parts.join(", ")}`);
+    if (sink.failing) lines.push(`  ${paint.red(sink.problem)}`);
+  }
+  return lines;
+}

@@ -1,0 +1,19 @@
+/** The events that an AlertSink can subscribe to. */
+export const ALERT_EVENTS = [
+  "held",
+  "host-degraded",
+  "host-offline",
+  "drift-repaired",
+  "duplicate-identity",
+  "mass-expiry",
+  "commit-rolled-back",
+  "store-nearly-full",
+  "certificate-expiring",
+] as const;
+
+export type AlertEvent = (typeof ALERT_EVENTS)[number];
+
+/** Returns NAME for a sink URL of the form `secret:NAME`. NAME is safe to use as a file name. */
+export function alertSecretName(url: string): string | undefined {
+  return /^secret:([a-z0-9][a-z0-9_-]{0,62})$/.exec(url)?.[1];
+}

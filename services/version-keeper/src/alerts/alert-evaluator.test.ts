@@ -1,0 +1,130 @@
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { AlertStateSchema } from "@ringwall/wire";
+import { describe, expect, it } from "vitest";
+import { AlertEvaluator } from "./alert-evaluator.ts";
+import { enqueue, MAX_QUEUED, setSinks, trimQueue } from "./alert-queue.ts";
+
+const DELAY_MS = 30_000;
+const OPS = { name: "ops", url: "https://example.org/" };
+
+interface Facts {
+  readonly offline?: readonly string[];
+  readonly drift?: Readonly<Record<string, bigint>>;
+  readonly rollback?: string;
+}
+
+/** An evaluator and its state, on a virtual clock. */
+class Sender {
+  state = create(AlertStateSchema);
+  #evaluator = new AlertEvaluator("prod", DELAY_MS);
+  #nowMs = 1_000_000;
+
+  constructor() {
+    setSinks(this.state, [OPS]);
+  }
+
+  /** Observes the same facts for some seconds, and returns the notifications that this queues. */
+  run(seconds: number, { offline = [], drift = {}, rollback }: Facts = {}) {
+    const observation = {
+      conditions: new Map([
+        ["host-offline", new Map(offline.map((id) => [id, "silent"]))],
+      ] as const),
+      driftCounts: new Map(Object.entries(drift)),
+      rollback: rollback === undefined ? undefined : { commit: rollback, detail: "<!all> @here" },
+    };
+    for (let passed = 0; passed < seconds; passed += 2) {
+      this.#nowMs += 2000;
+      const clock = { wallMs: this.#nowMs, monotonicMs: this.#nowMs };
+      this.#evaluator.evaluate(this.state, observation, clock);
+    }
+    return this.state.queue.splice(0).map(({ body, sinks }) => ({ ...JSON.parse(body), sinks }));
+  }
+
+  restart(): void {
+    this.state = fromBinary(AlertStateSchema, toBinary(AlertStateSchema, this.state));
+    this.#evaluator = new AlertEvaluator("prod", DELAY_MS);
+  }
+}
+
+describe("the alert evaluator", () => {
+  it("ignores conditions that are shorter than the delay, however many there are", () => {
+    const sender = new Sender();
+    for (let pod = 0; pod < 50; pod += 1) {
+      expect(sender.run(20, { offline: [`pod-${pod % 2}`] })).toEqual([]);
+    }
+  });
+
+  it("sends one message for an outage of 2,000 hosts, and one when it ends", () => {
+    const sender = new Sender();
+    const offline = Array.from({ length: 2000 }, (_, index) => `host-${index}`);
+    expect(sender.run(6, { offline: offline.slice(0, 10) })).toEqual([]);
+    const [firing, ...more] = sender.run(60, { offline });
+    expect(more).toEqual([]);
+    expect(firing).toMatchObject({ event: "host-offline", status: "firing", count: 2000 });
+    expect(firing.text).toMatch(/^\[Ringwall prod\] Offline: host-0, .* and 1995 more$/);
+    expect(firing.subjects).toHaveLength(20);
+    expect(sender.run(600)).toMatchObject([{ status: "resolved", alertId: firing.alertId }]);
+  });
+
+  it("does not resolve for a short recovery, and reports new hosts after five minutes", () => {
+    const sender = new Sender();
+    const [{ alertId }] = sender.run(50, { offline: ["a"] });
+    expect(sender.run(40)).toEqual([]);
+    expect(sender.run(200, { offline: ["a", "b"] })).toEqual([]);
+    const updates = sender.run(900, { offline: ["a", "b"] });
+    expect(updates).toMatchObject([{ id: `${alertId}-2`, status: "firing", count: 2 }]);
+  });
+
+  it("neither repeats nor resolves an alert after a restart", () => {
+    const sender = new Sender();
+    const [{ alertId }] = sender.run(600, { offline: ["a"] });
+    sender.restart();
+    expect(sender.run(600, { offline: ["a"] })).toEqual([]);
+    sender.restart();
+    expect(sender.run(70)).toMatchObject([{ id: `${alertId}-2`, status: "resolved" }]);
+  });
+
+  it("sends a firing alert to a new sink, if that subscribes to it", () => {
+    const sender = new Sender();
+    const [{ id }] = sender.run(50, { offline: ["a"] });
+    const others = [
+      { ...OPS, name: "hosts", events: ["host-offline"] },
+      { ...OPS, name: "held", events: ["held"] },
+    ];
+    setSinks(sender.state, [OPS, ...others]);
+    expect(sender.run(10, { offline: ["a"] })).toMatchObject([{ id, sinks: ["hosts"] }]);
+    expect(sender.run(70)).toMatchObject([{ status: "resolved", sinks: ["ops", "hosts"] }]);
+  });
+
+  it("reports each drift repair once, across reconnects and restarts", () => {
+    const sender = new Sender();
+    expect(sender.run(20, { drift: { a: 3n } })).toEqual([]);
+    const repaired = [{ subjects: [{ id: "a", detail: "differences repaired: 1" }] }];
+    expect(sender.run(20, { drift: { a: 4n } })).toMatchObject(repaired);
+    expect(sender.run(10, { drift: { a: 0n } })).toEqual([]);
+    sender.restart();
+    expect(sender.run(600, { drift: { a: 4n } })).toEqual([]);
+    expect(sender.run(20, { drift: { a: 1n } })).toMatchObject(repaired);
+    expect(sender.run(600, { drift: { a: 0n } })).toEqual([]);
+    expect(sender.run(20, { drift: { a: 1n } })).toMatchObject(repaired);
+  });
+
+  it("reports a rollback that happened during a restart, without chat mentions", () => {
+    const sender = new Sender();
+    expect(sender.run(2, { rollback: "before the sink" })).toEqual([]);
+    sender.restart();
+    const sent = sender.run(20, { rollback: "new" });
+    expect(sent).toMatchObject([{ event: "commit-rolled-back" }]);
+    expect(sent[0].text).not.toMatch(/[<@]/);
+  });
+});
+
+describe("the alert queue", () => {
+  it("drops the oldest notifications above its size or age, and counts them", () => {
+    const { state } = new Sender();
+    for (let index = 0; index < MAX_QUEUED + 5; index += 1) enqueue(state, `${index}`, ["ops"], 0);
+    expect([state.queue[0]?.body, state.sinks[0]?.dropped]).toEqual(["5", 5]);
+    trimQueue(state, 25 * 3600 * 1000);
+    expect([state.queue.length, state.sinks[0]?.dropped]).toEqual([0, MAX_QUEUED + 5]);
+  });
+});

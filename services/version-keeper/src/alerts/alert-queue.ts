@@ -1,0 +1,64 @@
+import { create } from "@bufbuild/protobuf";
+import type { AlertSinkSpec } from "@ringwall/policy";
+import {
+  type AlertState,
+  type QueuedAlert,
+  QueuedAlertSchema,
+  StoredAlertSinkSchema,
+} from "@ringwall/wire";
+
+export const MAX_QUEUED = 100;
+/** Keeps the stored state well below the size limit of a NATS message. */
+const MAX_QUEUED_LENGTH = 256 * 1024;
+const MAX_AGE_MS = 24 * 3600 * 1000;
+
+/** Replaces the sinks. One that keeps its name keeps its undelivered notifications. */
+export function setSinks(state: AlertState, specs: readonly AlertSinkSpec[]): void {
+  const before = new Map(state.sinks.map((sink) => [sink.name, sink]));
+  state.sinks = specs.map(({ name, url, events = [] }) => {
+    const known = before.get(name);
+    const sink = known?.url === url ? known : create(StoredAlertSinkSchema, { name, url });
+    sink.events = [...events];
+    return sink;
+  });
+  const names = new Set(specs.map(({ name }) => name));
+  for (const each of [...state.queue, ...state.firing]) {
+    each.sinks = each.sinks.filter((name) => names.has(name));
+  }
+  state.queue = state.queue.filter(({ sinks }) => sinks.length > 0);
+}
+
+/** Returns the names of the sinks that subscribe to an event. */
+export function subscribers(state: AlertState, event: string): string[] {
+  return state.sinks
+    .filter(({ events }) => events.length === 0 || events.includes(event))
+    .map(({ name }) => name);
+}
+
+/** Queues a notification for some sinks. */
+export function enqueue(state: AlertState, body: string, sinks: string[], nowMs: number): void {
+  if (sinks.length === 0) return;
+  state.queue.push(create(QueuedAlertSchema, { body, sinks, queuedUnixMs: BigInt(nowMs) }));
+  trimQueue(state, nowMs);
+}
+
+/** Removes a notification from one sink's queue. */
+export function dequeue(state: AlertState, queued: QueuedAlert, sink: string): void {
+  queued.sinks = queued.sinks.filter((name) => name !== sink);
+  state.queue = state.queue.filter(({ sinks }) => sinks.length > 0);
+}
+
+/** Drops the oldest notifications that exceed the queue's limits, and counts them by sink. */
+export function trimQueue(state: AlertState, nowMs: number): void {
+  const { queue } = state;
+  let length = queue.reduce((sum, { body }) => sum + body.length, 0);
+  for (let oldest = queue[0]; oldest !== undefined; oldest = queue[0]) {
+    const isExpired = nowMs - Number(oldest.queuedUnixMs) > MAX_AGE_MS;
+    if (!isExpired && queue.length <= MAX_QUEUED && length <= MAX_QUEUED_LENGTH) return;
+    queue.shift();
+    length -= oldest.body.length;
+    for (const sink of state.sinks) {
+      if (oldest.sinks.includes(sink.name)) sink.dropped += 1;
+    }
+  }
+}

@@ -1,0 +1,70 @@
+import type { AlertEvent } from "@ringwall/wire";
+
+/** The things that an alert is about, such as workloads: a description of each, by id. */
+export type Subjects = ReadonlyMap<string, string>;
+
+const MAX_SUBJECTS = 20;
+const MAX_IDS_IN_TEXT = 5;
+const MAX_DETAIL_LENGTH = 200;
+
+type EventName = AlertEvent | "test";
+
+/** The title of each event, and whether its subjects are workloads. */
+const EVENTS: Readonly<Record<EventName, { title: string; listsWorkloads?: true }>> = {
+  held: { title: "Policy delivery is held" },
+  "host-degraded": { title: "Degraded", listsWorkloads: true },
+  "host-offline": { title: "Offline", listsWorkloads: true },
+  "drift-repaired": { title: "Firewall drift repaired", listsWorkloads: true },
+  "duplicate-identity": { title: "Duplicate identity", listsWorkloads: true },
+  "mass-expiry": { title: "Mass expiry" },
+  "commit-rolled-back": { title: "Unconfirmed commit rolled back" },
+  "store-nearly-full": { title: "Store nearly full" },
+  "certificate-expiring": { title: "Certificate expiring" },
+  test: { title: "Test notification" },
+};
+
+/** One message about an alert. */
+export interface Notification {
+  readonly environment: string;
+  readonly event: EventName;
+  readonly status: "firing" | "resolved";
+  readonly startedMs: number;
+  /** Counts the alert's notifications, from 1. */
+  readonly number: number;
+  readonly nowMs: number;
+  readonly subjects: Subjects;
+}
+
+/** Returns a notification's id and the JSON body that docs/alerts.md describes. */
+export function encodeNotification(notification: Notification): { id: string; body: string } {
+  const { environment, event, status, startedMs, number, nowMs, subjects } = notification;
+  const alertId = `${environment}-${event}-${startedMs.toString(36)}`;
+  const id = `${alertId}-${number}`;
+  const listed = [...subjects.keys()]
+    .sort()
+    .slice(0, MAX_SUBJECTS)
+    .map((key) => ({ id: key, detail: (subjects.get(key) ?? "").slice(0, MAX_DETAIL_LENGTH) }));
+  const { title, listsWorkloads } = EVENTS[event];
+  const ids = listed.slice(0, MAX_IDS_IN_TEXT).map((each) => each.id);
+  const more = subjects.size > ids.length ? ` and ${subjects.size - ids.length} more` : "";
+  // A workload's detail comes from its host, so it stays out of the text that people trust.
+  const about = listsWorkloads
+    ? `${ids.join(", ")}${more}`
+    : listed.map(({ detail }) => detail).join("; ");
+  const summary = status === "resolved" ? `Resolved: ${event}` : `${title}: ${about}`;
+  const body = JSON.stringify({
+    version: 1,
+    id,
+    alertId,
+    event,
+    status,
+    environment,
+    // Chat tools read these characters as mentions and links.
+    text: `[Ringwall ${environment}] ${summary}`.replace(/[<>@\p{Cc}]/gu, " "),
+    startedAt: new Date(startedMs).toISOString(),
+    time: new Date(nowMs).toISOString(),
+    count: subjects.size,
+    subjects: listed,
+  });
+  return { id, body };
+}

@@ -1,0 +1,77 @@
+import { readLast, type Task } from "@ringwall/actor";
+import { EXPIRY_KINDS, type Expiry, type InfrastructureHealth, isExpiring } from "@ringwall/bus";
+import { type ConfigLog, readLeaseFreeze } from "@ringwall/streams";
+import { AgentState, type AlertEvent, DUPLICATE_DETAIL } from "@ringwall/wire";
+import type { KeeperLogs } from "../context.ts";
+import type { HoldMonitor } from "../held/hold-monitor.ts";
+import type { Observation } from "./alert-evaluator.ts";
+import type { AgentSummary, FleetObserver } from "./fleet-observer.ts";
+import type { Subjects } from "./notification.ts";
+
+/** The components that detect conditions, other than those in other services. */
+export interface ObserverDeps {
+  readonly context: KeeperLogs;
+  readonly held: HoldMonitor;
+  readonly infrastructure: (() => InfrastructureHealth) | undefined;
+}
+
+/** Collects each event's subjects from the component that detects it. Throws EffectFailed. */
+export function* observe(deps: ObserverDeps, fleet: FleetObserver): Task<Observation> {
+  const { names, config, moment } = deps.context;
+  const freezeRecord = yield* readLast("OWNERS", names.leaseFreeze);
+  const agents = yield* fleet.connectedAgents(moment().wallMs);
+  const { storeProblems = [], expiries = [] } = deps.infrastructure?.() ?? {};
+  const freezes = (freezeRecord && readLeaseFreeze(freezeRecord))?.frozen ?? [];
+  const silent = Math.max(0, ...freezes.map(({ held }) => held));
+  const frozen = `${silent} workloads stopped sending heartbeats, and their expiry is frozen; see ringwall leases show`;
+  const degraded = agents.filter(({ state }) => state === AgentState.DEGRADED);
+  const isDuplicate = ({ detail }: AgentSummary) => detail.startsWith(DUPLICATE_DETAIL);
+  return {
+    conditions: new Map<AlertEvent, Subjects>([
+      ["held", single("control-plane", deps.held.reason ?? heldAgents(agents))],
+      ["host-degraded", byWorkload(degraded.filter((agent) => !isDuplicate(agent)))],
+      ["host-offline", fleet.offline],
+      ["duplicate-identity", byWorkload(degraded.filter(isDuplicate))],
+      ["mass-expiry", single("leases", freezes.length === 0 ? "" : frozen)],
+      ["store-nearly-full", single("store", storeProblems.join("; "))],
+      ["certificate-expiring", expiring(expiries, moment().wallMs)],
+    ]),
+    driftCounts: new Map(agents.map(({ workload, driftCount }) => [workload, driftCount])),
+    rollback: lastRollback(config.log),
+  };
+}
+
+/** Returns one subject, or none if `detail` is empty. */
+function single(id: string, detail: string): Subjects {
+  return new Map(detail === "" ? [] : [[id, detail]]);
+}
+
+function byWorkload(agents: readonly AgentSummary[]): Subjects {
+  return new Map(agents.map(({ workload, detail }) => [workload, detail]));
+}
+
+/** After a restore of the whole store, only the agents know that commits are missing. */
+function heldAgents(agents: readonly AgentSummary[]): string {
+  const held = agents.filter(({ state }) => state === AgentState.HELD).length;
+  return held === 0 ? "" : `agents whose policy is newer than the store: ${held}`;
+}
+
+function expiring(expiries: readonly Expiry[], nowMs: number): Subjects {
+  return new Map(
+    expiries
+      .filter((expiry) => isExpiring(expiry, nowMs))
+      .map(({ kind, atMs, server }) => {
+        const { name, renewal } = EXPIRY_KINDS[kind];
+        const where = server === undefined ? "" : ` (${server})`;
+        const date = new Date(atMs).toISOString().slice(0, "YYYY-MM-DD".length);
+        return [`${kind}${where}`, `${name}${where} valid until ${date}; ${renewal}`];
+      }),
+  );
+}
+
+function lastRollback(log: ConfigLog): Observation["rollback"] {
+  if (log.takenBack === undefined) return undefined;
+  const { sequence, by } = log.takenBack;
+  const detail = `commit ${sequence} was not confirmed in time, and commit ${by} reverts it`;
+  return { commit: log.idAt(by) ?? "", detail };
+}

@@ -1,0 +1,128 @@
+import { create } from "@bufbuild/protobuf";
+import type { Context, Task } from "@ringwall/actor";
+import {
+  type AlertSinkStatus,
+  AlertSinkStatusSchema,
+  type QueuedAlert,
+  type StoredAlertSink,
+} from "@ringwall/wire";
+import { dequeue } from "./alert-queue.ts";
+import type { AlertStore } from "./alert-store.ts";
+import { resultOf, type WebhookResult, type Webhooks } from "./webhooks.ts";
+
+/** Signalled when a request has ended, so that its outcome is stored at once. */
+export const ALERTS_SIGNAL = "alerts";
+
+const FIRST_RETRY_MS = 1000;
+const MAX_RETRY_MS = 5 * 60_000;
+/** How often an idle sink is checked against the server's settings. */
+const CHECK_INTERVAL_MS = 10_000;
+const MAX_REQUESTS = 32;
+
+interface Attempts {
+  isBusy: boolean;
+  failures: number;
+  /** Monotonic times of the next delivery and the next check. */
+  retryMs: number;
+  checkMs: number;
+  /** Why the server's settings rule out this sink; empty if they do not. */
+  settingsProblem: string;
+}
+
+/** Delivers each sink's notifications in order. A failing sink backs off and delays no other. */
+export class SinkDispatcher {
+  readonly #tasks: Context;
+  readonly #store: AlertStore;
+  readonly #webhooks: Webhooks;
+  /** A sink whose URL changes is a new object, and so starts without a back-off. */
+  readonly #attempts = new WeakMap<StoredAlertSink, Attempts>();
+  #requests = 0;
+
+  constructor(tasks: Context, store: AlertStore, webhooks: Webhooks) {
+    this.#tasks = tasks;
+    this.#store = store;
+    this.#webhooks = webhooks;
+  }
+
+  /** Starts the deliveries and checks that are due. */
+  dispatch(): void {
+    const { monotonicMs } = this.#tasks.moment();
+    const { sinks, queue } = this.#store.state;
+    for (const sink of sinks) {
+      const attempts = this.#attemptsOf(sink);
+      if (attempts.isBusy || this.#requests >= MAX_REQUESTS) continue;
+      const next = queue.find((queued) => queued.sinks.includes(sink.name));
+      if (next !== undefined && monotonicMs >= attempts.retryMs) {
+        this.#tasks.start(this.#exclusively(attempts, this.#deliver(sink, next)));
+      } else if (monotonicMs >= attempts.checkMs) {
+        attempts.checkMs = monotonicMs + CHECK_INTERVAL_MS;
+        this.#tasks.start(this.#exclusively(attempts, this.#check(sink)));
+      }
+    }
+  }
+
+  /** Posts one body and records the outcome. A success also ends the sink's back-off. */
+  *post(sink: StoredAlertSink, body: string): Task<WebhookResult> {
+    const result = yield* resultOf(this.#webhooks.post(sink.url, body));
+    const { problem } = result;
+    const { out, moment } = this.#tasks;
+    out.count("ringwall_alert_deliveries_total", { result: problem ? "failed" : "delivered" });
+    if (problem === "") {
+      if (sink.problem !== "") out.log("info", "alert sink recovered", { sink: sink.name });
+      sink.deliveredUnixMs = BigInt(Math.trunc(moment().wallMs));
+      Object.assign(this.#attemptsOf(sink), { failures: 0, retryMs: 0, settingsProblem: "" });
+    } else if (problem !== sink.problem) {
+      out.log("warn", `alert delivery failed: ${problem}`, { sink: sink.name });
+    }
+    sink.problem = problem;
+    return result;
+  }
+
+  /** Returns the health of every sink. */
+  statuses(): AlertSinkStatus[] {
+    const { sinks, queue } = this.#store.state;
+    return sinks.map((sink) =>
+      create(AlertSinkStatusSchema, {
+        name: sink.name,
+        problem: this.#attemptsOf(sink).settingsProblem || sink.problem,
+        queued: queue.filter((queued) => queued.sinks.includes(sink.name)).length,
+        dropped: sink.dropped,
+        deliveredUnixMs: sink.deliveredUnixMs,
+      }),
+    );
+  }
+
+  *#exclusively(attempts: Attempts, request: Task<void>): Task<void> {
+    attempts.isBusy = true;
+    this.#requests += 1;
+    yield* request;
+    attempts.isBusy = false;
+    this.#requests -= 1;
+  }
+
+  *#check(sink: StoredAlertSink): Task<void> {
+    const { problem } = yield* resultOf(this.#webhooks.check(sink.url));
+    this.#attemptsOf(sink).settingsProblem = problem;
+  }
+
+  *#deliver(sink: StoredAlertSink, queued: QueuedAlert): Task<void> {
+    const { problem, isFinal } = yield* this.post(sink, queued.body);
+    if (problem === "" || isFinal) {
+      if (isFinal) sink.dropped += 1;
+      dequeue(this.#store.state, queued, sink.name);
+    } else {
+      const attempts = this.#attemptsOf(sink);
+      const delayMs = Math.min(FIRST_RETRY_MS * 2 ** attempts.failures, MAX_RETRY_MS);
+      attempts.failures += 1;
+      attempts.retryMs = this.#tasks.moment().monotonicMs + delayMs;
+    }
+    this.#tasks.signal(ALERTS_SIGNAL);
+  }
+
+  #attemptsOf(sink: StoredAlertSink): Attempts {
+    const fresh = { isBusy: false, failures: 0, retryMs: 0, checkMs: 0, settingsProblem: "" };
+    const attempts = this.#attempts.get(sink) ?? fresh;
+    this.#attempts.set(sink, attempts);
+    return attempts;
+  }
+}

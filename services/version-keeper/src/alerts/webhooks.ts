@@ -1,0 +1,28 @@
+import { pause, type Task } from "@ringwall/actor";
+
+const POLL_INTERVAL_MS = 25;
+
+/** The outcome of a request to a sink. */
+export interface WebhookResult {
+  /** Empty on success. Never contains a URL, or any part of a secret or of the response. */
+  readonly problem: string;
+  /** True if the sink refused this particular body, so that a retry is pointless. */
+  readonly isFinal?: boolean;
+}
+
+/** The HTTP client for alerts. `url` is an AlertSink's `url`. The promises never reject. */
+export interface Webhooks {
+  /** Checks that the server's settings allow posting to the URL. Sends nothing. */
+  check(url: string): Promise<WebhookResult>;
+  post(url: string, body: string): Promise<WebhookResult>;
+}
+
+/** Suspends a task until a request has ended. It polls, because only messages resume a task. */
+export function* resultOf(request: Promise<WebhookResult>): Task<WebhookResult> {
+  let result: WebhookResult | undefined;
+  void request.then((value) => {
+    result = value;
+  });
+  while (result === undefined) yield* pause(POLL_INTERVAL_MS);
+  return result;
+}

@@ -104,8 +104,15 @@ services:
     deploy: { replicas: 2 }
   version-keeper:
     <<: *service
+    environment:
+      <<: *environment
+      # The hosts that alerts may be posted to, and the files with secret URLs: docs/alerts.md
+      RINGWALL_ALERT_HOSTS: ${RINGWALL_ALERT_HOSTS:-}
+      RINGWALL_ALERT_SECRETS_DIR: /run/ringwall/alert-secrets
     command: [version-keeper]
-    volumes: ["version-keeper-keys:/run/ringwall/keys:ro"]
+    volumes:
+      - version-keeper-keys:/run/ringwall/keys:ro
+      - ${RINGWALL_ALERT_SECRETS:-alert-secrets}:/run/ringwall/alert-secrets:ro
     deploy: { replicas: 2 }
   agent-gateway:
     <<: *service
@@ -216,6 +223,7 @@ volumes:
   admin-keys: {}
   store: {}
   revocations: {}
+  alert-secrets: {}
   web-1: {}
   api-1: {}
   db-1: {}

@@ -31,6 +31,13 @@ revocations:
   # Keep the revocation journal on a PersistentVolume. If false, it lasts as long as its pod.
   persistent: true
 
+# See docs/alerts.md.
+alerts:
+  # The hosts that alerts may be posted to, as HOST or HOST:PORT.
+  hosts: []
+  # The name of a Secret with one key for each secret:NAME URL of an AlertSink.
+  secret: ""
+
 controlPlane:
   # Variables for every service: see docs/reference/configuration.md.
   env: {}

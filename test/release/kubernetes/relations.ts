@@ -93,7 +93,8 @@ function references(workload: Manifest, manifests: readonly Manifest[]): string[
     if (map !== undefined && !has("ConfigMap", map)) {
       problems.push(`${workload.name}: ConfigMap ${String(map)} is not there`);
     }
-    secrets.push(at(volume, "secret", "secretName"));
+    const isOptional = at(volume, "secret", "optional") === true;
+    if (!isOptional) secrets.push(at(volume, "secret", "secretName"));
     for (const source of records(at(volume, "projected", "sources"))) {
       secrets.push(at(source, "secret", "name"));
     }

@@ -34,6 +34,7 @@ const CUSTOM = [
   "image.tag=test,image.pullSecrets={registry},storageClass=fast,nats.serviceType=NodePort",
   "controlPlane.env.RINGWALL_GUARD=7d,controlPlane.nodeSelector.pool=system",
   "controlPlane.tolerations[0].operator=Exists,revocations.persistent=false",
+  "alerts.hosts={chat.example.org,10.0.0.9:8080},alerts.secret=alert-urls",
   "agent.pods=off,agent.env.RINGWALL_CUT_ESTABLISHED=yes,agent.nodeSelector.pool=web",
 ].join(",");
 
@@ -95,7 +96,7 @@ for (const values of ["profile=small", "profile=ha", CUSTOM]) {
   const manifests = parseManifests("chart", renderChart("--set", values));
   await checkInstallation(values === CUSTOM ? "custom values" : values, manifests);
 }
-for (const values of ["profile=large", "agent.pod=nri", "agent.httpPort=0"]) {
+for (const values of ["profile=large", "agent.pod=nri", "agent.httpPort=0", "alerts.hosts={*}"]) {
   check(values, isRefused(values) ? [] : ["the values schema accepts it"]);
 }
 for (const tls of ["console.tls.termination=console", "console.tls.termination=proxy"]) {

@@ -8,6 +8,7 @@
 {{- range $name := ternary $services (list "control-plane") $isHa }}
 {{- $isRegistrar := has $name (list "registrar" "control-plane") }}
 {{- $hasClaim := and $isRegistrar $.Values.revocations.persistent }}
+{{- $alerts := ternary ($.Values.alerts | default dict) dict (has $name (list "version-keeper" "control-plane")) }}
 {{- $env := dict
   "RINGWALL_KEYS" "/etc/ringwall/keys"
   "RINGWALL_NATS_URL" (include "ringwall.natsUrl" $)
@@ -17,6 +18,12 @@
 {{- if $isRegistrar }}
 {{- $_ := set $env "RINGWALL_KUBERNETES" "on" }}
 {{- $_ := set $env "RINGWALL_REVOCATIONS_DIR" "/var/lib/ringwall" }}
+{{- end }}
+{{- with $alerts.hosts }}
+{{- $_ := set $env "RINGWALL_ALERT_HOSTS" (join "," .) }}
+{{- end }}
+{{- if $alerts.secret }}
+{{- $_ := set $env "RINGWALL_ALERT_SECRETS_DIR" "/etc/ringwall/alert-secrets" }}
 {{- end }}
 {{- $env = mergeOverwrite $env (get $tuning $name | default dict) $.Values.controlPlane.env }}
 ---
@@ -89,7 +96,15 @@ spec:
             {{- if $isRegistrar }}
             - { name: revocations, mountPath: /var/lib/ringwall }
             {{- end }}
+            {{- if $alerts.secret }}
+            - { name: alert-secrets, mountPath: /etc/ringwall/alert-secrets, readOnly: true }
+            {{- end }}
       volumes:
+        {{- with $alerts.secret }}
+        # Optional, so that a missing Secret stops only alerts, and not the delivery of policies.
+        - name: alert-secrets
+          secret: { secretName: {{ quote . }}, optional: true }
+        {{- end }}
         {{- if $isHa }}
         - name: keys
           secret: { secretName: ringwall-keys-{{ $name }} }

@@ -106,7 +106,10 @@ function startFleet(): { bus: SimBus; host: CompilingHost; ask: (wish: Wish) => 
     operator.wish(wish);
     actor.deliver({ kind: "again", tag: "wish" });
   };
-  ask({ kind: "declare", declaration: { workload: NODE, labels: {}, addresses: [], services: [] } });
+  ask({
+    kind: "declare",
+    declaration: { workload: NODE, labels: {}, addresses: [], services: [] },
+  });
   ask({ kind: "node", workload: NODE });
   for (let index = 0; index < PODS; index += 1) {
     const pod = { workload: `pod-${index}`, host: NODE, instance: `uid-${index}` };

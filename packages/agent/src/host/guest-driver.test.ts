@@ -236,4 +236,25 @@ describe("an agent with guests", () => {
     await node.advance(250);
     expect(reported()).toBe(41);
   });
+
+  it("repeats a guest's report for as long as the registry has other addresses", async () => {
+    const node = await GuestBench.with({});
+    const reported = () => node.ups.filter(({ body }) => body.case === "inventory").length;
+    const register = async (addresses: string[]) => {
+      const push = wholePush(1n, { vm: WIDE });
+      for (const head of push.heads) Object.assign(head, { instance: "", addresses });
+      await node.push(push);
+    };
+    await register([]);
+    node.agent?.reportGuest("vm", create(InventoryReportSchema, { addresses: ["10.88.0.2"] }));
+    // The first report is lost.
+    await node.advance(30_000);
+    expect(reported()).toBe(2);
+    await register(["10.88.0.2/32"]);
+    await node.advance(30_000);
+    expect(reported()).toBe(2);
+    // The guest is deregistered and admitted again before a gateway withdraws it.
+    await register([]);
+    expect(reported()).toBe(3);
+  });
 });

@@ -146,6 +146,7 @@ export const GUEST_TIMERS = {
   refused: "guests-refused",
   status: "guests-status",
   reports: "guests-reports",
+  reportCheck: "guests-report-check",
 } as const;
 
 /** Default heartbeat interval, used unless the gateway sets one. */

@@ -3,6 +3,7 @@ import {
   AckStatus,
   type Down,
   type GuestClaims,
+  type GuestHead,
   type GuestPush,
   GuestPushSchema,
 } from "@ringwall/wire";
@@ -161,6 +162,7 @@ export class GuestMember {
   onTimer(id: string): void {
     this.#timers.delete(id);
     if (id === GUEST_TIMERS.reports) this.#reports.onTimer();
+    else if (id === GUEST_TIMERS.reportCheck) this.#checkReports();
     else if (id === GUEST_TIMERS.retry && this.#failures > 0) this.#requestUpdate();
     else if (id === GUEST_TIMERS.status && this.#hasNewStatus) this.#acknowledge(0n, []);
     else if (id === GUEST_TIMERS.refused && this.#installer.refusals.size > 0) {
@@ -187,9 +189,15 @@ export class GuestMember {
   /** A gateway ignores reports about workloads that are not yet guests, so resend those. */
   #updateReports({ heads, gone }: GuestPush): void {
     const { guests } = this.#installer.latest;
-    const workloads = heads.map(({ workload }) => workload);
-    this.#reports.resend(workloads.filter((id) => guests.get(id)?.isDeparted !== false));
+    const isHeld = ({ workload }: GuestHead) => guests.get(workload)?.isDeparted === false;
+    this.#reports.resend(heads.filter((head) => !isHeld(head)).map(({ workload }) => workload));
+    this.#reports.resendIfDifferent(heads.filter(isHeld));
     for (const workload of gone) this.#reports.forgetIfEmpty(workload);
+  }
+
+  #checkReports(): void {
+    const guests = [...this.#installer.latest.guests.values()];
+    this.#reports.resendIfDifferent(guests.filter(({ isDeparted }) => !isDeparted));
   }
 
   #advance(step: InstallerStep): void {

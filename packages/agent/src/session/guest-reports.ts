@@ -1,4 +1,6 @@
 import type { InventoryReport } from "@ringwall/wire";
+import { canonicalAddress } from "../guests/bindings.ts";
+import type { Guest } from "../guests/guest.ts";
 import { GUEST_TIMERS } from "./contract.ts";
 import { encodeUp } from "./encode-up.ts";
 import type { Link } from "./link.ts";
@@ -7,7 +9,13 @@ import type { Link } from "./link.ts";
 const BATCH_SIZE = 15;
 const BATCH_INTERVAL_MS = 250;
 
-/** Sends the inventory of each guest when it changes, and again in every new session. */
+/** Time after the last report at which those that the registry still lacks are sent again. */
+const CHECK_MS = 30_000;
+
+/**
+ * Sends the inventory of each guest when it changes, again in every new session, and while the
+ * registry has other addresses for the guest.
+ */
 export class GuestReports {
   readonly #link: Link;
   readonly #reports = new Map<string, InventoryReport>();
@@ -30,6 +38,19 @@ export class GuestReports {
     this.#flush();
   }
 
+  /**
+   * Sends the reports that differ from the registered addresses of these guests. A report can be
+   * lost on its way, and a guest that is deregistered and admitted again has no addresses.
+   */
+  resendIfDifferent(guests: Iterable<Omit<Guest, "body">>): void {
+    const different = [...guests].filter(({ workload, instance, addresses }) => {
+      // The addresses of a pod, which has an instance, come from its cluster alone.
+      const report = instance === "" ? this.#reports.get(workload) : undefined;
+      return report !== undefined && keyOf(report.addresses) !== keyOf(addresses);
+    });
+    this.resend(different.map(({ workload }) => workload));
+  }
+
   /** Forgets the report of a guest that has left both the host and the registry. */
   forgetIfEmpty(guest: string): void {
     if (this.#reports.get(guest)?.addresses.length === 0) this.#reports.delete(guest);
@@ -47,8 +68,15 @@ export class GuestReports {
       this.#unsent.delete(guest);
       const value = this.#reports.get(guest);
       if (value === undefined) continue;
-      if (this.#sent++ === 0) this.#link.setTimer(GUEST_TIMERS.reports, BATCH_INTERVAL_MS);
+      if (this.#sent++ === 0) {
+        this.#link.setTimer(GUEST_TIMERS.reports, BATCH_INTERVAL_MS);
+        this.#link.setTimer(GUEST_TIMERS.reportCheck, CHECK_MS);
+      }
       this.#link.send((session) => encodeUp(session, guest, { case: "inventory", value }));
     }
   }
+}
+
+function keyOf(addresses: readonly string[]): string {
+  return [...new Set(addresses.map(canonicalAddress))].sort().join();
 }

@@ -41,22 +41,41 @@ export function hasEarlierInstance({ agent, placement }: Guest, logs: Logs): boo
  * True if a host may drop the policy of a guest that the registry does not assign to it. A missing
  * record alone is no proof: the registry may have lost it, or this gateway may not have read it.
  */
-export function hasDeparted({ agent, link, sync, placement }: Guest, logs: Logs): boolean {
+export function hasDeparted(guest: Guest, logs: Logs): boolean {
+  const { agent, link, sync, placement } = guest;
   if (placement.hasLeft) return true;
   const { inputs } = sync;
   const { generation, head } = logs.config;
-  if (head === undefined || !logs.hasInputs(inputs)) return false;
+  if (head === undefined || !(logs.hasInputs(inputs) || isOverruled(guest, logs))) return false;
   if (inputs?.generation === generation && inputs.registryRevision > logs.registry.revision) {
     return false;
   }
   const { registry } = logs;
   const host = registry.guests.get(agent.workload)?.host;
   if (host !== undefined) return host !== link.agent.workload;
-  // A record with keys is that of a host. One with neither keys nor a host may be a pod whose node
-  // has not joined again yet.
-  if (registry.has(agent.workload)) return registry.keysOf(agent.workload).length > 0;
+  if (registry.has(agent.workload)) return isReplaced(guest, logs);
   const partition = logs.partition(agent.partition);
   const isCurrent =
     partition.blocked === "" && !logs.isOverruled(partition) && !isBelow(partition.inputs, inputs);
   return isCurrent && (partition.heads.get(agent.workload)?.digest ?? "") === "";
+}
+
+/**
+ * True if the guest's policy predates an acceptance that has released its host. An acceptance names
+ * the lost commits that STATUS lists, and a guest that has left its host has no row there.
+ */
+function isOverruled({ link, sync }: Guest, logs: Logs): boolean {
+  const hostInputs = link.sync.inputs;
+  const isHostReleased = hostInputs !== undefined && logs.hasInputs(hostInputs);
+  return isHostReleased && (sync.inputs?.generation ?? 0n) < logs.config.generation;
+}
+
+/**
+ * True if the guest's id now belongs to a host, or to another pod that has no host. Any other record
+ * without a host may be the same pod, whose node has not joined again yet.
+ */
+function isReplaced({ agent: { workload }, placement }: Guest, { registry }: Logs): boolean {
+  if (registry.keysOf(workload).length > 0 || registry.isOnHostNetwork(workload)) return true;
+  const instance = registry.guests.instanceWithoutHost(workload);
+  return instance !== undefined && ![placement.instance, placement.sentInstance].includes(instance);
 }

@@ -178,6 +178,7 @@ export class GuestPusher {
       if (isWhole) builder.addWhole(body);
       else builder.addMissing(body, guest.placement.held);
       builder.addHead(guest.agent.workload, head, inputs, record);
+      guest.placement.sentInstance = record.instance;
       const kind = isWhole || guest.sync.has.version === 0 ? "snapshot" : "delta";
       heads.push({ ...ready, guest, push: reconciler.track(guest, { seq, head, kind, enforces }) });
     }

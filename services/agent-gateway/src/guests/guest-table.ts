@@ -181,7 +181,14 @@ export class GuestTable {
       sync,
       presence: link.presence,
       shown: new SessionStatus(),
-      placement: { instance, claimed, delivered: undefined, held: undefined, hasLeft: false },
+      placement: {
+        instance,
+        sentInstance: instance,
+        claimed,
+        delivered: undefined,
+        held: undefined,
+        hasLeft: false,
+      },
     };
   }
 }

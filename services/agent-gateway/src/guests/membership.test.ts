@@ -11,7 +11,7 @@ import {
 import { describe, expect, it } from "vitest";
 import { claim } from "../testing/bench.ts";
 import { GuestScene, HOST, syncedGuests } from "../testing/guest-scene.ts";
-import { inputsAt } from "../testing/records.ts";
+import { accepted, GENERATION, inputsAt } from "../testing/records.ts";
 import { A, B } from "../testing/scenes.ts";
 
 const OTHER = "node-2";
@@ -133,9 +133,34 @@ describe("a guest", () => {
     const scene = syncedGuests(A, ["pod-0"], { instance: "uid-1" });
     scene.register("pod-0", { [HEADER.keys]: "" });
     scene.beat(10);
+    scene.register("pod-0", { [HEADER.keys]: "", [HEADER.guestInstance]: "uid-1" });
+    scene.beat(10);
     expect(scene.pushes()).toEqual([]);
     scene.admit("pod-0", { instance: "uid-1" });
     expect(scene.push()).toMatchObject({ gone: [], manifests: [], heads: [{ version: 1n }] });
+  });
+
+  it.each([
+    ["on a node that has not joined", { [HEADER.guestInstance]: "uid-2" }],
+    ["on its node's network", { [HEADER.hostNetwork]: "1" }],
+  ])("is gone once a pod of the same name runs %s", (_title, headers) => {
+    const scene = syncedGuests(A, ["pod-0"], { instance: "uid-1" });
+    scene.register("pod-0", { [HEADER.keys]: "", ...headers });
+    expect(scene.push().gone).toEqual(["pod-0"]);
+  });
+
+  it("that has moved, with a policy from a lost commit, is gone once the state is accepted", () => {
+    const scene = syncedGuests(A, []);
+    scene.register(OTHER);
+    scene.admit("pod-0", { host: OTHER });
+    const claims = [{ workload: "pod-0", claim: { ...claim(A, 1), inputs: inputsAt(9) } }];
+    scene.hello({ claims }, HOST, { inputs: inputsAt(1) });
+    scene.settle();
+    scene.beat(10);
+    expect(scene.pushes().flatMap(({ gone }) => gone)).toEqual([]);
+    scene.bench.feed(accepted("rw", GENERATION + 1n));
+    scene.beat(10);
+    expect(scene.push().gone).toEqual(["pod-0"]);
   });
 
   it("that is claimed but unknown is gone once the gateway has read as far as the claim", () => {

@@ -5,6 +5,8 @@ import type { GuestRecord } from "../logs/guest-index.ts";
 export interface GuestPlacement {
   /** The instance that the host's policy for the guest belongs to; empty if unknown. */
   instance: string;
+  /** The instance of the last head sent, which the host may hold without having acknowledged it. */
+  sentInstance: string;
   /**
    * The record of the last head that the host acknowledged in this session. Agents do not store
    * addresses, so each session starts without one.

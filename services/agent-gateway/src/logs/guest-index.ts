@@ -19,10 +19,16 @@ export class GuestIndex {
   readonly #records = new Map<string, GuestRecord>();
   readonly #byHost = new Map<string, Set<string>>();
   readonly #networks = new Map<string, string>();
+  readonly #instancesWithoutHost = new Map<string, string>();
 
   /** Returns a guest's record; undefined for any other workload. */
   get(workload: string): GuestRecord | undefined {
     return this.#records.get(workload);
+  }
+
+  /** Returns the instance of a pod that has no host, because its node has not joined. */
+  instanceWithoutHost(workload: string): string | undefined {
+    return this.#instancesWithoutHost.get(workload);
   }
 
   /** Returns the ids of the workloads that name this one as their host. */
@@ -41,8 +47,10 @@ export class GuestIndex {
     const hasNewNetworks = this.#setNetworks(id, headers[HEADER.guestNetworks] ?? "");
     const before = this.#records.get(id);
     const host = headers[HEADER.host] ?? "";
-    if (host === "") return this.#delete(id) || hasNewNetworks;
     const instance = headers[HEADER.guestInstance] ?? "";
+    if (host !== "" || instance === "") this.#instancesWithoutHost.delete(id);
+    else this.#instancesWithoutHost.set(copyString(id), copyString(instance));
+    if (host === "") return this.#delete(id) || hasNewNetworks;
     const addresses = headers[HEADER.guestAddresses] ?? "";
     const isSameInstance = before?.host === host && before.instance === instance;
     if (isSameInstance && before.addresses === addresses) return hasNewNetworks;
@@ -63,6 +71,7 @@ export class GuestIndex {
     this.#records.clear();
     this.#byHost.clear();
     this.#networks.clear();
+    this.#instancesWithoutHost.clear();
   }
 
   #setNetworks(id: string, networks: string): boolean {

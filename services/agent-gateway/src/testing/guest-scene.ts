@@ -101,7 +101,7 @@ export class GuestScene {
   hello(
     guests: MessageInitShape<typeof GuestClaimsSchema> | null = {},
     host = HOST,
-    init: Partial<Pick<Hello, "facts" | "schemaLevel">> = {},
+    init: Partial<Pick<Hello, "facts" | "schemaLevel" | "inputs">> = {},
   ): void {
     this.#nonce += 1n;
     const last = this.#sessions.get(host) ?? 0n;

@@ -156,6 +156,7 @@ describe("a pod", () => {
   it("becomes a guest when its node joins, and stops being one when the node is removed", () => {
     reportPod("shop_web");
     expect(headers("shop_web")).not.toHaveProperty(HEADER.host);
+    expect(headers("shop_web")).toHaveProperty(HEADER.guestInstance, "uid-1");
     joinNode("node-1");
     reconciled("shop_web");
     expect(headers("shop_web")).toMatchObject({

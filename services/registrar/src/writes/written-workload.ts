@@ -40,9 +40,13 @@ function headersOf(record: WorkloadRecord): Headers {
     };
   }
   if (record.hostNetwork && record.keys.length === 0) return { ...TYPE, [HEADER.hostNetwork]: "1" };
-  return guestNetworks.length === 0
+  if (guestNetworks.length > 0) {
+    return { ...keyHeaders(record), [HEADER.guestNetworks]: guestNetworks.join(",") };
+  }
+  // The instance of a pod without a host lets a gateway withdraw an earlier pod of the same name.
+  return instance === ""
     ? keyHeaders(record)
-    : { ...keyHeaders(record), [HEADER.guestNetworks]: guestNetworks.join(",") };
+    : { ...keyHeaders(record), [HEADER.guestInstance]: instance };
 }
 
 function keyHeaders({ keys, retiredKeys }: WorkloadRecord): Headers {

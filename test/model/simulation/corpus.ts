@@ -1,3 +1,4 @@
+import { FIRST_GUEST_SEED } from "./schedule/guests.ts";
 import { FIRST_ORDERED_SEED } from "./schedule/ordered-rules.ts";
 
 /** One simulation of the corpus. */
@@ -93,9 +94,24 @@ const FOUND_LATE: readonly (readonly [seed: number, steps: number])[] = [
   [41_000_109, 500],
 ];
 
+/** Seeds with guests. Those after the first few are regression seeds. */
+const WITH_GUESTS: readonly Omit<CorpusEntry, "partitions">[] = [
+  ...Array.from({ length: 6 }, (_, index) => ({
+    seed: FIRST_GUEST_SEED + 10 + index,
+    steps: 200,
+    singleServer: false,
+  })),
+  // A guest that was admitted again stayed without addresses.
+  { seed: FIRST_GUEST_SEED + 5, steps: 300, singleServer: true },
+  // A host kept a departed guest whose policy was from a lost commit.
+  { seed: FIRST_GUEST_SEED + 44, steps: 200, singleServer: false },
+  // A host kept a pod whose successor ran on a node that had not joined.
+  { seed: FIRST_GUEST_SEED + 51, steps: 200, singleServer: false },
+];
+
 /**
  * Returns the corpus in run order: regression seeds, seeds with 64 partitions, a range of
- * single-server seeds, a range of cluster seeds and a range with ordered rules.
+ * single-server seeds, a range of cluster seeds, a range with ordered rules and seeds with guests.
  */
 export function corpus(): readonly CorpusEntry[] {
   const onOneServer = [
@@ -124,5 +140,6 @@ export function corpus(): readonly CorpusEntry[] {
     })),
     // A renderer stopped waiting for a lagging replica of REGISTRY.
     { seed: 12_261_243, steps: 500, partitions: 4, singleServer: false },
+    ...WITH_GUESTS.map((entry) => ({ ...entry, partitions: 4 })),
   ];
 }

@@ -25,6 +25,8 @@ export class GuestHostChecks {
   readonly #parts: GuestHostParts;
   /** The latest record that the enforcer was given for each guest, instance and body. */
   readonly #offered = new Map<string, GuestRecord>();
+  /** The instance of the latest such record for each guest, registered address and body. */
+  readonly #instances = new Map<string, string>();
   /** The guests and versions that were ever installed and stored. */
   readonly #settled = new Set<string>();
   #latest: GuestState["guests"] = new Map();
@@ -64,9 +66,13 @@ export class GuestHostChecks {
     const [before, saved] = [this.#latest, this.#saved];
     this.#latest = guests;
     for (const record of guests.values()) {
-      if (before.get(record.workload) === record) continue;
-      this.#offered.set(`${record.workload} ${record.instance} ${record.body.digest}`, record);
-      this.#pending.push(() => this.#checkRecord(record, saved.get(record.workload)));
+      const { workload, instance, addresses, body } = record;
+      if (before.get(workload) === record) continue;
+      this.#offered.set(`${workload} ${instance} ${body.digest}`, record);
+      for (const address of addresses) {
+        this.#instances.set(`${workload} ${address} ${body.digest}`, instance);
+      }
+      this.#pending.push(() => this.#checkRecord(record, saved.get(workload)));
     }
   }
 
@@ -92,9 +98,8 @@ export class GuestHostChecks {
   loaded({ bindings }: GuestTable, running: readonly LocalGuest[]): void {
     const { host, source, openings } = this.#parts;
     const loaded = new Map<string, Loaded>();
-    for (const { key, workload, instance, addresses } of source === "local"
-      ? running
-      : this.#registered()) {
+    const guests = source === "local" ? running : this.#registered(bindings);
+    for (const { key, workload, instance, addresses } of guests) {
       const rules = bindings.get(addresses[0] ?? "")?.rules ?? "open";
       const before = this.#loaded.get(key);
       if (rules === "closed") {
@@ -118,11 +123,13 @@ export class GuestHostChecks {
     this.#loaded = loaded;
   }
 
-  /** Returns the guests that a host without a local source knows an address of. */
-  #registered(): readonly LocalGuest[] {
-    return [...this.#latest.values()]
-      .filter(({ addresses }) => addresses.length > 0)
-      .map((record) => ({ ...record, key: record.instance, isExempt: false }));
+  /** Returns the guests of a table that was built from registered addresses. */
+  #registered(bindings: GuestTable["bindings"]): readonly LocalGuest[] {
+    return [...bindings].flatMap(([address, { workload, rules }]) => {
+      if (typeof rules === "string") return [];
+      const instance = this.#instances.get(`${workload} ${address} ${rules.digest}`) ?? "";
+      return { key: instance, workload, instance, addresses: [address], isExempt: false };
+    });
   }
 
   #checkRecord(record: GuestRecord, saved: GuestRecord | undefined): void {

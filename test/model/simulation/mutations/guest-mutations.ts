@@ -54,7 +54,7 @@ export const GUEST: readonly Mutation[] = [
   {
     name: "show-an-unbound-guest-as-synced",
     words: "a gateway shows a guest as synced whose host knows no address of it",
-    firstSeed: FIRST_GUEST_SEED,
+    firstSeed: FIRST_GUEST_SEED + 9,
     patches: [
       {
         file: "agent-gateway/src/guests/guest-pusher.ts",
@@ -66,7 +66,7 @@ export const GUEST: readonly Mutation[] = [
   {
     name: "weaken-a-guest-without-a-commit",
     words: "a gateway takes a guest out of enforced mode after a loss of data",
-    firstSeed: FIRST_GUEST_SEED,
+    firstSeed: FIRST_GUEST_SEED + 11,
     patches: [
       {
         file: "agent-gateway/src/session/reconciler.ts",

@@ -10,7 +10,7 @@ export class GuestMachine {
   /** By key. Guests outlive the agent, and come back with the same addresses after a reboot. */
   readonly running = new Map<string, LocalGuest>();
   /** Bodies that the kernel rejects permanently. */
-  readonly refuses = new Set<BodyDigest>();
+  readonly refuses = new Set<string>();
   /** Undefined if there is none, so that all traffic of the guests passes. */
   table: GuestTable | undefined;
   readonly #taken = new Set<BodyDigest>();

@@ -24,10 +24,17 @@ export function selectEdge({ from, to }: MapEdge): void {
 /** The map as a picture. The table below it offers the same edges to the keyboard. */
 export function Diagram({ graph, by }: { readonly graph: TrafficGraph; readonly by: string }) {
   const [pointed, setPointed] = useState("");
-  // Sorted, so that the picture stays in place when only the counts change.
+  // Sorted, and weighted by order of magnitude, so that the picture stays in place as counts grow.
   const links = graph.edges
-    .map(({ id, from, to }): Link => [id, from.id, to.id])
-    .sort(([a], [b]) => (a < b ? -1 : 1));
+    .map(
+      ({ id, from, to, connections }): Link => ({
+        id,
+        from: from.id,
+        to: to.id,
+        weight: String(connections).length,
+      }),
+    )
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
   const { width, height, corners, paths } = useMemo(() => layOut(links), [JSON.stringify(links)]);
   const selected = viewState.value;
   const isHighlighted = ({ from, to }: MapEdge) => {
@@ -95,7 +102,7 @@ function NodeButton({ node: { id, group }, by, point }: NodeButtonProps) {
   return (
     <button
       type="button"
-      class={`node ${group.kind}`}
+      class={group.kind === "addresses" ? "node outside" : "node"}
       title={name.length > NAME_LENGTH ? name : undefined}
       aria-pressed={viewState.value.group === group.key}
       onClick={() => updateViewState({ group: group.key, from: "", to: "" })}

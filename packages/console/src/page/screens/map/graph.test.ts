@@ -82,8 +82,13 @@ describe("the map", () => {
   it("lays out cycles and loops without overlapping nodes", () => {
     const pairs = ["web>api", "api>web", "api>api", "api>db", "db>web", "monitor>db"];
     const { edges } = graphOf(names, pairs, {});
-    const { corners, paths } = layOut(edges.map(({ id, from, to }) => [id, from.id, to.id]));
-    for (const path of paths.values()) expect(path).toMatch(/^M[-\d., QLc]+$/);
+    const links = edges.map(({ id, from, to }) => {
+      return { id, from: from.id, to: to.id, weight: from.group.key === "web" ? 5 : 1 };
+    });
+    const { corners, paths } = layOut(links);
+    const heavy = links.find(({ weight }) => weight === 5);
+    expect(corners.get(heavy.from).x).toBeLessThan(corners.get(heavy.to).x);
+    for (const path of paths.values()) expect(path).toMatch(/^M[-\d., CHc]+$/);
     const all = [...corners.values()];
     for (const a of all) {
       const overlapping = all.filter(

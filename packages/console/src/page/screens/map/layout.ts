@@ -1,12 +1,14 @@
 import { Graph, layout } from "@dagrejs/dagre";
 
-export const NODE = { width: 136, height: 44 } as const;
-const MARGIN = 20;
+export const NODE = { width: 128, height: 44 } as const;
+const MARGIN = 24;
 
 interface Point {
   readonly x: number;
   readonly y: number;
 }
+
+const ORIGIN: Point = { x: 0, y: 0 };
 
 /** The positions of a map's parts, in pixels. */
 export interface MapLayout {
@@ -18,24 +20,32 @@ export interface MapLayout {
   readonly paths: ReadonlyMap<string, string>;
 }
 
-/** An edge's id and the ids of its two nodes. */
-export type Link = readonly [id: string, from: string, to: string];
+/** An edge between two nodes. A heavier one is kept shorter and straighter. */
+export interface Link {
+  readonly id: string;
+  readonly from: string;
+  readonly to: string;
+  readonly weight: number;
+}
 
-/** Places the nodes in layers from left to right, with few crossings. */
+/** Places the nodes in layers, so that the heaviest links run from left to right. */
 export function layOut(links: readonly Link[]): MapLayout {
-  const graph = new Graph();
+  const graph = new Graph({ multigraph: true });
   graph.setGraph({
     rankdir: "LR",
-    nodesep: 22,
+    nodesep: 24,
     edgesep: 10,
-    ranksep: 72,
+    ranksep: 68,
     marginx: MARGIN,
     marginy: MARGIN,
-    acyclicer: "greedy",
   });
-  const nodes = [...new Set(links.flatMap(([, from, to]) => [from, to]))];
+  const nodes = [...new Set(links.flatMap(({ from, to }) => [from, to]))];
   for (const id of nodes) graph.setNode(id, { ...NODE });
-  for (const [, from, to] of links) if (from !== to) graph.setEdge(from, to, {});
+  const backward = backwardLinks(links);
+  const ends = (link: Link) => (backward.has(link) ? [link.to, link.from] : [link.from, link.to]);
+  for (const link of links) {
+    if (link.from !== link.to) graph.setEdge(...ends(link), { weight: link.weight }, link.id);
+  }
   layout(graph);
   const corners = new Map(
     nodes.map((id): [string, Point] => {
@@ -43,26 +53,57 @@ export function layOut(links: readonly Link[]): MapLayout {
       return [id, { x: x - NODE.width / 2, y: y - NODE.height / 2 }];
     }),
   );
-  const paths = new Map(
-    links.map(([id, from, to]) => {
-      const corner = corners.get(from) ?? { x: 0, y: 0 };
-      return [id, from === to ? loop(corner) : curve(graph.edge(from, to).points)];
-    }),
-  );
+  const pathOf = (link: Link): string => {
+    if (link.from === link.to) return loop(corners.get(link.from) ?? ORIGIN);
+    const points: Point[] = graph.edge(...ends(link), link.id).points;
+    // Between its ends, dagre lists a point in each gap and a point in each layer, in turn.
+    const between = points.slice(1, -1).filter((_, index) => index % 2 === 1);
+    if (backward.has(link)) between.reverse();
+    return curve([graph.node(link.from), ...between, graph.node(link.to)]);
+  };
   const { width, height } = graph.graph();
-  return { width, height, corners, paths };
+  return { width, height, corners, paths: new Map(links.map((link) => [link.id, pathOf(link)])) };
 }
 
-/** Returns a smooth path from the first point to the last, which bends towards those between. */
-function curve(points: readonly Point[]): string {
-  return points
-    .map(({ x, y }, index) => {
-      const next = points[index + 1];
-      if (index === 0) return `M${x},${y}`;
-      if (next === undefined) return `L${x},${y}`;
-      return `Q${x},${y} ${(x + next.x) / 2},${(y + next.y) / 2}`;
-    })
-    .join(" ");
+/** Returns the links that close a cycle of heavier ones. They are drawn from right to left. */
+function backwardLinks(links: readonly Link[]): Set<Link> {
+  const successors = new Map<string, string[]>();
+  const reaches = (from: string, to: string): boolean => {
+    const found = new Set([from]);
+    for (const node of found) for (const next of successors.get(node) ?? []) found.add(next);
+    return found.has(to);
+  };
+  const backward = new Set<Link>();
+  for (const link of [...links].sort((a, b) => b.weight - a.weight)) {
+    if (reaches(link.to, link.from)) backward.add(link);
+    else successors.set(link.from, [...(successors.get(link.from) ?? []), link.to]);
+  }
+  return backward;
+}
+
+/**
+ * Returns a path from the side of one node to the side of another, given the centres of the nodes
+ * and of the places between. It bends only between layers, so that it crosses no node.
+ */
+function curve(centres: readonly Point[]): string {
+  const [first = ORIGIN, second = ORIGIN] = centres;
+  const half = (Math.sign(second.x - first.x) * NODE.width) / 2;
+  // Links leave a node at different heights, each towards its next stop.
+  const port = (node: Point, towards: Point = node): number =>
+    node.y + Math.tanh((towards.y - node.y) / 120) * (NODE.height / 2 - 6);
+  let at: Point = { x: first.x + half, y: port(first, second) };
+  let path = `M${at.x},${at.y}`;
+  for (const [index, centre] of centres.slice(1).entries()) {
+    const isLast = index === centres.length - 2;
+    const y = isLast ? port(centre, centres[index]) : centre.y;
+    // The arrowhead needs a straight piece.
+    const x = centre.x - half * (isLast ? 1.1 : 1);
+    const middle = (at.x + x) / 2;
+    const end = { x: isLast ? centre.x - half : centre.x + half, y };
+    path += ` C${middle},${at.y} ${middle},${y} ${x},${y} H${end.x}`;
+    at = end;
+  }
+  return path;
 }
 
 /** Returns a small arc on a node's top edge, for traffic within a group. */

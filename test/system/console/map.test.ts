@@ -1,0 +1,81 @@
+import axe from "axe-core";
+import type { Page } from "playwright-core";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { NO_BROWSER } from "../../support/browser/browser.ts";
+import { type OpenShop, openShop } from "./open-shop.ts";
+
+const POLL = { timeout: 90_000, interval: 500 };
+
+describe.skipIf(NO_BROWSER !== "")("the map", () => {
+  let shop: OpenShop;
+  let page: Page;
+
+  beforeAll(async () => {
+    shop = await openShop({ hasSampleTraffic: true });
+    ({ page } = shop);
+  });
+
+  afterAll(() => shop?.[Symbol.asyncDispose]());
+
+  async function open(search) {
+    await page.goto(`${new URL(page.url()).origin}/?view=map&${search}`);
+    await page.locator(".diagram .edge.used .line").first().waitFor({ state: "attached" });
+  }
+
+  /** Returns the table's rows as "SOURCE → DESTINATION" and their kind. */
+  const shownEdges = async () =>
+    new Map(
+      await page
+        .locator(".edges tbody tr")
+        .evaluateAll((rows) => rows.map((row) => [row.cells[0].textContent, row.dataset.kind])),
+    );
+
+  it("draws the traffic that `flows --group` lists, and the rest of the matrix as unused", async () => {
+    await open("by=role&everywhere=show");
+    const shown = await shownEdges();
+    const nodes = await page.locator(".diagram .node strong").allTextContents();
+    const { groups } = await shop.dev.read("flows", "--group", "role");
+    const outbound = await shop.dev.read("flows", "--group", "role", "--outbound", "--not-allowed");
+    const wanted = new Map();
+    for (const { callers, called, notAllowed } of [...groups, ...outbound.groups]) {
+      const name = `${callers[0]} → ${called[0]}`;
+      if (!nodes.includes(callers[0]) || !nodes.includes(called[0])) continue;
+      if (wanted.get(name) !== "denied") wanted.set(name, notAllowed > 0 ? "denied" : "used");
+    }
+    expect(wanted.get("web → api")).toBe("used");
+    expect(wanted.get("batch → api")).toBe("denied");
+    expect(new Map([...shown].filter(([, kind]) => kind !== "unused"))).toEqual(wanted);
+    expect(shown.get("10.90.14.0/28 → payments")).toBe("unused");
+    expect(await page.locator(".diagram g.edge").count()).toBe(shown.size);
+  });
+
+  it("drills down from a group and from an edge with the keyboard", async () => {
+    await open("by=role");
+    await page.locator(".diagram .node", { hasText: /^api/ }).press("Enter");
+    await page.getByRole("region", { name: "Traffic to api" }).getByText("by env").press("Enter");
+    await expect.poll(async () => (await shownEdges()).get("prod → prod"), POLL).toBeDefined();
+    expect(await page.getByLabel("Destinations").inputValue()).toBe("role=api");
+
+    await open("by=role");
+    await page.getByRole("button", { name: "api → payments" }).press("Enter");
+    await page.locator(".panel .cell-rules li").first().waitFor();
+    await page.getByRole("link", { name: "Split by env" }).press("Enter");
+    await expect.poll(async () => (await shownEdges()).get("staging → prod"), POLL).toBe("denied");
+    expect(await page.locator("h1").textContent()).toBe("Map");
+  });
+
+  it.each([
+    ["light", 1440],
+    ["dark", 390],
+  ])("passes axe-core in %s mode at %i px", async (colorScheme, width) => {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize({ width, height: 900 });
+    await open("by=role&group=api");
+    await page.evaluate(axe.source);
+    const violations = await page.evaluate(async () =>
+      (await globalThis.axe.run()).violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`),
+    );
+    expect(violations).toEqual([]);
+    expect(shop.complaints).toEqual([]);
+  });
+});

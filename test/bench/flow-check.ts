@@ -7,32 +7,29 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { addressBytes, DAY_S } from "@ringwall/analysis";
+import { DAY_S } from "@ringwall/analysis";
 import { api, type Bus, connectBus } from "@ringwall/bus";
 import { partitionOf, streamSettings } from "@ringwall/streams";
 import { eventually, freePort, startNats, testKeys } from "@ringwall/testkit";
 import {
   type CommitRequestSchema,
-  FlowAnswer,
-  type FlowRecord,
   FlowRecordSchema,
-  FlowVerdict,
   Layer,
   Presence,
   WorkloadRecordSchema,
 } from "@ringwall/wire";
 import { document } from "../support/chaos/estate.ts";
-import { Operator, type Reported } from "../support/chaos/operator.ts";
+import { Operator } from "../support/chaos/operator.ts";
 import { ServiceProcess } from "../support/chaos/service-process.ts";
 import { cpuMs, statusKiB } from "../support/process-figures.ts";
 import { reported, tree } from "./fanout/estate.ts";
+import { CALLERS, dailyRecords } from "./flows/records.ts";
 import { report, reportMachine } from "./harness.ts";
 
 type Draft = MessageInitShape<typeof CommitRequestSchema>;
 
 const WORKLOADS = Number(process.env.RINGWALL_BENCH_WORKLOADS ?? 10_000);
 const DAYS = Number(process.env.RINGWALL_BENCH_DAYS ?? 1);
-const CALLERS = 50;
 const CHECKS = 5;
 /** The Node options that deploy/ uses for the flow-keeper. */
 const NODE_ARGS = ["--max-semi-space-size=16"];
@@ -91,7 +88,7 @@ async function fill(bus: Bus): Promise<void> {
     });
     const subject = bus.names.registryWorkload(partition, id);
     bus.nc.publish(subject, toBinary(WorkloadRecordSchema, record));
-    for (const day of daysOf(workloads, at)) {
+    for (const day of dailyRecords(workloads, at, DAYS)) {
       const place = bus.names.flow(partition, id, day.page?.day ?? 0);
       bus.nc.publish(place, toBinary(FlowRecordSchema, day));
     }
@@ -122,44 +119,6 @@ async function measure(bus: Bus, pid: number, draft: Draft): Promise<void> {
       processorMs: Math.round(cpuMs(pid) - usedMs),
       rssMiB: Math.round(statusKiB(pid, "VmRSS") / 1024),
       peakMiB: Math.round(statusKiB(pid, "VmHWM") / 1024),
-    });
-  }
-}
-
-/**
- * Yields a workload's daily flow pages: the next 50 workloads call it on one port, and each flow is
- * recorded as not allowed.
- */
-function* daysOf(workloads: readonly Reported[], at: number): Generator<FlowRecord, void, void> {
-  const callers = Array.from(
-    { length: CALLERS },
-    (_, next) => workloads[(at + next + 1) % workloads.length],
-  ).flatMap((each) => each ?? []);
-  const today = Math.floor(Date.now() / 1_000 / DAY_S);
-  for (let day = today - DAYS + 1; day <= today; day += 1) {
-    const [from, until] = [BigInt(day * DAY_S), BigInt((day + 1) * DAY_S)];
-    yield create(FlowRecordSchema, {
-      workload: workloads[at]?.id ?? "",
-      parties: callers.map(({ id, labels }) => ({ workload: id, labels: { ...labels } })),
-      flowParties: callers.map((_, party) => party),
-      page: {
-        day,
-        id: BigInt(day),
-        parts: 1,
-        fromUnixS: from,
-        untilUnixS: until,
-        flows: callers.map(({ addresses: [address = ""] }) => ({
-          source: addressBytes(address),
-          prefixLength: 32,
-          protocol: 6,
-          port: 443,
-          connections: 10n,
-          firstUnixS: from,
-          lastUnixS: until - 1n,
-          answer: FlowAnswer.ANSWERED,
-          verdict: FlowVerdict.NOT_ALLOWED,
-        })),
-      },
     });
   }
 }

@@ -56,6 +56,7 @@ export { missingGuestEvidence } from "./flows/guest-evidence.ts";
 export { closingHeldPods } from "./flows/held-pods.ts";
 export { protocolOf, recordedPort, targetText } from "./flows/protocol.ts";
 export { deletedGuests } from "./flows/replicas.ts";
+export { type FlowRule, ruleForFlow } from "./flows/rule-for-flow.ts";
 export {
   addressBytes,
   candidatesOf,

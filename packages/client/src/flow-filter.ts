@@ -1,6 +1,6 @@
 import { type ObservedFlow, protocolOf, recordedPort, type Source } from "@ringwall/analysis";
 import { matches, parseBoundedSelector } from "@ringwall/labels";
-import { containsCidr } from "@ringwall/policy";
+import { containsCidr, isAddress, isCidr } from "@ringwall/policy";
 import { parseConnectionTarget } from "./connection-query.ts";
 import { messageOf, OperatorError } from "./errors.ts";
 
@@ -40,7 +40,7 @@ function sourceTest(text: string): (source: Source) => boolean {
     }
   }
   if (!ADDRESS.test(text)) return ({ party }) => party.workload === text;
-  if (!containsCidr(text, text)) {
+  if (!isAddress(text) && !isCidr(text)) {
     throw new OperatorError("usage", `"${text}" is not a valid address or prefix`);
   }
   // A host may have recorded only the network of an address.

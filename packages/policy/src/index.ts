@@ -67,6 +67,7 @@ export {
   readDocuments,
 } from "./documents/read-document.ts";
 export { rulesetDocument } from "./documents/ruleset-document.ts";
+export { rulesetText } from "./documents/ruleset-text.ts";
 export { documentCostFinding } from "./documents/yaml-cost.ts";
 export { type EntryPorts, portsOfEntries } from "./entry-ports.ts";
 export { peerPrefixes, subtractPrefixes } from "./except.ts";

@@ -66,6 +66,19 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
 
     it("on the workload list, with and without filters", async () => {
       await openScreen(page, "workloads");
+      const {
+        workloads: [first],
+      } = await dev.read<{
+        readonly workloads: readonly { addresses: readonly string[]; agent: string }[];
+      }>("get", "workloads", "api-1");
+      const cells = page.locator("tr[data-index]").first().locator("td");
+      await expect
+        .poll(async () => (await cells.allTextContents()).slice(4))
+        .toEqual([
+          expect.stringContaining(first?.addresses[0] ?? "?"),
+          expect.stringMatching(/just now|min ago/),
+          first?.agent,
+        ]);
       for (const filter of ["", "role=api|web env=prod", "mode=enforced state=synced", "b-1"]) {
         await page.getByLabel("Filter").fill(filter);
         const args = filter === "" ? [] : ["--selector", filter];

@@ -1,8 +1,7 @@
 import { OperatorError } from "@ringwall/client";
-import { rulesetDocument } from "@ringwall/policy";
+import { rulesetDocument, rulesetText } from "@ringwall/policy";
 import { type Dependency, kubernetesRulesets } from "@ringwall/sources/policies";
 import type { FindingLine } from "../errors.ts";
-import { rulesetText } from "../output/ruleset-text.ts";
 import type { Session } from "../session.ts";
 
 const INPUT_HINT = "write the input with: kubectl get ns,pods,netpol -A -o json";

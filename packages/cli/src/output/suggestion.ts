@@ -1,7 +1,6 @@
 import type { OmittedFlow, Suggestion } from "@ringwall/analysis";
 import { count, targetJson } from "@ringwall/client";
-import { groupBy } from "@ringwall/policy";
-import { rulesetText } from "./ruleset-text.ts";
+import { groupBy, rulesetText } from "@ringwall/policy";
 
 /** Maximum number of omitted flows listed for each reason. */
 const OMITTED_SHOWN = 10;

@@ -6,6 +6,7 @@ import { ViewLink } from "./parts/view-link.tsx";
 import { ChangesScreen } from "./screens/changes.tsx";
 import { CommitScreen } from "./screens/commit.tsx";
 import { ExplainScreen } from "./screens/explain.tsx";
+import { FlowsScreen } from "./screens/flows.tsx";
 import { MapScreen } from "./screens/map/map.tsx";
 import { MatrixScreen } from "./screens/matrix.tsx";
 import { OverviewScreen } from "./screens/overview.tsx";
@@ -20,6 +21,7 @@ const NAMES: readonly (readonly [view: View, name: string])[] = [
   ["workloads", "Workloads"],
   ["changes", "Changes"],
   ["ask", "Explain"],
+  ["flows", "Flows"],
   ["map", "Map"],
 ];
 
@@ -75,6 +77,8 @@ function Screen() {
       ) : (
         <CommitScreen key={commit} sequence={Number(commit)} />
       );
+    case "flows":
+      return <FlowsScreen />;
     case "ask":
       return <ExplainScreen />;
     case "map":

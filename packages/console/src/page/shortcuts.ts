@@ -1,7 +1,7 @@
 import { navigate, updateViewState, VIEWS, viewState } from "./view-state.ts";
 
 /** URL parameters that Escape clears, innermost first. */
-const CLOSED_BY_ESCAPE = ["from", "group", "id", "commit"] as const;
+const CLOSED_BY_ESCAPE = ["row", "from", "group", "id", "commit"] as const;
 
 /** Global keyboard shortcuts. */
 export const SHORTCUTS: readonly (readonly [key: string, does: string])[] = [

@@ -1,3 +1,5 @@
+import type { FlowLink } from "./flows.ts";
+
 /** How many pairs between two groups the rules allow. `nobody` means that there are no pairs. */
 export type Verdict = "all" | "some" | "none" | "nobody";
 
@@ -50,6 +52,16 @@ export interface FlowCounts {
   readonly notAllowed: number;
   /** Connections that the sources' outbound rules deny, as the sources counted them. */
   readonly deniedAtSource?: number;
+  /** The ports of the flows that are not allowed. Absent if there are none. */
+  readonly deniedPorts?: readonly DeniedPort[];
+}
+
+/** Connections to one port that the rules of one end do not allow. */
+export interface DeniedPort {
+  readonly port: string;
+  /** True if the sources' outbound rules deny them. */
+  readonly outbound: boolean;
+  readonly connections: number;
 }
 
 /** Returns a cell's key in `FlowsAnswer.cells`. */
@@ -96,6 +108,8 @@ export interface CellAnswer extends Cell {
   readonly called: MatrixGroup;
   /** Notes on the destination group's always-accept ports. */
   readonly alwaysAccept: readonly string[];
+  /** Filters for the flows that the destinations and the sources recorded. */
+  readonly flows: { readonly inbound: FlowLink; readonly outbound: FlowLink };
   /** The label key to drill down by. Empty if the cell already shows single workloads. */
   readonly next: string;
 }

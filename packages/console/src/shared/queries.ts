@@ -1,5 +1,6 @@
 import type { CommitAnswer, CommitsAnswer, RolloutProgress } from "./changes.ts";
 import type { ExplainQueries } from "./explain.ts";
+import type { FlowQueries } from "./flows.ts";
 import type { CellAnswer, FlowsAnswer, MatrixAnswer } from "./matrix.ts";
 import type { OverviewAnswer } from "./overview.ts";
 import type { WorkloadAnswer, WorkloadsAnswer } from "./workloads.ts";
@@ -28,7 +29,7 @@ export interface LinkAnswer {
 }
 
 /** All queries that the page can send to the worker, with their parameter and answer types. */
-export interface Queries {
+export interface Queries extends FlowQueries {
   readonly link: { readonly ask: Record<string, never>; readonly answer: LinkAnswer };
   readonly now: { readonly ask: Record<string, never>; readonly answer: OverviewAnswer };
   readonly workloads: {

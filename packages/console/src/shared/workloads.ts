@@ -9,6 +9,10 @@ export interface WorkloadRow {
   readonly detail: string;
   readonly version: number;
   readonly acked: number;
+  /** Time of the agent's latest message, refreshed every minute. 0 if unknown. */
+  readonly seenUnixMs: number;
+  /** Empty if unknown. */
+  readonly agentVersion: string;
 }
 
 /** One page of the workload list. */

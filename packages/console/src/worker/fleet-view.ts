@@ -42,6 +42,8 @@ export interface FleetMember extends FilterableWorkload {
   readonly detail: string;
   readonly version: number;
   readonly acked: number;
+  readonly seenUnixMs: number;
+  readonly agentVersion: string;
 }
 
 /** Memoized views derived from the `LiveFleet`. */
@@ -154,6 +156,8 @@ export class FleetView {
           detail: areKnown ? detailOf(record, status) : "",
           version: Number(status?.headVersion ?? 0n),
           acked: Number(status?.ackedVersion ?? 0n),
+          seenUnixMs: Number(status?.seenUnixMs ?? 0n),
+          agentVersion: status?.agentVersion ?? "",
         };
       });
       const strangers = [...(states?.values() ?? [])]
@@ -168,6 +172,8 @@ export class FleetView {
             detail: status.detail,
             version: Number(status.headVersion),
             acked: Number(status.ackedVersion),
+            seenUnixMs: Number(status.seenUnixMs),
+            agentVersion: status.agentVersion,
           }),
         );
       return [...registered, ...strangers];
@@ -217,12 +223,15 @@ export class FleetView {
 
 /** Converts a member to a row of the workload list. */
 export function rowOf(member: FleetMember): WorkloadRow {
-  const { id, labels, mode, state, detail, version, acked, effective } = member;
+  const { id, labels, mode, state, detail, version, acked, effective, seenUnixMs, agentVersion } =
+    member;
   return {
     id,
     mode,
     version,
     acked,
+    seenUnixMs,
+    agentVersion,
     labels: Object.entries(labels),
     addresses: effective?.workload.addresses ?? [],
     state: state === "" ? undefined : state,

@@ -9,6 +9,9 @@ import {
   rolloutAnswer,
 } from "./answers/changes.ts";
 import { connectionAnswer, namesAnswer, routeAnswer } from "./answers/explain.ts";
+import { flowGroupsAnswer } from "./answers/flow-groups.ts";
+import { flowCsvAnswer, flowListAnswer, flowStamp } from "./answers/flow-list.ts";
+import { flowRuleAnswer } from "./answers/flow-rule.ts";
 import { flowsAnswer } from "./answers/flows.ts";
 import { linkAnswer } from "./answers/link.ts";
 import { cellAnswer, matrixAnswer, matrixCacheKey } from "./answers/matrix.ts";
@@ -44,7 +47,13 @@ const FLOWS_REFRESH_MS = 30_000;
 const MAX_CACHED_ROLLOUTS = 500;
 
 /** Defines each query: `answer` computes it, and `stamp` is its cache key. */
-export function createQueryHandlers({ operator, live, picture, link }: Sources): QueryHandlers {
+export function createQueryHandlers({
+  operator,
+  live,
+  picture,
+  link,
+  flows,
+}: Sources): QueryHandlers {
   const reached = new Map<number, RolloutProgress>();
   const files = new Map<number, CommitFiles>();
   const ofRules = () => `${picture.rulesStamp} ${picture.isOld}`;
@@ -86,6 +95,22 @@ export function createQueryHandlers({ operator, live, picture, link }: Sources):
     seen: {
       stamp: () => unlessLost(`${live.isReading} ${Math.floor(Date.now() / FLOWS_REFRESH_MS)}`),
       answer: (ask) => flowsAnswer(operator, picture, ask),
+    },
+    flowList: {
+      stamp: (ask) => unlessLost(`${picture.stamp} ${flowStamp(flows, ask)}`),
+      answer: (ask) => flowListAnswer({ flows, live, picture }, ask),
+    },
+    flowCsv: {
+      stamp: (ask) => unlessLost(`${live.isReading} ${flowStamp(flows, ask)}`),
+      answer: (ask) => flowCsvAnswer({ flows, live, picture }, ask),
+    },
+    flowRule: {
+      stamp: (ask) => unlessLost(`${picture.stamp} ${flowStamp(flows, ask)}`),
+      answer: (ask) => flowRuleAnswer({ flows, live, picture }, ask),
+    },
+    flowGroups: {
+      stamp: () => unlessLost(`${Math.floor(Date.now() / FLOWS_REFRESH_MS)}`),
+      answer: (ask) => flowGroupsAnswer(operator, ask),
     },
     commits: {
       stamp: () => unlessLost(ofHead()),

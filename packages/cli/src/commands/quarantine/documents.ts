@@ -21,9 +21,9 @@ import {
   type RuleList,
   type RuleSpec,
   type RulesetSpec,
+  rulesetText,
 } from "@ringwall/policy";
 import { editUnit, newUnit, ownUnit, type UnitEdit, unitPut } from "../../input/inventory-unit.ts";
-import { rulesetText } from "../../output/ruleset-text.ts";
 
 const HEADER = "# Written by `ringwall quarantine`. Lift it with --release.\n";
 

@@ -9,6 +9,23 @@ export function shellQuote(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
+/** Returns a function that copies `text` to the clipboard, and a short-lived report of the result. */
+export function useCopy(text: string): {
+  readonly feedback: string;
+  readonly copy: () => Promise<void>;
+} {
+  const [feedback, setFeedback] = useState("");
+  const copy = async () => {
+    const isCopied = await navigator.clipboard.writeText(text).then(
+      () => true,
+      () => false,
+    );
+    setFeedback(isCopied ? "Copied" : "Copy failed");
+    setTimeout(() => setFeedback(""), FEEDBACK_MS);
+  };
+  return { feedback, copy };
+}
+
 interface CommandProps {
   /** The CLI arguments, without the leading `ringwall`. */
   readonly command: string;
@@ -18,20 +35,12 @@ interface CommandProps {
 
 /** A button that copies a CLI command to the clipboard. */
 export function Command({ command, label }: CommandProps) {
-  const [feedback, setFeedback] = useState("");
   const beginning = link.value?.ringwall ?? NAME;
   // The prefix is `npx ringwall` in a checkout. Its connection flags are shown only on wide
   // screens.
   const end = beginning.indexOf(NAME) + NAME.length;
   const text = `${beginning} ${command}`;
-  const copy = async () => {
-    const isCopied = await navigator.clipboard.writeText(text).then(
-      () => true,
-      () => false,
-    );
-    setFeedback(isCopied ? "Copied" : "Copy failed");
-    setTimeout(() => setFeedback(""), FEEDBACK_MS);
-  };
+  const { feedback, copy } = useCopy(text);
   return (
     <button type="button" class="command" onClick={copy} title={text} data-command={text}>
       {label === undefined ? (

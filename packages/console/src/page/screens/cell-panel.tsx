@@ -1,13 +1,14 @@
-import { useEffect, useRef } from "preact/hooks";
 import type { CellAnswer, MatrixGroup } from "../../shared/matrix.ts";
 import type { MatrixParams } from "../../shared/queries.ts";
 import { useQuery } from "../client.ts";
 import { ActionBadge } from "../parts/badges.tsx";
 import { Command } from "../parts/command.tsx";
 import { formatCount, formatNumber } from "../parts/numbers.ts";
+import { usePanelFocus } from "../parts/panel-focus.ts";
 import { QueryResult } from "../parts/problem.tsx";
 import { ViewLink } from "../parts/view-link.tsx";
 import { updateViewState, viewState } from "../view-state.ts";
+import { CellFlows } from "./cell-flows.tsx";
 import { groupName } from "./matrix-table.tsx";
 
 interface CellPanelProps {
@@ -24,16 +25,7 @@ export function closePanel(): void {
 /** Side panel for a matrix cell: the rules that allow its traffic, and drill-down links. */
 export function CellPanel({ query, from, to }: CellPanelProps) {
   const answered = useQuery("cell", { ...query, from, to });
-  const panel = useRef<HTMLElement>(null);
-  // Move keyboard focus into the panel, and restore it when the panel closes.
-  useEffect(() => {
-    const before = document.activeElement;
-    panel.current?.focus({ preventScroll: true });
-    return () => {
-      if (before instanceof HTMLElement && before.isConnected)
-        before.focus({ preventScroll: true });
-    };
-  }, []);
+  const panel = usePanelFocus();
   return (
     <aside class="panel" ref={panel} tabIndex={-1} aria-label="Rules between the selected groups">
       <button type="button" class="plain close" onClick={closePanel} aria-label="Close">
@@ -63,10 +55,11 @@ function CellRules({ cell, query }: { readonly cell: CellAnswer; readonly query:
             : "No rule allows this traffic."
           : verdict === "nobody"
             ? "There are no pairs of workloads."
-            : `${verdict === "all" ? "Every" : `${formatNumber(pairs)} of ${formatNumber(of)}`} ${what}${verdict === "all" ? " is" : "s are"} allowed${isPartly ? ", from some of the addresses" : ""}, on ${ports}.`}
+            : `${verdict === "all" ? "Every" : `${formatNumber(pairs)} of ${formatNumber(of)}`} ${what}${verdict === "all" || of === 1 ? "" : "s"} ${verdict === "all" || pairs === 1 ? "is" : "are"} allowed${isPartly ? ", from some of the addresses" : ""}, on ${ports}.`}
       </p>
       <NotEnforcedNote called={called} />
       <AlwaysAcceptNotes notes={cell.alwaysAccept} />
+      <CellFlows cell={cell} query={query} />
       {rules.length === 0 ? null : (
         <h3>
           {formatCount(rules.length, "rule")} {rules.length === 1 ? "allows" : "allow"} it
@@ -142,7 +135,7 @@ function NotEnforcedNote({ called: { open, size } }: { readonly called: MatrixGr
   const who =
     open === size
       ? "The destinations are not enforced"
-      : `${formatNumber(open)} of ${formatNumber(size)} destinations are not enforced`;
+      : `${formatNumber(open)} of ${formatNumber(size)} destinations ${open === 1 ? "is" : "are"} not enforced`;
   return <p class="note warn">{who}: they accept all traffic, regardless of the rules.</p>;
 }
 

@@ -8,7 +8,7 @@ import { Loading, ProblemNote, QueryResult } from "../parts/problem.tsx";
 import { Time } from "../parts/time.tsx";
 import { ViewLink } from "../parts/view-link.tsx";
 import { RuleTable } from "./rule-table.tsx";
-import { versionText } from "./workloads.tsx";
+import { LastSeen, versionText } from "./workloads.tsx";
 
 const VERSIONS_SHOWN = 12;
 const MODES = ["enforced", "simulation", "visibility"];
@@ -52,7 +52,19 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
         <Figure name="Addresses">
           <span class="addresses">{row.addresses.join("  ") || "none"}</span>
         </Figure>
+        <Figure name="Last seen">
+          <LastSeen row={row} />{" "}
+          {row.agentVersion === "" ? null : <span class="caption">agent {row.agentVersion}</span>}
+        </Figure>
       </dl>
+      <p class="further">
+        <ViewLink class="button" to={{ view: "flows", workload: row.id }}>
+          Inbound flows
+        </ViewLink>
+        <ViewLink class="button" to={{ view: "flows", workload: row.id, direction: "outbound" }}>
+          Outbound flows
+        </ViewLink>
+      </p>
       {answer.isQuarantined ? (
         <div class="note warn">
           This workload is quarantined. <Command command="quarantine --list" />

@@ -6,6 +6,7 @@ import { Command, shellQuote } from "../parts/command.tsx";
 import { FilterField } from "../parts/filter-field.tsx";
 import { formatCount, formatNumber } from "../parts/numbers.ts";
 import { QueryResult } from "../parts/problem.tsx";
+import { Time } from "../parts/time.tsx";
 import { opensOnEnter, WorkloadLink } from "../parts/view-link.tsx";
 import { useVirtualList } from "../parts/virtual-list.ts";
 import { updateViewState, viewState } from "../view-state.ts";
@@ -63,6 +64,15 @@ export function WorkloadsScreen() {
                       Version
                     </th>
                     <th scope="col">State</th>
+                    <th scope="col" class="wide">
+                      Address
+                    </th>
+                    <th scope="col" class="wide">
+                      Last seen
+                    </th>
+                    <th scope="col" class="wide">
+                      Agent
+                    </th>
                   </tr>
                 </thead>
                 <tbody ref={table} onKeyDown={list.press}>
@@ -133,7 +143,7 @@ function EmptyList({ total }: { readonly total: number }) {
 function Spacer({ height }: { readonly height: number }) {
   return height === 0 ? null : (
     <tr class="gap">
-      <td colSpan={5} style={{ height: `${height}px` }} />
+      <td colSpan={8} style={{ height: `${height}px` }} />
     </tr>
   );
 }
@@ -162,13 +172,13 @@ function Row({ index, row, isReading }: RowProps) {
   if (row === undefined) {
     return (
       <tr data-index={index} aria-rowindex={index + 2}>
-        <td colSpan={5} class="quiet">
+        <td colSpan={8} class="quiet">
           …
         </td>
       </tr>
     );
   }
-  const { id, labels, mode, version, acked, state, detail } = row;
+  const { id, labels, mode, version, acked, state, detail, addresses, agentVersion } = row;
   return (
     <tr
       data-index={index}
@@ -182,7 +192,7 @@ function Row({ index, row, isReading }: RowProps) {
           <Labels of={labels} />
         </span>
       </th>
-      <td class="wide">
+      <td class="wide" title={labels.map((label) => label.join("=")).join(" ")}>
         <Labels of={labels} />
       </td>
       <td class="wide">
@@ -197,8 +207,23 @@ function Row({ index, row, isReading }: RowProps) {
           </span>
         )}
       </td>
+      <td class="wide" title={addresses.join(", ")}>
+        {addresses[0] ?? "–"}
+        {addresses.length > 1 ? <span class="caption"> +{addresses.length - 1}</span> : null}
+      </td>
+      <td class="wide">
+        <LastSeen row={row} />
+      </td>
+      <td class="wide" title={agentVersion}>
+        {agentVersion || "–"}
+      </td>
     </tr>
   );
+}
+
+/** The time of the latest message from a workload's agent. */
+export function LastSeen({ row: { seenUnixMs } }: { readonly row: WorkloadRow }) {
+  return seenUnixMs === 0 ? <span class="quiet">–</span> : <Time unixMs={seenUnixMs} />;
 }
 
 /** Formats the latest policy version, preceded by the acknowledged one if that differs. */

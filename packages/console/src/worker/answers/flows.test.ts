@@ -27,6 +27,8 @@ const seen = (...groups: readonly MessageInitShape<typeof FlowGroupSchema>[]) =>
 const flow = (caller: string[], value: string, connections = 1n, notAllowed = 0n) => ({
   caller,
   callee: [value, value],
+  protocol: 6,
+  port: 22,
   connections,
   notAllowed,
 });
@@ -35,7 +37,16 @@ describe("observed flows in the matrix", () => {
   it("are summed over ports for each source and destination cell", () => {
     const both = [flow(["api", "api"], "api", 3n), flow(["api", "api"], "api", 2n, 1n)];
     expect(seen(...both).cells).toEqual(
-      new Map([['["api","api"]', { connections: 5, notAllowed: 1 }]]),
+      new Map([
+        [
+          '["api","api"]',
+          {
+            connections: 5,
+            notAllowed: 1,
+            deniedPorts: [{ port: "22/tcp", outbound: false, connections: 1 }],
+          },
+        ],
+      ]),
     );
   });
 
@@ -89,7 +100,17 @@ describe("observed flows in the matrix", () => {
         create(GroupFlowsResponseSchema, { groups, outbound }),
       );
     expect(added(true)).toEqual(
-      new Map([['["api","api"]', { connections: 0, notAllowed: 0, deniedAtSource: 2 }]]),
+      new Map([
+        [
+          '["api","api"]',
+          {
+            connections: 0,
+            notAllowed: 0,
+            deniedAtSource: 2,
+            deniedPorts: [{ port: "22/tcp", outbound: true, connections: 2 }],
+          },
+        ],
+      ]),
     );
     expect(added(false).size).toBe(0);
   });

@@ -1,3 +1,4 @@
+import { targetText } from "@ringwall/analysis";
 import { type Operator, unwrapResponse } from "@ringwall/client";
 import { containsCidr } from "@ringwall/policy";
 import type { FlowGroup, GroupFlowsResponse } from "@ringwall/wire";
@@ -65,14 +66,19 @@ export function addOutboundDenials(
 ): FlowsAnswer["cells"] {
   const cells = new Map(inbound);
   // An older flow-keeper ignores the request's `outbound` and returns inbound flows.
-  for (const { caller, callee, notAllowed } of outbound ? groups : []) {
+  for (const group of outbound ? groups : []) {
+    const { caller, callee, notAllowed } = group;
     const row = findLabelGroup(rows, caller);
     // A destination outside the fleet has one value and no column.
     const column = callee.length === 1 ? undefined : findLabelGroup(columns, callee);
     if (row === undefined || column === undefined) continue;
     const key = flowCellKey(row, column);
     const known = cells.get(key) ?? { connections: 0, notAllowed: 0 };
-    cells.set(key, { ...known, deniedAtSource: (known.deniedAtSource ?? 0) + Number(notAllowed) });
+    cells.set(key, {
+      ...known,
+      ...withDeniedPort(known, group, true),
+      deniedAtSource: (known.deniedAtSource ?? 0) + Number(notAllowed),
+    });
   }
   return cells;
 }
@@ -104,11 +110,28 @@ export function assignFlowsToCells(
     const key = flowCellKey(row, column);
     const known = cells.get(key);
     cells.set(key, {
+      ...known,
+      ...withDeniedPort(known, group, false),
       connections: (known?.connections ?? 0) + Number(group.connections),
       notAllowed: (known?.notAllowed ?? 0) + Number(group.notAllowed),
     });
   }
   return { cells, strangers: strangers.size, isWhole: missing === 0 && !more, missing };
+}
+
+/** Adds a group's port to a cell's denied ports, most connections first, if it was not allowed. */
+function withDeniedPort(
+  known: FlowCounts | undefined,
+  group: FlowGroup,
+  outbound: boolean,
+): Pick<FlowCounts, "deniedPorts"> {
+  if (group.notAllowed === 0n) return {};
+  const port = targetText(group.protocol, group.port);
+  const before = known?.deniedPorts ?? [];
+  const same = before.find((each) => each.port === port && each.outbound === outbound);
+  const sum = { port, outbound, connections: (same?.connections ?? 0) + Number(group.notAllowed) };
+  const others = before.filter((each) => each !== same);
+  return { deniedPorts: [...others, sum].sort((a, b) => b.connections - a.connections) };
 }
 
 /** Finds the row or column for a label value, falling back to the `rest` group. */

@@ -19,6 +19,7 @@ import type { FleetMember, FleetView } from "../fleet-view.ts";
 import { documentOf, peerText } from "../rules.ts";
 import { checkWorkloadLimit, filterMembers, readFilter } from "../typed-filter.ts";
 import { type CellEnd, cellRestrictions } from "./cell-restrictions.ts";
+import { cellFlowLinks } from "./flow-links.ts";
 
 /** A label key with more values than this identifies workloads and is not offered for grouping. */
 const VALUES_MAX = 500;
@@ -109,6 +110,7 @@ export function cellAnswer(
     callers: groupOf(callers, enforced, false),
     called: groupOf(called, enforced, false),
     alwaysAccept: alwaysAcceptNotes(picture, [called]),
+    flows: cellFlowLinks(query, callers, called),
     next: drillDownKey(members, query.by, [...callers.members, ...called.members]),
   };
 }

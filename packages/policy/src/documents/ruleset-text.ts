@@ -1,5 +1,6 @@
-import { type RulesetSpec, rulesetDocument } from "@ringwall/policy";
 import { Document, isMap } from "yaml";
+import type { RulesetSpec } from "../model.ts";
+import { rulesetDocument } from "./ruleset-document.ts";
 
 /**
  * Formats rulesets as YAML documents with selectors as text. `commentOf` returns the comment above an inbound

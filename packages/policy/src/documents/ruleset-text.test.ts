@@ -1,5 +1,6 @@
-import { type RulesetSpec, readDocuments } from "@ringwall/policy";
 import { expect, it } from "vitest";
+import type { RulesetSpec } from "../model.ts";
+import { readDocuments } from "./read-document.ts";
 import { rulesetText } from "./ruleset-text.ts";
 
 const RULESETS: readonly RulesetSpec[] = [

@@ -8,7 +8,7 @@ import { SUITES } from "./ci/suites.mjs";
 import { installSystemPackages } from "./ci/system-packages.mjs";
 
 /** A run that hangs still ends in time to print its results. */
-const RUN_TIMEOUT_MS = 85 * 60_000;
+const RUN_TIMEOUT_MS = 88 * 60_000;
 
 const USAGE = `Usage: .ci/run [NAME...]
 

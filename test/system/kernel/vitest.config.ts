@@ -1,15 +1,44 @@
 import { defineConfig } from "vitest/config";
 
-// These tests send real packets and are timing-sensitive, so files run one at a time.
+/** Tests that spend most of their time waiting for an agent's timers. Two of them run at once. */
+const WAITING = [
+  "test/system/kernel/{admitted,agent-command,agent-process,boot-faults,enforced-stays}.test.ts",
+  "test/system/kernel/{guests-file,host-faults,late-network,locked-out,lost-carrier}.test.ts",
+  "test/system/kernel/{outbound-flows,suggested}.test.ts",
+];
+
+const COMMON = {
+  root: new URL("../../..", import.meta.url).pathname,
+  environment: "node",
+  testTimeout: 120_000,
+  hookTimeout: 120_000,
+};
+
 export default defineConfig({
   test: {
-    root: new URL("../../..", import.meta.url).pathname,
-    include: ["test/system/kernel/**/*.test.ts"],
-    environment: "node",
+    root: COMMON.root,
     globalSetup: "test/support/temporary-folder.ts",
-    testTimeout: 120_000,
-    hookTimeout: 120_000,
-    maxWorkers: 1,
-    fileParallelism: false,
+    projects: [
+      // These send many packets with short timeouts, so each has the machine to itself.
+      {
+        test: {
+          ...COMMON,
+          name: "packets",
+          include: ["test/system/kernel/**/*.test.ts"],
+          exclude: WAITING,
+          maxWorkers: 1,
+          sequence: { groupOrder: 1 },
+        },
+      },
+      {
+        test: {
+          ...COMMON,
+          name: "agents",
+          include: WAITING,
+          maxWorkers: 2,
+          sequence: { groupOrder: 2 },
+        },
+      },
+    ],
   },
 });

@@ -104,3 +104,53 @@ describe("PolicyModel", () => {
     expect(first.problems[0]?.message).toMatch(/limit is 256.*allows nothing for its pods/);
   });
 });
+
+describe("a port name with too many numbers in one namespace", () => {
+  const NAMESPACE = "kubernetes.io/namespace";
+  const manyPorts = (name: string, first: number, length: number, namespace = "lab") => ({
+    ...pod(
+      name,
+      Array.from({ length }, (_, at) => first + at),
+    ),
+    metadata: { namespace, name },
+  });
+  const admin = (spec: object) => ({
+    kind: "AdminNetworkPolicy",
+    metadata: { name: "sql" },
+    spec: { priority: 1, subject: { namespaces: {} }, ...spec },
+  });
+  const rule = { action: "Deny", ports: [{ namedPort: "sql" }] };
+  const SQL = [{ protocol: "tcp", ports: ["5432"] }];
+  const DENY_ALL = { action: "deny", entries: [{ protocol: "any" }] };
+
+  it("closes only those namespaces to the ingress rules of a cluster-wide policy", () => {
+    const { rulesets, problems } = cluster(
+      pod("db", [5432]),
+      manyPorts("a", 1, 300),
+      manyPorts("b", 1_000, 280, "test"),
+      admin({ ingress: [{ ...rule, from: [{ namespaces: {} }] }] }),
+    ).first;
+    const others = { [`${NAMESPACE}!`]: ["lab", "test"] };
+    expect(rulesets).toMatchObject([
+      { scope: others, rules: [] },
+      { scope: others, rules: [{ action: "deny", entries: SQL }] },
+      { scope: { [NAMESPACE]: ["lab", "test"] }, tier: "admin", priority: 1, rules: [DENY_ALL] },
+    ]);
+    expect(problems[0]?.message).toMatch(/denies connections to pods in .*: lab, test$/);
+  });
+
+  it("denies only connections to that namespace in the egress rules of a cluster-wide policy", () => {
+    const egress = [{ ...rule, to: [{ namespaces: {} }] }];
+    const { first } = cluster(pod("db", [5432]), manyPorts("a", 1, 1_001), admin({ egress }));
+    const toLab = { ...DENY_ALL, peers: [{ workloads: { [NAMESPACE]: ["lab"] } }] };
+    expect(first.rulesets).toMatchObject([{ outbound: [toLab, { action: "deny", entries: SQL }] }]);
+  });
+
+  it("keeps the other destinations in another namespace's NetworkPolicy", () => {
+    const spec = { podSelector: {}, egress: [{ ports: [{ port: "sql" }] }] };
+    const objects = [pod("db", [5432]), manyPorts("a", 1, 1_001), { ...policy("out", {}), spec }];
+    const { first } = cluster(...objects);
+    expect(first.rulesets).toMatchObject([{ outbound: [{ entries: SQL }] }]);
+    expect(first.problems[0]?.message).toMatch(/allows no named port of pods in .*: lab$/);
+  });
+});

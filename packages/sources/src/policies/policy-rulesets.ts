@@ -21,6 +21,8 @@ export interface PolicyContext {
   readonly description: string;
   readonly cluster: ClusterIndex;
   readonly depend: Depend;
+  /** Namespaces in which port names are not resolved. */
+  readonly unresolved?: ReadonlySet<string>;
 }
 
 const EVERY_POD: PodSelection = { namespaces: [], pods: [] };
@@ -87,14 +89,37 @@ function outboundRules(rule: Rule, index: number, context: PolicyContext): RuleS
   const name = `egress-${index}`;
   const entries = numberedEntries(rule);
   const peers = entries.length > 0 ? rule.peers.flatMap((peer) => peerSpecs(peer, context)) : [];
-  const destinations = () =>
-    rule.peers.flatMap((peer) => podsOf("cidr" in peer ? EVERY_POD : peer, context));
-  const named = resolveNames([rule], destinations, context).map((port) =>
+  const named = resolveNames([rule], () => destinationsOf(rule, context), context).map((port) =>
     ruleSpec(`${name}_${portText(port)}`, rule, peersWithPort(rule, port, context), [
       entryOf(port),
     ]),
   );
   return [ruleSpec(name, rule, peers, entries), ...named].flatMap((spec) => spec ?? []);
+}
+
+function destinationsOf({ peers }: Rule, context: PolicyContext): LabelledPod[] {
+  return peers.flatMap((peer) => podsOf("cidr" in peer ? EVERY_POD : peer, context));
+}
+
+/** Returns how many numbers the port names of a policy have in each namespace. */
+export function countPortNumbers(policy: Policy, context: PolicyContext): Map<string, number> {
+  const { subject, ingress = [], egress = [] } = policy;
+  const numbers = new Map<string, Set<string>>();
+  const add = (rule: Rule, pods: readonly LabelledPod[]) => {
+    for (const { pod } of pods) {
+      for (const port of pod.ports.filter((each) => namesPort(rule, each))) {
+        numbers.set(pod.namespace, (numbers.get(pod.namespace) ?? new Set()).add(portText(port)));
+      }
+    }
+  };
+  for (const rule of ingress.filter(hasPortName)) add(rule, podsOf(subject, context));
+  for (const rule of egress.filter(hasPortName)) add(rule, destinationsOf(rule, context));
+  return new Map([...numbers].map(([namespace, { size }]) => [namespace, size]));
+}
+
+/** True if a rule refers to a port by its name. */
+export function hasPortName({ ports }: Rule): boolean {
+  return ports.some((match) => "name" in match);
 }
 
 /** Narrows a rule's peers to the pods that declare a named port. */
@@ -147,7 +172,7 @@ function resolveNames(
   listPods: () => readonly LabelledPod[],
   { depend }: PolicyContext,
 ): ContainerPort[] {
-  if (!rules.some(({ ports }) => ports.some((match) => "name" in match))) return [];
+  if (!rules.some(hasPortName)) return [];
   depend("named-ports");
   const ports = listPods()
     .flatMap(({ pod }) => pod.ports)
@@ -167,8 +192,9 @@ function numberedEntries({ ports }: Rule): EntrySpec[] {
   return ports.flatMap((match) => ("name" in match ? [] : [match]));
 }
 
-function podsOf(selection: PodSelection, { cluster, depend }: PolicyContext): LabelledPod[] {
-  return cluster.pods(selection, depend);
+function podsOf(selection: PodSelection, context: PolicyContext): LabelledPod[] {
+  const { cluster, depend, unresolved } = context;
+  return cluster.pods(selection, depend).filter(({ pod }) => !unresolved?.has(pod.namespace));
 }
 
 function withPort({ namespaces, pods }: PodSelection, port: ContainerPort): PodSelection {

@@ -7,6 +7,7 @@ import {
   rulesetDocument,
 } from "@ringwall/policy";
 import { ClusterIndex, type Dependency } from "./cluster-index.ts";
+import { withoutExcessPorts } from "./excess-ports.ts";
 import { type PolicyContext, policyRulesets } from "./policy-rulesets.ts";
 import type { ClusterObjects, PolicyObject, PolicyProblem } from "./read-cluster.ts";
 import {
@@ -151,6 +152,17 @@ function storableRulesets(policy: Policy, context: PolicyContext, warn: Warn): R
   const whole = policyRulesets(policy, context);
   const problem = admissionProblem(whole);
   if (problem === undefined) return whole;
+  const fits = (rulesets: readonly RulesetSpec[]) => admissionProblem(rulesets) === undefined;
+  const reduced = withoutExcessPorts(policy, context, fits);
+  if (reduced !== undefined) {
+    const effect =
+      policy.rank === undefined ? "it allows no named port of" : "it denies connections to";
+    warn(
+      `cannot be stored (${problem}); ${effect} pods in the namespaces with the most ` +
+        `numbers for its port names: ${reduced.namespaces.join(", ")}`,
+    );
+    return reduced.rulesets;
+  }
   const outcome = policy.rank === undefined ? "allows nothing" : "denies everything";
   const { namespaces } = policy.subject;
   // The subject itself may be too large, so widen it until it fits.
@@ -159,7 +171,7 @@ function storableRulesets(policy: Policy, context: PolicyContext, warn: Warn): R
     [{ namespaces, pods: [] }, "all pods in its namespaces"],
   ] as const) {
     const rulesets = policyRulesets(closed({ ...policy, subject }), context);
-    if (admissionProblem(rulesets) !== undefined) continue;
+    if (!fits(rulesets)) continue;
     warn(`cannot be stored (${problem}); the policy ${outcome} for ${whom}`);
     return rulesets;
   }

@@ -42,6 +42,9 @@ const KINDS: Readonly<Record<string, string>> = {
 
 const CUSTOM_KINDS = ["ClusterNetworkPolicy", "AdminNetworkPolicy", "BaselineAdminNetworkPolicy"];
 
+const CUSTOM_GROUP = "policy.networking.k8s.io";
+const DISCOVERY = /^\/apis(?:\/policy\.networking\.k8s\.io\/(\w+))?\/?$/;
+
 const POD = /^\/api\/v1\/namespaces\/([^/]+)\/pods\/([^/]+)$/;
 
 /**
@@ -64,7 +67,9 @@ export class ClusterServer {
   readonly forbidden = new Set<string>(["Namespace", "NetworkPolicy", ...CUSTOM_KINDS]);
   /** Kinds whose CustomResourceDefinition is not installed. */
   readonly absent = new Set<string>(CUSTOM_KINDS);
-  /** Kinds for which every request fails with status 500. */
+  /** Custom kinds that are served only in another API version, which cannot be listed here. */
+  readonly otherVersions = new Map<string, string>();
+  /** Kinds for which every request fails with status 500. "discovery" stands for API discovery. */
   readonly failing = new Set<string>();
   /** While true, new requests get no response, as over a dead connection. */
   isUnresponsive = false;
@@ -96,7 +101,8 @@ export class ClusterServer {
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { pathname, searchParams } = new URL(request.url ?? "/", "https://localhost");
     const [, namespace = "", name = ""] = POD.exec(pathname) ?? [];
-    const kind = KINDS[pathname] ?? "";
+    const discovery = DISCOVERY.exec(pathname);
+    const kind = discovery === null ? (KINDS[pathname] ?? "") : "discovery";
     if (this.isUnresponsive) return;
     if (this.failures > 0) {
       this.failures -= 1;
@@ -107,7 +113,9 @@ export class ClusterServer {
       send(response, 403, { kind: "Status", code: 403, reason: "Forbidden" });
     } else if (this.failing.has(kind)) {
       send(response, 500, { kind: "Status", code: 500, message: "on purpose" });
-    } else if (this.absent.has(kind)) {
+    } else if (discovery !== null) {
+      send(response, 200, this.#discover(discovery[1]));
+    } else if (this.absent.has(kind) || this.otherVersions.has(kind)) {
       send(response, 404, { kind: "Status", code: 404, reason: "NotFound" });
     } else if (name !== "") {
       const pod = this.#pod(namespace, name);
@@ -180,6 +188,26 @@ export class ClusterServer {
   /** Compacts the history. A watch from an earlier resource version then fails with 410 Expired. */
   compact(): void {
     this.#oldest = this.#version;
+  }
+
+  /** Returns the list of API groups, or the resources of one version of the custom kinds' group. */
+  #discover(asked: string | undefined): object {
+    const served = Object.entries(KINDS)
+      .filter(([, kind]) => CUSTOM_KINDS.includes(kind) && !this.absent.has(kind))
+      .map(([path, kind]) => {
+        const [version, name] = path.split("/").slice(3);
+        return { kind, name, version: this.otherVersions.get(kind) ?? version };
+      });
+    if (asked !== undefined) {
+      const resources = served.filter(({ version }) => version === asked);
+      return { kind: "APIResourceList", groupVersion: `${CUSTOM_GROUP}/${asked}`, resources };
+    }
+    const versions = [...new Set(served.map(({ version }) => version))].map((version) => ({
+      groupVersion: `${CUSTOM_GROUP}/${version}`,
+      version,
+    }));
+    const groups = versions.length === 0 ? [] : [{ name: CUSTOM_GROUP, versions }];
+    return { kind: "APIGroupList", groups };
   }
 
   #pod(namespace: string, name: string): Stored | undefined {

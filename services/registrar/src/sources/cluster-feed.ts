@@ -22,6 +22,8 @@ interface FeedEvents {
   changed(event: ClusterEvent): void;
   /** Reports a failed read, which will be retried. `status` is the HTTP status, if any. */
   failed(kind: Kind, detail: string, status: number | undefined): void;
+  /** If present, replaces `failed` for a list that is not found, with the result of API discovery. */
+  missing?(kind: Kind, servedVersions: readonly string[]): void;
 }
 
 /** Runs the Kubernetes list-and-watch loop for each kind until `signal` aborts. */
@@ -32,6 +34,10 @@ export async function followCluster(
   kinds: readonly Kind[] = KINDS,
 ): Promise<void> {
   await Promise.all(kinds.map((kind) => new KindFeed(cluster, events, kind).run(signal)));
+}
+
+function detailOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }
 
 class KindFeed {
@@ -56,13 +62,25 @@ class KindFeed {
         version = await this.#watch(version, signal);
       } catch (error) {
         if (signal.aborted) return;
-        const detail = error instanceof Error ? error.message : String(error);
-        this.#events.failed(this.#kind, detail, statusOf(error));
+        await this.#report(error, signal);
         if (this.#events.relistsAfterFailure === true) version = undefined;
         if (statusOf(error) === NOT_FOUND)
           this.#backoffMs = Math.min(this.#backoffMs, ABSENT_KIND_MS);
         await this.#pause(signal);
       }
+    }
+  }
+
+  async #report(error: unknown, signal: AbortSignal): Promise<void> {
+    const status = statusOf(error);
+    if (status !== NOT_FOUND || this.#events.missing === undefined) {
+      return this.#events.failed(this.#kind, detailOf(error), status);
+    }
+    try {
+      this.#events.missing(this.#kind, await this.#cluster.servedVersions(this.#kind, signal));
+    } catch (cause) {
+      if (signal.aborted) return;
+      this.#events.failed(this.#kind, `API discovery failed: ${detailOf(cause)}`, undefined);
     }
   }
 

@@ -15,6 +15,12 @@ const PATHS = {
 
 export type Kind = keyof typeof PATHS;
 
+/** Returns the parts of the path of a kind outside the core group. */
+export function resourceOf(kind: Kind): { group: string; version: string; plural: string } {
+  const [group = "", version = "", plural = ""] = PATHS[kind].split("/").slice(2);
+  return { group, version, plural };
+}
+
 /** The kinds from which pods' workloads are derived. */
 export const KINDS: readonly Kind[] = ["Pod", "Service"];
 
@@ -51,6 +57,8 @@ export interface Cluster {
   list(kind: Kind, signal: AbortSignal): Promise<ClusterList>;
   /** Returns the current resource version of a kind's list. Rejects if the request fails. */
   version(kind: Kind, signal: AbortSignal): Promise<string>;
+  /** Returns the API versions that serve a kind outside the core group. Rejects if discovery fails. */
+  servedVersions(kind: Kind, signal: AbortSignal): Promise<string[]>;
   /** Calls `onEvent` for each change after `resourceVersion`, until the watch ends. */
   watch(
     kind: Kind,
@@ -73,28 +81,32 @@ export async function createClusterClient(
   config: KubeConfig,
   requestTimeoutMs: number = REQUEST_TIMEOUT_MS,
 ): Promise<Cluster> {
-  const { CoreV1Api, CustomObjectsApi, Observable, Watch } = await import(
+  const { ApisApi, CoreV1Api, CustomObjectsApi, Observable, Watch } = await import(
     "@kubernetes/client-node"
   );
   const api = config.makeApiClient(CoreV1Api);
   const groups = config.makeApiClient(CustomObjectsApi);
+  const discovery = config.makeApiClient(ApisApi);
   const watch = new Watch(config);
+  const optionsFor = (deadline: AbortSignal) => {
+    const abortable: ObservableMiddleware = {
+      pre: (context) => {
+        context.setSignal(deadline);
+        return new Observable(Promise.resolve(context));
+      },
+      post: (context) => new Observable(Promise.resolve(context)),
+    };
+    return { middleware: [abortable], middlewareMergeStrategy: "append" as const };
+  };
   const pageOf = (kind: Kind, request: PageRequest, signal: AbortSignal) =>
     withDeadline(requestTimeoutMs, signal, async (deadline): Promise<Page> => {
-      const abortable: ObservableMiddleware = {
-        pre: (context) => {
-          context.setSignal(deadline);
-          return new Observable(Promise.resolve(context));
-        },
-        post: (context) => new Observable(Promise.resolve(context)),
-      };
-      const options = { middleware: [abortable], middlewareMergeStrategy: "append" as const };
+      const options = optionsFor(deadline);
       if (kind === "Node") return await api.listNode(request, options);
       if (kind === "Namespace") return await api.listNamespace(request, options);
       if (kind === "Pod") return await api.listPodForAllNamespaces(request, options);
       if (kind === "Service") return await api.listServiceForAllNamespaces(request, options);
       // The typed client would rename `from`, and drop the unknown fields that must fail closed.
-      const [group = "", version = "", plural = ""] = PATHS[kind].split("/").slice(2);
+      const { group, version, plural } = resourceOf(kind);
       const { items, metadata } = await groups.listClusterCustomObject(
         { ...request, group, version, plural },
         options,
@@ -105,6 +117,19 @@ export async function createClusterClient(
   return {
     version: async (kind, signal) =>
       (await pageOf(kind, { limit: 1 }, signal)).metadata?.resourceVersion ?? "",
+    // Every authenticated user may read these paths, through the ClusterRole system:discovery.
+    servedVersions: (kind, signal) =>
+      withDeadline(requestTimeoutMs, signal, async (deadline) => {
+        const options = optionsFor(deadline);
+        const { group, plural } = resourceOf(kind);
+        const installed = (await discovery.getAPIVersions({}, options)).groups;
+        const served: string[] = [];
+        for (const { version } of installed.find(({ name }) => name === group)?.versions ?? []) {
+          const { resources } = await groups.getAPIResources({ group, version }, options);
+          if (resources.some(({ name }) => name === plural)) served.push(version);
+        }
+        return served;
+      }),
     async list(kind, signal) {
       const items: unknown[] = [];
       let next: string | undefined;

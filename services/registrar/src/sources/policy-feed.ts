@@ -1,5 +1,5 @@
 import { PolicyModel } from "@ringwall/sources/policies";
-import type { Cluster, Kind } from "./cluster.ts";
+import { type Cluster, type Kind, resourceOf } from "./cluster.ts";
 import { followCluster } from "./cluster-feed.ts";
 
 /** The kinds that exist only where their CustomResourceDefinitions are installed. */
@@ -11,7 +11,6 @@ const OPTIONAL_KINDS: readonly Kind[] = [
 const POLICY_KINDS: readonly Kind[] = ["Namespace", "NetworkPolicy", ...OPTIONAL_KINDS];
 
 const FORBIDDEN = 403;
-const NOT_FOUND = 404;
 
 /** Writes one log line. */
 export type Log = (level: "info" | "warn" | "error", message: string, fields: object) => void;
@@ -22,13 +21,17 @@ export type FeedState =
   /** Some kinds have not been listed yet, or reading them failed. */
   | { readonly kind: "behind"; readonly reason: string }
   /** RBAC denies some kinds. A denial does not tell whether an optional kind exists. */
-  | { readonly kind: "forbidden"; readonly reason: string };
+  | { readonly kind: "forbidden"; readonly reason: string }
+  /** Some kinds are installed, but only in API versions that the registrar cannot read. */
+  | { readonly kind: "unsupported"; readonly reason: string };
 
 /** Keeps a model of a cluster's namespaces and policies, and knows whether it is complete. */
 export class PolicyFeed {
   readonly model = new PolicyModel();
   readonly #log: Log;
   readonly #kinds = new Map<Kind, FeedState["kind"]>(POLICY_KINDS.map((kind) => [kind, "behind"]));
+  /** The reason for each kind that is unsupported. */
+  readonly #unsupported = new Map<Kind, string>();
   #wasGranted = false;
   #loggedDenial = "";
 
@@ -43,6 +46,8 @@ export class PolicyFeed {
 
   get state(): FeedState {
     const [behind, forbidden] = [this.#kindsThatAre("behind"), this.#kindsThatAre("forbidden")];
+    const unsupported = POLICY_KINDS.flatMap((kind) => this.#unsupported.get(kind) ?? []);
+    if (unsupported.length > 0) return { kind: "unsupported", reason: unsupported.join("; ") };
     if (behind !== "") return { kind: "behind", reason: `the registrar cannot read ${behind}` };
     if (forbidden === "") return { kind: "current" };
     const reason = `the registrar's ClusterRole lacks list and watch on ${forbidden}`;
@@ -58,8 +63,13 @@ export class PolicyFeed {
     };
     const replace = (kind: Kind, items: readonly unknown[]) => {
       this.model.replace(kind, items);
+      this.#unsupported.delete(kind);
       this.#wasGranted ||= kind === "NetworkPolicy";
       enter(kind, "current");
+    };
+    const retry = (kind: Kind, detail: string) => {
+      this.#log("warn", "Kubernetes can't be read; trying again", { kind, detail });
+      enter(kind, "behind");
     };
     return followCluster(
       cluster,
@@ -72,15 +82,18 @@ export class PolicyFeed {
           else this.model.put(object);
           changed();
         },
-        failed: (kind, detail, status) => {
-          if (status === NOT_FOUND && OPTIONAL_KINDS.includes(kind)) {
-            replace(kind, []);
-          } else if (status === FORBIDDEN) {
-            enter(kind, "forbidden");
-          } else {
-            this.#log("warn", "Kubernetes can't be read; trying again", { kind, detail });
-            enter(kind, "behind");
+        failed: (kind, detail, status) =>
+          status === FORBIDDEN ? enter(kind, "forbidden") : retry(kind, detail),
+        missing: (kind, served) => {
+          const { version } = resourceOf(kind);
+          // Discovery can list the version while the definition is being installed or removed.
+          if (!OPTIONAL_KINDS.includes(kind) || served.includes(version)) {
+            return retry(kind, "not found");
           }
+          if (served.length === 0) return replace(kind, []);
+          const reason = `the cluster serves ${kind} as ${served.join(", ")}, but the registrar reads only ${version}`;
+          this.#unsupported.set(kind, reason);
+          enter(kind, "unsupported");
         },
       },
       signal,
@@ -95,8 +108,10 @@ export class PolicyFeed {
   #logDenial(): void {
     const { state } = this;
     if (state.kind === "current") this.#loggedDenial = "";
-    if (state.kind !== "forbidden" || state.reason === this.#loggedDenial) return;
+    if (state.kind === "current" || state.kind === "behind") return;
+    if (state.reason === this.#loggedDenial) return;
     this.#loggedDenial = state.reason;
-    this.#log("info", "the cluster's network policies are not followed", { reason: state.reason });
+    const level = state.kind === "forbidden" ? "info" : "warn";
+    this.#log(level, "the cluster's network policies are not followed", { reason: state.reason });
   }
 }

@@ -184,6 +184,38 @@ it("marks policies that cannot be read as unavailable before it writes a new pod
   await until(/^0 rulesets/);
 });
 
+it("marks the policies as unavailable while a kind is served only in another version", async () => {
+  const { cluster, until } = await start((server) => {
+    grant(server);
+    server.absent.delete("ClusterNetworkPolicy");
+  });
+  await until(/^0 rulesets/);
+  cluster.otherVersions.set("ClusterNetworkPolicy", "v1");
+  cluster.closeWatches();
+  expect(await until(/serves/)).toEqual([
+    "the cluster serves ClusterNetworkPolicy as v1, but the registrar reads only v1alpha2",
+  ]);
+  cluster.absent.add("ClusterNetworkPolicy");
+  await until(/^0 rulesets/);
+});
+
+it("does not take a kind for absent while API discovery fails", async () => {
+  const { cluster, until } = await start((server) => {
+    grant(server);
+    server.failing.add("discovery");
+  });
+  await eventually(
+    "the watches",
+    async () => cluster.watches,
+    (count) => count >= 5,
+  );
+  cluster.put(pod("shop", "web"));
+  expect(await until(/shop_web/)).toEqual([
+    expect.stringMatching(/cannot read .*AdminNetworkPolicy/),
+    "shop_web",
+  ]);
+});
+
 it("refuses a write from a store that has missed another one's write", async () => {
   const { records, names, until } = await start(grant);
   const { signal } = new AbortController();

@@ -166,7 +166,7 @@ export class PolicySync {
     } else if (store.index === undefined && !this.#feed.wasGranted) {
       // Nobody means to follow the policies, and without an index no pod in scope is rendered.
       this.#release(this.#take(() => true));
-    } else if (state.kind === "forbidden" || this.#hasWaited()) {
+    } else if (state.kind !== "behind" || this.#hasWaited()) {
       await this.#declareUnavailable(store, state.reason);
     } else {
       this.#release(this.#take(() => false));

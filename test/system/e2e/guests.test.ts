@@ -102,11 +102,13 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
     await until(databaseAllows, `${WEB}/32 on 5432`);
     expect([one.held, two.held]).toEqual([["web"], ["db"]]);
     await allSynced();
-    expect(await ringwall(["status"])).not.toMatch(/OFFLINE|PENDING|DEGRADED/);
+    const status = await ringwall(["status"]);
+    expect(status).not.toMatch(/OFFLINE|PENDING|DEGRADED|\bagents\b/);
+    expect(status).toMatch(/^workloads +4 SYNCED$/m);
   });
 
   it("have a new policy when `apply --wait` returns", async () => {
-    await apply(5433);
+    expect(await apply(5433)).toMatch(/^converged: \d+ workloads? after/m);
     expect(databaseAllows()).toBe(`${WEB}/32 on 5433`);
   });
 

@@ -14,6 +14,7 @@ import {
 } from "@ringwall/client";
 import { type CommitAccepted, type Inputs, toHex } from "@ringwall/wire";
 import type { FindingLine } from "../errors.ts";
+import { countedNoun } from "../output/counted-noun.ts";
 import { findingLines } from "../output/findings.ts";
 import type { Session } from "../session.ts";
 import { DEFAULT_WAIT_SECONDS, waitConverged } from "./wait-converged.ts";
@@ -141,6 +142,8 @@ async function warnAboutUnreadyServices(session: Session): Promise<void> {
 export interface ConvergenceResult {
   readonly agents: number;
   readonly seconds: number;
+  /** Present if `agents` includes guests. */
+  readonly hasGuests?: true;
 }
 
 /**
@@ -160,16 +163,20 @@ export async function waitIfRequested(
   const operator = await session.operator();
   const { configSequence } = commit.inputs;
   const state = await waitConverged(operator, configSequence, seconds, session.interrupted);
-  return { agents: state.acked, seconds: Math.round(performance.now() - started) / 1_000 };
+  return {
+    agents: state.acked,
+    seconds: Math.round(performance.now() - started) / 1_000,
+    ...(state.hasGuests && { hasGuests: true }),
+  };
 }
 
 /** Formats the result of `--wait`. Returns no lines if the option was not given. */
 export function convergedLines(converged: ConvergenceResult | undefined): string[] {
   if (converged === undefined) return [];
-  const { agents, seconds } = converged;
+  const { agents, seconds, hasGuests } = converged;
   return [
     agents === 0
       ? "converged: no workload's policy changed"
-      : `converged: ${count(agents, "agent")} after ${seconds.toFixed(2)} s`,
+      : `converged: ${count(agents, countedNoun(hasGuests))} after ${seconds.toFixed(2)} s`,
   ];
 }

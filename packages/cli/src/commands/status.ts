@@ -25,6 +25,7 @@ import {
   clusterStatusLines,
   readClusterStatus,
 } from "../output/cluster-policies.ts";
+import { countedNoun } from "../output/counted-noun.ts";
 import { paintState } from "../output/states.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { checkStatus } from "./status-check.ts";
@@ -98,7 +99,8 @@ async function status(session: Session): Promise<void> {
     ...(alerts && { alerts }),
   };
   const waits = pendingCommitText(tree.waiting);
-  out.result(document, () => formatStatus(session, services, document, waits));
+  const counted = `${countedNoun(convergence.hasGuests)}s`;
+  out.result(document, () => formatStatus(session, services, document, waits, counted));
 }
 
 /**
@@ -184,6 +186,7 @@ function formatStatus(
     alerts,
   }: StatusDocument,
   waits: string,
+  counted: string,
 ): string[] {
   const { out } = session;
   const { paint } = out;
@@ -206,10 +209,11 @@ function formatStatus(
           `${timeText(head.time)}: ${head.message} (${head.files} files)`,
   );
   if (waits !== "") lines.push(`confirmation   ${paint.yellow(waits)}`);
-  if (convergence !== null) lines.push(`convergence    ${convergenceText(session, convergence)}`);
+  if (convergence !== null)
+    lines.push(`convergence    ${convergenceText(session, convergence, counted)}`);
   const counts = Object.entries(agents).sort(([a], [b]) => (a < b ? -1 : 1));
   const text = counts.map(([state, count]) => `${count} ${paintState(state, paint)}`).join(", ");
-  lines.push(`agents         ${text || "none"}`);
+  lines.push(`${counted.padEnd(15)}${text || "none"}`);
   lines.push(...copiedLines(copied).map((line) => `copied         ${paint.red(line)}`));
   if (frozen !== undefined) {
     lines.push(
@@ -251,14 +255,15 @@ function nextSteps(isHeld: boolean, hasAgents: boolean): string[] {
 function convergenceText(
   session: Session,
   state: NonNullable<StatusDocument["convergence"]>,
+  counted: string,
 ): string {
   const { paint } = session.out;
   if (state.heldReason !== "") return paint.red(`held: ${state.heldReason}`);
-  if (state.converged) return paint.green(`converged, ${state.acked} agents`);
+  if (state.converged) return paint.green(`converged, ${state.acked} ${counted}`);
   if (!state.rendered) return paint.yellow("being rendered");
   const { acked, agents, offline } = state;
   const away = offline === 0 ? "" : `, ${offline} offline`;
-  const text = `${acked} of ${agents} agents have acknowledged${away}`;
+  const text = `${acked} of ${agents} ${counted} have acknowledged${away}`;
   // Offline agents keep their last policy, so highlight only while online agents are pending.
   return acked + offline === agents ? text : paint.yellow(text);
 }

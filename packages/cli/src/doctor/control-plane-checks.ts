@@ -6,10 +6,11 @@ import {
   readLiveTree,
 } from "@ringwall/client";
 import { SERVICE_NAMES } from "@ringwall/keys";
-import type { ServiceStatusResponse } from "@ringwall/wire";
+import type { ConvergenceResponse, ServiceStatusResponse } from "@ringwall/wire";
 import type { BusOperator } from "../connection/bus-operator.ts";
 import { copiedLines, listCopiedHosts } from "../copied-hosts.ts";
 import { messageOf } from "../errors.ts";
+import { countedNoun } from "../output/counted-noun.ts";
 import { NEEDED_SERVICES } from "../service-problems.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 import { checkClusterPolicies } from "./cluster-policy-checks.ts";
@@ -45,7 +46,12 @@ export async function controlPlaneChecks(
   checks.push(await checkVersions(operator, version));
   if (missing.length > 0) return checks;
   try {
-    checks.push(...(await checkConfiguration(operator)), ...(await checkAgents(operator)));
+    const convergence = await convergenceOf(operator);
+    const counted = `${countedNoun(convergence.hasGuests)}s`;
+    checks.push(
+      ...(await checkConfiguration(operator, convergence, counted)),
+      ...(await checkAgents(operator, counted)),
+    );
     checks.push(...(await readGuestChecks(operator)));
   } catch (error) {
     if (error instanceof OperatorError && error.code === "denied") {
@@ -126,9 +132,12 @@ async function checkVersions({ bus }: BusOperator, own: string): Promise<Check> 
       );
 }
 
-async function checkConfiguration(operator: BusOperator): Promise<readonly Check[]> {
+async function checkConfiguration(
+  operator: BusOperator,
+  { heldReason, converged, acked, agents: wanted }: ConvergenceResponse,
+  counted: string,
+): Promise<readonly Check[]> {
   const { head, files } = await readLiveTree(operator);
-  const { heldReason, converged, acked, agents: wanted } = await convergenceOf(operator);
   const subject = head?.inputs ? `commit ${head.inputs.configSequence}` : "configuration";
   if (heldReason !== "") {
     const todo = "restore the stream that is missing, or ringwall accept-state --expect N";
@@ -137,17 +146,17 @@ async function checkConfiguration(operator: BusOperator): Promise<readonly Check
   if (head === undefined) return [ok(subject, "no commit yet; next: ringwall apply -f FOLDER")];
   return [
     converged
-      ? ok(subject, `converged on ${acked} agents`)
+      ? ok(subject, `converged on ${acked} ${counted}`)
       : warn(
           subject,
-          `${acked} of ${wanted} agents have it`,
-          "ringwall trace shows which agents are missing",
+          `${acked} of ${wanted} ${counted} have it`,
+          `ringwall trace shows which ${counted} are missing`,
         ),
     ...(await checkClusterPolicies(operator, files)),
   ];
 }
 
-async function checkAgents(operator: BusOperator): Promise<readonly Check[]> {
+async function checkAgents(operator: BusOperator, counted: string): Promise<readonly Check[]> {
   const counts = await countStates(operator);
   const found =
     Object.entries(counts)
@@ -156,7 +165,7 @@ async function checkAgents(operator: BusOperator): Promise<readonly Check[]> {
   const bad = ["DEGRADED", "HELD", "UNKNOWN"].some((state) => state in counts);
   const copied = "DEGRADED" in counts ? copiedLines(await listCopiedHosts(operator)) : [];
   return [
-    bad ? warn("agents", found, "ringwall get workloads shows the reasons") : ok("agents", found),
+    bad ? warn(counted, found, "ringwall get workloads shows the reasons") : ok(counted, found),
     ...copied.map((line) =>
       warn("copied", line, "stop the agent on the cloned host, or join it under its own id"),
     ),

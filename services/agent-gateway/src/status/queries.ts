@@ -113,6 +113,7 @@ export class StatusQueries {
     return create(ConvergenceResponseSchema, {
       rendered,
       heldReason,
+      hasGuests: [...due.keys()].some((workload) => this.#hostOf(workload) !== ""),
       agents: due.size,
       acked: due.size - missing.length,
       offline: missing.reduce((sum, { reason }) => sum + Number(reason === "offline"), 0),

@@ -77,6 +77,11 @@ export class GuestHost implements AsyncDisposable {
     return this.#started.guests;
   }
 
+  /** The session's side for guests. */
+  get link(): AgentDriver["guests"] {
+    return this.#started.agent.guests;
+  }
+
   /** The guests whose policies the agent holds, sorted. */
   get held(): readonly string[] {
     return [...(this.#started.agent.guests?.policies().keys() ?? [])].sort();

@@ -84,7 +84,10 @@ async function served(): Promise<string[]> {
 
 describe("the services", () => {
   it("serve no operation that is missing from the role table", async () => {
-    const all = await eventually("the operations", served, (found) => found.includes("lease.lift"));
+    const all = await eventually("the operations", served, (found) =>
+      // Only the owners of slots serve these.
+      ["lease.lift", "config.test-alert"].every((name) => found.includes(name)),
+    );
     const strangers = all.filter((name) => !(name in LEAST_ROLE));
     expect(strangers.filter((name) => !name.startsWith("watch.credit"))).toEqual([]);
   });

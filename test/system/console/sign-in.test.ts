@@ -214,6 +214,20 @@ describe.skipIf(NO_BROWSER !== "")("the shared console", () => {
     expect(await status("/socket", { ...HANDSHAKE, origin })).toBe(101);
   });
 
+  it("limits the sockets of one user", async () => {
+    const page = await openAs("viewer", consoles.installed);
+    await page.goto(`${consoles.installed}/other`);
+    const opened = await page.evaluate<number>(`(async () => {
+      for (let count = 0; count < 40; count += 1) {
+        const socket = new WebSocket("wss://" + location.host + "/socket");
+        const event = await new Promise((resolve) => (socket.onopen = socket.onerror = resolve));
+        if (event.type === "error") return count;
+      }
+    })()`);
+    expect(opened).toBeGreaterThan(0);
+    expect(opened).toBeLessThanOrEqual(32);
+  });
+
   it("accepts only the callback of a sign-in that this browser started", async () => {
     const { installed } = consoles;
     const { headers } = await send(`${installed}/auth/sign-in`);

@@ -7,6 +7,9 @@ import { ROOT } from "../../support/cli/command.ts";
 import { installBlock, loopbackAddress, ServerShell } from "./server-shell.ts";
 
 const RULES = join(ROOT, "deploy/example/rules.yaml");
+const CONSOLE =
+  "--public-url https://console.example.com --tls-termination proxy --viewer-groups staff " +
+  "--oidc-issuer https://id.example.com --oidc-client-id ringwall";
 
 /** Returns the contents of every file below a folder, by relative path. */
 function filesIn(folder: string): Record<string, string> {
@@ -146,7 +149,27 @@ describe("a server with systemd", { timeout: 60_000 }, () => {
     expect(readFileSync(join(folder, "nats.conf"), "utf8")).toContain('"/var/lib/ringwall-nats"');
   });
 
+  it("runs a shared console on one server of a cluster, with a viewer's keys", async () => {
+    const steps = await succeed(
+      shell,
+      `RINGWALL_CONSOLE_OIDC_CLIENT_SECRET=s3cret ringwall server init --cluster a,b,c ${CONSOLE}`,
+    );
+    expect(steps).toContain("https://console.example.com/auth/callback");
+    const files = filesIn(join(shell.home, "ringwall-cluster"));
+    const paths = Object.keys(files);
+    expect(paths.filter((path) => path.includes("console") && !path.startsWith("a/"))).toEqual([]);
+    expect(paths.filter((path) => files[path]?.includes("s3cret"))).toEqual([
+      "a/console/client-secret",
+    ]);
+    expect(files["a/console.env"]).toContain('RINGWALL_CONSOLE_LISTEN="127.0.0.1:4280"');
+    expect(files["a/ringwall-console.service"]).toContain("--parents keys/console console /run/");
+    const listed = await succeed(shell, "ringwall operator list --keys ringwall-cluster/keys");
+    expect(listed).toContain("console: viewer, active");
+  });
+
   it.each([
+    [`--url a ${CONSOLE}`, "client secret is missing"],
+    ["--url a --listen 0.0.0.0", "needs sign-in"],
     ["", "either --url or --cluster is required"],
     ["--url a --prefix 'A B'", "prefix"],
   ])("writes nothing for the invalid options `%s`", async (options, message) => {

@@ -80,7 +80,10 @@ export class Tab {
     } catch (error) {
       const known = error instanceof OperatorError ? error : undefined;
       const [code, hint] = [known?.code ?? "refused", known?.details.hint ?? ""];
+      // Counted too, or a tab that never reads could queue failures without limit.
+      this.#trackInFlight(1);
       await this.send(call, { case: "failure", value: { code, message: messageOf(error), hint } });
+      this.#trackInFlight(-1);
     }
   }
 

@@ -47,7 +47,8 @@ class CompilingHost {
       refused: new Set(),
       networks: [],
       alwaysCloses: false,
-      isAfterReboot: true,
+      found: undefined,
+      restored: new WeakSet(),
     });
     const before = this.#table;
     const compiled = compileTable(table, { uplinks: [], guestBridges: [] }, before);

@@ -31,7 +31,7 @@ export interface OpenShop extends AsyncDisposable {
 }
 
 /** Waits until the flow data of the last week has no gaps. */
-function sampleTrafficStored(dev: DevProcess): Promise<unknown> {
+export function sampleTrafficStored(dev: DevProcess): Promise<unknown> {
   const args = ["flows", "--since", "7d", "--group", "role", "--json", ...dev.reach];
   const gaps = async (): Promise<unknown> =>
     JSON.parse((await runCommand(args)).stdout).withoutEvidence;

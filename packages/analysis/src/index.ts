@@ -48,14 +48,21 @@ export {
 } from "./explain/explanation.ts";
 export { closedText, formerHoldersText } from "./explain/reasons.ts";
 export { checkFlows, checkFlowsSync, type FlowCheck } from "./flows/check-flows.ts";
-export { encodeFlowCheck, encodeMissingEvidence } from "./flows/check-response.ts";
+export {
+  encodeBrokenFlow,
+  encodeFlowCheck,
+  encodeMissingEvidence,
+  FLOW_CHECK_VERDICTS,
+} from "./flows/check-response.ts";
+export { deniedTraffic } from "./flows/denied-traffic.ts";
 export { type HostFlowStatus, missingEvidence } from "./flows/evidence.ts";
 export { FlowTable, type Span } from "./flows/flow-table.ts";
 export { groupFlows } from "./flows/group-flows.ts";
+export { type GroupReadiness, groupReadiness } from "./flows/group-readiness.ts";
 export { missingGuestEvidence } from "./flows/guest-evidence.ts";
 export { closingHeldPods } from "./flows/held-pods.ts";
 export { protocolOf, recordedPort, targetText } from "./flows/protocol.ts";
-export { deletedGuests } from "./flows/replicas.ts";
+export { deletedGuests, isRevisionLabel } from "./flows/replicas.ts";
 export { type FlowRule, ruleForFlow } from "./flows/rule-for-flow.ts";
 export {
   addressBytes,
@@ -71,4 +78,5 @@ export {
   type Suggestion,
   suggestRules,
 } from "./flows/suggest-rules.ts";
+export { type UnusedRule, unusedRules } from "./flows/unused-rules.ts";
 export { type ShadowedRule, shadowedRules, shadowFindings } from "./shadowing/shadowed-rules.ts";

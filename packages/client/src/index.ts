@@ -87,6 +87,7 @@ export {
   targetJson,
   toFlowRows,
 } from "./flow-rows.ts";
+export { type FlowSummaryQuery, readFlowSummary } from "./flow-summary.ts";
 export {
   type FlowListPage,
   type FlowQuery,

@@ -12,6 +12,7 @@ export const READ_ONLY_VERBS: ReadonlySet<string> = new Set([
   "flow.check",
   "flow.groups",
   "flow.list",
+  "flow.summary",
   "lease.get",
   "policy.get",
   "policy.history",

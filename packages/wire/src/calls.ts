@@ -55,6 +55,7 @@ export const CALLS = {
   "config.tree": people(config.GetTreeRequestSchema, config.GetTreeResponseSchema),
   "flow.check": both(flow.CheckFlowsRequestSchema, flow.CheckFlowsResponseSchema),
   "flow.groups": people(flow.GroupFlowsRequestSchema, flow.GroupFlowsResponseSchema),
+  "flow.summary": people(flow.SummarizeFlowsRequestSchema, flow.SummarizeFlowsResponseSchema),
   "flow.list": people(flow.ListFlowsRequestSchema, flow.ListFlowsResponseSchema),
   "flow.store": services(flow.StoreFlowsRequestSchema, flow.StoreFlowsResponseSchema),
   "lease.get": people(registry.GetLeasesRequestSchema, registry.GetLeasesResponseSchema),

@@ -25,6 +25,7 @@ export const LEAST_ROLE: Readonly<Record<string, PersonRole>> = {
   "flow.list": "observer",
   "flow.groups": "observer",
   "flow.check": "observer",
+  "flow.summary": "observer",
   "config.blob": "author",
   "config.commit": "author",
   "workload.report.0": "operator",

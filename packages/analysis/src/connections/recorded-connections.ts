@@ -1,4 +1,11 @@
-import { ALL_PORTS, type Configuration, type PortSpan, type WorkloadSpec } from "@ringwall/policy";
+import {
+  ALL_PORTS,
+  type Configuration,
+  groupBy,
+  type PolicyRule,
+  type PortSpan,
+  type WorkloadSpec,
+} from "@ringwall/policy";
 import { decide, distinctPortRanges } from "@ringwall/rendered/decide";
 import { icmpPort, Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
 import { hostRoute, isV6, routesOf } from "./address-classes.ts";
@@ -127,12 +134,11 @@ export class RecordedConnections {
     port: number | undefined,
   ): boolean {
     const { after, classes } = this.#fleet;
-    const direction = way === "inbound" ? RuleDirection.INBOUND : RuleDirection.OUTBOUND;
-    const rules = after.rulesOf(this.#called.get(workload)?.profile ?? -1, direction);
+    const rules = this.rulesOf(way, workload);
     const denies = rules.filter((rule) => rule.action === RuleAction.DENY && rule.origin);
     const members = this.#members[party] ?? [];
     if (denies.length === 0 || members.length === 0) return false;
-    const traffic = this.#traffic(direction, party, protocol, port);
+    const traffic = this.#traffic(directionOf(way), party, protocol, port);
     const peers = bitSet(members, classes.size);
     return distinctPortRanges(rules, traffic.protocol)
       .filter(({ start, end }) => start <= traffic.span.end && end >= traffic.span.start)
@@ -143,6 +149,44 @@ export class RecordedConnections {
         const denied = steps.filter(({ rule }) => denies.includes(rule));
         return denied.reduce((set, step) => set | step.peers, EMPTY) === peers;
       });
+  }
+
+  /** Returns a number that workloads share if the same rules apply to them. */
+  profileOf(workload: string): number {
+    return this.#called.get(workload)?.profile ?? -1;
+  }
+
+  /** Returns a workload's own rules after the change. */
+  rulesOf(way: "inbound" | "outbound", workload: string): readonly PolicyRule[] {
+    return this.#fleet.after.rulesOf(this.profileOf(workload), directionOf(way));
+  }
+
+  /**
+   * Returns those of `rules` that may decide a recorded connection with one of `parties`, in any
+   * mode. If the address or port is not known exactly, every possibility counts.
+   */
+  decidingRules(
+    way: "inbound" | "outbound",
+    rules: readonly PolicyRule[],
+    parties: Iterable<number>,
+    protocol: Protocol | undefined,
+    port: number | undefined,
+  ): readonly PolicyRule[] {
+    const { after, classes } = this.#fleet;
+    const families = groupBy([...parties], (party) => this.#isV6[party]);
+    return [...families.values()].flatMap((family) => {
+      const traffic = this.#traffic(directionOf(way), family[0] ?? 0, protocol, port);
+      const members = family.map((party) => this.#members[party] ?? []);
+      const hasUnknown = members.some(({ length }) => length === 0);
+      const peers = hasUnknown ? classes.all : bitSet(members.flat(), classes.size);
+      const { start, end } = traffic.span;
+      const ranges = start === end ? [traffic.span] : distinctPortRanges(rules, traffic.protocol);
+      return ranges
+        .filter((range) => range.start <= end && range.end >= start)
+        .map((range) => ({ ...traffic, port: Math.max(range.start, start) }))
+        .flatMap((each) => decide(rules, each, peers, (rule) => after.rules.peersOf(rule)).steps)
+        .map(({ rule }) => rule);
+    });
   }
 
   #traffic(
@@ -238,6 +282,10 @@ class PlaceholderWorkloads {
     this.#places.set(key, place);
     return place;
   }
+}
+
+function directionOf(way: "inbound" | "outbound"): RuleDirection {
+  return way === "inbound" ? RuleDirection.INBOUND : RuleDirection.OUTBOUND;
 }
 
 function outcomeOf(closed: MemberTest, members: readonly number[]): RecordedOutcome {

@@ -52,6 +52,13 @@ export interface FlowCheckInput extends FlowEvidence {
    * this if the recorded data is complete.
    */
   readonly holdersSince?: (cidr: string, sinceS: number) => readonly FlowParty[];
+  /** Receives all newly denied flows and the gaps of each workload on which the draft closes anything. */
+  readonly onChecked?: (
+    workload: string,
+    direction: FlowDirection,
+    broken: readonly ObservedFlow[],
+    gaps: readonly WorkloadGap[],
+  ) => void;
 }
 
 /** A period in which a workload may have had connections that were not recorded. */
@@ -78,8 +85,8 @@ export interface FlowCheck {
   readonly missing: readonly WorkloadGap[];
 }
 
-/** A snapshot of one workload's flow data, for a direction in which a draft closes something. */
-interface ClosingEnd {
+/** A snapshot of one workload's flow data in one direction. */
+export interface RecordedEnd {
   readonly workload: string;
   readonly direction: FlowDirection;
   /** Its own pages, and for a pod those of its replicas. */
@@ -107,8 +114,8 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
   const registered = new Set(workloads.map(({ id }) => id));
   // Take a snapshot: these lists are immutable, even if the tables change between yields.
   const ends = [
-    ...closingEnds(closing.inbound, "inbound", question, span, registered),
-    ...closingEnds(closing.outbound, "outbound", outbound, span, registered),
+    ...recordedEnds(closing.inbound, "inbound", question, span, registered),
+    ...recordedEnds(closing.outbound, "outbound", outbound, span, registered),
   ];
   const standby = standbyAdvertisements(table, outbound?.table, workloads, span);
   const callers = new Callers(question.holdersSince, sizeOf(ends.flatMap(({ days }) => days)));
@@ -122,7 +129,7 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
   const parties = [...callers.list, ...standby.map(({ remote }) => remote)].map(recordedCaller);
   const recorded = new RecordedConnections(before, after, workloads, parties, weakened);
   const outcomeOf = (
-    { workload, direction }: Pick<ClosingEnd, "workload" | "direction">,
+    { workload, direction }: Pick<RecordedEnd, "workload" | "direction">,
     party: number,
     flow: Pick<ObservedFlow, "protocol" | "port">,
   ) => {
@@ -151,6 +158,7 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
     // Flows are unique within a day, so a single day needs no merging.
     const { needed, noise } = splitNoise(days.length > 1 ? mergeAcrossDays(closed) : closed);
     broken.add(workload, direction, needed);
+    question.onChecked?.(workload, direction, needed, gaps);
     unanswered.add(workload, direction, noise.filter(isUnanswered));
     ephemeral.add(
       workload,
@@ -195,13 +203,14 @@ function heldPodGaps({ before, after, workloads, weakened, span }: FlowCheckInpu
   return held.map((workload) => ({ workload, direction: "inbound", gap }));
 }
 
-function closingEnds(
+/** Returns the pages and gaps that count for each workload, including those of a pod's replicas. */
+export function recordedEnds(
   workloads: readonly string[],
   direction: FlowDirection,
   evidence: FlowEvidence | undefined,
   span: Span,
   registered: ReadonlySet<string>,
-): readonly ClosingEnd[] {
+): readonly RecordedEnd[] {
   const notRecorded = gapOf(FlowGapKind.OUTBOUND_NOT_RECORDED, span.sinceS, span.untilS);
   const histories = evidence && replicaHistories(evidence.table, workloads);
   const reported = new Set<string>();

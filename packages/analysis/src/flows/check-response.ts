@@ -17,7 +17,8 @@ import { encodeFlow, type FlowDirection } from "./stored-day.ts";
 /** Byte budget for each list of flows in a response. A flow takes less than 1 KB. */
 const LIST_BUDGET_BYTES = 300_000;
 
-const VERDICTS: Readonly<Record<FlowCheck["verdict"], FlowCheckVerdict>> = {
+/** The wire value of each verdict. */
+export const FLOW_CHECK_VERDICTS: Readonly<Record<FlowCheck["verdict"], FlowCheckVerdict>> = {
   safe: FlowCheckVerdict.SAFE,
   unsafe: FlowCheckVerdict.UNSAFE,
   unknown: FlowCheckVerdict.UNKNOWN,
@@ -26,7 +27,7 @@ const VERDICTS: Readonly<Record<FlowCheck["verdict"], FlowCheckVerdict>> = {
 /** Converts a check result to its API response. Hosts have reported their flows up to `untilS`. */
 export function encodeFlowCheck(check: FlowCheck, untilS: number): CheckFlowsResponse {
   return create(CheckFlowsResponseSchema, {
-    verdict: VERDICTS[check.verdict],
+    verdict: FLOW_CHECK_VERDICTS[check.verdict],
     broken: encodeFlowList(check.broken),
     brokenCount: check.brokenCount,
     unanswered: encodeFlowList(check.unanswered, MAX_LISTED_FLOWS / 10),
@@ -60,16 +61,21 @@ export function encodeMissingEvidence(
 function encodeFlowList(flows: readonly WorkloadFlow[], most = MAX_LISTED_FLOWS): BrokenFlow[] {
   const list: BrokenFlow[] = [];
   let bytes = 0;
-  for (const { workload, direction, source, ...flow } of flows.slice(0, most)) {
-    const one = create(BrokenFlowSchema, {
-      workload,
-      outbound: direction === "outbound",
-      caller: source.party,
-      flow: encodeFlow({ source, ...flow }),
-    });
+  for (const flow of flows.slice(0, most)) {
+    const one = encodeBrokenFlow(flow);
     bytes += toBinary(BrokenFlowSchema, one).length;
     if (bytes > LIST_BUDGET_BYTES) break;
     list.push(one);
   }
   return list;
+}
+
+/** Converts a denied flow to its API message. */
+export function encodeBrokenFlow({ workload, direction, ...flow }: WorkloadFlow): BrokenFlow {
+  return create(BrokenFlowSchema, {
+    workload,
+    outbound: direction === "outbound",
+    caller: flow.source.party,
+    flow: encodeFlow(flow),
+  });
 }

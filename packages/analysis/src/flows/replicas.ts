@@ -21,6 +21,11 @@ const REVISION_LABELS: ReadonlySet<string> = new Set([
   "helm.sh/chart",
 ]);
 
+/** True for a label whose value changes with each rollout or each run of a job. */
+export function isRevisionLabel(key: string): boolean {
+  return REVISION_LABELS.has(key);
+}
+
 /** Returns a pod's labels without those of its revision. Other workloads keep all labels. */
 export function stableLabels(labels: Labels): Labels {
   if (!Object.hasOwn(labels, NAMESPACE_LABEL)) return labels;

@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import {
+  EnforcementMode,
   type Flow,
   FlowAnswer,
   type FlowGap,
@@ -89,6 +90,8 @@ export class StoredDay {
   readonly hasVrrp: boolean;
   /** True if the flows are made up for an example. */
   readonly isSample: boolean;
+  /** True if the workload was enforced when it sent the page. */
+  readonly isEnforced: boolean;
   readonly #sources: readonly Source[];
   readonly #numbers: Uint32Array;
   readonly #rules: readonly string[];
@@ -96,13 +99,14 @@ export class StoredDay {
   /** `intern` deduplicates sources, so that equal ones share one object. */
   constructor(record: FlowRecord, intern: Intern, direction: FlowDirection) {
     const { page, parties, labels } = record;
-    const { day, id, untilUnixS, ruleIds, run, sample } = page ?? NO_PAGE;
+    const { day, id, untilUnixS, ruleIds, run, sample, mode } = page ?? NO_PAGE;
     const data = flowDataOf(record, direction);
     const { fromUnixS, gaps, flows, flowParties } = data ?? NO_DATA;
     this.direction = direction;
     this.isRecorded = data !== undefined;
     this.hasVrrp = flows.some(({ protocol }) => protocol === VRRP);
     this.isSample = sample;
+    this.isEnforced = mode === EnforcementMode.ENFORCED;
     this.day = day;
     this.id = Number(id);
     this.fromS = Number(fromUnixS);

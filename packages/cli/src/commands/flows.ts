@@ -21,14 +21,16 @@ import {
   unwrapResponse,
 } from "@ringwall/client";
 import { FlowFileSchema, type MissingEvidence } from "@ringwall/wire";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import { flowTable } from "../output/flow-table.ts";
 import type { Out } from "../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { sinceOption } from "./options.ts";
+import { listUnusedRules } from "./unused-rules.ts";
 
 /** Maximum number of workloads listed as having gaps in their flow data. */
 const MAX_GAPS_SHOWN = 10;
+const WEEK_MS = 7 * 86_400_000;
 
 interface FlowsOptions {
   readonly since: number;
@@ -39,6 +41,7 @@ interface FlowsOptions {
   readonly port?: string;
   readonly group?: string;
   readonly export?: string;
+  readonly unusedRules?: boolean;
 }
 
 /** `ringwall flows`. */
@@ -62,8 +65,24 @@ export function flowsCommand(context: CommandContext): Command {
     .option("--port <port>", "only flows to this port, for example 443, 53/udp or icmp")
     .option("--group <keys>", "group both ends by these labels, for example role or app,env")
     .option("--export <file>", "write both directions to a file, for `ringwall plan --recorded`")
+    .addOption(
+      new Option(
+        "--unused-rules",
+        "list the allow rules that no flow used, by default in 7 days",
+      ).conflicts(["outbound", "notAllowed", "workload", "peer", "port", "group", "export"]),
+    )
     .action((selector: string, options: FlowsOptions, command: Command) =>
-      withSession(context, command, (session) => flows(session, selector, options)),
+      withSession(context, command, (session) => {
+        if (options.unusedRules !== true) return flows(session, selector, options);
+        if (selector !== "") {
+          throw new OperatorError(
+            "usage",
+            "--unused-rules covers all workloads; omit the selector",
+          );
+        }
+        const isDefault = command.getOptionValueSource("since") === "default";
+        return listUnusedRules(session, isDefault ? WEEK_MS : options.since);
+      }),
     );
 }
 

@@ -3,7 +3,6 @@ import {
   checkFlows,
   encodeFlowCheck,
   FleetTooLargeError,
-  type FlowCheck,
   type FlowTable,
 } from "@ringwall/analysis";
 import { ApiFailure, callService } from "@ringwall/bus";
@@ -21,13 +20,7 @@ export function* checkDraft(
 ): Task<CheckFlowsResponse> {
   const { context, drafts, estate, log } = deps;
   if (draft === undefined) throw new ApiFailure("invalid", "the request has no draft");
-  const withinS = Math.ceil(Number(withinMs) / 1_000) || WEEK_S;
-  if (withinS <= LAG_S) {
-    const message = `a window of ${withinS} s is too short; flow data can lag by ${LAG_S} s, so use a longer window`;
-    throw new ApiFailure("invalid", message);
-  }
-  const { reason: held } = yield* callService(context.names, "plane.held", {});
-  if (held !== "") throw new ApiFailure("held", `the control plane is held: ${held}`);
+  const withinS = yield* checkedWindowS(deps, withinMs);
   const sides = yield* drafts.beforeAndAfter(draft);
   const startedMs = context.moment().monotonicMs;
   const nowS = Math.floor(context.moment().wallMs / 1_000);
@@ -52,8 +45,20 @@ export function* checkDraft(
   return { ...encodeFlowCheck(check, nowS - LAG_S), sample: log.tables.inbound.hasSample };
 }
 
+/** Returns a window in seconds. Throws ApiFailure if it is too short or the control plane is held. */
+export function* checkedWindowS({ context }: QueryDeps, withinMs: bigint): Task<number> {
+  const withinS = Math.ceil(Number(withinMs) / 1_000) || WEEK_S;
+  if (withinS <= LAG_S) {
+    const message = `a window of ${withinS} s is too short; flow data can lag by ${LAG_S} s, so use a longer window`;
+    throw new ApiFailure("invalid", message);
+  }
+  const { reason: held } = yield* callService(context.names, "plane.held", {});
+  if (held !== "") throw new ApiFailure("held", `the control plane is held: ${held}`);
+  return withinS;
+}
+
 /** Runs a check to completion, yielding to the mailbox between its phases. */
-function* finish(steps: Generator<void, FlowCheck, void>): Task<FlowCheck> {
+export function* finish<Result>(steps: Generator<void, Result, void>): Task<Result> {
   try {
     for (;;) {
       const step = steps.next();

@@ -8,6 +8,7 @@ import { createGapLookup } from "./evidence.ts";
 import { flowFilter, listFlows } from "./list-flows.ts";
 import type { QueryDeps } from "./query-deps.ts";
 import { type SelectedWorkload, selectWorkloads } from "./selection.ts";
+import { summarizeFlows } from "./summarize-flows.ts";
 
 const DAY_MS = 86_400_000;
 const MAX_GROUPS = 2_000;
@@ -62,6 +63,7 @@ export function addFlowOperations(operations: Operations, parts: QueryDeps): voi
     };
   });
   operations.add("flow.check", (request) => checkDraft(parts, request));
+  operations.add("flow.summary", (request) => summarizeFlows(parts, request));
 }
 
 /** Selects among the registered workloads and the deleted guests that ran during `span`. */

@@ -18,7 +18,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/flow.proto.
  */
 export const file_ringwall_v1_flow: GenFile = /*@__PURE__*/
-  fileDesc("ChZyaW5nd2FsbC92MS9mbG93LnByb3RvEgtyaW5nd2FsbC52MSJ3CgdGbG93R2FwEiYKBGtpbmQYASABKA4yGC5yaW5nd2FsbC52MS5GbG93R2FwS2luZBITCgtmcm9tX3VuaXhfcxgCIAEoBBIRCgl0b191bml4X3MYAyABKAQSDAoEbG9zdBgEIAEoBBIOCgZkZXRhaWwYBSABKAkikAIKBEZsb3cSDgoGc291cmNlGAEgASgMEhUKDXByZWZpeF9sZW5ndGgYAiABKA0SEAoIcHJvdG9jb2wYAyABKA0SDAoEcG9ydBgEIAEoDRITCgtjb25uZWN0aW9ucxgFIAEoBBIMCgRvcGVuGAYgASgNEhQKDGZpcnN0X3VuaXhfcxgHIAEoBBITCgtsYXN0X3VuaXhfcxgIIAEoBBInCgZhbnN3ZXIYCSABKA4yFy5yaW5nd2FsbC52MS5GbG93QW5zd2VyEikKB3ZlcmRpY3QYCiABKA4yGC5yaW5nd2FsbC52MS5GbG93VmVyZGljdBIMCgRydWxlGAsgASgNEhEKCWRlbmllZF9ieRgMIAEoDSLJAwoIRmxvd1BhZ2USCwoDZGF5GAEgASgNEgoKAmlkGAIgASgGEgwKBHBhcnQYAyABKA0SDQoFcGFydHMYBCABKA0SEwoLZnJvbV91bml4X3MYBSABKAQSFAoMdW50aWxfdW5peF9zGAYgASgEEiAKBWZsb3dzGAcgAygLMhEucmluZ3dhbGwudjEuRmxvdxIiCgRnYXBzGAggAygLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIQCghydWxlX2lkcxgJIAMoCRINCgVlcG9jaBgKIAEoBBIPCgd2ZXJzaW9uGAsgASgEEg4KBmRpZ2VzdBgMIAEoDBIqCgRtb2RlGA0gASgOMhwucmluZ3dhbGwudjEuRW5mb3JjZW1lbnRNb2RlEikKDm91dGJvdW5kX2Zsb3dzGA4gAygLMhEucmluZ3dhbGwudjEuRmxvdxIrCg1vdXRib3VuZF9nYXBzGA8gAygLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIcChRvdXRib3VuZF9mcm9tX3VuaXhfcxgQIAEoBBIiCgNydW4YESABKAsyFS5yaW5nd2FsbC52MS5HdWVzdFJ1bhIOCgZzYW1wbGUYEiABKAgiSAoIR3Vlc3RSdW4SFAoMc2luY2VfdW5peF9zGAEgASgEEhIKCmZyb21fc3RhcnQYAiABKAgSEgoKZW5kX3VuaXhfcxgDIAEoBCLQAQoLRmxvd0pvdXJuYWwSEAoId29ya2xvYWQYASABKAkSDQoFdGFibGUYAiABKAkSDAoEYm9vdBgDIAEoCRITCgtyZWFkX3VuaXhfcxgEIAEoBBIMCgRsb3N0GAUgASgEEhQKDGxvc3RfYW5zd2VycxgGIAEoBBIiCgdjb3VudGVkGAcgAygLMhEucmluZ3dhbGwudjEuRmxvdxIkCgVwYWdlcxgIIAMoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlEg8KB2xhc3RfaWQYCSABKAYimwEKEEd1ZXN0Rmxvd0pvdXJuYWwSKQoHcmVhZGluZxgBIAEoCzIYLnJpbmd3YWxsLnYxLkZsb3dKb3VybmFsEjAKCGNvdW50ZXJzGAIgAygLMh4ucmluZ3dhbGwudjEuR3Vlc3RGbG93Q291bnRlcnMSKgoEcnVucxgDIAMoCzIcLnJpbmd3YWxsLnYxLkd1ZXN0UnVuSm91cm5hbCJaChFHdWVzdEZsb3dDb3VudGVycxIPCgdhZGRyZXNzGAEgASgJEhAKCG91dGJvdW5kGAIgASgIEiIKB2NvdW50ZWQYAyADKAsyES5yaW5nd2FsbC52MS5GbG93ItgBCg9HdWVzdFJ1bkpvdXJuYWwSEAoId29ya2xvYWQYASABKAkSEAoIaW5zdGFuY2UYAiABKAkSEQoJYWRkcmVzc2VzGAMgAygJEiIKA3J1bhgEIAEoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0UnVuEhMKC21heV9pbmhlcml0GAUgASgIEikKB2luYm91bmQYBiABKAsyGC5yaW5nd2FsbC52MS5GbG93Sm91cm5hbBIqCghvdXRib3VuZBgHIAEoCzIYLnJpbmd3YWxsLnYxLkZsb3dKb3VybmFsIkYKE0d1ZXN0Rmxvd1dhdGVybWFya3MSLwoGZ3Vlc3RzGAEgAygLMh8ucmluZ3dhbGwudjEuR3Vlc3RGbG93V2F0ZXJtYXJrIlQKEkd1ZXN0Rmxvd1dhdGVybWFyaxIQCgh3b3JrbG9hZBgBIAEoCRIQCghmbG93c19pZBgCIAEoBBIaChJmbG93c191bnRpbF91bml4X3MYAyABKAQiNQoLRmxvd3NTdG9yZWQSCwoDZGF5GAEgASgNEgoKAmlkGAIgASgGEg0KBWd1ZXN0GAMgASgJIpMCCgpGbG93UmVjb3JkEhAKCHdvcmtsb2FkGAEgASgJEjMKBmxhYmVscxgCIAMoCzIjLnJpbmd3YWxsLnYxLkZsb3dSZWNvcmQuTGFiZWxzRW50cnkSIwoEcGFnZRgDIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlEicKB3BhcnRpZXMYBCADKAsyFi5yaW5nd2FsbC52MS5GbG93UGFydHkSFAoMZmxvd19wYXJ0aWVzGAUgAygNEh0KFW91dGJvdW5kX2Zsb3dfcGFydGllcxgGIAMoDRIMCgRob3N0GAcgASgJGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEivwEKCUZsb3dQYXJ0eRIQCgh3b3JrbG9hZBgBIAEoCRIyCgZsYWJlbHMYAiADKAsyIi5yaW5nd2FsbC52MS5GbG93UGFydHkuTGFiZWxzRW50cnkSFQoNYWRkcmVzc19ncm91cBgDIAEoCRImCgZvdGhlcnMYBCADKAsyFi5yaW5nd2FsbC52MS5GbG93UGFydHkaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKDAQoRU3RvcmVGbG93c1JlcXVlc3QSEAoId29ya2xvYWQYASABKAkSIwoEcGFnZRgCIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlEgwKBGhvc3QYAyABKAkSKQoKZ3Vlc3RfcGFnZRgEIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlIkoKElN0b3JlRmxvd3NSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEg4KBnN0b3JlZBgCIAEoCCKRAQoQTGlzdEZsb3dzUmVxdWVzdBIrCgZmaWx0ZXIYASABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlchIVCg1zaW5jZV91bml4X21zGAIgASgEEhgKEG9ubHlfbm90X2FsbG93ZWQYAyABKAgSDQoFYWZ0ZXIYBCABKAkSEAoIb3V0Ym91bmQYBSABKAgiwgEKEUxpc3RGbG93c1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISKAoHcmVjb3JkcxgCIAMoCzIXLnJpbmd3YWxsLnYxLkZsb3dSZWNvcmQSLQoHbWlzc2luZxgDIAMoCzIcLnJpbmd3YWxsLnYxLk1pc3NpbmdFdmlkZW5jZRIMCgRuZXh0GAQgASgJEhAKCG91dGJvdW5kGAUgASgIEg4KBnNhbXBsZRgGIAEoCCJoCg9NaXNzaW5nRXZpZGVuY2USEAoId29ya2xvYWQYASABKAkSIQoDZ2FwGAIgASgLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIOCgZyZWFzb24YAyABKAkSEAoIb3V0Ym91bmQYBCABKAgivwEKEUdyb3VwRmxvd3NSZXF1ZXN0EisKBmZpbHRlchgBIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyEhUKDXNpbmNlX3VuaXhfbXMYAiABKAQSDAoEa2V5cxgDIAMoCRIYChBvbmx5X25vdF9hbGxvd2VkGAQgASgIEiwKB2NhbGxlcnMYBSABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlchIQCghvdXRib3VuZBgGIAEoCCKjAQoSR3JvdXBGbG93c1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISJgoGZ3JvdXBzGAIgAygLMhYucmluZ3dhbGwudjEuRmxvd0dyb3VwEgwKBG1vcmUYAyABKAgSDwoHbWlzc2luZxgEIAEoDRIQCghvdXRib3VuZBgFIAEoCBIOCgZzYW1wbGUYBiABKAgiigEKCUZsb3dHcm91cBIOCgZjYWxsZXIYASADKAkSDgoGY2FsbGVlGAIgAygJEhAKCHByb3RvY29sGAMgASgNEgwKBHBvcnQYBCABKA0SEwoLY29ubmVjdGlvbnMYBSABKAQSEwoLbGFzdF91bml4X3MYBiABKAQSEwoLbm90X2FsbG93ZWQYByABKAQiUQoRQ2hlY2tGbG93c1JlcXVlc3QSKQoFZHJhZnQYASABKAsyGi5yaW5nd2FsbC52MS5Db21taXRSZXF1ZXN0EhEKCXdpdGhpbl9tcxgCIAEoBCLuAgoSQ2hlY2tGbG93c1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISLgoHdmVyZGljdBgCIAEoDjIdLnJpbmd3YWxsLnYxLkZsb3dDaGVja1ZlcmRpY3QSJwoGYnJva2VuGAMgAygLMhcucmluZ3dhbGwudjEuQnJva2VuRmxvdxIrCgp1bmFuc3dlcmVkGAQgAygLMhcucmluZ3dhbGwudjEuQnJva2VuRmxvdxItCgdtaXNzaW5nGAUgAygLMhwucmluZ3dhbGwudjEuTWlzc2luZ0V2aWRlbmNlEhQKDGJyb2tlbl9jb3VudBgGIAEoDRIVCg1taXNzaW5nX2NvdW50GAcgASgNEhQKDHVudGlsX3VuaXhfcxgIIAEoBBIqCgllcGhlbWVyYWwYCSADKAsyFy5yaW5nd2FsbC52MS5Ccm9rZW5GbG93Eg4KBnNhbXBsZRgKIAEoCCJ5CgpCcm9rZW5GbG93EhAKCHdvcmtsb2FkGAEgASgJEiYKBmNhbGxlchgCIAEoCzIWLnJpbmd3YWxsLnYxLkZsb3dQYXJ0eRIfCgRmbG93GAMgASgLMhEucmluZ3dhbGwudjEuRmxvdxIQCghvdXRib3VuZBgEIAEoCCL7AQoIRmxvd0ZpbGUSFAoMdGltZV91bml4X21zGAEgASgEEhUKDXNpbmNlX3VuaXhfbXMYAiABKAQSKAoHcmVjb3JkcxgDIAMoCzIXLnJpbmd3YWxsLnYxLkZsb3dSZWNvcmQSLQoHbWlzc2luZxgEIAMoCzIcLnJpbmd3YWxsLnYxLk1pc3NpbmdFdmlkZW5jZRIxChBvdXRib3VuZF9yZWNvcmRzGAUgAygLMhcucmluZ3dhbGwudjEuRmxvd1JlY29yZBI2ChBvdXRib3VuZF9taXNzaW5nGAYgAygLMhwucmluZ3dhbGwudjEuTWlzc2luZ0V2aWRlbmNlKnoKCkZsb3dBbnN3ZXISGwoXRkxPV19BTlNXRVJfVU5TUEVDSUZJRUQQABIYChRGTE9XX0FOU1dFUl9BTlNXRVJFRBABEhoKFkZMT1dfQU5TV0VSX1VOQU5TV0VSRUQQAhIZChVGTE9XX0FOU1dFUl9FUEhFTUVSQUwQAyqFAQoLRmxvd1ZlcmRpY3QSHAoYRkxPV19WRVJESUNUX1VOU1BFQ0lGSUVEEAASGAoURkxPV19WRVJESUNUX0FMTE9XRUQQARIcChhGTE9XX1ZFUkRJQ1RfTk9UX0FMTE9XRUQQAhIgChxGTE9XX1ZFUkRJQ1RfQUxXQVlTX0FDQ0VQVEVEEAMqrgQKC0Zsb3dHYXBLaW5kEh0KGUZMT1dfR0FQX0tJTkRfVU5TUEVDSUZJRUQQABIaChZGTE9XX0dBUF9LSU5EX1NFVF9GVUxMEAESHgoaRkxPV19HQVBfS0lORF9BR0VOVF9TSUxFTlQQAhIfChtGTE9XX0dBUF9LSU5EX1RBQkxFX1JFTU9WRUQQAxIgChxGTE9XX0dBUF9LSU5EX0hPU1RfUkVTVEFSVEVEEAQSHgoaRkxPV19HQVBfS0lORF9OT19DT05OVFJBQ0sQBRIbChdGTE9XX0dBUF9LSU5EX05PX0tFUk5FTBAGEiAKHEZMT1dfR0FQX0tJTkRfQ0xPQ0tfU0VUX0JBQ0sQBxIZChVGTE9XX0dBUF9LSU5EX05PX1BBR0UQCBIcChhGTE9XX0dBUF9LSU5EX09OX0lUU19XQVkQCRIZChVGTE9XX0dBUF9LSU5EX09GRkxJTkUQChIgChxGTE9XX0dBUF9LSU5EX1NPVVJDRV9JTl9QQVJUEAsSJwojRkxPV19HQVBfS0lORF9PVVRCT1VORF9OT1RfUkVDT1JERUQQDBIgChxGTE9XX0dBUF9LSU5EX1RBUkdFVF9JTl9QQVJUEA0SHgoaRkxPV19HQVBfS0lORF9WUlJQX1NUQU5EQlkQDhIgChxGTE9XX0dBUF9LSU5EX0FERFJFU1NfUkVVU0VEEA8SHwobRkxPV19HQVBfS0lORF9HVUVTVF9UT09fTkVXEBAqkgEKEEZsb3dDaGVja1ZlcmRpY3QSIgoeRkxPV19DSEVDS19WRVJESUNUX1VOU1BFQ0lGSUVEEAASGwoXRkxPV19DSEVDS19WRVJESUNUX1NBRkUQARIdChlGTE9XX0NIRUNLX1ZFUkRJQ1RfVU5TQUZFEAISHgoaRkxPV19DSEVDS19WRVJESUNUX1VOS05PV04QA2IGcHJvdG8z", [file_ringwall_v1_config, file_ringwall_v1_policy, file_ringwall_v1_registry]);
+  fileDesc("ChZyaW5nd2FsbC92MS9mbG93LnByb3RvEgtyaW5nd2FsbC52MSJ3CgdGbG93R2FwEiYKBGtpbmQYASABKA4yGC5yaW5nd2FsbC52MS5GbG93R2FwS2luZBITCgtmcm9tX3VuaXhfcxgCIAEoBBIRCgl0b191bml4X3MYAyABKAQSDAoEbG9zdBgEIAEoBBIOCgZkZXRhaWwYBSABKAkikAIKBEZsb3cSDgoGc291cmNlGAEgASgMEhUKDXByZWZpeF9sZW5ndGgYAiABKA0SEAoIcHJvdG9jb2wYAyABKA0SDAoEcG9ydBgEIAEoDRITCgtjb25uZWN0aW9ucxgFIAEoBBIMCgRvcGVuGAYgASgNEhQKDGZpcnN0X3VuaXhfcxgHIAEoBBITCgtsYXN0X3VuaXhfcxgIIAEoBBInCgZhbnN3ZXIYCSABKA4yFy5yaW5nd2FsbC52MS5GbG93QW5zd2VyEikKB3ZlcmRpY3QYCiABKA4yGC5yaW5nd2FsbC52MS5GbG93VmVyZGljdBIMCgRydWxlGAsgASgNEhEKCWRlbmllZF9ieRgMIAEoDSLJAwoIRmxvd1BhZ2USCwoDZGF5GAEgASgNEgoKAmlkGAIgASgGEgwKBHBhcnQYAyABKA0SDQoFcGFydHMYBCABKA0SEwoLZnJvbV91bml4X3MYBSABKAQSFAoMdW50aWxfdW5peF9zGAYgASgEEiAKBWZsb3dzGAcgAygLMhEucmluZ3dhbGwudjEuRmxvdxIiCgRnYXBzGAggAygLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIQCghydWxlX2lkcxgJIAMoCRINCgVlcG9jaBgKIAEoBBIPCgd2ZXJzaW9uGAsgASgEEg4KBmRpZ2VzdBgMIAEoDBIqCgRtb2RlGA0gASgOMhwucmluZ3dhbGwudjEuRW5mb3JjZW1lbnRNb2RlEikKDm91dGJvdW5kX2Zsb3dzGA4gAygLMhEucmluZ3dhbGwudjEuRmxvdxIrCg1vdXRib3VuZF9nYXBzGA8gAygLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIcChRvdXRib3VuZF9mcm9tX3VuaXhfcxgQIAEoBBIiCgNydW4YESABKAsyFS5yaW5nd2FsbC52MS5HdWVzdFJ1bhIOCgZzYW1wbGUYEiABKAgiSAoIR3Vlc3RSdW4SFAoMc2luY2VfdW5peF9zGAEgASgEEhIKCmZyb21fc3RhcnQYAiABKAgSEgoKZW5kX3VuaXhfcxgDIAEoBCLQAQoLRmxvd0pvdXJuYWwSEAoId29ya2xvYWQYASABKAkSDQoFdGFibGUYAiABKAkSDAoEYm9vdBgDIAEoCRITCgtyZWFkX3VuaXhfcxgEIAEoBBIMCgRsb3N0GAUgASgEEhQKDGxvc3RfYW5zd2VycxgGIAEoBBIiCgdjb3VudGVkGAcgAygLMhEucmluZ3dhbGwudjEuRmxvdxIkCgVwYWdlcxgIIAMoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlEg8KB2xhc3RfaWQYCSABKAYimwEKEEd1ZXN0Rmxvd0pvdXJuYWwSKQoHcmVhZGluZxgBIAEoCzIYLnJpbmd3YWxsLnYxLkZsb3dKb3VybmFsEjAKCGNvdW50ZXJzGAIgAygLMh4ucmluZ3dhbGwudjEuR3Vlc3RGbG93Q291bnRlcnMSKgoEcnVucxgDIAMoCzIcLnJpbmd3YWxsLnYxLkd1ZXN0UnVuSm91cm5hbCJaChFHdWVzdEZsb3dDb3VudGVycxIPCgdhZGRyZXNzGAEgASgJEhAKCG91dGJvdW5kGAIgASgIEiIKB2NvdW50ZWQYAyADKAsyES5yaW5nd2FsbC52MS5GbG93ItgBCg9HdWVzdFJ1bkpvdXJuYWwSEAoId29ya2xvYWQYASABKAkSEAoIaW5zdGFuY2UYAiABKAkSEQoJYWRkcmVzc2VzGAMgAygJEiIKA3J1bhgEIAEoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0UnVuEhMKC21heV9pbmhlcml0GAUgASgIEikKB2luYm91bmQYBiABKAsyGC5yaW5nd2FsbC52MS5GbG93Sm91cm5hbBIqCghvdXRib3VuZBgHIAEoCzIYLnJpbmd3YWxsLnYxLkZsb3dKb3VybmFsIkYKE0d1ZXN0Rmxvd1dhdGVybWFya3MSLwoGZ3Vlc3RzGAEgAygLMh8ucmluZ3dhbGwudjEuR3Vlc3RGbG93V2F0ZXJtYXJrIlQKEkd1ZXN0Rmxvd1dhdGVybWFyaxIQCgh3b3JrbG9hZBgBIAEoCRIQCghmbG93c19pZBgCIAEoBBIaChJmbG93c191bnRpbF91bml4X3MYAyABKAQiNQoLRmxvd3NTdG9yZWQSCwoDZGF5GAEgASgNEgoKAmlkGAIgASgGEg0KBWd1ZXN0GAMgASgJIpMCCgpGbG93UmVjb3JkEhAKCHdvcmtsb2FkGAEgASgJEjMKBmxhYmVscxgCIAMoCzIjLnJpbmd3YWxsLnYxLkZsb3dSZWNvcmQuTGFiZWxzRW50cnkSIwoEcGFnZRgDIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlEicKB3BhcnRpZXMYBCADKAsyFi5yaW5nd2FsbC52MS5GbG93UGFydHkSFAoMZmxvd19wYXJ0aWVzGAUgAygNEh0KFW91dGJvdW5kX2Zsb3dfcGFydGllcxgGIAMoDRIMCgRob3N0GAcgASgJGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEivwEKCUZsb3dQYXJ0eRIQCgh3b3JrbG9hZBgBIAEoCRIyCgZsYWJlbHMYAiADKAsyIi5yaW5nd2FsbC52MS5GbG93UGFydHkuTGFiZWxzRW50cnkSFQoNYWRkcmVzc19ncm91cBgDIAEoCRImCgZvdGhlcnMYBCADKAsyFi5yaW5nd2FsbC52MS5GbG93UGFydHkaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKDAQoRU3RvcmVGbG93c1JlcXVlc3QSEAoId29ya2xvYWQYASABKAkSIwoEcGFnZRgCIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlEgwKBGhvc3QYAyABKAkSKQoKZ3Vlc3RfcGFnZRgEIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlIkoKElN0b3JlRmxvd3NSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEg4KBnN0b3JlZBgCIAEoCCKRAQoQTGlzdEZsb3dzUmVxdWVzdBIrCgZmaWx0ZXIYASABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlchIVCg1zaW5jZV91bml4X21zGAIgASgEEhgKEG9ubHlfbm90X2FsbG93ZWQYAyABKAgSDQoFYWZ0ZXIYBCABKAkSEAoIb3V0Ym91bmQYBSABKAgiwgEKEUxpc3RGbG93c1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISKAoHcmVjb3JkcxgCIAMoCzIXLnJpbmd3YWxsLnYxLkZsb3dSZWNvcmQSLQoHbWlzc2luZxgDIAMoCzIcLnJpbmd3YWxsLnYxLk1pc3NpbmdFdmlkZW5jZRIMCgRuZXh0GAQgASgJEhAKCG91dGJvdW5kGAUgASgIEg4KBnNhbXBsZRgGIAEoCCJoCg9NaXNzaW5nRXZpZGVuY2USEAoId29ya2xvYWQYASABKAkSIQoDZ2FwGAIgASgLMhQucmluZ3dhbGwudjEuRmxvd0dhcBIOCgZyZWFzb24YAyABKAkSEAoIb3V0Ym91bmQYBCABKAgivwEKEUdyb3VwRmxvd3NSZXF1ZXN0EisKBmZpbHRlchgBIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyEhUKDXNpbmNlX3VuaXhfbXMYAiABKAQSDAoEa2V5cxgDIAMoCRIYChBvbmx5X25vdF9hbGxvd2VkGAQgASgIEiwKB2NhbGxlcnMYBSABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlchIQCghvdXRib3VuZBgGIAEoCCKjAQoSR3JvdXBGbG93c1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISJgoGZ3JvdXBzGAIgAygLMhYucmluZ3dhbGwudjEuRmxvd0dyb3VwEgwKBG1vcmUYAyABKAgSDwoHbWlzc2luZxgEIAEoDRIQCghvdXRib3VuZBgFIAEoCBIOCgZzYW1wbGUYBiABKAgiigEKCUZsb3dHcm91cBIOCgZjYWxsZXIYASADKAkSDgoGY2FsbGVlGAIgAygJEhAKCHByb3RvY29sGAMgASgNEgwKBHBvcnQYBCABKA0SEwoLY29ubmVjdGlvbnMYBSABKAQSEwoLbGFzdF91bml4X3MYBiABKAQSEwoLbm90X2FsbG93ZWQYByABKAQiUQoRQ2hlY2tGbG93c1JlcXVlc3QSKQoFZHJhZnQYASABKAsyGi5yaW5nd2FsbC52MS5Db21taXRSZXF1ZXN0EhEKCXdpdGhpbl9tcxgCIAEoBCLuAgoSQ2hlY2tGbG93c1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISLgoHdmVyZGljdBgCIAEoDjIdLnJpbmd3YWxsLnYxLkZsb3dDaGVja1ZlcmRpY3QSJwoGYnJva2VuGAMgAygLMhcucmluZ3dhbGwudjEuQnJva2VuRmxvdxIrCgp1bmFuc3dlcmVkGAQgAygLMhcucmluZ3dhbGwudjEuQnJva2VuRmxvdxItCgdtaXNzaW5nGAUgAygLMhwucmluZ3dhbGwudjEuTWlzc2luZ0V2aWRlbmNlEhQKDGJyb2tlbl9jb3VudBgGIAEoDRIVCg1taXNzaW5nX2NvdW50GAcgASgNEhQKDHVudGlsX3VuaXhfcxgIIAEoBBIqCgllcGhlbWVyYWwYCSADKAsyFy5yaW5nd2FsbC52MS5Ccm9rZW5GbG93Eg4KBnNhbXBsZRgKIAEoCCJ5CgpCcm9rZW5GbG93EhAKCHdvcmtsb2FkGAEgASgJEiYKBmNhbGxlchgCIAEoCzIWLnJpbmd3YWxsLnYxLkZsb3dQYXJ0eRIfCgRmbG93GAMgASgLMhEucmluZ3dhbGwudjEuRmxvdxIQCghvdXRib3VuZBgEIAEoCCL7AQoIRmxvd0ZpbGUSFAoMdGltZV91bml4X21zGAEgASgEEhUKDXNpbmNlX3VuaXhfbXMYAiABKAQSKAoHcmVjb3JkcxgDIAMoCzIXLnJpbmd3YWxsLnYxLkZsb3dSZWNvcmQSLQoHbWlzc2luZxgEIAMoCzIcLnJpbmd3YWxsLnYxLk1pc3NpbmdFdmlkZW5jZRIxChBvdXRib3VuZF9yZWNvcmRzGAUgAygLMhcucmluZ3dhbGwudjEuRmxvd1JlY29yZBI2ChBvdXRib3VuZF9taXNzaW5nGAYgAygLMhwucmluZ3dhbGwudjEuTWlzc2luZ0V2aWRlbmNlIjgKFVN1bW1hcml6ZUZsb3dzUmVxdWVzdBIRCgl3aXRoaW5fbXMYASABKAQSDAoEa2V5cxgCIAMoCSKWAwoWU3VtbWFyaXplRmxvd3NSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhQKDHNpbmNlX3VuaXhfcxgCIAEoBBIUCgx1bnRpbF91bml4X3MYAyABKAQSKwoGZ3JvdXBzGAQgAygLMhsucmluZ3dhbGwudjEuR3JvdXBSZWFkaW5lc3MSEwoLZ3JvdXBfY291bnQYBSABKA0SEgoKc2FmZV9jb3VudBgGIAEoDRItCgx1bnVzZWRfcnVsZXMYByADKAsyFy5yaW5nd2FsbC52MS5VbnVzZWRSdWxlEhQKDHVudXNlZF9jb3VudBgIIAEoDRIVCg11bmtub3duX2NvdW50GAkgASgNEiQKBGRheXMYCiADKAsyFi5yaW5nd2FsbC52MS5EZW5pZWREYXkSKwoKdG9wX2RlbmllZBgLIAMoCzIXLnJpbmd3YWxsLnYxLkRlbmllZEZsb3cSFQoNbWlzc2luZ19jb3VudBgMIAEoDRIOCgZzYW1wbGUYDSABKAgi+QEKDkdyb3VwUmVhZGluZXNzEg4KBnZhbHVlcxgBIAMoCRIRCgl3b3JrbG9hZHMYAiABKA0SDwoHcGVuZGluZxgDIAEoDRIuCgd2ZXJkaWN0GAQgASgOMh0ucmluZ3dhbGwudjEuRmxvd0NoZWNrVmVyZGljdBIUCgxicm9rZW5fY291bnQYBSABKA0SJwoGYnJva2VuGAYgASgLMhcucmluZ3dhbGwudjEuQnJva2VuRmxvdxIVCg1taXNzaW5nX2NvdW50GAcgASgNEi0KB21pc3NpbmcYCCABKAsyHC5yaW5nd2FsbC52MS5NaXNzaW5nRXZpZGVuY2UiTgoKVW51c2VkUnVsZRIKCgJpZBgBIAEoCRIQCghvdXRib3VuZBgCIAEoCBIRCgl3b3JrbG9hZHMYAyABKA0SDwoHbWlzc2luZxgEIAEoDSJSCglEZW5pZWREYXkSCwoDZGF5GAEgASgNEg4KBmRlbmllZBgCIAEoBBIXCg93b3VsZF9iZV9kZW5pZWQYAyABKAQSDwoHbWlzc2luZxgEIAEoDSJFCgpEZW5pZWRGbG93EiUKBGZsb3cYASABKAsyFy5yaW5nd2FsbC52MS5Ccm9rZW5GbG93EhAKCGVuZm9yY2VkGAIgASgIKnoKCkZsb3dBbnN3ZXISGwoXRkxPV19BTlNXRVJfVU5TUEVDSUZJRUQQABIYChRGTE9XX0FOU1dFUl9BTlNXRVJFRBABEhoKFkZMT1dfQU5TV0VSX1VOQU5TV0VSRUQQAhIZChVGTE9XX0FOU1dFUl9FUEhFTUVSQUwQAyqFAQoLRmxvd1ZlcmRpY3QSHAoYRkxPV19WRVJESUNUX1VOU1BFQ0lGSUVEEAASGAoURkxPV19WRVJESUNUX0FMTE9XRUQQARIcChhGTE9XX1ZFUkRJQ1RfTk9UX0FMTE9XRUQQAhIgChxGTE9XX1ZFUkRJQ1RfQUxXQVlTX0FDQ0VQVEVEEAMqrgQKC0Zsb3dHYXBLaW5kEh0KGUZMT1dfR0FQX0tJTkRfVU5TUEVDSUZJRUQQABIaChZGTE9XX0dBUF9LSU5EX1NFVF9GVUxMEAESHgoaRkxPV19HQVBfS0lORF9BR0VOVF9TSUxFTlQQAhIfChtGTE9XX0dBUF9LSU5EX1RBQkxFX1JFTU9WRUQQAxIgChxGTE9XX0dBUF9LSU5EX0hPU1RfUkVTVEFSVEVEEAQSHgoaRkxPV19HQVBfS0lORF9OT19DT05OVFJBQ0sQBRIbChdGTE9XX0dBUF9LSU5EX05PX0tFUk5FTBAGEiAKHEZMT1dfR0FQX0tJTkRfQ0xPQ0tfU0VUX0JBQ0sQBxIZChVGTE9XX0dBUF9LSU5EX05PX1BBR0UQCBIcChhGTE9XX0dBUF9LSU5EX09OX0lUU19XQVkQCRIZChVGTE9XX0dBUF9LSU5EX09GRkxJTkUQChIgChxGTE9XX0dBUF9LSU5EX1NPVVJDRV9JTl9QQVJUEAsSJwojRkxPV19HQVBfS0lORF9PVVRCT1VORF9OT1RfUkVDT1JERUQQDBIgChxGTE9XX0dBUF9LSU5EX1RBUkdFVF9JTl9QQVJUEA0SHgoaRkxPV19HQVBfS0lORF9WUlJQX1NUQU5EQlkQDhIgChxGTE9XX0dBUF9LSU5EX0FERFJFU1NfUkVVU0VEEA8SHwobRkxPV19HQVBfS0lORF9HVUVTVF9UT09fTkVXEBAqkgEKEEZsb3dDaGVja1ZlcmRpY3QSIgoeRkxPV19DSEVDS19WRVJESUNUX1VOU1BFQ0lGSUVEEAASGwoXRkxPV19DSEVDS19WRVJESUNUX1NBRkUQARIdChlGTE9XX0NIRUNLX1ZFUkRJQ1RfVU5TQUZFEAISHgoaRkxPV19DSEVDS19WRVJESUNUX1VOS05PV04QA2IGcHJvdG8z", [file_ringwall_v1_config, file_ringwall_v1_policy, file_ringwall_v1_registry]);
 
 /**
  * An interval in which a host's flow data is incomplete.
@@ -1358,6 +1358,321 @@ export type FlowFile = Message<"ringwall.v1.FlowFile"> & {
  */
 export const FlowFileSchema: GenMessage<FlowFile> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_flow, 24);
+
+/**
+ * Summarizes the observed flows of the whole fleet.
+ *
+ * @generated from message ringwall.v1.SummarizeFlowsRequest
+ */
+export type SummarizeFlowsRequest = Message<"ringwall.v1.SummarizeFlowsRequest"> & {
+  /**
+   * Length of the window that ends now, as in CheckFlowsRequest.
+   *
+   * @generated from field: uint64 within_ms = 1;
+   */
+  withinMs: bigint;
+
+  /**
+   * Label keys that group the workloads for `groups`, at most 8. Without keys, no group is checked.
+   *
+   * @generated from field: repeated string keys = 2;
+   */
+  keys: string[];
+};
+
+/**
+ * Describes the message ringwall.v1.SummarizeFlowsRequest.
+ * Use `create(SummarizeFlowsRequestSchema)` to create a new message.
+ */
+export const SummarizeFlowsRequestSchema: GenMessage<SummarizeFlowsRequest> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_flow, 25);
+
+/**
+ * Response to SummarizeFlowsRequest.
+ *
+ * @generated from message ringwall.v1.SummarizeFlowsResponse
+ */
+export type SummarizeFlowsResponse = Message<"ringwall.v1.SummarizeFlowsResponse"> & {
+  /**
+   * Set if the request failed.
+   *
+   * @generated from field: ringwall.v1.ApiError error = 1;
+   */
+  error?: ApiError | undefined;
+
+  /**
+   * Start of the window, in Unix seconds.
+   *
+   * @generated from field: uint64 since_unix_s = 2;
+   */
+  sinceUnixS: bigint;
+
+  /**
+   * End of the window, in Unix seconds.
+   *
+   * @generated from field: uint64 until_unix_s = 3;
+   */
+  untilUnixS: bigint;
+
+  /**
+   * Groups that are not fully enforced: safe, then unsafe, then unknown. At most 100 of each.
+   *
+   * @generated from field: repeated ringwall.v1.GroupReadiness groups = 4;
+   */
+  groups: GroupReadiness[];
+
+  /**
+   * Number of such groups, including unlisted ones.
+   *
+   * @generated from field: uint32 group_count = 5;
+   */
+  groupCount: number;
+
+  /**
+   * Number of safe groups, including unlisted ones.
+   *
+   * @generated from field: uint32 safe_count = 6;
+   */
+  safeCount: number;
+
+  /**
+   * Allow rules that no observed flow used, those without gaps first; at most 3,000.
+   *
+   * @generated from field: repeated ringwall.v1.UnusedRule unused_rules = 7;
+   */
+  unusedRules: UnusedRule[];
+
+  /**
+   * Number of unused rules without gaps, including unlisted ones.
+   *
+   * @generated from field: uint32 unused_count = 8;
+   */
+  unusedCount: number;
+
+  /**
+   * Number of rules with gaps that no observed flow used, including unlisted ones.
+   *
+   * @generated from field: uint32 unknown_count = 9;
+   */
+  unknownCount: number;
+
+  /**
+   * Each UTC day of the window, oldest first.
+   *
+   * @generated from field: repeated ringwall.v1.DeniedDay days = 10;
+   */
+  days: DeniedDay[];
+
+  /**
+   * The flows with the most connections that no rule allowed, at most 10.
+   *
+   * @generated from field: repeated ringwall.v1.DeniedFlow top_denied = 11;
+   */
+  topDenied: DeniedFlow[];
+
+  /**
+   * Number of workloads with gaps in either direction.
+   *
+   * @generated from field: uint32 missing_count = 12;
+   */
+  missingCount: number;
+
+  /**
+   * True if the flow-keeper holds sample data: see FlowPage.sample.
+   *
+   * @generated from field: bool sample = 13;
+   */
+  sample: boolean;
+};
+
+/**
+ * Describes the message ringwall.v1.SummarizeFlowsResponse.
+ * Use `create(SummarizeFlowsResponseSchema)` to create a new message.
+ */
+export const SummarizeFlowsResponseSchema: GenMessage<SummarizeFlowsResponse> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_flow, 26);
+
+/**
+ * The result of checking a commit that enforces one group of workloads.
+ *
+ * @generated from message ringwall.v1.GroupReadiness
+ */
+export type GroupReadiness = Message<"ringwall.v1.GroupReadiness"> & {
+  /**
+   * The group's value for each key; empty if its workloads lack the label.
+   *
+   * @generated from field: repeated string values = 1;
+   */
+  values: string[];
+
+  /**
+   * Number of workloads in the group.
+   *
+   * @generated from field: uint32 workloads = 2;
+   */
+  workloads: number;
+
+  /**
+   * Number of those that are not enforced yet.
+   *
+   * @generated from field: uint32 pending = 3;
+   */
+  pending: number;
+
+  /**
+   * Result of the check.
+   *
+   * @generated from field: ringwall.v1.FlowCheckVerdict verdict = 4;
+   */
+  verdict: FlowCheckVerdict;
+
+  /**
+   * Number of flows that would be newly denied.
+   *
+   * @generated from field: uint32 broken_count = 5;
+   */
+  brokenCount: number;
+
+  /**
+   * The one of those with the most connections.
+   *
+   * @generated from field: ringwall.v1.BrokenFlow broken = 6;
+   */
+  broken?: BrokenFlow | undefined;
+
+  /**
+   * Number of workloads with gaps.
+   *
+   * @generated from field: uint32 missing_count = 7;
+   */
+  missingCount: number;
+
+  /**
+   * One of the gaps.
+   *
+   * @generated from field: ringwall.v1.MissingEvidence missing = 8;
+   */
+  missing?: MissingEvidence | undefined;
+};
+
+/**
+ * Describes the message ringwall.v1.GroupReadiness.
+ * Use `create(GroupReadinessSchema)` to create a new message.
+ */
+export const GroupReadinessSchema: GenMessage<GroupReadiness> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_flow, 27);
+
+/**
+ * An allow rule that no observed flow used.
+ *
+ * @generated from message ringwall.v1.UnusedRule
+ */
+export type UnusedRule = Message<"ringwall.v1.UnusedRule"> & {
+  /**
+   * The authored rule's id.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * True for an outbound rule.
+   *
+   * @generated from field: bool outbound = 2;
+   */
+  outbound: boolean;
+
+  /**
+   * Number of workloads that the rule applies to.
+   *
+   * @generated from field: uint32 workloads = 3;
+   */
+  workloads: number;
+
+  /**
+   * Number of those with gaps. If it is not 0, the rule may have been used.
+   *
+   * @generated from field: uint32 missing = 4;
+   */
+  missing: number;
+};
+
+/**
+ * Describes the message ringwall.v1.UnusedRule.
+ * Use `create(UnusedRuleSchema)` to create a new message.
+ */
+export const UnusedRuleSchema: GenMessage<UnusedRule> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_flow, 28);
+
+/**
+ * The connections of one day that no rule allowed, in both directions.
+ *
+ * @generated from message ringwall.v1.DeniedDay
+ */
+export type DeniedDay = Message<"ringwall.v1.DeniedDay"> & {
+  /**
+   * Days since the Unix epoch, UTC.
+   *
+   * @generated from field: uint32 day = 1;
+   */
+  day: number;
+
+  /**
+   * Connections of workloads that were enforced when they last reported that day.
+   *
+   * @generated from field: uint64 denied = 2;
+   */
+  denied: bigint;
+
+  /**
+   * Connections of the other workloads.
+   *
+   * @generated from field: uint64 would_be_denied = 3;
+   */
+  wouldBeDenied: bigint;
+
+  /**
+   * Number of workloads with gaps on that day.
+   *
+   * @generated from field: uint32 missing = 4;
+   */
+  missing: number;
+};
+
+/**
+ * Describes the message ringwall.v1.DeniedDay.
+ * Use `create(DeniedDaySchema)` to create a new message.
+ */
+export const DeniedDaySchema: GenMessage<DeniedDay> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_flow, 29);
+
+/**
+ * A flow that no rule allowed, summed over the window.
+ *
+ * @generated from message ringwall.v1.DeniedFlow
+ */
+export type DeniedFlow = Message<"ringwall.v1.DeniedFlow"> & {
+  /**
+   * The flow and the workload that recorded it.
+   *
+   * @generated from field: ringwall.v1.BrokenFlow flow = 1;
+   */
+  flow?: BrokenFlow | undefined;
+
+  /**
+   * True if that workload was enforced when it last reported the flow.
+   *
+   * @generated from field: bool enforced = 2;
+   */
+  enforced: boolean;
+};
+
+/**
+ * Describes the message ringwall.v1.DeniedFlow.
+ * Use `create(DeniedFlowSchema)` to create a new message.
+ */
+export const DeniedFlowSchema: GenMessage<DeniedFlow> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_flow, 30);
 
 /**
  * Whether the destination responded to a flow.

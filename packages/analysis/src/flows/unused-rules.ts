@@ -1,0 +1,135 @@
+import { compareBytes } from "@ringwall/byte-order";
+import {
+  authoredRuleId,
+  authoredRules,
+  type Configuration,
+  groupBy,
+  isClusterRuleset,
+  type WorkloadSpec,
+} from "@ringwall/policy";
+import { RecordedConnections } from "../connections/recorded-connections.ts";
+import { type FlowEvidence, type RecordedEnd, recordedEnds } from "./check-flows.ts";
+import type { Span } from "./flow-table.ts";
+import { protocolOf, recordedPort } from "./protocol.ts";
+import { recordedCaller, type Source } from "./source.ts";
+import type { FlowDirection } from "./stored-day.ts";
+
+/** Number of workloads processed between two yields. */
+const WORKLOADS_PER_STEP = 500;
+const PORTS = 65_536;
+
+/** A fleet with its recorded flows. */
+export interface RecordedFleet {
+  readonly configuration: Configuration;
+  readonly workloads: readonly WorkloadSpec[];
+  readonly inbound: FlowEvidence;
+  readonly outbound: FlowEvidence;
+  readonly span: Span;
+}
+
+/** An allow rule that no recorded flow used. */
+export interface UnusedRule {
+  /** The authored rule's id. */
+  readonly id: string;
+  readonly direction: FlowDirection;
+  /** Number of workloads that the rule applies to. */
+  readonly workloads: number;
+  /** Number of those with gaps in their flow data. Unless it is 0, the rule may have been used. */
+  readonly missing: number;
+}
+
+/**
+ * Returns the enabled allow rules that no flow used, ordered by ruleset. A rule is used if a host
+ * reported it as a flow's deciding rule, or if it would decide a recorded flow today, so a rule
+ * that is newer than its traffic is not reported. Deny and pass rules are meant to match rarely,
+ * and the rules of Kubernetes policies are not in the tree, so neither are listed. Throws
+ * FleetTooLargeError.
+ */
+export function* unusedRules(fleet: RecordedFleet): Generator<void, UnusedRule[], void> {
+  const { configuration, workloads, span } = fleet;
+  const registered = new Set(workloads.map(({ id }) => id));
+  const ends = (["inbound", "outbound"] as const).flatMap((direction) =>
+    recordedEnds([...registered], direction, fleet[direction], span, registered),
+  );
+  const used = yield* reportedRules(fleet);
+  const parties = new Map<Source, number>();
+  for (const [at, { days }] of ends.entries()) {
+    if (at % WORKLOADS_PER_STEP === 0) yield;
+    for (const { day, sinceS } of days) {
+      for (const source of day.sources(sinceS)) {
+        if (!parties.has(source)) parties.set(source, parties.size);
+      }
+    }
+  }
+  const callers = [...parties.keys()].map(recordedCaller);
+  const recorded = new RecordedConnections(configuration, configuration, workloads, callers);
+  const counts = new Map<string, { workloads: number; missing: number }>();
+  const keyOf = ({ workload, direction }: RecordedEnd) =>
+    `${direction} ${recorded.profileOf(workload)}`;
+  for (const alike of groupBy(ends, keyOf).values()) {
+    const [first] = alike;
+    if (first === undefined) continue;
+    const rules = recorded.rulesOf(first.direction, first.workload);
+    const ids = new Set(rules.map(({ authoredId }) => authoredId));
+    const withGaps = alike.filter(({ gaps }) => gaps.length > 0).length;
+    for (const id of ids) {
+      const { workloads = 0, missing = 0 } = counts.get(id) ?? {};
+      counts.set(id, { workloads: workloads + alike.length, missing: missing + withGaps });
+    }
+    if (rules.every(({ authoredId, origin }) => !origin || used.has(authoredId))) continue;
+    for (const [target, callers] of yield* callersByTarget(alike, parties)) {
+      const [protocol, port] = [Math.floor(target / PORTS), target % PORTS];
+      const traffic = [protocolOf(protocol), recordedPort(protocol, port)] as const;
+      for (const rule of recorded.decidingRules(first.direction, rules, callers, ...traffic)) {
+        used.add(rule.authoredId);
+      }
+    }
+  }
+  return allowRules(configuration)
+    .filter(({ id }) => !used.has(id))
+    .map((rule) => ({ ...rule, workloads: 0, missing: 0, ...counts.get(rule.id) }));
+}
+
+/** Returns the authored ids of the rules that hosts reported, also for workloads that are gone. */
+function* reportedRules(fleet: RecordedFleet): Generator<void, Set<string>, void> {
+  const reported = new Set<string>();
+  for (const { table } of [fleet.inbound, fleet.outbound]) {
+    for (const [at, workload] of [...table.workloads].entries()) {
+      if (at % WORKLOADS_PER_STEP === 0) yield;
+      for (const { rule } of table.flowsTo(workload, fleet.span)) reported.add(rule);
+    }
+  }
+  return new Set([...reported].map((id) => id.split("/")[0] ?? ""));
+}
+
+/** Returns the indexes of the remote ends that were seen, by protocol and port. */
+function* callersByTarget(
+  ends: readonly RecordedEnd[],
+  parties: ReadonlyMap<Source, number>,
+): Generator<void, Map<number, Set<number>>, void> {
+  const targets = new Map<number, Set<number>>();
+  for (const [at, { days }] of ends.entries()) {
+    if (at % WORKLOADS_PER_STEP === 0) yield;
+    for (const { day, sinceS } of days) {
+      for (const { source, protocol, port } of day.flows(sinceS)) {
+        const target = protocol * PORTS + port;
+        targets.set(target, (targets.get(target) ?? new Set()).add(parties.get(source) ?? 0));
+      }
+    }
+  }
+  return targets;
+}
+
+function allowRules({ rulesets }: Configuration): Pick<UnusedRule, "id" | "direction">[] {
+  return rulesets
+    .filter((ruleset) => ruleset.enabled !== false && !isClusterRuleset(ruleset))
+    .sort((a, b) => compareBytes(a.name, b.name))
+    .flatMap((ruleset) =>
+      authoredRules(ruleset)
+        .filter(({ rule }) => rule.enabled !== false && (rule.action ?? "allow") === "allow")
+        .map(({ rule, list }) => ({
+          id: authoredRuleId(ruleset.name, rule, list),
+          direction: list === "rules" ? "inbound" : "outbound",
+        })),
+    );
+}

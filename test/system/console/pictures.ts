@@ -10,18 +10,20 @@ import { launchBrowser } from "../../support/browser/browser.ts";
 import { ConsoleProcess } from "../../support/browser/console-process.ts";
 import { ROOT } from "../../support/cli/command.ts";
 import { DevProcess } from "../../support/cli/dev-process.ts";
+import { sampleTrafficStored } from "./open-shop.ts";
 import { openScreen } from "./screens.ts";
 
 const PICTURES = [
-  { file: "console-now.png", screen: "now", height: 400 },
+  { file: "console-now.png", screen: "now", height: 1060 },
   { file: "console-matrix.png", screen: "cell", height: 860 },
 ] as const;
 const WIDTH = 1360;
 
 const directory = await mkdtemp(join(tmpdir(), "ringwall-pictures-"));
-const dev = new DevProcess(join(directory, ".ringwall", "dev"), await freePort());
+const dev = new DevProcess(join(directory, ".ringwall", "dev"), await freePort(), undefined, true);
 try {
   await dev.synced();
+  await sampleTrafficStored(dev);
   // In the control plane's directory the console needs no options, so no local path appears in the
   // screenshots.
   const server = await ConsoleProcess.start([], 0, directory);

@@ -2,7 +2,7 @@ import type { Page } from "playwright-core";
 
 /** Each screen's query string, and a selector that appears once the screen has loaded. */
 export const SCREENS = {
-  now: { search: "", ready: "text=/commit \\d+ is on every host/" },
+  now: { search: "", ready: ".now:has-text('is on every host') .readiness" },
   talk: { search: "view=talk&by=role", ready: "table.matrix" },
   cell: { search: "view=talk&by=role&from=api&to=payments", ready: ".panel .cell-rules" },
   neighbours: { search: "view=talk&by=role&group=api", ready: ".neighbours .picture" },

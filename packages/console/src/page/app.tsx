@@ -3,6 +3,7 @@ import { Account } from "./account.tsx";
 import { link } from "./client.ts";
 import { Notices } from "./notices.tsx";
 import { ViewLink } from "./parts/view-link.tsx";
+import { SampleNotice } from "./sample-notice.tsx";
 import { ChangesScreen } from "./screens/changes.tsx";
 import { CommitScreen } from "./screens/commit.tsx";
 import { ExplainScreen } from "./screens/explain.tsx";
@@ -54,6 +55,7 @@ export function App() {
         </button>
       </header>
       <Notices />
+      <SampleNotice />
       <main id="main" tabIndex={-1}>
         <Screen />
       </main>

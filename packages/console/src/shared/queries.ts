@@ -1,4 +1,5 @@
 import type { CommitAnswer, CommitsAnswer, RolloutProgress } from "./changes.ts";
+import type { ProgressAnswer, SummaryAnswer } from "./dashboard.ts";
 import type { ExplainQueries } from "./explain.ts";
 import type { FlowQueries } from "./flows.ts";
 import type { CellAnswer, FlowsAnswer, MatrixAnswer } from "./matrix.ts";
@@ -32,6 +33,15 @@ export interface LinkAnswer {
 export interface Queries extends FlowQueries {
   readonly link: { readonly ask: Record<string, never>; readonly answer: LinkAnswer };
   readonly now: { readonly ask: Record<string, never>; readonly answer: OverviewAnswer };
+  /** `by` is the label key that names an application; empty for the default. */
+  readonly progress: { readonly ask: { readonly by: string }; readonly answer: ProgressAnswer };
+  readonly summary: {
+    /** The page changes `round` to fetch a new summary. */
+    readonly ask: { readonly by: string; readonly round: number };
+    readonly answer: SummaryAnswer;
+  };
+  /** True if the recorded flows include sample data. */
+  readonly sample: { readonly ask: Record<string, never>; readonly answer: boolean };
   readonly workloads: {
     /** `from` is the index of the first row to return. */
     readonly ask: { readonly filter: string; readonly from: number; readonly count: number };

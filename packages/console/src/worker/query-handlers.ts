@@ -8,6 +8,7 @@ import {
   readCommitRollout,
   rolloutAnswer,
 } from "./answers/changes.ts";
+import { progressAnswer, sampleAnswer, summaryAnswer } from "./answers/dashboard.ts";
 import { connectionAnswer, namesAnswer, routeAnswer } from "./answers/explain.ts";
 import { flowGroupsAnswer } from "./answers/flow-groups.ts";
 import { flowCsvAnswer, flowListAnswer, flowStamp } from "./answers/flow-list.ts";
@@ -69,6 +70,16 @@ export function createQueryHandlers({
     now: {
       stamp: () => `${picture.stamp} ${live.stamp}`,
       answer: () => overviewAnswer(live, picture),
+    },
+    progress: { stamp: ofRules, answer: ({ by }) => progressAnswer(picture, by) },
+    summary: {
+      stamp: () =>
+        unlessLost(`${live.configuration.stamp} ${live.workloads.value?.isWhole} ${live.held}`),
+      answer: ({ by }) => summaryAnswer(operator, picture, by),
+    },
+    sample: {
+      stamp: () => unlessLost(`${live.isReading} ${Math.floor(Date.now() / FLOWS_REFRESH_MS)}`),
+      answer: () => sampleAnswer(operator),
     },
     workloads: {
       stamp: () => picture.stamp,

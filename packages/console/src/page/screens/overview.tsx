@@ -6,12 +6,14 @@ import { formatCount, formatNumber } from "../parts/numbers.ts";
 import { QueryResult } from "../parts/problem.tsx";
 import { Time } from "../parts/time.tsx";
 import { ViewLink, WorkloadLink } from "../parts/view-link.tsx";
+import { Dashboard, FirstSteps } from "./dashboard/dashboard.tsx";
 
 /** Display order of states and modes. */
 const STATE_ORDER = ["SYNCED", "PENDING", "DEGRADED", "HELD", "UNKNOWN", "OFFLINE", "REMOVED"];
 const MODE_ORDER = ["enforced", "simulation", "visibility"];
+const RECENT_COMMITS = 4;
 
-/** The overview screen: fleet health and issues that need attention. */
+/** The overview screen: fleet health, issues, enforcement and traffic. */
 export function OverviewScreen() {
   const answered = useQuery("now", {});
   return (
@@ -24,9 +26,11 @@ export function OverviewScreen() {
 }
 
 function Overview({ answer }: { readonly answer: OverviewAnswer }) {
+  const { total } = answer;
   return (
     <>
       <HealthSummary answer={answer} />
+      <IssueList answer={answer} />
       <div class="counts">
         <CountList
           title="By state"
@@ -45,9 +49,10 @@ function Overview({ answer }: { readonly answer: OverviewAnswer }) {
           filterKey="mode"
           sign={(name) => <ModeBadge name={name} />}
         />
-        <LastCommit answer={answer} />
+        <RecentChanges answer={answer} />
       </div>
-      <IssueList answer={answer} />
+      {total === 0 && !answer.isReading ? <FirstSteps /> : null}
+      {total ? <Dashboard workloads={total} /> : null}
     </>
   );
 }
@@ -112,7 +117,7 @@ function rolloutText({ arrival, isEmpty }: OverviewAnswer, missing: string): str
   if (progress.done) return `commit ${sequence} is on every host that is online`;
   const { acked, agents } = progress;
   if (agents === 0) return `commit ${sequence} is being rendered`;
-  return `commit ${sequence} is on ${formatNumber(acked)} of ${formatNumber(agents)} affected hosts`;
+  return `commit ${sequence} is on ${formatNumber(acked)} of ${formatCount(agents, "affected host")}`;
 }
 
 function ordered(counts: Counts, order: readonly string[]): (readonly [string, number])[] {
@@ -138,6 +143,8 @@ function CountList(props: CountListProps) {
       <h2>{title}</h2>
       {counts === undefined ? (
         <p class="quiet">{isReading ? "…" : "unknown"}</p>
+      ) : all === 0 ? (
+        <p class="quiet">No workloads yet.</p>
       ) : (
         <ul class="count-list">
           {ordered(counts, order).map(([name, count]) => (
@@ -160,11 +167,11 @@ function CountList(props: CountListProps) {
   );
 }
 
-function LastCommit({ answer }: { readonly answer: OverviewAnswer }) {
+function RecentChanges({ answer }: { readonly answer: OverviewAnswer }) {
   const { arrival, isEmpty, isReading } = answer;
   return (
     <section class="card">
-      <h2>Last change</h2>
+      <h2>Recent changes</h2>
       {arrival === undefined ? (
         <p class="quiet">
           {isEmpty
@@ -183,9 +190,30 @@ function LastCommit({ answer }: { readonly answer: OverviewAnswer }) {
             by {arrival.author}, <Time unixMs={arrival.timeUnixMs} />
           </p>
           <Progress arrival={arrival} isReading={isReading} />
+          <EarlierCommits before={arrival.sequence} />
         </>
       )}
     </section>
+  );
+}
+
+function EarlierCommits({ before }: { readonly before: number }) {
+  const { answer } = useQuery("commits", { most: RECENT_COMMITS });
+  const commits = answer?.commits.filter(({ sequence }) => sequence < before) ?? [];
+  if (commits.length === 0) return null;
+  return (
+    <ul class="earlier-commits">
+      {commits.map(({ sequence, message, timeUnixMs }) => (
+        <li key={sequence}>
+          <ViewLink to={{ view: "changes", commit: `${sequence}` }}>
+            {message || `Commit ${sequence}`}
+          </ViewLink>
+          <span class="caption">
+            <Time unixMs={timeUnixMs} />
+          </span>
+        </li>
+      ))}
+    </ul>
   );
 }
 
@@ -208,11 +236,13 @@ function Progress({ arrival: { progress }, isReading }: ProgressProps) {
         ? agents === 0
           ? "changed no host's policy"
           : offline === 0
-            ? `on all ${formatNumber(agents)} affected hosts`
-            : `on ${formatNumber(acked)} of ${formatNumber(agents)} hosts; ${formatNumber(offline)} offline will get it on reconnect`
+            ? agents === 1
+              ? "on the one affected host"
+              : `on all ${formatNumber(agents)} affected hosts`
+            : `on ${formatNumber(acked)} of ${formatCount(agents, "host")}; ${formatNumber(offline)} offline will get it on reconnect`
         : agents === 0
           ? "being rendered"
-          : `on ${formatNumber(acked)} of ${formatNumber(agents)} hosts`}
+          : `on ${formatNumber(acked)} of ${formatCount(agents, "host")}`}
     </p>
   );
 }
@@ -231,14 +261,8 @@ const KIND_NAMES: Readonly<Record<Issue["kind"], readonly [name: string, tone: s
 };
 
 function IssueList({ answer }: { readonly answer: OverviewAnswer }) {
-  const { needs, moreNeeds, notKnown, isReading } = answer;
-  if (needs.length === 0) {
-    return notKnown.length > 0 || isReading ? null : (
-      <p class="empty">
-        No host has refused its policy, no lease is frozen, and every selector matches a workload.
-      </p>
-    );
-  }
+  const { needs, moreNeeds } = answer;
+  if (needs.length === 0) return null;
   return (
     <section>
       <h2>Issues</h2>

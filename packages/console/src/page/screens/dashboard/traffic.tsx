@@ -1,0 +1,145 @@
+import { type DayOfDenials, SUMMARY_DAYS, type SummaryAnswer } from "../../../shared/dashboard.ts";
+import { formatCount, formatNumber } from "../../parts/numbers.ts";
+import { Time } from "../../parts/time.tsx";
+import { FlowLink, Panel, ShortList, SINCE } from "./panel.tsx";
+
+const dates = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short", timeZone: "UTC" });
+const compact = new Intl.NumberFormat("en", { notation: "compact" });
+
+interface SummaryProps {
+  readonly answer: SummaryAnswer;
+}
+
+/** A bar chart of the connections that no rule allowed. */
+export function DeniedChart({ answer: { days, missingCount } }: SummaryProps) {
+  const most = Math.max(1, ...days.map(({ denied, wouldBeDenied }) => denied + wouldBeDenied));
+  return (
+    <Panel name="denials" title="Denied connections per day (UTC)">
+      <ol class="chart">
+        {days.map((day) => (
+          <DayBar key={day.unixMs} day={day} most={most} />
+        ))}
+      </ol>
+      <p class="key caption">
+        <span>
+          <span class="fill denied" /> denied
+        </span>
+        <span>
+          <span class="fill would-be-denied" /> would be denied
+        </span>
+        {missingCount === 0 ? null : (
+          <span class="warn">
+            ? flow data is incomplete for {formatCount(missingCount, "workload")}
+          </span>
+        )}
+      </p>
+    </Panel>
+  );
+}
+
+function DayBar({ day, most }: { readonly day: DayOfDenials; readonly most: number }) {
+  const { unixMs, denied, wouldBeDenied, missing } = day;
+  const total = denied + wouldBeDenied;
+  const gaps = missing === 0 ? "" : `; gaps on ${formatCount(missing, "workload")}`;
+  const text = `${dates.format(unixMs)}: ${formatNumber(denied)} denied, ${formatNumber(wouldBeDenied)} would be denied${gaps}`;
+  const part = (name: string, count: number) =>
+    count === 0 ? null : (
+      <span class={`fill ${name}`} style={{ height: `calc(var(--plot) * ${count / most})` }} />
+    );
+  return (
+    <li title={text}>
+      <span class="column" role="img" aria-label={text}>
+        <span class="total">
+          {total === 0 && missing > 0 ? "" : compact.format(total)}
+          {missing === 0 ? null : <span class="warn">?</span>}
+        </span>
+        {part("would-be-denied", wouldBeDenied)}
+        {part("denied", denied)}
+      </span>
+      <span class="caption" aria-hidden="true">
+        {dates.format(unixMs)}
+      </span>
+    </li>
+  );
+}
+
+/** The flows with the most connections that no rule allowed. */
+export function TopDeniedPanel({ answer: { topDenied, missingCount } }: SummaryProps) {
+  return (
+    <Panel
+      name="top-denied"
+      title={`Top denied flows in ${SUMMARY_DAYS} days`}
+      command={`flows --not-allowed --since ${SINCE}`}
+    >
+      {topDenied.length === 0 ? (
+        <p class="quiet">
+          {missingCount === 0
+            ? "The rules allowed every flow."
+            : "None was recorded, but the flow data is incomplete."}
+        </p>
+      ) : (
+        <table class="plain-table">
+          <thead>
+            <tr>
+              <th scope="col">Flow</th>
+              <th scope="col">Verdict</th>
+              <th scope="col" class="number">
+                Connections
+              </th>
+              <th scope="col" class="wide number">
+                Last seen
+              </th>
+            </tr>
+          </thead>
+          <tbody>
+            {topDenied.map((flow, at) => (
+              <tr key={at}>
+                <td>
+                  <FlowLink flow={flow} />
+                  {flow.isOutbound ? <small class="quiet"> outbound</small> : null}
+                </td>
+                <td class={flow.isEnforced ? "bad" : "warn"}>
+                  {flow.isEnforced ? "denied" : "would be denied"}
+                </td>
+                <td class="number">{formatNumber(flow.connections)}</td>
+                <td class="wide number quiet">
+                  <Time unixMs={flow.lastUnixMs} />
+                </td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+    </Panel>
+  );
+}
+
+/** The allow rules that no flow used. */
+export function UnusedRulesPanel({ answer: { unused, unusedCount, unknownCount } }: SummaryProps) {
+  return (
+    <Panel
+      name="unused-rules"
+      title={`Rules unused for ${SUMMARY_DAYS} days`}
+      command="flows --unused-rules"
+    >
+      {unusedCount + unknownCount === 0 ? <p class="quiet">No allow rule is unused.</p> : null}
+      {unusedCount === 0 ? null : (
+        <ShortList name="rules" rows={unused} total={unusedCount}>
+          {({ id, name, isOutbound, workloads }) => (
+            <li key={id}>
+              <span class="rule-name">{name}</span>
+              <span class="caption">
+                {isOutbound ? "outbound, " : ""}on {formatCount(workloads, "workload")}
+              </span>
+            </li>
+          )}
+        </ShortList>
+      )}
+      {unknownCount === 0 ? null : (
+        <p class="warn">
+          Not known for {formatCount(unknownCount, "rule")}, because the flow data has gaps.
+        </p>
+      )}
+    </Panel>
+  );
+}

@@ -1,4 +1,5 @@
 import {
+  count,
   listWorkloads,
   mapParallel,
   type Operator,
@@ -86,7 +87,7 @@ async function importKubernetes(session: Session, options: ImportOptions): Promi
     const shown = reports.map(({ id, services, addresses }) => ({ id, services, addresses }));
     session.out.result({ workloads: shown, findings }, () => [
       ...reports.map((report) => `${report.id}  ${report.services.join(" ")}`),
-      `${reports.length} workloads would be registered`,
+      `${count(reports.length, "workload")} would be registered`,
     ]);
     return;
   }
@@ -124,7 +125,7 @@ function requireCompleteInput(pods: number, problems: readonly KubernetesProblem
 function reportImport({ out }: Session, imported: ImportResult): void {
   const refused = imported.findings.filter((finding) => !finding.warning);
   const summary =
-    `${imported.workloads} workloads, ${imported.changed} changed, ` +
+    `${count(imported.workloads, "workload")}, ${imported.changed} changed, ` +
     `${imported.removed.length} removed`;
   if (refused.length > 0) {
     throw new OperatorError("invalid", `${summary}; rejected entries: ${refused.length}`, {

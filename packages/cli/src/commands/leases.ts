@@ -1,4 +1,4 @@
-import { unwrapResponse } from "@ringwall/client";
+import { count, unwrapResponse } from "@ringwall/client";
 import { presenceName } from "@ringwall/policy";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -41,7 +41,7 @@ async function show(session: Session): Promise<void> {
   }));
   const { out } = session;
   out.result({ leased, stale, expired, frozen }, () => [
-    `${leased} workloads send heartbeats, ${stale} are stale, ${expired} have expired`,
+    `${count(leased, "workload")} ${leased === 1 ? "sends" : "send"} heartbeats, ${stale} ${stale === 1 ? "is" : "are"} stale, ${expired} ${expired === 1 ? "has" : "have"} expired`,
     ...frozen.flatMap(({ stage, since, held, workloads }) => [
       out.paint.red(`${held} would be ${stage}, held back since ${since}:`),
       `  ${workloads.join(" ")}${held > workloads.length ? " …" : ""}`,
@@ -57,5 +57,7 @@ async function lift(session: Session, reason: string): Promise<void> {
       reason,
     }),
   );
-  session.out.result({ lifted }, () => [`${lifted} workloads expire`]);
+  session.out.result({ lifted }, () => [
+    `${count(lifted, "workload")} ${lifted === 1 ? "expires" : "expire"}`,
+  ]);
 }

@@ -116,7 +116,7 @@ async function lintAnnotations(session: Session, paths: readonly string[]): Prom
   if (findings.length > 0)
     throw new OperatorError("invalid", formatFindingCounts(findings), { findings });
   session.out.result({ files: files.length, workloads: sets.length, findings }, () => [
-    `${sets.length} sets of annotations in ${files.length} files: no problems found`,
+    `${count(sets.length, "set")} of annotations in ${count(files.length, "file")}: no problems found`,
   ]);
 }
 

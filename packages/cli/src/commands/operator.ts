@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pushAccounts } from "@ringwall/bus/client";
-import { OperatorError } from "@ringwall/client";
+import { count, OperatorError } from "@ringwall/client";
 import {
   contextFile,
   createPerson,
@@ -119,7 +119,7 @@ async function add(session: Session, name: string, options: AddOptions): Promise
   await writeLogin(folder, "control", login, globals.natsUrl ?? url);
   const document = { name, role, days, key: person.key.publicKey, folder };
   out.result(document, () => [
-    `${name} is ${role} for ${days} days; hand over ${folder}, which is secret`,
+    `${name} is ${role} for ${count(days, "day")}; hand over ${folder}, which is secret`,
     `to use it: ringwall --context ${options.out === undefined ? name : folder} status`,
   ]);
 }

@@ -1,3 +1,4 @@
+import { count } from "@ringwall/client";
 import { keepsLayers, layeredTree } from "@ringwall/declared";
 import { Command } from "commander";
 import { checkAllFiles, readDeclaredRepo } from "../declared/declared-repo.ts";
@@ -63,6 +64,6 @@ async function render(session: Session, options: RenderOptions): Promise<void> {
     ...rendered.opaque.map((path) =>
       out.paint.dim(`${path} is not in the gateway's layout and is copied unchanged`),
     ),
-    `${files.length} files, render ${rendered.renderSha256}`,
+    `${count(files.length, "file")}, render ${rendered.renderSha256}`,
   ]);
 }

@@ -89,7 +89,7 @@ function failIfAny({ findings }: RenderContext): void {
   if (findings.isEmpty) return;
   const all = findings.sorted();
   const files = new Set(all.map(({ path }) => path)).size;
-  const message = `the tree can't be rendered: ${all.length} findings in ${files} files`;
+  const message = `the tree can't be rendered: ${all.length} ${all.length === 1 ? "finding" : "findings"} in ${files} ${files === 1 ? "file" : "files"}`;
   throw new DeclaredError("deploy_tree_invalid", message, all);
 }
 

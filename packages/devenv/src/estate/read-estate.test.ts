@@ -22,7 +22,7 @@ describe("readEstateFile", () => {
     const read = (host: string) =>
       readEstateFile(`workloads: [{id: a, host: ${host}}, {id: b, host: c}, {id: c}]`, "e.yaml");
     expect(read("c").map(({ host }) => host)).toEqual(["c", "c", undefined]);
-    for (const host of ["a", "b", "nobody", "[]"]) expect(() => read(host)).toThrow("1 findings");
+    for (const host of ["a", "b", "nobody", "[]"]) expect(() => read(host)).toThrow(/: 1 finding$/);
   });
 
   it("refuses deep nesting", () => {

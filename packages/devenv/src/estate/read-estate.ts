@@ -44,7 +44,11 @@ type ReportFinding = (path: string, rule: string, message: string) => void;
 export function readEstateFile(text: string, file: string): EstateWorkload[] {
   const { workloads, problems } = readWithRepair(text, (source) => readWorkloads(source, file));
   if (problems.length === 0) return workloads;
-  throw new SetupError("invalid", `${file}: ${problems.length} findings`, { findings: problems });
+  throw new SetupError(
+    "invalid",
+    `${file}: ${problems.length} ${problems.length === 1 ? "finding" : "findings"}`,
+    { findings: problems },
+  );
 }
 
 function readWorkloads(

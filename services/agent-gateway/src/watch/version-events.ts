@@ -171,7 +171,8 @@ export class VersionEvents {
       const body = this.#bodies.get(toDigest);
       if (body === undefined) return undefined;
       const { inboundRules, orderedRules } = body.policy;
-      return [`first policy: ${inboundRules.length + orderedRules.length} rules`];
+      const rules = inboundRules.length + orderedRules.length;
+      return [`first policy: ${rules} ${rules === 1 ? "rule" : "rules"}`];
     }
     const step = this.#deltas.between(fromDigest, toDigest);
     const before = this.#bodies.get(fromDigest);

@@ -39,7 +39,7 @@ export function* acceptState(
   const config = context.config.log;
   const { commits, lastSequence } = config;
   if (request.expect !== BigInt(commits.length)) {
-    const message = `CONFIG has ${commits.length} commits, expected ${request.expect}; review the state again before you accept it`;
+    const message = `CONFIG has ${commits.length} ${commits.length === 1 ? "commit" : "commits"}, expected ${request.expect}; review the state again before you accept it`;
     throw new ApiFailure("conflict", message);
   }
   const rendered = yield* renderedInputs(context);

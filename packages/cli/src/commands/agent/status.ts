@@ -1,5 +1,5 @@
 import { ANY_WORKLOAD, FileStore, type PolicyRecord } from "@ringwall/agent";
-import { modeName } from "@ringwall/client";
+import { count, modeName } from "@ringwall/client";
 import { matchOf, rulesInOrder } from "@ringwall/rendered";
 import { RuleAction, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import { Command } from "commander";
@@ -87,7 +87,7 @@ function statusLines(
   return [
     stored === undefined
       ? "stored    nothing"
-      : `stored    version ${stored.version}, ${stored.mode}: ${stored.rules} rules, ${stored.peers} peers, ${stored.routes} routes`,
+      : `stored    version ${stored.version}, ${stored.mode}: ${count(stored.rules, "rule")}, ${count(stored.peers, "peer")}, ${count(stored.routes, "route")}`,
     ...(["inbound", "outbound"] as const).flatMap((direction) => {
       const counts = stored?.[direction];
       if (counts === undefined) return [];

@@ -38,7 +38,7 @@ export function syncedText(views: readonly WorkloadView[]): string {
   const count = views.filter((view) => view.state === "SYNCED").length;
   return count === views.length
     ? `every workload is SYNCED (${count})`
-    : `${count} of ${views.length} workloads are SYNCED`;
+    : `${count} of ${views.length} ${views.length === 1 ? "workload is" : "workloads are"} SYNCED`;
 }
 
 class ScreenPresenter implements Presenter {

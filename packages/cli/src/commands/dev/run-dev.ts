@@ -167,8 +167,8 @@ async function register(
   const { changed, problems } = await registerFleet(operator, workloads, key);
   presenter.step(
     changed === 0
-      ? `${workloads.length} workloads are registered`
-      : `registered ${changed} of ${workloads.length} workloads`,
+      ? `${count(workloads.length, "workload")} ${workloads.length === 1 ? "is" : "are"} registered`
+      : `registered ${changed} of ${count(workloads.length, "workload")}`,
   );
   for (const { workload, problem } of problems) {
     presenter.report(`${workload}: ${problem.code} ${problem.annotation}: ${problem.message}`);
@@ -240,7 +240,7 @@ function notSyncedError(views: readonly WorkloadView[], options: DevOptions): Op
   const late = views.filter((view) => view.state !== "SYNCED");
   return new OperatorError(
     "not-converged",
-    `${late.length} of ${views.length} workloads are not SYNCED after ${options.timeoutSeconds} s`,
+    `${late.length} of ${count(views.length, "workload")} ${late.length === 1 ? "is" : "are"} not SYNCED after ${options.timeoutSeconds} s`,
     { lines: late.map((view) => `${view.id}: ${view.state} ${view.detail}`) },
   );
 }

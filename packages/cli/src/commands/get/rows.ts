@@ -1,4 +1,4 @@
-import { unwrapResponse } from "@ringwall/client";
+import { count, unwrapResponse } from "@ringwall/client";
 import type { RefusedRow } from "@ringwall/wire";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
@@ -46,6 +46,6 @@ async function getRows(session: Session): Promise<void> {
       ],
       shown,
     ),
-    out.paint.dim(`${shown.length} rows are not used`),
+    out.paint.dim(`${count(shown.length, "row")} ${shown.length === 1 ? "is" : "are"} not used`),
   ]);
 }

@@ -2,7 +2,7 @@ import type { CommitAnswer, RolloutStage } from "../../shared/changes.ts";
 import { useQuery } from "../client.ts";
 import { StateBadge } from "../parts/badges.tsx";
 import { Command } from "../parts/command.tsx";
-import { formatNumber } from "../parts/numbers.ts";
+import { formatCount, formatNumber } from "../parts/numbers.ts";
 import { QueryResult } from "../parts/problem.tsx";
 import { formatDuration, Time } from "../parts/time.tsx";
 import { ViewLink, WorkloadLink } from "../parts/view-link.tsx";
@@ -96,7 +96,7 @@ function Commit({ answer }: { readonly answer: CommitAnswer }) {
             <Diff lines={diff} />
           </details>
         ))}
-        {moreFiles > 0 ? <p class="caption">and {formatNumber(moreFiles)} more files</p> : null}
+        {moreFiles > 0 ? <p class="caption">and {formatCount(moreFiles, "more file")}</p> : null}
       </section>
     </>
   );

@@ -26,14 +26,15 @@ export function Neighbours({ answer, group: key }: NeighboursProps) {
   if (group === undefined) return null;
   const callers = rows.flatMap((each, at) => neighbour(each, cells[at]?.[column]));
   const called = columns.flatMap((each, at) => neighbour(each, cells[row]?.[at]));
-  const height = LINE * Math.max(1, Math.min(SHOWN, Math.max(callers.length, called.length)));
+  const lines = Math.max(linesOf(callers.length), linesOf(called.length));
+  const height = LINE * lines;
   return (
     <aside class="panel neighbours" aria-label={`Neighbours of ${groupName(group, by)}`}>
       <button type="button" class="plain close" onClick={closePanel} aria-label="Close">
         ×
       </button>
       <h2>Neighbours of {groupName(group, by)}</h2>
-      <div class="picture" style={{ height: `${height}px` }}>
+      <div class="picture" style={{ "--lines": lines }}>
         <Side
           title="Allowed sources"
           neighbours={callers}
@@ -54,6 +55,11 @@ export function Neighbours({ answer, group: key }: NeighboursProps) {
   );
 }
 
+/** Returns the number of list items of one side, including "none" or "and N more". */
+function linesOf(neighbours: number): number {
+  return Math.max(1, Math.min(SHOWN + 1, neighbours));
+}
+
 function neighbour(group: MatrixGroup, cell: Cell | undefined): Neighbour[] {
   return cell === undefined || cell.pairs === 0 ? [] : [{ group, cell }];
 }
@@ -68,7 +74,7 @@ interface SideProps {
 function Side({ title, neighbours, by, open }: SideProps) {
   const more = neighbours.length - SHOWN;
   return (
-    <ul aria-label={title}>
+    <ul aria-label={title} style={{ "--own-lines": linesOf(neighbours.length) }}>
       {neighbours.length === 0 ? <li class="quiet">none</li> : null}
       {neighbours.slice(0, SHOWN).map(({ group, cell }) => (
         <li key={group.key}>
@@ -92,7 +98,7 @@ interface LinesProps {
 
 function Lines({ count, height, isLeft }: LinesProps) {
   const shown = Math.min(count, SHOWN);
-  const top = (height - shown * LINE) / 2;
+  const top = (height - linesOf(count) * LINE) / 2;
   const [outer, inner] = isLeft ? [0, WIDTH] : [WIDTH, 0];
   const half = WIDTH / 2;
   return (

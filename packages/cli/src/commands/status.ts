@@ -1,6 +1,7 @@
 import {
   authorText,
   convergenceOf,
+  count,
   countStates,
   formatIdList,
   keptEnforcedLines,
@@ -206,13 +207,13 @@ function formatStatus(
     head === null
       ? `configuration  ${heldReason === "" ? "no commit yet" : paint.red(`held: ${heldReason}`)}`
       : `configuration  commit ${head.sequence} in ${environment} by ${authorText(head)}, ` +
-          `${timeText(head.time)}: ${head.message} (${head.files} files)`,
+          `${timeText(head.time)}: ${head.message} (${count(head.files, "file")})`,
   );
   if (waits !== "") lines.push(`confirmation   ${paint.yellow(waits)}`);
   if (convergence !== null)
     lines.push(`convergence    ${convergenceText(session, convergence, counted)}`);
   const counts = Object.entries(agents).sort(([a], [b]) => (a < b ? -1 : 1));
-  const text = counts.map(([state, count]) => `${count} ${paintState(state, paint)}`).join(", ");
+  const text = counts.map(([state, total]) => `${total} ${paintState(state, paint)}`).join(", ");
   lines.push(`${counted.padEnd(15)}${text || "none"}`);
   lines.push(...copiedLines(copied).map((line) => `copied         ${paint.red(line)}`));
   if (frozen !== undefined) {

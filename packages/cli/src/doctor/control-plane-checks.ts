@@ -1,5 +1,6 @@
 import {
   convergenceOf,
+  count,
   countStates,
   listServices,
   OperatorError,
@@ -80,7 +81,7 @@ function checkService(name: string, services: readonly ServiceStatusResponse[]):
   }
   return instances.length === 1
     ? warn(name, "1 instance", "run two instances, so that the service survives a host failure")
-    : ok(name, `${instances.length} instances`);
+    : ok(name, count(instances.length, "instance"));
 }
 
 function checkFlowKeeper(services: readonly ServiceStatusResponse[]): Check {
@@ -160,7 +161,7 @@ async function checkAgents(operator: BusOperator, counted: string): Promise<read
   const counts = await countStates(operator);
   const found =
     Object.entries(counts)
-      .map(([state, count]) => `${count} ${state}`)
+      .map(([state, total]) => `${total} ${state}`)
       .join(", ") || "none";
   const bad = ["DEGRADED", "HELD", "UNKNOWN"].some((state) => state in counts);
   const copied = "DEGRADED" in counts ? copiedLines(await listCopiedHosts(operator)) : [];

@@ -116,7 +116,8 @@ export class FlowStore {
     };
     this.#entries.set(key, entry);
     entry.usedMs = nowMs;
-    entry.credit = PAGES_AHEAD;
+    // Decoding further pages would delay the first rows.
+    entry.credit = entry.shown === undefined ? 1 : PAGES_AHEAD;
     for (const [other, { usedMs }] of this.#entries) {
       if (nowMs - usedMs > UNUSED_MS) this.#entries.delete(other);
     }
@@ -140,8 +141,8 @@ export class FlowStore {
     entry.isFetching = true;
     try {
       while (entry.credit > 0 && !download.isComplete) {
-        entry.credit -= 1;
         await download.fetchPage(this.#operator);
+        entry.credit -= 1;
         if (download.isComplete || entry.shown?.isComplete !== true) {
           this.#publish(entry, download, undefined);
         }

@@ -65,16 +65,18 @@ describe("the flow table", () => {
 
   it("shows only whole workloads while loading, and pauses when no screen asks", async () => {
     const { server, sources, poll } = createSources();
+    await poll();
+    expect(server.calls).toBe(1);
     const early = await poll();
-    expect([server.calls, early?.isComplete]).toEqual([8, false]);
-    expect(early?.rows.map(({ connections }) => connections)).toEqual([2, 2, 2]);
+    expect([server.calls, early?.isComplete]).toEqual([9, false]);
+    expect(early?.rows.map(({ connections }) => connections)).toEqual([2, 2, 2, 2]);
     expect(flowCsvAnswer(sources, PARAMS)).toBeUndefined();
     expect(await poll(2)).toMatchObject({ total: PAGES / 2, isComplete: true });
   });
 
   it("keeps complete rows during a refresh, reports an outage, and recovers", async () => {
     const { server, poll } = createSources();
-    await poll(3);
+    await poll(4);
     await vi.advanceTimersByTimeAsync(30_000);
     expect(await poll()).toMatchObject({ total: PAGES / 2, isComplete: true });
     expect(server.calls).toBe(PAGES + 8);
@@ -82,7 +84,7 @@ describe("the flow table", () => {
     await expect(poll()).rejects.toMatchObject({ problem: { kind: "away" } });
     server.isDown = false;
     await vi.advanceTimersByTimeAsync(2_000);
-    expect(await poll(3)).toMatchObject({ total: PAGES / 2, isComplete: true });
+    expect(await poll(4)).toMatchObject({ total: PAGES / 2, isComplete: true });
   });
 
   it("calls a flow denied only if its workload is known to be enforced", async () => {
@@ -100,7 +102,7 @@ describe("the flow table", () => {
     live.workloads.set({ byId: new Map(ids.map((id) => [id, record(id)])), isWhole: true });
     live.states.set(new Map(ids.map((id) => [id, status(id)])));
     live.convergence.fail(new Error("not needed"));
-    expect((await poll())?.rows.map(({ verdict }) => verdict)).toEqual([
+    expect((await poll(2))?.rows.slice(0, 3).map(({ verdict }) => verdict)).toEqual([
       "denied",
       "would be denied",
       "not allowed",

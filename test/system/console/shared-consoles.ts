@@ -126,6 +126,8 @@ export async function startSharedConsoles(): Promise<SharedConsoles> {
     const answers = [
       operator.call("flow.list", {}),
       operator.call("status.list", {}),
+      operator.call("workload.list", {}),
+      operator.call("config.commits", {}),
       send(`${installed}/readyz`),
     ];
     const results = await Promise.allSettled(answers);

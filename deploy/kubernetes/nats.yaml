@@ -65,7 +65,8 @@ spec:
   type: ClusterIP
   selector: { app.kubernetes.io/name: nats }
   ports:
-    - { name: client, port: 4222 }
+    - name: client
+      port: 4222
 ---
 apiVersion: v1
 kind: Service

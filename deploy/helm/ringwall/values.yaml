@@ -23,6 +23,8 @@ nats:
   storage: 10Gi
   # Use NodePort or LoadBalancer if hosts outside the cluster join.
   serviceType: ClusterIP
+  # The node port of those two types.
+  nodePort: 30422
   resources:
     requests: { cpu: 250m, memory: 256Mi }
     limits: { memory: 1Gi }

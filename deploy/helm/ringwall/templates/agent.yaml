@@ -24,6 +24,9 @@ spec:
   template:
     metadata:
       labels: { app.kubernetes.io/name: agent }
+      annotations:
+        # Lets this pod start on a runtime that requires the agent's NRI plugin: see docs/guests.md.
+        ringwall.io/tolerate-missing-nri: "true"
     spec:
       serviceAccountName: agent
       automountServiceAccountToken: false

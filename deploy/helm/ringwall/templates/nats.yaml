@@ -21,7 +21,11 @@ spec:
   type: {{ .Values.nats.serviceType }}
   selector: { app.kubernetes.io/name: nats }
   ports:
-    - { name: client, port: 4222 }
+    - name: client
+      port: 4222
+      {{- if ne .Values.nats.serviceType "ClusterIP" }}
+      nodePort: {{ int .Values.nats.nodePort }}
+      {{- end }}
 ---
 apiVersion: v1
 kind: Service

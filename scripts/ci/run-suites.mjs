@@ -18,6 +18,7 @@ export async function runSuites(suites, { root, required, timeoutMs, write }) {
     if (!deferOutput) write(`\n=== ${suite.name}\n`);
     const finished = await runSuiteProcess(suite.command, {
       root,
+      cleanup: suite.cleanup,
       timeoutMs: Math.min(
         (suite.timeoutMinutes ?? Infinity) * 60_000,
         startMs + timeoutMs - beganMs,

@@ -1,5 +1,5 @@
 // Runs the command of one suite. Plain JavaScript that runs on Node 20.
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
 import { join } from "node:path";
@@ -9,15 +9,17 @@ const MAX_OUTPUT_CHARACTERS = 400_000;
 /** How long to wait for output after the exit. A process outside the group may hold the pipes open. */
 const DRAIN_MS = 5000;
 
+/** For each running suite, the function that ends it and cleans up. */
 const running = new Set();
 
 /**
  * Runs a shell command in its own process group, and kills the group when the command ends.
+ * Then runs `cleanup`, for processes that have left the group.
  * @param {string} command
- * @param {{ root: string, timeoutMs: number, background: boolean, onOutput: (text: string) => void }} options
+ * @param {{ root: string, cleanup?: string, timeoutMs: number, background: boolean, onOutput: (text: string) => void }} options
  * @returns {Promise<{ exitedOk: boolean, output: string }>}
  */
-export function runSuiteProcess(command, { root, timeoutMs, background, onOutput }) {
+export function runSuiteProcess(command, { root, cleanup, timeoutMs, background, onOutput }) {
   const path = `${join(root, "node_modules", ".bin")}:${process.env.PATH}`;
   const child = spawn("sh", ["-c", command], {
     cwd: root,
@@ -25,7 +27,11 @@ export function runSuiteProcess(command, { root, timeoutMs, background, onOutput
     stdio: ["ignore", "pipe", "pipe"],
     env: { ...process.env, CI: "true", NO_COLOR: "1", PATH: path },
   });
-  running.add(child);
+  const end = () => {
+    killGroup(child);
+    if (cleanup) spawnSync("sh", ["-c", cleanup], { cwd: root, stdio: "ignore" });
+  };
+  running.add(end);
   if (background && child.pid !== undefined) lowerPriority(child.pid);
   let output = "";
   const collect = (text) => {
@@ -49,8 +55,8 @@ export function runSuiteProcess(command, { root, timeoutMs, background, onOutput
   return new Promise((resolve) => {
     child.on("close", (code) => {
       clearTimeout(timer);
-      killGroup(child);
-      running.delete(child);
+      end();
+      running.delete(end);
       resolve({ exitedOk: code === 0, output });
     });
   });
@@ -58,7 +64,7 @@ export function runSuiteProcess(command, { root, timeoutMs, background, onOutput
 
 /** Kills every suite that is still running. */
 export function killRunningSuites() {
-  for (const child of running) killGroup(child);
+  for (const end of running) end();
 }
 
 function killGroup({ pid }) {

@@ -5,6 +5,7 @@
  * @property {string} name
  * @property {string} description One line for `.ci/run --help`.
  * @property {string} command Run by `sh` in the checkout, with node_modules/.bin on PATH.
+ * @property {string} [cleanup] Run after `command`, also if that timed out or was interrupted.
  * @property {string[]} [packages] Debian packages that the suite needs.
  * @property {number} [timeoutMinutes] The suite fails after this time. Default: the run's limit.
  * @property {boolean} [singleCheck] The command prints no counts; its exit code is one result.
@@ -120,6 +121,15 @@ export const SUITES = [
     name: "containers",
     description: "the image and docker compose up",
     command: "bash scripts/ci/with-docker.sh node test/release/containers/run.ts",
+    timeoutMinutes: 20,
+  },
+  {
+    name: "cluster",
+    description: "the chart and pods' packets on a real Kubernetes (root)",
+    command:
+      "bash scripts/ci/with-docker.sh bash scripts/kubernetes/with-cluster.sh pnpm --silent kubernetes:test",
+    cleanup: "bash scripts/kubernetes/cluster.sh down --keep",
+    packages: [...NETWORK_TOOLS, "jq", "openssl", "procps"],
     timeoutMinutes: 20,
   },
   {

@@ -7,6 +7,13 @@ cluster() { bash scripts/kubernetes/cluster.sh "$@"; }
 export RINGWALL_TEST_IMAGE=ringwall:kubernetes
 nats_image=$(grep -m1 -o 'nats:2[.0-9]*' deploy/helm/ringwall/values.yaml)
 
+if [ "$(id -u)" != 0 ] || [ ! -d /sys/fs/cgroup/memory ] || ! command -v micromamba >/dev/null ||
+  ! docker info >/dev/null 2>&1; then
+  echo "skipped: the cluster needs root, cgroup v1, micromamba and a Docker engine"
+  echo "0 passed, 0 failed, 1 skipped"
+  exit 0
+fi
+
 trap 'wait; cluster down --keep' EXIT
 cluster down --keep
 cluster up &

@@ -1,4 +1,4 @@
-import { mkdtempSync } from "node:fs";
+import { existsSync, mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -62,6 +62,12 @@ describe("the CI runner", () => {
     const { passed, output, lastLine } = await run(suites);
     expect([passed, lastLine]).toEqual([false, "3 passed, 3 failed"]);
     expect(output).toMatch(/suite-1 +1 passed, 2 failed\n +FAILED the second check/);
+  });
+
+  it("cleans up after a suite that was killed", async () => {
+    const marker = join(mkdtempSync(join(tmpdir(), "ci-")), "cleaned");
+    await run([{ command: "sleep 1000", cleanup: `touch ${marker}` }], { timeoutMs: 50 });
+    expect(existsSync(marker)).toBe(true);
   });
 
   it("kills a suite that hangs", async () => {

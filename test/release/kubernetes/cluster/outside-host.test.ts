@@ -2,38 +2,19 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { MAIN, NODE, ROOT } from "../../../support/cli/command.ts";
-import { kubectl } from "./harness/kubectl.ts";
 import { CONTROLS_MACHINES, cluster, OUTSIDE_ADDRESSES, onMachine } from "./harness/machines.ts";
 import { podProgram } from "./harness/pods.ts";
 import { assertProbes, tcp } from "./harness/prober.ts";
 import { ringwall } from "./harness/ringwall.ts";
-import { retry, run, runDocumented, workDirectory } from "./harness/shell.ts";
+import { retry, runDocumented, workDirectory } from "./harness/shell.ts";
 import { readShop } from "./harness/shop.ts";
 
 it.runIf(CONTROLS_MACHINES)(
   "one label rule lets one pod reach a database outside the cluster (own cluster only)",
   async () => {
     const { web, api } = await readShop();
-    const chart = process.env.CHART ?? "";
-    await run("helm", [
-      "upgrade",
-      "ringwall",
-      chart,
-      "-n",
-      "ringwall",
-      "--reuse-values",
-      "--set",
-      "nats.serviceType=NodePort",
-    ]);
-    const port = await kubectl(
-      "get",
-      "service/nats",
-      "-n",
-      "ringwall",
-      "-o",
-      "jsonpath={.spec.ports[0].nodePort}",
-    );
-    const url = `nats://${api.nodeAddresses[0]}:${port}`;
+    await runDocumented("expose");
+    const url = `nats://${api.nodeAddresses[0]}:30422`;
     const token = join(workDirectory(), "vm.token");
     await writeFile(
       token,

@@ -1,21 +1,38 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { connectBus } from "@ringwall/bus/client";
+import { run } from "@ringwall/cli";
 import { convergenceOf, type FleetSnapshot, readFleet } from "@ringwall/client";
 import { contextFile, readContext } from "@ringwall/keys";
-import { BusOperator } from "../../../../../packages/cli/src/connection/bus-operator.ts";
+import {
+  BusOperator,
+  connectOperator,
+} from "../../../../../packages/cli/src/connection/bus-operator.ts";
 import type { Pod } from "./pods.ts";
-import { retry, run, workDirectory } from "./shell.ts";
+import { retry, workDirectory } from "./shell.ts";
 
-/** Runs the CLI as the admin. */
-export function ringwall(...args: readonly string[]): Promise<string> {
-  return run("ringwall", args);
+/** Runs the CLI as the admin, in this process to save its start-up. Rejects unless it exits with 0. */
+export async function ringwall(...args: readonly string[]): Promise<string> {
+  const stdout: string[] = [];
+  const stderr: string[] = [];
+  const code = await run(args, {
+    stdout: { write: (text) => stdout.push(text) > 0 },
+    stderr: { write: (text) => stderr.push(text) > 0 },
+    environment: process.env,
+    interrupted: new AbortController().signal,
+    connect: connectOperator,
+  });
+  if (code === 0) return stdout.join("");
+  throw new Error(
+    `ringwall ${args.join(" ")} exited with ${code}\n${[...stdout, ...stderr].join("")}`,
+  );
 }
 
 /** Commits documents, and waits until the affected workloads have the change. */
 export async function applyDocuments(text: string): Promise<string> {
-  await writeFile(join(workDirectory(), "documents.yaml"), text);
-  return ringwall("apply", "-f", "documents.yaml", "--wait", "120");
+  const file = join(workDirectory(), "documents.yaml");
+  await writeFile(file, text);
+  return ringwall("apply", "-f", file, "--wait", "120");
 }
 
 /** What Ringwall must know before a test goes on. */
@@ -68,7 +85,7 @@ export async function converge(expected: Expected = {}): Promise<void> {
 function differences(fleet: FleetSnapshot, expected: Expected): string[] {
   const { pods = [], policies = [], namespaces = [] } = expected;
   const known = fleet.configuration.rulesets.flatMap(
-    ({ name }) => /^k8s\.([^_]+)$/.exec(name)?.[1] ?? [],
+    ({ name }) => /^cluster:k8s\.([^_]+)/.exec(name)?.[1] ?? [],
   );
   const isStale = (policy: string) =>
     namespaces.includes(policy.split(".")[0] ?? "") && !policies.includes(policy);

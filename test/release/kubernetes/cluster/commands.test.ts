@@ -1,0 +1,79 @@
+import { mkdir, mkdtemp, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { beforeAll, expect, it } from "vitest";
+import { assertProbes, tcp } from "./harness/prober.ts";
+import { applyDocuments, converge, ringwall } from "./harness/ringwall.ts";
+import { retry, workDirectory } from "./harness/shell.ts";
+import { readShop, type Shop } from "./harness/shop.ts";
+
+const KEEP_API_OUT = `kind: Ruleset
+name: keep-api-out
+tier: admin
+priority: 10
+scope: kubernetes.io/namespace=shop app=db
+rules:
+  - name: from-api
+    action: deny
+    peers: [{ workloads: kubernetes.io/namespace=shop app=api }]
+    entries: [{ protocol: tcp, ports: [5432] }]
+`;
+
+let shop: Shop;
+
+beforeAll(async () => {
+  shop = await readShop();
+  await converge();
+});
+
+it("explain names the NetworkPolicy that decides between two pods", async () => {
+  const allowed = await ringwall("explain", "shop_api", "shop_db", "5432/tcp");
+  expect(allowed).toMatch(/^ALLOWED/);
+  expect(allowed).toContain("k8s.shop.db");
+  expect(await ringwall("explain", "shop_web", "shop_db", "5432/tcp")).toMatch(/^DENIED/);
+});
+
+it("doctor finds no problem", async () => {
+  expect(await ringwall("doctor")).toMatch(/, 0 failed$/m);
+});
+
+it("flows lists the allowed and the denied traffic of a pod", async () => {
+  const selector = "kubernetes.io/namespace=shop app=db";
+  await retry(
+    async () => expect(await ringwall("flows", selector)).toMatch(/shop_api .*shop_db .*5432/),
+    3000,
+  );
+  const denied = await ringwall("flows", selector, "--not-allowed");
+  expect(denied).toMatch(/shop_web .*shop_db .*5432/);
+  expect(denied).not.toMatch(/shop_api .*5432/);
+});
+
+it("plan --flows shows that a change would close a connection that pods use", async () => {
+  const repo = await mkdtemp(join(workDirectory(), "repo-"));
+  await ringwall("pull", "--repo", repo, "--gateway", "cluster", "--env", "prod");
+  const folder = join(repo, "gateways/cluster/resources/policy/ruleset/keep-api-out");
+  await mkdir(folder, { recursive: true });
+  await writeFile(join(folder, "ruleset.yaml"), KEEP_API_OUT);
+  const plan = await ringwall("plan", "--repo", repo, "--env", "prod", "--flows");
+  expect(plan).toMatch(/^closes 1/m);
+  expect(plan).toMatch(/shop_api .*shop_db .*5432/);
+});
+
+it("apply --wait returns once a ruleset is in force on pods", async () => {
+  const output = await applyDocuments(`kind: Service
+name: admin
+entries: [{ protocol: tcp, ports: ["8081"] }]
+---
+kind: Ruleset
+name: admin
+scope: kubernetes.io/namespace=shop app=db
+rules:
+  - name: from-web
+    peers: [{ workloads: kubernetes.io/namespace=shop app=web }]
+    services: [admin]
+`);
+  expect(output).toMatch(/converged/);
+  const { web, db } = shop;
+  await assertProbes(web, [...tcp(db.addresses, 8081, true), ...tcp(db.addresses, 8080, false)]);
+  await ringwall("delete", "ruleset", "admin", "--wait", "120");
+  await assertProbes(web, tcp(db.addresses, 8081, false));
+});

@@ -71,8 +71,6 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "kubernetes=join": CLUSTER,
   "kubernetes=simulate": CLUSTER,
   "kubernetes=enforce": CLUSTER,
-  "kubernetes=nodes": CLUSTER,
-  "kubernetes=expose": CLUSTER,
   "kubernetes=database": CLUSTER,
 };
 

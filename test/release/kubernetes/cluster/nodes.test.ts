@@ -34,7 +34,7 @@ describe.runIf(CONTROLS_MACHINES)("with enforced nodes (own cluster only)", () =
       join(ROOT, "deploy/kubernetes/node-baseline.yaml"),
       join(workDirectory(), "node-baseline.yaml"),
     );
-    await runDocumented("nodes");
+    await runDocumented("enforce", 1);
     await converge();
   });
 

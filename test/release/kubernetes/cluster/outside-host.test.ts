@@ -13,7 +13,7 @@ it.runIf(CONTROLS_MACHINES)(
   "one label rule lets one pod reach a database outside the cluster (own cluster only)",
   async () => {
     const { web, api } = await readShop();
-    await runDocumented("expose");
+    await runDocumented("database");
     const url = `nats://${api.nodeAddresses[0]}:30422`;
     const token = join(workDirectory(), "vm.token");
     await writeFile(
@@ -46,7 +46,7 @@ it.runIf(CONTROLS_MACHINES)(
     await startOutside("database", [NODE, ...podProgram("server").slice(1)]);
     await retry(() => assertProbes(web, tcp(OUTSIDE_ADDRESSES, 5432, true)));
 
-    await runDocumented("database");
+    await runDocumented("database", 1);
     await ringwall("mode", "vm", "enforced", "--wait", "120");
     await Promise.all([
       assertProbes(api, [

@@ -33,16 +33,16 @@ export function startScript(script: string): Disposable {
   return { [Symbol.dispose]: () => void child.stdin.end() };
 }
 
-/** Returns the commands of the block `kubernetes=NAME` in the documentation. */
-export function documentedBlock(name: string): string {
-  const block = commandBlocks().find((each) => each.name === `kubernetes=${name}`);
+/** Returns the commands of a block `kubernetes=NAME` in the documentation, by default the first. */
+export function documentedBlock(name: string, index = 0): string {
+  const block = commandBlocks().filter((each) => each.name === `kubernetes=${name}`)[index];
   if (block === undefined) throw new Error(`the documentation has no block kubernetes=${name}`);
   return block.text;
 }
 
-/** Runs the block `kubernetes=NAME` of the documentation as written. */
-export function runDocumented(name: string): Promise<string> {
-  return run("bash", ["-euo", "pipefail", "-c", documentedBlock(name)]);
+/** Runs a block `kubernetes=NAME` of the documentation as written. */
+export function runDocumented(name: string, index = 0): Promise<string> {
+  return run("bash", ["-euo", "pipefail", "-c", documentedBlock(name, index)]);
 }
 
 /** Repeats `check` until it does not throw. After three minutes, rejects with its last error. */

@@ -32,15 +32,11 @@ export function Dashboard({ workloads }: { readonly workloads: number }) {
   }
   return (
     <div class="tiles">
-      <div>
-        <ProgressPanel answer={progress} />
-        <ReadinessPanel answer={summary} />
-      </div>
-      <div>
-        <DeniedChart answer={summary} />
-        <TopDeniedPanel answer={summary} />
-        <UnusedRulesPanel answer={summary} />
-      </div>
+      <ProgressPanel answer={progress} />
+      <DeniedChart answer={summary} />
+      <ReadinessPanel answer={summary} />
+      <TopDeniedPanel answer={summary} />
+      <UnusedRulesPanel answer={summary} />
     </div>
   );
 }

@@ -16,6 +16,7 @@ import { openScreen } from "./screens.ts";
 const PICTURES = [
   { file: "console-now.png", screen: "now", height: 1060 },
   { file: "console-matrix.png", screen: "cell", height: 860 },
+  { file: "console-map.png", screen: "map", height: 860 },
 ] as const;
 const WIDTH = 1360;
 

@@ -10,6 +10,7 @@ export const SCREENS = {
   workload: { search: "view=workloads&id=payments-1", ready: ".versions" },
   changes: { search: "view=changes", ready: ".commits tbody tr" },
   commit: { search: "view=changes&commit=1", ready: ".hops" },
+  map: { search: "view=map&by=role", ready: ".diagram .node" },
   ask: {
     search:
       "view=ask&from=batch-1&to=payments-1&target=8444%2Ftcp&caller=api-1&service=shop%2Fpayments",

@@ -27,7 +27,7 @@ export function variableEntries({ root, files }: Sources): string[] {
     ...files(/^(?:packages|services)\//).map(({ text }) => text),
     ...scripts.map((path) => readFileSync(path, "utf8")),
   ]
-    .flatMap((text) => captures(text, /(?:\w\??\.|const \{ )(RINGWALL_[A-Z_]+)/g))
+    .flatMap((text) => captures(text, /(?:\w\??\.|const \{ |\(environment, ")(RINGWALL_[A-Z_]+)/g))
     .map((name) => `variable ${name}`);
 }
 

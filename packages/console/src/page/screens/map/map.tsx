@@ -5,6 +5,7 @@ import { Command, shellQuote } from "../../parts/command.tsx";
 import { FlowProblem } from "../../parts/flow-notes.tsx";
 import { formatCount } from "../../parts/numbers.ts";
 import { Loading, QueryResult } from "../../parts/problem.tsx";
+import { ViewLink } from "../../parts/view-link.tsx";
 import { updateViewState, viewState } from "../../view-state.ts";
 import { CellPanel } from "../cell-panel.tsx";
 import { GroupControls } from "../group-controls.tsx";
@@ -149,7 +150,8 @@ function Notes(props: { readonly seen: QueryState<FlowsAnswer>; readonly omitted
       )}
       {answer === undefined || answer.strangers === 0 ? null : (
         <p class="caption">
-          Not drawn: {formatCount(answer.strangers, "source")} outside the fleet that no rule names.
+          Not drawn: {formatCount(answer.strangers, "source")} outside the fleet that no rule names.{" "}
+<ViewLink to={{ view: "flows", verdict: "denied" }}>See denied flows</ViewLink>
         </p>
       )}
       {omitted === 0 ? null : (

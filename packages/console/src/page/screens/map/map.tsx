@@ -151,7 +151,7 @@ function Notes(props: { readonly seen: QueryState<FlowsAnswer>; readonly omitted
       {answer === undefined || answer.strangers === 0 ? null : (
         <p class="caption">
           Not drawn: {formatCount(answer.strangers, "source")} outside the fleet that no rule names.{" "}
-<ViewLink to={{ view: "flows", verdict: "denied" }}>See denied flows</ViewLink>
+          <ViewLink to={{ view: "flows", verdict: "denied" }}>See denied flows</ViewLink>
         </p>
       )}
       {omitted === 0 ? null : (

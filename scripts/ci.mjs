@@ -10,13 +10,16 @@ import { installSystemPackages } from "./ci/system-packages.mjs";
 /** A run that hangs still ends in time to print its results. */
 const RUN_TIMEOUT_MS = 88 * 60_000;
 
-const USAGE = `Usage: .ci/run [NAME...]
+const USAGE = `Usage: .ci/run [--except] [NAME...]
 
-Runs all suites, or the named ones. With CI=true, a skipped test is a failure.
+Runs all suites, the named ones, or with --except all but the named ones.
+With CI=true, a skipped test is a failure.
 
 ${SUITES.map(({ name, description }) => `  ${name.padEnd(14)}${description}\n`).join("")}`;
 
-async function main(names) {
+async function main(args) {
+  const isExcept = args[0] === "--except";
+  const names = isExcept ? args.slice(1) : args;
   if (names.includes("--help") || names.includes("-h")) {
     process.stdout.write(USAGE);
     return 0;
@@ -27,7 +30,9 @@ async function main(names) {
     return 2;
   }
   const root = dirname(dirname(fileURLToPath(import.meta.url)));
-  const suites = SUITES.filter(({ name }) => names.length === 0 || names.includes(name));
+  const suites = SUITES.filter(
+    ({ name }) => names.length === 0 || names.includes(name) !== isExcept,
+  );
   const setUp = () =>
     spawnSync(process.execPath, ["scripts/bootstrap.mjs", "setup"], {
       cwd: root,

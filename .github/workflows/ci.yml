@@ -24,5 +24,6 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 20
-      # The kernel and installation suites need root.
-      - run: sudo env CI=true "PATH=$PATH" .ci/run
+      # The kernel and installation suites need root. The cluster suite needs cgroup v1, which
+      # these runners lack.
+      - run: sudo env CI=true "PATH=$PATH" .ci/run --except cluster

@@ -115,6 +115,8 @@ describe.skipIf(NO_BROWSER !== "")("the Flows screen", () => {
     page = await browser.newPage({ viewport: { width: 1440, height: 900 }, permissions });
     page.on("pageerror", (error) => complaints.push(String(error)));
     await page.goto(server.url);
+    // The token URL redirects to the page.
+    await page.getByRole("navigation", { name: "Screens" }).waitFor();
     origin = new URL(server.url).origin;
   });
 

@@ -33,6 +33,8 @@ describe.skipIf(NO_BROWSER !== "")("under attack, the console", () => {
     context = await browser.newContext();
     page = await context.newPage();
     await page.goto(server.url);
+    // The token URL redirects to the page.
+    await page.getByRole("navigation", { name: "Screens" }).waitFor();
     stranger = createServer((_request, response) => {
       response.setHeader("Content-Type", "text/html").end("<title>another server</title>");
     });

@@ -31,6 +31,8 @@ try {
   const browser = await launchBrowser();
   const page = await browser.newPage({ colorScheme: "light" });
   await page.goto(server.url);
+  // The token URL redirects to the page.
+  await page.locator(".sentence").waitFor();
   for (const { file, screen, height } of PICTURES) {
     await page.setViewportSize({ width: WIDTH, height });
     await openScreen(page, screen);

@@ -13,9 +13,6 @@ export const EDGE_NAMES: Readonly<Record<EdgeKind, string>> = {
   unknown: "allowed, use not known",
 };
 
-/** Longest name that fits in a node. */
-const NAME_LENGTH = 16;
-
 /** Opens the panel of an edge. */
 export function selectEdge({ from, to }: MapEdge): void {
   updateViewState({ from: from.group.key, to: to.group.key, group: "" });
@@ -103,7 +100,7 @@ function NodeButton({ node: { id, group }, by, point }: NodeButtonProps) {
     <button
       type="button"
       class={group.kind === "addresses" ? "node outside" : "node"}
-      title={name.length > NAME_LENGTH ? name : undefined}
+      title={name}
       aria-pressed={viewState.value.group === group.key}
       onClick={() => updateViewState({ group: group.key, from: "", to: "" })}
       onPointerEnter={() => point(id)}

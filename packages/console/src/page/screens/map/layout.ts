@@ -1,6 +1,6 @@
 import { Graph, layout } from "@dagrejs/dagre";
 
-export const NODE = { width: 128, height: 44 } as const;
+export const NODE = { width: 136, height: 44 } as const;
 const MARGIN = 24;
 
 interface Point {
@@ -88,9 +88,11 @@ function backwardLinks(links: readonly Link[]): Set<Link> {
 function curve(centres: readonly Point[]): string {
   const [first = ORIGIN, second = ORIGIN] = centres;
   const half = (Math.sign(second.x - first.x) * NODE.width) / 2;
+  // Keeps the two directions between neighbours apart.
+  const shift = Math.sign(half) * 4;
   // Links leave a node at different heights, each towards its next stop.
   const port = (node: Point, towards: Point = node): number =>
-    node.y + Math.tanh((towards.y - node.y) / 120) * (NODE.height / 2 - 6);
+    node.y + shift + Math.tanh((towards.y - node.y) / 120) * (NODE.height / 2 - 9);
   let at: Point = { x: first.x + half, y: port(first, second) };
   let path = `M${at.x},${at.y}`;
   for (const [index, centre] of centres.slice(1).entries()) {

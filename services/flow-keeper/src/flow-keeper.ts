@@ -45,6 +45,8 @@ class FlowKeeper implements ServiceReducer {
   readonly #assembler = new PageAssembler();
   readonly #writes: readonly Operations[];
   readonly #queries: Operations;
+  /** Has its own limit, so that open consoles cannot crowd out the check that guards a commit. */
+  readonly #summaries: Operations;
   #isReady = false;
   /** True once the instance has started to accept pages for its partitions. */
   #isStoring = false;
@@ -67,13 +69,10 @@ class FlowKeeper implements ServiceReducer {
       this.#slots.owned.has(partitionSlot(0)),
     );
     this.#writes = ALL_PARTITIONS.map((partition) => this.#storeOperation(partition));
-    this.#queries = new Operations({
-      names,
-      context: context.tasks,
-      queue: "flow-keeper",
-      most: 16,
-    });
-    addFlowOperations(this.#queries, {
+    const queued = { names, context: context.tasks, queue: "flow-keeper" };
+    this.#queries = new Operations({ ...queued, most: 16 });
+    this.#summaries = new Operations({ ...queued, most: 8 });
+    addFlowOperations(this.#queries, this.#summaries, {
       context,
       drafts: this.#drafts,
       estate: this.#registry,
@@ -119,6 +118,7 @@ class FlowKeeper implements ServiceReducer {
     if (isCurrent && !this.#isReady) {
       this.#isReady = true;
       this.#queries.open();
+      this.#summaries.open();
       this.#context.outbox.setReadiness("");
     }
   }

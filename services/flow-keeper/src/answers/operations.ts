@@ -14,8 +14,12 @@ const DAY_MS = 86_400_000;
 const MAX_GROUPS = 2_000;
 const MAX_KEYS = 8;
 
-/** Registers the `flow.*` operations. */
-export function addFlowOperations(operations: Operations, parts: QueryDeps): void {
+/** Registers the `flow.*` operations: `flow.summary` in `summaries`, the others in `operations`. */
+export function addFlowOperations(
+  operations: Operations,
+  summaries: Operations,
+  parts: QueryDeps,
+): void {
   operations.add("flow.list", function* ({ filter, sinceUnixMs, onlyNotAllowed, after, outbound }) {
     const span = spanSince(parts.context, sinceUnixMs);
     const selected = yield* select(parts, filter, span);
@@ -63,7 +67,7 @@ export function addFlowOperations(operations: Operations, parts: QueryDeps): voi
     };
   });
   operations.add("flow.check", (request) => checkDraft(parts, request));
-  operations.add("flow.summary", (request) => summarizeFlows(parts, request));
+  summaries.add("flow.summary", (request) => summarizeFlows(parts, request));
 }
 
 /** Selects among the registered workloads and the deleted guests that ran during `span`. */

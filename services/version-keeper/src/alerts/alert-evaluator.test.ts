@@ -2,7 +2,7 @@ import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { AlertStateSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { AlertEvaluator } from "./alert-evaluator.ts";
-import { enqueue, MAX_QUEUED, setSinks, trimQueue } from "./alert-queue.ts";
+import { enqueue, MAX_QUEUED, MAX_SINKS, setSinks, trimQueue } from "./alert-queue.ts";
 
 const DELAY_MS = 30_000;
 const OPS = { name: "ops", url: "https://example.org/" };
@@ -120,6 +120,14 @@ describe("the alert evaluator", () => {
 });
 
 describe("the alert queue", () => {
+  it("uses a limited number of sinks, and reports if there are more", () => {
+    const { state } = new Sender();
+    const sinks = Array.from({ length: 2000 }, (_, index) => ({ ...OPS, name: `sink-${index}` }));
+    expect(setSinks(state, sinks)).toBe("only 100 of the 2000 sinks are used");
+    expect(state.sinks).toHaveLength(MAX_SINKS);
+    expect(setSinks(state, sinks.slice(0, MAX_SINKS))).toBe("");
+  });
+
   it("drops the oldest notifications above its size or age, and counts them", () => {
     const { state } = new Sender();
     for (let index = 0; index < MAX_QUEUED + 5; index += 1) enqueue(state, `${index}`, ["ops"], 0);

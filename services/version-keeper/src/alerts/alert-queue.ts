@@ -7,13 +7,19 @@ import {
   StoredAlertSinkSchema,
 } from "@ringwall/wire";
 
+/** The work of each round grows with the square of this number, on the thread that delivers policies. */
+export const MAX_SINKS = 100;
 export const MAX_QUEUED = 100;
 /** Keeps the stored state well below the size limit of a NATS message. */
 const MAX_QUEUED_LENGTH = 256 * 1024;
 const MAX_AGE_MS = 24 * 3600 * 1000;
 
-/** Replaces the sinks. One that keeps its name keeps its undelivered notifications. */
-export function setSinks(state: AlertState, specs: readonly AlertSinkSpec[]): void {
+/**
+ * Replaces the sinks. One that keeps its name keeps its undelivered notifications. Returns a problem
+ * if there are too many to use them all, or else an empty string.
+ */
+export function setSinks(state: AlertState, all: readonly AlertSinkSpec[]): string {
+  const specs = all.slice(0, MAX_SINKS);
   const before = new Map(state.sinks.map((sink) => [sink.name, sink]));
   state.sinks = specs.map(({ name, url, events = [] }) => {
     const known = before.get(name);
@@ -26,6 +32,7 @@ export function setSinks(state: AlertState, specs: readonly AlertSinkSpec[]): vo
     each.sinks = each.sinks.filter((name) => names.has(name));
   }
   state.queue = state.queue.filter(({ sinks }) => sinks.length > 0);
+  return all.length > MAX_SINKS ? `only ${MAX_SINKS} of the ${all.length} sinks are used` : "";
 }
 
 /** Returns the names of the sinks that subscribe to an event. */

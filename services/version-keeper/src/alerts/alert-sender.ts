@@ -51,6 +51,8 @@ export class AlertSender {
   readonly #store: AlertStore;
   /** The sinks of the last tree that this instance read while it was not held. */
   #sinks: readonly AlertSinkSpec[] | undefined;
+  /** Empty unless some of the sinks are not used. */
+  #sinksProblem = "";
   #active: Active | undefined;
 
   constructor(deps: SenderDeps) {
@@ -103,7 +105,7 @@ export class AlertSender {
     return create(AlertStatusSchema, {
       sinks: this.#active.dispatcher.statuses(),
       firing,
-      problem,
+      problem: problem || this.#sinksProblem,
     });
   }
 
@@ -180,7 +182,7 @@ export class AlertSender {
     const { state } = this.#store;
     if (!held.isClear && state.sinks.length > 0) return;
     const sinks = this.#sinks ?? head.configuration?.alertSinks;
-    if (sinks !== undefined) setSinks(state, sinks);
+    if (sinks !== undefined) this.#sinksProblem = setSinks(state, sinks);
   }
 
   *#test(active: Active, name: string): Task<CallResponseInit<"config.test-alert">> {

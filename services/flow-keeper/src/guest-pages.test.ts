@@ -117,3 +117,13 @@ it("purges the oldest records of deleted guests, and reports that as a gap", () 
   const stored = [...world.bus.stream("FLOWS").records].map(readFlowRecord);
   expect(stored.map((record) => record?.workload)).toEqual(["db", "running", "job-2", "job-3"]);
 });
+
+it.each([
+  [{}, "invalid"],
+  [{ sampleFlows: "accept" }, "stored"],
+] as const)("with the options %j, a page of sample flows is %s", (options, result) => {
+  const world = new FlowWorld(1, options);
+  const page = { ...pageOf(world, world.nowS, false), sample: true };
+  expect(store(world, { workload: "web", page })).toBe(result);
+  expect(list(world).sample).toBe(result === "stored");
+});

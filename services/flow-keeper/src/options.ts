@@ -1,4 +1,4 @@
-import { count, defaultsOf, type OwnValues, ownOptions } from "@ringwall/bus";
+import { choice, count, defaultsOf, type OwnValues, ownOptions } from "@ringwall/bus";
 
 /** The flow-keeper's own flags and environment variables. */
 export const OWN_OPTIONS = ownOptions("RINGWALL_", {
@@ -11,6 +11,11 @@ export const OWN_OPTIONS = ownOptions("RINGWALL_", {
     50_000,
     { least: 1 },
     "maximum daily flow records of deleted pods and other guests; the oldest are deleted first",
+  ),
+  sampleFlows: choice(
+    "refuse",
+    ["refuse", "accept"],
+    "whether to store made-up sample flows; `ringwall dev` accepts them",
   ),
 });
 

@@ -141,9 +141,10 @@ export class Stack implements AsyncDisposable {
       command,
       args,
       cwd: root,
-      // Node's compile cache speeds up later starts and restarts.
       environment: {
+        // Node's compile cache speeds up later starts and restarts.
         NODE_COMPILE_CACHE: compileCacheDirectory(processEnvironment),
+        RINGWALL_SAMPLE_FLOWS: "accept",
         ...processEnvironment,
       },
       logFile: this.#logOf(name),

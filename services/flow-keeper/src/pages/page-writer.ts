@@ -34,6 +34,10 @@ export class PageWriter {
    */
   *store(workload: string, page: FlowPage, host = ""): Task<void> {
     this.#checkDay(page.day);
+    // One such page labels all flows as made up, so a host must not decide that.
+    if (page.sample && this.#context.options.sampleFlows === "refuse") {
+      throw new ApiFailure("invalid", "this flow-keeper does not accept sample flows");
+    }
     const { names, nextWrite, outbox } = this.#context;
     const subject = names.flow(
       partitionOf(workload),

@@ -11,8 +11,6 @@ export default defineConfig({
     hookTimeout: 240_000,
     // Allow for slow responses on a busy machine.
     expect: { poll: { timeout: 30_000 } },
-    // Run one file at a time, so that timed assertions do not compete with other tests.
-    maxWorkers: 1,
-    fileParallelism: false,
+    maxWorkers: 2,
   },
 });

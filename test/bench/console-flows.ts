@@ -19,7 +19,7 @@ const TURNS = 3;
 const FIRST_ROWS_TARGET_MS = 2_000;
 const SLOW_MS = 300_000;
 
-/** Each turn loads the page anew, so the console starts with no data. */
+/** Each round reloads the page, so the console starts with no data. */
 export async function bench(): Promise<void> {
   if (NO_BROWSER !== "") throw new Error(NO_BROWSER);
   reportMachine("console-flows");

@@ -141,7 +141,7 @@ export class Guests {
 
   /**
    * A guest that the file lacks has no address. It may have left the file while the agent was down,
-   * and its peers must not go on admitting whoever has its address now.
+   * and its peers must stop allowing an address that another guest may now have.
    */
   #reportAddresses(): void {
     if (this.#listed === undefined || this.#report === undefined) return;

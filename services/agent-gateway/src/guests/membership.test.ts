@@ -94,7 +94,7 @@ describe("a guest", () => {
     expect(scene.bench.status(OTHER).host).toBe(HOST);
   });
 
-  it("that moves is gone from one host and starts anew on the other", () => {
+  it("that moves is removed from one host and starts again on the other", () => {
     const scene = twoHosts();
     scene.admit("pod-0", { host: OTHER });
     expect(scene.push(HOST).gone).toEqual(["pod-0"]);

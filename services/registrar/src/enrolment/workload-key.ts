@@ -43,7 +43,7 @@ export function enrolKey(
     const why = `it is a guest of ${existing.host}, whose agent enforces it`;
     return refused("id-taken", `no agent can join as workload ${id}: ${why}`);
   }
-  // The guests of a deregistered host must not go to whoever takes its name.
+  // A new host must not inherit the guests of a deregistered host with the same id.
   if (existing === undefined && (!exact || vouched) && hasAdmittedGuests(id, context.hosts)) {
     const how = `ringwall token create --id ${id}`;
     return refused(

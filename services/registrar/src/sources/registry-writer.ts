@@ -176,7 +176,7 @@ export class RegistryWriter {
   }
 
   /**
-   * Whoever may edit a pod or a Service can make the pod's report exceed a limit. Its labels and
+   * A user who edits a pod or a Service can make the pod's report exceed a limit. Its labels and
    * addresses must still be stored, or it would keep the rules and the access of its earlier ones.
    */
   #retryWithoutServices(report: ReportWorkloadRequest): void {

@@ -342,6 +342,26 @@ describe("installs", () => {
     expect(await rules()).toEqual({ 2: "web", 3: "closed", unknown: "closed" });
   });
 
+  it("backs off while installs fail, and starts over after a success", async () => {
+    const delays: number[] = [];
+    const after = (delayMs: number) => {
+      delays.push(delayMs);
+      return () => {};
+    };
+    const { backend, enforcer } = setUp({ clock: { after } });
+    const nextDelay = () => enforcer.check().then(() => delays.at(-1));
+    await enforcer.apply(stored(guest("a", "web")));
+    backend.isBroken = true;
+    enforcer.replace([pod("a", 2)]);
+    for (const seconds of [2, 4, 8, 16, 30, 30]) expect(await nextDelay()).toBe(seconds * 1000);
+    backend.isBroken = false;
+    await enforcer.check();
+    backend.isBroken = true;
+    enforcer.replace([pod("a", 3)]);
+    await enforcer.settled();
+    expect(delays.at(-1)).toBe(1000);
+  });
+
   it("retries a failed install, repairs drift and reports a bypass", async () => {
     const timers: { delayMs: number; call: () => void }[] = [];
     const counted: string[] = [];

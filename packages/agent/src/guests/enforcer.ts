@@ -3,6 +3,7 @@ import type { BodyDigest } from "@ringwall/wire";
 import { AgentError } from "../errors.ts";
 import type { AgentLog } from "../host/agent-log.ts";
 import { Semaphore } from "../host/semaphore.ts";
+import { installRetryDelayMs } from "../session/backoff.ts";
 import { DRIFT_MS, RETRY_MS } from "../session/contract.ts";
 import {
   type Bindings,
@@ -73,6 +74,8 @@ export class TableEnforcer implements GuestEnforcer {
   #awaitsLostPolicies: boolean;
   readonly #problems = { source: "", backend: "", bypass: "" };
   #status: GuestStatus = { unbound: [], problem: "" };
+  /** Failures since the last check that succeeded. */
+  #failures = 0;
   #cancelTimer: (() => void) | undefined;
   #isStopped = false;
 
@@ -219,6 +222,7 @@ export class TableEnforcer implements GuestEnforcer {
         }
         this.#problems.backend = "";
         this.#problems.bypass = await backend.findBypass();
+        this.#failures = 0;
       } catch (thrown) {
         this.#fail(thrown);
       }
@@ -363,7 +367,7 @@ export class TableEnforcer implements GuestEnforcer {
     this.#options.count?.("agent_host_faults_total", 1, { part: "kernel" });
     this.#problems.backend = `cannot install the guests' rules: ${error.message}`;
     this.#isStale = true;
-    this.#scheduleCheck(RETRY_MS);
+    this.#scheduleCheck(installRetryDelayMs(this.#failures++));
     return error;
   }
 

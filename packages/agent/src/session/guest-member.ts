@@ -17,14 +17,9 @@ import {
 } from "../guests/guest-installer.ts";
 import type { StoredGuests } from "../store/guest-store.ts";
 import { ackLabel } from "./ack-label.ts";
+import { installRetryDelayMs } from "./backoff.ts";
 import { ChunkAssembler } from "./chunks.ts";
-import {
-  DRIFT_MS,
-  GUEST_TIMERS,
-  type GuestMessage,
-  REFUSED_RETRY_INTERVAL_MS,
-  RETRY_MS,
-} from "./contract.ts";
+import { GUEST_TIMERS, type GuestMessage, REFUSED_RETRY_INTERVAL_MS } from "./contract.ts";
 import { claimGuests, encodeGuestAck } from "./encode-guests.ts";
 import { encodeUp } from "./encode-up.ts";
 import { GuestReports } from "./guest-reports.ts";
@@ -235,7 +230,7 @@ export class GuestMember {
         ? "guest policies are not saved to disk yet"
         : "guest policies are not active on this host yet";
     link.log("warn", message, { detail });
-    const delayMs = Math.min(DRIFT_MS, RETRY_MS * 2 ** Math.min(this.#failures, 10));
+    const delayMs = installRetryDelayMs(this.#failures);
     this.#failures += 1;
     this.#isUpdateDue = false;
     this.#startTimer(GUEST_TIMERS.retry, delayMs);

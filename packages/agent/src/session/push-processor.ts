@@ -4,8 +4,9 @@ import type { ApplyOutcome } from "../apply.ts";
 import type { BootState } from "../boot.ts";
 import { digestToHex } from "../digest.ts";
 import { type PolicyRecord, rememberRefused } from "../record.ts";
+import { installRetryDelayMs } from "./backoff.ts";
 import { ChunkAssembler } from "./chunks.ts";
-import { type ApplyEffect, DRIFT_MS, RETRY_MS } from "./contract.ts";
+import { type ApplyEffect, DRIFT_MS } from "./contract.ts";
 import { type PushBody, validatePush } from "./validate-push.ts";
 
 /** An action that the intake requests: apply a policy, or acknowledge a push. */
@@ -123,9 +124,7 @@ export class PushProcessor {
    * Delay until the next check of the host: `DRIFT_MS`, or an exponential backoff after failures.
    */
   get nextCheckDelayMs(): number {
-    return this.#failures === 0
-      ? DRIFT_MS
-      : Math.min(DRIFT_MS, RETRY_MS * 2 ** Math.min(this.#failures - 1, 10));
+    return this.#failures === 0 ? DRIFT_MS : installRetryDelayMs(this.#failures - 1);
   }
 
   /** Digests of the bodies that the host refused, oldest first. */

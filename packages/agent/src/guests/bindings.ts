@@ -49,6 +49,8 @@ export interface BindingInputs {
   readonly found: FoundTable | undefined;
   /** Guests that came from the store, so that their registered addresses are unknown. */
   readonly restored: Pick<WeakSet<Guest>, "has">;
+  /** Addresses in the found table, with their holders, whose policies were lost. Default: none. */
+  readonly lost?: ReadonlyMap<string, string>;
 }
 
 /** A guest table, and what it means for each guest. */
@@ -59,6 +61,8 @@ export interface Bindings {
   readonly bodies: ReadonlyMap<string, GuestBody>;
   /** Guests of the list whose policy does not apply to all of their addresses, or to none. Sorted. */
   readonly unbound: readonly string[];
+  /** The entries of `BindingInputs.lost` that the list does not account for. */
+  readonly lost: ReadonlyMap<string, string>;
 }
 
 /** Returns an address in canonical form without a prefix length, or undefined if it is invalid. */
@@ -111,6 +115,14 @@ export function bindGuests(inputs: BindingInputs): Bindings {
       bindings.set(address, rival === undefined ? binding : resolveConflict(rival, binding));
     }
   }
+  const lost = stillLost(inputs);
+  // A local source names every running guest, so `closesUnbound` covers those without a policy.
+  if (inputs.running === undefined) {
+    for (const [address, holder] of lost) {
+      // `holderOf` returns a holder unchanged, so the guest keeps its established connections.
+      bindings.set(address, { workload: holder, rules: "closed" });
+    }
+  }
 
   const bound = new Set<string>();
   for (const guest of running) {
@@ -132,7 +144,19 @@ export function bindGuests(inputs: BindingInputs): Bindings {
     },
     bodies,
     unbound: [...list.guests.keys()].filter((workload) => !bound.has(workload)).sort(),
+    lost,
   };
+}
+
+/** Returns the lost addresses whose holder has no policy yet, and that no guest has registered. */
+function stillLost({ list, lost }: BindingInputs): ReadonlyMap<string, string> {
+  if (!lost?.size) return new Map();
+  const guests = [...list.guests.values()];
+  const holders = new Set(guests.map(holderOf));
+  const registered = new Set(guests.flatMap(({ addresses }) => addresses.map(canonicalAddress)));
+  return new Map(
+    [...lost].filter(([address, holder]) => !holders.has(holder) && !registered.has(address)),
+  );
 }
 
 /**

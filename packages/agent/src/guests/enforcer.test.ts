@@ -221,6 +221,23 @@ describe("binding the registry's addresses", () => {
     await enforcer.apply(pushed(guest("b", "db")));
     expect(await rules()).toEqual({ unknown: "open" });
   });
+
+  it("closes the found addresses that a push does not name when the store is lost", async () => {
+    const holders = new Map(["a", "b", "c"].map((id, at) => [`10.244.1.${at + 2}`, `${id}/uid`]));
+    const found = { isEnforcing: true, holders };
+    const { enforcer, rules } = setUp({ source: "registry", found });
+    const at = (host: number) => ({ addresses: [`10.244.1.${host}/32`] });
+    await enforcer.apply(stored());
+    await enforcer.apply(pushed(guest("a", "web", at(2))));
+    expect(await rules()).toEqual({ 2: "web", 3: "closed", 4: "closed", unknown: "open" });
+    const bindings = [...(enforcer.table?.bindings ?? [])];
+    expect(new Map(bindings.map(([address, each]) => [address, holderOf(each)]))).toEqual(holders);
+
+    await enforcer.apply(pushed(guest("b", "db", at(9)), guest("new", "visible", at(4))));
+    expect(await rules()).toEqual({ 4: "visible", 9: "db", unknown: "open" });
+    await enforcer.apply(pushed());
+    expect(await rules()).toEqual({ unknown: "open" });
+  });
 });
 
 describe("a restart", () => {

@@ -72,6 +72,8 @@ export class TableEnforcer implements GuestEnforcer {
   #inheritsClosing: boolean;
   /** True while the table that was found is better than one built from a lost store. */
   #awaitsLostPolicies: boolean;
+  /** The addresses that an enforcing table filtered, if the store had no policy for any guest. */
+  #lost: ReadonlyMap<string, string> = new Map();
   readonly #problems = { source: "", backend: "", bypass: "" };
   #status: GuestStatus = { unbound: [], problem: "" };
   /** Failures since the last check that succeeded. */
@@ -97,6 +99,8 @@ export class TableEnforcer implements GuestEnforcer {
         // There is no earlier list to return to, so this one counts even if its install fails.
         this.#list = list;
         this.#isStale = true;
+        const { found } = this.#options;
+        if (list.guests.size === 0 && found?.isEnforcing) this.#lost = found.holders ?? this.#lost;
       }
       this.#hasHeardGateway ||= !list.isRestored;
       if (this.#hasHeardGateway || list.guests.size > 0) this.#awaitsLostPolicies = false;
@@ -292,6 +296,7 @@ export class TableEnforcer implements GuestEnforcer {
       networks,
       found: this.#options.found,
       restored: this.#restored,
+      lost: this.#lost,
       alwaysCloses: alwaysCloses || (this.#inheritsClosing && lacksPolicy === true),
     });
   }
@@ -343,6 +348,7 @@ export class TableEnforcer implements GuestEnforcer {
     const { bindings } = next.table;
     this.#list = list;
     this.#installed = next;
+    this.#lost = next.lost;
     this.#isStale = next.source !== this.#source;
     this.#problems.backend = "";
     const running = next.source.kind === "local" ? next.source.guests : undefined;

@@ -10,7 +10,7 @@ const PAGES = ["*.md", "docs/**/*.md", "examples/*/README.md", "deploy/*/README.
 /** Matches a `ringwall` command in inline code or on a line of a code block. */
 const NAMED = /`(?:npx )?ringwall ([^`]+)`|^(?:sudo )?(?:npx )?ringwall ([^#\n]+)/gm;
 
-const program = buildProgram(
+const program = await buildProgram(
   {
     stdout: { write: () => true },
     stderr: { write: () => true },

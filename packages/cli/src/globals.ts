@@ -1,4 +1,5 @@
-import { type ConnectionFlags, DEFAULT_NATS_URL } from "@ringwall/keys";
+import type { ConnectionFlags } from "@ringwall/keys";
+import { DEFAULT_NATS_URL } from "@ringwall/keys/default-url";
 import { type Command, Option } from "commander";
 
 /** Options that every command takes, before or after its name. */

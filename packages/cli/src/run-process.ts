@@ -1,12 +1,20 @@
 import { setMaxListeners } from "node:events";
-import { connectOperator } from "./connection/bus-operator.ts";
+import { commandsNamedIn } from "./command-list.ts";
 import { run } from "./run.ts";
+import type { CommandContext } from "./session.ts";
 
 const FORCED_EXIT_CODE = 130;
 const REPEATED_SIGNAL_MS = 1_000;
 
 /** Runs the CLI with this process's arguments and signals, and sets the exit code. */
 export async function runProcess(): Promise<void> {
+  const argv = process.argv.slice(2);
+  // Load before handling signals, so that a signal during the load ends the process. `ringwall serve`
+  // and `ringwall agent run` replace this process and would lose a signal that it has handled.
+  await Promise.all(commandsNamedIn(argv).map(({ load }) => load()));
+  const isCompletion = argv[0] === "completion";
+  // Completion has a short deadline for the control plane, which loading must not use up.
+  if (isCompletion) await loadConnect();
   const interruption = new AbortController();
   // Every write in flight listens to this signal, and Node 20 warns about more than ten listeners.
   setMaxListeners(0, interruption.signal);
@@ -24,14 +32,18 @@ export async function runProcess(): Promise<void> {
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
     process.exit(error.code === "EPIPE" ? 0 : 1);
   });
-  process.exitCode = await run(process.argv.slice(2), {
+  process.exitCode = await run(argv, {
     stdout: process.stdout,
     stderr: process.stderr,
     environment: process.env,
     interrupted: interruption.signal,
-    connect: connectOperator,
+    connect: async (globals, out, signal) => (await loadConnect())(globals, out, signal),
   });
   // The shell waits for this process, and a connection attempt that completion has abandoned
   // cannot be cancelled.
-  if (process.argv[2] === "completion") process.stdout.write("", () => process.exit());
+  if (isCompletion) process.stdout.write("", () => process.exit());
+}
+
+async function loadConnect(): Promise<CommandContext["connect"]> {
+  return (await import("./connection/bus-operator.ts")).connectOperator;
 }

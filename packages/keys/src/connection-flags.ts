@@ -1,12 +1,10 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type Context, type ContextFiles, contextFile, readContextFiles } from "./context.ts";
+import { DEFAULT_NATS_URL } from "./default-url.ts";
 import { KeysError } from "./errors.ts";
 import { AUTHORITY_FILE, credentialsFile, keysOf, type Login, readKeyFile } from "./login.ts";
 import type { AccountName } from "./roles.ts";
-
-/** The server to connect to when neither a flag nor a context names one. */
-export const DEFAULT_NATS_URL = "nats://127.0.0.1:4222";
 
 /** The `--nats-*` flags. Each overrides one part of a context; an empty value counts as unset. */
 export interface ConnectionFlags {

@@ -8,7 +8,6 @@ export {
 } from "./account.ts";
 export {
   type ConnectionFlags,
-  DEFAULT_NATS_URL,
   folderFiles,
   resolveContext,
   standaloneFiles,
@@ -25,6 +24,7 @@ export {
   writeLogin,
 } from "./context.ts";
 export { type Credentials, formatCredentials, logIn, parseCredentials } from "./credentials.ts";
+export { DEFAULT_NATS_URL } from "./default-url.ts";
 export { KeysError, type KeysErrorCode } from "./errors.ts";
 export {
   type InitOptions,

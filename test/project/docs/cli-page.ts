@@ -1,13 +1,13 @@
 import { buildProgram } from "../../../packages/cli/src/program.ts";
 
-type Command = ReturnType<typeof buildProgram>;
+type Command = Awaited<ReturnType<typeof buildProgram>>;
 
 const HELP_WIDTH = 100;
 
 /** Generates the CLI reference from the `--help` text of every command. */
-export function cliPage(): string {
+export async function cliPage(): Promise<string> {
   const sink = { write: () => true };
-  const program = buildProgram(
+  const program = await buildProgram(
     {
       stdout: sink,
       stderr: sink,

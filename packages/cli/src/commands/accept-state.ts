@@ -13,8 +13,7 @@ interface AcceptStateOptions {
 
 /** `ringwall accept-state`. */
 export function acceptStateCommand(context: CommandContext): Command {
-  return new Command("accept-state")
-    .summary("accept the current state after data loss or a restore")
+  return new Command()
     .description(
       "Releases a held control plane: accepts the current contents of the streams and gives " +
         "up on the missing data.\nRestore a stream instead if you can.\nRevocations that a " +

@@ -10,8 +10,7 @@ import { agentStatusCommand } from "./agent/status.ts";
 
 /** `ringwall agent`. */
 export function agentCommand(context: CommandContext): Command {
-  return new Command("agent")
-    .summary("join this host, run its agent, or inspect its policy")
+  return new Command()
     .description(
       "Manages the agent on this host.\nstatus, counters, routes and down need no control plane: they read the " +
         "stored policy and the kernel's ruleset.",

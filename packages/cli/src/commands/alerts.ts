@@ -7,9 +7,9 @@ const TEST_TIMEOUT_MS = 30_000;
 
 /** `ringwall alerts test`. */
 export function alertsCommand(context: CommandContext): Command {
-  const alerts = new Command("alerts")
-    .summary("test the delivery of alerts")
-    .description("Tests alert sinks. `ringwall status` shows whether their deliveries succeed.");
+  const alerts = new Command().description(
+    "Tests alert sinks. `ringwall status` shows whether their deliveries succeed.",
+  );
   alerts
     .command("test")
     .summary("send a test notification to an alert sink")

@@ -58,8 +58,7 @@ const FOLLOW_UP_RULES = new Set(["service-unknown", "address-group-unknown", "in
 
 /** `ringwall apply`: commits documents, or a whole declared repo, as one commit. */
 export function applyCommand(context: CommandContext): Command {
-  const command = new Command("apply")
-    .summary("commit YAML files or a declared repo to the live configuration")
+  const command = new Command()
     .description(
       "Commits Ruleset, Service, AddressGroup, TrafficRoute, Inventory, KubernetesPolicies and AlertSink " +
         "documents in one step.\nA directory is a declared repo (targets/ and gateways/) or any " +

@@ -13,8 +13,7 @@ interface AuditOptions {
 
 /** `ringwall audit`. */
 export function auditCommand(context: CommandContext): Command {
-  return new Command("audit")
-    .summary("show the audit log of changes and refused requests")
+  return new Command()
     .description(
       "Lists changes and refused requests, newest first, with the user, operation, target and " +
         "outcome. Records are kept for a year. Requires the operator role.",

@@ -5,8 +5,7 @@ import type { CommandContext } from "../session.ts";
 
 /** `ringwall completion`. The scripts call it again with `--line` to get the candidates. */
 export function completionCommand(context: CommandContext): Command {
-  return new Command("completion")
-    .summary("print a completion script for a shell")
+  return new Command()
     .description(
       "Prints a script that completes commands, options, modes, workload ids and labels.\n" +
         "bash: source <(ringwall completion bash)\n" +

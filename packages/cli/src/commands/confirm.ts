@@ -23,8 +23,7 @@ const ATTEMPTS = 5;
 
 /** `ringwall confirm`: confirms a pending commit, which cancels its automatic rollback. */
 export function confirmCommand(context: CommandContext): Command {
-  return new Command("confirm")
-    .summary("confirm a commit made with --confirm-within")
+  return new Command()
     .description(
       "Confirms the pending commit. Without confirmation, the control plane rolls the commit " +
         "back at its deadline.",

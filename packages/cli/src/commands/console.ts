@@ -26,8 +26,7 @@ interface ConsoleOptions extends SharedOptions {
 
 /** `ringwall console`. */
 export function consoleCommand(context: CommandContext): Command {
-  const command = new Command("console")
-    .summary("view the fleet in a browser")
+  const command = new Command()
     .description(
       "Serves a read-only web console on this machine. It shows hosts that need attention, " +
         "which connections are allowed and why, and the rollout of each change.\nAnyone who " +

@@ -49,8 +49,7 @@ const LIST_COMMANDS: Readonly<Record<string, string>> = {
 
 /** `ringwall delete`: removes documents from the live tree. */
 export function deleteCommand(context: CommandContext): Command {
-  return new Command("delete")
-    .summary("delete documents from the live configuration")
+  return new Command()
     .description(
       "Deletes documents from all layers in one commit. Fails, naming the rule, if a rule " +
         "still uses one of them.\nDelete them from your declared repo too, or the next apply " +

@@ -22,8 +22,7 @@ const DEFAULT_ENVIRONMENT = "prod";
 
 /** `ringwall demo`. */
 export function demoCommand(context: CommandContext): Command {
-  return new Command("demo")
-    .summary("try the example with real agents, kernels and packets")
+  return new Command()
     .description(
       "Creates a network namespace for each workload of the example, with a server and an " +
         "enforcing agent, and compares the connections that succeed with the declared " +

@@ -31,8 +31,7 @@ const DEFAULT_ENVIRONMENT = "prod";
 
 /** `ringwall dev`. */
 export function devCommand(context: CommandContext): Command {
-  return new Command("dev")
-    .summary("run a control plane with the example fleet")
+  return new Command()
     .description(
       "Runs nats-server, the services and one agent for each workload of the example on this " +
         "machine.\nNothing is installed into the kernel: agents write the rules that they would " +

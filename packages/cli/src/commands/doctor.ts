@@ -15,8 +15,7 @@ import { cliVersion } from "./version.ts";
 
 /** `ringwall doctor`. */
 export function doctorCommand(context: CommandContext): Command {
-  return new Command("doctor")
-    .summary("diagnose the host, NATS and the control plane")
+  return new Command()
     .description(
       "Checks this host (Node, kernel, nft, permissions), NATS (version, limits, clock, " +
         "durability, streams, expiry of certificates and of your credentials) and the control " +

@@ -28,8 +28,7 @@ const EXIT_UNEXPECTED_VERDICT = 1;
 
 /** `ringwall explain`. */
 export function explainCommand(context: CommandContext): Command {
-  return new Command("explain")
-    .summary("explain a connection's verdict or a route's selection")
+  return new Command()
     .description(
       "Shows whether a connection is allowed, and which end and which rule decided, or else the " +
         "closest rule and why it does not match. PASSES means that the rules deny the connection " +

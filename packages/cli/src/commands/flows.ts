@@ -46,8 +46,7 @@ interface FlowsOptions {
 
 /** `ringwall flows`. */
 export function flowsCommand(context: CommandContext): Command {
-  return new Command("flows")
-    .summary("list the connections that hosts have observed")
+  return new Command()
     .description(
       "Lists observed flows by source, destination and port, in every mode, including denied " +
         "ones. Hosts count flows in the kernel. Workloads with gaps in their flow data are " +

@@ -9,9 +9,7 @@ import { getWorkloadsCommand } from "./get/workloads.ts";
 
 /** `ringwall get`: lists registry entries, configuration and rendered policies. */
 export function getCommand(context: CommandContext): Command {
-  const get = new Command("get")
-    .summary("list workloads, endpoints, configuration and policies")
-    .description("Lists workloads, endpoints, configuration and policies.");
+  const get = new Command().description("Lists workloads, endpoints, configuration and policies.");
   get.addCommand(getWorkloadsCommand(context));
   get.addCommand(getEndpointsCommand(context));
   get.addCommand(getServiceCommand(context));

@@ -23,8 +23,7 @@ const PAGE_SIZE = 200;
 
 /** `ringwall history`. */
 export function historyCommand(context: CommandContext): Command {
-  return new Command("history")
-    .summary("list commits, or the policy versions of a workload")
+  return new Command()
     .description(
       "Lists the commits of the configuration. With a workload id, lists that workload's " +
         "policy versions instead, newest first, each with its changes.",

@@ -20,6 +20,7 @@ import { readKubernetesFile } from "../input/kubernetes-file.ts";
 import { readInput } from "../input/read-input.ts";
 import { readStandardInput } from "../input/standard-input.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
+import { importAnsibleCommand, importCsvCommand } from "./import-hosts.ts";
 
 /** Maximum input file size in bytes: about 20,000 pods in kubectl's JSON output. */
 const CLUSTER_LIMIT_BYTES = 256 * 1024 * 1024;
@@ -39,11 +40,9 @@ interface ImportResult {
   readonly findings: readonly FindingLine[];
 }
 
-/** `ringwall import kubernetes`. */
+/** `ringwall import`. */
 export function importCommand(context: CommandContext): Command {
-  const command = new Command("import")
-    .summary("import workloads from other systems")
-    .description("Imports workloads from other systems.");
+  const command = new Command().description("Imports workloads from other systems.");
   command
     .command("kubernetes")
     .summary("register pods, or translate network policies")
@@ -70,7 +69,7 @@ export function importCommand(context: CommandContext): Command {
     .action((options: ImportOptions, self: Command) =>
       withSession(context, self, (session) => importKubernetes(session, options)),
     );
-  return command;
+  return command.addCommand(importCsvCommand(context)).addCommand(importAnsibleCommand(context));
 }
 
 async function importKubernetes(session: Session, options: ImportOptions): Promise<void> {

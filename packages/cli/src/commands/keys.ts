@@ -24,9 +24,7 @@ const DEFAULT_URL = "nats://127.0.0.1:4222";
 
 /** `ringwall keys init|apply|rotate`. */
 export function keysCommand(context: CommandContext): Command {
-  const keys = new Command("keys")
-    .summary("manage the keys of NATS servers, services and users")
-    .description("Manages the keys of NATS servers, services and users.");
+  const keys = new Command().description("Manages the keys of NATS servers, services and users.");
   const directory = () => new Argument("<directory>", "keys directory, from `ringwall keys init`");
   keys
     .command("init")

@@ -69,8 +69,7 @@ export function readLabelChanges(texts: readonly string[]): LabelChanges {
 
 /** `ringwall label`: sets a workload's labels in its own inventory document. */
 export function labelCommand(context: CommandContext): Command {
-  return new Command("label")
-    .summary("set or remove labels of a workload")
+  return new Command()
     .description(
       "Sets labels of one workload by committing to its own inventory unit, which overrides " +
         "the workload's source and selector-based units.\nkey- removes a label from that unit.",

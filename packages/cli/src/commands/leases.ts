@@ -5,11 +5,9 @@ import { type CommandContext, type Session, withSession } from "../session.ts";
 
 /** `ringwall leases show|lift`. */
 export function leasesCommand(context: CommandContext): Command {
-  const leases = new Command("leases")
-    .summary("inspect or resume the expiry of workloads without heartbeats")
-    .description(
-      "Manages workload leases. Expiry is frozen when too many heartbeats stop at once.",
-    );
+  const leases = new Command().description(
+    "Manages workload leases. Expiry is frozen when too many heartbeats stop at once.",
+  );
   leases
     .command("show")
     .summary("count workload leases and show whose expiry is paused")

@@ -35,9 +35,7 @@ interface AnnotationSet {
 
 /** `ringwall lint annotations`. */
 export function lintCommand(context: CommandContext): Command {
-  const lint = new Command("lint")
-    .summary("check files without a control plane")
-    .description("Checks files without a control plane.");
+  const lint = new Command().description("Checks files without a control plane.");
   lint
     .command("annotations")
     .summary("strict check of endpoint annotations")

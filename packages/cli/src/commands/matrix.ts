@@ -27,8 +27,7 @@ interface MatrixOptions {
 
 /** `ringwall matrix`. */
 export function matrixCommand(context: CommandContext): Command {
-  return new Command("matrix")
-    .summary("show allowed connections between groups of workloads")
+  return new Command()
     .description(
       "Shows, for each source and destination group, whether the rules allow all, some or " +
         'none of the workload pairs, and on which ports.\n"In part" means that only some of ' +

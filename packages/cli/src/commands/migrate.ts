@@ -20,8 +20,7 @@ interface MigrateOptions {
 
 /** `ringwall migrate`. */
 export function migrateCommand(context: CommandContext): Command {
-  return new Command("migrate")
-    .summary("convert the NATS store of an older release")
+  return new Command()
     .description(
       "Converts a store from format 1 (no keys) to the current format. For a single server, stop " +
         "it and pass --store and --keys. For a cluster, copy the streams to a new cluster with " +

@@ -48,8 +48,7 @@ export function readSelector(text: string): SelectorSpec {
 
 /** `ringwall mode`: sets the enforcement mode of the workloads that currently match a selector. */
 export function modeCommand(context: CommandContext): Command {
-  return new Command("mode")
-    .summary("set the enforcement mode of workloads")
+  return new Command()
     .description(
       "Sets the mode of every workload that currently matches the selector, in one commit to " +
         "their own inventory units.\nWithout --expect, only reports the number of matches. You " +

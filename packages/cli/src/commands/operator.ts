@@ -37,9 +37,7 @@ const DAY_MS = 86_400_000;
 
 /** `ringwall operator add|list|revoke`. */
 export function operatorCommand(context: CommandContext): Command {
-  const operator = new Command("operator")
-    .summary("manage the users of this control plane")
-    .description("Manages the users of this control plane.");
+  const operator = new Command().description("Manages the users of this control plane.");
   const keys = () =>
     new Option(
       "--keys <directory>",

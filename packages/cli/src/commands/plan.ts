@@ -62,13 +62,11 @@ const EXIT_CHECK_FAILED = 1;
 
 /** `ringwall plan`: previews what applying a declared repo would change. */
 export function planCommand(context: CommandContext): Command {
-  const command = new Command("plan")
-    .summary("show what applying a declared repo would change")
-    .description(
-      "Compares a declared repo with the live configuration, unit by unit, and shows what " +
-        "differs in each changed file.\nNothing is written. Undeclared units are listed and " +
-        "never touched.",
-    );
+  const command = new Command().description(
+    "Compares a declared repo with the live configuration, unit by unit, and shows what " +
+      "differs in each changed file.\nNothing is written. Undeclared units are listed and " +
+      "never touched.",
+  );
   return addRepoOptions(command)
     .option("--base <path>", "last applied repo, used to detect changes made outside it")
     .option("--diff", "also show the diff, with secrets redacted")

@@ -39,14 +39,12 @@ interface PullOptions extends RepoOptions {
 
 /** `ringwall pull`: writes the live configuration into a declared repo. */
 export function pullCommand(context: CommandContext): Command {
-  const command = new Command("pull")
-    .summary("write the live configuration into a declared repo")
-    .description(
-      "Writes the live configuration into a declared repo, with core as the base and the " +
-        "environment's files as an overlay.\nItems that can't be declared are skipped and " +
-        "listed with the reason: secrets, types without a rule, and units that would not render " +
-        "back to their live form.",
-    );
+  const command = new Command().description(
+    "Writes the live configuration into a declared repo, with core as the base and the " +
+      "environment's files as an overlay.\nItems that can't be declared are skipped and " +
+      "listed with the reason: secrets, types without a rule, and units that would not render " +
+      "back to their live form.",
+  );
   return addRepoOptions(command)
     .option("--yes", "overwrite the repo's existing declarations")
     .option("--dry-run", "only show what would be written")

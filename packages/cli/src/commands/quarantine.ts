@@ -49,8 +49,7 @@ interface QuarantineOptions extends EditOptions {
 
 /** `ringwall quarantine`: isolates workloads with admin-tier deny rules, or releases them. */
 export function quarantineCommand(context: CommandContext): Command {
-  const command = new Command("quarantine")
-    .summary("isolate a workload from the network, or release it")
+  const command = new Command()
     .description(
       "Denies all traffic to and from workloads in one commit, before any other rule, and " +
         "enforces them. Every other workload denies their current addresses too, so the " +

@@ -14,8 +14,7 @@ interface RenderOptions {
 
 /** `ringwall render`: what a declared repo stands for, without looking at the live side. */
 export function renderCommand(context: CommandContext): Command {
-  return new Command("render")
-    .summary("validate a declared repo and list its rendered files")
+  return new Command()
     .description(
       "Renders a declared repo for one environment and lists the resulting files.\nAll " +
         "findings are shown at once. The live configuration is neither read nor written.",

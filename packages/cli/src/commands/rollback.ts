@@ -72,8 +72,7 @@ interface RollbackOptions extends CommitOptions {
 
 /** `ringwall rollback`: a new commit that restores an earlier tree. */
 export function rollbackCommand(context: CommandContext): Command {
-  return new Command("rollback")
-    .summary("restore the configuration of an earlier commit")
+  return new Command()
     .description(
       "Previews restoring the tree of an earlier commit. With --yes or the plan's digest, " +
         "restores it in a new commit.\nHistory is kept, so you can roll back a rollback.",

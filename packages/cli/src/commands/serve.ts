@@ -6,8 +6,7 @@ import { forwardedArguments } from "./forwarded-arguments.ts";
 
 /** `ringwall serve`. */
 export function serveCommand(context: CommandContext): Command {
-  return new Command("serve")
-    .summary("run all services of a control plane in one process")
+  return new Command()
     .description(
       "Runs all services of a control plane in this process, for a small installation. " +
         "Accepts the options of every service. --keys is the directory from `ringwall keys " +

@@ -27,7 +27,7 @@ const CLUSTER_DIRECTORY = "ringwall-cluster";
 
 /** `ringwall server init`. */
 export function serverCommand(context: CommandContext): Command {
-  const server = new Command("server").description("Set up a production control plane.");
+  const server = new Command();
   const initCommand = server
     .command("init")
     .summary("write the keys, configuration and systemd units of a control plane")

@@ -33,8 +33,7 @@ const EMPTY_LIVE_TREES: LiveTrees = { core: EMPTY_TREE, environment: EMPTY_TREE 
 
 /** `ringwall show`: one commit, with what it changed. */
 export function showCommand(context: CommandContext): Command {
-  return new Command("show")
-    .summary("show a commit and its changes")
+  return new Command()
     .argument("<commit>", "commit number or id, from `ringwall history`")
     .option("--no-diff", "only list the files")
     .option("--flows", "also show which connections it opened and closed, by rules and modes")

@@ -33,8 +33,7 @@ import { checkStatus } from "./status-check.ts";
 
 /** `ringwall status`. */
 export function statusCommand(context: CommandContext): Command {
-  return new Command("status")
-    .summary("services, configuration and agents at a glance")
+  return new Command()
     .description(
       "Shows every service instance, the head of the configuration, whether it has converged, and " +
         "the number of agents in each state.",

@@ -16,8 +16,7 @@ interface SuggestOptions {
 
 /** `ringwall suggest`. */
 export function suggestCommand(context: CommandContext): Command {
-  return new Command("suggest")
-    .summary("suggest rulesets that allow the observed flows")
+  return new Command()
     .description(
       "Writes rulesets that allow the observed flows to these workloads, for you to review and apply. " +
         "Scopes stay within the selector, and peers are as narrow as their labels allow. " +

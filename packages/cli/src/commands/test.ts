@@ -28,8 +28,7 @@ const EXIT_TEST_FAILED = 1;
 
 /** `ringwall test`: runs the connection tests of the live tree or a declared repo. */
 export function testCommand(context: CommandContext): Command {
-  return new Command("test")
-    .summary("run the connection tests of the live configuration or a repo")
+  return new Command()
     .description(
       "Runs a tree's ConnectionTests documents against the current workloads, as if all of " +
         "them were enforced, and names the rule behind each failure. Always-accept and " +

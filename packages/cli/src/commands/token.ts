@@ -27,9 +27,7 @@ const POLL_INTERVAL_MS = 250;
 
 /** `ringwall token create|list|revoke`. */
 export function tokenCommand(context: CommandContext): Command {
-  const token = new Command("token").description(
-    "Manages join tokens, which let hosts join the fleet.",
-  );
+  const token = new Command();
   token
     .command("create")
     .summary("create a join token and print it")

@@ -14,9 +14,7 @@ interface TopologyOptions {
 
 /** `ringwall topology diff|apply`. */
 export function topologyCommand(context: CommandContext): Command {
-  const topology = new Command("topology")
-    .summary("manage the control plane's streams and buckets")
-    .description("Manages the control plane's streams and buckets.");
+  const topology = new Command().description("Manages the control plane's streams and buckets.");
   const replicas = () =>
     new Option("--replicas <count>", "replicas of each stream; 3 in production")
       .default(1)

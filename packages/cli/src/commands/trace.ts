@@ -21,8 +21,7 @@ const SHOWN_WORKLOADS = 50;
 
 /** `ringwall trace`. */
 export function traceCommand(context: CommandContext): Command {
-  return new Command("trace")
-    .summary("trace a commit's rollout to the hosts, with timings")
+  return new Command()
     .description(
       "Traces a commit through each stage: stored, rendered, versioned, and acknowledged by " +
         "the agents. Timestamps come from the streams and the gateways, so there is no tracing " +

@@ -9,13 +9,11 @@ import { showWarnings } from "./commit-result.ts";
 
 /** `ringwall verify`: checks that the live files and the ledger match the declared repo exactly. */
 export function verifyCommand(context: CommandContext): Command {
-  const command = new Command("verify")
-    .summary("check that the live configuration matches a declared repo")
-    .description(
-      "Reads every live file that the repo declares, checks its digest, and compares the " +
-        "ledger with both the repo and the live configuration.\nOn any mismatch, lists the " +
-        "problems and exits with 6.",
-    );
+  const command = new Command().description(
+    "Reads every live file that the repo declares, checks its digest, and compares the " +
+      "ledger with both the repo and the live configuration.\nOn any mismatch, lists the " +
+      "problems and exits with 6.",
+  );
   return addRepoOptions(command).action((options: RepoOptions, invoked: Command) =>
     withSession(context, invoked, async (session) => {
       const chosen = chooseProfile(options);

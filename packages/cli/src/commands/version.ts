@@ -9,8 +9,7 @@ export function cliVersion(): string {
 
 /** `ringwall version`. */
 export function versionCommand(context: CommandContext): Command {
-  return new Command("version")
-    .summary("show the version of the CLI")
+  return new Command()
     .description("Shows the version of the CLI.")
     .action((_options: unknown, command: Command) =>
       withSession(context, command, async ({ out }) => {

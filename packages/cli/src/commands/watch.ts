@@ -20,8 +20,7 @@ interface WatchOptions {
 
 /** `ringwall watch`. */
 export function watchCommand(context: CommandContext): Command {
-  return new Command("watch")
-    .summary("watch new policies reach the agents, live")
+  return new Command()
     .description(
       "Prints each new policy version with its changes, and each agent's acknowledgement, " +
         "until you press Ctrl-C.",

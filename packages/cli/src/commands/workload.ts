@@ -16,7 +16,7 @@ interface AdmitOptions {
 
 /** `ringwall workload admit|deregister`. */
 export function workloadCommand(context: CommandContext): Command {
-  const workload = new Command("workload").description("Registers and removes workloads manually.");
+  const workload = new Command();
   workload
     .command("admit")
     .summary("register a workload manually")

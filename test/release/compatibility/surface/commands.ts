@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { getCallSites } from "node:util";
 import type { buildProgram } from "../../../../packages/cli/src/program.ts";
 
-type Command = ReturnType<typeof buildProgram>;
+type Command = Awaited<ReturnType<typeof buildProgram>>;
 
 /** A command of the CLI, and where its action is registered in the sources. */
 export interface FoundCommand {
@@ -26,7 +26,7 @@ export async function findCommands(root: string): Promise<FoundCommand[]> {
     connect: () => Promise.reject(new Error("no command is run")),
   };
   // Commander does not expose actions, so record the caller of each `.action()` during a build.
-  const prototype: Command = Object.getPrototypeOf(cli.buildProgram(context, sink));
+  const prototype: Command = Object.getPrototypeOf(await cli.buildProgram(context, sink));
   const actions = new Map<Command, FoundCommand["action"]>();
   const original = prototype.action;
   prototype.action = function (this: Command) {
@@ -37,7 +37,7 @@ export async function findCommands(root: string): Promise<FoundCommand[]> {
     );
     return this;
   };
-  const program = cli.buildProgram(context, sink);
+  const program = await cli.buildProgram(context, sink);
   prototype.action = original;
   const list = (command: Command, path: string): FoundCommand[] => [
     { path, command, action: actions.get(command) },

@@ -1,0 +1,258 @@
+import type { Command } from "commander";
+import { splitShellWords } from "./input/shell-words.ts";
+import type { CommandContext } from "./session.ts";
+
+/** A top-level command. The entry has everything that `ringwall --help` shows about it. */
+export interface CommandEntry {
+  readonly name: string;
+  readonly summary?: string;
+  /** For a command without a summary: its description, which the list of commands shows too. */
+  readonly description?: string;
+  /** Imports the function that defines the command's arguments, options, help and action. */
+  readonly load: () => Promise<(context: CommandContext) => Command>;
+}
+
+/** The top-level commands, by their heading in `ringwall --help`. */
+export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> = {
+  "Try it:": [
+    {
+      name: "dev",
+      summary: "run a control plane with the example fleet",
+      load: async () => (await import("./commands/dev.ts")).devCommand,
+    },
+    {
+      name: "demo",
+      summary: "try the example with real agents, kernels and packets",
+      load: async () => (await import("./commands/demo.ts")).demoCommand,
+    },
+  ],
+  "Inspect:": [
+    {
+      name: "console",
+      summary: "view the fleet in a browser",
+      load: async () => (await import("./commands/console.ts")).consoleCommand,
+    },
+    {
+      name: "get",
+      summary: "list workloads, endpoints, configuration and policies",
+      load: async () => (await import("./commands/get.ts")).getCommand,
+    },
+    {
+      name: "status",
+      summary: "services, configuration and agents at a glance",
+      load: async () => (await import("./commands/status.ts")).statusCommand,
+    },
+    {
+      name: "history",
+      summary: "list commits, or the policy versions of a workload",
+      load: async () => (await import("./commands/history.ts")).historyCommand,
+    },
+    {
+      name: "audit",
+      summary: "show the audit log of changes and refused requests",
+      load: async () => (await import("./commands/audit.ts")).auditCommand,
+    },
+    {
+      name: "trace",
+      summary: "trace a commit's rollout to the hosts, with timings",
+      load: async () => (await import("./commands/trace.ts")).traceCommand,
+    },
+    {
+      name: "show",
+      summary: "show a commit and its changes",
+      load: async () => (await import("./commands/show.ts")).showCommand,
+    },
+    {
+      name: "watch",
+      summary: "watch new policies reach the agents, live",
+      load: async () => (await import("./commands/watch.ts")).watchCommand,
+    },
+    {
+      name: "matrix",
+      summary: "show allowed connections between groups of workloads",
+      load: async () => (await import("./commands/matrix.ts")).matrixCommand,
+    },
+    {
+      name: "flows",
+      summary: "list the connections that hosts have observed",
+      load: async () => (await import("./commands/flows.ts")).flowsCommand,
+    },
+    {
+      name: "explain",
+      summary: "explain a connection's verdict or a route's selection",
+      load: async () => (await import("./commands/explain.ts")).explainCommand,
+    },
+  ],
+  "Change:": [
+    {
+      name: "apply",
+      summary: "commit YAML files or a declared repo to the live configuration",
+      load: async () => (await import("./commands/apply.ts")).applyCommand,
+    },
+    {
+      name: "delete",
+      summary: "delete documents from the live configuration",
+      load: async () => (await import("./commands/delete.ts")).deleteCommand,
+    },
+    {
+      name: "label",
+      summary: "set or remove labels of a workload",
+      load: async () => (await import("./commands/label.ts")).labelCommand,
+    },
+    {
+      name: "mode",
+      summary: "set the enforcement mode of workloads",
+      load: async () => (await import("./commands/mode.ts")).modeCommand,
+    },
+    {
+      name: "quarantine",
+      summary: "isolate a workload from the network, or release it",
+      load: async () => (await import("./commands/quarantine.ts")).quarantineCommand,
+    },
+    {
+      name: "rollback",
+      summary: "restore the configuration of an earlier commit",
+      load: async () => (await import("./commands/rollback.ts")).rollbackCommand,
+    },
+    {
+      name: "confirm",
+      summary: "confirm a commit made with --confirm-within",
+      load: async () => (await import("./commands/confirm.ts")).confirmCommand,
+    },
+  ],
+  "Declare:": [
+    {
+      name: "render",
+      summary: "validate a declared repo and list its rendered files",
+      load: async () => (await import("./commands/render.ts")).renderCommand,
+    },
+    {
+      name: "plan",
+      summary: "show what applying a declared repo would change",
+      load: async () => (await import("./commands/plan.ts")).planCommand,
+    },
+    {
+      name: "test",
+      summary: "run the connection tests of the live configuration or a repo",
+      load: async () => (await import("./commands/test.ts")).testCommand,
+    },
+    {
+      name: "pull",
+      summary: "write the live configuration into a declared repo",
+      load: async () => (await import("./commands/pull.ts")).pullCommand,
+    },
+    {
+      name: "verify",
+      summary: "check that the live configuration matches a declared repo",
+      load: async () => (await import("./commands/verify.ts")).verifyCommand,
+    },
+    {
+      name: "suggest",
+      summary: "suggest rulesets that allow the observed flows",
+      load: async () => (await import("./commands/suggest.ts")).suggestCommand,
+    },
+  ],
+  "Operate:": [
+    {
+      name: "server",
+      description: "Set up a production control plane.",
+      load: async () => (await import("./commands/server.ts")).serverCommand,
+    },
+    {
+      name: "serve",
+      summary: "run all services of a control plane in one process",
+      load: async () => (await import("./commands/serve.ts")).serveCommand,
+    },
+    {
+      name: "agent",
+      summary: "join this host, run its agent, or inspect its policy",
+      load: async () => (await import("./commands/agent.ts")).agentCommand,
+    },
+    {
+      name: "token",
+      description: "Manages join tokens, which let hosts join the fleet.",
+      load: async () => (await import("./commands/token.ts")).tokenCommand,
+    },
+    {
+      name: "operator",
+      summary: "manage the users of this control plane",
+      load: async () => (await import("./commands/operator.ts")).operatorCommand,
+    },
+    {
+      name: "keys",
+      summary: "manage the keys of NATS servers, services and users",
+      load: async () => (await import("./commands/keys.ts")).keysCommand,
+    },
+    {
+      name: "workload",
+      description: "Registers and removes workloads manually.",
+      load: async () => (await import("./commands/workload.ts")).workloadCommand,
+    },
+    {
+      name: "import",
+      summary: "import workloads from other systems",
+      load: async () => (await import("./commands/import.ts")).importCommand,
+    },
+    {
+      name: "leases",
+      summary: "inspect or resume the expiry of workloads without heartbeats",
+      load: async () => (await import("./commands/leases.ts")).leasesCommand,
+    },
+    {
+      name: "alerts",
+      summary: "test the delivery of alerts",
+      load: async () => (await import("./commands/alerts.ts")).alertsCommand,
+    },
+    {
+      name: "topology",
+      summary: "manage the control plane's streams and buckets",
+      load: async () => (await import("./commands/topology.ts")).topologyCommand,
+    },
+    {
+      name: "migrate",
+      summary: "convert the NATS store of an older release",
+      load: async () => (await import("./commands/migrate.ts")).migrateCommand,
+    },
+    {
+      name: "doctor",
+      summary: "diagnose the host, NATS and the control plane",
+      load: async () => (await import("./commands/doctor.ts")).doctorCommand,
+    },
+    {
+      name: "accept-state",
+      summary: "accept the current state after data loss or a restore",
+      load: async () => (await import("./commands/accept-state.ts")).acceptStateCommand,
+    },
+  ],
+  "Other:": [
+    {
+      name: "lint",
+      summary: "check files without a control plane",
+      load: async () => (await import("./commands/lint.ts")).lintCommand,
+    },
+    {
+      name: "completion",
+      summary: "print a completion script for a shell",
+      load: async () => (await import("./commands/completion.ts")).completionCommand,
+    },
+    {
+      name: "version",
+      summary: "show the version of the CLI",
+      load: async () => (await import("./commands/version.ts")).versionCommand,
+    },
+  ],
+};
+
+/** All top-level commands. */
+export const COMMANDS: readonly CommandEntry[] = Object.values(COMMAND_GROUPS).flat();
+
+/**
+ * Returns the commands that these arguments can select: all whose name is among them, wherever it stands.
+ * `ringwall completion` also needs the commands on the line that it completes.
+ */
+export function commandsNamedIn(argv: readonly string[]): CommandEntry[] {
+  const words = argv.includes("completion")
+    ? argv.flatMap((argument) => splitShellWords(argument).words)
+    : argv;
+  return COMMANDS.filter(({ name }) => words.includes(name));
+}

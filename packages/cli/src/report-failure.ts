@@ -1,0 +1,29 @@
+import { OperatorError } from "@ringwall/client";
+import { CommanderError } from "commander";
+import { EXIT_CODES, ExitStatus, fromLab } from "./errors.ts";
+import { Out } from "./output/out.ts";
+import type { CommandContext } from "./session.ts";
+
+/** Prints the error that ended a run, unless it is printed already, and returns the exit code. */
+export function reportFailure(
+  error: unknown,
+  argv: readonly string[],
+  context: CommandContext,
+): number {
+  if (error instanceof ExitStatus) return error.exitCode;
+  const json = argv.includes("--json");
+  const usage = error instanceof CommanderError;
+  if (usage && !json) return EXIT_CODES.usage;
+  const out = new Out({
+    stdout: context.stdout,
+    stderr: context.stderr,
+    json,
+    colour: !argv.includes("--no-color"),
+    environment: context.environment,
+  });
+  return out.failure(usage ? new OperatorError("usage", usageMessage(error)) : fromLab(error));
+}
+
+function usageMessage(error: CommanderError): string {
+  return error.message.replace(/^error: /, "");
+}

@@ -107,6 +107,8 @@ const WITH_GUESTS: readonly Omit<CorpusEntry, "partitions">[] = [
   { seed: FIRST_GUEST_SEED + 44, steps: 200, singleServer: false },
   // A host kept a pod whose successor ran on a node that had not joined.
   { seed: FIRST_GUEST_SEED + 51, steps: 200, singleServer: false },
+  // After a restore, a host kept a guest that had moved and whose policy was from a lost commit.
+  { seed: FIRST_GUEST_SEED + 112, steps: 300, singleServer: false },
 ];
 
 /**

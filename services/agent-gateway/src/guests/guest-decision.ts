@@ -1,4 +1,4 @@
-import { isBelow } from "@ringwall/streams";
+import { CLOCK_SKEW_MS, isBelow } from "@ringwall/streams";
 import type { Logs } from "../logs/logs.ts";
 import type { Guest } from "../session/session.ts";
 
@@ -43,7 +43,7 @@ export function hasEarlierInstance({ agent, placement }: Guest, logs: Logs): boo
  */
 export function hasDeparted(guest: Guest, logs: Logs): boolean {
   const { agent, link, sync, placement } = guest;
-  if (placement.hasLeft) return true;
+  if (placement.hasLeft || hasMovedSince(guest, logs)) return true;
   const { inputs } = sync;
   const { generation, head } = logs.config;
   if (head === undefined || !(logs.hasInputs(inputs) || isOverruled(guest, logs))) return false;
@@ -58,6 +58,18 @@ export function hasDeparted(guest: Guest, logs: Logs): boolean {
   const isCurrent =
     partition.blocked === "" && !logs.isOverruled(partition) && !isBelow(partition.inputs, inputs);
   return isCurrent && (partition.heads.get(agent.workload)?.digest ?? "") === "";
+}
+
+/**
+ * True if this gateway saw the guest placed on another host after its policy was rendered. Unlike
+ * revisions, times can be compared even if a restore has lost the inputs of that policy.
+ */
+function hasMovedSince({ agent, link, sync }: Guest, logs: Logs): boolean {
+  const record = logs.registry.guests.get(agent.workload);
+  const renderedUnixMs = Number(sync.inputs?.registryTimeUnixMs ?? 0n);
+  if (record === undefined || renderedUnixMs === 0) return false;
+  const isLater = record.placedUnixMs > renderedUnixMs + CLOCK_SKEW_MS;
+  return isLater && record.host !== link.agent.workload;
 }
 
 /**

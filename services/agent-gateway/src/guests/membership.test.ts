@@ -163,6 +163,26 @@ describe("a guest", () => {
     expect(scene.push().gone).toEqual(["pod-0"]);
   });
 
+  it("with a policy from a lost commit is gone once it is placed on another host", () => {
+    const scene = syncedGuests(A, []);
+    const [restored, moved] = ["pod-0", "pod-1"];
+    scene.register(OTHER);
+    scene.admit(restored, { host: OTHER });
+    const inputs = { ...inputsAt(9), registryTimeUnixMs: BigInt(scene.bench.wallMs) };
+    const claims = [restored, moved].map((workload) => ({
+      workload,
+      claim: { ...claim(A, 1), inputs },
+    }));
+    scene.hello({ claims }, HOST, { inputs: inputsAt(1) });
+    scene.settle();
+    scene.beat(10);
+    // Rewriting a placement that is older than the policy proves nothing.
+    scene.admit(restored, { host: OTHER, addresses: "10.244.2.2" });
+    scene.admit(moved, { host: OTHER });
+    scene.beat(10);
+    expect(scene.pushes().flatMap(({ gone }) => gone)).toEqual([moved]);
+  });
+
   it("that is claimed but unknown is gone once the gateway has read as far as the claim", () => {
     const scene = syncedGuests(A, []);
     const claimed = { ...claim(A, 1), inputs: inputsAt(1, scene.revision + 1) };

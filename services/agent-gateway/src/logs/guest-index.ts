@@ -10,6 +10,11 @@ export interface GuestRecord {
   readonly addresses: string;
   /** Sequence of the first record that this gateway has read for this instance. */
   readonly sinceRevision: number;
+  /**
+   * When the guest was given this host, if this gateway saw that happen; otherwise 0. A record from
+   * the initial read is no evidence, because it may be a recent rewrite of an old placement.
+   */
+  readonly placedUnixMs: number;
 }
 
 const NO_GUESTS: ReadonlySet<string> = new Set();
@@ -20,6 +25,12 @@ export class GuestIndex {
   readonly #byHost = new Map<string, Set<string>>();
   readonly #networks = new Map<string, string>();
   readonly #instancesWithoutHost = new Map<string, string>();
+  #isCaughtUp = false;
+
+  /** Notes that the initial read is complete, so that each further record is a change. */
+  markCaughtUp(): void {
+    this.#isCaughtUp = true;
+  }
 
   /** Returns a guest's record; undefined for any other workload. */
   get(workload: string): GuestRecord | undefined {
@@ -48,17 +59,21 @@ export class GuestIndex {
     const before = this.#records.get(id);
     const host = headers[HEADER.host] ?? "";
     const instance = headers[HEADER.guestInstance] ?? "";
+    // A pod whose node has joined again was not placed by this record.
+    const isPlacement = this.#isCaughtUp && this.#instancesWithoutHost.get(id) !== instance;
     if (host !== "" || instance === "") this.#instancesWithoutHost.delete(id);
     else this.#instancesWithoutHost.set(copyString(id), copyString(instance));
     if (host === "") return this.#delete(id) || hasNewNetworks;
     const addresses = headers[HEADER.guestAddresses] ?? "";
     const isSameInstance = before?.host === host && before.instance === instance;
     if (isSameInstance && before.addresses === addresses) return hasNewNetworks;
+    const placedUnixMs = isPlacement ? record.timeUnixMs : 0;
     const after = {
       host: copyString(host),
       instance: copyString(instance),
       addresses: copyString(addresses),
       sinceRevision: isSameInstance ? before.sinceRevision : record.sequence,
+      placedUnixMs: isSameInstance ? before.placedUnixMs : placedUnixMs,
     };
     this.#delete(id);
     const guest = copyString(id);
@@ -72,6 +87,7 @@ export class GuestIndex {
     this.#byHost.clear();
     this.#networks.clear();
     this.#instancesWithoutHost.clear();
+    this.#isCaughtUp = false;
   }
 
   #setNetworks(id: string, networks: string): boolean {

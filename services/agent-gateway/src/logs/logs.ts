@@ -109,7 +109,10 @@ export class Logs {
         // Guests wait until the gateway has read the revision that their heads are from.
         if (wasBehind && this.registry.revision >= this.#renderedRevision) this.#events.moved();
       },
-      caughtUp: (sequence) => this.registry.advanceTo(sequence),
+      caughtUp: (sequence) => {
+        this.registry.advanceTo(sequence);
+        this.registry.guests.markCaughtUp();
+      },
       lost: () => {
         this.registry.clear();
         this.#events.registryLost();

@@ -64,7 +64,8 @@ async function keep(path: string, keepAs: string): Promise<void> {
   await rename(temporary, keepAs);
 }
 
-async function syncDirectory(path: string): Promise<void> {
+/** Makes the renames and removals in a directory durable. */
+export async function syncDirectory(path: string): Promise<void> {
   const directory = await open(path, "r");
   try {
     await directory.sync();
@@ -80,6 +81,7 @@ function release(file: FileHandle): void {
   file.close().catch(() => undefined);
 }
 
-function isCode(thrown: unknown, code: string): boolean {
+/** True for a system error with this code. */
+export function isCode(thrown: unknown, code: string): boolean {
   return thrown instanceof Error && "code" in thrown && thrown.code === code;
 }

@@ -1,4 +1,4 @@
-import { readdir, readFile, rm } from "node:fs/promises";
+import { readdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { assemble, RenderedError } from "@ringwall/rendered";
 import {
@@ -9,12 +9,12 @@ import {
   type HeldBody,
   hasStandIn,
 } from "../guests/guest-record.ts";
-import { replaceFile } from "./durable-file.ts";
+import { isCode, prepareFile, syncDirectory } from "./durable-file.ts";
 import { decodeHeadsFile, encodeHeadsFile, type StoredHeads } from "./guest-heads-file.ts";
 import { ObjectPacks, PACK_NAME } from "./object-packs.ts";
 
 /** `heads.next` is written before an install, and `heads` after it. Each backs up the other. */
-export type HeadsFile = "heads" | "heads.next";
+type HeadsFile = "heads" | "heads.next";
 
 /** The usable content of a directory. */
 export interface DirectoryContent {
@@ -24,13 +24,24 @@ export interface DirectoryContent {
   readonly wasUsed: boolean;
 }
 
+/** A list of guests as a file of heads has it, with the bodies that it refers to. */
+interface EncodedHeads {
+  readonly bytes: Uint8Array;
+  readonly bodies: ReadonlySet<HeldBody>;
+}
+
 /** One directory with the heads of a host's guests and the objects that they refer to. */
 export class GuestDirectory {
   readonly #host: string;
   readonly #path: string;
   #packs: ObjectPacks;
-  /** What each file of heads holds. `bytes` is undefined if that is not known for certain. */
-  readonly #files = new Map<HeadsFile, { bytes: Uint8Array | undefined; bodies: Set<HeldBody> }>();
+  /** What each file of heads holds. */
+  readonly #files = new Map<HeadsFile, EncodedHeads>();
+  /** What `heads.tmp` holds, once it is synced. */
+  #staged: EncodedHeads | undefined;
+  /** False while a power cut could undo a rename, also one by a process that was killed. */
+  #isSynced = false;
+  #encoded: (EncodedHeads & { readonly state: GuestState }) | undefined;
 
   constructor(host: string, path: string) {
     this.#host = host;
@@ -44,7 +55,7 @@ export class GuestDirectory {
     try {
       names = await readdir(this.#path);
     } catch (thrown) {
-      const isMissing = thrown instanceof Error && "code" in thrown && thrown.code === "ENOENT";
+      const isMissing = isCode(thrown, "ENOENT");
       if (!isMissing) faults.push(`${this.#path} can't be read: ${String(thrown)}`);
       return { saved: undefined, prepared: undefined, wasUsed: !isMissing };
     }
@@ -62,32 +73,82 @@ export class GuestDirectory {
     return { saved: await read("heads"), prepared: await read("heads.next"), wasUsed };
   }
 
-  /** Replaces files of heads in turn, after the objects that they need. Skips what is up to date. */
-  async write(state: GuestState, files: readonly HeadsFile[]): Promise<void> {
-    const bytes = encodeHeadsFile(this.#host, state);
-    const bodies = bodiesOf(state);
-    for (const file of files) {
-      const old = this.#files.get(file);
-      const isSame = old?.bytes !== undefined && Buffer.compare(old.bytes, bytes) === 0;
-      // Equal heads still need their objects if a stand-in was replaced by the real body.
-      if (isSame && old.bodies.size === bodies.size) continue;
-      await this.#packs.write(bodies);
-      // After a failure, the file may have either content.
-      this.#files.set(file, {
-        bytes: undefined,
-        bodies: new Set([...(old?.bodies ?? []), ...bodies]),
-      });
-      await replaceFile(join(this.#path, file), bytes);
-      this.#files.set(file, { bytes, bodies });
-      const live = [...this.#files.values()].flatMap((known) => [...known.bodies]);
-      await this.#packs.collectGarbage(new Set(live));
+  /**
+   * Replaces `heads.next`, after the objects that it needs. That is enough for a killed process. A
+   * power cut may undo it until `save`, but also clears the kernel's rules.
+   */
+  async prepare(state: GuestState): Promise<void> {
+    const heads = this.#encode(state);
+    if (isSame(this.#files.get("heads.next"), heads)) return;
+    const wasSynced = this.#isSynced;
+    // A file system can commit concurrent syncs together.
+    await settleAll([
+      this.#packs.write(heads.bodies),
+      prepareFile(join(this.#path, "heads.next"), heads.bytes),
+      this.#stage(heads),
+    ]);
+    await this.#commit("heads.next", heads);
+    // Otherwise packs would pile up while every install fails.
+    if (!wasSynced) await this.#sync();
+  }
+
+  /** Replaces both files of heads durably. Skips what is up to date. */
+  async save(state: GuestState): Promise<void> {
+    await this.prepare(state);
+    const heads = this.#encode(state);
+    if (!isSame(this.#files.get("heads"), heads)) {
+      await this.#stage(heads);
+      this.#staged = undefined;
+      await this.#commit("heads", heads);
     }
+    if (!this.#isSynced) await this.#sync();
   }
 
   async remove(): Promise<void> {
     this.#files.clear();
+    this.#staged = undefined;
     this.#packs = new ObjectPacks(this.#path);
     await rm(this.#path, { recursive: true, force: true });
+  }
+
+  #encode(state: GuestState): EncodedHeads {
+    if (this.#encoded === undefined || !hasSameRecords(this.#encoded.state, state)) {
+      this.#encoded = { state, bytes: encodeHeadsFile(this.#host, state), bodies: bodiesOf(state) };
+    }
+    return this.#encoded;
+  }
+
+  async #stage(heads: EncodedHeads): Promise<void> {
+    if (isSame(this.#staged, heads)) return;
+    this.#staged = undefined;
+    await prepareFile(join(this.#path, "heads"), heads.bytes);
+    this.#staged = heads;
+  }
+
+  async #commit(file: HeadsFile, heads: EncodedHeads): Promise<void> {
+    const path = join(this.#path, file);
+    this.#isSynced = false;
+    await rename(`${path}.tmp`, path).catch((thrown: unknown) => this.#distrust(thrown, heads));
+    this.#files.set(file, heads);
+  }
+
+  /** Packs are deleted only here, when no power cut can bring back heads that need them. */
+  async #sync(): Promise<void> {
+    await syncDirectory(this.#path).catch((thrown: unknown) => this.#distrust(thrown));
+    this.#isSynced = true;
+    await this.#packs.collectGarbage(new Set(this.#liveBodies()));
+  }
+
+  /** After a failure the files may have any recent content, so both must be written again. */
+  #distrust(thrown: unknown, attempted?: EncodedHeads): never {
+    const bodies = new Set([...this.#liveBodies(), ...(attempted?.bodies ?? [])]);
+    const unknown = { bytes: new Uint8Array(), bodies };
+    this.#files.set("heads", unknown).set("heads.next", unknown);
+    throw thrown;
+  }
+
+  #liveBodies(): HeldBody[] {
+    return [...this.#files.values()].flatMap(({ bodies }) => [...bodies]);
   }
 
   async #readHeads(file: HeadsFile, faults: string[]) {
@@ -102,6 +163,25 @@ export class GuestDirectory {
     faults.push(`${path} is ignored: it belongs to workload "${heads.host}"`);
     return undefined;
   }
+}
+
+/** Equal heads still need their objects if a stand-in was replaced by the real body. */
+function isSame(known: EncodedHeads | undefined, heads: EncodedHeads): boolean {
+  return known?.bodies.size === heads.bodies.size && Buffer.compare(known.bytes, heads.bytes) === 0;
+}
+
+function hasSameRecords(one: GuestState, other: GuestState): boolean {
+  return (
+    one.networks === other.networks &&
+    one.guests.size === other.guests.size &&
+    [...one.guests.values()].every((record) => other.guests.get(record.workload) === record)
+  );
+}
+
+/** Like `Promise.all`, but waits for all writes, so that none overlaps with the next attempt. */
+async function settleAll(writes: readonly Promise<void>[]): Promise<void> {
+  await Promise.allSettled(writes);
+  await Promise.all(writes);
 }
 
 function bodiesOf({ guests }: GuestState): Set<HeldBody> {

@@ -102,6 +102,36 @@ describe("GuestFileStore", () => {
     expect([policies(saved), policies(latest)]).toEqual([{ a: WIDE }, { a: NARROW }]);
   });
 
+  it("keeps the saved objects and deletes the others while no install succeeds", async () => {
+    const store = open();
+    const first = stateWith(1n, { a: WIDE });
+    await store.save(first);
+    for (let n = 2; n <= 7; n += 1) {
+      await store.prepare(stateWith(BigInt(n), { a: body(n, [`10.0.0.${n}/32`]) }, first));
+    }
+    expect(await packs()).toHaveLength(2);
+    expect(policies((await open().load()).saved)).toEqual({ a: WIDE });
+  });
+
+  it("saves the guests that were installed, if others were prepared", async () => {
+    const store = open();
+    const first = stateWith(1n, { a: WIDE });
+    await store.prepare(stateWith(2n, { a: OTHER }, first));
+    await store.save(stateWith(2n, { a: NARROW }, first));
+    const { saved, latest, faults } = await open().load();
+    expect([policies(saved), policies(latest), faults]).toEqual([{ a: NARROW }, { a: NARROW }, []]);
+  });
+
+  it("saves again after the files that it had prepared were lost", async () => {
+    const store = open();
+    const state = stateWith(1n, { a: NARROW });
+    await store.prepare(state);
+    await rm(path("heads.tmp"));
+    await expect(store.save(state)).rejects.toMatchObject({ code: "store-unwritable" });
+    await store.save(state);
+    expect(policies((await open().load()).saved)).toEqual({ a: NARROW });
+  });
+
   it("keeps the latest policies in the spare directory while the disk fails", async () => {
     const store = open();
     const first = stateWith(1n, { a: WIDE });

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
 import { staleReason } from "../policy-position.ts";
-import { GuestDirectory, type HeadsFile } from "./guest-directory.ts";
+import { GuestDirectory } from "./guest-directory.ts";
 import type { GuestStore, StoredGuests } from "./guest-store.ts";
 import { unwritableError } from "./unwritable.ts";
 
@@ -42,22 +42,22 @@ export class GuestFileStore implements GuestStore {
   }
 
   prepare(state: GuestState): Promise<void> {
-    return this.#write(state, ["heads.next"]);
+    return this.#write((directory) => directory.prepare(state));
   }
 
   async save(state: GuestState): Promise<void> {
-    await this.#write(state, ["heads.next", "heads"]);
+    await this.#write((directory) => directory.save(state));
     if (!this.#isSpareUsed) return;
     this.#isSpareUsed = false;
     await this.#spare?.remove().catch(() => undefined);
   }
 
-  async #write(state: GuestState, files: readonly HeadsFile[]): Promise<void> {
+  async #write(write: (directory: GuestDirectory) => Promise<void>): Promise<void> {
     try {
-      await this.#disk.write(state, files);
+      await write(this.#disk);
     } catch (thrown) {
       this.#isSpareUsed = true;
-      await this.#spare?.write(state, files).catch(() => undefined);
+      if (this.#spare !== undefined) await write(this.#spare).catch(() => undefined);
       throw unwritableError(this.#directory, thrown);
     }
   }

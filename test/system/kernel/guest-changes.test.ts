@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { NftablesGuestBackend } from "@ringwall/agent";
 import { inNetns } from "@ringwall/devenv";
-import { decideOne, rulesInOrder } from "@ringwall/rendered";
+import { canonical, decideOne, rulesInOrder } from "@ringwall/rendered";
 import { eventually } from "@ringwall/testkit";
 import { Protocol, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import fc from "fast-check";
@@ -62,6 +62,12 @@ function drawPolicies(count: number, seed: number) {
       rules.map((rule): OrderedText => [...rule, drawn.pop() ?? []]),
     );
   });
+}
+
+/** Returns a body with the rules of `policy` and one more. */
+function variant({ orderedRules }: WorkloadPolicy, port: number) {
+  const more = enforced([{ to: `tcp ${port}`, from: EVERYBODY }]);
+  return guestBody(canonical({ ...more, orderedRules }));
 }
 
 function allows(policy: WorkloadPolicy, direction: RuleDirection, peer: Name, probe: Probe) {
@@ -165,9 +171,11 @@ kernelSuite("changes to the table of guests", () => {
           if (step % 20 === 19) restart();
           // The other guest shares sets, and its policy may allow the sender.
           const guests = { routed1: policy, routed2: drawn[step] ?? policy };
-          await backend.install(
-            step % 7 === 6 ? tableOf({ routed2: policy }) : tableOf(guests, step % 3 === 0),
-          );
+          const table =
+            step % 7 === 6 ? tableOf({ routed2: policy }) : tableOf(guests, step % 3 === 0);
+          // With three more bodies that have them, the allow rules get shared chains.
+          const bodies = step % 10 < 5 ? [] : [1, 2, 3].map((port) => variant(policy, port));
+          await backend.install({ ...table, bodies });
         }
         expect(await counted("arrived")).toBeGreaterThan(before);
       } finally {
@@ -178,6 +186,35 @@ kernelSuite("changes to the table of guests", () => {
     },
     DEADLINE_MS,
   );
+
+  it("changes a rule that all guests share without switching their chains", async () => {
+    const install = (traffic: string, peer: Name) => {
+      const policies = GUESTS.map((name, at) => [
+        name,
+        withOrdered(enforced([]), [
+          ["in", "admin", "deny", "udp/90", name === "routed2" ? EVERYBODY : []],
+          ["in", "ordinary", "allow", traffic, peersOf(peer)],
+          ["in", "ordinary", "allow", `udp/${1000 + at}`, EVERYBODY],
+        ]),
+      ]);
+      return backend.install(tableOf(Object.fromEntries(policies)));
+    };
+    const bindings = () => lab.nft("node", `list map ${TABLE} inbound4`);
+    const calls = (port: number, guests: readonly Name[] = GUESTS) =>
+      guests.map((to): Probe => ({ from: "far", to, port }));
+    await install("udp/80", "far");
+    const before = await bindings();
+    expect(await lab.unexpected(calls(80), calls(90))).toEqual([]);
+    await install("udp/90", "far");
+    const others = GUESTS.filter((name) => name !== "routed2");
+    const denied = [...calls(80), ...calls(90, ["routed2"])];
+    expect(await lab.unexpected(calls(90, others), denied)).toEqual([]);
+    await install("udp/80", "routed1");
+    const allowed = [{ from: "routed1", to: "routed2", port: 80 }] as const;
+    expect(await lab.unexpected(allowed, [...calls(80), ...calls(90)])).toEqual([]);
+    expect(await bindings()).toBe(before);
+    expect(await backend.repairDrift()).toEqual({ repaired: 0, detail: "" });
+  });
 
   it("refuses a body that cannot be expressed and keeps the rules", async () => {
     await backend.install(tableOf({ routed1: "closed", routed2: "open" }));

@@ -125,17 +125,28 @@ function flatPath(name: string): PathBuilder {
   };
 }
 
+/** Collects the chains of a path that has tiers. */
+export interface TieredPathBuilder extends PathBuilder {
+  /** Adds the next rule, an allow rule whose nft rules are in `chain`. */
+  jump(rule: PolicyRule, chain: string): void;
+}
+
 /**
  * A path with one chain per tier. A deny rule goes to a chain that ends in a verdict. A pass rule is
  * a `return`, so it must be in the tier's own chain: in a section it would leave only that section.
  */
-export function tieredPath(path: PacketPath, guard: readonly string[]): PathBuilder {
+export function tieredPath(path: PacketPath, guard: readonly string[]): TieredPathBuilder {
   const tiers = new Map<RuleTier, Sections>();
   const nameOf = (tier: RuleTier) => `${path.rules}_${tierName(tier)}`;
+  const sectionsOf = (tier: RuleTier) => {
+    const sections = tiers.get(tier) ?? new Sections(nameOf(tier));
+    tiers.set(tier, sections);
+    return sections;
+  };
   return {
+    jump: ({ tier, comment }, chain) => sectionsOf(tier).add(`jump ${chain} comment "${comment}"`),
     begin: ({ tier, action, comment }, number) => {
-      const sections = tiers.get(tier) ?? new Sections(nameOf(tier));
-      tiers.set(tier, sections);
+      const sections = sectionsOf(tier);
       if (action === RuleAction.PASS) sections.beginInHead();
       else sections.begin(number);
       const verdict = verdictOf(action, path);

@@ -16,6 +16,18 @@ export interface CompiledBinding extends Readonly<Record<Direction, string>> {
 /** Compiled bindings by canonical address. */
 export type Bindings = ReadonlyMap<string, CompiledBinding>;
 
+/** True if both have the same addresses, each with the same holder and chains. */
+export function isSameBindings(from: Bindings | undefined, to: Bindings): boolean {
+  if (from?.size !== to.size) return false;
+  for (const [address, { holder, outbound, inbound }] of to) {
+    const former = from.get(address);
+    if (former?.holder !== holder || former.outbound !== outbound || former.inbound !== inbound) {
+      return false;
+    }
+  }
+  return true;
+}
+
 /** Returns the name of the verdict map that leads an address to its chain. */
 export function mapName(direction: Direction, family: Family): string {
   return `${direction}${family === "ip" ? 4 : 6}`;

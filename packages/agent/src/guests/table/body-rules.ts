@@ -1,4 +1,4 @@
-import { RuleDirection } from "@ringwall/wire";
+import { RuleDirection, toHex } from "@ringwall/wire";
 import { inexpressible } from "../../nftables/inexpressible.ts";
 import { memoize } from "../../nftables/memoize.ts";
 import { type PolicyRule, policyRules } from "../../nftables/policy-rules.ts";
@@ -14,6 +14,10 @@ export interface GuestRule {
    * action is part of the key because it decides the order in which a set may change.
    */
   readonly setKey: string;
+  /** The rule's direction and id. */
+  readonly identity: string;
+  /** Equal for rules that have the same identity, action, peers, protocol and ports. */
+  readonly key: string;
 }
 
 /** Returns a body's rules by id, in evaluation order. Throws AgentError `policy-not-expressible`. */
@@ -23,15 +27,15 @@ export const bodyRules = memoize(
       ...manifest.rules,
       ...manifest.orderedRules.flatMap(({ match }) => match ?? []),
     ];
-    const digests = new Map(
-      listed.map(({ id, peers }) => [id, Buffer.from(peers).toString("hex")]),
-    );
+    const digests = new Map(listed.map(({ id, peers }) => [id, toHex(peers)]));
     return new Map(
       policyRules(policy).map((rule) => {
         const digest = digests.get(rule.id);
         if (digest === undefined) throw inexpressible(`rule "${rule.id}" is not in the manifest`);
         const direction = rule.direction === RuleDirection.OUTBOUND ? "outbound" : "inbound";
-        return [rule.id, { rule, direction, setKey: `${rule.action} ${digest}` }];
+        const [setKey, identity] = [`${rule.action} ${digest}`, `${direction} ${rule.id}`];
+        const key = JSON.stringify([identity, setKey, rule.matches]);
+        return [rule.id, { rule, direction, setKey, identity, key }];
       }),
     );
   },

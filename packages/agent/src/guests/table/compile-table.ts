@@ -4,19 +4,28 @@ import { AgentError } from "../../errors.ts";
 import { LOAD_GUARD_SETS } from "../../nftables/load-guard.ts";
 import type { Chain, TableContents } from "../../nftables/ruleset.ts";
 import type { GuestBody } from "../guest.ts";
-import { type GuestBinding, type GuestTable, holderOf } from "../guest-backend.ts";
-import { BINDING_SETS, type Bindings, type CompiledBinding, checkAddress } from "./bindings.ts";
+import { type GuestTable, holderOf } from "../guest-backend.ts";
+import {
+  BINDING_SETS,
+  type Bindings,
+  type CompiledBinding,
+  checkAddress,
+  isSameBindings,
+} from "./bindings.ts";
 import { type BodyChains, compileBody } from "./body-chains.ts";
 import { bodyRules } from "./body-rules.ts";
 import { fixedChains, type Perimeter, waitingChain } from "./fixed-chains.ts";
-import { DIRECTIONS } from "./hooks.ts";
+import { DIRECTIONS, type Direction } from "./hooks.ts";
+import { assignSharedRules, NO_SHARED_RULES, type SharedRules } from "./shared-rules.ts";
 import { assignSets, NO_SETS, type SetMoves, type SharedSets } from "./shared-sets.ts";
 
 /** A compiled `GuestTable`. */
 export interface CompiledTable extends TableContents {
   readonly source: GuestTable;
+  readonly options: TableOptions;
   readonly bindings: Bindings;
   readonly sets: SharedSets;
+  readonly sharedRules: SharedRules;
 }
 
 /** What compilation needs to know about the host. */
@@ -31,8 +40,8 @@ export type Compilation =
   | { readonly ok: false; readonly refused: ReadonlyMap<BodyDigest, string> };
 
 /**
- * Compiles the table. If `before` is given, its sets keep their names where that is safe. Throws
- * AgentError `option-invalid` for an address or a network that is not one.
+ * Compiles the table. If `before` is given, its sets and shared chains keep their names where that is
+ * safe. Throws AgentError `option-invalid` for an address or a network that is not one.
  */
 export function compileTable(
   source: GuestTable,
@@ -51,8 +60,9 @@ export function compileTable(
   const bodies = bodiesOf(source).flatMap((body) =>
     attempt(body, () => ({ body, rules: [...bodyRules(body).values()] })),
   );
+  const allRules = bodies.flatMap(({ rules }) => rules);
   const sets = assignSets(
-    bodies.flatMap(({ rules }) => rules),
+    allRules,
     before?.sets ?? NO_SETS,
     before === undefined || refused.size > 0 ? new Map() : setMoves(before.source, source),
     (key, thrown) => {
@@ -60,27 +70,41 @@ export function compileTable(
       for (const { body } of users) refused.set(body.digest, refusalOf(thrown));
     },
   );
-  const bodyChains = bodies
-    .filter(({ body }) => !refused.has(body.digest))
-    .flatMap(({ body }) => attempt(body, () => compileBody(body, sets)));
-  if (refused.size > 0) return { ok: false, refused };
-  const perimeter = {
-    ...options,
-    isEnforcing: isEnforcing(source),
-    closedNetworks: closedNetworks(source),
+  const compileChains = (mayRewrite: boolean): Compilation => {
+    const former = before?.sharedRules ?? NO_SHARED_RULES;
+    const sharedRules = assignSharedRules(allRules, sets, former, mayRewrite);
+    const chainsOf = new Map<BodyDigest, BodyChains>();
+    for (const { body } of bodies.filter(({ body }) => !refused.has(body.digest))) {
+      attempt(body, () => chainsOf.set(body.digest, compileBody(body, sets, sharedRules)));
+    }
+    if (refused.size > 0) return { ok: false, refused };
+    const bindings = compileBindings(source, chainsOf);
+    // A guest that switches chains could otherwise meet a mix of its old and its new rules.
+    if (sharedRules.rewritesChains && !isSameBindings(before?.bindings, bindings)) {
+      return compileChains(false);
+    }
+    const perimeter = {
+      ...options,
+      isEnforcing: isEnforcing(source),
+      closedNetworks: closedNetworks(source),
+    };
+    const table = {
+      source,
+      options,
+      sets,
+      sharedRules,
+      bindings,
+      addressSets: [...[...sets.byKey.values()].flatMap(({ parts }) => parts), ...LOAD_GUARD_SETS],
+      flowSets: BINDING_SETS,
+      chains: [
+        ...fixedChains(perimeter, options.logPerSecond),
+        ...[...sharedRules.byKey.values()].map(({ chain }) => chain),
+        ...distinctChains([...chainsOf.values()]),
+      ],
+    };
+    return { ok: true, table };
   };
-  const bindings = [...source.bindings].map(
-    ([address, binding]) => [checkAddress(address), compileBinding(binding, sets)] as const,
-  );
-  const table = {
-    source,
-    sets,
-    bindings: new Map(bindings),
-    addressSets: [...[...sets.byKey.values()].flatMap(({ parts }) => parts), ...LOAD_GUARD_SETS],
-    flowSets: BINDING_SETS,
-    chains: [...fixedChains(perimeter, options.logPerSecond), ...distinctChains(bodyChains)],
-  };
-  return { ok: true, table };
+  return compileChains(true);
 }
 
 /** True if the table denies traffic of any guest. */
@@ -116,15 +140,20 @@ function checkNetwork(text: string): string {
   throw new AgentError("option-invalid", `guest network "${text}" is not a CIDR`);
 }
 
-function compileBinding(binding: GuestBinding, sets: SharedSets): CompiledBinding {
-  const { rules } = binding;
-  const holder = holderOf(binding);
-  if (typeof rules === "string") {
-    const [outbound, inbound] = [waitingChain("outbound", rules), waitingChain("inbound", rules)];
-    return { holder, outbound, inbound };
+function compileBindings(
+  { bindings }: GuestTable,
+  chainsOf: ReadonlyMap<BodyDigest, BodyChains>,
+): Bindings {
+  const compiled = new Map<string, CompiledBinding>();
+  for (const [address, binding] of bindings) {
+    const { rules } = binding;
+    const chains = typeof rules === "string" ? undefined : chainsOf.get(rules.digest);
+    const entry = (direction: Direction) =>
+      chains?.[direction].entry ?? waitingChain(direction, rules === "open" ? "open" : "closed");
+    const [outbound, inbound] = [entry("outbound"), entry("inbound")];
+    compiled.set(checkAddress(address), { holder: holderOf(binding), outbound, inbound });
   }
-  const { outbound, inbound } = compileBody(rules, sets);
-  return { holder, outbound: outbound.entry, inbound: inbound.entry };
+  return compiled;
 }
 
 function distinctChains(bodies: readonly BodyChains[]): Chain[] {

@@ -79,7 +79,17 @@ export class NftablesGuestBackend implements GuestBackend {
 
   async install(source: GuestTable): Promise<ReadonlyMap<BodyDigest, string>> {
     const before = this.#table;
-    const compiled = compileTable(source, await this.#tableOptions(source), before);
+    // A host has a route for each guest, so they are not read again for a mere change of policies.
+    const keepsLinks = before !== undefined && isSameNetwork(before.source, source);
+    return this.#install(source, keepsLinks ? before.options : await this.#tableOptions(source));
+  }
+
+  async #install(
+    source: GuestTable,
+    options: TableOptions,
+  ): Promise<ReadonlyMap<BodyDigest, string>> {
+    const before = this.#table;
+    const compiled = compileTable(source, options, before);
     if (!compiled.ok) return compiled.refused;
     const { table } = compiled;
     this.#connections ??= await this.#inheritConnections();
@@ -125,7 +135,7 @@ export class NftablesGuestBackend implements GuestBackend {
       if (!ok) throw new AgentError("backend-unavailable", `drift can't be repaired: ${words}`);
     }
     // Follow new uplinks and bridges. If there are none, this changes nothing.
-    await this.install(table.source);
+    await this.#install(table.source, await this.#tableOptions(table.source));
     await this.#connections?.retry();
     return { repaired: found.length, detail: found.join("; ").slice(0, DETAIL_LIMIT) };
   }
@@ -241,4 +251,17 @@ export class NftablesGuestBackend implements GuestBackend {
     const { ok, words } = await runNft(this.#nft, ["-c", "-f", "-"], script);
     return ok ? undefined : words;
   }
+}
+
+/** True if both tables have the same guests at the same addresses, and close the same networks. */
+function isSameNetwork(from: GuestTable, to: GuestTable): boolean {
+  return (
+    isEnforcing(from) === isEnforcing(to) &&
+    closedNetworks(from).join() === closedNetworks(to).join() &&
+    from.bindings.size === to.bindings.size &&
+    [...to.bindings].every(([address, { workload, instance }]) => {
+      const former = from.bindings.get(address);
+      return former?.workload === workload && former.instance === instance;
+    })
+  );
 }

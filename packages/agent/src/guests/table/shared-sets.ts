@@ -2,7 +2,7 @@
 import { RuleAction } from "@ringwall/wire";
 import { type PeerCover, peerCover } from "../../nftables/peer-cover.ts";
 import type { PolicyRule } from "../../nftables/policy-rules.ts";
-import type { Family } from "../../nftables/protocol-match.ts";
+import { type Family, joinRule } from "../../nftables/protocol-match.ts";
 import { SET_KINDS } from "../../nftables/rule-chains.ts";
 import { type AddressSet, countElements } from "../../nftables/ruleset.ts";
 import type { GuestRule } from "./body-rules.ts";
@@ -94,6 +94,14 @@ export function assignSets(
   );
   for (const [key, set] of spares.slice(0, MAX_SPARES)) byKey.set(key, set);
   return { byKey, nextNumber };
+}
+
+/** Returns the alternative nft matches for the packets that a rule covers. */
+export function ruleMatches({ rule, direction, setKey }: GuestRule, sets: SharedSets): string[] {
+  const field = direction === "outbound" ? "daddr" : "saddr";
+  return (sets.byKey.get(setKey)?.parts ?? []).flatMap(({ family, name }) =>
+    rule.matches[family].map((match) => joinRule(`${family} ${field} @${name}`, match)),
+  );
 }
 
 /** Removes from `free`, and returns, a set that can change in place to the peers of `rule`. */

@@ -19,15 +19,23 @@ const { ALLOW, DENY, PASS } = RuleAction;
 const TABLE = "inet ringwall_guests";
 const LINKS = { uplinks: ["eth0"], guestBridges: ["cni0"] };
 
-/** A rule for one TCP port. Its id is its position. */
-type Rule = readonly [action: RuleAction, port: number, peers: readonly string[], to?: "out"];
+/** A rule for one TCP port, or for ten ports from each of several. Its id is its position. */
+type Rule = readonly [
+  action: RuleAction,
+  port: number | readonly number[],
+  peers: readonly string[],
+  to?: "out",
+];
 
 function body(rules: readonly Rule[], mode: EnforcementMode = EnforcementMode.ENFORCED): GuestBody {
   const orderedRules = rules.map(([action, port, peers, to], at) => ({
     match: {
       ruleId: `rule-${at}/tcp`,
       protocol: Protocol.TCP,
-      ports: [{ start: port, end: port }],
+      ports:
+        typeof port === "number"
+          ? [{ start: port, end: port }]
+          : port.map((start) => ({ start, end: start + 9 })),
       peerCidrs: [...peers],
     },
     direction: to === "out" ? RuleDirection.OUTBOUND : RuleDirection.INBOUND,
@@ -227,5 +235,83 @@ describe("an update of the table of guests", () => {
     expect(table.sets.byKey.size).toBe(2);
     expect(Math.max(...sizes.slice(1))).toBeLessThan(20);
     expect(compile(guests([body([])]), table).sets.byKey.size).toBe(0);
+  });
+});
+
+describe("an allow rule that many bodies have", () => {
+  /** Bodies that differ in their last rule. */
+  const bodies = (count: number, ...common: Rule[]) =>
+    Array.from({ length: count }, (_, at) => body([...common, [ALLOW, 1000 + at, [C]]]));
+  const rewrites = (steps: string[]) => steps.slice(0, -1).some((step) => /^flush/m.test(step));
+
+  it("is written once, unless it denies or few bodies have it", () => {
+    const copies = (rules: GuestBody[]) =>
+      planFullLoad(compile(guests(rules))).transactions[0]?.match(/hosts4 .* dport 80 /g)?.length;
+    expect(copies(bodies(50, [ALLOW, 80, [A]]))).toBe(1);
+    expect(copies(bodies(3, [ALLOW, 80, [A]]))).toBe(3);
+    expect(copies(bodies(50, [DENY, 80, [A]]))).toBe(50);
+  });
+
+  it("changes its port for all guests in one small transaction", () => {
+    const [from, to] = [bodies(50, [ALLOW, 80, [A]]), bodies(50, [ALLOW, 90, [A]])];
+    expect(transactions(guests(from), guests(to)).map((step) => step.split(/\n */))).toEqual([
+      [
+        "flush chain rules_shared_0",
+        "table {",
+        "chain rules_shared_0 {",
+        'ip saddr @s0_hosts4 tcp dport 90 counter accept comment "rule-0/tcp"',
+        'ip6 saddr @s0_hosts6 tcp dport 90 counter accept comment "rule-0/tcp"',
+        "}",
+        "}",
+      ],
+    ]);
+  });
+
+  it("changes its port after old peers have left and before new peers join", () => {
+    const table = (port: number, first: string, second: string) =>
+      guests(bodies(4, [ALLOW, port, [first]], [ALLOW, 22, [second]]));
+    const steps = transactions(table(80, A, B), table(90, "10.9.0.4/32", "10.9.0.5/32"));
+    expect(steps.map((step) => step.split(" ")[0])).toEqual(["delete", "flush", "add"]);
+  });
+
+  it("loses a peer that moves to another rule before it changes its port", () => {
+    const steps = transactions(
+      guests(bodies(4, [ALLOW, 80, [A, C]], [ALLOW, 22, [B]])),
+      guests(bodies(4, [ALLOW, 90, [A]], [ALLOW, 22, [B, C]])),
+    );
+    expect(steps.map((step) => step.split(" ")[0])).toEqual(["delete", "flush", "add"]);
+  });
+
+  it.each<[string, GuestBinding["rules"]]>([
+    ["keeps the old version", body([[ALLOW, 80, [A]]])],
+    ["loses the rule", body([])],
+    ["is closed", "closed"],
+    [
+      "also gains a deny rule",
+      body([
+        [ALLOW, 90, [A]],
+        [DENY, 90, [A]],
+      ]),
+    ],
+  ])("gets a new chain if one guest %s", (_, last) => {
+    const steps = transactions(
+      guests([...bodies(4, [ALLOW, 80, [A]]), body([[ALLOW, 80, [A]]])]),
+      guests([...bodies(4, [ALLOW, 90, [A]]), last]),
+    );
+    expect(steps[0]).toContain("chain rules_shared_1 {");
+    expect(rewrites(steps)).toBe(false);
+  });
+
+  it("gets a new chain if it has a list of port ranges", () => {
+    const table = (ports: number[]) => guests(bodies(4, [ALLOW, ports, [A]]));
+    const steps = transactions(table([80, 100]), table([80, 200]));
+    expect(steps[0]).toContain("chain rules_shared_1 {");
+    expect(rewrites(steps)).toBe(false);
+  });
+
+  it("keeps its chain when most of its bodies leave", () => {
+    const all = bodies(4, [ALLOW, 80, [A]]);
+    const steps = transactions(guests(all), guests(all.slice(0, 1)));
+    expect(steps.join()).not.toMatch(/rules_shared|^table/);
   });
 });

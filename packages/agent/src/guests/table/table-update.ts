@@ -3,7 +3,7 @@ import { elementCommands, structureChanges, toScript } from "../../nftables/incr
 import type { ListDifference } from "../../nftables/list-difference.ts";
 import { changedChains, countElements, countRules } from "../../nftables/ruleset.ts";
 import { removeScript, tableScript } from "../../nftables/script.ts";
-import { bindCommands, unbindCommands } from "./bindings.ts";
+import { bindCommands, isSameBindings, unbindCommands } from "./bindings.ts";
 import { bodyRules } from "./body-rules.ts";
 import { bodiesOf, type CompiledTable } from "./compile-table.ts";
 import { GUEST_TABLE } from "./hooks.ts";
@@ -34,8 +34,9 @@ export function planFullLoad(table: CompiledTable, limit?: number): TableUpdate 
 
 /**
  * Plans the update to a table that was compiled with `from` as its predecessor. Sets first get
- * stricter, then addresses switch chains, and then sets get more permissive. In between, each guest
- * therefore has its old or its new rules, with sets that allow no more than those rules do.
+ * stricter, then addresses switch chains or shared chains are rewritten, and then sets get more
+ * permissive. In between, each guest therefore has its old or its new rules, with sets that allow no
+ * more than those rules do.
  */
 export function planUpdate(from: CompiledTable, to: CompiledTable): TableUpdate {
   const { created, unreachable, allowing, denying } = setChanges(from, to);
@@ -47,13 +48,15 @@ export function planUpdate(from: CompiledTable, to: CompiledTable): TableUpdate 
     added.length + created.length === 0
       ? []
       : [tableScript({ addressSets: created, flowSets: [], chains: added }, GUEST_TABLE)];
-  const bind = bindCommands(from.bindings, to.bindings);
-  const unbind = unbindCommands(from.bindings, to.bindings);
+  const isRebound = !isSameBindings(from.bindings, to.bindings);
+  const bind = isRebound ? bindCommands(from.bindings, to.bindings) : [];
+  const unbind = isRebound ? unbindCommands(from.bindings, to.bindings) : [];
   const rewrite = structureChanges(to, to, rewritten, [], GUEST_TABLE);
   const cleanUp = structureChanges(from, to, [], [], GUEST_TABLE);
   // A peer that moves between allow sets leaves the old set last, so that it is never in neither.
   // A local guest may not: one guest's old rules and another's new rules could together admit it.
-  const joining = new Set(bind.length > 0 ? [] : allowing.flatMap((change) => change.added));
+  const switchesRules = bind.length > 0 || to.sharedRules.rewritesChains;
+  const joining = new Set(switchesRules ? [] : allowing.flatMap((change) => change.added));
   const leavesLast = (peer: string) => joining.has(peer) && !to.bindings.has(peer);
   const late = removals(allowing, leavesLast);
   const steps = [

@@ -1,5 +1,12 @@
+import { fromBinary } from "@bufbuild/protobuf";
 import type { StepClock } from "@ringwall/actor";
-import { type Directive, DirectiveKind, type Down, type HelloAck } from "@ringwall/wire";
+import {
+  type Directive,
+  DirectiveKind,
+  type Down,
+  DownSchema,
+  type HelloAck,
+} from "@ringwall/wire";
 import { firstDelayMs, HEALTHY_MS, helloDelayMs } from "./backoff.ts";
 import {
   type AgentEffect,
@@ -8,7 +15,6 @@ import {
   REPAIR_REPORT_DELAY_MS,
   TIMERS,
 } from "./contract.ts";
-import { decodeDown } from "./decode-down.ts";
 import { encodeFarewell, encodeHello, type HelloState } from "./encode-up.ts";
 import { IdentityGuard } from "./identity-guard.ts";
 import { createOpenPhase, type OpenPhase, type Phase } from "./phase.ts";
@@ -196,7 +202,7 @@ export class Link {
   receive(payload: Uint8Array, trace: string | undefined): void {
     let down: Down;
     try {
-      down = decodeDown(payload);
+      down = fromBinary(DownSchema, payload);
     } catch {
       this.count("agent_malformed_downs_total");
       return;

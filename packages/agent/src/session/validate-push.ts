@@ -38,7 +38,7 @@ export function validatePush(
   const pushed = { epoch: down.epoch, version: down.headVersion, digest, inputs: down.inputs };
   const old = latest && staleReason(positionOf(latest), pushed);
   if (old !== undefined) return outOfStep(old);
-  const result = resultOf(have, body);
+  const result = computePolicy(have, body);
   if (typeof result === "string") return outOfStep(result);
   if (result.version !== down.headVersion) {
     return outOfStep(`push for version ${down.headVersion} contains version ${result.version}`);
@@ -50,36 +50,7 @@ export function validatePush(
   return { kind: "take", record: { workload, epoch, digest: actual, inputs, policy: result } };
 }
 
-/** The cached result of a push. It lives only as long as an agent references the policy. */
-interface CachedResult {
-  readonly fromVersion: bigint | undefined;
-  readonly fromDigest: string | undefined;
-  readonly policy: WeakRef<Canonical<WorkloadPolicy>>;
-}
-
-const results = new WeakMap<WorkloadPolicy | PolicyDelta, CachedResult>();
-
-/**
- * Returns the policy that a push produces, or an error message. Agents in one process that get the
- * same push for the same base share one computed policy object.
- */
-function resultOf(
-  have: PolicyRecord | undefined,
-  body: PushBody,
-): Canonical<WorkloadPolicy> | string {
-  const push = body.kind === "snapshot" ? body.policy : body.delta;
-  const from = body.kind === "snapshot" ? undefined : have;
-  const [fromVersion, fromDigest] = [from?.policy.version, from?.digest];
-  const known = results.get(push);
-  const fits = known?.fromVersion === fromVersion && known?.fromDigest === fromDigest;
-  const shared = fits ? known?.policy.deref() : undefined;
-  if (shared !== undefined) return shared;
-  const policy = computePolicy(have, body);
-  if (typeof policy === "string") return policy;
-  results.set(push, { fromVersion, fromDigest, policy: new WeakRef(policy) });
-  return policy;
-}
-
+/** Returns the policy that a push produces, or an error message. */
 function computePolicy(
   have: PolicyRecord | undefined,
   body: PushBody,

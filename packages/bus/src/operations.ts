@@ -26,6 +26,8 @@ export interface OperationsDeps {
   readonly queue?: string;
   /** The partition to serve, for operations that are served per partition. */
   readonly partition?: number;
+  /** If set, serves only these subjects: `api` for operators, or `internal` for services. */
+  readonly place?: "api" | "internal";
   /** Maximum number of requests that tasks handle concurrently; more are refused. Default 256. */
   readonly most?: number;
   /** Called for every operation whose task throws. */
@@ -106,8 +108,9 @@ export class Operations {
       delivery: Delivery,
     ) => void,
   ): void {
-    const { names, partition } = this.#deps;
+    const { names, partition, place: only } = this.#deps;
     for (const place of CALLS[name].places) {
+      if (only !== undefined && place !== only) continue;
       const subject = names[place](name, partition);
       this.#served.push({
         subject,

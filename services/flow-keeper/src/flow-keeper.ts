@@ -9,7 +9,7 @@ import {
 } from "@ringwall/bus";
 import { ALL_PARTITIONS, partitionOf } from "@ringwall/streams";
 import type { StoreFlowsRequest } from "@ringwall/wire";
-import { addFlowOperations } from "./answers/operations.ts";
+import { addFlowOperations, type QueryPools } from "./answers/operations.ts";
 import type { FlowContext } from "./context.ts";
 import { Drafts } from "./estate/drafts.ts";
 import { HostStatuses } from "./estate/host-statuses.ts";
@@ -44,9 +44,7 @@ class FlowKeeper implements ServiceReducer {
   readonly #trimmer: FlowTrimmer;
   readonly #assembler = new PageAssembler();
   readonly #writes: readonly Operations[];
-  readonly #queries: Operations;
-  /** Has its own limit, so that open consoles cannot crowd out the check that guards a commit. */
-  readonly #summaries: Operations;
+  readonly #queries: QueryPools;
   #isReady = false;
   /** True once the instance has started to accept pages for its partitions. */
   #isStoring = false;
@@ -70,9 +68,12 @@ class FlowKeeper implements ServiceReducer {
     );
     this.#writes = ALL_PARTITIONS.map((partition) => this.#storeOperation(partition));
     const queued = { names, context: context.tasks, queue: "flow-keeper" };
-    this.#queries = new Operations({ ...queued, most: 16 });
-    this.#summaries = new Operations({ ...queued, most: 8 });
-    addFlowOperations(this.#queries, this.#summaries, {
+    this.#queries = {
+      readers: new Operations({ ...queued, place: "api", most: 16 }),
+      summaries: new Operations({ ...queued, most: 8 }),
+      guard: new Operations({ ...queued, place: "internal", most: 16 }),
+    };
+    addFlowOperations(this.#queries, {
       context,
       drafts: this.#drafts,
       estate: this.#registry,
@@ -117,8 +118,7 @@ class FlowKeeper implements ServiceReducer {
     const isCurrent = this.#registry.isCurrent && this.#drafts.isCurrent && this.#log.isCurrent;
     if (isCurrent && !this.#isReady) {
       this.#isReady = true;
-      this.#queries.open();
-      this.#summaries.open();
+      for (const pool of Object.values(this.#queries)) pool.open();
       this.#context.outbox.setReadiness("");
     }
   }

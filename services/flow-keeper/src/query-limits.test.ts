@@ -30,3 +30,21 @@ describe("a flow-keeper with too many summary requests", () => {
     expect(errors).toEqual(checks.map(() => ""));
   });
 });
+
+describe("a flow-keeper with too many checks from readers", () => {
+  it("refuses the excess, and still answers the commit guard", () => {
+    const { bus } = new FlowWorld(1);
+    const draft = create(CheckFlowsRequestSchema, { draft: { environment: "prod" } });
+    const check = (subject: string) =>
+      bus.request(subject, toBinary(CheckFlowsRequestSchema, draft), 20_000);
+    const burst = () => Array.from({ length: 100 }, () => check(bus.names.api("flow.check")));
+    const before = burst();
+    const guards = Array.from({ length: 8 }, () => check(bus.names.internal("flow.check")));
+    const readers = [...before, ...burst()];
+    bus.run(20_000);
+    const outcome = ({ payload }: ReturnType<typeof check>) =>
+      payload && (fromBinary(CheckFlowsResponseSchema, payload).error?.code ?? "answered");
+    expect(new Set(readers.map(outcome))).toEqual(new Set(["answered", "unavailable"]));
+    expect(guards.map(outcome)).toEqual(guards.map(() => "answered"));
+  });
+});

@@ -14,13 +14,18 @@ const DAY_MS = 86_400_000;
 const MAX_GROUPS = 2_000;
 const MAX_KEYS = 8;
 
-/** Registers the `flow.*` operations: `flow.summary` in `summaries`, the others in `operations`. */
+/**
+ * Each pool has its own limit on concurrent requests. `guard` serves only version-keepers, so that
+ * readers cannot crowd out the check that guards a commit.
+ */
+export type QueryPools = Readonly<Record<"readers" | "summaries" | "guard", Operations>>;
+
+/** Registers the `flow.*` queries. */
 export function addFlowOperations(
-  operations: Operations,
-  summaries: Operations,
+  { readers, summaries, guard }: QueryPools,
   parts: QueryDeps,
 ): void {
-  operations.add("flow.list", function* ({ filter, sinceUnixMs, onlyNotAllowed, after, outbound }) {
+  readers.add("flow.list", function* ({ filter, sinceUnixMs, onlyNotAllowed, after, outbound }) {
     const span = spanSince(parts.context, sinceUnixMs);
     const selected = yield* select(parts, filter, span);
     const table = parts.log.tables[outbound ? "outbound" : "inbound"];
@@ -30,7 +35,7 @@ export function addFlowOperations(
       ...(yield* listFlows(parts, { table, selected, span, onlyNotAllowed, after })),
     };
   });
-  operations.add("flow.groups", function* (request) {
+  readers.add("flow.groups", function* (request) {
     const { filter, callers, sinceUnixMs, onlyNotAllowed, keys, outbound } = request;
     if (keys.length === 0 || keys.length > MAX_KEYS) {
       throw new ApiFailure("invalid", `got ${keys.length} label keys; expected 1 to ${MAX_KEYS}`);
@@ -66,7 +71,8 @@ export function addFlowOperations(
       missing: selected.filter(({ id }) => evidence(id).length > 0).length,
     };
   });
-  operations.add("flow.check", (request) => checkDraft(parts, request));
+  readers.add("flow.check", (request) => checkDraft(parts, request));
+  guard.add("flow.check", (request) => checkDraft(parts, request));
   summaries.add("flow.summary", (request) => summarizeFlows(parts, request));
 }
 

@@ -5,7 +5,13 @@ import {
   type RuleSpec,
   type WorkloadSpec,
 } from "@ringwall/policy";
-import { EnforcementMode, FlowGapSchema, type FlowRecord, FlowVerdict } from "@ringwall/wire";
+import {
+  EnforcementMode,
+  FlowGapSchema,
+  type FlowRecord,
+  FlowRecordSchema,
+  FlowVerdict,
+} from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { checkFlowsSync } from "./check-flows.ts";
 import { deniedTraffic } from "./denied-traffic.ts";
@@ -116,6 +122,35 @@ describe("unusedRules", () => {
   it("counts only the gaps of a rule's own workloads and direction", () => {
     const rules = run(unusedRules(fleetOf([], ["db-2 outbound", "web-1 inbound"])));
     expect(rules.map(({ missing }) => missing)).toEqual([0, 0, 1]);
+  });
+
+  it("counts a host-network pod as a gap unless the rule also applies to its node", () => {
+    const missingOn = (node: string) => {
+      const recordingNodeOf = (id: string) => (id === "db-2" ? node : undefined);
+      return run(unusedRules({ ...fleetOf([]), recordingNodeOf })).map(({ missing }) => missing);
+    };
+    expect(missingOn("web-1")).toEqual([1, 1, 1]);
+    expect(missingOn("not-registered")).toEqual([1, 1, 1]);
+    expect(missingOn("db-1")).toEqual([0, 0, 0]);
+  });
+
+  it("evaluates the flows and gaps of a job whose pods are all deleted", () => {
+    const pod = (id: string, flows: Parameters<typeof dayRecord>[2]) =>
+      create(FlowRecordSchema, {
+        ...dayRecord(id, DAY, flows, { run: { sinceUnixS: BigInt(DAY * DAY_S) } }),
+        labels: { role: "db", "kubernetes.io/namespace": "shop", "job-name": id },
+      });
+    const records = [pod("job-1", [{ ...WEB, port: 5432 }]), pod("job-2", [])];
+    const fleet = { ...fleetOf(records, ["job-1 inbound"]), workloads: WORKLOADS.slice(2) };
+    expect(run(unusedRules(fleet))).toEqual([
+      { id: IDS.admin, direction: "inbound", workloads: 1, missing: 1 },
+      { id: IDS.hook, direction: "outbound", workloads: 1, missing: 0 },
+    ]);
+  });
+
+  it("does not call a rule without workloads unused if a guest may have gone unrecorded", () => {
+    const fleet = { ...fleetOf([]), workloads: WORKLOADS.slice(2), guestGaps: 2 };
+    expect(run(unusedRules(fleet)).map(({ missing }) => missing)).toEqual([2, 2, 2]);
   });
 });
 

@@ -91,6 +91,22 @@ export function deletedGuests(
   });
 }
 
+/** Returns one deleted guest from each group of replicas that has no registered member. */
+export function deletedGroups(
+  table: FlowTable,
+  registered: ReadonlySet<string>,
+  sinceS: number,
+): readonly Labelled[] {
+  const keyOf = (id: string) => {
+    const newest = table.days(id).at(-1);
+    return (newest && groupKeyOf(newest)) ?? id;
+  };
+  const deleted = deletedGuests(table, (id) => registered.has(id), sinceS);
+  const groups = new Map(deleted.map((guest) => [keyOf(guest.id), guest]));
+  if (groups.size > 0) for (const id of registered) groups.delete(keyOf(id));
+  return [...groups.values()];
+}
+
 const groupKeys = new WeakMap<StoredDay, string>();
 
 /** Returns a key that a pod shares with its replicas. Undefined for other guests. */

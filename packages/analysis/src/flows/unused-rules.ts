@@ -11,6 +11,7 @@ import { RecordedConnections } from "../connections/recorded-connections.ts";
 import { type FlowEvidence, type RecordedEnd, recordedEnds } from "./check-flows.ts";
 import type { Span } from "./flow-table.ts";
 import { protocolOf, recordedPort } from "./protocol.ts";
+import { deletedGroups } from "./replicas.ts";
 import { recordedCaller, type Source } from "./source.ts";
 import type { FlowDirection } from "./stored-day.ts";
 
@@ -27,14 +28,25 @@ export interface RecordedFleet {
   readonly span: Span;
 }
 
+/** A fleet with what is known about the guests whose flows are not under their own names. */
+export interface UnusedRulesInput extends RecordedFleet {
+  /** For a pod on its node's network, returns the node, which records its flows. Else undefined. */
+  readonly recordingNodeOf?: (workload: string) => string | undefined;
+  /** Number of gaps in which a guest may have come and gone without leaving flow data. Default: 0. */
+  readonly guestGaps?: number;
+}
+
 /** An allow rule that no recorded flow used. */
 export interface UnusedRule {
   /** The authored rule's id. */
   readonly id: string;
   readonly direction: FlowDirection;
-  /** Number of workloads that the rule applies to. */
+  /** Number of workloads that the rule applies to. A group of deleted replicas counts as one. */
   readonly workloads: number;
-  /** Number of those with gaps in their flow data. Unless it is 0, the rule may have been used. */
+  /**
+   * Number of those with gaps in their flow data, or `guestGaps` if there are no workloads. Unless it
+   * is 0, the rule may have been used.
+   */
   readonly missing: number;
 }
 
@@ -45,11 +57,15 @@ export interface UnusedRule {
  * and the rules of Kubernetes policies are not in the tree, so neither are listed. Throws
  * FleetTooLargeError.
  */
-export function* unusedRules(fleet: RecordedFleet): Generator<void, UnusedRule[], void> {
-  const { configuration, workloads, span } = fleet;
-  const registered = new Set(workloads.map(({ id }) => id));
+export function* unusedRules(fleet: UnusedRulesInput): Generator<void, UnusedRule[], void> {
+  const { configuration, span, recordingNodeOf, guestGaps = 0 } = fleet;
+  const registered = new Set(fleet.workloads.map(({ id }) => id));
+  // A job has no pod between its runs, so its rules are evaluated for a deleted one.
+  const deleted = deletedGroups(fleet.inbound.table, registered, span.sinceS);
+  const workloads = [...fleet.workloads, ...deleted.map(placeholderFor)];
+  const ids = workloads.map(({ id }) => id);
   const ends = (["inbound", "outbound"] as const).flatMap((direction) =>
-    recordedEnds([...registered], direction, fleet[direction], span, registered),
+    recordedEnds(ids, direction, fleet[direction], span, registered),
   );
   const used = yield* reportedRules(fleet);
   const parties = new Map<Source, number>();
@@ -66,14 +82,20 @@ export function* unusedRules(fleet: RecordedFleet): Generator<void, UnusedRule[]
   const counts = new Map<string, { workloads: number; missing: number }>();
   const keyOf = ({ workload, direction }: RecordedEnd) =>
     `${direction} ${recorded.profileOf(workload)}`;
+  const hasRule = (direction: FlowDirection, workload: string, id: string) =>
+    registered.has(workload) &&
+    recorded.rulesOf(direction, workload).some(({ authoredId }) => authoredId === id);
   for (const alike of groupBy(ends, keyOf).values()) {
     const [first] = alike;
     if (first === undefined) continue;
     const rules = recorded.rulesOf(first.direction, first.workload);
-    const ids = new Set(rules.map(({ authoredId }) => authoredId));
-    const withGaps = alike.filter(({ gaps }) => gaps.length > 0).length;
-    for (const id of ids) {
+    const complete = alike.filter(({ gaps }) => gaps.length === 0);
+    const nodes = complete.flatMap(({ workload }) => recordingNodeOf?.(workload) ?? []);
+    for (const id of new Set(rules.map(({ authoredId }) => authoredId))) {
       const { workloads = 0, missing = 0 } = counts.get(id) ?? {};
+      // A node's flows are evaluated against its own rules only.
+      const unrecorded = nodes.filter((node) => !hasRule(first.direction, node, id));
+      const withGaps = alike.length - complete.length + unrecorded.length;
       counts.set(id, { workloads: workloads + alike.length, missing: missing + withGaps });
     }
     if (rules.every(({ authoredId, origin }) => !origin || used.has(authoredId))) continue;
@@ -87,7 +109,12 @@ export function* unusedRules(fleet: RecordedFleet): Generator<void, UnusedRule[]
   }
   return allowRules(configuration)
     .filter(({ id }) => !used.has(id))
-    .map((rule) => ({ ...rule, workloads: 0, missing: 0, ...counts.get(rule.id) }));
+    .map((rule) => ({ ...rule, workloads: 0, missing: guestGaps, ...counts.get(rule.id) }));
+}
+
+function placeholderFor({ id, labels }: Pick<WorkloadSpec, "id" | "labels">): WorkloadSpec {
+  const nothing = { addresses: [], rows: [], outbounds: [] };
+  return { id, labels, ...nothing, presence: "expired", enforced: false };
 }
 
 /** Returns the authored ids of the rules that hosts reported, also for workloads that are gone. */

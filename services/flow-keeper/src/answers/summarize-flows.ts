@@ -57,7 +57,17 @@ export function* summarizeFlows(
     isOnHostNetwork: (id) => estate.isOnHostNetwork(id),
   });
   const groups = keys.length === 0 ? [] : yield* finish(readiness);
-  const rules = yield* finish(unusedRules(fleet));
+  const hostsWithGaps = [...estate.guestHosts()].filter(
+    (id) => fleet.inbound.missing(id).length > 0,
+  );
+  const mayHavePurged = log.purgedBeforeS((id) => estate.get(id) !== undefined) > span.sinceS;
+  const rules = yield* finish(
+    unusedRules({
+      ...fleet,
+      recordingNodeOf: (id) => estate.recordingNodeOf(id),
+      guestGaps: hostsWithGaps.length + Number(mayHavePurged),
+    }),
+  );
   const { days, top } = yield* finish(deniedTraffic(fleet));
   const unused = rules.filter(({ missing }) => missing === 0);
   const unknown = rules.filter(({ missing }) => missing > 0);

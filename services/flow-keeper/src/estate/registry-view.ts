@@ -9,7 +9,7 @@ import {
   parseRegistryKey,
   readWorkload,
 } from "@ringwall/streams";
-import { type CommitPlace, type FlowParty, FlowPartySchema } from "@ringwall/wire";
+import { type CommitPlace, type FlowParty, FlowPartySchema, NodeRole } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import { AddressHistory } from "./address-history.ts";
 import { FormerGuests } from "./former-guests.ts";
@@ -22,6 +22,10 @@ interface Member {
   /** For a guest, its host; otherwise empty. */
   readonly host: string;
   readonly isOnHostNetwork: boolean;
+  /** For a pod, its node; otherwise empty. */
+  readonly node: string;
+  /** True if the workload has joined as a Kubernetes node. */
+  readonly isNode: boolean;
   /** The commit that justified the workload's `enforced` mark. */
   readonly enforcedAt: CommitPlace | undefined;
 }
@@ -117,6 +121,17 @@ export class RegistryView {
     return this.#members.get(id)?.isOnHostNetwork === true;
   }
 
+  /** Returns the node of a pod on its node's network. Undefined for any other id. */
+  recordingNodeOf(id: string): string | undefined {
+    return this.isOnHostNetwork(id) ? this.#members.get(id)?.node : undefined;
+  }
+
+  /** Returns the workloads on which guests run or can be scheduled. */
+  guestHosts(): ReadonlySet<string> {
+    const hosts = [...this.#members].map(([id, { host, isNode }]) => (isNode ? id : host));
+    return new Set(hosts.filter((id) => id !== ""));
+  }
+
   /** Returns an address's holders since `sinceS` if it has changed hands, with current labels. */
   holdersSince(cidr: string, sinceS: number): readonly FlowParty[] {
     return this.addresses.holdersIfReassigned(cidr, sinceS).map((workload) => {
@@ -143,9 +158,10 @@ export class RegistryView {
     if (present === undefined) {
       this.#members.delete(key.id);
     } else {
-      const { host, hostNetwork, keys, enforcedAt } = present;
+      const { host, hostNetwork, keys, enforcedAt, node } = present;
       const isOnHostNetwork = hostNetwork && keys.length === 0;
-      this.#members.set(key.id, { spec: workloadSpec(present), host, isOnHostNetwork, enforcedAt });
+      const [spec, isNode] = [workloadSpec(present), present.nodeRole === NodeRole.NODE];
+      this.#members.set(key.id, { spec, host, isOnHostNetwork, node, isNode, enforcedAt });
     }
   }
 }

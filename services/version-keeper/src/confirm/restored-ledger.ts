@@ -1,7 +1,13 @@
 import type { Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { sortBytes } from "@ringwall/byte-order";
-import { Content, type Ledger, readLedger, writeLedger } from "@ringwall/declared/ledger";
+import {
+  Content,
+  DeclaredError,
+  type Ledger,
+  readLedger,
+  writeLedger,
+} from "@ringwall/declared/ledger";
 import { layerName, type RevertPlan } from "@ringwall/streams";
 import type { BlobStore } from "../config/blob-store.ts";
 
@@ -17,10 +23,20 @@ export function* restoredLedger(blobs: BlobStore, restored: RevertPlan): Task<st
 }
 
 /**
- * Returns the ledger that a rollback has to store, or undefined if an existing one will do. Throws
- * ApiFailure if a ledger is missing, and DeclaredError if one is invalid.
+ * Returns the ledger that a rollback has to store, or undefined if an existing one will do. A commit
+ * can name any blob as its ledger, so an invalid one is left as it is and never blocks a rollback.
+ * Throws ApiFailure if a ledger is missing.
  */
-export function* mergedLedger(
+export function* mergedLedger(blobs: BlobStore, restored: RevertPlan): Task<Content | undefined> {
+  try {
+    return yield* mergeLedgers(blobs, restored);
+  } catch (error) {
+    if (error instanceof DeclaredError) return undefined;
+    throw error;
+  }
+}
+
+function* mergeLedgers(
   blobs: BlobStore,
   { change, formerLedgerSha256: former, laterLedgerSha256: later }: RevertPlan,
 ): Task<Content | undefined> {

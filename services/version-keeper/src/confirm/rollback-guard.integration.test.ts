@@ -83,13 +83,21 @@ describe("commits while a rollback is pending", () => {
     await accept(author, [usesGroup]);
   });
 
-  it("refuses an author's ledger that the rollback could not read", async () => {
+  it("rolls back although a later commit has an invalid ledger", async () => {
     const ledger = (runId: string) =>
       writeLedger({ gateway: "g", mode: "prod", renderSha256: "0".repeat(64), runId, files: [] });
     expect(await commitLedger(operator, ledger("first"))).toBe("accepted");
-    await accept(operator, [mode("visibility")], LONG);
-    expect(await commitLedger(author, Content.ofText("{"))).toMatch(/^refused: .*ledger/);
-    expect(await commitLedger(author, ledger("second"))).toBe("accepted");
+    await accept(author, [group], { confirmWithinMs: 1_500 });
+    // On a slow machine the rollback can come first, which causes a conflict.
+    await eventually(
+      "the invalid ledger is accepted",
+      () => commitLedger(author, Content.ofText("{")),
+      (result) => result === "accepted",
+      30_000,
+    );
+    const isRolledBack = async () => (await operator.tree()).waiting === undefined;
+    await eventually("the commit is rolled back", isRolledBack, Boolean, 30_000);
+    expect((await operator.tree()).files.map(({ path }) => path)).not.toContain(group.path);
   });
 
   it("lets an author block the rollback of a commit that an author may confirm", async () => {

@@ -1,7 +1,6 @@
 import type { Sender, Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { type ProposedChange, validateProposedChange } from "@ringwall/config-tree";
-import { DeclaredError } from "@ringwall/declared/ledger";
 import { type CommitEntry, encodeChange, planRevert } from "@ringwall/streams";
 import type { BlobStore } from "../config/blob-store.ts";
 import type { GuardrailDeps } from "../config/guardrail-permission.ts";
@@ -39,8 +38,7 @@ export function* checkRollback(
     const first = result.case === "rejected" ? result.value.findings[0] : undefined;
     reason = [first?.file, first?.message].filter(Boolean).join(": ");
   } catch (error) {
-    const isTooLarge = error instanceof ApiFailure && error.code === "too_large";
-    if (!(isTooLarge || error instanceof DeclaredError)) throw error;
+    if (!(error instanceof ApiFailure && error.code === "too_large")) throw error;
     reason = error.message;
   }
   const message = `commit ${waiting.sequence} awaits confirmation, and its automatic rollback would fail after this change (${reason}); ${sender.name} is ${sender.role} and may not confirm it, so ask an operator to run \`ringwall confirm\`, or wait for the rollback`;

@@ -1,3 +1,4 @@
+export { PARTITIONS } from "@ringwall/streams";
 export { type Admission, admitWorkload } from "./admit-workload.ts";
 export {
   ALWAYS_ACCEPT_FACT,

@@ -10,13 +10,13 @@ import {
   timeText,
   traceCommit,
 } from "@ringwall/client";
+import { PARTITIONS } from "@ringwall/streams";
 import { AgentState, toHex } from "@ringwall/wire";
 import { Command } from "commander";
 import type { Out } from "../output/out.ts";
 import { paintState } from "../output/states.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 
-const PARTITIONS = 64;
 const SHOWN_WORKLOADS = 50;
 
 /** `ringwall trace`. */

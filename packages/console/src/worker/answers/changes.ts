@@ -6,6 +6,7 @@ import {
   idOf,
   type LiveFile,
   type Operator,
+  PARTITIONS,
   readConfigTree,
   readTexts,
   shortHex,
@@ -24,7 +25,6 @@ import type {
 } from "../../shared/changes.ts";
 import { lineDiff } from "../line-diff.ts";
 
-const PARTITIONS = 64;
 const MISSING_SHOWN = 500;
 const FILES_SHOWN = 40;
 

@@ -1,3 +1,4 @@
+import type { Socket } from "node:net";
 import {
   type ConnectionOptions,
   MsgHdrsImpl,
@@ -25,6 +26,21 @@ export function connect(options: ConnectionOptions): Promise<NatsConnection> {
  */
 class CoalescingTransport extends NodeTransport {
   #records: Uint8Array[] = [];
+  #isAbandoned = false;
+
+  /** Also ends an unfinished handshake, whose socket the library would leave open. */
+  override close(error?: Error): Promise<void> {
+    if (!this.connected) {
+      this.#isAbandoned = true;
+      this.socket?.destroy();
+    }
+    return super.close(error);
+  }
+
+  override async dial(server: { hostname: string; port: number }): Promise<Socket> {
+    const socket = await super.dial(server);
+    return this.#isAbandoned ? socket.destroy() : socket;
+  }
 
   override setupHandlers(): void {
     super.setupHandlers();

@@ -4,8 +4,26 @@
 # the command runs anyway and reports its tests as skipped.
 set -euo pipefail
 engine=${RINGWALL_ENGINE_SCRIPT:-../shared/tools/engine}
+pid_file=/var/run/docker.pid
+
+# True while the pid file names a dockerd that has not exited. A zombie has no `exe`.
+dockerd_runs() {
+  [[ "$(readlink "/proc/$(cat "$pid_file" 2>/dev/null)/exe" 2>/dev/null)" == */dockerd* ]]
+}
+
+await_dockerd_exit() {
+  for _ in $(seq 300); do
+    dockerd_runs || return 0
+    sleep 0.2
+  done
+}
+
 if ! docker info >/dev/null 2>&1 && [ -f "$engine" ]; then
-  trap 'bash "$engine" down' EXIT
+  # A killed dockerd leaves its pid file. The next one refuses to start if any process has that id.
+  await_dockerd_exit
+  dockerd_runs || rm -f "$pid_file"
+  # `down` only sends a signal, and the CI runner kills whatever outlives this script.
+  trap 'bash "$engine" down; await_dockerd_exit' EXIT
   bash "$engine" up
   # The script is for machines that cannot pull images. It builds nats:2 from the local nats-server.
   docker tag nats:2 "$(grep -m1 -o 'nats:2[.0-9]*' deploy/docker-compose.yml)"

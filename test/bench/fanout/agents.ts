@@ -1,13 +1,11 @@
-/** Hosts the agents of the fanout benchmark: real sessions, policies in memory or in a kernel. */
+/** Hosts the agents of the fanout benchmark: real sessions, policies in memory. */
 
-import { join } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
 import {
   AgentHost,
   type AgentTransport,
   MemoryBackend,
   MemoryStore,
-  NftablesBackend,
   natsTransport,
   type PolicyRecord,
 } from "@ringwall/agent";
@@ -53,7 +51,7 @@ function committed(): void {
 }
 
 async function start(order: Extract<Order, { kind: "start" }>): Promise<void> {
-  const { url, connections, records = false, kernels } = order;
+  const { url, connections, records = false } = order;
   agents = order.agents;
   const access = await accessTo(url, "agents");
   buses = await Promise.all(
@@ -68,19 +66,10 @@ async function start(order: Extract<Order, { kind: "start" }>): Promise<void> {
   });
   for (let index = 0; index < agents; index += 1) {
     const store = new TimedStore(committed);
-    const space = kernels?.spaces[index];
-    const backend =
-      kernels === undefined || space === undefined
-        ? new MemoryBackend()
-        : new NftablesBackend({
-            directory: join(kernels.directory, space),
-            compile: {},
-            nft: ["ip", "netns", "exec", space, "nft"],
-          });
     await host.add({
       workload: agentId(index),
       store,
-      backend,
+      backend: new MemoryBackend(),
       ...(records ? { flows: callers.flows() } : {}),
     });
   }

@@ -3,19 +3,25 @@ import { readdirSync, readFileSync } from "node:fs";
 /** CPU milliseconds by process. */
 export type CpuUse = Readonly<Record<string, number>>;
 
+/** `stat` counts in hundredths of a second. */
+const TICK_MS = 10;
+
 /**
- * Returns each named process's total CPU milliseconds, or 0 without /proc. "nft" sums the agents'
- * child processes. Reads synchronously, because garbage-collecting the buffers of threaded reads
- * would take a core from the next measurement.
+ * Returns each named process's total CPU milliseconds, or 0 without /proc. Reads synchronously,
+ * because garbage-collecting the buffers of threaded reads would take a core from the next
+ * measurement.
  */
 export function cpuMs(pids: ReadonlyMap<string, number | undefined>): ReadonlyMap<string, number> {
-  const used = new Map<string, number>();
-  for (const [name, pid] of pids) used.set(name, cpuOf(`${pid}`));
-  const agents = pids.get("agents");
-  for (const child of text(`/proc/${agents}/task/${agents}/children`).split(" ")) {
-    if (child !== "") used.set("nft", (used.get("nft") ?? 0) + cpuOf(child));
-  }
-  return used;
+  return new Map([...pids].map(([name, pid]) => [name, cpuOf(`${pid}`)]));
+}
+
+/** Returns the CPU milliseconds of a process's children, both running and ended. */
+export function childrenCpuMs(pid: number | undefined): number {
+  const running = text(`/proc/${pid}/task/${pid}/children`).match(/\d+/g) ?? [];
+  const fields = text(`/proc/${pid}/stat`).split(") ")[1]?.split(" ") ?? [];
+  // cutime and cstime in proc_pid_stat(5).
+  const endedMs = (Number(fields[13] ?? 0) + Number(fields[14] ?? 0)) * TICK_MS;
+  return running.reduce((sum, child) => sum + cpuOf(child), endedMs);
 }
 
 /** Reads `schedstat`, which counts nanoseconds per thread. `stat` has only 10 ms resolution. */

@@ -20,11 +20,23 @@ export function pids({ plane, server, fleet }: Processes): ReadonlyMap<string, n
   return new Map([...services, ...Object.entries(others)]);
 }
 
-/** Begins or ends CPU profiles, if RINGWALL_BENCH_PROFILE names a directory for them. */
-export async function profile({ plane, fleet }: Processes, what: "start" | "stop"): Promise<void> {
-  if (PROFILES === undefined) return;
+interface Profiled {
+  profile(what: "start" | "stop"): Promise<string>;
+}
+
+/** Begins or ends CPU profiles of the services and the agents. See `profileAll`. */
+export function profile({ plane, fleet }: Processes, what: "start" | "stop"): Promise<void> {
   const services = SERVICES.map((name) => [name, plane.process(`${name}-1`)] as const);
-  for (const [name, each] of [["agents", fleet] as const, ...services]) {
+  return profileAll(new Map<string, Profiled>([["agents", fleet], ...services]), what);
+}
+
+/** Begins or ends CPU profiles, if RINGWALL_BENCH_PROFILE names a directory for them. */
+export async function profileAll(
+  processes: ReadonlyMap<string, Profiled>,
+  what: "start" | "stop",
+): Promise<void> {
+  if (PROFILES === undefined) return;
+  for (const [name, each] of processes) {
     const text = await each.profile(what);
     if (what === "stop") await writeFile(join(PROFILES, `${name}.cpuprofile`), text);
   }

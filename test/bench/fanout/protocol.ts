@@ -7,10 +7,6 @@ export type Order =
       readonly connections: number;
       /** If true, agents record flows. */
       readonly records?: boolean;
-      /**
-       * Network namespaces in which the first agents use real nftables, and their state directory.
-       */
-      readonly kernels?: { readonly spaces: readonly string[]; readonly directory: string };
     }
   /** Turns the continuous arrival of new callers at every host on or off. */
   | { readonly kind: "callers"; readonly areNew: boolean }

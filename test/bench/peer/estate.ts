@@ -1,6 +1,5 @@
 import { document } from "../../support/chaos/estate.ts";
 import type { Document, Operator, Reported } from "../../support/chaos/operator.ts";
-import { agentId } from "../fanout/protocol.ts";
 
 /** Workloads per application. */
 const APP = 20;
@@ -16,10 +15,11 @@ export interface Change {
 
 /**
  * A fleet of applications in a ring. Each allows its two neighbours, its clients and one shared
- * network.
+ * network. The workloads are guests, dealt out to the hosts in turn.
  */
 export class Ring {
   readonly #size: number;
+  readonly #hosts: number;
   readonly #apps: number;
   /**
    * Index of the workload that `peer20` toggles as a client of the first application. The next two
@@ -27,15 +27,17 @@ export class Ring {
    */
   readonly #client: number;
 
-  constructor(size: number) {
+  constructor(size: number, hosts: number) {
     this.#size = size;
+    this.#hosts = hosts;
     this.#apps = Math.max(3, Math.floor(size / APP));
     this.#client = (7 * APP + 3) % size;
   }
 
-  /** The address that the first workload allows only after even rounds of `peer20`. */
-  get clientAddress(): string {
-    return addressOf(this.#client);
+  /** The hosts, which no ruleset selects. Register them before their guests. */
+  hosts(): readonly Reported[] {
+    const host = (index: number) => ({ id: hostId(index), labels: {}, addresses: [] });
+    return Array.from({ length: this.#hosts }, (_, index) => host(index));
   }
 
   workloads(): readonly Reported[] {
@@ -60,13 +62,17 @@ export class Ring {
       make: (operator, round) =>
         operator.report(this.#workload(index, round % 2 === 0 ? labels : {})),
     });
-    // The workload that becomes a monitor is not itself affected.
-    const monitored = Math.min(this.#size - 1, MONITORED);
+    const monitored = Math.min(this.#size, MONITORED);
     const all: Change = {
       affected: this.#size,
-      make: (operator, round) => operator.commit([forEverybody(9200 + round)], `round ${round}`),
+      make: (operator, round) => operator.commit([forEverybody(portOf(round))], `round ${round}`),
+    };
+    const noop: Change = {
+      affected: 0,
+      make: (operator, round) => operator.commit([forNobody(portOf(round))], `no-op ${round}`),
     };
     return new Map([
+      ["noop", noop],
       ["peer20", relabel(APP, this.#client, { client: "app-0" })],
       ["peer1000", relabel(monitored, this.#size - 1, { role: "monitor" })],
       ["move", relabel(4 * APP + 1, 4 * APP + 3, { app: "app-9" })],
@@ -84,7 +90,8 @@ export class Ring {
       ...(isBehind(this.#client) && { client: "app-0" }),
       ...more,
     };
-    return { id: agentId(index), labels, addresses: [addressOf(index)] };
+    const host = hostId(index % this.#hosts);
+    return { id: `w-${index}`, labels, addresses: [addressOf(index)], host };
   }
 
   #application(app: number): Document {
@@ -99,12 +106,25 @@ export class Ring {
   }
 }
 
+/** The port that a round of `all` opens. */
+export function portOf(round: number): number {
+  return 9200 + round;
+}
+
+function hostId(index: number): string {
+  return `host-${index}`;
+}
+
 function addressOf(index: number): string {
   return `10.${index >> 16}.${(index >> 8) & 255}.${index & 255}`;
 }
 
 function forEverybody(port: number): Document {
   return ruleset("every", { fleet: ["all"] }, [rule("in", [{ cidr: "10.250.0.0/16" }], port)]);
+}
+
+function forNobody(port: number): Document {
+  return ruleset("unused", { fleet: ["none"] }, [rule("in", [{ cidr: "10.250.0.0/16" }], port)]);
 }
 
 function ruleset(name: string, scope: object, rules: readonly object[]): Document {

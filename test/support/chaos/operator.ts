@@ -29,6 +29,8 @@ export interface Reported {
   readonly id: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly addresses: readonly string[];
+  /** Makes it a guest of this host. Without one, it has an agent of its own. */
+  readonly host?: string;
 }
 
 /**
@@ -115,14 +117,14 @@ export class Operator {
   }
 
   /** Registers or changes a workload. */
-  async report({ id, labels, addresses }: Reported): Promise<void> {
+  async report({ id, labels, addresses, host }: Reported): Promise<void> {
     const request = {
       id,
       source: WorkloadSource.INVENTORY,
       labels: { ...labels },
       addresses: [...addresses],
       namespace: "chaos",
-      keys: [AGENT_KEY],
+      ...(host === undefined ? { keys: [AGENT_KEY] } : { host }),
     };
     await this.#until(`report ${id}`, async () => {
       const answer = await api(this.#bus).call("workload.report", request, {

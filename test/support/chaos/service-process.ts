@@ -24,6 +24,8 @@ export interface ServiceProcessOptions {
   readonly httpPort: number;
   /** Extra Node arguments, for example for profiling. */
   readonly nodeArgs?: readonly string[];
+  /** A command that executes Node in its own place, such as `ip netns exec NAME`. */
+  readonly wrapper?: readonly string[];
 }
 
 /** A process's memory use after a full garbage collection, in bytes. */
@@ -61,11 +63,12 @@ export class ServiceProcess {
     const log = openSync(logFile, "a");
     const main = join(this.#options.root ?? ROOT, "services", service, "src", "main.ts");
     const health = ["--http-port", String(httpPort), "--http-host", "127.0.0.1"];
-    const child = spawn(
-      process.execPath,
-      [...nodeArgs, "--expose-gc", "--import", PROBE, main, ...args, ...instance, ...health],
-      { stdio: ["ignore", log, log, "ipc"], env: environment() },
-    );
+    const node = [process.execPath, ...nodeArgs, "--expose-gc", "--import", PROBE];
+    const [command = "", ...before] = [...(this.#options.wrapper ?? []), ...node];
+    const child = spawn(command, [...before, main, ...args, ...instance, ...health], {
+      stdio: ["ignore", log, log, "ipc"],
+      env: environment(),
+    });
     closeSync(log);
     this.#child = child;
     const orphanGuard = () => child.kill("SIGKILL");

@@ -218,6 +218,7 @@ function resolveConflict(first: GuestBinding, second: GuestBinding): GuestBindin
  * their addresses to pods on other nodes. Closing those addresses here would cut such pods off.
  */
 function trustedNetworks({ networks }: GuestList, bound: Iterable<string>): readonly string[] {
+  if (networks.length === 0) return networks;
   const addresses = [...bound];
   const familyOf = (text: string) => (text.includes(":") ? "ipv6" : "ipv4");
   const inside = new BlockList();

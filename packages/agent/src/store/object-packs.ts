@@ -70,7 +70,8 @@ export class ObjectPacks {
     const isStored = (digest: string) => encoded.has(digest) || isKept(digest);
     const packs = [new Map<string, Uint8Array>()];
     let size = 0;
-    for (const { policy } of bodies) {
+    for (const { digest: manifest, sets, policy } of bodies) {
+      if (isKept(manifest) && [...sets.keys()].every(isKept)) continue;
       for (const [digest, bytes] of content(policy, isStored).objects) {
         if (size >= PACK_BYTES) {
           packs.push(new Map());

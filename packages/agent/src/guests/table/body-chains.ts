@@ -1,7 +1,8 @@
 /** Compiles one body to chains that are named after their content, so equal rules share them. */
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { type EnforcementMode, RuleAction } from "@ringwall/wire";
 import { loadGuardRules } from "../../nftables/load-guard.ts";
+import { memoize } from "../../nftables/memoize.ts";
 import { tieredPath } from "../../nftables/rule-chains.ts";
 import type { Chain } from "../../nftables/ruleset.ts";
 import type { GuestBody } from "../guest.ts";
@@ -23,24 +24,32 @@ export type BodyChains = Readonly<Record<Direction, DirectionChains>>;
 
 const HASH_LENGTH = 24;
 
-/** The last compilation of each body, and the names of the sets and shared chains that it used. */
-const compiled = new WeakMap<GuestBody, { readonly names: string; readonly chains: BodyChains }>();
+/** Hashes all that a body's chains depend on, except its peers. */
+const shapeOf = memoize((body: GuestBody): string => {
+  const rules = [...bodyRules(body).values()];
+  const shape = rules.map(({ identity, rule }) => [identity, rule.tier, rule.action, rule.matches]);
+  return hash("sha256", JSON.stringify([body.policy.mode, shape]));
+});
+
+/**
+ * Returns a key that is equal only for bodies with the same chains, in a table and its successors. A
+ * body keeps its key when its sets change in place.
+ */
+export function chainsKey(body: GuestBody, sets: SharedSets, shared: SharedRules): string {
+  const names = [...bodyRules(body).values()].map(
+    ({ key, setKey }) => shared.byKey.get(key)?.chain.name ?? sets.byKey.get(setKey)?.number,
+  );
+  return `${shapeOf(body)} ${names.join()}`;
+}
 
 /** Compiles a body whose rules all have a set. Throws AgentError `policy-not-expressible`. */
 export function compileBody(body: GuestBody, sets: SharedSets, shared: SharedRules): BodyChains {
   const rules = [...bodyRules(body).values()];
-  const names = rules
-    .map(({ key, setKey }) => shared.byKey.get(key)?.chain.name ?? sets.byKey.get(setKey)?.number)
-    .join();
-  const known = compiled.get(body);
-  if (known?.names === names) return known.chains;
   const of = (direction: Direction) => {
     const own = rules.filter((rule) => rule.direction === direction);
     return compileDirection(direction, body.policy.mode, own, sets, shared);
   };
-  const chains = { outbound: of("outbound"), inbound: of("inbound") };
-  compiled.set(body, { names, chains });
-  return chains;
+  return { outbound: of("outbound"), inbound: of("inbound") };
 }
 
 function compileDirection(
@@ -57,10 +66,8 @@ function compileDirection(
     target: shared.byKey.get(each.key)?.chain.name ?? ruleMatches(each, sets),
   }));
   const content = matched.map(({ rule, target }) => [rule.tier, rule.action, rule.id, target]);
-  const hash = createHash("sha256")
-    .update(JSON.stringify([mode, content]))
-    .digest("hex");
-  const entry = `rules_${direction}_${hash.slice(0, HASH_LENGTH)}`;
+  const digest = hash("sha256", JSON.stringify([mode, content]));
+  const entry = `rules_${direction}_${digest.slice(0, HASH_LENGTH)}`;
   const path = { rules: entry, denied };
   const hasDenyOrPass = rules.some(({ rule }) => rule.action !== RuleAction.ALLOW);
   const guard = hasDenyOrPass ? loadGuardRules(path) : [];

@@ -12,7 +12,7 @@ import {
   checkAddress,
   isSameBindings,
 } from "./bindings.ts";
-import { type BodyChains, compileBody } from "./body-chains.ts";
+import { type BodyChains, chainsKey, compileBody } from "./body-chains.ts";
 import { bodyRules } from "./body-rules.ts";
 import { fixedChains, type Perimeter, waitingChain } from "./fixed-chains.ts";
 import { DIRECTIONS, type Direction } from "./hooks.ts";
@@ -26,6 +26,8 @@ export interface CompiledTable extends TableContents {
   readonly bindings: Bindings;
   readonly sets: SharedSets;
   readonly sharedRules: SharedRules;
+  /** By `chainsKey`, for the next compilation. */
+  readonly bodyChains: ReadonlyMap<string, BodyChains>;
 }
 
 /** What compilation needs to know about the host. */
@@ -74,11 +76,17 @@ export function compileTable(
     const former = before?.sharedRules ?? NO_SHARED_RULES;
     const sharedRules = assignSharedRules(allRules, sets, former, mayRewrite);
     const chainsOf = new Map<BodyDigest, BodyChains>();
+    const bodyChains = new Map<string, BodyChains>();
     for (const { body } of bodies.filter(({ body }) => !refused.has(body.digest))) {
-      attempt(body, () => chainsOf.set(body.digest, compileBody(body, sets, sharedRules)));
+      attempt(body, () => {
+        const key = chainsKey(body, sets, sharedRules);
+        const chains = before?.bodyChains.get(key) ?? compileBody(body, sets, sharedRules);
+        bodyChains.set(key, chains);
+        chainsOf.set(body.digest, chains);
+      });
     }
     if (refused.size > 0) return { ok: false, refused };
-    const bindings = compileBindings(source, chainsOf);
+    const bindings = compileBindings(source, chainsOf, before?.bindings);
     // A guest that switches chains could otherwise meet a mix of its old and its new rules.
     if (sharedRules.rewritesChains && !isSameBindings(before?.bindings, bindings)) {
       return compileChains(false);
@@ -93,6 +101,7 @@ export function compileTable(
       options,
       sets,
       sharedRules,
+      bodyChains,
       bindings,
       addressSets: [...[...sets.byKey.values()].flatMap(({ parts }) => parts), ...LOAD_GUARD_SETS],
       flowSets: BINDING_SETS,
@@ -121,10 +130,12 @@ export function isEnforcing({ closesUnbound, bindings }: GuestTable): boolean {
 
 /** Returns the bound bodies and those to keep loaded, each once. */
 export function bodiesOf({ bindings, bodies }: GuestTable): readonly GuestBody[] {
-  const bound = [...bindings.values()].flatMap(({ rules }) =>
-    typeof rules === "string" ? [] : [rules],
-  );
-  return [...new Map([...bound, ...bodies].map((body) => [body.digest, body])).values()];
+  const distinct = new Map<BodyDigest, GuestBody>();
+  for (const { rules } of bindings.values()) {
+    if (typeof rules !== "string") distinct.set(rules.digest, rules);
+  }
+  for (const body of bodies) distinct.set(body.digest, body);
+  return [...distinct.values()];
 }
 
 /** Returns the canonical prefixes in which unbound addresses are closed. */
@@ -143,6 +154,7 @@ function checkNetwork(text: string): string {
 function compileBindings(
   { bindings }: GuestTable,
   chainsOf: ReadonlyMap<BodyDigest, BodyChains>,
+  before: Bindings | undefined,
 ): Bindings {
   const compiled = new Map<string, CompiledBinding>();
   for (const [address, binding] of bindings) {
@@ -151,7 +163,8 @@ function compileBindings(
     const entry = (direction: Direction) =>
       chains?.[direction].entry ?? waitingChain(direction, rules === "open" ? "open" : "closed");
     const [outbound, inbound] = [entry("outbound"), entry("inbound")];
-    compiled.set(checkAddress(address), { holder: holderOf(binding), outbound, inbound });
+    const checked = before?.has(address) ? address : checkAddress(address);
+    compiled.set(checked, { holder: holderOf(binding), outbound, inbound });
   }
   return compiled;
 }
@@ -161,12 +174,16 @@ function distinctChains(bodies: readonly BodyChains[]): Chain[] {
   return [...new Map(all.map(({ entry, chains }) => [entry, chains])).values()].flat();
 }
 
-/** Follows each bound guest's rules, by their ids, from one table to the next. */
+/**
+ * Follows each bound guest's rules, by their ids, from one table to the next. A body that stays in
+ * the table is skipped, because its sets cannot be reused.
+ */
 function setMoves(from: GuestTable, to: GuestTable): SetMoves {
   const moves = new Map<string, Set<string>>();
   const followed = new Set<string>();
+  const staying = new Set(bodiesOf(to).map(({ digest }) => digest));
   for (const [address, { rules: body }] of from.bindings) {
-    if (typeof body === "string") continue;
+    if (typeof body === "string" || staying.has(body.digest)) continue;
     const next = to.bindings.get(address)?.rules;
     const nextBody = typeof next === "object" ? next : undefined;
     const pair = `${body.digest} ${nextBody?.digest}`;

@@ -94,12 +94,22 @@ export async function findLinkBypass(
   const used = new Set(
     addresses.map(prefixOf).flatMap((host) => routes.find((route) => contains(route, host)) ?? []),
   );
+  // Each guest can have a route of its own, so all devices are read at once, and each only once.
+  const links = new Map([...used].filter(isDirect).map((route) => [linkOf(route), route]));
+  const filtering = new Map(
+    await Promise.all(
+      [...links].map(
+        async ([link, { device, family }]) =>
+          [link, await bridgeFilters(read, device, family)] as const,
+      ),
+    ),
+  );
   let isAnyAttached = false;
   for (const route of used) {
     const { device, family } = route;
     if (device === "cilium_host") return "Cilium forwards the guests' packets past nftables";
     if (!isDirect(route)) continue;
-    const filters = await bridgeFilters(read, device, family);
+    const filters = filtering.get(linkOf(route));
     if (filters === false) {
       return (
         `packets between guests on bridge ${device} skip nftables: load the kernel module ` +
@@ -205,6 +215,10 @@ function contains(outer: Prefix, inner: Prefix): boolean {
 
 function isDirect({ flags, length }: Route): boolean {
   return (flags & RTF_GATEWAY) === 0 && length > 0;
+}
+
+function linkOf({ device, family }: Route): string {
+  return `${device} ${family}`;
 }
 
 function devicesOf(routes: readonly Route[]): string[] {

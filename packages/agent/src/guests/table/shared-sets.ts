@@ -28,7 +28,7 @@ export interface SharedSets {
 
 /**
  * For each set that a bound guest uses, the keys that those guests' rules have in the next table.
- * Packets can reach only these sets.
+ * Of the sets that the next table does not need, packets can reach only these.
  */
 export type SetMoves = ReadonlyMap<string, ReadonlySet<string>>;
 

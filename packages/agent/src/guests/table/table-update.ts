@@ -51,7 +51,8 @@ export function planUpdate(from: CompiledTable, to: CompiledTable): TableUpdate 
   const isRebound = !isSameBindings(from.bindings, to.bindings);
   const bind = isRebound ? bindCommands(from.bindings, to.bindings) : [];
   const unbind = isRebound ? unbindCommands(from.bindings, to.bindings) : [];
-  const rewrite = structureChanges(to, to, rewritten, [], GUEST_TABLE);
+  const rewrite =
+    rewritten.length === 0 ? [] : structureChanges(to, to, rewritten, [], GUEST_TABLE);
   const cleanUp = structureChanges(from, to, [], [], GUEST_TABLE);
   // A peer that moves between allow sets leaves the old set last, so that it is never in neither.
   // A local guest may not: one guest's old rules and another's new rules could together admit it.
@@ -99,11 +100,13 @@ function setChanges(from: CompiledTable, to: CompiledTable) {
 
 /** Returns the names of the sets that the rules of bound guests use. */
 function reachableSets({ source, sets }: CompiledTable): ReadonlySet<string> {
-  const rules = bodiesOf({ ...source, bodies: [] }).flatMap((body) => [
-    ...bodyRules(body).values(),
-  ]);
-  const parts = rules.flatMap(({ setKey }) => sets.byKey.get(setKey)?.parts ?? []);
-  return new Set(parts.map(({ name }) => name));
+  const names = new Set<string>();
+  for (const body of bodiesOf({ ...source, bodies: [] })) {
+    for (const { setKey } of bodyRules(body).values()) {
+      for (const { name } of sets.byKey.get(setKey)?.parts ?? []) names.add(name);
+    }
+  }
+  return names;
 }
 
 function additions(changes: readonly SetChange[]): string[] {

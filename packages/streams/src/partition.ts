@@ -1,8 +1,20 @@
 import { hash } from "node:crypto";
-import { PARTITIONS } from "./names.ts";
+import { ALL_PARTITIONS, PARTITIONS } from "./names.ts";
 
 /** The partition of a workload: first 4 bytes of SHA-256 of its id, big-endian, modulo 64. */
 export function partitionOf(workload: string): number {
   // 64 divides 256, so only the fourth byte matters. The one-shot hash to a string is fastest.
   return hash("sha256", workload, "binary").charCodeAt(3) % PARTITIONS;
+}
+
+/** Encodes partitions as the bit mask of a batch's `changed_partitions`. */
+export function toPartitionMask(partitions: Iterable<number>): bigint {
+  let mask = 0n;
+  for (const partition of partitions) mask |= 1n << BigInt(partition);
+  return mask;
+}
+
+/** Returns the partitions of a bit mask, in ascending order. */
+export function fromPartitionMask(mask: bigint): number[] {
+  return ALL_PARTITIONS.filter((partition) => ((mask >> BigInt(partition)) & 1n) === 1n);
 }

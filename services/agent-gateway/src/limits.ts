@@ -30,8 +30,14 @@ export const GUESTS_PER_PUSH = 500;
 /** A push takes no further guest once its manifests and sets have reached this size. */
 export const GUEST_PUSH_BYTES = 8 * 1024 * 1024;
 
-/** Longest time for which a push waits for the heads of other guests of the same host. */
+/** A push stops waiting for the rest of a change once no batch of it has arrived for this long. */
+export const BATCH_GAP_MS = 200;
+
+/** Longest time for which a push waits for later changes, or for the bodies of other guests. */
 export const GATHER_MS = 100;
+
+/** Longest time for which a push waits for a change whose batches keep arriving. */
+export const MAX_GATHER_MS = 1000;
 
 /** If an agent reports a version more than this far above the head, its workload is HELD. */
 export const CLAIM_LIMIT = 2 ** 20;

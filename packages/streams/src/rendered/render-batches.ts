@@ -18,6 +18,8 @@ export interface BatchContent {
   readonly removed: readonly string[];
   /** Maps each refused workload to the reason. */
   readonly refused: ReadonlyMap<string, string>;
+  /** Bit mask of the partitions that the render from `inputs` changed. Default: unknown. */
+  readonly changedPartitions?: bigint;
 }
 
 /** Bytes reserved in each part for inputs, flags and part numbers. */
@@ -71,6 +73,7 @@ export function encodeBatch(batch: BatchContent): Uint8Array[] {
   }
   return parts.map((each) => {
     each.count = parts.length;
+    each.changedPartitions = batch.changedPartitions ?? 0n;
     return toBinary(RenderBatchSchema, each);
   });
 }

@@ -41,6 +41,8 @@ export interface Advances {
   readonly accepted: readonly string[];
   /** Number of invalid entries in the batch: malformed ids, or ids from another partition. */
   readonly strangers: number;
+  /** The render batch's bit mask of the partitions that changed with it. Default: unknown. */
+  readonly changedPartitions?: bigint;
 }
 
 /** Upper bound of an entry's size without its strings: tags, lengths, versions and two digests. */
@@ -106,6 +108,7 @@ export function buildBatchRecords(
   const last = batches.at(-1) ?? draft(0);
   return batches.map((batch) => {
     batch.more = batch !== last;
+    batch.changedPartitions = said.changedPartitions ?? 0n;
     const rendered = batch.more ? frame.before : frame.rendered;
     if (rendered !== undefined) batch.rendered = rendered;
     return create(VersionRecordSchema, { record: { case: "batch", value: batch } });

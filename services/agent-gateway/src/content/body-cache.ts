@@ -123,6 +123,11 @@ export class BodyCache {
     for (const digest of this.#waiting.get(object) ?? []) this.#changed(digest);
   }
 
+  /** True if the body is being assembled, and no read of its parts has failed. */
+  isLoading(digest: string): boolean {
+    return this.#assemblies.has(digest) && !this.isMissing(digest);
+  }
+
   /** True if a read of one of the body's parts has failed. */
   isMissing(digest: string): boolean {
     const assembly = this.#assemblies.get(digest);

@@ -79,7 +79,6 @@ describe("a push of guests", () => {
     scene.ack();
     scene.admit("pod-1");
     scene.render(body(...peers(13)), ["pod-1"]);
-    scene.bench.wait(100);
     expect(setsOf(scene.push())).toEqual([[true, 2, 0]]);
   });
 
@@ -100,15 +99,6 @@ describe("a push of guests", () => {
     expect(scene.pushes().map(({ heads }) => heads[0]?.version)).toEqual([2n, 4n]);
   });
 
-  it("waits at most 100 ms for guests that share the body that it replaces", () => {
-    const scene = syncedGuests(TEN, ids(2));
-    scene.render(ELEVEN, ["pod-0"]);
-    scene.bench.wait(99);
-    expect(scene.pushes()).toEqual([]);
-    scene.bench.wait(1);
-    expect(scene.pushedGuests()).toEqual(["pod-0"]);
-  });
-
   it("delivers a change of 1,000 guests on 10 hosts with one push per host", () => {
     const scene = new GuestScene();
     const hosts = Array.from({ length: 10 }, (_, at) => `node-${at}`);
@@ -120,6 +110,7 @@ describe("a push of guests", () => {
       scene.settle(host);
     }
     scene.clear();
+    scene.register("newcomer");
     scene.render(ELEVEN, ids(1000));
     for (const host of hosts) {
       scene.ack({}, host);
@@ -148,9 +139,9 @@ describe("a push of guests", () => {
 describe("a guest that is not applied", () => {
   it("gets a refused body once more, whole, and is then parked while the others go ahead", () => {
     const scene = syncedGuests(TEN, ids(2));
+    scene.register("newcomer");
     scene.render(ELEVEN, ids(2));
     scene.ack(exception("pod-0", AckStatus.REFUSED, "nft: no"));
-    scene.bench.wait(100);
     expect(scene.push().heads).toMatchObject([{ workload: "pod-0" }]);
     expect(setsOf(scene.push())).toEqual([[false, 11, 0]]);
     scene.ack(exception("pod-0", AckStatus.REFUSED, "nft: no"));
@@ -224,8 +215,10 @@ describe("claims for guests", () => {
     for (const { tag, stream } of scene.bench.all("read-last")) {
       if (stream === "CONTENT") scene.bench.step({ kind: "read", tag, record: undefined });
     }
-    scene.bench.wait(100);
-    expect(scene.push().heads).toMatchObject([{ workload: "pod-1", version: 3n }]);
+    expect(scene.push().heads).toMatchObject([
+      { workload: "pod-0", version: 1n },
+      { workload: "pod-1", version: 3n },
+    ]);
     expect(setsOf(scene.push())).toEqual([[true, 1, 0]]);
   });
 

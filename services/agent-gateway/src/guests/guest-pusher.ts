@@ -1,14 +1,14 @@
-import { pause, type Task } from "@ringwall/actor";
 import { EnforcementMode } from "@ringwall/wire";
 import { objectsOf } from "../content/body-objects.ts";
 import type { PolicyCaches } from "../content/policy-caches.ts";
 import type { GatewayContext } from "../context.ts";
-import { GATHER_MS, GUEST_PUSH_BYTES, GUESTS_PER_PUSH, MESSAGE_BYTES } from "../limits.ts";
+import { GUEST_PUSH_BYTES, GUESTS_PER_PUSH, MESSAGE_BYTES } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
 import { ChunkedSender } from "../session/chunked-sender.ts";
 import type { DownSender } from "../session/down-sender.ts";
 import type { DuePush, Reconciler } from "../session/reconciler.ts";
 import type { Guest } from "../session/session.ts";
+import type { Gatherer } from "./gatherer.ts";
 import { hasDeparted, hasEarlierInstance } from "./guest-decision.ts";
 import type { HostedGuests, PushInFlight, ReadyHead, SentHead } from "./hosted-guests.ts";
 import { PushBuilder } from "./push-builder.ts";
@@ -21,8 +21,7 @@ interface GuestPusherDeps {
   readonly content: PolicyCaches;
   readonly downs: DownSender;
   readonly reconciler: Reconciler;
-  /** Queues a host for another call of `serve`. */
-  readonly requeue: (hosted: HostedGuests) => void;
+  readonly gatherer: Gatherer;
 }
 
 /**
@@ -48,7 +47,12 @@ export class GuestPusher {
       hosted.dirty.delete(guest);
       evaluated.add(guest);
     }
-    if (!this.#maySend(hosted) || this.#isGathering(hosted)) return;
+    const { gatherer } = this.#deps;
+    if (!this.#maySend(hosted)) {
+      gatherer.forget(hosted);
+      return;
+    }
+    if (gatherer.shouldWait(hosted)) return;
     // A decision from an earlier step may no longer hold.
     for (const guest of [...hosted.ready.keys(), ...hosted.departed]) {
       if (!evaluated.has(guest)) this.#evaluate(hosted, guest);
@@ -59,16 +63,28 @@ export class GuestPusher {
   #evaluate(hosted: HostedGuests, guest: Guest): void {
     const { logs, reconciler } = this.#deps;
     const { workload } = guest.agent;
+    hosted.loading.delete(guest);
     if (hosted.members.get(workload) === guest) {
       guest.shown.setNotEnforced(this.#whyNotEnforced(hosted, guest));
       guest.shown.setOutdatedInstance(hasEarlierInstance(guest, logs));
       const due = hosted.takesGuests ? reconciler.evaluate(guest) : undefined;
-      hosted.setReady(guest, due && this.#prepare(hosted, guest, due));
+      const ready = due && this.#prepare(hosted, guest, due);
+      hosted.setReady(guest, ready);
+      if (ready === undefined && this.#isLoading(guest, due)) hosted.loading.add(guest);
     } else if (hosted.unassigned.get(workload) === guest && hasDeparted(guest, logs)) {
       hosted.departed.add(guest);
     } else {
       hosted.departed.delete(guest);
     }
+  }
+
+  /** True if the guest's new body or its claimed one is being read, and no read of it has failed. */
+  #isLoading({ agent, sync, placement }: Guest, due: DuePush | undefined): boolean {
+    const { logs, content } = this.#deps;
+    if (due !== undefined) return content.bodies.isLoading(placement.claimed);
+    if (content.bodies.pending === 0) return false;
+    const digest = logs.partition(agent.partition).heads.get(agent.workload)?.digest ?? "";
+    return digest !== sync.sent.digest && content.bodies.isLoading(digest);
   }
 
   #whyNotEnforced({ link, takesGuests, problem, unbound }: HostedGuests, guest: Guest): string {
@@ -94,15 +110,13 @@ export class GuestPusher {
       if (base === "wait") return undefined;
       hosted.setHeld(guest, base === "none" ? undefined : objectsOf(base));
     }
-    const objects = objectsOf(body);
     return (
       record && {
         head,
         record,
-        body: objects,
+        body: objectsOf(body),
         enforces: body.policy.mode === EnforcementMode.ENFORCED,
         isWhole: as === "snapshot",
-        supersedes: hosted.held.supersededBy(guest.placement.held, objects),
       }
     );
   }
@@ -112,33 +126,6 @@ export class GuestPusher {
     const isTrusted = logs.loading === "" && logs.held === "" && !reconciler.isStopped;
     const isRegistered = logs.registry.has(link.agent.workload);
     return takesGuests && inFlight === undefined && isTrusted && isRegistered;
-  }
-
-  /**
-   * True while the push should wait for more heads. A host's guests lie in many partitions, so a
-   * wide change arrives in pieces, and each piece would make the host keep two copies of a set.
-   */
-  #isGathering(hosted: HostedGuests): boolean {
-    const { tasks, moment } = this.#deps.context;
-    const nowMs = moment().monotonicMs;
-    const isOverdue = nowMs >= (hosted.gatherUntilMs ?? Number.POSITIVE_INFINITY);
-    if (isOverdue || !hosted.wouldSplitSharedObject) {
-      hosted.gatherUntilMs = undefined;
-      return false;
-    }
-    if (hosted.gatherUntilMs === undefined) {
-      hosted.gatherUntilMs = nowMs + GATHER_MS;
-      tasks.start(this.#endGathering(hosted, hosted.gatherUntilMs));
-    }
-    return true;
-  }
-
-  *#endGathering(hosted: HostedGuests, untilMs: number): Task<void> {
-    yield* pause(GATHER_MS);
-    if (hosted.gatherUntilMs !== untilMs) return;
-    // A timer can fire slightly before the clock reaches its time.
-    hosted.gatherUntilMs = Number.NEGATIVE_INFINITY;
-    this.#deps.requeue(hosted);
   }
 
   #send(hosted: HostedGuests): void {

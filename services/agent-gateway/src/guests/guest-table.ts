@@ -163,6 +163,7 @@ export class GuestTable {
     this.#deps.unassigned(guest);
     hosted?.members.delete(workload);
     hosted?.setReady(guest, undefined);
+    hosted?.loading.delete(guest);
     if (hosted?.takesGuests === true) hosted.unassigned.set(workload, guest);
   }
 

@@ -1,39 +1,22 @@
 import type { BodyObjects, ContentSet } from "../content/body-objects.ts";
 
-/** Counts, for each manifest and set, the guests whose bodies refer to it. */
-export class ObjectCounts {
-  readonly #counts = new Map<string, number>();
-
-  count(digest: string): number {
-    return this.#counts.get(digest) ?? 0;
-  }
-
-  /** Counts one more guest with this body, or one fewer if `change` is -1. */
-  add(body: BodyObjects | undefined, change: 1 | -1): void {
-    for (const digest of body?.digests ?? []) {
-      const count = this.count(digest) + change;
-      if (count > 0) this.#counts.set(digest, count);
-      else this.#counts.delete(digest);
-    }
-  }
-}
-
 /** The manifests and sets that a host holds for its guests. */
 export class HeldObjects {
-  readonly #counts = new ObjectCounts();
+  /** For each manifest and set: the number of guests whose bodies refer to it. */
+  readonly #counts = new Map<string, number>();
   /** For each rule and route split: how many guests have it, and the set that arrived last. */
   readonly #latest = new Map<string, { guests: number; set: ContentSet }>();
 
   /** Returns the number of guests for which the host holds an object. */
   count(digest: string): number {
-    return this.#counts.count(digest);
+    return this.#counts.get(digest) ?? 0;
   }
 
   /** Records that one guest went from one body to another. */
   replace(before: BodyObjects | undefined, after: BodyObjects | undefined): void {
     if (before === after) return;
-    this.#counts.add(after, 1);
-    this.#counts.add(before, -1);
+    this.#add(after, 1);
+    this.#add(before, -1);
     for (const [key, set] of after?.sets ?? []) {
       this.#latest.set(key, { guests: (this.#latest.get(key)?.guests ?? 0) + 1, set });
     }
@@ -53,14 +36,12 @@ export class HeldObjects {
     return set !== undefined && this.count(set.digest) > 0 ? set : undefined;
   }
 
-  /** Returns the digests of the held objects that a guest's next body supersedes. */
-  supersededBy(own: BodyObjects | undefined, next: BodyObjects): string[] {
-    if (own?.digest === next.digest) return [];
-    const digests = own === undefined ? [] : [own.digest];
-    for (const [key, { digest }] of next.sets) {
-      const base = this.count(digest) > 0 ? undefined : this.baseFor(key, own);
-      if (base !== undefined && base.members.length > 0) digests.push(base.digest);
+  /** Counts one more guest with this body, or one fewer if `change` is -1. */
+  #add(body: BodyObjects | undefined, change: 1 | -1): void {
+    for (const digest of body?.digests ?? []) {
+      const count = this.count(digest) + change;
+      if (count > 0) this.#counts.set(digest, count);
+      else this.#counts.delete(digest);
     }
-    return digests;
   }
 }

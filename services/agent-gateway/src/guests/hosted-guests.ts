@@ -2,7 +2,7 @@ import type { BodyObjects } from "../content/body-objects.ts";
 import type { GuestRecord } from "../logs/guest-index.ts";
 import type { Guest, Session } from "../session/session.ts";
 import type { PendingPush, PolicyVersion } from "../session/sync-state.ts";
-import { HeldObjects, ObjectCounts } from "./held-objects.ts";
+import { HeldObjects } from "./held-objects.ts";
 
 /** A guest's head that may be pushed, and waits for the host's next push. */
 export interface ReadyHead {
@@ -12,8 +12,6 @@ export interface ReadyHead {
   readonly enforces: boolean;
   /** True if the push must not rely on objects that the host holds. */
   readonly isWhole: boolean;
-  /** Digests of the held objects that the head supersedes. */
-  readonly supersedes: readonly string[];
 }
 
 /** A guest's head in a push that was sent. */
@@ -46,6 +44,8 @@ export class HostedGuests {
   readonly unassigned = new Map<string, Guest>();
   /** Guests whose state must be evaluated again. */
   readonly dirty = new Set<Guest>();
+  /** Members whose heads will be ready once a body has been read from CONTENT. */
+  readonly loading = new Set<Guest>();
   /** Unassigned guests that the next push lists as `gone`. */
   readonly departed = new Set<Guest>();
   readonly held = new HeldObjects();
@@ -54,16 +54,12 @@ export class HostedGuests {
   /** Monotonic time at which the last claims arrived. */
   claimedMs = 0;
   inFlight: PushInFlight | undefined;
-  /** Monotonic time at which the next push stops waiting for more heads; undefined if it is not. */
-  gatherUntilMs: number | undefined;
   /** The networks that the agent was sent last; undefined if it may lack them. */
   networks: string | undefined;
   /** From the last GuestAck: guests without an address, and why no guest's packets are filtered. */
   unbound: ReadonlySet<string> = new Set();
   problem = "";
   readonly #ready = new Map<Guest, ReadyHead>();
-  /** The objects that the host holds for the guests in `#ready`. */
-  readonly #heldForReady = new ObjectCounts();
 
   constructor(link: Session, takesGuests: boolean) {
     this.link = link;
@@ -80,20 +76,8 @@ export class HostedGuests {
     return this.#ready;
   }
 
-  /** True if the next push would supersede an object that guests outside of it still have. */
-  get wouldSplitSharedObject(): boolean {
-    const isShared = (digest: string) => this.held.count(digest) > this.#heldForReady.count(digest);
-    for (const { supersedes } of this.#ready.values()) {
-      if (supersedes.some(isShared)) return true;
-    }
-    return false;
-  }
-
   /** Sets a guest's head for the next push, or withdraws it. */
   setReady(guest: Guest, head: ReadyHead | undefined): void {
-    if (this.#ready.has(guest) !== (head !== undefined)) {
-      this.#heldForReady.add(guest.placement.held, head === undefined ? -1 : 1);
-    }
     if (head === undefined) this.#ready.delete(guest);
     else this.#ready.set(guest, head);
   }

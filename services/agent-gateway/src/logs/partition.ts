@@ -20,6 +20,8 @@ export class Partition extends PartitionLog {
   readonly changes = new CommitChanges();
   /** Sequence of the commit that first appeared in the last record, if there is one. */
   newCommit: number | undefined;
+  /** Bit mask of the partitions that the last record's render changed; 0 if unknown. */
+  changedPartitions = 0n;
   #encoded: { readonly inputs: Inputs | undefined; readonly bytes: Uint8Array } | undefined;
 
   /** `unchanged` tracks the commits that did not affect this partition. */
@@ -64,6 +66,7 @@ export class Partition extends PartitionLog {
   override fold(record: VersionRecord["record"], place: RecordPosition): VersionChange | undefined {
     const { reached } = this;
     const change = super.fold(record, place);
+    this.changedPartitions = record.case === "batch" ? record.value.changedPartitions : 0n;
     const commit = this.inputs?.configSequence ?? 0n;
     this.newCommit = commit > (reached?.configSequence ?? 0n) ? Number(commit) : undefined;
     if (change?.all === true) {

@@ -78,9 +78,10 @@ export class LogChanges {
     record: StoredRecord,
     { partition, log, change }: AppliedVersionRecord<Partition>,
   ): void {
-    const { table, guests, traces, reconciler, queue, events } = this.#deps;
+    const { table, guests, traces, reconciler, queue, events, gatherer } = this.#deps;
     events.reached(record.sequence);
     if (change === undefined) return;
+    gatherer.onVersionRecord(partition);
     const trace = this.#trace(record, partition, log);
     for (const advance of change.advances) {
       const member = table.get(advance.workload) ?? guests.get(advance.workload);

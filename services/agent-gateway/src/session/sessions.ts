@@ -1,5 +1,6 @@
 import type { PolicyCaches } from "../content/policy-caches.ts";
 import type { GatewayContext } from "../context.ts";
+import { Gatherer } from "../guests/gatherer.ts";
 import { GuestPusher } from "../guests/guest-pusher.ts";
 import { GuestTable } from "../guests/guest-table.ts";
 import type { HostedGuests } from "../guests/hosted-guests.ts";
@@ -93,15 +94,15 @@ export function createSessions(
     conflicts: new VersionConflicts(context, logs, reevaluate),
     enforcementReporter: new EnforcementReporter(context),
   });
-  const requeue = queue.addGuestsOf;
+  const gatherer = new Gatherer(context, logs, queue.addGuestsOf);
   const pusher: GuestPusher = new GuestPusher({
     context,
     logs,
     content,
     downs,
     reconciler,
-    requeue,
+    gatherer,
   });
   const flows = new FlowForwarder(context, downs);
-  return { table, guests, queue, reports, flows, traces, downs, reconciler };
+  return { table, guests, queue, reports, flows, traces, downs, reconciler, gatherer };
 }

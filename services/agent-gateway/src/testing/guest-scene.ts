@@ -1,6 +1,6 @@
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { bodyDigest } from "@ringwall/rendered";
-import { HEADER, partitionOf, purgeHeaders } from "@ringwall/streams";
+import { HEADER, partitionOf, purgeHeaders, toPartitionMask } from "@ringwall/streams";
 import { AGENT_KEY } from "@ringwall/testkit";
 import {
   type Down,
@@ -64,14 +64,33 @@ export class GuestScene {
     this.bench.feed({ ...registered("rw", workload), ...removal });
   }
 
-  /** Gives the workloads a body, with one VERSIONS record per partition. */
-  render(policy: WorkloadPolicy, workloads: readonly string[], revision = this.revision): void {
+  /**
+   * Gives the workloads a body, with one VERSIONS record per partition. The records announce the
+   * partitions of `changed`, so that a test can deliver one change in several calls.
+   */
+  render(
+    policy: WorkloadPolicy,
+    workloads: readonly string[],
+    revision = this.revision,
+    changed = workloads,
+  ): void {
     for (const entry of stored("rw", policy)) this.bench.feed(entry);
+    this.advance(policy, workloads, revision, changed);
+  }
+
+  /** Like `render`, but does not store the body in CONTENT. */
+  advance(
+    policy: WorkloadPolicy,
+    workloads: readonly string[],
+    revision: number,
+    changed: readonly string[],
+  ): void {
+    const mask = toPartitionMask(changed.map(partitionOf));
     const digest = bodyDigest(policy);
     const inputs = inputsAt(this.commit, revision);
     for (const partition of new Set(workloads.map(partitionOf))) {
       const members = workloads.filter((id) => partitionOf(id) === partition);
-      this.#append(members[0] ?? "", members, digest, inputs);
+      this.#append(members[0] ?? "", members, digest, inputs, mask);
     }
   }
 
@@ -81,7 +100,13 @@ export class GuestScene {
   }
 
   /** Appends a record to the partition of the workload `first`. */
-  #append(first: string, members: readonly string[], digest: string, inputs: Inputs): void {
+  #append(
+    first: string,
+    members: readonly string[],
+    digest: string,
+    inputs: Inputs,
+    changedPartitions = 0n,
+  ): void {
     if (!this.#begun.has(partitionOf(first))) {
       this.#begun.add(partitionOf(first));
       this.bench.feed(epoch("rw", first, 1n, { inputs: inputsAt(1) }));
@@ -94,7 +119,7 @@ export class GuestScene {
       const digests = { fromDigest: fromHex(from.digest), toDigest: fromHex(digest) };
       return [{ ...digests, advances: [{ workload, ...versions }] }];
     });
-    this.bench.feed(batch("rw", first, { inputs, steps }));
+    this.bench.feed(batch("rw", first, { inputs, steps, changedPartitions }));
   }
 
   /** Opens a session of an agent that takes guests, unless `guests` is null. */

@@ -1,5 +1,5 @@
 import type { BodyChanges, Head } from "@ringwall/engine";
-import { ALL_PARTITIONS, partitionOf } from "@ringwall/streams";
+import { ALL_PARTITIONS, partitionOf, toPartitionMask } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 
 /** Minimum number of workloads in a class for which caching their partitions pays off. */
@@ -14,10 +14,16 @@ export class Heads {
    */
   readonly #partitionCache = new WeakMap<readonly string[], readonly number[]>();
   #inputs: Inputs | undefined;
+  #changedPartitions = 0n;
 
   /** Inputs of the last flush; undefined before the first. */
   get inputs(): Inputs | undefined {
     return this.#inputs;
+  }
+
+  /** Bit mask of the partitions that the last flush changed, whichever instance owns them. */
+  get changedPartitions(): bigint {
+    return this.#changedPartitions;
   }
 
   of(partition: number): ReadonlyMap<string, Head> {
@@ -38,6 +44,8 @@ export class Heads {
       for (const [at, id] of workloads.entries()) touch(id, spread[at])?.set(id, to);
     }
     for (const id of changes.removed) touch(id)?.delete(id);
+    const changed = ALL_PARTITIONS.filter((partition) => touched[partition]?.length !== 0);
+    this.#changedPartitions = toPartitionMask(changed);
     return touched;
   }
 }

@@ -348,7 +348,9 @@ export class PartitionWriter {
         assign(set, head.digest, id);
       }
     }
-    return { batch: { inputs, full, set, removed, refused: new Map() }, refused };
+    const { changedPartitions } = this.#deps.heads;
+    const batch = { inputs, full, set, removed, refused: new Map(), changedPartitions };
+    return { batch, refused };
   }
 
   /** Adds the refusal of a workload, and its last body without whatever is no longer allowed. */

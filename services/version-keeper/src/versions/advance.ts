@@ -46,7 +46,9 @@ export function* advancesOf(
   const refused = [...named.refused]
     .filter(([workload, reason]) => advanced.has(workload) || log.refused.get(workload) !== reason)
     .map(([workload, reason]) => ({ workload, reason }));
-  return { advances, tombstones, refused, accepted, strangers: named.strangers };
+  const { strangers } = named;
+  const changedPartitions = batch.parts[0]?.changedPartitions ?? 0n;
+  return { advances, tombstones, refused, accepted, strangers, changedPartitions };
 }
 
 interface BatchEntries {

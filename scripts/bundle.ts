@@ -3,7 +3,7 @@
 import { rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { bundlePrograms, PROGRAMS } from "./release/bundles.ts";
+import { bundledFiles, bundlePrograms, PROGRAMS } from "./release/bundles.ts";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const [only] = process.argv.slice(2);
@@ -13,6 +13,9 @@ const names = only === undefined ? PROGRAMS : [only];
 rmSync(out, { recursive: true, force: true });
 await bundlePrograms(root, out, names);
 for (const name of names) {
-  const { size } = statSync(join(out, `${name}.mjs`));
+  const files = bundledFiles(out).filter((file) =>
+    new RegExp(`^${name}(-[A-Z0-9]+)?\\.mjs$`).test(file),
+  );
+  const size = files.reduce((sum, file) => sum + statSync(join(out, file)).size, 0);
   process.stdout.write(`${name.padEnd(16)} ${(size / 1024).toFixed(0).padStart(6)} KiB\n`);
 }

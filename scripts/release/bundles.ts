@@ -1,3 +1,4 @@
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { build, type Metafile } from "esbuild";
 import { ENTRY_POINTS } from "../../packages/installation/src/programs.ts";
@@ -10,6 +11,12 @@ export const OLDEST_NODE = 20;
 export const PROGRAMS: readonly string[] = Object.keys(ENTRY_POINTS);
 
 /**
+ * The only program that is split into chunks, so that a call loads just its own command. It loads them
+ * as it starts. The others are single files, which a package upgrade cannot break while they run.
+ */
+const CLI = "ringwall";
+
+/**
  * Bundles programs into `directory`, and with `ringwall` the console into its `console/` folder.
  * Returns esbuild's metafiles, which list the bundled sources.
  */
@@ -18,9 +25,32 @@ export function bundlePrograms(
   directory: string,
   names: readonly string[] = PROGRAMS,
 ): Promise<Metafile[]> {
-  const programs = build({
+  const singleFiles = names.filter((name) => name !== CLI);
+  const builds = [bundle(root, directory, singleFiles, false)];
+  if (names.includes(CLI)) {
+    builds.push(bundle(root, directory, [CLI], true), bundleConsole(join(directory, "console")));
+  }
+  return Promise.all(builds);
+}
+
+/** Returns the names of the programs' files in `directory`, with their licence notices. */
+export function bundledFiles(directory: string): string[] {
+  return readdirSync(directory).filter((name) => /\.mjs(\.LEGAL\.txt)?$/.test(name));
+}
+
+async function bundle(
+  root: string,
+  directory: string,
+  names: readonly string[],
+  splitting: boolean,
+): Promise<Metafile> {
+  const { metafile } = await build({
     absWorkingDir: root,
     entryPoints: names.map((name) => ({ in: entryPoint(name), out: name })),
+    splitting,
+    // Chunks lie beside the programs, because INSTALLATION_ROOT is the folder of the running file.
+    // The hash keeps a process from mixing the chunks of two releases.
+    chunkNames: `${CLI}-[hash]`,
     outdir: directory,
     outExtension: { ".js": ".mjs" },
     bundle: true,
@@ -37,8 +67,7 @@ export function bundlePrograms(
       js: 'import{createRequire as ringwallRequire}from"node:module";const require=ringwallRequire(import.meta.url);',
     },
   });
-  const pages = names.includes("ringwall") ? [bundleConsole(join(directory, "console"))] : [];
-  return Promise.all([programs.then(({ metafile }) => metafile), ...pages]);
+  return metafile;
 }
 
 function entryPoint(name: string): string {

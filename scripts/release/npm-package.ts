@@ -1,21 +1,14 @@
 import { execFileSync } from "node:child_process";
-import { chmodSync, copyFileSync, cpSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { chmodSync, copyFileSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import cli from "../../packages/cli/package.json" with { type: "json" };
-import { PROGRAMS } from "./bundles.ts";
+import { bundledFiles } from "./bundles.ts";
 
 /** Packs the bundled programs, the console and the shop example as the npm package `ringwall`. */
 export function packCommand(root: string, programs: string, version: string, out: string): void {
   const folder = join(programs, "npm");
   mkdirSync(folder);
-  for (const file of PROGRAMS.map((name) => `${name}.mjs`)) {
-    copyFileSync(join(programs, file), join(folder, file));
-    // esbuild moves the licence comments of bundled libraries into this file.
-    const notices = `${file}.LEGAL.txt`;
-    if (existsSync(join(programs, notices))) {
-      copyFileSync(join(programs, notices), join(folder, notices));
-    }
-  }
+  for (const file of bundledFiles(programs)) copyFileSync(join(programs, file), join(folder, file));
   cpSync(join(programs, "console"), join(folder, "console"), { recursive: true });
   cpSync(join(root, "examples/shop"), join(folder, "examples/shop"), { recursive: true });
   copyFileSync(join(root, "scripts/release/command.cjs"), join(folder, "command.cjs"));

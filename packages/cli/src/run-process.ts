@@ -1,7 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { commandsNamedIn } from "./command-list.ts";
 import { run } from "./run.ts";
-import type { CommandContext } from "./session.ts";
 
 const FORCED_EXIT_CODE = 130;
 const REPEATED_SIGNAL_MS = 1_000;
@@ -10,11 +9,8 @@ const REPEATED_SIGNAL_MS = 1_000;
 export async function runProcess(): Promise<void> {
   const argv = process.argv.slice(2);
   // Load before handling signals, so that a signal during the load ends the process. `ringwall serve`
-  // and `ringwall agent run` replace this process and would lose a signal that it has handled.
+  // replaces this process, and would lose a signal that was handled here.
   await Promise.all(commandsNamedIn(argv).map(({ load }) => load()));
-  const isCompletion = argv[0] === "completion";
-  // Completion has a short deadline for the control plane, which loading must not use up.
-  if (isCompletion) await loadConnect();
   const interruption = new AbortController();
   // Every write in flight listens to this signal, and Node 20 warns about more than ten listeners.
   setMaxListeners(0, interruption.signal);
@@ -37,13 +33,8 @@ export async function runProcess(): Promise<void> {
     stderr: process.stderr,
     environment: process.env,
     interrupted: interruption.signal,
-    connect: async (globals, out, signal) => (await loadConnect())(globals, out, signal),
   });
   // The shell waits for this process, and a connection attempt that completion has abandoned
   // cannot be cancelled.
-  if (isCompletion) process.stdout.write("", () => process.exit());
-}
-
-async function loadConnect(): Promise<CommandContext["connect"]> {
-  return (await import("./connection/bus-operator.ts")).connectOperator;
+  if (argv[0] === "completion") process.stdout.write("", () => process.exit());
 }

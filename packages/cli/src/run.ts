@@ -1,5 +1,6 @@
 import { CommanderError } from "commander";
 import { commandsNamedIn } from "./command-list.ts";
+import { loadFailureReport } from "./load-failure-report.ts";
 import { buildProgram } from "./program.ts";
 import type { CommandContext } from "./session.ts";
 
@@ -14,7 +15,7 @@ export async function run(argv: readonly string[], context: CommandContext): Pro
     return 0;
   } catch (error) {
     if (error instanceof CommanderError && error.exitCode === 0) return 0;
-    const { reportFailure } = await import("./report-failure.ts");
+    const { reportFailure } = await loadFailureReport();
     return reportFailure(error, argv, context);
   }
 }

@@ -1,11 +1,13 @@
 import { type Operator, timeText } from "@ringwall/client";
 import type { Command } from "commander";
+import { connectOperator } from "./connection/bus-operator.ts";
 import { type CommandTrace, startTrace, TracedOperator } from "./connection/command-trace.ts";
 import { checkEnvironment } from "./connection/environment.ts";
 import { InterruptibleOperator } from "./connection/interruptible-operator.ts";
 import { SampleNoticeOperator } from "./connection/sample-notice.ts";
 import { SnapshotOperator } from "./connection/snapshot-file.ts";
 import { type Globals, globalsOf } from "./globals.ts";
+import { loadFailureReport } from "./load-failure-report.ts";
 import { Out, type TextSink } from "./output/out.ts";
 
 /** Process-level dependencies that are injected into every command. */
@@ -15,7 +17,8 @@ export interface CommandContext {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Aborted by the first Ctrl-C or SIGTERM. */
   readonly interrupted: AbortSignal;
-  readonly connect: (globals: Globals, out: Out, signal: AbortSignal) => Promise<Operator>;
+  /** Replaces the connection over NATS. */
+  readonly connect?: (globals: Globals, out: Out, signal: AbortSignal) => Promise<Operator>;
 }
 
 /** The state of one command invocation. */
@@ -35,6 +38,8 @@ export async function withSession(
   command: Command,
   work: (session: Session) => Promise<void>,
 ): Promise<void> {
+  // A package upgrade can remove the file while a command runs, so load it before it is needed.
+  await loadFailureReport();
   const globals = globalsOf(command);
   const out = new Out({
     stdout: context.stdout,
@@ -75,7 +80,7 @@ async function connect(
   out: Out,
   trace: CommandTrace | undefined,
 ): Promise<Operator> {
-  const operator = await context.connect(globals, out, context.interrupted);
+  const operator = await (context.connect ?? connectOperator)(globals, out, context.interrupted);
   try {
     await checkEnvironment(operator, globals.environment);
   } catch (error) {

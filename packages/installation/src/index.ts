@@ -1,3 +1,4 @@
+export { withCompileCache } from "./compile-cache.ts";
 export {
   SetupError,
   type SetupErrorCode,
@@ -5,7 +6,6 @@ export {
   systemCode,
 } from "./errors.ts";
 export {
-  compileCacheDirectory,
   findProgram,
   INSTALLATION_ROOT,
   IS_CHECKOUT,

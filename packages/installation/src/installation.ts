@@ -5,7 +5,8 @@ import { fileURLToPath } from "node:url";
 import { SetupError } from "./errors.ts";
 import { ENTRY_POINTS, type ProgramName } from "./programs.ts";
 
-type Environment = Readonly<Record<string, string | undefined>>;
+/** Environment variables. */
+export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** True when Ringwall runs from its sources, false when it runs from a bundle. */
 export const IS_CHECKOUT: boolean = import.meta.url.endsWith(".ts");
@@ -32,17 +33,10 @@ export function toolsDirectory(environment: Environment): string {
   return IS_CHECKOUT ? join(INSTALLATION_ROOT, ".tools") : userCacheDirectory(environment);
 }
 
-/** Folder for Node's compile cache. */
-export function compileCacheDirectory(environment: Environment): string {
-  return IS_CHECKOUT
-    ? join(INSTALLATION_ROOT, "node_modules/.cache/ringwall/compiled")
-    : join(userCacheDirectory(environment), "compiled");
-}
-
 /**
  * Returns Ringwall's user cache directory. The XDG specification says to ignore a relative path.
  */
-function userCacheDirectory({ XDG_CACHE_HOME = "", HOME }: Environment): string {
+export function userCacheDirectory({ XDG_CACHE_HOME = "", HOME }: Environment): string {
   const base = isAbsolute(XDG_CACHE_HOME) ? XDG_CACHE_HOME : join(HOME || homedir(), ".cache");
   return join(base, "ringwall");
 }

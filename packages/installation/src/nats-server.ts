@@ -1,4 +1,3 @@
-import { messageOf } from "@ringwall/client";
 import { SetupError } from "./errors.ts";
 import { toolsDirectory } from "./installation.ts";
 import { type NatsBinary, provideNatsServerIn } from "./tools/nats-server.mjs";
@@ -15,7 +14,8 @@ export async function provideNatsServer(
   try {
     return await provideNatsServerIn(toolsDirectory(environment), environment, say);
   } catch (error) {
-    const [message = "", ...lines] = messageOf(error).split("\n");
+    if (!(error instanceof Error)) throw error;
+    const [message = "", ...lines] = error.message.split("\n");
     throw new SetupError("usage", message, { lines });
   }
 }

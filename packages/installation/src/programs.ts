@@ -1,6 +1,6 @@
 /** Entry point of each program, relative to the checkout. A release has each as the file `NAME.mjs`. */
 export const ENTRY_POINTS = {
-  ringwall: "packages/cli/src/bundle-main.ts",
+  ringwall: "packages/cli/src/main.ts",
   agent: "services/agent/src/main.ts",
   "control-plane": "services/control-plane/src/main.ts",
   registrar: "services/registrar/src/main.ts",

@@ -1,4 +1,5 @@
 import { pathToFileURL } from "node:url";
+import { withCompileCache } from "@ringwall/installation";
 
 /** A Node program and how to start it. */
 export interface Invocation {
@@ -14,7 +15,11 @@ export interface Invocation {
  * this process, which exits when the program's top-level code has finished.
  */
 export async function execProgram({ file, args, nodeOptions }: Invocation): Promise<never> {
-  process.execve?.(process.execPath, [process.execPath, ...nodeOptions, file, ...args]);
+  process.execve?.(
+    process.execPath,
+    [process.execPath, ...nodeOptions, file, ...args],
+    withCompileCache(process.env),
+  );
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.removeAllListeners(signal);
   process.argv = [process.execPath, file, ...args];
   await import(pathToFileURL(file).href);

@@ -1,11 +1,11 @@
 import { ALL_IN_ONE_NODE_OPTIONS, findProgram } from "@ringwall/installation";
 import { Command } from "commander";
-import { type CommandContext, type Session, withSession } from "../session.ts";
+import { type Globals, globalsOf } from "../globals.ts";
 import { execProgram } from "./exec-program.ts";
 import { forwardedArguments } from "./forwarded-arguments.ts";
 
-/** `ringwall serve`. */
-export function serveCommand(context: CommandContext): Command {
+/** `ringwall serve`. It opens no session, whose modules it would load only to discard them. */
+export function serveCommand(): Command {
   return new Command()
     .description(
       "Runs all services of a control plane in this process, for a small installation. " +
@@ -15,11 +15,11 @@ export function serveCommand(context: CommandContext): Command {
     .argument("[options...]", "options of the services")
     .allowUnknownOption()
     .action((options: string[], _flags: unknown, command: Command) =>
-      withSession(context, command, (session) => serve(session, options)),
+      serve(globalsOf(command), options),
     );
 }
 
-function serve({ globals }: Session, options: readonly string[]): Promise<never> {
+function serve(globals: Globals, options: readonly string[]): Promise<never> {
   return execProgram({
     file: findProgram("control-plane"),
     args: [...forwardedArguments(globals), ...options],

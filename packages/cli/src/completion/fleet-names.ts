@@ -1,5 +1,6 @@
 import { listWorkloads, type Operator, readLiveTree, readTexts } from "@ringwall/client";
 import { readTree } from "@ringwall/policy";
+import { connectOperator } from "../connection/bus-operator.ts";
 import type { Globals } from "../globals.ts";
 import { Out } from "../output/out.ts";
 import type { CommandContext } from "../session.ts";
@@ -29,8 +30,9 @@ export async function readFleetNames(
   const out = new Out({ stdout: sink, stderr: sink, json: false, colour: false, environment: {} });
   const signal = AbortSignal.any([context.interrupted, AbortSignal.timeout(DEADLINE_MS)]);
   const deadline = new Promise((resolve) => signal.addEventListener("abort", resolve));
+  const connect = context.connect ?? connectOperator;
   const read = async () => {
-    await using operator = await context.connect({ ...globals, retry: false }, out, signal);
+    await using operator = await connect({ ...globals, retry: false }, out, signal);
     await Promise.race([collect(operator, names, needsLabels), deadline]);
   };
   await Promise.race([read().catch(() => undefined), deadline]);

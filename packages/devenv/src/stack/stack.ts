@@ -5,10 +5,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { ProgramName } from "@ringwall/installation";
 import {
   ALL_IN_ONE_NODE_OPTIONS,
-  compileCacheDirectory,
   findProgram,
   provideNatsServer,
   SetupError,
+  withCompileCache,
 } from "@ringwall/installation";
 import { initKeys, SERVICE_NAMES } from "@ringwall/keys";
 import type { EstateWorkload } from "../estate/read-estate.ts";
@@ -141,12 +141,7 @@ export class Stack implements AsyncDisposable {
       command,
       args,
       cwd: root,
-      environment: {
-        // Node's compile cache speeds up later starts and restarts.
-        NODE_COMPILE_CACHE: compileCacheDirectory(processEnvironment),
-        RINGWALL_SAMPLE_FLOWS: "accept",
-        ...processEnvironment,
-      },
+      environment: withCompileCache({ RINGWALL_SAMPLE_FLOWS: "accept", ...processEnvironment }),
       logFile: this.#logOf(name),
       say,
       started,

@@ -1,15 +1,10 @@
 import { randomBytes } from "node:crypto";
 import type { CallOptions, Operator } from "@ringwall/client";
 import type { Telemetry } from "@ringwall/telemetry";
-import type {
-  CallName,
-  CallRequestInit,
-  CallResponse,
-  WatchFrame,
-  WatchName,
-} from "@ringwall/wire";
+import type { CallName, CallRequestInit, CallResponse } from "@ringwall/wire";
 import type { Command } from "commander";
 import { messageOf } from "../errors.ts";
+import { ForwardingOperator } from "./forwarding-operator.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -95,40 +90,19 @@ function nameOf(command: Command): string {
 }
 
 /** Wraps an Operator to add the trace context to each `call`. */
-export class TracedOperator implements Operator {
-  readonly #inner: Operator;
+export class TracedOperator extends ForwardingOperator {
   readonly #trace: string;
 
   constructor(inner: Operator, trace: string) {
-    this.#inner = inner;
+    super(inner);
     this.#trace = trace;
   }
 
-  call<Name extends CallName>(
+  override call<Name extends CallName>(
     verb: Name,
     body: CallRequestInit<Name>,
     options: CallOptions = {},
   ): Promise<CallResponse<Name>> {
-    return this.#inner.call(verb, body, { trace: this.#trace, ...options });
-  }
-
-  callAll<Name extends CallName>(
-    verb: Name,
-    body: CallRequestInit<Name>,
-    waitMs: number,
-  ): Promise<CallResponse<Name>[]> {
-    return this.#inner.callAll(verb, body, waitMs);
-  }
-
-  follow<Name extends WatchName>(
-    verb: Name,
-    body: (inbox: string) => CallRequestInit<Name>,
-    signal: AbortSignal,
-  ): AsyncGenerator<WatchFrame, void, void> {
-    return this.#inner.follow(verb, body, signal);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#inner[Symbol.asyncDispose]();
+    return super.call(verb, body, { trace: this.#trace, ...options });
   }
 }

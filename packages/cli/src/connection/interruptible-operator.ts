@@ -1,11 +1,6 @@
 import { type CallOptions, type Operator, OperatorError, READ_ONLY_VERBS } from "@ringwall/client";
-import type {
-  CallName,
-  CallRequestInit,
-  CallResponse,
-  WatchFrame,
-  WatchName,
-} from "@ringwall/wire";
+import type { CallName, CallRequestInit, CallResponse } from "@ringwall/wire";
+import { ForwardingOperator } from "./forwarding-operator.ts";
 import { interruptedError, stopIfInterrupted } from "./interruption.ts";
 
 /** API verbs that leave the live state unchanged. Every other verb counts as a write. */
@@ -22,8 +17,7 @@ const WRITE_GRACE_MS = 5_000;
  * Wraps an Operator to handle Ctrl-C: no new call starts, and reads fail immediately. An in-flight
  * write is awaited, because only its response shows whether it took effect.
  */
-export class InterruptibleOperator implements Operator {
-  readonly #inner: Operator;
+export class InterruptibleOperator extends ForwardingOperator {
   readonly #interrupted: AbortSignal;
   readonly #note: (text: string) => void;
   readonly #stopped: Promise<void>;
@@ -31,7 +25,7 @@ export class InterruptibleOperator implements Operator {
   #hasNotified = false;
 
   constructor(inner: Operator, interrupted: AbortSignal, note: (text: string) => void) {
-    this.#inner = inner;
+    super(inner);
     this.#interrupted = interrupted;
     this.#note = note;
     this.#stopped = new Promise((resolve) => {
@@ -40,7 +34,7 @@ export class InterruptibleOperator implements Operator {
     });
   }
 
-  async call<Name extends CallName>(
+  override async call<Name extends CallName>(
     verb: Name,
     body: CallRequestInit<Name>,
     options?: CallOptions,
@@ -48,31 +42,19 @@ export class InterruptibleOperator implements Operator {
     const isChange = !NON_MUTATING_VERBS.has(verb) && !("dryRun" in body && body.dryRun === true);
     if (isChange) await stopIfInterrupted(this.#interrupted, this.#completedWrites);
     if (this.#interrupted.aborted) throw interruptedError(this.#completedWrites);
-    const answer = this.#inner.call(verb, body, options);
+    const answer = super.call(verb, body, options);
     if (!isChange) return this.#raceInterrupt(answer);
     const answered = await this.#awaitWrite(verb, answer);
     if (tookEffect(answered)) this.#completedWrites += 1;
     return answered;
   }
 
-  callAll<Name extends CallName>(
+  override callAll<Name extends CallName>(
     verb: Name,
     body: CallRequestInit<Name>,
     waitMs: number,
   ): Promise<CallResponse<Name>[]> {
-    return this.#raceInterrupt(this.#inner.callAll(verb, body, waitMs));
-  }
-
-  follow<Name extends WatchName>(
-    verb: Name,
-    body: (inbox: string) => CallRequestInit<Name>,
-    signal: AbortSignal,
-  ): AsyncGenerator<WatchFrame, void, void> {
-    return this.#inner.follow(verb, body, signal);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#inner[Symbol.asyncDispose]();
+    return this.#raceInterrupt(super.callAll(verb, body, waitMs));
   }
 
   #raceInterrupt<Answer>(answer: Promise<Answer>): Promise<Answer> {

@@ -8,6 +8,11 @@ import { Protocol, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import {
+  type CompiledTable,
+  compileTable,
+} from "../../../packages/agent/src/guests/table/compile-table.ts";
+import { planUpdate } from "../../../packages/agent/src/guests/table/table-update.ts";
+import {
   ADDRESSES,
   GUESTS,
   GuestLab,
@@ -214,6 +219,50 @@ kernelSuite("changes to the table of guests", () => {
     expect(await lab.unexpected(allowed, [...calls(80), ...calls(90)])).toEqual([]);
     expect(await bindings()).toBe(before);
     expect(await backend.repairDrift()).toEqual({ repaired: 0, detail: "" });
+  });
+
+  it("commits exactly the transactions that an update plans", async () => {
+    const tableWith = (port: number, peer: Name, last: "open" | "closed") => {
+      const policy = enforced([{ to: `udp ${port}`, from: peersOf("far", peer) }]);
+      return tableOf({ routed1: policy, routed2: policy, bridged1: last });
+    };
+    const tables = [
+      tableWith(80, "routed1", "open"),
+      tableWith(80, "routed2", "open"),
+      tableWith(90, "routed2", "closed"),
+    ];
+    restart();
+    const [program = "", ...args] = inNetns(lab.netns("node"), ["nft", "monitor"]);
+    const monitor = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
+    const ended = once(monitor, "close");
+    let events = "";
+    monitor.stdout.on("data", (chunk: Buffer) => {
+      events += chunk.toString();
+    });
+    /** Counts the table's transactions so far. A marker shows that the monitor has reported all. */
+    const committed = async (marker: string) => {
+      const mark = () => lab.nft("node", `add table ip ${marker}\ndelete table ip ${marker}`);
+      await eventually("the monitor's report", mark, () => events.includes(marker), DEADLINE_MS);
+      return events.split("# new generation").filter((each) => each.includes(TABLE)).length;
+    };
+    try {
+      await committed("listening");
+      let before: CompiledTable | undefined;
+      let count = 0;
+      for (const [step, table] of tables.entries()) {
+        const compiled = compileTable(table, { uplinks: [], guestBridges: [] }, before);
+        if (!compiled.ok) throw new Error("a body was refused");
+        await backend.install(table);
+        const total = await committed(`step${step}`);
+        if (before)
+          expect(total - count).toBe(planUpdate(before, compiled.table).transactions.length);
+        [before, count] = [compiled.table, total];
+      }
+      expect(count).toBeGreaterThanOrEqual(tables.length);
+    } finally {
+      monitor.kill();
+      await ended;
+    }
   });
 
   it("refuses a body that cannot be expressed and keeps the rules", async () => {

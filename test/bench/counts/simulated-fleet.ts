@@ -1,0 +1,136 @@
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import type { Clock } from "@ringwall/actor";
+import { partitionOf, type StreamName } from "@ringwall/streams";
+import { AGENT_KEY, SimBus } from "@ringwall/testkit";
+import {
+  ReportWorkloadRequestSchema,
+  ReportWorkloadResponseSchema,
+  WorkloadSource,
+} from "@ringwall/wire";
+import { Operator } from "../../model/simulation/world/operator.ts";
+import { createService, SERVICES } from "../../model/simulation/world/services.ts";
+import type { Document, Reported } from "../../support/chaos/operator.ts";
+import type { CountedFleet, FleetOperator } from "./count-changes.ts";
+import { CountingHosts } from "./counting-host.ts";
+import type { Tally } from "./tally.ts";
+
+/** Times are virtual. */
+const POLL_INTERVAL_MS = 20;
+const DEADLINE_MS = 120_000;
+
+/**
+ * The production reducers on a simulated bus. Virtual time stands still while an agent works, so the
+ * counts do not depend on the machine. The bus has no group commit: each record is one write.
+ */
+export class SimulatedFleet implements CountedFleet {
+  readonly hosts: CountingHosts;
+  readonly operator: FleetOperator = {
+    commit: (documents) => this.#commit(documents),
+    report: (workload) => this.#report([workload]),
+    reportAll: (workloads) => this.#report(workloads),
+  };
+  readonly #bus = new SimBus({ seed: 1 });
+  #records: { readonly stream: StreamName; readonly bytes: number }[] = [];
+  /** True if an agent was called, so that its promises must run before time advances. */
+  #isAgentBusy = false;
+
+  constructor(directory: string) {
+    const bus = this.#bus;
+    for (const service of SERVICES) {
+      bus.spawn(service, { create: () => createService(service, service, bus.names, false) });
+    }
+    bus.onStored((stream, { payload }) => this.#records.push({ stream, bytes: payload.length }));
+    const clock: Clock = {
+      wallMs: () => bus.wallMs,
+      monotonicMs: () => bus.nowMs,
+      random: () => bus.random(),
+      after: (delayMs, call) => bus.after(delayMs, () => this.#callAgent(call)),
+      soon: (call) => void clock.after(0, call),
+    };
+    this.hosts = new CountingHosts(directory, clock);
+  }
+
+  connect(host: string): Promise<void> {
+    const bus = this.#bus;
+    return this.hosts.add(host, {
+      publish: (subject, payload) => bus.publish(subject, payload),
+      flush: () => undefined,
+      subscribe: (subject, take) =>
+        bus.subscribe(subject, ({ payload }) => this.#callAgent(() => take(payload))),
+      onReconnect: () => undefined,
+    });
+  }
+
+  async until(what: string, holds: () => boolean): Promise<void> {
+    const untilMs = this.#bus.nowMs + DEADLINE_MS;
+    while (!holds()) {
+      if (this.#bus.nowMs > untilMs) throw new Error(`timed out waiting for ${what}`);
+      await this.run(POLL_INTERVAL_MS);
+    }
+  }
+
+  async run(forMs: number): Promise<void> {
+    const untilMs = this.#bus.nowMs + forMs;
+    do {
+      await this.hosts.idle();
+      this.#isAgentBusy = false;
+    } while (!this.#bus.runTo(untilMs, () => this.#isAgentBusy));
+  }
+
+  addRecords(tally: Tally): Promise<void> {
+    for (const { stream, bytes } of this.#records) tally.addRecord(stream, bytes);
+    this.#records = [];
+    return Promise.resolve();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.hosts[Symbol.asyncDispose]();
+  }
+
+  #callAgent(call: () => void): void {
+    this.#isAgentBusy = true;
+    call();
+  }
+
+  async #commit(documents: readonly Document[]): Promise<void> {
+    let isCommitted = false;
+    const ignore = () => undefined;
+    const operator = new Operator(this.#bus.names, {
+      asked: ignore,
+      declared: ignore,
+      deregistered: ignore,
+      weakens: () => [],
+      committed: () => {
+        isCommitted = true;
+      },
+      rejected: ignore,
+    });
+    operator.wish({ kind: "files", files: documents.map((each) => ({ layer: "core", ...each })) });
+    this.#bus.spawn("operator", { create: () => operator });
+    await this.until("the answer to a commit", () => operator.idle);
+    this.#bus.remove("operator");
+    if (!isCommitted) throw new Error("a commit was refused");
+  }
+
+  async #report(workloads: readonly Reported[]): Promise<void> {
+    const bus = this.#bus;
+    const services = [...bus.actors.values()];
+    await this.until("the services", () => services.every(({ readiness }) => readiness.ready));
+    const answers = workloads.map(({ id, labels, addresses, host }) => {
+      const request = create(ReportWorkloadRequestSchema, {
+        id,
+        source: WorkloadSource.INVENTORY,
+        labels,
+        addresses: [...addresses],
+        ...(host === undefined ? { keys: [AGENT_KEY] } : { host }),
+      });
+      const subject = bus.names.api("workload.report", partitionOf(id));
+      return bus.request(subject, toBinary(ReportWorkloadRequestSchema, request));
+    });
+    await this.until("the registrar", () => answers.every((each) => each.payload ?? each.failed));
+    for (const { payload, failed } of answers) {
+      const error = payload && fromBinary(ReportWorkloadResponseSchema, payload).error;
+      if (failed || error) throw new Error(`a report failed: ${failed ?? error?.message}`);
+    }
+  }
+}

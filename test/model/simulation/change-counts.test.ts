@@ -1,0 +1,102 @@
+// Holds the cost of the changes of `pnpm bench peer`, on 10 hosts with 100 guests each. Everything
+// runs in virtual time, so the counts do not depend on the machine. `pnpm bench counts` prints them.
+import { beforeAll, describe, expect, it } from "vitest";
+import { countChanges } from "../../bench/counts/count-changes.ts";
+import { SimulatedFleet } from "../../bench/counts/simulated-fleet.ts";
+import type { Tally } from "../../bench/counts/tally.ts";
+import { Ring } from "../../bench/peer/estate.ts";
+
+const HOSTS = 10;
+const KIB = 1024;
+/** A pack of objects, two files of heads, and their directory. */
+const FSYNCS_PER_PUSH = 4;
+/** Each of the four pages is written once, and a periodic refresh may coincide with the change. */
+const STATUS_RECORDS = 8;
+
+const COMMIT = { BLOBS: 1, CONFIG: 1 };
+const REPORT = { REGISTRY: 1 };
+
+/**
+ * The limits of each change. It may write one batch to RENDERED and VERSIONS for each partition that
+ * it changes, and one CONTENT record for each new body or set. Bytes have about 25% headroom.
+ */
+const LIMITS = [
+  {
+    change: "peer20",
+    guests: 20,
+    host: { nftTransactions: 1, bytes: KIB },
+    records: { ...REPORT, CONTENT: 2, RENDERED: 16, VERSIONS: 16 },
+    stored: { syncedWrites: 33, bytes: 12 * KIB },
+  },
+  {
+    change: "peer1000",
+    guests: 1000,
+    host: { nftTransactions: 1, bytes: 30 * KIB },
+    records: { ...REPORT, CONTENT: 51, RENDERED: 64, VERSIONS: 64 },
+    stored: { syncedWrites: 129, bytes: 180 * KIB },
+  },
+  {
+    change: "move",
+    guests: 81,
+    // The guest switches chains, so sets get stricter before that and more permissive after it.
+    host: { nftTransactions: 3, bytes: 3 * KIB },
+    records: { ...REPORT, CONTENT: 6, RENDERED: 44, VERSIONS: 44 },
+    stored: { syncedWrites: 89, bytes: 30 * KIB },
+  },
+  {
+    change: "all",
+    guests: 1000,
+    host: { nftTransactions: 1, bytes: 30 * KIB },
+    records: { ...COMMIT, CONTENT: 50, RENDERED: 64, VERSIONS: 64 },
+    stored: { syncedWrites: 130, bytes: 180 * KIB },
+  },
+];
+
+let tallies: ReadonlyMap<string, Tally>;
+
+beforeAll(async () => {
+  const start = async (directory: string) => new SimulatedFleet(directory);
+  tallies = await countChanges(new Ring(100 * HOSTS, HOSTS), start);
+}, 600_000);
+
+function tallyOf(change: string): Tally {
+  return tallies.get(change) ?? expect.fail(`there is no change ${change}`);
+}
+
+/** Returns the number of records in each stream that is kept on disk. */
+function recordsOf({ streams }: Tally): Record<string, number> {
+  const onDisk = [...streams].filter(([stream]) => stream !== "STATUS");
+  return Object.fromEntries(onDisk.map(([stream, { records }]) => [stream, records]));
+}
+
+describe.each(LIMITS)("the change $change", ({ change, guests, host, records, stored }) => {
+  it("costs each host one push, one acknowledgement and one update of its store", () => {
+    const tally = tallyOf(change);
+    expect(tally.guests).toBe(guests);
+    expect(tally.hosts.size).toBe(HOSTS);
+    for (const counts of tally.hosts.values()) {
+      expect(counts).toMatchObject({ down: 1, up: 1, fsyncs: FSYNCS_PER_PUSH });
+      expect(counts.bytes).toBeLessThanOrEqual(host.bytes);
+    }
+  });
+
+  it("stays within its number of nft transactions", () => {
+    expect(tallyOf(change).highest((counts) => counts.nftTransactions)).toBe(host.nftTransactions);
+  });
+
+  it("stores one batch for each changed partition, and each new object once", () => {
+    const tally = tallyOf(change);
+    const status = tally.streams.get("STATUS");
+    expect(recordsOf(tally)).toEqual(records);
+    expect(status?.records).toBeLessThanOrEqual(STATUS_RECORDS);
+    expect(tally.total("syncedWrites")).toBeLessThanOrEqual(stored.syncedWrites);
+    expect(tally.total("bytes") - (status?.bytes ?? 0)).toBeLessThanOrEqual(stored.bytes);
+  });
+});
+
+it("a commit that changes no policy reaches no host, and adds one record to RENDERED", () => {
+  const tally = tallyOf("noop");
+  expect([...tally.hosts]).toEqual([]);
+  expect(recordsOf(tally)).toEqual({ ...COMMIT, RENDERED: 1 });
+  expect(tally.total("syncedWrites")).toBe(3);
+});

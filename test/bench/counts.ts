@@ -12,12 +12,12 @@ import { SimulatedFleet } from "./counts/simulated-fleet.ts";
 import { COUNTED_STREAMS, type HostCounts, type Tally } from "./counts/tally.ts";
 import { Ring } from "./peer/estate.ts";
 
-const LABEL_WIDTH = 30;
-const COLUMN_WIDTH = 10;
+const LABEL_WIDTH = 26;
+const COLUMN_WIDTH = 9;
 
 const HOST_ROWS: readonly (readonly [string, keyof HostCounts])[] = [
-  ["messages from the gateway", "down"],
-  ["messages to the gateway", "up"],
+  ["messages received", "down"],
+  ["messages sent", "up"],
   ["bytes of messages", "bytes"],
   ["nft transactions", "nftTransactions"],
   ["fsyncs", "fsyncs"],
@@ -33,7 +33,7 @@ export async function bench(): Promise<void> {
   const written = COUNTED_STREAMS.filter((name) => all.some(({ streams }) => streams.has(name)));
   const lines = [
     line("", [...tallies.keys()]),
-    row("guests whose policy changes", (tally) => tally.guests),
+    row("guests with a new policy", (tally) => tally.guests),
     "per host (highest)",
     ...HOST_ROWS.map(([label, field]) =>
       row(`  ${label}`, (tally) => tally.highest((host) => host[field])),
@@ -42,7 +42,7 @@ export async function bench(): Promise<void> {
     ...written.map((name) =>
       row(`  records in ${name}`, ({ streams }) => streams.get(name)?.records ?? 0),
     ),
-    row("  bytes in STATUS (in memory)", statusBytes),
+    row("  bytes in STATUS", statusBytes),
     row("  bytes in other streams", (tally) => tally.total("bytes") - statusBytes(tally)),
     row("  synced writes", (tally) => tally.total("syncedWrites")),
   ];

@@ -1,8 +1,9 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { document } from "../../support/chaos/estate.ts";
 import type { Operator } from "../../support/chaos/operator.ts";
-import type { Ring } from "../peer/estate.ts";
+import type { Change, Ring } from "../peer/estate.ts";
 import type { CountingHosts } from "./counting-host.ts";
 import { Tally } from "./tally.ts";
 
@@ -39,7 +40,7 @@ export async function countChanges(
     await using fleet = await start(directory);
     await count(fleet, "the first policies", ring.workloads().length, () => populate(fleet, ring));
     const tallies = new Map<string, Tally>();
-    for (const [name, { affected, make }] of ring.changes()) {
+    for (const [name, { affected, make }] of changesOf(ring)) {
       // The cast is safe: a change only commits or reports.
       const change = () => make(fleet.operator as Operator, 0);
       tallies.set(name, await count(fleet, name, affected, change));
@@ -48,6 +49,22 @@ export async function countChanges(
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
+}
+
+/** The changes of the benchmark, and one more: `all` only changes a rule, and `added` adds one. */
+function changesOf(ring: Ring): ReadonlyMap<string, Change> {
+  const entries = [{ protocol: "tcp", ports: ["9300"] }];
+  const rules = [{ name: "in", peers: [{ cidr: "10.251.0.0/16" }], entries }];
+  const ruleset = document("ruleset", "added", {
+    kind: "Ruleset",
+    scope: { fleet: ["all"] },
+    rules,
+  });
+  const added: Change = {
+    affected: ring.workloads().length,
+    make: (operator) => operator.commit([ruleset], "a new rule"),
+  };
+  return new Map([...ring.changes(), ["added", added]]);
 }
 
 async function populate(fleet: CountedFleet, ring: Ring): Promise<void> {

@@ -50,6 +50,14 @@ const LIMITS = [
     records: { ...COMMIT, CONTENT: 50, RENDERED: 64, VERSIONS: 64 },
     stored: { syncedWrites: 130, bytes: 180 * KIB },
   },
+  {
+    change: "added",
+    guests: 1000,
+    // Every guest gets new chains: they are declared, switched to, and the old ones are deleted.
+    host: { nftTransactions: 3, bytes: 34 * KIB },
+    records: { ...COMMIT, CONTENT: 51, RENDERED: 64, VERSIONS: 64 },
+    stored: { syncedWrites: 130, bytes: 180 * KIB },
+  },
 ];
 
 let tallies: ReadonlyMap<string, Tally>;

@@ -1,6 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { Canonical } from "@ringwall/rendered";
-import { BodyManifestSchema, type RuleManifest, toHex } from "@ringwall/wire";
+import { BodyManifestSchema, fromHex, type RuleManifest, toHex } from "@ringwall/wire";
 import type { Body } from "./body-cache.ts";
 
 /** A content-addressed set of peers or endpoints. */
@@ -13,6 +13,8 @@ export interface ContentSet {
 /** A body as the content objects that a GuestPush carries. */
 export interface BodyObjects {
   readonly digest: string;
+  /** `digest` as bytes. */
+  readonly digestBytes: Uint8Array<ArrayBuffer>;
   /** The encoded BodyManifest. */
   readonly manifest: Uint8Array;
   /** The set of each rule and route split. Equal keys in two bodies mean the same rule or split. */
@@ -30,7 +32,7 @@ export function objectsOf(body: Body): BodyObjects {
   const { digest, manifest } = body;
   const sets = setsOf(body);
   const digests = new Set([digest, ...[...sets.values()].map((set) => set.digest)]);
-  const objects = { digest, manifest, sets, digests };
+  const objects = { digest, digestBytes: fromHex(digest), manifest, sets, digests };
   cache.set(body, objects);
   return objects;
 }

@@ -1,5 +1,4 @@
-import { create } from "@bufbuild/protobuf";
-import { AckStatus, fromHex, type GuestAck, type PolicyAck, PolicyAckSchema } from "@ringwall/wire";
+import { AckStatus, type GuestAck, type PolicyAck } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { DownSender } from "../session/down-sender.ts";
 import type { Reconciler } from "../session/reconciler.ts";
@@ -114,14 +113,14 @@ export class GuestAcks {
 }
 
 /** Builds a guest's acknowledgement from what was pushed, so that a host cannot name other versions. */
-function ackOf({ push }: SentHead, status: AckStatus, detail: string): PolicyAck {
-  const { epoch, version, digest } = push.head;
-  return create(PolicyAckSchema, {
-    epoch,
-    version: BigInt(version),
-    digest: fromHex(digest),
+function ackOf({ push, body }: SentHead, status: AckStatus, detail: string): PolicyAck {
+  return {
+    $typeName: "ringwall.v1.PolicyAck",
+    epoch: push.head.epoch,
+    version: BigInt(push.head.version),
+    digest: body.digestBytes,
     seq: BigInt(push.seq),
     status,
     detail,
-  });
+  };
 }

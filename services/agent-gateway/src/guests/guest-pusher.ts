@@ -164,10 +164,11 @@ export class GuestPusher {
       if (inputs === undefined) continue;
       if (isWhole) builder.addWhole(body);
       else builder.addMissing(body, guest.placement.held);
-      builder.addHead(guest.agent.workload, head, inputs, record);
+      builder.addHead(guest.agent.workload, ready, inputs);
       guest.placement.sentInstance = record.instance;
       const kind = isWhole || guest.sync.has.version === 0 ? "snapshot" : "delta";
-      heads.push({ ...ready, guest, push: reconciler.track(guest, { seq, head, kind, enforces }) });
+      const push = reconciler.track(guest, { seq, head, kind, enforces });
+      heads.push({ guest, body, record, push });
     }
     return heads;
   }

@@ -1,29 +1,28 @@
 import type { BodyObjects, ContentSet } from "../content/body-objects.ts";
 
-/** The manifests and sets that a host holds for its guests. */
+/**
+ * The manifests and sets that a host holds for its guests. Only a body's first and last guest touch
+ * its sets, so a change costs time in proportion to the distinct bodies.
+ */
 export class HeldObjects {
-  /** For each manifest and set: the number of guests whose bodies refer to it. */
-  readonly #counts = new Map<string, number>();
-  /** For each rule and route split: how many guests have it, and the set that arrived last. */
-  readonly #latest = new Map<string, { guests: number; set: ContentSet }>();
+  /** For each body: the number of guests that have it. */
+  readonly #guests = new Map<string, number>();
+  /** For each manifest and set: the number of held bodies that refer to it. */
+  readonly #objects = new Map<string, number>();
+  /** For each rule and route split: how many held bodies have it, and the set that arrived last. */
+  readonly #latest = new Map<string, { bodies: number; set: ContentSet }>();
 
-  /** Returns the number of guests for which the host holds an object. */
-  count(digest: string): number {
-    return this.#counts.get(digest) ?? 0;
+  /** True if the host holds the manifest or set. */
+  has(digest: string): boolean {
+    return this.#objects.has(digest);
   }
 
   /** Records that one guest went from one body to another. */
   replace(before: BodyObjects | undefined, after: BodyObjects | undefined): void {
     if (before === after) return;
-    this.#add(after, 1);
-    this.#add(before, -1);
-    for (const [key, set] of after?.sets ?? []) {
-      this.#latest.set(key, { guests: (this.#latest.get(key)?.guests ?? 0) + 1, set });
-    }
-    for (const key of before?.sets.keys() ?? []) {
-      const entry = this.#latest.get(key);
-      if (entry !== undefined) entry.guests -= 1;
-      if (entry?.guests === 0) this.#latest.delete(key);
+    if (after !== undefined && addCount(this.#guests, after.digest, 1) === 1) this.#add(after);
+    if (before !== undefined && addCount(this.#guests, before.digest, -1) === 0) {
+      this.#remove(before);
     }
   }
 
@@ -33,15 +32,30 @@ export class HeldObjects {
    */
   baseFor(key: string, own: BodyObjects | undefined): ContentSet | undefined {
     const set = own?.sets.get(key) ?? this.#latest.get(key)?.set;
-    return set !== undefined && this.count(set.digest) > 0 ? set : undefined;
+    return set !== undefined && this.has(set.digest) ? set : undefined;
   }
 
-  /** Counts one more guest with this body, or one fewer if `change` is -1. */
-  #add(body: BodyObjects | undefined, change: 1 | -1): void {
-    for (const digest of body?.digests ?? []) {
-      const count = this.count(digest) + change;
-      if (count > 0) this.#counts.set(digest, count);
-      else this.#counts.delete(digest);
+  #add({ digests, sets }: BodyObjects): void {
+    for (const digest of digests) addCount(this.#objects, digest, 1);
+    for (const [key, set] of sets) {
+      this.#latest.set(key, { bodies: (this.#latest.get(key)?.bodies ?? 0) + 1, set });
     }
   }
+
+  #remove({ digests, sets }: BodyObjects): void {
+    for (const digest of digests) addCount(this.#objects, digest, -1);
+    for (const key of sets.keys()) {
+      const entry = this.#latest.get(key);
+      if (entry !== undefined) entry.bodies -= 1;
+      if (entry?.bodies === 0) this.#latest.delete(key);
+    }
+  }
+}
+
+/** Changes a count and returns it. A count of 0 is deleted. */
+function addCount(counts: Map<string, number>, key: string, change: 1 | -1): number {
+  const count = (counts.get(key) ?? 0) + change;
+  if (count > 0) counts.set(key, count);
+  else counts.delete(key);
+  return count;
 }

@@ -15,7 +15,7 @@ export interface ReadyHead {
 }
 
 /** A guest's head in a push that was sent. */
-export interface SentHead extends ReadyHead {
+export interface SentHead extends Pick<ReadyHead, "body" | "record"> {
   readonly guest: Guest;
   readonly push: PendingPush;
 }

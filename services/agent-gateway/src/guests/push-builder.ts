@@ -1,17 +1,10 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import {
-  fromHex,
-  type GuestHead,
-  GuestHeadSchema,
-  GuestPushSchema,
-  type Inputs,
-  varint,
-} from "@ringwall/wire";
+import { sameInputs } from "@ringwall/streams";
+import { type GuestHead, GuestPushSchema, type Inputs, varint } from "@ringwall/wire";
 import type { BodyObjects } from "../content/body-objects.ts";
 import type { SetChangeCache } from "../content/set-change-cache.ts";
-import type { GuestRecord } from "../logs/guest-index.ts";
-import type { PolicyVersion } from "../session/sync-state.ts";
 import type { HeldObjects } from "./held-objects.ts";
+import type { ReadyHead } from "./hosted-guests.ts";
 
 /** Protobuf tags of the GuestPush fields whose values are already encoded. */
 const MANIFEST_TAG = 0x0a;
@@ -25,7 +18,6 @@ export class PushBuilder {
   readonly #fields: Uint8Array[] = [];
   readonly #heads: GuestHead[] = [];
   readonly #inputs: Inputs[] = [];
-  readonly #inputsIndex = new Map<string, number>();
   #objectBytes = 0;
 
   constructor(held: HeldObjects, changes: SetChangeCache) {
@@ -49,26 +41,26 @@ export class PushBuilder {
   /** Adds the objects of a body that the host lacks. `own` is the guest's previous body. */
   addMissing(body: BodyObjects, own: BodyObjects | undefined): void {
     const held = this.#held;
-    if (held.count(body.digest) > 0) return;
+    if (held.has(body.digest)) return;
     if (!this.#addObject(MANIFEST_TAG, body.digest, () => body.manifest)) return;
     for (const [key, set] of body.sets) {
-      if (held.count(set.digest) > 0) continue;
+      if (held.has(set.digest)) continue;
       this.#addObject(SET_TAG, set.digest, () => this.#changes.encode(held.baseFor(key, own), set));
     }
   }
 
-  addHead(workload: string, head: PolicyVersion, inputs: Inputs, record: GuestRecord): void {
-    this.#heads.push(
-      create(GuestHeadSchema, {
-        workload,
-        epoch: head.epoch,
-        version: BigInt(head.version),
-        digest: fromHex(head.digest),
-        inputsIndex: this.#indexOf(inputs),
-        addresses: splitList(record.addresses),
-        instance: record.instance,
-      }),
-    );
+  addHead(workload: string, { head, body, record }: ReadyHead, inputs: Inputs): void {
+    // A plain literal is faster than `create`, which looks up each field by name.
+    this.#heads.push({
+      $typeName: "ringwall.v1.GuestHead",
+      workload,
+      epoch: head.epoch,
+      version: BigInt(head.version),
+      digest: body.digestBytes,
+      inputsIndex: this.#indexOf(inputs),
+      addresses: splitList(record.addresses),
+      instance: record.instance,
+    });
   }
 
   /** Returns the encoded push. `networks` is separated by commas, or undefined if unchanged. */
@@ -95,11 +87,8 @@ export class PushBuilder {
   }
 
   #indexOf(inputs: Inputs): number {
-    const { generation, configSequence, registryRevision, registryTimeUnixMs } = inputs;
-    const key = `${generation}/${configSequence}/${registryRevision}/${registryTimeUnixMs}`;
-    const index = this.#inputsIndex.get(key) ?? this.#inputs.push(inputs) - 1;
-    this.#inputsIndex.set(key, index);
-    return index;
+    const index = this.#inputs.findIndex((known) => sameInputs(known, inputs));
+    return index >= 0 ? index : this.#inputs.push(inputs) - 1;
   }
 }
 

@@ -1,5 +1,5 @@
 /** Measures how long the installed CLI takes to start, in turn with a Node that does nothing. */
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -15,6 +15,7 @@ const COMMANDS = ["--help", "status --help", "get --help", "apply --help", "serv
 /** Builds the npm package, and times each command with the Node of `RINGWALL_E2E_NODE` or this one. */
 export async function bench(): Promise<void> {
   reportMachine("startup");
+  const node = execFileSync(NODE, ["-p", "process.versions.node"], { encoding: "utf8" }).trim();
   const home = mkdtempSync(join(tmpdir(), "ringwall-bench-startup-"));
   try {
     await buildUnpacked(ROOT, join(home, "package"));
@@ -35,6 +36,7 @@ export async function bench(): Promise<void> {
       report({
         bench: "startup",
         case: name,
+        node,
         unit: "ms",
         samples: ROUNDS,
         p50: Math.round(median(index)),

@@ -1,0 +1,174 @@
+/** Runs the agents of many nodes: real sessions and connections, with rules and state in memory. */
+import {
+  AgentHost,
+  type GuestState,
+  MemoryBackend,
+  MemoryGuestBackend,
+  MemoryGuestStore,
+  MemoryStore,
+  natsTransport,
+  TableEnforcer,
+} from "@ringwall/agent";
+import { connectBus } from "@ringwall/bus";
+import { names } from "@ringwall/streams";
+import { AGENT_KEY, accessTo } from "@ringwall/testkit";
+import {
+  EnforcementMode,
+  type ResolvedRule,
+  RuleAction,
+  RuleDirection,
+  RuleTier,
+  type WorkloadPolicy,
+} from "@ringwall/wire";
+import { unixMs } from "../fanout/protocol.ts";
+import { appOf, Estate, nodeName, PODS_PER_NODE } from "./estate.ts";
+import type { Expectation, NodesApi, Request, Response } from "./protocol.ts";
+
+/** Checks expectations whenever the agent saves its guests, which directly precedes its acknowledgement. */
+class WatchedStore extends MemoryGuestStore {
+  updates = 0;
+  #guests: GuestState["guests"] = new Map();
+  readonly #waiting = new Map<Expectation, (unixMs: number) => void>();
+
+  override async save(state: GuestState): Promise<void> {
+    await super.save(state);
+    for (const [id, guest] of state.guests) {
+      const before = this.#guests.get(id);
+      if (before?.version !== guest.version || before.epoch !== guest.epoch) this.updates += 1;
+    }
+    this.#guests = state.guests;
+    this.#check();
+  }
+
+  reach(expectation: Expectation): Promise<number> {
+    return new Promise((resolve) => {
+      this.#waiting.set(expectation, resolve);
+      this.#check();
+    });
+  }
+
+  #check(): void {
+    for (const [expectation, resolve] of this.#waiting) {
+      if (!this.#meets(expectation)) continue;
+      this.#waiting.delete(expectation);
+      resolve(unixMs());
+    }
+  }
+
+  #meets({ idPrefix, count, admits }: Expectation): boolean {
+    const matches = ({ peerCidrs, ports }: ResolvedRule) =>
+      typeof admits === "string"
+        ? peerCidrs.includes(admits)
+        : ports.some(({ start }) => start === admits);
+    let found = 0;
+    for (const [id, { body }] of this.#guests) {
+      if (!id.startsWith(idPrefix)) continue;
+      if (admits === undefined || inboundAllowRules(body.policy).some(matches)) found += 1;
+    }
+    return found >= count;
+  }
+}
+
+interface Node {
+  readonly host: AgentHost;
+  readonly backend: MemoryGuestBackend;
+  readonly store: WatchedStore;
+}
+
+const nodes = new Map<number, Node>();
+let natsUrl = "";
+
+const api: NodesApi = {
+  async start(url, numbers) {
+    natsUrl = url;
+    for (const number of numbers) {
+      const host = new AgentHost({
+        agentVersion: "bench",
+        subjects: (workload) => names().agent(AGENT_KEY, workload),
+      });
+      const [backend, store] = [new MemoryGuestBackend(), new WatchedStore()];
+      await host.add({
+        workload: nodeName(number),
+        store: new MemoryStore(),
+        backend: new MemoryBackend(),
+        guests: { enforcer: new TableEnforcer({ backend, source: "registry" }), store },
+      });
+      nodes.set(number, { host, backend, store });
+    }
+  },
+
+  async connect() {
+    const access = await accessTo(natsUrl, "agents");
+    for (const [number, { host }] of nodes) {
+      const { nc } = await connectBus({ ...access, name: nodeName(number) });
+      host.open([natsTransport(nc)]);
+    }
+  },
+
+  async reach(expectations) {
+    const times = await Promise.all(
+      expectations.map((each) => nodes.get(each.node)?.store.reach(each) ?? Number.NaN),
+    );
+    return Math.max(...times);
+  },
+
+  async verify(pods, revisions) {
+    const estate = new Estate(pods, revisions);
+    for (const [number, { backend }] of nodes) {
+      const bound = backend.table?.bindings.size ?? 0;
+      if (bound !== PODS_PER_NODE) return `${nodeName(number)} has rules for ${bound} pods`;
+    }
+    const expected = new Map<number, string>();
+    for (const [number, { backend }] of nodes) {
+      for (const slot of estate.slotsOn(number)) {
+        const [id, app] = [estate.workloadId(slot), appOf(slot)];
+        const { workload, rules } = backend.table?.bindings.get(estate.address(slot)) ?? {};
+        if (workload !== id || typeof rules !== "object") return `${id} has no policy`;
+        if (rules.policy.mode !== EnforcementMode.ENFORCED) return `${id} is not enforced`;
+        const wanted = expected.get(app) ?? formatPeers(estate.expectedPeers(app));
+        expected.set(app, wanted);
+        const actual = formatPeers(admittedPeers(rules.policy));
+        if (actual !== wanted) return `${id} admits ${actual} instead of ${wanted}`;
+      }
+    }
+    return "";
+  },
+
+  async updates() {
+    return [...nodes.values()].reduce((sum, { store }) => sum + store.updates, 0);
+  },
+};
+
+/** Leaves out Kubernetes' default, which an isolated pod never reaches. */
+function inboundAllowRules({ inboundRules, orderedRules }: WorkloadPolicy): ResolvedRule[] {
+  const ordered = orderedRules.filter(
+    ({ direction, action, tier }) =>
+      direction === RuleDirection.INBOUND &&
+      action === RuleAction.ALLOW &&
+      tier !== RuleTier.DEFAULT,
+  );
+  return [...inboundRules, ...ordered.flatMap(({ match }) => match ?? [])];
+}
+
+/** Returns the sorted peers that a policy admits on each port. Port 0 stands for all ports. */
+function admittedPeers(policy: WorkloadPolicy): Map<number, string[]> {
+  const peers = new Map<number, string[]>();
+  for (const { ports, peerCidrs } of inboundAllowRules(policy)) {
+    const port = ports[0]?.start ?? 0;
+    peers.set(port, [...(peers.get(port) ?? []), ...peerCidrs].sort());
+  }
+  return peers;
+}
+
+function formatPeers(peers: ReadonlyMap<number, readonly string[]>): string {
+  return JSON.stringify([...peers].sort(([a], [b]) => a - b));
+}
+
+process.on("message", async (message) => {
+  // Strings are for probe.ts. The benchmark sends only `Request` objects otherwise.
+  if (typeof message === "string") return;
+  const { id, method, args } = message as Request;
+  const result: unknown = await Reflect.apply(api[method], api, args);
+  process.send?.({ id, result } satisfies Response);
+});
+process.on("disconnect", () => process.exit(0));

@@ -1,0 +1,35 @@
+import type { Revisions } from "./estate.ts";
+
+/** A state that one node must reach: `count` of its pods, with ids that start alike, have a rule. */
+export interface Expectation {
+  readonly node: number;
+  readonly idPrefix: string;
+  readonly count: number;
+  /** A peer or a port that a rule must name. If absent, any policy will do. */
+  readonly admits?: string | number;
+}
+
+/** The requests to a process of nodes, with their results. Times are fractional Unix milliseconds. */
+export interface NodesApi {
+  /** Boots the agents of `nodes`, without connecting. */
+  start(url: string, nodes: readonly number[]): Promise<void>;
+  /** Opens one connection for each node. */
+  connect(): Promise<void>;
+  /** Waits for all expectations, and returns when the last one was met. */
+  reach(expectations: readonly Expectation[]): Promise<number>;
+  /** Returns the first difference between the nodes' rules and the estate, or "" if there is none. */
+  verify(pods: number, revisions: Revisions): Promise<string>;
+  /** Returns how often a pod has received another policy or version so far. */
+  updates(): Promise<number>;
+}
+
+export interface Request {
+  readonly id: number;
+  readonly method: keyof NodesApi;
+  readonly args: readonly unknown[];
+}
+
+export interface Response {
+  readonly id: number;
+  readonly result: unknown;
+}

@@ -1,37 +1,16 @@
-import {
-  readLast,
-  type StoredRecord,
-  type StreamState,
-  scan,
-  streamState,
-  type Task,
-} from "@ringwall/actor";
-import {
-  type Configuration,
-  followsCluster,
-  type WorkloadSpec,
-  withClusterPolicies,
-  workloadSpec,
-} from "@ringwall/policy";
-import { ClusterRecords, isLaterCommit, parseRegistryKey, readWorkload } from "@ringwall/streams";
-import type { CommitPlace, WorkloadRecord } from "@ringwall/wire";
+import { readLast, type StoredRecord, scan, type Task } from "@ringwall/actor";
+import { type Configuration, followsCluster, withClusterPolicies } from "@ringwall/policy";
+import { ClusterRecords, isLaterCommit } from "@ringwall/streams";
 import type { KeeperLogs } from "./context.ts";
+import { type RegisteredWorkload, WorkloadCache } from "./workload-cache.ts";
 
 /** A scan misses an index that is replaced meanwhile, so it is repeated up to this many times. */
 const CLUSTER_READS_MAX = 3;
 
-/** A workload as currently registered. */
-export interface FleetMember extends WorkloadSpec {
-  /**
-   * The commit that put it in enforced mode. Undefined if it is not enforced or none was recorded.
-   */
-  readonly enforcedAt: CommitPlace | undefined;
-}
-
-/** Reads the workloads from REGISTRY on demand and caches them. */
+/** Reads the workloads and the Kubernetes policies from REGISTRY on demand, and caches them. */
 export class Fleet {
   readonly #context: KeeperLogs;
-  #read: { readonly state: StreamState; readonly records: readonly WorkloadRecord[] } | undefined;
+  readonly workloads: WorkloadCache;
   readonly #cluster: ClusterRecords;
   /** The index record in `#cluster`. */
   #index: StoredRecord | undefined;
@@ -39,15 +18,16 @@ export class Fleet {
   constructor(context: KeeperLogs) {
     this.#cluster = new ClusterRecords(context.names);
     this.#context = context;
+    this.workloads = new WorkloadCache(context.tasks, context.names);
   }
 
   /** Returns all workloads, taking into account commits that weakened them. Throws EffectFailed. */
-  *members(): Task<readonly FleetMember[]> {
+  *members(): Task<readonly RegisteredWorkload[]> {
     const { log } = this.#context.config;
-    return (yield* this.records()).map((record) => {
+    return (yield* this.workloads.all()).map((record) => {
       const { id, enforcedAt } = record;
       const enforced = record.enforced && !isLaterCommit(log.weakenedBy(id), enforcedAt);
-      return { ...workloadSpec(record), enforced, enforcedAt: enforced ? enforcedAt : undefined };
+      return { ...record, enforced, enforcedAt: enforced ? enforcedAt : undefined };
     });
   }
 
@@ -78,34 +58,5 @@ export class Fleet {
       this.#cluster.clear();
       for (const record of stored) this.#cluster.apply(record);
     }
-  }
-
-  /**
-   * The stored records. REGISTRY is read again only if it has had more writes since the last read than
-   * `tolerance` times the number of workloads. Throws EffectFailed.
-   */
-  *records(tolerance = 0): Task<readonly WorkloadRecord[]> {
-    const state = yield* streamState("REGISTRY");
-    if (
-      this.#read?.state.createdUnixNs === state.createdUnixNs &&
-      state.lastSequence >= this.#read.state.lastSequence &&
-      state.lastSequence - this.#read.state.lastSequence <= this.#read.records.length * tolerance
-    ) {
-      return this.#read.records;
-    }
-    const records: WorkloadRecord[] = [];
-    const { names, tasks } = this.#context;
-    const workloads = {
-      stream: "REGISTRY",
-      filters: [names.registryAll],
-      from: "last-per-subject",
-    } as const;
-    yield* scan(tasks, workloads, (stored) => {
-      const key = parseRegistryKey(names, stored.subject);
-      const record = key?.kind === "workload" ? readWorkload(key.id, stored) : "removed";
-      if (typeof record !== "string") records.push(record);
-    });
-    this.#read = { state, records };
-    return records;
   }
 }

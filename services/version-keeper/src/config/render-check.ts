@@ -10,9 +10,8 @@ import {
   groupBy,
   hasErrors,
   locateFindings,
-  workloadSpec,
+  type WorkloadSpec,
 } from "@ringwall/policy";
-import type { WorkloadRecord } from "@ringwall/wire";
 import type { Fleet } from "../fleet.ts";
 
 /** Workloads named in one finding. */
@@ -29,7 +28,7 @@ const TOLERATED_CHANGE = 0.01;
 export class RenderCheck {
   readonly #fleet: Fleet;
   #engine: Engine | undefined;
-  #records: readonly WorkloadRecord[] = [];
+  #records: readonly WorkloadSpec[] = [];
   /** Why the last render refused each workload, by workload id. */
   readonly #refusals = new Map<string, string>();
 
@@ -58,9 +57,9 @@ export class RenderCheck {
   }
 
   *#limitFindings(after: Configuration, current: Configuration): Task<readonly Finding[]> {
-    const recent = yield* this.#fleet.records(TOLERATED_CHANGE);
+    const recent = yield* this.#fleet.workloads.all(TOLERATED_CHANGE);
     if ((yield* this.#render(after, recent)).size === 0) return [];
-    const records = yield* this.#fleet.records();
+    const records = yield* this.#fleet.workloads.all();
     const previous = yield* this.#render(yield* this.#fleet.merge(current), records);
     const refusals = [...(yield* this.#render(after, records))];
     const groups = groupBy(
@@ -77,16 +76,18 @@ export class RenderCheck {
   /** Returns the reason for each workload whose policy exceeds a limit. */
   *#render(
     configuration: Configuration,
-    records: readonly WorkloadRecord[],
+    records: readonly WorkloadSpec[],
   ): Task<ReadonlyMap<string, string>> {
     this.#engine ??= new Engine();
     const engine = this.#engine;
     engine.apply([{ kind: "configuration", configuration }]);
     if (records !== this.#records) {
-      const ids = new Set(records.map(({ id }) => id));
-      const gone = this.#records.filter(({ id }) => !ids.has(id));
+      const outdated = new Set(this.#records);
+      const changed = records.filter((workload) => !outdated.delete(workload));
+      const ids = new Set(changed.map(({ id }) => id));
+      const gone = [...outdated].filter(({ id }) => !ids.has(id));
       engine.apply(gone.map(({ id }) => ({ kind: "removal", id })));
-      engine.apply(records.map((record) => ({ kind: "workload", workload: workloadSpec(record) })));
+      engine.apply(changed.map((workload) => ({ kind: "workload", workload })));
       this.#records = records;
     }
     engine.begin();

@@ -1,7 +1,7 @@
 import { ApiFailure } from "@ringwall/bus";
 import { type Configuration, effectiveWorkloads, LIMITS, modeChange } from "@ringwall/policy";
 import { type CommitPosition, isLaterCommit } from "@ringwall/streams";
-import type { FleetMember } from "../fleet.ts";
+import type { RegisteredWorkload } from "../workload-cache.ts";
 
 /**
  * Returns the hosts that rolling back `commit` takes out of enforced mode: the restored inventory
@@ -11,10 +11,10 @@ import type { FleetMember } from "../fleet.ts";
 export function releasedHosts(
   present: Configuration,
   restored: Configuration,
-  fleet: readonly FleetMember[],
+  fleet: readonly RegisteredWorkload[],
   commit: CommitPosition,
 ): readonly string[] {
-  const wasEnforced = ({ enforced, enforcedAt }: FleetMember) =>
+  const wasEnforced = ({ enforced, enforcedAt }: RegisteredWorkload) =>
     enforced && isLaterCommit(commit, enforcedAt);
   const ids = changedModes(present, restored, fleet, wasEnforced);
   let bytes = 0;
@@ -32,7 +32,7 @@ export function releasedHosts(
 export function checkRestorable(
   before: Configuration,
   after: Configuration,
-  fleet: readonly FleetMember[],
+  fleet: readonly RegisteredWorkload[],
   weakens: readonly string[],
 ): void {
   const named = new Set(weakens);
@@ -56,8 +56,8 @@ export function checkRestorable(
 function changedModes(
   from: Configuration,
   to: Configuration,
-  fleet: readonly FleetMember[],
-  stays: (member: FleetMember) => boolean,
+  fleet: readonly RegisteredWorkload[],
+  stays: (member: RegisteredWorkload) => boolean,
 ): string[] {
   const { weakened, kept } = modeChange(from, to, fleet);
   const changed = new Set([...weakened, ...kept]);

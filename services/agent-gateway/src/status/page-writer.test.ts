@@ -1,6 +1,7 @@
 import { Context, type Effect, Outbox } from "@ringwall/actor";
 import { names } from "@ringwall/streams";
 import { describe, expect, it } from "vitest";
+import { PAGE_SIZE } from "../limits.ts";
 import { Presence } from "../session/presence.ts";
 import { NO_REFUSALS } from "../session/refusals.ts";
 import type { Session } from "../session/session.ts";
@@ -23,29 +24,32 @@ function session(workload: string): Session {
   };
 }
 
-/** Runs the STATUS pages of one session in 100 ms steps. `written` holds the write times. */
+/** Runs the STATUS pages in 100 ms steps. `written` holds the write times. */
 class Bench {
   readonly #out = new Outbox();
   readonly #moment = () => ({ monotonicMs: this.nowMs, wallMs: this.nowMs, random: () => 0 });
   readonly #tasks = new Context(this.#out, this.#moment);
   readonly #timers = new Map<string, number>();
-  readonly #session = session("web-1");
+  readonly #sessions: readonly Session[];
   readonly written: number[] = [];
+  /** The time of each page's last write, by subject. */
+  readonly lastWrites = new Map<string, number>();
   nowMs = 10_000;
 
-  constructor() {
+  constructor(sessions = 1) {
+    this.#sessions = Array.from({ length: sessions }, (_, index) => session(`web-${index}`));
     const own = { names: names(), instance: "gw", heartbeatMs: 10_000 };
     const context = { ...own, outbox: this.#out, tasks: this.#tasks, moment: this.#moment };
     const pages = new StatusPageWriter(context, () => HEAD);
     pages.start();
-    pages.add(this.#session);
+    for (const each of this.#sessions) pages.add(each);
     this.#perform();
   }
 
   tenths(count: number, isBusy: boolean): void {
     for (let tenth = 0; tenth < count; tenth += 1) {
       this.nowMs += 100;
-      if (isBusy) this.#session.shown.touch();
+      if (isBusy) for (const { shown } of this.#sessions) shown.touch();
       for (const [id, atMs] of this.#timers) {
         if (atMs <= this.nowMs) {
           this.#timers.delete(id);
@@ -60,12 +64,16 @@ class Bench {
     const flat = (effect: Effect): readonly Effect[] =>
       effect.kind === "fork" ? effect.effects.flatMap(flat) : [effect];
     for (const effect of this.#out.takeEffects().flatMap(flat)) {
-      if (effect.kind === "timer") {
+      if (effect.kind === "again") {
+        this.#tasks.handleMessage({ kind: "again", tag: effect.tag });
+        this.#perform();
+      } else if (effect.kind === "timer") {
         this.#timers.set(effect.id, this.nowMs + effect.delayMs);
       } else if (effect.kind === "cancel-timer") {
         this.#timers.delete(effect.id);
       } else if (effect.kind === "append") {
         this.written.push(this.nowMs);
+        this.lastWrites.set(effect.subject, this.nowMs);
         this.#tasks.handleMessage({ kind: "appended", tag: effect.tag, sequence: 1 });
       }
     }
@@ -93,6 +101,17 @@ describe("StatusPageWriter", () => {
     bench.tenths(1, true);
     bench.tenths(10, false);
     expect(bench.written).toEqual([10_300, 11_200]);
+  });
+
+  it("share a write budget while all of a large fleet keeps changing, and none is left out", () => {
+    const bench = new Bench(100 * PAGE_SIZE);
+    bench.tenths(25, true);
+    expect(bench.written).toHaveLength(100);
+    bench.tenths(70, true);
+    const later = bench.written.slice(100);
+    const perRound = later.map((time) => later.filter((other) => other === time).length);
+    expect(Math.max(...perRound)).toBe(8);
+    expect(Math.min(...bench.lastWrites.values())).toBeGreaterThan(12_500);
   });
 
   it("are written again after ten seconds without a change", () => {

@@ -31,6 +31,12 @@ const MAX_DELAY_MS = 2000;
 /** Minimum interval between debounced writes of one page. */
 const MIN_WRITE_INTERVAL_MS = 900;
 
+/**
+ * Maximum number of changed pages per `DEBOUNCE_MS` that are written before their refresh. In a large
+ * fleet, churn keeps every page changed, and writing each at once would take a whole core.
+ */
+const EARLY_WRITES_PER_ROUND = 8;
+
 /** One STATUS page: up to 256 members, and the timestamps that schedule its next write. */
 class Page implements Listing {
   readonly index: number;
@@ -59,8 +65,12 @@ class Page implements Listing {
     this.writtenMs = nowMs;
   }
 
+  needsRefresh(nowMs: number): boolean {
+    return nowMs - this.writtenMs >= REFRESH_MS;
+  }
+
   isDue(nowMs: number): boolean {
-    if (this.#dirtyMs === undefined) return this.used > 0 && nowMs - this.writtenMs >= REFRESH_MS;
+    if (this.#dirtyMs === undefined) return this.used > 0 && this.needsRefresh(nowMs);
     const isAtRest =
       nowMs - this.#touchedMs >= DEBOUNCE_MS && nowMs - this.writtenMs >= MIN_WRITE_INTERVAL_MS;
     return isAtRest || nowMs - this.#dirtyMs >= MAX_DELAY_MS;
@@ -120,16 +130,22 @@ export class StatusPageWriter {
   *#run(): Task<never> {
     for (;;) {
       yield* pause(DEBOUNCE_MS);
-      while (this.#writeSome()) yield* yieldToMailbox();
+      for (const [index, page] of this.#duePages().entries()) {
+        if (index > 0 && index % PAGES_PER_STEP === 0) yield* yieldToMailbox();
+        this.#context.tasks.start(this.#write(page));
+      }
     }
   }
 
-  /** Starts writing up to `PAGES_PER_STEP` due pages. Returns true if more are due. */
-  #writeSome(): boolean {
+  /** Returns the pages to write in this round. Those with the oldest stored copy go first. */
+  #duePages(): Page[] {
     const { monotonicMs } = this.#context.moment();
     const due = this.#pages.filter((page) => !page.isWriting && page.isDue(monotonicMs));
-    for (const page of due.slice(0, PAGES_PER_STEP)) this.#context.tasks.start(this.#write(page));
-    return due.length > PAGES_PER_STEP;
+    const early = due
+      .filter((page) => !page.needsRefresh(monotonicMs))
+      .sort((a, b) => a.writtenMs - b.writtenMs)
+      .slice(0, EARLY_WRITES_PER_ROUND);
+    return [...due.filter((page) => page.needsRefresh(monotonicMs)), ...early];
   }
 
   *#write(page: Page): Task<void> {

@@ -33,6 +33,8 @@ interface ModelOptions {
   readonly scheduledOnly?: boolean;
   /** Called when an object gets a problem, or its problem changes. */
   readonly onProblem?: (problem: KubernetesProblem) => void;
+  /** Called for each change to the result of `pods`. */
+  readonly onPod?: (before: Pod | undefined, after: Pod | undefined) => void;
 }
 
 /**
@@ -43,6 +45,7 @@ export class KubernetesModel {
   readonly #strict: boolean;
   readonly #scheduledOnly: boolean;
   readonly #onProblem: ModelOptions["onProblem"];
+  readonly #onPod: ModelOptions["onPod"];
   readonly #pods = new Map<string, Pod>();
   readonly #services = new Map<string, Service>();
   readonly #podsByWorkload = new Map<string, Set<string>>();
@@ -55,6 +58,7 @@ export class KubernetesModel {
 
   constructor(options: ModelOptions = {}) {
     this.#onProblem = options.onProblem;
+    this.#onPod = options.onPod;
     this.#strict = options.strict ?? false;
     this.#scheduledOnly = options.scheduledOnly ?? false;
   }
@@ -109,11 +113,25 @@ export class KubernetesModel {
     for (const item of items) this.put(item);
   }
 
-  /** Returns the changes since the last call, in byte order of id. */
-  takeChanges(): KubernetesChanges {
+  /** True if `takeChanges` has workloads left to check. */
+  get hasChanges(): boolean {
+    return this.#dirty.size > 0;
+  }
+
+  /**
+   * Returns the changes since the last call, in byte order of id. Checks at most `limit` workloads,
+   * and leaves the others for the next call.
+   */
+  takeChanges(limit = Number.POSITIVE_INFINITY): KubernetesChanges {
+    const ids: string[] = [];
+    for (const id of this.#dirty) {
+      if (ids.length >= limit) break;
+      ids.push(id);
+      this.#dirty.delete(id);
+    }
     const reports: ReportWorkloadRequest[] = [];
     const removes: string[] = [];
-    for (const id of [...this.#dirty].sort()) {
+    for (const id of ids.sort()) {
       const before = this.#reports.get(id);
       const after = this.#reportOf(id);
       if (after === undefined) {
@@ -124,13 +142,14 @@ export class KubernetesModel {
         reports.push(after);
       }
     }
-    this.#dirty.clear();
     return { reports, removes };
   }
 
   /** Returns a report for every workload, in byte order of id. */
   reports(): ReportWorkloadRequest[] {
-    return [...this.#podsByWorkload.keys()].sort().flatMap((id) => this.#reportOf(id) ?? []);
+    const reportOf = (id: string) =>
+      this.#dirty.has(id) ? this.#reportOf(id) : this.#reports.get(id);
+    return [...this.#podsByWorkload.keys()].sort().flatMap((id) => reportOf(id) ?? []);
   }
 
   /** Returns the pod behind every workload, in byte order of id. */
@@ -148,16 +167,18 @@ export class KubernetesModel {
     const outdated = before !== undefined && isOlder(pod.resourceVersion, before.resourceVersion);
     if (outdated || this.#deleted.pod.has(pod.uid)) return;
     const id = podWorkloadId(pod.namespace, pod.name);
+    const owner = this.#newest(id);
     this.#pods.set(pod.uid, pod);
     link(this.#podsByWorkload, id, pod.uid);
     link(this.#podsByNamespace, pod.namespace, pod.uid);
-    this.#dirty.add(id);
-    this.#checkPods(id);
+    this.#podsChanged(id, owner);
   }
 
-  /** Updates the problems of the pods that map to a workload id. */
-  #checkPods(id: string): void {
+  /** Handles a change among the pods that map to a workload id, and updates their problems. */
+  #podsChanged(id: string, previousOwner: Pod | undefined): void {
+    this.#dirty.add(id);
     const owner = this.#newest(id);
+    if (owner !== previousOwner) this.#onPod?.(previousOwner, owner);
     for (const pod of this.#podsOf(id)) {
       const object = nameOf(pod);
       const { dropped } = podLabels(pod);
@@ -192,12 +213,12 @@ export class KubernetesModel {
     const pod = this.#pods.get(uid);
     if (pod === undefined) return;
     const id = podWorkloadId(pod.namespace, pod.name);
+    const owner = this.#newest(id);
     this.#pods.delete(uid);
     unlink(this.#podsByWorkload, id, uid);
     unlink(this.#podsByNamespace, pod.namespace, uid);
     this.#problems.delete(nameOf(pod));
-    this.#dirty.add(id);
-    this.#checkPods(id);
+    this.#podsChanged(id, owner);
   }
 
   #dropService(uid: string): void {
@@ -236,9 +257,9 @@ export class KubernetesModel {
    * hash, which does not happen by accident.
    */
   #newest(id: string): Pod | undefined {
-    const pods = this.#podsOf(id)
-      .filter((pod) => !pod.finished)
-      .sort((a, b) => b.createdUnixMs - a.createdUnixMs || (a.uid < b.uid ? 1 : -1));
+    const pods = this.#podsOf(id).filter((pod) => !pod.finished);
+    if (pods.length <= 1) return pods[0];
+    pods.sort((a, b) => b.createdUnixMs - a.createdUnixMs || (a.uid < b.uid ? 1 : -1));
     const first = pods.findLast((pod) => hasTruncatedId(pod.namespace, pod.name)) ?? pods.at(-1);
     return first && pods.find((pod) => nameOf(pod) === nameOf(first));
   }

@@ -71,8 +71,7 @@ export class ClusterIndex {
   }
 
   #describe(part: Dependency): string[] {
-    const withNames = () =>
-      this.#groups.filter(({ first }) => first.pod.ports.some(({ name }) => name !== ""));
+    const withNames = () => this.#groups.filter(({ first }) => hasNamedPort(first.pod));
     switch (part) {
       case "namespaces":
         return this.#namespaces.map((labels) => JSON.stringify(labels));
@@ -133,7 +132,12 @@ export class ClusterIndex {
   }
 }
 
-function labelledPod(pod: Pod): LabelledPod {
+export function hasNamedPort({ ports }: Pod): boolean {
+  return ports.some(({ name }) => name !== "");
+}
+
+/** Returns a pod with its workload labels, which are computed once. */
+export function labelledPod(pod: Pod): LabelledPod {
   const known = labelled.get(pod);
   if (known !== undefined) return known;
   const labels = podLabels(pod);

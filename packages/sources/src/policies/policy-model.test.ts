@@ -13,6 +13,8 @@ const pod = (name: string, ports: readonly number[], labels = {}) => ({
   spec: { containers: [{ ports: ports.map((containerPort) => ({ name: "sql", containerPort })) }] },
 });
 
+const manyLabels = Object.fromEntries(Array.from({ length: 70 }, (_, at) => [`k${at + 10}`, "v"]));
+
 function cluster(...objects: readonly object[]) {
   const [pods, policies] = [new KubernetesModel(), new PolicyModel()];
   const put = (...more: readonly object[]) => {
@@ -26,10 +28,6 @@ function cluster(...objects: readonly object[]) {
 }
 
 describe("PolicyModel", () => {
-  const manyLabels = Object.fromEntries(
-    Array.from({ length: 70 }, (_, at) => [`k${at + 10}`, "v"]),
-  );
-
   it.each([
     ["a replica with the same port", pod("b", [1]), []],
     [
@@ -152,5 +150,78 @@ describe("a port name with too many numbers in one namespace", () => {
     const { first } = cluster(...objects);
     expect(first.rulesets).toMatchObject([{ outbound: [{ entries: SQL }] }]);
     expect(first.problems[0]?.message).toMatch(/allows no named port of pods in .*: lab$/);
+  });
+});
+
+describe("PolicyModel.latest", () => {
+  const plain = policy("plain", { ports: [{ port: 80 }] }, { matchLabels: { k79: "v" } });
+  const named = policy("named", { ports: [{ port: "sql" }] });
+  const egress = [{ to: [{ ipBlock: { cidr: "10.0.0.0/24" } }], ports: [{ port: "sql" }] }];
+  const addressed = { ...named, spec: { podSelector: {}, policyTypes: ["Egress"], egress } };
+  const at = (podIP: string, object: object) => ({ ...object, status: { podIP } });
+
+  function follow(followed: object) {
+    const policies = new PolicyModel();
+    const pods = new KubernetesModel({ onPod: (was, is) => policies.podChanged(was, is) });
+    policies.put(followed);
+    return { policies, pods };
+  }
+
+  it.each([
+    ["a port number", plain],
+    ["a port name", named],
+  ])("needs no translation while replicas are replaced under a policy with %s", (_, followed) => {
+    const { policies, pods } = follow(followed);
+    for (const name of ["a", "r0"]) pods.put(pod(name, [1]));
+    const translation = policies.translate(pods.pods());
+    for (let index = 1; index < 10; index += 1) {
+      pods.delete(pod(`r${index - 1}`, [1]));
+      pods.put(at(`10.0.0.${index}`, pod(`r${index}`, [1])));
+    }
+    policies.replace("AdminNetworkPolicy", []);
+    expect(pods.pods()).toHaveLength(2);
+    expect(policies.latest).toBe(translation);
+  });
+
+  it.each([
+    ["a port number", plain],
+    ["a port name", named],
+    ["a port name within a network", addressed],
+  ])("is never outdated by changes of pods under a policy with %s", (_, followed) => {
+    const variants = (name: string) => [
+      at("10.0.0.1", pod(name, [1])),
+      at("10.0.0.2", pod(name, [1])),
+      pod(name, [2]),
+      pod(name, [], manyLabels),
+    ];
+    const changes = ["a", "b"].flatMap((name) => [
+      ...variants(name).map((each) => (pods: KubernetesModel) => pods.put(each)),
+      (pods: KubernetesModel) => pods.delete(pod(name, [])),
+    ]);
+    const results = new Set<string>();
+    const reference = follow(followed).policies;
+    for (const sequence of changes.flatMap((a) =>
+      changes.map((b) => [a, b, ...changes.slice(4)]),
+    )) {
+      const { policies, pods } = follow(followed);
+      for (const change of sequence) {
+        change(pods);
+        const used = JSON.stringify(policies.latest ?? policies.translate(pods.pods()));
+        expect(used).toBe(JSON.stringify(reference.translate(pods.pods())));
+        results.add(used);
+      }
+    }
+    expect(results.size).toBeGreaterThan(1);
+  });
+
+  it.each([
+    ["added", (model: PolicyModel) => model.put(named)],
+    ["deleted", (model: PolicyModel) => model.delete(plain)],
+    ["listed again", (model: PolicyModel) => model.replace("NetworkPolicy", [])],
+  ])("is dropped when policies are %s", (_, change) => {
+    const { policies } = follow(plain);
+    policies.translate([]);
+    change(policies);
+    expect(policies.latest).toBeUndefined();
   });
 });

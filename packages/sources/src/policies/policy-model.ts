@@ -1,5 +1,7 @@
 import { groupBy, type RulesetSpec } from "@ringwall/policy";
 import type { Pod } from "../kubernetes/pod.ts";
+import { type Dependency, labelledPod } from "./cluster-index.ts";
+import { PodDependencies } from "./pod-dependencies.ts";
 import { PolicyTranslator, type TranslatedPolicy } from "./policy-translator.ts";
 import { type PolicyObject, type PolicyProblem, readCluster } from "./read-cluster.ts";
 
@@ -22,6 +24,22 @@ export class PolicyModel {
   readonly #policies = new Map<string, PolicyObject>();
   readonly #namespaces = new Map<string, Readonly<Record<string, string>>>();
   readonly #translator = new PolicyTranslator();
+  #latest: { translation: ClusterTranslation; pods: PodDependencies } | undefined;
+
+  /**
+   * The result of the last `translate`, or undefined if a change since may have outdated it. Valid
+   * only if `podChanged` is told of every change of a pod.
+   */
+  get latest(): ClusterTranslation | undefined {
+    return this.#latest?.translation;
+  }
+
+  /** Records that a pod has appeared, changed or gone. */
+  podChanged(before: Pod | undefined, after: Pod | undefined): void {
+    // Computing the labels of all pods in `translate` would block a large cluster's registrar.
+    if (after !== undefined && this.#policies.size > 0) labelledPod(after);
+    if (this.#latest?.pods.update(before, after) === false) this.#latest = undefined;
+  }
 
   hasNamespace(name: string): boolean {
     return this.#namespaces.has(name);
@@ -29,12 +47,14 @@ export class PolicyModel {
 
   /** Adds or replaces a policy or namespace. Other objects are ignored. */
   put(object: unknown): void {
+    this.#latest = undefined;
     const { policies, namespaces } = readCluster(object);
     for (const policy of policies) this.#policies.set(policy.name, policy);
     for (const [name, labels] of namespaces) this.#namespaces.set(name, labels);
   }
 
   delete(object: unknown): void {
+    this.#latest = undefined;
     const { policies, namespaces } = readCluster(object);
     for (const { name } of policies) this.#policies.delete(name);
     for (const name of namespaces.keys()) this.#namespaces.delete(name);
@@ -42,10 +62,13 @@ export class PolicyModel {
 
   /** Replaces all objects of a kind, such as `Namespace` or `NetworkPolicy`. */
   replace(kind: string, items: readonly unknown[]): void {
+    const size = this.#policies.size + this.#namespaces.size;
     if (kind === "Namespace") this.#namespaces.clear();
     for (const [name, policy] of this.#policies) {
       if (policy.kind === kind) this.#policies.delete(name);
     }
+    // A kind that the cluster does not have is listed as empty every few seconds.
+    if (this.#policies.size + this.#namespaces.size < size) this.#latest = undefined;
     for (const item of items) this.put(item);
   }
 
@@ -79,11 +102,18 @@ export class PolicyModel {
       const message = `the cluster's policies need more than ${limit}; this namespace is isolated and allows nothing`;
       return { object: `Namespace ${name}`, code: "inexact", message };
     };
-    return {
+    const translation = {
       rulesets: translated.flatMap(({ rulesets }) => rulesets),
       policies: policies.length,
       problems: [...[...crowded].map(problemOf), ...translated.flatMap(({ problems }) => problems)],
     };
+    // Any selector may need a correction once a pod has too many labels.
+    const dependencies = [...all, ...translated].flatMap((each): Dependency[] => [
+      ...each.dependencies,
+      "pod-labels",
+    ]);
+    this.#latest = { translation, pods: new PodDependencies(new Set(dependencies), pods) };
+    return translation;
   }
 }
 

@@ -16,8 +16,8 @@ const HEALTHY_WATCH_MS = 1_000;
 interface FeedEvents {
   /** If true, a kind is listed again after a failure, instead of resuming its watch. */
   readonly relistsAfterFailure?: boolean;
-  /** Delivers the complete list of a kind, which replaces all earlier state. */
-  listed(kind: Kind, items: readonly unknown[]): void;
+  /** Delivers the complete list of a kind, which replaces all earlier state. The watch waits for it. */
+  listed(kind: Kind, items: readonly unknown[]): unknown;
   /** Delivers a change to one object after the list. */
   changed(event: ClusterEvent): void;
   /** Reports a failed read, which will be retried. `status` is the HTTP status, if any. */
@@ -87,7 +87,7 @@ class KindFeed {
   async #list(signal: AbortSignal): Promise<string> {
     const { items, resourceVersion } = await this.#cluster.list(this.#kind, signal);
     this.#backoffMs = BACKOFF_FIRST_MS;
-    this.#events.listed(this.#kind, items);
+    await this.#events.listed(this.#kind, items);
     return resourceVersion;
   }
 

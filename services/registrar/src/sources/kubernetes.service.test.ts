@@ -1,11 +1,11 @@
 import { KubeConfig } from "@kubernetes/client-node";
-import { api, type RunningService, recordStore } from "@ringwall/bus";
+import { type Api, api, type RunningService, recordStore } from "@ringwall/bus";
 import { ClusterServer, eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { type WorkloadRecord, WorkloadSource } from "@ringwall/wire";
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { kubernetesEstate, podJson } from "../testing/kubernetes-estate.ts";
 import { freshPrefix, registrarClient, startRegistrar } from "../testing/registrar-client.ts";
-import { createClusterClient } from "./cluster.ts";
+import { type Cluster, createClusterClient } from "./cluster.ts";
 import { runKubernetes } from "./kubernetes.ts";
 
 let nats: NatsServer;
@@ -32,12 +32,15 @@ afterEach(async () => {
   await service.stop();
 });
 
-async function startAdapter(isActive = () => true): Promise<void> {
+async function startAdapter(
+  isActive = () => true,
+  wrap = (client: Cluster) => client,
+): Promise<Api> {
   const config = new KubeConfig();
   config.loadFromString(kubeconfig);
   const stop = new AbortController();
   const parts = {
-    cluster: await createClusterClient(config),
+    cluster: wrap(await createClusterClient(config)),
     api: api(service.bus),
     records: recordStore(service.bus, "REGISTRY"),
     names: service.bus.names,
@@ -45,6 +48,7 @@ async function startAdapter(isActive = () => true): Promise<void> {
     log: (level: string, message: string) => lines.push(`${level}: ${message}`),
   };
   adapters.push({ stop, running: runKubernetes(parts, stop.signal) });
+  return parts.api;
 }
 
 async function stopAdapters(): Promise<void> {
@@ -172,6 +176,42 @@ describe("the Kubernetes adapter", () => {
     await startAdapter();
     await eventually("the removal", ids, (each) => each.length === wanted - 1);
     expect(cluster.lists).toBe(4);
+  });
+
+  it("applies a long list in slices, and removes nothing while it lists again", async () => {
+    const count = 600;
+    for (let index = 0; index < count; index += 1) cluster.put(pod(`p-${index}`));
+    /** The pods that were read in the current turn of the event loop, and the most in any turn. */
+    const read = { now: new Set<unknown>(), most: 0 };
+    const counted = (item: unknown) =>
+      new Proxy(Object(item), {
+        get(target, key) {
+          if (read.now.size === 0) setImmediate(() => read.now.clear());
+          read.most = Math.max(read.most, read.now.add(item).size);
+          return Reflect.get(target, key);
+        },
+      });
+    const registrar = await startAdapter(undefined, (client) => ({
+      ...client,
+      list: async (kind, signal) => {
+        const list = await client.list(kind, signal);
+        return kind === "Pod" ? { ...list, items: list.items.map(counted) } : list;
+      },
+    }));
+    const calls = vi.spyOn(registrar, "call");
+    await eventually("all pods", ids, (each) => each.length === count);
+
+    cluster.closeWatches();
+    cluster.put(pod("new"));
+    cluster.compact();
+    await eventually(
+      "the second list",
+      () => lines.filter((line) => /was read/.test(line)).length > 1,
+    );
+    await eventually("the new pod", ids, (each) => each.length === count + 1);
+    expect(calls.mock.calls.map(([name]) => name)).not.toContain("workload.deregister");
+    expect(calls).toHaveBeenCalled();
+    expect(read.most).toBe(250);
   });
 
   it("removes nothing when the first list would cause a mass removal", async () => {

@@ -1,4 +1,4 @@
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout as delay, setImmediate } from "node:timers/promises";
 import type { Api } from "@ringwall/bus";
 import { KubernetesModel } from "@ringwall/sources";
 import { type ReportWorkloadRequest, type WorkloadRecord, WorkloadSource } from "@ringwall/wire";
@@ -23,6 +23,14 @@ const REMOVE_FLOOR = 2;
 const REMOVE_SHARE = 0.3;
 
 const LIST_RETRY_MS = 1_000;
+
+/**
+ * A list is applied in slices of this many objects. A large cluster's list would block the process
+ * until its lease ends, and the next active period would start with the same list.
+ */
+const OBJECTS_PER_SLICE = 250;
+
+type StoredPod = Pick<WorkloadRecord, "id" | "addresses">;
 
 interface KubernetesAdapterDeps extends PolicySyncDeps {
   readonly api: Api;
@@ -72,6 +80,7 @@ class KubernetesSync {
   readonly #signal: AbortSignal;
   readonly #model = new KubernetesModel({
     scheduledOnly: true,
+    onPod: (before, after) => this.#writer.podChanged(before, after),
     onProblem: ({ object, code, message }) =>
       this.#deps.log("warn", "a Kubernetes object was not fully converted", {
         object,
@@ -85,6 +94,7 @@ class KubernetesSync {
   readonly #missing = new MissingPods();
   /** Number of searches for missing pods that are running. */
   #searches = 0;
+  #lastTurn: Promise<void> = Promise.resolve();
   #flushTimer: NodeJS.Timeout | undefined;
 
   constructor(parts: KubernetesAdapterDeps, signal: AbortSignal) {
@@ -105,17 +115,17 @@ class KubernetesSync {
     await Promise.all([this.#readPods(), this.#writer.read(), this.#writer.write().finally(end)]);
   }
 
-  #takePods(): ReturnType<KubernetesModel["pods"]> | undefined {
+  #takePods(): KubernetesModel | undefined {
     if (this.#unlisted.size > 0 || this.#searches > 0) return undefined;
     this.#flush();
-    return this.#model.pods();
+    return this.#model;
   }
 
   async #readPods(): Promise<void> {
     await followCluster(
       this.#deps.cluster,
       {
-        listed: (kind, items) => this.#listed(kind, items),
+        listed: (kind, items) => this.#inTurn(() => this.#listed(kind, items)),
         changed: (event) => this.#changed(event),
         failed: (kind, detail) =>
           this.#deps.log("warn", "Kubernetes can't be read; trying again", { kind, detail }),
@@ -129,15 +139,41 @@ class KubernetesSync {
    * Handles a full list. Writes nothing until both kinds are listed, because pods are incomplete
    * without their services.
    */
-  #listed(kind: Kind, items: readonly unknown[]): void {
-    const isComplete = this.#unlisted.size === 0;
-    if (isComplete) this.#flush();
-    this.#model.replace(kind === "Pod" ? "pod" : "service", items);
+  async #listed(kind: Kind, items: readonly unknown[]): Promise<void> {
+    const wasComplete = this.#unlisted.size === 0;
+    if (wasComplete) this.#flush();
+    // Until the list has been applied, the model lacks objects, so nothing else may read it.
+    this.#unlisted.add(kind);
+    this.#model.replace(kind === "Pod" ? "pod" : "service", []);
+    for (const [index, item] of items.entries()) {
+      this.#model.put(item);
+      if ((index + 1) % OBJECTS_PER_SLICE === 0 && !(await this.#yield())) return;
+    }
+    const isLast = this.#unlisted.size === 1;
+    // Removals are then left to `#removeMissingPods`, which guards against mass removal.
+    const mayLackPods = kind === "Pod" || !wasComplete;
+    while (isLast && this.#model.hasChanges) {
+      const { reports, removes } = this.#model.takeChanges(OBJECTS_PER_SLICE);
+      this.#report(reports);
+      if (!mayLackPods) for (const id of removes) this.#writer.remove(id);
+      if (this.#model.hasChanges && !(await this.#yield())) return;
+    }
     this.#unlisted.delete(kind);
-    if (this.#unlisted.size > 0) return;
-    // Removals are left to `#removeMissingPods`, which guards against mass removal.
-    this.#report(this.#model.takeChanges().reports);
-    if (kind === "Pod" || !isComplete) void this.#removeMissingPods();
+    if (isLast && mayLackPods) void this.#removeMissingPods();
+    this.#writer.wake();
+  }
+
+  /** Runs `work` once all earlier work that was passed here has ended. */
+  #inTurn(work: () => void | Promise<void>): Promise<void> {
+    const result = this.#lastTurn.then(work);
+    this.#lastTurn = result.catch(() => undefined);
+    return result;
+  }
+
+  /** Lets the registrar handle its messages. Returns false if the sync has ended. */
+  async #yield(): Promise<boolean> {
+    await setImmediate();
+    return !this.#signal.aborted;
   }
 
   #changed({ type, object }: ClusterEvent): void {
@@ -166,9 +202,14 @@ class KubernetesSync {
   async #removeMissingPods(): Promise<void> {
     this.#searches += 1;
     const stored = await this.#storedPods();
-    this.#searches -= 1;
-    this.#writer.wake();
-    if (this.#signal.aborted) return;
+    await this.#inTurn(() => {
+      this.#searches -= 1;
+      this.#writer.wake();
+      if (!this.#signal.aborted) this.#removeUnlisted(stored);
+    });
+  }
+
+  #removeUnlisted(stored: readonly StoredPod[]): void {
     const present = this.#model.reports();
     const ids = new Set(present.map((report) => report.id));
     const gone = stored.filter(({ id }) => !ids.has(id));
@@ -190,13 +231,15 @@ class KubernetesSync {
     this.#deps.log("info", "Kubernetes was read", { pods: ids.size, removed: removed.length });
   }
 
-  async #storedPods(): Promise<WorkloadRecord[]> {
-    const pods: WorkloadRecord[] = [];
+  async #storedPods(): Promise<StoredPod[]> {
+    const pods: StoredPod[] = [];
     let after = "";
     while (!this.#signal.aborted) {
       try {
         const page = await this.#deps.api.call("workload.list", { after, limit: 5_000 });
-        pods.push(...page.workloads.filter(({ source }) => source === WorkloadSource.KUBERNETES));
+        for (const { id, addresses, source } of page.workloads) {
+          if (source === WorkloadSource.KUBERNETES) pods.push({ id, addresses });
+        }
         const last = page.workloads.at(-1);
         if (!page.more || last === undefined) return pods;
         after = last.id;

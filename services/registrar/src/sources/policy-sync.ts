@@ -2,6 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { deferred, EffectFailed } from "@ringwall/actor";
 import type { RecordStore } from "@ringwall/bus";
 import { type RulesetSpec, type StoredRuleset, storedRuleset } from "@ringwall/policy";
+import type { KubernetesModel } from "@ringwall/sources";
 import type { ClusterTranslation, PolicyModel } from "@ringwall/sources/policies";
 import type { Names } from "@ringwall/streams";
 import type { ReportWorkloadRequest } from "@ringwall/wire";
@@ -26,8 +27,6 @@ const PROBLEM_CHARACTERS = 300;
 
 const UPDATING = "the registrar is updating them together with the pods";
 
-type Pods = Parameters<PolicyModel["translate"]>[0];
-
 /** What the sync of policies needs from the adapter. */
 export interface PolicySyncDeps {
   readonly cluster: Cluster;
@@ -43,7 +42,7 @@ export interface PolicySyncDeps {
 interface PodSource {
   readonly writer: Pick<RegistryWriter, "report" | "remove" | "isIdle" | "idle">;
   /** Queues all known changes of pods and returns the pods; undefined while they are incomplete. */
-  readonly takePods: () => Pods | undefined;
+  readonly takePods: () => Pick<KubernetesModel, "pods"> | undefined;
 }
 
 /**
@@ -85,6 +84,11 @@ export class PolicySync {
   remove(id: string): void {
     this.#queue.set(id, undefined);
     this.wake();
+  }
+
+  /** Must be called at once for each change of a pod, even one that needs no write. */
+  podChanged(...change: Parameters<PolicyModel["podChanged"]>): void {
+    this.#feed.model.podChanged(...change);
   }
 
   /** Requests another round of writes. */
@@ -161,8 +165,9 @@ export class PolicySync {
     this.#isDue = false;
     if (state.kind !== "behind") this.#waitingSinceMs = undefined;
     if (state.kind === "current") {
-      if (pods !== undefined)
-        await this.#sync(store, this.#feed.model.translate(pods, RULESETS_MAX));
+      if (pods === undefined) return;
+      const { model } = this.#feed;
+      await this.#sync(store, model.latest ?? model.translate(pods.pods(), RULESETS_MAX));
     } else if (store.index === undefined && !this.#feed.wasGranted) {
       // Nobody means to follow the policies, and without an index no pod in scope is rendered.
       this.#release(this.#take(() => true));

@@ -18,3 +18,8 @@ export function toPartitionMask(partitions: Iterable<number>): bigint {
 export function fromPartitionMask(mask: bigint): number[] {
   return ALL_PARTITIONS.filter((partition) => ((mask >> BigInt(partition)) & 1n) === 1n);
 }
+
+/** Returns the number of partitions in a bit mask. */
+export function countPartitions(mask: bigint): number {
+  return mask.toString(2).replaceAll("0", "").length;
+}

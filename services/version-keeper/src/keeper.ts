@@ -12,6 +12,8 @@ import {
   ALL_PARTITIONS,
   Checkpoints,
   ConfigReader,
+  countPartitions,
+  toPartitionMask,
   VersionLog,
   VersionReader,
 } from "@ringwall/streams";
@@ -82,6 +84,8 @@ class Keeper implements ServiceReducer {
   #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
   /** True while the partitions of the owned slots are served. */
   #serves = false;
+  /** Bit mask of the partitions whose owners run. */
+  #servedPartitions = 0n;
   #stopped = false;
 
   constructor(env: KeeperEnv) {
@@ -135,9 +139,11 @@ class Keeper implements ServiceReducer {
     const held = new HoldMonitor(context, head, () => this.#isCaughtUp);
     this.#held = held;
     this.#heldOperation = heldOperation(context, held);
-    this.#owners = ALL_PARTITIONS.map(
-      (partition) => new PartitionOwner(context, partition, () => held.invalidateSoon()),
-    );
+    const host = {
+      stored: () => held.invalidateSoon(),
+      countServed: (partitions: bigint) => countPartitions(partitions & this.#servedPartitions),
+    };
+    this.#owners = ALL_PARTITIONS.map((partition) => new PartitionOwner(context, partition, host));
     this.#checkpoints = new CheckpointWriter(context, held, () => ({
       partitions: ALL_PARTITIONS.filter((partition) => this.#owners[partition]?.isRunning),
       config: this.#slots.owned.has(CONFIG_SLOT),
@@ -254,6 +260,7 @@ class Keeper implements ServiceReducer {
         owner.stop();
       }
     }
+    this.#servedPartitions = toPartitionMask(ALL_PARTITIONS.filter(wanted));
   }
 
   /** Initializes the metrics that alerts use, so that they exist from startup. */

@@ -1,10 +1,11 @@
-import { setTimeout as wait } from "node:timers/promises";
-import { type Effect, type Message, newTrace } from "@ringwall/actor";
+import { setImmediate, setTimeout as wait } from "node:timers/promises";
+import { type AppendEffect, type Effect, type Message, newTrace } from "@ringwall/actor";
 import { CLOCK_SKEW_MS } from "@ringwall/streams";
 import { eventually, type NatsServer, startNats } from "@ringwall/test-server";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { type Bus, connectBus, ensureTopology } from "../index.ts";
 import { bytes, type ScriptActor, scriptActor } from "../testing/script-actor.ts";
+import { GroupCommit } from "./group-commit.ts";
 
 let nats: NatsServer;
 let bus: Bus;
@@ -216,10 +217,10 @@ describe("fenced appends issued in one event loop turn", () => {
   const PARTITIONS = Array.from({ length: 64 }, (_, partition) => partition);
 
   /** Appends the first record of every partition at once. Returns the answers by partition. */
-  function appendToAll(round: string, write = round): Promise<Message[]> {
+  function appendToAll(round: string, write = round, groupSize = 1): Promise<Message[]> {
     for (const partition of PARTITIONS) {
       const effect = append(`${round}${partition}`, `${partition}`, 0, partition);
-      a.run({ ...effect, write: `a:${write}${partition}` } as Effect);
+      a.run({ ...effect, groupSize, write: `a:${write}${partition}` } as Effect);
     }
     return Promise.all(PARTITIONS.map((partition) => answer(`${round}${partition}`)));
   }
@@ -255,6 +256,29 @@ describe("fenced appends issued in one event loop turn", () => {
     const answers = await appendToAll("r");
     expect(refused(answers)).toEqual([]);
     expect(await batchesOf(answers)).toHaveLength(count);
+  });
+
+  it("wait for the appends of later turns that they announce", async () => {
+    const groups = new GroupCommit(bus);
+    const sequences = [];
+    // Without a clock, only the last append can complete the group.
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    try {
+      for (const partition of PARTITIONS) {
+        await setImmediate();
+        const effect = append(`r${partition}`, `${partition}`, 0, partition) as AppendEffect;
+        sequences.push(groups.store({ ...effect, groupSize: 64 }));
+      }
+    } finally {
+      vi.useRealTimers();
+    }
+    expect(await Promise.all(sequences)).toEqual(PARTITIONS.map((partition) => partition + 1));
+  });
+
+  it("are stored although an announced append never comes", async () => {
+    const answers = await appendToAll("r", "r", 65);
+    expect(refused(answers)).toEqual([]);
+    expect(await batchesOf(answers)).toHaveLength(1);
   });
 
   it("succeed even if another append of that turn cannot be sent", async () => {

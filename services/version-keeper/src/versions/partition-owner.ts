@@ -56,6 +56,14 @@ const CONFLICT_EPOCH_MS = 60_000;
 /** Cap on the backoff between full batch requests, as a multiple of `wantFullMs`. */
 const MAX_BACKOFF_FACTOR = 16;
 
+/** How an owner interacts with the rest of its instance. */
+interface OwnerHost {
+  /** Called after each record that the owner appends. */
+  readonly stored: () => void;
+  /** Counts the partitions of a bit mask that this instance serves. */
+  readonly countServed: (partitions: bigint) => number;
+}
+
 /**
  * The single writer of a partition's log while this instance owns it. It first opens the partition:
  * catches up, begins an epoch if needed, and finds its position in RENDERED. It then turns each
@@ -66,7 +74,7 @@ export class PartitionOwner {
   readonly #context: KeeperLogs;
   readonly #partition: number;
   readonly #log: KeeperPartition;
-  readonly #stored: () => void;
+  readonly #host: OwnerHost;
   readonly #queue: RenderedQueue;
   readonly #conflicts = new VersionConflicts();
   /** Receives claims for agents whose versions contradict the log. */
@@ -82,12 +90,11 @@ export class PartitionOwner {
   /** The checkpoint most recently verified against the log. */
   #checked: CoveredPosition | undefined;
 
-  /** `stored` is called after each record that this owner appends. */
-  constructor(context: KeeperLogs, partition: number, stored: () => void) {
+  constructor(context: KeeperLogs, partition: number, host: OwnerHost) {
     this.#context = context;
     this.#partition = partition;
     this.#log = context.versions.partition(partition);
-    this.#stored = stored;
+    this.#host = host;
     this.#queue = new RenderedQueue(context, partition, () => this.wake());
     const { names, tasks, outbox } = context;
     this.#end = new FencedAppender(context, names.version(partition), (reason) =>
@@ -286,25 +293,25 @@ export class PartitionOwner {
   ): Task<void> {
     const { epoch, rendered: before } = this.#log;
     const timeUnixMs = this.#context.moment().wallMs;
-    for (const record of buildBatchRecords(
-      { epoch, inputs, before, rendered, timeUnixMs },
-      advances,
-    )) {
-      yield* this.#store(record, trace);
-    }
+    const records = buildBatchRecords({ epoch, inputs, before, rendered, timeUnixMs }, advances);
+    // An owner with a backlog is out of step with the other partitions, so it does not wait for them.
+    const isInStep = this.#queue.isEmpty && records.length === 1;
+    const groupSize = isInStep ? this.#host.countServed(advances.changedPartitions ?? 0n) : 1;
+    for (const record of records) yield* this.#store(record, trace, groupSize);
   }
 
-  *#store(record: VersionRecord, trace?: string): Task<void> {
+  *#store(record: VersionRecord, trace?: string, groupSize = 1): Task<void> {
     const headers = { "Rw-Type": "VersionRecord" };
     const sequence = yield* this.#end.store({
       payload: encodeVersionRecord(record),
       headers,
       trace,
+      groupSize,
     });
     const timeUnixMs = this.#context.moment().wallMs;
     this.#log.fold(record.record, { sequence, timeUnixMs });
     this.#context.tasks.signal(versionSignal(this.#partition));
-    this.#stored();
+    this.#host.stored();
   }
 
   /**

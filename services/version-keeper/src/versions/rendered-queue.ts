@@ -34,6 +34,10 @@ export class RenderedQueue {
     return this.#lost;
   }
 
+  get isEmpty(): boolean {
+    return this.#records.length === 0;
+  }
+
   /** Clears the queue and starts reading at sequence `from`. */
   open(from: number): void {
     this.close();

@@ -157,7 +157,7 @@ export class Registrar implements Reducer {
     this.#metrics.begin();
     this.#context.tasks.every(UPKEEP_MS, () => {
       this.#metrics.measure(this.#watches.size);
-      this.#guests.sweep();
+      this.#context.tasks.start(this.#guests.sweep());
     });
     this.#revocations.start(() => this.#readState === "current");
     this.#enrolment.start();

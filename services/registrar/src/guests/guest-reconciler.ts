@@ -1,8 +1,12 @@
+import { type Task, yieldToMailbox } from "@ringwall/actor";
 import { partitionOf } from "@ringwall/streams";
 import type { Registry, RegistryChange } from "../registry/registry.ts";
 import type { Job } from "../writes/job.ts";
 import type { HostDirectory } from "./host-directory.ts";
 import { reconcile } from "./node-rules.ts";
+
+/** A sweep lets other messages through after this many checks, so that it delays no report. */
+const CHECKS_PER_STEP = 1000;
 
 interface ReconcilerDeps {
   readonly registry: Registry;
@@ -19,6 +23,7 @@ interface ReconcilerDeps {
 export class GuestReconciler {
   readonly #deps: ReconcilerDeps;
   readonly #inFlight = new Set<string>();
+  #isSweeping = false;
 
   constructor(deps: ReconcilerDeps) {
     this.#deps = deps;
@@ -33,12 +38,22 @@ export class GuestReconciler {
     for (const guest of hosts.of(id)) this.#check(guest);
   }
 
-  /** Checks every host and guest. Call periodically, to retry failed writes and after takeovers. */
-  sweep(): void {
-    const { hosts } = this.#deps.registry.indexes;
-    for (const host of hosts.terms()) {
-      this.#check(host);
-      for (const guest of hosts.of(host)) this.#check(guest);
+  /** Checks every host and guest. Run periodically, to retry failed writes and after takeovers. */
+  *sweep(): Task<void> {
+    if (this.#isSweeping) return;
+    this.#isSweeping = true;
+    try {
+      const { hosts } = this.#deps.registry.indexes;
+      let checks = 0;
+      for (const host of [...hosts.terms()]) {
+        for (const id of [host, ...hosts.of(host)]) {
+          this.#check(id);
+          checks += 1;
+          if (checks % CHECKS_PER_STEP === 0) yield* yieldToMailbox();
+        }
+      }
+    } finally {
+      this.#isSweeping = false;
     }
   }
 

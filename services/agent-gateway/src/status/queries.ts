@@ -22,6 +22,7 @@ import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
 import type { Member } from "../session/session.ts";
 import type { SessionTable } from "../session/session-table.ts";
+import { FirstIds } from "./first-ids.ts";
 import type { HeadLookup, HeadView } from "./head-view.ts";
 import { ackedOf, offlineStatus, statusOf } from "./page-writer.ts";
 
@@ -68,15 +69,16 @@ export class StatusQueries {
     const asked = request.ids.length === 0 ? this.#known() : new Set(request.ids);
     const wanted = new Set(request.states);
     const counts = new Map<AgentState, number>();
-    const ids: string[] = [];
-    for (const id of asked) {
-      if (id <= request.after || !this.#isListed(id)) continue;
-      const { state } = this.#deliveryState(id);
-      counts.set(state, (counts.get(state) ?? 0) + 1);
-      if (wanted.size === 0 || wanted.has(state)) ids.push(id);
-    }
-    ids.sort(compareBytes);
     const limit = Math.min(request.limit === 0 ? LIST_DEFAULT : request.limit, LIST_LIMIT);
+    const first = new FirstIds(limit + 1);
+    for (const id of asked) {
+      if (id <= request.after) continue;
+      const { state } = this.#deliveryState(id);
+      if (!this.#isListed(id, state)) continue;
+      counts.set(state, (counts.get(state) ?? 0) + 1);
+      if (wanted.size === 0 || wanted.has(state)) first.add(id);
+    }
+    const ids = first.sorted();
     return create(ListStatusResponseSchema, {
       workloads: ids.slice(0, limit).map((id) => this.#status(id)),
       more: ids.length > limit,
@@ -146,9 +148,8 @@ export class StatusQueries {
       if (this.#deps.logs.registry.isOnHostNetwork(workload)) due.delete(workload);
     }
     for (const workload of this.#agents()) {
-      const isKnown = this.#partition(workload).heads.has(workload);
-      if (!isKnown && UNKNOWN_POLICY_STATES.has(this.#deliveryState(workload).state))
-        due.set(workload, 0);
+      if (!UNKNOWN_POLICY_STATES.has(this.#deliveryState(workload).state)) continue;
+      if (!this.#partition(workload).heads.has(workload)) due.set(workload, 0);
     }
     return due;
   }
@@ -158,8 +159,9 @@ export class StatusQueries {
   }
 
   #partition(workload: string): Partition {
-    const { logs, table } = this.#deps;
-    return logs.partition(table.last(workload)?.agent.partition ?? partitionOf(workload));
+    const { logs, table, guests } = this.#deps;
+    const member = guests.listed.get(workload) ?? table.last(workload);
+    return logs.partition(member?.agent.partition ?? partitionOf(workload));
   }
 
   #deliveryState(workload: string): DeliveryState {
@@ -228,11 +230,9 @@ export class StatusQueries {
    * True if the workload has a head or a connected agent. A removed, offline workload has neither.
    * A host-network pod has no state of its own.
    */
-  #isListed(workload: string): boolean {
+  #isListed(workload: string, state: AgentState): boolean {
     if (this.#deps.logs.registry.isOnHostNetwork(workload)) return false;
-    return (
-      this.#head(workload).version > 0 || this.#deliveryState(workload).state !== AgentState.OFFLINE
-    );
+    return state !== AgentState.OFFLINE || this.#head(workload).version > 0;
   }
 
   /** Returns the workloads that any gateway lists a session for. */

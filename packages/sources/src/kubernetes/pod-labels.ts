@@ -33,6 +33,9 @@ export interface PodLabels {
   readonly dropped: readonly string[];
 }
 
+/** A pod's problems, its report and the translation of policies all need its labels. */
+const computed = new WeakMap<Pod, PodLabels>();
+
 /** Returns 128 bits of the SHA-256 of a text, in hex. */
 export function digestOf(text: string): string {
   return createHash("sha256").update(text).digest("hex").slice(0, 32);
@@ -71,6 +74,12 @@ export function portLabel({ name, protocol, port }: ContainerPort): string {
  * Over the limit, `OVERFLOW_LABEL` replaces the last ones. Labels that need no mapping come first.
  */
 export function podLabels(pod: Pod): PodLabels {
+  const labels = computed.get(pod) ?? computeLabels(pod);
+  computed.set(pod, labels);
+  return labels;
+}
+
+function computeLabels(pod: Pod): PodLabels {
   const own = Object.entries(pod.labels).sort(([a], [b]) => (a < b ? -1 : 1));
   const isPlain = ([key, value]: [string, string]) =>
     mapLabelKey(key) === key && mapLabelValue(value) === value;

@@ -19,7 +19,7 @@ import { type Plane, until } from "./plane.ts";
 const CLI = fileURLToPath(new URL("../../../packages/cli/src/main.ts", import.meta.url));
 const PROFILES = process.env.RINGWALL_BENCH_PROFILE;
 const REPLACEMENTS_PER_SECOND = Number(process.env.RINGWALL_BENCH_CHURN ?? 10);
-const CHURN_SECONDS = Number(process.env.RINGWALL_BENCH_SECONDS ?? 40);
+const CHURN_SECONDS = Number(process.env.RINGWALL_BENCH_SECONDS ?? 30);
 /** Churn that is not measured, so that the JIT compiler has seen its code. */
 const WARM_UP_SECONDS = 5;
 const COMMIT_INTERVAL_MS = 1000;
@@ -160,9 +160,16 @@ export class Scenario {
     const { nats } = this.#deps;
     const args = [CLI, "--context", nats.keysOf("admin"), "--nats-url", nats.url, "status"];
     const startMs = performance.now();
-    const { stdout } = await promisify(execFile)(process.execPath, args);
-    this.#record("time (s)", "ringwall status", secondsSince(startMs));
-    if (!/\bconverged\b/.test(stdout)) throw new Error(`ringwall status printed:\n${stdout}`);
+    try {
+      const { stdout } = await promisify(execFile)(process.execPath, args);
+      if (!/\bconverged\b/.test(stdout)) throw new Error(stdout);
+      this.#record("time (s)", "ringwall status", secondsSince(startMs));
+    } catch (error) {
+      // The remaining figures are still worth having after a long run.
+      process.stderr.write(`ringwall status FAILED: ${error}\n`);
+      this.#record("time (s)", "ringwall status", Number.NaN);
+      process.exitCode = 1;
+    }
   }
 
   async #changeEveryPod(): Promise<void> {

@@ -79,6 +79,7 @@ export {
   sortFindings,
 } from "./finding.ts";
 export { groupBy } from "./group-by.ts";
+export { Interner } from "./interner.ts";
 export { findLockedOutWorkloads } from "./inventory/closed.ts";
 export {
   type EffectiveWorkload,

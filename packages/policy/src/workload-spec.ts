@@ -1,5 +1,14 @@
 import { Presence, type WorkloadRecord } from "@ringwall/wire";
-import type { WorkloadSpec } from "./model.ts";
+import { Interner } from "./interner.ts";
+import type { RowSpec, WorkloadSpec } from "./model.ts";
+
+const stringMaps = new Interner<WorkloadSpec["labels"]>();
+
+/**
+ * V8 stores small integer keys in an array, so a map with the one key 443 takes 5 KB. Without
+ * sharing, these maps are most of a service's memory. See https://v8.dev/blog/fast-properties.
+ */
+const portClasses = new Interner<RowSpec["portClasses"]>();
 
 const PRESENCES: Readonly<Record<Presence, WorkloadSpec["presence"]>> = {
   [Presence.UNSPECIFIED]: "live",
@@ -21,19 +30,24 @@ export function presenceName(presence: Presence): WorkloadSpec["presence"] {
 export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
   return {
     id: record.id,
-    labels: record.labels,
+    labels: shared(stringMaps, record.labels),
     addresses: record.addresses,
     rows: record.rows.map((row) => ({
       service: row.service,
       address: row.address,
       port: row.port,
       ports: row.ports,
-      portClasses: row.portClasses,
+      portClasses: shared(portClasses, row.portClasses),
       weight: row.weight,
-      metadata: row.metadata,
+      metadata: shared(stringMaps, row.metadata),
     })),
     outbounds: record.outbounds,
     presence: presenceName(record.presence),
     enforced: record.enforced,
   };
+}
+
+/** Interns a copy, so that a later change of the record cannot affect other workloads. */
+function shared<Part extends object>(interner: Interner<Part>, part: Part): Part {
+  return interner.get(JSON.stringify(part), () => ({ ...part }));
 }

@@ -1,5 +1,5 @@
+import { Interner } from "@ringwall/policy";
 import type { EndpointRow, WorkloadRecord } from "@ringwall/wire";
-import { Interner } from "./interner.ts";
 
 /**
  * Interns the label sets, rows and strings that many records have in common. This is safe because
@@ -8,6 +8,8 @@ import { Interner } from "./interner.ts";
 export class RecordInterner {
   readonly #strings: Interner<string>;
   readonly #labels: Interner<Record<string, string>>;
+  /** Rows with different addresses still share these, which take up to 12 KB each in V8. */
+  readonly #portClasses: Interner<EndpointRow["portClasses"]>;
   readonly #rows: Interner<EndpointRow>;
   /** Rows that are already interned, such as those from reports. */
   readonly #known = new WeakSet<EndpointRow>();
@@ -15,6 +17,7 @@ export class RecordInterner {
   constructor(limit?: number) {
     this.#strings = new Interner(limit);
     this.#labels = new Interner(limit);
+    this.#portClasses = new Interner(limit);
     this.#rows = new Interner(limit);
   }
 
@@ -41,6 +44,8 @@ export class RecordInterner {
   #internRow(row: EndpointRow): EndpointRow {
     const shared = this.#rows.get(JSON.stringify(row), () => {
       row.service = this.#internString(row.service);
+      const { portClasses } = row;
+      row.portClasses = this.#portClasses.get(JSON.stringify(portClasses), () => portClasses);
       return row;
     });
     this.#known.add(shared);

@@ -1,6 +1,6 @@
 import { Presence, type WorkloadRecord } from "@ringwall/wire";
-import { memoizeByIdentity } from "./interner.ts";
 import { InvertedIndex } from "./inverted-index.ts";
+import { memoizeByIdentity } from "./memoize-by-identity.ts";
 import { SortedIds } from "./sorted-ids.ts";
 import type { StoredWorkload } from "./stored-workload.ts";
 

@@ -14,7 +14,7 @@ import {
   type WorkloadRecord,
   WorkloadRecordSchema,
 } from "@ringwall/wire";
-import { memoizeByIdentity } from "./interner.ts";
+import { memoizeByIdentity } from "./memoize-by-identity.ts";
 
 const problemOf = memoizeByIdentity<EndpointRow, string>(rowProblem);
 

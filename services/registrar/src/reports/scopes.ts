@@ -1,7 +1,6 @@
 import { isServiceKey } from "@ringwall/endpointmeta";
-import { containsCidr, isAddress, isCidr } from "@ringwall/policy";
+import { containsCidr, Interner, isAddress, isCidr } from "@ringwall/policy";
 import type { Scope } from "../options.ts";
-import { Interner } from "../registry/interner.ts";
 import type { ParsedServices } from "./parse-result.ts";
 
 /** Maximum distinct service declarations cached. */

@@ -5,6 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { api, type Bus } from "@ringwall/bus";
+import { stateName } from "@ringwall/client";
 import { KeyPair } from "@ringwall/keys";
 import type { ClusterServer, NatsServer } from "@ringwall/testkit";
 import { AgentState } from "@ringwall/wire";
@@ -220,9 +221,7 @@ export class Scenario {
       const { counts } = await api(bus).call("status.list", { limit: 1 }, { timeoutMs: 10_000 });
       const synced = counts.find(({ state }) => state === AgentState.SYNCED)?.workloads;
       if (synced === estate.pods + estate.nodes) return "";
-      return (
-        counts.map(({ state, workloads }) => `${workloads} ${AgentState[state]}`).join() || "0"
-      );
+      return counts.map(({ state, workloads }) => `${workloads} ${stateName(state)}`).join() || "0";
     };
     await until("not every workload is SYNCED", () => findProblem().catch(String), 1000);
   }

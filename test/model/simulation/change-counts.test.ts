@@ -1,6 +1,7 @@
 // Holds the cost of the changes of `pnpm bench peer`, on 10 hosts with 100 guests each. Everything
 // runs in virtual time, so the counts do not depend on the machine. `pnpm bench counts` prints them.
-import { beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it, vi } from "vitest";
+import { FencedAppender } from "../../../services/version-keeper/src/versions/fenced-appender.ts";
 import { countChanges } from "../../bench/counts/count-changes.ts";
 import { SimulatedFleet } from "../../bench/counts/simulated-fleet.ts";
 import type { Tally } from "../../bench/counts/tally.ts";
@@ -61,10 +62,15 @@ const LIMITS = [
 ];
 
 let tallies: ReadonlyMap<string, Tally>;
+/** The `groupSize` of each append to VERSIONS. */
+let groupSizes: readonly (number | undefined)[];
 
 beforeAll(async () => {
+  const store = vi.spyOn(FencedAppender.prototype, "store");
   const start = async (directory: string) => new SimulatedFleet(directory);
   tallies = await countChanges(new Ring(100 * HOSTS, HOSTS), start);
+  groupSizes = store.mock.calls.map(([{ groupSize }]) => groupSize);
+  store.mockRestore();
 }, 600_000);
 
 function tallyOf(change: string): Tally {
@@ -107,4 +113,9 @@ it("a commit that changes no policy reaches no host, and adds one record to REND
   expect([...tally.hosts]).toEqual([]);
   expect(recordsOf(tally)).toEqual({ ...COMMIT, RENDERED: 1 });
   expect(tally.total("syncedWrites")).toBe(3);
+});
+
+it("announces each change's records in VERSIONS as one group, for a server to sync together", () => {
+  const expected = LIMITS.flatMap(({ records }) => Array(records.VERSIONS).fill(records.VERSIONS));
+  expect(groupSizes.slice(-expected.length)).toEqual(expected);
 });

@@ -14,6 +14,8 @@ export class RunTracker {
   readonly #boot: string;
   /** The prefixes that the kernel records, and the Unix second since which it has recorded each. */
   #recorded: ReadonlyMap<string, number> = new Map();
+  /** Those of the prefixes that are not single addresses. */
+  #recordedNetworks: readonly string[] = [];
 
   constructor(ledger: GuestLedger, boot: string) {
     this.#ledger = ledger;
@@ -33,6 +35,7 @@ export class RunTracker {
   /** Notes that the kernel has recorded `prefixes` since `sinceS` at the latest. */
   setRecorded(prefixes: readonly string[], sinceS: number): void {
     this.#recorded = new Map(prefixes.map((each) => [each, this.#recorded.get(each) ?? sinceS]));
+    this.#recordedNetworks = prefixes.filter((each) => !isSingleAddress(each));
   }
 
   /**
@@ -58,10 +61,11 @@ export class RunTracker {
 
   #begin(guest: BoundGuest, nowS: number): GuestRun | undefined {
     const { last, runs } = this.#ledger;
+    if (last === undefined) return undefined;
     const { workload, instance, startedMs } = guest;
     const addresses = [...guest.addresses].sort();
     const recordedS = Math.max(...addresses.map((each) => this.#recordedSince(each)));
-    if (last === undefined || !Number.isFinite(recordedS)) return undefined;
+    if (!Number.isFinite(recordedS)) return undefined;
     const hasTraffic = (matches: (lastS: number) => boolean) =>
       addresses.some((each) => this.#ledger.hasTraffic(each, matches));
     const knownS = Math.max(recordedS, sinceOf(last.table));
@@ -84,15 +88,23 @@ export class RunTracker {
 
   /** Returns since when the kernel has recorded an address, or Infinity if it does not. */
   #recordedSince(address: string): number {
-    const times = [...this.#recorded].flatMap(([prefix, sinceS]) =>
-      contains(prefix, address) ? [sinceS] : [],
+    // Without known networks there is a prefix for each guest, so only networks are searched.
+    const times = this.#recordedNetworks.flatMap((prefix) =>
+      contains(prefix, address) ? (this.#recorded.get(prefix) ?? []) : [],
     );
-    return Math.min(...times);
+    return Math.min(
+      this.#recorded.get(normalizeCidr(address)) ?? Number.POSITIVE_INFINITY,
+      ...times,
+    );
   }
 }
 
 function keyOf({ workload, instance, addresses }: BoundGuest): string {
   return [workload, instance, ...[...addresses].sort()].join(" ");
+}
+
+function isSingleAddress(prefix: string): boolean {
+  return prefix.endsWith(prefix.includes(":") ? "/128" : "/32");
 }
 
 function contains(prefix: string, address: string): boolean {

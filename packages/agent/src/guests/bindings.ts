@@ -148,6 +148,19 @@ export function bindGuests(inputs: BindingInputs): Bindings {
   };
 }
 
+/** Returns the addresses that an enforcing table has for workloads that the stored list lacks. */
+export function lostAddresses(
+  stored: GuestList,
+  found: FoundTable | undefined,
+): ReadonlyMap<string, string> {
+  const holders = found?.isEnforcing === true ? [...(found.holders ?? [])] : [];
+  const known = new Set([...stored.guests.values()].map(holderOf));
+  // A holder is a workload id and an instance. If the store has another instance, this one is gone.
+  const isKnown = (holder: string) =>
+    known.has(holder) || stored.guests.has(holder.split("/")[0] ?? "");
+  return new Map(holders.filter(([, holder]) => !isKnown(holder)));
+}
+
 /** Returns the lost addresses whose holder has no policy yet, and that no guest has registered. */
 function stillLost({ list, lost }: BindingInputs): ReadonlyMap<string, string> {
   if (!lost?.size) return new Map();

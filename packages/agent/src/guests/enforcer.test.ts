@@ -238,6 +238,17 @@ describe("binding the registry's addresses", () => {
     await enforcer.apply(pushed());
     expect(await rules()).toEqual({ unknown: "open" });
   });
+
+  it("keeps them closed after a restart with a store that has only some of the guests", async () => {
+    const holders = new Map(["a", "b", "c"].map((id, at) => [`10.244.1.${at + 2}`, `${id}/uid`]));
+    const { enforcer, rules } = setUp({
+      source: "registry",
+      found: { isEnforcing: true, holders },
+    });
+    await enforcer.apply(stored(guest("a", "web"), guest("c", "db")));
+    await enforcer.apply(pushed(guest("a", "web", { addresses: ["10.244.1.2/32"] })));
+    expect(await rules()).toEqual({ 2: "web", 3: "closed", unknown: "open" });
+  });
 });
 
 describe("a restart", () => {

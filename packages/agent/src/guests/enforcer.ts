@@ -12,6 +12,7 @@ import {
   isEnforced,
   type LocalGuest,
   listedBody,
+  lostAddresses,
 } from "./bindings.ts";
 import { ForeignNetworks } from "./foreign-networks.ts";
 import type { Guest, GuestEnforcer, GuestList, GuestStatus } from "./guest.ts";
@@ -72,7 +73,7 @@ export class TableEnforcer implements GuestEnforcer {
   #inheritsClosing: boolean;
   /** True while the table that was found is better than one built from a lost store. */
   #awaitsLostPolicies: boolean;
-  /** The addresses that an enforcing table filtered, if the store had no policy for any guest. */
+  /** The addresses that an enforcing table filtered, and for whose holders the store had no policy. */
   #lost: ReadonlyMap<string, string> = new Map();
   readonly #problems = { source: "", backend: "", bypass: "" };
   #status: GuestStatus = { unbound: [], problem: "" };
@@ -99,8 +100,7 @@ export class TableEnforcer implements GuestEnforcer {
         // There is no earlier list to return to, so this one counts even if its install fails.
         this.#list = list;
         this.#isStale = true;
-        const { found } = this.#options;
-        if (list.guests.size === 0 && found?.isEnforcing) this.#lost = found.holders ?? this.#lost;
+        this.#lost = lostAddresses(list, this.#options.found);
       }
       this.#hasHeardGateway ||= !list.isRestored;
       if (this.#hasHeardGateway || list.guests.size > 0) this.#awaitsLostPolicies = false;

@@ -38,6 +38,10 @@ class Bench {
     });
   }
 
+  reconnect(): void {
+    this.#cache.reconnected();
+  }
+
   loseReaders(): void {
     for (const reader of this.#readers.keys()) {
       this.#tasks.handleMessage({ kind: "reader-lost", reader, detail: "rolled back" });
@@ -110,6 +114,16 @@ describe("WorkloadCache", () => {
     bench.read();
     bench.put("w-1");
     bench.records.pop();
+    expect(bench.read().has("w-1")).toBe(false);
+  });
+
+  it("reads everything again after a reconnect, before which a removal marker expired", () => {
+    const bench = new Bench();
+    bench.read();
+    bench.put("w-1");
+    bench.records.pop();
+    bench.put("later", {});
+    bench.reconnect();
     expect(bench.read().has("w-1")).toBe(false);
   });
 

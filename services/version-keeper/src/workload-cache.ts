@@ -67,6 +67,11 @@ export class WorkloadCache {
     return all;
   }
 
+  /** Call after a NATS reconnect. Removal markers may have expired while the reader was away. */
+  reconnected(): void {
+    this.#stopFollowing();
+  }
+
   /** Returns false if the reader is lost or stays behind, as it does if the last record has expired. */
   *#catchUp(followed: Followed, sequence: number): Task<boolean> {
     for (let poll = 0; poll < CATCH_UP_POLLS && this.#followed === followed; poll += 1) {

@@ -21,7 +21,7 @@ await_dockerd_exit() {
 if ! docker info >/dev/null 2>&1 && [ -f "$engine" ]; then
   # A killed dockerd leaves its pid file. The next one refuses to start if any process has that id.
   await_dockerd_exit
-  dockerd_runs || rm -f "$pid_file"
+  dockerd_runs || rm -f "$pid_file" || true
   # `down` only sends a signal, and the CI runner kills whatever outlives this script.
   trap 'bash "$engine" down; await_dockerd_exit' EXIT
   bash "$engine" up

@@ -7,13 +7,12 @@
  * RINGWALL_BENCH_ROUNDS sets the number of rounds (default 60).
  */
 import { loadavg } from "node:os";
-import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { eventually, freePort, startNats, testKeys } from "@ringwall/testkit";
-import { ReplicatedControlPlane } from "../support/chaos/control-plane.ts";
+import { startNats } from "@ringwall/testkit";
 import { document } from "../support/chaos/estate.ts";
-import type { Document, Reported } from "../support/chaos/operator.ts";
-import { ServiceProcess } from "../support/chaos/service-process.ts";
+import { ControlPlane, DELIVERY_SERVICES } from "../support/plane/control-plane.ts";
+import type { Document, Reported } from "../support/plane/operator.ts";
+import type { ServiceProcess } from "../support/plane/service-process.ts";
 import { Fleet } from "./fanout/fleet.ts";
 import { agentId } from "./fanout/protocol.ts";
 import { percentiles, report, reportMachine } from "./harness.ts";
@@ -39,16 +38,8 @@ interface Times {
 export async function bench(): Promise<void> {
   reportMachine("change");
   const nats = await startNats({ jetstream: "sync_interval: always" });
-  const plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
+  const plane = await ControlPlane.start({ nats, separate: DELIVERY_SERVICES });
   const fleet = new Fleet();
-  const flowKeeper = new ServiceProcess({
-    service: "flow-keeper",
-    name: "flow-keeper-1",
-    isInstance: true,
-    httpPort: await freePort(),
-    logFile: join(plane.logDirectory, "flow-keeper-1.log"),
-    args: ["--nats-url", nats.url, "--keys", join(await testKeys(), "flow-keeper")],
-  });
   try {
     await plane.operator.commit(tree(), "the tree");
     await plane.operator.reportAll(Array.from({ length: AGENTS }, (_, index) => workload(index)));
@@ -66,21 +57,19 @@ export async function bench(): Promise<void> {
       }
       print(affected, all);
     }
-    flowKeeper.start();
-    const isServing = (problem: string) => problem === "";
-    await eventually("the flow-keeper", () => flowKeeper.problem(), isServing);
+    const flowKeeper = await plane.add("flow-keeper");
+    await plane.ready();
     await compareReports(plane, fleet, flowKeeper);
   } finally {
     fleet.stop();
-    await flowKeeper.kill();
-    await plane.stop();
+    await plane.close();
     await nats.stop();
   }
 }
 
 /** Compares commit latency while hosts report new callers and while they do not. */
 async function compareReports(
-  plane: ReplicatedControlPlane,
+  plane: ControlPlane,
   fleet: Fleet,
   flowKeeper: ServiceProcess,
 ): Promise<void> {
@@ -113,7 +102,7 @@ async function compareReports(
 }
 
 async function change(
-  { operator, bus }: ReplicatedControlPlane,
+  { operator, bus }: ControlPlane,
   fleet: Fleet,
   affected: number,
   round: number,

@@ -8,9 +8,9 @@ import { createTestPerson, eventually, startNats } from "@ringwall/testkit";
 import type { Browser, Page } from "playwright-core";
 import { launchBrowser, NO_BROWSER } from "../support/browser/browser.ts";
 import { ConsoleProcess } from "../support/browser/console-process.ts";
-import { ReplicatedControlPlane } from "../support/chaos/control-plane.ts";
 import { document } from "../support/chaos/estate.ts";
-import type { Document, Reported } from "../support/chaos/operator.ts";
+import { ControlPlane, DELIVERY_SERVICES } from "../support/plane/control-plane.ts";
+import type { Document, Reported } from "../support/plane/operator.ts";
 import { statusKiB } from "../support/process-figures.ts";
 import { Fleet } from "./fanout/fleet.ts";
 import { agentId } from "./fanout/protocol.ts";
@@ -60,7 +60,7 @@ export async function bench(): Promise<void> {
 
 async function measure(workloads: number): Promise<void> {
   const nats = await startNats();
-  const plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
+  const plane = await ControlPlane.start({ nats, separate: DELIVERY_SERVICES });
   const fleet = new Fleet();
   let server: ConsoleProcess | undefined;
   let browser: Browser | undefined;
@@ -80,7 +80,7 @@ async function measure(workloads: number): Promise<void> {
     await browser?.close();
     await server?.stop();
     fleet.stop();
-    await plane.stop();
+    await plane.close();
     await nats.stop();
   }
 }

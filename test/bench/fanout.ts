@@ -18,7 +18,7 @@ import { loadavg } from "node:os";
 import { setTimeout } from "node:timers/promises";
 import { api, type Bus, connectBus } from "@ringwall/bus";
 import { accessTo, eventually, startNats } from "@ringwall/testkit";
-import { ReplicatedControlPlane } from "../support/chaos/control-plane.ts";
+import { ControlPlane, DELIVERY_SERVICES } from "../support/plane/control-plane.ts";
 import { group, reported, tree } from "./fanout/estate.ts";
 import { Fleet } from "./fanout/fleet.ts";
 import { plainRound } from "./fanout/plain.ts";
@@ -47,7 +47,7 @@ export async function bench(): Promise<void> {
   process.setMaxListeners(0);
   reportMachine("fanout");
   const server = await startNats();
-  const plane = await ReplicatedControlPlane.start({ url: server.url, instances: 1 });
+  const plane = await ControlPlane.start({ nats: server, separate: DELIVERY_SERVICES });
   const bus = await connectBus({ ...server.access, name: "bench" });
   const agents = await connectBus({ ...(await accessTo(server.url, "agents")), name: "plain" });
   const stage = { server, plane, bus, agents, fleet: new Fleet() };
@@ -61,7 +61,7 @@ export async function bench(): Promise<void> {
     stage.fleet.stop();
     await agents.close();
     await bus.close();
-    await plane.stop();
+    await plane.close();
     await server.stop();
   }
 }
@@ -77,7 +77,7 @@ async function prepare({ plane, fleet, server }: Stage): Promise<void> {
 /** Measures the delivery of the first policies and a gateway's memory per idle session. */
 async function sessions(stage: Stage): Promise<void> {
   const { plane, fleet } = stage;
-  const gateway = plane.process("agent-gateway-1");
+  const gateway = plane.process("agent-gateway");
   await setTimeout(REST_MS);
   const before = await gateway.memory();
   const { times } = await fleet.expect({ kind: "expect-acks", count: AGENTS });
@@ -170,7 +170,7 @@ async function storms(stage: Stage): Promise<void> {
 
 /** Measures the time from revoking an agent until the gateway has ended its session. */
 async function revocations({ plane }: Stage): Promise<void> {
-  const gateway = plane.process("agent-gateway-1");
+  const gateway = plane.process("agent-gateway");
   const ended = () => gateway.metric("ringwall_revoked_sessions_total");
   const times: number[] = [];
   for (let index = 0; index < ROUNDS; index += 1) {

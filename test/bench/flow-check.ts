@@ -19,8 +19,8 @@ import {
   WorkloadRecordSchema,
 } from "@ringwall/wire";
 import { document } from "../support/chaos/estate.ts";
-import { Operator } from "../support/chaos/operator.ts";
-import { ServiceProcess } from "../support/chaos/service-process.ts";
+import { Operator } from "../support/plane/operator.ts";
+import { ServiceProcess } from "../support/plane/service-process.ts";
 import { cpuMs, statusKiB } from "../support/process-figures.ts";
 import { reported, tree } from "./fanout/estate.ts";
 import { CALLERS, dailyRecords } from "./flows/records.ts";
@@ -43,7 +43,7 @@ export async function bench(): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), "ringwall-flow-check-"));
   const bus = await connectBus({ ...nats.access, name: "flow-check-bench" });
   const started: ServiceProcess[] = [];
-  const start = async (service: string) => {
+  const start = async (service: "version-keeper" | "flow-keeper") => {
     const process = new ServiceProcess({
       service,
       name: `${service}-1`,

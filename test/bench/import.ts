@@ -4,7 +4,8 @@
  */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { CliControlPlane, SERVICES } from "../support/plane/control-plane.ts";
+import { SERVICE_NAMES } from "@ringwall/keys";
+import { ControlPlane } from "../support/plane/control-plane.ts";
 import { cpuMs } from "../support/process-figures.ts";
 
 const SIZES = [1_000, 10_000];
@@ -47,11 +48,12 @@ export async function bench(): Promise<void> {
     NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(REPORT_USAGE)}`,
   };
   for (const size of SIZES) {
-    await using plane = await CliControlPlane.start({ workloads: [], environment });
+    await using plane = await ControlPlane.start({ separate: true, environment });
     const path = (name: string) => join(plane.directory, name);
     for (const [name, text] of Object.entries(inventoryFiles(size)))
       await writeFile(path(name), text);
-    const servicesMs = () => SERVICES.reduce((sum, name) => sum + cpuMs(plane.pid(name)), 0);
+    const servicesMs = () =>
+      SERVICE_NAMES.reduce((sum, name) => sum + cpuMs(plane.process(name).pid ?? 0), 0);
     const measure = async (title: string, ...args: string[]) => {
       const [started, before] = [performance.now(), servicesMs()];
       const { code, stdout, stderr } = await plane.ringwall(args);

@@ -2,6 +2,7 @@
  * Measures a small installation that runs the example: the services' memory in one process and in
  * separate processes, and the time until the single process is ready on an existing store.
  */
+
 import { spawn } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -10,9 +11,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { ALL_IN_ONE_NODE_OPTIONS, provideNatsServer } from "@ringwall/installation";
 import { SERVICE_NAMES } from "@ringwall/keys";
 import { freePort } from "@ringwall/testkit";
-import { cleanEnvironment, ROOT } from "../support/cli/command.ts";
+import { cleanEnvironment } from "../support/cli/command.ts";
 import { DevProcess } from "../support/cli/dev-process.ts";
+import { ROOT } from "../support/plane/paths.ts";
 import { cpuMs, statusKiB } from "../support/process-figures.ts";
+import { program } from "../support/programs.ts";
 import { percentiles, report, reportMachine } from "./harness.ts";
 
 const STARTS = 7;
@@ -78,7 +81,7 @@ async function measureStarts(stateDir: string, port: number): Promise<void> {
 
 async function startOnce(stateDir: string, natsPort: number) {
   const httpPort = await freePort();
-  const main = join(ROOT, "services/control-plane/src/main.ts");
+  const main = program("control-plane");
   const options = ["--keys", join(stateDir, "keys"), "--http-port", String(httpPort)];
   const began = performance.now();
   const child = spawn(

@@ -4,7 +4,7 @@
  */
 import { connectBus } from "@ringwall/bus";
 import { startNats } from "@ringwall/testkit";
-import { ReplicatedControlPlane, SERVICES } from "../support/chaos/control-plane.ts";
+import { ControlPlane, DELIVERY_SERVICES } from "../support/plane/control-plane.ts";
 import { cpuMs, statusKiB } from "../support/process-figures.ts";
 import { reported, tree } from "./fanout/estate.ts";
 import { Fleet } from "./fanout/fleet.ts";
@@ -22,7 +22,7 @@ export async function bench(): Promise<void> {
 
 async function measure(agents: number): Promise<void> {
   const nats = await startNats();
-  const plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
+  const plane = await ControlPlane.start({ nats, separate: DELIVERY_SERVICES });
   const bus = await connectBus({ ...nats.access, name: "sizing" });
   const fleet = new Fleet();
   try {
@@ -34,8 +34,8 @@ async function measure(agents: number): Promise<void> {
     const { times } = await fleet.expect({ kind: "expect-acks", count: agents });
     await fleet.order({ kind: "open" });
     await times;
-    const pids: [string, number][] = SERVICES.flatMap((service) => {
-      const { pid } = plane.process(`${service}-1`);
+    const pids: [string, number][] = DELIVERY_SERVICES.flatMap((service) => {
+      const { pid } = plane.process(service);
       return pid === undefined ? [] : [[service, pid] satisfies [string, number]];
     });
     if (nats.pid !== undefined) pids.push(["nats-server", nats.pid]);
@@ -57,7 +57,7 @@ async function measure(agents: number): Promise<void> {
   } finally {
     fleet.stop();
     await bus.close();
-    await plane.stop();
+    await plane.close();
     await nats.stop();
   }
 }

@@ -4,7 +4,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buildUnpacked } from "../../scripts/release/unpacked-package.ts";
-import { NODE, ROOT } from "../support/cli/command.ts";
+import { NODE } from "../support/cli/command.ts";
+import { ROOT } from "../support/plane/paths.ts";
 import { percentiles, report, reportMachine } from "./harness.ts";
 
 const ROUNDS = 21;

@@ -37,6 +37,7 @@ export interface NatsServer {
   keysOf(service: string): string;
   readonly port: number;
   readonly storeDir: string;
+  readonly logFile: string;
   /** PID of the server. Undefined while it is down. */
   readonly pid: number | undefined;
   /** Stops the server and removes its store directory, unless the caller supplied one. */
@@ -93,6 +94,10 @@ class Server implements NatsServer {
     return `nats://127.0.0.1:${this.port}`;
   }
 
+  get logFile(): string {
+    return join(this.#home, "server.log");
+  }
+
   get flags(): readonly string[] {
     return ["--nats-url", this.url, "--keys", this.keysOf("everything")];
   }
@@ -115,7 +120,7 @@ class Server implements NatsServer {
     await mkdir(this.storeDir, { recursive: true });
     const configFile = join(this.#home, "server.conf");
     await writeFile(configFile, await this.#configuration());
-    const logFile = join(this.#home, "server.log");
+    const { logFile } = this;
     // Redirect output instead of using `-l`, whose log omits configuration errors and crashes.
     const log = openSync(logFile, "a");
     const child = spawn(natsServerBinary(), ["-c", configFile], { stdio: ["ignore", log, log] });

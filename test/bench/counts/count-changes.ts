@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { document } from "../../support/chaos/estate.ts";
-import type { Operator } from "../../support/chaos/operator.ts";
+import type { Operator } from "../../support/plane/operator.ts";
 import type { Change, Ring } from "../peer/estate.ts";
 import type { CountingHosts } from "./counting-host.ts";
 import { Tally } from "./tally.ts";

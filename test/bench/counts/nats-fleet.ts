@@ -3,7 +3,7 @@ import { natsTransport, systemClock } from "@ringwall/agent";
 import { type Bus, connectBus } from "@ringwall/bus";
 import { HEADER, type StreamName } from "@ringwall/streams";
 import { accessTo, eventually, startNats } from "@ringwall/testkit";
-import { ReplicatedControlPlane } from "../../support/chaos/control-plane.ts";
+import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
 import type { CountedFleet } from "./count-changes.ts";
 import { CountingHosts } from "./counting-host.ts";
 import { COUNTED_STREAMS, type Tally } from "./tally.ts";
@@ -15,9 +15,7 @@ export async function startNatsFleet(directory: string): Promise<CountedFleet> {
   await using stack = new AsyncDisposableStack();
   const server = stack.adopt(await startNats(), (each) => each.stop());
   const { url } = server;
-  const plane = stack.adopt(await ReplicatedControlPlane.start({ url, instances: 1 }), (each) =>
-    each.stop(),
-  );
+  const plane = stack.use(await ControlPlane.start({ nats: server, separate: DELIVERY_SERVICES }));
   const access = { ...(await accessTo(url, "agents")), name: "counted-hosts" };
   const agents = stack.adopt(await connectBus(access), (each) => each.close());
   const hosts = stack.use(new CountingHosts(directory, systemClock));

@@ -9,7 +9,7 @@ import {
 } from "@ringwall/wire";
 import { Operator } from "../../model/simulation/world/operator.ts";
 import { createService, SERVICES } from "../../model/simulation/world/services.ts";
-import type { Document, Reported } from "../../support/chaos/operator.ts";
+import type { Document, Reported } from "../../support/plane/operator.ts";
 import type { CountedFleet, FleetOperator } from "./count-changes.ts";
 import { CountingHosts } from "./counting-host.ts";
 import type { Tally } from "./tally.ts";

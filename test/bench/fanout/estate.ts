@@ -1,5 +1,5 @@
 import { document } from "../../support/chaos/estate.ts";
-import type { Document, Reported } from "../../support/chaos/operator.ts";
+import type { Document, Reported } from "../../support/plane/operator.ts";
 import { agentId } from "./protocol.ts";
 
 /** Number of applications. Each has its own policy. */

@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { NatsServer } from "@ringwall/testkit";
-import { type ReplicatedControlPlane, SERVICES } from "../../support/chaos/control-plane.ts";
+import { type ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
 import type { Fleet } from "./fleet.ts";
 
 const PROFILES = process.env.RINGWALL_BENCH_PROFILE;
@@ -9,13 +9,13 @@ const PROFILES = process.env.RINGWALL_BENCH_PROFILE;
 /** Everything that a change passes through. */
 export interface Processes {
   readonly server: NatsServer;
-  readonly plane: ReplicatedControlPlane;
+  readonly plane: ControlPlane;
   readonly fleet: Fleet;
 }
 
 /** Returns the id of every process in the benchmark, by name. */
 export function pids({ plane, server, fleet }: Processes): ReadonlyMap<string, number | undefined> {
-  const services = SERVICES.map((name) => [name, plane.process(`${name}-1`).pid] as const);
+  const services = DELIVERY_SERVICES.map((name) => [name, plane.process(name).pid] as const);
   const others = { "nats-server": server.pid, agents: fleet.pid, operator: process.pid };
   return new Map([...services, ...Object.entries(others)]);
 }
@@ -26,7 +26,7 @@ interface Profiled {
 
 /** Begins or ends CPU profiles of the services and the agents. See `profileAll`. */
 export function profile({ plane, fleet }: Processes, what: "start" | "stop"): Promise<void> {
-  const services = SERVICES.map((name) => [name, plane.process(`${name}-1`)] as const);
+  const services = DELIVERY_SERVICES.map((name) => [name, plane.process(name)] as const);
   return profileAll(new Map<string, Profiled>([["agents", fleet], ...services]), what);
 }
 

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { addressBytes, DAY_S } from "@ringwall/analysis";
 import { FlowAnswer, type FlowRecord, FlowRecordSchema, FlowVerdict } from "@ringwall/wire";
-import type { Reported } from "../../support/chaos/operator.ts";
+import type { Reported } from "../../support/plane/operator.ts";
 
 /** Callers of each workload. */
 export const CALLERS = 50;

@@ -1,5 +1,5 @@
 import { document } from "../../support/chaos/estate.ts";
-import type { Document, Operator, Reported } from "../../support/chaos/operator.ts";
+import type { Document, Operator, Reported } from "../../support/plane/operator.ts";
 
 /** Workloads per application. */
 const APP = 20;

@@ -6,8 +6,8 @@ import { setTimeout } from "node:timers/promises";
 import { api, connectBus } from "@ringwall/bus";
 import { inNetns, runTool } from "@ringwall/devenv";
 import { accessTo, eventually, startNats } from "@ringwall/testkit";
-import { ReplicatedControlPlane, SERVICES } from "../../support/chaos/control-plane.ts";
-import { ServiceProcess } from "../../support/chaos/service-process.ts";
+import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
+import { ServiceProcess } from "../../support/plane/service-process.ts";
 import { childrenCpuMs, cpuBetween, cpuMs } from "../fanout/cpu.ts";
 import { profileAll } from "../fanout/processes.ts";
 import { type Change, portOf, Ring } from "./estate.ts";
@@ -33,8 +33,8 @@ const server = await startNats({
   config: `listen: "0.0.0.0:${NATS_PORT}"`,
   jetstream: IS_SYNCED ? "sync_interval: always" : "",
 });
-const plane = await ReplicatedControlPlane.start({ url: server.url, instances: 1 });
-const services = new Map(SERVICES.map((name) => [name, plane.process(`${name}-1`)]));
+const plane = await ControlPlane.start({ nats: server, separate: DELIVERY_SERVICES });
+const services = new Map(DELIVERY_SERVICES.map((name) => [name, plane.process(name)]));
 const agents = ring.hosts().map(({ id }, index) => agentOf(id, namespaces[index] ?? ""));
 const sessions = await connectBus({ ...(await accessTo(server.url, "agents")), name: "tap" });
 const tap = new SessionTap(sessions);
@@ -45,7 +45,7 @@ try {
   for (const name of CHANGES) await runRounds(name);
   await profileAll(profiled, "stop");
 } finally {
-  await Promise.all([...agents.map((agent) => agent.kill()), sessions.close(), plane.stop()]);
+  await Promise.all([...agents.map((agent) => agent.kill()), sessions.close(), plane.close()]);
   await server.stop();
   await rm(directory, { recursive: true, force: true });
 }

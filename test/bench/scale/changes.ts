@@ -1,9 +1,9 @@
 import type { ClusterServer } from "@ringwall/testkit";
-import type { Operator } from "../../support/chaos/operator.ts";
+import type { Operator } from "../../support/plane/operator.ts";
 import { unixMs } from "../fanout/protocol.ts";
+import { withDeadline } from "./deadline.ts";
 import { type Estate, idPrefixOf, PODS_PER_APP, PODS_PER_NODE, slotsOf } from "./estate.ts";
 import type { Nodes } from "./nodes.ts";
-import { withDeadline } from "./plane.ts";
 import type { Expectation } from "./protocol.ts";
 
 /** A replacement updates the new pod and the pods of both neighbouring applications. */

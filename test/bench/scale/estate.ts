@@ -1,6 +1,6 @@
 import { podWorkloadId } from "@ringwall/sources";
 import { document } from "../../support/chaos/estate.ts";
-import type { Document } from "../../support/chaos/operator.ts";
+import type { Document } from "../../support/plane/operator.ts";
 
 export const PODS_PER_NODE = 100;
 export const PODS_PER_APP = 20;

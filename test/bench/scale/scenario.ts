@@ -2,22 +2,23 @@ import { execFile } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { api, type Bus } from "@ringwall/bus";
 import { stateName } from "@ringwall/client";
 import { KeyPair } from "@ringwall/keys";
 import type { ClusterServer, NatsServer } from "@ringwall/testkit";
 import { AgentState } from "@ringwall/wire";
-import { Operator } from "../../support/chaos/operator.ts";
+import type { ControlPlane } from "../../support/plane/control-plane.ts";
+import { Operator } from "../../support/plane/operator.ts";
 import { cpuMs, statusKiB } from "../../support/process-figures.ts";
+import { program } from "../../support/programs.ts";
 import { percentiles } from "../harness.ts";
 import { Changes, UPDATES_PER_REPLACEMENT } from "./changes.ts";
+import { DEADLINE_MS, until } from "./deadline.ts";
 import { type Estate, nodeName } from "./estate.ts";
 import type { Nodes } from "./nodes.ts";
-import { type Plane, until } from "./plane.ts";
 
-const CLI = fileURLToPath(new URL("../../../packages/cli/src/main.ts", import.meta.url));
+const CLI = program("ringwall");
 const PROFILES = process.env.RINGWALL_BENCH_PROFILE;
 const REPLACEMENTS_PER_SECOND = Number(process.env.RINGWALL_BENCH_CHURN ?? 10);
 const CHURN_SECONDS = Number(process.env.RINGWALL_BENCH_SECONDS ?? 30);
@@ -41,7 +42,7 @@ interface ScenarioDeps {
   readonly cluster: ClusterServer;
   readonly nats: NatsServer;
   readonly bus: Bus;
-  readonly plane: Plane;
+  readonly plane: ControlPlane;
   readonly nodes: Nodes;
 }
 
@@ -60,7 +61,6 @@ export class Scenario {
   }
 
   async run(): Promise<Figures> {
-    this.#deps.plane.start();
     await this.#step("converge", () => this.#converge());
     await delay(SETTLE_MS);
     await this.#step("idle", () => this.#measureCpu("idle", () => delay(IDLE_MS)));
@@ -72,7 +72,9 @@ export class Scenario {
     await this.#step(
       "restart",
       () => this.#restart(),
-      () => this.#deps.plane.start(),
+      () => {
+        for (const service of this.#deps.plane.all) service.start();
+      },
     );
     await this.#checkLeases();
     this.#notePeaks();
@@ -95,7 +97,7 @@ export class Scenario {
     for (let first = 0; first < tree.length; first += FILES_PER_COMMIT) {
       await this.#operator.commit(tree.slice(first, first + FILES_PER_COMMIT), `from ${first}`);
     }
-    await plane.ready();
+    await plane.ready(DEADLINE_MS);
     await nodes.connect();
     await this.#verify();
     this.#record("time (s)", "converge from empty", secondsSince(startMs));
@@ -191,7 +193,7 @@ export class Scenario {
     const before = await nodes.updates();
     const record = (row: string) => this.#record("after a restart (s)", row, secondsSince(startMs));
     await Promise.all([
-      plane.ready().then(() => record("services are ready")),
+      plane.ready(DEADLINE_MS).then(() => record("services are ready")),
       this.#changes.replacePod().then(() => record("a pod is replaced")),
     ]);
     await this.#awaitSynced();
@@ -205,7 +207,9 @@ export class Scenario {
   }
 
   async #checkLeases(): Promise<void> {
-    const lapses = await this.#deps.plane.metric("ringwall_registrar_lapses_total");
+    const lapses = await this.#deps.plane
+      .process("registrar")
+      .metric("ringwall_registrar_lapses_total");
     if (lapses > 0) throw new Error(`${lapses} leases lapsed, although every node was running`);
   }
 
@@ -231,7 +235,7 @@ export class Scenario {
     const { estate, plane } = this.#deps;
     prepare?.();
     const startMs = performance.now();
-    const profiled = PROFILES === undefined ? [] : plane.services;
+    const profiled = PROFILES === undefined ? [] : plane.all;
     await Promise.all(profiled.map((service) => service.profile("start")));
     const before = this.#cpuMs();
     await run();
@@ -288,7 +292,7 @@ export class Scenario {
   #pids(): Map<string, number> {
     const { plane, nats } = this.#deps;
     return new Map(
-      [...plane.services, { name: "nats-server", pid: nats.pid }].map(({ name, pid }) => {
+      [...plane.all, { name: "nats-server", pid: nats.pid }].map(({ name, pid }) => {
         if (pid === undefined) throw new Error(`${name} has exited`);
         return [name, pid];
       }),

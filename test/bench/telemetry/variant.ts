@@ -1,6 +1,6 @@
 import { api, type Bus, connectBus } from "@ringwall/bus";
 import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
-import { ReplicatedControlPlane, SERVICES } from "../../support/chaos/control-plane.ts";
+import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
 import { cpuMs } from "../../support/process-figures.ts";
 import { group, reported, tree } from "../fanout/estate.ts";
 import { Fleet } from "../fanout/fleet.ts";
@@ -21,7 +21,7 @@ export class Variant implements AsyncDisposable {
   readonly name: string;
   readonly #agents: number;
   readonly #nats: NatsServer;
-  readonly #plane: ReplicatedControlPlane;
+  readonly #plane: ControlPlane;
   readonly #bus: Bus;
   readonly #fleet = new Fleet();
   #round = 0;
@@ -30,7 +30,7 @@ export class Variant implements AsyncDisposable {
     name: string,
     agents: number,
     nats: NatsServer,
-    plane: ReplicatedControlPlane,
+    plane: ControlPlane,
     bus: Bus,
   ) {
     this.name = name;
@@ -50,10 +50,11 @@ export class Variant implements AsyncDisposable {
     variables: Readonly<Record<string, string>>,
   ): Promise<Variant> {
     const nats = await startNats();
-    // Child processes inherit the environment at the time they start.
-    Object.assign(process.env, variables);
-    const plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
-    for (const key of Object.keys(variables)) delete process.env[key];
+    const plane = await ControlPlane.start({
+      nats,
+      separate: DELIVERY_SERVICES,
+      environment: variables,
+    });
     const bus = await connectBus({ ...nats.access, name: "bench" });
     const variant = new Variant(name, agents, nats, plane, bus);
     await plane.operator.commit(tree(), "the tree");
@@ -82,13 +83,13 @@ export class Variant implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#fleet.stop();
     await this.#bus.close();
-    await this.#plane.stop();
+    await this.#plane.close();
     await this.#nats.stop();
   }
 
   #cpuMs(): number {
-    return SERVICES.reduce((sum, service) => {
-      const { pid } = this.#plane.process(`${service}-1`);
+    return DELIVERY_SERVICES.reduce((sum, service) => {
+      const { pid } = this.#plane.process(service);
       return sum + (pid === undefined ? 0 : cpuMs(pid));
     }, 0);
   }

@@ -1,8 +1,7 @@
 import { execFile } from "node:child_process";
-import { join } from "node:path";
 import { promisify } from "node:util";
 import { TELEMETRY_VARIABLES } from "@ringwall/telemetry";
-import { ROOT } from "../../support/plane/paths.ts";
+import { program } from "../../support/programs.ts";
 
 const run = promisify(execFile);
 
@@ -63,8 +62,8 @@ export async function configurationPage(): Promise<string> {
   ].join("\n");
 }
 
-async function optionsOf(process: string): Promise<readonly Option[]> {
-  const text = await help(join(ROOT, "services", process, "src", "main.ts"));
+async function optionsOf(process: (typeof PROCESSES)[number]): Promise<readonly Option[]> {
+  const text = await help(program(process));
   return text.split("\n").flatMap((line) => {
     const [, flag, meaning, fallback = "", variable] = LINE.exec(line) ?? [];
     return flag === undefined || meaning === undefined || variable === undefined

@@ -8,7 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { freePort } from "@ringwall/testkit";
-import { MAIN, ROOT } from "../../support/plane/paths.ts";
+import { MAIN } from "../../support/cli/command.ts";
+import { ROOT } from "../../support/plane/paths.ts";
 import { type Cell, Terminal } from "./terminal.ts";
 
 const run = promisify(execFile);

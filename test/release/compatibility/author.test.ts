@@ -2,12 +2,9 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
 import { createTestPerson, eventually, startNats, testKeys } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import {
-  type CommandOutcome,
-  cleanEnvironment,
-  ROOT,
-  runCommand,
-} from "../../support/cli/command.ts";
+import { type CommandOutcome, cleanEnvironment, runCommand } from "../../support/cli/command.ts";
+import { ROOT } from "../../support/plane/paths.ts";
+import { program } from "../../support/programs.ts";
 
 const APPLY = ["apply", "-f", join(ROOT, "deploy/example/rules.yaml")];
 
@@ -22,7 +19,7 @@ const read = async (...args: string[]) => JSON.parse((await run("--json", ...arg
 beforeAll(async () => {
   nats = await startNats();
   context = await createTestPerson(nats.url, "ci", "admin");
-  const main = join(ROOT, "services/control-plane/src/main.ts");
+  const main = program("control-plane");
   const args = [main, "--keys", await testKeys(), "--nats-url", nats.url];
   controlPlane = spawn(process.execPath, args, { stdio: "ignore", env: cleanEnvironment() });
   await eventually(

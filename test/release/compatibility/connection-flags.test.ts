@@ -10,7 +10,9 @@ import {
   createAuthority,
   createServerCertificate,
 } from "../../../packages/keys/src/certificate.ts";
-import { cleanEnvironment, MAIN, ROOT, runCommand } from "../../support/cli/command.ts";
+import { cleanEnvironment, MAIN, runCommand } from "../../support/cli/command.ts";
+import { ROOT } from "../../support/plane/paths.ts";
+import { program } from "../../support/programs.ts";
 
 // The server requires client certificates, and its own certificate comes from a CA that is not
 // in anybody's keys. Nothing can connect unless the flags work.
@@ -63,7 +65,7 @@ beforeAll(async () => {
         ca_file: "${file("client.pem")}", verify: true
       }`,
   });
-  start([join(ROOT, "services/control-plane/src/main.ts"), "--keys", await testKeys()], {
+  start([program("control-plane"), "--keys", await testKeys()], {
     RINGWALL_NATS_URL: nats.url,
     RINGWALL_NATS_CA: file("company-ca.pem"),
     RINGWALL_NATS_CERT: file("client.pem"),

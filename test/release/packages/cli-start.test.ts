@@ -7,7 +7,7 @@ import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { bundlePrograms } from "../../../scripts/release/bundles.ts";
-import { ROOT } from "../../support/cli/command.ts";
+import { ROOT } from "../../support/plane/paths.ts";
 
 const SOURCES = join(ROOT, "packages/cli/src/main.ts");
 const LIST_MODULES = `data:text/javascript,

@@ -1,6 +1,5 @@
 import { freePort, type NatsServer, startNats } from "@ringwall/testkit";
 import { AgentProcess } from "../../support/chaos/agent-process.ts";
-import { ReplicatedControlPlane } from "../../support/chaos/control-plane.ts";
 import { Estate } from "../../support/chaos/estate.ts";
 import { FaultyProxy } from "../../support/chaos/faulty-proxy.ts";
 import { Fleet } from "../../support/chaos/fleet.ts";
@@ -9,6 +8,7 @@ import { SmallDisk } from "../../support/chaos/small-disk.ts";
 import { VersionLog } from "../../support/chaos/version-log.ts";
 import { Witness } from "../../support/chaos/witness.ts";
 import { Writer } from "../../support/chaos/writer.ts";
+import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
 import { type GroundKind, type Scenario, type Size, Skipped } from "./scenario.ts";
 import { Trial, type TrialParts } from "./trial.ts";
 
@@ -42,12 +42,14 @@ export class Ground {
     const below = await buildBelow(kind);
     const { server, cluster, proxy } = below;
     const url = cluster?.url ?? server.url;
-    const plane = await ReplicatedControlPlane.start({
+    const plane = await ControlPlane.start({
+      nats: server,
       url,
+      separate: DELIVERY_SERVICES,
       instances: INSTANCES,
-      args: scenario.args ?? {},
+      settings: scenario.settings ?? {},
       ...(kind === "proxied" && proxy !== undefined ? { servicesUrl: proxy.url } : {}),
-      ...(cluster === undefined ? {} : { replicas: cluster.nodes.length }),
+      environment: { RINGWALL_REPLICAS: String(cluster?.nodes.length ?? 1) },
     });
     const inFleet = scenario.agents?.(size) ?? FLEET[size];
     const estate = new Estate(inFleet + ON_DISK[size]);
@@ -87,7 +89,7 @@ export class Ground {
     await writer.stop().catch(() => undefined);
     await agents.stop();
     await fleet.stop();
-    await plane.stop(keepLogs);
+    await plane.close(keepLogs);
     await proxy?.close();
     await (cluster ?? server).stop();
     await disk?.unmount();

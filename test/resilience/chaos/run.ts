@@ -72,7 +72,7 @@ class Run {
 
   /** Tears down the fixture, which is unusable after a failure, and keeps its logs. */
   async #failed(reasons: readonly string[]): Promise<Result> {
-    const logs = this.#ground?.trial.parts.plane.logDirectory;
+    const logs = this.#ground?.trial.parts.plane.directory;
     await this.#ground?.tearDown(true);
     this.#ground = undefined;
     return {

@@ -1,4 +1,4 @@
-import type { PlaneOptions } from "../../support/chaos/control-plane.ts";
+import type { PlaneOptions } from "../../support/plane/control-plane.ts";
 import type { Trial } from "./trial.ts";
 
 /** How large a run is: `ci` ends within a few minutes on two cores. */
@@ -44,8 +44,8 @@ export interface Scenario {
   agents?(size: Size): number;
   /** The fixture. Default: `shared`, with one server and two instances of each service. */
   readonly ground?: GroundKind;
-  /** Extra arguments for the services. Requires a fixture other than `shared`. */
-  readonly args?: PlaneOptions["args"];
+  /** Extra settings for the services. Requires a fixture other than `shared`. */
+  readonly settings?: PlaneOptions["settings"];
   run(trial: Trial): Promise<Measured>;
 }
 

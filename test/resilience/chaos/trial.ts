@@ -1,7 +1,6 @@
 import { eventually, type NatsServer } from "@ringwall/testkit";
 import { AgentState } from "@ringwall/wire";
 import type { AgentProcess } from "../../support/chaos/agent-process.ts";
-import type { ReplicatedControlPlane } from "../../support/chaos/control-plane.ts";
 import type { Estate } from "../../support/chaos/estate.ts";
 import type { FaultyProxy } from "../../support/chaos/faulty-proxy.ts";
 import type { Fleet } from "../../support/chaos/fleet.ts";
@@ -10,6 +9,7 @@ import type { SmallDisk } from "../../support/chaos/small-disk.ts";
 import type { VersionLog } from "../../support/chaos/version-log.ts";
 import type { Witness } from "../../support/chaos/witness.ts";
 import type { Writer } from "../../support/chaos/writer.ts";
+import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import type { Size } from "./scenario.ts";
 
 const HEAD_DEADLINE_MS = 120_000;
@@ -25,7 +25,7 @@ export interface TrialParts {
   /** The proxy between the server and the services or agents, if any. */
   readonly proxy?: FaultyProxy;
   readonly disk?: SmallDisk;
-  readonly plane: ReplicatedControlPlane;
+  readonly plane: ControlPlane;
   readonly estate: Estate;
   readonly witness: Witness;
   readonly writer: Writer;

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { BUS_URLS, BusRelay, Netlab, Peer } from "@ringwall/devenv";
 import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
-import { ReplicatedControlPlane } from "../../support/chaos/control-plane.ts";
 import { document } from "../../support/chaos/estate.ts";
-import type { Document } from "../../support/chaos/operator.ts";
+import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
+import type { Document } from "../../support/plane/operator.ts";
 import { GuardedHost } from "./guarded-host.ts";
 
 /**
@@ -40,7 +40,7 @@ export interface Probe {
  */
 export class GuardedEstate implements AsyncDisposable {
   readonly nats: NatsServer;
-  readonly plane: ReplicatedControlPlane;
+  readonly plane: ControlPlane;
   readonly hosts: ReadonlyMap<HostState, GuardedHost>;
   readonly #callers: Readonly<Record<Probe["from"], Peer>>;
   readonly #rest: AsyncDisposableStack;
@@ -48,7 +48,7 @@ export class GuardedEstate implements AsyncDisposable {
 
   private constructor(
     nats: NatsServer,
-    plane: ReplicatedControlPlane,
+    plane: ControlPlane,
     hosts: ReadonlyMap<HostState, GuardedHost>,
     callers: Readonly<Record<Probe["from"], Peer>>,
     rest: AsyncDisposableStack,
@@ -70,8 +70,8 @@ export class GuardedEstate implements AsyncDisposable {
     made.defer(() => rm(directory, { recursive: true, force: true }));
     const nats = await startNats();
     made.defer(() => nats.stop());
-    const plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
-    made.defer(() => plane.stop());
+    const plane = await ControlPlane.start({ nats, separate: DELIVERY_SERVICES });
+    made.defer(() => plane.close());
     const lab = made.use(await Netlab.open("f"));
     made.use(await BusRelay.open(lab, directory, nats.port));
     const caller = async (name: string, address: string) =>

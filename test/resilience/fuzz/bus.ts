@@ -2,12 +2,20 @@ import { join } from "node:path";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { headers } from "@nats-io/nats-core";
 import { type Bus, connectBus } from "@ringwall/bus";
-import { createUser, type KeyPair, type RoleName, readRoot, roles, signerOf } from "@ringwall/keys";
+import {
+  createUser,
+  type KeyPair,
+  type RoleName,
+  readRoot,
+  roles,
+  SERVICE_NAMES,
+  signerOf,
+} from "@ringwall/keys";
 import { HEADER } from "@ringwall/streams";
 import { AGENT_KEY, eventually, testKeys } from "@ringwall/testkit";
 import { DownSchema, JoinRequestSchema, SignedJoinSchema, UpSchema } from "@ringwall/wire";
 import { startCluster } from "../../support/plane/cluster.ts";
-import { CliControlPlane, SERVICES } from "../../support/plane/control-plane.ts";
+import { ControlPlane, type ProcessName } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 import { statusKiB } from "../../support/process-figures.ts";
@@ -37,12 +45,12 @@ const CARRIED = ["rw.internal.agent.join", "rw.internal.pod.review"];
 export async function fuzzBus(seconds: number, random: Random): Promise<readonly string[]> {
   await using cluster = await startCluster();
   const { environment } = cluster;
-  await using plane = await CliControlPlane.start({ workloads: [HOST], environment });
+  await using plane = await ControlPlane.start({ separate: true, workloads: [HOST], environment });
   return await fuzzPlane(plane, seconds, random);
 }
 
 async function fuzzPlane(
-  plane: CliControlPlane,
+  plane: ControlPlane,
   seconds: number,
   random: Random,
 ): Promise<readonly string[]> {
@@ -57,7 +65,7 @@ async function fuzzPlane(
   ]);
   const before = await pictureOf(plane);
   const senders = await Promise.all(ROLES.map((role) => holderOf(role, plane.nats.url)));
-  const sizes = new Map<string, number>();
+  const sizes = new Map<ProcessName, number>();
   const untilMs = performance.now() + seconds * 1000;
   const firstMs = performance.now() + Math.min(60, seconds / 3) * 1000;
   let sent = 0;
@@ -68,8 +76,8 @@ async function fuzzPlane(
       sent += BATCH;
     }
     if (sizes.size === 0 && performance.now() > firstMs) {
-      for (const name of [...SERVICES, "agent"] as const) {
-        sizes.set(name, statusKiB(plane.pid(name), "VmRSS"));
+      for (const name of [...SERVICE_NAMES, "agent"] as const) {
+        sizes.set(name, statusKiB(plane.process(name).pid ?? 0, "VmRSS"));
       }
     }
   }
@@ -83,7 +91,7 @@ async function fuzzPlane(
     60_000,
   ).catch((error: unknown) => faults.push(`was ${before}, ${String(error)}`));
   for (const [name, size] of sizes) {
-    const now = statusKiB(plane.pid(name as (typeof SERVICES)[number]), "VmRSS");
+    const now = statusKiB(plane.process(name).pid ?? 0, "VmRSS");
     if (!(now - size < GROWTH_KIB)) faults.push(`${name} grew from ${size} to ${now} KiB`);
   }
   return faults;
@@ -93,7 +101,7 @@ async function fuzzPlane(
  * Returns a snapshot of the host's status and the commit count. Producing it needs every service to
  * work.
  */
-async function pictureOf(plane: CliControlPlane): Promise<string> {
+async function pictureOf(plane: ControlPlane): Promise<string> {
   const { workloads } = JSON.parse(await plane.must(["get", "workloads", HOST, "--json"]));
   const { commits } = JSON.parse(await plane.must(["history", "--json"]));
   const [{ state, version, acked, labels }] = workloads;

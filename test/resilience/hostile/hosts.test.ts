@@ -4,17 +4,17 @@ import { parseJoinToken } from "@ringwall/keys";
 import { eventually } from "@ringwall/testkit";
 import { UpSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { CliControlPlane, type ProcessName } from "../../support/plane/control-plane.ts";
+import { ControlPlane, type ProcessName } from "../../support/plane/control-plane.ts";
 
 const FLOOD = 2000;
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let looker: Bus;
 let victim: Bus;
 let host: Bus;
 let before: Awaited<ReturnType<typeof recordOf>>;
 beforeAll(async () => {
-  plane = await CliControlPlane.start({ workloads: [] });
+  plane = await ControlPlane.start({ separate: true });
   looker = await connectBus({ ...plane.nats.access, name: "looker" });
   victim = await hostOf("victim", "--subnets", "10.9.0.0/24");
   host = await hostOf("mine", "--subnets", "10.9.1.0/24");
@@ -62,7 +62,7 @@ function ownKey(bus: Bus): string {
 /** Runs `attempt` and waits until the service's refusal counter `metric` increases. */
 async function refusal(name: ProcessName, metric: string, attempt: () => void): Promise<void> {
   const count = async () => {
-    const lines = (await plane.page(name, "/metrics")).split("\n");
+    const lines = (await plane.process(name).page("/metrics")).split("\n");
     const series = lines.filter((line) => line.startsWith(metric));
     return series.reduce((sum, line) => sum + Number(line.split(" ").at(-1)), 0);
   };

@@ -4,15 +4,15 @@ import { type JoinToken, KeyPair, parseJoinToken, readSigners, readToken } from 
 import { eventually } from "@ringwall/testkit";
 import { JoinRequestSchema, JoinResponseSchema, SignedJoinSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 
 const MINUTE_MS = 60_000;
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let bus: Bus;
 let before: Awaited<ReturnType<typeof victim>>;
 beforeAll(async () => {
-  plane = await CliControlPlane.start({ workloads: [] });
+  plane = await ControlPlane.start();
   bus = await connectBus({ ...plane.nats.access, name: "looker" });
   await joinHost({ text: await token("--id", "victim"), workloads: ["victim"] });
   before = await victim();

@@ -5,21 +5,21 @@ import { createUser, readRoot, signerOf } from "@ringwall/keys";
 import { eventually, type NatsServer, startNats, testKeys } from "@ringwall/testkit";
 import { type HelloSchema, StatusPageSchema, UpSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ReplicatedControlPlane } from "../../support/chaos/control-plane.ts";
 import { document } from "../../support/chaos/estate.ts";
+import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
 
 /** Malformed headers, which nats-server forwards unchanged. */
 const BROKEN = [{ "two words": ["a"] }, { ünknown: ["a"] }, { name: ["one\nand another"] }];
 
 let nats: NatsServer;
-let plane: ReplicatedControlPlane;
+let plane: ControlPlane;
 let host: Bus;
 let bus: Bus;
 let key = "";
 
 beforeAll(async () => {
   nats = await startNats();
-  plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
+  plane = await ControlPlane.start({ nats, separate: DELIVERY_SERVICES });
   const office = { kind: "AddressGroup", cidrs: ["10.0.0.0/8"] };
   await plane.operator.commit([document("address-group", "office", office)], "the tree");
   await plane.ready();
@@ -37,13 +37,13 @@ beforeAll(async () => {
 afterAll(async () => {
   await host?.close();
   await bus?.close();
-  await plane?.stop();
+  await plane?.close();
   await nats?.stop();
 });
 
 describe("a host that sends malformed headers", () => {
   it("does not stop the gateway from receiving messages", async () => {
-    const gateway = plane.process("agent-gateway-1");
+    const gateway = plane.process("agent-gateway");
     const heard = () => gateway.metric("ringwall_malformed_ups_total");
 
     for (const record of BROKEN) {

@@ -7,14 +7,14 @@ import { type JoinToken, parseJoinToken } from "@ringwall/keys";
 import { ClusterServer } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Cluster, startCluster } from "../../support/plane/cluster.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
-import { ROOT } from "../../support/plane/paths.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { program } from "../../support/programs.ts";
 
 const AGENT = { namespace: "ringwall", account: "agent", pod: "agent-a" };
 
 let running: Cluster;
 let cluster: ClusterServer;
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let line: string;
 let text: JoinToken;
 beforeAll(async () => {
@@ -24,7 +24,7 @@ beforeAll(async () => {
   cluster.put(pod("ringwall", "agent-b", "node-b"));
   cluster.put(pod("ringwall", "agent-c", "db-1"));
   cluster.put(pod("shop", "web-1", "node.a"));
-  plane = await CliControlPlane.start({ workloads: [], environment: running.environment });
+  plane = await ControlPlane.start({ environment: running.environment });
   const account = ["--service-account", "ringwall/agent", "--expires", "3650d"];
   line = await plane.must(["token", "create", "--ids", "*", "--namespace", "nodes", ...account]);
   text = parseJoinToken(line);
@@ -46,7 +46,7 @@ async function joinNode(stateDir: string, podToken: string): Promise<string> {
   const files = { join: join(plane.directory, "join"), token: join(plane.directory, "pod-token") };
   await writeFile(files.join, line, { mode: 0o600 });
   await writeFile(files.token, podToken, { mode: 0o600 });
-  const child = spawn(process.execPath, [join(ROOT, "services/agent/src/main.ts")], {
+  const child = spawn(process.execPath, [program("agent")], {
     env: {
       PATH: process.env.PATH,
       RINGWALL_NODE: "node.a",

@@ -3,7 +3,7 @@ import { type Bus, connectBus } from "@ringwall/bus";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Cluster, startCluster } from "../../support/plane/cluster.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { settle, WORKLOADS } from "../../support/plane/estate.ts";
 
 const DELETE = "$JS.API.STREAM.DELETE.rw-VERSIONS";
@@ -23,11 +23,11 @@ const INTERNAL = [
 ];
 
 let cluster: Cluster;
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let bus: Bus;
 beforeAll(async () => {
   cluster = await startCluster();
-  plane = await CliControlPlane.start({ workloads: WORKLOADS, environment: cluster.environment });
+  plane = await ControlPlane.start({ workloads: WORKLOADS, environment: cluster.environment });
   await settle(plane);
   bus = await connectBus({ ...plane.nats.access, name: "hostile" });
 });

@@ -17,7 +17,7 @@ import { partitionOf } from "@ringwall/streams";
 import { eventually, testKeys } from "@ringwall/testkit";
 import { AdmitWorkloadRequestSchema, CommitRequestSchema, Layer } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { callersOf, LEAST_ROLE } from "./operations.ts";
 
 const DAY_MS = 86_400_000;
@@ -33,12 +33,12 @@ const SIGNED = Object.keys(LEAST_ROLE).filter(
   (operation) => !callersOf(operation).includes("observer"),
 );
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let root: Root;
 /** NATS lets this connection publish anything, so every refusal comes from a service. */
 let bus: Bus;
 beforeAll(async () => {
-  plane = await CliControlPlane.start({ workloads: [] });
+  plane = await ControlPlane.start();
   bus = await connectBus({ ...plane.nats.access, name: "hostile" });
   const found = await readRoot(await testKeys());
   if (found === undefined) throw new Error("the test keys have no root");

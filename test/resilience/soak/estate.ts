@@ -1,5 +1,5 @@
 import { document } from "../../support/chaos/estate.ts";
-import type { Document, Operator, Reported } from "../../support/chaos/operator.ts";
+import type { Document, Operator, Reported } from "../../support/plane/operator.ts";
 
 const APPS = 20;
 /** Networks in the partners group. It is a sliding window, so every body is new but none grows. */

@@ -7,8 +7,8 @@
 import { eventually, freePort, startNats } from "@ringwall/testkit";
 import { AgentState } from "@ringwall/wire";
 import { AgentProcess } from "../../support/chaos/agent-process.ts";
-import { ReplicatedControlPlane, SERVICES } from "../../support/chaos/control-plane.ts";
 import { readFlags } from "../../support/flags.ts";
+import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
 import { SoakEstate } from "./estate.ts";
 import { Sampler } from "./samples.ts";
 import { FEWEST_SAMPLES, trendOf } from "./verdict.ts";
@@ -81,10 +81,10 @@ async function run(soak: Soak): Promise<number> {
     jetstream: `max_file_store: ${STORE_MIB}MB`,
     config: `prof_port: ${profilePort}`,
   });
-  const plane = await ReplicatedControlPlane.start({
-    url: nats.url,
-    instances: 1,
-    args: { "version-keeper": KEEPER },
+  const plane = await ControlPlane.start({
+    nats,
+    separate: DELIVERY_SERVICES,
+    settings: { "version-keeper": { args: KEEPER } },
   });
   const estate = new SoakEstate(soak.agents);
   const agents = await AgentProcess.start(nats.url, estate.ids, "no-nft", AGENTS_DISK);
@@ -92,7 +92,7 @@ async function run(soak: Soak): Promise<number> {
     await estate.begin(plane.operator);
     await plane.ready();
     await synced(plane, estate);
-    const services = SERVICES.map((service) => plane.process(`${service}-1`));
+    const services = DELIVERY_SERVICES.map((service) => plane.process(service));
     const sampler = new Sampler([...services, agents.process], {
       get pid() {
         return nats.pid;
@@ -124,7 +124,7 @@ async function run(soak: Soak): Promise<number> {
     return judge(figures, storeMiB, estate.changes);
   } finally {
     await agents.stop();
-    await plane.stop();
+    await plane.close();
     await nats.stop();
   }
 }
@@ -144,7 +144,7 @@ async function changeUntil(
 }
 
 /** Waits until every agent has its newest policy. */
-async function synced(plane: ReplicatedControlPlane, estate: SoakEstate): Promise<void> {
+async function synced(plane: ControlPlane, estate: SoakEstate): Promise<void> {
   await eventually(
     "every agent is synced",
     async () => {
@@ -163,11 +163,7 @@ async function synced(plane: ReplicatedControlPlane, estate: SoakEstate): Promis
   );
 }
 
-async function storeSize(
-  plane: ReplicatedControlPlane,
-  minute: number,
-  changes: number,
-): Promise<number> {
+async function storeSize(plane: ControlPlane, minute: number, changes: number): Promise<number> {
   // Retry, so that one slow response does not end a run of several hours.
   const listed = await eventually(
     "the store tells its sizes",
@@ -184,7 +180,7 @@ async function storeSize(
   return total;
 }
 
-async function listStreams(plane: ReplicatedControlPlane) {
+async function listStreams(plane: ControlPlane) {
   const listed = [];
   for await (const stream of plane.bus.jsm.streams.list()) listed.push(stream);
   return listed;

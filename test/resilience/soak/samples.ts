@@ -1,4 +1,4 @@
-import type { ServiceProcess } from "../../support/chaos/service-process.ts";
+import type { ServiceProcess } from "../../support/plane/service-process.ts";
 import { cpuMs, statusKiB } from "../../support/process-figures.ts";
 
 const MIB = 2 ** 20;

@@ -1,15 +1,16 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { ServiceName } from "@ringwall/keys";
 import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { afterEach, describe, expect, it } from "vitest";
-import { ReplicatedControlPlane, type ServiceName } from "../../support/chaos/control-plane.ts";
 import { document } from "../../support/chaos/estate.ts";
 import { Fleet } from "../../support/chaos/fleet.ts";
-import type { Document } from "../../support/chaos/operator.ts";
 import { SmallDisk } from "../../support/chaos/small-disk.ts";
 import { Witness } from "../../support/chaos/witness.ts";
 import { runCommand } from "../../support/cli/command.ts";
+import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
+import type { Document } from "../../support/plane/operator.ts";
 
 const HOST = "db-1";
 const CLIENTS = ["10.0.0.1/32", "10.0.0.2/32"];
@@ -20,7 +21,7 @@ const REJECTS_WRITES = /rejects writes/;
 
 interface Ground {
   readonly nats: NatsServer;
-  readonly plane: ReplicatedControlPlane;
+  readonly plane: ControlPlane;
   readonly fleet: Fleet;
   readonly witness: Witness;
   readonly folder: string;
@@ -35,8 +36,8 @@ afterEach(async () => {
 async function build(options: Parameters<typeof startNats>[0]): Promise<Ground> {
   const nats = await startNats(options);
   cleanUps.push(() => nats.stop());
-  const plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1 });
-  cleanUps.push(() => plane.stop());
+  const plane = await ControlPlane.start({ nats, separate: DELIVERY_SERVICES });
+  cleanUps.push(() => plane.close());
   const witness = new Witness({ ever: new Set(CLIENTS) });
   await plane.operator.commit([lets(CLIENTS), ENFORCED], "both clients");
   await plane.operator.report({ id: HOST, labels: { app: "db" }, addresses: ["10.0.1.1"] });

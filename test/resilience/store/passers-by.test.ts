@@ -3,24 +3,24 @@ import { api, connectBus } from "@ringwall/bus";
 import { AGENT_KEY, accessTo, eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { HelloSchema, UpSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ReplicatedControlPlane } from "../../support/chaos/control-plane.ts";
 import { document } from "../../support/chaos/estate.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 
 const MANY = 300;
 const KNOWN = "passer-7";
 
 let nats: NatsServer;
-let plane: ReplicatedControlPlane;
+let plane: ControlPlane;
 beforeAll(async () => {
   nats = await startNats();
-  const args = { "agent-gateway": ["--heartbeat-ms", "1000"] };
-  plane = await ReplicatedControlPlane.start({ url: nats.url, instances: 1, args });
+  const settings = { "control-plane": { args: ["--heartbeat-ms", "1000"] } };
+  plane = await ControlPlane.start({ nats, settings });
   const inventory = { kind: "Inventory", selector: { app: ["db"] }, mode: "enforced" };
   await plane.operator.commit([document("inventory", "db", inventory)], "the estate");
   await plane.ready();
 });
 afterAll(async () => {
-  await plane?.stop();
+  await plane?.close();
   await nats?.stop();
 });
 

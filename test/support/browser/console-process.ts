@@ -1,7 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { eventually } from "@ringwall/testkit";
-import { cleanEnvironment, MAIN, ROOT } from "../cli/command.ts";
+import { cleanEnvironment, MAIN } from "../cli/command.ts";
+import { ROOT } from "../plane/paths.ts";
 
 const START_MS = 60_000;
 

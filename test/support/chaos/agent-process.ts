@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { FileStore, type PolicyRecord } from "@ringwall/agent";
 import { freePort, testKeys } from "@ringwall/testkit";
-import { ServiceProcess } from "./service-process.ts";
+import { ServiceProcess } from "../plane/service-process.ts";
 
 /** Runs agents in a separate process, with the file backend and policies stored on disk. */
 export class AgentProcess {

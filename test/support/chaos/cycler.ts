@@ -10,9 +10,9 @@ import { type Bus, connectBus } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo, eventually } from "@ringwall/testkit";
 import { InventoryReportSchema } from "@ringwall/wire";
+import type { Operator } from "../plane/operator.ts";
+import type { ServiceProcess } from "../plane/service-process.ts";
 import { document } from "./estate.ts";
-import type { Operator } from "./operator.ts";
-import type { ServiceProcess } from "./service-process.ts";
 
 const KNOWN = 50;
 const UNKNOWN = 50;

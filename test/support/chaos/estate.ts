@@ -1,6 +1,6 @@
 import { readTree, type WorkloadSpec } from "@ringwall/policy";
 import { renderByDefinition } from "../oracle/render.ts";
-import type { Document, Reported } from "./operator.ts";
+import type { Document, Reported } from "../plane/operator.ts";
 
 const CLIENTS = 8;
 const SHARDS = 4;

@@ -1,5 +1,5 @@
+import type { Operator } from "../plane/operator.ts";
 import type { Estate } from "./estate.ts";
-import type { Operator } from "./operator.ts";
 
 const EVERY_MS = 150;
 

@@ -1,16 +1,13 @@
-import { spawn } from "node:child_process";
-import { fileURLToPath } from "node:url";
+import { type ChildProcess, spawn } from "node:child_process";
+import { natsServerBinary } from "@ringwall/testkit";
+import { ROOT } from "../plane/paths.ts";
+import { program } from "../programs.ts";
 
-/** Root of the checkout. */
-export const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
-
-/** The CLI's main file. `RINGWALL_E2E_COMMAND` names an installed command to test instead of the sources. */
-export const MAIN =
-  process.env.RINGWALL_E2E_COMMAND ??
-  fileURLToPath(new URL("../../../packages/cli/src/main.ts", import.meta.url));
+/** The CLI's main file. `RINGWALL_E2E_COMMAND` names an installed command to test instead. */
+export const MAIN: string = process.env.RINGWALL_E2E_COMMAND ?? program("ringwall");
 
 /** The Node that runs `MAIN`: `RINGWALL_E2E_NODE`, or else the one that runs the tests. */
-export const NODE = process.env.RINGWALL_E2E_NODE ?? process.execPath;
+export const NODE: string = process.env.RINGWALL_E2E_NODE ?? process.execPath;
 
 /** Exit code and output of a CLI run. */
 export interface CommandOutcome {
@@ -19,17 +16,28 @@ export interface CommandOutcome {
   readonly stderr: string;
 }
 
-/** Returns this process's environment without the variables that configure the CLI. */
+/** Without it, the bundled CLI would download a nats-server into the user's cache. */
+const NATS_SERVER = natsServerBinary();
+
+/** Returns this process's environment without the variables that configure Ringwall. */
 export function cleanEnvironment(): NodeJS.ProcessEnv {
-  const kept = Object.entries(process.env).filter(
-    ([name]) => !name.startsWith("RINGWALL_") || name === "RINGWALL_NATS_SERVER",
-  );
-  return Object.fromEntries(kept);
+  const kept = Object.entries(process.env).filter(([name]) => !/^(RINGWALL|OTEL)_/.test(name));
+  return { ...Object.fromEntries(kept), RINGWALL_NATS_SERVER: NATS_SERVER };
 }
 
-/** Runs the CLI and waits for it to exit. */
-export function runCommand(args: readonly string[], stdin = ""): Promise<CommandOutcome> {
-  const child = spawn(NODE, [MAIN, ...args], { cwd: ROOT, env: cleanEnvironment() });
+/**
+ * Runs the CLI and waits for it to exit. If `stdin` is null, standard input stays open. `started`
+ * receives the child process.
+ */
+export function runCommand(
+  args: readonly string[],
+  stdin: string | null = "",
+  environment: NodeJS.ProcessEnv = {},
+  started?: (child: ChildProcess) => void,
+): Promise<CommandOutcome> {
+  const env = { ...cleanEnvironment(), ...environment };
+  const child = spawn(NODE, [MAIN, ...args], { cwd: ROOT, env });
+  started?.(child);
   let stdout = "";
   let stderr = "";
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
@@ -38,7 +46,9 @@ export function runCommand(args: readonly string[], stdin = ""): Promise<Command
   child.stderr.setEncoding("utf8").on("data", (text: string) => {
     stderr += text;
   });
-  child.stdin.end(stdin);
+  // A command may exit without reading its input.
+  child.stdin.on("error", () => undefined);
+  if (stdin !== null) child.stdin.end(stdin);
   return new Promise((resolve, reject) => {
     child.once("error", reject);
     child.once("close", (code) => resolve({ code: code ?? -1, stdout, stderr }));

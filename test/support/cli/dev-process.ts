@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { eventually } from "@ringwall/testkit";
 import { leakedSecrets } from "../plane/leaked-secrets.ts";
-import { type CommandOutcome, cleanEnvironment, MAIN, NODE, ROOT, runCommand } from "./command.ts";
+import { ROOT } from "../plane/paths.ts";
+import { type CommandOutcome, cleanEnvironment, MAIN, NODE, runCommand } from "./command.ts";
 import { OtherRelease } from "./other-release.ts";
 
 /** One line that `ringwall dev --json` writes. */

@@ -1,7 +1,7 @@
 import { join, resolve } from "node:path";
-import { SERVICE_NAMES } from "@ringwall/keys";
+import { SERVICE_NAMES, type ServiceName } from "@ringwall/keys";
 import { eventually, freePort } from "@ringwall/testkit";
-import { ServiceProcess } from "../chaos/service-process.ts";
+import { ServiceProcess } from "../plane/service-process.ts";
 
 /**
  * Runs one instance of each service from another checkout, using the bus and keys of a `ringwall
@@ -41,7 +41,7 @@ export class OtherRelease {
     await Promise.all((await this.#services)?.map((service) => service.stop()) ?? []);
   }
 
-  async #start(service: string): Promise<ServiceProcess> {
+  async #start(service: ServiceName): Promise<ServiceProcess> {
     const name = `other-${service}`;
     const url = `nats://127.0.0.1:${this.#natsPort}`;
     const process = new ServiceProcess({

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { CliControlPlane } from "../plane/control-plane.ts";
+import type { ControlPlane } from "../plane/control-plane.ts";
 import { cleanEnvironment, MAIN, NODE } from "./command.ts";
 
 /**
@@ -9,7 +9,7 @@ import { cleanEnvironment, MAIN, NODE } from "./command.ts";
  * are further commands for its PATH, as `sh` source by name.
  */
 export async function shellEnvironment(
-  plane: CliControlPlane,
+  plane: ControlPlane,
   scripts: Readonly<Record<string, string>> = {},
 ): Promise<NodeJS.ProcessEnv> {
   const bin = join(plane.directory, "bin");

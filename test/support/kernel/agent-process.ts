@@ -1,10 +1,10 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { inNetns, type LabHost, runTool } from "@ringwall/devenv";
 import { testKeys } from "@ringwall/testkit";
+import { program } from "../programs.ts";
 
-const MAIN = fileURLToPath(new URL("../../../services/agent/src/main.ts", import.meta.url));
+const MAIN = program("agent");
 const HTTP_PORT = 9464;
 const KEYS = join(await testKeys(), "everything");
 

@@ -1,234 +1,248 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { createWriteStream } from "node:fs";
+import type { ChildProcess } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { type Bus, connectBus } from "@ringwall/bus";
 import { SERVICE_NAMES, type ServiceName } from "@ringwall/keys";
 import { eventually, freePort, type NatsServer, startNats } from "@ringwall/testkit";
+import { AgentStateSchema } from "@ringwall/wire";
+import { type CommandOutcome, runCommand } from "../cli/command.ts";
 import { holdsSecret, leakedSecrets } from "./leaked-secrets.ts";
-import { type CommandOutcome, MAIN, ROOT } from "./paths.ts";
+import { Operator } from "./operator.ts";
 import { refusedServices } from "./refused-services.ts";
+import { ServiceProcess, type ServiceProcessOptions } from "./service-process.ts";
 
-export { SERVICE_NAMES as SERVICES } from "@ringwall/keys";
+/** The services that deliver policy to hosts. */
+export const DELIVERY_SERVICES: readonly ServiceName[] = SERVICE_NAMES.filter(
+  (name) => name !== "flow-keeper",
+);
 
-/** A process of the control plane: a service, or the agents. */
-export type ProcessName = ServiceName | "agent";
+/** A process of the control plane: one service, all services as in `ringwall serve`, or the agents. */
+export type ProcessName = ServiceName | "control-plane" | "agent";
 
-/** Options of `CliControlPlane.start`. */
+/** Extra settings of one process. */
+export type ProcessSettings = Partial<
+  Pick<ServiceProcessOptions, "args" | "nodeArgs" | "environment">
+>;
+
+/** Options of `ControlPlane.start`. */
 export interface PlaneOptions {
-  /** Workloads to run agents for, with one address each. If empty, no agent process starts. */
-  readonly workloads: readonly string[];
+  /** Workloads to run agents for, with one address each. Default: no agents. */
+  readonly workloads?: readonly string[];
   /** Environment variables for every process, including the CLI. */
   readonly environment?: Readonly<Record<string, string>>;
+  /** Runs all services, or only the listed ones, as separate processes. Default: one process. */
+  readonly separate?: true | readonly ServiceName[];
+  /** Instances of each separate service. Default: 1. */
+  readonly instances?: number;
+  readonly settings?: Readonly<Partial<Record<ProcessName, ProcessSettings>>>;
+  /** A server that the caller stops. Default: a new one, which stops with the control plane. */
+  readonly nats?: NatsServer;
+  /** The URL of a whole NATS cluster. Default: that of `nats`. */
+  readonly url?: string;
+  /** The URL for the services only, such as a proxy's. Default: `url`. */
+  readonly servicesUrl?: string;
 }
 
 const READY_MS = 90_000;
-const STOP_MS = 10_000;
 
-/** A real nats-server, the services and one process of agents, each its own process. */
-export class CliControlPlane implements AsyncDisposable {
+/** A real nats-server, the bundled services and optional agents, with the CLI and an API client. */
+export class ControlPlane implements AsyncDisposable {
   readonly nats: NatsServer;
+  /** A connection with full permissions. */
+  readonly bus: Bus;
+  readonly operator: Operator;
+  /** Holds the logs and the agents' state. Tests may add their own files. */
   readonly directory: string;
   readonly #options: PlaneOptions;
-  readonly #processes = new Map<ProcessName, ChildProcess>();
-  readonly #ports = new Map<ProcessName, number>();
-  /** Problems noticed during a test. They are thrown on disposal. */
+  readonly #url: string;
+  readonly #processes = new Map<ProcessName, readonly ServiceProcess[]>();
+  /** Problems noticed during a test. `close` throws them. */
   readonly #faults: string[] = [];
 
-  private constructor(nats: NatsServer, directory: string, options: PlaneOptions) {
+  private constructor(nats: NatsServer, bus: Bus, directory: string, options: PlaneOptions) {
     this.nats = nats;
+    this.bus = bus;
+    this.operator = new Operator(bus);
     this.directory = directory;
     this.#options = options;
+    this.#url = options.url ?? nats.url;
   }
 
-  /** Starts everything and waits until the services are up; nothing is committed yet. */
-  static async start(options: PlaneOptions): Promise<CliControlPlane> {
-    const nats = await startNats({ jetstream: "sync_interval: always" });
+  /** Starts everything and waits until the services answer. Nothing is committed yet. */
+  static async start(options: PlaneOptions = {}): Promise<ControlPlane> {
+    const nats = options.nats ?? (await startNats({ jetstream: "sync_interval: always" }));
+    const bus = await connectBus({ ...nats.access, url: options.url ?? nats.url, name: "test" });
     const directory = await mkdtemp(join(tmpdir(), "ringwall-plane-"));
-    const plane = new CliControlPlane(nats, directory, options);
+    const plane = new ControlPlane(nats, bus, directory, options);
+    const { separate, instances = 1, workloads = [] } = options;
+    const services = separate === true ? SERVICE_NAMES : (separate ?? ["control-plane" as const]);
     try {
-      await plane.startAll();
+      for (const name of services) for (let n = 0; n < instances; n += 1) await plane.add(name);
+      if (workloads.length > 0) await plane.#addAgents(workloads);
+      await plane.answering();
       return plane;
     } catch (error) {
-      await plane[Symbol.asyncDispose]();
+      await plane.close();
       throw error;
     }
   }
 
-  /** Starts every process that is not running and waits until the services respond. */
+  /** Starts one more process, without waiting for it. */
+  async add(service: ProcessName, args: readonly string[] = []): Promise<ServiceProcess> {
+    const { environment, servicesUrl = this.#url, settings = {} } = this.#options;
+    const own = settings[service] ?? {};
+    const others = this.#processes.get(service) ?? [];
+    const name = `${service}-${others.length + 1}`;
+    const keys = service === "agent" ? "everything" : service === "control-plane" ? "" : service;
+    const process = new ServiceProcess({
+      ...own,
+      service,
+      name,
+      isInstance: true,
+      httpPort: await freePort(),
+      logFile: join(this.directory, `${name}.log`),
+      args: ["--keys", this.nats.keysOf(keys), ...args, ...(own.args ?? [])],
+      environment: { RINGWALL_NATS_URL: servicesUrl, ...environment, ...own.environment },
+    });
+    this.#processes.set(service, [...others, process]);
+    process.start();
+    return process;
+  }
+
+  /** Every process, running or not. */
+  get all(): readonly ServiceProcess[] {
+    return [...this.#processes.values()].flat();
+  }
+
+  /** Returns all instances of a service. */
+  instances(name: ProcessName): readonly ServiceProcess[] {
+    const instances = this.#processes.get(name);
+    if (instances === undefined)
+      throw new Error(`${name} has no process of its own: see "separate"`);
+    return instances;
+  }
+
+  /** Returns one instance of a service, counted from 1. */
+  process(name: ProcessName, instance = 1): ServiceProcess {
+    const process = this.instances(name)[instance - 1];
+    if (process === undefined) throw new Error(`${name} has no instance ${instance}`);
+    return process;
+  }
+
+  /** Starts every process that is not running, and waits until the services answer. */
   async startAll(): Promise<void> {
-    for (const name of SERVICE_NAMES) await this.#start(name, []);
-    if (this.#options.workloads.length > 0) await this.#startAgents();
+    for (const process of this.all) process.start();
     await this.answering();
   }
 
-  async #startAgents(): Promise<void> {
-    const estate = join(this.directory, "estate.json");
-    const entries = this.#options.workloads.map((workload, index) => ({
-      workload,
-      addresses: [`10.30.${index >> 8}.${(index & 255) + 1}`],
-    }));
-    await writeFile(estate, JSON.stringify(entries));
-    await this.#start("agent", [
-      "--estate",
-      estate,
-      "--state-dir",
-      join(this.directory, "agents"),
-      "--backend",
-      "file",
-    ]);
-  }
-
-  /** Waits until every service is connected to NATS and `ringwall status` succeeds. */
-  async answering(): Promise<void> {
-    const problem = async () => {
-      for (const name of SERVICE_NAMES) {
-        const exit = this.#processes.get(name)?.exitCode ?? undefined;
-        if (exit !== undefined) return `${name} ended with ${exit}`;
-        const text = await this.page(name, "/metrics").catch(String);
-        if (!/^ringwall_bus_connected(\{\})? 1$/m.test(text))
-          return `${name}: ${text.slice(0, 200)}`;
-      }
-      const { code, stderr } = await this.ringwall(["status"]);
-      return code === 0 ? "" : `status ended with ${code}: ${stderr}`;
-    };
-    const isReady = (found: string) => found === "";
-    await eventually("the services' answers", problem, isReady, READY_MS);
-  }
-
   /** Stops processes gracefully (default: all), which flushes their pending telemetry. */
-  async stop(names: readonly ProcessName[] = [...this.#processes.keys()]): Promise<void> {
-    await Promise.all(
-      names.map(async (name) => {
-        const child = this.#processes.get(name);
-        this.#processes.delete(name);
-        if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
-        const gone = new Promise((resolve) => child.once("exit", resolve));
-        child.kill("SIGTERM");
-        const timer = setTimeout(() => child.kill("SIGKILL"), STOP_MS);
-        await gone;
-        clearTimeout(timer);
-      }),
-    );
+  async stop(names?: readonly ProcessName[]): Promise<void> {
+    const processes = names?.flatMap((name) => this.instances(name)) ?? this.all;
+    await Promise.all(processes.map((process) => process.stop()));
   }
 
-  /** Returns the id of a running process. */
-  pid(name: ProcessName): number {
-    const pid = this.#processes.get(name)?.pid;
-    if (pid === undefined) throw new Error(`${name} does not run`);
-    return pid;
+  /** Waits until the services are connected and answer requests. They may be held. */
+  async answering(): Promise<void> {
+    const findProblem = async (): Promise<string> => {
+      for (const service of this.#services) {
+        const problem = await service.problem();
+        if (/does not answer|exited|starting|topology/.test(problem))
+          return `${service.name}: ${problem}`;
+        const page = await service.page("/metrics").catch(String);
+        const states = page.match(/^ringwall_bus_connected\b.*$/gm) ?? [page];
+        if (!states.every((line) => line.endsWith(" 1"))) return `${service.name} is not connected`;
+      }
+      return this.operator.ping().then(() => "", String);
+    };
+    await eventually("the services' answers", findProblem, (found) => found === "", READY_MS);
   }
 
-  /** Fetches a path from a process's HTTP server. Throws on an error status. */
-  async page(name: ProcessName, path: string): Promise<string> {
-    const response = await fetch(`http://127.0.0.1:${this.#ports.get(name)}${path}`);
-    const text = await response.text();
-    if (!response.ok) throw new Error(`${name}${path} answers ${response.status}: ${text}`);
-    return text;
+  /** Waits until every service that the test has not stopped is ready. */
+  async ready(deadlineMs = READY_MS): Promise<void> {
+    const isNone = (problems: readonly string[]) => problems.length === 0;
+    await eventually("every service is ready", () => this.problems(), isNone, deadlineMs);
   }
 
-  /**
-   * Runs `ringwall` against this control plane. `started` receives the child process. If `stdin` is
-   * null, standard input stays open.
-   */
-  ringwall(
-    args: readonly string[],
-    stdin: string | null = "",
-    started: (child: ChildProcess) => void = () => {},
-  ): Promise<CommandOutcome> {
-    const child = spawn(process.execPath, [MAIN, ...args], { cwd: ROOT, env: this.#variables() });
-    started(child);
-    let stdout = "";
-    let stderr = "";
-    child.stdout.setEncoding("utf8").on("data", (text: string) => {
-      stdout += text;
+  /** Names each service that is neither stopped nor ready, with the reason. */
+  async problems(): Promise<readonly string[]> {
+    const problems = this.#services.map(async (service) => {
+      const problem = await service.problem();
+      return problem === "" ? [] : [`${service.name}: ${problem}`];
     });
-    child.stderr.setEncoding("utf8").on("data", (text: string) => {
-      stderr += text;
-    });
-    child.stdin.on("error", () => undefined);
-    if (stdin !== null) child.stdin.end(stdin);
-    return new Promise((resolve, reject) => {
-      child.once("error", reject);
-      child.once("close", (code) => {
-        if (holdsSecret(stderr)) this.#faults.push(`ringwall ${args[0]} complains with a secret`);
-        resolve({ code: code ?? -1, stdout, stderr });
-      });
-    });
-  }
-
-  /** Runs `ringwall` and returns its stdout. Throws unless it exits with 0. */
-  async must(args: readonly string[], stdin = ""): Promise<string> {
-    const outcome = await this.ringwall(args, stdin);
-    if (outcome.code !== 0) {
-      const said = `${outcome.stdout}${outcome.stderr}`;
-      throw new Error(`ringwall ${args.join(" ")} ended with ${outcome.code}:\n${said}`);
-    }
-    return outcome.stdout;
-  }
-
-  /** Suspends a process with SIGSTOP, or resumes it if `isFrozen` is false. */
-  freeze(name: ProcessName, isFrozen = true): void {
-    this.#processes.get(name)?.kill(isFrozen ? "SIGSTOP" : "SIGCONT");
+    return (await Promise.all(problems)).flat();
   }
 
   /** Waits until there are `count` workloads and all are SYNCED. */
   async synced(count: number): Promise<void> {
-    const states = async () => {
-      const { code, stdout } = await this.ringwall(["get", "workloads", "--json"]);
-      // The command's documented JSON form.
-      const document = JSON.parse(stdout) as { workloads?: { id: string; state: string }[] };
-      return code === 0 ? (document.workloads ?? []) : [];
+    await eventually(
+      `SYNCED of ${count} workloads`,
+      async () => {
+        const statuses = await this.operator.statuses().catch(() => []);
+        return statuses.map(({ workload, state }) => `${workload} ${AgentStateSchema.value[state]?.localName}`);
+      },
+      (found) => found.length === count && found.every((each) => each.endsWith(" SYNCED")),
+      READY_MS,
+    );
+  }
+
+  /** Runs `ringwall` against this control plane. See `runCommand` for the arguments. */
+  async ringwall(
+    args: readonly string[],
+    stdin: string | null = "",
+    started?: (child: ChildProcess) => void,
+  ): Promise<CommandOutcome> {
+    const environment = {
+      RINGWALL_NATS_URL: this.#url,
+      RINGWALL_CONTEXT: this.nats.keysOf("admin"),
+      ...this.#options.environment,
     };
-    const all = (found: readonly { state: string }[]) =>
-      found.length === count && found.every(({ state }) => state === "SYNCED");
-    await eventually("SYNCED of every workload", states, all, READY_MS);
+    const outcome = await runCommand(args, stdin, environment, started);
+    if (holdsSecret(outcome.stderr)) this.#faults.push(`ringwall ${args[0]} printed a secret`);
+    return outcome;
+  }
+
+  /** Runs `ringwall` and returns its stdout. Throws unless it exits with 0. */
+  async must(args: readonly string[], stdin = ""): Promise<string> {
+    const { code, stdout, stderr } = await this.ringwall(args, stdin);
+    if (code === 0) return stdout;
+    throw new Error(`ringwall ${args.join(" ")} ended with ${code}:\n${stdout}${stderr}`);
   }
 
   /**
-   * Stops everything. Throws if a secret has leaked or NATS denied a service an operation, so every
+   * Ends everything. Throws if a secret has leaked or NATS denied a service an operation, so every
    * test also checks both.
    */
-  async [Symbol.asyncDispose](): Promise<void> {
-    const pids = [...this.#processes.values()].flatMap(({ pid }) => pid ?? []);
+  async close(keepLogs = false): Promise<void> {
+    const pids = this.all.flatMap(({ pid }) => pid ?? []);
     const leaked = await leakedSecrets(this.directory, pids);
     const refused = await refusedServices(this.nats, SERVICE_NAMES);
-    await this.stop();
-    await this.nats.stop();
-    await rm(this.directory, { recursive: true, force: true });
+    await Promise.all(this.all.map((process) => process.kill()));
+    await this.bus.close();
+    if (this.#options.nats === undefined) await this.nats.stop();
+    if (!keepLogs) await rm(this.directory, { recursive: true, force: true });
     const secrets = leaked.map((place) => `a secret can be read in ${place}`);
     const faults = [...this.#faults, ...secrets, ...refused];
     if (faults.length > 0) throw new Error(faults.join("\n"));
   }
 
-  async #start(name: ProcessName, args: readonly string[]): Promise<void> {
-    if (this.#processes.has(name)) return;
-    const port = await freePort();
-    const main = join(ROOT, "services", name, "src", "main.ts");
-    const keys = this.nats.keysOf(name === "agent" ? "everything" : name);
-    const own = ["--keys", keys, "--http-port", String(port)];
-    const child = spawn(process.execPath, [main, ...own, ...args], {
-      cwd: ROOT,
-      env: this.#variables(),
-      stdio: ["ignore", "pipe", "pipe"],
-    });
-    const log = createWriteStream(join(this.directory, `${name}.log`), { flags: "a" });
-    child.stdout.pipe(log, { end: false });
-    child.stderr.pipe(log, { end: false });
-    this.#processes.set(name, child);
-    this.#ports.set(name, port);
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
-  #variables(): NodeJS.ProcessEnv {
-    const kept = Object.entries(process.env).filter(
-      ([name]) => !name.startsWith("RINGWALL_") && !name.startsWith("OTEL_"),
-    );
-    return {
-      ...Object.fromEntries(kept),
-      RINGWALL_NATS_URL: this.nats.url,
-      RINGWALL_CONTEXT: this.nats.keysOf("admin"),
-      RINGWALL_HTTP_HOST: "127.0.0.1",
-      ...this.#options.environment,
-    };
+  get #services(): readonly ServiceProcess[] {
+    const agents = this.#processes.get("agent") ?? [];
+    return this.all.filter((process) => !agents.includes(process) && !process.isStopped);
+  }
+
+  async #addAgents(workloads: readonly string[]): Promise<void> {
+    const estate = join(this.directory, "estate.json");
+    const entries = workloads.map((workload, index) => ({
+      workload,
+      addresses: [`10.30.${index >> 8}.${(index & 255) + 1}`],
+    }));
+    await writeFile(estate, JSON.stringify(entries));
+    const stateDir = join(this.directory, "agents");
+    await this.add("agent", ["--estate", estate, "--state-dir", stateDir, "--backend", "file"]);
   }
 }

@@ -1,5 +1,5 @@
 import { AGENT_KEY } from "@ringwall/testkit";
-import type { CliControlPlane } from "./control-plane.ts";
+import type { ControlPlane } from "./control-plane.ts";
 
 /** The role of each workload in the small test fleet. */
 export const ROLES: Readonly<Record<string, string>> = {
@@ -42,7 +42,7 @@ mode: enforced
 }
 
 /** Admits the workloads, commits the first rules and waits until every agent has them. */
-export async function settle(plane: CliControlPlane): Promise<void> {
+export async function settle(plane: ControlPlane): Promise<void> {
   for (const [id, role] of Object.entries(ROLES)) {
     await plane.must(["workload", "admit", id, ...ADMITTED, "app=shop", `role=${role}`]);
   }

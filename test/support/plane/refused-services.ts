@@ -1,5 +1,5 @@
 import { readdir, readFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { parseCredentials } from "@ringwall/keys";
 import type { NatsServer } from "@ringwall/testkit";
 
@@ -20,7 +20,7 @@ export async function refusedServices(
       owners.set(key.publicKey, service);
     }
   }
-  const log = await readFile(join(dirname(nats.storeDir), "server.log"), "utf8");
+  const log = await readFile(nats.logFile, "utf8");
   return log.split("\n").flatMap((line) => {
     const [, key = "", refused] = /jwt:(\w+)" - (\w+ Violation .*)$/.exec(line) ?? [];
     const service = owners.get(key);

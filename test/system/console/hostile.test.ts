@@ -8,16 +8,17 @@ import type { Browser, BrowserContext, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { launchBrowser, NO_BROWSER } from "../../support/browser/browser.ts";
 import { ConsoleProcess } from "../../support/browser/console-process.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
+import { program } from "../../support/programs.ts";
 
-const AGENT = join(ROOT, "services", "agent", "src", "main.ts");
+const AGENT = program("agent");
 /** Changes the page title if it is rendered as HTML instead of text. */
 const HTML = "<img src=/x onerror=\"document.title='taken'\"><b>bold</b>";
 const SHOWN_MS = 60_000;
 
 describe.skipIf(NO_BROWSER !== "")("under attack, the console", () => {
-  let plane: CliControlPlane;
+  let plane: ControlPlane;
   let server: ConsoleProcess;
   let browser: Browser;
   let context: BrowserContext;
@@ -26,7 +27,7 @@ describe.skipIf(NO_BROWSER !== "")("under attack, the console", () => {
   let stranger: Server;
 
   beforeAll(async () => {
-    plane = await CliControlPlane.start({ workloads: [] });
+    plane = await ControlPlane.start();
     const reach = ["--context", plane.nats.keysOf("admin"), "--nats-url", plane.nats.url];
     server = await ConsoleProcess.start(reach);
     browser = await launchBrowser();

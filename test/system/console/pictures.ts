@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { freePort } from "@ringwall/testkit";
 import { launchBrowser } from "../../support/browser/browser.ts";
 import { ConsoleProcess } from "../../support/browser/console-process.ts";
-import { ROOT } from "../../support/cli/command.ts";
 import { DevProcess } from "../../support/cli/dev-process.ts";
+import { ROOT } from "../../support/plane/paths.ts";
 import { sampleTrafficStored } from "./open-shop.ts";
 import { openScreen } from "./screens.ts";
 

@@ -4,9 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually, freePort } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { cleanEnvironment, MAIN, NODE, ROOT } from "../../support/cli/command.ts";
+import { cleanEnvironment, MAIN, NODE } from "../../support/cli/command.ts";
 import { DevProcess } from "../../support/cli/dev-process.ts";
 import { HeldProxy } from "../../support/cli/held-proxy.ts";
+import { ROOT } from "../../support/plane/paths.ts";
 
 interface PlanDocument {
   readonly live: string;

@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import { run } from "../../../packages/cli/src/run.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 
 const CLEAN = `kind: Ruleset
@@ -87,11 +87,11 @@ const REFUSED: readonly (readonly [string, string | Uint8Array, RegExp])[] = [
 
 /** The tests share one control plane with one host. */
 describe("files as people write them", { timeout: 120_000 }, () => {
-  let plane: CliControlPlane;
+  let plane: ControlPlane;
   let clean: unknown;
 
   beforeAll(async () => {
-    plane = await CliControlPlane.start({ workloads: ["db-1"] });
+    plane = await ControlPlane.start({ workloads: ["db-1"] });
     const folder = await write({ "db.yaml": CLEAN, "db-1.yaml": INVENTORY });
     await must("apply", "-f", folder, "--env", "prod");
     await must("workload", "admit", "db-1", ...ADMITTED);

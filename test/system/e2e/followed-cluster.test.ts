@@ -19,14 +19,14 @@ import { run } from "../../../packages/cli/src/run.ts";
 import { LiveFleet } from "../../../packages/console/src/worker/live-fleet.ts";
 import { CLUSTER_LOSSES, type ClusterLoss } from "../../model/simulation/losses/losses.ts";
 import { type Cluster, startCluster } from "../../support/plane/cluster.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 
 const DEADLINE_MS = 90_000;
 const [WEB, LAB] = ["10.4.0.2", "10.4.1.1"];
 const DOCUMENT = "kind: KubernetesPolicies\nname: cluster\nscope: kubernetes.io/namespace=shop\n";
 
 let cluster: Cluster;
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let bus: Bus;
 /** The workloads that the version-keeper has refused since the current loss. */
 const refused = new Set<string>();
@@ -119,7 +119,7 @@ beforeAll(async () => {
   server.put(pod("lab", "db", "db", LAB));
   server.put(allowWeb(5432));
   server.put({ ...allowWeb(5432, "lab"), spec: { podSelector: {}, ingress: [{}] } });
-  plane = await CliControlPlane.start({ workloads: [], environment: cluster.environment });
+  plane = await ControlPlane.start({ separate: true, environment: cluster.environment });
   bus = await connectBus({ ...plane.nats.access, name: "test" });
   bus.nc.subscribe(`${bus.names.prefix}.version.*`, {
     callback: (_, { data }) => {
@@ -247,7 +247,7 @@ tests: [{ from: shop_web, to: shop_db, allowed: [5432/tcp] }]
     subjectOf: (digests: readonly string[]) => string,
     payload?: Uint8Array,
   ) => {
-    plane.freeze("registrar");
+    plane.process("registrar").freeze();
     const registry = recordStore(bus, "REGISTRY");
     const { sequence = 0, payload: index = new Uint8Array() } =
       (await registry.readLast(bus.names.clusterIndex)) ?? {};
@@ -257,7 +257,7 @@ tests: [{ from: shop_web, to: shop_db, allowed: [5432/tcp] }]
       headers: payload === undefined ? purgeHeaders() : {},
       expect: { sequence, filter: bus.names.clusterAll },
     });
-    return async () => plane.freeze("registrar", false);
+    return async () => plane.process("registrar").thaw();
   };
 
   /** Replaces REGISTRY alone, by an older copy or an empty one. */
@@ -271,14 +271,14 @@ tests: [{ from: shop_web, to: shop_db, allowed: [5432/tcp] }]
       : [];
     cluster.server.put(allowWeb(isOlder ? 7000 : 7001));
     await reaches("shop_db", WEB, isOlder ? 7000 : 7001);
-    plane.freeze("registrar");
+    plane.process("registrar").freeze();
     const { config } = await bus.jsm.streams.info(stream);
     await bus.jsm.streams.delete(stream);
     await bus.jsm.streams.add(config);
     for (const { subject, payload } of records.filter((each) => each.payload.length > 0)) {
       await bus.nc.request(subject, payload);
     }
-    plane.freeze("registrar", false);
+    plane.process("registrar").thaw();
     return async () => {
       await until(/^shop_db .*10\.4\.0\.1.*^shop_web .*10\.4\.0\.2/ms, "get", "workloads");
       const { head } = JSON.parse((await ringwall("status", "--json")).stdout);

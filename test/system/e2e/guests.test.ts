@@ -5,7 +5,7 @@ import { AGENT_KEY, eventually } from "@ringwall/testkit";
 import { EnforcementMode } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { rules } from "../../support/plane/estate.ts";
 import { GuestHost } from "../../support/plane/guest-host.ts";
 
@@ -18,12 +18,12 @@ interface Listed {
   readonly detail: string;
 }
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let one: GuestHost;
 let two: GuestHost;
 
 beforeAll(async () => {
-  plane = await CliControlPlane.start({ workloads: [] });
+  plane = await ControlPlane.start({ separate: true });
   one = new GuestHost("host-1", plane.nats.url, plane.directory);
   two = new GuestHost("host-2", plane.nats.url, plane.directory);
   await Promise.all(

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import { run } from "../../../packages/cli/src/run.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
 const BASELINE = join(ROOT, "deploy/kubernetes/node-baseline.yaml");
@@ -30,7 +30,7 @@ const CLUSTER = {
 };
 
 it("the node baseline keeps the path to NATS open, and commands treat pods as guests", async () => {
-  await using plane = await CliControlPlane.start({ workloads: ["node-1", "node-2"] });
+  await using plane = await ControlPlane.start({ workloads: ["node-1", "node-2"] });
   const ringwall = async (...args: readonly string[]): Promise<string> => {
     let output = "";
     const sink = { write: (text: string) => (output += text) };

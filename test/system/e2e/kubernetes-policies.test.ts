@@ -6,7 +6,7 @@ import { stringify } from "yaml";
 import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import { run } from "../../../packages/cli/src/run.ts";
 import { kubectlList } from "../../support/kubernetes/translated-cluster.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 
 const ports = [{ name: "sql", port: 5432, protocol: "TCP" }];
 
@@ -41,7 +41,7 @@ function clusterYaml(port: string | number): string {
 }
 
 it("explain, matrix and plan --flows answer for imported network policies", async () => {
-  await using plane = await CliControlPlane.start({ workloads: [] });
+  await using plane = await ControlPlane.start();
   const folder = await mkdtemp(join(tmpdir(), "ringwall-policies-"));
   onTestFinished(() => rm(folder, { recursive: true }));
   const ringwall = async (...args: readonly string[]): Promise<string> => {

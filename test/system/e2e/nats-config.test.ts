@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { formatServerConfig, type ServerConfig } from "@ringwall/keys";
 import { expect, it } from "vitest";
-import { ROOT } from "../../support/cli/command.ts";
+import { ROOT } from "../../support/plane/paths.ts";
 import { ServerShell } from "./server-shell.ts";
 
 const GENERATED =

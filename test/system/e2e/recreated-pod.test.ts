@@ -12,14 +12,14 @@ import { names, partitionOf } from "@ringwall/streams";
 import { AGENT_KEY, accessTo, eventually } from "@ringwall/testkit";
 import { WorkloadSource } from "@ringwall/wire";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { rules } from "../../support/plane/estate.ts";
 
 const NODE = "node-1";
 const POD = "db-0";
 
 it("gives each instance of a recreated pod its own policy", { timeout: 180_000 }, async () => {
-  const plane = await CliControlPlane.start({ workloads: [] });
+  const plane = await ControlPlane.start();
   onTestFinished(() => plane[Symbol.asyncDispose]());
   await plane.must(["workload", "admit", NODE, "role=node", "--node", "--key", AGENT_KEY]);
   await plane.must(["apply", "-f", "-"], rules(5432));

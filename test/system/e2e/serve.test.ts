@@ -5,7 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually, freePort, startNats, testKeys } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { cleanEnvironment, MAIN, NODE, ROOT, runCommand } from "../../support/cli/command.ts";
+import { cleanEnvironment, MAIN, NODE, runCommand } from "../../support/cli/command.ts";
+import { ROOT } from "../../support/plane/paths.ts";
 
 interface Listed {
   readonly state: string;

@@ -3,7 +3,7 @@ import { existsSync, globSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ROOT } from "../../support/cli/command.ts";
+import { ROOT } from "../../support/plane/paths.ts";
 import { installBlock, loopbackAddress, ServerShell } from "./server-shell.ts";
 
 const RULES = join(ROOT, "deploy/example/rules.yaml");

@@ -3,7 +3,9 @@ import { join } from "node:path";
 import { SERVICE_NAMES } from "@ringwall/keys";
 import { eventually, startNats } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { cleanEnvironment, ROOT, runCommand } from "../../support/cli/command.ts";
+import { cleanEnvironment, runCommand } from "../../support/cli/command.ts";
+import { ROOT } from "../../support/plane/paths.ts";
+import { program } from "../../support/programs.ts";
 
 const PLANES = [
   { prefix: "shop-prod", environment: "prod" },
@@ -19,7 +21,7 @@ describe("two control planes on one NATS", { timeout: 120_000 }, () => {
     nats = await startNats();
     for (const { prefix, environment } of PLANES) {
       for (const service of SERVICE_NAMES) {
-        const main = join(ROOT, "services", service, "src/main.ts");
+        const main = program(service);
         const options = [...nats.flags, "--prefix", prefix, "--env", environment];
         const env = cleanEnvironment();
         children.push(spawn(process.execPath, [main, ...options], { stdio: "ignore", env }));

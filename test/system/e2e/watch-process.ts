@@ -1,8 +1,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { eventually } from "@ringwall/testkit";
-import { cleanEnvironment, MAIN, NODE, ROOT } from "../../support/cli/command.ts";
+import { cleanEnvironment, MAIN, NODE } from "../../support/cli/command.ts";
 import type { DevProcess } from "../../support/cli/dev-process.ts";
+import { ROOT } from "../../support/plane/paths.ts";
 
 const START_DEADLINE_MS = 90_000;
 

@@ -4,7 +4,8 @@ import { tmpdir } from "node:os";
 import { createInterface } from "node:readline";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { cleanEnvironment, MAIN, ROOT, runCommand } from "../../support/cli/command.ts";
+import { cleanEnvironment, MAIN, runCommand } from "../../support/cli/command.ts";
+import { ROOT } from "../../support/plane/paths.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 interface Matrix {

@@ -6,7 +6,7 @@ import { AGENT_KEY, eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Machine } from "../../support/kernel/machine.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
@@ -37,7 +37,7 @@ rules:
 
 // One host of the shop example with a real agent and kernel, and a caller that no rule allows.
 kernelSuite("an enforced host", () => {
-  let plane: CliControlPlane;
+  let plane: ControlPlane;
   let lab: Netlab;
   let bus: BusRelay;
   let database: Machine;
@@ -47,8 +47,7 @@ kernelSuite("an enforced host", () => {
 
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), "ringwall-stays-"));
-    plane = await CliControlPlane.start({
-      workloads: [],
+    plane = await ControlPlane.start({
       environment: { RINGWALL_ENVIRONMENT: "prod" },
     });
     lab = await Netlab.open("m");

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Machine } from "../../support/kernel/machine.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -26,7 +26,7 @@ rules:
 
 // A real agent and a real control plane.
 kernelSuite("an agent with --guests", () => {
-  let plane: CliControlPlane;
+  let plane: ControlPlane;
   let lab: Netlab;
   let bus: BusRelay;
   let directory: string;
@@ -106,7 +106,7 @@ kernelSuite("an agent with --guests", () => {
 
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), "ringwall-guests-"));
-    plane = await CliControlPlane.start({ workloads: [] });
+    plane = await ControlPlane.start();
     lab = await Netlab.open("gf");
     bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
     host = await Machine.add(lab, "hv", { addresses: ["10.20.6.11/24"] });

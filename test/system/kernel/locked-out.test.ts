@@ -7,7 +7,7 @@ import { AGENT_KEY, eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Machine } from "../../support/kernel/machine.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -25,7 +25,7 @@ rules:
 
 // A real agent, a real kernel, and the operator's own machine.
 kernelSuite("an operator who is locked out by their own change", () => {
-  let plane: CliControlPlane;
+  let plane: ControlPlane;
   let lab: Netlab;
   let bus: BusRelay;
   let host: Machine;
@@ -35,7 +35,7 @@ kernelSuite("an operator who is locked out by their own change", () => {
 
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), "ringwall-locked-"));
-    plane = await CliControlPlane.start({ workloads: [] });
+    plane = await ControlPlane.start({ separate: true });
     lab = await Netlab.open("m");
     bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
     host = await Machine.add(lab, "db-1", { addresses: ["10.20.5.11/24"], ports: [SSH] });

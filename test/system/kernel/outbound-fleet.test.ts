@@ -8,7 +8,7 @@ import { AGENT_KEY, eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Machine } from "../../support/kernel/machine.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -40,7 +40,7 @@ const keepalivedConfig = (priority: number) => `vrrp_instance lb {
 
 // Real agents and a real control plane.
 kernelSuite("two load balancers with outbound rules", () => {
-  let plane: CliControlPlane;
+  let plane: ControlPlane;
   let lab: Netlab;
   let bus: BusRelay;
   let directory: string;
@@ -102,7 +102,7 @@ kernelSuite("two load balancers with outbound rules", () => {
 
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), "ringwall-outbound-"));
-    plane = await CliControlPlane.start({ workloads: [] });
+    plane = await ControlPlane.start();
     lab = await Netlab.open("v");
     bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
     master = await Machine.add(lab, NAMES[0], { addresses: ["10.20.5.11/24"], ports: [WEB] });

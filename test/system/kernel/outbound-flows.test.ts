@@ -7,7 +7,7 @@ import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Machine } from "../../support/kernel/machine.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 import { sendRaw } from "./raw-packets.ts";
@@ -51,7 +51,7 @@ interface Row {
 
 kernelSuite("outbound flows", () => {
   let directory: string;
-  let plane: CliControlPlane;
+  let plane: ControlPlane;
   let lab: Netlab;
   let bus: BusRelay;
   let web: Machine;
@@ -61,7 +61,7 @@ kernelSuite("outbound flows", () => {
 
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), "ringwall-outbound-flows-"));
-    plane = await CliControlPlane.start({ workloads: [], environment: { RINGWALL_GUARD: "7d" } });
+    plane = await ControlPlane.start({ environment: { RINGWALL_GUARD: "7d" } });
     lab = await Netlab.open("o");
     bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
     const add = (name: string, at: number) =>

@@ -3,7 +3,7 @@ import { BUS_URLS, BusRelay, inNetns, Netlab, Peer, runTool } from "@ringwall/de
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
@@ -36,7 +36,7 @@ const PAIRS = Object.keys(MACHINES).flatMap((from) =>
 );
 
 kernelSuite("a quarantine, with real packets", () => {
-  let plane: CliControlPlane;
+  let plane: ControlPlane;
   let lab: Netlab;
   let bus: BusRelay;
   const peers = new Map<string, Peer>();
@@ -77,7 +77,7 @@ kernelSuite("a quarantine, with real packets", () => {
   }
 
   beforeAll(async () => {
-    plane = await CliControlPlane.start({ workloads: [] });
+    plane = await ControlPlane.start();
     lab = await Netlab.open("q");
     bus = await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port));
     for (const [name, number] of Object.entries(MACHINES)) {

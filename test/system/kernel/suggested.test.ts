@@ -5,7 +5,7 @@ import { type Attempt, BUS_URLS, BusRelay, inNetns, Netlab, Peer, runTool } from
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
@@ -65,7 +65,7 @@ interface Seen {
 
 kernelSuite("the rules that `ringwall suggest` writes", () => {
   let directory: string;
-  let plane: CliControlPlane;
+  let plane: ControlPlane;
   let lab: Netlab;
   let bus: BusRelay;
   let agents: readonly AgentProcess[] = [];
@@ -73,7 +73,7 @@ kernelSuite("the rules that `ringwall suggest` writes", () => {
 
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), "ringwall-suggested-"));
-    plane = await CliControlPlane.start({ workloads: [] });
+    plane = await ControlPlane.start();
     lab = await Netlab.open("s");
     bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
     for (const [at, name] of HOSTS.entries()) {

@@ -13,7 +13,7 @@ import { eventually, freePort, natsServerBinary } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import type { AlertsJson } from "../../../packages/cli/src/output/alerts.ts";
-import { ROOT } from "../../support/plane/paths.ts";
+import { program } from "../../support/programs.ts";
 
 const DAY_MS = 86_400_000;
 const CERTIFICATE_MS = 825 * DAY_MS;
@@ -64,7 +64,7 @@ async function kill(name: string): Promise<void> {
 }
 
 function startService(name: string, args: readonly string[]): void {
-  start(name, process.execPath, [join(ROOT, "services", name, "src", "main.ts"), ...args], {
+  start(name, process.execPath, [program(name), ...args], {
     RINGWALL_HTTP_HOST: "127.0.0.1",
     RINGWALL_HEARTBEAT_MS: "1000",
     RINGWALL_STALE_AFTER_MS: "6000",
@@ -75,7 +75,7 @@ function startService(name: string, args: readonly string[]): void {
 }
 
 function startAgent(name: string, args: readonly string[], token = ""): void {
-  const main = join(ROOT, "services", "agent", "src", "main.ts");
+  const main = program("agent");
   const own = ["--state-dir", join(directory, name), "--nft", join(directory, "no-nft")];
   start(name, process.execPath, [main, ...own, ...args], { RINGWALL_JOIN: token });
 }

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 
 const ruleset = (ports: string) => `kind: Ruleset
@@ -20,12 +20,13 @@ tests:
 `;
 const FINDING = "22/tcp passes from web-1 to db-1: it is an always-accept port of db-1";
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 const json = async (...args: readonly string[]): Promise<unknown> =>
   JSON.parse((await plane.ringwall([...args, "--json"])).stdout);
 
 beforeAll(async () => {
-  plane = await CliControlPlane.start({
+  plane = await ControlPlane.start({
+    separate: true,
     workloads: ["web-1", "db-1"],
     environment: { RINGWALL_ALWAYS_ACCEPT: "tcp/22" },
   });

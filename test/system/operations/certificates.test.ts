@@ -16,7 +16,7 @@ import {
 import { eventually, freePort, natsServerBinary } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
-import { ROOT } from "../../support/plane/paths.ts";
+import { program } from "../../support/programs.ts";
 
 const DAY_MS = 86_400_000;
 const CERTIFICATE_MS = 825 * DAY_MS;
@@ -139,7 +139,7 @@ beforeAll(async () => {
     formatServerConfig({ ...config, includeDir: "keys/nats" }),
   );
   await startNats();
-  const main = (service: string) => join(ROOT, "services", service, "src", "main.ts");
+  const main = (service: string) => program(service);
   const http = ["--http-host", "127.0.0.1", "--http-port", `${httpPort}`];
   services = start(process.execPath, [main("control-plane"), "--keys", keys, ...http]);
   await until("the services", () => page("/readyz"), /^ok/);

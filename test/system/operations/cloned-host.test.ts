@@ -3,10 +3,11 @@ import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import { expect, it, onTestFinished } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
+import { program } from "../../support/programs.ts";
 
-const AGENT = join(ROOT, "services", "agent", "src", "main.ts");
+const AGENT = program("agent");
 const DEADLINE_MS = 120_000;
 
 function runAgent(stateDir: string, address: string): void {
@@ -20,7 +21,7 @@ function runAgent(stateDir: string, address: string): void {
 it(
   "a cloned host does not take its original's addresses, and status, doctor and a metric report it",
   async () => {
-    const plane = await CliControlPlane.start({ workloads: [] });
+    const plane = await ControlPlane.start({ separate: true });
     onTestFinished(() => plane[Symbol.asyncDispose](), DEADLINE_MS);
     await plane.must(["apply", "-f", join(ROOT, "deploy", "example", "rules.yaml")]);
     const [original, clone] = [join(plane.directory, "original"), join(plane.directory, "clone")];
@@ -33,7 +34,7 @@ it(
 
     await eventually(
       "the gateway counts the duplicate",
-      () => plane.page("agent-gateway", "/metrics"),
+      () => plane.process("agent-gateway").page("/metrics"),
       (page) => /^ringwall_duplicate_agents(\{\})? 1$/m.test(page),
       DEADLINE_MS,
     );

@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { eventually, freePort } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { lacksProgram, shellEnvironment } from "../../support/cli/shell-command.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 
 const DEADLINE_MS = 60_000;
 /** On a busy machine, completion can reach its own deadline and offer nothing. */
@@ -37,11 +37,11 @@ const TERMINALS = {
   },
 };
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let env: NodeJS.ProcessEnv;
 
 beforeAll(async () => {
-  plane = await CliControlPlane.start({ workloads: [] });
+  plane = await ControlPlane.start({ separate: true });
   env = await shellEnvironment(plane);
   await writeFile(join(plane.directory, "rules.yaml"), "");
   await plane.must(["workload", "admit", "web-1", "role=web"]);
@@ -107,8 +107,8 @@ describe.skipIf(lacksProgram("script", "zsh", "fish"))("shell completion", () =>
     const nothing = { code: 0, stdout: "words\n\n", stderr: "" };
     const complete = (line: string) => plane.ringwall(["completion", "bash", `--line=${line}`]);
     expect(await complete(`ringwall --nats-url tls://127.0.0.1:${port} label `)).toEqual(nothing);
-    plane.freeze("registrar");
-    onTestFinished(() => plane.freeze("registrar", false));
+    plane.process("registrar").freeze();
+    onTestFinished(() => plane.process("registrar").thaw());
     expect(await complete("ringwall label ")).toEqual(nothing);
   });
 });

@@ -2,7 +2,7 @@ import { cp, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 
 const ruleset = (port: number) => `kind: Ruleset
@@ -20,12 +20,12 @@ tests:
   - { from: outside, to: role=db, allowed: [] }
 `;
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let directory = "";
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ringwall-tests-"));
-  plane = await CliControlPlane.start({ workloads: ["web-1", "db-1"] });
+  plane = await ControlPlane.start({ workloads: ["web-1", "db-1"] });
   await plane.must(["workload", "admit", "web-1", ...ADMITTED, "role=web"]);
   await plane.must(["workload", "admit", "db-1", ...ADMITTED, "role=db"]);
   // The tests match no workload yet, so they only warn.

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { rules, settle, WORKLOADS } from "../../support/plane/estate.ts";
 
 const REFUSED_PORT = 5999;
@@ -15,7 +15,7 @@ case $script in *${REFUSED_PORT}*) echo "Error: Could not process rule: Not supp
 printf '%s\\n' "$script" | exec nft "$@"
 `;
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let directory = "";
 
 beforeAll(async () => {
@@ -23,7 +23,11 @@ beforeAll(async () => {
   const nft = join(directory, "nft");
   await writeFile(nft, NFT);
   await chmod(nft, 0o755);
-  plane = await CliControlPlane.start({ workloads: WORKLOADS, environment: { RINGWALL_NFT: nft } });
+  plane = await ControlPlane.start({
+    separate: true,
+    workloads: WORKLOADS,
+    environment: { RINGWALL_NFT: nft },
+  });
   await settle(plane);
 }, 240_000);
 

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { CliControlPlane } from "../../support/plane/control-plane.ts";
+import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
 const run = promisify(execFile);
@@ -10,13 +10,13 @@ const BLOCK = /^```sh drill=([a-z]+)\n([\s\S]*?)^```$/gm;
 
 /** Runs the commands in docs/backup.md as an operator would. */
 export class Drill {
-  readonly #plane: CliControlPlane;
+  readonly #plane: ControlPlane;
   readonly #variables: Readonly<Record<string, string>>;
   readonly #admit: readonly string[];
   readonly #blocks: ReadonlyMap<string, readonly string[]>;
 
   private constructor(
-    plane: CliControlPlane,
+    plane: ControlPlane,
     variables: Readonly<Record<string, string>>,
     admit: readonly string[],
     blocks: ReadonlyMap<string, readonly string[]>,
@@ -29,7 +29,7 @@ export class Drill {
 
   /** Reads the page. The `admit` commands replace its `$ADMIT` line. */
   static async open(
-    plane: CliControlPlane,
+    plane: ControlPlane,
     variables: Readonly<Record<string, string>>,
     admit: readonly string[],
   ): Promise<Drill> {

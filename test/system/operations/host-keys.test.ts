@@ -4,17 +4,18 @@ import { join } from "node:path";
 import { keysIn, parseCredentials, readSigners, writeLogin } from "@ringwall/keys";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
+import { program } from "../../support/programs.ts";
 
 const OLD_MS = 40 * 24 * 3600 * 1000;
-const AGENT = join(ROOT, "services", "agent", "src", "main.ts");
+const AGENT = program("agent");
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 const agents: ChildProcess[] = [];
 
 beforeAll(async () => {
-  plane = await CliControlPlane.start({ workloads: [] });
+  plane = await ControlPlane.start();
   await plane.must(["apply", "-f", join(ROOT, "deploy", "example", "rules.yaml")]);
 }, 120_000);
 

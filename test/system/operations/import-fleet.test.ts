@@ -6,10 +6,10 @@ import { expect, it, onTestFinished } from "vitest";
 import { lacksProgram, shellEnvironment } from "../../support/cli/shell-command.ts";
 import { commandBlocks } from "../../support/docs/commands.ts";
 import { readPage } from "../../support/docs/pages.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
-import { ROOT } from "../../support/plane/paths.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { program } from "../../support/programs.ts";
 
-const AGENT = join(ROOT, "services", "agent", "src", "main.ts");
+const AGENT = program("agent");
 const DEADLINE_MS = 120_000;
 
 /** Each "host" is a state directory. test/release/install covers agent.env and the unit. */
@@ -22,7 +22,7 @@ const HOST_COMMANDS = {
 it.skipIf(lacksProgram("jq"))(
   "imports a fleet and joins its hosts as docs/import.md describes",
   async () => {
-    const plane = await CliControlPlane.start({ workloads: [] });
+    const plane = await ControlPlane.start();
     onTestFinished(() => plane[Symbol.asyncDispose](), DEADLINE_MS);
     const runAgent = (id: string, directory: string, env: NodeJS.ProcessEnv = {}) => {
       const args = ["--workload", id, "--addresses", "10.9.9.9", "--backend", "file"];

@@ -5,17 +5,17 @@ import { join } from "node:path";
 import { type Bus, connectBus } from "@ringwall/bus/client";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 
 const DOCUMENTS = 500;
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let bus: Bus;
 let directory = "";
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ringwall-interruption-"));
-  plane = await CliControlPlane.start({ workloads: ["web-1"] });
+  plane = await ControlPlane.start({ separate: true, workloads: ["web-1"] });
   bus = await connectBus({ ...plane.nats.access, name: "test", prefix: "rw" });
   await plane.must(["apply", "-f", "-"], group("first"));
 }, 240_000);
@@ -61,7 +61,10 @@ async function interruptedAsking(subject: string, args: readonly string[]) {
 async function admitInterrupted(noticed: () => void) {
   // Freeze the registrar as late as possible, when the CLI checks the environment. If it were
   // frozen longer, it would lose its partitions and could not answer until it regained them.
-  bus.nc.subscribe("rw.api.config.tree", { max: 1, callback: () => plane.freeze("registrar") });
+  bus.nc.subscribe("rw.api.config.tree", {
+    max: 1,
+    callback: () => plane.process("registrar").freeze(),
+  });
   let child: ChildProcess | undefined;
   const sent = bus.nc.subscribe("rw.api.workload.admit.*", {
     max: 1,
@@ -127,14 +130,14 @@ describe("Ctrl-C", () => {
   });
 
   it("waits for the reply to a change that was already sent, and reports the result", async () => {
-    const { code, stdout } = await admitInterrupted(() => plane.freeze("registrar", false));
+    const { code, stdout } = await admitInterrupted(() => plane.process("registrar").thaw());
     expect(code).toBe(0);
     expect(stdout).toContain("admitted late-1");
   });
 
   it("reports that a change was sent if no reply arrives", async () => {
     const { code, stderr } = await admitInterrupted(() => undefined);
-    plane.freeze("registrar", false);
+    plane.process("registrar").thaw();
     expect(code).toBe(130);
     expect(stderr).toContain("workload.admit was sent but not answered");
   });

@@ -5,15 +5,15 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { eventually, freePort } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { CommandOutcome } from "../../support/cli/command.ts";
 import { HeldProxy } from "../../support/cli/held-proxy.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
-import type { CommandOutcome } from "../../support/plane/paths.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 
 const run = promisify(execFile);
 /** The longest a user can be expected to wait for an error. */
 const LONGEST_MS = 60_000;
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let directory = "";
 
 const RULES = `kind: Service
@@ -52,7 +52,7 @@ rules:
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ringwall-mistakes-"));
-  plane = await CliControlPlane.start({ workloads: ["web-1", "db-1", "lonely-1"] });
+  plane = await ControlPlane.start({ workloads: ["web-1", "db-1", "lonely-1"] });
   for (const role of ["web", "db", "lonely"]) {
     await plane.must(["workload", "admit", `${role}-1`, `role=${role}`]);
   }

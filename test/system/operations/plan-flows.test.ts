@@ -2,10 +2,10 @@ import { cp, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let directory = "";
 
 const ruleset = (port: number, peers: string) =>
@@ -16,7 +16,7 @@ const MODE = "kind: Inventory\nname: db-1\nworkload: db-1\nmode: enforced\n";
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ringwall-flows-"));
-  plane = await CliControlPlane.start({ workloads: ["web-1", "db-1"] });
+  plane = await ControlPlane.start({ workloads: ["web-1", "db-1"] });
   await plane.must(["workload", "admit", "web-1", ...ADMITTED, "role=web"]);
   await plane.must(["workload", "admit", "db-1", ...ADMITTED, "role=db"]);
   await plane.must(["apply", "-f", "-"], ruleset(5432, WEB));

@@ -2,7 +2,7 @@ import { run } from "@ringwall/cli";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 
 const WEB_UNIT = "kind: Inventory\nname: web-1\nworkload: web-1\nmode: simulation\n";
@@ -33,7 +33,7 @@ interface ShownRule {
   readonly peers: readonly string[];
 }
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 
 /** Runs the CLI in this process, which is much cheaper than starting it. */
 async function cli(line: string, ...more: readonly string[]) {
@@ -72,7 +72,7 @@ const documents = async () => [
 let original: unknown;
 
 beforeAll(async () => {
-  plane = await CliControlPlane.start({
+  plane = await ControlPlane.start({
     workloads: Object.keys(ROLES),
     environment: { RINGWALL_ALWAYS_ACCEPT: "tcp/22" },
   });

@@ -2,16 +2,16 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { askedFiles, commandBlocks } from "../../support/docs/commands.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
 const HOSTS = { "web-1": "web", "api-1": "api", "db-1": "db", "bastion-1": "bastion" };
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 
 beforeAll(async () => {
-  plane = await CliControlPlane.start({ workloads: Object.keys(HOSTS) });
+  plane = await ControlPlane.start({ workloads: Object.keys(HOSTS) });
   for (const [id, role] of Object.entries(HOSTS)) {
     await plane.must(["workload", "admit", id, ...ADMITTED, "app=shop", `role=${role}`]);
   }

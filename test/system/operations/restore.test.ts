@@ -5,11 +5,11 @@ import { connectBus, joinHost } from "@ringwall/bus/client";
 import { KeyPair, parseJoinToken } from "@ringwall/keys";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED, ROLES, rules, settle, WORKLOADS } from "../../support/plane/estate.ts";
 import { Drill } from "./drill.ts";
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let drill: Drill;
 let directory = "";
 let tree = "";
@@ -29,7 +29,7 @@ beforeAll(async () => {
   journal = join(directory, "revocations");
   await mkdir(journal);
   const environment = { RINGWALL_REVOCATIONS_DIR: journal };
-  plane = await CliControlPlane.start({ workloads: WORKLOADS, environment });
+  plane = await ControlPlane.start({ separate: true, workloads: WORKLOADS, environment });
   const admit = Object.entries(ROLES).map(
     ([id, role]) => `ringwall workload admit ${id} ${ADMITTED.join(" ")} app=shop role=${role}`,
   );

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { settle, WORKLOADS } from "../../support/plane/estate.ts";
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 
 beforeAll(async () => {
-  plane = await CliControlPlane.start({ workloads: WORKLOADS });
+  plane = await ControlPlane.start({ workloads: WORKLOADS });
   await settle(plane);
 }, 240_000);
 
@@ -13,7 +13,7 @@ afterAll(() => plane?.[Symbol.asyncDispose](), 60_000);
 
 it("agent revoke names the hosts that still allow the workload, and --wait waits for them", async () => {
   const revoke = (...flags: string[]) => plane.ringwall(["agent", "revoke", "web-1", ...flags]);
-  plane.freeze("agent");
+  plane.process("agent").freeze();
   try {
     const listed = await revoke("--json");
     expect(listed.code).toBe(0);
@@ -26,7 +26,7 @@ it("agent revoke names the hosts that still allow the workload, and --wait waits
     expect(waited.code).toBe(7);
     expect(waited.stderr).toMatch(/db-1: \w+ \(this host's rules still list the revoked address/);
   } finally {
-    plane.freeze("agent", false);
+    plane.process("agent").thaw();
   }
   expect(await revoke("--wait=120")).toMatchObject({
     code: 0,

@@ -8,22 +8,23 @@ import { roles } from "@ringwall/keys";
 import { eventually, testKeys } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { document } from "../../support/chaos/estate.ts";
-import { Operator } from "../../support/chaos/operator.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { Operator } from "../../support/plane/operator.ts";
 import { ROOT } from "../../support/plane/paths.ts";
+import { program } from "../../support/programs.ts";
 
 const HOSTS = 20;
 const ROLES = Object.keys(roles("rw"));
 /** Timeout for a change to reach every host on a busy machine. */
 const CHANGE_MS = 60_000;
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let bus: Bus;
 let keys: string;
 let agents: ChildProcess;
 
 beforeAll(async () => {
-  plane = await CliControlPlane.start({ workloads: [] });
+  plane = await ControlPlane.start({ separate: true });
   keys = await testKeys();
   bus = await connectBus({ ...plane.nats.access, name: "load" });
   await plane.must(["apply", "-f", join(ROOT, "deploy", "example", "rules.yaml")]);
@@ -34,7 +35,7 @@ beforeAll(async () => {
     addresses: [`10.30.0.${index + 1}`],
   }));
   await writeFile(estate, JSON.stringify(hosts));
-  const main = join(ROOT, "services", "agent", "src", "main.ts");
+  const main = program("agent");
   const stateDir = join(plane.directory, "hosts");
   const log = openSync(join(plane.directory, "hosts.log"), "w");
   agents = spawn(
@@ -129,7 +130,7 @@ describe("under continuous policy changes", { timeout: 900_000 }, () => {
     await Promise.all([change(done.signal), replace().finally(() => done.abort())]);
     await plane.synced(HOSTS);
     // A host is DEGRADED when it has refused a policy.
-    const page = await plane.page("agent-gateway", "/metrics");
+    const page = await plane.process("agent-gateway").page("/metrics");
     expect(page).toMatch(/^ringwall_refusals_total(\{\})? 0$/m);
   });
 });

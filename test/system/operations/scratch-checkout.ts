@@ -3,8 +3,9 @@ import { cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/pro
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { eventually, freePort } from "@ringwall/testkit";
-import { cleanEnvironment, ROOT } from "../../support/cli/command.ts";
+import { cleanEnvironment } from "../../support/cli/command.ts";
 import { askedFiles, type CommandBlock } from "../../support/docs/commands.ts";
+import { ROOT } from "../../support/plane/paths.ts";
 
 /** Directories that documented commands write to. They are copied; everything else is symlinked. */
 const WRITTEN = ["examples"];

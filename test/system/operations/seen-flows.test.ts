@@ -15,10 +15,10 @@ import {
   StoreFlowsResponseSchema,
 } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let bus: Bus;
 let directory = "";
 
@@ -67,7 +67,8 @@ async function record(days = 8, outbound = false): Promise<void> {
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ringwall-seen-"));
-  plane = await CliControlPlane.start({
+  plane = await ControlPlane.start({
+    separate: true,
     workloads: ["web-1", "db-1"],
     environment: { RINGWALL_GUARD: "7d" },
   });

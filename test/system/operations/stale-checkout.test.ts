@@ -5,16 +5,16 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { createTestPerson } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 
 const run = promisify(execFile);
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let directory = "";
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ringwall-stale-"));
-  plane = await CliControlPlane.start({ workloads: ["web-1"] });
+  plane = await ControlPlane.start({ workloads: ["web-1"] });
   await plane.must(["workload", "admit", "web-1", "role=web"]);
   await plane.must(
     ["apply", "-f", "-"],

@@ -3,16 +3,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let directory = "";
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ringwall-back-"));
-  plane = await CliControlPlane.start({
-    workloads: [],
+  plane = await ControlPlane.start({
     environment: { RINGWALL_ENVIRONMENT: "prod" },
   });
 }, 240_000);

@@ -1,11 +1,11 @@
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 
 beforeAll(async () => {
-  plane = await CliControlPlane.start({ workloads: ["web-1", "db-1"] });
+  plane = await ControlPlane.start({ workloads: ["web-1", "db-1"] });
   await plane.must(["workload", "admit", "web-1", "role=web"]);
   await plane.must(["apply", "-f", "-"], DOCUMENTS);
 }, 240_000);

@@ -5,18 +5,18 @@ import { metricsOf, PROCESSES, type ProcessName } from "@ringwall/telemetry";
 import { AGENT_KEY, accessTo, eventually } from "@ringwall/testkit";
 import { HelloSchema, UpSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { settle, WORKLOADS } from "../../support/plane/estate.ts";
 import { type Family, parsePage } from "./prometheus-page.ts";
 
 const MANY = 5000;
 const AT_ONCE = 64;
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let bus: Bus;
 
 beforeAll(async () => {
-  plane = await CliControlPlane.start({ workloads: WORKLOADS });
+  plane = await ControlPlane.start({ separate: true, workloads: WORKLOADS });
   await settle(plane);
   bus = await connectBus({ ...plane.nats.access, name: "metrics-test", prefix: "rw" });
   // The duration histogram of flow checks has samples only after the first check.
@@ -32,7 +32,7 @@ afterAll(async () => {
 }, 60_000);
 
 async function page(name: ProcessName): Promise<Map<string, Family>> {
-  return parsePage(await plane.page(name, "/metrics"));
+  return parsePage(await plane.process(name).page("/metrics"));
 }
 
 /** Returns the metric families, labels and label values that are not documented. */

@@ -1,12 +1,12 @@
 import { createTestPerson } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { rules, settle, WORKLOADS } from "../../support/plane/estate.ts";
 
-let plane: CliControlPlane;
+let plane: ControlPlane;
 
 beforeAll(async () => {
-  plane = await CliControlPlane.start({ workloads: WORKLOADS });
+  plane = await ControlPlane.start({ separate: true, workloads: WORKLOADS });
   await settle(plane);
 }, 240_000);
 

@@ -1,18 +1,18 @@
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED, rules, settle, WORKLOADS } from "../../support/plane/estate.ts";
 import { type OtlpReceiver, startOtlpReceiver } from "./otlp-receiver.ts";
 import type { ReceivedSpan } from "./otlp-spans.ts";
 
 let receiver: OtlpReceiver;
-let plane: CliControlPlane;
+let plane: ControlPlane;
 let commit = "";
 let all: readonly ReceivedSpan[] = [];
 
 beforeAll(async () => {
   receiver = await startOtlpReceiver();
-  plane = await CliControlPlane.start({
+  plane = await ControlPlane.start({
     workloads: WORKLOADS,
     environment: { OTEL_EXPORTER_OTLP_ENDPOINT: receiver.url },
   });

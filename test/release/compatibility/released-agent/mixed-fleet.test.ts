@@ -5,9 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually, freePort } from "@ringwall/testkit";
 import { expect, it, onTestFinished } from "vitest";
-import { cleanEnvironment, ROOT } from "../../../support/cli/command.ts";
-import { CliControlPlane } from "../../../support/plane/control-plane.ts";
+import { program } from "../../../support/programs.ts";
+import { cleanEnvironment } from "../../../support/cli/command.ts";
+import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../../support/plane/estate.ts";
+import { ROOT } from "../../../support/plane/paths.ts";
 import { unpackFixture } from "../stored-state/fixture.ts";
 import { unpackRelease } from "./unpack-release.ts";
 
@@ -33,7 +35,7 @@ interface RunningAgent extends AsyncDisposable {
 }
 
 function startAgent(root: string, id: string, stateDir: string, flags: string[]): RunningAgent {
-  const main = join(root, "services", "agent", "src", "main.ts");
+  const main = root === ROOT ? program("agent") : join(root, "services", "agent", "src", "main.ts");
   const args = [main, "--workload", id, "--state-dir", stateDir, "--backend", "file", ...flags];
   const agent = spawn(process.execPath, args, { env: cleanEnvironment(), stdio: "ignore" });
   const closed = once(agent, "close");
@@ -67,7 +69,7 @@ it("a released agent is frozen by ordered rules until they go or it is upgraded"
   timeout: 600_000,
 }, async () => {
   const release = process.env.RINGWALL_RELEASED_AGENT ?? removeAfterTest(await unpackRelease());
-  await using plane = await CliControlPlane.start({ workloads: [] });
+  await using plane = await ControlPlane.start();
   const start = (root: string, id: string, address: string) =>
     startAgent(root, id, join(plane.directory, id), [
       ...["--nats-url", plane.nats.url, "--keys", plane.nats.keysOf("everything")],

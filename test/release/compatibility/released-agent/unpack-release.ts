@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { ROOT } from "../../../support/cli/command.ts";
+import { ROOT } from "../../../support/plane/paths.ts";
 
 const ARCHIVE = fileURLToPath(new URL("c95794e.tar.gz", import.meta.url));
 

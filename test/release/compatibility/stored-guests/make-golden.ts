@@ -15,7 +15,7 @@ import { addressKey } from "../../../../packages/agent/src/flows/guests/parse-gu
 import { formatFlowKey } from "../../../../packages/agent/src/flows/parse-flow-table.ts";
 import { systemClock } from "../../../../packages/agent/src/host/system-clock.ts";
 import { startCluster } from "../../../support/plane/cluster.ts";
-import { CliControlPlane } from "../../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { GuestHost } from "../../../support/plane/guest-host.ts";
 import { ROOT } from "../../../support/plane/paths.ts";
 import type { Golden } from "./golden-file.ts";
@@ -98,7 +98,7 @@ async function writeState(): Promise<Golden> {
   cluster.server.forbidden.clear();
   for (const object of OBJECTS) cluster.server.put(object);
   const environment = { ...cluster.environment, RINGWALL_AUTHOR: "fixture" };
-  await using plane = await CliControlPlane.start({ workloads: [], environment });
+  await using plane = await ControlPlane.start({ environment });
   const bus = await connectBus({ ...plane.nats.access, name: "fixture" });
   await using _connection = { [Symbol.asyncDispose]: () => bus.close() };
   await using host = new GuestHost("node-1", plane.nats.url, plane.directory);

@@ -5,7 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually, freePort } from "@ringwall/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { cleanEnvironment, ROOT } from "../../../support/cli/command.ts";
+import { cleanEnvironment } from "../../../support/cli/command.ts";
+import { ROOT } from "../../../support/plane/paths.ts";
+import { program } from "../../../support/programs.ts";
 import { listFixtures, reportState, type StateReport, unpackFixture } from "./fixture.ts";
 import { startRelease } from "./release.ts";
 
@@ -57,7 +59,7 @@ describe.each(listFixtures())("state in %s", { timeout: 600_000 }, (fixture) => 
     const directory = join(stateDir, "agents", "db-1");
     const policy = await readFile(join(directory, "policy"));
     const args = [
-      join(ROOT, "services", "agent", "src", "main.ts"),
+      program("agent"),
       "--workload",
       "db-1",
       "--state-dir",

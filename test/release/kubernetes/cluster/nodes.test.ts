@@ -2,7 +2,7 @@ import { copyFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { V1Pod } from "@kubernetes/client-node";
 import { beforeAll, describe, expect, it } from "vitest";
-import { ROOT } from "../../../support/cli/command.ts";
+import { ROOT } from "../../../support/plane/paths.ts";
 import { apply, kubectl, list, networkPolicy } from "./harness/kubectl.ts";
 import { CONTROLS_MACHINES, cluster, onMachine } from "./harness/machines.ts";
 import { assertProbes, tcp } from "./harness/prober.ts";

@@ -1,7 +1,8 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { MAIN, NODE, ROOT } from "../../../support/cli/command.ts";
+import { MAIN, NODE } from "../../../support/cli/command.ts";
+import { program } from "../../../support/programs.ts";
 import { CONTROLS_MACHINES, cluster, OUTSIDE_ADDRESSES, onMachine } from "./harness/machines.ts";
 import { podProgram } from "./harness/pods.ts";
 import { assertProbes, tcp } from "./harness/prober.ts";
@@ -34,14 +35,7 @@ it.runIf(CONTROLS_MACHINES)(
       token,
     );
     // Both programs run until the cluster is removed, so that the host stays SYNCED for later tests.
-    const agent = [
-      NODE,
-      join(ROOT, "services/agent/src/main.ts"),
-      "--workload",
-      "vm",
-      "--backend",
-      "nftables",
-    ];
+    const agent = [NODE, program("agent"), "--workload", "vm", "--backend", "nftables"];
     await startOutside("agent", agent);
     await startOutside("database", [NODE, ...podProgram("server").slice(1)]);
     await retry(() => assertProbes(web, tcp(OUTSIDE_ADDRESSES, 5432, true)));

@@ -1,4 +1,4 @@
-import type { ServiceName } from "../../../support/chaos/control-plane.ts";
+import type { ServiceName } from "@ringwall/keys";
 import type { Scenario } from "../scenario.ts";
 
 /** Suspends one instance with SIGSTOP, then resumes it, possibly after its leases have moved. */
@@ -7,7 +7,7 @@ export function freezeService(service: ServiceName): Scenario {
     name: `freeze-${service}`,
     fault: `SIGSTOP of one of two instances of ${service}, which wakes later and goes on`,
     async run(trial) {
-      const process = trial.parts.plane.process(`${service}-2`);
+      const process = trial.parts.plane.process(service, 2);
       await trial.load(1000);
       const sinceMs = performance.now();
       process.freeze();

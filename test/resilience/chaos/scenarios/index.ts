@@ -1,4 +1,4 @@
-import { SERVICES } from "../../../support/chaos/control-plane.ts";
+import { DELIVERY_SERVICES } from "../../../support/plane/control-plane.ts";
 import type { Scenario } from "../scenario.ts";
 import { cluster } from "./cluster.ts";
 import { freezeService } from "./freeze-service.ts";
@@ -16,9 +16,9 @@ import { twinAgents } from "./twin-agents.ts";
 
 /** Every scenario, in the order in which they are run. */
 export const SCENARIOS: readonly Scenario[] = [
-  ...SERVICES.map(killService),
-  ...SERVICES.map(freezeService),
-  ...SERVICES.map(killBoth),
+  ...DELIVERY_SERVICES.map(killService),
+  ...DELIVERY_SERVICES.map(freezeService),
+  ...DELIVERY_SERVICES.map(killBoth),
   killAgents,
   freezeAgents,
   killServer,

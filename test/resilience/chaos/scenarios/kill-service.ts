@@ -1,4 +1,4 @@
-import type { ServiceName } from "../../../support/chaos/control-plane.ts";
+import type { ServiceName } from "@ringwall/keys";
 import type { Scenario } from "../scenario.ts";
 
 /** kill -9 of one of two instances; the other takes over, and the killed one comes back later. */
@@ -7,7 +7,7 @@ export function killService(service: ServiceName): Scenario {
     name: `kill-${service}`,
     fault: `kill -9 of one of two instances of ${service}`,
     async run(trial) {
-      const process = trial.parts.plane.process(`${service}-1`);
+      const process = trial.parts.plane.process(service);
       await trial.load(1000);
       const sinceMs = performance.now();
       await process.kill();

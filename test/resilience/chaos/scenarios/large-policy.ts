@@ -3,7 +3,7 @@ import { marshal } from "@ringwall/rendered";
 import { eventually } from "@ringwall/testkit";
 import { document } from "../../../support/chaos/estate.ts";
 import { Fleet } from "../../../support/chaos/fleet.ts";
-import type { Document } from "../../../support/chaos/operator.ts";
+import type { Document } from "../../../support/plane/operator.ts";
 import type { Scenario } from "../scenario.ts";
 import type { Trial } from "../trial.ts";
 

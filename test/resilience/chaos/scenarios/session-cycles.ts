@@ -35,7 +35,7 @@ export const sessionCycles: Scenario = {
   name: "session-cycles",
   fault: "connect, refuse, disconnect: heap, subscriptions and consumers stay as they are",
   ground: "fresh",
-  args: { "agent-gateway": ["--heartbeat-ms", String(HEARTBEAT_MS)] },
+  settings: { "agent-gateway": { args: ["--heartbeat-ms", String(HEARTBEAT_MS)] } },
   async run(trial) {
     const { size, server, plane } = trial.parts;
     const cycler = await startCycler(server.url, plane.operator);

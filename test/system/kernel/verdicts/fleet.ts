@@ -8,7 +8,7 @@ import { DOCUMENT_TYPES, folderOf } from "@ringwall/policy";
 import { eventually } from "@ringwall/testkit";
 import { connectOperator } from "../../../../packages/cli/src/connection/bus-operator.ts";
 import { AgentProcess } from "../../../support/kernel/agent-process.ts";
-import { CliControlPlane } from "../../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../../support/plane/estate.ts";
 import {
   baseAddresses,
@@ -42,20 +42,20 @@ const KINDS = ["Inventory", "Ruleset", "Service", "AddressGroup", "ConnectionTes
 
 /** Three workloads, an outsider and a container on one link. */
 export class Fleet implements AsyncDisposable {
-  readonly #plane: CliControlPlane;
+  readonly #plane: ControlPlane;
   readonly #peers = new Map<string, Peer>();
   #lab: Netlab | undefined;
   #bus: BusRelay | undefined;
   #agents: readonly AgentProcess[] = [];
   #settings: ReadonlyMap<string, HostSettings> = new Map();
 
-  private constructor(plane: CliControlPlane) {
+  private constructor(plane: ControlPlane) {
     this.#plane = plane;
   }
 
   /** Starts everything but the agents, which `configure` starts. */
   static async start(): Promise<Fleet> {
-    const fleet = new Fleet(await CliControlPlane.start({ workloads: [] }));
+    const fleet = new Fleet(await ControlPlane.start());
     try {
       await fleet.#addMachines();
       return fleet;

@@ -2,18 +2,19 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import type { ProgramName } from "@ringwall/installation";
+import { cleanEnvironment } from "../cli/command.ts";
+import { program } from "../programs.ts";
 
-const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
-const PROBE = fileURLToPath(new URL("./probe.ts", import.meta.url));
-const CACHE = join(ROOT, "node_modules/.cache/ringwall/compiled");
+const PROBE = fileURLToPath(new URL("./probe.mjs", import.meta.url));
 const STOP_DEADLINE_MS = 10_000;
 const ANSWER_MS = 2000;
+const PAGE_MS = 60_000;
 
 /** Options of a `ServiceProcess`. */
 export interface ServiceProcessOptions {
-  /** The service's directory under `services`. */
-  readonly service: string;
-  /** Checkout to run from. Default: this one. */
+  readonly service: ProgramName;
+  /** Another checkout, whose sources run instead of this one's bundle. */
   readonly root?: string;
   readonly name: string;
   readonly args: readonly string[];
@@ -24,6 +25,8 @@ export interface ServiceProcessOptions {
   readonly httpPort: number;
   /** Extra Node arguments, for example for profiling. */
   readonly nodeArgs?: readonly string[];
+  /** Extra environment variables. */
+  readonly environment?: Readonly<Record<string, string>>;
   /** A command that executes Node in its own place, such as `ip netns exec NAME`. */
   readonly wrapper?: readonly string[];
 }
@@ -42,6 +45,7 @@ export class ServiceProcess {
   readonly #options: ServiceProcessOptions;
   #child: ChildProcess | undefined;
   #lives = 0;
+  #isStopped = false;
 
   constructor(options: ServiceProcessOptions) {
     this.#options = options;
@@ -54,20 +58,27 @@ export class ServiceProcess {
     return this.#child?.pid;
   }
 
+  /** True if the test has ended the service. A crash does not count. */
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
   /** Starts the service unless it is already running. */
   start(): void {
     if (this.#child !== undefined) return;
-    const { service, args, logFile, httpPort, nodeArgs = [], isInstance } = this.#options;
+    const { service, root, args, logFile, httpPort, nodeArgs = [], isInstance } = this.#options;
     this.#lives += 1;
+    this.#isStopped = false;
     const instance = isInstance === true ? ["--instance", `${this.name}-${this.#lives}`] : [];
     const log = openSync(logFile, "a");
-    const main = join(this.#options.root ?? ROOT, "services", service, "src", "main.ts");
+    const main =
+      root === undefined ? program(service) : join(root, "services", service, "src", "main.ts");
     const health = ["--http-port", String(httpPort), "--http-host", "127.0.0.1"];
     const node = [process.execPath, ...nodeArgs, "--expose-gc", "--import", PROBE];
     const [command = "", ...before] = [...(this.#options.wrapper ?? []), ...node];
     const child = spawn(command, [...before, main, ...args, ...instance, ...health], {
       stdio: ["ignore", log, log, "ipc"],
-      env: environment(),
+      env: { ...cleanEnvironment(), ...this.#options.environment },
     });
     closeSync(log);
     this.#child = child;
@@ -101,8 +112,16 @@ export class ServiceProcess {
 
   /** Returns the reason why the service is not ready, or "" if it is ready. */
   async problem(): Promise<string> {
+    if (this.#child === undefined) return `exited; see ${this.#options.logFile}`;
     const { status, text } = await this.#get("/readyz");
     return status === 200 ? "" : text.trim() || "does not answer";
+  }
+
+  /** Fetches a path from the service's HTTP server. Throws on an error status. */
+  async page(path: string): Promise<string> {
+    const { status, text } = await this.#get(path, PAGE_MS);
+    if (status !== 200) throw new Error(`${this.name}${path} answers ${status}: ${text}`);
+    return text;
   }
 
   /** Returns a metric from `/metrics`, summed over all labels, or 0 if it is absent. */
@@ -139,9 +158,9 @@ export class ServiceProcess {
     return answer.promise.finally(() => child.removeListener("exit", ended));
   }
 
-  async #get(path: string): Promise<{ status: number; text: string }> {
+  async #get(path: string, timeoutMs = ANSWER_MS): Promise<{ status: number; text: string }> {
     try {
-      const signal = AbortSignal.timeout(ANSWER_MS);
+      const signal = AbortSignal.timeout(timeoutMs);
       const response = await fetch(`http://127.0.0.1:${this.httpPort}${path}`, { signal });
       return { status: response.status, text: await response.text() };
     } catch {
@@ -150,6 +169,7 @@ export class ServiceProcess {
   }
 
   async #end(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+    this.#isStopped = true;
     const child = this.#child;
     if (child === undefined) return;
     const gone = new Promise<void>((resolve) => child.once("exit", () => resolve()));
@@ -159,10 +179,4 @@ export class ServiceProcess {
     await gone;
     clearTimeout(force);
   }
-}
-
-/** Returns this process's environment without the variables that configure Ringwall. */
-function environment(): NodeJS.ProcessEnv {
-  const kept = Object.entries(process.env).filter(([name]) => !name.startsWith("RINGWALL_"));
-  return { NODE_COMPILE_CACHE: CACHE, ...Object.fromEntries(kept) };
 }

@@ -87,6 +87,17 @@ export class Operator {
     return answer.commits[0];
   }
 
+  /** Rejects unless the version-keeper, the registrar and the agent-gateway all answer a read. */
+  async ping(): Promise<void> {
+    const options = { timeoutMs: CALL_MS };
+    const answers = await Promise.all([
+      api(this.#bus).call("config.commits", { limit: 1 }, options),
+      api(this.#bus).call("workload.list", { limit: 1 }, options),
+      api(this.#bus).call("status.list", { limit: 1 }, options),
+    ]);
+    for (const { error } of answers) if (error !== undefined) throw new Error(error.message);
+  }
+
   /** Number of commits in the log. */
   async commits(): Promise<number> {
     let count = 0;

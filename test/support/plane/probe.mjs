@@ -1,5 +1,6 @@
 // Preloaded into a service. On request from the parent process, it reports memory use after full
 // garbage collections or records a CPU profile. It does not keep the process alive.
+// Plain JavaScript, so that the service does not load a TypeScript parser.
 import { Session } from "node:inspector/promises";
 
 const COLLECTIONS = 3;
@@ -19,14 +20,14 @@ process.on("message", (message) => {
 });
 process.channel?.unref();
 
-async function start(): Promise<void> {
+async function start() {
   session.connect();
   await session.post("Profiler.enable");
   await session.post("Profiler.start");
   process.send?.("");
 }
 
-async function stop(): Promise<void> {
+async function stop() {
   const { profile } = await session.post("Profiler.stop");
   session.disconnect();
   process.send?.(JSON.stringify(profile));

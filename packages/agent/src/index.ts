@@ -61,6 +61,7 @@ export type {
   AgentMessage,
   AgentSubjects,
 } from "./session/contract.ts";
+export { DRIFT_MS } from "./session/contract.ts";
 export type { SessionStatus } from "./session/phase.ts";
 export { AgentSession } from "./session/session.ts";
 export { ANY_WORKLOAD, FileStore } from "./store/file-store.ts";

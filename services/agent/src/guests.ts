@@ -14,7 +14,7 @@ import { NriPlugin } from "./nri/nri-plugin.ts";
 const FIRST_ATTEMPT_MS = 3000;
 
 export interface GuestsDeps
-  extends Pick<TableEnforcerOptions, "backend" | "found" | "clock" | "count"> {
+  extends Pick<TableEnforcerOptions, "backend" | "found" | "clock" | "count" | "driftMs"> {
   readonly log: AgentLog;
 }
 

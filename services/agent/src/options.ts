@@ -1,4 +1,4 @@
-import { BACKENDS, NRI_SOCKET } from "@ringwall/agent";
+import { BACKENDS, DRIFT_MS, NRI_SOCKET } from "@ringwall/agent";
 import { choice, count, type OwnValues, ownOptions, text } from "@ringwall/bus";
 
 /** The agent's options, in addition to those of every service. An empty string means "not set". */
@@ -32,6 +32,16 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
     "no",
     ["yes", "no"],
     "yes: cut established connections that a new policy does not allow (needs conntrack)",
+  ),
+  driftIntervalMs: count(
+    DRIFT_MS,
+    { least: 100, most: DRIFT_MS },
+    "interval between checks of the kernel's rules against the policy",
+  ),
+  flowIntervalMs: count(
+    0,
+    { most: 60_000 },
+    "interval between readings of observed flows; 0: one minute, or two on a slow host",
   ),
   flowExact: text("", "public CIDRs whose flows are recorded per source address, comma-separated"),
   guests: text("", "file that lists this host's containers and VMs with their addresses"),

@@ -84,6 +84,7 @@ export class AgentProcess {
     this.#host = new AgentHost({
       ...this.#observers,
       agentVersion: SERVICE_VERSION,
+      driftMs: options.own.driftIntervalMs,
       subjects: (workload) => this.#identity.subjects(workload),
       span: (span) => telemetry.perform(span),
     });
@@ -199,12 +200,12 @@ export class AgentProcess {
   }
 
   async #startGuests(options: GuestOptions): Promise<void> {
-    const { stateDir, nft, logPerSecond } = this.#options.own;
+    const { stateDir, nft, logPerSecond, driftIntervalMs: driftMs } = this.#options.own;
     const backend = new NftablesGuestBackend({ directory: stateDir, nft: [nft], logPerSecond });
     this.#guestBackend = backend;
     // A table that cannot be read may be enforcing, so it is kept like one that is.
     const found = await backend.current().catch(() => ({ isEnforcing: true }));
-    this.#guests = new Guests(options, { ...this.#observers, backend, found, clock: systemClock });
+    this.#guests = new Guests(options, { ...this.#observers, backend, found, driftMs, clock: systemClock });
     await this.#guests.start();
   }
 
@@ -239,6 +240,7 @@ export class AgentProcess {
       nft: [own.nft],
       exact: parsePrefixes(own.flowExact),
     };
+    const pace = own.flowIntervalMs === 0 ? {} : { readMs: own.flowIntervalMs };
     await Promise.all(
       workloads.map(async ({ workload, stateDir, inventory, hasMemoryGuests, sampleFlows }) => {
         const backend = createBackend(own.backend, { ...parts, stateDir });
@@ -246,7 +248,7 @@ export class AgentProcess {
         const store = new FileStore(workload, stateDir, fallback);
         const flows =
           own.backend === "nftables"
-            ? await createFlowSource({ ...flowOptions, workload, stateDir })
+            ? { ...(await createFlowSource({ ...flowOptions, workload, stateDir })), ...pace }
             : sampleFlows === undefined
               ? "no kernel"
               : { sample: sampleFlows };
@@ -256,7 +258,7 @@ export class AgentProcess {
         const source =
           enforcer === undefined || hasMemoryGuests
             ? undefined
-            : await createGuestFlowSource({ ...flowOptions, workload, stateDir });
+            : { ...(await createGuestFlowSource({ ...flowOptions, workload, stateDir })), ...pace };
         const hosted = enforcer && {
           guests: {
             enforcer,

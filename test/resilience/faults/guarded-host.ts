@@ -64,7 +64,7 @@ export class GuardedHost implements AsyncDisposable {
   start(environment: Readonly<Record<string, string>> = {}): AgentProcess {
     this.#agent = new AgentProcess(this.host, {
       stateDir: this.stateDir,
-      args: ["--nft", this.nft.path],
+      args: ["--nft", this.nft.path, "--drift-interval-ms", "3000"],
       environment,
       ...(this.#natsUrl === undefined ? {} : { natsUrl: this.#natsUrl }),
     });

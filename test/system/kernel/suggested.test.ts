@@ -100,7 +100,7 @@ kernelSuite("the rules that `ringwall suggest` writes", () => {
   const startAgents = () => {
     agents = Object.keys(ROLES).flatMap((id) => {
       const host = lab.hosts.get(id);
-      const options = { stateDir: join(directory, id), natsUrl: BUS_URLS.v4 };
+      const options = { stateDir: join(directory, id), natsUrl: BUS_URLS.v4, args: ["--flow-interval-ms", "1000"] };
       return host === undefined ? [] : [new AgentProcess(host, options)];
     });
   };
@@ -138,9 +138,6 @@ kernelSuite("the rules that `ringwall suggest` writes", () => {
     }
     expect(new Set(await outcomes(CALLS))).toEqual(new Set(["open"]));
     expect(await outcomes([[OFFICE, "db-1", `${CLOSED_PORT}/udp`, 4]])).not.toContain("open");
-    // Restart the agents: they read the kernel's flows at startup instead of up to a minute later.
-    await Promise.all(agents.map((agent) => agent.stop()));
-    startAgents();
     const isListed = (rows: readonly Row[], [from, to, target]: Call) =>
       rows.some((row) => row.to === to && row.target === target && isFrom(lab, row, from));
     const rows = await eventually("every call is recorded", recorded, (found) =>

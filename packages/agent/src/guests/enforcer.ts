@@ -30,6 +30,8 @@ export interface TableEnforcerOptions {
   readonly alwaysCloses?: boolean;
   /** Without a clock, drift checks and retries run only when `check` is called. */
   readonly clock?: Pick<Clock, "after">;
+  /** The interval between drift checks. Default: `DRIFT_MS`. */
+  readonly driftMs?: number;
   readonly log?: AgentLog;
   readonly count?: (name: string, by: number, labels: Readonly<Record<string, string>>) => void;
 }
@@ -90,7 +92,8 @@ export class TableEnforcer implements GuestEnforcer {
     this.#inheritsClosing = options.found?.isEnforcing ?? false;
     this.#awaitsLostPolicies = this.#inheritsClosing;
     this.#unwatch = options.backend.watch?.(() => this.#scheduleCheck(0));
-    this.#scheduleCheck(DRIFT_MS);
+    // The first check ends the wait for lost policies, which a short interval must not cut.
+    this.#scheduleCheck(this.#awaitsLostPolicies ? DRIFT_MS : (options.driftMs ?? DRIFT_MS));
   }
 
   apply(list: GuestList): Promise<ReadonlyMap<BodyDigest, string>> {
@@ -213,7 +216,7 @@ export class TableEnforcer implements GuestEnforcer {
     const { backend, log, count } = this.#options;
     return this.#mutex.run(async () => {
       if (this.#isStopped) return;
-      this.#scheduleCheck(DRIFT_MS);
+      this.#scheduleCheck(this.#options.driftMs ?? DRIFT_MS);
       this.#awaitsLostPolicies = false;
       if (await this.#foreign.refresh()) this.#isStale = true;
       await this.#flush();

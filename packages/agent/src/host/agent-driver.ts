@@ -34,6 +34,8 @@ export interface AgentDeps {
   readonly count: (name: string, by: number, labels: Readonly<Record<string, string>>) => void;
   /** Receives finished spans. If absent, spans are discarded. */
   readonly span?: (span: SpanEffect) => void;
+  /** The longest time between drift checks, if shorter than `DRIFT_MS`. */
+  readonly driftMs?: number | undefined;
   /** A semaphore shared by all agents in the process, which limits concurrent boots and applies. */
   readonly semaphore: Semaphore;
   /** The source of observed flows. If absent, flows are not recorded. */
@@ -320,7 +322,8 @@ export class AgentDriver {
 
   #setTimer(id: string, delayMs: number): void {
     this.#cancelTimer(id);
-    const cancel = this.#deps.clock.after(delayMs, () => {
+    const { clock, driftMs = DRIFT_MS } = this.#deps;
+    const cancel = clock.after(id === TIMERS.drift ? Math.min(delayMs, driftMs) : delayMs, () => {
       this.#timers.delete(id);
       this.#step({ kind: "timer", id });
     });

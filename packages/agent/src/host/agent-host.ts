@@ -26,6 +26,8 @@ export interface AgentHostOptions {
   readonly count?: (name: string, by: number, labels: Readonly<Record<string, string>>) => void;
   /** Receives finished spans. If absent, spans are discarded. */
   readonly span?: (span: SpanEffect) => void;
+  /** The longest time between drift checks, if shorter than `DRIFT_MS`. */
+  readonly driftMs?: number | undefined;
   /** Default: the system clock. */
   readonly clock?: Clock;
 }
@@ -89,6 +91,7 @@ export class AgentHost {
       log: this.#options.log ?? (() => undefined),
       count: this.#options.count ?? (() => undefined),
       semaphore: this.#semaphore,
+      driftMs: this.#options.driftMs,
       ...(this.#options.span === undefined ? {} : { span: this.#options.span }),
       ...(hosted.flows === undefined ? {} : { flows: hosted.flows }),
       ...(hosted.guests === undefined ? {} : { guests: hosted.guests }),

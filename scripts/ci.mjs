@@ -3,36 +3,44 @@ import { spawnSync } from "node:child_process";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { runSuites } from "./ci/run-suites.mjs";
-import { killRunningSuites } from "./ci/suite-process.mjs";
+import { selectSuites } from "./ci/select-suites.mjs";
+import { killRunningSuites, runAttached } from "./ci/suite-process.mjs";
 import { SUITES } from "./ci/suites.mjs";
 import { installSystemPackages } from "./ci/system-packages.mjs";
 
 /** A run that hangs still ends in time to print its results. */
-const RUN_TIMEOUT_MS = 88 * 60_000;
+const RUN_TIMEOUT_MINUTES = { core: 85, full: 300 };
 
-const USAGE = `Usage: .ci/run [--except] [NAME...]
+const list = (only) =>
+  SUITES.filter((suite) => suite.only === only)
+    .map(({ name, description }) => `  ${name.padEnd(16)}${description}\n`)
+    .join("");
 
-Runs all suites, the named ones, or with --except all but the named ones.
-With CI=true, a skipped test is a failure.
+const USAGE = `Usage: .ci/run [--full] [--except] [NAME...]
+       .ci/run [--full] NAME -- [ARGUMENT...]
 
-${SUITES.map(({ name, description }) => `  ${name.padEnd(14)}${description}\n`).join("")}`;
+Runs the core of all suites, of the named ones, or with --except of all but the
+named ones. --full adds their long tests. With CI=true, a skip is a failure.
+The second form runs one suite with your own arguments and no time limit.
+
+${list(undefined)}
+Only with --full, or by name:
+${list("full")}
+Only by name:
+${list("named")}`;
 
 async function main(args) {
-  const isExcept = args[0] === "--except";
-  const names = isExcept ? args.slice(1) : args;
-  if (names.includes("--help") || names.includes("-h")) {
+  const selection = selectSuites(SUITES, args);
+  if (selection.kind === "help") {
     process.stdout.write(USAGE);
     return 0;
   }
-  const unknown = names.filter((name) => !SUITES.some((suite) => suite.name === name));
-  if (unknown.length > 0) {
-    process.stderr.write(`Unknown suite: ${unknown.join(", ")}\n\n${USAGE}`);
+  if (selection.kind === "error") {
+    process.stderr.write(`${selection.message}\n\n${USAGE}`);
     return 2;
   }
+  const { suites, tier, ownArguments } = selection;
   const root = dirname(dirname(fileURLToPath(import.meta.url)));
-  const suites = SUITES.filter(
-    ({ name }) => names.length === 0 || names.includes(name) !== isExcept,
-  );
   const setUp = () =>
     spawnSync(process.execPath, ["scripts/bootstrap.mjs", "setup"], {
       cwd: root,
@@ -45,6 +53,8 @@ async function main(args) {
     process.stdout.write("FAILED to install what the suites need\n0 passed, 1 failed\n");
     return 1;
   }
+  process.env.RINGWALL_TEST_TIER = tier;
+  if (ownArguments !== undefined) return runAttached(suites[0].command, ownArguments, root);
   for (const signal of ["SIGINT", "SIGTERM"]) {
     process.once(signal, () => {
       killRunningSuites();
@@ -54,7 +64,7 @@ async function main(args) {
   const passed = await runSuites(suites, {
     root,
     required: !["", "0", "false"].includes(process.env.CI ?? ""),
-    timeoutMs: RUN_TIMEOUT_MS,
+    timeoutMs: RUN_TIMEOUT_MINUTES[tier] * 60_000,
     write: (text) => process.stdout.write(text),
   });
   return passed ? 0 : 1;

@@ -1,4 +1,4 @@
-# Generated from deploy/helm/ringwall by `pnpm kubernetes:generate`. Do not edit.
+# Generated from deploy/helm/ringwall by `pnpm generate manifests`. Do not edit.
 ---
 # One agent on each node. It runs in the node's network, so it starts without pod networking or DNS.
 apiVersion: apps/v1

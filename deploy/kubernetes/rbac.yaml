@@ -1,4 +1,4 @@
-# Generated from deploy/helm/ringwall by `pnpm kubernetes:generate`. Do not edit.
+# Generated from deploy/helm/ringwall by `pnpm generate manifests`. Do not edit.
 ---
 # Only the registrar uses the Kubernetes API. It reads pods, nodes and network policies, and has the
 # tokens reviewed with which agents join.

@@ -4,8 +4,9 @@ import { runSuiteProcess } from "./suite-process.mjs";
 
 /**
  * Runs the suites, continues after a failure, and ends the output with the total counts.
- * Foreground suites run one after the other. Background suites do the same beside them, at the lowest
- * priority, so they use the CPU time that the foreground spends waiting.
+ * Foreground suites run one after the other, each together with those that name it in `beside`.
+ * Background suites run one after the other at the lowest priority, so they use the CPU time that the
+ * foreground spends waiting.
  * @param {readonly import("./suites.mjs").Suite[]} suites
  * @param {{ root: string, required: boolean, timeoutMs: number, write: (text: string) => void }} options
  * @returns {Promise<boolean>} true if nothing failed
@@ -31,7 +32,13 @@ export async function runSuites(suites, { root, required, timeoutMs, write }) {
   };
   const runInOrder = async (lane, deferOutput) => {
     let deferred = "";
-    for (const suite of lane) deferred += await run(suite, deferOutput);
+    for (const suite of lane) {
+      if (lane.some(({ name }) => name === suite.beside)) continue;
+      const companions = lane.filter(({ beside }) => beside === suite.name);
+      const outputs = await Promise.all([run(suite, deferOutput), runInOrder(companions, true)]);
+      if (deferOutput) deferred += outputs.join("");
+      else write(outputs.join(""));
+    }
     return deferred;
   };
   const foreground = suites.filter((suite) => !suite.background);

@@ -20,12 +20,11 @@ const running = new Set();
  * @returns {Promise<{ exitedOk: boolean, output: string }>}
  */
 export function runSuiteProcess(command, { root, cleanup, timeoutMs, background, onOutput }) {
-  const path = `${join(root, "node_modules", ".bin")}:${process.env.PATH}`;
   const child = spawn("sh", ["-c", command], {
     cwd: root,
     detached: true,
     stdio: ["ignore", "pipe", "pipe"],
-    env: { ...process.env, CI: "true", NO_COLOR: "1", PATH: path },
+    env: { ...process.env, CI: "true", NO_COLOR: "1", PATH: searchPath(root) },
   });
   const end = () => {
     killGroup(child);
@@ -62,9 +61,25 @@ export function runSuiteProcess(command, { root, cleanup, timeoutMs, background,
   });
 }
 
+/**
+ * Runs a shell command with more arguments on this process's terminal.
+ * @param {string} command
+ * @param {readonly string[]} args
+ * @param {string} root
+ * @returns {number} the exit code
+ */
+export function runAttached(command, args, root) {
+  const options = { cwd: root, stdio: "inherit", env: { ...process.env, PATH: searchPath(root) } };
+  return spawnSync("sh", ["-c", `${command} "$@"`, "sh", ...args], options).status ?? 1;
+}
+
 /** Kills every suite that is still running. */
 export function killRunningSuites() {
   for (const end of running) end();
+}
+
+function searchPath(root) {
+  return `${join(root, "node_modules", ".bin")}:${process.env.PATH}`;
 }
 
 function killGroup({ pid }) {

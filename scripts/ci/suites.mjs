@@ -5,6 +5,10 @@
  * @property {string} name
  * @property {string} description One line for `.ci/run --help`.
  * @property {string} command Run by `sh` in the checkout, with node_modules/.bin on PATH.
+ * @property {string} [core] Arguments of `command` in the core tier.
+ * @property {string} [full] Arguments in the full tier. Tests can also ask: test/support/tier.ts.
+ * @property {"full" | "named"} [only] Leaves the suite out of the core tier, or out of both.
+ * @property {string} [beside] Runs at the same time as this suite. One of the two should mostly wait.
  * @property {string} [cleanup] Run after `command`, also if that timed out or was interrupted.
  * @property {string[]} [packages] Debian packages that the suite needs.
  * @property {number} [timeoutMinutes] The suite fails after this time. Default: the run's limit.
@@ -20,21 +24,22 @@ export const SUITES = [
   {
     name: "lint",
     description: "Biome on all code, and the import rules",
-    command: "pnpm --silent lint && pnpm --silent imports",
+    command: "biome ci --error-on-warnings . && node scripts/check-imports.ts",
     singleCheck: true,
     timeoutMinutes: 5,
   },
   {
     name: "types",
     description: "tsc on the sources",
-    command: "pnpm --silent types",
+    command: "tsc -p . && tsc -p packages/console && tsc -p test",
     singleCheck: true,
     timeoutMinutes: 5,
   },
   {
     name: "proto",
     description: "proto/ is compatible, and its generated code is current",
-    command: "pnpm --silent generated",
+    command:
+      "buf lint && buf breaking --against proto/baseline.binpb && sh scripts/check-generated.sh",
     singleCheck: true,
     timeoutMinutes: 5,
   },
@@ -67,27 +72,31 @@ export const SUITES = [
   {
     name: "kernel",
     description: "real nftables and packets in network namespaces (root)",
-    command: "RINGWALL_FLIP_SECONDS=15 RINGWALL_CHANGES=8 pnpm --silent kernel",
+    command: "vitest run --config test/system/kernel/vitest.config.ts",
     packages: [...NETWORK_TOOLS, "keepalived"],
     timeoutMinutes: 40,
   },
   {
     name: "operations",
     description: "restores, rotations, documented commands and telemetry",
-    command: "pnpm --silent operations",
+    command: "vitest run --config test/system/operations/vitest.config.ts",
     packages: ["ansible-core", "fish", "jq", "zsh"],
     timeoutMinutes: 30,
   },
   {
     name: "chaos",
     description: "real processes under faults",
-    command: "node test/resilience/chaos/run.ts --size ci",
+    command: "node test/resilience/chaos/run.ts",
+    core: "--size ci --core",
+    full: "--size ci",
     timeoutMinutes: 20,
   },
   {
     name: "fuzz",
     description: "malformed input for every reader and service",
-    command: "node test/resilience/fuzz/run.ts --seconds 40",
+    command: "node test/resilience/fuzz/run.ts",
+    core: "--seconds 12",
+    full: "--seconds 120",
     timeoutMinutes: 10,
   },
   {
@@ -106,7 +115,7 @@ export const SUITES = [
   {
     name: "packages",
     description: "the npm packages, installed outside the checkout",
-    command: "pnpm --silent packages:check",
+    command: "node test/release/packages/run.ts",
     packages: [...NETWORK_TOOLS, "rpm"],
     timeoutMinutes: 20,
   },
@@ -127,27 +136,69 @@ export const SUITES = [
     name: "cluster",
     description: "the chart and pods' packets on a real Kubernetes (root)",
     command:
-      "bash scripts/ci/with-docker.sh bash scripts/kubernetes/with-cluster.sh pnpm --silent kubernetes:test",
+      "bash scripts/ci/with-docker.sh bash scripts/kubernetes/with-cluster.sh vitest run --config test/release/kubernetes/cluster/vitest.config.ts",
     cleanup: "bash scripts/kubernetes/cluster.sh down --keep",
     packages: [...NETWORK_TOOLS, "jq", "openssl", "procps"],
     timeoutMinutes: 20,
   },
   {
+    name: "faults",
+    description: "real packets while each part fails (root)",
+    command: "node test/resilience/faults/run.ts",
+    only: "full",
+    packages: NETWORK_TOOLS,
+    timeoutMinutes: 40,
+  },
+  {
+    name: "rule-mutations",
+    description: "the agreement tests catch injected bugs (root)",
+    command: "node test/model/agreement/run-mutations.ts",
+    only: "full",
+    packages: NETWORK_TOOLS,
+    timeoutMinutes: 40,
+  },
+  {
+    name: "mutations",
+    description: "the simulator's checks catch injected bugs",
+    command: "node test/model/simulation/mutations/run.ts",
+    only: "full",
+  },
+  {
+    name: "soak",
+    description: "resource use under steady change",
+    command: "node test/resilience/soak/run.ts",
+    core: "--minutes 60",
+    only: "named",
+  },
+  {
     name: "simulation",
     description: "the simulator's corpus of seeds",
-    command: "node test/model/simulation/main.ts --corpus --workers 1",
+    command: "node test/model/simulation/main.ts",
+    core: "--corpus --sample 8",
+    full: "--corpus",
     background: true,
   },
   {
     name: "differential",
     description: "the engine against the oracle on random histories",
-    command: "node test/model/differential/run.ts --histories 1500 --seed 100000",
+    command: "node test/model/differential/run.ts",
+    core: "--histories 150 --seed 100000",
+    full: "--histories 1500 --seed 100000",
     background: true,
   },
   {
     name: "declared",
     description: "pull, plan and apply on random trees",
-    command: "node test/model/declared/long.ts --trees 4000 --seed 1",
+    command: "node test/model/declared/long.ts",
+    core: "--trees 400 --seed 1",
+    full: "--trees 4000 --seed 1",
+    background: true,
+  },
+  {
+    name: "agreement",
+    description: "the oracle, the engine, explain and the matrix agree",
+    command: "node test/model/agreement/run.ts",
+    only: "full",
     background: true,
   },
 ];

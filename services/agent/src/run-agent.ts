@@ -205,7 +205,13 @@ export class AgentProcess {
     this.#guestBackend = backend;
     // A table that cannot be read may be enforcing, so it is kept like one that is.
     const found = await backend.current().catch(() => ({ isEnforcing: true }));
-    this.#guests = new Guests(options, { ...this.#observers, backend, found, driftMs, clock: systemClock });
+    this.#guests = new Guests(options, {
+      ...this.#observers,
+      backend,
+      found,
+      driftMs,
+      clock: systemClock,
+    });
     await this.#guests.start();
   }
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { drawFleet } from "../../support/agreement/draw-fleet.ts";
 import { findDisagreements } from "./check-agreement.ts";
 
-/** `pnpm agreement` runs many more. */
+/** `.ci/run agreement` runs many more. */
 const SEEDS = Array.from({ length: 32 }, (_, at) => at + 1);
 
 describe("random ordered policies", { timeout: 180_000 }, () => {

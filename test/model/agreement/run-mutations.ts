@@ -1,12 +1,12 @@
 // Mutation testing: shows that the agreement tests catch bugs in rule evaluation.
 //
-// `pnpm agreement:mutations [--mutation NAME] [--seeds N]`. Those of the nft compiler need root.
+// `.ci/run rule-mutations -- [--mutation NAME] [--seeds N]`. Those of the nft compiler need root.
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { readFlags } from "../../support/flags.ts";
 import { MUTATIONS } from "./mutations.ts";
 
-const USAGE = "usage: agreement:mutations [--mutation NAME] [--seeds N]\n";
+const USAGE = "usage: rule-mutations [--mutation NAME] [--seeds N]\n";
 const values = readFlags(USAGE, {
   mutation: { type: "string" },
   seeds: { type: "string", default: "200" },

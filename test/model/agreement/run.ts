@@ -1,5 +1,5 @@
 /**
- * `pnpm agreement [--seeds N] [--seed S] [--kernel]` draws N random policies, starting at seed S, and
+ * `.ci/run agreement -- [--seeds N] [--seed S] [--kernel]` draws N random policies, starting at seed S, and
  * compares the engine, `explain` and the matrix with the oracle. With `--kernel` it compares real
  * packets instead, which needs root. `--mutation NAME` injects a bug and stops at the first failure.
  */

@@ -4,7 +4,7 @@ import { describe, it } from "vitest";
 import { checkLaws } from "./laws.ts";
 import { ignitionSides, ringwallSides } from "./live-sides.ts";
 
-/** Number of random trees per profile. `pnpm declared:long` runs more. */
+/** Number of random trees per profile. `.ci/run declared` runs more. */
 const TREES = 250;
 
 describe("a pulled tree", () => {

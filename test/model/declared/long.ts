@@ -1,5 +1,5 @@
 /**
- * `pnpm declared:long --trees N --seed S` runs the property tests of declared trees on N generated
+ * `.ci/run declared -- --trees N --seed S` runs the property tests of declared trees on N generated
  * live configurations, half for each profile, and prints `N passed, M failed` last. A failure
  * prints its seed, its shrink path and the smallest failing tree.
  */

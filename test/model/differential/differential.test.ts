@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { checkChurn } from "./check-churn.ts";
 import { checkHistory } from "./check-history.ts";
 
-/** `pnpm differential` runs many more. */
+/** `.ci/run differential` runs many more. */
 const HISTORIES = 200;
 const CHURNS = 4;
 /** Generous, because the machine may be busy. */

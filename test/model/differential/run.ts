@@ -1,5 +1,5 @@
 /**
- * `pnpm differential --histories N --seed S` compares the engine with the reference renderer on N
+ * `.ci/run differential -- --histories N --seed S` compares the engine with the reference renderer on N
  * random histories, starting at seed S, in every batching and order. Every 100 histories it also
  * runs a larger fleet. Prints `N passed, M failed` last.
  */

@@ -1,4 +1,4 @@
-// Simulates a control plane: `pnpm simulate --help`.
+// Simulates a control plane: `.ci/run simulation -- --help`.
 import { simulateHosts } from "./host/simulated-host.ts";
 import { HELP, readOptions } from "./options.ts";
 import { patchSources } from "./patch-sources.ts";

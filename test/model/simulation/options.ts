@@ -15,6 +15,8 @@ export interface Options {
   readonly mutation: Mutation | undefined;
   /** If true, runs the corpus instead of a range of seeds. */
   readonly corpus: boolean;
+  /** Runs one in this many seeds of the corpus. */
+  readonly sample: number;
   readonly shrink: boolean;
   /** No further seed is started after this many milliseconds. */
   readonly limitMs: number;
@@ -35,6 +37,7 @@ export const HELP = `Simulates a whole control plane under faults and checks its
   --keep STEPS      only these actions happen, such as 3,17,20-25: a shrunk schedule
   --mutation NAME   breaks the product on purpose; see mutations/
   --corpus          the seeds of the corpus, each with its own steps and partitions
+  --sample N        with --corpus, only every Nth seed; default 1
   --limit SECONDS   begins no further seed after this time; default a day
   --no-shrink       prints a violation as it is
   --verbose         prints every seed
@@ -51,6 +54,7 @@ export function readOptions(argv: readonly string[]): Options {
       partitions: { type: "string", default: "4" },
       workers: { type: "string", default: "1" },
       limit: { type: "string", default: "86400" },
+      sample: { type: "string", default: "1" },
       keep: { type: "string" },
       mutation: { type: "string" },
       "single-server": { type: "boolean", default: false },
@@ -77,6 +81,7 @@ export function readOptions(argv: readonly string[]): Options {
     keep: values.keep,
     mutation,
     corpus: values.corpus,
+    sample: whole("sample", values.sample, 1, 1000),
     shrink: !values["no-shrink"],
     verbose: values.verbose,
   };

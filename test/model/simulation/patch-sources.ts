@@ -1,4 +1,6 @@
+import { globSync } from "node:fs";
 import { registerHooks } from "node:module";
+import { ROOT } from "../../support/plane/paths.ts";
 
 /** A text replacement applied to a module at load time. The file on disk is not changed. */
 export interface SourcePatch {
@@ -11,9 +13,16 @@ export interface SourcePatch {
 
 /**
  * Installs a module hook that applies the patches. Loading throws unless `find` occurs exactly
- * once, so a source change cannot silently disable a patch.
+ * once, and so does this function if the file is gone, so a source change cannot
+ * silently disable a patch.
  */
 export function patchSources(patches: readonly SourcePatch[]): void {
+  const sources = globSync("{packages,services}/*/src/**/*.ts", { cwd: ROOT });
+  for (const { file } of patches) {
+    const { length } = sources.filter((source) => source.endsWith(file));
+    if (length !== 1)
+      throw new Error(`a patch needs exactly one file ${file}, but ${length} exist`);
+  }
   registerHooks({
     load: (url, context, nextLoad) => {
       const result = nextLoad(url, context);

@@ -103,7 +103,7 @@ async function report(options: Options, failed: Outcome): Promise<void> {
     `--keep ${formatSteps(keep)}`,
     ...own,
   ];
-  say(`\npnpm simulate ${flags.join(" ")}\n`);
+  say(`\n.ci/run simulation -- ${flags.join(" ")}\n`);
 }
 
 function say(line: string): void {

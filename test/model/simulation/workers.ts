@@ -26,7 +26,7 @@ export async function runWorkers(options: Options): Promise<number> {
     // The exit handlers that kill the children do not run if a signal ends this process.
     process.once(signal, () => process.exit(1));
   }
-  const jobs = options.corpus ? corpusJobs() : rangeJobs(options);
+  const jobs = options.corpus ? corpusJobs(options.sample) : rangeJobs(options);
   const tallies: Tally[] = [];
   const beganMs = performance.now();
   const progress = new Progress(jobs, beganMs, options.verbose);
@@ -113,9 +113,10 @@ function rangeJobs({ seed, seeds, steps, partitions, singleServer, workers }: Op
 }
 
 /** Groups consecutive seeds of the corpus that have equal settings into jobs of at most 20. */
-function corpusJobs(): Job[] {
+function corpusJobs(sample: number): Job[] {
+  const entries = corpus().filter((_, index) => index % sample === 0);
   const jobs: Job[] = [];
-  for (const { seed, steps, partitions, singleServer } of corpus()) {
+  for (const { seed, steps, partitions, singleServer } of entries) {
     const last = jobs.at(-1);
     const joins =
       last !== undefined &&

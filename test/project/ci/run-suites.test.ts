@@ -76,13 +76,21 @@ describe("the CI runner", () => {
     expect(output).toContain("timed out");
   });
 
-  it("runs a background suite beside the others, and prints its output after theirs", async () => {
-    const suites = [
-      { command: "until [ -e started ]; do sleep 0.05; done; echo '1 passed, 0 failed'" },
-      { command: "echo '2 passed, 0 failed'; touch started", background: true },
-    ];
-    const { passed, output } = await run(suites);
-    expect(passed).toBe(true);
-    expect(output).toContain("suite-0\n1 passed, 0 failed\n\n=== suite-1\n2 passed, 0 failed\n");
+  it("runs a suite alone if the one that it overlaps is not selected", async () => {
+    const suites = [{ ...prints("1 passed, 0 failed"), beside: "absent" }];
+    expect(await run(suites)).toMatchObject({ passed: true, lastLine: "1 passed, 0 failed" });
   });
+
+  it.each([{ background: true }, { beside: "suite-0" }])(
+    "overlaps a suite with %j, and prints its output afterwards",
+    async (overlap) => {
+      const suites = [
+        { command: "until [ -e started ]; do sleep 0.05; done; echo '1 passed, 0 failed'" },
+        { command: "echo '2 passed, 0 failed'; touch started", ...overlap },
+      ];
+      const { passed, output } = await run(suites);
+      expect(passed).toBe(true);
+      expect(output).toContain("suite-0\n1 passed, 0 failed\n\n=== suite-1\n2 passed, 0 failed\n");
+    },
+  );
 });

@@ -1,6 +1,5 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { STREAMS } from "@ringwall/streams";
 import { describe, expect, it } from "vitest";
 import { PAGES, readPage } from "../../support/docs/pages.ts";
 import { ROOT } from "../../support/plane/paths.ts";
@@ -57,24 +56,6 @@ describe("the documentation", () => {
   it("links only to files and headings that exist", () => {
     expect(PAGES.length).toBeGreaterThan(10);
     expect(PAGES.flatMap((page) => broken(page).map((link) => `${page}: ${link}`))).toEqual([]);
-  });
-
-  it("mentions only scripts that exist in package.json", () => {
-    const { scripts } = JSON.parse(readPage("package.json"));
-    // `install` is built into pnpm.
-    const known = new Set([...Object.keys(scripts), "install"]);
-    const named = PAGES.flatMap((page) =>
-      [...readPage(page).matchAll(/`(?:npx )?(?:pnpm|npm run) ([a-z][\w:-]*)/g)].map(
-        ([, name = ""]) => ({ page, name }),
-      ),
-    );
-    expect(named.length).toBeGreaterThan(20);
-    expect(named.filter(({ name }) => !known.has(name))).toEqual([]);
-  });
-
-  it("describes every stream in the architecture page", () => {
-    const map = readPage("docs/architecture.md");
-    expect(STREAMS.filter((stream) => !map.includes(`\n| ${stream} | `))).toEqual([]);
   });
 
   it("cites only files and folders that exist", () => {

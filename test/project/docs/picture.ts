@@ -1,5 +1,5 @@
 /**
- * `pnpm picture` runs the development control plane in a pseudo-terminal (`script` from util-linux)
+ * `pnpm generate pictures` runs the development control plane in a pseudo-terminal (`script` from util-linux)
  * and renders its final screen to docs/images/npm-start.svg.
  */
 import { execFile } from "node:child_process";

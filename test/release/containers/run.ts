@@ -1,5 +1,5 @@
 /**
- * `pnpm containers` builds the image and starts deploy/docker-compose.yml as a separate project. It
+ * `.ci/run containers` builds the image and starts deploy/docker-compose.yml as a separate project. It
  * checks that every agent is SYNCED, that connections between containers are allowed or denied as
  * declared, that the system survives killing any service or instance, and that nothing is left
  * behind. Prints `N passed, M failed` last. Without a Docker engine it skips and prints the reason.

@@ -1,5 +1,5 @@
 /**
- * `pnpm kubernetes:check` validates the chart and deploy/kubernetes without a cluster. It checks
+ * `.ci/run kubernetes` validates the chart and deploy/kubernetes without a cluster. It checks
  * every object against the Kubernetes client's types, the references between objects, the production
  * settings, and the NATS configuration with a real nats-server. Prints `N passed, M failed` last.
  */
@@ -119,7 +119,7 @@ const plain = readKustomization(PLAIN_FOLDER);
 await checkInstallation("deploy/kubernetes", plain);
 for (const [file, text] of plainManifests()) {
   const isCurrent = readFileSync(join(PLAIN_FOLDER, file), "utf8") === text;
-  check(file, isCurrent ? [] : ["differs from the chart; run `pnpm kubernetes:generate`"]);
+  check(file, isCurrent ? [] : ["differs from the chart; run `pnpm generate manifests`"]);
 }
 for (const title of RELEASED) {
   const selector = JSON.stringify(at(find(plain, title), "spec", "selector", "matchLabels"));

@@ -1,4 +1,4 @@
-// Shared by the subjects of `pnpm packages:check`: counting checks, and finding the release.
+// Shared by the subjects of `.ci/run packages`: counting checks, and finding the release.
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 /**
- * `pnpm packages:check [--no-build] [SUBJECT...]` builds a release and uses it outside the checkout, as
+ * `.ci/run packages -- [--no-build] [SUBJECT...]` builds a release and uses it outside the checkout, as
  * users would. `--no-build` checks the release that is already in dist/release. The last line is
  * `N passed, M failed, K skipped`.
  */

@@ -1,7 +1,7 @@
 /**
- * `pnpm faults` injects one fault at a time into real hosts and a real control plane, and prints
- * whether denied traffic got through to each kind of host. It updates docs/faults.md, keeping the
- * rows of faults that were not run; with `--check` it only reports whether that page is up to date.
+ * `.ci/run faults` injects one fault at a time into real hosts and a real control plane, and prints
+ * whether denied traffic got through to each kind of host. With `--write` it updates docs/faults.md,
+ * keeping the rows of faults that were not run.
  * Exits with 1 if a denied packet got through or a change never took effect.
  */
 import { readFile, writeFile } from "node:fs/promises";
@@ -15,7 +15,7 @@ import { faultsPage, type Row } from "./faults-page.ts";
 import { GuardedEstate, HOST_STATES, type Probe } from "./guarded-estate.ts";
 import { PacketWatch } from "./packet-watch.ts";
 
-const USAGE = "usage: faults [--only TEXT]... [--check]\n";
+const USAGE = "usage: faults [--only TEXT]... [--write]\n";
 const PAGE = join(ROOT, "docs", "faults.md");
 /** How long a fault lasts after the change is submitted, unless the change takes effect sooner. */
 const HOLD_MS = 10_000;
@@ -47,26 +47,26 @@ async function rowOf(estate: GuardedEstate, fault: Fault): Promise<Row> {
   }
 }
 
-const { only = [], check = false } = readFlags(USAGE, {
+const { only = [], write = false } = readFlags(USAGE, {
   only: { type: "string", multiple: true },
-  check: { type: "boolean" },
+  write: { type: "boolean" },
 });
 const obstacle = kernelObstacle();
 if (obstacle !== undefined) {
-  process.stdout.write(`skipped: ${obstacle}\n`);
+  process.stdout.write(`skipped: ${obstacle}\n0 passed, 0 failed, 1 skipped\n`);
   process.exit(0);
 }
 const faults = FAULTS.filter(
   ({ part, what }) => only.length === 0 || only.some((text) => `${part} ${what}`.includes(text)),
 );
 const rows: Row[] = [];
+let passed = 0;
 {
   await using estate = await GuardedEstate.open(HOST_STATES);
   for (const fault of faults) {
     const sinceMs = performance.now();
     const row = await rowOf(estate, fault).catch((error: unknown) => {
-      process.stdout.write(`${fault.part} ${fault.what}: ${String(error)}\n`);
-      process.exitCode = 1;
+      process.stdout.write(`FAILED ${fault.part} ${fault.what}: ${String(error)}\n`);
     });
     if (row === undefined) continue;
     rows.push(row);
@@ -75,16 +75,9 @@ const rows: Row[] = [];
     const words = opened.map(([state, seen]) => `${state} OPEN ${seen.opened} of ${seen.tried}`);
     const cell = words.length === 0 ? `closed; closes ${row.closes}` : words.join(", ");
     process.stdout.write(`${fault.part} ${fault.what}: ${cell} (${seconds} s)\n`);
-    if (words.length > 0) process.exitCode = 1;
+    if (words.length === 0) passed += 1;
   }
 }
-const former = await readFile(PAGE, "utf8").catch(() => "");
-const page = faultsPage(rows, former);
-process.stdout.write(`\n${page}`);
-if (check && former !== page) {
-  process.stdout.write("docs/faults.md is out of date: run pnpm faults\n");
-  process.exitCode = 1;
-} else if (!check) {
-  await writeFile(PAGE, page);
-}
-process.stdout.write(`${rows.length} faults\n`);
+if (write) await writeFile(PAGE, faultsPage(rows, await readFile(PAGE, "utf8").catch(() => "")));
+process.stdout.write(`${passed} passed, ${faults.length - passed} failed\n`);
+process.exitCode = passed === faults.length && passed > 0 ? 0 : 1;

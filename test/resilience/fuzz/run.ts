@@ -1,5 +1,5 @@
 /**
- * `pnpm fuzz [--seconds 600] [--seed N]` feeds nearly valid input to every parser of untrusted
+ * `.ci/run fuzz -- [--seconds 600] [--seed N]` feeds nearly valid input to every parser of untrusted
  * data: text parsers in this process, and real services and an agent over the bus. Exits with 1 on
  * a crash, a slow parse, memory growth or a change of state.
  */

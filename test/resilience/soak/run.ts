@@ -1,5 +1,5 @@
 /**
- * `pnpm soak [--minutes 120] [--agents 200] [--every-ms 1000] [--history 8000]` continuously
+ * `.ci/run soak -- [--minutes 120] [--agents 200] [--every-ms 1000] [--history 8000]` continuously
  * changes labels, rules and addresses on a whole control plane. It checks that no process grows in
  * the second half of the run and that the store stays below its limit. Prints one JSON object per
  * measurement, then the verdict. Exits with 1 if something grew or an agent is behind.

@@ -11,6 +11,7 @@ import { EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced, policyOf } from "../../support/kernel/policies.ts";
+import { IS_FULL_TIER } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 /** A server that sends data continuously, unprompted. */
@@ -20,7 +21,7 @@ const TALKER = `
     setInterval(() => socket.write("old "), 20);
   }).listen(7000, "0.0.0.0", () => console.log("ready"));
 `;
-const FLIP_SECONDS = Number(process.env.RINGWALL_FLIP_SECONDS ?? "60");
+const FLIP_SECONDS = Number(process.env.RINGWALL_FLIP_SECONDS ?? (IS_FULL_TIER ? 60 : 8));
 
 /**
  * Lists a host's table without counters and denied sets, which packets of cut flows keep changing.

@@ -7,9 +7,10 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { Machine } from "../../support/kernel/machine.ts";
 import { type OrderedText, withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { enforced } from "../../support/kernel/policies.ts";
+import { IS_FULL_TIER } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
-const STEPS = Number(process.env.RINGWALL_DENY_STEPS ?? "200");
+const STEPS = Number(process.env.RINGWALL_DENY_STEPS ?? (IS_FULL_TIER ? 200 : 60));
 const DEADLINE_MS = 120_000 + STEPS * 100;
 /** Every so many steps, the table is replaced whole, as after an agent restart. */
 const FULL_LOAD_EVERY = 50;

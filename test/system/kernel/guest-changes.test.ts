@@ -24,10 +24,11 @@ import {
 } from "../../support/kernel/guest-lab.ts";
 import { EVERYBODY, type OrderedText, withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { enforced } from "../../support/kernel/policies.ts";
+import { IS_FULL_TIER } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 /** Number of updates under a flood. A tenth as many random policies are probed. */
-const STEPS = Number(process.env.RINGWALL_GUEST_STEPS ?? "60");
+const STEPS = Number(process.env.RINGWALL_GUEST_STEPS ?? (IS_FULL_TIER ? 60 : 25));
 const DEADLINE_MS = 120_000 + STEPS * 300;
 const SEED = Number(process.env.RINGWALL_GUEST_SEED ?? Date.now() | 0);
 const TABLE = "inet ringwall_guests";

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { PacketLab } from "../../support/agreement/packet-lab.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
-/** Set RINGWALL_SEED to repeat a run. `pnpm agreement --kernel` runs many more policies. */
+/** Set RINGWALL_SEED to repeat a run. `.ci/run agreement -- --kernel` runs many more policies. */
 const SEED = Number(process.env.RINGWALL_SEED ?? Math.floor(Math.random() * 1e9));
 const POLICIES = 20;
 

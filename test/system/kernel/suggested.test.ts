@@ -100,7 +100,11 @@ kernelSuite("the rules that `ringwall suggest` writes", () => {
   const startAgents = () => {
     agents = Object.keys(ROLES).flatMap((id) => {
       const host = lab.hosts.get(id);
-      const options = { stateDir: join(directory, id), natsUrl: BUS_URLS.v4, args: ["--flow-interval-ms", "1000"] };
+      const options = {
+        stateDir: join(directory, id),
+        natsUrl: BUS_URLS.v4,
+        args: ["--flow-interval-ms", "1000"],
+      };
       return host === undefined ? [] : [new AgentProcess(host, options)];
     });
   };

@@ -1,5 +1,6 @@
 import { SeededRandom } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { IS_FULL_TIER } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 import {
   type Document,
@@ -28,7 +29,7 @@ import {
 const SEED = Number(process.env.RINGWALL_SEED ?? Math.floor(Math.random() * 1e9));
 const ROUNDS = 3;
 /** Number of ordered policies. Each has its own seed, counting up from `SEED`. */
-const ORDERED_SEEDS = Number(process.env.RINGWALL_ORDERED_SEEDS ?? 3);
+const ORDERED_SEEDS = Number(process.env.RINGWALL_ORDERED_SEEDS ?? (IS_FULL_TIER ? 3 : 1));
 /**
  * Successive probe timeouts: the first for all probes, the others to retry those that differ from
  * `explain`.

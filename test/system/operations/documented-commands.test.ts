@@ -37,7 +37,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "console=share":
     "needs an identity provider; test/system/console/sign-in.test.ts uses these options",
   "console=helm":
-    "needs a cluster and an identity provider; `pnpm kubernetes:check` renders the chart",
+    "needs a cluster and an identity provider; `.ci/run kubernetes` renders the chart",
   "import=join": "test/system/operations/import-fleet.test.ts runs it",
   "install=init": INSTALL,
   "install=deb": PACKAGES,
@@ -62,7 +62,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "drill=rebuild": RESTORE,
   "psql -h database.shop.ringwall.internal -p 5432":
     "needs a database; test/system/kernel/routes.test.ts calls what the name stands for",
-  "upgrade=routes": "needs a cluster; `pnpm kubernetes:check` checks its files",
+  "upgrade=routes": "needs a cluster; `.ci/run kubernetes` checks its files",
   "kubectl get ns,pods,svc,netpol -A -o json > cluster.json":
     "needs a cluster; test/system/e2e/kubernetes-policies.test.ts runs the ringwall commands",
   "kubernetes=keys": CLUSTER,

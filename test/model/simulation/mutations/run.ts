@@ -1,12 +1,12 @@
 // Mutation testing: shows that the checker catches injected bugs.
 //
-// `pnpm simulate:mutations [--mutation NAME] [--seeds K] [--workers W]`
+// `.ci/run mutations -- [--mutation NAME] [--seeds K] [--workers W]`
 import { readFlags } from "../../../support/flags.ts";
 import { simulateApart } from "../simulation-process.ts";
 import type { Mutation } from "./mutation.ts";
 import { MUTATIONS } from "./mutations.ts";
 
-const USAGE = "usage: simulate:mutations [--mutation NAME] [--seeds K] [--steps N] [--workers W]\n";
+const USAGE = "usage: mutations [--mutation NAME] [--seeds K] [--steps N] [--workers W]\n";
 const values = readFlags(USAGE, {
   mutation: { type: "string" },
   // Some bugs show up in only one seed in a hundred.

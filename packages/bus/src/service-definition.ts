@@ -1,7 +1,7 @@
 import type { Reducer } from "@ringwall/actor";
 import type { Names } from "@ringwall/streams";
 import type { TelemetryOptions } from "@ringwall/telemetry";
-import type { AlertStatus, Inputs } from "@ringwall/wire";
+import type { AlertStatus, Inputs, MissingPodsStatus } from "@ringwall/wire";
 import type { Expiry } from "./expiry.ts";
 import type { HealthView } from "./health.ts";
 import type { ServiceOptions } from "./options.ts";
@@ -36,6 +36,7 @@ export interface ServiceReducer extends Reducer {
     readonly slots?: readonly string[];
     readonly inputs?: Inputs | undefined;
     readonly alerts?: AlertStatus | undefined;
+    readonly missingPods?: MissingPodsStatus | undefined;
   };
 }
 

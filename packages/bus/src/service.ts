@@ -343,7 +343,7 @@ class Service<Own extends object> implements RunningService {
         }
         count?.countRequest();
         const [reason = ""] = this.problems();
-        const { slots = [], inputs, alerts } = this.#reducer?.status?.() ?? {};
+        const { slots = [], inputs, alerts, missingPods } = this.#reducer?.status?.() ?? {};
         const status = create(ServiceStatusResponseSchema, {
           instance: options.instance,
           service,
@@ -353,6 +353,7 @@ class Service<Own extends object> implements RunningService {
           environment: options.environment,
           inputs,
           alerts,
+          missingPods,
         });
         respondToInbox(message, toBinary(ServiceStatusResponseSchema, status));
       },

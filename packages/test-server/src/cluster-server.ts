@@ -71,6 +71,8 @@ export class ClusterServer {
   readonly otherVersions = new Map<string, string>();
   /** Kinds for which every request fails with status 500. "discovery" stands for API discovery. */
   readonly failing = new Set<string>();
+  /** If set, requests for single pods get this status and an empty object, as from a proxy. */
+  podStatus: number | undefined;
   /** While true, new requests get no response, as over a dead connection. */
   isUnresponsive = false;
   /** Number of pod and service lists, not counting continuation pages or `limit=1` resource version probes. */
@@ -117,6 +119,8 @@ export class ClusterServer {
       send(response, 200, this.#discover(discovery[1]));
     } else if (this.absent.has(kind) || this.otherVersions.has(kind)) {
       send(response, 404, { kind: "Status", code: 404, reason: "NotFound" });
+    } else if (name !== "" && this.podStatus !== undefined) {
+      send(response, this.podStatus, {});
     } else if (name !== "") {
       const pod = this.#pod(namespace, name);
       send(response, pod ? 200 : 404, pod ?? { kind: "Status", code: 404, reason: "NotFound" });

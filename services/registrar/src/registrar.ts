@@ -10,7 +10,12 @@ import {
 } from "@ringwall/actor";
 import { type Operations, partitionOfSlot, Slots, serviceContext } from "@ringwall/bus";
 import { ALL_PARTITIONS } from "@ringwall/streams";
-import { type Inputs, InputsSchema } from "@ringwall/wire";
+import {
+  type Inputs,
+  InputsSchema,
+  type MissingPodsStatus,
+  MissingPodsStatusSchema,
+} from "@ringwall/wire";
 import type { RegistrarContext } from "./context.ts";
 import { Enrolment } from "./enrolment/enrolment.ts";
 import { GuestReconciler } from "./guests/guest-reconciler.ts";
@@ -27,6 +32,7 @@ import { RegistryMetrics } from "./registry/registry-metrics.ts";
 import { Scopes } from "./reports/scopes.ts";
 import { RevocationKeeper } from "./revocations/revocation-keeper.ts";
 import { RevocationList } from "./revocations/revocation-list.ts";
+import type { KeptPods } from "./sources/missing-pods.ts";
 import { PartitionWriter } from "./writes/partition-writer.ts";
 import { writeOperations } from "./writes/write-operations.ts";
 
@@ -36,6 +42,7 @@ const SLOT_NAMES = [...ALL_PARTITIONS.map((each) => `registrar.${each}`), LEASE_
 
 const FOLLOW_AGAIN_MS = 300;
 const UPKEEP_MS = 5_000;
+const MISSING_PODS_LISTED = 5;
 
 /**
  * The registrar owns workloads and their endpoint rows, is the only writer of REGISTRY, tracks
@@ -63,6 +70,7 @@ export class Registrar implements Reducer {
   #endReading: () => void = () => undefined;
   #unsubscribeLeases: () => void = () => undefined;
   #lastTrafficMs = 0;
+  #keptPods: KeptPods = { ids: new Set(), reason: "" };
 
   constructor(env: RegistrarEnv) {
     const { names, instance, options } = env;
@@ -128,12 +136,30 @@ export class Registrar implements Reducer {
     return this.#registry.incarnation;
   }
 
+  /** Sets the missing pods that the Kubernetes adapter keeps, for `status`. */
+  setKeptPods(kept: KeptPods): void {
+    this.#keptPods = kept;
+  }
+
   /** Returns this instance's fields for `service.status`. */
-  status(): { readonly slots: readonly string[]; readonly inputs: Inputs } {
+  status(): {
+    readonly slots: readonly string[];
+    readonly inputs: Inputs;
+    readonly missingPods: MissingPodsStatus | undefined;
+  } {
     return {
       slots: [...this.#slots.owned].sort(),
       inputs: create(InputsSchema, { registryRevision: BigInt(this.#registry.revision) }),
+      missingPods: this.#missingPods(),
     };
+  }
+
+  #missingPods(): MissingPodsStatus | undefined {
+    const { ids, reason } = this.#keptPods;
+    const kept = [...ids].filter((id) => this.#registry.get(id) !== undefined);
+    if (kept.length === 0) return undefined;
+    const workloads = kept.slice(0, MISSING_PODS_LISTED);
+    return create(MissingPodsStatusSchema, { count: kept.length, workloads, reason });
   }
 
   step(message: Message, moment: StepClock): readonly Effect[] {

@@ -240,6 +240,7 @@ describe("alerts", () => {
   it("an outage of most hosts fires as a mass expiry, which resolves when they return", async () => {
     await kill("fleet");
     await arrival("mass-expiry", "firing", /workloads stopped sending heartbeats/);
+    await until(/^leases .*ringwall leases lift/ms, "status");
     startAgent("fleet", ["--estate", join(directory, "estate.json")]);
     await arrival("mass-expiry", "resolved");
   });

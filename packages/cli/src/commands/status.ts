@@ -28,6 +28,11 @@ import {
 } from "../output/cluster-policies.ts";
 import { countedNoun } from "../output/counted-noun.ts";
 import { paintState } from "../output/states.ts";
+import {
+  readUnconfirmedPeers,
+  type UnconfirmedPeers,
+  unconfirmedPeerLines,
+} from "../output/unconfirmed-peers.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { checkStatus } from "./status-check.ts";
 
@@ -55,13 +60,15 @@ async function status(session: Session): Promise<void> {
   }
   const tree = await readLiveTree(operator);
   const sequence = tree.head?.inputs?.configSequence ?? 0n;
-  const [agents, { kept, kubernetes }, convergence, copied, frozen] = await Promise.all([
-    countStates(operator),
-    fleetStatus(operator),
-    convergenceOf(operator),
-    listCopiedHosts(operator),
-    listFrozenAgents(operator),
-  ]);
+  const [agents, { kept, kubernetes }, convergence, copied, frozen, unconfirmed] =
+    await Promise.all([
+      countStates(operator),
+      fleetStatus(operator),
+      convergenceOf(operator),
+      listCopiedHosts(operator),
+      listFrozenAgents(operator),
+      readUnconfirmedPeers(operator, services),
+    ]);
   const alerts = alertsJson(services, tree.files);
   const document = {
     environment: tree.environment,
@@ -97,6 +104,7 @@ async function status(session: Session): Promise<void> {
     kept,
     ...(kubernetes && { kubernetes }),
     ...(alerts && { alerts }),
+    ...unconfirmed,
   };
   const waits = pendingCommitText(tree.waiting);
   const counted = `${countedNoun(convergence.hasGuests)}s`;
@@ -139,7 +147,7 @@ function serviceJson(service: ServiceStatusResponse) {
   };
 }
 
-interface StatusDocument {
+interface StatusDocument extends UnconfirmedPeers {
   readonly environment: string;
   readonly head: {
     readonly sequence: bigint;
@@ -184,6 +192,7 @@ function formatStatus(
     kept,
     kubernetes,
     alerts,
+    ...unconfirmed
   }: StatusDocument,
   waits: string,
   counted: string,
@@ -224,6 +233,7 @@ function formatStatus(
   for (const [at, line] of (kubernetes ? clusterStatusLines(out, kubernetes) : []).entries()) {
     lines.push(`${at === 0 ? "kubernetes" : "          "}     ${line}`);
   }
+  lines.push(...unconfirmedPeerLines(out, unconfirmed));
   for (const [at, line] of (alerts ? alertLines(out, alerts) : []).entries()) {
     lines.push(`${at === 0 ? "alerts" : "      "}         ${line}`);
   }

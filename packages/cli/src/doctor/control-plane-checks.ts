@@ -43,6 +43,7 @@ export async function controlPlaneChecks(
     ...NEEDED_SERVICES.map((name) => checkService(name, services)),
     checkFlowKeeper(services),
     checkEnvironments(services, wanted),
+    ...services.flatMap(checkMissingPods),
   ];
   checks.push(await checkVersions(operator, version));
   if (missing.length > 0) return checks;
@@ -88,6 +89,12 @@ function checkFlowKeeper(services: readonly ServiceStatusResponse[]): Check {
   return services.some((each) => each.service === FLOW_KEEPER)
     ? checkService(FLOW_KEEPER, services)
     : warn(FLOW_KEEPER, "no instance answers", "start the flow-keeper to record flows");
+}
+
+function checkMissingPods({ missingPods }: ServiceStatusResponse): Check[] {
+  if (missingPods === undefined) return [];
+  const found = `${missingPods.count} still allowed, because ${missingPods.reason}`;
+  return [warn("missing pods", found, "`ringwall status` shows how to remove them")];
 }
 
 function checkEnvironments(

@@ -32,3 +32,9 @@ export function readMeta(value: Json): Meta | undefined {
 export function isOlder(a: string, b: string): boolean {
   return /^\d+$/.test(a) && /^\d+$/.test(b) && BigInt(a) < BigInt(b);
 }
+
+/** Returns the UID of the Namespace object with this name, if there is one. */
+export function namespaceUid(namespaces: readonly unknown[], name: string): string | undefined {
+  const all = namespaces.map((each) => asObject(asObject(each).metadata));
+  return asString(all.find((metadata) => metadata.name === name)?.uid) || undefined;
+}

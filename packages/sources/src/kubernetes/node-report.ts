@@ -33,6 +33,12 @@ export function nodeReport(value: unknown): NodeReport | undefined {
   });
 }
 
+/** Returns the addresses and host names in a Node object's status. */
+export function nodeAddresses(value: unknown): string[] {
+  const { addresses } = asObject(asObject(value).status);
+  return asArray(addresses).map((each) => asString(asObject(each).address));
+}
+
 /**
  * Orders a node's label keys by which to keep if not all fit. The keys that Kubernetes defines come
  * first, so that hundreds of hardware feature labels do not displace a role or a zone.

@@ -57,6 +57,12 @@ export function readPod(value: Json): Pod | undefined {
   };
 }
 
+/** True if `value` is the pod with this UID, and that pod is scheduled and has not finished. */
+export function isLivePod(value: unknown, uid: string): boolean {
+  const pod = readPod(asObject(value));
+  return pod?.uid === uid && pod.node !== "" && !pod.finished;
+}
+
 /**
  * A static pod appears in the API as a mirror pod with a UID of its own. The kubelet puts the UID
  * that it gave the runtime into an annotation.

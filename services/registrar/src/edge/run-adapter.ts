@@ -9,6 +9,7 @@ import {
 import { LEASE_SLOT, Registrar } from "../registrar.ts";
 import { createClusterClient, defaultConfig } from "../sources/cluster.ts";
 import { runKubernetes } from "../sources/kubernetes.ts";
+import type { KeptPods } from "../sources/missing-pods.ts";
 import { answerPodReviews, podReviewer } from "../sources/pod-review.ts";
 
 /**
@@ -38,6 +39,9 @@ export async function runAdapter(
       names: bus.names,
       isActive: () => registrar.status?.().slots?.includes(LEASE_SLOT) === true,
       incarnation: () => (registrar instanceof Registrar ? registrar.registryIncarnation : 0),
+      onKept: (kept: KeptPods) => {
+        if (registrar instanceof Registrar) registrar.setKeptPods(kept);
+      },
       // Use the same format as the services' logs.
       log: (level: string, message: string, fields: object) => {
         const line = { level, time: Date.now(), ...base, ...fields, message };

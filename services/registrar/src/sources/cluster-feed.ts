@@ -1,6 +1,6 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { isOlder } from "@ringwall/sources";
 import { type Cluster, type ClusterEvent, KINDS, type Kind, statusOf } from "./cluster.ts";
+import { pause } from "./pause.ts";
 
 const BACKOFF_FIRST_MS = 1_000;
 const BACKOFF_MAX_MS = 30_000;
@@ -131,6 +131,6 @@ class KindFeed {
   async #pause(signal: AbortSignal): Promise<void> {
     const pauseMs = this.#backoffMs * (0.5 + Math.random() / 2);
     this.#backoffMs = Math.min(this.#backoffMs * 2, BACKOFF_MAX_MS);
-    await delay(pauseMs, undefined, { signal }).catch(() => undefined);
+    await pause(pauseMs, signal);
   }
 }

@@ -55,6 +55,8 @@ type WatchEnd =
 export interface Cluster {
   /** Lists all objects of a kind. Rejects if the request fails. */
   list(kind: Kind, signal: AbortSignal): Promise<ClusterList>;
+  /** Reads a pod's latest state, or undefined if it does not exist. Rejects if the request fails. */
+  pod(namespace: string, name: string, signal: AbortSignal): Promise<unknown>;
   /** Returns the current resource version of a kind's list. Rejects if the request fails. */
   version(kind: Kind, signal: AbortSignal): Promise<string>;
   /** Returns the API versions that serve a kind outside the core group. Rejects if discovery fails. */
@@ -115,6 +117,12 @@ export async function createClusterClient(
       return { items, metadata: { ...metadata, _continue: metadata?.continue } };
     });
   return {
+    pod: (namespace, name, signal) =>
+      withDeadline(requestTimeoutMs, signal, (deadline) =>
+        api.readNamespacedPod({ namespace, name }, optionsFor(deadline)).catch((error: unknown) => {
+          if (!isNotFound(error)) throw error;
+        }),
+      ),
     version: async (kind, signal) =>
       (await pageOf(kind, { limit: 1 }, signal)).metadata?.resourceVersion ?? "",
     // Every authenticated user may read these paths, through the ClusterRole system:discovery.
@@ -246,6 +254,12 @@ export function statusOf(value: unknown): number | undefined {
   const object = Object(value) as { code?: unknown; statusCode?: unknown };
   const code = object.statusCode ?? object.code;
   return typeof code === "number" ? code : undefined;
+}
+
+/** True for the API server's own NotFound status. A proxy in front of it can answer 404 too. */
+function isNotFound(error: unknown): boolean {
+  const { body } = Object(error) as { body?: unknown };
+  return statusOf(error) === 404 && /"reason":\s*"NotFound"/.test(String(body));
 }
 
 function versionOf(value: unknown): string | undefined {

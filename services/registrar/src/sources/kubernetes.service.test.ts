@@ -1,5 +1,6 @@
 import { KubeConfig } from "@kubernetes/client-node";
 import { type Api, api, type RunningService, recordStore } from "@ringwall/bus";
+import { kubernetesReports } from "@ringwall/sources";
 import { ClusterServer, eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { type WorkloadRecord, WorkloadSource } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
@@ -214,7 +215,7 @@ describe("the Kubernetes adapter", () => {
     expect(read.most).toBe(250);
   });
 
-  it("removes nothing when the first list would cause a mass removal", async () => {
+  it("removes nothing when the first list is empty and the cluster is unidentified", async () => {
     for (const name of ["a", "b", "c", "d"]) cluster.put(pod(name));
     await startAdapter();
     await eventually("four pods", ids, (each) => each.length === 4);
@@ -227,7 +228,7 @@ describe("the Kubernetes adapter", () => {
     expect(await ids()).toHaveLength(4);
   });
 
-  it("removes nothing when a later list would cause a mass removal", async () => {
+  it("removes nothing when a later list is empty and the cluster is unidentified", async () => {
     for (const name of ["a", "b", "c", "d"]) cluster.put(pod(name));
     await startAdapter();
     await eventually("four pods", ids, (each) => each.length === 4);
@@ -289,5 +290,137 @@ describe("the Kubernetes adapter", () => {
     active = true;
     await settled(["shop_a"]);
     expect(cluster.lists).toBe(2);
+  });
+});
+
+describe("pods that a list lacks", () => {
+  const names = ["a", "b", "c", "d"];
+  const workerIds = names.map((name) => `shop_${name}`);
+  const workers = names.map((name, at) => pod(name, { ips: [`10.0.1.${at + 1}`] }));
+
+  function setClusterId(uid: string): void {
+    cluster.forbidden.clear();
+    cluster.put({ kind: "Namespace", metadata: { name: "kube-system", uid } });
+    cluster.put({ kind: "Namespace", metadata: { name: "shop" } });
+  }
+
+  async function registerWorkers(): Promise<void> {
+    setClusterId("first");
+    for (const worker of workers) cluster.put(worker);
+    await startAdapter();
+    await settled(workerIds);
+    await stopAdapters();
+  }
+
+  /** Registers pods as earlier releases did. */
+  async function registerWithoutClusterId(items: readonly object[]): Promise<void> {
+    const { reports } = kubernetesReports({ kind: "List", items }, { strict: false });
+    for (const report of reports) await registrarClient(service).report(report);
+  }
+
+  async function expectKept(wanted: readonly string[]): Promise<void> {
+    await eventually("the alarm", () => lines.join().includes("keeping their workloads"));
+    await settled(wanted);
+    lines.length = 0;
+  }
+
+  it("removes the deleted, finished and replaced pods of the same cluster", async () => {
+    await registerWorkers();
+    for (const worker of workers) cluster.delete(worker);
+    cluster.put(pod("a", { phase: "Failed" }));
+    cluster.put({ kind: "Pod", metadata: { namespace: "shop", name: "b", uid: "unscheduled" } });
+    await startAdapter();
+    await settled([]);
+  });
+
+  it.each([true, false])(
+    "recognizes an earlier release's cluster by a surviving pod (may read namespaces: %s)",
+    async (mayRead) => {
+      await registerWithoutClusterId([...workers, pod("db")]);
+      if (mayRead) setClusterId("first");
+      cluster.put(pod("db"));
+      await startAdapter();
+      await settled(["shop_db"]);
+    },
+  );
+
+  it("recognizes the cluster by a joined node's name and address", async () => {
+    const node = (address: string) => ({
+      kind: "Node",
+      metadata: { name: "node-0" },
+      status: { addresses: [{ type: "InternalIP", address }] },
+    });
+    const client = registrarClient(service);
+    await client.report({
+      id: "node-0",
+      source: WorkloadSource.OPERATOR,
+      addresses: ["10.9.0.1/24"],
+    });
+    await client.admit({ id: "node-0", node: true });
+    await registerWithoutClusterId(workers);
+    cluster.put(node("10.8.0.1"));
+    await startAdapter();
+    await expectKept(["node-0", ...workerIds]);
+    cluster.put(node("10.9.0.1"));
+    await settled(["node-0"]);
+  });
+
+  it.each([
+    ["this release", registerWorkers],
+    ["an earlier release", () => registerWithoutClusterId(workers)],
+  ])("keeps the pods of %s through restarts against another cluster", async (_, register) => {
+    await register();
+    cluster.forgetAll();
+    setClusterId("second");
+    cluster.put(pod("other"));
+    for (let start = 0; start < 2; start += 1) {
+      await startAdapter();
+      await expectKept([...workerIds, "shop_other"]);
+      await stopAdapters();
+    }
+  });
+
+  it("keeps running pods that a faulty list leaves out", async () => {
+    await registerWorkers();
+    cluster.delete(pod("a"));
+    await startAdapter(undefined, (client) => ({
+      ...client,
+      list: async (kind, signal) => {
+        const list = await client.list(kind, signal);
+        return kind === "Pod" ? { ...list, items: [] } : list;
+      },
+    }));
+    await expectKept(workerIds.slice(1));
+  });
+
+  it.each([404, 500])(
+    "keeps pods while a proxy answers %i, and then removes them",
+    async (status) => {
+      await registerWorkers();
+      for (const worker of workers) cluster.delete(worker);
+      cluster.podStatus = status;
+      await startAdapter();
+      await expectKept(workerIds);
+      cluster.podStatus = undefined;
+      await settled([]);
+    },
+  );
+
+  it("does not register a pod that vanished while its report was queued", async () => {
+    const reads = () => lines.filter((line) => line.includes("was read")).length;
+    cluster.forbidden.clear();
+    // The report waits for the pod's namespace.
+    cluster.put(pod("a"));
+    await startAdapter();
+    await eventually("the first list", () => reads() === 1 && cluster.watches === 5);
+    cluster.closeWatches();
+    cluster.delete(pod("a"));
+    cluster.compact();
+    await eventually("the second list", () => reads() > 1);
+    setClusterId("first");
+    cluster.put(pod("b"));
+    await settled(["shop_b"]);
+    cluster.put(pod("c"));
+    await settled(["shop_b", "shop_c"]);
   });
 });

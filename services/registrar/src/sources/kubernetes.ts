@@ -1,12 +1,14 @@
-import { setTimeout as delay, setImmediate } from "node:timers/promises";
-import type { Api } from "@ringwall/bus";
+import { setImmediate } from "node:timers/promises";
 import { KubernetesModel } from "@ringwall/sources";
-import { type ReportWorkloadRequest, type WorkloadRecord, WorkloadSource } from "@ringwall/wire";
+import type { ReportWorkloadRequest } from "@ringwall/wire";
 import { type ClusterEvent, KINDS, type Kind } from "./cluster.ts";
 import { followCluster } from "./cluster-feed.ts";
-import { MissingPods } from "./missing-pods.ts";
+import { ClusterIdentity } from "./cluster-identity.ts";
+import { MissingPods, type MissingPodsDeps } from "./missing-pods.ts";
 import { NodeSync } from "./node-sync.ts";
+import { pause } from "./pause.ts";
 import { PolicySync, type PolicySyncDeps } from "./policy-sync.ts";
+import { type RegisteredWorkloads, readRegistered } from "./registered-workloads.ts";
 import { RegistryWriter } from "./registry-writer.ts";
 
 /** Changes within this time are written together. */
@@ -16,24 +18,12 @@ const BATCH_WINDOW_MS = 50;
 const POLL_INTERVAL_MS = 1_000;
 
 /**
- * Pods missing from a list are kept if they exceed both this count and this fraction of stored
- * pods.
- */
-const REMOVE_FLOOR = 2;
-const REMOVE_SHARE = 0.3;
-
-const LIST_RETRY_MS = 1_000;
-
-/**
  * A list is applied in slices of this many objects. A large cluster's list would block the process
  * until its lease ends, and the next active period would start with the same list.
  */
 const OBJECTS_PER_SLICE = 250;
 
-type StoredPod = Pick<WorkloadRecord, "id" | "addresses">;
-
-interface KubernetesAdapterDeps extends PolicySyncDeps {
-  readonly api: Api;
+interface KubernetesAdapterDeps extends PolicySyncDeps, MissingPodsDeps {
   /** Returns true while this instance is the one that syncs the cluster. */
   readonly isActive: () => boolean;
   /**
@@ -45,9 +35,7 @@ interface KubernetesAdapterDeps extends PolicySyncDeps {
 
 /**
  * Syncs a cluster into the registry while this instance is active: pods become workloads, and
- * workloads whose pods are gone are removed. If a list lacks many pods at once, their workloads are
- * kept, because an empty response more often means a failure than an empty cluster. Each is still
- * removed as soon as another pod takes its address.
+ * workloads whose pods are gone are removed.
  */
 export async function runKubernetes(
   parts: KubernetesAdapterDeps,
@@ -91,15 +79,16 @@ class KubernetesSync {
   /** Every write of a pod goes through it, so that pods and policies change in a safe order. */
   readonly #writer: PolicySync;
   readonly #unlisted = new Set<Kind>(KINDS);
-  readonly #missing = new MissingPods();
-  /** Number of searches for missing pods that are running. */
-  #searches = 0;
+  readonly #identity: ClusterIdentity;
+  /** The pods that the latest list lacks. */
+  #missing: MissingPods | undefined;
   #lastTurn: Promise<void> = Promise.resolve();
   #flushTimer: NodeJS.Timeout | undefined;
 
   constructor(parts: KubernetesAdapterDeps, signal: AbortSignal) {
     this.#deps = parts;
     this.#signal = signal;
+    this.#identity = new ClusterIdentity(parts.cluster);
     const writer = new RegistryWriter(parts.api, signal, ({ id, error, problems }) => {
       if (error !== undefined || problems.length > 0) {
         const codes = problems.map((problem) => problem.code);
@@ -116,7 +105,7 @@ class KubernetesSync {
   }
 
   #takePods(): KubernetesModel | undefined {
-    if (this.#unlisted.size > 0 || this.#searches > 0) return undefined;
+    if (this.#unlisted.size > 0) return undefined;
     this.#flush();
     return this.#model;
   }
@@ -133,6 +122,7 @@ class KubernetesSync {
       this.#signal,
     );
     clearTimeout(this.#flushTimer);
+    this.#missing?.stop();
   }
 
   /**
@@ -150,17 +140,32 @@ class KubernetesSync {
       if ((index + 1) % OBJECTS_PER_SLICE === 0 && !(await this.#yield())) return;
     }
     const isLast = this.#unlisted.size === 1;
-    // Removals are then left to `#removeMissingPods`, which guards against mass removal.
     const mayLackPods = kind === "Pod" || !wasComplete;
+    const registered = isLast && mayLackPods ? await this.#identifyCluster() : undefined;
+    if (this.#signal.aborted) return;
+    // `MissingPods` decides about registered pods. Any other pod's report may still be queued.
+    const guarded = new Set(registered?.pods.map(({ id }) => id));
     while (isLast && this.#model.hasChanges) {
       const { reports, removes } = this.#model.takeChanges(OBJECTS_PER_SLICE);
       this.#report(reports);
-      if (!mayLackPods) for (const id of removes) this.#writer.remove(id);
+      for (const id of removes) if (!guarded.has(id)) this.#writer.remove(id);
       if (this.#model.hasChanges && !(await this.#yield())) return;
     }
     this.#unlisted.delete(kind);
-    if (isLast && mayLackPods) void this.#removeMissingPods();
+    if (registered !== undefined) {
+      this.#missing?.stop();
+      this.#missing = new MissingPods(this.#deps, this.#identity, (id) => this.#writer.remove(id));
+      this.#missing.start(registered, this.#model.reports());
+    }
     this.#writer.wake();
+  }
+
+  /** Compares the listed pods with the registered workloads, and returns the latter. */
+  async #identifyCluster(): Promise<RegisteredWorkloads> {
+    const registered = await readRegistered(this.#deps, this.#signal);
+    const uids = new Set(this.#model.pods().map(({ uid }) => uid));
+    await this.#identity.identify(registered.pods, uids, this.#signal);
+    return registered;
   }
 
   /** Runs `work` once all earlier work that was passed here has ended. */
@@ -194,65 +199,8 @@ class KubernetesSync {
 
   #report(reports: readonly ReportWorkloadRequest[]): void {
     for (const report of reports) {
-      this.#writer.report(report);
-      for (const id of this.#missing.replacedBy(report)) this.#writer.remove(id);
+      this.#missing?.podReported(report);
+      this.#writer.report(this.#identity.stamp(report));
     }
   }
-
-  async #removeMissingPods(): Promise<void> {
-    this.#searches += 1;
-    const stored = await this.#storedPods();
-    await this.#inTurn(() => {
-      this.#searches -= 1;
-      this.#writer.wake();
-      if (!this.#signal.aborted) this.#removeUnlisted(stored);
-    });
-  }
-
-  #removeUnlisted(stored: readonly StoredPod[]): void {
-    const present = this.#model.reports();
-    const ids = new Set(present.map((report) => report.id));
-    const gone = stored.filter(({ id }) => !ids.has(id));
-    this.#missing.keep(gone);
-    const replaced = present.flatMap((report) => this.#missing.replacedBy(report));
-    const missing = gone.length - replaced.length;
-    const isMass = missing > REMOVE_FLOOR && missing > REMOVE_SHARE * stored.length;
-    if (isMass) {
-      this.#deps.log("error", "too many pods disappeared at once; keeping their workloads", {
-        gone: missing,
-        stored: stored.length,
-        what_to_do: "deregister them, or check why the cluster lists so few pods",
-      });
-    } else {
-      this.#missing.keep([]);
-    }
-    const removed = isMass ? replaced : gone.map(({ id }) => id);
-    for (const id of removed) this.#writer.remove(id);
-    this.#deps.log("info", "Kubernetes was read", { pods: ids.size, removed: removed.length });
-  }
-
-  async #storedPods(): Promise<StoredPod[]> {
-    const pods: StoredPod[] = [];
-    let after = "";
-    while (!this.#signal.aborted) {
-      try {
-        const page = await this.#deps.api.call("workload.list", { after, limit: 5_000 });
-        for (const { id, addresses, source } of page.workloads) {
-          if (source === WorkloadSource.KUBERNETES) pods.push({ id, addresses });
-        }
-        const last = page.workloads.at(-1);
-        if (!page.more || last === undefined) return pods;
-        after = last.id;
-      } catch (error) {
-        const detail = error instanceof Error ? error.message : String(error);
-        this.#deps.log("warn", "the registry can't be listed; trying again", { detail });
-        await pause(LIST_RETRY_MS, this.#signal);
-      }
-    }
-    return pods;
-  }
-}
-
-async function pause(forMs: number, signal: AbortSignal): Promise<void> {
-  await delay(forMs, undefined, { signal }).catch(() => undefined);
 }

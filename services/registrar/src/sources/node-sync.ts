@@ -1,4 +1,3 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { equals } from "@bufbuild/protobuf";
 import { type Api, BusError } from "@ringwall/bus";
 import { nodeReport } from "@ringwall/sources";
@@ -6,6 +5,7 @@ import { partitionOf } from "@ringwall/streams";
 import { type NodeReport, NodeReportSchema } from "@ringwall/wire";
 import type { Cluster } from "./cluster.ts";
 import { followCluster } from "./cluster-feed.ts";
+import { pause } from "./pause.ts";
 
 /** How often unwritten nodes are sent. A node that has not joined yet stays unwritten. */
 const WRITE_INTERVAL_MS = 1_000;
@@ -89,7 +89,7 @@ export class NodeSync {
         for (const id of this.#nodes.keys()) this.#unwritten.add(id);
       }
       await Promise.all([...this.#takeBatches()].map(([at, nodes]) => this.#write(at, nodes)));
-      await delay(WRITE_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
+      await pause(WRITE_INTERVAL_MS, signal);
     }
   }
 

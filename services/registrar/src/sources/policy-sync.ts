@@ -1,4 +1,3 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { deferred, EffectFailed } from "@ringwall/actor";
 import type { RecordStore } from "@ringwall/bus";
 import { type RulesetSpec, type StoredRuleset, storedRuleset } from "@ringwall/policy";
@@ -7,6 +6,7 @@ import type { ClusterTranslation, PolicyModel } from "@ringwall/sources/policies
 import type { Names } from "@ringwall/streams";
 import type { ReportWorkloadRequest } from "@ringwall/wire";
 import type { Cluster } from "./cluster.ts";
+import { pause } from "./pause.ts";
 import { type Log, PolicyFeed } from "./policy-feed.ts";
 import { type PolicyState, PolicyStore, policyIndex } from "./policy-store.ts";
 import type { RegistryWriter } from "./registry-writer.ts";
@@ -153,7 +153,7 @@ export class PolicySync {
     this.#isDue = true;
     // A removal is safe under any rulesets, and must not wait.
     this.#release(this.#take(() => false));
-    await delay(POLL_INTERVAL_MS, undefined, { signal: this.#signal }).catch(() => undefined);
+    await pause(POLL_INTERVAL_MS, this.#signal);
   }
 
   async #round(): Promise<void> {

@@ -1,4 +1,3 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { type Deferred, deferred } from "@ringwall/actor";
 import { type Api, BusError } from "@ringwall/bus";
@@ -10,6 +9,7 @@ import {
   ReportWorkloadRequestSchema,
   type RowProblem,
 } from "@ringwall/wire";
+import { pause } from "./pause.ts";
 
 /** Maximum concurrent requests, each for a different partition. */
 const CONCURRENCY = 8;
@@ -112,7 +112,7 @@ export class RegistryWriter {
         // Requeue the unanswered writes. A newer state for the same workload takes precedence.
         const newer = this.#pending.get(partition) ?? [];
         this.#pending.set(partition, new Map([...taken, ...newer]));
-        await delay(RETRY_MS, undefined, { signal: this.#signal }).catch(() => undefined);
+        await pause(RETRY_MS, this.#signal);
       }
       this.#busy.delete(partition);
     }

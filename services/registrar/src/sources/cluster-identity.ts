@@ -1,0 +1,85 @@
+import { randomUUID } from "node:crypto";
+import { usableAddresses } from "@ringwall/endpointmeta";
+import { namespaceUid, nodeAddresses, nodeReport } from "@ringwall/sources";
+import type { ReportWorkloadRequest } from "@ringwall/wire";
+import type { Cluster } from "./cluster.ts";
+import type { Registered } from "./registered-workloads.ts";
+
+/**
+ * Decides whether a registered pod came from the cluster that answers now. Another cluster would
+ * report every running pod as not found. Each pod has its cluster's id in the attribute `cluster`,
+ * unless it was imported or an earlier release registered it.
+ */
+export class ClusterIdentity {
+  readonly #cluster: Cluster;
+  #id = "";
+  /** The ids under which this cluster's pods are registered. "" stands for pods without one. */
+  readonly #knownIds = new Set<string>();
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  /**
+   * Identifies the cluster after a list of its pods. `stored` must be read before that list is
+   * written: a pod UID that is in both proves that the pod's cluster is this one.
+   */
+  async identify(
+    stored: readonly Registered[],
+    listedUids: ReadonlySet<string>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const proven = stored.filter((pod) => listedUids.has(pod.attributes.uid ?? "")).map(clusterOf);
+    const id = (await this.#readId(signal)) ?? proven.find((each) => each !== "") ?? randomUUID();
+    if (id !== this.#id) this.#knownIds.clear();
+    this.#id = id;
+    for (const each of [id, ...proven]) this.#knownIds.add(each);
+  }
+
+  /** Adds the cluster's id to a pod's report. */
+  stamp(report: ReportWorkloadRequest): ReportWorkloadRequest {
+    return { ...report, attributes: { ...report.attributes, cluster: this.#id } };
+  }
+
+  /**
+   * Returns the pods for which this cluster can answer. If one of its nodes has joined, that is all
+   * of them, even if the cluster was rebuilt. `joined` has the workloads that are nodes.
+   */
+  async ownPods(
+    pods: readonly Registered[],
+    joined: readonly Registered[],
+    signal: AbortSignal,
+  ): Promise<readonly Registered[]> {
+    const isOwn = (pod: Registered) => this.#knownIds.has(clusterOf(pod));
+    if (pods.every(isOwn) || (await this.#hasNodeAmong(joined, signal))) return pods;
+    // The read in `identify` may have failed.
+    const id = await this.#readId(signal);
+    return pods.filter((pod) => isOwn(pod) || clusterOf(pod) === id);
+  }
+
+  /**
+   * The UID of kube-system is the conventional id of a cluster:
+   * https://opentelemetry.io/docs/specs/semconv/resource/k8s/#cluster
+   */
+  async #readId(signal: AbortSignal): Promise<string | undefined> {
+    return namespaceUid(await this.#list("Namespace", signal), "kube-system");
+  }
+
+  /** Clusters often have nodes of the same name, so an address must match too. */
+  async #hasNodeAmong(joined: readonly Registered[], signal: AbortSignal): Promise<boolean> {
+    const addresses = new Map(joined.map((node) => [node.id, node.addresses]));
+    return (await this.#list("Node", signal)).some((node) => {
+      const registered = addresses.get(nodeReport(node)?.id ?? "") ?? [];
+      return usableAddresses(nodeAddresses(node)).some((each) => registered.includes(each));
+    });
+  }
+
+  /** A failed list is no evidence. The feeds that follow these kinds log such failures. */
+  async #list(kind: "Namespace" | "Node", signal: AbortSignal): Promise<readonly unknown[]> {
+    return (await this.#cluster.list(kind, signal).catch(() => undefined))?.items ?? [];
+  }
+}
+
+function clusterOf({ attributes }: Registered): string {
+  return attributes.cluster ?? "";
+}

@@ -122,6 +122,11 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
   ],
   "Declare:": [
     {
+      name: "init",
+      summary: "create a declared repo with one ruleset and one test",
+      load: async () => (await import("./commands/init.ts")).initCommand,
+    },
+    {
       name: "render",
       summary: "validate a declared repo and list its rendered files",
       load: async () => (await import("./commands/render.ts")).renderCommand,

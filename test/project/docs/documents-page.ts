@@ -54,6 +54,7 @@ export function documentsPage(): string {
     "",
     "or name it once for all of them: `yaml.schemas` in the settings of VS Code, with `gateways/**/policy/**` as the",
     "pattern. The npm package `ringwall` brings `schema.json` and `estate.schema.json` along.",
+    "[`ringwall init`](../files.md#start-a-repo) writes a repo that has the schema and these lines.",
     "",
     ...selectors(),
     ...KINDS.flatMap(kindSection),

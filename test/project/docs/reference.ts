@@ -22,6 +22,8 @@ const PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
   "limits.md": limitsPage,
   "metrics.md": metricsPage,
   "schema.json": () => json(documentSchema()),
+  // The CLI bundles this copy for `ringwall init`.
+  "../../packages/cli/src/declared/schema.json": () => json(documentSchema()),
 };
 
 /** Formats a schema as Biome does. */
@@ -46,7 +48,7 @@ for (const [name, make] of Object.entries(PAGES)) {
     await writeFile(path, text);
   } else if (before !== text) {
     failed += 1;
-    process.stdout.write(`docs/reference/${name} is out of date: run pnpm generate\n`);
+    process.stdout.write(`${join("docs/reference", name)} is out of date: run pnpm generate\n`);
   }
 }
 if (check) {

@@ -14,6 +14,7 @@ import {
   type SharedSettings,
 } from "../console/shared/settings.ts";
 import { connectionArguments, type Globals } from "../globals.ts";
+import { quoteShellWord } from "../input/shell-words.ts";
 import type { Address } from "../server/address.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { readPort } from "./options.ts";
@@ -92,7 +93,7 @@ async function servePersonal(
   await checkEnvironment(operator, globals.environment);
   const options = formatConnectionOptions(globals);
   const listen =
-    host === "127.0.0.1" ? "" : ` --listen ${shellQuote(host === "::1" ? "[::1]" : host)}`;
+    host === "127.0.0.1" ? "" : ` --listen ${quoteShellWord(host === "::1" ? "[::1]" : host)}`;
   const about = (taken: number) => ({
     ringwall: `ringwall${options}`,
     command: `ringwall${options} console${listen}${taken === CONSOLE_PORT ? "" : ` --port ${taken}`}`,
@@ -115,12 +116,7 @@ function formatConnectionOptions(globals: Globals): string {
     ...connectionArguments(globals),
     ...(prefix === "rw" ? [] : ["--prefix", prefix]),
   ];
-  return options.map((word) => ` ${shellQuote(word)}`).join("");
-}
-
-/** Quotes a shell argument if necessary. */
-function shellQuote(word: string): string {
-  return /^[\w./:,@=+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+  return options.map((word) => ` ${quoteShellWord(word)}`).join("");
 }
 
 function openBrowser(url: string, warn: (text: string) => void): void {

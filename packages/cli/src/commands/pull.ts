@@ -24,6 +24,7 @@ import {
   addRepoOptions,
   type ChosenProfile,
   chooseProfile,
+  gatewayNameProblem,
   type RepoOptions,
 } from "../declared/options.ts";
 import { Progress } from "../declared/progress.ts";
@@ -116,11 +117,11 @@ async function resolveTarget(
   const place = await locateTarget(options.repo, environment, options.gateway);
   if (place !== undefined) return { target: place.target, isNew: false };
   const gateway = options.gateway ?? "";
-  if (!/^[A-Za-z0-9_][A-Za-z0-9_.-]*$/.test(gateway)) {
-    const message =
-      options.gateway === undefined
-        ? `${options.repo} has no targets/${environment}.yaml`
-        : `--gateway "${gateway}" is not a valid folder name: use letters, digits, _ . and -`;
+  const message =
+    options.gateway === undefined
+      ? `${options.repo} has no targets/${environment}.yaml`
+      : gatewayNameProblem(gateway);
+  if (message !== undefined) {
     throw new OperatorError("usage", message, {
       hint: "pass --gateway NAME, the folder under gateways/ to write to",
     });

@@ -258,6 +258,7 @@ function nextSteps(isHeld: boolean, hasAgents: boolean): string[] {
   return [
     "Next:",
     ...(hasAgents ? [] : ["  ringwall token create --id HOST    create a join token for a host"]),
+    "  ringwall init FOLDER               write an example policy",
     "  ringwall apply -f FOLDER           commit your first policy",
   ];
 }

@@ -99,7 +99,7 @@ export async function readDeclaredRepo(
   const environment = requireEnvironment(session);
   const place = await locateTarget(options.repo, environment, options.gateway);
   if (place === undefined) {
-    const hint = "select the repo with --repo, or create one with `ringwall pull --gateway G`";
+    const hint = "select the repo with --repo, or create one with `ringwall init` or `pull`";
     throw await missingTargetError(options.repo, environment, hint);
   }
   const progress = new Progress(session);

@@ -31,6 +31,13 @@ export function gatewayOption(): Option {
   return new Option("--gateway <name>", "folder below gateways/ (default: the target's gateway)");
 }
 
+/** Returns why `--gateway` cannot name a new folder, or undefined if it can. */
+export function gatewayNameProblem(name: string): string | undefined {
+  return /^[A-Za-z0-9_][A-Za-z0-9_.-]*$/.test(name)
+    ? undefined
+    : `--gateway "${name}" is not a valid folder name: use letters, digits, _ . and -`;
+}
+
 /** `--profile`. */
 export function profileOption(): Option {
   return new Option(

@@ -37,3 +37,8 @@ export function splitShellWords(line: string): ShellWords {
   if (word !== undefined) words.push(word);
   return { words, isQuoteOpen: quote !== "", endsInWord: word !== undefined };
 }
+
+/** Quotes a text, if necessary, so that a POSIX shell reads it as one word. */
+export function quoteShellWord(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { CALLBACK_PATH } from "../console/shared/settings.ts";
+import { quoteShellWord } from "../input/shell-words.ts";
 import { hostPort, portOf } from "./address.ts";
 import { SERVER_DIRECTORY } from "./default-keys.ts";
 import { folderOf, type Installation } from "./installation.ts";
@@ -10,7 +11,7 @@ import { CONSOLE_ENVIRONMENT_FILE, ENVIRONMENT_FILE } from "./units.ts";
 export function nextSteps(installation: Installation, isDefaultContext: boolean): string[] {
   const { directory, url, prefix, servers } = installation;
   const flags = [
-    ...(isDefaultContext ? [] : [` --context ${shellWord(join(directory, "keys", "admin"))}`]),
+    ...(isDefaultContext ? [] : [` --context ${quoteShellWord(join(directory, "keys", "admin"))}`]),
     ...(prefix === "rw" ? [] : [` --prefix ${prefix}`]),
   ].join("");
   return [
@@ -53,11 +54,11 @@ function startSteps(installation: Installation): string[] {
 
 function startCommands(server: Server, directory: string): string[] {
   if (server.systemd !== undefined) {
-    return [`  systemctl enable --now ${shellWord(directory)}/*.service`];
+    return [`  systemctl enable --now ${quoteShellWord(directory)}/*.service`];
   }
   return [
-    `  cd ${shellWord(directory)}`,
-    `  ${needsNatsCopy(server) ? NATS_COPY : shellWord(server.natsServer)} --config nats.conf &`,
+    `  cd ${quoteShellWord(directory)}`,
+    `  ${needsNatsCopy(server) ? NATS_COPY : quoteShellWord(server.natsServer)} --config nats.conf &`,
     `  env $(cat ${ENVIRONMENT_FILE}) ringwall serve &`,
   ];
 }
@@ -82,8 +83,4 @@ function firewallSteps(servers: readonly Server[]): string[] {
     [...new Set(servers.map(({ address }) => portOf(address, name)))].join(", ");
   const routes = servers.length > 1 ? `, and ${ports("route")} between the servers` : "";
   return [`Allow TCP port ${ports("client")} from your hosts${routes}.`];
-}
-
-function shellWord(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -1,6 +1,7 @@
 import { existsSync, realpathSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { IS_CHECKOUT } from "@ringwall/installation";
+import { quoteShellWord } from "../../input/shell-words.ts";
 
 /** How this process was started. */
 export interface Invocation {
@@ -32,7 +33,7 @@ export function installedCommandName({ script, cwd, path }: Invocation): string 
   // npx and npm scripts add these folders to PATH; a second terminal does not have them.
   if (finds(path.split(delimiter).filter((folder) => !folder.endsWith(NPM_BIN)))) return "ringwall";
   if (finds(withAncestors(cwd).map((folder) => join(folder, NPM_BIN)))) return "npx ringwall";
-  return /^[\w@%+=:,./-]+$/.test(script) ? script : `'${script.replaceAll("'", "'\\''")}'`;
+  return quoteShellWord(script);
 }
 
 function withAncestors(folder: string): string[] {

@@ -1,0 +1,26 @@
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { splitShellWords } from "../../../packages/cli/src/input/shell-words.ts";
+import { CliControlPlane } from "../../support/plane/control-plane.ts";
+
+it("the commands that init prints work on an empty control plane, and pull changes nothing", async () => {
+  await using plane = await CliControlPlane.start({ workloads: [] });
+  const repo = join(plane.directory, "my policy");
+  const output = (await plane.must(["init", repo])).replaceAll("\\\n", "");
+  const [plan = [], apply = [], test = []] = [...output.matchAll(/ringwall\S* (\w+ --.*)/g)].map(
+    ([, line = ""]) => splitShellWords(line).words,
+  );
+  expect(await plane.must(plan)).toContain("policy/ruleset/example");
+  await plane.must(apply);
+
+  const hosts = "id,address,role\nweb-1,10.0.0.1,web\napi-1,10.0.0.2,api\n";
+  await plane.must(["import", "csv", "-"], hosts);
+  expect(await plane.must(test)).toContain("1 test: all passed");
+
+  const ruleset = join(repo, "gateways/main/resources/policy/ruleset/example/ruleset.yaml");
+  const before = await readFile(ruleset, "utf8");
+  await plane.must(["pull", "--repo", repo, "--env", "prod", "--yes"]);
+  expect(await readFile(ruleset, "utf8")).toBe(before);
+  await plane.must([...plan, "--check"]);
+}, 180_000);

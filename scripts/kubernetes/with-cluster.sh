@@ -4,6 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 cluster() { bash scripts/kubernetes/cluster.sh "$@"; }
+# The build shares its cache with Compose. Removing the image afterwards could discard that cache.
 export RINGWALL_TEST_IMAGE=ringwall:kubernetes
 nats_image=$(grep -m1 -o 'nats:2[.0-9]*' deploy/helm/ringwall/values.yaml)
 
@@ -18,10 +19,11 @@ trap 'wait; cluster down --keep' EXIT
 cluster down --keep
 cluster up &
 starting=$!
+# The command runs in the cluster's network, where it cannot download Helm.
+node_modules/.bin/node --eval 'import("./scripts/kubernetes/helm.ts").then((helm) => helm.provideHelm())'
 docker build --quiet --file deploy/Dockerfile --tag "$RINGWALL_TEST_IMAGE" . >/dev/null
 docker image inspect "$nats_image" >/dev/null 2>&1 || docker pull --quiet "$nats_image"
 wait "$starting"
 docker save "$RINGWALL_TEST_IMAGE" "$nats_image" | cluster load -
-docker image rm "$RINGWALL_TEST_IMAGE" >/dev/null
 echo "The cluster and the image are ready after $SECONDS s."
 cluster exec "$@"

@@ -1,6 +1,7 @@
 import { mkdir, mkdtemp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeAll, expect, it } from "vitest";
+import { IS_FULL_TIER } from "../../../support/tier.ts";
 import { assertProbes, tcp } from "./harness/prober.ts";
 import { applyDocuments, converge, ringwall } from "./harness/ringwall.ts";
 import { retry, workDirectory } from "./harness/shell.ts";
@@ -36,27 +37,30 @@ it("doctor finds no problem", async () => {
   expect(await ringwall("doctor")).toMatch(/, 0 failed$/m);
 });
 
-it("flows lists the allowed and the denied traffic of a pod", async () => {
-  const selector = "kubernetes.io/namespace=shop app=db";
-  await retry(
-    async () => expect(await ringwall("flows", selector)).toMatch(/shop_api .*shop_db .*5432/),
-    3000,
-  );
-  const denied = await ringwall("flows", selector, "--not-allowed");
-  expect(denied).toMatch(/shop_web .*shop_db .*5432/);
-  expect(denied).not.toMatch(/shop_api .*5432/);
-});
+// These wait until the agents have reported their flows.
+if (IS_FULL_TIER) {
+  it("flows lists the allowed and the denied traffic of a pod", async () => {
+    const selector = "kubernetes.io/namespace=shop app=db";
+    await retry(
+      async () => expect(await ringwall("flows", selector)).toMatch(/shop_api .*shop_db .*5432/),
+      3000,
+    );
+    const denied = await ringwall("flows", selector, "--not-allowed");
+    expect(denied).toMatch(/shop_web .*shop_db .*5432/);
+    expect(denied).not.toMatch(/shop_api .*5432/);
+  });
 
-it("plan --flows shows that a change would close a connection that pods use", async () => {
-  const repo = await mkdtemp(join(workDirectory(), "repo-"));
-  await ringwall("pull", "--repo", repo, "--gateway", "cluster", "--env", "prod");
-  const folder = join(repo, "gateways/cluster/resources/policy/ruleset/keep-api-out");
-  await mkdir(folder, { recursive: true });
-  await writeFile(join(folder, "ruleset.yaml"), KEEP_API_OUT);
-  const plan = await ringwall("plan", "--repo", repo, "--env", "prod", "--flows");
-  expect(plan).toMatch(/^closes 1/m);
-  expect(plan).toMatch(/shop_api .*shop_db .*5432/);
-});
+  it("plan --flows shows that a change would close a connection that pods use", async () => {
+    const repo = await mkdtemp(join(workDirectory(), "repo-"));
+    await ringwall("pull", "--repo", repo, "--gateway", "cluster", "--env", "prod");
+    const folder = join(repo, "gateways/cluster/resources/policy/ruleset/keep-api-out");
+    await mkdir(folder, { recursive: true });
+    await writeFile(join(folder, "ruleset.yaml"), KEEP_API_OUT);
+    const plan = await ringwall("plan", "--repo", repo, "--env", "prod", "--flows");
+    expect(plan).toMatch(/^closes 1/m);
+    expect(plan).toMatch(/shop_api .*shop_db .*5432/);
+  });
+}
 
 it("apply --wait returns once a ruleset is in force on pods", async () => {
   const output = await applyDocuments(`kind: Service

@@ -8,7 +8,7 @@ import {
   removeNamespaces,
   twoNodes,
 } from "./harness/kubectl.ts";
-import { type Pod, received, startPods } from "./harness/pods.ts";
+import { IDLE_COMMAND, type Pod, received, startPods } from "./harness/pods.ts";
 import { assertProbes, type Probe, tcp } from "./harness/prober.ts";
 import { converge } from "./harness/ringwall.ts";
 import { retry } from "./harness/shell.ts";
@@ -50,7 +50,7 @@ it("the kubelet's probes reach a pod that denies everything", async () => {
 it("a pod gains nothing by forging the address of an allowed pod or of a node", async () => {
   const { api, db } = await readShop();
   const container = {
-    command: ["sleep", "infinity"],
+    command: IDLE_COMMAND,
     securityContext: { runAsUser: 0, capabilities: { add: ["NET_ADMIN"] } },
   };
   const forgers = await startPods([

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { IS_FULL_TIER } from "../../../support/tier.ts";
 import {
   agentOf,
   apply,
@@ -8,8 +9,8 @@ import {
   removeNamespaces,
   twoNodes,
 } from "./harness/kubectl.ts";
-import { CONTROLS_MACHINES, cluster, onMachine } from "./harness/machines.ts";
-import { type Pod, received, startPods } from "./harness/pods.ts";
+import { CONTROLS_MACHINES, cluster, saveAddressPosition } from "./harness/machines.ts";
+import { IDLE_COMMAND, type Pod, received, senderCommand, startPods } from "./harness/pods.ts";
 import { assertProbes } from "./harness/prober.ts";
 import { converge } from "./harness/ringwall.ts";
 import { retry } from "./harness/shell.ts";
@@ -21,14 +22,6 @@ const BATCH_SIZE = Math.min(Math.ceil(TOTAL / 3), 10);
 const BATCHES = Array.from({ length: Math.ceil(TOTAL / 3 / BATCH_SIZE) }, (_, index) => index + 1);
 /** The listener on the node uses ports that a node is unlikely to need. */
 const NODE_PORT_OFFSET = 20_000;
-
-// bash sends its first datagram within milliseconds. After the first second, it sends twice a
-// second for five minutes. Each argument is a destination as ADDRESS/PORT.
-const SENDER = `trap exit TERM; exec 3<> <(:)
-for ((round = 0; round < 650; round++)); do
-  for target; do echo "log $HOSTNAME" >"/dev/udp/$target"; done
-  if ((round < 50)); then read -t 0.02 -u 3; else read -t 0.5 -u 3; fi
-done`;
 
 let node: string;
 /** The only destination that both ends allow. */
@@ -109,10 +102,7 @@ function startBatch(prefix: string, app: string, command: string[]): Promise<Pod
 }
 
 function startSenders(prefix: string): Promise<Pod[]> {
-  const all = targets(open, onNode, guarded, witness).map(
-    ({ address, port }) => `${address}/${port}`,
-  );
-  return startBatch(prefix, "sender", ["bash", "-c", SENDER, "bash", ...all]);
+  return startBatch(prefix, "sender", senderCommand(targets(open, onNode, guarded, witness)));
 }
 
 function deleteBatch(app: string): Promise<string> {
@@ -134,43 +124,51 @@ it.each(BATCHES)("new pods get nothing through that is denied (batch %i)", async
   await expectOnlyAllowedTraffic(await startSenders(`fresh-${batch}`));
 });
 
-it.runIf(CONTROLS_MACHINES).each(BATCHES)(
-  "a reused address does not keep its former holder's rules (batch %i, own cluster only)",
-  async (batch) => {
-    // The host-local plugin continues after the last address that it reserved.
-    const position = "/run/ipam/pods/last_reserved_ip.*";
-    await onMachine(node, `mkdir -p /run/saved; cp ${position} /run/saved`);
-    const former = await startBatch(`former-${batch}`, "unrestricted", [
-      "bash",
-      "-c",
-      "trap exit TERM; sleep 600 & wait",
-    ]);
-    await converge({ pods: former });
-    await deleteBatch("unrestricted");
-    await onMachine(node, "cp /run/saved/last_reserved_ip.* /run/ipam/pods");
-    const senders = await startSenders(`reused-${batch}`);
-    const addressesOf = (pods: readonly Pod[]) => pods.flatMap(({ addresses }) => addresses).sort();
-    expect(addressesOf(senders)).toEqual(addressesOf(former));
-    await expectOnlyAllowedTraffic(senders);
-  },
-);
+if (IS_FULL_TIER) {
+  it.runIf(CONTROLS_MACHINES).each(BATCHES)(
+    "a reused address does not keep its former holder's rules (batch %i, own cluster only)",
+    async (batch) => {
+      const reuseAddresses = await saveAddressPosition(node);
+      const former = await startBatch(`former-${batch}`, "unrestricted", IDLE_COMMAND);
+      await converge({ pods: former });
+      await deleteBatch("unrestricted");
+      await reuseAddresses();
+      const senders = await startSenders(`reused-${batch}`);
+      const addressesOf = (pods: readonly Pod[]) =>
+        pods.flatMap(({ addresses }) => addresses).sort();
+      expect(addressesOf(senders)).toEqual(addressesOf(former));
+      await expectOnlyAllowedTraffic(senders);
+    },
+  );
 
-it.runIf(CONTROLS_MACHINES).each(BATCHES)(
-  "pods that start while the agent is down stay closed until it is back (batch %i, own cluster only)",
-  async (batch) => {
-    const agent = await agentOf(node);
-    const id =
-      agent.status?.containerStatuses?.[0]?.containerID?.replace("containerd://", "") ?? "";
-    // A killed agent would be back before the pods have started, so freeze it first.
-    await cluster("on", node, "ctr", "-n", "k8s.io", "tasks", "kill", "--signal", "SIGSTOP", id);
-    let senders: Pod[];
-    try {
-      senders = await startSenders(`unbound-${batch}`);
-    } finally {
-      // Deleting the pod avoids the kubelet's growing delay between restarts.
-      await cluster("on", node, "ctr", "-n", "k8s.io", "tasks", "kill", "--signal", "SIGKILL", id);
-      await kubectl("delete", "pod", "-n", "ringwall", agent.metadata?.name ?? "");
-    }
-    await expectOnlyAllowedTraffic(senders);
-  },
-);
+  it.runIf(CONTROLS_MACHINES).each(BATCHES)(
+    "pods that start while the agent is down stay closed until it is back (batch %i, own cluster only)",
+    async (batch) => {
+      const agent = await agentOf(node);
+      const id =
+        agent.status?.containerStatuses?.[0]?.containerID?.replace("containerd://", "") ?? "";
+      // A killed agent would be back before the pods have started, so freeze it first.
+      await cluster("on", node, "ctr", "-n", "k8s.io", "tasks", "kill", "--signal", "SIGSTOP", id);
+      let senders: Pod[];
+      try {
+        senders = await startSenders(`unbound-${batch}`);
+      } finally {
+        // Deleting the pod avoids the kubelet's growing delay between restarts.
+        await cluster(
+          "on",
+          node,
+          "ctr",
+          "-n",
+          "k8s.io",
+          "tasks",
+          "kill",
+          "--signal",
+          "SIGKILL",
+          id,
+        );
+        await kubectl("delete", "pod", "-n", "ringwall", agent.metadata?.name ?? "");
+      }
+      await expectOnlyAllowedTraffic(senders);
+    },
+  );
+}

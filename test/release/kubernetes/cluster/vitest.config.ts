@@ -1,6 +1,10 @@
 import { basename } from "node:path";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
+import { IS_FULL_TIER } from "../../../support/tier.ts";
+
+/** These upgrade the chart and reboot the nodes. */
+const FULL_TIER_ONLY = ["**/outside-host.test.ts", "**/nodes.test.ts"];
 
 /** Agents report flows once a minute, so that test runs late. The power cut disturbs all others. */
 const LAST = ["commands.test.ts", "nodes.test.ts"];
@@ -17,6 +21,7 @@ export default defineConfig({
   test: {
     root: new URL("../../../..", import.meta.url).pathname,
     include: ["test/release/kubernetes/cluster/*.test.ts"],
+    exclude: IS_FULL_TIER ? [] : FULL_TIER_ONLY,
     environment: "node",
     globalSetup: [
       "test/support/temporary-folder.ts",

@@ -23,3 +23,10 @@ export function onMachine(
 ): Promise<string> {
   return cluster("on", machine, "bash", "-euc", script, "bash", ...args);
 }
+
+/** Returns a function that makes the node hand out the pod addresses again that follow this call. */
+export async function saveAddressPosition(node: string): Promise<() => Promise<string>> {
+  // The host-local plugin continues after the last address that it reserved.
+  await onMachine(node, "mkdir -p /run/saved; cp /run/ipam/pods/last_reserved_ip.* /run/saved");
+  return () => onMachine(node, "cp /run/saved/last_reserved_ip.* /run/ipam/pods");
+}

@@ -33,13 +33,35 @@ export function podProgram(name: "server" | "prober"): string[] {
   return ["node", "--input-type=module", "--eval", stripTypeScriptTypes(source)];
 }
 
+// bash sends its first datagram within milliseconds. After the first second, it sends twice a
+// second for five minutes. Each argument is a destination as ADDRESS/PORT.
+const SENDER = `trap exit TERM; exec 3<> <(:)
+for ((round = 0; round < 650; round++)); do
+  for target; do echo "log $HOSTNAME" >"/dev/udp/$target"; done
+  if ((round < 50)); then read -t 0.02 -u 3; else read -t 0.5 -u 3; fi
+done`;
+
+/** Returns a command that sends the pod's name to these servers from the moment it starts. */
+export function senderCommand(targets: readonly { address: string; port: number }[]): string[] {
+  return [
+    "bash",
+    "-c",
+    SENDER,
+    "bash",
+    ...targets.map(({ address, port }) => `${address}/${port}`),
+  ];
+}
+
+/** A command that does nothing, and ends as soon as its pod is deleted. */
+export const IDLE_COMMAND: string[] = ["bash", "-c", "trap exit TERM; sleep 600 & wait"];
+
 /** Returns the Pod object. Test pods use the Ringwall image, for its Node and its bash. */
 export function podObject(options: PodOptions): V1Pod {
   const { namespace, name, node, labels = { app: name }, container, spec } = options;
   const server = {
     command: podProgram("server"),
     // The server opens this port last.
-    readinessProbe: { tcpSocket: { port: 8081 }, periodSeconds: 2, timeoutSeconds: 10 },
+    readinessProbe: { tcpSocket: { port: 8081 }, periodSeconds: 1, timeoutSeconds: 10 },
   };
   const image = process.env.RINGWALL_TEST_IMAGE ?? "";
   return {
@@ -87,7 +109,7 @@ export async function readyPods<const T extends readonly Pick<Pod, "namespace" |
         nodeAddresses: status.hostIPs?.map(({ ip }) => ip) ?? [],
       };
     });
-  }, 1000);
+  }, 500);
   // `map` keeps the length and the order of the tuple.
   return ready as { [Index in keyof T]: Pod };
 }

@@ -2,10 +2,10 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { splitShellWords } from "../../../packages/cli/src/input/shell-words.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 
 it("the commands that init prints work on an empty control plane, and pull changes nothing", async () => {
-  await using plane = await CliControlPlane.start({ workloads: [] });
+  await using plane = await ControlPlane.start();
   const repo = join(plane.directory, "my policy");
   const output = (await plane.must(["init", repo])).replaceAll("\\\n", "");
   const [plan = [], apply = [], test = []] = [...output.matchAll(/ringwall\S* (\w+ --.*)/g)].map(

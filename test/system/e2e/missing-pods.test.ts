@@ -1,7 +1,7 @@
 import { eventually } from "@ringwall/testkit";
 import { expect, it } from "vitest";
 import { startCluster } from "../../support/plane/cluster.ts";
-import { CliControlPlane } from "../../support/plane/control-plane.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
 
 function pod(number: number): object {
   return {
@@ -16,7 +16,7 @@ it("status and doctor report missing pods until the suggested command removes th
   await using cluster = await startCluster();
   const { server, environment } = cluster;
   for (let number = 1; number <= 7; number += 1) server.put(pod(number));
-  await using plane = await CliControlPlane.start({ workloads: [], environment });
+  await using plane = await ControlPlane.start({ environment });
   const until = (pattern: RegExp, ...args: readonly string[]) =>
     eventually(
       String(pattern),

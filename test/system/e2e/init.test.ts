@@ -15,7 +15,7 @@ it("the commands that init prints work on an empty control plane, and pull chang
   await plane.must(apply);
 
   const hosts = "id,address,role\nweb-1,10.0.0.1,web\napi-1,10.0.0.2,api\n";
-  await plane.must(["import", "csv", "-"], hosts);
+  await plane.must(["import", "csv", "-", "--apply"], hosts);
   expect(await plane.must(test)).toContain("1 test: all passed");
 
   const ruleset = join(repo, "gateways/main/resources/policy/ruleset/example/ruleset.yaml");

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { JetStreamApiError, type StreamInfo } from "@nats-io/jetstream";
 import { PARTITIONS, type StreamSettings, streamSettings } from "@ringwall/streams";
 import type { Bus } from "./connect.ts";
-import { BusError, isStreamNotFound } from "./errors.ts";
+import { BusError, isStreamNotFound, MissingStreamsError } from "./errors.ts";
 
 /** One difference between the desired and the actual stream configuration. */
 export type TopologyChange =
@@ -46,10 +46,7 @@ export async function ensureTopology(
 ): Promise<TopologyChange[]> {
   const changes = await compare(bus, options, mayCreate ? "create" : "look");
   const missing = changes.flatMap((change) => (change.kind === "create" ? [change.stream] : []));
-  if (missing.length > 0 && !mayCreate) {
-    const words = "waiting for the version-keeper, which creates streams";
-    throw new BusError("topology", `${words}: ${missing.join(", ")}`);
-  }
+  if (missing.length > 0 && !mayCreate) throw new MissingStreamsError(missing);
   // The replica count is the operator's choice, and CONTENT's persist mode depends on it.
   const chosen = ["num_replicas", "persist_mode"];
   return changes.filter((change) => change.kind === "update" && !chosen.includes(change.setting));

@@ -28,6 +28,16 @@ export class BusError extends Error {
   }
 }
 
+/** Streams are missing, and this service may not create them. */
+export class MissingStreamsError extends BusError {
+  constructor(streams: readonly string[]) {
+    super(
+      "topology",
+      `waiting for the version-keeper, which creates streams: ${streams.join(", ")}`,
+    );
+  }
+}
+
 /** True if the error is the server's "stream not found". */
 export function isStreamNotFound(error: unknown): boolean {
   return error instanceof JetStreamApiError && error.code === JetStreamApiCodes.StreamNotFound;

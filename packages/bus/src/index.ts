@@ -23,7 +23,7 @@ export { LEASE_MS } from "./peer-liveness.ts";
 export { type RecordStore, recordStore } from "./record-store.ts";
 export { runService, type ServiceMain } from "./run-service.ts";
 export { runServices, type ServicePart, servicePart } from "./run-services.ts";
-export { type RunningService, SERVICE_VERSION, startService } from "./service.ts";
+export { type RunningService, SERVICE_VERSION, STARTUP_GRACE_MS, startService } from "./service.ts";
 export { type ServiceContext, serviceContext } from "./service-context.ts";
 export type { InfrastructureHealth, ServiceEnv, ServiceReducer } from "./service-definition.ts";
 export { partitionOfSlot, Slots } from "./slots.ts";

@@ -1,7 +1,8 @@
 import { Svcm } from "@nats-io/services";
 import type { Message } from "@ringwall/actor";
 import { eventually, freePort, type NatsServer, startNats } from "@ringwall/test-server";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { systemClock } from "./clock.ts";
 import {
   api,
   BusError,
@@ -139,6 +140,22 @@ describe("startService", () => {
     expect(body).toContain("warning: nats-server syncs its store every 120 s");
     await service.stop();
     await lazy.stop();
+  });
+
+  it("warns of missing streams at startup only once the wait is long", async () => {
+    const lines: string[] = [];
+    const flags = ["--prefix", "late"];
+    const waiting = start(() => echo(), flags, lines, false);
+    await eventually("the first log line", () => lines.length > 0);
+    expect(lines).toEqual([expect.stringMatching(/"info".*waiting for the version-keeper/)]);
+    const clock = vi.spyOn(systemClock, "monotonicMs");
+    onTestFinished(() => clock.mockRestore());
+    clock.mockReturnValue(systemClock.monotonicMs() + 30_000);
+    await eventually("the warning", () => lines.length > 1);
+    clock.mockRestore();
+    expect(lines[1]).toMatch(/"warn".*late-CONFIG/);
+    const creator = await start(() => echo(), flags);
+    await Promise.all([(await waiting).stop(), creator.stop()]);
   });
 
   it("ends with the error when its reducer throws", async () => {

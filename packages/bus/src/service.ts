@@ -11,7 +11,7 @@ import type { Bus } from "./connect.ts";
 import { connectBus } from "./connect-with-expiry.ts";
 import { Discovery } from "./discovery.ts";
 import { NatsDriver } from "./driver/nats-driver.ts";
-import { BusError } from "./errors.ts";
+import { BusError, MissingStreamsError } from "./errors.ts";
 import { ExpiryGauge } from "./expiry-gauge.ts";
 import { type HealthServer, startHealth } from "./health.ts";
 import { respondToInbox } from "./inbox.ts";
@@ -21,6 +21,9 @@ import { syncWarning } from "./sync-warning.ts";
 
 /** Version that services report. */
 export const SERVICE_VERSION = "0.1.0";
+
+/** Services start in any order, so one waits this long for another before it logs a warning. */
+export const STARTUP_GRACE_MS = 30_000;
 
 const STOP_DEADLINE_MS = 5000;
 const TOPOLOGY_RETRY_MS = 200;
@@ -158,7 +161,7 @@ class Service<Own extends object> implements RunningService {
     if (agentsUrl !== undefined) {
       this.#agents = await this.#connect("agents", agentsUrl || options.natsUrl);
     }
-    await this.#ensureTopology(this.#bus);
+    await this.#ensureTopology(this.#bus, STARTUP_GRACE_MS);
     this.#runActor(this.#bus);
     this.#bus.onReconnect(() => void this.#handleReconnect());
     for (const bus of [this.#bus, this.#agents]) {
@@ -224,9 +227,12 @@ class Service<Own extends object> implements RunningService {
     });
   }
 
-  async #ensureTopology(bus: Bus): Promise<void> {
+  /** Retries until all streams exist. Warns of missing streams after `graceMs`, and of other errors at once. */
+  async #ensureTopology(bus: Bus, graceMs = 0): Promise<void> {
     const { createsStreams: mayCreate = false, options } = this.#definition;
     const { replicas, failFast } = options;
+    const graceEndMs = systemClock.monotonicMs() + graceMs;
+    let lastWarning = "";
     for (;;) {
       try {
         const differences = await ensureTopology(bus, { replicas, mayCreate });
@@ -237,10 +243,15 @@ class Service<Own extends object> implements RunningService {
         const final = error instanceof BusError && error.code === "partitions-mismatch";
         if (final || failFast || this.#definition.signal?.aborted || this.#stopping) throw error;
         const message = error instanceof Error ? error.message : String(error);
-        if (this.#topologyProblem !== `topology: ${message}`) {
-          this.#topologyProblem = `topology: ${message}`;
+        if (error instanceof MissingStreamsError && systemClock.monotonicMs() < graceEndMs) {
+          if (this.#topologyProblem === "") {
+            this.telemetry.log.info({}, "waiting for the version-keeper to create the streams");
+          }
+        } else if (message !== lastWarning) {
+          lastWarning = message;
           this.telemetry.log.warn({}, `topology: ${message}; retrying`);
         }
+        this.#topologyProblem = `topology: ${message}`;
         await new Promise((resolve) => setTimeout(resolve, TOPOLOGY_RETRY_MS));
       }
     }

@@ -1,5 +1,5 @@
 import { attempt, EffectFailed, pause, type Task, waitForSignal } from "@ringwall/actor";
-import { callService } from "@ringwall/bus";
+import { callService, STARTUP_GRACE_MS } from "@ringwall/bus";
 import type { HeadTree } from "@ringwall/config-tree";
 import { CONFIG_SIGNAL, type ConfigReader } from "@ringwall/streams";
 import type { CallRequestInit, Inputs } from "@ringwall/wire";
@@ -74,29 +74,29 @@ export class RenderGate {
 
   /** Asks the keepers to validate the inputs read so far, retrying until one answers. */
   *confirmInputs(): Task<void> {
-    for (let tries = 0; !(yield* this.#tryConfirm(tries === 0)); tries += 1)
+    const { context } = this.#deps;
+    const graceEndMs = context.moment().monotonicMs + (this.#isConfirmed ? 0 : STARTUP_GRACE_MS);
+    let hasWarned = false;
+    for (;;) {
+      const failure = yield* attempt(this.#confirmOnce());
+      if (!(failure instanceof EffectFailed)) return;
+      if (!hasWarned && context.moment().monotonicMs >= graceEndMs) {
+        hasWarned = true;
+        const message = `cannot get the hold status from a version-keeper: ${failure.message}`;
+        context.outbox.log("warn", message);
+      }
       yield* pause(RETRY_DELAY_MS);
+    }
   }
 
-  /** Makes one attempt. Returns true if a keeper answered or there is nothing to validate. */
-  *#tryConfirm(isFirst: boolean): Task<boolean> {
-    const { context, read, changed } = this.#deps;
+  /** Asks the keepers once, if there is anything to validate. Throws EffectFailed. */
+  *#confirmOnce(): Task<void> {
+    const { read, changed } = this.#deps;
     const inputs = read();
-    if (inputs === undefined) return true;
-    const lost = yield* attempt(this.#queryLoss({ read: inputs }));
-    if (lost instanceof EffectFailed) {
-      if (isFirst) {
-        context.outbox.log(
-          "warn",
-          `cannot get the hold status from a version-keeper: ${lost.message}`,
-        );
-      }
-      return false;
-    }
-    this.#lost = lost;
-    this.#isConfirmed ||= lost === undefined;
+    if (inputs === undefined) return;
+    this.#lost = yield* this.#queryLoss({ read: inputs });
+    this.#isConfirmed ||= this.#lost === undefined;
     if (this.#isConfirmed) changed();
-    return true;
   }
 
   /**

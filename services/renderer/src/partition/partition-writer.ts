@@ -163,7 +163,7 @@ export class PartitionWriter {
         if (!(error instanceof EffectFailed)) throw error;
         const lost = error.code === "fence-lost";
         context.outbox.count("ringwall_render_reloads_total", { reason: error.code });
-        context.outbox.log(lost ? "info" : "warn", `reloading the partition: ${error.message}`, {
+        context.outbox.log(lost ? "debug" : "warn", `reloading the partition: ${error.message}`, {
           partition: this.#partition,
         });
       }

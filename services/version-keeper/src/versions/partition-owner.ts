@@ -152,7 +152,7 @@ export class PartitionOwner {
         if (!(error instanceof EffectFailed)) throw error;
         const reason = error.code === "fence-lost" ? "fence-lost" : "effect-failed";
         this.#context.outbox.count("ringwall_keeper_reopens_total", { reason });
-        const level = error.code === "fence-lost" ? "info" : "warn";
+        const level = error.code === "fence-lost" ? "debug" : "warn";
         this.#context.outbox.log(level, error.message, { partition: this.#partition });
         this.#queue.close();
         // Jitter prevents a livelock between two instances that both believe they own the
@@ -329,7 +329,7 @@ export class PartitionOwner {
     this.#context.outbox.count("ringwall_epochs_begun_total");
     const fields = { partition: this.#partition, epoch: String(epoch), reason };
     this.#context.outbox.log(
-      first ? "info" : "warn",
+      first ? "debug" : "warn",
       "starting a new epoch of the policy version log",
       fields,
     );

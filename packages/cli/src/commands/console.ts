@@ -3,10 +3,16 @@ import { once } from "node:events";
 import { Command, Option } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { checkEnvironment } from "../connection/environment.ts";
+import { requireContainer } from "../console/container.ts";
 import { findBundle } from "../console/find-bundle.ts";
 import { readPages } from "../console/pages.ts";
 import { CONSOLE_PORT, serveConsole } from "../console/serve-console.ts";
-import { readClientSecret, type SharedOptions, sharedOptions } from "../console/shared/options.ts";
+import {
+  readClientSecret,
+  SHARED_OPTION_NAMES,
+  type SharedOptions,
+  sharedOptions,
+} from "../console/shared/options.ts";
 import {
   CALLBACK_PATH,
   parseListenAddress,
@@ -23,6 +29,7 @@ import { cliVersion } from "./version.ts";
 interface ConsoleOptions extends SharedOptions {
   readonly port: number;
   readonly open?: boolean;
+  readonly inContainer?: boolean;
 }
 
 /** `ringwall console`. */
@@ -42,6 +49,12 @@ export function consoleCommand(context: CommandContext): Command {
         .argParser((text) => readPort(text, 0)),
     )
     .option("--open", "open the console in the browser")
+    .addOption(
+      new Option(
+        "--in-container",
+        "listen on the container's interfaces; publish the same port on the host's 127.0.0.1 only",
+      ).conflicts(["open", ...SHARED_OPTION_NAMES]),
+    )
     .action((options: ConsoleOptions) =>
       withSession(context, command, (session) => {
         const address = parseListenAddress(options.listen || "127.0.0.1", options.port);
@@ -67,7 +80,7 @@ async function serveShared(
   await using operator = await connectOperator(globals, out, interrupted);
   await checkEnvironment(operator, globals.environment);
   // Users run the copied commands with their own credentials, so the server's options stay here.
-  const ringwall = globals.prefix === "rw" ? "ringwall" : `ringwall --prefix ${globals.prefix}`;
+  const ringwall = `ringwall${formatPrefix(globals)}`;
   const about = { ringwall, command: "", version: cliVersion() };
   const log = (message: string) => out.note(message);
   const deps = { operator, pages, settings, clientSecret, about, log };
@@ -85,23 +98,29 @@ async function serveShared(
 async function servePersonal(
   session: Session,
   { host, port }: Address,
-  { open }: ConsoleOptions,
+  { open, inContainer = false }: ConsoleOptions,
 ): Promise<void> {
+  if (inContainer) requireContainer();
   const { out, globals, interrupted } = session;
   const pages = await readPages(await findBundle());
   await using operator = await connectOperator(globals, out, interrupted);
   await checkEnvironment(operator, globals.environment);
-  const options = formatConnectionOptions(globals);
+  // The container's paths and host names mean nothing where users run the copied commands.
+  const options = inContainer ? formatPrefix(globals) : formatConnectionOptions(globals);
   const listen =
     host === "127.0.0.1" ? "" : ` --listen ${quoteShellWord(host === "::1" ? "[::1]" : host)}`;
   const about = (taken: number) => ({
     ringwall: `ringwall${options}`,
-    command: `ringwall${options} console${listen}${taken === CONSOLE_PORT ? "" : ` --port ${taken}`}`,
+    command: inContainer
+      ? "docker compose up"
+      : `ringwall${options} console${listen}${taken === CONSOLE_PORT ? "" : ` --port ${taken}`}`,
     version: cliVersion(),
   });
-  await using served = await serveConsole({ operator, pages, host, port, about });
+  await using served = await serveConsole({ operator, pages, host, port, inContainer, about });
   const { url } = served;
-  out.event({ event: "listening", url }, () => [out.paint.bold(url), "press Ctrl-C to stop"]);
+  out.event({ event: "listening", url }, () =>
+    inContainer ? [`Open the console: ${url}`] : [out.paint.bold(url), "press Ctrl-C to stop"],
+  );
   // Pass a single-use invitation instead of the real URL, because every local user can read process
   // arguments.
   if (open === true) openBrowser(served.createOneTimeUrl(), (text) => out.warn(text));
@@ -110,13 +129,16 @@ async function servePersonal(
 
 /** Returns the CLI options that another command needs to reach the same control plane. */
 function formatConnectionOptions(globals: Globals): string {
-  const { context, prefix } = globals;
+  const { context } = globals;
   const options = [
     ...(context === undefined ? [] : ["--context", context]),
     ...connectionArguments(globals),
-    ...(prefix === "rw" ? [] : ["--prefix", prefix]),
   ];
-  return options.map((word) => ` ${quoteShellWord(word)}`).join("");
+  return options.map((word) => ` ${quoteShellWord(word)}`).join("") + formatPrefix(globals);
+}
+
+function formatPrefix({ prefix }: Globals): string {
+  return prefix === "rw" ? "" : ` --prefix ${quoteShellWord(prefix)}`;
 }
 
 function openBrowser(url: string, warn: (text: string) => void): void {

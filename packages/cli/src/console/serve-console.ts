@@ -16,6 +16,8 @@ export interface ConsoleDeps {
   readonly pages: Pages;
   /** A loopback address. Default: 127.0.0.1. */
   readonly host?: string;
+  /** Also accept connections on other interfaces, where a container's published port arrives. */
+  readonly inContainer?: boolean;
   /** 0 picks a free port. */
   readonly port: number;
   /** Builds the information for browser tabs once the actual port is known. */
@@ -36,7 +38,7 @@ const MAX_TABS = 64;
 export async function serveConsole(parts: ConsoleDeps): Promise<ConsoleServer> {
   const { operator, host = "127.0.0.1" } = parts;
   const server = createServer();
-  const port = await listen(server, host, parts.port);
+  const port = await listen(server, parts.inContainer === true ? "0.0.0.0" : host, parts.port);
   const admission = new ConsoleAuth();
   const address = (token: string) => `http://${hostPort(host, port)}/?token=${token}`;
   server.on("request", (request, response) => servePage(request, response, parts.pages, admission));

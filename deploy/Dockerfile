@@ -5,8 +5,9 @@
 FROM node:24-trixie-slim AS bundle
 WORKDIR /src
 COPY . .
-RUN node scripts/bundle.ts || { \
-      npx -y "$(node -p "require('./package.json').packageManager")" install --frozen-lockfile \
+RUN { [ -d node_modules ] && node scripts/bundle.ts; } || { \
+      rm -rf node_modules packages/*/node_modules services/*/node_modules \
+      && npx -y "$(node -p "require('./package.json').packageManager")" install --frozen-lockfile --ignore-scripts \
       && node scripts/bundle.ts; }
 
 # Debian 13's nft can list tables that other nft versions on the host wrote. Older versions crash on them.
@@ -25,12 +26,12 @@ RUN install -d -o 10001 -g 0 -m 0770 /var/lib/ringwall \
     && install -d -o 10001 -m 0700 nats registrar renderer version-keeper agent-gateway flow-keeper admin
 COPY --from=bundle /src/dist /opt/ringwall
 COPY --from=bundle /src/LICENSE /opt/ringwall/LICENSE
-COPY deploy/entrypoint.mjs /opt/ringwall/entrypoint.mjs
+COPY deploy/entrypoint.mjs deploy/health.sh /opt/ringwall/
 USER 10001:10001
 # Limit V8's young generation, which otherwise grows for hours with no gain in speed: docs/sizing.md
 ENV NODE_ENV=production RINGWALL_HTTP_PORT=8080 NODE_OPTIONS=--max-semi-space-size=8
 EXPOSE 8080
-HEALTHCHECK --interval=5s --timeout=3s --start-period=90s --retries=6 \
-  CMD ["node", "/opt/ringwall/entrypoint.mjs", "health"]
+HEALTHCHECK --interval=5s --timeout=10s --start-period=180s --retries=6 \
+  CMD ["bash", "/opt/ringwall/health.sh"]
 ENTRYPOINT ["node", "/opt/ringwall/entrypoint.mjs"]
 CMD ["help"]

@@ -1,6 +1,6 @@
-# A whole control plane and four enforcing example agents on one machine:
-#   node scripts/bootstrap.mjs setup && docker compose -f deploy/docker-compose.yml up --build --wait
-# The service `keys` creates all keys once, and each service mounts only its own. NATS listens on loopback.
+# A whole control plane, its console and four enforcing example hosts on one machine: docs/compose.md
+# compose.yaml in the repository's root includes this file, so `docker compose up` works there.
+# The service `keys` creates all keys once, and each service mounts only its own. Ports are published on loopback.
 name: ringwall
 
 # The service `keys` builds this image. Without `never`, Compose first looks for its name on Docker Hub.
@@ -30,6 +30,17 @@ x-service: &service
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
+
+# Containers that run the CLI with the admin's keys.
+x-cli: &cli
+  <<: *service
+  restart: "no"
+  init: true
+  healthcheck: { disable: true }
+  environment: { <<: *telemetry, RINGWALL_CONTEXT: /run/ringwall/keys }
+
+x-example: &example ./example:/etc/ringwall/example:ro
+x-probe: &probe ./example/probe.sh:/usr/local/bin/probe:ro
 
 x-agent: &agent
   <<: *image
@@ -130,15 +141,12 @@ services:
     volumes: ["flow-keeper-keys:/run/ringwall/keys:ro"]
     deploy: { replicas: 2 }
 
-  # Creates a join token for each example host, commits the example's rules, and exits.
+  # Creates a join token for each example host that has not joined, and exits.
   admit:
-    <<: *service
-    restart: "no"
+    <<: *cli
     entrypoint: [sh, /etc/ringwall/example/admit.sh]
-    healthcheck: { disable: true }
-    environment: { <<: *telemetry, RINGWALL_CONTEXT: /run/ringwall/keys }
     volumes:
-      - ./example:/etc/ringwall/example:ro
+      - *example
       - admin-keys:/run/ringwall/keys:ro
       - web-1:/hosts/web-1
       - api-1:/hosts/api-1
@@ -160,9 +168,11 @@ services:
         # Read once, when the host has no key of its own yet.
         RINGWALL_JOIN: /var/lib/ringwall/join
       RINGWALL_WORKLOAD: web-1
+      RINGWALL_SERVICES: shop/web
       RINGWALL_OUTBOUNDS: shop/api
     volumes:
       - web-1:/var/lib/ringwall
+      - *probe
     networks: { fleet: { ipv4_address: "${RINGWALL_FLEET:-172.30.77}.11" } }
   api-1:
     <<: *agent
@@ -173,7 +183,8 @@ services:
       RINGWALL_ANNOTATIONS: /etc/ringwall/example/api-1.annotations
     volumes:
       - api-1:/var/lib/ringwall
-      - ./example:/etc/ringwall/example:ro
+      - *probe
+      - *example
     networks: { fleet: { ipv4_address: "${RINGWALL_FLEET:-172.30.77}.12" } }
   db-1:
     <<: *agent
@@ -182,6 +193,7 @@ services:
       RINGWALL_WORKLOAD: db-1
     volumes:
       - db-1:/var/lib/ringwall
+      - *probe
     networks: { fleet: { ipv4_address: "${RINGWALL_FLEET:-172.30.77}.13" } }
   bastion-1:
     <<: *agent
@@ -190,10 +202,45 @@ services:
       RINGWALL_WORKLOAD: bastion-1
     volumes:
       - bastion-1:/var/lib/ringwall
+      - *probe
     networks: { fleet: { ipv4_address: "${RINGWALL_FLEET:-172.30.77}.14" } }
 
-  # OTEL_SDK_DISABLED=false docker compose --profile observe up: traces and metrics, with Grafana on
-  # port 3000. OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:4318 adds the CLI's spans.
+  # Commits the example's rules and routes if nothing has been committed yet, and exits.
+  first-commit:
+    <<: *cli
+    entrypoint: [sh, /etc/ringwall/example/first-commit.sh]
+    volumes: [*example, "admin-keys:/run/ringwall/keys:ro"]
+    depends_on: [web-1, api-1, db-1, bastion-1]
+
+  # Starts last, so that its address ends the output of `docker compose up`.
+  console:
+    <<: *cli
+    restart: unless-stopped
+    command:
+      [ringwall, console, --in-container, --port, &console-port "${RINGWALL_CONSOLE_PORT:-4280}"]
+    # The icon is the only path that needs no token.
+    healthcheck: { test: [CMD, bash, /opt/ringwall/health.sh, *console-port, /favicon.ico] }
+    volumes: ["admin-keys:/run/ringwall/keys:ro"]
+    ports: ["127.0.0.1:${RINGWALL_CONSOLE_PORT:-4280}:${RINGWALL_CONSOLE_PORT:-4280}"]
+    depends_on:
+      first-commit: { condition: service_completed_successfully }
+
+  # docker compose run --rm ringwall get workloads
+  ringwall:
+    <<: *cli
+    # The profile keeps `up` from starting it. It has no dependencies, so `run` changes no other container.
+    profiles: [cli]
+    depends_on: []
+    entrypoint: [sh, /etc/ringwall/example/cli.sh]
+    command: [--help]
+    # cli.sh needs these to become the owner of /work.
+    user: "0:0"
+    cap_add: [CHOWN, DAC_OVERRIDE, SETGID, SETUID, KILL]
+    working_dir: /work
+    tmpfs: [/tmp]
+    volumes: [*example, "admin-keys:/run/ringwall/keys:ro", "${RINGWALL_WORK_DIR:-..}:/work"]
+
+  # OTEL_SDK_DISABLED=false docker compose --profile observe up: docs/tracing.md
   collector:
     image: otel/opentelemetry-collector-contrib:0.140.0
     profiles: [observe]
@@ -204,7 +251,13 @@ services:
   observe:
     image: grafana/otel-lgtm:0.11.16
     profiles: [observe]
-    ports: ["127.0.0.1:3000:3000"]
+    environment:
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/ringwall/dashboards/ringwall.json
+    volumes:
+      # https://github.com/grafana/docker-otel-lgtm/blob/main/docker/Dockerfile
+      - ./observability/grafana-dashboards.yaml:/otel-lgtm/grafana/conf/provisioning/dashboards/ringwall.yaml:ro
+      - ./observability/dashboard.json:/etc/ringwall/dashboards/ringwall.json:ro
+    ports: ["127.0.0.1:${RINGWALL_GRAFANA_PORT:-3000}:3000"]
     networks: [control]
 
 networks:

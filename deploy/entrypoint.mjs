@@ -12,12 +12,8 @@ const ENTRIES = [
 const [, , entry = "help", ...rest] = process.argv;
 
 if (entry === "health") {
-  const port = process.env.RINGWALL_HTTP_PORT ?? "8080";
-  const ready = await fetch(`http://127.0.0.1:${port}/readyz`).then(
-    (response) => response.ok,
-    () => false,
-  );
-  process.exit(ready ? 0 : 1);
+  const { spawnSync } = await import("node:child_process");
+  process.exit(spawnSync("bash", ["/opt/ringwall/health.sh"], { stdio: "inherit" }).status ?? 1);
 } else if (ENTRIES.includes(entry)) {
   process.argv = [process.argv[0], `/opt/ringwall/${entry}.mjs`, ...rest];
   await import(`./${entry}.mjs`);

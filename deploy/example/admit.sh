@@ -1,9 +1,10 @@
 #!/bin/sh
-# Makes a join token for each of the four example hosts, and commits the example's rules.
+# Creates a join token for each example host that has not joined yet.
 set -eu
-ringwall() { node /opt/ringwall/entrypoint.mjs ringwall "$@"; }
-for host in web-1 api-1 db-1 bastion-1; do
-  ringwall token create --id "$host" --namespace shop --labels app=shop "role=${host%-1}" \
-    > "/hosts/$host/join"
+for folder in /hosts/*; do
+  host=${folder##*/}
+  # An interrupted join also leaves a key folder, but no policy.
+  if [ -d "$folder/keys" ] && [ -f "$folder/policy" ]; then continue; fi
+  node /opt/ringwall/entrypoint.mjs ringwall token create \
+    --id "$host" --namespace shop --labels app=shop "role=${host%-1}" > "$folder/join"
 done
-ringwall apply -f /etc/ringwall/example/rules.yaml --message "Example of docker compose"

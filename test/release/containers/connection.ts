@@ -1,7 +1,5 @@
 import type { ContainerPlane } from "./plane.ts";
 
-const ATTEMPT_MS = 1500;
-
 /**
  * Listens on ports inside a service's container until the container ends. Resolves once every port
  * accepts connections.
@@ -22,25 +20,18 @@ export async function listenIn(
   }
 }
 
-/** The outcome of a connection attempt. "silent" means that it timed out. */
-export type Attempt = "open" | "refused" | "silent";
+/** The outcome of a connection attempt, as the example's `probe` prints it. */
+export type Attempt = "open" | "refused" | "dropped";
 
-/** Connects from a service's container to an address. */
-export async function connectFrom(
+/** Source, destination, port and the expected outcome. */
+export type Connection = readonly [string, string, number, Attempt];
+
+/** Connects from one example host to another. Throws unless the outcome is the expected one. */
+export async function expectConnection(
   plane: ContainerPlane,
-  service: string,
-  host: string,
-  port: number,
-): Promise<Attempt> {
-  const script = `const socket = require("node:net").connect(${port}, ${JSON.stringify(host)});
-    const end = (word) => { console.log(word); process.exit(0); };
-    socket.on("connect", () => end("open"));
-    socket.on("error", () => end("refused"));
-    setTimeout(() => end("silent"), ${ATTEMPT_MS});`;
-  const { exitCode, stdout, stderr } = await plane.exec(service, ["node", "-e", script]);
-  const word = stdout.trim();
-  if (exitCode !== 0 || (word !== "open" && word !== "refused" && word !== "silent")) {
-    throw new Error(`no connection could be tried from ${service}: ${stderr.trim() || word}`);
-  }
-  return word;
+  [from, to, port, wanted]: Connection,
+): Promise<void> {
+  const { output } = await plane.exec(from, ["probe", to, String(port)]);
+  if (output.trim() !== wanted)
+    throw new Error(`${from} → ${to}:${port} is ${output.trim()}, not ${wanted}`);
 }

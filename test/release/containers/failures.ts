@@ -1,4 +1,4 @@
-import { type Attempt, connectFrom } from "./connection.ts";
+import { expectConnection } from "./connection.ts";
 import type { Operator } from "./operator.ts";
 import type { ContainerPlane, Instance } from "./plane.ts";
 
@@ -36,7 +36,6 @@ export const FAILURES: readonly Failure[] = [
 export interface Scene {
   readonly plane: ContainerPlane;
   readonly operator: Operator;
-  readonly dbAddress: string;
   /** Restarts the listeners in db-1's container, which end when the container is killed. */
   readonly listen: () => Promise<void>;
 }
@@ -67,9 +66,7 @@ export async function tryFailure(
     const applied = operator.webMayQuery(allowed);
     await Promise.all([applied, ...(back === "during" ? [restore(scene, killed)] : [])]);
     times.push(`converged ${seconds()}`);
-    const wanted: Attempt = allowed ? "open" : "silent";
-    const attempt = await connectFrom(plane, "web-1", scene.dbAddress, 5432);
-    if (attempt !== wanted) throw new Error(`web-1 → db-1:5432 is ${attempt}, not ${wanted}`);
+    await expectConnection(plane, ["web-1", "db-1", 5432, allowed ? "open" : "dropped"]);
   } finally {
     await restore(scene, killed);
   }

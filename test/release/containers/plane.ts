@@ -1,6 +1,6 @@
-import { execFile } from "node:child_process";
 import { join } from "node:path";
-import { promisify } from "node:util";
+import { setTimeout } from "node:timers/promises";
+import { eventually } from "@ringwall/testkit";
 import {
   type ContainerRuntimeClient,
   DockerComposeEnvironment,
@@ -14,15 +14,23 @@ import {
 export interface PlaneOptions {
   readonly root: string;
   readonly project: string;
-  readonly image: string;
-  /** Port of NATS on this host. */
-  readonly natsPort: number;
-  /** First three octets of the agents' IPv4 network. */
-  readonly fleet: string;
+  /** The variables of the Compose file. */
+  readonly variables: Readonly<Record<string, string>>;
+}
+
+/** What Docker knows about one container. */
+export interface ContainerState {
+  readonly id: string;
+  readonly name: string;
+  /** Why the container is neither healthy nor finished, or "". */
+  readonly problem: string;
+  /** The host addresses of its published ports. */
+  readonly publishedOn: readonly string[];
 }
 
 const FILE = "docker-compose.yml";
 const UP_MS = 240_000;
+const POLL_INTERVAL_MS = 250;
 const STOP_MS = 3_000;
 
 /** The control plane and its example hosts in containers. */
@@ -36,19 +44,14 @@ export class ContainerPlane {
     this.#options = options;
   }
 
-  /** Builds the image, starts everything and waits until it is healthy. */
+  /** Runs `up` with deploy/docker-compose.yml and waits until everything is healthy. */
   async up(): Promise<void> {
-    const { root, project, image, natsPort, fleet } = this.#options;
+    const { root, project, variables } = this.#options;
     this.#started = await new DockerComposeEnvironment(join(root, "deploy"), FILE)
       .withProjectName(project)
-      .withEnvironment({
-        RINGWALL_IMAGE: image,
-        RINGWALL_NATS_PORT: String(natsPort),
-        RINGWALL_FLEET: fleet,
-      })
+      .withEnvironment(variables)
       // `down` removes everything, so Testcontainers need not pull its cleanup container.
       .withAutoCleanup(false)
-      .withBuild()
       .withDefaultWaitStrategy(Wait.forHealthCheck())
       .withWaitStrategy("nats-1", Wait.forLogMessage("Server is ready"))
       .withStartupTimeout(UP_MS)
@@ -63,7 +66,8 @@ export class ContainerPlane {
 
   /** Runs a command in a service's container and waits for it to finish. */
   exec(service: string, command: readonly string[]): Promise<ExecResult> {
-    return this.container(service).exec([...command]);
+    const { container } = this.#client;
+    return container.exec(container.getById(`${this.#options.project}-${service}-1`), [...command]);
   }
 
   /** Kills a container with SIGKILL. */
@@ -76,29 +80,57 @@ export class ContainerPlane {
     await this.container(service, instance).restart();
   }
 
-  /** Copies a file or folder out of a service's container, as the documentation says. */
-  async copyOut(from: string, to: string): Promise<void> {
-    await this.#compose("cp", from, to);
+  get #filters(): { label: string[] } {
+    return { label: [`com.docker.compose.project=${this.#options.project}`] };
   }
 
-  /** Returns the last 15 log lines of every container. */
-  logs(): Promise<string> {
-    return this.#compose("logs", "--no-color", "--tail", "15");
+  /** Returns the state of every container, sorted by name. */
+  async states(): Promise<ContainerState[]> {
+    const { dockerode } = this.#client.container;
+    const listed = await dockerode.listContainers({ all: true, filters: this.#filters });
+    const states = listed.map(async ({ Id: id, Status: status, Ports: ports }) => {
+      const { Name, State, RestartCount } = await dockerode.getContainer(id).inspect();
+      const isHealthy =
+        State.Status === "running" && (State.Health?.Status ?? "healthy") === "healthy";
+      const isFinished = State.Status === "exited" && State.ExitCode === 0;
+      const lastCheck = State.Health?.Log?.at(-1)?.Output.trim() ?? "none";
+      return {
+        id,
+        name: Name.slice(1),
+        problem:
+          isHealthy || isFinished
+            ? ""
+            : `${status}; ${RestartCount} restarts; last health check: ${lastCheck}`,
+        publishedOn: (ports ?? []).flatMap(({ IP }) => IP || []),
+      };
+    });
+    return (await Promise.all(states)).sort((a, b) => a.name.localeCompare(b.name));
   }
 
-  /** Runs `docker compose` directly, for operations that Testcontainers lacks. */
-  async #compose(...args: readonly string[]): Promise<string> {
-    const { root, project } = this.#options;
-    const compose = ["compose", "-f", join(root, "deploy", FILE), "-p", project];
-    const { stdout } = await promisify(execFile)("docker", [...compose, ...args]);
-    return stdout;
+  /** Waits until every container is healthy or has finished. */
+  async healthy(): Promise<void> {
+    const { dockerode } = this.#client.container;
+    const filters = { ...this.#filters, health: ["starting"] };
+    const starting = async () => {
+      await setTimeout(POLL_INTERVAL_MS);
+      return (await dockerode.listContainers({ filters })).flatMap(({ Names }) => Names);
+    };
+    await eventually("the first health checks", starting, (names) => names.length === 0, UP_MS);
+    const failing = (await this.states()).filter(({ problem }) => problem !== "");
+    if (failing.length > 0)
+      throw new Error(`not healthy: ${failing.map(({ name }) => name).join(", ")}`);
   }
 
   /** Removes containers, networks and volumes, including those of an interrupted run. */
   async down(): Promise<void> {
     const { root, project } = this.#options;
     await this.#client.compose.down(
-      { filePath: join(root, "deploy"), files: FILE, projectName: project },
+      {
+        filePath: join(root, "deploy"),
+        files: FILE,
+        projectName: project,
+        composeOptions: ["--profile", "*"],
+      },
       { removeVolumes: true, timeout: STOP_MS },
     );
   }
@@ -106,7 +138,7 @@ export class ContainerPlane {
   /** Lists the project's remaining containers, networks and volumes. */
   async leftovers(): Promise<readonly string[]> {
     const { dockerode } = this.#client.container;
-    const filters = { label: [`com.docker.compose.project=${this.#options.project}`] };
+    const filters = this.#filters;
     const containers = await dockerode.listContainers({ all: true, filters });
     const networks = await dockerode.listNetworks({ filters });
     const { Volumes: volumes } = await dockerode.listVolumes({ filters });

@@ -1,44 +1,18 @@
 /**
- * `.ci/run containers` builds the image and starts deploy/docker-compose.yml as a separate project. It
- * checks that every agent is SYNCED, that connections between containers are allowed or denied as
- * declared, that the system survives killing any service or instance, and that nothing is left
- * behind. Prints `N passed, M failed` last. Without a Docker engine it skips and prints the reason.
+ * The Compose suite: runs scenario.ts as a separate Compose project, and removes that project. The image
+ * and its build cache stay. Prints `N passed, M failed` last. Without a Docker engine it skips and
+ * prints the reason.
  */
 import { execFile } from "node:child_process";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { freePort } from "@ringwall/testkit";
 import { type ContainerRuntimeClient, getContainerRuntimeClient } from "testcontainers";
-import { type Attempt, connectFrom, listenIn } from "./connection.ts";
-import { FAILURES, tryFailure } from "./failures.ts";
-import { Operator } from "./operator.ts";
+import { ROOT } from "../../support/plane/paths.ts";
+import { readBlocks } from "./documented.ts";
 import { ContainerPlane } from "./plane.ts";
+import { runScenario } from "./scenario.ts";
+import { IMAGE, PROJECT, Workstation } from "./workstation.ts";
 
-const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
-const PROJECT = "ringwall-containers";
-const IMAGE = "ringwall:containers";
-const FLEET = "172.30.79";
-const AGENTS = 4;
-const SYNCED_MS = 60_000;
-
-/** Source, destination, port and the outcome expected under the example's rules. */
-const CONNECTIONS: readonly (readonly [string, string, number, Attempt])[] = [
-  ["api-1", "db-1", 5432, "open"],
-  ["web-1", "api-1", 8080, "open"],
-  ["bastion-1", "db-1", 22, "open"],
-  ["web-1", "db-1", 5432, "silent"],
-  ["api-1", "db-1", 22, "silent"],
-  ["db-1", "api-1", 8080, "silent"],
-];
-const ADDRESSES: Readonly<Record<string, string>> = {
-  "web-1": `${FLEET}.11`,
-  "api-1": `${FLEET}.12`,
-  "db-1": `${FLEET}.13`,
-  "bastion-1": `${FLEET}.14`,
-};
+const LOG_LINES = 30;
 
 let passed = 0;
 let failed = 0;
@@ -95,63 +69,46 @@ async function main(): Promise<void> {
     process.stdout.write(`skipped: ${client}\n0 passed, 0 failed, 1 skipped\n`);
     return;
   }
-  const natsPort = await freePort();
+  await using workstation = await Workstation.create();
   const plane = new ContainerPlane(client, {
     root: ROOT,
     project: PROJECT,
-    image: IMAGE,
-    natsPort,
-    fleet: FLEET,
+    variables: workstation.variables,
   });
-  const directory = await mkdtemp(join(tmpdir(), "ringwall-containers-"));
-  const admin = join(directory, "admin");
-  const url = `nats://127.0.0.1:${natsPort}`;
-  const operator = new Operator(["--context", admin, "--nats-url", url]);
   await plane.down();
+  // `up` builds only a missing image, and an existing one may be from other sources.
+  await workstation.run(
+    `! docker image inspect ${IMAGE} || docker image rm --force --no-prune ${IMAGE}`,
+  );
+  const checkAndReport = async (name: string, work: () => Promise<unknown>) => {
+    const hasPassed = await check(name, work);
+    if (!hasPassed && failed === 1) await reportContainers(plane, workstation);
+    return hasPassed;
+  };
   try {
-    if (await check("the image is built, and everything comes up healthy", () => plane.up())) {
-      await reportImage(client);
-      await check("an admin's keys are had as the quickstart says", () =>
-        plane.copyOut("keys:/etc/ringwall/keys/admin", admin),
-      );
-      await tryAll(plane, operator);
-      if (failed > 0) process.stdout.write(`${await plane.logs()}\n`);
-    }
+    await runScenario({ plane, workstation, check: checkAndReport });
+    if (failed === 0) await reportImage(client);
   } finally {
     await check("down -v leaves nothing", async () => {
-      await plane.down();
+      await workstation.run(readBlocks("remove"));
       const left = await plane.leftovers();
       if (left.length > 0) throw new Error(`left behind: ${left.join(", ")}`);
     });
-    await client.container.dockerode.getImage(IMAGE).remove({ force: true });
-    await rm(directory, { recursive: true, force: true });
   }
   process.stdout.write(`${passed} passed, ${failed} failed\n`);
   process.exitCode = failed === 0 ? 0 : 1;
 }
 
-async function tryAll(plane: ContainerPlane, operator: Operator): Promise<void> {
-  await check("ringwall from the host sees every agent SYNCED", () =>
-    operator.allSynced(AGENTS, SYNCED_MS),
-  );
-  const listen = () => listenIn(plane, "db-1", [5432, 22]);
-  // The agents themselves listen on 8080.
-  await listen();
-  for (const [from, to, port, wanted] of CONNECTIONS) {
-    await check(`${from} → ${to}:${port} is ${wanted}`, async () => {
-      const attempt = await connectFrom(plane, from, ADDRESSES[to] ?? "", port);
-      if (attempt !== wanted) throw new Error(`it is ${attempt}`);
-    });
+/** Prints the state and the log of each failing container, or of all if none is failing. */
+async function reportContainers(plane: ContainerPlane, workstation: Workstation): Promise<void> {
+  const states = await plane.states();
+  const failing = states.filter(({ problem }) => problem !== "");
+  for (const { id, name, problem } of failing.length > 0 ? failing : states) {
+    const log = await workstation.run(`docker logs --tail ${LOG_LINES} ${id} 2>&1 | cut -c 1-500`);
+    process.stdout.write(`--- ${name}: ${problem || "ok"}\n${log}`);
   }
-  const scene = { plane, operator, dbAddress: ADDRESSES["db-1"] ?? "", listen };
-  let allowed = false;
-  for (const failure of FAILURES) {
-    allowed = !allowed;
-    await check(`${failure.name} killed, then an apply: converges`, () =>
-      tryFailure(scene, failure, allowed),
-    );
-  }
-  await check("every agent is SYNCED in the end", () => operator.allSynced(AGENTS, SYNCED_MS));
+  // Testcontainers removes the containers when its `up` fails.
+  if (states.length === 0) process.stdout.write(workstation.log);
 }
 
 await main();

@@ -5,6 +5,7 @@ import { commandBlocks, namedCommands } from "../../support/docs/commands.ts";
 import { readPage } from "../../support/docs/pages.ts";
 import { ScratchCheckout } from "./scratch-checkout.ts";
 
+const COMPOSE = "test/release/containers runs these commands";
 const INSTALL = "test/system/e2e/server-init.test.ts runs these commands";
 const PACKAGES = "test/release/install runs these commands, as root";
 const CLUSTER = "test/release/kubernetes/cluster runs these commands on a cluster";
@@ -17,8 +18,13 @@ const RESTORE = "test/system/operations/restore.test.ts runs it";
 const ELSEWHERE: Readonly<Record<string, string>> = {
   "npm start": "runs beside everything here; `npm test` is what CI runs before this",
   "sudo npx ringwall demo --kernel": "test/system/kernel/demo.test.ts runs it, as root",
-  "node scripts/bootstrap.mjs setup":
-    "test/release/containers/run.ts does the same where Docker runs",
+  "compose=start": COMPOSE,
+  "compose=tour": COMPOSE,
+  "compose=look": COMPOSE,
+  "compose=keys": COMPOSE,
+  "compose=remove": COMPOSE,
+  "compose=observe": COMPOSE,
+  "compose=traced-commit": COMPOSE,
   "npx ringwall dev": "test/release/packages runs it from the installed package",
   "npm install --global git+file:///path/to/ringwall":
     "test/release/packages installs from a git URL",
@@ -74,9 +80,9 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "kubernetes=database": CLUSTER,
 };
 
-/** Output that the commands of each page must produce. */
+/** Output that the commands of a block, or else of its page, must produce. */
 const PROMISED: Readonly<Record<string, readonly RegExp[]>> = {
-  "README.md": [/converged: \d+ agents/, /converged: 1 agent /, /^DENIED/m],
+  "quickstart=try": [/converged: \d+ agents/, /converged: 1 agent /, /^DENIED/m],
   "docs/quickstart.md": [/^would commit/m, /^opens 1/m, /^ALLOWED {2}bastion-1 → db-1/m],
 };
 
@@ -114,7 +120,8 @@ describe("the commands in the documentation", { timeout: 240_000 }, () => {
     async (block) => {
       const { code, said } = await checkout.run(block);
       expect(code, said).toBe(0);
-      for (const words of PROMISED[block.page] ?? []) expect(said).toMatch(words);
+      const promised = PROMISED[block.name] ?? PROMISED[block.page] ?? [];
+      for (const words of promised) expect(said).toMatch(words);
     },
   );
 

@@ -1,0 +1,3 @@
+# `docker compose up` starts Ringwall and four example hosts: docs/compose.md
+name: ringwall
+include: [deploy/docker-compose.yml]

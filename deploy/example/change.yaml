@@ -1,0 +1,8 @@
+# A change to try: the API reaches the database through a connection pooler on another port.
+kind: Ruleset
+name: to-db
+scope: role=db
+rules:
+  - name: api-queries
+    peers: [{ workloads: role=api }]
+    entries: [tcp/6432]

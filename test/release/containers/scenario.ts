@@ -1,0 +1,183 @@
+import assert from "node:assert/strict";
+import { stat } from "node:fs/promises";
+import { join } from "node:path";
+import { IS_FULL_TIER } from "../../support/tier.ts";
+import { type Connection, expectConnection, listenIn } from "./connection.ts";
+import { matchesOutput, readBlocks, readExamples } from "./documented.ts";
+import { FAILURES, tryFailure } from "./failures.ts";
+import { Operator } from "./operator.ts";
+import type { ContainerPlane } from "./plane.ts";
+import { expectDocumentedTrace, FILES_WITH_RECEIVER } from "./tracing.ts";
+import type { Workstation } from "./workstation.ts";
+
+/** Dependencies of the checks. */
+export interface ScenarioDeps {
+  readonly plane: ContainerPlane;
+  readonly workstation: Workstation;
+  /** Runs and reports one check, and returns whether it passed. */
+  readonly check: (name: string, work: () => Promise<unknown>) => Promise<boolean>;
+}
+
+const AGENTS = 4;
+const SYNCED_MS = 60_000;
+const CLI = "docker compose run --rm ringwall";
+const CONSOLE_URL = /http:\/\/127\.0\.0\.1:\d+\/\?token=\S+(?=\n)/;
+/** Matches warnings and errors of the services, the CLI and NATS, crashes, and lines about one partition. */
+const NOISE =
+  /"level":"(?:warn|error|fatal)"|\| .*\b(?:[wW]arning|error)[:[]|\[(?:WRN|ERR|FTL)\]|"partition":|exited with code [1-9]/;
+
+/** The outcomes under the example's rules. */
+const CONNECTIONS: readonly Connection[] = [
+  ["api-1", "db-1", 5432, "open"],
+  ["web-1", "api-1", 8080, "open"],
+  ["bastion-1", "db-1", 22, "open"],
+  ["bastion-1", "web-1", 22, "refused"],
+  ["web-1", "db-1", 5432, "dropped"],
+  ["api-1", "db-1", 22, "dropped"],
+  ["db-1", "api-1", 8080, "dropped"],
+];
+
+/** The outcomes after the README's change. */
+const CHANGED_CONNECTIONS: readonly Connection[] = [
+  ["api-1", "db-1", 6432, "open"],
+  ["api-1", "db-1", 5432, "dropped"],
+];
+
+/** Follows the README, docs/compose.md and docs/tracing.md. Each part builds on the one before. */
+export async function runScenario(deps: ScenarioDeps): Promise<void> {
+  if (!(await checkFirstStart(deps))) return;
+  await checkExamples(deps);
+  if (!(await checkSecondUp(deps))) return;
+  await checkFailures(deps);
+  await checkTracing(deps);
+}
+
+async function checkFirstStart({ plane, workstation, check }: ScenarioDeps): Promise<boolean> {
+  const [upCommand = "", ...others] = readBlocks("start").split("\n");
+  const up = await workstation.start(upCommand);
+  const isUp = await check(
+    "the README's command builds the image and starts everything",
+    async () => {
+      await up.waitFor(CONSOLE_URL);
+      await plane.healthy();
+    },
+  );
+  if (!isUp) return false;
+  await check("the first start logs no warning and no line per partition", async () =>
+    assertQuiet(up.output),
+  );
+  await check("the README's command lists the workloads", async () => {
+    assert.match(await workstation.run(others.join("\n")), /^4 workloads, 4 synced$/m);
+  });
+  await check("the printed address opens the console, which needs its token", async () => {
+    const url = new URL(await up.waitFor(CONSOLE_URL));
+    assert.equal((await fetch(url.origin)).status, 403);
+    const [cookie = ""] = (await fetch(url)).headers.get("set-cookie")?.split(";") ?? [];
+    assert.match(await (await fetch(url.origin, { headers: { cookie } })).text(), /<title>/);
+  });
+  await check("NATS and the console are published on loopback only", async () => {
+    const addresses = (await plane.states()).flatMap(({ publishedOn }) => publishedOn);
+    assert.deepEqual(addresses, ["127.0.0.1", "127.0.0.1"]);
+  });
+  await check("the health check fails on an error status and on a closed port", async () => {
+    const run = async (command: string) =>
+      (await plane.exec("console", command.split(" "))).exitCode;
+    const health = "node /opt/ringwall/entrypoint.mjs health";
+    assert.equal((await plane.exec("registrar", health.split(" "))).exitCode, 0);
+    assert.equal(
+      await run(`env RINGWALL_HTTP_PORT=${workstation.variables.RINGWALL_CONSOLE_PORT} ${health}`),
+      1,
+    );
+    assert.equal(await run(health), 1);
+  });
+  return true;
+}
+
+async function checkExamples({ plane, workstation, check }: ScenarioDeps): Promise<void> {
+  await check("packets pass or are dropped as the example's rules say", async () => {
+    await listenInDatabase(plane);
+    await Promise.all(CONNECTIONS.map((each) => expectConnection(plane, each)));
+  });
+  for (const { command, output } of [...readExamples("tour"), ...readExamples("look")]) {
+    await check(command, async () => {
+      const actual = await workstation.run(command);
+      assert.ok(matchesOutput(actual, output), `documented:\n${output}\nactual:\n${actual}`);
+    });
+  }
+  await check("pulled files belong to the owner of the working directory", async () => {
+    const { home } = workstation;
+    assert.equal((await stat(join(home, "policy/targets/prod.yaml"))).uid, (await stat(home)).uid);
+  });
+  await check("a CLI outside Docker works with the copied keys", async () => {
+    assert.match(await workstation.run(readBlocks("keys")), /^4 workloads, 4 synced$/m);
+  });
+}
+
+function checkSecondUp({ plane, workstation, check }: ScenarioDeps): Promise<boolean> {
+  return check(
+    "up with deploy/docker-compose.yml keeps the containers, the tokens and the change",
+    async () => {
+      const readState = async () => ({
+        containers: (await plane.states()).map(({ name, id }) => `${name} ${id}`),
+        tokens: await workstation.run(`${CLI} token list --json`),
+      });
+      const before = await readState();
+      await plane.up();
+      assert.deepEqual(await readState(), before);
+      await Promise.all(CHANGED_CONNECTIONS.map((each) => expectConnection(plane, each)));
+    },
+  );
+}
+
+async function checkFailures({ plane, workstation, check }: ScenarioDeps): Promise<void> {
+  const url = `nats://127.0.0.1:${workstation.variables.RINGWALL_NATS_PORT}`;
+  const operator = new Operator([
+    "--context",
+    join(workstation.home, ".ringwall-admin"),
+    "--nats-url",
+    url,
+  ]);
+  const scene = { plane, operator, listen: () => listenInDatabase(plane) };
+  const failures = IS_FULL_TIER ? FAILURES : FAILURES.slice(0, 1);
+  for (const [index, failure] of failures.entries()) {
+    await check(`${failure.name} killed, then an apply: converges`, () =>
+      tryFailure(scene, failure, index % 2 === 0),
+    );
+  }
+  await check("every agent is SYNCED after the failures", () =>
+    operator.allSynced(AGENTS, SYNCED_MS),
+  );
+}
+
+async function checkTracing({ plane, workstation, check }: ScenarioDeps): Promise<void> {
+  const up = await workstation.start(readBlocks("observe"), { COMPOSE_FILE: FILES_WITH_RECEIVER });
+  const isUp = await check("a restart with tracing keeps the change", async () => {
+    await up.waitFor(CONSOLE_URL);
+    await plane.healthy();
+    await listenInDatabase(plane);
+    await Promise.all(CHANGED_CONNECTIONS.map((each) => expectConnection(plane, each)));
+  });
+  if (!isUp) return;
+  await check("the restart logs no warning and no line per partition", async () =>
+    assertQuiet(up.output),
+  );
+  await check(
+    "the tracing guide's commit has the documented spans, and reaches the kernel",
+    async () => {
+      await workstation.run(readBlocks("traced-commit"));
+      await expectConnection(plane, ["bastion-1", "db-1", 6432, "open"]);
+      await expectDocumentedTrace(up);
+    },
+  );
+}
+
+/** The agents themselves listen on 8080. */
+function listenInDatabase(plane: ContainerPlane): Promise<void> {
+  return listenIn(plane, "db-1", [22, 5432, 6432]);
+}
+
+function assertQuiet(log: string): void {
+  assert.match(log, /renderer \w+ started/);
+  const noise = log.split("\n").filter((line) => NOISE.test(line));
+  assert.ok(noise.length === 0, noise.join("\n"));
+}

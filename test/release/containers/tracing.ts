@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
+import { eventually } from "@ringwall/testkit";
+import { readPage } from "../../support/docs/pages.ts";
+import { readSpans } from "../../system/telemetry/otlp-spans.ts";
+import type { Terminal } from "./terminal.ts";
+
+/** The value of COMPOSE_FILE that replaces the collector with a receiver. */
+export const FILES_WITH_RECEIVER = "compose.yaml:test/release/containers/tracing.override.yaml";
+
+const EXPORT_TIMEOUT_MS = 60_000;
+
+/** Waits until the receiver has printed metrics, and the spans that the table in docs/tracing.md lists. */
+export async function expectDocumentedTrace(up: Terminal): Promise<void> {
+  const rows = readPage("docs/tracing.md").matchAll(/^\| (.+?) \| (ringwall-\S+) \|/gm);
+  const documented = Array.from(rows, ([, name, service]) => `${service}: ${name}`);
+  assert.notEqual(documented.length, 0, "docs/tracing.md lists no spans");
+  for (const workload of ["bastion-1", "db-1"]) {
+    await eventually(
+      `the trace from the CLI to ${workload}`,
+      () => findPath(up.stdout, workload),
+      (path) => isDeepStrictEqual(path, documented),
+      EXPORT_TIMEOUT_MS,
+    );
+  }
+  await up.waitFor(/export \/v1\/metrics/);
+}
+
+/** Returns the workload's latest `agent.apply` span and its ancestors, starting at the root. */
+function findPath(log: string, workload: string): string[] {
+  const spans = [...log.matchAll(/export \/v1\/traces (\w+) end/g)].flatMap(([, hex = ""]) =>
+    readSpans(Buffer.from(hex, "hex")),
+  );
+  const byId = new Map(spans.map((span) => [span.spanId, span]));
+  const last = spans.findLast(
+    ({ name, attributes }) =>
+      name === "agent.apply" &&
+      attributes["ringwall.workload"] === workload &&
+      attributes["ringwall.status"] === "applied",
+  );
+  const path: string[] = [];
+  for (let span = last; span !== undefined; span = byId.get(span.parentId))
+    path.unshift(`${span.service}: ${span.name}`);
+  return path;
+}

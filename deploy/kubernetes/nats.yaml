@@ -29,6 +29,8 @@ data:
     tls {
       cert_file: "/etc/nats/keys/server.pem"
       key_file: "/etc/nats/keys/server.key"
+      # The default of 2 s is too short for a client on a busy machine.
+      timeout: 10
     }
 
     cluster {
@@ -96,7 +98,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: nats }
       annotations:
-        checksum/config: d83dfe7970c8b6db1dcd8f908ddfbfb7c743a3c3f427f2348e650db3bcd21755
+        checksum/config: 89f27fb4674927fd8e16eed84af67878b5b3b6e2f67eaf9e0664ab4c4e8a3962
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60

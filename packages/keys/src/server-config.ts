@@ -55,6 +55,8 @@ jetstream {
 tls {
   cert_file: ${quote(`${keysDir}/server.pem`)}
   key_file: ${quote(`${keysDir}/server.key`)}
+  # The default of 2 s is too short for a client on a busy machine.
+  timeout: 10
 }
 ${cluster === undefined ? "" : formatCluster(cluster, keysDir)}
 # Keeps the account updates from \`ringwall keys apply\` across restarts.

@@ -227,7 +227,7 @@ async function lastWords(logFile: string): Promise<string> {
 /** Returns the TLS and account resolver configuration, matching deploy/nats. */
 function securityOf(folder: string, accounts: string): string[] {
   return [
-    `tls { cert_file: "${folder}/server.pem", key_file: "${folder}/server.key" }`,
+    `tls { cert_file: "${folder}/server.pem", key_file: "${folder}/server.key", timeout: 10 }`,
     `resolver { type: full, dir: "${accounts}" }`,
     "authorization { timeout: 10 }",
   ];

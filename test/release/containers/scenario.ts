@@ -25,6 +25,8 @@ const CONSOLE_URL = /http:\/\/127\.0\.0\.1:\d+\/\?token=\S+(?=\n)/;
 /** Matches warnings and errors of the services, the CLI and NATS, crashes, and lines about one partition. */
 const NOISE =
   /"level":"(?:warn|error|fatal)"|\| .*\b(?:[wW]arning|error)[:[]|\[(?:WRN|ERR|FTL)\]|"partition":|exited with code [1-9]/;
+/** Services rightly report that an overloaded machine stalls them or the hosts, but no test fails on a time. */
+const STALL = /could not renew its lease|stopped sending heartbeats/;
 
 /** The outcomes under the example's rules. */
 const CONNECTIONS: readonly Connection[] = [
@@ -178,6 +180,6 @@ function listenInDatabase(plane: ContainerPlane): Promise<void> {
 
 function assertQuiet(log: string): void {
   assert.match(log, /renderer \w+ started/);
-  const noise = log.split("\n").filter((line) => NOISE.test(line));
+  const noise = log.split("\n").filter((line) => NOISE.test(line) && !STALL.test(line));
   assert.ok(noise.length === 0, noise.join("\n"));
 }

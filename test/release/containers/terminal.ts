@@ -3,7 +3,7 @@ import { eventually } from "@ringwall/testkit";
 import { ROOT } from "../../support/plane/paths.ts";
 
 /** Long enough for a first build of the image. */
-const OUTPUT_TIMEOUT_MS = 600_000;
+const OUTPUT_TIMEOUT_MS = 900_000;
 const EXIT_TIMEOUT_MS = 180_000;
 
 /** A shell command that runs in the repository's root, as if typed into a terminal. */

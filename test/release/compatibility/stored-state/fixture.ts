@@ -11,6 +11,9 @@ export const FIXTURES = fileURLToPath(new URL("fixtures", import.meta.url));
 export const ARCHIVE_FILE = "state.tar.gz";
 export const REPORT_FILE = "expected.json";
 
+/** This fixture has an overdue commit, which is rolled back as soon as the fixture is opened. */
+export const UNCONFIRMED_FIXTURE = "format-2-unconfirmed";
+
 /** What a release reports about its state. */
 export interface StateReport {
   readonly commits: readonly object[];
@@ -22,6 +25,10 @@ export interface StateReport {
     /** Version history, newest first. */
     readonly versions: readonly { readonly epoch: number; readonly digest: string }[];
   }[];
+  /** Only in fixtures with guests. Includes the rulesets of the cluster's policies. */
+  readonly rulesets?: readonly object[];
+  /** Only in fixtures with guests. */
+  readonly quarantines?: readonly object[];
 }
 
 /** Reads commits, workloads and version histories through the CLI. */
@@ -35,6 +42,17 @@ export async function reportState(release: Pick<Release, "read">): Promise<State
     return { id, mode, version, labels, versions };
   });
   return { commits, workloads: await Promise.all(reports) };
+}
+
+type RulesReport = Required<Pick<StateReport, "rulesets" | "quarantines">>;
+
+/** Reads rulesets and quarantines through the CLI. */
+export async function reportRules(release: Pick<Release, "read">): Promise<RulesReport> {
+  const [{ rulesets }, { quarantines }] = await Promise.all([
+    release.read<RulesReport>("get", "rulesets"),
+    release.read<RulesReport>("quarantine", "--list"),
+  ]);
+  return { rulesets, quarantines };
 }
 
 /** Names of all fixtures. */

@@ -4,14 +4,25 @@ import { existsSync, globSync, statSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { homedir, hostname, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
 import { eventually } from "@ringwall/testkit";
-import { ARCHIVE_FILE, FIXTURES, REPORT_FILE, reportState, type StateReport } from "./fixture.ts";
-import { startRelease } from "./release.ts";
+import {
+  ARCHIVE_FILE,
+  FIXTURES,
+  REPORT_FILE,
+  reportRules,
+  reportState,
+  type StateReport,
+} from "./fixture.ts";
+import { startFixtureCluster } from "./fixture-cluster.ts";
+import { endsWithRollback, writeHistory } from "./history.ts";
+import { GUEST_FLEET, startRelease } from "./release.ts";
 
 /** Logs, configuration and context files hold local paths, and `dev` writes them again. */
 const KEPT = [
   "nats/jetstream/**",
   "agents/**/policy*",
+  "agents/*/guests/**",
   "keys/root/keys.json",
   "keys/agents/*.{creds,pem}",
   "keys/registrar/revocations.*",
@@ -24,19 +35,21 @@ const VARIABLES = {
   RINGWALL_KEEPER_CHECKPOINT_LOOK_MS: "500",
 };
 
-const CHANGES = [
-  ["apply", "-f", join(import.meta.dirname, "ordered-rules.yaml"), "-m", "Add a guardrail"],
-  ["mode", "role=db", "enforced", "--expect", "1", "-m", "Enforce the database"],
-  ["label", "web-1", "role=api", "-m", "Give web-1 access to the database"],
-];
-
-async function writeState(checkout: string, stateDir: string): Promise<StateReport> {
-  await using release = await startRelease(checkout, stateDir, VARIABLES);
+async function writeState(
+  checkout: string,
+  stateDir: string,
+  confirms: boolean,
+): Promise<StateReport> {
+  await using cluster = await startFixtureCluster();
+  const variables = { ...VARIABLES, ...cluster.environment };
+  await using release = await startRelease(checkout, stateDir, variables, GUEST_FLEET);
   const checkpoints = join(stateDir, "nats/jetstream/*/streams/rw-CHECKPOINTS/msgs/*.blk");
   const hasCheckpoint = () => globSync(checkpoints).some((file) => statSync(file).size > 0);
   await eventually("a checkpoint is stored", hasCheckpoint, Boolean, 60_000);
-  for (const change of CHANGES) await release.read(...change, "--wait=60");
-  return await reportState(release);
+  await writeHistory(release, confirms);
+  const report = { ...(await reportState(release)), ...(await reportRules(release)) };
+  if (await endsWithRollback(release)) throw new Error("the deadline passed too early; try again");
+  return report;
 }
 
 async function checkPortable(stateDir: string, files: readonly string[], checkout: string) {
@@ -50,12 +63,12 @@ async function checkPortable(stateDir: string, files: readonly string[], checkou
   }
 }
 
-async function makeFixture(checkout: string, name: string): Promise<void> {
+async function makeFixture(checkout: string, name: string, confirms: boolean): Promise<void> {
   const target = join(FIXTURES, name);
   if (existsSync(target)) throw new Error(`${target} exists; fixtures are never rewritten`);
   const stateDir = await mkdtemp(join(tmpdir(), "ringwall-fixture-"));
   try {
-    const report = await writeState(checkout, stateDir);
+    const report = await writeState(checkout, stateDir, confirms);
     const files = globSync(KEPT, { cwd: stateDir })
       .filter((file) => statSync(join(stateDir, file)).isFile())
       .sort();
@@ -72,10 +85,14 @@ async function makeFixture(checkout: string, name: string): Promise<void> {
   }
 }
 
-const [checkout, name] = process.argv.slice(2);
+const { values, positionals } = parseArgs({
+  options: { unconfirmed: { type: "boolean" } },
+  allowPositionals: true,
+});
+const [checkout, name] = positionals;
 if (checkout === undefined || name === undefined) {
-  process.stderr.write("usage: make-fixture.ts CHECKOUT NAME\n");
+  process.stderr.write("usage: make-fixture.ts CHECKOUT NAME [--unconfirmed]\n");
   process.exitCode = 2;
 } else {
-  await makeFixture(resolve(checkout), name);
+  await makeFixture(resolve(checkout), name, values.unconfirmed !== true);
 }

@@ -6,9 +6,14 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { eventually, freePort } from "@ringwall/testkit";
 import { cleanEnvironment } from "../../../support/cli/command.ts";
+import { ROOT } from "../../../support/plane/paths.ts";
+import { program } from "../../../support/programs.ts";
 
-/** The fleet and declared repo that every fixture starts from. */
+/** The fleet and declared repo of the fixtures without guests. */
 export const FLEET = fileURLToPath(new URL("fleet", import.meta.url));
+
+/** The fleet and declared repo of the fixtures with guests. */
+export const GUEST_FLEET = fileURLToPath(new URL("fleet-guests", import.meta.url));
 
 const SYNC_DEADLINE_MS = 300_000;
 
@@ -25,11 +30,13 @@ export async function startRelease(
   checkout: string,
   stateDir: string,
   variables: Readonly<Record<string, string>> = {},
+  fleet: string = FLEET,
 ): Promise<Release> {
   const port = await freePort();
-  const cli = [join(checkout, "packages", "cli", "src", "main.ts"), "--json"];
+  const source = join(checkout, "packages", "cli", "src", "main.ts");
+  const cli = [checkout === ROOT ? program("ringwall") : source, "--json"];
   const options = { cwd: checkout, env: { ...cleanEnvironment(), ...variables } };
-  const args = ["dev", "--port", String(port), "--state-dir", stateDir, "--example", FLEET];
+  const args = ["dev", "--port", String(port), "--state-dir", stateDir, "--example", fleet];
   const child = spawn(process.execPath, [...cli, ...args], {
     ...options,
     stdio: ["ignore", "pipe", "inherit"],

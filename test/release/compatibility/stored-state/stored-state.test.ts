@@ -1,18 +1,26 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { globSync } from "node:fs";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { GuestFileStore } from "@ringwall/agent";
 import { eventually, freePort } from "@ringwall/testkit";
+import { EnforcementMode } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { cleanEnvironment } from "../../../support/cli/command.ts";
-import { ROOT } from "../../../support/plane/paths.ts";
 import { program } from "../../../support/programs.ts";
-import { listFixtures, reportState, type StateReport, unpackFixture } from "./fixture.ts";
-import { startRelease } from "./release.ts";
+import {
+  listFixtures,
+  reportRules,
+  reportState,
+  type StateReport,
+  UNCONFIRMED_FIXTURE,
+  unpackFixture,
+} from "./fixture.ts";
+import { openFixture } from "./open-fixture.ts";
 
-/** The fixtures age, and by default the version-keeper trims version history after a week. */
-const KEEP_HISTORY = { RINGWALL_KEEPER_TRIM_AFTER_MS: String(Number.MAX_SAFE_INTEGER) };
+const SETTLED = listFixtures().filter((name) => name !== UNCONFIRMED_FIXTURE);
 
 let stateDir: string;
 
@@ -22,23 +30,42 @@ beforeEach(async () => {
 
 afterEach(() => rm(stateDir, { recursive: true, force: true }));
 
-function readPolicies({ workloads }: StateReport): Promise<Buffer[]> {
-  return Promise.all(workloads.map(({ id }) => readFile(join(stateDir, "agents", id, "policy"))));
+function readPolicies(): Promise<Buffer[]> {
+  const files = globSync(join(stateDir, "agents", "*", "policy")).sort();
+  expect(files).not.toEqual([]);
+  return Promise.all(files.map((file) => readFile(file)));
 }
 
 it("has a fixture for each released format", () => {
-  expect(listFixtures()).toEqual(expect.arrayContaining(["format-1", "format-2"]));
+  expect(listFixtures()).toEqual(
+    expect.arrayContaining(["format-1", "format-2", "format-2-guests"]),
+  );
 });
 
-describe.each(listFixtures())("state in %s", { timeout: 600_000 }, (fixture) => {
-  it("opens with its history, versions and modes, and accepts new changes", async () => {
-    const { commits, workloads } = await unpackFixture(fixture, stateDir);
-    const expected = { commits, workloads };
-    const policies = await readPolicies(expected);
-    await using release = await startRelease(ROOT, stateDir, KEEP_HISTORY);
+it("opens the guests' policies that a host stored", async () => {
+  await unpackFixture("format-2-guests", stateDir);
+  const store = new GuestFileStore("node-1", join(stateDir, "agents", "node-1"));
+  const { saved, isLost, faults } = await store.load();
+  expect({ isLost, faults }).toEqual({ isLost: false, faults: [] });
+  const body = { policy: { mode: EnforcementMode.ENFORCED } };
+  expect(Object.fromEntries(saved.guests)).toMatchObject({
+    shop_queue: { instance: "uid-1", body },
+    "vm-1": { body },
+  });
+});
 
-    expect(await reportState(release)).toMatchObject(expected);
-    expect(await readPolicies(expected)).toEqual(policies);
+describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
+  it("opens with its history, versions and modes, and accepts new changes", async () => {
+    const report = await unpackFixture(fixture, stateDir);
+    const { commits, workloads, rulesets, quarantines } = report;
+    const policies = await readPolicies();
+    await using release = await openFixture(stateDir, report);
+
+    expect(await reportState(release)).toMatchObject({ commits, workloads });
+    if (rulesets !== undefined) {
+      expect(await reportRules(release)).toMatchObject({ rulesets, quarantines });
+    }
+    expect(await readPolicies()).toEqual(policies);
     const migrated = release.steps.some((step) => step.startsWith("migrated"));
     expect(migrated).toBe(fixture === "format-1");
 

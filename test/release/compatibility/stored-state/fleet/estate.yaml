@@ -1,4 +1,4 @@
-# The fleet in every stored-state fixture. Changing this file would change the
+# The fleet of the fixtures without guests. Changing this file would change the
 # policies of the existing fixtures.
 workloads:
   - id: api-1

@@ -1,0 +1,8 @@
+kind: KubernetesPolicies
+name: cluster
+scope: kubernetes.io/namespace=shop
+---
+kind: Inventory
+name: pods
+selector: kubernetes.io/namespace=shop
+mode: enforced

@@ -1,0 +1,4 @@
+kind: Inventory
+name: batch
+selector: role=batch
+mode: enforced

@@ -1,0 +1,4 @@
+kind: Inventory
+name: cache
+selector: role=cache
+mode: enforced

@@ -1,0 +1,4 @@
+kind: Inventory
+name: trial
+selector: role=batch|cache
+mode: simulation

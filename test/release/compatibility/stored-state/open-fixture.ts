@@ -1,0 +1,18 @@
+import { ROOT } from "../../../support/plane/paths.ts";
+import type { StateReport } from "./fixture.ts";
+import { startFixtureCluster } from "./fixture-cluster.ts";
+import { GUEST_FLEET, type Release, startRelease } from "./release.ts";
+
+/** The fixtures age, and by default the version-keeper trims version history after a week. */
+const KEEP_HISTORY = { RINGWALL_KEEPER_TRIM_AFTER_MS: String(Number.MAX_SAFE_INTEGER) };
+
+/** Runs the current code on an unpacked fixture, with the fleet and the cluster that wrote it. */
+export async function openFixture(stateDir: string, report: StateReport): Promise<Release> {
+  if (report.rulesets === undefined) return startRelease(ROOT, stateDir, KEEP_HISTORY);
+  await using stack = new AsyncDisposableStack();
+  const { environment } = stack.use(await startFixtureCluster());
+  const variables = { ...KEEP_HISTORY, ...environment };
+  const release = stack.use(await startRelease(ROOT, stateDir, variables, GUEST_FLEET));
+  const running = stack.move();
+  return { ...release, [Symbol.asyncDispose]: () => running.disposeAsync() };
+}

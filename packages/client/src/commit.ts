@@ -1,4 +1,5 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { QUARANTINE_LABEL } from "@ringwall/policy";
 import {
   ChangeListSchema,
   type CommitAccepted,
@@ -17,10 +18,10 @@ import { commitWarnings } from "./connection-tests.ts";
 import { type FindingLine, OperatorError } from "./errors.ts";
 import { confirmFrozen, previewFrozenAgents } from "./frozen-agents.ts";
 import { shortHex } from "./hex.ts";
+import { formatIdList } from "./id-list.ts";
 import { wireLayer } from "./live-file.ts";
 import { modeEffect, NO_EFFECT } from "./mode-effect.ts";
 import { apiFailure, type Operator } from "./operator.ts";
-import { checkQuarantinesKept } from "./quarantine-guard.ts";
 import type { LiveTree } from "./tree.ts";
 
 /** Result of submitting a change. */
@@ -59,7 +60,7 @@ export async function submit(operator: Operator, change: Change): Promise<Commit
   const asked = change.dryRun ? [] : (change.checkModes?.(preview) ?? []);
   const { agents, unchecked } = await checkFrozen(operator, change);
   const weakened = [...new Set([...preview.weakened, ...asked])];
-  await checkQuarantinesKept(operator, change, weakened);
+  await checkLaterCommits(operator, change, weakened);
   const kept = preview.kept.filter((id) => !asked.includes(id));
   const modes = { ...preview, weakened, kept, ...agents };
   let outcome = await append(operator, change, weakened.slice(0, WEAKENED_PER_COMMIT));
@@ -81,6 +82,19 @@ export async function submit(operator: Operator, change: Change): Promise<Commit
     create(FindingSchema, each),
   );
   return { ...outcome, modes, warnings: [...outcome.warnings, ...more] };
+}
+
+/** Dry-runs the additional commits, so that a refusal comes before anything is written. */
+async function checkLaterCommits(
+  operator: Operator,
+  change: Change,
+  weakened: readonly string[],
+): Promise<void> {
+  const { base, message, environment } = change;
+  const empty = { base, message, environment, puts: [], removals: [], dryRun: true };
+  for (let at = WEAKENED_PER_COMMIT; at < weakened.length; at += WEAKENED_PER_COMMIT) {
+    await append(operator, empty, weakened.slice(at, at + WEAKENED_PER_COMMIT));
+  }
 }
 
 /** Enforces `expectFrozen`. Only warns if the registry is down, so that an operator can still commit. */
@@ -136,6 +150,7 @@ export async function prepareCommitRequest(
     confirmWithinMs: BigInt(change.confirmWithinMs ?? 0),
     confirms: change.confirms ?? new Uint8Array(),
     override: change.override ?? "",
+    keepQuarantines: change.editsQuarantines !== true,
     ...(change.ledger === undefined ? {} : { ledgerSha256: sha256(change.ledger) }),
     ...(inline ? { puts: list.puts, deletes: list.deletes } : { changesBlob: sha256(packed) }),
   };
@@ -146,7 +161,7 @@ async function append(
   change: Change,
   weakens: readonly string[],
 ): Promise<CommitOutcome> {
-  const { result, warnings } = await operator.call(
+  const { result, warnings, quarantines } = await operator.call(
     "config.commit",
     await prepareCommitRequest(operator, change, weakens),
     { timeoutMs: COMMIT_TIMEOUT_MS },
@@ -160,6 +175,7 @@ async function append(
     case "rejected":
       return { kind: "rejected", findings: result.value.findings };
     case "error":
+      if (quarantines.length > 0) throw quarantineError(quarantines);
       throw apiFailure("config.commit", result.value);
     case undefined:
       throw new OperatorError(
@@ -170,6 +186,21 @@ async function append(
         },
       );
   }
+}
+
+function quarantineError(quarantines: readonly string[]): OperatorError {
+  return new OperatorError(
+    "refused",
+    `this would lift or change the quarantine of ${formatIdList(quarantines)}; nothing was written`,
+    {
+      lines: [
+        "To keep it, run `ringwall pull` in your repo first, or leave the host",
+        `out of your selector with '${QUARANTINE_LABEL}!=*'.`,
+      ],
+      hint: `to lift it: ringwall quarantine ${quarantines[0]} --release`,
+      data: { quarantines },
+    },
+  );
 }
 
 /**

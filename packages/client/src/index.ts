@@ -132,16 +132,6 @@ export {
 export { apiFailure, type CallOptions, type Operator, unwrapResponse } from "./operator.ts";
 export { isoTime, pendingCommitJson, pendingCommitText } from "./pending-commit.ts";
 export { type PolicyReading, readPolicy } from "./policy.ts";
-export {
-  FORENSICS_LABEL,
-  findQuarantines,
-  PREVIOUS_MODE_LABEL,
-  QUARANTINE_LABEL,
-  type Quarantine,
-  quarantineKey,
-  quarantineRulesets,
-  type StoredQuarantine,
-} from "./quarantine.ts";
 export { READ_ONLY_STREAMS, READ_ONLY_VERBS } from "./read-only-verbs.ts";
 export { listWorkloads, type Registry } from "./registry.ts";
 export { type RouteView, rankText, routeView } from "./route-view.ts";

@@ -81,6 +81,7 @@ export {
 export { groupBy } from "./group-by.ts";
 export { Interner } from "./interner.ts";
 export { findLockedOutWorkloads } from "./inventory/closed.ts";
+export { editUnit, newUnit, ownUnitName, type UnitEdit } from "./inventory/edit-unit.ts";
 export {
   type EffectiveWorkload,
   effectiveMode,
@@ -110,5 +111,22 @@ export {
   parseTestTarget,
   uncoveredTraffic,
 } from "./ports.ts";
+export {
+  differOnlyInMarks,
+  enforceUntilRelease,
+  FORENSICS_LABEL,
+  hasQuarantineMarks,
+  QUARANTINE_LABEL,
+  releaseEdit,
+} from "./quarantine/marks.ts";
+export {
+  findQuarantines,
+  hasStandardRulesets,
+  type Quarantine,
+  quarantineKey,
+  quarantineKeyOfPath,
+  quarantineRulesets,
+  type StoredQuarantine,
+} from "./quarantine/rulesets.ts";
 export { authoredRuleId } from "./rule-id.ts";
 export { presenceName, workloadSpec } from "./workload-spec.ts";

@@ -10,10 +10,10 @@ import {
   unmatchedText,
 } from "@ringwall/client";
 import { LabelsError, matches, parseBoundedSelector } from "@ringwall/labels";
-import type { ModeName, SelectorSpec } from "@ringwall/policy";
+import { editUnit, type ModeName, newUnit, type SelectorSpec } from "@ringwall/policy";
 import { isWorkloadId, NodeRole } from "@ringwall/wire";
 import { Argument, Command, Option } from "commander";
-import { editUnit, newUnit, ownUnit, unitPut } from "../input/inventory-unit.ts";
+import { ownUnit, unitPut } from "../input/inventory-unit.ts";
 import { readWorkloadName } from "../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { commitEdit, type EditOptions, reportEdit } from "./commit-edit.ts";

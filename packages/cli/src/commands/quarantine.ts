@@ -5,10 +5,10 @@ import {
   type ModeEffect,
   modeLines,
   OperatorError,
-  type Quarantine,
   readFleet,
   tryListStatus,
 } from "@ringwall/client";
+import type { Quarantine } from "@ringwall/policy";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { readWorkloadName } from "../input/workload-name.ts";

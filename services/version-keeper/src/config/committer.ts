@@ -33,12 +33,13 @@ import {
 import { checkInventoryPermission } from "../api/permissions.ts";
 import { checkConfirmPermission } from "../confirm/confirm-permission.ts";
 import { checkConfirmFields, type Proposal, proposeRollback } from "../confirm/proposal.ts";
-import { checkRestorable, releasedHosts } from "../confirm/released-hosts.ts";
+import { checkRestorable } from "../confirm/released-hosts.ts";
 import { checkRollback } from "../confirm/rollback-guard.ts";
 import type { KeeperLogs } from "../context.ts";
 import type { Fleet } from "../fleet.ts";
 import type { HoldMonitor } from "../held/hold-monitor.ts";
 import { highestOf } from "../highest.ts";
+import { guardQuarantines } from "../quarantine/commit-guard.ts";
 import type { BlobStore } from "./blob-store.ts";
 import { accepted, checkRequest, conflict, rejected } from "./commit-responses.ts";
 import { guardFindings } from "./flow-guard.ts";
@@ -92,6 +93,8 @@ interface Origin {
   readonly sinceUnixMs: number;
 }
 
+type Attempt = (origin: Origin) => Task<CommitResponse>;
+
 /** The CONFIG state that a commit is based on. */
 interface Base {
   readonly head: CommitEntry | undefined;
@@ -121,11 +124,11 @@ export class Committer {
    */
   commit(asked: CommitRequest, sender: Sender, trace?: string): Task<CommitResponse> {
     const request = { ...asked, author: sender.name };
-    const propose = () => {
+    return this.#commitExclusively((origin) => {
       checkRequest(request);
-      return { request, sender, claimedAuthor: readClaimedAuthor(asked.author) };
-    };
-    return this.#commitExclusively(propose, trace);
+      const claimedAuthor = readClaimedAuthor(asked.author);
+      return this.#attempt({ request, sender, claimedAuthor }, origin);
+    }, trace);
   }
 
   /**
@@ -133,37 +136,31 @@ export class Committer {
    * ApiFailure and EffectFailed.
    */
   rollBack({ commit }: UnconfirmedCommit): Task<CommitResponse> {
-    const { context, blobs, fleet } = this.#deps;
-    return this.#commitExclusively(() => {
-      const { log } = context.config;
-      const waiting = log.unconfirmed;
-      if (waiting?.commit.id !== commit.id) return undefined;
-      const { generation, sequence } = commit;
-      const place = { generation, configSequence: BigInt(sequence) };
-      return proposeRollback(log, waiting, blobs, function* (before, after) {
-        return releasedHosts(before, after, yield* fleet.members(), place);
-      });
-    });
+    return this.#commitExclusively((origin) => this.#attemptRollback(commit.id, origin));
   }
 
-  /**
-   * Commits under the mutex. Each attempt catches up with CONFIG and calls `propose`, which returns
-   * undefined if nothing is left to do.
-   */
-  #commitExclusively(propose: () => Proposal | undefined, trace?: string): Task<CommitResponse> {
+  *#attemptRollback(id: string, origin: Origin): Task<CommitResponse> {
+    const { config } = this.#deps.context;
+    const { unconfirmed } = config.log;
+    if (unconfirmed?.commit.id !== id) return accepted(undefined, true, []);
+    const proposal = yield* proposeRollback(this.#deps, unconfirmed);
+    // An accepted state confirms the commit without moving the head.
+    if (config.log.unconfirmed?.commit.id !== id) return accepted(undefined, true, []);
+    return yield* this.#attempt(proposal, origin);
+  }
+
+  /** Commits under the mutex. Each attempt catches up with CONFIG and then calls `run`. */
+  #commitExclusively(run: Attempt, trace?: string): Task<CommitResponse> {
     const origin = { trace, sinceUnixMs: this.#deps.context.moment().wallMs };
-    return this.#mutex.hold(() => this.#commit(propose, origin));
+    return this.#mutex.hold(() => this.#commit(run, origin));
   }
 
-  *#commit(propose: () => Proposal | undefined, origin: Origin): Task<CommitResponse> {
+  *#commit(run: Attempt, origin: Origin): Task<CommitResponse> {
     const { context } = this.#deps;
     for (let attempt = 1; attempt <= ATTEMPTS; attempt += 1) {
       yield* context.config.catchUp();
       try {
-        const proposal = propose();
-        return proposal === undefined
-          ? accepted(undefined, true, [])
-          : yield* this.#attempt(proposal, origin);
+        return yield* run(origin);
       } catch (error) {
         if (!(error instanceof EffectFailed && error.code === "fence-lost")) throw error;
         context.outbox.count("ringwall_commit_fence_lost_total");
@@ -220,6 +217,12 @@ export class Committer {
       yield* checkRollback(this.#deps, sender, next, (rollback) =>
         this.#validate(rollback, "rollback", true, configuration),
       );
+    }
+    if (!isOwn) {
+      const refusal = yield* guardQuarantines(this.#deps, request, proposed.change, configuration);
+      // The guard reads the current head, which another instance may have moved.
+      if (refusal !== undefined)
+        return config.head === base.head ? refusal : conflict(config, request);
     }
     if (request.confirmWithinMs > 0n && !unchanged) {
       const members = yield* fleet.members();

@@ -1,23 +1,17 @@
 import { create } from "@bufbuild/protobuf";
 import type { Sender, Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
-import type { Configuration } from "@ringwall/policy";
-import {
-  type ConfigLog,
-  encodeChange,
-  layerName,
-  planRevert,
-  type UnconfirmedCommit,
-} from "@ringwall/streams";
+import { type Configuration, findQuarantines } from "@ringwall/policy";
+import { type ConfigLog, encodeChange, layerName, type UnconfirmedCommit } from "@ringwall/streams";
 import { type CommitRequest, CommitRequestSchema, fromHex, Layer, toHex } from "@ringwall/wire";
-import type { BlobStore } from "../config/blob-store.ts";
+import { abbreviate } from "../abbreviate.ts";
+import type { QuarantineDeps } from "../quarantine/head-documents.ts";
+import { planRollback } from "../quarantine/plan-rollback.ts";
+import { releasedHosts } from "./released-hosts.ts";
 import { restoredLedger } from "./restored-ledger.ts";
 
 /** Maximum confirmation timeout: 7 days. */
 const MAX_CONFIRM_MS = 7 * 24 * 60 * 60 * 1_000;
-
-/** Maximum files listed in a message. The rest are only counted. */
-const MAX_LISTED = 5;
 
 /** A proposed commit. */
 export interface Proposal {
@@ -39,29 +33,39 @@ interface Rollback {
   readonly releases: (before: Configuration, after: Configuration) => Task<readonly string[]>;
 }
 
-/** Builds the commit that rolls back the unconfirmed commit, on top of the current head. */
-export function proposeRollback(
-  log: ConfigLog,
+/**
+ * Builds the commit that rolls back the unconfirmed commit, on top of the current head. Throws
+ * ApiFailure and EffectFailed.
+ */
+export function* proposeRollback(
+  deps: QuarantineDeps,
   { commit, withinMs }: UnconfirmedCommit,
-  blobs: BlobStore,
-  releases: Rollback["releases"],
-): Proposal {
-  const restored = planRevert(log, commit);
-  const { change, left } = restored;
-  const why = `nobody confirmed it within ${durationText(withinMs)}`;
-  const stays =
-    left.length === 0
-      ? ""
-      : `; left as later commits wrote them: ${left.slice(0, MAX_LISTED).map(nameOfKey).join(", ")}`;
-  const more = left.length > MAX_LISTED ? ` and ${left.length - MAX_LISTED} more` : "";
+): Task<Proposal> {
+  const { context, blobs, fleet } = deps;
+  const { log } = context.config;
+  // Read before planning, so that a commit which arrives meanwhile causes a conflict.
+  const expectedParent = fromHex(log.head?.id ?? "");
+  const restored = yield* planRollback(deps, commit);
+  const { change, left, keptEnforced } = restored;
+  const notes = [`nobody confirmed it within ${durationText(withinMs)}`];
+  if (left.length > 0)
+    notes.push(`left as later commits wrote them: ${abbreviate(left.map(nameOfKey))}`);
+  if (keptEnforced.length > 0)
+    notes.push(`enforced until released from quarantine: ${abbreviate(keptEnforced)}`);
   const request = create(CommitRequestSchema, {
-    expectedParent: fromHex(log.head?.id ?? ""),
+    expectedParent,
     author: "ringwall",
-    message: `take back commit ${commit.sequence} by ${commit.author}: ${why}${stays}${more}`,
+    message: `take back commit ${commit.sequence} by ${commit.author}: ${notes.join("; ")}`,
     environment: log.environment,
     ...encodeChange(change),
   });
   const ledger = () => restoredLedger(blobs, restored);
+  function* releases(before: Configuration, after: Configuration): Task<readonly string[]> {
+    // The registry may have changed since the plan was made.
+    const quarantined = new Set(findQuarantines(after).map(({ workload }) => workload));
+    const others = (yield* fleet.members()).filter(({ id }) => !quarantined.has(id));
+    return releasedHosts(before, after, others, commit);
+  }
   return { request, takesBack: { id: commit.id, ledger, releases } };
 }
 

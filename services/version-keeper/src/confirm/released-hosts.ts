@@ -1,6 +1,7 @@
 import { ApiFailure } from "@ringwall/bus";
 import { type Configuration, effectiveWorkloads, LIMITS, modeChange } from "@ringwall/policy";
-import { type CommitPosition, isLaterCommit } from "@ringwall/streams";
+import { type CommitEntry, isLaterCommit } from "@ringwall/streams";
+import { abbreviate } from "../abbreviate.ts";
 import type { RegisteredWorkload } from "../workload-cache.ts";
 
 /**
@@ -12,8 +13,9 @@ export function releasedHosts(
   present: Configuration,
   restored: Configuration,
   fleet: readonly RegisteredWorkload[],
-  commit: CommitPosition,
+  { generation, sequence }: CommitEntry,
 ): readonly string[] {
+  const commit = { generation, configSequence: BigInt(sequence) };
   const wasEnforced = ({ enforced, enforcedAt }: RegisteredWorkload) =>
     enforced && isLaterCommit(commit, enforcedAt);
   const ids = changedModes(present, restored, fleet, wasEnforced);
@@ -41,8 +43,7 @@ export function checkRestorable(
     .filter(({ workload }) => workload.enforced)
     .map(({ workload }) => workload.id);
   if (lost.length > 0) {
-    const some = lost.slice(0, 5).join(", ");
-    const message = `no inventory file declares that ${some} ${lost.length > 5 ? `and ${lost.length - 5} more ` : ""}must be enforced, so a rollback would not enforce them again; declare their mode first, or omit --confirm-within`;
+    const message = `no inventory file declares that ${abbreviate(lost)} must be enforced, so a rollback would not enforce them again; declare their mode first, or omit --confirm-within`;
     throw new ApiFailure("refused", message);
   }
   const ids = changedModes(after, before, fleet, ({ enforced }) => enforced);

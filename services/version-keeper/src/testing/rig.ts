@@ -60,8 +60,8 @@ export class Rig {
     return new Rig(nats, await connectBus({ ...access, name: "rig" }));
   }
 
-  /** Starts a keeper in this process. */
-  async keeper(flags: Readonly<Record<string, string>> = {}): Promise<RunningService> {
+  /** Starts a keeper in this process, with a wall clock that is `aheadMs` ahead. */
+  async keeper(flags: Readonly<Record<string, string>> = {}, aheadMs = 0): Promise<RunningService> {
     const keys = this.nats.keysOf("version-keeper");
     const argv = Object.entries({ keys, "nats-url": this.nats.url, env: "prod", ...flags });
     const keeper = await startService({
@@ -73,7 +73,13 @@ export class Rig {
         {},
         OWN_OPTIONS,
       ),
-      create: createKeeper,
+      create: (setup) => {
+        const reducer = createKeeper(setup);
+        return {
+          step: (message, moment) =>
+            reducer.step(message, { ...moment, wallMs: moment.wallMs + aheadMs }),
+        };
+      },
       logDestination: { write: (line: string) => this.lines.push(line) },
     });
     this.#keepers.add(keeper);
@@ -136,6 +142,7 @@ export class Rig {
       confirms?: Uint8Array;
       weakens?: string[];
       override?: string;
+      keepQuarantines?: boolean;
     } = {},
   ): Promise<CommitResponse> {
     const puts = [];
@@ -161,6 +168,7 @@ export class Rig {
       confirms: new Uint8Array(options.confirms ?? []),
       weakens: options.weakens ?? [],
       override: options.override ?? "",
+      keepQuarantines: options.keepQuarantines ?? false,
     });
   }
 

@@ -1,5 +1,9 @@
-import { quarantineRulesets } from "@ringwall/client";
-import { authoredRuleId, authoredRules, type RulesetSpec } from "@ringwall/policy";
+import {
+  authoredRuleId,
+  authoredRules,
+  quarantineRulesets,
+  type RulesetSpec,
+} from "@ringwall/policy";
 import { expect, it } from "vitest";
 import { withFreeRuleIds } from "./documents.ts";
 

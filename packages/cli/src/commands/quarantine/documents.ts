@@ -2,28 +2,32 @@ import { randomUUID } from "node:crypto";
 import {
   effectiveFile,
   type FleetSnapshot,
-  FORENSICS_LABEL,
-  findQuarantines,
   type Operator,
-  PREVIOUS_MODE_LABEL,
   type Put,
-  QUARANTINE_LABEL,
-  type Quarantine,
-  quarantineKey,
-  quarantineRulesets,
   type Removal,
   readTexts,
 } from "@ringwall/client";
 import {
   authoredRuleId,
   authoredRules,
+  editUnit,
+  enforceUntilRelease,
+  FORENSICS_LABEL,
+  findQuarantines,
+  newUnit,
   pathOf,
+  QUARANTINE_LABEL,
+  type Quarantine,
+  quarantineKey,
+  quarantineRulesets,
   type RuleList,
   type RuleSpec,
   type RulesetSpec,
+  releaseEdit,
   rulesetText,
+  type UnitEdit,
 } from "@ringwall/policy";
-import { editUnit, newUnit, ownUnit, type UnitEdit, unitPut } from "../../input/inventory-unit.ts";
+import { ownUnit, unitPut } from "../../input/inventory-unit.ts";
 
 const HEADER = "# Written by `ringwall quarantine`. Lift it with --release.\n";
 
@@ -63,20 +67,15 @@ export async function quarantineFiles(
   const specOf = (id: string) => configuration.inventory.find(({ workload }) => workload === id);
   for (const { workload: id } of added) {
     edits.push([id, { labels: { [QUARANTINE_LABEL]: quarantineKey(id) } }]);
-    if (modes.get(id) === "enforced") continue;
-    const labels = { [PREVIOUS_MODE_LABEL]: specOf(id)?.mode ?? "inherited" };
-    edits.push([id, { labels, mode: "enforced" }]);
+    if (modes.get(id) !== "enforced") edits.push([id, enforceUntilRelease(specOf(id))]);
   }
   const unenforced: string[] = [];
   for (const id of released) {
     const spec = specOf(id);
     if (spec === undefined) continue;
-    edits.push([id, { removeLabels: [QUARANTINE_LABEL, PREVIOUS_MODE_LABEL] }]);
-    const mode = spec.labels?.[PREVIOUS_MODE_LABEL];
-    if (mode === "visibility" || mode === "simulation") edits.push([id, { mode }]);
-    else if (mode === "inherited") edits.push([id, { removeMode: true }]);
-    else continue;
-    unenforced.push(id);
+    const edit = releaseEdit(spec);
+    edits.push([id, edit]);
+    if (edit.mode !== undefined || edit.removeMode === true) unenforced.push(id);
   }
   const forensics = new Set(remaining.flatMap(({ allowedWorkloads }) => allowedWorkloads));
   for (const id of new Set([...added, ...replaced].flatMap((each) => each.allowedWorkloads))) {

@@ -5,10 +5,9 @@ import {
   formatIdList,
   hasNeverEnforced,
   hostOf,
-  type Quarantine,
   sharedNodeOf,
 } from "@ringwall/client";
-import { groupBy } from "@ringwall/policy";
+import { groupBy, type Quarantine } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import { AgentState, type WorkloadStatus } from "@ringwall/wire";
 

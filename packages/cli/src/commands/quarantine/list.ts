@@ -1,14 +1,9 @@
-import {
-  count,
-  type FleetSnapshot,
-  findQuarantines,
-  type Quarantine,
-  readFleet,
-  tryListStatus,
-} from "@ringwall/client";
+import { count, type FleetSnapshot, readFleet, tryListStatus } from "@ringwall/client";
+import { findQuarantines, type Quarantine } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import type { Session } from "../../session.ts";
 import { findGaps, gapLines } from "./gaps.ts";
+import { findUnenforced } from "./unenforced.ts";
 
 /** Converts a quarantine to its `--json` form. */
 export function quarantineJson(quarantine: Quarantine): Quarantine {
@@ -57,10 +52,15 @@ export async function listQuarantines(session: Session): Promise<void> {
     session.out.result({ quarantines }, () => ["no workload is quarantined"]);
     return;
   }
-  const notCut = findGaps(fleet, (await tryListStatus(operator)) ?? [], quarantines);
-  session.out.result({ quarantines: quarantines.map(quarantineJson), notCut }, () => [
+  const statuses = (await tryListStatus(operator)) ?? [];
+  const notCut = findGaps(fleet, statuses, quarantines);
+  const unenforced = findUnenforced(fleet, statuses, quarantines);
+  session.out.result({ quarantines: quarantines.map(quarantineJson), unenforced, notCut }, () => [
     ...quarantineTable(session, fleet, quarantines),
     session.out.paint.dim(count(quarantines.length, "quarantine")),
+    ...unenforced.map(({ workload, reason, command }) =>
+      session.out.paint.red(`${workload} is NOT ENFORCED: ${reason}; run \`${command}\``),
+    ),
     "",
     ...gapLines(notCut),
   ]);

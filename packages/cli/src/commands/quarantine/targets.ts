@@ -1,14 +1,19 @@
 import {
   count,
   type FleetSnapshot,
-  findQuarantines,
   findWorkload,
   OperatorError,
-  type Quarantine,
   unmatchedText,
 } from "@ringwall/client";
 import { matches } from "@ringwall/labels";
-import { containsCidr, type EffectiveWorkload, isAddress, isCidr } from "@ringwall/policy";
+import {
+  containsCidr,
+  type EffectiveWorkload,
+  findQuarantines,
+  isAddress,
+  isCidr,
+  type Quarantine,
+} from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import { isWorkloadId } from "@ringwall/wire";
 import { readSelector } from "../mode.ts";

@@ -1,6 +1,5 @@
 import {
   alwaysAcceptPorts,
-  findQuarantines,
   hasNeverEnforced,
   hostOf,
   isEnforcementUnknown,
@@ -15,6 +14,7 @@ import {
   withRuleNames,
   workloadViews,
 } from "@ringwall/client";
+import { findQuarantines } from "@ringwall/policy";
 import { type OutboundRoute, RuleDirection, type WorkloadRecord } from "@ringwall/wire";
 import type { Loadable, RouteRow, VersionRow, WorkloadAnswer } from "../../shared/workloads.ts";
 import { problemOf } from "../cached-value.ts";

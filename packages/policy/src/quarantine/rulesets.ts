@@ -3,26 +3,13 @@
  * inventory units of the hosts. Every deny is the first rule of a ruleset with priority 0. No rule
  * has a lower order, and a deny wins a tie, so nothing can precede it.
  */
+
+import { hash } from "node:crypto";
 import { EVERY_WORKLOAD, isLabelValue } from "@ringwall/labels";
-import {
-  type Configuration,
-  containsCidr,
-  type PeerSpec,
-  type RuleSpec,
-  type RulesetSpec,
-  type SelectorSpec,
-} from "@ringwall/policy";
-import { toHex } from "@ringwall/wire";
-import { sha256 } from "./blobs.ts";
-
-/** Marks a quarantined workload. The value is its `quarantineKey`. */
-export const QUARANTINE_LABEL = "ringwall/quarantine";
-
-/** Marks a workload that may connect to a quarantined one. The value is its own `quarantineKey`. */
-export const FORENSICS_LABEL = "ringwall/forensics";
-
-/** Holds the mode that a release restores, or `inherited` if the workload's own unit set none. */
-export const PREVIOUS_MODE_LABEL = "ringwall/mode-before-quarantine";
+import { containsCidr } from "../cidr.ts";
+import { rulesetDocument } from "../documents/ruleset-document.ts";
+import type { Configuration, PeerSpec, RuleSpec, RulesetSpec, SelectorSpec } from "../model.ts";
+import { FORENSICS_LABEL, QUARANTINE_LABEL } from "./marks.ts";
 
 /** A key leaves room for the longest ruleset name, which can have 63 characters. */
 const MAX_KEY_LENGTH = 42;
@@ -48,7 +35,7 @@ export interface StoredQuarantine extends Quarantine {
 /** Returns a form of a workload id that fits in label values and ruleset names. */
 export function quarantineKey(id: string): string {
   if (id.length <= MAX_KEY_LENGTH && isLabelValue(id)) return id;
-  const digest = toHex(sha256(new TextEncoder().encode(id))).slice(0, 12);
+  const digest = hash("sha256", id, "hex").slice(0, 12);
   return `${id.replace(/^[_-]*/, "").slice(0, 28) || "id"}-${digest}`;
 }
 
@@ -129,28 +116,26 @@ export function findQuarantines({ rulesets, inventory }: Configuration): StoredQ
   }).sort((a, b) => (a.workload < b.workload ? -1 : 1));
 }
 
+/** Returns the key of the quarantine whose ruleset is stored at a tree path, if there is one. */
+export function quarantineKeyOfPath(path: string): string | undefined {
+  if (!path.startsWith("policy/ruleset/quarantine.")) return undefined;
+  return RULESET_NAME.exec(path.split("/")[2] ?? "")?.[1];
+}
+
 /**
- * Returns the workloads whose quarantine a change would remove or alter, wholly or in part.
- *
- * @param weakened Workloads that the change takes out of enforced mode.
+ * True if a quarantine has exactly the rulesets that `ringwall quarantine` writes, apart from rule
+ * ids. This must stay true for the rulesets of every release.
  */
-export function findLiftedQuarantines(
-  before: Configuration,
-  after: Configuration,
-  weakened: readonly string[],
-): string[] {
-  const quarantines = findQuarantines(before);
-  if (quarantines.length === 0) return [];
-  const kept = new Map(after.rulesets.map((ruleset) => [ruleset.name, ruleset]));
-  const isKept = (ruleset: RulesetSpec) =>
-    JSON.stringify(kept.get(ruleset.name)) === JSON.stringify(ruleset);
-  const labelOf = ({ inventory }: Configuration, id: string) =>
-    inventory.find(({ workload }) => workload === id)?.labels?.[QUARANTINE_LABEL];
-  return quarantines
-    .filter(({ workload, rulesets }) => {
-      const label = labelOf(before, workload);
-      const losesLabel = label !== undefined && label !== labelOf(after, workload);
-      return losesLabel || weakened.includes(workload) || !rulesets.every(isKept);
-    })
-    .map(({ workload }) => workload);
+export function hasStandardRulesets(quarantine: StoredQuarantine): boolean {
+  const textOf = (rulesets: readonly RulesetSpec[]) => rulesets.map(canonicalText).sort().join();
+  return textOf(quarantine.rulesets) === textOf(quarantineRulesets(quarantine));
+}
+
+function canonicalText(ruleset: RulesetSpec): string {
+  return JSON.stringify(rulesetDocument(ruleset), (key, value: unknown) => {
+    if (key === "id") return undefined;
+    if (Array.isArray(value)) return value.length === 0 ? undefined : value;
+    if (typeof value !== "object" || value === null) return value;
+    return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+  });
 }

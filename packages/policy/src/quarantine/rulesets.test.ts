@@ -1,11 +1,8 @@
-import { admit, type Configuration } from "@ringwall/policy";
 import { describe, expect, it } from "vitest";
-import {
-  findQuarantines,
-  QUARANTINE_LABEL,
-  quarantineKey,
-  quarantineRulesets,
-} from "./quarantine.ts";
+import { admit } from "../admission/admit.ts";
+import type { Configuration } from "../model.ts";
+import { QUARANTINE_LABEL } from "./marks.ts";
+import { findQuarantines, quarantineKey, quarantineRulesets } from "./rulesets.ts";
 
 const EMPTY: Configuration = {
   rulesets: [],

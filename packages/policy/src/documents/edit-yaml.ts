@@ -1,20 +1,19 @@
-import { isDeepStrictEqual } from "node:util";
-import { OperatorError } from "@ringwall/client";
-import { readDocument } from "@ringwall/policy";
 import { parseYaml, repairWhitespace, scalarText } from "@ringwall/reader";
 import { type Document, isScalar, visit } from "yaml";
+import { readDocument } from "./read-document.ts";
 
 /**
  * Edits a stored document whose values are all text, and keeps its comments, key order and line
- * ends. Aliases are expanded, so that a change to one value does not reach another.
+ * ends. Aliases are expanded, so that a change to one value does not reach another. `text` must
+ * be a document that `readDocument` accepts.
  */
 export function editYaml(text: string, edit: (document: Document) => void): string {
   const repaired = repairWhitespace(text);
-  const meaningOf = (source: string) => readDocument(source, "").document;
-  const source = isDeepStrictEqual(meaningOf(repaired), meaningOf(text)) ? repaired : text;
+  const meaningOf = (source: string) => JSON.stringify(readDocument(source, "").document);
+  const source = meaningOf(repaired) === meaningOf(text) ? repaired : text;
   const [parsed] = parseYaml(source.replaceAll("\r\n", "\n")).documents;
   if (parsed === undefined || parsed.problems.length > 0) {
-    throw new OperatorError("invalid", "the stored document is not valid YAML; apply it again");
+    throw new Error("the stored document is not valid YAML; apply it again");
   }
   // An expanded alias shares its node with the anchor, and the copy has one node for each.
   const document = parsed.tree.clone();

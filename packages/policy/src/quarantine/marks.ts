@@ -1,0 +1,56 @@
+/**
+ * A quarantine marks the inventory units that name its workloads: it adds labels, and it sets the
+ * mode if nothing else keeps the workload enforced.
+ */
+import type { UnitEdit } from "../inventory/edit-unit.ts";
+import type { InventorySpec } from "../model.ts";
+
+/** Marks a quarantined workload. The value is its `quarantineKey`. */
+export const QUARANTINE_LABEL = "ringwall/quarantine";
+
+/** Marks a workload that may connect to a quarantined one. The value is its own `quarantineKey`. */
+export const FORENSICS_LABEL = "ringwall/forensics";
+
+/** Holds the mode that a release restores, or `inherited` if the workload's own unit set none. */
+const PREVIOUS_MODE_LABEL = "ringwall/mode-before-quarantine";
+
+const MARKS: readonly string[] = [QUARANTINE_LABEL, FORENSICS_LABEL, PREVIOUS_MODE_LABEL];
+
+/** Returns the edit of a workload's own unit that enforces the workload until its release. */
+export function enforceUntilRelease(own: InventorySpec | undefined): UnitEdit {
+  return { labels: { [PREVIOUS_MODE_LABEL]: own?.mode ?? "inherited" }, mode: "enforced" };
+}
+
+/** Returns the edit of a workload's own unit that releases the workload and restores its mode. */
+export function releaseEdit(own: InventorySpec): UnitEdit {
+  const removeLabels = [QUARANTINE_LABEL, PREVIOUS_MODE_LABEL];
+  const mode = own.labels?.[PREVIOUS_MODE_LABEL];
+  if (mode === "visibility" || mode === "simulation") return { removeLabels, mode };
+  return { removeLabels, removeMode: mode === "inherited" };
+}
+
+/** True if a quarantine has marked the unit. */
+export function hasQuarantineMarks({ labels = {} }: InventorySpec): boolean {
+  return MARKS.some((key) => key in labels);
+}
+
+/**
+ * True if two units are equal once their marks are undone. A unit that has nothing but marks equals
+ * a missing one.
+ */
+export function differOnlyInMarks(
+  a: InventorySpec | undefined,
+  b: InventorySpec | undefined,
+  { ignoreMode = false }: { readonly ignoreMode?: boolean } = {},
+): boolean {
+  const contentOf = (unit: InventorySpec | undefined): string => {
+    if (unit === undefined) return "";
+    const { workload, selector, description, outbounds } = unit;
+    const { mode = unit.mode, removeMode } = releaseEdit(unit);
+    const labels = Object.entries(unit.labels ?? {}).filter(([key]) => !MARKS.includes(key));
+    const ownMode = ignoreMode || removeMode === true ? undefined : mode;
+    const fields = [selector, description, outbounds, ownMode, ...labels];
+    return fields.every((field) => field === undefined) ? "" : JSON.stringify([workload, fields]);
+  };
+  return contentOf(a) === contentOf(b);
+}

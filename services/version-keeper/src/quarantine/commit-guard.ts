@@ -1,0 +1,126 @@
+/**
+ * A client's commit may lift or replace a quarantine only as `ringwall quarantine` does: as a whole,
+ * and with no other change. Such a commit is recognized by its content, because released clients
+ * do not announce it. No commit may take a workload out of enforced mode while it stays quarantined.
+ */
+import { create } from "@bufbuild/protobuf";
+import type { Task } from "@ringwall/actor";
+import { ApiFailure } from "@ringwall/bus";
+import {
+  type Configuration,
+  differOnlyInMarks,
+  effectiveWorkloads,
+  findQuarantines,
+  hasStandardRulesets,
+  indexInventory,
+  QUARANTINE_LABEL,
+  quarantineKey,
+  type StoredQuarantine,
+  type WorkloadSpec,
+} from "@ringwall/policy";
+import type { TreeChange } from "@ringwall/streams";
+import { type CommitRequest, type CommitResponse, CommitResponseSchema } from "@ringwall/wire";
+import { abbreviate } from "../abbreviate.ts";
+import { changedPaths, isInventory } from "../api/permissions.ts";
+import { isQuarantineRuleset, type QuarantineDeps, readHeadDocuments } from "./head-documents.ts";
+
+/** The quarantines of one configuration. Everything is keyed by workload id. */
+interface QuarantineState {
+  readonly quarantines: ReadonlyMap<string, StoredQuarantine>;
+  readonly labelOf: (id: string) => string | undefined;
+  /** The quarantined workloads that are registered and not in enforced mode. */
+  readonly unenforced: ReadonlySet<string>;
+}
+
+/**
+ * Returns the refusal of a commit that breaks a quarantine, if it does. `after` is the configuration
+ * that the change results in. Throws ApiFailure and EffectFailed.
+ */
+export function* guardQuarantines(
+  deps: QuarantineDeps,
+  request: CommitRequest,
+  change: TreeChange,
+  after: Configuration,
+): Task<CommitResponse | undefined> {
+  const paths = changedPaths(change);
+  const changesModes = paths.some(isInventory) || request.weakens.length > 0;
+  if (!paths.some(isQuarantineRuleset) && !(changesModes && findQuarantines(after).length > 0)) {
+    return undefined;
+  }
+  const before = yield* readHeadDocuments(deps);
+  const members = yield* deps.fleet.members();
+  const [then, now] = [stateOf(before, members), stateOf(after, members)];
+  const isDeliberate =
+    !request.keepQuarantines &&
+    request.ledgerSha256.length === 0 &&
+    paths.every((path) => isQuarantineRuleset(path) || isInventory(path)) &&
+    changesOnlyMarks(before, after, now);
+  const weakened = new Set(request.weakens);
+  const losesMode = (id: string) =>
+    weakened.has(id) || (now.unenforced.has(id) && !then.unenforced.has(id));
+
+  const broken = [...then.quarantines.keys()].filter((id) => {
+    if (now.quarantines.has(id) && losesMode(id)) return true;
+    return isAltered(id, then, now) && !(isDeliberate && isWholeOrGone(id, now));
+  });
+  if (broken.length > 0) return refusal(broken);
+
+  const open = [...now.quarantines.keys()].filter(
+    (id) => now.labelOf(id) !== undefined && losesMode(id),
+  );
+  if (open.length === 0) return undefined;
+  const message = `this would quarantine ${abbreviate(open)} outside enforced mode; run \`ringwall quarantine ${open[0]}\`, or set the mode to enforced first`;
+  throw new ApiFailure("refused", message);
+}
+
+function stateOf(configuration: Configuration, members: readonly WorkloadSpec[]): QuarantineState {
+  const quarantines = new Map(findQuarantines(configuration).map((each) => [each.workload, each]));
+  const { own } = indexInventory(configuration);
+  const quarantined = members.filter(({ id }) => quarantines.has(id));
+  const unenforced = effectiveWorkloads(configuration, quarantined)
+    .filter(({ mode }) => mode !== "enforced")
+    .map(({ workload }) => workload.id);
+  return {
+    quarantines,
+    labelOf: (id) => own.get(id)?.labels?.[QUARANTINE_LABEL],
+    unenforced: new Set(unenforced),
+  };
+}
+
+function isAltered(id: string, then: QuarantineState, now: QuarantineState): boolean {
+  const label = then.labelOf(id);
+  if (label !== undefined && label !== now.labelOf(id)) return true;
+  const kept = new Set(now.quarantines.get(id)?.rulesets.map((each) => JSON.stringify(each)));
+  const former = then.quarantines.get(id)?.rulesets ?? [];
+  return !former.every((ruleset) => kept.has(JSON.stringify(ruleset)));
+}
+
+function isWholeOrGone(id: string, { quarantines, labelOf }: QuarantineState): boolean {
+  const key = quarantineKey(id);
+  // Rulesets whose label is gone are listed under their key.
+  const quarantine = quarantines.get(id) ?? quarantines.get(key);
+  if (quarantine === undefined) return labelOf(id) === undefined;
+  return labelOf(id) === key && hasStandardRulesets(quarantine);
+}
+
+function changesOnlyMarks(
+  before: Configuration,
+  after: Configuration,
+  { quarantines }: QuarantineState,
+): boolean {
+  const byName = ({ inventory }: Configuration) =>
+    new Map(inventory.map((unit) => [unit.name, unit]));
+  const [then, now] = [byName(before), byName(after)];
+  return [...new Set([...then.keys(), ...now.keys()])].every((name) => {
+    const ignoreMode = quarantines.has(now.get(name)?.workload ?? "");
+    return differOnlyInMarks(then.get(name), now.get(name), { ignoreMode });
+  });
+}
+
+function refusal(quarantines: string[]): CommitResponse {
+  const message = `this would lift or change the quarantine of ${abbreviate(quarantines)}; to lift it, run \`ringwall quarantine ${quarantines[0]} --release\``;
+  return create(CommitResponseSchema, {
+    result: { case: "error", value: { code: "refused", message } },
+    quarantines,
+  });
+}

@@ -1,0 +1,177 @@
+/**
+ * An automatic rollback cannot be refused, so it is adjusted instead. The result is the tree that
+ * `ringwall quarantine` would have written had it run after the rollback. Any release of the CLI can
+ * therefore lift the quarantine, and the workload then gets the mode that the rollback restored.
+ */
+import { type Task, yieldToMailbox } from "@ringwall/actor";
+import {
+  type Configuration,
+  differOnlyInMarks,
+  effectiveWorkloads,
+  enforceUntilRelease,
+  FORENSICS_LABEL,
+  findQuarantines,
+  hasQuarantineMarks,
+  hasStandardRulesets,
+  indexInventory,
+  LIMITS,
+  pathOf,
+  QUARANTINE_LABEL,
+  quarantineKey,
+  quarantineKeyOfPath,
+  releaseEdit,
+} from "@ringwall/policy";
+import {
+  type CommitEntry,
+  type ConfigLog,
+  type FileEntry,
+  planRevert,
+  type RevertPlan,
+} from "@ringwall/streams";
+import { changedPaths, isInventory } from "../api/permissions.ts";
+import { releasedHosts } from "../confirm/released-hosts.ts";
+import type { RegisteredWorkload } from "../workload-cache.ts";
+import { isQuarantineRuleset, type QuarantineDeps, readHeadDocuments } from "./head-documents.ts";
+import { keysOf, RollbackDraft } from "./rollback-draft.ts";
+
+/** The changes that roll back a commit. */
+export interface RollbackPlan extends RevertPlan {
+  /** Workloads that stay enforced only because they are quarantined. */
+  readonly keptEnforced: readonly string[];
+}
+
+/** A rollback that is being planned. */
+interface Rollback {
+  readonly log: ConfigLog;
+  readonly commit: CommitEntry;
+  /** The configuration before the rollback. */
+  readonly present: Configuration;
+  readonly members: readonly RegisteredWorkload[];
+  readonly draft: RollbackDraft;
+}
+
+/**
+ * Plans the rollback of `commit`. It lifts the quarantines that the commit itself made, and keeps
+ * all others whole and enforced. Throws ApiFailure and EffectFailed.
+ */
+export function* planRollback(deps: QuarantineDeps, commit: CommitEntry): Task<RollbackPlan> {
+  const { log } = deps.context.config;
+  const plan = planRevert(log, commit);
+  if (![...log.tree.sorted(), ...plan.change.puts].some(({ path }) => isQuarantineRuleset(path))) {
+    return { ...plan, keptEnforced: [] };
+  }
+  const present = yield* readHeadDocuments(deps);
+  const draft = new RollbackDraft(deps, plan);
+  const rollback = { log, commit, present, members: yield* deps.fleet.members(), draft };
+  leaveRewrittenQuarantines(rollback);
+  yield* restoreMarkedUnits(rollback);
+  yield* updateLabels(rollback);
+  const keptEnforced = yield* keepEnforced(rollback);
+  return { ...plan, change: draft.change, left: draft.left, keptEnforced };
+}
+
+/** A quarantine's rulesets belong together: if a later commit wrote one, none is rolled back. */
+function leaveRewrittenQuarantines({ log, commit, draft }: Rollback): void {
+  const later = log.commits.filter(({ sequence }) => sequence > commit.sequence);
+  const keys = new Set(
+    later.flatMap(({ change }) => changedPaths(change).map(quarantineKeyOfPath)),
+  );
+  for (const path of changedPaths(draft.change).filter(isQuarantineRuleset)) {
+    if (keys.has(quarantineKeyOfPath(path))) draft.leave(path);
+  }
+}
+
+/** Rolls back the units that later commits have only marked. The following steps mark them again. */
+function* restoreMarkedUnits({ log, commit, present, draft }: Rollback): Task<void> {
+  const left = new Set(draft.left);
+  const restoredUnits = new Map<string | undefined, string>();
+  for (const file of draft.change.puts.filter(({ path }) => isInventory(path))) {
+    restoredUnits.set((yield* draft.readUnit(file))?.workload, file.key);
+    yield* yieldToMailbox();
+  }
+  for (const spec of [...indexInventory(present).own.values()].filter(hasQuarantineMarks)) {
+    const key = keysOf(pathOf({ kind: "Inventory", spec })).find((each) => log.tree.get(each));
+    if (key === undefined) continue;
+    // A unit that a quarantine created would hide or duplicate one that the rollback brings back.
+    const isReplaced = (restoredUnits.get(spec.workload) ?? key) !== key;
+    if (!left.has(key) && !isReplaced) continue;
+    const written = yield* draft.readUnit(fileAt(log, key, commit.sequence));
+    if (differOnlyInMarks(written, spec)) draft.restore(key, fileAt(log, key, commit.sequence - 1));
+  }
+}
+
+/** Returns a file as it was after the CONFIG record `sequence`. */
+function fileAt({ commits }: ConfigLog, key: string, sequence: number): FileEntry | undefined {
+  const putOf = ({ change }: CommitEntry) => change.puts.find((file) => file.key === key);
+  const last = commits.findLast(
+    (each) =>
+      each.sequence <= sequence && (putOf(each) !== undefined || each.change.deletes.includes(key)),
+  );
+  return last && putOf(last);
+}
+
+/** Labels the workloads of the quarantines that remain, and releases those of the others. */
+function* updateLabels({ commit, present, members, draft }: Rollback): Task<void> {
+  const restored = yield* draft.configuration();
+  if (restored === undefined) return;
+  const [then, now] = [indexInventory(present).own, indexInventory(restored).own];
+  // Without its label, a quarantine is listed under its key.
+  const ids = [...then.keys(), ...members.map(({ id }) => id)];
+  const idsByKey = new Map(ids.map((id) => [quarantineKey(id), id]));
+  const idOf = (name: string) => idsByKey.get(name) ?? name;
+  function* label(id: string, key: string, configuration: Configuration): Task<void> {
+    if (now.get(id)?.labels?.[key] === quarantineKey(id)) return;
+    yield* draft.editOwnUnit(configuration, id, { labels: { [key]: quarantineKey(id) } });
+  }
+  const remaining = new Set<string>();
+  for (const quarantine of findQuarantines(restored)) {
+    const id = idOf(quarantine.workload);
+    remaining.add(id);
+    const wasLabelled = then.get(id)?.labels?.[QUARANTINE_LABEL] !== undefined;
+    // An operator's own ruleset can have a quarantine's name.
+    if (!wasLabelled && !hasStandardRulesets(quarantine)) continue;
+    yield* label(id, QUARANTINE_LABEL, restored);
+    for (const name of quarantine.allowedWorkloads) {
+      yield* label(idOf(name), FORENSICS_LABEL, restored);
+    }
+  }
+  const paths = new Set(changedPaths(commit.change));
+  for (const [id, spec] of now) {
+    if (spec.labels?.[QUARANTINE_LABEL] === undefined || remaining.has(id)) continue;
+    if (!paths.has(pathOf({ kind: "Inventory", spec }))) continue;
+    yield* draft.editOwnUnit(restored, id, releaseEdit(spec));
+  }
+}
+
+/** Enforces the quarantined workloads that would leave enforced mode, and returns their ids. */
+function* keepEnforced({ commit, present, members, draft }: Rollback): Task<string[]> {
+  const restored = yield* draft.configuration();
+  if (restored === undefined) return [];
+  const [then, now] = [indexInventory(present).own, indexInventory(restored).own];
+  const quarantined = new Set(
+    findQuarantines(restored)
+      .map(({ workload }) => workload)
+      .filter((id) => now.get(id)?.labels?.[QUARANTINE_LABEL] !== undefined),
+  );
+  const registered = members.filter(({ id }) => quarantined.has(id));
+  const released = new Set(releasedHosts(present, restored, registered, commit));
+  const modes = new Map(
+    effectiveWorkloads(restored, registered).map(({ workload, mode }) => [workload.id, mode]),
+  );
+  const ids = [...quarantined].filter((id) =>
+    modes.has(id)
+      ? released.has(id) || modes.get(id) !== "enforced"
+      : then.get(id)?.mode === "enforced" && now.get(id)?.mode !== "enforced",
+  );
+  for (const id of ids) {
+    const own = now.get(id);
+    // Without room for the label that records its mode, the workload stays enforced after a release.
+    const hasRoom = Object.keys(own?.labels ?? {}).length < LIMITS.labelsPerWorkload;
+    yield* draft.editOwnUnit(
+      restored,
+      id,
+      hasRoom ? enforceUntilRelease(own) : { mode: "enforced" },
+    );
+  }
+  return ids;
+}

@@ -409,18 +409,21 @@ describe("pods that a list lacks", () => {
   it("does not register a pod that vanished while its report was queued", async () => {
     const reads = () => lines.filter((line) => line.includes("was read")).length;
     cluster.forbidden.clear();
-    // The report waits for the pod's namespace.
-    cluster.put(pod("a"));
+    cluster.put({ kind: "Namespace", metadata: { name: "lab" } });
     await startAdapter();
     await eventually("the first list", () => reads() === 1 && cluster.watches === 5);
+    // This report waits for its namespace. The next pod shows that the adapter has read it.
+    cluster.put(pod("a"));
+    cluster.put(podJson({ namespace: "lab", name: "x", labels: {}, ips: [] }));
+    await settled(["lab_x"]);
     cluster.closeWatches();
     cluster.delete(pod("a"));
     cluster.compact();
     await eventually("the second list", () => reads() > 1);
     setClusterId("first");
     cluster.put(pod("b"));
-    await settled(["shop_b"]);
+    await settled(["lab_x", "shop_b"]);
     cluster.put(pod("c"));
-    await settled(["shop_b", "shop_c"]);
+    await settled(["lab_x", "shop_b", "shop_c"]);
   });
 });

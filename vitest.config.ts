@@ -1,4 +1,7 @@
-import { defineConfig } from "vitest/config";
+import { globSync, readFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { join } from "node:path";
+import { defineConfig, type TestProjectConfiguration } from "vitest/config";
 
 const ALL = [
   "{packages,services}/*/src/**/*.test.ts",
@@ -16,32 +19,48 @@ const SLOW = [
   "test/release/packages/oldest-node.test.ts",
   "services/*/src/**/*.{sim,simulation,process}.test.ts",
   "services/*/src/main.test.ts",
-  "services/registrar/src/sources/kubernetes-estate.test.ts",
-  "services/version-keeper/src/content/garbage-collector.integration.test.ts",
+  "services/registrar/src/sources/{kubernetes-estate,kubernetes.service}.test.ts",
+  "services/version-keeper/src/{checkpoints,content,held,versions}/*.integration.test.ts",
   "packages/bus/src/{slots,run-together}.test.ts",
   "packages/declared/src/fs/folder-swap.test.ts",
   "packages/analysis/src/flows/evidence.test.ts",
   "packages/lock-file/src/lock-file.test.ts",
-  "packages/analysis/src/connections/connection-matrix.test.ts",
+  "packages/analysis/src/connections/connection-{changes,matrix}.test.ts",
+  "packages/analysis/src/agreement.test.ts",
 ];
 
-/** Packages without servers or global state. Their tests share a worker, which loads each module once. */
-const PURE = [
-  "packages/{actor,addresses,analysis,byte-order,config-tree,declared}/src/**/*.test.ts",
-  "packages/{endpointmeta,engine,labels,policy}/src/**/*.test.ts",
-  "packages/{rendered,routes,sources,streams,wire}/src/**/*.test.ts",
-];
+const CHANGES_GLOBALS = /\bvi\.(mock|doMock|stub|spyOn|useFake|setSystem)|process\.env\.\w+ = /;
 
-const COMMON = { environment: "node", testTimeout: 150_000, hookTimeout: 150_000 };
+const root = import.meta.dirname;
+
+/**
+ * Tests that get a process of their own: those that change global state, and the system tests, which
+ * may change the process's test keys. The others share workers, which load each module once.
+ */
+function needsIsolation(file: string): boolean {
+  if (/^test\/(system|resilience|release)\//.test(file)) return true;
+  return CHANGES_GLOBALS.test(readFileSync(join(root, file), "utf8"));
+}
+
+function projects(name: string, patterns: string[], exclude: string[]): TestProjectConfiguration[] {
+  const files = globSync(patterns, { cwd: root, exclude });
+  return [false, true].map((isolate) => ({
+    test: {
+      name: isolate ? `${name}-isolated` : name,
+      include: files.filter((file) => needsIsolation(file) === isolate),
+      isolate,
+      environment: "node",
+      testTimeout: 150_000,
+      hookTimeout: 150_000,
+    },
+  }));
+}
 
 export default defineConfig({
   test: {
     globalSetup: "test/support/temporary-folder.ts",
-    maxWorkers: 2,
-    projects: [
-      { test: { ...COMMON, name: "pure", include: PURE, exclude: SLOW, isolate: false } },
-      { test: { ...COMMON, name: "quick", include: ALL, exclude: [...PURE, ...SLOW] } },
-      { test: { ...COMMON, name: "slow", include: SLOW } },
-    ],
+    // One more than the cores, because integration tests often wait.
+    maxWorkers: Math.min(availableParallelism() + 1, 8),
+    projects: [...projects("quick", ALL, SLOW), ...projects("slow", SLOW, [])],
   },
 });

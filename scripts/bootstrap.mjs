@@ -59,7 +59,7 @@ const COMMANDS = {
   test: (rest) => [
     "node_modules/vitest/vitest.mjs",
     "run",
-    ...(rest.length > 0 ? rest : ["--project", "pure", "--project", "quick"]),
+    ...(rest.length > 0 ? rest : ["--project", "quick*"]),
   ],
 };
 

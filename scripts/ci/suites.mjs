@@ -59,7 +59,7 @@ export const SUITES = [
   {
     name: "slow",
     description: "the tests that are too slow for npm test",
-    command: "npm test --silent -- --project slow",
+    command: "npm test --silent -- --project 'slow*'",
     timeoutMinutes: 25,
   },
   {
@@ -87,6 +87,7 @@ export const SUITES = [
     name: "chaos",
     description: "real processes under faults",
     command: "node test/resilience/chaos/run.ts",
+    beside: "install",
     core: "--size ci --core",
     full: "--size ci",
     timeoutMinutes: 20,

@@ -99,6 +99,7 @@ describe("two prefixes on one server", () => {
           { kind: "publish", subject: each.names.internal("x.y"), payload: bytes(prefix) },
         );
         await eventually("the record", () => script.texts("r").length > 0);
+        await eventually("the message", () => script.seen.some(({ kind }) => kind === "delivery"));
         return { each, script };
       }),
     );

@@ -1,6 +1,6 @@
 import { defineConfig } from "vitest/config";
 
-/** Tests that spend most of their time waiting for an agent's timers. Two of them run at once. */
+/** Tests that spend most of their time waiting for an agent's timers. Three of them run at once. */
 const WAITING = [
   "test/system/kernel/{admitted,agent-command,agent-process,boot-faults,enforced-stays}.test.ts",
   "test/system/kernel/{guests-file,host-faults,late-network,locked-out,lost-carrier}.test.ts",
@@ -35,7 +35,7 @@ export default defineConfig({
           ...COMMON,
           name: "agents",
           include: WAITING,
-          maxWorkers: 2,
+          maxWorkers: 3,
           sequence: { groupOrder: 2 },
         },
       },

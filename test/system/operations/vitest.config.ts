@@ -9,6 +9,7 @@ export default defineConfig({
     globalSetup: "test/support/temporary-folder.ts",
     testTimeout: 150_000,
     hookTimeout: 150_000,
-    maxWorkers: 2,
+    // Alerts, expiries and rollbacks spend much of their time waiting.
+    maxWorkers: 3,
   },
 });

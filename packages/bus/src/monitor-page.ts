@@ -1,9 +1,13 @@
 const TIMEOUT_MS = 2000;
 
-/** Fetches a nats-server monitoring page as JSON. Rejects on failure, or after 2 s. */
-export async function fetchMonitorPage(monitorUrl: string, path: string): Promise<unknown> {
+/** Fetches a nats-server monitoring page as JSON. Rejects on failure or timeout. */
+export async function fetchMonitorPage(
+  monitorUrl: string,
+  path: string,
+  timeoutMs: number = TIMEOUT_MS,
+): Promise<unknown> {
   const response = await fetch(new URL(path, monitorUrl), {
-    signal: AbortSignal.timeout(TIMEOUT_MS),
+    signal: AbortSignal.timeout(timeoutMs),
   });
   return response.json();
 }

@@ -1,12 +1,15 @@
 import { fetchMonitorPage, field } from "./monitor-page.ts";
 
+/** Services ask while they start, when the machine is busiest, and keep the warning. */
+const TIMEOUT_MS = 5000;
+
 /**
  * Returns a warning unless the server's monitoring endpoint confirms that it syncs every write to
  * disk. A client connection cannot see this setting.
  */
 export async function syncWarning(monitorUrl: string): Promise<string | undefined> {
   try {
-    const config = field(await fetchMonitorPage(monitorUrl, "/jsz"), "config");
+    const config = field(await fetchMonitorPage(monitorUrl, "/jsz", TIMEOUT_MS), "config");
     if (field(config, "sync_always") === true) return undefined;
     const intervalNs = field(config, "sync_interval");
     const every =

@@ -156,13 +156,21 @@ export async function waitIfRequested(
   wait: number | true | undefined,
 ): Promise<ConvergenceResult | undefined> {
   if (commit?.inputs === undefined) return undefined;
-  await warnAboutUnreadyServices(session);
+  const { configSequence } = commit.inputs;
+  // Renderers are briefly unready while they render the first commit, which matters only if it
+  // does not converge.
+  const defersWarning = wait !== undefined && configSequence === 1n;
+  if (!defersWarning) await warnAboutUnreadyServices(session);
   if (wait === undefined) return undefined;
   const seconds = wait === true ? DEFAULT_WAIT_SECONDS : wait;
   const started = performance.now();
   const operator = await session.operator();
-  const { configSequence } = commit.inputs;
-  const state = await waitConverged(operator, configSequence, seconds, session.interrupted);
+  const state = await waitConverged(operator, configSequence, seconds, session.interrupted).catch(
+    async (error: unknown) => {
+      if (defersWarning) await warnAboutUnreadyServices(session).catch(() => undefined);
+      throw error;
+    },
+  );
   return {
     agents: state.acked,
     seconds: Math.round(performance.now() - started) / 1_000,

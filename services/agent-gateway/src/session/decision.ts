@@ -24,7 +24,7 @@ export type Decision =
  */
 export function decideAction(member: Member, logs: Logs): Decision {
   if (logs.loading !== "") return withhold(AgentState.PENDING, logs.loading);
-  if (logs.held !== "") return withhold(AgentState.HELD, `control plane is held: ${logs.held}`);
+  if (logs.held !== "") return withhold(AgentState.HELD, describeHold(member, logs));
   const { workload } = member.agent;
   const partition = logs.partition(member.agent.partition);
   const head = partition.heads.get(workload);
@@ -51,6 +51,22 @@ export function decideAction(member: Member, logs: Logs): Decision {
     : decidePush(member, point);
 }
 
+/**
+ * After the store is lost, the hold lasts until the first commit, and hosts must be admitted before
+ * that commit. The operator therefore needs their keys during the hold.
+ */
+function describeHold({ agent, link }: Member, logs: Logs): string {
+  const reason = `control plane is held: ${logs.held}`;
+  const isUnregisteredHost = link === undefined && !logs.registry.has(agent.workload);
+  return isUnregisteredHost && logs.config.head === undefined
+    ? `${reason}; after accept-state: ${admitCommand(agent)}`
+    : reason;
+}
+
+function admitCommand({ workload, key }: Member["agent"]): string {
+  return `ringwall workload admit ${workload} --key ${key}`;
+}
+
 function checkWorkload(
   { agent, sync }: Member,
   logs: Logs,
@@ -74,7 +90,7 @@ function checkWorkload(
     return withhold(AgentState.REMOVED, "workload was removed; its agent keeps its last policy");
   }
   if (logs.registry.has(agent.workload)) return undefined;
-  const how = `ringwall workload admit ${agent.workload} --key ${agent.key}`;
+  const how = admitCommand(agent);
   return sync.has.version > 0
     ? withhold(AgentState.UNKNOWN, `the registry does not know this workload: ${how}`)
     : withhold(AgentState.PENDING, `not registered yet; to register it, run: ${how}`);

@@ -10,7 +10,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { bundlePrograms } from "./release/bundles.ts";
 import { packForHosts } from "./release/host-packages.ts";
-import { libraryFolders, pack } from "./release/libraries.ts";
+import { packLibraries } from "./release/libraries.ts";
 import { packCommand } from "./release/npm-package.ts";
 import { billOfMaterials } from "./release/sbom.ts";
 
@@ -28,7 +28,7 @@ try {
   const scratch = join(programs, "hosts");
   const notes = await packForHosts({ root, version, npmPackage, scratch, out });
   for (const note of notes) process.stderr.write(`${note}\n`);
-  for (const folder of libraryFolders()) pack(folder, out);
+  await packLibraries(join(programs, "libraries"), out);
   // A packaged chart is a tarball of its folder. `helm package` would give it the npm package's name.
   const chart = join(out, `ringwall-chart-${version}.tgz`);
   execFileSync("tar", ["-czf", chart, "-C", join(root, "deploy/helm"), "ringwall"]);

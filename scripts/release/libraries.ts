@@ -1,9 +1,12 @@
-import { execFileSync } from "node:child_process";
-import { globSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { execFile } from "node:child_process";
+import { cpSync, globSync, readFileSync, symlinkSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+/** The parts of the checkout that a library's `prepack` script reads. */
+const SOURCES = ["packages", "scripts", "LICENSE", "package.json", "tsconfig*.json", "*.d.ts"];
 
 /** Returns the folders of the public libraries: the packages that have a `prepack` script. */
 export function libraryFolders(): string[] {
@@ -14,9 +17,18 @@ export function libraryFolders(): string[] {
     .sort();
 }
 
-/** Runs `npm pack` into `directory` and returns the tarball's path. */
-export function pack(folder: string, directory: string): string {
-  const args = ["pack", "--silent", "--pack-destination", directory];
-  const printed = execFileSync("npm", args, { cwd: folder, encoding: "utf8" });
-  return join(directory, printed.trim().split("\n").at(-1) ?? "");
+/**
+ * Runs `npm pack` for each library, into `out`. Works on a copy of the sources in the new folder
+ * `scratch`: `prepack` swaps a library's package.json, which would break programs that run from the
+ * checkout at the same time.
+ */
+export async function packLibraries(scratch: string, out: string): Promise<void> {
+  for (const source of globSync(SOURCES, { cwd: ROOT })) {
+    cpSync(join(ROOT, source), join(scratch, source), { recursive: true, verbatimSymlinks: true });
+  }
+  symlinkSync(join(ROOT, "node_modules"), join(scratch, "node_modules"));
+  for (const folder of libraryFolders()) {
+    const cwd = join(scratch, relative(ROOT, folder));
+    await promisify(execFile)("npm", ["pack", "--silent", "--pack-destination", out], { cwd });
+  }
 }

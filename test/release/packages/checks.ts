@@ -1,4 +1,4 @@
-// Shared by the subjects of `.ci/run packages`: counting checks, and finding the release.
+// Shared by the subjects of the packages suite: running programs and counting checks.
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,8 +7,6 @@ import { OLDEST_NODE } from "../../../scripts/release/bundles.ts";
 
 /** Root of the checkout. */
 export const ROOT: string = fileURLToPath(new URL("../../../", import.meta.url));
-/** Folder that `pnpm release` writes. */
-export const RELEASE: string = join(ROOT, "dist", "release");
 /** Version of the release. */
 export const VERSION: string = JSON.parse(
   readFileSync(join(ROOT, "packages/cli/package.json"), "utf8"),

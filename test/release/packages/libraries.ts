@@ -4,8 +4,10 @@ import { basename, join } from "node:path";
 import { createContext, runInContext } from "node:vm";
 import { build } from "esbuild";
 import { libraryFolders } from "../../../scripts/release/libraries.ts";
-import { check, oldestNode, RELEASE, ROOT, run, VERSION } from "./checks.ts";
+import { IS_FULL_TIER } from "../../support/tier.ts";
+import { check, oldestNode, ROOT, run, VERSION } from "./checks.ts";
 import { type Example, readExamples, runExample } from "./examples.ts";
+import { RELEASE } from "./release.ts";
 
 const BIN = join(ROOT, "node_modules", ".bin");
 /** Libraries that do not run in a browser, because they use Node for SHA-256 and hex encoding. */
@@ -42,10 +44,12 @@ async function checkLibrary(
   nodes: readonly string[],
 ): Promise<void> {
   createProject(project);
-  await check(`${name}: publint and attw accept the tarball`, () => {
-    run(join(BIN, "publint"), ["run", tarball(name), "--strict"], project);
-    run(join(BIN, "attw"), [tarball(name), "--profile", "esm-only"], project);
-  });
+  if (IS_FULL_TIER) {
+    await check(`${name}: publint and attw accept the tarball`, () => {
+      run(join(BIN, "publint"), ["run", tarball(name), "--strict"], project);
+      run(join(BIN, "attw"), [tarball(name), "--profile", "esm-only"], project);
+    });
+  }
   const installed = await check(`${name}: installs on its own`, () => {
     install(project, [name]);
     assert.deepEqual(readdirSync(join(project, "node_modules/@ringwall")), [name]);
@@ -53,9 +57,11 @@ async function checkLibrary(
     assert.doesNotMatch(lockfile, /workspace:|"link": true/);
   });
   if (!installed) return;
-  await check(`${name}: every entry point has its exports and types`, () =>
-    checkEntryPoints(name, project, nodes),
-  );
+  if (IS_FULL_TIER) {
+    await check(`${name}: every entry point has its exports and types`, () =>
+      checkEntryPoints(name, project, nodes),
+    );
+  }
   const examples = readExamples().filter((example) => example.name === name);
   await check(`${name}: the README's examples run and type-check`, async () => {
     assert.notEqual(examples.length, 0);

@@ -3,7 +3,8 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { FILES } from "../../../scripts/bundle-console.ts";
-import { check, oldestNode, RELEASE, run, VERSION } from "./checks.ts";
+import { check, oldestNode, run, VERSION } from "./checks.ts";
+import { RELEASE } from "./release.ts";
 
 const COMMAND = join(RELEASE, `ringwall-${VERSION}.tgz`);
 

@@ -1,16 +1,18 @@
 /**
- * `.ci/run packages -- [--no-build] [SUBJECT...]` builds a release and uses it outside the checkout, as
- * users would. `--no-build` checks the release that is already in dist/release. The last line is
- * `N passed, M failed, K skipped`.
+ * `.ci/run packages -- [SUBJECT...]` uses the release outside the checkout, as users
+ * would. Without subjects, `git` runs only in the full tier, because it builds the package twice more.
+ * The last line is `N passed, M failed, K skipped`.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { check, RELEASE, ROOT, run, totals } from "./checks.ts";
+import { IS_FULL_TIER } from "../../support/tier.ts";
+import { check, run, totals } from "./checks.ts";
 import { checkGitInstall } from "./git-install.ts";
 import { checkLibraries } from "./libraries.ts";
 import { checkNpmPackage } from "./npm-package.ts";
+import { provideRelease, RELEASE } from "./release.ts";
 import { checkTarballInstall } from "./tarball-install.ts";
 
 /** Each subject gets an empty folder, which is removed afterwards. */
@@ -21,22 +23,20 @@ const SUBJECTS: Readonly<Record<string, (folder: string) => Promise<void>>> = {
   git: checkGitInstall,
 };
 
-const { values, positionals } = parseArgs({
-  options: { "no-build": { type: "boolean" } },
-  allowPositionals: true,
-});
+const { positionals } = parseArgs({ allowPositionals: true });
 const unknown = positionals.find((name) => !Object.hasOwn(SUBJECTS, name));
 if (unknown !== undefined) {
   process.stderr.write(`unknown subject "${unknown}": ${Object.keys(SUBJECTS).join(", ")}\n`);
   process.exit(2);
 }
 
-if (values["no-build"] !== true) run(process.execPath, [join(ROOT, "scripts/release.ts")], ROOT);
+await provideRelease();
 await check("SHA-256 sums", () => {
   run("sha256sum", ["--check", "--strict", "SHA256SUMS"], RELEASE);
 });
 for (const [name, checkSubject] of Object.entries(SUBJECTS)) {
-  if (positionals.length > 0 && !positionals.includes(name)) continue;
+  const isDefault = IS_FULL_TIER || name !== "git";
+  if (!(positionals.length > 0 ? positionals.includes(name) : isDefault)) continue;
   const folder = mkdtempSync(join(tmpdir(), `ringwall-${name}-`));
   try {
     await checkSubject(folder);

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { kernelObstacle } from "../../support/kernel/obstacle.ts";
-import { check, oldestNode, RELEASE, ROOT, run, skip, VERSION } from "./checks.ts";
+import { IS_FULL_TIER } from "../../support/tier.ts";
+import { check, oldestNode, ROOT, run, skip, VERSION } from "./checks.ts";
 import { checkFirstRun } from "./first-run.ts";
+import { RELEASE } from "./release.ts";
 import { User } from "./user.ts";
 
 /** The end-to-end tests that use nothing but the `ringwall` command. */
@@ -15,6 +17,7 @@ export async function checkTarballInstall(folder: string): Promise<void> {
   const user = new User(join(folder, "project"), oldest, join(folder, "cache"));
   user.run(`npm install --no-audit --no-fund '${join(RELEASE, `ringwall-${VERSION}.tgz`)}'`);
   await checkFirstRun({ title: "tarball", user, typed: "npx ringwall", file: user.localCommand });
+  if (!IS_FULL_TIER) return;
   for (const node of [oldest, process.execPath]) {
     const version = run(node, ["--version"], folder).trim();
     await check(`tarball: end-to-end tests on Node ${version}`, () => runEndToEnd(user, node));

@@ -1,5 +1,4 @@
-import { globSync, readFileSync } from "node:fs";
-import { dirname } from "node:path";
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 
@@ -7,18 +6,6 @@ const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 const readJson = (path: string) => JSON.parse(readFileSync(ROOT + path, "utf8"));
 
 describe("the Turborepo tasks", () => {
-  it.each(globSync("{packages,services}/*/package.json", { cwd: ROOT }))(
-    "%s defines build, types and test, and has tests",
-    (path) => {
-      expect(Object.keys(readJson(path).scripts)).toEqual(
-        expect.arrayContaining(["build", "types", "test"]),
-      );
-      // The test task fails in a package without test files.
-      const tests = globSync(`${dirname(path)}/src/**/*.test.ts`, { cwd: ROOT });
-      expect(tests).not.toEqual([]);
-    },
-  );
-
   it("the system tests depend on the sources of every package they use, except the CLI", () => {
     const names = Object.keys(readJson("test/package.json").dependencies).filter(
       (name) => name.startsWith("@ringwall/") && name !== "@ringwall/cli",

@@ -1,88 +1,26 @@
-import { copyFileSync, globSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { OLDEST_SUPPORTED } from "../../../packages/cli/src/doctor/host-versions.ts";
-import { commandBlocks } from "../../support/docs/commands.ts";
 import { readPage } from "../../support/docs/pages.ts";
-import { Machine } from "./machine.ts";
+import { IS_FULL_TIER } from "../../support/tier.ts";
+import type { Machine } from "./machine.ts";
 import { missingPrerequisites } from "./prerequisites.ts";
+import { DENIED_PORT, documented, releaseFile, Site } from "./site.ts";
 
-const SERVER = "10.0.0.1";
-const HOST = "10.0.0.2";
-const ALLOWED_PORT = 443;
-const DENIED_PORT = 8080;
-const COUNTER_ATTEMPTS = 30;
 const NODE = "/opt/ringwall/node/bin/node";
 const AGENT_PID = "systemctl show --value -p MainPID ringwall-agent";
 
+let site: Site;
 let server: Machine;
 let host: Machine;
 
-/** Returns the commands of the block in docs/install.md that is marked `install=NAME`. */
-function documented(name: string): string {
-  const block = commandBlocks().find((each) => each.name === `install=${name}`);
-  if (block === undefined) throw new Error(`docs/install.md has no block install=${name}`);
-  return `SERVER=${SERVER}\n${block.text}`;
-}
-
-function releaseFile(pattern: string): string {
-  const [file] = globSync(join(process.env.RINGWALL_TEST_RELEASE ?? "", pattern));
-  if (file === undefined) throw new Error(`the release has no ${pattern}`);
-  return file;
-}
-
-/** Creates a join token on the server and copies it to the host. */
-async function handOverToken(): Promise<void> {
-  await server.run(documented("token"));
-  copyFileSync(server.path("root/web-1.token"), host.path("root/web-1.token"));
-}
-
-/** Starts two TCP servers on the host, which need neither Node nor the package. */
-async function listen(): Promise<void> {
-  await host.run(`
-    cd /etc/systemd/system
-    printf '[Socket]\\nListenStream=${ALLOWED_PORT}\\nListenStream=${DENIED_PORT}\\nAccept=yes\\n' >hello.socket
-    printf '[Install]\\nWantedBy=sockets.target\\n' >>hello.socket
-    printf '[Service]\\nExecStart=/bin/echo hello\\nStandardOutput=socket\\n' >hello@.service
-    systemctl enable --now hello.socket`);
-}
-
-async function expectOpen(port: number): Promise<void> {
-  expect(await server.run(`timeout 60 cat </dev/tcp/${HOST}/${port}`)).toBe("hello\n");
-}
-
-/**
- * Checks that the allowed port answers, and that the denied port times out while the drop counter
- * grows.
- */
-async function expectEnforced(): Promise<void> {
-  await expectOpen(ALLOWED_PORT);
-  // A starting agent reloads its table, which resets the counters. No attempt may get through.
-  for (let attempts = 0; attempts < COUNTER_ATTEMPTS; attempts += 1) {
-    const before = await droppedPackets();
-    const attempt = await server.attempt(
-      `timeout 1 bash -c 'cat </dev/tcp/${HOST}/${DENIED_PORT}'`,
-    );
-    expect(attempt).toEqual({ code: 124, output: "" });
-    if ((await droppedPackets()) > before) return;
-  }
-  throw new Error(`the host counted no dropped packet in ${COUNTER_ATTEMPTS} attempts`);
-}
-
-async function droppedPackets(): Promise<number> {
-  const rules = await host.run("nft list table inet ringwall");
-  return [...rules.matchAll(/counter packets (\d+) .*\bdrop\b/g)].reduce(
-    (sum, [, packets]) => sum + Number(packets),
-    0,
-  );
-}
-
 /** A new policy reaches the host's kernel only through a running agent that can read its keys. */
 async function expectAgentConnected(): Promise<void> {
-  await server.waitFor(documented("simulate"));
-  await expectOpen(DENIED_PORT);
-  await server.run(documented("enforce"));
-  await expectEnforced();
+  await server.waitFor(documented("install=simulate"));
+  await site.expectOpen(DENIED_PORT);
+  await server.run(documented("install=enforce"));
+  await site.expectEnforced();
 }
 
 it("docs/install.md states the versions that doctor checks", () => {
@@ -94,39 +32,26 @@ it("docs/install.md states the versions that doctor checks", () => {
 // Each test continues from the state that the one before it left.
 describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd", () => {
   beforeAll(async () => {
-    server = await Machine.start("server");
-    host = await Machine.start("web-1");
-    server.connect(host);
-    await server.run(`ip address add ${SERVER}/24 dev eth0; ip link set eth0 up`);
-    await host.run(`ip address add ${HOST}/24 dev eth0; ip link set eth0 up`);
-    for (const machine of [server, host]) {
-      await machine.run("if command -v node nats-server ringwall; then exit 1; fi");
-      machine.upload(releaseFile("*.deb"));
-    }
-    await listen();
+    site = await Site.start();
+    ({ server, host } = site);
   });
 
-  afterAll(async () => {
-    await host?.[Symbol.asyncDispose]();
-    await server?.[Symbol.asyncDispose]();
-  });
+  afterAll(() => site?.[Symbol.asyncDispose]());
 
   it("docs/install.md: the control plane starts and issues a join token", async () => {
-    await Promise.all([server.run(documented("deb")), host.run(documented("deb"))]);
-    await server.run(documented("init"));
-    await server.run(documented("start"));
-    await handOverToken();
+    await site.install();
+    await site.handOverToken();
     expect(await server.waitFor("ringwall doctor")).toMatch(/systemd +systemd \d+/);
   });
 
   it("docs/install.md: a host joins, enforces and drops a real packet", async () => {
-    await host.run(documented("join"));
-    await expectOpen(DENIED_PORT);
-    await server.run(documented("policy"));
-    await server.run(documented("simulate"));
-    await expectOpen(DENIED_PORT);
-    await server.run(documented("enforce"));
-    await expectEnforced();
+    await host.run(documented("install=join"));
+    await site.expectOpen(DENIED_PORT);
+    await server.run(documented("install=policy"));
+    await server.run(documented("install=simulate"));
+    await site.expectOpen(DENIED_PORT);
+    await server.run(documented("install=enforce"));
+    await site.expectEnforced();
     expect(await host.run("ringwall agent status")).toContain("in force  the stored policy");
   });
 
@@ -159,9 +84,42 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     expect(search.output).toBe("");
   });
 
+  it("docs/routes.md: an unprivileged resolver can read the names, also after a change", async () => {
+    // A name has an address only while its service has an endpoint.
+    await server.run("ringwall workload admit web-1 --namespace shop");
+    await host.run(`echo RINGWALL_SERVICES=shop/database,shop/cache >>/etc/ringwall/agent.env
+      systemctl restart ringwall-agent`);
+    await server.waitFor("ringwall get workloads web-1 --json | grep shop/cache");
+    await host.run(documented("install=names"));
+    const file = /`hosts (\/[\w/.-]+)/.exec(readPage("docs/routes.md"))?.[1];
+    for (const name of ["database", "cache"]) {
+      // Replaces the document that `ringwall label` and `ringwall mode` wrote.
+      const inventory = `{ kind: Inventory, name: web-1, workload: web-1,
+        labels: { role: web }, mode: enforced, outbounds: [shop/${name}] }`;
+      await server.run(`echo '${inventory}' | ringwall apply --layer environment -f - --wait`);
+      await host.waitFor(`setpriv --reuid nobody grep ${name}.shop.ringwall.internal ${file}`);
+    }
+    const original = await host.attempt("setpriv --reuid nobody cat /var/lib/ringwall/names.hosts");
+    expect(original.output).toContain("Permission denied");
+  });
+
+  it("docs/alerts.md: the control plane reads a secret that is private to root", async () => {
+    const page = readPage("docs/alerts.md").replaceAll(/^ {3}/gm, "");
+    const quoted = (pattern: RegExp) => pattern.exec(page)?.[1];
+    const receiver = `http.createServer((_, response) => response.end()).listen(80, "127.0.0.1")`;
+    await server.run(`
+      systemd-run ${NODE} --eval '${receiver}'
+      echo '127.0.0.1 chat.example.org' >>/etc/hosts
+      echo http://chat.example.org/ | install -Dm600 /dev/stdin ${quoted(/`(\/\S+ops-chat)`/)}
+      echo '${quoted(/```ini\n([^`]+)/)}' >>${quoted(/`(\S*control-plane.env)`/)}
+      ${quoted(/`(systemctl [^`]+)`/)}`);
+    await server.waitFor(`echo '${quoted(/```yaml\n([^`]+)/)}' | ringwall apply -f -`);
+    await server.waitFor("ringwall alerts test ops");
+  });
+
   it("the agent can read its keys after root joins again", async () => {
-    await handOverToken();
-    const [, joinAgain = "", restart = ""] = documented("rejoin").split("\n");
+    await site.handOverToken();
+    const [, joinAgain = "", restart = ""] = documented("install=rejoin").split("\n");
     await host.run(joinAgain);
     expect(await host.run("find /var/lib/ringwall/ -user root")).toBe("");
     await host.run(restart);
@@ -191,7 +149,7 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     );
     await host.run("kill -KILL $(cat cli.pid)");
     await host.waitFor("test ! -e /proc/$(cat agent.pid)");
-    await expectEnforced();
+    await site.expectEnforced();
     await host.run("systemctl start ringwall-agent");
   });
 
@@ -202,14 +160,14 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     await host.run(
       "systemctl is-active ringwall-agent; grep -x RINGWALL_WORKLOAD=web-1 /etc/ringwall/agent.env",
     );
-    await expectEnforced();
+    await site.expectEnforced();
   });
 
   it("the policy stays in force after `apt remove` and a reboot", async () => {
     await host.run(`apt remove ringwall-agent; test ! -e ${NODE}`);
-    await expectEnforced();
+    await site.expectEnforced();
     await host.reboot();
-    await expectEnforced();
+    await site.expectEnforced();
   });
 
   it("`apt purge` deletes the configuration and the state, and a reboot opens the host", async () => {
@@ -217,21 +175,37 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     await host.run(
       "test ! -e /etc/ringwall; test ! -L /var/lib/ringwall; test ! -e /var/lib/private/ringwall",
     );
-    await expectEnforced();
+    await site.expectEnforced();
     await host.reboot();
-    await expectOpen(DENIED_PORT);
+    await site.expectOpen(DENIED_PORT);
+  });
+
+  if (!IS_FULL_TIER) return;
+
+  it("docs/quickstart.md: a host joins from agent.env and enforces", async () => {
+    const token = (
+      await server.run("ringwall token create --id host-1 --labels role=web 2>/dev/null")
+    ).trim();
+    const edit = `s/change-me/host-1/; s#^RINGWALL_JOIN=.*#RINGWALL_JOIN=${token}#`;
+    await host.run(`editor() { sed -i '${edit}' "$1"; }
+      ${documented("apt install ./ringwall-agent_*.deb")}`);
+    await server.waitFor("ringwall get workloads host-1 | grep SYNCED");
+    await server.run(documented("ringwall mode host-1 simulation --wait"));
+    await site.expectEnforced();
+    await host.run("apt purge ringwall-agent; nft flush ruleset");
+    await server.run("ringwall agent revoke host-1");
   });
 
   it("the .deb upgrades the one without a runtime, whose agent then joins from agent.env", async () => {
     await host.run(readFileSync(join(import.meta.dirname, "previous-package.sh"), "utf8"));
-    await handOverToken();
+    await site.handOverToken();
     await host.run(`
       sed -i "s/change-me/web-1/; s#^RINGWALL_JOIN=.*#RINGWALL_JOIN=$(cat web-1.token)#" /etc/ringwall/agent.env
       systemctl enable ringwall-agent`);
-    expect(await host.run(documented("deb"))).toContain("1 upgraded");
+    expect(await host.run(documented("install=deb"))).toContain("1 upgraded");
     await host.run("systemctl start ringwall-agent");
     await host.waitFor("ringwall agent status | grep 'in force  the stored policy'");
-    await expectEnforced();
+    await site.expectEnforced();
     await host.run("apt purge ringwall-agent; nft flush ruleset");
   });
 
@@ -239,24 +213,24 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     host.upload(releaseFile("*.rpm"));
     // The dependencies are installed, but only dpkg knows that.
     await host.run("rpm --install --nodeps *.rpm; systemctl is-enabled ringwall-rules");
-    await handOverToken();
-    await host.run(documented("join"));
+    await site.handOverToken();
+    await host.run(documented("install=join"));
     await host.waitFor("ringwall agent status | grep 'in force  the stored policy'");
-    await expectEnforced();
+    await site.expectEnforced();
     await host.run("rpm --reinstall --nodeps *.rpm; systemctl is-active ringwall-agent");
     await host.run("grep -x RINGWALL_WORKLOAD=web-1 /etc/ringwall/agent.env");
     await host.run("rpm --erase --nodeps ringwall-agent; test ! -e /opt/ringwall");
     await host.reboot();
-    await expectEnforced();
+    await site.expectEnforced();
     await host.run("rm -r /var/lib/ringwall /var/lib/private/ringwall; nft flush ruleset");
   });
 
   it("docs/install.md: the tarball installs and enforces", async () => {
     host.upload(releaseFile("*.tar.gz"));
-    await host.run(documented("tarball"));
-    await handOverToken();
-    await host.run(documented("join"));
+    await host.run(documented("install=tarball"));
+    await site.handOverToken();
+    await host.run(documented("install=join"));
     await host.waitFor("ringwall agent status | grep 'in force  the stored policy'");
-    await expectEnforced();
+    await site.expectEnforced();
   });
 });

@@ -71,9 +71,9 @@ export class Machine implements AsyncDisposable {
     }
   }
 
-  /** Connects two machines with a veth pair that is `eth0` on both. */
-  connect(peer: Machine): void {
-    const veth = ["eth0", "type", "veth", "peer", "name", "eth0", "netns", `${peer.#holder.pid}`];
+  /** Connects two machines with a veth pair that is `device` here and `eth0` on the peer. */
+  connect(peer: Machine, device = "eth0"): void {
+    const veth = [device, "type", "veth", "peer", "name", "eth0", "netns", `${peer.#holder.pid}`];
     execFileSync("nsenter", ["-t", `${this.#holder.pid}`, "--net", "ip", "link", "add", ...veth]);
   }
 
@@ -99,6 +99,11 @@ export class Machine implements AsyncDisposable {
     );
     const [output] = await Promise.all([text(child.stdout), once(child, "exit")]);
     return { code: child.exitCode, output };
+  }
+
+  /** Types a script into an interactive shell, which carries on after a command fails. */
+  paste(script: string): Promise<Result> {
+    return this.attempt(`setsid --wait bash --norc -i <<'PASTED'\n${script}\nPASTED`);
   }
 
   /** Runs a script and returns its output. Throws, with the journal, if the script fails. */

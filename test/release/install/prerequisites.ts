@@ -1,5 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { IS_FULL_TIER } from "../../support/tier.ts";
 import { ownCgroup } from "./machine.ts";
 
 /** Debian packages that the suite needs, each with one of its programs. */
@@ -9,6 +10,7 @@ const PROGRAMS = {
   rpm: "rpmbuild",
   nftables: "nft",
   iproute2: "ip",
+  ...(IS_FULL_TIER && { "dropbear-bin": "dropbear", "openssh-client": "ssh", jq: "jq" }),
 };
 
 /** Returns what this machine lacks to run the suite. The tests are skipped unless the list is empty. */

@@ -9,7 +9,7 @@ const COMPOSE = "test/release/containers runs these commands";
 const INSTALL = "test/system/e2e/server-init.test.ts runs these commands";
 const PACKAGES = "test/release/install runs these commands, as root";
 const CLUSTER = "test/release/kubernetes/cluster runs these commands on a cluster";
-const RESTORE = "test/system/operations/restore.test.ts runs it";
+const RESTORE = "test/release/install/backup.test.ts runs it under systemd";
 
 /**
  * Blocks that need more than a shell and a control plane, with the test that runs them or why none
@@ -33,9 +33,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "ringwall token create --id db-1 > db-1.token":
     "test/release/compatibility joins a migrated host",
   "npx pnpm release": "test/release/packages/run.ts makes a release, too, and installs it",
-  "apt install ./ringwall-agent_*.deb":
-    "test/release/install also installs it and joins from agent.env",
-  "ringwall mode host-1 simulation --wait": "test/release/install does the same for web-1",
+  "apt install ./ringwall-agent_*.deb": PACKAGES,
+  "ringwall mode host-1 simulation --wait": PACKAGES,
   "ringwall console": "runs until Ctrl-C; test/system/console starts it, and looks at every page",
   "ringwall flows role=db":
     "needs callers; test/system/kernel/demo.test.ts asks for flows, as root",
@@ -44,8 +43,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
     "needs an identity provider; test/system/console/sign-in.test.ts uses these options",
   "console=helm":
     "needs a cluster and an identity provider; `.ci/run kubernetes` renders the chart",
-  "import=join": "test/system/operations/import-fleet.test.ts runs it",
-  "install=init": INSTALL,
+  "import=join": PACKAGES,
+  "install=init": PACKAGES,
   "install=deb": PACKAGES,
   "install=tarball": PACKAGES,
   "install=start": PACKAGES,
@@ -56,14 +55,17 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "install=rejoin": PACKAGES,
   "install=token": INSTALL,
   "install=operator": INSTALL,
-  "install=cluster-init": INSTALL,
-  "install=cluster-copy": "needs three machines",
+  "install=cluster-init": PACKAGES,
+  "install=cluster-copy": PACKAGES,
+  "install=names": PACKAGES,
   "install=plain-init": INSTALL,
   "install=plain-start": INSTALL,
   "drill=backup": RESTORE,
   "drill=restore": RESTORE,
   "drill=accept": RESTORE,
   "drill=empty": RESTORE,
+  "drill=inspect": RESTORE,
+  "drill=accept-empty": RESTORE,
   "drill=admit": RESTORE,
   "drill=rebuild": RESTORE,
   "psql -h database.shop.ringwall.internal -p 5432":

@@ -12,7 +12,7 @@ import { program } from "../../support/programs.ts";
 const AGENT = program("agent");
 const DEADLINE_MS = 120_000;
 
-/** Each "host" is a state directory. test/release/install covers agent.env and the unit. */
+/** Each "host" is a state directory. test/release/install runs the block over real SSH. */
 const HOST_COMMANDS = {
   ssh: 'RINGWALL_STATE_DIR="$HOME/$1" exec sh -c "$2"',
   sed: "exit 0",

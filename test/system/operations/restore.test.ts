@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connectBus, joinHost } from "@ringwall/bus/client";
@@ -7,12 +7,9 @@ import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED, ROLES, rules, settle, WORKLOADS } from "../../support/plane/estate.ts";
-import { Drill } from "./drill.ts";
 
 let plane: ControlPlane;
-let drill: Drill;
 let directory = "";
-let tree = "";
 let journal = "";
 
 interface Line {
@@ -25,15 +22,10 @@ interface Line {
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ringwall-drill-"));
-  tree = join(directory, "tree.yaml");
   journal = join(directory, "revocations");
   await mkdir(journal);
   const environment = { RINGWALL_REVOCATIONS_DIR: journal };
   plane = await ControlPlane.start({ separate: true, workloads: WORKLOADS, environment });
-  const admit = Object.entries(ROLES).map(
-    ([id, role]) => `ringwall workload admit ${id} ${ADMITTED.join(" ")} app=shop role=${role}`,
-  );
-  drill = await Drill.open(plane, { BACKUP: directory, TREE: tree }, admit);
   await settle(plane);
 }, 240_000);
 
@@ -58,19 +50,35 @@ async function enforced(): Promise<string> {
   return /tcp dport (?:\{ )?(\d+)/.exec(await readFile(script, "utf8"))?.[1] ?? "none";
 }
 
-describe("the restore drill of docs/backup.md", () => {
+async function restartNats(): Promise<void> {
+  await plane.nats.restart();
+  await plane.answering();
+}
+
+async function backUp(): Promise<string> {
+  await plane.nats.kill();
+  const copy = await plane.nats.backup();
+  await restartNats();
+  return copy;
+}
+
+// test/release/install runs the commands of docs/backup.md, which also restart the services.
+describe("a store that changes while the services keep running", () => {
   it("holds hosts that are ahead of a restored backup, and continues after accept-state", async () => {
-    await drill.block("backup");
+    const copy = await backUp();
     await plane.must(["apply", "-f", "-", "--wait=60"], rules(5433));
     const before = await db();
     expect(await enforced()).toBe("5433");
 
-    await drill.block("restore");
+    await plane.nats.kill();
+    await plane.nats.restore(copy);
+    await restartNats();
     await eventually("db-1 is held", db, (line) => line?.state === "HELD");
     expect(await enforced()).toBe("5433");
 
-    await writeFile(tree, rules(5434));
-    await drill.block("accept", { COMMITS: "1" });
+    await plane.must(["accept-state", "--expect", "1"]);
+    await plane.must(["apply", "-f", "-", "--wait=60"], rules(5434));
+    await plane.must(["doctor"]);
     await plane.synced(WORKLOADS.length);
     expect(await enforced()).toBe("5434");
     expect((await db())?.acked).toBeGreaterThan(before?.acked ?? Number.POSITIVE_INFINITY);
@@ -78,17 +86,22 @@ describe("the restore drill of docs/backup.md", () => {
 
   it("keeps every host's policy when the store is lost, and rebuilds the store from the tree", async () => {
     await plane.nats.kill();
-    await writeFile(tree, rules(5435));
-    await drill.block("empty");
+    await rm(plane.nats.storeDir, { recursive: true });
+    await mkdir(plane.nats.storeDir);
+    await restartNats();
     await eventually("db-1 is held", db, (line) => line?.state === "HELD");
     expect(await enforced()).toBe("5434");
 
-    await drill.block("admit");
+    await plane.must(["accept-state", "--expect", "0"]);
+    for (const [id, role] of Object.entries(ROLES)) {
+      await plane.must(["workload", "admit", id, ...ADMITTED, "app=shop", `role=${role}`]);
+    }
     await eventually("every workload has an address", workloads, (lines) => {
       const reached = lines.filter(({ addresses }) => addresses.length > 0);
       return reached.length === WORKLOADS.length;
     });
-    await drill.block("rebuild");
+    await plane.must(["apply", "-f", "-", "--wait=60"], rules(5435));
+    await plane.must(["doctor"]);
     await plane.synced(WORKLOADS.length);
     expect(await enforced()).toBe("5435");
   }, 240_000);
@@ -113,10 +126,7 @@ describe("a restore after a revocation", { timeout: 240_000 }, () => {
 
   /** Backs up, revokes a host, and restores while the registrar is down. */
   async function revokeAndRestore(id: string, address: string, more: () => Promise<unknown>) {
-    await plane.nats.kill();
-    const copy = await plane.nats.backup();
-    await plane.nats.restart();
-    await plane.answering();
+    const copy = await backUp();
     const revoke = () => plane.ringwall(["agent", "revoke", id]);
     await eventually("the revocation", revoke, ({ code }) => code === 0);
     await eventually("db-1 drops the address", script, (text) => !text.includes(address));

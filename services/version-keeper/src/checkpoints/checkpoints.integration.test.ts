@@ -35,6 +35,7 @@ describe("checkpoints, trimming and epochs", () => {
     await rig.firstCommit();
     await rig.registryTo(1_000);
     await rig.says(keeper, "");
+    await renderer.awaitRequest(PARTITION);
     return keeper;
   }
 

@@ -40,6 +40,7 @@ describe("content garbage collection", () => {
       await rig.says(keeper, "");
       const inputs = await rig.firstCommit();
       await rig.registryTo(100);
+      await renderer.awaitRequest(PARTITION);
       const peers = Array.from({ length: 12 }, (_, n) => `10.0.0.${n + 1}`);
       for (const [n, peer] of peers.entries()) {
         const set = { [A]: body(peer) };

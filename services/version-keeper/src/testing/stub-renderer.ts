@@ -3,6 +3,7 @@ import { headers } from "@nats-io/nats-core";
 import type { Bus } from "@ringwall/bus";
 import { canonical, content } from "@ringwall/rendered";
 import { partitionOf } from "@ringwall/streams";
+import { eventually } from "@ringwall/testkit";
 import {
   EnforcementMode,
   FullBatchWantSchema,
@@ -52,6 +53,15 @@ export class StubRenderer {
         this.wanted.push(fromBinary(FullBatchWantSchema, message.data).partition);
       },
     });
+  }
+
+  /**
+   * Waits for a keeper's request for a full batch, and forgets the requests. Call this before the first
+   * `emit`: a keeper that opens a partition starts at its last batch, and this stub resends nothing.
+   */
+  async awaitRequest(partition: number): Promise<void> {
+    await eventually("a request for a full batch", () => this.wanted.includes(partition));
+    this.wanted.length = 0;
   }
 
   /** Stores a body's content and returns its digest. */

@@ -33,6 +33,7 @@ describe("version assignment", () => {
     const inputs = await rig.firstCommit();
     await rig.registryTo(100);
     await rig.says(keeper, "");
+    await renderer.awaitRequest(PARTITION);
     return { keeper, inputs };
   }
 

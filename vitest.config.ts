@@ -2,6 +2,7 @@ import { globSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { defineConfig, type TestProjectConfiguration } from "vitest/config";
+import { omitFromCore } from "./test/support/tier.ts";
 
 const ALL = [
   "{packages,services}/*/src/**/*.test.ts",
@@ -28,6 +29,16 @@ const SLOW = [
   "packages/analysis/src/connections/connection-{changes,matrix}.test.ts",
   "packages/analysis/src/agreement.test.ts",
 ];
+
+/** The slow tests that only `.ci/run --full` runs. */
+const LONG = omitFromCore([
+  "test/system/e2e/{declared,file-forms,two-planes}.test.ts",
+  "test/resilience/store/full-store.test.ts",
+  "test/model/differential/{differential,rebuild}.test.ts",
+  "services/flow-keeper/src/flow-keeper.simulation.test.ts",
+  "packages/declared/src/fs/folder-swap.test.ts",
+  "packages/analysis/src/connections/connection-matrix.test.ts",
+]);
 
 const CHANGES_GLOBALS = /\bvi\.(mock|doMock|stub|spyOn|useFake|setSystem)|process\.env\.\w+ = /;
 
@@ -61,6 +72,6 @@ export default defineConfig({
     globalSetup: "test/support/temporary-folder.ts",
     // One more than the cores, because integration tests often wait.
     maxWorkers: Math.min(availableParallelism() + 1, 8),
-    projects: [...projects("quick", ALL, SLOW), ...projects("slow", SLOW, [])],
+    projects: [...projects("quick", ALL, SLOW), ...projects("slow", SLOW, LONG)],
   },
 });

@@ -53,7 +53,8 @@ async function main(args) {
     process.stdout.write("FAILED to install what the suites need\n0 passed, 1 failed\n");
     return 1;
   }
-  process.env.RINGWALL_TEST_TIER = tier;
+  // A user's own arguments may name a file that the core tier omits.
+  if (tier === "full" || ownArguments === undefined) process.env.RINGWALL_TEST_TIER = tier;
   if (ownArguments !== undefined) return runAttached(suites[0].command, ownArguments, root);
   for (const signal of ["SIGINT", "SIGTERM"]) {
     process.once(signal, () => {

@@ -65,8 +65,9 @@ export const SUITES = [
   {
     name: "separate",
     description: "end-to-end tests with one process for each service",
-    command:
-      "RINGWALL_E2E_SEPARATE=1 vitest run test/system/e2e/shop.test.ts test/system/e2e/declared.test.ts",
+    command: "RINGWALL_E2E_SEPARATE=1 vitest run",
+    core: "test/system/e2e/shop.test.ts",
+    full: "test/system/e2e/shop.test.ts test/system/e2e/declared.test.ts",
     timeoutMinutes: 15,
   },
   {
@@ -122,9 +123,9 @@ export const SUITES = [
   },
   {
     name: "install",
-    description: "host packages and docs/install.md under systemd (root)",
+    description: "host packages, installation and backup under systemd (root)",
     command: "vitest run --config test/release/install/vitest.config.ts",
-    packages: [...NETWORK_TOOLS, "systemd", "rpm"],
+    packages: [...NETWORK_TOOLS, "systemd", "rpm", "dropbear-bin", "openssh-client", "jq"],
     timeoutMinutes: 20,
   },
   {

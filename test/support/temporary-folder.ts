@@ -11,5 +11,7 @@ export default function setUp(): () => void {
   // Some tests run programs as another user.
   chmodSync(folder, 0o755);
   process.env.TMPDIR = folder;
+  // For the tests that start a package's sources as a process.
+  process.env.NODE_COMPILE_CACHE = join(folder, "compiled");
   return () => rmSync(folder, { recursive: true, force: true });
 }

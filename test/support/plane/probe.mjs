@@ -18,6 +18,8 @@ process.on("message", (message) => {
     void stop();
   }
 });
+// A test worker that is killed cannot end its children.
+process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
 process.channel?.unref();
 
 async function start() {

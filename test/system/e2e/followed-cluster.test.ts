@@ -132,7 +132,7 @@ beforeAll(async () => {
 }, 180_000);
 
 afterAll(async () => {
-  plane?.freeze("registrar", false);
+  plane?.process("registrar").thaw();
   await bus?.close();
   await cluster?.[Symbol.asyncDispose]();
   await plane?.[Symbol.asyncDispose]();

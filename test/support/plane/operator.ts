@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { api, type Bus } from "@ringwall/bus";
-import { partitionOf } from "@ringwall/streams";
+import { ALL_PARTITIONS, partitionOf } from "@ringwall/streams";
 import { AGENT_KEY } from "@ringwall/testkit";
 import {
   type AgentState,
@@ -87,7 +87,7 @@ export class Operator {
     return answer.commits[0];
   }
 
-  /** Rejects unless the version-keeper, the registrar and the agent-gateway all answer a read. */
+  /** Rejects unless the version-keeper, the registrar and the agent-gateway answer, for every partition. */
   async ping(): Promise<void> {
     const options = { timeoutMs: CALL_MS };
     const answers = await Promise.all([
@@ -96,6 +96,13 @@ export class Operator {
       api(this.#bus).call("status.list", { limit: 1 }, options),
     ]);
     for (const { error } of answers) if (error !== undefined) throw new Error(error.message);
+    const slots = (await api(this.#bus).callAll("service.status", {})).flatMap(
+      (each) => each.slots,
+    );
+    const unowned = [...ALL_PARTITIONS, "leases"].filter(
+      (each) => !slots.includes(`registrar.${each}`),
+    );
+    if (unowned.length > 0) throw new Error(`no registrar owns ${unowned.join(" ")}`);
   }
 
   /** Number of commits in the log. */

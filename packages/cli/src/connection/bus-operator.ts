@@ -10,6 +10,9 @@ import { findContext } from "./context.ts";
 /** How long to retry connecting to NATS: enough for a restart, but a wrong address still fails. */
 const CONNECT_TIMEOUT_MS = 30_000;
 
+/** How long to wait for a ready registrar to take a partition, as after a start or a failover. */
+const OWNER_TIMEOUT_MS = 10_000;
+
 /**
  * Connects to the control plane that the global options name. While NATS is unreachable, prints a
  * note and retries for 30 s; with `--no-retry`, fails immediately with exit code 4.
@@ -75,18 +78,26 @@ export class BusOperator extends ByteOperator {
     request: Uint8Array,
     options: CallOptions = {},
   ): Promise<Uint8Array> {
-    try {
-      return await this.#api.callRaw(verb, request, options);
-    } catch (error) {
-      if (!(error instanceof BusError && error.code === "no-responders"))
-        throw callFailure(verb, error);
-      // A running service stops answering when it cannot work, for example with a full store.
-      const services = await listServices(this).catch(() => []);
-      if (services.length === 0) throw callFailure(verb, error);
-      throw new OperatorError("transport", error.message, {
-        lines: serviceProblems(services),
-        hint: "the control plane runs but cannot serve this now: see `ringwall doctor`",
-      });
+    const deadlineMs = performance.now() + OWNER_TIMEOUT_MS;
+    for (;;) {
+      try {
+        return await this.#api.callRaw(verb, request, options);
+      } catch (error) {
+        if (!(error instanceof BusError && error.code === "no-responders"))
+          throw callFailure(verb, error);
+        // A running service stops answering when it cannot work, for example with a full store.
+        const services = await listServices(this).catch(() => []);
+        if (services.length === 0) throw callFailure(verb, error);
+        // No service received the request, so repeating it is safe. Listing the services paces the loop.
+        const awaitsOwner =
+          options.partition !== undefined &&
+          services.some(({ service, ready }) => service === "registrar" && ready);
+        if (awaitsOwner && performance.now() < deadlineMs) continue;
+        throw new OperatorError("transport", error.message, {
+          lines: serviceProblems(services),
+          hint: "the control plane runs but cannot serve this now: see `ringwall doctor`",
+        });
+      }
     }
   }
 

@@ -51,6 +51,8 @@ const { only = [], write = false } = readFlags(USAGE, {
   only: { type: "string", multiple: true },
   write: { type: "boolean" },
 });
+// Each child process adds an exit listener that kills it.
+process.setMaxListeners(0);
 const obstacle = kernelObstacle();
 if (obstacle !== undefined) {
   process.stdout.write(`skipped: ${obstacle}\n0 passed, 0 failed, 1 skipped\n`);

@@ -1,7 +1,11 @@
+import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { splitShellWords } from "../../../packages/cli/src/input/shell-words.ts";
+import { shellEnvironment } from "../../support/cli/shell-command.ts";
+import { commandBlocks } from "../../support/docs/commands.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 
 it("the commands that init prints work on an empty control plane, and pull changes nothing", async () => {
@@ -23,4 +27,12 @@ it("the commands that init prints work on an empty control plane, and pull chang
   await plane.must(["pull", "--repo", repo, "--env", "prod", "--yes"]);
   expect(await readFile(ruleset, "utf8")).toBe(before);
   await plane.must([...plan, "--check"]);
+}, 180_000);
+
+it("the commands of docs/files.md start a repo as written", async () => {
+  await using plane = await ControlPlane.start();
+  const { text } = commandBlocks().find(({ name }) => name === "files=init");
+  const options = { cwd: plane.directory, env: await shellEnvironment(plane) };
+  await promisify(execFile)("bash", ["-ec", text], options);
+  expect(await plane.must(["get", "rulesets"])).toContain("example");
 }, 180_000);

@@ -73,6 +73,9 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "upgrade=routes": "needs a cluster; `.ci/run kubernetes` checks its files",
   "kubectl get ns,pods,svc,netpol -A -o json > cluster.json":
     "needs a cluster; test/system/e2e/kubernetes-policies.test.ts runs the ringwall commands",
+  "files=init": "test/system/e2e/init.test.ts runs it on a control plane of its own",
+  "kubernetes=prune":
+    "needs a cluster; test/system/e2e/missing-pods.test.ts runs the ringwall command",
   "kubernetes=keys": CLUSTER,
   "kubernetes=install": CLUSTER,
   "kubernetes=connect": CLUSTER,

@@ -66,9 +66,7 @@ async function age(stateDir: string): Promise<void> {
 }
 
 function counted(name: string): Promise<number> {
-  return plane
-    .page("agent-gateway", "/metrics")
-    .then((page) => Number(new RegExp(`^${name}(?:\\{\\})? (\\d+)$`, "m").exec(page)?.[1] ?? 0));
+  return plane.process("control-plane").metric(name);
 }
 
 describe("the keys of a host", { timeout: 120_000 }, () => {

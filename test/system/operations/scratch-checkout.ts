@@ -3,7 +3,7 @@ import { cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/pro
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { eventually, freePort } from "@ringwall/testkit";
-import { cleanEnvironment } from "../../support/cli/command.ts";
+import { cleanEnvironment, MAIN, NODE } from "../../support/cli/command.ts";
 import { askedFiles, type CommandBlock } from "../../support/docs/commands.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
@@ -52,6 +52,10 @@ export class ScratchCheckout implements AsyncDisposable {
 
   async #fill(): Promise<void> {
     await mkdir(this.root);
+    // `ringwall` is the installed command, and `npx ringwall` that of the checkout.
+    await mkdir(join(this.#home, "bin"));
+    const script = `#!/bin/sh\nexec '${NODE}' '${MAIN}' "$@"\n`;
+    await writeFile(join(this.#home, "bin", "ringwall"), script, { mode: 0o755 });
     for (const name of await readdir(ROOT)) {
       const place = join(this.root, name);
       if (WRITTEN.includes(name)) await cp(join(ROOT, name), place, { recursive: true });
@@ -107,7 +111,11 @@ export class ScratchCheckout implements AsyncDisposable {
     const environment = cleanEnvironment();
     return {
       ...environment,
-      PATH: [join(ROOT, "node_modules", ".bin"), environment.PATH].join(delimiter),
+      PATH: [join(this.#home, "bin"), join(ROOT, "node_modules", ".bin"), environment.PATH].join(
+        delimiter,
+      ),
+      // A documented `kubectl` must never reach the developer's own cluster.
+      KUBECONFIG: join(this.#home, "no-kubeconfig"),
       RINGWALL_DEV_PORT: String(this.#port),
       RINGWALL_DEV_STATE_DIR: join(this.root, ".ringwall", "dev"),
     };

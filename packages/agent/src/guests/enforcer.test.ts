@@ -370,6 +370,22 @@ describe("installs", () => {
     expect(await rules()).toEqual({ 2: "web", 3: "closed", unknown: "closed" });
   });
 
+  it.each([
+    [undefined, [500, 500]],
+    [{ isEnforcing: true }, [30_000, 500]],
+  ])(
+    "checks at a shorter interval, after the wait for the policies of table %j",
+    async (found, expected) => {
+      const delays: number[] = [];
+      const after = (delayMs: number) => {
+        delays.push(delayMs);
+        return () => {};
+      };
+      await setUp({ clock: { after }, driftMs: 500, found }).enforcer.check();
+      expect(delays).toEqual(expected);
+    },
+  );
+
   it("backs off while installs fail, and starts over after a success", async () => {
     const delays: number[] = [];
     const after = (delayMs: number) => {

@@ -15,6 +15,7 @@ import {
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { MemoryBackend } from "../backend/memory-backend.ts";
 import { digestBytes } from "../digest.ts";
+import { systemClock } from "../index.ts";
 import { FileStore } from "../store/file-store.ts";
 import { MemoryStore } from "../store/memory-store.ts";
 import { AgentHost } from "./agent-host.ts";
@@ -186,4 +187,21 @@ describe("AgentHost", () => {
     await host.stop();
     expect(wire.listeners.size).toBe(0);
   });
+});
+
+it("an agent checks for drift at the configured interval", async () => {
+  const timers = [];
+  const after = (delayMs, call) => {
+    timers.push({ delayMs, call });
+    return () => {};
+  };
+  const quick = new AgentHost({
+    agentVersion: "test",
+    subjects: () => ({ hello: "hello", down: "down", up: () => "up" }),
+    clock: { ...systemClock, after },
+    driftMs: 500,
+  });
+  await quick.add({ workload: "web-1", store: new MemoryStore(), backend: new MemoryBackend() });
+  timers[0].call();
+  expect(timers.map(({ delayMs }) => delayMs)).toEqual([500, 500]);
 });

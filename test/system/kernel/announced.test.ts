@@ -8,14 +8,13 @@ import { SeededRandom } from "@ringwall/testkit";
 import { Protocol } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Machine } from "../../support/kernel/machine.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 import { type Example, enforceAll, readExample } from "./example.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 import { randomChange } from "./shop-changes.ts";
 
 const SHOP = fileURLToPath(new URL("../../../examples/shop", import.meta.url));
 const SEED = Number(process.env.RINGWALL_SEED ?? Math.floor(Math.random() * 1e9));
-const CHANGES = Number(process.env.RINGWALL_CHANGES ?? (IS_FULL_TIER ? 20 : 3));
+const CHANGES = Number(process.env.RINGWALL_CHANGES ?? "20");
 
 /**
  * Ports of the shop's services, one in a range that random changes open, and one that no rule uses.
@@ -71,8 +70,7 @@ kernelSuite("random changes to the shop example", () => {
     let workloads = marked(configuration, configuration, example.workloads);
     let open = await passing(configuration, workloads, cells);
     let changed = 0;
-    // A few random changes may happen to open and close nothing.
-    for (let turn = 1; turn <= CHANGES || (changed === 0 && turn <= 20); turn += 1) {
+    for (let turn = 1; turn <= CHANGES; turn += 1) {
       const change = randomChange(configuration, chance);
       const { opens, closes } = connectionChanges(configuration, change.configuration, workloads);
       const announced = (changes: typeof opens, { source, to, protocol, port }: Cell) => {

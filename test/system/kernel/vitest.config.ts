@@ -1,4 +1,5 @@
 import { defineConfig } from "vitest/config";
+import { omitFromCore } from "../../support/tier.ts";
 
 /** Tests that spend most of their time waiting for an agent's timers. Three of them run at once. */
 const WAITING = [
@@ -6,6 +7,9 @@ const WAITING = [
   "test/system/kernel/{guests-file,host-faults,late-network,locked-out,lost-carrier}.test.ts",
   "test/system/kernel/{outbound-flows,suggested}.test.ts",
 ];
+
+/** Tests that only `.ci/run --full` runs. */
+const LONG = omitFromCore(["test/system/kernel/{admitted,announced,demo}.test.ts"]);
 
 const COMMON = {
   root: new URL("../../..", import.meta.url).pathname,
@@ -19,14 +23,14 @@ export default defineConfig({
     root: COMMON.root,
     globalSetup: "test/support/temporary-folder.ts",
     projects: [
-      // These send many packets with short timeouts, so each has the machine to itself.
+      // These send many packets with short timeouts, so each gets a core of its own.
       {
         test: {
           ...COMMON,
           name: "packets",
           include: ["test/system/kernel/**/*.test.ts"],
-          exclude: WAITING,
-          maxWorkers: 1,
+          exclude: [...WAITING, ...LONG],
+          maxWorkers: 2,
           sequence: { groupOrder: 1 },
         },
       },
@@ -35,6 +39,7 @@ export default defineConfig({
           ...COMMON,
           name: "agents",
           include: WAITING,
+          exclude: LONG,
           maxWorkers: 3,
           sequence: { groupOrder: 2 },
         },

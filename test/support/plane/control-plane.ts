@@ -179,7 +179,9 @@ export class ControlPlane implements AsyncDisposable {
       `SYNCED of ${count} workloads`,
       async () => {
         const statuses = await this.operator.statuses().catch(() => []);
-        return statuses.map(({ workload, state }) => `${workload} ${AgentStateSchema.value[state]?.localName}`);
+        return statuses.map(
+          ({ workload, state }) => `${workload} ${AgentStateSchema.value[state]?.localName}`,
+        );
       },
       (found) => found.length === count && found.every((each) => each.endsWith(" SYNCED")),
       READY_MS,

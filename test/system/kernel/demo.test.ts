@@ -105,6 +105,7 @@ kernelSuite("ringwall demo --kernel", () => {
   });
 
   it("leaves nothing behind after Ctrl-C", { timeout: DEADLINE_MS }, async () => {
+    expect((await traces()).join()).toContain("rwlab");
     child.kill("SIGINT");
     expect(await ended).toBe(0);
     expect(await traces()).toEqual(before);
@@ -116,7 +117,7 @@ async function traces(): Promise<readonly string[]> {
   const netns = await readdir("/var/run/netns").catch(() => []);
   const directories = await readdir(tmpdir());
   return [
-    ...netns.filter((name) => name.startsWith("rwlab")),
+    ...netns.filter((name) => name.startsWith(`rwlab${child?.pid}-`)),
     ...directories.filter((name) => name.startsWith("ringwall-demo-")),
   ].sort();
 }

@@ -5,11 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually, freePort } from "@ringwall/testkit";
 import { expect, it, onTestFinished } from "vitest";
-import { program } from "../../../support/programs.ts";
 import { cleanEnvironment } from "../../../support/cli/command.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../../support/plane/estate.ts";
 import { ROOT } from "../../../support/plane/paths.ts";
+import { program } from "../../../support/programs.ts";
 import { unpackFixture } from "../stored-state/fixture.ts";
 import { unpackRelease } from "./unpack-release.ts";
 

@@ -24,7 +24,7 @@ export const SUITES = [
   {
     name: "lint",
     description: "Biome on all code, and the import rules",
-    command: "biome ci --error-on-warnings . && node scripts/check-imports.ts",
+    command: "biome ci --colors=off --error-on-warnings . && node scripts/check-imports.ts",
     singleCheck: true,
     timeoutMinutes: 5,
   },

@@ -1,5 +1,5 @@
 import { spawn } from "node:child_process";
-import { mkdtemp, readdir, rm } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -19,7 +19,9 @@ describe.skipIf(process.platform !== "linux")("endLeftovers", () => {
     const gone = new Promise<string | null>((resolve) =>
       child.once("exit", (_code, signal) => resolve(signal)),
     );
-    await new Promise((resolve) => child.once("spawn", resolve));
+    // `spawn` returns during execve, possibly before the kernel shows the new command line.
+    const commandLine = () => readFile(`/proc/${child.pid}/cmdline`, "utf8");
+    await expect.poll(commandLine, { timeout: 30_000 }).toMatch(/^sleep/);
     const notes = new ProcessRecords(root);
     notes.record("sleeper", child.pid ?? 0, "sleep 61");
     await notes.flush();

@@ -67,15 +67,15 @@ importers:
       '@ringwall/lock-file':
         specifier: workspace:*
         version: link:../lock-file
-      '@ringwall/reader':
-        specifier: workspace:*
-        version: link:../reader
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../rendered
       '@ringwall/streams':
         specifier: workspace:*
         version: link:../streams
+      '@ringwall/text-formats':
+        specifier: workspace:*
+        version: link:../text-formats
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../wire
@@ -184,6 +184,9 @@ importers:
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../keys
+      '@ringwall/kubernetes':
+        specifier: workspace:*
+        version: link:../kubernetes
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../labels
@@ -193,24 +196,21 @@ importers:
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../policy
-      '@ringwall/reader':
-        specifier: workspace:*
-        version: link:../reader
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../rendered
       '@ringwall/routes':
         specifier: workspace:*
         version: link:../routes
-      '@ringwall/sources':
-        specifier: workspace:*
-        version: link:../sources
       '@ringwall/streams':
         specifier: workspace:*
         version: link:../streams
       '@ringwall/telemetry':
         specifier: workspace:*
         version: link:../telemetry
+      '@ringwall/text-formats':
+        specifier: workspace:*
+        version: link:../text-formats
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../wire
@@ -341,9 +341,9 @@ importers:
       '@ringwall/lock-file':
         specifier: workspace:*
         version: link:../lock-file
-      '@ringwall/reader':
+      '@ringwall/text-formats':
         specifier: workspace:*
-        version: link:../reader
+        version: link:../text-formats
       diff:
         specifier: 10.0.1
         version: 10.0.1
@@ -377,9 +377,9 @@ importers:
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../policy
-      '@ringwall/reader':
+      '@ringwall/text-formats':
         specifier: workspace:*
-        version: link:../reader
+        version: link:../text-formats
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../wire
@@ -434,6 +434,27 @@ importers:
 
   packages/keys: {}
 
+  packages/kubernetes:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../addresses
+      '@ringwall/endpointmeta':
+        specifier: workspace:*
+        version: link:../endpointmeta
+      '@ringwall/labels':
+        specifier: workspace:*
+        version: link:../labels
+      '@ringwall/policy':
+        specifier: workspace:*
+        version: link:../policy
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../wire
+
   packages/labels:
     dependencies:
       '@noble/hashes':
@@ -459,24 +480,18 @@ importers:
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../labels
-      '@ringwall/reader':
-        specifier: workspace:*
-        version: link:../reader
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../rendered
       '@ringwall/routes':
         specifier: workspace:*
         version: link:../routes
+      '@ringwall/text-formats':
+        specifier: workspace:*
+        version: link:../text-formats
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../wire
-      yaml:
-        specifier: 2.9.1
-        version: 2.9.1
-
-  packages/reader:
-    dependencies:
       yaml:
         specifier: 2.9.1
         version: 2.9.1
@@ -504,27 +519,6 @@ importers:
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../byte-order
-
-  packages/sources:
-    dependencies:
-      '@bufbuild/protobuf':
-        specifier: 2.17.0
-        version: 2.17.0
-      '@ringwall/addresses':
-        specifier: workspace:*
-        version: link:../addresses
-      '@ringwall/endpointmeta':
-        specifier: workspace:*
-        version: link:../endpointmeta
-      '@ringwall/labels':
-        specifier: workspace:*
-        version: link:../labels
-      '@ringwall/policy':
-        specifier: workspace:*
-        version: link:../policy
-      '@ringwall/wire':
-        specifier: workspace:*
-        version: link:../wire
 
   packages/streams:
     dependencies:
@@ -616,6 +610,12 @@ importers:
         specifier: workspace:*
         version: link:../wire
 
+  packages/text-formats:
+    dependencies:
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
+
   packages/wire:
     dependencies:
       '@bufbuild/protobuf':
@@ -636,9 +636,9 @@ importers:
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../../packages/keys
-      '@ringwall/sources':
+      '@ringwall/kubernetes':
         specifier: workspace:*
-        version: link:../../packages/sources
+        version: link:../../packages/kubernetes
       '@ringwall/streams':
         specifier: workspace:*
         version: link:../../packages/streams
@@ -778,15 +778,15 @@ importers:
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../../packages/keys
+      '@ringwall/kubernetes':
+        specifier: workspace:*
+        version: link:../../packages/kubernetes
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../../packages/labels
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../../packages/policy
-      '@ringwall/sources':
-        specifier: workspace:*
-        version: link:../../packages/sources
       '@ringwall/streams':
         specifier: workspace:*
         version: link:../../packages/streams
@@ -946,6 +946,9 @@ importers:
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../packages/keys
+      '@ringwall/kubernetes':
+        specifier: workspace:*
+        version: link:../packages/kubernetes
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../packages/labels
@@ -964,9 +967,6 @@ importers:
       '@ringwall/routes':
         specifier: workspace:*
         version: link:../packages/routes
-      '@ringwall/sources':
-        specifier: workspace:*
-        version: link:../packages/sources
       '@ringwall/streams':
         specifier: workspace:*
         version: link:../packages/streams

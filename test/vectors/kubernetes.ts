@@ -108,7 +108,7 @@ function sorted(results: unknown): unknown {
   }));
 }
 
-/** `kubernetes.*`, bound to @ringwall/sources and the engine. */
+/** `kubernetes.*`, bound to @ringwall/kubernetes and the engine. */
 export const kubernetes: Family = {
   policies: bind(runCase, (wanted, actual) => isDeepStrictEqual(sorted(wanted), sorted(actual))),
 };

@@ -1,4 +1,4 @@
-import { YAML_LIMITS } from "@ringwall/reader";
+import { YAML_LIMITS } from "@ringwall/text-formats";
 
 /** Limits of declared trees, checked where a tree or file enters. Sizes are in bytes. */
 export const LIMITS = {

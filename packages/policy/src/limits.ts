@@ -1,4 +1,4 @@
-import { YAML_LIMITS } from "@ringwall/reader";
+import { YAML_LIMITS } from "@ringwall/text-formats";
 
 /**
  * Product limits, enforced where input enters. Sizes are in bytes unless the name says otherwise.

@@ -8,7 +8,7 @@ import {
   parseAnnotations,
   parseFleetFile,
 } from "@ringwall/agent";
-import { nodeWorkloadId } from "@ringwall/sources";
+import { nodeWorkloadId } from "@ringwall/kubernetes";
 import { isWorkloadId } from "@ringwall/wire";
 import type { AgentOptions } from "./options.ts";
 

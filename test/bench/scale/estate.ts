@@ -1,4 +1,4 @@
-import { podWorkloadId } from "@ringwall/sources";
+import { podWorkloadId } from "@ringwall/kubernetes";
 import { document } from "../../support/chaos/estate.ts";
 import type { Document } from "../../support/plane/operator.ts";
 

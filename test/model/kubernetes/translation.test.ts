@@ -1,4 +1,4 @@
-import { kubernetesRulesets } from "@ringwall/sources/policies";
+import { kubernetesRulesets } from "@ringwall/kubernetes/policies";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {

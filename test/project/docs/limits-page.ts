@@ -2,7 +2,7 @@ import { LIMITS as REPO_LIMITS } from "@ringwall/declared";
 import { SELECTOR_LIMITS } from "@ringwall/labels";
 import { LIMITS } from "@ringwall/policy";
 import { INPUT_FILE_LIMIT_BYTES } from "../../../packages/cli/src/input/read-input.ts";
-import { YAML_LIMITS } from "../../../packages/reader/src/index.ts";
+import { YAML_LIMITS } from "../../../packages/text-formats/src/index.ts";
 import {
   MESSAGES_PER_SECOND,
   UNREGISTERED_LIMIT,

@@ -2,6 +2,8 @@
 import { create } from "@bufbuild/protobuf";
 import { packetCidr } from "@ringwall/addresses";
 import { renderPolicies } from "@ringwall/engine/testing";
+import { KubernetesModel, kubernetesReports, podWorkloadId } from "@ringwall/kubernetes";
+import { kubernetesRulesets, PolicyModel } from "@ringwall/kubernetes/policies";
 import {
   admit,
   CLUSTER_FORMAT,
@@ -12,8 +14,6 @@ import {
   withClusterPolicies,
 } from "@ringwall/policy";
 import { decideOne, rulesInOrder } from "@ringwall/rendered/decide";
-import { KubernetesModel, kubernetesReports, podWorkloadId } from "@ringwall/sources";
-import { kubernetesRulesets, PolicyModel } from "@ringwall/sources/policies";
 import { ClusterPolicyIndexSchema, parseProtocol, RuleDirection } from "@ringwall/wire";
 
 export type Labels = Readonly<Record<string, string>>;

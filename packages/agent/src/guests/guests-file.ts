@@ -1,5 +1,5 @@
 import { normalizeCidr, parseIp, parseLength } from "@ringwall/addresses";
-import { decodeText, readYamlValues } from "@ringwall/reader";
+import { decodeText, readYamlValues } from "@ringwall/text-formats";
 import { isWorkloadId } from "@ringwall/wire";
 import { AgentError } from "../errors.ts";
 import { canonicalAddress, type LocalGuest } from "./bindings.ts";

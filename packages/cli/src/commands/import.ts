@@ -6,7 +6,7 @@ import {
   OperatorError,
   unwrapResponse,
 } from "@ringwall/client";
-import { type KubernetesProblem, kubernetesReports } from "@ringwall/sources";
+import { type KubernetesProblem, kubernetesReports } from "@ringwall/kubernetes";
 import { partitionOf } from "@ringwall/streams";
 import {
   type ReportWorkloadRequest,

@@ -10,7 +10,7 @@ import {
 import { EMPTY_TREE, type LiveTrees, RINGWALL } from "@ringwall/declared";
 import { readEstateFile } from "@ringwall/devenv";
 import { type Problem, strictCheck } from "@ringwall/endpointmeta";
-import { readYamlValues } from "@ringwall/reader";
+import { readYamlValues } from "@ringwall/text-formats";
 import { Command } from "commander";
 import { checkNewFiles, readDeclaredRepo, testedRepo } from "../declared/declared-repo.ts";
 import { readCommit } from "../declared/live-snapshot.ts";

@@ -1,6 +1,6 @@
 import { OperatorError } from "@ringwall/client";
+import { type Dependency, kubernetesRulesets } from "@ringwall/kubernetes/policies";
 import { rulesetDocument, rulesetText } from "@ringwall/policy";
-import { type Dependency, kubernetesRulesets } from "@ringwall/sources/policies";
 import type { FindingLine } from "../errors.ts";
 import type { Session } from "../session.ts";
 

@@ -1,5 +1,5 @@
 import { OperatorError } from "@ringwall/client";
-import { decodeText } from "@ringwall/reader";
+import { decodeText } from "@ringwall/text-formats";
 import { readInput } from "../input/read-input.ts";
 import { readStandardInput } from "../input/standard-input.ts";
 

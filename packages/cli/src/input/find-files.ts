@@ -5,7 +5,7 @@ import type { LayerName } from "@ringwall/client";
 import { OperatorError } from "@ringwall/client";
 import { DOCUMENT_EXTENSION } from "@ringwall/declared";
 import { readRepoTarget } from "@ringwall/declared/fs";
-import { decodeText } from "@ringwall/reader";
+import { decodeText } from "@ringwall/text-formats";
 import { asOperatorError } from "../declared/failure.ts";
 import { overlayWarnings } from "../declared/overlay-warnings.ts";
 import { type FindingLine, systemCode } from "../errors.ts";

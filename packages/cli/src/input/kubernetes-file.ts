@@ -1,5 +1,5 @@
 import { OperatorError } from "@ringwall/client";
-import { readYamlValues } from "@ringwall/reader";
+import { readYamlValues } from "@ringwall/text-formats";
 import { decodeInput } from "./read-input.ts";
 
 const HINT = "write it with: kubectl get pods,svc -A -o json";

@@ -1,6 +1,6 @@
 import { open } from "node:fs/promises";
 import { OperatorError } from "@ringwall/client";
-import { decodeText } from "@ringwall/reader";
+import { decodeText } from "@ringwall/text-formats";
 import { messageOf, systemCode } from "../errors.ts";
 
 /** Maximum input file size in bytes, equal to the size limit of one commit. */

@@ -8,7 +8,7 @@ import {
   pathOf,
   readDocument,
 } from "@ringwall/policy";
-import { decodeText, toUtf8 } from "@ringwall/reader";
+import { decodeText, toUtf8 } from "@ringwall/text-formats";
 import type { FindingLine } from "../errors.ts";
 import { locateInRepo } from "./file-location.ts";
 import type { InputFile } from "./find-files.ts";

@@ -1,4 +1,4 @@
-import { podWorkloadId } from "@ringwall/sources";
+import { podWorkloadId } from "@ringwall/kubernetes";
 
 /** A namespace has no dots or colons, so no address prefix has this form. */
 const POD_NAME = /^([a-z0-9-]+)\/([a-z0-9.-]+)$/;

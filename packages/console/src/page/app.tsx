@@ -1,8 +1,8 @@
 import { useRef } from "preact/hooks";
 import { Account } from "./account.tsx";
 import { link } from "./client.ts";
+import { ViewLink } from "./components/view-link.tsx";
 import { Notices } from "./notices.tsx";
-import { ViewLink } from "./parts/view-link.tsx";
 import { SampleNotice } from "./sample-notice.tsx";
 import { ChangesScreen } from "./screens/changes.tsx";
 import { CommitScreen } from "./screens/commit.tsx";

@@ -1,8 +1,8 @@
 import type { ComponentChildren } from "preact";
 import type { LinkAnswer } from "../shared/queries.ts";
 import { link } from "./client.ts";
-import { Command } from "./parts/command.tsx";
-import { formatClock } from "./parts/time.tsx";
+import { Command } from "./components/command.tsx";
+import { formatClock } from "./components/time.tsx";
 
 /** The data that is unavailable while each service is down. */
 const DATA_BY_SERVICE: Readonly<Record<string, string>> = {

@@ -1,5 +1,5 @@
 import { lstat, mkdir, open, readdir, rename } from "node:fs/promises";
-import { decodeText } from "@ringwall/reader";
+import { decodeText } from "@ringwall/text-formats";
 import { DeclaredError } from "../errors.ts";
 import { MANIFEST_FILES, type Manifest, readManifest } from "../manifest/manifest.ts";
 import { environmentProblem, readTarget, type Target, writeTarget } from "../manifest/target.ts";

@@ -1,4 +1,4 @@
-import { parseYaml, readWithRepair, scalarText, toValue } from "@ringwall/reader";
+import { parseYaml, readWithRepair, scalarText, toValue } from "@ringwall/text-formats";
 import { isMap, isScalar, type Pair, type ParsedNode } from "yaml";
 import { DeclaredError, type DeclaredErrorCode } from "../errors.ts";
 import type { Finding, FindingCode } from "../finding.ts";

@@ -1,4 +1,4 @@
-import { type TextProblem, toUtf8 } from "@ringwall/reader";
+import { type TextProblem, toUtf8 } from "@ringwall/text-formats";
 import type { Profile } from "../profile/profile.ts";
 import { Content } from "./content.ts";
 import { typeOf } from "./mapping.ts";

@@ -1,7 +1,7 @@
 import type { FindingLine } from "@ringwall/client";
 import { SetupError } from "@ringwall/installation";
 import { isLabelKey, isLabelValue } from "@ringwall/labels";
-import { parseYaml, readWithRepair, toValue } from "@ringwall/reader";
+import { parseYaml, readWithRepair, toValue } from "@ringwall/text-formats";
 import { isWorkloadId } from "@ringwall/wire";
 import { isMap, isScalar } from "yaml";
 

@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
 import { SetupError } from "@ringwall/installation";
 import { LabelsError, matches, parseBoundedSelector } from "@ringwall/labels";
-import { readYamlValues } from "@ringwall/reader";
+import { readYamlValues } from "@ringwall/text-formats";
 import type { EstateWorkload } from "./read-estate.ts";
 
 /** One end's view of sample traffic, as the agent reads it from `sampleFlows` in its fleet file. */

@@ -1,4 +1,4 @@
-import { describeOddCharacter, scalarText } from "@ringwall/reader";
+import { describeOddCharacter, scalarText } from "@ringwall/text-formats";
 import { isMap, isScalar, isSeq, type LineCounter, type ParsedNode } from "yaml";
 import type { Finding, FindingRule } from "../finding.ts";
 

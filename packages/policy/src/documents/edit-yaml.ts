@@ -1,4 +1,4 @@
-import { parseYaml, repairWhitespace, scalarText } from "@ringwall/reader";
+import { parseYaml, repairWhitespace, scalarText } from "@ringwall/text-formats";
 import { type Document, isScalar, visit } from "yaml";
 import { readDocument } from "./read-document.ts";
 

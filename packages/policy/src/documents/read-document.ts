@@ -1,4 +1,9 @@
-import { parseYaml, readWithRepair, type YamlDocument, type YamlProblem } from "@ringwall/reader";
+import {
+  parseYaml,
+  readWithRepair,
+  type YamlDocument,
+  type YamlProblem,
+} from "@ringwall/text-formats";
 import type { Finding, FindingRule } from "../finding.ts";
 import { LIMITS } from "../limits.ts";
 import { Cursor, type ParseState } from "./cursor.ts";

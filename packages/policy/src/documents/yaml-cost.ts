@@ -1,4 +1,4 @@
-import { DEPTH_MESSAGE } from "@ringwall/reader";
+import { DEPTH_MESSAGE } from "@ringwall/text-formats";
 import { CST, Lexer } from "yaml";
 import type { Finding } from "../finding.ts";
 import { LIMITS } from "../limits.ts";

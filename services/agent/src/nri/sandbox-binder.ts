@@ -1,5 +1,5 @@
 import type { AgentLog, GuestProgress, LocalGuest, TableEnforcer } from "@ringwall/agent";
-import { podWorkloadId } from "@ringwall/sources";
+import { podWorkloadId } from "@ringwall/kubernetes";
 import type { Container, PodSandbox } from "./gen/nri_pb.ts";
 
 /**

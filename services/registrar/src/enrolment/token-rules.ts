@@ -1,5 +1,5 @@
 import { isSignedBy } from "@ringwall/keys";
-import { nodeWorkloadId } from "@ringwall/sources";
+import { nodeWorkloadId } from "@ringwall/kubernetes";
 import type { JoinRequest, ReviewPodResponse, SignedJoin, TokenRecord } from "@ringwall/wire";
 
 /** Why a join request was refused, and how to fix it. */

@@ -1,5 +1,5 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { nodeReport } from "@ringwall/sources";
+import { nodeReport } from "@ringwall/kubernetes";
 import { HEADER } from "@ringwall/streams";
 import {
   AdmitWorkloadRequestSchema,

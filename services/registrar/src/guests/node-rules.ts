@@ -1,6 +1,6 @@
+import { compareNodeLabelKeys, NODE_LABEL, NODE_LABEL_PREFIX } from "@ringwall/kubernetes";
 import { LABELS_PER_WORKLOAD_MAX } from "@ringwall/labels";
 import { isCidr } from "@ringwall/policy";
-import { compareNodeLabelKeys, NODE_LABEL, NODE_LABEL_PREFIX } from "@ringwall/sources";
 import { type NodeReport, NodeRole, type WorkloadRecord } from "@ringwall/wire";
 import { REPORT_LIMITS } from "../reports/limits.ts";
 import { refused, sortedMap, type WriteDecision } from "../reports/report.ts";

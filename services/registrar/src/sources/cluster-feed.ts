@@ -1,4 +1,4 @@
-import { isOlder } from "@ringwall/sources";
+import { isOlder } from "@ringwall/kubernetes";
 import { type Cluster, type ClusterEvent, KINDS, type Kind, statusOf } from "./cluster.ts";
 import { pause } from "./pause.ts";
 

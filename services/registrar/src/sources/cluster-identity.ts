@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { usableAddresses } from "@ringwall/endpointmeta";
-import { namespaceUid, nodeAddresses, nodeReport } from "@ringwall/sources";
+import { namespaceUid, nodeAddresses, nodeReport } from "@ringwall/kubernetes";
 import type { ReportWorkloadRequest } from "@ringwall/wire";
 import type { Cluster } from "./cluster.ts";
 import type { Registered } from "./registered-workloads.ts";

@@ -1,4 +1,4 @@
-import { KubernetesModel, kubernetesReports } from "@ringwall/sources";
+import { KubernetesModel, kubernetesReports } from "@ringwall/kubernetes";
 import { type NatsServer, startNats } from "@ringwall/testkit";
 import type { ReportWorkloadRequest, WorkloadRecord } from "@ringwall/wire";
 import fc from "fast-check";

@@ -1,6 +1,6 @@
 import { KubeConfig } from "@kubernetes/client-node";
 import { type Api, api, type RunningService, recordStore } from "@ringwall/bus";
-import { kubernetesReports } from "@ringwall/sources";
+import { kubernetesReports } from "@ringwall/kubernetes";
 import { ClusterServer, eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { type WorkloadRecord, WorkloadSource } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";

@@ -1,5 +1,5 @@
 import { setImmediate } from "node:timers/promises";
-import { KubernetesModel } from "@ringwall/sources";
+import { KubernetesModel } from "@ringwall/kubernetes";
 import type { ReportWorkloadRequest } from "@ringwall/wire";
 import { type ClusterEvent, KINDS, type Kind } from "./cluster.ts";
 import { followCluster } from "./cluster-feed.ts";

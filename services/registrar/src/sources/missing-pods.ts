@@ -1,6 +1,6 @@
 import type { Api } from "@ringwall/bus";
 import { usableAddresses } from "@ringwall/endpointmeta";
-import { isLivePod } from "@ringwall/sources";
+import { isLivePod } from "@ringwall/kubernetes";
 import type { ReportWorkloadRequest } from "@ringwall/wire";
 import { type Cluster, statusOf } from "./cluster.ts";
 import type { ClusterIdentity } from "./cluster-identity.ts";

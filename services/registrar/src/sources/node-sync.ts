@@ -1,6 +1,6 @@
 import { equals } from "@bufbuild/protobuf";
 import { type Api, BusError } from "@ringwall/bus";
-import { nodeReport } from "@ringwall/sources";
+import { nodeReport } from "@ringwall/kubernetes";
 import { partitionOf } from "@ringwall/streams";
 import { type NodeReport, NodeReportSchema } from "@ringwall/wire";
 import type { Cluster } from "./cluster.ts";

@@ -1,4 +1,4 @@
-import { PolicyModel } from "@ringwall/sources/policies";
+import { PolicyModel } from "@ringwall/kubernetes/policies";
 import { type Cluster, type Kind, resourceOf } from "./cluster.ts";
 import { followCluster } from "./cluster-feed.ts";
 

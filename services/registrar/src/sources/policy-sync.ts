@@ -1,8 +1,8 @@
 import { deferred, EffectFailed } from "@ringwall/actor";
 import type { RecordStore } from "@ringwall/bus";
+import type { KubernetesModel } from "@ringwall/kubernetes";
+import type { ClusterTranslation, PolicyModel } from "@ringwall/kubernetes/policies";
 import { type RulesetSpec, type StoredRuleset, storedRuleset } from "@ringwall/policy";
-import type { KubernetesModel } from "@ringwall/sources";
-import type { ClusterTranslation, PolicyModel } from "@ringwall/sources/policies";
 import type { Names } from "@ringwall/streams";
 import type { ReportWorkloadRequest } from "@ringwall/wire";
 import type { Cluster } from "./cluster.ts";

@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { kubernetesReports } from "@ringwall/sources";
+import { kubernetesReports } from "@ringwall/kubernetes";
 import {
   PortClass,
   Presence,

@@ -1,4 +1,4 @@
-import { repairWhitespace } from "@ringwall/reader";
+import { repairWhitespace } from "@ringwall/text-formats";
 import { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument, type YAMLMap } from "yaml";
 import type { FindingLine } from "../../errors.ts";
 import { warningAt } from "../hosts.ts";

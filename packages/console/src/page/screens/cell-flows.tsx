@@ -1,8 +1,8 @@
 import { type CellAnswer, type DeniedPort, flowCellKey } from "../../shared/matrix.ts";
 import { type MatrixParams, matrixKey } from "../../shared/queries.ts";
 import { useQuery } from "../client.ts";
-import { formatCount } from "../parts/numbers.ts";
-import { ViewLink } from "../parts/view-link.tsx";
+import { formatCount } from "../components/numbers.ts";
+import { ViewLink } from "../components/view-link.tsx";
 
 const PORTS_SHOWN = 20;
 

@@ -1,12 +1,12 @@
 import type { CellAnswer, MatrixGroup } from "../../shared/matrix.ts";
 import type { MatrixParams } from "../../shared/queries.ts";
 import { useQuery } from "../client.ts";
-import { ActionBadge } from "../parts/badges.tsx";
-import { Command } from "../parts/command.tsx";
-import { formatCount, formatNumber } from "../parts/numbers.ts";
-import { usePanelFocus } from "../parts/panel-focus.ts";
-import { QueryResult } from "../parts/problem.tsx";
-import { ViewLink } from "../parts/view-link.tsx";
+import { ActionBadge } from "../components/badges.tsx";
+import { Command } from "../components/command.tsx";
+import { formatCount, formatNumber } from "../components/numbers.ts";
+import { usePanelFocus } from "../components/panel-focus.ts";
+import { QueryResult } from "../components/problem.tsx";
+import { ViewLink } from "../components/view-link.tsx";
 import { updateViewState, viewState } from "../view-state.ts";
 import { CellFlows } from "./cell-flows.tsx";
 import { groupName } from "./matrix-table.tsx";

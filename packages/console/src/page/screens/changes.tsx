@@ -1,12 +1,12 @@
 import { useState } from "preact/hooks";
 import type { CommitRow, RolloutProgress } from "../../shared/changes.ts";
 import { useQuery } from "../client.ts";
+import { Command } from "../components/command.tsx";
+import { formatCount, formatNumber } from "../components/numbers.ts";
+import { QueryResult } from "../components/problem.tsx";
+import { formatDuration, Time } from "../components/time.tsx";
+import { opensOnEnter, ViewLink } from "../components/view-link.tsx";
 import { nextPosition } from "../grid-navigation.ts";
-import { Command } from "../parts/command.tsx";
-import { formatCount, formatNumber } from "../parts/numbers.ts";
-import { QueryResult } from "../parts/problem.tsx";
-import { formatDuration, Time } from "../parts/time.tsx";
-import { opensOnEnter, ViewLink } from "../parts/view-link.tsx";
 
 const PAGE = 50;
 /** Rollout progress costs one lookup per commit, so only this many recent commits show it. */

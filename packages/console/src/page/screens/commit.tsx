@@ -1,11 +1,11 @@
 import type { CommitAnswer, RolloutStage } from "../../shared/changes.ts";
 import { useQuery } from "../client.ts";
-import { StateBadge } from "../parts/badges.tsx";
-import { Command } from "../parts/command.tsx";
-import { formatCount, formatNumber } from "../parts/numbers.ts";
-import { QueryResult } from "../parts/problem.tsx";
-import { formatDuration, Time } from "../parts/time.tsx";
-import { ViewLink, WorkloadLink } from "../parts/view-link.tsx";
+import { StateBadge } from "../components/badges.tsx";
+import { Command } from "../components/command.tsx";
+import { formatCount, formatNumber } from "../components/numbers.ts";
+import { QueryResult } from "../components/problem.tsx";
+import { formatDuration, Time } from "../components/time.tsx";
+import { ViewLink, WorkloadLink } from "../components/view-link.tsx";
 import { RolloutStatus } from "./changes.tsx";
 
 const STAGE_UNITS: Readonly<Record<RolloutStage["name"], string>> = {

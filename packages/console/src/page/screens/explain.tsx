@@ -1,10 +1,10 @@
 import { useId } from "preact/hooks";
 import type { ConnectionAnswer, EndAnswer, RouteAnswer } from "../../shared/explain.ts";
 import { useQuery } from "../client.ts";
-import { ActionBadge, ModeBadge } from "../parts/badges.tsx";
-import { Command, shellQuote } from "../parts/command.tsx";
-import { formatCount } from "../parts/numbers.ts";
-import { QueryResult } from "../parts/problem.tsx";
+import { ActionBadge, ModeBadge } from "../components/badges.tsx";
+import { Command, shellQuote } from "../components/command.tsx";
+import { formatCount } from "../components/numbers.ts";
+import { QueryResult } from "../components/problem.tsx";
 import { updateViewState, viewState } from "../view-state.ts";
 
 /** Explains whether a connection is allowed, and where a service is routed. */

@@ -1,6 +1,6 @@
 import type { Cell, FlowCounts, FlowsAnswer } from "../../shared/matrix.ts";
 import type { QueryState } from "../client.ts";
-import { formatCount, formatNumber } from "../parts/numbers.ts";
+import { formatCount, formatNumber } from "../components/numbers.ts";
 
 /** Marks a matrix cell by its observed flows: used, unused, or seen although not allowed. */
 export interface FlowMark {

@@ -1,10 +1,10 @@
 import { useEffect } from "preact/hooks";
 import type { FlowParams, FlowRuleAnswer } from "../../shared/flows.ts";
 import { useQuery } from "../client.ts";
-import { useCopy } from "../parts/command.tsx";
-import { usePanelFocus } from "../parts/panel-focus.ts";
-import { QueryResult } from "../parts/problem.tsx";
-import { ViewLink } from "../parts/view-link.tsx";
+import { useCopy } from "../components/command.tsx";
+import { usePanelFocus } from "../components/panel-focus.ts";
+import { QueryResult } from "../components/problem.tsx";
+import { ViewLink } from "../components/view-link.tsx";
 import { updateViewState } from "../view-state.ts";
 import { FlowVerdictBadge } from "./flow-table.tsx";
 

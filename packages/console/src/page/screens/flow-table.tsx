@@ -1,11 +1,11 @@
 import type { FlowParams, FlowTableRow, FlowVerdictText } from "../../shared/flows.ts";
 import { useQuery } from "../client.ts";
+import { FlowProblem } from "../components/flow-notes.tsx";
+import { formatCount, formatNumber } from "../components/numbers.ts";
+import { Loading } from "../components/problem.tsx";
+import { Time } from "../components/time.tsx";
+import { WorkloadLink } from "../components/view-link.tsx";
 import { nextPosition } from "../grid-navigation.ts";
-import { FlowProblem } from "../parts/flow-notes.tsx";
-import { formatCount, formatNumber } from "../parts/numbers.ts";
-import { Loading } from "../parts/problem.tsx";
-import { Time } from "../parts/time.tsx";
-import { WorkloadLink } from "../parts/view-link.tsx";
 import { updateViewState } from "../view-state.ts";
 
 const VERDICTS: Readonly<Record<FlowVerdictText, { sign: string; tone: string; means: string }>> = {

@@ -6,11 +6,11 @@ import {
   type FlowParams,
 } from "../../shared/flows.ts";
 import { useQuery } from "../client.ts";
-import { Command, shellQuote } from "../parts/command.tsx";
-import { FilterField } from "../parts/filter-field.tsx";
-import { FlowProblem, GapNote } from "../parts/flow-notes.tsx";
-import { formatCount, formatNumber } from "../parts/numbers.ts";
-import { Loading } from "../parts/problem.tsx";
+import { Command, shellQuote } from "../components/command.tsx";
+import { FilterField } from "../components/filter-field.tsx";
+import { FlowProblem, GapNote } from "../components/flow-notes.tsx";
+import { formatCount, formatNumber } from "../components/numbers.ts";
+import { Loading } from "../components/problem.tsx";
 import { updateViewState, viewState } from "../view-state.ts";
 import { FlowRulePanel } from "./flow-rule-panel.tsx";
 import { FlowGroups, FlowTable, focusFirstFlow } from "./flow-table.tsx";

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import type { MatrixAnswer } from "../../shared/matrix.ts";
 import type { MatrixParams } from "../../shared/queries.ts";
-import { FilterField } from "../parts/filter-field.tsx";
+import { FilterField } from "../components/filter-field.tsx";
 import { updateViewState } from "../view-state.ts";
 
 interface GroupControlsProps {

@@ -6,8 +6,8 @@ import {
   type MatrixAnswer,
   type MatrixGroup,
 } from "../../shared/matrix.ts";
+import { formatCount, formatNumber } from "../components/numbers.ts";
 import { nextPosition } from "../grid-navigation.ts";
-import { formatCount, formatNumber } from "../parts/numbers.ts";
 import { updateViewState, viewState } from "../view-state.ts";
 import { type FlowMark, flowMark } from "./flow-marks.tsx";
 

@@ -1,9 +1,9 @@
 import type { FlowsAnswer, MatrixAnswer, MatrixGroup } from "../../shared/matrix.ts";
 import { type MatrixParams, matrixKey } from "../../shared/queries.ts";
 import { type QueryState, useQuery } from "../client.ts";
-import { Command, shellQuote } from "../parts/command.tsx";
-import { formatCount } from "../parts/numbers.ts";
-import { QueryResult } from "../parts/problem.tsx";
+import { Command, shellQuote } from "../components/command.tsx";
+import { formatCount } from "../components/numbers.ts";
+import { QueryResult } from "../components/problem.tsx";
 import { updateViewState, viewState } from "../view-state.ts";
 import { AlwaysAcceptNotes, CellPanel } from "./cell-panel.tsx";
 import { FlowLegend } from "./flow-marks.tsx";

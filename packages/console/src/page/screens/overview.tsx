@@ -1,11 +1,11 @@
 import type { Counts, Issue, LatestRollout, OverviewAnswer } from "../../shared/overview.ts";
 import { link, useQuery } from "../client.ts";
-import { ModeBadge, StateBadge, stateMeaning } from "../parts/badges.tsx";
-import { Command } from "../parts/command.tsx";
-import { formatCount, formatNumber } from "../parts/numbers.ts";
-import { QueryResult } from "../parts/problem.tsx";
-import { Time } from "../parts/time.tsx";
-import { ViewLink, WorkloadLink } from "../parts/view-link.tsx";
+import { ModeBadge, StateBadge, stateMeaning } from "../components/badges.tsx";
+import { Command } from "../components/command.tsx";
+import { formatCount, formatNumber } from "../components/numbers.ts";
+import { QueryResult } from "../components/problem.tsx";
+import { Time } from "../components/time.tsx";
+import { ViewLink, WorkloadLink } from "../components/view-link.tsx";
 import { Dashboard, FirstSteps } from "./dashboard/dashboard.tsx";
 
 /** Display order of states and modes. */

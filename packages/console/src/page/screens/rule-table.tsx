@@ -1,7 +1,7 @@
 import type { RuleRow } from "../../shared/workloads.ts";
-import { ActionBadge } from "../parts/badges.tsx";
-import { formatCount } from "../parts/numbers.ts";
-import { WorkloadLink } from "../parts/view-link.tsx";
+import { ActionBadge } from "../components/badges.tsx";
+import { formatCount } from "../components/numbers.ts";
+import { WorkloadLink } from "../components/view-link.tsx";
 
 interface RuleTableProps {
   readonly rules: readonly RuleRow[];

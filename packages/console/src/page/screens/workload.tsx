@@ -1,12 +1,12 @@
 import type { ComponentChildren } from "preact";
 import type { Loadable, RouteRow, VersionRow, WorkloadAnswer } from "../../shared/workloads.ts";
 import { useQuery } from "../client.ts";
-import { ModeBadge, StateBadge } from "../parts/badges.tsx";
-import { Command } from "../parts/command.tsx";
-import { formatCount } from "../parts/numbers.ts";
-import { Loading, ProblemNote, QueryResult } from "../parts/problem.tsx";
-import { Time } from "../parts/time.tsx";
-import { ViewLink } from "../parts/view-link.tsx";
+import { ModeBadge, StateBadge } from "../components/badges.tsx";
+import { Command } from "../components/command.tsx";
+import { formatCount } from "../components/numbers.ts";
+import { Loading, ProblemNote, QueryResult } from "../components/problem.tsx";
+import { Time } from "../components/time.tsx";
+import { ViewLink } from "../components/view-link.tsx";
 import { RuleTable } from "./rule-table.tsx";
 import { LastSeen, versionText } from "./workloads.tsx";
 

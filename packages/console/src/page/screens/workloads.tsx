@@ -1,14 +1,14 @@
 import { useRef } from "preact/hooks";
 import type { WorkloadRow, WorkloadsAnswer } from "../../shared/workloads.ts";
 import { useQuery } from "../client.ts";
-import { ModeBadge, StateBadge } from "../parts/badges.tsx";
-import { Command, shellQuote } from "../parts/command.tsx";
-import { FilterField } from "../parts/filter-field.tsx";
-import { formatCount, formatNumber } from "../parts/numbers.ts";
-import { QueryResult } from "../parts/problem.tsx";
-import { Time } from "../parts/time.tsx";
-import { opensOnEnter, WorkloadLink } from "../parts/view-link.tsx";
-import { useVirtualList } from "../parts/virtual-list.ts";
+import { ModeBadge, StateBadge } from "../components/badges.tsx";
+import { Command, shellQuote } from "../components/command.tsx";
+import { FilterField } from "../components/filter-field.tsx";
+import { formatCount, formatNumber } from "../components/numbers.ts";
+import { QueryResult } from "../components/problem.tsx";
+import { Time } from "../components/time.tsx";
+import { opensOnEnter, WorkloadLink } from "../components/view-link.tsx";
+import { useVirtualList } from "../components/virtual-list.ts";
 import { updateViewState, viewState } from "../view-state.ts";
 
 /** Rows per block. The list fetches three blocks around the visible rows. */

@@ -1,8 +1,8 @@
 import { useEffect, useState } from "preact/hooks";
 import { useQuery } from "../../client.ts";
-import { Command } from "../../parts/command.tsx";
-import { FlowProblem } from "../../parts/flow-notes.tsx";
-import { Loading } from "../../parts/problem.tsx";
+import { Command } from "../../components/command.tsx";
+import { FlowProblem } from "../../components/flow-notes.tsx";
+import { Loading } from "../../components/problem.tsx";
 import { viewState } from "../../view-state.ts";
 import { ProgressPanel, ReadinessPanel } from "./enforcement.tsx";
 import { Panel } from "./panel.tsx";

@@ -5,9 +5,9 @@ import {
   SUMMARY_DAYS,
   type SummaryAnswer,
 } from "../../../shared/dashboard.ts";
-import { Command, shellQuote } from "../../parts/command.tsx";
-import { formatCount, formatNumber } from "../../parts/numbers.ts";
-import { ViewLink } from "../../parts/view-link.tsx";
+import { Command, shellQuote } from "../../components/command.tsx";
+import { formatCount, formatNumber } from "../../components/numbers.ts";
+import { ViewLink } from "../../components/view-link.tsx";
 import { updateViewState } from "../../view-state.ts";
 import { FlowLink, Panel, ShortList } from "./panel.tsx";
 

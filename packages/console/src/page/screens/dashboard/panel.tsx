@@ -1,8 +1,8 @@
 import type { ComponentChildren } from "preact";
 import { type NamedFlow, SUMMARY_DAYS } from "../../../shared/dashboard.ts";
-import { Command } from "../../parts/command.tsx";
-import { formatNumber } from "../../parts/numbers.ts";
-import { ViewLink } from "../../parts/view-link.tsx";
+import { Command } from "../../components/command.tsx";
+import { formatNumber } from "../../components/numbers.ts";
+import { ViewLink } from "../../components/view-link.tsx";
 import { updateViewState, viewState } from "../../view-state.ts";
 
 /** Rows that a list shows until it is expanded. */

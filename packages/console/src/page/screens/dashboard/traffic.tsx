@@ -1,6 +1,6 @@
 import { type DayOfDenials, SUMMARY_DAYS, type SummaryAnswer } from "../../../shared/dashboard.ts";
-import { formatCount, formatNumber } from "../../parts/numbers.ts";
-import { Time } from "../../parts/time.tsx";
+import { formatCount, formatNumber } from "../../components/numbers.ts";
+import { Time } from "../../components/time.tsx";
 import { FlowLink, Panel, ShortList, SINCE } from "./panel.tsx";
 
 const dates = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short", timeZone: "UTC" });

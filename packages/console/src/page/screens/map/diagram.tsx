@@ -1,6 +1,6 @@
 import { useMemo, useState } from "preact/hooks";
 import type { MatrixGroup } from "../../../shared/matrix.ts";
-import { formatCount, formatNumber } from "../../parts/numbers.ts";
+import { formatCount, formatNumber } from "../../components/numbers.ts";
 import { updateViewState, viewState } from "../../view-state.ts";
 import { groupName } from "../matrix-table.tsx";
 import type { EdgeKind, MapEdge, MapNode, TrafficGraph } from "./graph.ts";

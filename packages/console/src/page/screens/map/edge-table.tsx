@@ -1,4 +1,4 @@
-import { formatNumber } from "../../parts/numbers.ts";
+import { formatNumber } from "../../components/numbers.ts";
 import { groupName } from "../matrix-table.tsx";
 import { EDGE_NAMES, selectEdge } from "./diagram.tsx";
 import type { EdgeKind, MapEdge } from "./graph.ts";

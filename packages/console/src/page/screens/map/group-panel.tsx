@@ -1,6 +1,6 @@
 import type { MatrixAnswer } from "../../../shared/matrix.ts";
 import type { MatrixParams } from "../../../shared/queries.ts";
-import { ViewLink } from "../../parts/view-link.tsx";
+import { ViewLink } from "../../components/view-link.tsx";
 import { closePanel, groupFilter } from "../cell-panel.tsx";
 import { groupName } from "../matrix-table.tsx";
 import { describeGroup } from "./diagram.tsx";

@@ -1,11 +1,11 @@
 import type { FlowsAnswer, MatrixAnswer } from "../../../shared/matrix.ts";
 import { type MatrixParams, matrixKey } from "../../../shared/queries.ts";
 import { type QueryState, useQuery } from "../../client.ts";
-import { Command, shellQuote } from "../../parts/command.tsx";
-import { FlowProblem } from "../../parts/flow-notes.tsx";
-import { formatCount } from "../../parts/numbers.ts";
-import { Loading, QueryResult } from "../../parts/problem.tsx";
-import { ViewLink } from "../../parts/view-link.tsx";
+import { Command, shellQuote } from "../../components/command.tsx";
+import { FlowProblem } from "../../components/flow-notes.tsx";
+import { formatCount } from "../../components/numbers.ts";
+import { Loading, QueryResult } from "../../components/problem.tsx";
+import { ViewLink } from "../../components/view-link.tsx";
 import { updateViewState, viewState } from "../../view-state.ts";
 import { CellPanel } from "../cell-panel.tsx";
 import { GroupControls } from "../group-controls.tsx";

@@ -1,6 +1,6 @@
 import { packetCidr } from "@ringwall/addresses";
 import { isCidr } from "@ringwall/policy";
-import { mapLabelValue } from "../kubernetes/pod-labels.ts";
+import { mapLabelValue } from "../workloads/pod-labels.ts";
 import { invalid, readFields, readList, readOneOf } from "./fields.ts";
 import { type Requirement, readSelector } from "./label-selector.ts";
 

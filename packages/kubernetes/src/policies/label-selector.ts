@@ -1,6 +1,6 @@
 import { groupBy, type SelectorSpec } from "@ringwall/policy";
-import { isObject } from "../kubernetes/json.ts";
-import { mapLabelKey, mapLabelValue } from "../kubernetes/pod-labels.ts";
+import { isObject } from "../workloads/json.ts";
+import { mapLabelKey, mapLabelValue } from "../workloads/pod-labels.ts";
 import { invalid, readFields, readList, readText } from "./fields.ts";
 
 const OPERATORS = ["In", "NotIn", "Exists", "DoesNotExist"] as const;

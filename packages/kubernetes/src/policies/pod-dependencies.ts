@@ -1,4 +1,4 @@
-import type { Pod } from "../kubernetes/pod.ts";
+import type { Pod } from "../workloads/pod.ts";
 import { type Dependency, hasNamedPort, type LabelledPod, labelledPod } from "./cluster-index.ts";
 
 /**

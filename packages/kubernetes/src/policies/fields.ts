@@ -1,5 +1,5 @@
 /** Strict readers for a policy's fields. As in the Kubernetes API, null means missing. */
-import { isObject, type Json } from "../kubernetes/json.ts";
+import { isObject, type Json } from "../workloads/json.ts";
 
 /** A part of a policy is invalid or unsupported. The caller must fail closed. */
 export class UntranslatableError extends Error {

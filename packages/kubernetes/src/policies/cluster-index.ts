@@ -1,6 +1,6 @@
 import { matches } from "@ringwall/labels";
 import { groupBy, type SelectorSpec } from "@ringwall/policy";
-import type { Pod } from "../kubernetes/pod.ts";
+import type { Pod } from "../workloads/pod.ts";
 import {
   digestOf,
   HOST_NETWORK_LABEL,
@@ -10,7 +10,7 @@ import {
   OVERFLOW_LABEL,
   type PodLabels,
   podLabels,
-} from "../kubernetes/pod-labels.ts";
+} from "../workloads/pod-labels.ts";
 import { mergeRequirements, type Requirement } from "./label-selector.ts";
 import { NAMESPACE_NAME_LABEL, type PodSelection } from "./read-peers.ts";
 

@@ -4,7 +4,7 @@
  * https://network-policy-api.sigs.k8s.io/reference/spec/.
  */
 import { type ActionName, LIMITS, type TierName } from "@ringwall/policy";
-import { asArray, asObject, asString, type Json } from "../kubernetes/json.ts";
+import { asArray, asObject, asString, type Json } from "../workloads/json.ts";
 import {
   attempt,
   invalid,

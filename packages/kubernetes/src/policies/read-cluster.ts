@@ -1,8 +1,8 @@
-import { asObject, asString, isObject, stringMap } from "../kubernetes/json.ts";
-import { KubernetesModel } from "../kubernetes/kubernetes-model.ts";
-import { isOlder, readMeta } from "../kubernetes/meta.ts";
-import { listItems } from "../kubernetes/objects.ts";
-import type { Pod } from "../kubernetes/pod.ts";
+import { asObject, asString, isObject, stringMap } from "../workloads/json.ts";
+import { KubernetesModel } from "../workloads/kubernetes-model.ts";
+import { isOlder, readMeta } from "../workloads/meta.ts";
+import { listItems } from "../workloads/objects.ts";
+import type { Pod } from "../workloads/pod.ts";
 
 const ADMIN_GROUP = "policy.networking.k8s.io";
 

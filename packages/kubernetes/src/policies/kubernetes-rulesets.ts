@@ -1,5 +1,5 @@
 import { LIMITS, type RulesetSpec } from "@ringwall/policy";
-import { NAMESPACE_LABEL } from "../kubernetes/pod-labels.ts";
+import { NAMESPACE_LABEL } from "../workloads/pod-labels.ts";
 import type { Dependency } from "./cluster-index.ts";
 import { PolicyTranslator } from "./policy-translator.ts";
 import { type ClusterObjects, type PolicyProblem, readCluster } from "./read-cluster.ts";

@@ -8,8 +8,8 @@ import {
   type RuleSpec,
   type RulesetSpec,
 } from "@ringwall/policy";
-import type { ContainerPort } from "../kubernetes/pod.ts";
-import { digestOf, portLabel } from "../kubernetes/pod-labels.ts";
+import type { ContainerPort } from "../workloads/pod.ts";
+import { digestOf, portLabel } from "../workloads/pod-labels.ts";
 import type { ClusterIndex, Depend, LabelledPod } from "./cluster-index.ts";
 import { EVERY_ADDRESS, type IpBlock, type Peer, type PodSelection } from "./read-peers.ts";
 import type { Policy, Rule } from "./read-policy.ts";

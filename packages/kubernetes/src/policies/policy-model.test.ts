@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { KubernetesModel } from "../kubernetes/kubernetes-model.ts";
+import { KubernetesModel } from "../workloads/kubernetes-model.ts";
 import { PolicyModel } from "./policy-model.ts";
 
 const policy = (name: string, ingress: object, podSelector = {}) => ({

@@ -3,7 +3,7 @@
  * policy no longer fits, only the namespaces with the most numbers lose their connections.
  */
 import type { RulesetSpec } from "@ringwall/policy";
-import { mapLabelValue } from "../kubernetes/pod-labels.ts";
+import { mapLabelValue } from "../workloads/pod-labels.ts";
 import type { Requirement } from "./label-selector.ts";
 import {
   countPortNumbers,

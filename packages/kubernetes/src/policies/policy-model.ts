@@ -1,5 +1,5 @@
 import { groupBy, type RulesetSpec } from "@ringwall/policy";
-import type { Pod } from "../kubernetes/pod.ts";
+import type { Pod } from "../workloads/pod.ts";
 import { type Dependency, labelledPod } from "./cluster-index.ts";
 import { PodDependencies } from "./pod-dependencies.ts";
 import { PolicyTranslator, type TranslatedPolicy } from "./policy-translator.ts";

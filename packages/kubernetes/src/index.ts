@@ -1,0 +1,17 @@
+export {
+  type KubernetesChanges,
+  KubernetesModel,
+  type KubernetesProblem,
+} from "./workloads/kubernetes-model.ts";
+export { type KubernetesReports, kubernetesReports } from "./workloads/kubernetes-reports.ts";
+export { isOlder, namespaceUid } from "./workloads/meta.ts";
+export {
+  compareNodeLabelKeys,
+  NODE_LABEL,
+  NODE_LABEL_PREFIX,
+  nodeAddresses,
+  nodeReport,
+} from "./workloads/node-report.ts";
+export { isLivePod } from "./workloads/pod.ts";
+export { NAMESPACE_LABEL, SERVICE_ACCOUNT_LABEL } from "./workloads/pod-labels.ts";
+export { nodeWorkloadId, podWorkloadId } from "./workloads/workload-id.ts";

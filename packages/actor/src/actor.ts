@@ -41,11 +41,11 @@ export class Actor implements Inbox {
   #lastMonotonicMs = 0;
   #closed = false;
 
-  constructor(parts: ActorDeps) {
-    this.#deps = parts;
+  constructor(deps: ActorDeps) {
+    this.#deps = deps;
     this.#host = this.#createChainHost();
-    this.#random = () => parts.clock.random();
-    parts.driver.attach(this);
+    this.#random = () => deps.clock.random();
+    deps.driver.attach(this);
   }
 
   /** Number of messages in the mailbox. */

@@ -21,7 +21,7 @@ const RECORD = {
 /** Applies the policy on a host whose backend or store `change` has broken. */
 async function applyWith(
   change: (host: { backend: MemoryBackend; store: MemoryStore }) => void,
-  more: Pick<ApplyRequest, "givesWay"> = {},
+  more: Pick<ApplyRequest, "keepsEnforcedTable"> = {},
 ) {
   const host = { backend: new MemoryBackend(), store: new MemoryStore() };
   change(host);
@@ -77,7 +77,7 @@ describe("applyPolicy", () => {
       ({ backend }) => {
         backend.current = noMemory;
       },
-      { givesWay: true },
+      { keepsEnforcedTable: true },
     );
     expect(outcome).toEqual({ kind: "failed", detail: "no memory", mayBeInForce: true });
     expect(installs).toBe(0);

@@ -31,7 +31,7 @@ export interface ApplyRequest {
    * True if the policy must not replace a different enforced one, which a previous process may have
    * left installed.
    */
-  readonly givesWay?: boolean;
+  readonly keepsEnforcedTable?: boolean;
 }
 
 /**
@@ -44,7 +44,7 @@ export async function applyPolicy(
   order: ApplyRequest,
 ): Promise<ApplyOutcome> {
   if (!order.installed) {
-    const failure = order.givesWay
+    const failure = order.keepsEnforcedTable
       ? await installUnlessSuperseded(backend, order)
       : await install(backend, order);
     if (failure !== undefined) return failure;

@@ -67,7 +67,7 @@ describe("boot", () => {
   it("keeps retrying the stored policy, without overriding a newer live ruleset", async () => {
     const { state } = await restarted();
     const order = new PushProcessor(state).retry();
-    expect(order).toMatchObject({ record: STORED, installed: false, givesWay: true });
+    expect(order).toMatchObject({ record: STORED, installed: false, keepsEnforcedTable: true });
   });
 
   it("claims an unstored policy when a push has the same version with a different body", () => {
@@ -86,7 +86,7 @@ describe("boot", () => {
     intake.onApplied({ kind: "failed", detail: "no memory", mayBeInForce: false });
     const orders = [first, intake.retry()];
     expect(orders).toMatchObject([{ record: { policy } }, { record: { policy } }]);
-    expect(orders.map((order) => "givesWay" in (order ?? {}))).toEqual([false, false]);
+    expect(orders.map((order) => "keepsEnforcedTable" in (order ?? {}))).toEqual([false, false]);
   });
 
   it("does not let a push loosen the ruleset before the agent knows that the host enforces", async () => {
@@ -103,6 +103,6 @@ describe("boot", () => {
     intake.onApplied(outcome);
     expect(outcome.kind).toBe("overtaken");
     expect([backend.policy, intake.mode]).toEqual([TIGHTER.policy, EnforcementMode.ENFORCED]);
-    expect("givesWay" in (intake.push(pushOf(LOOSER))[0] ?? {})).toBe(false);
+    expect("keepsEnforcedTable" in (intake.push(pushOf(LOOSER))[0] ?? {})).toBe(false);
   });
 });

@@ -48,7 +48,7 @@ export async function boot(store: PolicyStore, backend: EnforcementBackend): Pro
     record: latest,
     previous: undefined,
     installed: false,
-    givesWay: true,
+    keepsEnforcedTable: true,
   });
   const found = [...faults];
   if (outcome.kind !== "applied") {

@@ -161,6 +161,10 @@ function diffSettings(settings: StreamSettings, info: StreamInfo): TopologyChang
 
 function topologyError(what: string, name: string, error: unknown): BusError {
   const code = error instanceof JetStreamApiError ? ` (${error.code})` : "";
-  const words = `${error instanceof Error ? error.message : String(error)}${code}`;
-  return new BusError("topology", `the server refused to ${what} stream ${name}: ${words}`, error);
+  const errorText = `${error instanceof Error ? error.message : String(error)}${code}`;
+  return new BusError(
+    "topology",
+    `the server refused to ${what} stream ${name}: ${errorText}`,
+    error,
+  );
 }

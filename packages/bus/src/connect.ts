@@ -78,7 +78,7 @@ export async function connectBus(options: BusOptions): Promise<Bus> {
   const user: LoginHolder = { login: readKeys(options.keys) };
   const inboxPrefix = inboxPrefixOf(user.login.key.publicKey, options.inboxPrefix);
   const settings = connectionOptions(options, inboxPrefix, user);
-  const shown = redactUrl(options.url);
+  const redactedUrl = redactUrl(options.url);
   const { patienceMs = Number.POSITIVE_INFINITY } = options;
   const started = performance.now();
   let told = false;
@@ -86,7 +86,7 @@ export async function connectBus(options: BusOptions): Promise<Bus> {
     try {
       const nc = await connect(settings);
       checkServer(nc);
-      if (told) log.info({ url: shown }, "NATS is reachable");
+      if (told) log.info({ url: redactedUrl }, "NATS is reachable");
       const jsm = await jetstreamManager(nc, { checkAPI: false, timeout: API_TIMEOUT_MS });
       return new Bus({ nc, jsm, names: busNames, inboxPrefix }, user, log);
     } catch (error) {
@@ -94,7 +94,7 @@ export async function connectBus(options: BusOptions): Promise<Bus> {
       const reason = error instanceof Error ? error.message : String(error);
       const refusal = describeAuthError(error);
       const denied = refusal !== undefined;
-      const message = `NATS at ${shown} ${refusal ?? "is not reachable"}: ${reason}`;
+      const message = `NATS at ${redactedUrl} ${refusal ?? "is not reachable"}: ${reason}`;
       const isOver = options.failFast === true || performance.now() - started >= patienceMs;
       if (isOver || (denied && options.endIfDenied === true)) {
         throw new BusError(denied ? "denied" : "unreachable", message, error);
@@ -105,7 +105,7 @@ export async function connectBus(options: BusOptions): Promise<Bus> {
       if (!told) {
         told = true;
         const long = Number.isFinite(patienceMs) ? `for ${patienceMs / 1000} s` : "indefinitely";
-        log.warn({ url: shown }, `${message}; retrying ${long}`);
+        log.warn({ url: redactedUrl }, `${message}; retrying ${long}`);
       }
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS * (0.5 + Math.random())));
     }

@@ -102,13 +102,13 @@ export class Discovery {
   #answer(verb: string, message: Msg): void {
     const { description, ...identity } = this.#identity;
     const endpoints = [...this.#endpoints];
-    const shown = endpoints.map(({ name, subject, queue_group }) => ({
+    const descriptions = endpoints.map(({ name, subject, queue_group }) => ({
       name,
       subject,
       queue_group,
     }));
     const type = `io.nats.micro.v1.${verb.toLowerCase()}_response`;
-    const info = verb === "INFO" && { description, endpoints: shown };
+    const info = verb === "INFO" && { description, endpoints: descriptions };
     const stats = verb === "STATS" && { started: this.#started, endpoints };
     respondToInbox(message, JSON.stringify({ type, ...identity, ...info, ...stats }));
   }

@@ -46,8 +46,8 @@ export class Operations {
   #unsubscribes: (() => void)[] = [];
   #inFlight = 0;
 
-  constructor(parts: OperationsDeps) {
-    this.#deps = parts;
+  constructor(deps: OperationsDeps) {
+    this.#deps = deps;
   }
 
   /** True between `open` and `close`. */

@@ -82,13 +82,13 @@ export function ms(
 }
 
 /** Defines an option that takes one of a fixed set of words. */
-export function choice<Word extends string>(
-  fallback: NoInfer<Word>,
-  words: readonly Word[],
+export function choice<Choice extends string>(
+  fallback: NoInfer<Choice>,
+  choices: readonly Choice[],
   help: string,
-): OptionSpec<Word> {
-  const read = (text: string) => words.find((word) => word === text);
-  return { default: fallback, help, allowed: words.join(" or "), read };
+): OptionSpec<Choice> {
+  const read = (text: string) => choices.find((word) => word === text);
+  return { default: fallback, help, allowed: choices.join(" or "), read };
 }
 
 /** Defines a free-form string option, such as a name, a path or a list that the service parses. */

@@ -61,8 +61,8 @@ export async function pushAccounts(
       const answer = await bus.nc.request(UPDATE, token, { timeout: REQUEST_TIMEOUT_MS });
       const { error } = answer.json<UpdateResponse>();
       if (error !== undefined) {
-        const words = error.description ?? "no reason given";
-        throw new BusError("denied", `the server refuses account ${account.name}: ${words}`);
+        const errorText = error.description ?? "no reason given";
+        throw new BusError("denied", `the server refuses account ${account.name}: ${errorText}`);
       }
     }
     return accounts.length;

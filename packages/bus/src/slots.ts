@@ -84,13 +84,13 @@ export class Slots {
   #isRenewing = false;
   #writes = 0;
 
-  constructor(parts: SlotsDeps) {
-    this.#deps = parts;
-    this.#keyPrefix = parts.names.owner("");
-    this.#instancePrefix = `instance.${parts.service}.`;
-    this.#known = new Set(parts.slots);
-    const key = parts.names.owner(this.#instancePrefix + parts.instance);
-    this.#lease = new SlotLease(key, parts.instance, () => this.#nextWrite());
+  constructor(deps: SlotsDeps) {
+    this.#deps = deps;
+    this.#keyPrefix = deps.names.owner("");
+    this.#instancePrefix = `instance.${deps.service}.`;
+    this.#known = new Set(deps.slots);
+    const key = deps.names.owner(this.#instancePrefix + deps.instance);
+    this.#lease = new SlotLease(key, deps.instance, () => this.#nextWrite());
   }
 
   /** The slots that this instance owns. */

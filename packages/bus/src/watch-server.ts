@@ -65,10 +65,10 @@ export class WatchServer<Cursor> {
   readonly #creditSubject: string;
   #opened = 0;
 
-  constructor(parts: WatchServerDeps<Cursor>) {
-    const { names, instance } = parts.context;
-    this.#deps = parts;
-    this.#creditSubject = `${names.api("watch.credit")}.${parts.noun}-${instance}`;
+  constructor(deps: WatchServerDeps<Cursor>) {
+    const { names, instance } = deps.context;
+    this.#deps = deps;
+    this.#creditSubject = `${names.api("watch.credit")}.${deps.noun}-${instance}`;
   }
 
   /** Number of open watches. */

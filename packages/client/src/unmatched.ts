@@ -6,7 +6,7 @@ interface Labelled {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-const SHOWN = 8;
+const MAX_VISIBLE = 8;
 
 /**
  * Explains why a selector matches no workload. If a label key or value is unused, lists the ones
@@ -32,7 +32,7 @@ export function unmatchedText(selector: SelectorSpec, workloads: readonly Labell
 
 function listed(names: ReadonlySet<string>): string {
   const sorted = [...names].sort();
-  const rest = sorted.length - SHOWN;
-  const shown = sorted.slice(0, SHOWN).join(", ");
-  return rest > 0 ? `${shown} and ${rest} more` : shown;
+  const rest = sorted.length - MAX_VISIBLE;
+  const visible = sorted.slice(0, MAX_VISIBLE).join(", ");
+  return rest > 0 ? `${visible} and ${rest} more` : visible;
 }

@@ -38,8 +38,8 @@ export class HeadTree {
   #last: { readonly commit: string; readonly state: HeadState } = { commit: "", state: PENDING };
   #isReading = false;
 
-  constructor(parts: HeadTreeDeps) {
-    this.#deps = parts;
+  constructor(deps: HeadTreeDeps) {
+    this.#deps = deps;
   }
 
   /** Load state of the current head. */

@@ -30,7 +30,7 @@ export type PolicyInput = Omit<WorkloadPolicy, "orderedRules"> &
 const NO_ORDERED_RULES: readonly Canonical<OrderedRule>[] = [];
 
 /** The fields of a canonical policy. */
-interface PolicyParts {
+interface PolicyDeps {
   /** u64. */
   readonly version: bigint;
   readonly mode: EnforcementMode;
@@ -113,15 +113,15 @@ export function withVersion(
 }
 
 /** Builds a policy from canonical parts. Rules and routes must be sorted and unique. */
-export function policyOf(parts: PolicyParts): Canonical<WorkloadPolicy> {
-  const orderedRules = parts.orderedRules.length === 0 ? NO_ORDERED_RULES : parts.orderedRules;
+export function policyOf(deps: PolicyDeps): Canonical<WorkloadPolicy> {
+  const orderedRules = deps.orderedRules.length === 0 ? NO_ORDERED_RULES : deps.orderedRules;
   return sealMessage<WorkloadPolicy>({
     $typeName: "ringwall.v1.WorkloadPolicy",
-    version: parts.version,
-    mode: parts.mode,
+    version: deps.version,
+    mode: deps.mode,
     // The generated type has mutable arrays, but a canonical message is never mutated.
-    inboundRules: parts.rules as Canonical<ResolvedRule>[],
-    outboundRoutes: parts.routes as Canonical<OutboundRoute>[],
+    inboundRules: deps.rules as Canonical<ResolvedRule>[],
+    outboundRoutes: deps.routes as Canonical<OutboundRoute>[],
     orderedRules: orderedRules as Canonical<OrderedRule>[],
   });
 }

@@ -1,7 +1,7 @@
 import { createHmac, randomBytes } from "node:crypto";
 
 /** The claims of a token to issue. */
-interface PodTokenParts {
+interface PodTokenDeps {
   readonly namespace: string;
   readonly account: string;
   /** The pod that the token is bound to. Omit for an unbound token. */
@@ -26,8 +26,8 @@ export class PodTokens {
   }
 
   /** Issues a token like the one that the kubelet mounts into a pod. */
-  issue(parts: PodTokenParts): string {
-    const { namespace, account, pod, audience = "ringwall", seconds = 600 } = parts;
+  issue(deps: PodTokenDeps): string {
+    const { namespace, account, pod, audience = "ringwall", seconds = 600 } = deps;
     const bound =
       pod === undefined ? {} : { pod: { name: pod, uid: this.#uidOf(namespace, pod) ?? "gone" } };
     const claims = {

@@ -136,7 +136,7 @@ class Server implements NatsServer {
     while (!(await greets(this.port))) {
       if (this.#child !== child || Date.now() > until) {
         await this.kill();
-        throw new Error(`nats-server did not start: ${await lastWords(logFile)}`);
+        throw new Error(`nats-server did not start: ${await logTail(logFile)}`);
       }
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
@@ -219,7 +219,7 @@ class Server implements NatsServer {
 }
 
 /** Returns a log's last lines in reverse: the last has the cause, and summaries quote one line. */
-async function lastWords(logFile: string): Promise<string> {
+async function logTail(logFile: string): Promise<string> {
   const lines = (await readFile(logFile, "utf8")).trimEnd().split("\n");
   return lines.slice(-8).reverse().join("\n");
 }

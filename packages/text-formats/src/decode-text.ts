@@ -68,8 +68,8 @@ function findInvalidByte(bytes: Uint8Array): TextProblem {
   let line = 1;
   for (const byte of bytes.subarray(0, at)) if (byte === LINE_FEED) line += 1;
   const byte = bytes[at] ?? 0;
-  const shown = byte === 0xa0 ? "a no-break space" : `"${String.fromCharCode(byte)}"`;
-  const guess = byte >= 0xa0 ? ` (${shown} in Latin-1)` : "";
+  const character = byte === 0xa0 ? "a no-break space" : `"${String.fromCharCode(byte)}"`;
+  const guess = byte >= 0xa0 ? ` (${character} in Latin-1)` : "";
   const hex = byte.toString(16).toUpperCase();
   return { line, message: `byte 0x${hex}${guess} is not UTF-8; save the file as UTF-8` };
 }

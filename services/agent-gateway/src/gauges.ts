@@ -25,8 +25,8 @@ interface GaugesDeps extends Sessions {
 export class Gauges {
   readonly #deps: GaugesDeps;
 
-  constructor(parts: GaugesDeps) {
-    this.#deps = parts;
+  constructor(deps: GaugesDeps) {
+    this.#deps = deps;
   }
 
   /** Starts updating the gauges periodically. */
@@ -40,17 +40,17 @@ export class Gauges {
     const counts = new Map<AgentState, number>();
     let pending = 0;
     let duplicates = 0;
-    for (const { sync, shown } of table.sessions) {
-      counts.set(shown.state, (counts.get(shown.state) ?? 0) + 1);
+    for (const { sync, status } of table.sessions) {
+      counts.set(status.state, (counts.get(status.state) ?? 0) + 1);
       pending += sync.pending.length;
-      if (shown.hasDuplicate) duplicates += 1;
+      if (status.hasDuplicate) duplicates += 1;
     }
     const guestCounts = new Map<AgentState, number>();
     let notEnforced = 0;
-    for (const { shown, presence } of guests.listed.values()) {
+    for (const { status, presence } of guests.listed.values()) {
       if (!presence.isOpen) continue;
-      guestCounts.set(shown.state, (guestCounts.get(shown.state) ?? 0) + 1);
-      if (!shown.isEnforceable) notEnforced += 1;
+      guestCounts.set(status.state, (guestCounts.get(status.state) ?? 0) + 1);
+      if (!status.isEnforceable) notEnforced += 1;
     }
     outbox.gauge("ringwall_guests_not_enforced", notEnforced);
     for (const [state, value] of STATES) {

@@ -87,10 +87,10 @@ describe("flow-keepers", () => {
         if (random() < 0.01) world.swap(pick(CALLERS) ?? "", pick(CALLERS) ?? "");
         // Keep faults short. If a host is almost always unreachable, no draft is ever reported as
         // safe.
-        if (random() < 0.015) world.setAway(pick(CALLED) ?? "", true);
+        if (random() < 0.015) world.setOffline(pick(CALLED) ?? "", true);
         if (random() < 0.016) world.setKilled(pick(CALLED) ?? "", true);
         if (random() < 0.012) world.setFull(pick(CALLED) ?? "", true);
-        if (random() < 0.3) world.setAway(pick(CALLED) ?? "", false);
+        if (random() < 0.3) world.setOffline(pick(CALLED) ?? "", false);
         if (random() < 0.3) world.setKilled(pick(CALLED) ?? "", false);
         if (random() < 0.3) world.setFull(pick(CALLED) ?? "", false);
         world.pass(() => random() < 0.3);

@@ -141,9 +141,9 @@ describe("Renderer", () => {
   it("emits no new batch after a temporary store outage", () => {
     const bus = begin();
     const before = bus.appends.filter(isBatch).length;
-    bus.isStoreAway = true;
+    bus.isStoreDown = true;
     bus.advance(120_000);
-    bus.isStoreAway = false;
+    bus.isStoreDown = false;
     bus.advance(120_000);
     expect(bus.appends.filter(isBatch)).toHaveLength(before);
   });

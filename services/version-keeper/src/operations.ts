@@ -24,13 +24,13 @@ interface OperationDeps {
 }
 
 /** Registers the keeper's API operations. They use a queue group, so any instance may respond. */
-export function keeperOperations(context: KeeperLogs, parts: OperationDeps): Operations {
+export function keeperOperations(context: KeeperLogs, deps: OperationDeps): Operations {
   const { names, tasks, outbox } = context;
-  const { blobs, content, committer, held } = parts;
+  const { blobs, content, committer, held } = deps;
   const failed = (operation: string, code: string) =>
     outbox.count("ringwall_api_failures_total", { operation, code });
   const operations = new Operations({ names, context: tasks, queue: "keeper", failed });
-  const trees = new TreeReader(context, parts.waitProblem);
+  const trees = new TreeReader(context, deps.waitProblem);
   const policies = new PolicyReader(context, content);
   operations.add("audit.list", (request) => listAudit(context, request));
   operations.add("config.accept", (request, delivery) =>

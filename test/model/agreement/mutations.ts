@@ -11,14 +11,14 @@ const NFTABLES = "packages/agent/src/nftables/";
 
 function mutation(
   name: string,
-  words: string,
+  description: string,
   file: string,
   find: string,
   replace: string,
 ): RuleMutation {
   return {
     name,
-    words,
+    description,
     patches: [{ file, find, replace }],
     needsKernel: file.startsWith(NFTABLES),
   };

@@ -31,7 +31,7 @@ function passesUnmutated(flags: readonly string[]): boolean {
 
 const wanted = MUTATIONS.filter(({ name }) => name === (values.mutation ?? name));
 let caught = 0;
-for (const { name, words, needsKernel } of wanted) {
+for (const { name, description, needsKernel } of wanted) {
   const kind = needsKernel ? ["--kernel"] : [];
   const { stdout } = agreement(...kind, "--mutation", name, "--seeds", values.seeds);
   const [line = ""] = stdout.split("\n");
@@ -41,7 +41,7 @@ for (const { name, words, needsKernel } of wanted) {
   const detail =
     seed === undefined || isCaught ? line : `seed ${seed} fails without the mutation, too`;
   process.stdout.write(
-    `${isCaught ? "caught" : "MISSED"}  ${name} (${words})\n        ${detail || "the run itself failed"}\n`,
+    `${isCaught ? "caught" : "MISSED"}  ${name} (${description})\n        ${detail || "the run itself failed"}\n`,
   );
 }
 process.stdout.write(`${caught} passed, ${wanted.length - caught} failed\n`);

@@ -10,7 +10,7 @@ import { Witness } from "../../support/chaos/witness.ts";
 import { Writer } from "../../support/chaos/writer.ts";
 import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
 import { type GroundKind, type Scenario, type Size, Skipped } from "./scenario.ts";
-import { Trial, type TrialParts } from "./trial.ts";
+import { Trial, type TrialDeps } from "./trial.ts";
 
 const INSTANCES = 2;
 const CONNECTIONS = 4;
@@ -19,7 +19,7 @@ const DISK_MEGABYTES = 48;
 const FLEET = { ci: 32, full: 200 } as const;
 const ON_DISK = { ci: 4, full: 16 } as const;
 
-type Below = Pick<TrialParts, "server" | "monitorPort" | "cluster" | "proxy" | "disk">;
+type Below = Pick<TrialDeps, "server" | "monitorPort" | "cluster" | "proxy" | "disk">;
 
 /**
  * The test fixture of a scenario: NATS, a control plane and its agents, all on the latest policy.
@@ -85,7 +85,7 @@ export class Ground {
 
   /** Stops everything. Keeps the services' logs if `keepLogs` is true. */
   async tearDown(keepLogs: boolean): Promise<void> {
-    const { plane, fleet, agents, server, cluster, proxy, disk, writer } = this.trial.parts;
+    const { plane, fleet, agents, server, cluster, proxy, disk, writer } = this.trial.deps;
     await writer.stop().catch(() => undefined);
     await agents.stop();
     await fleet.stop();

@@ -63,7 +63,7 @@ class Run {
     sinceMs: number,
   ): Promise<Result> {
     const { lost, wrong, findings } = await judge(trial);
-    const agents = trial.parts.estate.agents.length;
+    const agents = trial.deps.estate.agents.length;
     const tookMs = performance.now() - sinceMs;
     process.stdout.write(row(scenario, { agents, lost, wrong, tookMs, ...measured }));
     if (lost + wrong + findings.length > 0) return await this.#failed(findings);
@@ -72,7 +72,7 @@ class Run {
 
   /** Tears down the fixture, which is unusable after a failure, and keeps its logs. */
   async #failed(reasons: readonly string[]): Promise<Result> {
-    const logs = this.#ground?.trial.parts.plane.directory;
+    const logs = this.#ground?.trial.deps.plane.directory;
     await this.#ground?.tearDown(true);
     this.#ground = undefined;
     return {

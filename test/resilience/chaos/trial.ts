@@ -15,7 +15,7 @@ import type { Size } from "./scenario.ts";
 const HEAD_DEADLINE_MS = 120_000;
 
 /** The components of a scenario's fixture. */
-export interface TrialParts {
+export interface TrialDeps {
   readonly size: Size;
   /** The server, or the first of a cluster. */
   readonly server: NatsServer;
@@ -37,15 +37,15 @@ export interface TrialParts {
 
 /** Gives a scenario its fixture, and helpers that generate load and wait for convergence. */
 export class Trial {
-  readonly parts: TrialParts;
+  readonly deps: TrialDeps;
 
-  constructor(parts: TrialParts) {
-    this.parts = parts;
+  constructor(deps: TrialDeps) {
+    this.deps = deps;
   }
 
   /** Selects the value for this run's size. */
   ms(size: { readonly ci: number; readonly full: number }): number {
-    return size[this.parts.size];
+    return size[this.deps.size];
   }
 
   /** Sleeps for `ms`. Use it to let a fault last, not to wait for a result. */
@@ -55,7 +55,7 @@ export class Trial {
 
   /** Starts continuous changes and waits `ms`. The changes continue afterwards. */
   async load(ms: number): Promise<void> {
-    this.parts.writer.start();
+    this.deps.writer.start();
     await this.pass(ms);
   }
 
@@ -64,7 +64,7 @@ export class Trial {
    * has the resulting policy. Returns the milliseconds since `sinceMs`.
    */
   async settle(sinceMs: number): Promise<number> {
-    const { writer } = this.parts;
+    const { writer } = this.deps;
     await writer.stop();
     await writer.change(2);
     await this.atHead();
@@ -75,7 +75,7 @@ export class Trial {
    * Waits until every agent's policy reflects all acknowledged changes. Does not throw on timeout.
    */
   async atHead(): Promise<void> {
-    const expected = this.parts.estate.expected();
+    const expected = this.deps.estate.expected();
     await eventually(
       "every agent is at head",
       () => this.behind(expected),
@@ -85,8 +85,8 @@ export class Trial {
   }
 
   /** Agents whose policy is not the expected one. */
-  async behind(expected = this.parts.estate.expected()): Promise<readonly string[]> {
-    const { witness, agents } = this.parts;
+  async behind(expected = this.deps.estate.expected()): Promise<readonly string[]> {
+    const { witness, agents } = this.deps;
     const onDisk = new Set(agents.workloads);
     const behind: string[] = [];
     for (const [workload, digest] of expected) {
@@ -102,7 +102,7 @@ export class Trial {
 
   /** Waits until the gateways report one of the `wanted` states for every agent. */
   async states(wanted: readonly AgentState[], deadlineMs = 60_000): Promise<void> {
-    const { plane, estate } = this.parts;
+    const { plane, estate } = this.deps;
     const agents = new Set(estate.agents);
     await eventually(
       `every agent is ${wanted.map(stateName).join(" or ")}`,
@@ -124,7 +124,7 @@ export class Trial {
 
   /** Returns the number of subscriptions on the NATS server. */
   async subscriptions(): Promise<number> {
-    const response = await fetch(`http://127.0.0.1:${this.parts.monitorPort}/subsz`);
+    const response = await fetch(`http://127.0.0.1:${this.deps.monitorPort}/subsz`);
     // The `/subsz` response of nats-server has this field.
     const { num_subscriptions } = (await response.json()) as { num_subscriptions: number };
     return num_subscriptions;
@@ -132,7 +132,7 @@ export class Trial {
 
   /** Throws if any in-process agent installs a policy within `ms`. */
   async nothingInstalled(ms: number): Promise<void> {
-    const { witness } = this.parts;
+    const { witness } = this.deps;
     const before = witness.taken.length;
     await this.pass(ms);
     if (witness.taken.length !== before) {

@@ -18,7 +18,7 @@ const FINDINGS_SHOWN = 5;
  * Call it after every change is acknowledged.
  */
 export async function judge(trial: Trial): Promise<Verdict> {
-  const { plane, estate, witness, log, agents } = trial.parts;
+  const { plane, estate, witness, log, agents } = trial.deps;
   const expected = estate.expected();
   const findings: string[] = [];
   await trial.states([AgentState.SYNCED]).catch((error: unknown) => findings.push(String(error)));

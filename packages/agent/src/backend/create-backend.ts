@@ -31,8 +31,8 @@ export interface BackendDeps {
 }
 
 /** Creates a backend by name. Throws AgentError `option-invalid` for an unknown name. */
-export function createBackend(name: string, parts: BackendDeps): EnforcementBackend {
-  const { stateDir, alwaysAccept, alwaysSend, agent, hasGuests, logPerSecond } = parts;
+export function createBackend(name: string, deps: BackendDeps): EnforcementBackend {
+  const { stateDir, alwaysAccept, alwaysSend, agent, hasGuests, logPerSecond } = deps;
   const compile = {
     alwaysAccept,
     logPerSecond,
@@ -45,14 +45,14 @@ export function createBackend(name: string, parts: BackendDeps): EnforcementBack
       return new NftablesBackend({
         directory: stateDir,
         compile,
-        nft: [parts.nft],
-        cutEstablished: parts.cutEstablished,
+        nft: [deps.nft],
+        cutEstablished: deps.cutEstablished,
       });
     case "file":
       return new FileBackend({
         path: join(stateDir, "ringwall.nft"),
         compile,
-        checker: parts.checker,
+        checker: deps.checker,
       });
     default:
       throw new AgentError(

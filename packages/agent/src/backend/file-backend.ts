@@ -36,13 +36,13 @@ export class FileBackend implements EnforcementBackend {
   readonly #options: FileBackendOptions;
   readonly #classifier: RefusalClassifier;
   #compiled: { readonly policy: Canonical<WorkloadPolicy>; readonly script: string } | undefined;
-  #checked: { readonly script: string; readonly words: string } | undefined;
+  #checked: { readonly script: string; readonly errorText: string } | undefined;
 
   constructor(options: FileBackendOptions) {
     this.#options = options;
     this.#classifier = new RefusalClassifier(async (script) => {
       const answer = await this.#runChecker(script);
-      return "unavailable" in answer ? { ok: false, words: answer.unavailable } : answer;
+      return "unavailable" in answer ? { ok: false, errorText: answer.unavailable } : answer;
     }, options.compile);
   }
 
@@ -58,21 +58,21 @@ export class FileBackend implements EnforcementBackend {
     }
     const answer = await this.#runChecker(script);
     if (!("unavailable" in answer) && !answer.ok) {
-      return this.#classifier.classify(bodyDigest(policy), answer.words.slice(0, DETAIL_LIMIT));
+      return this.#classifier.classify(bodyDigest(policy), answer.errorText.slice(0, DETAIL_LIMIT));
     }
     this.#classifier.recordAccepted(bodyDigest(policy));
-    const words =
+    const errorText =
       "unavailable" in answer ? `not checked: ${answer.unavailable}` : "accepted by nft -c";
-    this.#checked = { script, words };
-    return { ok: true, detail: words };
+    this.#checked = { script, errorText };
+    return { ok: true, detail: errorText };
   }
 
   async install(policy: Canonical<WorkloadPolicy>): Promise<BackendResult> {
     const script = this.#script(policy);
-    const words = this.#checked?.script === script ? this.#checked.words : "not checked";
+    const errorText = this.#checked?.script === script ? this.#checked.errorText : "not checked";
     try {
       await replaceFile(this.#options.path, Buffer.from(script, "utf8"));
-      await replaceFile(`${this.#options.path}.check`, Buffer.from(`${words}\n`, "utf8"));
+      await replaceFile(`${this.#options.path}.check`, Buffer.from(`${errorText}\n`, "utf8"));
     } catch (thrown) {
       throw new AgentError(
         "backend-unavailable",
@@ -80,7 +80,7 @@ export class FileBackend implements EnforcementBackend {
         { cause: thrown },
       );
     }
-    return { ok: true, detail: words };
+    return { ok: true, detail: errorText };
   }
 
   async current(): Promise<InstalledPolicy | undefined> {

@@ -73,7 +73,10 @@ export class FlowCutter {
     if (cut.length === 0 && !this.isCutting) return;
     const answer = await this.#options.load(cutScript(cut));
     if (!answer.ok) {
-      throw new AgentError("backend-unavailable", `cannot cut established flows: ${answer.words}`);
+      throw new AgentError(
+        "backend-unavailable",
+        `cannot cut established flows: ${answer.errorText}`,
+      );
     }
     this.#flows = cut;
   }

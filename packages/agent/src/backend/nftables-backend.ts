@@ -168,7 +168,7 @@ export class NftablesBackend implements EnforcementBackend {
     await this.#installed?.frame.reading;
     const answer = await this.#loader.run(removeScript());
     this.#installed = undefined;
-    if (!answer.ok) throw new AgentError("backend-unavailable", answer.words);
+    if (!answer.ok) throw new AgentError("backend-unavailable", answer.errorText);
     this.close();
     await this.#boot.remove();
     await this.#names.remove();
@@ -265,7 +265,7 @@ export class NftablesBackend implements EnforcementBackend {
     // After a failure, the next drift check reloads the table.
     this.#installed = undefined;
     const answer = await this.#runSigned(replaceChainScript(chain));
-    if (!answer.ok) throw new AgentError("backend-unavailable", answer.words);
+    if (!answer.ok) throw new AgentError("backend-unavailable", answer.errorText);
     if (before === undefined) return;
     const chains = before.ruleset.chains.map((each) => (each === old ? chain : each));
     const ruleset = { ...before.ruleset, chains };
@@ -278,7 +278,7 @@ export class NftablesBackend implements EnforcementBackend {
     if (frame === undefined || this.#checked.includes(frame)) return { ok: true, detail: "" };
     const answer = await this.#checker.run(sampleScript(ruleset, CHECK_SAMPLE));
     if (!answer.ok)
-      return this.#classifier.classify(ruleset.body, answer.words.slice(0, DETAIL_LIMIT));
+      return this.#classifier.classify(ruleset.body, answer.errorText.slice(0, DETAIL_LIMIT));
     this.#checked = [...this.#checked, frame].slice(-CHECK_CACHE_SIZE);
     return { ok: true, detail: "" };
   }
@@ -301,7 +301,7 @@ export class NftablesBackend implements EnforcementBackend {
       // stay under the old policy.
       const isPure = before === undefined || (plan.step?.transactions.length ?? 1) === 1;
       this.#installed = isPure ? before : await this.#restore(before.ruleset);
-      return { ok: false, detail: answer.words.slice(0, DETAIL_LIMIT) };
+      return { ok: false, detail: answer.errorText.slice(0, DETAIL_LIMIT) };
     }
     const { ruleset, base, step } = done;
     const print = () => this.#lister.listStructure(ruleset);
@@ -341,7 +341,7 @@ export class NftablesBackend implements EnforcementBackend {
         const whole = isFirst ? createOnlyScript(ruleset) : fullScript(ruleset);
         return await this.#runSigned(`${whole}${this.#cutter?.script ?? ""}`);
       }
-      let answer: NftResponse = { ok: true, words: "" };
+      let answer: NftResponse = { ok: true, errorText: "" };
       for (const script of step.transactions) if (answer.ok) answer = await this.#runSigned(script);
       return answer;
     } finally {

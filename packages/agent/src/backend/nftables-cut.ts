@@ -178,12 +178,12 @@ function runConntrack(
     });
     const timer = setTimeout(() => child.kill("SIGKILL"), TIMEOUT_MS);
     let output = "";
-    let words = "";
+    let errorText = "";
     child.stdout.setEncoding("utf8").on("data", (part: string) => {
       output += part;
     });
     child.stderr.setEncoding("utf8").on("data", (part: string) => {
-      words += part;
+      errorText += part;
     });
     const fail = (why: string) => {
       clearTimeout(timer);
@@ -194,8 +194,8 @@ function runConntrack(
     child.once("close", (code) => {
       clearTimeout(timer);
       // conntrack fails if the entry that it is asked to delete has expired in the meantime.
-      if (code === 0 || / 0 flow entries have been deleted/.test(words)) resolve(output);
-      else fail(words.trim());
+      if (code === 0 || / 0 flow entries have been deleted/.test(errorText)) resolve(output);
+      else fail(errorText.trim());
     });
   });
 }

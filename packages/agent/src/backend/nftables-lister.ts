@@ -70,9 +70,9 @@ export class NftLister {
   }
 
   async #list(command: string): Promise<LiveTable | undefined> {
-    const { ok, output, words } = await runNft(this.#nft, ["-j", ...command.split(" ")]);
+    const { ok, output, errorText } = await runNft(this.#nft, ["-j", ...command.split(" ")]);
     if (ok) return readLiveTable(output);
-    if (/No such file or directory/.test(words)) return undefined;
-    throw new AgentError("backend-unavailable", `the table can't be listed: ${words}`);
+    if (/No such file or directory/.test(errorText)) return undefined;
+    throw new AgentError("backend-unavailable", `the table can't be listed: ${errorText}`);
   }
 }

@@ -97,10 +97,10 @@ export class NftMonitor {
       detached: true,
     });
     this.#child = child;
-    let shown: TransactionState = "other tables";
+    let transaction: TransactionState = "other tables";
     createInterface({ input: child.stdout }).on("line", (line) => {
       // Late output from a previous monitor process may end a `ExternalChangeTracker`, but must not start one.
-      shown = this.#handleLine(line, shown, child === this.#child);
+      transaction = this.#handleLine(line, transaction, child === this.#child);
     });
     child.once("error", () => this.#restart(child));
     child.once("exit", () => this.#restart(child));
@@ -121,12 +121,16 @@ export class NftMonitor {
     this.#delayMs = Math.min(this.#delayMs * 2, RESTART_MAX_MS);
   }
 
-  #handleLine(line: string, shown: TransactionState, isListening: boolean): TransactionState {
+  #handleLine(line: string, transaction: TransactionState, isListening: boolean): TransactionState {
     if (line.startsWith("# new generation")) {
       this.#delayMs = RESTART_MIN_MS;
-      if (shown === "the table") {
+      if (transaction === "the table") {
         this.#notify();
-      } else if (shown === "a signature" && isListening && this.#tracker?.isUnchanged !== true) {
+      } else if (
+        transaction === "a signature" &&
+        isListening &&
+        this.#tracker?.isUnchanged !== true
+      ) {
         this.#tracker = new ExternalChangeTracker(this.#options.load, this.#signatures);
       }
       return "other tables";
@@ -135,7 +139,7 @@ export class NftMonitor {
       this.#notify();
       return "other tables";
     }
-    if (shown === "a signature" || !this.#ownTable.test(line)) return shown;
+    if (transaction === "a signature" || !this.#ownTable.test(line)) return transaction;
     const signature = this.#signatures.read(line);
     if (signature === undefined) return "the table";
     this.#tracker?.observeSignature(signature);

@@ -62,14 +62,14 @@ describe("NftSession", () => {
 
   it("passes a long script as a file in the state directory", async () => {
     session = open("state");
-    expect(await session.run(LONG)).toEqual({ ok: true, words: "" });
+    expect(await session.run(LONG)).toEqual({ ok: true, errorText: "" });
     expect(await readFile(join(directory, "included"), "utf8")).toBe(LONG);
   });
 
   it("pipes the script to nft if the file cannot be written, as on a full disk", async () => {
     session = open("state");
     await mkdir(join(directory, "state", "load.nft"), { recursive: true });
-    expect(await session.run(LONG)).toEqual({ ok: true, words: "" });
+    expect(await session.run(LONG)).toEqual({ ok: true, errorText: "" });
     expect(await readFile(join(directory, "piped"), "utf8")).toBe(LONG);
   });
 
@@ -96,7 +96,7 @@ describe("NftSession", () => {
   it("pipes the script to nft if the state directory cannot be created", async () => {
     await writeFile(join(directory, "in-the-way"), "");
     session = open("in-the-way/state");
-    expect(await session.run(LONG)).toEqual({ ok: true, words: "" });
+    expect(await session.run(LONG)).toEqual({ ok: true, errorText: "" });
     expect(await readFile(join(directory, "piped"), "utf8")).toBe(LONG);
   });
 });

@@ -9,7 +9,7 @@ import { detectHostError, runNft } from "./run-nft.ts";
 export interface NftResponse {
   readonly ok: boolean;
   /** nft's error output. Empty if there was none. */
-  readonly words: string;
+  readonly errorText: string;
 }
 
 export interface NftSessionOptions {
@@ -124,8 +124,8 @@ export class NftSession {
   /** Runs a script in its own process through stdin, which also works when the disk is full. */
   async #runOneShot(script: string): Promise<NftResponse> {
     const { command, purpose } = this.#options;
-    const { ok, words } = await runNft(command, [...FLAGS[purpose], "-f", "-"], script);
-    return { ok, words };
+    const { ok, errorText } = await runNft(command, [...FLAGS[purpose], "-f", "-"], script);
+    return { ok, errorText };
   }
 
   /** Stops the process. The next script starts a new one. */
@@ -203,8 +203,12 @@ export class NftSession {
       const take = (part: string) => {
         text += part;
         if (end.test(text.slice(-TAIL))) {
-          const words = text.slice(0, text.lastIndexOf("Error:", text.lastIndexOf(mark))).trim();
-          settle(() => resolve({ ok: words === "", words: words.slice(0, STDERR_LIMIT) }));
+          const errorText = text
+            .slice(0, text.lastIndexOf("Error:", text.lastIndexOf(mark)))
+            .trim();
+          settle(() =>
+            resolve({ ok: errorText === "", errorText: errorText.slice(0, STDERR_LIMIT) }),
+          );
         } else if (detectHostError(this.#options.command, text.slice(-TAIL)) !== undefined) {
           fail(text.slice(-TAIL));
         }

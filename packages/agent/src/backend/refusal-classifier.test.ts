@@ -16,7 +16,7 @@ beforeEach(() => {
   healthy = true;
   vi.spyOn(performance, "now").mockImplementation(() => nowMs);
   judge = new RefusalClassifier(
-    () => Promise.resolve({ ok: healthy, words: healthy ? "" : "no such table" }),
+    () => Promise.resolve({ ok: healthy, errorText: healthy ? "" : "no such table" }),
     {},
   );
 });

@@ -41,21 +41,21 @@ export class RefusalClassifier {
   }
 
   /**
-   * Classifies nft's error output (`words`) for a body. Returns a final refusal, or rejects with
+   * Classifies nft's error output (`errorText`) for a body. Returns a final refusal, or rejects with
    * `backend-unavailable` while the host may be the cause, in which case the caller should retry.
    */
-  async classify(body: BodyDigest, words: string): Promise<BackendResult> {
+  async classify(body: BodyDigest, errorText: string): Promise<BackendResult> {
     const probe = await this.#check(this.#probe);
     if (!probe.ok)
-      throw backendUnavailable(`nft rejects even a known-good ruleset: ${probe.words}`);
+      throw backendUnavailable(`nft rejects even a known-good ruleset: ${probe.errorText}`);
     const nowMs = performance.now();
     const sinceMs = this.#sinceMs.get(body) ?? this.#recordFirstRefusal(body, nowMs);
     if (nowMs - sinceMs < REFUSAL_CONFIRM_MS) {
       throw backendUnavailable(
-        `nft rejected the ruleset; retrying in case the error is transient: ${words}`,
+        `nft rejected the ruleset; retrying in case the error is transient: ${errorText}`,
       );
     }
-    return { ok: false, detail: words };
+    return { ok: false, detail: errorText };
   }
 
   #recordFirstRefusal(body: BodyDigest, nowMs: number): number {
@@ -67,6 +67,6 @@ export class RefusalClassifier {
   }
 }
 
-function backendUnavailable(words: string): AgentError {
-  return new AgentError("backend-unavailable", words);
+function backendUnavailable(errorText: string): AgentError {
+  return new AgentError("backend-unavailable", errorText);
 }

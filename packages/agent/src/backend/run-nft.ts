@@ -6,7 +6,7 @@ export interface NftRun {
   readonly ok: boolean;
   readonly output: string;
   /** nft's error output. Empty if there was none. */
-  readonly words: string;
+  readonly errorText: string;
 }
 
 const TIMEOUT_MS = 120_000;
@@ -42,10 +42,10 @@ export function runNft(
     const child = spawn(binary, [...rest, ...args]);
     const timer = setTimeout(() => child.kill("SIGKILL"), TIMEOUT_MS);
     const output: Buffer[] = [];
-    let words = "";
+    let errorText = "";
     child.stdout.on("data", (part: Buffer) => output.push(part));
     child.stderr.setEncoding("utf8").on("data", (part: string) => {
-      words = words.length < STDERR_LIMIT ? words + part : words;
+      errorText = errorText.length < STDERR_LIMIT ? errorText + part : errorText;
     });
     child.once("error", (error) => {
       clearTimeout(timer);
@@ -55,7 +55,7 @@ export function runNft(
     });
     child.once("close", (code, signal) => {
       clearTimeout(timer);
-      const fault = code === 0 ? undefined : detectHostError(command, words);
+      const fault = code === 0 ? undefined : detectHostError(command, errorText);
       if (fault !== undefined) reject(fault);
       else if (signal !== null) {
         reject(new AgentError("backend-unavailable", `${binary} was killed by ${signal}`));
@@ -63,7 +63,7 @@ export function runNft(
         resolve({
           ok: code === 0,
           output: Buffer.concat(output).toString("utf8"),
-          words: words.trim(),
+          errorText: errorText.trim(),
         });
       }
     });
@@ -77,21 +77,24 @@ export function runNft(
  * Returns the host failure that nft's error output indicates, or undefined if the error is about
  * the script.
  */
-export function detectHostError(command: readonly string[], words: string): AgentError | undefined {
+export function detectHostError(
+  command: readonly string[],
+  errorText: string,
+): AgentError | undefined {
   const binary = command[0] ?? "nft";
-  if (/ENOENT|EACCES|command not found/.test(words)) {
+  if (/ENOENT|EACCES|command not found/.test(errorText)) {
     return new AgentError(
       "backend-unavailable",
       `${binary} was not found on this host: install the nftables package, or use --backend file`,
     );
   }
-  if (/operation not permitted|permission denied|must be root/i.test(words)) {
+  if (/operation not permitted|permission denied|must be root/i.test(errorText)) {
     return new AgentError(
       "backend-unavailable",
       `${binary} lacks permission to change the ruleset: run the agent with CAP_NET_ADMIN (as root or from its systemd unit), or use --backend file`,
     );
   }
-  const trouble = words.split("\n").find((line) => HOST_ERROR_PATTERN.test(line));
+  const trouble = errorText.split("\n").find((line) => HOST_ERROR_PATTERN.test(line));
   return trouble === undefined
     ? undefined
     : new AgentError(

@@ -184,8 +184,8 @@ export class FlowJournal {
   }
 
   /** Records a failed conntrack poll, as a gap since the last successful one. */
-  recordPollFailure(words: string, nowS: number): void {
-    this.#pollError = words;
+  recordPollFailure(errorText: string, nowS: number): void {
+    this.#pollError = errorText;
     this.#addPollGap(nowS);
   }
 

@@ -56,13 +56,13 @@ export class FlowRecorder {
   #schedule: SendSchedule | undefined;
   #blank: DayPage | undefined;
 
-  constructor(parts: FlowRecorderDeps) {
-    this.#deps = parts;
+  constructor(deps: FlowRecorderDeps) {
+    this.#deps = deps;
     const collector = (direction: string, source: DirectionSource | undefined) =>
       source &&
-      new FlowCollector(source, parts.clock, (step, work) => this.#loop.try(step, work, direction));
-    this.#inbound = collector("inbound", parts.source);
-    this.#outbound = collector("outbound", parts.source?.outbound);
+      new FlowCollector(source, deps.clock, (step, work) => this.#loop.try(step, work, direction));
+    this.#inbound = collector("inbound", deps.source);
+    this.#outbound = collector("outbound", deps.source?.outbound);
     const work = {
       load: () => this.#load(),
       read: () => this.#read(),
@@ -71,7 +71,7 @@ export class FlowRecorder {
       saveIfDue: () => this.#save((each) => each.saveIfDue()),
       save: () => this.#save((each) => each.save()),
     };
-    this.#loop = new RecordingLoop(parts, work, parts.source?.readMs);
+    this.#loop = new RecordingLoop(deps, work, deps.source?.readMs);
     this.#loop.start();
   }
 

@@ -112,16 +112,19 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
   protected async listing(): Promise<string | undefined> {
     const { table } = this.layout;
     const args = ["-n", "-j", "list", "table", ...table.split(" ")];
-    const { ok, output, words } = await runNft(this.options.nft, args);
+    const { ok, output, errorText } = await runNft(this.options.nft, args);
     if (ok) return output;
-    if (/No such file or directory/.test(words)) return undefined;
-    throw new AgentError("backend-unavailable", `table ${table} can't be listed: ${words}`);
+    if (/No such file or directory/.test(errorText)) return undefined;
+    throw new AgentError("backend-unavailable", `table ${table} can't be listed: ${errorText}`);
   }
 
   protected async load(script: string): Promise<void> {
-    const { ok, words } = await runNft(this.options.nft, ["-f", "-"], script);
+    const { ok, errorText } = await runNft(this.options.nft, ["-f", "-"], script);
     if (ok) return;
-    throw new AgentError("backend-unavailable", `${this.layout.table} can't be loaded: ${words}`);
+    throw new AgentError(
+      "backend-unavailable",
+      `${this.layout.table} can't be loaded: ${errorText}`,
+    );
   }
 
   /** Returns conntrack's lines for established TCP connections and answered UDP exchanges. */

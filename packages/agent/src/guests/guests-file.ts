@@ -18,8 +18,8 @@ const NOT_UNICAST = /^(0\.|127\.|22[4-9]\.|23\d\.|255\.255\.255\.255$|::1?$|ff[0
 export function parseGuestsFile(name: string, bytes: Uint8Array): readonly LocalGuest[] {
   const invalid = (errors: readonly string[]) => {
     const more = errors.length - MAX_ERRORS_SHOWN;
-    const shown = [...errors.slice(0, MAX_ERRORS_SHOWN), ...(more > 0 ? [`${more} more`] : [])];
-    return new AgentError("option-invalid", `${name}: ${shown.join("; ")}`);
+    const visible = [...errors.slice(0, MAX_ERRORS_SHOWN), ...(more > 0 ? [`${more} more`] : [])];
+    return new AgentError("option-invalid", `${name}: ${visible.join("; ")}`);
   };
   if (bytes.length > GUESTS_FILE_LIMIT_BYTES) {
     throw invalid([`has ${bytes.length} bytes; the limit is ${GUESTS_FILE_LIMIT_BYTES}`]);

@@ -61,39 +61,38 @@ export class AgentDriver {
   /** Undefined until the first report, which clears the list of a previous run. */
   #reportedRefused: string | undefined;
 
-  private constructor(parts: AgentDeps, state: BootState, stored: StoredGuests | undefined) {
-    this.#deps = parts;
-    this.#session = new AgentSession(parts.env, state, stored);
+  private constructor(deps: AgentDeps, state: BootState, stored: StoredGuests | undefined) {
+    this.#deps = deps;
+    this.#session = new AgentSession(deps.env, state, stored);
     this.#guests =
-      parts.guests &&
-      new GuestDriver(parts.guests, this.#session, (message) => this.#step(message));
+      deps.guests && new GuestDriver(deps.guests, this.#session, (message) => this.#step(message));
   }
 
   /**
    * Installs the stored policy and guests, and returns the agent, which does not dial until `start`.
    * Rejects with `store-unwritable` if no policy is stored and the store is not writable.
    */
-  static async boot(parts: AgentDeps): Promise<AgentDriver> {
-    const state = await parts.semaphore.run(() => boot(parts.store, parts.backend));
+  static async boot(deps: AgentDeps): Promise<AgentDriver> {
+    const state = await deps.semaphore.run(() => boot(deps.store, deps.backend));
     for (const fault of state.faults) {
-      parts.log("error", "error while restoring the stored policy", {
-        workload: parts.env.workload,
+      deps.log("error", "error while restoring the stored policy", {
+        workload: deps.env.workload,
         fault,
       });
     }
-    const stored = await parts.guests?.store.load();
+    const stored = await deps.guests?.store.load();
     for (const fault of stored?.faults ?? []) {
-      parts.log("error", "error while restoring the stored guests", {
-        workload: parts.env.workload,
+      deps.log("error", "error while restoring the stored guests", {
+        workload: deps.env.workload,
         fault,
       });
     }
-    const driver = new AgentDriver(parts, state, stored);
+    const driver = new AgentDriver(deps, state, stored);
     driver.#startDriftDetection(state.outcome.kind === "applied" ? DRIFT_MS : RETRY_MS);
     // The countdown must not wait for a connection: the stored policy may be what prevents one.
     if (state.rollback !== undefined) driver.#step({ kind: "timer", id: TIMERS.rollback });
-    await driver.#guests?.restore(parts.clock);
-    if (parts.flows !== undefined) driver.#startFlowRecorder(parts.flows);
+    await driver.#guests?.restore(deps.clock);
+    if (deps.flows !== undefined) driver.#startFlowRecorder(deps.flows);
     driver.#startGuestFlowRecorder();
     return driver;
   }

@@ -83,8 +83,8 @@ describe("differences", () => {
       { ...MEMBERS, r0_hosts6: [{ strange: true }] },
       "set r0_hosts6 differs: 1 members instead of 1, missing fd00::1",
     ],
-  ])("names the set that differs", (members, words) => {
-    expect(look(members)).toEqual([words]);
+  ])("names the set that differs", (members, errorText) => {
+    expect(look(members)).toEqual([errorText]);
   });
 
   it("detects a missing table, a different policy, and changed or unverified chains", () => {

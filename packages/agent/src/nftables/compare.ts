@@ -30,8 +30,8 @@ export function findDifferences(
   }
   if (live.body !== expected.body) found.push("another policy is in force");
   for (const set of expected.addressSets) {
-    const words = memberDifference(set, live.members.get(set.name) ?? []);
-    if (words !== undefined) found.push(`set ${set.name} differs: ${words}`);
+    const description = memberDifference(set, live.members.get(set.name) ?? []);
+    if (description !== undefined) found.push(`set ${set.name} differs: ${description}`);
   }
   return found;
 }

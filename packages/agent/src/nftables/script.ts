@@ -73,8 +73,8 @@ export function tableScript(
  */
 function declaration({ name, type, interval, elements }: AddressSet, limit: number): string {
   const flags = interval ? " flags interval;" : "";
-  const shown = elements.format(limit);
-  const list = shown === "" ? "" : ` elements = { ${shown} };`;
+  const formatted = elements.format(limit);
+  const list = formatted === "" ? "" : ` elements = { ${formatted} };`;
   const field = type === "ipv4_addr" ? "ip saddr" : "ip6 saddr";
   return `set ${name} { typeof ${field};${flags}${list} }`;
 }

@@ -83,13 +83,13 @@ export class DriftReconciler {
         return this.#scheduleEarlyCheck();
       default: {
         const part = outcome.kind === "unstored" ? "disk" : "kernel";
-        const words =
+        const description =
           part === "disk"
             ? "policy is not saved to disk yet"
             : "policy is not active on this host yet";
         return [
           { kind: "count", name: "agent_host_faults_total", labels: { part } },
-          ...(isOwn ? [this.#log("warn", words, fields)] : []),
+          ...(isOwn ? [this.#log("warn", description, fields)] : []),
           ...this.#scheduleEarlyCheck(),
         ];
       }

@@ -185,7 +185,7 @@ export class PushProcessor {
   /** Returns to an earlier policy, replacing whatever is installed. No apply may be in progress. */
   rollBack(record: PolicyRecord): ApplyEffect {
     this.clearQueue();
-    return { ...this.#apply(record, undefined), givesWay: false };
+    return { ...this.#apply(record, undefined), keepsEnforcedTable: false };
   }
 
   /** Handles the outcome of the apply in progress. */
@@ -281,7 +281,7 @@ export class PushProcessor {
     // The host may be enforcing without any gateway knowing it. Don't relax the host before one
     // does.
     const mayOpen = !this.#knowsHost && record.policy.mode !== EnforcementMode.ENFORCED;
-    return isFormer || mayOpen ? { ...order, givesWay: true } : order;
+    return isFormer || mayOpen ? { ...order, keepsEnforcedTable: true } : order;
   }
 
   #recordOutcome(record: PolicyRecord, outcome: ApplyOutcome): void {

@@ -29,9 +29,9 @@ export function groupWorkloads(
   const byName = (a: { value: string | undefined }, b: { value: string | undefined }) =>
     Number(a.value === undefined) - Number(b.value === undefined) ||
     compareBytes(a.value ?? "", b.value ?? "");
-  const shown = groups.toSorted((a, b) => b.members.length - a.members.length || byName(a, b));
-  const rest = shown.splice(groups.length > most ? most - 1 : most);
-  const named = shown
+  const sorted = groups.toSorted((a, b) => b.members.length - a.members.length || byName(a, b));
+  const rest = sorted.splice(groups.length > most ? most - 1 : most);
+  const named = sorted
     .sort(byName)
     .map((group): WorkloadGroup => ({ ...group, isRest: false, groups: 1 }));
   if (rest.length === 0) return named;

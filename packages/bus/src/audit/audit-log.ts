@@ -46,10 +46,10 @@ export class AuditLog {
   #minute = 0;
   #refusals = 0;
 
-  constructor(parts: AuditLogDeps) {
-    this.#deps = parts;
+  constructor(deps: AuditLogDeps) {
+    this.#deps = deps;
     // Create the counter at zero, so that an alert can see its first increase.
-    parts.telemetry.perform({ kind: "count", name: "ringwall_audit_failed_total", by: 0 });
+    deps.telemetry.perform({ kind: "count", name: "ringwall_audit_failed_total", by: 0 });
   }
 
   /**

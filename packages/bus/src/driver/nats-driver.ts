@@ -61,9 +61,9 @@ export class NatsDriver implements Driver {
   #flush: Promise<void> | undefined;
   #isQuiesced = false;
 
-  constructor(parts: NatsDriverDeps) {
-    this.#deps = parts;
-    this.#groups = new GroupCommit(parts.bus);
+  constructor(deps: NatsDriverDeps) {
+    this.#deps = deps;
+    this.#groups = new GroupCommit(deps.bus);
   }
 
   attach(inbox: Inbox): void {

@@ -142,8 +142,8 @@ function formatPrefix({ prefix }: Globals): string {
 }
 
 function openBrowser(url: string, warn: (text: string) => void): void {
-  const [program, ...words] = process.platform === "darwin" ? ["open"] : ["xdg-open"];
-  const child = spawn(program ?? "", [...words, url], { detached: true, stdio: "ignore" });
+  const [program, ...openerArgs] = process.platform === "darwin" ? ["open"] : ["xdg-open"];
+  const child = spawn(program ?? "", [...openerArgs, url], { detached: true, stdio: "ignore" });
   child.on("error", () => warn(`could not open a browser with ${program}; open the URL manually`));
   child.unref();
 }

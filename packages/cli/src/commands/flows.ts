@@ -232,13 +232,13 @@ function formatFlowGaps({ paint }: Out, missing: readonly MissingEvidence[]): re
   const reasons = new Map<string, string>();
   for (const { workload, reason } of missing) reasons.set(workload, reason);
   if (reasons.size === 0) return [];
-  const shown = [...reasons].slice(0, MAX_GAPS_SHOWN);
+  const visible = [...reasons].slice(0, MAX_GAPS_SHOWN);
   return [
     "",
     paint.yellow(`flow data is incomplete for ${count(reasons.size, "workload")}:`),
-    ...shown.map(([workload, reason]) => `  ${workload}: ${reason}`),
-    ...(reasons.size > shown.length
-      ? [`  and ${count(reasons.size - shown.length, "other")}`]
+    ...visible.map(([workload, reason]) => `  ${workload}: ${reason}`),
+    ...(reasons.size > visible.length
+      ? [`  and ${count(reasons.size - visible.length, "other")}`]
       : []),
   ];
 }

@@ -83,8 +83,8 @@ async function importKubernetes(session: Session, options: ImportOptions): Promi
   const findings = problems.map(problemFinding);
   if (options.prune) requireCompleteInput(reports.length, problems);
   if (options.dryRun) {
-    const shown = reports.map(({ id, services, addresses }) => ({ id, services, addresses }));
-    session.out.result({ workloads: shown, findings }, () => [
+    const summaries = reports.map(({ id, services, addresses }) => ({ id, services, addresses }));
+    session.out.result({ workloads: summaries, findings }, () => [
       ...reports.map((report) => `${report.id}  ${report.services.join(" ")}`),
       `${count(reports.length, "workload")} would be registered`,
     ]);

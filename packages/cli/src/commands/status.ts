@@ -273,8 +273,8 @@ function convergenceText(
   if (state.converged) return paint.green(`converged, ${state.acked} ${counted}`);
   if (!state.rendered) return paint.yellow("being rendered");
   const { acked, agents, offline } = state;
-  const away = offline === 0 ? "" : `, ${offline} offline`;
-  const text = `${acked} of ${agents} ${counted} have acknowledged${away}`;
+  const offlineNote = offline === 0 ? "" : `, ${offline} offline`;
+  const text = `${acked} of ${agents} ${counted} have acknowledged${offlineNote}`;
   // Offline agents keep their last policy, so highlight only while online agents are pending.
   return acked + offline === agents ? text : paint.yellow(text);
 }

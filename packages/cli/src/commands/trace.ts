@@ -124,7 +124,7 @@ function toIsoOrNull(unixMs: number): string | null {
 function formatTrace(out: Out, found: CommitTrace, hops: readonly Hop[], all: boolean): string[] {
   const { paint } = out;
   const time = new Date(found.storedUnixMs).toISOString();
-  const shown = all ? found.workloads : found.workloads.slice(0, SHOWN_WORKLOADS);
+  const visible = all ? found.workloads : found.workloads.slice(0, SHOWN_WORKLOADS);
   const after = (at: number) => (at === 0 ? "-" : formatMilliseconds(at - found.storedUnixMs));
   const lines = [
     `${paint.bold(`commit ${found.sequence}`)} ${shortHex(found.commitId)} by ${authorText(found)}, ` +
@@ -156,10 +156,10 @@ function formatTrace(out: Out, found: CommitTrace, hops: readonly Hop[], all: bo
       },
       { title: "", cell: formatAckNote, flexible: true },
     ],
-    shown,
+    visible,
   );
   for (const line of ["", ...table]) lines.push(line);
-  const more = found.workloads.length - shown.length;
+  const more = found.workloads.length - visible.length;
   if (more > 0) lines.push(paint.dim(`… and ${more} more; --all lists them`));
   return lines;
 }

@@ -35,16 +35,16 @@ export interface ConsoleServer extends AsyncDisposable {
 const MAX_TABS = 64;
 
 /** Serves the console on loopback until disposed. Throws OperatorError `usage` if the port is in use. */
-export async function serveConsole(parts: ConsoleDeps): Promise<ConsoleServer> {
-  const { operator, host = "127.0.0.1" } = parts;
+export async function serveConsole(deps: ConsoleDeps): Promise<ConsoleServer> {
+  const { operator, host = "127.0.0.1" } = deps;
   const server = createServer();
-  const port = await listen(server, parts.inContainer === true ? "0.0.0.0" : host, parts.port);
+  const port = await listen(server, deps.inContainer === true ? "0.0.0.0" : host, deps.port);
   const admission = new ConsoleAuth();
   const address = (token: string) => `http://${hostPort(host, port)}/?token=${token}`;
-  server.on("request", (request, response) => servePage(request, response, parts.pages, admission));
+  server.on("request", (request, response) => servePage(request, response, deps.pages, admission));
   const close = serveSockets(server, {
     operator,
-    about: parts.about(port),
+    about: deps.about(port),
     maxTabs: MAX_TABS,
     admit: (headers) =>
       isSameOriginLoopback(headers) && admission.isAuthenticated(headers) ? {} : undefined,

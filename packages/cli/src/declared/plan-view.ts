@@ -72,9 +72,9 @@ export function planLines(
   out: Out,
   options: PlanViewOptions,
 ): string[] {
-  const shown = plan.entries.filter(({ status }) => status !== "same");
+  const visible = plan.entries.filter(({ status }) => status !== "same");
   const drifted = new Set(plan.drift.map(({ key }) => key));
-  const lines = shown.flatMap((entry) => entryLines(entry, drifted.has(entry.key), out.paint));
+  const lines = visible.flatMap((entry) => entryLines(entry, drifted.has(entry.key), out.paint));
   if (options.diff === true) {
     for (const line of diffLines(profile, plan, options.sides))
       lines.push(diffColour(line, out.paint));

@@ -94,7 +94,7 @@ async function checkNftStatements(): Promise<Check> {
   }
   return result.ok
     ? ok(subject, "sets, intervals, counters, log, labels, nat with weights")
-    : fail(subject, result.words, "load the kernel's nf_tables modules, or use a newer kernel");
+    : fail(subject, result.errorText, "load the kernel's nf_tables modules, or use a newer kernel");
 }
 
 /** Checks the permissions of the agent's state directory, if it exists. */

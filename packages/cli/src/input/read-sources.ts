@@ -98,10 +98,10 @@ function readFileInto(input: InputFile, options: SourceOptions, collected: Colle
     const found: DocumentResult =
       tooCostly === undefined ? readDocument(document.text, file) : { findings: [tooCostly] };
     for (const { line, path, rule, message, warning } of found.findings) {
-      const shown = line === undefined ? 0 : line + document.lineOffset;
+      const fileLine = line === undefined ? 0 : line + document.lineOffset;
       collected.findings.push({
         file,
-        line: shown,
+        line: fileLine,
         path,
         rule,
         message,

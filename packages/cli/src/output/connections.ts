@@ -57,11 +57,11 @@ export function connectionLines(
   seen?: FlowImpact,
 ): string[] {
   const section = <Line>(title: string, lines: readonly Line[], write: (line: Line) => string) => {
-    const shown = all ? lines : lines.slice(0, LINES_SHOWN);
-    const rest = lines.length - shown.length;
+    const visible = all ? lines : lines.slice(0, LINES_SHOWN);
+    const rest = lines.length - visible.length;
     return [
       title,
-      ...shown.map((line) => `  ${write(line)}`),
+      ...visible.map((line) => `  ${write(line)}`),
       ...(rest === 0 ? [] : [`  and ${rest} more: --json lists them all`]),
     ];
   };
@@ -266,7 +266,7 @@ function portsText(ports: readonly PortRange[]): string {
 
 /** Joins up to three items and appends a count of the rest. */
 function joinTruncated(texts: readonly string[], separator = ", "): string {
-  const shown = texts.slice(0, NAMES_SHOWN).join(separator);
+  const visible = texts.slice(0, NAMES_SHOWN).join(separator);
   const rest = texts.length - NAMES_SHOWN;
-  return rest > 0 ? `${shown} and ${rest} more` : shown;
+  return rest > 0 ? `${visible} and ${rest} more` : visible;
 }

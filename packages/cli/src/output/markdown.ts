@@ -20,15 +20,15 @@ export function markdownLines(title: string, parts: readonly MarkdownPart[]): st
     ...parts.flatMap((part) => {
       const items = part.lines.map((line) => `- ${markdownCode(line)}`);
       let size = part.title.length;
-      const shown = items.filter((item) => {
+      const visible = items.filter((item) => {
         size += item.length + 1;
         return size <= share;
       });
-      const rest = items.length - shown.length;
+      const rest = items.length - visible.length;
       return [
         "",
         `**${markdownText(part.title)}**`,
-        ...shown,
+        ...visible,
         ...(rest === 0 ? [] : [`- and ${rest} more`]),
       ];
     }),

@@ -36,9 +36,9 @@ export function verdictLines(
   { all = false }: { readonly all?: boolean } = {},
 ): string[] {
   const listed = (lines: readonly string[], total: number) => {
-    const shown = all ? lines : lines.slice(0, LINES_SHOWN);
-    const rest = total - shown.length;
-    return [...shown.map((line) => `  ${line}`), ...(rest > 0 ? [`  and ${rest} more`] : [])];
+    const visible = all ? lines : lines.slice(0, LINES_SHOWN);
+    const rest = total - visible.length;
+    return [...visible.map((line) => `  ${line}`), ...(rest > 0 ? [`  and ${rest} more`] : [])];
   };
   const ephemeral = effect.answer.ephemeral.map((flow) => deniedFlowText(flow, effect.untilS));
   return [

@@ -8,7 +8,7 @@ const NARROW_COLUMNS = 84;
 const LONG_NAME = 20;
 
 /** A rendered rule as `get policy` shows it. */
-export interface ShownRule {
+export interface RuleRow {
   readonly id: string;
   readonly tier: string;
   readonly order: number;
@@ -19,11 +19,11 @@ export interface ShownRule {
 }
 
 /** The rules of a policy for each direction, in the order in which a host evaluates them. */
-export type EvaluationOrder = Readonly<Record<"inbound" | "outbound", readonly ShownRule[]>>;
+export type EvaluationOrder = Readonly<Record<"inbound" | "outbound", readonly RuleRow[]>>;
 
 /** Merges a policy's two rule lists into evaluation order. */
 export function evaluationOrder(policy: WorkloadPolicy): EvaluationOrder {
-  const shown = (direction: RuleDirection) =>
+  const rowsOf = (direction: RuleDirection) =>
     rulesInOrder(policy, direction).map((rule) => ({
       id: rule.id,
       tier: tierName(rule.tier),
@@ -32,7 +32,7 @@ export function evaluationOrder(policy: WorkloadPolicy): EvaluationOrder {
       traffic: formatProtocolPorts(rule),
       peers: rule.peerCidrs,
     }));
-  return { inbound: shown(RuleDirection.INBOUND), outbound: shown(RuleDirection.OUTBOUND) };
+  return { inbound: rowsOf(RuleDirection.INBOUND), outbound: rowsOf(RuleDirection.OUTBOUND) };
 }
 
 /** Colours an action. A deny is also in capitals, so that it stands out without colour. */
@@ -51,7 +51,7 @@ export function orderedRuleLines(
   { inbound, outbound }: EvaluationOrder,
   names: ReadonlyMap<string, string>,
 ): string[] {
-  const nameOf = ({ id }: ShownRule) => {
+  const nameOf = ({ id }: RuleRow) => {
     if (id === "") return "(no match)";
     if (isClosing(id)) return "(the rest)";
     const name = names.get(provenance(id).authoredId) ?? id;
@@ -60,8 +60,8 @@ export function orderedRuleLines(
       ? name.replace("/", "/ ")
       : name;
   };
-  const table = (rules: readonly ShownRule[], peers: string, action: string) =>
-    out.table<ShownRule>(
+  const table = (rules: readonly RuleRow[], peers: string, action: string) =>
+    out.table<RuleRow>(
       [
         { title: "TIER", cell: ({ tier }) => tier },
         { title: "ACTION", cell: (rule) => paintAction(rule.action, out.paint) },

@@ -48,8 +48,8 @@ export class SocketLink {
   #idleTimer: ReturnType<typeof setTimeout> | undefined;
   #ended = false;
 
-  constructor(parts: SocketLinkDeps) {
-    this.#deps = parts;
+  constructor(deps: SocketLinkDeps) {
+    this.#deps = deps;
     this.#connect();
   }
 

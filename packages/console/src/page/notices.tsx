@@ -20,7 +20,9 @@ export function Notices() {
     <section class="notices" aria-label="Problems" aria-live="polite">
       <ConnectionNotice now={now} />
       {now.held === "" ? null : <HeldNotice now={now} />}
-      {now.state === "live" && (now.away?.length ?? 0) > 0 ? <ServiceDownNotice now={now} /> : null}
+      {now.state === "live" && (now.downServices?.length ?? 0) > 0 ? (
+        <ServiceDownNotice now={now} />
+      ) : null}
     </section>
   );
 }
@@ -28,7 +30,7 @@ export function Notices() {
 function ConnectionNotice({ now }: { readonly now: LinkAnswer }) {
   const asOf = now.heardUnixMs === 0 ? null : <AsOf unixMs={now.heardUnixMs} />;
   switch (now.state) {
-    case "nats-away":
+    case "nats-down":
       return (
         <Banner tone="warn" title="NATS is unreachable">
           {asOf} Updates resume when NATS is back. Hosts keep their policy.
@@ -81,7 +83,7 @@ function HeldNotice({ now }: { readonly now: LinkAnswer }) {
 function ServiceDownNotice({ now }: { readonly now: LinkAnswer }) {
   return (
     <>
-      {now.away?.map((service) => (
+      {now.downServices?.map((service) => (
         <Banner key={service} tone="warn" title={`The ${service} is not responding`}>
           Unavailable: {DATA_BY_SERVICE[service]}. Hosts keep their policy.
         </Banner>

@@ -43,7 +43,7 @@ export interface Issue {
   /** True if `subject` is a workload. */
   readonly isWorkload: boolean;
   /** Description from the component that reported the issue. */
-  readonly words: string;
+  readonly caption: string;
   /** CLI arguments, without `ringwall`, that show details or fix the issue. */
   readonly command: string;
 }

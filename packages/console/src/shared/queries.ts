@@ -8,7 +8,7 @@ import type { WorkloadAnswer, WorkloadsAnswer } from "./workloads.ts";
 
 /** Status of the page's connection to the control plane. */
 export interface LinkAnswer {
-  readonly state: "connecting" | "live" | "nats-away" | "gone" | "refused";
+  readonly state: "connecting" | "live" | "nats-down" | "gone" | "refused";
   /** The command that started the console, shown so that the user can restart it. */
   readonly command: string;
   /** Prefix for copied commands, including the flags that select this control plane. */
@@ -19,7 +19,7 @@ export interface LinkAnswer {
   /** Time of the latest response, in Unix milliseconds. 0 before the first. */
   readonly heardUnixMs: number;
   /** Services with no responding instance. Undefined if unknown. */
-  readonly away: readonly string[] | undefined;
+  readonly downServices: readonly string[] | undefined;
   /** Why the control plane is held. Empty if it is not held or that is unknown. */
   readonly held: string;
   /** CLI arguments, without `ringwall`, that accept a held control plane's current state. */
@@ -90,10 +90,10 @@ export type QueryName = keyof Queries;
 /** Why a query failed. The page shows it in place of the answer. */
 export interface Problem {
   /**
-   * `away`: a service is unreachable. `denied`: the role lacks permission. `wrong`: the query is
+   * `downServices`: a service is unreachable. `denied`: the role lacks permission. `wrong`: the query is
    * invalid or failed.
    */
-  readonly kind: "away" | "denied" | "wrong" | "too-large";
+  readonly kind: "unavailable" | "denied" | "wrong" | "too-large";
   readonly message: string;
   readonly hint: string;
 }

@@ -45,7 +45,7 @@ export class CachedValue<Value> {
     const problem = problemOf(error);
     const now = Date.now();
     this.#failingSinceMs ||= now;
-    if (problem.kind === "away" && now - this.#failingSinceMs < GRACE_PERIOD_MS) return;
+    if (problem.kind === "unavailable" && now - this.#failingSinceMs < GRACE_PERIOD_MS) return;
     if (problem.message === this.#problem?.message) return;
     this.#problem = problem;
     this.#touch();
@@ -54,7 +54,7 @@ export class CachedValue<Value> {
   /** Clears an "unreachable" problem and restarts the grace period. */
   resetGracePeriod(): void {
     this.#failingSinceMs = 0;
-    if (this.#problem?.kind !== "away") return;
+    if (this.#problem?.kind !== "unavailable") return;
     this.#problem = undefined;
     this.#touch();
   }
@@ -86,6 +86,6 @@ export function problemOf(error: unknown): Problem {
     return { kind: "wrong", message: messageOf(error), hint: "" };
   }
   const { code, message, details } = error;
-  const kind = code === "denied" ? "denied" : code === "transport" ? "away" : "wrong";
+  const kind = code === "denied" ? "denied" : code === "transport" ? "unavailable" : "wrong";
   return { kind, message, hint: details.hint ?? "" };
 }

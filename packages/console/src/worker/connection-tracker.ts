@@ -38,12 +38,12 @@ export class ConnectionTracker {
 
   get name(): LinkAnswer["state"] {
     const link = this.#state;
-    if (link.state === "open") return link.nats ? "live" : "nats-away";
+    if (link.state === "open") return link.nats ? "live" : "nats-down";
     if (link.state === "closed") return link.reason;
     return this.#wasOpen ? "gone" : "connecting";
   }
 
   stamp(live: LiveFleet): string {
-    return `${this.name} ${this.command} ${this.user} ${this.role} ${live.away} ${live.held} ${live.acceptCommand} ${live.configuration.stamp}`;
+    return `${this.name} ${this.command} ${this.user} ${this.role} ${live.downServices} ${live.held} ${live.acceptCommand} ${live.configuration.stamp}`;
   }
 }

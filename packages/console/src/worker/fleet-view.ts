@@ -61,9 +61,9 @@ export class FleetView {
   /** Cache key for everything that lists and counts depend on. */
   get stamp(): string {
     const { workloads, states, configuration } = this.#live;
-    const away = this.#live.away?.join() ?? "?";
+    const downServices = this.#live.downServices?.join() ?? "?";
     const { isReading } = this.#live;
-    return `${workloads.stamp}/${configuration.stamp}/${states.stamp}/${away}/${isReading}/${this.isOld}`;
+    return `${workloads.stamp}/${configuration.stamp}/${states.stamp}/${downServices}/${isReading}/${this.isOld}`;
   }
 
   /** Cache key for the registry and configuration only. */
@@ -103,7 +103,7 @@ export class FleetView {
 
   /** False if the service is down, unless the page is showing timestamped old data anyway. */
   isServiceAvailable(service: string): boolean {
-    return this.isOld || this.#live.away?.includes(service) !== true;
+    return this.isOld || this.#live.downServices?.includes(service) !== true;
   }
 
   /** The registry and configuration loaded so far. Undefined until registry data arrives. */

@@ -75,7 +75,7 @@ class Download implements LoadedFlows {
 }
 
 interface Entry {
-  shown: Download | undefined;
+  completed: Download | undefined;
   download: Download | undefined;
   problem: Problem | undefined;
   version: number;
@@ -105,7 +105,7 @@ export class FlowStore {
   stamp(selection: FlowSelection): string {
     const [key, nowMs] = [keyOf(selection), Date.now()];
     const entry = this.#entries.get(key) ?? {
-      shown: undefined,
+      completed: undefined,
       download: undefined,
       problem: undefined,
       version: 0,
@@ -117,7 +117,7 @@ export class FlowStore {
     this.#entries.set(key, entry);
     entry.usedMs = nowMs;
     // Decoding further pages would delay the first rows.
-    entry.credit = entry.shown === undefined ? 1 : PAGES_AHEAD;
+    entry.credit = entry.completed === undefined ? 1 : PAGES_AHEAD;
     for (const [other, { usedMs }] of this.#entries) {
       if (nowMs - usedMs > UNUSED_MS) this.#entries.delete(other);
     }
@@ -127,12 +127,12 @@ export class FlowStore {
 
   /**
    * Returns the flows fetched so far, or undefined before the first page. Throws DataUnavailableError:
-   * `denied` if the role may not see flows, and `away` if no flow-keeper responds.
+   * `denied` if the role may not see flows, and `unavailable` if no flow-keeper responds.
    */
   read(selection: FlowSelection): LoadedFlows | undefined {
     const entry = this.#entries.get(keyOf(selection));
     if (entry?.problem !== undefined) throw new DataUnavailableError(entry.problem);
-    return entry?.shown;
+    return entry?.completed;
   }
 
   async #fetch(entry: Entry, selection: FlowSelection): Promise<void> {
@@ -143,7 +143,7 @@ export class FlowStore {
       while (entry.credit > 0 && !download.isComplete) {
         await download.fetchPage(this.#operator);
         entry.credit -= 1;
-        if (download.isComplete || entry.shown?.isComplete !== true) {
+        if (download.isComplete || entry.completed?.isComplete !== true) {
           this.#publish(entry, download, undefined);
         }
         this.#changed();
@@ -156,17 +156,17 @@ export class FlowStore {
     } catch (error) {
       const problem = problemOf(error);
       entry.download = undefined;
-      entry.dueMs = Date.now() + (problem.kind === "away" ? RETRY_MS : REFRESH_MS);
+      entry.dueMs = Date.now() + (problem.kind === "unavailable" ? RETRY_MS : REFRESH_MS);
       this.#publish(entry, undefined, problem);
       this.#changed();
     }
     entry.isFetching = false;
   }
 
-  #publish(entry: Entry, shown: Download | undefined, problem: Problem | undefined): void {
+  #publish(entry: Entry, completed: Download | undefined, problem: Problem | undefined): void {
     this.#version += 1;
     entry.version = this.#version;
-    entry.shown = shown;
+    entry.completed = completed;
     entry.problem = problem;
   }
 }

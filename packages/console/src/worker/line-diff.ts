@@ -19,10 +19,10 @@ function collapseUnchanged(lines: readonly string[]): string[] {
     lines
       .slice(Math.max(0, at - CONTEXT_LINES), at + CONTEXT_LINES + 1)
       .some((line) => !line.startsWith(" "));
-  const shown: string[] = [];
+  const output: string[] = [];
   for (const [at, line] of lines.entries()) {
-    if (isNear(at)) shown.push(line);
-    else if (shown.at(-1) !== "…") shown.push("…");
+    if (isNear(at)) output.push(line);
+    else if (output.at(-1) !== "…") output.push("…");
   }
-  return shown;
+  return output;
 }

@@ -71,8 +71,8 @@ describe("LiveFleet", () => {
       "status.convergence": create(ConvergenceResponseSchema, { rendered: true, converged: true }),
     };
     const live = follow(answers);
-    const picture = new FleetView(live);
-    const arrival = () => overviewAnswer(live, picture).arrival;
+    const fleetView = new FleetView(live);
+    const arrival = () => overviewAnswer(live, fleetView).arrival;
     await vi.waitFor(() => expect(arrival()?.progress?.done).toBe(true), 5_000);
     answers["config.tree"] = headAt(2n);
     delete answers["status.convergence"];
@@ -85,9 +85,9 @@ describe("LiveFleet", () => {
     const progress = async (offline: number) => {
       const answer = create(ConvergenceResponseSchema, { ...way, offline });
       const live = follow({ "config.tree": headAt(1n), "status.convergence": answer });
-      const picture = new FleetView(live);
+      const fleetView = new FleetView(live);
       await vi.waitFor(() => expect(live.convergence.value?.sequence).toBe(1n), 5_000);
-      return overviewAnswer(live, picture).arrival?.progress;
+      return overviewAnswer(live, fleetView).arrival?.progress;
     };
     expect(await progress(2)).toMatchObject({ done: true, offline: 2 });
     expect(await progress(1)).toMatchObject({ done: false });

@@ -81,7 +81,7 @@ export class LiveFleet {
   }
 
   /** Services with no responding instance. Undefined if unknown. */
-  get away(): readonly string[] | undefined {
+  get downServices(): readonly string[] | undefined {
     const answering = this.services.value;
     if (answering === undefined) return undefined;
     return SERVICES.filter((name) => (this.#missedPolls.get(name) ?? 0) >= MAX_MISSED_POLLS);

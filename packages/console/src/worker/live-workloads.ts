@@ -22,7 +22,7 @@ export async function followWorkloads(
 ): Promise<void> {
   let byId = new Map(known?.byId);
   let isWhole = known !== undefined;
-  let hasPicture = known !== undefined;
+  let hasSnapshot = known !== undefined;
   const frames = operator.follow(
     "workload.watch",
     (inbox) => ({ inbox, clusterPolicies: true }),
@@ -41,7 +41,7 @@ export async function followWorkloads(
       for (const id of body.value.removes) byId.delete(id);
     }
     if (body.case === "endOfSnapshot") isWhole = true;
-    hasPicture ||= isWhole;
-    if (isWhole || !hasPicture) take({ byId, isWhole });
+    hasSnapshot ||= isWhole;
+    if (isWhole || !hasSnapshot) take({ byId, isWhole });
   }
 }

@@ -8,7 +8,7 @@ import { createQueryHandlers } from "./query-handlers.ts";
 import { Subscriptions } from "./subscriptions.ts";
 
 const link = new ConnectionTracker(() => {
-  picture.isOld = link.isLost;
+  fleetView.isOld = link.isLost;
   if (!link.isLost) live.resetGracePeriods();
   subscriptions.changed();
 });
@@ -16,10 +16,10 @@ const address = new URL("/socket", location.href);
 address.protocol = address.protocol.replace("http", "ws");
 const operator = new SocketOperator(address.href, (state) => link.update(state));
 const live = new LiveFleet(operator, () => subscriptions.changed(), new AbortController().signal);
-const picture = new FleetView(live);
+const fleetView = new FleetView(live);
 const flows = new FlowStore(operator, () => subscriptions.changed());
 const subscriptions = new Subscriptions(
-  createQueryHandlers({ operator, live, picture, link, flows }),
+  createQueryHandlers({ operator, live, fleetView, link, flows }),
   (message) => postMessage(message),
 );
 

@@ -28,7 +28,7 @@ import type { LiveFleet } from "./live-fleet.ts";
 export interface Sources {
   readonly operator: Operator;
   readonly live: LiveFleet;
-  readonly picture: FleetView;
+  readonly fleetView: FleetView;
   readonly link: ConnectionTracker;
   readonly flows: FlowStore;
 }
@@ -51,14 +51,14 @@ const MAX_CACHED_ROLLOUTS = 500;
 export function createQueryHandlers({
   operator,
   live,
-  picture,
+  fleetView,
   link,
   flows,
 }: Sources): QueryHandlers {
   const reached = new Map<number, RolloutProgress>();
   const files = new Map<number, CommitFiles>();
-  const ofRules = () => `${picture.rulesStamp} ${picture.isOld}`;
-  const ofHosts = () => `${ofRules()} ${picture.alwaysAccept.stamp}`;
+  const ofRules = () => `${fleetView.rulesStamp} ${fleetView.isOld}`;
+  const ofHosts = () => `${ofRules()} ${fleetView.alwaysAccept.stamp}`;
   const ofHead = () =>
     `${live.head?.inputs?.configSequence} ${live.configuration.problem?.message}`;
   /** Coarser than single acknowledgements, because each refresh queries the control plane. */
@@ -66,58 +66,58 @@ export function createQueryHandlers({
   /** For queries that call services: keep the last answer while the connection is lost. */
   const unlessLost = (stamp: string) => (link.isLost ? undefined : stamp);
   return {
-    link: { stamp: () => link.stamp(live), answer: () => linkAnswer(link, live, picture) },
+    link: { stamp: () => link.stamp(live), answer: () => linkAnswer(link, live, fleetView) },
     now: {
-      stamp: () => `${picture.stamp} ${live.stamp}`,
-      answer: () => overviewAnswer(live, picture),
+      stamp: () => `${fleetView.stamp} ${live.stamp}`,
+      answer: () => overviewAnswer(live, fleetView),
     },
-    progress: { stamp: ofRules, answer: ({ by }) => progressAnswer(picture, by) },
+    progress: { stamp: ofRules, answer: ({ by }) => progressAnswer(fleetView, by) },
     summary: {
       stamp: () =>
         unlessLost(`${live.configuration.stamp} ${live.workloads.value?.isWhole} ${live.held}`),
-      answer: ({ by }) => summaryAnswer(operator, picture, by),
+      answer: ({ by }) => summaryAnswer(operator, fleetView, by),
     },
     sample: {
       stamp: () => unlessLost(`${live.isReading} ${Math.floor(Date.now() / FLOWS_REFRESH_MS)}`),
       answer: () => sampleAnswer(operator),
     },
     workloads: {
-      stamp: () => picture.stamp,
-      answer: (ask) => workloadsAnswer(live, picture, ask),
+      stamp: () => fleetView.stamp,
+      answer: (ask) => workloadsAnswer(live, fleetView, ask),
     },
     workload: {
       stamp: ({ id }) => {
         const status = live.states.value?.get(id);
         const { headVersion, ackedVersion, state, detail } = status ?? {};
         return unlessLost(
-          `${ofHosts()} ${live.isReading} ${live.away} ${headVersion} ${ackedVersion} ${state} ${detail}`,
+          `${ofHosts()} ${live.isReading} ${live.downServices} ${headVersion} ${ackedVersion} ${state} ${detail}`,
         );
       },
-      answer: ({ id }) => workloadAnswer(operator, live, picture, id),
+      answer: ({ id }) => workloadAnswer(operator, live, fleetView, id),
     },
     matrix: {
-      stamp: (ask) => `${matrixCacheKey(picture, ask)} ${picture.alwaysAccept.stamp}`,
-      answer: (ask) => matrixAnswer(picture, ask),
+      stamp: (ask) => `${matrixCacheKey(fleetView, ask)} ${fleetView.alwaysAccept.stamp}`,
+      answer: (ask) => matrixAnswer(fleetView, ask),
     },
     cell: {
-      stamp: (ask) => `${matrixCacheKey(picture, ask)} ${picture.alwaysAccept.stamp}`,
-      answer: (ask) => cellAnswer(picture, ask),
+      stamp: (ask) => `${matrixCacheKey(fleetView, ask)} ${fleetView.alwaysAccept.stamp}`,
+      answer: (ask) => cellAnswer(fleetView, ask),
     },
     seen: {
       stamp: () => unlessLost(`${live.isReading} ${Math.floor(Date.now() / FLOWS_REFRESH_MS)}`),
-      answer: (ask) => flowsAnswer(operator, picture, ask),
+      answer: (ask) => flowsAnswer(operator, fleetView, ask),
     },
     flowList: {
-      stamp: (ask) => unlessLost(`${picture.stamp} ${flowStamp(flows, ask)}`),
-      answer: (ask) => flowListAnswer({ flows, live, picture }, ask),
+      stamp: (ask) => unlessLost(`${fleetView.stamp} ${flowStamp(flows, ask)}`),
+      answer: (ask) => flowListAnswer({ flows, live, fleetView }, ask),
     },
     flowCsv: {
       stamp: (ask) => unlessLost(`${live.isReading} ${flowStamp(flows, ask)}`),
-      answer: (ask) => flowCsvAnswer({ flows, live, picture }, ask),
+      answer: (ask) => flowCsvAnswer({ flows, live, fleetView }, ask),
     },
     flowRule: {
-      stamp: (ask) => unlessLost(`${picture.stamp} ${flowStamp(flows, ask)}`),
-      answer: (ask) => flowRuleAnswer({ flows, live, picture }, ask),
+      stamp: (ask) => unlessLost(`${fleetView.stamp} ${flowStamp(flows, ask)}`),
+      answer: (ask) => flowRuleAnswer({ flows, live, fleetView }, ask),
     },
     flowGroups: {
       stamp: () => unlessLost(`${Math.floor(Date.now() / FLOWS_REFRESH_MS)}`),
@@ -147,10 +147,10 @@ export function createQueryHandlers({
       },
     },
     connection: {
-      stamp: ({ to }) => `${ofHosts()} ${picture.statusOf(to)?.ackedVersion}`,
-      answer: (ask) => connectionAnswer(picture, ask),
+      stamp: ({ to }) => `${ofHosts()} ${fleetView.statusOf(to)?.ackedVersion}`,
+      answer: (ask) => connectionAnswer(fleetView, ask),
     },
-    route: { stamp: ofRules, answer: (ask) => routeAnswer(picture, ask) },
-    names: { stamp: ofRules, answer: (ask) => namesAnswer(picture, ask) },
+    route: { stamp: ofRules, answer: (ask) => routeAnswer(fleetView, ask) },
+    names: { stamp: ofRules, answer: (ask) => namesAnswer(fleetView, ask) },
   };
 }

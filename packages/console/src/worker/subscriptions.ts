@@ -106,14 +106,14 @@ export class Subscriptions {
    * suppressed, so that a brief outage does not blank the page.
    */
   #handleFailure(id: number, subscription: Subscription, problem: Problem): FromWorker | undefined {
-    const isAway = problem.kind === "away";
-    if (isAway) {
+    const isUnavailable = problem.kind === "unavailable";
+    if (isUnavailable) {
       setTimeout(() => {
         subscription.stamp = "";
         if (this.#open.get(id) === subscription) void this.#refresh(id, subscription);
       }, RETRY_MS);
     }
-    const isFirst = isAway && subscription.last === "answer";
+    const isFirst = isUnavailable && subscription.last === "answer";
     subscription.last = isFirst ? "silence" : "problem";
     return isFirst ? undefined : { id, problem };
   }

@@ -36,8 +36,8 @@ export class MaskedText {
     const read = readJsonFile(content);
     if (typeof read === "string") return undefined;
     const rule = profile.types.get(typeOf(path) ?? "");
-    const shown = redactSecrets(read.value, lastOf(path), rule);
-    return new MaskedText(shown === read.value ? text : writeJson(shown));
+    const redacted = redactSecrets(read.value, lastOf(path), rule);
+    return new MaskedText(redacted === read.value ? text : writeJson(redacted));
   }
 }
 

@@ -38,15 +38,15 @@ export function unifiedDiff(profile: Profile, file: DiffFile): string[] {
 }
 
 function hunksOf(lines: readonly DiffLine[]): string[] {
-  const shown: string[] = [];
+  const output: string[] = [];
   for (let index = 0; index < lines.length; index += 1) {
     if (lines[index]?.kind === "both") continue;
     const start = Math.max(0, index - CONTEXT_LINES);
     const end = hunkEnd(lines, index);
-    for (const line of hunk(lines, start, end)) shown.push(line);
+    for (const line of hunk(lines, start, end)) output.push(line);
     index = end - 1;
   }
-  return shown;
+  return output;
 }
 
 /** Returns the end index of the hunk whose first change is at `first`. Nearby changes join it. */

@@ -115,10 +115,10 @@ function entriesOf(root: string, folder: string): Dirent<Buffer>[] {
 
 function childOf(root: string, folder: string, name: Buffer): string {
   if (!isUtf8(name)) {
-    const shown = name.toString("latin1").replace(/[^\x20-\x7e]/g, "?");
+    const printable = name.toString("latin1").replace(/[^\x20-\x7e]/g, "?");
     throw new DeclaredError(
       "transport",
-      `${root}/${folder}: the name "${shown}" is not UTF-8; rename it`,
+      `${root}/${folder}: the name "${printable}" is not UTF-8; rename it`,
     );
   }
   return folder === "" ? name.toString("utf8") : `${folder}/${name.toString("utf8")}`;

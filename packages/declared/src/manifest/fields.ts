@@ -22,10 +22,10 @@ export const folderName: FieldReader<string> = (value) =>
     : "must be a name of letters, digits, _, . and -";
 
 /** Accepts one of the given strings. */
-export function oneOf<Word extends string>(words: readonly Word[]): FieldReader<Word> {
+export function oneOf<Choice extends string>(choices: readonly Choice[]): FieldReader<Choice> {
   return (value) => {
-    const found = words.find((each) => each === value);
-    return found === undefined ? `must be ${words.join(" or ")}` : { value: found };
+    const found = choices.find((each) => each === value);
+    return found === undefined ? `must be ${choices.join(" or ")}` : { value: found };
   };
 }
 

@@ -106,12 +106,16 @@ export function readProfile(data: ProfileData): Profile {
   };
 }
 
-function oneOf<Word extends string>(words: readonly Word[], text: string, profile: string): Word {
-  const found = words.find((word) => word === text);
+function oneOf<Choice extends string>(
+  choices: readonly Choice[],
+  text: string,
+  profile: string,
+): Choice {
+  const found = choices.find((word) => word === text);
   if (found === undefined) {
     throw new DeclaredError(
       "target",
-      `profile ${profile} has "${text}"; expected one of ${words.join(", ")}`,
+      `profile ${profile} has "${text}"; expected one of ${choices.join(", ")}`,
     );
   }
   return found;

@@ -76,9 +76,9 @@ function reportSecrets(source: Source, root: JsonValue, context: RenderContext):
 const PLACES_SHOWN = 5;
 
 function secretText(places: readonly SecretLocation[]): string {
-  const shown = places.slice(0, PLACES_SHOWN).map(({ path, kind }) => `${path} (${kind})`);
-  const rest = places.length - shown.length;
-  return `a secret at ${shown.join(", ")}${rest > 0 ? ` and ${rest} more places` : ""}`;
+  const visible = places.slice(0, PLACES_SHOWN).map(({ path, kind }) => `${path} (${kind})`);
+  const rest = places.length - visible.length;
+  return `a secret at ${visible.join(", ")}${rest > 0 ? ` and ${rest} more places` : ""}`;
 }
 
 function resourceFile(

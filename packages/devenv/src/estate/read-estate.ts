@@ -85,8 +85,8 @@ function readWorkloads(
   const workloads = list.map((entry: unknown, index) => {
     const fault: ReportFinding = (path, rule, message) => {
       const at = ["workloads", index, ...(path === "" ? [] : path.split("\0"))];
-      const shown = `workloads[${index}]${path === "" ? "" : `.${path.replaceAll("\0", ".")}`}`;
-      findings.push({ file, line: lineOf(at), path: shown, rule, message, warning: false });
+      const fieldPath = `workloads[${index}]${path === "" ? "" : `.${path.replaceAll("\0", ".")}`}`;
+      findings.push({ file, line: lineOf(at), path: fieldPath, rule, message, warning: false });
     };
     const workload = readWorkload(entry, fault);
     if (seen.has(workload.id)) fault("id", "duplicate-name", `${workload.id} is listed twice`);

@@ -36,11 +36,11 @@ export class Peer implements AsyncDisposable {
     this.#child = spawn(binary, args, { detached: true });
     this.#child.stdin.on("error", () => undefined);
     createInterface({ input: this.#child.stdout }).on("line", (line) => this.#handleResponse(line));
-    let words = "";
+    let errorOutput = "";
     this.#child.stderr.setEncoding("utf8").on("data", (part: string) => {
-      words = (words + part).slice(-2000);
+      errorOutput = (errorOutput + part).slice(-2000);
     });
-    this.#child.once("close", () => this.#handleExit(words));
+    this.#child.once("close", () => this.#handleExit(errorOutput));
     this.#child.once("error", (error) => this.#handleExit(error.message));
   }
 
@@ -128,9 +128,11 @@ export class Peer implements AsyncDisposable {
     else waiting?.reject(new SetupError("refused", `${this.host.name}: ${error}`));
   }
 
-  #handleExit(words: string): void {
+  #handleExit(errorOutput: string): void {
     for (const { reject } of this.#waiting.values()) {
-      reject(new SetupError("refused", `the peer in ${this.host.netns} exited: ${words.trim()}`));
+      reject(
+        new SetupError("refused", `the peer in ${this.host.netns} exited: ${errorOutput.trim()}`),
+      );
     }
     this.#waiting.clear();
   }

@@ -6,12 +6,12 @@ export function runTool(binary: string, args: readonly string[], input = ""): Pr
   return new Promise((resolve, reject) => {
     const child = spawn(binary, [...args]);
     let output = "";
-    let words = "";
+    let errorOutput = "";
     child.stdout.setEncoding("utf8").on("data", (part: string) => {
       output += part;
     });
     child.stderr.setEncoding("utf8").on("data", (part: string) => {
-      words += part;
+      errorOutput += part;
     });
     child.once("error", (error) => {
       reject(
@@ -23,9 +23,9 @@ export function runTool(binary: string, args: readonly string[], input = ""): Pr
     child.once("close", (code) => {
       if (code === 0) resolve(output);
       else {
-        const what = `${binary} ${args.join(" ")}: ${words.trim() || `exit ${code}`}`;
+        const what = `${binary} ${args.join(" ")}: ${errorOutput.trim() || `exit ${code}`}`;
         reject(
-          new SetupError(/not permitted|denied/i.test(words) ? "denied" : "refused", what, {
+          new SetupError(/not permitted|denied/i.test(errorOutput) ? "denied" : "refused", what, {
             hint: "network namespaces need root",
           }),
         );

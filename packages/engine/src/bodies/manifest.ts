@@ -132,7 +132,8 @@ function encodeRoute(
   writer: WireWriter,
 ): void {
   const { outbound, provenance, splits } = decision;
-  const { v4, v6 } = moment === "now" ? decision.shown : decision.shownBefore;
+  const { v4, v6 } =
+    moment === "now" ? decision.virtualAddresses : decision.previousVirtualAddresses;
   const begun = writer.begin(BODY.route);
   writeText(ROUTE.outbound, outbound, writer);
   writeText(ROUTE.route, provenance, writer);

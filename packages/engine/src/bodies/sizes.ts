@@ -111,8 +111,10 @@ function packedFieldBytes(values: readonly number[]): number {
 
 /** Bytes of a route as part of a policy, without tag and length. */
 function routeBytes(decision: Decision, sets: BodySets): number {
-  const { outbound, provenance, splits, shown } = decision;
-  const texts = [outbound, provenance, shown.v4, shown.v6].filter((text) => text !== "");
+  const { outbound, provenance, splits, virtualAddresses } = decision;
+  const texts = [outbound, provenance, virtualAddresses.v4, virtualAddresses.v6].filter(
+    (text) => text !== "",
+  );
   return (
     texts.reduce((sum, text) => sum + textFieldBytes(text), 0) +
     splits.reduce((sum, split) => sum + framed(splitBytes(split, sets)), 0)

@@ -26,9 +26,9 @@ export interface Decision {
   readonly provenance: string;
   /** In byte order of their keys. */
   readonly splits: readonly DecidedSplit[];
-  shown: RenderedAddresses;
-  /** The value of `shown` before the current flush. */
-  shownBefore: RenderedAddresses;
+  virtualAddresses: RenderedAddresses;
+  /** The value of `virtualAddresses` before the current flush. */
+  previousVirtualAddresses: RenderedAddresses;
   /** Cached encoding of the route as a BodyManifest field. Cleared when the route changes. */
   encoded: Uint8Array | undefined;
 }
@@ -49,7 +49,7 @@ export class RouteDecisions {
   /** Reverse index from endpoint sets to the decisions that use them. */
   readonly #byBucket = new Links();
   #dirty = new Set<Decision>();
-  #shownChanged = new Set<Decision>();
+  #readdressed = new Set<Decision>();
   readonly #lists = new Interner<RouteList>();
   /** Reverse index from decisions to the lists that contain them. */
   readonly #byDecision = new Links();
@@ -72,8 +72,8 @@ export class RouteDecisions {
           weight,
           bucket: this.#state.buckets.hold(tags),
         })),
-        shown: NO_ADDRESSES,
-        shownBefore: NO_ADDRESSES,
+        virtualAddresses: NO_ADDRESSES,
+        previousVirtualAddresses: NO_ADDRESSES,
         encoded: undefined,
       };
       this.#byOutbound.add(outbound, decision);
@@ -140,8 +140,9 @@ export class RouteDecisions {
    * Frees unreferenced lists and decisions, and discards their state from before the last flush.
    */
   sweep(): void {
-    for (const decision of this.#shownChanged) decision.shownBefore = decision.shown;
-    this.#shownChanged = new Set();
+    for (const decision of this.#readdressed)
+      decision.previousVirtualAddresses = decision.virtualAddresses;
+    this.#readdressed = new Set();
     for (const { index, decisions } of this.#lists.sweep()) {
       this.#byDecision.dropRight(index);
       for (const decision of decisions) this.#decisions.release(decision.index);
@@ -155,13 +156,17 @@ export class RouteDecisions {
 
   #updateAddresses(decision: Decision): boolean {
     const { v4, v6 } = this.#state.names.of(decision.outbound) ?? NO_ADDRESSES;
-    const shown = {
+    const virtualAddresses = {
       v4: decision.splits.some(({ bucket }) => bucket.v4 > 0) ? v4 : "",
       v6: decision.splits.some(({ bucket }) => bucket.v6 > 0) ? v6 : "",
     };
-    if (shown.v4 === decision.shown.v4 && shown.v6 === decision.shown.v6) return false;
-    decision.shown = shown;
-    this.#shownChanged.add(decision);
+    if (
+      virtualAddresses.v4 === decision.virtualAddresses.v4 &&
+      virtualAddresses.v6 === decision.virtualAddresses.v6
+    )
+      return false;
+    decision.virtualAddresses = virtualAddresses;
+    this.#readdressed.add(decision);
     return true;
   }
 }

@@ -43,8 +43,8 @@ export class ConfigReader {
   #loadProblem: string | undefined;
   #caughtUp = false;
 
-  constructor(parts: ConfigReaderDeps) {
-    this.#deps = parts;
+  constructor(deps: ConfigReaderDeps) {
+    this.#deps = deps;
     this.#log = this.#newLog();
   }
 

@@ -54,9 +54,9 @@ export class VersionReader<Log extends PartitionLog> {
   #lost: string | undefined;
   #endCheckpoints: () => void = () => undefined;
 
-  constructor(parts: VersionReaderDeps<Log>) {
-    this.#deps = parts;
-    this.#signal = parts.context.tasks.newSignal();
+  constructor(deps: VersionReaderDeps<Log>) {
+    this.#deps = deps;
+    this.#signal = deps.context.tasks.newSignal();
   }
 
   /** True once both streams have been read up to where they ended at the start. */

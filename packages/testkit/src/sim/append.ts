@@ -38,10 +38,10 @@ export interface DriverHost extends CoreHost {
 export class SimAppender {
   readonly #host: DriverHost;
   readonly #name: string;
-  readonly #link: () => "connected" | "away" | "dead";
+  readonly #link: () => "connected" | "disconnected" | "dead";
   #arrivalMs = 0;
 
-  constructor(host: DriverHost, name: string, link: () => "connected" | "away" | "dead") {
+  constructor(host: DriverHost, name: string, link: () => "connected" | "disconnected" | "dead") {
     this.#host = host;
     this.#name = name;
     this.#link = link;
@@ -50,15 +50,15 @@ export class SimAppender {
   append(effect: AppendEffect, done: (outcome: Outcome) => void): void {
     const stream = this.#host.stream(effect.stream);
     if (!stream.takes(effect.subject)) {
-      const words = `appends ${effect.subject}, which ${effect.stream} does not take`;
-      throw new Error(`${this.#name} ${words}`);
+      const errorText = `appends ${effect.subject}, which ${effect.stream} does not take`;
+      throw new Error(`${this.#name} ${errorText}`);
     }
     if (effect.expect !== undefined && effect.write === undefined) {
       throw new Error(`${this.#name} appends ${effect.subject} under a fence without a write id`);
     }
     if (effect.before !== undefined && stream.settings.allow_atomic !== true) {
-      const words = `${effect.stream} takes no batches`;
-      this.#later(() => done(failure("too-large", words)));
+      const errorText = `${effect.stream} takes no batches`;
+      this.#later(() => done(failure("too-large", errorText)));
       return;
     }
     this.#attempt(effect, stream, this.#host.schedule.nowMs + RESOLVE_MS, done);
@@ -100,8 +100,8 @@ export class SimAppender {
       } else if (answer.kind === "stored") {
         this.#later(() => done(appended(effect, answer.sequence)));
       } else if (answer.kind === "full") {
-        const words = `append to ${effect.subject}: insufficient resources (10023)`;
-        this.#later(() => done(failure("unavailable", words)));
+        const errorText = `append to ${effect.subject}: insufficient resources (10023)`;
+        this.#later(() => done(failure("unavailable", errorText)));
       } else {
         const detail = `wrong last sequence: ${answer.last}`;
         this.#later(() => this.#resolveFence(effect, stream, detail, done));

@@ -57,7 +57,7 @@ export class SimDriver implements Driver {
     this.#denied = denied;
     this.#telemetry = telemetry;
     this.#appender = new SimAppender(host, name, () =>
-      this.#dead ? "dead" : this.#connected ? "connected" : "away",
+      this.#dead ? "dead" : this.#connected ? "connected" : "disconnected",
     );
   }
 
@@ -339,8 +339,8 @@ export class SimDriver implements Driver {
 
   #refusal(subject: string, payload: Uint8Array): Outcome | undefined {
     if (payload.length > this.#host.maxPayload) {
-      const words = `message for ${subject} has ${payload.length} bytes`;
-      return failure("too-large", `${words}, ${this.#host.maxPayload} are allowed`);
+      const errorText = `message for ${subject} has ${payload.length} bytes`;
+      return failure("too-large", `${errorText}, ${this.#host.maxPayload} are allowed`);
     }
     return this.#isDenied(subject)
       ? failure("denied", `no permission to publish to ${subject}`)

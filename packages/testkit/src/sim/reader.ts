@@ -48,7 +48,7 @@ export class SimReader {
   #caughtUp = false;
   #scheduled = false;
   #over = false;
-  #away = false;
+  #isDisconnected = false;
 
   constructor(
     host: CoreHost,
@@ -87,7 +87,7 @@ export class SimReader {
 
   /** Schedules a check for new records. */
   wake(): void {
-    if (this.#scheduled || this.#over || this.#away) return;
+    if (this.#scheduled || this.#over || this.#isDisconnected) return;
     this.#scheduled = true;
     const { faults } = this.#host;
     if (this.#replicated === undefined && chance(this.#host, faults.lag)) this.#fallBehind();
@@ -104,12 +104,12 @@ export class SimReader {
 
   /** Pauses delivery until `reconnect`. */
   disconnect(): void {
-    this.#away = true;
+    this.#isDisconnected = true;
   }
 
   /** Resumes delivery, after checking that the stream is unchanged. */
   reconnect(): void {
-    this.#away = false;
+    this.#isDisconnected = false;
     this.#suspicious = true;
     this.#isRevived = true;
     this.#passed = 0;
@@ -135,7 +135,7 @@ export class SimReader {
   }
 
   #pump(): void {
-    if (this.#over || this.#away) return;
+    if (this.#over || this.#isDisconnected) return;
     if (!this.#stream.hasLeader && (!this.#caughtUp || this.#suspicious)) {
       // Starting, resuming and catching up all need the leader's answer.
       this.#host.schedule.after(RETRY_MS, () => this.wake());

@@ -23,8 +23,8 @@ export class GatewayInbox {
   readonly #deps: GatewayInboxDeps;
   readonly #unlisted = new UnlistedSessions();
 
-  constructor(parts: GatewayInboxDeps) {
-    this.#deps = parts;
+  constructor(deps: GatewayInboxDeps) {
+    this.#deps = deps;
   }
 
   /** Subscribes to the announcements, and starts publishing a beacon every second. */

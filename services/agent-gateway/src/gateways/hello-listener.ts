@@ -28,8 +28,8 @@ export class HelloListener {
   #unsubscribeAll: (() => void) | undefined;
   #isStopped = false;
 
-  constructor(parts: HelloListenerDeps) {
-    this.#deps = parts;
+  constructor(deps: HelloListenerDeps) {
+    this.#deps = deps;
   }
 
   /** Starts the periodic check for unanswered Hellos. */

@@ -22,8 +22,8 @@ interface GuestAcksDeps {
 export class GuestAcks {
   readonly #deps: GuestAcksDeps;
 
-  constructor(parts: GuestAcksDeps) {
-    this.#deps = parts;
+  constructor(deps: GuestAcksDeps) {
+    this.#deps = deps;
   }
 
   /** Handles a GuestAck. It affects only the guests of the push in flight and the host's members. */
@@ -74,7 +74,7 @@ export class GuestAcks {
     } else if (ack.status === AckStatus.OUT_OF_STEP) {
       hosted.setHeld(guest, undefined);
     }
-    guest.shown.touch();
+    guest.status.touch();
     events.acked(guest.agent.workload, ack);
     hosted.dirty.add(guest);
   }

@@ -33,9 +33,9 @@ export class GuestPusher {
   /** Separate from the sender of snapshots, so that no host's own policy waits behind guests. */
   readonly #transfers: ChunkedSender;
 
-  constructor(parts: GuestPusherDeps) {
-    this.#deps = parts;
-    this.#transfers = new ChunkedSender(parts.context, parts.downs);
+  constructor(deps: GuestPusherDeps) {
+    this.#deps = deps;
+    this.#transfers = new ChunkedSender(deps.context, deps.downs);
   }
 
   /** Evaluates a host's dirty guests, and sends the next push if it is due. */
@@ -65,8 +65,8 @@ export class GuestPusher {
     const { workload } = guest.agent;
     hosted.loading.delete(guest);
     if (hosted.members.get(workload) === guest) {
-      guest.shown.setNotEnforced(this.#whyNotEnforced(hosted, guest));
-      guest.shown.setOutdatedInstance(hasEarlierInstance(guest, logs));
+      guest.status.setNotEnforced(this.#whyNotEnforced(hosted, guest));
+      guest.status.setOutdatedInstance(hasEarlierInstance(guest, logs));
       const due = hosted.takesGuests ? reconciler.evaluate(guest) : undefined;
       const ready = due && this.#prepare(hosted, guest, due);
       hosted.setReady(guest, ready);

@@ -35,8 +35,8 @@ export class GuestTable {
   /** The members of all sessions, by id. */
   readonly #members = new Map<string, Guest>();
 
-  constructor(parts: GuestTableDeps) {
-    this.#deps = parts;
+  constructor(deps: GuestTableDeps) {
+    this.#deps = deps;
   }
 
   /** The guests that this gateway lists, including those of offline hosts. */
@@ -181,7 +181,7 @@ export class GuestTable {
       },
       sync,
       presence: link.presence,
-      shown: new SessionStatus(),
+      status: new SessionStatus(),
       placement: {
         instance,
         sentInstance: instance,

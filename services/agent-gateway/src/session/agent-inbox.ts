@@ -49,10 +49,10 @@ export class AgentInbox {
   readonly #probes: IdentityProbes;
   readonly #guestAcks: GuestAcks;
 
-  constructor(parts: AgentInboxDeps) {
-    this.#deps = parts;
-    this.#probes = new IdentityProbes(parts);
-    this.#guestAcks = new GuestAcks(parts);
+  constructor(deps: AgentInboxDeps) {
+    this.#deps = deps;
+    this.#probes = new IdentityProbes(deps);
+    this.#guestAcks = new GuestAcks(deps);
   }
 
   /** Subscribes to messages from the agents whose sessions are on this gateway. */
@@ -175,7 +175,7 @@ export class AgentInbox {
     };
     const sync = this.#createSyncState(workload, hello, isLate);
     if (sync.has.version > 0 || sync.enforces) logs.noteAgentPolicy(agent.workload);
-    const session = { agent, sync, presence: new Presence(moment()), shown: new SessionStatus() };
+    const session = { agent, sync, presence: new Presence(moment()), status: new SessionStatus() };
     table.open(session, logs.registry.has(workload));
     this.#acknowledge(session);
     const taken = create(SessionTakenSchema, {
@@ -225,7 +225,7 @@ export class AgentInbox {
 
   #handleAck(session: Session, ack: PolicyAck, moment: StepClock): void {
     this.#deps.reconciler.recordOutcome(session, session.sync.handleAck(ack, moment));
-    session.shown.touch();
+    session.status.touch();
     this.#deps.events.acked(session.agent.workload, ack);
     this.#deps.reconciler.reconcile(session);
   }
@@ -265,14 +265,14 @@ export class AgentInbox {
     const hosted = guests.of(session);
     if (hosted === undefined) return;
     if (body.case === "farewell") {
-      for (const { shown } of hosted.members.values()) {
-        shown.setState(AgentState.OFFLINE, "its host's agent was stopped");
+      for (const { status } of hosted.members.values()) {
+        status.setState(AgentState.OFFLINE, "its host's agent was stopped");
       }
       return;
     }
     if (body.case === "guestFlows") {
       for (const watermark of body.value.guests) {
-        hosted.members.get(watermark.workload)?.shown.setFlowPosition(watermark);
+        hosted.members.get(watermark.workload)?.status.setFlowPosition(watermark);
       }
       return;
     }
@@ -284,7 +284,7 @@ export class AgentInbox {
 
   #dispatch(session: Session, body: Up["body"], moment: StepClock): void {
     const { context, logs, reconciler, reports, flows } = this.#deps;
-    const { sync, shown } = session;
+    const { sync, status } = session;
     const patienceMs = context.heartbeatMs * DEAD_INTERVALS;
     switch (body.case) {
       case "ack":
@@ -293,9 +293,9 @@ export class AgentInbox {
       case "heartbeat": {
         const { version } = sync.has;
         reconciler.recordOutcome(session, sync.handleHeartbeat(body.value, moment, patienceMs));
-        shown.setDriftCount(body.value.driftCount);
-        shown.setFlowPosition(body.value);
-        if (sync.has.version !== version) shown.touch();
+        status.setDriftCount(body.value.driftCount);
+        status.setFlowPosition(body.value);
+        if (sync.has.version !== version) status.touch();
         reconciler.reconcile(session);
         this.#dispatchForGuests(session, body);
         return;
@@ -319,7 +319,7 @@ export class AgentInbox {
       case "farewell":
         // Backdate the last message, so that the next liveness check ends the session.
         session.presence.recordShutdown(moment.monotonicMs - patienceMs - 1);
-        shown.setState(AgentState.OFFLINE, "stopped");
+        status.setState(AgentState.OFFLINE, "stopped");
         this.#dispatchForGuests(session, body);
         return;
       default:

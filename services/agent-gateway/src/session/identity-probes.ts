@@ -79,7 +79,7 @@ export class IdentityProbes {
     // one from a process that has ended.
     const session = table.get(speaker.workload);
     if (probe.seniority?.duplicate === true && session?.agent.session === Number(sessionNumber)) {
-      this.#report(session, shownAddresses(probe.addresses).join(", ") || "an unknown address");
+      this.#report(session, listedAddresses(probe.addresses).join(", ") || "an unknown address");
     }
   }
 
@@ -91,7 +91,7 @@ export class IdentityProbes {
     if (own?.agent.nonce === nonce) return false;
     if (seniority.duplicate || displaced) return true;
     if (own !== undefined && own.agent.session > lastSession) {
-      if (own.shown.state !== AgentState.OFFLINE) return true;
+      if (own.status.state !== AgentState.OFFLINE) return true;
     }
     const other = others.entries.get(workload);
     return (
@@ -111,7 +111,7 @@ export class IdentityProbes {
       nonce: hello.nonce,
       gateway: context.instance,
       seniority: hello.seniority,
-      addresses: shownAddresses(hello.inventory?.addresses ?? []),
+      addresses: listedAddresses(hello.inventory?.addresses ?? []),
     };
     // A known duplicate must not take over while the original only restarts or reconnects.
     const waitMs = hello.seniority?.duplicate ? context.heartbeatMs * DEAD_INTERVALS : WAIT_MS;
@@ -130,7 +130,7 @@ export class IdentityProbes {
     const { outbox, tasks, moment } = this.#deps.context;
     const isNew = !this.#refusedMs.has(session);
     this.#refusedMs.set(session, moment().monotonicMs);
-    session.shown.setDuplicate(addresses);
+    session.status.setDuplicate(addresses);
     if (isNew) {
       const { workload } = session.agent;
       outbox.log("error", "a second agent with the same identity is refused", {
@@ -148,7 +148,7 @@ export class IdentityProbes {
       leftMs = (this.#refusedMs.get(session) ?? 0) + REPORTED_MS - moment().monotonicMs;
     }
     this.#refusedMs.delete(session);
-    session.shown.setDuplicate(undefined);
+    session.status.setDuplicate(undefined);
   }
 }
 
@@ -158,7 +158,7 @@ function slotOf({ workload }: AgentIdentity, { seniority }: Pick<Hello, "seniori
 }
 
 /** Returns a few addresses that are safe to print. The input comes from a host and is shown to operators. */
-function shownAddresses(reported: readonly string[]): string[] {
+function listedAddresses(reported: readonly string[]): string[] {
   return reported
     .slice(0, ADDRESSES_SHOWN)
     .map((text) => text.split(/[/%]/, 1)[0] ?? "")

@@ -25,8 +25,8 @@ interface LogChangesDeps extends Sessions {
 export class LogChanges {
   readonly #deps: LogChangesDeps;
 
-  constructor(parts: LogChangesDeps) {
-    this.#deps = parts;
+  constructor(deps: LogChangesDeps) {
+    this.#deps = deps;
   }
 
   /** Handles a workload that was added to or removed from the registry, or whose headers changed. */

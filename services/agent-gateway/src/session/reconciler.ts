@@ -68,9 +68,9 @@ export class Reconciler {
   readonly #reconnectedMs = new WeakMap<Session, number>();
   #isStopped = false;
 
-  constructor(parts: ReconcilerDeps) {
-    this.#deps = parts;
-    this.#deadline = new ConfirmDeadline(parts.context, parts.logs);
+  constructor(deps: ReconcilerDeps) {
+    this.#deps = deps;
+    this.#deadline = new ConfirmDeadline(deps.context, deps.logs);
   }
 
   /** Members that are waiting for an external change, or for a retry delay to pass. */
@@ -94,7 +94,7 @@ export class Reconciler {
     this.#awaiting.delete(digest);
     if (this.#deps.bodies.modeOf(digest) !== EnforcementMode.UNSPECIFIED) {
       // STATUS shows the mode, and the page may have been written before the mode was known.
-      for (const { shown } of members) shown.touch();
+      for (const { status } of members) status.touch();
     }
     return members;
   }
@@ -134,7 +134,7 @@ export class Reconciler {
   /** Decides a member's next action and updates its status. Returns the push if one is due. */
   evaluate(member: Member): DuePush | undefined {
     const { logs, traces, bodies, conflicts } = this.#deps;
-    const { sync, shown } = member;
+    const { sync, status } = member;
     const decision = decideAction(member, logs);
     this.#blocked.delete(member);
     switch (decision.kind) {
@@ -142,11 +142,11 @@ export class Reconciler {
         if (sync.pending.length === 0 && decision.state !== AgentState.DEGRADED) {
           this.#blocked.add(member);
         }
-        shown.setState(decision.state, decision.detail);
+        status.setState(decision.state, decision.detail);
         return undefined;
       case "synced":
         traces.unassign(member);
-        this.#showHead(member, AgentState.SYNCED, shown.reportProblem);
+        this.#showHead(member, AgentState.SYNCED, status.reportProblem);
         // Keep the body cached: it is the base of the next delta, and STATUS shows its mode.
         if (bodies.get(sync.sent.digest) === undefined) this.#await(member, sync.sent.digest);
         return undefined;
@@ -256,7 +256,7 @@ export class Reconciler {
     const level = member.agent.profile.schemaLevel;
     if (level >= schemaLevelOf(body.policy)) return true;
     // Nothing needs polling: a new head or a new Hello causes the next reconciliation.
-    member.shown.setState(AgentState.DEGRADED, tooOldDetail(level, schemaLevelOf(body.policy)));
+    member.status.setState(AgentState.DEGRADED, tooOldDetail(level, schemaLevelOf(body.policy)));
     return false;
   }
 
@@ -344,7 +344,7 @@ export class Reconciler {
   }
 
   #block(member: Member, detail: string): void {
-    member.shown.setState(AgentState.PENDING, detail);
+    member.status.setState(AgentState.PENDING, detail);
     this.#blocked.add(member);
   }
 
@@ -354,12 +354,12 @@ export class Reconciler {
     this.#awaiting.set(digest, members);
   }
 
-  #showHead({ agent, shown }: Member, state: AgentState, detail: string): void {
+  #showHead({ agent, status }: Member, state: AgentState, detail: string): void {
     const refused = this.#deps.logs.partition(agent.partition).refused.get(agent.workload);
     if (refused === undefined) {
-      shown.setState(state, detail);
+      status.setState(state, detail);
     } else {
-      shown.setState(AgentState.DEGRADED, `not rendered: ${refused}`);
+      status.setState(AgentState.DEGRADED, `not rendered: ${refused}`);
     }
   }
 }

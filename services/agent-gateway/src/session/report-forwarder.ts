@@ -151,8 +151,8 @@ export class ReportForwarder {
     this.#latest.delete(workload);
     if (code === "not_found") this.#buffer(member, report.inventory);
     // An unregistered workload already has its own state in STATUS.
-    const isShown = problem !== "" && code !== "not_found";
-    member.shown.setReportProblem(isShown ? `report refused: ${problem}` : "");
+    const isReported = problem !== "" && code !== "not_found";
+    member.status.setReportProblem(isReported ? `report refused: ${problem}` : "");
     this.#settled(member);
   }
 

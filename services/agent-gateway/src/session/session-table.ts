@@ -97,7 +97,7 @@ export class SessionTable {
   /** Returns the next tenth of the open sessions, round-robin. */
   nextSweepGroup(): readonly Session[] {
     this.#sweepGroup = (this.#sweepGroup + 1) % SWEEP_GROUPS;
-    return this.sessions.filter(({ shown }) => shown.place % SWEEP_GROUPS === this.#sweepGroup);
+    return this.sessions.filter(({ status }) => status.place % SWEEP_GROUPS === this.#sweepGroup);
   }
 
   /** Removes ended sessions whose agents have been silent for longer than `OFFLINE_RETENTION_MS`. */

@@ -27,7 +27,7 @@ interface MemberState {
   /** When the agent's last message arrived. */
   readonly presence: Readonly<Presence>;
   /** The workload's state as shown in STATUS. */
-  readonly shown: Readonly<SessionStatus>;
+  readonly status: Readonly<SessionStatus>;
 }
 
 /** The link to one agent, which is also the member for the agent's own workload. */

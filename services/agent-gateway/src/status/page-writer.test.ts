@@ -20,7 +20,7 @@ function session(workload: string): Session {
     agent: { ...agent, profile: { schemaLevel: 1, version: "test", facts: {} } },
     sync: new SyncState({ has, ...start, needsSnapshot: false, lastError: "" }),
     presence,
-    shown: new SessionStatus(),
+    status: new SessionStatus(),
   };
 }
 
@@ -49,7 +49,7 @@ class Bench {
   tenths(count: number, isBusy: boolean): void {
     for (let tenth = 0; tenth < count; tenth += 1) {
       this.nowMs += 100;
-      if (isBusy) for (const { shown } of this.#sessions) shown.touch();
+      if (isBusy) for (const { status } of this.#sessions) status.touch();
       for (const [id, atMs] of this.#timers) {
         if (atMs <= this.nowMs) {
           this.#timers.delete(id);

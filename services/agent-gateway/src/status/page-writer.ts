@@ -106,19 +106,19 @@ export class StatusPageWriter {
       page.members[place % PAGE_SIZE] = member;
       page.used += 1;
       page.touch();
-      member.shown.setPage(page, place);
+      member.status.setPage(page, place);
     }
   }
 
   /** Removes the member from its page. */
-  remove({ shown }: Member): void {
-    const page = this.#pages[Math.floor(shown.place / PAGE_SIZE)];
+  remove({ status }: Member): void {
+    const page = this.#pages[Math.floor(status.place / PAGE_SIZE)];
     if (page !== undefined) {
-      page.members[shown.place % PAGE_SIZE] = undefined;
+      page.members[status.place % PAGE_SIZE] = undefined;
       page.used -= 1;
       page.touch();
-      this.#free.push(shown.place);
-      shown.setPage(undefined, -1);
+      this.#free.push(status.place);
+      status.setPage(undefined, -1);
     }
   }
 
@@ -187,21 +187,21 @@ export class StatusPageWriter {
 const NO_POLICY = { version: 0, digest: "" };
 
 /** Returns the policy that the agent has for a member. A guest's new instance starts without one. */
-export function ackedOf({ sync, shown }: Member): { version: number; digest: string } {
-  return shown.hasOutdatedInstance ? NO_POLICY : sync.has;
+export function ackedOf({ sync, status }: Member): { version: number; digest: string } {
+  return status.hasOutdatedInstance ? NO_POLICY : sync.has;
 }
 
 /** Builds a member's STATUS entry. */
 export function statusOf(member: Member, gateway: string, head: HeadView): WorkloadStatus {
-  const { agent, sync, presence, shown, link } = member;
+  const { agent, sync, presence, status, link } = member;
   const acked = ackedOf(member);
   // A plain literal is faster than `create`, which looks up each field by name. This runs for every
   // member after every change.
   return {
     $typeName: "ringwall.v1.WorkloadStatus",
     workload: agent.workload,
-    state: shown.state,
-    detail: shown.detail.slice(0, DETAIL_LIMIT),
+    state: status.state,
+    detail: status.detail.slice(0, DETAIL_LIMIT),
     epoch: head.epoch,
     headVersion: BigInt(head.version),
     ackedVersion: BigInt(acked.version),
@@ -212,11 +212,11 @@ export function statusOf(member: Member, gateway: string, head: HeadView): Workl
     session: BigInt(agent.session),
     agentVersion: agent.profile.version,
     facts: link === undefined ? agent.profile.facts : {},
-    driftCount: shown.driftCount,
-    mode: shown.isEnforceable ? head.mode : EnforcementMode.UNSPECIFIED,
+    driftCount: status.driftCount,
+    mode: status.isEnforceable ? head.mode : EnforcementMode.UNSPECIFIED,
     ackedUnixMs: BigInt(Math.trunc(sync.ackedUnixMs)),
-    flowsId: shown.flowsId,
-    flowsUntilUnixS: shown.flowsUntilUnixS,
+    flowsId: status.flowsId,
+    flowsUntilUnixS: status.flowsUntilUnixS,
     schemaLevel: agent.profile.schemaLevel,
     host: link?.agent.workload ?? "",
     inputs: sync.inputs,

@@ -60,8 +60,8 @@ interface DeliveryState {
 export class StatusQueries {
   readonly #deps: QueryDeps;
 
-  constructor(parts: QueryDeps) {
-    this.#deps = parts;
+  constructor(deps: QueryDeps) {
+    this.#deps = deps;
   }
 
   /** Lists delivery states, sorted bytewise by workload id. */
@@ -167,8 +167,8 @@ export class StatusQueries {
   #deliveryState(workload: string): DeliveryState {
     const session = this.#session(workload);
     if (session !== undefined) {
-      const { state, detail } = session.presence.isOpen ? session.shown : OFFLINE;
-      const ackedVersion = session.shown.isEnforceable ? ackedOf(session).version : 0;
+      const { state, detail } = session.presence.isOpen ? session.status : OFFLINE;
+      const ackedVersion = session.status.isEnforceable ? ackedOf(session).version : 0;
       return { state, detail, ackedVersion };
     }
     const entry = this.#entry(workload);

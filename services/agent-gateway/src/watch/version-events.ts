@@ -156,10 +156,10 @@ export class VersionEvents {
    */
   #describe(entry: Entry): void {
     const { event } = entry;
-    const words = this.#describeChanges(entry.fromDigest, entry.toDigest);
+    const description = this.#describeChanges(entry.fromDigest, entry.toDigest);
     const waitedMs = this.#context.moment().monotonicMs - entry.sinceMs;
-    if (words === undefined && waitedMs < DESCRIBE_TIMEOUT_MS) return;
-    event.changes = [...(words ?? ["the list of changes is temporarily unavailable"])];
+    if (description === undefined && waitedMs < DESCRIBE_TIMEOUT_MS) return;
+    event.changes = [...(description ?? ["the list of changes is temporarily unavailable"])];
     event.mode = this.#bodies.modeOf(entry.toDigest);
     entry.fromDigest = "";
     entry.toDigest = "";
@@ -178,13 +178,13 @@ export class VersionEvents {
     const before = this.#bodies.get(fromDigest);
     if (step === undefined || before === undefined) return undefined;
     const { changes } = fromBinary(PolicyDeltaSchema, step);
-    const words = describeChanges(
+    const description = describeChanges(
       changes.slice(0, MAX_CHANGES_DESCRIBED),
       before.policy.orderedRules,
     );
     return changes.length > MAX_CHANGES_DESCRIBED
-      ? [...words, `and ${changes.length - MAX_CHANGES_DESCRIBED} more`]
-      : words;
+      ? [...description, `and ${changes.length - MAX_CHANGES_DESCRIBED} more`]
+      : description;
   }
 
   #next(cursor: VersionCursor, maxBytes: number): WatchNext | undefined {

@@ -23,16 +23,16 @@ export type QueryPools = Readonly<Record<"readers" | "summaries" | "guard", Oper
 /** Registers the `flow.*` queries. */
 export function addFlowOperations(
   { readers, summaries, guard }: QueryPools,
-  parts: QueryDeps,
+  deps: QueryDeps,
 ): void {
   readers.add("flow.list", function* ({ filter, sinceUnixMs, onlyNotAllowed, after, outbound }) {
-    const span = spanSince(parts.context, sinceUnixMs);
-    const selected = yield* select(parts, filter, span);
-    const table = parts.log.tables[outbound ? "outbound" : "inbound"];
+    const span = spanSince(deps.context, sinceUnixMs);
+    const selected = yield* select(deps, filter, span);
+    const table = deps.log.tables[outbound ? "outbound" : "inbound"];
     return {
       outbound,
       sample: table.hasSample,
-      ...(yield* listFlows(parts, { table, selected, span, onlyNotAllowed, after })),
+      ...(yield* listFlows(deps, { table, selected, span, onlyNotAllowed, after })),
     };
   });
   readers.add("flow.groups", function* (request) {
@@ -40,10 +40,10 @@ export function addFlowOperations(
     if (keys.length === 0 || keys.length > MAX_KEYS) {
       throw new ApiFailure("invalid", `got ${keys.length} label keys; expected 1 to ${MAX_KEYS}`);
     }
-    const span = spanSince(parts.context, sinceUnixMs);
-    const selected = yield* select(parts, filter, span);
-    const table = parts.log.tables[outbound ? "outbound" : "inbound"];
-    const calling = callers && new Set((yield* select(parts, callers, span)).map(({ id }) => id));
+    const span = spanSince(deps.context, sinceUnixMs);
+    const selected = yield* select(deps, filter, span);
+    const table = deps.log.tables[outbound ? "outbound" : "inbound"];
+    const calling = callers && new Set((yield* select(deps, callers, span)).map(({ id }) => id));
     const isWanted = flowFilter(onlyNotAllowed);
     const groups = groupFlows(
       table,
@@ -53,7 +53,7 @@ export function addFlowOperations(
       (flow) => isWanted(flow) && calling?.has(flow.source.party.workload) !== false,
     );
     yield* yieldToMailbox();
-    const evidence = createGapLookup(table, parts, span);
+    const evidence = createGapLookup(table, deps, span);
     return {
       outbound,
       sample: table.hasSample,
@@ -71,9 +71,9 @@ export function addFlowOperations(
       missing: selected.filter(({ id }) => evidence(id).length > 0).length,
     };
   });
-  readers.add("flow.check", (request) => checkDraft(parts, request));
-  guard.add("flow.check", (request) => checkDraft(parts, request));
-  summaries.add("flow.summary", (request) => summarizeFlows(parts, request));
+  readers.add("flow.check", (request) => checkDraft(deps, request));
+  guard.add("flow.check", (request) => checkDraft(deps, request));
+  summaries.add("flow.summary", (request) => summarizeFlows(deps, request));
 }
 
 /** Selects among the registered workloads and the deleted guests that ran during `span`. */

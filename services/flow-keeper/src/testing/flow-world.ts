@@ -41,7 +41,7 @@ export class FlowWorld {
   readonly #writer: BusWriter;
   readonly #addresses = new Map<string, string>();
   /** Hosts without a session, by workload. */
-  readonly #away = new Set<string>();
+  readonly #offline = new Set<string>();
   /** Hosts whose agent is dead. Their kernels keep counting. */
   readonly #killed = new Set<string>();
   #minute = 0;
@@ -115,9 +115,9 @@ export class FlowWorld {
   }
 
   /** Disconnects or reconnects a host. */
-  setAway(workload: string, isAway: boolean): void {
-    if (isAway) this.#away.add(workload);
-    else this.#away.delete(workload);
+  setOffline(workload: string, isOffline: boolean): void {
+    if (isOffline) this.#offline.add(workload);
+    else this.#offline.delete(workload);
   }
 
   /** Kills or restarts a host's agent. */
@@ -144,11 +144,11 @@ export class FlowWorld {
     const running = this.hosts.filter(({ workload }) => !this.#killed.has(workload));
     for (const host of running) {
       const pages = host.read(this.nowS, this.#minute % 60 === 0);
-      if (this.#away.has(host.workload)) continue;
+      if (this.#offline.has(host.workload)) continue;
       for (const page of pages) if (!isLost()) this.#send(host, page);
     }
     const workloads = running
-      .filter(({ workload }) => !this.#away.has(workload))
+      .filter(({ workload }) => !this.#offline.has(workload))
       .map(({ workload, word }) => ({
         workload,
         state: AgentState.SYNCED,

@@ -73,7 +73,7 @@ async function labelsOf(id: string): Promise<Readonly<Record<string, string>>> {
   return (await recordOf(id))?.labels ?? {};
 }
 
-interface PodParts {
+interface PodDeps {
   readonly ready?: boolean;
   readonly node?: string;
   readonly phase?: string;
@@ -81,7 +81,7 @@ interface PodParts {
   readonly labels?: Readonly<Record<string, string>>;
 }
 
-function pod(name: string, more: PodParts = {}): object {
+function pod(name: string, more: PodDeps = {}): object {
   return podJson({ namespace: "shop", name, labels: { app: "web" }, ips: ["10.0.0.1"], ...more });
 }
 

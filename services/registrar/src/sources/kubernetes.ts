@@ -38,19 +38,19 @@ interface KubernetesAdapterDeps extends PolicySyncDeps, MissingPodsDeps {
  * workloads whose pods are gone are removed.
  */
 export async function runKubernetes(
-  parts: KubernetesAdapterDeps,
+  deps: KubernetesAdapterDeps,
   signal: AbortSignal,
 ): Promise<void> {
   while (!signal.aborted) {
-    if (parts.isActive()) {
-      const incarnation = parts.incarnation?.();
+    if (deps.isActive()) {
+      const incarnation = deps.incarnation?.();
       const turn = new AbortController();
       const ended = AbortSignal.any([signal, turn.signal]);
       const running = Promise.all([
-        new KubernetesSync(parts, ended).run(() => turn.abort()),
-        new NodeSync(parts, ended).run(),
+        new KubernetesSync(deps, ended).run(() => turn.abort()),
+        new NodeSync(deps, ended).run(),
       ]);
-      while (!ended.aborted && parts.isActive() && parts.incarnation?.() === incarnation) {
+      while (!ended.aborted && deps.isActive() && deps.incarnation?.() === incarnation) {
         await pause(POLL_INTERVAL_MS, ended);
       }
       turn.abort();
@@ -85,18 +85,18 @@ class KubernetesSync {
   #lastTurn: Promise<void> = Promise.resolve();
   #flushTimer: NodeJS.Timeout | undefined;
 
-  constructor(parts: KubernetesAdapterDeps, signal: AbortSignal) {
-    this.#deps = parts;
+  constructor(deps: KubernetesAdapterDeps, signal: AbortSignal) {
+    this.#deps = deps;
     this.#signal = signal;
-    this.#identity = new ClusterIdentity(parts.cluster);
-    const writer = new RegistryWriter(parts.api, signal, ({ id, error, problems }) => {
+    this.#identity = new ClusterIdentity(deps.cluster);
+    const writer = new RegistryWriter(deps.api, signal, ({ id, error, problems }) => {
       if (error !== undefined || problems.length > 0) {
         const codes = problems.map((problem) => problem.code);
         const fields = { workload: id, problems: codes, error: error?.message ?? "" };
-        parts.log("warn", "a pod's registration has problems", fields);
+        deps.log("warn", "a pod's registration has problems", fields);
       }
     });
-    this.#writer = new PolicySync(parts, { writer, takePods: () => this.#takePods() }, signal);
+    this.#writer = new PolicySync(deps, { writer, takePods: () => this.#takePods() }, signal);
   }
 
   /** Runs until the signal aborts. Calls `end` if the sync must start over. */

@@ -43,8 +43,8 @@ export class RenderGate {
   readonly #lostIn = new Map<number, string>();
   #reported: string | undefined;
 
-  constructor(parts: RenderGateDeps) {
-    this.#deps = parts;
+  constructor(deps: RenderGateDeps) {
+    this.#deps = deps;
   }
 
   /** The reason why rendering and emitting are blocked, or undefined if they are allowed. */

@@ -22,8 +22,8 @@ export class UnchangedWriter {
   readonly #log = new UnchangedLog();
   #isRead = false;
 
-  constructor(parts: UnchangedWriterDeps) {
-    this.#deps = parts;
+  constructor(deps: UnchangedWriterDeps) {
+    this.#deps = deps;
   }
 
   /** Starts the reader and the writer task. */

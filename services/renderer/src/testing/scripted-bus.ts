@@ -27,7 +27,7 @@ export class ScriptedBus {
   /** If false, `again` messages stay queued, as in a busy mailbox. */
   runSlices = true;
   /** While true, `read-last` effects fail as unavailable. */
-  isStoreAway = false;
+  isStoreDown = false;
   nowMs = 1_000;
   #slices: Message[] = [];
 
@@ -163,7 +163,7 @@ export class ScriptedBus {
         this.#readers.delete(effect.reader);
         break;
       case "read-last": {
-        if (this.isStoreAway) {
+        if (this.isStoreDown) {
           const { kind, tag, stream } = effect;
           const failed = { kind: "failed", effect: kind, code: "unavailable" } as const;
           this.#mailbox.push({ ...failed, tag, detail: stream });

@@ -112,10 +112,10 @@ export class Committer {
   readonly #mutex: Mutex;
   readonly #renderCheck: RenderCheck;
 
-  constructor(parts: CommitterDeps) {
-    this.#deps = parts;
-    this.#renderCheck = new RenderCheck(parts.fleet);
-    this.#mutex = new Mutex(parts.context.tasks);
+  constructor(deps: CommitterDeps) {
+    this.#deps = deps;
+    this.#renderCheck = new RenderCheck(deps.fleet);
+    this.#mutex = new Mutex(deps.context.tasks);
   }
 
   /**

@@ -11,7 +11,7 @@ import type { Bodies, RenderOracle } from "./render-oracle.ts";
 import type { VersionOracle } from "./version-oracle.ts";
 import { Violation } from "./violation.ts";
 
-interface GuestCheckParts {
+interface GuestCheckDeps {
   readonly config: ConfigOracle;
   readonly registry: RegistryOracle;
   readonly renders: RenderOracle;
@@ -31,14 +31,14 @@ interface Head {
 
 /** Checks what the control plane stores, sends and shows about guests. */
 export class GuestChecks {
-  readonly #parts: GuestCheckParts;
+  readonly #parts: GuestCheckDeps;
   readonly #hosts = new Map<string, GuestHostChecks>();
   /** Each guest, instance and host that REGISTRY ever had together. */
   readonly #assigned = new Set<string>();
   /** Each guest, instance and body of the renders that a partition was checked against. */
   readonly #rendered = new Set<string>();
 
-  constructor(parts: GuestCheckParts) {
+  constructor(parts: GuestCheckDeps) {
     this.#parts = parts;
   }
 

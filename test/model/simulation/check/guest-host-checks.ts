@@ -13,7 +13,7 @@ import type { Loaded, OpeningChecks } from "./opening-checks.ts";
 import { ALL_OPEN, opennessOfPolicy } from "./openness.ts";
 import { Violation } from "./violation.ts";
 
-interface GuestHostParts {
+interface GuestHostDeps {
   readonly host: string;
   readonly source: AddressSource;
   readonly guests: GuestChecks;
@@ -22,7 +22,7 @@ interface GuestHostParts {
 
 /** Checks what one host installs and stores for its guests. */
 export class GuestHostChecks {
-  readonly #parts: GuestHostParts;
+  readonly #parts: GuestHostDeps;
   /** The latest record that the enforcer was given for each guest, instance and body. */
   readonly #offered = new Map<string, GuestRecord>();
   /** The instance of the latest such record for each guest, registered address and body. */
@@ -37,7 +37,7 @@ export class GuestHostChecks {
   /** Checks that wait for `flush`, because the agent's code would catch a Violation. */
   #pending: (() => void)[] = [];
 
-  constructor(parts: GuestHostParts) {
+  constructor(parts: GuestHostDeps) {
     this.#parts = parts;
   }
 

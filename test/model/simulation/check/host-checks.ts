@@ -12,7 +12,7 @@ import type { VersionOracle } from "./version-oracle.ts";
 import { Violation } from "./violation.ts";
 
 /** Dependencies of `HostChecks`. */
-export interface HostCheckParts {
+export interface HostCheckDeps {
   readonly names: Names;
   readonly content: () => SimStream;
   readonly versions: VersionOracle;
@@ -35,10 +35,10 @@ const assembledDigests = new Set<string>();
 
 /** Checks the policies that agents install, store and acknowledge. */
 export class HostChecks {
-  readonly #parts: HostCheckParts;
+  readonly #parts: HostCheckDeps;
   readonly #memories = new Map<Host, Memory>();
 
-  constructor(parts: HostCheckParts) {
+  constructor(parts: HostCheckDeps) {
     this.#parts = parts;
   }
 

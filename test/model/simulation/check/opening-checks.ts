@@ -10,7 +10,7 @@ import type { RegistryOracle } from "./registry-oracle.ts";
 import { Violation } from "./violation.ts";
 
 /** The oracles that `OpeningChecks` compares hosts with. */
-export interface OpeningParts {
+export interface OpeningDeps {
   readonly config: ConfigOracle;
   readonly registry: RegistryOracle;
 }
@@ -42,7 +42,7 @@ export interface Loaded {
  * declared.
  */
 export class OpeningChecks {
-  readonly #parts: OpeningParts;
+  readonly #parts: OpeningDeps;
   /** The last ruleset of each host. Kept across reboots. */
   readonly #last = new Map<Host, Loaded>();
   /** When each healthy host with a stored policy was first seen without a ruleset. */
@@ -51,7 +51,7 @@ export class OpeningChecks {
   /** Pushes to each workload in order, starting with the body that is in force. */
   readonly #pushes = new Map<string, readonly Push[]>();
 
-  constructor(parts: OpeningParts) {
+  constructor(parts: OpeningDeps) {
     this.#parts = parts;
   }
 

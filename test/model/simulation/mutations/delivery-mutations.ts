@@ -7,7 +7,7 @@ const AGENT = "packages/agent/src";
 export const DELIVERY: readonly Mutation[] = [
   {
     name: "forget-the-digest-check",
-    words: "the agent installs a body whose digest differs from the announced one",
+    description: "the agent installs a body whose digest differs from the announced one",
     patches: [
       {
         file: `${AGENT}/session/validate-push.ts`,
@@ -18,7 +18,7 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "allow-lower-versions",
-    words: "the gateway and the agent accept older versions, epochs and inputs",
+    description: "the gateway and the agent accept older versions, epochs and inputs",
     patches: [
       {
         file: `${AGENT}/session/validate-push.ts`,
@@ -44,7 +44,7 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "resend-what-was-refused",
-    words: "the gateway forgets that a snapshot was refused",
+    description: "the gateway forgets that a snapshot was refused",
     patches: [
       {
         file: `${GATEWAY}/session/refusals.ts`,
@@ -60,7 +60,7 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "unpark-on-reconnect",
-    words: "a Hello clears the gateway's record of refused policies",
+    description: "a Hello clears the gateway's record of refused policies",
     patches: [
       {
         file: `${GATEWAY}/session/refusals.ts`,
@@ -71,7 +71,7 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "park-everything",
-    words: "after one refusal the gateway sends no other body either",
+    description: "after one refusal the gateway sends no other body either",
     patches: [
       {
         file: `${GATEWAY}/session/decision.ts`,
@@ -82,7 +82,7 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "apply-anothers-policy",
-    words: "the agent does not check which workload a push is for",
+    description: "the agent does not check which workload a push is for",
     patches: [
       {
         file: `${AGENT}/session/link.ts`,
@@ -93,7 +93,7 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "acknowledge-early",
-    words: "the agent acknowledges a push before it is installed and stored",
+    description: "the agent acknowledges a push before it is installed and stored",
     patches: [
       {
         file: `${AGENT}/session/push-processor.ts`,
@@ -105,7 +105,7 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "put-a-policy-in-force-once",
-    words: "the agent does not retry a failed installation",
+    description: "the agent does not retry a failed installation",
     patches: [
       {
         file: `${AGENT}/session/push-processor.ts`,
@@ -116,7 +116,7 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "a-passing-trouble-is-a-refusal",
-    words: "every nft failure is treated as a rejection of the ruleset",
+    description: "every nft failure is treated as a rejection of the ruleset",
     patches: [
       {
         file: `${AGENT}/backend/run-nft.ts`,
@@ -137,7 +137,7 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "store-before-installing",
-    words: "a policy that cannot be stored is not installed",
+    description: "a policy that cannot be stored is not installed",
     patches: [
       {
         file: `${AGENT}/apply.ts`,
@@ -149,12 +149,12 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "take-back-what-was-not-stored",
-    words: "a starting agent installs its stored policy over a newer one",
+    description: "a starting agent installs its stored policy over a newer one",
     patches: [
       {
         file: `${AGENT}/apply.ts`,
-        find: "const failure = order.givesWay\n",
-        replace: "const failure = order.givesWay === undefined\n",
+        find: "const failure = order.keepsEnforcedTable\n",
+        replace: "const failure = order.keepsEnforcedTable === undefined\n",
       },
       {
         file: `${AGENT}/boot.ts`,
@@ -165,7 +165,8 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "forget-the-last-witness",
-    words: "gateways send an enforcing host a weaker policy after the enforcement marks were lost",
+    description:
+      "gateways send an enforcing host a weaker policy after the enforcement marks were lost",
     patches: [
       {
         file: `${GATEWAY}/session/reconciler.ts`,
@@ -176,7 +177,7 @@ export const DELIVERY: readonly Mutation[] = [
   },
   {
     name: "weaken-by-any-commit",
-    words: "the renderer lets any commit weaken an enforced workload",
+    description: "the renderer lets any commit weaken an enforced workload",
     patches: [
       {
         file: "packages/policy/src/inventory/effective.ts",

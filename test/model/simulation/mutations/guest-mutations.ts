@@ -5,7 +5,7 @@ import type { Mutation } from "./mutation.ts";
 export const GUEST: readonly Mutation[] = [
   {
     name: "push-an-earlier-instances-policy",
-    words: "a gateway sends a recreated pod the policy that was rendered for its predecessor",
+    description: "a gateway sends a recreated pod the policy that was rendered for its predecessor",
     firstSeed: FIRST_GUEST_SEED,
     patches: [
       {
@@ -17,7 +17,7 @@ export const GUEST: readonly Mutation[] = [
   },
   {
     name: "serve-a-guest-that-has-moved",
-    words: "a gateway goes on sending a guest's policy to the host that the guest has left",
+    description: "a gateway goes on sending a guest's policy to the host that the guest has left",
     firstSeed: FIRST_GUEST_SEED,
     patches: [
       {
@@ -29,7 +29,7 @@ export const GUEST: readonly Mutation[] = [
   },
   {
     name: "bind-another-instance",
-    words: "the agent applies a pod's policy to every pod of that name",
+    description: "the agent applies a pod's policy to every pod of that name",
     firstSeed: FIRST_GUEST_SEED,
     patches: [
       {
@@ -41,7 +41,7 @@ export const GUEST: readonly Mutation[] = [
   },
   {
     name: "ignore-a-guests-exception",
-    words: "a gateway counts a guest's policy as applied although the host rejected it",
+    description: "a gateway counts a guest's policy as applied although the host rejected it",
     firstSeed: FIRST_GUEST_SEED,
     patches: [
       {
@@ -53,7 +53,7 @@ export const GUEST: readonly Mutation[] = [
   },
   {
     name: "show-an-unbound-guest-as-synced",
-    words: "a gateway shows a guest as synced whose host knows no address of it",
+    description: "a gateway shows a guest as synced whose host knows no address of it",
     firstSeed: FIRST_GUEST_SEED + 9,
     patches: [
       {
@@ -65,7 +65,7 @@ export const GUEST: readonly Mutation[] = [
   },
   {
     name: "weaken-a-guest-without-a-commit",
-    words: "a gateway takes a guest out of enforced mode after a loss of data",
+    description: "a gateway takes a guest out of enforced mode after a loss of data",
     firstSeed: FIRST_GUEST_SEED + 11,
     patches: [
       {

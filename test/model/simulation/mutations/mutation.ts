@@ -4,7 +4,7 @@ import type { SourcePatch } from "../patch-sources.ts";
 export interface Mutation {
   readonly name: string;
   /** Description of the bug. */
-  readonly words: string;
+  readonly description: string;
   /** The seed at which the search for the bug starts; default 1. */
   readonly firstSeed?: number;
   readonly patches: readonly SourcePatch[];

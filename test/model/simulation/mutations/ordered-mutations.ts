@@ -5,7 +5,7 @@ import type { Mutation } from "./mutation.ts";
 export const ORDERED: readonly Mutation[] = [
   {
     name: "forget-an-expired-address",
-    words: "the registrar clears an expired workload's addresses, which lifts its denials",
+    description: "the registrar clears an expired workload's addresses, which lifts its denials",
     firstSeed: FIRST_ORDERED_SEED,
     patches: [
       {
@@ -18,7 +18,7 @@ export const ORDERED: readonly Mutation[] = [
   },
   {
     name: "forget-a-revoked-address",
-    words: "the registrar clears a revoked workload's addresses, which lifts its denials",
+    description: "the registrar clears a revoked workload's addresses, which lifts its denials",
     firstSeed: FIRST_ORDERED_SEED,
     patches: [
       {
@@ -31,7 +31,7 @@ export const ORDERED: readonly Mutation[] = [
   },
   {
     name: "compile-pass-as-accept",
-    words: "the agent accepts what a pass rule matches",
+    description: "the agent accepts what a pass rule matches",
     firstSeed: FIRST_ORDERED_SEED,
     patches: [
       {

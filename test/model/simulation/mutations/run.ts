@@ -22,7 +22,7 @@ const COMMON_FLAGS = ["--steps", values.steps, "--single-server", "--no-shrink"]
 
 interface Result {
   readonly caught: boolean;
-  readonly words: string;
+  readonly description: string;
 }
 
 /**
@@ -32,17 +32,17 @@ interface Result {
 async function run({ name, firstSeed = 1 }: Mutation): Promise<Result> {
   const flags = ["--mutation", name, "--seed", `${firstSeed}`, "--seeds", values.seeds];
   const { tally } = await simulateApart([...flags, ...COMMON_FLAGS]);
-  if (tally === undefined) return { caught: false, words: "the simulation itself failed" };
+  if (tally === undefined) return { caught: false, description: "the simulation itself failed" };
   const { passed, violations } = tally;
   const [first] = violations;
-  if (first === undefined) return { caught: false, words: `not seen in ${passed} seeds` };
+  if (first === undefined) return { caught: false, description: `not seen in ${passed} seeds` };
   // Rerun the seed without the mutation. A real product bug would make every mutation look caught.
   const same = ["--seed", `${first.seed}`, "--seeds", "1", ...COMMON_FLAGS];
   if ((await simulateApart(same)).tally?.passed !== 1) {
-    return { caught: false, words: `seed ${first.seed} fails without the mutation, too` };
+    return { caught: false, description: `seed ${first.seed} fails without the mutation, too` };
   }
   const detail = first.detail.split("\n")[0]?.slice(0, 150) ?? "";
-  return { caught: true, words: `${first.invariant} at seed ${first.seed}: ${detail}` };
+  return { caught: true, description: `${first.invariant} at seed ${first.seed}: ${detail}` };
 }
 
 const wanted = MUTATIONS.filter(({ name }) => name === (values.mutation ?? name));
@@ -54,7 +54,7 @@ await Promise.all(
       const result = await run(next);
       caught += result.caught ? 1 : 0;
       const mark = result.caught ? "caught" : "MISSED";
-      process.stdout.write(`${mark}  ${next.name} (${next.words}): ${result.words}\n`);
+      process.stdout.write(`${mark}  ${next.name} (${next.description}): ${result.description}\n`);
     }
   }),
 );

@@ -27,7 +27,7 @@ const ANY_INPUTS: readonly SourcePatch[] = [
 export const STORING: readonly Mutation[] = [
   {
     name: "skip-the-fence",
-    words: "the keeper writes VERSIONS and CONFIG without a fence",
+    description: "the keeper writes VERSIONS and CONFIG without a fence",
     patches: [
       {
         file: "packages/streams/src/append.ts",
@@ -38,7 +38,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "skip-the-renderers-fence",
-    words: "the renderer writes RENDERED without a fence",
+    description: "the renderer writes RENDERED without a fence",
     patches: [
       {
         file: `${RENDERER}/partition/partition-writer.ts`,
@@ -49,7 +49,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "leave-out-what-waits",
-    words: "the renderer reports a partition as unchanged while a write is pending",
+    description: "the renderer reports a partition as unchanged while a write is pending",
     patches: [
       {
         file: `${RENDERER}/partition/partition-writer.ts`,
@@ -60,7 +60,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "answer-before-storing",
-    words: "the registrar answers a write before it is stored",
+    description: "the registrar answers a write before it is stored",
     patches: [
       {
         file: `${REGISTRAR}/writes/partition-writer.ts`,
@@ -72,12 +72,12 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "ignore-inputs-order",
-    words: "the renderer and the keeper accept batches with older inputs",
+    description: "the renderer and the keeper accept batches with older inputs",
     patches: [...ANY_INPUTS],
   },
   {
     name: "drop-tombstones",
-    words: "the keeper does not record removals",
+    description: "the keeper does not record removals",
     patches: [
       {
         file: `${KEEPER}/versions/advance.ts`,
@@ -88,7 +88,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "full-batch-as-delta",
-    words: "the keeper keeps workloads that a full batch omits",
+    description: "the keeper keeps workloads that a full batch omits",
     patches: [
       {
         file: `${KEEPER}/versions/advance.ts`,
@@ -99,7 +99,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "go-on-in-a-lost-log",
-    words: "the keeper does not start a new epoch after its log was lost",
+    description: "the keeper does not start a new epoch after its log was lost",
     patches: [
       {
         file: `${KEEPER}/versions/open-partition.ts`,
@@ -115,7 +115,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "commit-without-admission",
-    words: "the keeper stores trees that admission refuses",
+    description: "the keeper stores trees that admission refuses",
     patches: [
       {
         file: "packages/config-tree/src/admission.ts",
@@ -126,7 +126,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "a-lost-mode-is-visibility",
-    words: "an enforced workload without a mode falls back to visibility",
+    description: "an enforced workload without a mode falls back to visibility",
     patches: [
       {
         file: "packages/engine/src/workloads/roles.ts",
@@ -143,7 +143,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "no-mark-before-enforcing",
-    words: "the renderer emits enforced bodies before the registry shows the mark",
+    description: "the renderer emits enforced bodies before the registry shows the mark",
     patches: [
       {
         file: `${RENDERER}/partition/partition-writer.ts`,
@@ -154,7 +154,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "forget-who-was-enforced",
-    words: "the registrar forgets that a removed workload was enforced",
+    description: "the registrar forgets that a removed workload was enforced",
     patches: [
       {
         file: `${REGISTRAR}/writes/evaluate-jobs.ts`,
@@ -165,7 +165,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "empty-configuration-is-no-rules",
-    words:
+    description:
       "the keeper and the renderer continue when CONFIG lacks a commit that later records name",
     patches: [
       {
@@ -179,7 +179,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "skip-the-registrars-fence",
-    words: "the registrar writes REGISTRY without a fence",
+    description: "the registrar writes REGISTRY without a fence",
     patches: [
       {
         file: `${REGISTRAR}/writes/partition-writer.ts`,
@@ -191,7 +191,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "lose-a-blobs-problem",
-    words: "a tree reader ignores an unreadable blob if another one is readable",
+    description: "a tree reader ignores an unreadable blob if another one is readable",
     patches: [
       {
         file: "packages/actor/src/tasks/parallel.ts",
@@ -207,7 +207,7 @@ export const STORING: readonly Mutation[] = [
   },
   {
     name: "end-a-step-with-a-late-answer",
-    words: "a reply that has no receiver aborts the rest of a service's step",
+    description: "a reply that has no receiver aborts the rest of a service's step",
     patches: [
       {
         file: "packages/actor/src/chain.ts",

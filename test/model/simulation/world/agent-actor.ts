@@ -17,7 +17,7 @@ const CALL_MS = 0.2;
 const DOWN = "down";
 
 /** Dependencies of a simulated agent. */
-export interface AgentParts {
+export interface AgentDeps {
   readonly names: Names;
   readonly host: Host;
   /** Undefined if the host takes no guests. */
@@ -39,7 +39,7 @@ export interface AgentParts {
  * separate actor step, so the agent can freeze or crash between any two.
  */
 export class AgentActor implements Reducer, HostProcess {
-  readonly #parts: AgentParts;
+  readonly #deps: AgentDeps;
   readonly #agents: AgentHost;
   readonly #calls = new Map<string, () => void>();
   readonly #reconnected: (() => void)[] = [];
@@ -50,11 +50,11 @@ export class AgentActor implements Reducer, HostProcess {
   #out: Effect[] = [];
   #isStepping = false;
 
-  constructor(parts: AgentParts, life: number) {
-    this.#parts = parts;
+  constructor(deps: AgentDeps, life: number) {
+    this.#deps = deps;
     this.#tags = life * 1e9;
-    parts.host.process = this;
-    const { names } = parts;
+    deps.host.process = this;
+    const { names } = deps;
     this.#agents = new AgentHost({
       agentVersion: "sim",
       subjects: (workload) => names.agent(AGENT_KEY, workload),
@@ -67,7 +67,7 @@ export class AgentActor implements Reducer, HostProcess {
     this.#isStepping = true;
     switch (message.kind) {
       case "start":
-        this.#boot().catch(() => this.#parts.ended());
+        this.#boot().catch(() => this.#deps.ended());
         break;
       case "stop":
         void this.#agents.stop().then(() => this.#guests?.stop());
@@ -76,7 +76,7 @@ export class AgentActor implements Reducer, HostProcess {
         for (const call of this.#reconnected) call();
         break;
       case "delivery":
-        this.#take?.(this.#parts.tampered(message.payload) ?? message.payload);
+        this.#take?.(this.#deps.tampered(message.payload) ?? message.payload);
         break;
       case "again":
         this.#call(message.tag);
@@ -87,7 +87,7 @@ export class AgentActor implements Reducer, HostProcess {
     this.#isStepping = false;
     // Drain promises now. If they ran later, they could act as the host's next process.
     this.goesOn();
-    const { host } = this.#parts;
+    const { host } = this.#deps;
     host.refused = this.#agents.get(host.workload)?.status.refused ?? host.refused;
     const out = this.#out;
     this.#out = [];
@@ -96,7 +96,7 @@ export class AgentActor implements Reducer, HostProcess {
 
   wait<T>(work: () => T): Promise<T> {
     return new Promise((resolve) => {
-      this.#after(CALL_MS + this.#parts.host.callMs, () => {
+      this.#after(CALL_MS + this.#deps.host.callMs, () => {
         this.goesOn();
         resolve(work());
       });
@@ -104,12 +104,12 @@ export class AgentActor implements Reducer, HostProcess {
   }
 
   goesOn(): void {
-    this.#parts.goesOn();
+    this.#deps.goesOn();
   }
 
   /** Reports the host's current inventory to the agent. */
   report(): void {
-    this.#agents.get(this.#parts.host.workload)?.report(this.#parts.inventory());
+    this.#agents.get(this.#deps.host.workload)?.report(this.#deps.inventory());
   }
 
   /** Tells the agent that a guest has started or stopped on its host. */
@@ -119,14 +119,14 @@ export class AgentActor implements Reducer, HostProcess {
 
   async #boot(): Promise<void> {
     this.#guests = this.#createGuests();
-    const { host, inventory } = this.#parts;
+    const { host, inventory } = this.#deps;
     const { workload, directory } = host;
     const nft = `${directory}/nft`;
-    const parts = { alwaysAccept: [], checker: nftChecker(nft), nft, cutEstablished: false };
+    const deps = { alwaysAccept: [], checker: nftChecker(nft), nft, cutEstablished: false };
     const agent = await this.#agents.add({
       workload,
       store: new FileStore(workload, directory, host.spare),
-      backend: createBackend("nftables", { ...parts, stateDir: directory, logPerSecond: 0 }),
+      backend: createBackend("nftables", { ...deps, stateDir: directory, logPerSecond: 0 }),
       inventory: inventory(),
       ...(this.#guests && { guests: this.#guests.hosted() }),
     });
@@ -135,7 +135,7 @@ export class AgentActor implements Reducer, HostProcess {
   }
 
   #createGuests(): AgentGuests | undefined {
-    const { host, guestChecks: checks } = this.#parts;
+    const { host, guestChecks: checks } = this.#deps;
     const machine = host.guests;
     if (machine === undefined || checks === undefined) return undefined;
     return new AgentGuests({ host, machine, checks, process: this, clock: this.#clock() });
@@ -181,7 +181,7 @@ export class AgentActor implements Reducer, HostProcess {
     this.#tags += 1;
     const tag = `${this.#tags}`;
     this.#calls.set(tag, call);
-    const cancel = this.#parts.wake(delayMs, tag);
+    const cancel = this.#deps.wake(delayMs, tag);
     return () => {
       this.#calls.delete(tag);
       cancel();
@@ -196,7 +196,7 @@ export class AgentActor implements Reducer, HostProcess {
 
   /** Queues an effect. Outside a step, schedules an immediate step to emit it. */
   #want(effect: Effect): void {
-    if (!this.#isStepping && this.#out.length === 0) this.#parts.wake(0, "");
+    if (!this.#isStepping && this.#out.length === 0) this.#deps.wake(0, "");
     this.#out.push(effect);
   }
 }

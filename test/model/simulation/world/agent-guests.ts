@@ -15,7 +15,7 @@ import type { GuestHostChecks } from "../check/guest-host-checks.ts";
 import type { GuestMachine } from "../host/guest-machine.ts";
 import type { Host, HostProcess } from "../host/host.ts";
 
-interface AgentGuestParts {
+interface AgentGuestDeps {
   readonly host: Host;
   readonly machine: GuestMachine;
   readonly checks: GuestHostChecks;
@@ -27,18 +27,18 @@ type Reporter = (guest: string, report: InventoryReport) => void;
 
 /** The shipped enforcer and store of one agent process, on a simulated kernel and runtime. */
 export class AgentGuests {
-  readonly #parts: AgentGuestParts;
+  readonly #deps: AgentGuestDeps;
   readonly #enforcer: TableEnforcer;
   /** The running guests as the enforcer knows them. */
   #known: readonly LocalGuest[] = [];
   readonly #reported = new Map<string, string>();
   #reporter: Reporter | undefined;
 
-  constructor(parts: AgentGuestParts) {
-    const { machine, clock } = parts;
+  constructor(deps: AgentGuestDeps) {
+    const { machine, clock } = deps;
     const { source, table } = machine;
     const found = table && { isEnforcing: isEnforcing(table) };
-    this.#parts = parts;
+    this.#deps = deps;
     this.#enforcer = new TableEnforcer({ backend: this.#backend(), source, found, clock });
     if (source === "local") {
       this.#known = [...machine.running.values()];
@@ -48,7 +48,7 @@ export class AgentGuests {
 
   /** Returns the enforcer and the store, wrapped so that the checker sees what they are given. */
   hosted(): HostedGuests {
-    const { host, checks } = this.#parts;
+    const { host, checks } = this.#deps;
     const enforcer = this.#enforcer;
     const store = new GuestFileStore(host.workload, host.directory, host.spare);
     return {
@@ -75,7 +75,7 @@ export class AgentGuests {
 
   /** Tells the agent, in a later step, which guests have started or stopped. */
   synchronize(): void {
-    const { machine, process } = this.#parts;
+    const { machine, process } = this.#deps;
     if (machine.source !== "local") return;
     void process.wait(() => {
       // The enforcer may begin an install within each call, so `#known` changes first.
@@ -114,7 +114,7 @@ export class AgentGuests {
   }
 
   #backend(): GuestBackend {
-    const { host, machine, checks, process } = this.#parts;
+    const { host, machine, checks, process } = this.#deps;
     return {
       install: async (table) => {
         const running = this.#known;

@@ -9,7 +9,7 @@ export const cluster: Scenario = {
   fault: "three servers: leaders change, one is killed and replaced by an empty one, then another",
   ground: "cluster",
   async run(trial) {
-    const { plane, log } = trial.parts;
+    const { plane, log } = trial.deps;
     await allCurrent(plane.bus);
     await trial.load(1000);
     const changed = await changeLeaders(plane.bus);
@@ -32,13 +32,13 @@ async function replace(trial: Trial, node: NatsServer): Promise<number> {
   await node.wipe();
   await trial.load(0);
   await node.restart();
-  await allCurrent(trial.parts.plane.bus);
+  await allCurrent(trial.deps.plane.bus);
   await trial.settle(performance.now());
   return toHeadMs;
 }
 
 async function leader(trial: Trial): Promise<NatsServer> {
-  const { plane, cluster } = trial.parts;
+  const { plane, cluster } = trial.deps;
   const { bus } = plane;
   if (cluster === undefined) throw new Error("the ground has no cluster");
   return cluster.named(await leaderOf(bus, bus.names.stream("VERSIONS")));

@@ -7,7 +7,7 @@ export function freezeService(service: ServiceName): Scenario {
     name: `freeze-${service}`,
     fault: `SIGSTOP of one of two instances of ${service}, which wakes later and goes on`,
     async run(trial) {
-      const process = trial.parts.plane.process(service, 2);
+      const process = trial.deps.plane.process(service, 2);
       await trial.load(1000);
       const sinceMs = performance.now();
       process.freeze();

@@ -6,7 +6,7 @@ export const fullDisk: Scenario = {
   fault: "no room left on the disk of the store; then there is room again and the server restarts",
   ground: "small-disk",
   async run(trial) {
-    const { disk, server, plane, estate } = trial.parts;
+    const { disk, server, plane, estate } = trial.deps;
     if (disk === undefined) throw new Error("the ground has no disk");
     await trial.load(1000);
     await disk.fill();

@@ -5,7 +5,7 @@ export const killAgents: Scenario = {
   name: "kill-agent",
   fault: "kill -9 of a process of agents with policies on disk, started again",
   async run(trial) {
-    const { agents } = trial.parts;
+    const { agents } = trial.deps;
     await trial.load(1000);
     await agents.process.kill();
     const kept = await Promise.all(agents.workloads.map((workload) => agents.current(workload)));
@@ -22,7 +22,7 @@ export const freezeAgents: Scenario = {
   name: "freeze-agent",
   fault: "SIGSTOP of a process of agents, which wakes later",
   async run(trial) {
-    const { agents } = trial.parts;
+    const { agents } = trial.deps;
     await trial.load(1000);
     agents.process.freeze();
     await trial.pass(trial.ms({ ci: 4000, full: 45_000 }));

@@ -7,14 +7,14 @@ export function killService(service: ServiceName): Scenario {
     name: `kill-${service}`,
     fault: `kill -9 of one of two instances of ${service}`,
     async run(trial) {
-      const process = trial.parts.plane.process(service);
+      const process = trial.deps.plane.process(service);
       await trial.load(1000);
       const sinceMs = performance.now();
       await process.kill();
       await trial.pass(500);
       const toHeadMs = await trial.settle(sinceMs);
       process.start();
-      await trial.parts.plane.ready();
+      await trial.deps.plane.ready();
       await trial.settle(performance.now());
       return { toHeadMs };
     },
@@ -28,7 +28,7 @@ export function killBoth(service: ServiceName): Scenario {
     fault: `kill -9 of both instances of ${service} at once, started again`,
     fullOnly: service !== "agent-gateway",
     async run(trial) {
-      const processes = trial.parts.plane.instances(service);
+      const processes = trial.deps.plane.instances(service);
       await trial.load(1000);
       await Promise.all(processes.map((process) => process.kill()));
       const sinceMs = performance.now();

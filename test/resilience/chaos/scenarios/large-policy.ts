@@ -24,7 +24,7 @@ export const largePolicy: Scenario = {
   fault:
     "a policy of over 20 MiB arrives; one of over 32 MiB is refused, and the agent keeps its own",
   async run(trial) {
-    const { server, plane, estate, witness } = trial.parts;
+    const { server, plane, estate, witness } = trial.deps;
     const groups = peerGroups();
     for (const { cidrs } of groups) for (const cidr of cidrs) estate.ever.add(cidr);
     const large = await Fleet.start({
@@ -78,7 +78,7 @@ export const largePolicy: Scenario = {
 
 /** Waits until the refusal is shown with the workload's name, the actual and the allowed size. */
 async function refusal(trial: Trial): Promise<string> {
-  const { operator } = trial.parts.plane;
+  const { operator } = trial.deps.plane;
   const words = await eventually(
     "the refusal is shown",
     async () => {
@@ -92,7 +92,7 @@ async function refusal(trial: Trial): Promise<string> {
 }
 
 function sizeOf(trial: Trial): number {
-  const record = trial.parts.witness.current(ID);
+  const record = trial.deps.witness.current(ID);
   return record === undefined ? 0 : marshal(record.policy).length;
 }
 

@@ -11,7 +11,7 @@ export const lostReply: Scenario = {
   fault: "acknowledgements of stored writes are lost, one of every log",
   ground: "proxied",
   async run(trial) {
-    const { proxy, plane, writer } = trial.parts;
+    const { proxy, plane, writer } = trial.deps;
     if (proxy === undefined) throw new Error("the ground has no proxy");
     const rounds = trial.ms({ ci: 1, full: 3 });
     const sinceMs = performance.now();

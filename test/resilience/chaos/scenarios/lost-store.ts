@@ -12,7 +12,7 @@ export const wipedStore: Scenario = {
   name: "wiped-store",
   fault: "server restarted with its store wiped: held, no host opens; then accepted and applied",
   async run(trial) {
-    const { server, plane, estate, writer, log } = trial.parts;
+    const { server, plane, estate, writer, log } = trial.deps;
     await trial.load(1000);
     await writer.stop();
     await trial.atHead();
@@ -37,7 +37,7 @@ export const olderStore: Scenario = {
   name: "older-store",
   fault: "server restarted with an older copy of its store: held, no host opens; then accepted",
   async run(trial) {
-    const { server, plane, estate, writer, log } = trial.parts;
+    const { server, plane, estate, writer, log } = trial.deps;
     await trial.load(1000);
     await writer.stop();
     await trial.atHead();
@@ -66,7 +66,7 @@ export const olderStore: Scenario = {
 
 /** Waits until keepers and gateways stop serving and every agent's state is HELD. */
 async function held(trial: Trial): Promise<void> {
-  const { plane } = trial.parts;
+  const { plane } = trial.deps;
   await eventually(
     "keepers and gateways are held",
     async () => (await plane.problems()).filter((problem) => /keeper|gateway/.test(problem)),

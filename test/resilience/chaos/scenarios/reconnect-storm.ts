@@ -9,7 +9,7 @@ export const reconnectStorm: Scenario = {
   ground: "proxied-agents",
   agents: () => AGENTS,
   async run(trial) {
-    const { proxy, writer } = trial.parts;
+    const { proxy, writer } = trial.deps;
     if (proxy === undefined) throw new Error("the ground has no proxy");
     proxy.cut();
     await writer.change(4);

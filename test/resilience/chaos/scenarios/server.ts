@@ -5,7 +5,7 @@ export const killServer: Scenario = {
   name: "kill-server",
   fault: "kill -9 of nats-server, started again on its store",
   async run(trial) {
-    const { server } = trial.parts;
+    const { server } = trial.deps;
     await trial.load(1000);
     await server.kill();
     await trial.pass(1000);
@@ -20,7 +20,7 @@ export const freezeServer: Scenario = {
   name: "freeze-server",
   fault: "SIGSTOP of nats-server, which wakes later",
   async run(trial) {
-    const { server } = trial.parts;
+    const { server } = trial.deps;
     await trial.load(1000);
     server.pause();
     await trial.pass(trial.ms({ ci: 8000, full: 30_000 }));

@@ -37,7 +37,7 @@ export const sessionCycles: Scenario = {
   ground: "fresh",
   settings: { "agent-gateway": { args: ["--heartbeat-ms", String(HEARTBEAT_MS)] } },
   async run(trial) {
-    const { size, server, plane } = trial.parts;
+    const { size, server, plane } = trial.deps;
     const cycler = await startCycler(server.url, plane.operator);
     try {
       await cycler.run(WARM_UP);
@@ -77,7 +77,7 @@ function isFlat(looks: readonly Look[], cycles: number): boolean {
  * subscriptions and consumers.
  */
 async function look(trial: Trial, cycler: Cycler): Promise<Look> {
-  const { plane, estate } = trial.parts;
+  const { plane, estate } = trial.deps;
   const gateways = plane.instances("agent-gateway");
   await cycler.forgotten(gateways, estate.agents.length);
   let heap = Number.POSITIVE_INFINITY;

@@ -10,7 +10,7 @@ export const slowAgent: Scenario = {
   name: "slow-agent",
   fault: "one agent reads nothing for a minute; it gets few steps then, never a long queue",
   async run(trial) {
-    const { server, estate, witness, fleet, writer } = trial.parts;
+    const { server, estate, witness, fleet, writer } = trial.deps;
     const [slow = ""] = estate.agents;
     await fleet.host.remove(slow);
     const proxy = await FaultyProxy.start(server.port);

@@ -10,7 +10,7 @@ export const twinAgents: Scenario = {
   name: "twin-agents",
   fault: "two agents with one id: the first keeps its session until it stops",
   async run(trial) {
-    const { server, estate, witness, fleet, plane } = trial.parts;
+    const { server, estate, witness, fleet, plane } = trial.deps;
     const [id = ""] = estate.agents;
     const before = await opened(plane);
     const twin = await Fleet.start({
@@ -22,7 +22,7 @@ export const twinAgents: Scenario = {
     });
     try {
       await trial.load(trial.ms({ ci: 5000, full: 20_000 }));
-      await trial.parts.writer.stop();
+      await trial.deps.writer.stop();
       const sessions = (await opened(plane)) - before;
       if (sessions > SESSIONS_LIMIT) throw new Error(`${sessions} sessions were opened`);
       await fleet.host.remove(id);

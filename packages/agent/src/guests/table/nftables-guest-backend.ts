@@ -99,7 +99,7 @@ export class NftablesGuestBackend implements GuestBackend {
     const answer = isUpdated ? undefined : await this.#load(table);
     if (answer?.ok === false) {
       if (before !== undefined) await this.#load(before);
-      return this.#findRefused(source, answer.words);
+      return this.#findRefused(source, answer.errorText);
     }
     await this.#connections.update(table.bindings);
     return NONE_REFUSED;
@@ -131,8 +131,8 @@ export class NftablesGuestBackend implements GuestBackend {
     if (table === undefined) return { repaired: 0, detail: "" };
     const found = await this.#differences(table);
     if (found.length > 0) {
-      const { ok, words } = await this.#load(table);
-      if (!ok) throw new AgentError("backend-unavailable", `drift can't be repaired: ${words}`);
+      const { ok, errorText } = await this.#load(table);
+      if (!ok) throw new AgentError("backend-unavailable", `drift can't be repaired: ${errorText}`);
     }
     // Follow new uplinks and bridges. If there are none, this changes nothing.
     await this.#install(table.source, await this.#tableOptions(table.source));
@@ -156,8 +156,8 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#table = undefined;
     this.#listing = undefined;
     this.#connections = undefined;
-    const { ok, words } = await runNft(this.#nft, ["-f", "-"], removeScript(GUEST_TABLE));
-    if (!ok) throw new AgentError("backend-unavailable", words);
+    const { ok, errorText } = await runNft(this.#nft, ["-f", "-"], removeScript(GUEST_TABLE));
+    if (!ok) throw new AgentError("backend-unavailable", errorText);
     this.close();
   }
 
@@ -213,7 +213,7 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#table = table;
     if (update === undefined) this.#listing = new ReferenceListing(print, tracker);
     else this.#listing = changesStructure ? listing?.afterUpdate(print, tracker) : listing;
-    return { ok: true, words: "" };
+    return { ok: true, errorText: "" };
   }
 
   async #differences(ruleset: CompiledTable): Promise<readonly string[]> {
@@ -227,7 +227,10 @@ export class NftablesGuestBackend implements GuestBackend {
   }
 
   /** Checks each new body alone. If none is to blame for nft's error, the host is. */
-  async #findRefused(source: GuestTable, words: string): Promise<ReadonlyMap<BodyDigest, string>> {
+  async #findRefused(
+    source: GuestTable,
+    errorText: string,
+  ): Promise<ReadonlyMap<BodyDigest, string>> {
     const accepted = new Set(
       this.#table && bodiesOf(this.#table.source).map(({ digest }) => digest),
     );
@@ -238,7 +241,7 @@ export class NftablesGuestBackend implements GuestBackend {
       if (error !== undefined) refused.set(body.digest, error.slice(0, DETAIL_LIMIT));
     }
     if (refused.size > 0) return refused;
-    const detail = words.slice(0, DETAIL_LIMIT);
+    const detail = errorText.slice(0, DETAIL_LIMIT);
     throw new AgentError("backend-unavailable", `nft rejected the rules for guests: ${detail}`);
   }
 
@@ -248,8 +251,8 @@ export class NftablesGuestBackend implements GuestBackend {
     const compiled = compileTable(source, await this.#tableOptions(source));
     if (!compiled.ok) return [...compiled.refused.values()].join("; ");
     const [script] = planFullLoad(compiled.table, CHECK_SAMPLE).transactions;
-    const { ok, words } = await runNft(this.#nft, ["-c", "-f", "-"], script);
-    return ok ? undefined : words;
+    const { ok, errorText } = await runNft(this.#nft, ["-c", "-f", "-"], script);
+    return ok ? undefined : errorText;
   }
 }
 

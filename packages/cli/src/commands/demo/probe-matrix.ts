@@ -17,27 +17,27 @@ export function mismatches({ cells, declared, observed }: ProbeMatrix): readonly
 }
 
 /** Draws the matrix, with sources as rows, destinations as columns and one symbol per pair. */
-export function probeMatrixLines(out: Out, picture: ProbeMatrix): string[] {
+export function probeMatrixLines(out: Out, matrix: ProbeMatrix): string[] {
   const { paint } = out;
-  const { workloads, modes, cells } = picture;
-  const wrong = mismatches(picture);
+  const { workloads, modes, cells } = matrix;
+  const wrong = mismatches(matrix);
   const width = Math.max(...workloads.map(({ id }) => id.length));
-  const shown = workloads.filter(({ addresses }) => addresses.length > 0);
-  const numbers = shown.map((_each, index) => String(index + 1).padStart(2));
+  const addressed = workloads.filter(({ addresses }) => addresses.length > 0);
+  const numbers = addressed.map((_each, index) => String(index + 1).padStart(2));
   const byPair = groupBy(cells, ({ from, to }) => `${from}>${to}`);
   const sign = (from: string, to: string): string => {
     const pair = byPair.get(`${from}>${to}`) ?? [];
     if (from === to || pair.length === 0) return "  ";
     if (pair.some((cell) => wrong.includes(cell))) return paint.red(" !");
-    const open = pair.filter((cell) => picture.observed.has(cell)).length;
+    const open = pair.filter((cell) => matrix.observed.has(cell)).length;
     if (open === 0) return paint.dim(" ·");
     return open === pair.length ? paint.yellow(" ●") : paint.green(" ◐");
   };
   return [
     "Rows are sources; columns are destinations.",
     `${" ".repeat(width + 4)}${numbers.join(" ")}`,
-    ...shown.map(({ id }, index) => {
-      const row = shown.map((to) => sign(id, to.id)).join(" ");
+    ...addressed.map(({ id }, index) => {
+      const row = addressed.map((to) => sign(id, to.id)).join(" ");
       return `${numbers[index]} ${id.padEnd(width)} ${row}  ${paint.dim(modes.get(id) ?? "")}`;
     }),
     "",
@@ -46,7 +46,7 @@ export function probeMatrixLines(out: Out, picture: ProbeMatrix): string[] {
       ? paint.green(`all ${cells.length} probed connections match the policy`)
       : paint.red(`${wrong.length} of ${cells.length} connections do not match the policy`),
     ...wrong.slice(0, 5).map((cell) => {
-      const was = picture.observed.has(cell) ? "is open" : "is blocked";
+      const was = matrix.observed.has(cell) ? "is open" : "is blocked";
       return `  ${cell.from} → ${cell.to} ${targetText(cell)} from ${cell.source} ${was}`;
     }),
   ];

@@ -43,23 +43,23 @@ export async function watchMatrix(
 ): Promise<void> {
   const { out } = session;
   const until = performance.now() + options.timeoutMs;
-  let shown = "";
+  let lastFrame = "";
   while (!options.signal.aborted) {
     const synced = await isSynced(operator);
     if (synced) {
-      const picture = await probeConnections(operator, peers);
-      const lines = probeMatrixLines(out, picture);
+      const matrix = await probeConnections(operator, peers);
+      const lines = probeMatrixLines(out, matrix);
       const text = lines.join("\n");
-      if (text !== shown) {
-        out.event(matrixEvent(picture), () => ["", ...lines]);
-        if (shown === "" && !options.once) out.note(tryLines(options.reach));
+      if (text !== lastFrame) {
+        out.event(matrixEvent(matrix), () => ["", ...lines]);
+        if (lastFrame === "" && !options.once) out.note(tryLines(options.reach));
       }
-      shown = text;
+      lastFrame = text;
       if (options.once) {
-        throwOnMismatch(picture);
+        throwOnMismatch(matrix);
         return;
       }
-    } else if (shown === "" && performance.now() > until) {
+    } else if (lastFrame === "" && performance.now() > until) {
       const seconds = options.timeoutMs / 1000;
       throw new OperatorError("not-converged", `not every workload is SYNCED after ${seconds} s`);
     }
@@ -69,8 +69,8 @@ export async function watchMatrix(
   }
 }
 
-function throwOnMismatch(picture: ProbeMatrix): void {
-  const wrong = mismatches(picture);
+function throwOnMismatch(matrix: ProbeMatrix): void {
+  const wrong = mismatches(matrix);
   if (wrong.length === 0) return;
   throw new OperatorError("refused", `${wrong.length} connections do not match the policy`);
 }
@@ -89,7 +89,7 @@ async function probeConnections(
   const workloads = estate.workloads.map(({ workload }) => workload);
   const cells = cellsOf(workloads, probeTargets);
   const observed = new Set<Cell>();
-  let picture = buildProbeMatrix(estate, cells, observed);
+  let matrix = buildProbeMatrix(estate, cells, observed);
   let left = cells;
   for (let round = 0; round <= MISMATCH_RETRIES && left.length > 0; round += 1) {
     const outcomes = await observe(peers, left, PROBE_TIMEOUT_MS * (round + 1));
@@ -97,12 +97,12 @@ async function probeConnections(
       if (outcome === "open") observed.add(cell);
       else observed.delete(cell);
     }
-    if (mismatches(picture).length > 0) {
-      picture = buildProbeMatrix(await readFleet(operator), cells, observed);
+    if (mismatches(matrix).length > 0) {
+      matrix = buildProbeMatrix(await readFleet(operator), cells, observed);
     }
-    left = mismatches(picture);
+    left = mismatches(matrix);
   }
-  return picture;
+  return matrix;
 }
 
 function buildProbeMatrix(
@@ -120,19 +120,19 @@ function buildProbeMatrix(
   };
 }
 
-function matrixEvent(picture: ProbeMatrix) {
-  const wrong = mismatches(picture);
+function matrixEvent(matrix: ProbeMatrix) {
+  const wrong = mismatches(matrix);
   return {
     event: "matrix",
-    tried: picture.cells.length,
-    passed: picture.observed.size,
-    modes: picture.modes,
+    tried: matrix.cells.length,
+    passed: matrix.observed.size,
+    modes: matrix.modes,
     mismatches: wrong.map((cell) => ({
       from: cell.from,
       to: cell.to,
       target: targetText(cell),
       source: cell.source,
-      declared: picture.declared.has(cell),
+      declared: matrix.declared.has(cell),
     })),
   };
 }

@@ -19,11 +19,11 @@ export async function serveDevConsole(
     command: IS_CHECKOUT ? "npm start" : `${commandName()} dev`,
     version: cliVersion(),
   });
-  const parts = { operator, pages, about };
+  const deps = { operator, pages, about };
   try {
-    return await serveConsole({ ...parts, port: CONSOLE_PORT });
+    return await serveConsole({ ...deps, port: CONSOLE_PORT });
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;
-    return serveConsole({ ...parts, port: 0 });
+    return serveConsole({ ...deps, port: 0 });
   }
 }

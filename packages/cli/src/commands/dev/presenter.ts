@@ -44,7 +44,7 @@ export function syncedText(views: readonly WorkloadView[]): string {
 class ScreenPresenter implements Presenter {
   readonly #session: Session;
   readonly #screen: LiveScreen;
-  #shown = false;
+  #hasStarted = false;
   #wasSynced = false;
 
   constructor(session: Session) {
@@ -60,17 +60,17 @@ class ScreenPresenter implements Presenter {
   }
 
   report(text: string): void {
-    if (this.#shown) this.#screen.addEvent(text);
+    if (this.#hasStarted) this.#screen.addEvent(text);
     else this.#session.out.lines([text]);
   }
 
   show(views: readonly WorkloadView[], synced: boolean, reach: DevAccess, waits: string): void {
     const { paint } = this.#session.out;
-    if (!this.#shown) this.#session.out.lines([""]);
-    this.#shown = true;
+    if (!this.#hasStarted) this.#session.out.lines([""]);
+    this.#hasStarted = true;
     this.#wasSynced ||= synced;
-    const words = syncedText(views);
-    const state = synced ? paint.green(words) : paint.yellow(words);
+    const syncSummary = syncedText(views);
+    const state = synced ? paint.green(syncSummary) : paint.yellow(syncSummary);
     const title = waits === "" ? state : `${state}; ${paint.yellow(waits)}`;
     const footer = this.#wasSynced
       ? [

@@ -41,9 +41,9 @@ export class LiveScreen {
   show(state: ScreenState): void {
     this.#last = state;
     const lines = this.#compose(state);
-    const picture = lines.join("\n");
-    if (picture === this.#frame) return;
-    this.#frame = picture;
+    const frame = lines.join("\n");
+    if (frame === this.#frame) return;
+    this.#frame = frame;
     const body = lines.map((line) => `${CLEAR_LINE}${escapeTerminalLine(line)}\n`).join("");
     this.#out.raw(`${WRAP_OFF}${UP(this.#drawn)}\r${body}${CLEAR_BELOW}${WRAP_ON}`);
     this.#drawn = lines.length;

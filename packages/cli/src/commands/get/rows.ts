@@ -32,20 +32,22 @@ async function getRows(session: Session): Promise<void> {
     after = last.id;
   }
   const { out } = session;
-  const shown = rows.map(({ workload, reason, row }) => ({
+  const summaries = rows.map(({ workload, reason, row }) => ({
     workload,
     service: row?.service ?? "",
     reason,
   }));
-  out.result({ revision, rows: shown }, () => [
+  out.result({ revision, rows: summaries }, () => [
     ...out.table(
       [
-        { title: "WORKLOAD", cell: (each: (typeof shown)[number]) => each.workload },
+        { title: "WORKLOAD", cell: (each: (typeof summaries)[number]) => each.workload },
         { title: "SERVICE", cell: (each) => each.service },
         { title: "REASON", cell: (each) => out.paint.red(each.reason) },
       ],
-      shown,
+      summaries,
     ),
-    out.paint.dim(`${count(shown.length, "row")} ${shown.length === 1 ? "is" : "are"} not used`),
+    out.paint.dim(
+      `${count(summaries.length, "row")} ${summaries.length === 1 ? "is" : "are"} not used`,
+    ),
   ]);
 }

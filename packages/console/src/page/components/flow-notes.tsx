@@ -36,7 +36,7 @@ export function GapNote({ gaps: { workloads, total, listed } }: { readonly gaps:
 export function FlowProblem({ problem }: { readonly problem: Problem }) {
   const texts: Partial<Record<Problem["kind"], Omit<Problem, "kind">>> = {
     denied: { message: "Your role may not see flows.", hint: "Flows need the role observer." },
-    away: {
+    unavailable: {
       message: "Flow data is unavailable: the flow-keeper is not responding.",
       hint: "The console keeps trying.",
     },

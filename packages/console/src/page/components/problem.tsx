@@ -3,7 +3,7 @@ import type { Problem } from "../../shared/queries.ts";
 import type { QueryState } from "../client.ts";
 
 const TITLES: Readonly<Record<Problem["kind"], string>> = {
-  away: "Unavailable",
+  unavailable: "Unavailable",
   denied: "Permission denied",
   wrong: "Query failed",
   "too-large": "Result too large",

@@ -118,14 +118,14 @@ function Connection({ ask }: { readonly ask: { from: string; to: string; target:
   return (
     <QueryResult of={answered} what="rules">
       {(answer) => {
-        const [sign, tone, words] = VERDICTS[answer.verdict];
+        const [sign, tone, caption] = VERDICTS[answer.verdict];
         return (
           <div class="verdict-card" role="status">
             <p class={`big ${tone}`}>
               <span class="sign" aria-hidden="true">
                 {sign}
               </span>
-              {headline(answer) ?? words}
+              {headline(answer) ?? caption}
             </p>
             {answer.ends.map((end) => (
               <End key={end.direction} end={end} />

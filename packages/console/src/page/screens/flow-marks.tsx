@@ -6,7 +6,7 @@ import { formatCount, formatNumber } from "../components/numbers.ts";
 export interface FlowMark {
   readonly tone: "used" | "unused" | "denied";
   readonly sign: string;
-  readonly words: string;
+  readonly caption: string;
 }
 
 /**
@@ -20,15 +20,15 @@ export function flowMark(
 ): FlowMark | undefined {
   if (seen?.deniedAtSource) {
     const inbound = seen.notAllowed === 0 ? "" : `, ${formatNumber(seen.notAllowed)} inbound`;
-    const words = `${formatNumber(seen.deniedAtSource)} not allowed outbound${inbound}`;
-    return { tone: "denied", sign: "✕", words };
+    const caption = `${formatNumber(seen.deniedAtSource)} not allowed outbound${inbound}`;
+    return { tone: "denied", sign: "✕", caption };
   }
   if (seen !== undefined && seen.notAllowed > 0) {
-    return { tone: "denied", sign: "✕", words: `${formatNumber(seen.notAllowed)} not allowed` };
+    return { tone: "denied", sign: "✕", caption: `${formatNumber(seen.notAllowed)} not allowed` };
   }
-  if (seen !== undefined) return { tone: "used", sign: "✓", words: "seen" };
+  if (seen !== undefined) return { tone: "used", sign: "✓", caption: "seen" };
   const isAllowed = verdict === "all" || verdict === "some";
-  return isAllowed && isWhole ? { tone: "unused", sign: "∅", words: "never seen" } : undefined;
+  return isAllowed && isWhole ? { tone: "unused", sign: "∅", caption: "never seen" } : undefined;
 }
 
 /** Legend for the flow marks, or the reason why there are none. */
@@ -37,7 +37,7 @@ export function FlowLegend({ of }: { readonly of: QueryState<FlowsAnswer> | unde
     return <span>Flow data is shown for groups, not for individual workloads.</span>;
   }
   const { answer, problem } = of;
-  if (problem?.kind === "away") {
+  if (problem?.kind === "unavailable") {
     return <span>Flow data is unavailable: the flow-keeper is not responding.</span>;
   }
   if (problem !== undefined) return <span>Flow data is unavailable: {problem.message}.</span>;

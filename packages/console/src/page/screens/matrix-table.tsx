@@ -173,25 +173,25 @@ function MatrixCell({ cell, mark, label, isOpen, takesFocus, open }: MatrixCellP
   if (cell === undefined) return <td />;
   const { verdict, pairs, of, ports } = cell;
   const some = `${formatNumber(pairs)} of ${formatNumber(of)}${cell.isPartly ? ", in part" : ""}`;
-  const words = verdict === "some" ? some : VERDICT_LABELS[verdict];
+  const caption = verdict === "some" ? some : VERDICT_LABELS[verdict];
   return (
     <td class={verdict}>
       <button
         type="button"
         tabIndex={takesFocus ? 0 : -1}
-        aria-label={`${label}: ${verdict === "nobody" ? "no pair" : words}${ports === "" ? "" : `, ${ports}`}${mark === undefined ? "" : `, ${mark.words}`}`}
+        aria-label={`${label}: ${verdict === "nobody" ? "no pair" : caption}${ports === "" ? "" : `, ${ports}`}${mark === undefined ? "" : `, ${mark.caption}`}`}
         aria-expanded={isOpen}
         title={ports}
         onClick={open}
       >
         <span class="verdict-word">
           <b class={`sign ${verdict}`} />
-          {words}
+          {caption}
         </span>{" "}
         {ports === "" ? null : <span class="ports">{ports}</span>}{" "}
         {mark === undefined ? null : (
           <span class={`seen ${mark.tone}`}>
-            {mark.sign} {mark.words}
+            {mark.sign} {mark.caption}
           </span>
         )}
       </button>

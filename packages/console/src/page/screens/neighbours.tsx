@@ -3,7 +3,7 @@ import { updateViewState } from "../view-state.ts";
 import { closePanel } from "./cell-panel.tsx";
 import { groupName } from "./matrix-table.tsx";
 
-const SHOWN = 30;
+const MAX_VISIBLE = 30;
 const LINE = 46;
 const WIDTH = 56;
 
@@ -57,7 +57,7 @@ export function Neighbours({ answer, group: key }: NeighboursProps) {
 
 /** Returns the number of list items of one side, including "none" or "and N more". */
 function linesOf(neighbours: number): number {
-  return Math.max(1, Math.min(SHOWN + 1, neighbours));
+  return Math.max(1, Math.min(MAX_VISIBLE + 1, neighbours));
 }
 
 function neighbour(group: MatrixGroup, cell: Cell | undefined): Neighbour[] {
@@ -72,11 +72,11 @@ interface SideProps {
 }
 
 function Side({ title, neighbours, by, open }: SideProps) {
-  const more = neighbours.length - SHOWN;
+  const more = neighbours.length - MAX_VISIBLE;
   return (
     <ul aria-label={title} style={{ "--own-lines": linesOf(neighbours.length) }}>
       {neighbours.length === 0 ? <li class="quiet">none</li> : null}
-      {neighbours.slice(0, SHOWN).map(({ group, cell }) => (
+      {neighbours.slice(0, MAX_VISIBLE).map(({ group, cell }) => (
         <li key={group.key}>
           <button type="button" onClick={() => open(group.key)} title={cell.ports}>
             <b class={`sign ${cell.verdict}`} aria-hidden="true" />
@@ -97,7 +97,7 @@ interface LinesProps {
 }
 
 function Lines({ count, height, isLeft }: LinesProps) {
-  const shown = Math.min(count, SHOWN);
+  const visible = Math.min(count, MAX_VISIBLE);
   const top = (height - linesOf(count) * LINE) / 2;
   const [outer, inner] = isLeft ? [0, WIDTH] : [WIDTH, 0];
   const half = WIDTH / 2;
@@ -109,7 +109,7 @@ function Lines({ count, height, isLeft }: LinesProps) {
       preserveAspectRatio="none"
       aria-hidden="true"
     >
-      {Array.from({ length: shown }, (_line, at) => {
+      {Array.from({ length: visible }, (_line, at) => {
         const y = top + (at + 0.5) * LINE;
         const path = `M${outer} ${y} C${half} ${y} ${half} ${height / 2} ${inner} ${height / 2}`;
         return <path key={y} d={path} />;

@@ -60,7 +60,7 @@ function Overview({ answer }: { readonly answer: OverviewAnswer }) {
 function HealthSummary({ answer }: { readonly answer: OverviewAnswer }) {
   const needs = answer.needs.length + answer.moreNeeds;
   const isOld = link.value?.state !== "live";
-  const [sign, tone, words] =
+  const [sign, tone, caption] =
     needs > 0
       ? [
           "▲",
@@ -81,7 +81,7 @@ function HealthSummary({ answer }: { readonly answer: OverviewAnswer }) {
           <span class={`sign ${tone}`} aria-hidden="true">
             {sign}
           </span>
-          {words}
+          {caption}
         </h1>
         <p class="sentence">{summaryText(answer)}</p>
         {answer.notKnown.map(({ what, why }) => (
@@ -267,10 +267,10 @@ function IssueList({ answer }: { readonly answer: OverviewAnswer }) {
     <section>
       <h2>Issues</h2>
       <ul class="needs">
-        {needs.map(({ kind, subject, isWorkload, words, command }) => {
+        {needs.map(({ kind, subject, isWorkload, caption, command }) => {
           const [name, tone] = KIND_NAMES[kind];
           return (
-            <li key={`${kind} ${subject} ${words}`}>
+            <li key={`${kind} ${subject} ${caption}`}>
               <span class={`kind ${tone}`}>
                 <span class="sign" aria-hidden="true">
                   {tone === "bad" ? "▲" : tone === "warn" ? "△" : "◦"}
@@ -278,7 +278,7 @@ function IssueList({ answer }: { readonly answer: OverviewAnswer }) {
                 {name}
               </span>
               <span class="subject">{isWorkload ? <WorkloadLink id={subject} /> : subject}</span>
-              <span class="words">{words}</span>
+              <span class="words">{caption}</span>
               <Command command={command} label={command.split(" ")[0] ?? ""} />
             </li>
           );

@@ -11,7 +11,7 @@ const QUERY = { by: "role", callers: "", called: "" };
 
 /** Three enforced workloads without rules: a host, a host that no gateway remembers, and a pod. */
 function fleet() {
-  const { live, picture } = createTestFleet({});
+  const { live, fleetView } = createTestFleet({});
   const records = ["db", "gone", "pod"].map((role) => {
     const leased = role !== "pod";
     return create(WorkloadRecordSchema, { id: role, labels: { role }, enforced: true, leased });
@@ -31,9 +31,9 @@ function fleet() {
   };
   report("tcp/22,udp/68");
   const ask = (to: string, target: string) =>
-    connectionAnswer(picture, { from: "192.0.2.1", to, target });
-  const note = (id: string) => reachNote(picture, { id, mode: "enforced" });
-  return { picture, report, ask, note };
+    connectionAnswer(fleetView, { from: "192.0.2.1", to, target });
+  const note = (id: string) => reachNote(fleetView, { id, mode: "enforced" });
+  return { fleetView, report, ask, note };
 }
 
 describe("the console", () => {
@@ -48,23 +48,25 @@ describe("the console", () => {
   });
 
   it("lists always-accept ports with the matrix and with a cell", () => {
-    const { picture } = fleet();
+    const { fleetView } = fleet();
     const open = "Open to everyone (always-accept): 22/tcp on db, 68/udp on db.";
-    expect(matrixAnswer(picture, QUERY)?.alwaysAccept).toEqual([
+    expect(matrixAnswer(fleetView, QUERY)?.alwaysAccept).toEqual([
       open,
       expect.stringContaining("unknown for gone"),
     ]);
-    expect(cellAnswer(picture, { ...QUERY, from: "pod", to: "db" })?.alwaysAccept).toEqual([open]);
-    expect(cellAnswer(picture, { ...QUERY, from: "db", to: "pod" })?.alwaysAccept).toEqual([]);
+    expect(cellAnswer(fleetView, { ...QUERY, from: "pod", to: "db" })?.alwaysAccept).toEqual([
+      open,
+    ]);
+    expect(cellAnswer(fleetView, { ...QUERY, from: "db", to: "pod" })?.alwaysAccept).toEqual([]);
   });
 
   it("refreshes its answers only when an agent reports other ports", () => {
-    const { picture, report, note } = fleet();
-    const { stamp } = picture.alwaysAccept;
+    const { fleetView, report, note } = fleet();
+    const { stamp } = fleetView.alwaysAccept;
     report("tcp/22,udp/68", 2n);
-    expect(picture.alwaysAccept.stamp).toBe(stamp);
+    expect(fleetView.alwaysAccept.stamp).toBe(stamp);
     report("");
-    expect(picture.alwaysAccept.stamp).not.toBe(stamp);
+    expect(fleetView.alwaysAccept.stamp).not.toBe(stamp);
     expect(note("db")).toBe("All other traffic is denied.");
   });
 

@@ -42,7 +42,7 @@ export function cellRestrictions(
           addresses.some((each) => containsCidr(prefix, each) || containsCidr(each, prefix)),
         )
       : labels.some((each) => matches(peer.workloads, each));
-  const found: { first: PolicyRule; shown: CellRestriction }[] = [];
+  const found: { first: PolicyRule; restriction: CellRestriction }[] = [];
   for (const ruleset of configuration.rulesets.filter(canRestrict)) {
     const compiled = compileRuleset(ruleset, context).filter(
       ({ direction, action, origin }) =>
@@ -55,7 +55,7 @@ export function cellRestrictions(
       const [own, other] = isOutbound ? [source, destination] : [destination, source];
       if (!own.labels.some((labels) => matches(ruleset.scope, labels))) continue;
       if (!first.peers.some((peer) => names(peer, other))) continue;
-      const shown: CellRestriction = {
+      const restriction: CellRestriction = {
         end: isOutbound ? "source" : "destination",
         tier: tierName(first.tier),
         action: actionName(first.action),
@@ -64,12 +64,12 @@ export function cellRestrictions(
         peers: origin?.rule.peers.map(peerText).join("; ") ?? "everything else",
         ports: rules.map(trafficText).join("; "),
       };
-      found.push({ first, shown });
+      found.push({ first, restriction });
     }
   }
   return found
     .sort((a, b) => b.first.direction - a.first.direction || compareRules(a.first, b.first))
-    .map(({ shown }) => shown);
+    .map(({ restriction }) => restriction);
 }
 
 function canRestrict({ tier, outbound }: RulesetSpec): boolean {

@@ -99,15 +99,15 @@ export async function commitFiles(operator: Operator, sequence: number): Promise
     parent === undefined ? undefined : readConfigTree(operator, idOf(parent)),
   ]);
   const changes = changedFiles(before, after);
-  const shown = changes.slice(0, FILES_SHOWN);
+  const visible = changes.slice(0, FILES_SHOWN);
   const files = await Promise.all(
-    shown.map(async ({ name, older, newer }) => ({
+    visible.map(async ({ name, older, newer }) => ({
       path: name,
       change: changeOf(older, newer),
       diff: lineDiff(await textOf(operator, older), await textOf(operator, newer)),
     })),
   );
-  return { commit: commitRow(commit), files, moreFiles: changes.length - shown.length };
+  return { commit: commitRow(commit), files, moreFiles: changes.length - visible.length };
 }
 
 async function textOf(operator: Operator, file: LiveFile | undefined): Promise<string> {

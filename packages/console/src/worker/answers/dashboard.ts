@@ -19,10 +19,10 @@ const MAX_LISTED = 300;
 const APPLICATION_KEYS = ["app", "app.kubernetes.io/name", "kubernetes.io/namespace", "service"];
 
 /** Counts each application's workloads by mode. Undefined while the fleet is loading. */
-export function progressAnswer(picture: FleetView, wanted: string): ProgressAnswer | undefined {
-  if (picture.ruled === undefined) return undefined;
-  const { by, keys, applicationKeys } = groupingOf(picture, wanted);
-  const rows = (picture.members ?? [])
+export function progressAnswer(fleetView: FleetView, wanted: string): ProgressAnswer | undefined {
+  if (fleetView.ruled === undefined) return undefined;
+  const { by, keys, applicationKeys } = groupingOf(fleetView, wanted);
+  const rows = (fleetView.members ?? [])
     .filter(({ effective }) => effective !== undefined)
     .map(({ labels, mode }) => ({
       mode,
@@ -49,12 +49,12 @@ export function progressAnswer(picture: FleetView, wanted: string): ProgressAnsw
 /** Fetches the flow-keeper's summary. Undefined while the fleet is loading. */
 export async function summaryAnswer(
   operator: Operator,
-  picture: FleetView,
+  fleetView: FleetView,
   wanted: string,
 ): Promise<SummaryAnswer | undefined> {
-  const estate = picture.ruled;
+  const estate = fleetView.ruled;
   if (estate === undefined) return undefined;
-  const { groupKeys: keys } = groupingOf(picture, wanted);
+  const { groupKeys: keys } = groupingOf(fleetView, wanted);
   const summary = await readFlowSummary(operator, { windowMs: SUMMARY_DAYS * DAY_MS, keys });
   const { groupCount, safeCount, unusedCount, unknownCount, missingCount } = summary;
   const names = ruleNames(estate.configuration);
@@ -93,9 +93,9 @@ export async function sampleAnswer(operator: Operator): Promise<boolean> {
 }
 
 /** An application is split by `env`, and its groups by `role`, if the fleet has those labels. */
-function groupingOf(picture: FleetView, wanted: string) {
-  const keys = picture.memoize("application-keys", picture.rulesStamp, () => {
-    const all = new Set(picture.estate?.workloads.flatMap(({ labels }) => Object.keys(labels)));
+function groupingOf(fleetView: FleetView, wanted: string) {
+  const keys = fleetView.memoize("application-keys", fleetView.rulesStamp, () => {
+    const all = new Set(fleetView.estate?.workloads.flatMap(({ labels }) => Object.keys(labels)));
     return [...all].filter((key) => !isRevisionLabel(key)).sort(compareBytes);
   });
   const by =

@@ -27,15 +27,15 @@ import type { FleetView } from "../fleet-view.ts";
 
 /** Whether a connection passes, and why. Throws OperatorError or ExplainError. */
 export function connectionAnswer(
-  picture: FleetView,
+  fleetView: FleetView,
   ask: ExplainQueries["connection"]["ask"],
 ): ConnectionAnswer | undefined {
-  const estate = picture.ruled;
+  const estate = fleetView.ruled;
   if (estate === undefined) return undefined;
   const [from, to] = [idOf(estate, ask.from), idOf(estate, ask.to)];
   const query = { from, to, ...parseConnectionTarget(ask.target) };
   checkConnectionEnds(estate, from, to);
-  const statusOf = (id: string) => picture.statusOf(id);
+  const statusOf = (id: string) => fleetView.statusOf(id);
   return answerOf(connectionVerdict(estate, statusOf(to), query, statusOf), to);
 }
 
@@ -109,10 +109,10 @@ function matchedRule(rule: RuleVerdict): MatchedRule {
 
 /** Explains how a service is routed for a workload. Throws OperatorError. */
 export function routeAnswer(
-  picture: FleetView,
+  fleetView: FleetView,
   { workload, service }: ExplainQueries["route"]["ask"],
 ): RouteAnswer | undefined {
-  const estate = picture.ruled;
+  const estate = fleetView.ruled;
   if (estate === undefined) return undefined;
   const { selected, isDeclared, shares, verdicts } = routeView(estate, workload, service);
   return {
@@ -136,10 +136,10 @@ const NAMES_SHOWN = 30;
 
 /** Returns the names that contain `text`, with prefix matches first. */
 export function namesAnswer(
-  picture: FleetView,
+  fleetView: FleetView,
   { text, kind }: { readonly text: string; readonly kind: "workload" | "service" },
 ): readonly string[] {
-  const { estate } = picture;
+  const { estate } = fleetView;
   if (estate === undefined) return [];
   const names =
     kind === "workload"

@@ -81,7 +81,7 @@ describe("the flow table", () => {
     expect(await poll()).toMatchObject({ total: PAGES / 2, isComplete: true });
     expect(server.calls).toBe(PAGES + 8);
     server.isDown = true;
-    await expect(poll()).rejects.toMatchObject({ problem: { kind: "away" } });
+    await expect(poll()).rejects.toMatchObject({ problem: { kind: "unavailable" } });
     server.isDown = false;
     await vi.advanceTimersByTimeAsync(2_000);
     expect(await poll(4)).toMatchObject({ total: PAGES / 2, isComplete: true });

@@ -51,7 +51,7 @@ const NOTES: Readonly<Record<string, string>> = {
 export interface FlowSources {
   readonly flows: FlowStore;
   readonly live: LiveFleet;
-  readonly picture: FleetView;
+  readonly fleetView: FleetView;
 }
 
 /** The parsed filters. `selection` is undefined if one of them is invalid. */
@@ -158,8 +158,8 @@ export function tableRows(
   workload: string,
   isWanted: FlowMatcher,
 ): FlowTableRow[] {
-  const { live, picture } = sources;
-  const names = picture.memoize("rule-names", `${live.configuration.stamp}`, () => {
+  const { live, fleetView } = sources;
+  const names = fleetView.memoize("rule-names", `${live.configuration.stamp}`, () => {
     const known = live.configuration.value;
     return known === undefined ? new Map<string, string>() : ruleNames(known.configuration);
   });
@@ -189,18 +189,18 @@ export function tableRows(
 }
 
 /** The record holds the rules' verdict and no mode, so the workload's current mode decides. */
-function denialText({ live, picture }: FlowSources, workload: string): FlowVerdictText {
-  if (live.isReading || !picture.areStatesKnown) return "not allowed";
-  const modes = picture.memoize(
+function denialText({ live, fleetView }: FlowSources, workload: string): FlowVerdictText {
+  if (live.isReading || !fleetView.areStatesKnown) return "not allowed";
+  const modes = fleetView.memoize(
     "modes",
-    picture.stamp,
-    () => new Map(picture.members?.map(({ id, mode }) => [id, mode])),
+    fleetView.stamp,
+    () => new Map(fleetView.members?.map(({ id, mode }) => [id, mode])),
   );
   const mode = modes.get(workload) ?? "";
   if (mode === "") return "not allowed";
   const isOpen =
     mode !== "enforced" ||
-    hasNeverEnforced(picture.estate?.records.get(workload), picture.statusOf(workload));
+    hasNeverEnforced(fleetView.estate?.records.get(workload), fleetView.statusOf(workload));
   return isOpen ? "would be denied" : "denied";
 }
 

@@ -26,7 +26,7 @@ export function flowRuleAnswer(
 ): FlowRuleAnswer | undefined {
   const filter = readFlowFilter(ask);
   const loaded = filter.selection && sources.flows.read(filter.selection);
-  const fleet = sources.picture.ruled;
+  const fleet = sources.fleetView.ruled;
   if (loaded === undefined || fleet === undefined) return undefined;
   const [workload = ""] = ask.row.split(" ");
   if (!loaded.isComplete && !loaded.workloads.includes(workload)) return undefined;
@@ -34,8 +34,8 @@ export function flowRuleAnswer(
     filter.isWanted(flow) && `${workload} ${flowRowKey(flow)}` === ask.row;
   const [row] = tableRows(sources, loaded, workload, isWanted);
   if (row === undefined) throw new OperatorError("refused", NOT_RECORDED);
-  const key = JSON.stringify([sources.picture.rulesStamp, loaded.span, ask]);
-  const rule = sources.picture.memoize("flow-rule", key, () =>
+  const key = JSON.stringify([sources.fleetView.rulesStamp, loaded.span, ask]);
+  const rule = sources.fleetView.memoize("flow-rule", key, () =>
     ruleForFlow({
       table: loaded.table,
       span: loaded.span,

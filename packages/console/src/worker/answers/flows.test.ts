@@ -66,7 +66,7 @@ describe("observed flows in the matrix", () => {
   });
 
   it("are requested only for the filtered workloads, and not at all if none match", async () => {
-    const { picture } = createTestFleet({ "web-1": "web", "db-1": "db", "db-2": "db" });
+    const { fleetView } = createTestFleet({ "web-1": "web", "db-1": "db", "db-2": "db" });
     const asked: unknown[] = [];
     const operator = {
       call: async (_operation: string, body: unknown) => {
@@ -76,7 +76,7 @@ describe("observed flows in the matrix", () => {
     };
     // `flowsAnswer` uses only `call`.
     const ask = (callers: string, called: string) =>
-      flowsAnswer(operator as unknown as Operator, picture, { by: "role", callers, called });
+      flowsAnswer(operator as unknown as Operator, fleetView, { by: "role", callers, called });
     await ask("", "");
     await ask("role=web", "db-");
     await ask("role=none", "");

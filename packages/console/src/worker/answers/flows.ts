@@ -20,13 +20,15 @@ import { matrixAnswer, registered } from "./matrix.ts";
  */
 export async function flowsAnswer(
   operator: Operator,
-  picture: FleetView,
+  fleetView: FleetView,
   query: MatrixParams,
 ): Promise<FlowsAnswer | undefined> {
   if (query.by === "") return undefined;
-  const matrix = matrixAnswer(picture, query);
+  const matrix = matrixAnswer(fleetView, query);
   if (matrix === undefined) return undefined;
-  const [callers, filter] = [query.callers, query.called].map((text) => matchingIds(picture, text));
+  const [callers, filter] = [query.callers, query.called].map((text) =>
+    matchingIds(fleetView, text),
+  );
   const name = matrixKey(query);
   // The service treats an empty id list as "all workloads", so answer this case locally.
   if (callers?.ids.length === 0 || filter?.ids.length === 0) {
@@ -44,7 +46,7 @@ export async function flowsAnswer(
     matrix,
     unwrapResponse(verb, await operator.call(verb, request)),
   );
-  const rulesets = picture.estate?.configuration.rulesets ?? [];
+  const rulesets = fleetView.estate?.configuration.rulesets ?? [];
   if (rulesets.every(({ outbound }) => outbound === undefined)) return { matrix: name, ...inbound };
   // A connection that its source drops never reaches the destination, so only the source counts it.
   const sent = await operator.call(verb, {
@@ -84,10 +86,10 @@ export function addOutboundDenials(
 }
 
 /** Returns the ids that match a filter, or undefined for no filter. Throws DataUnavailableError if too many. */
-function matchingIds(picture: FleetView, typed: string): { readonly ids: string[] } | undefined {
+function matchingIds(fleetView: FleetView, typed: string): { readonly ids: string[] } | undefined {
   const { text, filter } = readFilter(typed);
   if (text === "") return undefined;
-  const ids = filterMembers(registered(picture), filter).map(({ id }) => id);
+  const ids = filterMembers(registered(fleetView), filter).map(({ id }) => id);
   checkWorkloadLimit(ids.length);
   return { ids };
 }

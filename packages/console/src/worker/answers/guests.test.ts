@@ -17,7 +17,7 @@ type Status = MessageInitShape<typeof WorkloadStatusSchema>;
 
 /** Two nodes, a database, a pod and a host-network pod, all enforced. Only nodes may call `db`. */
 function fleet(podStatus: Status = {}) {
-  const { live, picture } = createTestFleet({});
+  const { live, fleetView } = createTestFleet({});
   const pod = { source: WorkloadSource.KUBERNETES, namespace: "shop", node: "node-1" };
   const records = [
     { id: "node-1", labels: { role: "node" }, addresses: ["10.0.0.1"], leased: true },
@@ -48,23 +48,27 @@ function fleet(podStatus: Status = {}) {
   const hosts = ["node-1", "node-2", "db"].map((id) => status(id, { facts }));
   live.states.set(new Map([...hosts, status("shop_web", { host: "node-1", ...podStatus })]));
   const verdict = (from: string, to: string, target: string) => {
-    const statusOf = (id: string) => picture.statusOf(id);
+    const statusOf = (id: string) => fleetView.statusOf(id);
     const query = { from, to, ...parseConnectionTarget(target) };
-    return picture.ruled && connectionVerdict(picture.ruled, statusOf(to), query, statusOf);
+    return fleetView.ruled && connectionVerdict(fleetView.ruled, statusOf(to), query, statusOf);
   };
-  return { picture, verdict, note: () => reachNote(picture, { id: "shop_web", mode: "enforced" }) };
+  return {
+    fleetView,
+    verdict,
+    note: () => reachNote(fleetView, { id: "shop_web", mode: "enforced" }),
+  };
 }
 
 describe("a connection to an enforced pod", () => {
   it("is denied without caveats, also on its node's always-accept port", () => {
-    const { picture, verdict, note } = fleet();
+    const { fleetView, verdict, note } = fleet();
     expect(verdict("node-2", "shop_web", "22/tcp")).toMatchObject({
       allowed: false,
       alwaysAccept: false,
       notes: [],
     });
     expect(
-      connectionAnswer(picture, { from: "db", to: "shop/web", target: "80/tcp" })?.verdict,
+      connectionAnswer(fleetView, { from: "db", to: "shop/web", target: "80/tcp" })?.verdict,
     ).toBe("denied");
     expect(note()).toBe("Its host always reaches it. All other traffic is denied.");
   });
@@ -105,9 +109,9 @@ describe("a connection from a pod to a host", () => {
   });
 
   it("counts as its node's if the pod is on the node's network", () => {
-    const { picture, verdict } = fleet();
+    const { fleetView, verdict } = fleet();
     expect(verdict("shop_proxy", "db", "5432/tcp")).toMatchObject({ by: "rule" });
     expect(verdict("db", "shop_proxy", "22/tcp")).toMatchObject({ by: "always-accept" });
-    expect(picture.members?.find(({ id }) => id === "shop_proxy")?.state).toBe("SYNCED");
+    expect(fleetView.members?.find(({ id }) => id === "shop_proxy")?.state).toBe("SYNCED");
   });
 });

@@ -8,7 +8,7 @@ import type { LiveFleet } from "../live-fleet.ts";
 export function linkAnswer(
   link: ConnectionTracker,
   live: LiveFleet,
-  picture: FleetView,
+  fleetView: FleetView,
 ): LinkAnswer {
   const tree = live.configuration.value?.tree;
   return {
@@ -18,7 +18,7 @@ export function linkAnswer(
     user: link.user,
     role: link.role,
     heardUnixMs: live.heardUnixMs,
-    away: picture.isOld ? [] : live.away,
+    downServices: fleetView.isOld ? [] : live.downServices,
     held: live.held,
     acceptCommand: live.acceptCommand,
     environment: tree?.environment ?? "",

@@ -27,27 +27,27 @@ const VALUES_MAX = 500;
 const PREFERRED_KEYS = ["role", "app", "service", "tier"];
 
 /** Cache key for a matrix. With a filter it includes agent states, which filters can match. */
-export function matrixCacheKey(picture: FleetView, { callers, called }: MatrixQuery): string {
-  return callers === "" && called === "" ? picture.rulesStamp : picture.stamp;
+export function matrixCacheKey(fleetView: FleetView, { callers, called }: MatrixQuery): string {
+  return callers === "" && called === "" ? fleetView.rulesStamp : fleetView.stamp;
 }
 
 /**
  * Computes the connectivity matrix. Returns undefined until the registry and configuration are
  * loaded. Throws FleetTooLargeError or DataUnavailableError.
  */
-export function matrixAnswer(picture: FleetView, query: MatrixQuery): MatrixAnswer | undefined {
+export function matrixAnswer(fleetView: FleetView, query: MatrixQuery): MatrixAnswer | undefined {
   // Do not compute a matrix from a partly loaded registry.
-  const members = picture.ruled && picture.members;
+  const members = fleetView.ruled && fleetView.members;
   if (members === undefined) return undefined;
   const asked = [query.callers, query.called].map((text) => readFilter(text));
   // Check the size before the expensive computation. Only one side has to be within the limit.
-  const sides = asked.map(({ filter }) => filterMembers(registered(picture), filter).length);
+  const sides = asked.map(({ filter }) => filterMembers(registered(fleetView), filter).length);
   checkWorkloadLimit(Math.min(...sides));
-  const { reach } = picture;
+  const { reach } = fleetView;
   if (reach === undefined) return undefined;
   const keys = keysOf(members);
   const by = query.by || defaultGroupKey(keys);
-  const view = viewOf(picture, reach, { ...query, by });
+  const view = viewOf(fleetView, reach, { ...query, by });
   const enforced = new Set(reach.modes.flatMap((mode, at) => (mode === "enforced" ? [at] : [])));
   const everywhere = view.cells.map((row) => row.every((cell) => verdictOf(cell) !== "none"));
   return {
@@ -57,19 +57,19 @@ export function matrixAnswer(picture: FleetView, query: MatrixQuery): MatrixAnsw
     columns: view.columns.map((side) => groupOf(side, enforced, false)),
     cells: view.cells.map((row) => row.map(cellOf)),
     workloads: members.length,
-    alwaysAccept: alwaysAcceptNotes(picture, view.columns),
+    alwaysAccept: alwaysAcceptNotes(fleetView, view.columns),
     problems: { callers: asked[0]?.problem ?? "", called: asked[1]?.problem ?? "" },
   };
 }
 
 /** One cell with the rules that allow it. */
 export function cellAnswer(
-  picture: FleetView,
+  fleetView: FleetView,
   query: Queries["cell"]["ask"],
 ): CellAnswer | undefined {
-  const { estate, members, reach } = picture;
+  const { estate, members, reach } = fleetView;
   if (estate === undefined || members === undefined || reach === undefined) return undefined;
-  const view = viewOf(picture, reach, query);
+  const view = viewOf(fleetView, reach, query);
   const row = view.rows.findIndex(({ key }) => key === query.from);
   const column = view.columns.findIndex(({ key }) => key === query.to);
   const [callers, called, cell] = [view.rows[row], view.columns[column], view.cells[row]?.[column]];
@@ -97,7 +97,7 @@ export function cellAnswer(
       },
     ];
   });
-  const all = registered(picture);
+  const all = registered(fleetView);
   const endOf = ({ members: inside, cidrs }: MatrixSide): CellEnd => {
     const own = inside.flatMap((at) => all[at]?.effective ?? []);
     const held = own.flatMap(({ workload }) => workload.addresses);
@@ -109,7 +109,7 @@ export function cellAnswer(
     restrictions: cellRestrictions(estate, endOf(callers), endOf(called)),
     callers: groupOf(callers, enforced, false),
     called: groupOf(called, enforced, false),
-    alwaysAccept: alwaysAcceptNotes(picture, [called]),
+    alwaysAccept: alwaysAcceptNotes(fleetView, [called]),
     flows: cellFlowLinks(query, callers, called),
     next: drillDownKey(members, query.by, [...callers.members, ...called.members]),
   };
@@ -121,10 +121,10 @@ export function registered({ members = [] }: FleetView): readonly FleetMember[] 
 }
 
 /** Describes the always-accept ports of the workloads in some columns. */
-function alwaysAcceptNotes(picture: FleetView, columns: readonly MatrixSide[]): string[] {
-  const all = registered(picture);
+function alwaysAcceptNotes(fleetView: FleetView, columns: readonly MatrixSide[]): string[] {
+  const all = registered(fleetView);
   const ids = columns.flatMap(({ members }) => members.flatMap((at) => all[at]?.id ?? []));
-  const report = picture.alwaysAccept;
+  const report = fleetView.alwaysAccept;
   const open = alwaysAcceptPorts(report, ids).map(({ target, workloads }) => {
     const where = workloads.length === 1 ? workloads[0] : count(workloads.length, "workload");
     return `${target} on ${where}`;
@@ -140,12 +140,12 @@ function alwaysAcceptNotes(picture: FleetView, columns: readonly MatrixSide[]): 
   ];
 }
 
-function viewOf(picture: FleetView, reach: Reachability, query: MatrixQuery): MatrixView {
-  const key = `${matrixCacheKey(picture, query)} ${matrixKey(query)}`;
-  return picture.memoize("matrix", key, () => {
-    const { configuration } = picture.estate ?? {};
+function viewOf(fleetView: FleetView, reach: Reachability, query: MatrixQuery): MatrixView {
+  const key = `${matrixCacheKey(fleetView, query)} ${matrixKey(query)}`;
+  return fleetView.memoize("matrix", key, () => {
+    const { configuration } = fleetView.estate ?? {};
     if (configuration === undefined) return { rows: [], columns: [], cells: [] };
-    return matrixView(reach, configuration, registered(picture), {
+    return matrixView(reach, configuration, registered(fleetView), {
       by: query.by,
       callers: readFilter(query.callers).text,
       called: readFilter(query.called).text,

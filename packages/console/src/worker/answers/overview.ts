@@ -31,35 +31,35 @@ const KIND_OF_STATE: Readonly<Record<string, Issue["kind"]>> = {
 };
 
 /** Computes the overview: fleet health and issues that need attention. */
-export function overviewAnswer(live: LiveFleet, picture: FleetView): OverviewAnswer {
-  const members = picture.members;
+export function overviewAnswer(live: LiveFleet, fleetView: FleetView): OverviewAnswer {
+  const members = fleetView.members;
   const agents = members ?? agentsFromStatuses(live);
   const registered = members?.filter(({ effective }) => effective !== undefined);
-  const knowsWorkloads = picture.isServiceAvailable("registrar") || members !== undefined;
+  const knowsWorkloads = fleetView.isServiceAvailable("registrar") || members !== undefined;
   const { head } = live;
   // A held control plane makes every agent HELD and may lack its configuration. Report only the
   // root cause.
   const isHeld = live.held !== "";
   const needs = [
     ...heldIssues(live),
-    ...(picture.areStatesKnown ? agentIssues(agents) : []).filter(
+    ...(fleetView.areStatesKnown ? agentIssues(agents) : []).filter(
       ({ kind }) => !isHeld || kind !== "agent-held",
     ),
     ...leaseIssues(live),
-    ...(isHeld ? [] : documentIssues(live, picture)),
+    ...(isHeld ? [] : documentIssues(live, fleetView)),
     ...endpointIssues(live),
   ].sort((a, b) => ISSUE_KINDS.indexOf(a.kind) - ISSUE_KINDS.indexOf(b.kind));
   return {
     total: knowsWorkloads ? registered?.length : undefined,
     isReading: live.isReading,
-    states: picture.areStatesKnown ? countBy(agents, ({ state }) => state) : undefined,
+    states: fleetView.areStatesKnown ? countBy(agents, ({ state }) => state) : undefined,
     modes:
       live.configuration.value === undefined ? undefined : countBy(registered, ({ mode }) => mode),
-    arrival: head === undefined ? undefined : latestRollout(live, picture),
+    arrival: head === undefined ? undefined : latestRollout(live, fleetView),
     isEmpty: live.configuration.value !== undefined && head === undefined,
     needs: needs.slice(0, ISSUES_SHOWN),
     moreNeeds: Math.max(0, needs.length - ISSUES_SHOWN),
-    notKnown: unavailableData(live, picture),
+    notKnown: unavailableData(live, fleetView),
   };
 }
 
@@ -82,14 +82,14 @@ function countBy<Each>(
   return counts;
 }
 
-function latestRollout(live: LiveFleet, picture: FleetView): LatestRollout | undefined {
+function latestRollout(live: LiveFleet, fleetView: FleetView): LatestRollout | undefined {
   const { head } = live;
   if (head === undefined) return undefined;
   const { value, problem } = live.convergence;
   const sequence = head.inputs?.configSequence ?? 0n;
   const isKnown =
     value?.sequence === sequence &&
-    (picture.isOld || (problem === undefined && picture.isServiceAvailable("agent-gateway")));
+    (fleetView.isOld || (problem === undefined && fleetView.isServiceAvailable("agent-gateway")));
   return {
     sequence: Number(sequence),
     author: authorText(head),
@@ -107,16 +107,18 @@ function progressOf(answer: ConvergenceResponse): LatestRollout["progress"] {
 }
 
 function heldIssues(live: LiveFleet): Issue[] {
-  const words = live.held;
-  if (words === "") return [];
-  return [createIssue("held", "control plane", words, live.acceptCommand)];
+  const caption = live.held;
+  if (caption === "") return [];
+  return [createIssue("held", "control plane", caption, live.acceptCommand)];
 }
 
 function agentIssues(members: readonly Agent[]): Issue[] {
   return members.flatMap(({ id, state, detail }): Issue[] => {
     const kind = KIND_OF_STATE[state];
     if (kind === undefined) return [];
-    return [{ kind, subject: id, isWorkload: true, words: detail, command: `get workloads ${id}` }];
+    return [
+      { kind, subject: id, isWorkload: true, caption: detail, command: `get workloads ${id}` },
+    ];
   });
 }
 
@@ -128,7 +130,7 @@ function leaseIssues(live: LiveFleet): Issue[] {
       kind: "frozen",
       subject: "leases",
       isWorkload: false,
-      words: `${held} stopped reporting at once and are not marked ${presenceName(stage)} yet: ${some}${more}`,
+      caption: `${held} stopped reporting at once and are not marked ${presenceName(stage)} yet: ${some}${more}`,
       command: "leases show",
     };
   });
@@ -139,17 +141,17 @@ function endpointIssues(live: LiveFleet): Issue[] {
     kind: "refused-row",
     subject: workload,
     isWorkload: true,
-    words: `its endpoint for ${row?.service ?? "a service"} is not used: ${reason}`,
+    caption: `its endpoint for ${row?.service ?? "a service"} is not used: ${reason}`,
     command: "get rows",
   }));
 }
 
-function documentIssues(live: LiveFleet, picture: FleetView): Issue[] {
-  const { estate } = picture;
+function documentIssues(live: LiveFleet, fleetView: FleetView): Issue[] {
+  const { estate } = fleetView;
   const configuration = live.configuration.value;
   if (estate === undefined || configuration === undefined) return [];
   if (live.workloads.value?.isWhole !== true) return [];
-  return picture.memoize("documentNeeds", picture.rulesStamp, () => {
+  return fleetView.memoize("documentNeeds", fleetView.rulesStamp, () => {
     const waits = pendingCommitText(configuration.tree.waiting);
     const kept = estate.workloads.filter(({ modeOrigin }) => modeOrigin.kind === "kept");
     const views = workloadViews({ ...estate, workloads: kept }, []);
@@ -173,12 +175,17 @@ function documentIssues(live: LiveFleet, picture: FleetView): Issue[] {
   });
 }
 
-function createIssue(kind: Issue["kind"], subject: string, words: string, command: string): Issue {
-  return { kind, subject, isWorkload: false, words, command };
+function createIssue(
+  kind: Issue["kind"],
+  subject: string,
+  caption: string,
+  command: string,
+): Issue {
+  return { kind, subject, isWorkload: false, caption, command };
 }
 
 /** Lists the data that could not be read, so that missing data is not mistaken for health. */
-function unavailableData(live: LiveFleet, picture: FleetView): OverviewAnswer["notKnown"] {
+function unavailableData(live: LiveFleet, fleetView: FleetView): OverviewAnswer["notKnown"] {
   const facts = [
     ["workloads", live.workloads, "registrar"],
     ["agent states", live.states, "agent-gateway"],
@@ -188,8 +195,8 @@ function unavailableData(live: LiveFleet, picture: FleetView): OverviewAnswer["n
     ["refused endpoints", live.refused, "registrar"],
   ] as const;
   return facts.flatMap(([what, { problem }, service]) => {
-    if (picture.isOld) return [];
-    if (!picture.isServiceAvailable(service))
+    if (fleetView.isOld) return [];
+    if (!fleetView.isServiceAvailable(service))
       return [{ what, why: `the ${service} is not responding` }];
     return problem === undefined ? [] : [{ what, why: problem.message }];
   });

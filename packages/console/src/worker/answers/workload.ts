@@ -31,10 +31,10 @@ const HOST_OFFLINE = "Its host is offline, so these rules may not be in force.";
 export async function workloadAnswer(
   operator: Operator,
   live: LiveFleet,
-  picture: FleetView,
+  fleetView: FleetView,
   id: string,
 ): Promise<WorkloadAnswer | undefined> {
-  const { estate, members } = picture;
+  const { estate, members } = fleetView;
   if (estate === undefined || members === undefined) return undefined;
   if (live.isReading) return undefined;
   const member = members.find((each) => each.id === id);
@@ -43,7 +43,7 @@ export async function workloadAnswer(
       hint: "it may have been removed; check the workload list",
     });
   }
-  const status = picture.statusOf(id);
+  const status = fleetView.statusOf(id);
   const statuses = status === undefined ? [] : [status];
   const only = estate.workloads.filter(
     ({ workload }) => workload.id === id || workload.id === sharedNodeOf(estate.records.get(id)),
@@ -55,7 +55,7 @@ export async function workloadAnswer(
   const record = estate.records.get(id);
   const [policy, versions] = await Promise.all([
     load(async () => (await readPolicy(operator, id, 0n)).policy),
-    load(async () => versionRows(operator, picture, id)),
+    load(async () => versionRows(operator, fleetView, id)),
   ]);
   return {
     row: rowOf(member),
@@ -63,8 +63,8 @@ export async function workloadAnswer(
     labels: view?.labels ?? [],
     modeSource: view?.modeSource ?? "",
     keptThough: view?.keptThough ?? "",
-    reachNote: reachNote(picture, member),
-    sendNote: sendNote(picture, member),
+    reachNote: reachNote(fleetView, member),
+    sendNote: sendNote(fleetView, member),
     isQuarantined: findQuarantines(estate.configuration).some(({ workload }) => workload === id),
     services: (record?.rows ?? []).map(({ service, port, ports }) => ({
       service,
@@ -80,8 +80,8 @@ export async function workloadAnswer(
     }).flatMap(([name, value]) =>
       value === "" ? [] : [[name.replaceAll("_", " "), value] as const],
     ),
-    rules: mapLoadable(policy, (found) => ruleRows(picture, found, RuleDirection.INBOUND)),
-    outbound: mapLoadable(policy, (found) => ruleRows(picture, found, RuleDirection.OUTBOUND)),
+    rules: mapLoadable(policy, (found) => ruleRows(fleetView, found, RuleDirection.INBOUND)),
+    outbound: mapLoadable(policy, (found) => ruleRows(fleetView, found, RuleDirection.OUTBOUND)),
     routes: mapLoadable(policy, ({ outboundRoutes }) =>
       hostOf(record) === "" ? outboundRoutes.map(routeRow) : [],
     ),
@@ -91,11 +91,11 @@ export async function workloadAnswer(
 
 /** Describes the traffic that can reach a workload although no rule allows it. */
 export function reachNote(
-  picture: FleetView,
+  fleetView: FleetView,
   { id, mode }: Pick<FleetMember, "id" | "mode">,
 ): string {
   if (mode === "") return "";
-  const [record, status] = [picture.estate?.records.get(id), picture.statusOf(id)];
+  const [record, status] = [fleetView.estate?.records.get(id), fleetView.statusOf(id)];
   if (sharedNodeOf(record) !== "") return sharedNodeNote(record);
   if (mode !== "enforced") return `In ${mode} mode, all other traffic is allowed too.`;
   if (hasNeverEnforced(record, status)) {
@@ -103,7 +103,7 @@ export function reachNote(
   }
   if (isEnforcementUnknown(record, status)) return HOST_OFFLINE;
   if (hostOf(record) !== "") return "Its host always reaches it. All other traffic is denied.";
-  const report = picture.alwaysAccept;
+  const report = fleetView.alwaysAccept;
   if (report.unknown.includes(id)) {
     return "Its always-accept ports are unknown. All other traffic is denied.";
   }
@@ -115,11 +115,11 @@ export function reachNote(
 
 /** Describes what a workload with outbound rules can send although they deny it. */
 export function sendNote(
-  picture: FleetView,
+  fleetView: FleetView,
   { id, mode }: Pick<FleetMember, "id" | "mode">,
 ): string {
   if (mode === "") return "";
-  const [record, status] = [picture.estate?.records.get(id), picture.statusOf(id)];
+  const [record, status] = [fleetView.estate?.records.get(id), fleetView.statusOf(id)];
   if (sharedNodeOf(record) !== "") return sharedNodeNote(record);
   if (mode !== "enforced") return `In ${mode} mode, denied traffic still leaves.`;
   if (hasNeverEnforced(record, status)) {
@@ -165,13 +165,14 @@ function routeRow({ outbound, route, splits, ...addresses }: OutboundRoute): Rou
 
 async function versionRows(
   operator: Operator,
-  picture: FleetView,
+  fleetView: FleetView,
   workload: string,
 ): Promise<VersionRow[]> {
   const verb = "policy.history";
   const request = { workload, limit: 0 };
   const { entries } = unwrapResponse(verb, await operator.call(verb, request));
-  const names = picture.estate === undefined ? new Map() : ruleNames(picture.estate.configuration);
+  const names =
+    fleetView.estate === undefined ? new Map() : ruleNames(fleetView.estate.configuration);
   return entries.map(({ version, timeUnixMs, inputs, changes, note }) => ({
     version: Number(version),
     timeUnixMs: Number(timeUnixMs),

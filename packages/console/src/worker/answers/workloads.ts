@@ -10,13 +10,13 @@ import { checkWorkloadLimit, filterMembers, readFilter } from "../typed-filter.t
  */
 export function workloadsAnswer(
   live: LiveFleet,
-  picture: FleetView,
+  fleetView: FleetView,
   { filter: text, from, count }: Queries["workloads"]["ask"],
 ): WorkloadsAnswer | undefined {
-  const { members } = picture;
+  const { members } = fleetView;
   if (members === undefined) return undefined;
   const { filter, problem } = readFilter(text);
-  const matched = picture.memoize("matched", `${picture.stamp} ${text}`, () =>
+  const matched = fleetView.memoize("matched", `${fleetView.stamp} ${text}`, () =>
     filterMembers(members, filter),
   );
   checkWorkloadLimit(matched.length);
@@ -24,7 +24,7 @@ export function workloadsAnswer(
     total: members.length,
     isReading: live.isReading,
     matched: matched.length,
-    states: picture.areStatesKnown ? stateCounts(matched) : undefined,
+    states: fleetView.areStatesKnown ? stateCounts(matched) : undefined,
     filterProblem: problem,
     from,
     rows: matched.slice(from, from + count).map(rowOf),

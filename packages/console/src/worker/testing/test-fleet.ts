@@ -24,5 +24,5 @@ export function createTestFleet(roles: Readonly<Record<string, string>>) {
     live.states.set(new Map(statuses.map((each) => [each.workload, each])));
   };
   degrade();
-  return { live, picture: new FleetView(live), degrade };
+  return { live, fleetView: new FleetView(live), degrade };
 }

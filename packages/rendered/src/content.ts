@@ -36,14 +36,15 @@ export interface Content {
 /** Returns the bytes of the content object with this hex digest. */
 export type ContentLookup = (digest: string) => Uint8Array | undefined;
 
-interface DecodedSet {
+/** A content-addressed set of peers or endpoints. */
+export interface ContentSet {
   readonly kind: SetKind;
   readonly digest: string;
-  readonly texts: Canonical<string[]>;
+  readonly members: Canonical<string[]>;
 }
 
 /** Caches decoded sets by buffer identity, so that bodies read from one buffer share the set. */
-const decodedSets = new WeakMap<Uint8Array, DecodedSet>();
+const decodedSets = new WeakMap<Uint8Array, ContentSet>();
 
 /**
  * Splits a policy's body into content objects. Objects for which `isStored` returns true are
@@ -67,6 +68,23 @@ export function content(
   const digest = bodyDigest(body);
   if (!isStored(digest)) objects.set(digest, bodyObject(body).bytes);
   return { digest, objects };
+}
+
+/** Returns the set of each rule and route split. Equal keys in two bodies mean the same rule or split. */
+export function contentSets(policy: PolicyInput | undefined): Map<string, ContentSet> {
+  const body = canonical(policy);
+  const sets = new Map<string, ContentSet>();
+  const add = (key: string, kind: SetKind, members: Canonical<string[]>) =>
+    sets.set(key, { kind, digest: digestOfSet(members, kind), members });
+  for (const { ruleId, peerCidrs } of [...body.inboundRules, ...body.orderedRules.map(matchOf)]) {
+    add(`rule ${ruleId}`, "peers", peerSet(peerCidrs));
+  }
+  for (const { outbound, route, splits } of body.outboundRoutes) {
+    for (const [position, { key, endpoints }] of splits.entries()) {
+      add(JSON.stringify([outbound, route, position, key]), "endpoints", endpointSet(endpoints));
+    }
+  }
+  return sets;
 }
 
 /**
@@ -170,7 +188,7 @@ function readSet(digest: string, kind: SetKind, lookup: ContentLookup): Canonica
     throw new RenderedError("missing-content", `content object ${digest} (${kind}) is missing`);
   }
   const known = decodedSets.get(bytes);
-  if (known?.digest === digest && known.kind === kind) return known.texts;
+  if (known?.digest === digest && known.kind === kind) return known.members;
   const actual = digestOfBytes(CONTENT_TYPES[kind], bytes);
   if (actual !== digest) {
     throw new RenderedError(
@@ -184,7 +202,7 @@ function readSet(digest: string, kind: SetKind, lookup: ContentLookup): Canonica
   if (digestOfSet(texts, kind) !== digest) {
     throw new RenderedError("corrupt-content", `content object ${digest} (${kind}) not canonical`);
   }
-  decodedSets.set(bytes, { kind, digest, texts });
+  decodedSets.set(bytes, { kind, digest, members: texts });
   return texts;
 }
 

@@ -9,6 +9,7 @@ import {
   type PortRange,
   protocolName,
   type ResolvedRule,
+  type WorkloadPolicy,
 } from "@ringwall/wire";
 import { actionName, directionName, orderedRuleId, tierName } from "./ordered-rule.ts";
 
@@ -44,12 +45,13 @@ export function describe({ change }: DeltaChange): string {
  * Like `describe`, but also says which kind of ordered rule a removal or a change of peers concerns.
  * Otherwise new peers of a deny rule would read as if they were allowed.
  *
- * @param orderedRules The ordered rules of the policy before the changes.
+ * @param before The policy before the changes, or only its ordered rules.
  */
 export function describeChanges(
   changes: readonly DeltaChange[],
-  orderedRules: readonly OrderedRule[],
+  before: WorkloadPolicy | readonly OrderedRule[],
 ): string[] {
+  const orderedRules = "orderedRules" in before ? before.orderedRules : before;
   const byId = new Map(orderedRules.map((rule) => [orderedRuleId(rule), rule]));
   return changes.map((each) => {
     const rule = byId.get(changedRuleId(each));

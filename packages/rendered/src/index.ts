@@ -17,7 +17,9 @@ export {
   assembleFromSets,
   type Content,
   type ContentLookup,
+  type ContentSet,
   content,
+  contentSets,
   manifestDigest,
   references,
 } from "./content.ts";
@@ -28,7 +30,8 @@ export { bodyDigest } from "./digest.ts";
 export { equal } from "./equal.ts";
 export { RenderedError, type RenderedErrorCode } from "./errors.ts";
 export { marshal, unmarshal } from "./marshal.ts";
-export { SCHEMA_LEVEL, schemaLevelOf } from "./schema-level.ts";
+export { hasOrderedRules, SCHEMA_LEVEL, schemaLevelOf } from "./schema-level.ts";
 export { knownDifference, setDifference } from "./set-difference.ts";
 export { endpointSet, peerSet } from "./sets.ts";
 export { varintBytes, WireWriter } from "./wire-writer.ts";
+export { withRules } from "./with-rules.ts";

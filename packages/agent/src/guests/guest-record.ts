@@ -1,5 +1,5 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
-import { bodyDigest, type Canonical, canonical, content } from "@ringwall/rendered";
+import { bodyDigest, type Canonical, canonical, content, contentSets } from "@ringwall/rendered";
 import {
   BodyManifestSchema,
   EnforcementMode,
@@ -7,7 +7,6 @@ import {
   RuleAction,
   RuleDirection,
   RuleTier,
-  toHex,
   type WorkloadPolicy,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
@@ -38,28 +37,13 @@ export interface GuestState {
 
 export const NO_GUESTS: GuestState = { guests: new Map(), networks: [] };
 
-/** Indexes the sets of a policy by the digests in its manifest. */
+/** Indexes the sets of a policy by digest. */
 export function createHeldBody(
   policy: Canonical<WorkloadPolicy>,
   manifestBytes: Uint8Array,
 ): HeldBody {
   const manifest = fromBinary(BodyManifestSchema, manifestBytes);
-  const sets = new Map<string, Canonical<string[]>>();
-  const add = (digest: Uint8Array | undefined, texts: string[] | undefined) => {
-    // The cast is safe: every set of a canonical policy is canonical.
-    if (digest && texts) sets.set(toHex(digest), texts as Canonical<string[]>);
-  };
-  for (const [at, rule] of manifest.rules.entries()) {
-    add(rule.peers, policy.inboundRules[at]?.peerCidrs);
-  }
-  for (const [at, { match }] of manifest.orderedRules.entries()) {
-    add(match?.peers, policy.orderedRules[at]?.match?.peerCidrs);
-  }
-  for (const [at, { splits }] of manifest.routes.entries()) {
-    for (const [index, split] of splits.entries()) {
-      add(split.endpoints, policy.outboundRoutes[at]?.splits[index]?.endpoints);
-    }
-  }
+  const sets = new Map([...contentSets(policy).values()].map((set) => [set.digest, set.members]));
   return { digest: bodyDigest(policy), manifest, policy, sets };
 }
 

@@ -1,15 +1,10 @@
 import { enumName } from "@ringwall/client";
-import {
-  type OutboundRoute,
-  type PortRange,
-  Protocol,
-  type ResolvedRule,
-  type RouteSplit,
-} from "@ringwall/wire";
+import type { BodyRule } from "@ringwall/rendered";
+import { type OutboundRoute, Protocol, type RouteSplit } from "@ringwall/wire";
 import type { Out } from "./out.ts";
 
 /** Formats port ranges as `80,8000-8010`, or `every port` for an empty list. */
-export function portsText(ports: readonly PortRange[]): string {
+export function portsText(ports: BodyRule["ports"]): string {
   if (ports.length === 0) return "every port";
   return ports.map(({ start, end }) => (start === end ? `${start}` : `${start}-${end}`)).join(",");
 }
@@ -17,12 +12,12 @@ export function portsText(ports: readonly PortRange[]): string {
 /** The rules of a policy as a table. */
 export function ruleTable(
   out: Out,
-  rules: readonly ResolvedRule[],
-  nameOf: (rule: ResolvedRule) => string,
+  rules: readonly BodyRule[],
+  nameOf: (rule: BodyRule) => string,
 ): string[] {
   return out.table(
     [
-      { title: "RULE", cell: (rule: ResolvedRule) => nameOf(rule) },
+      { title: "RULE", cell: (rule: BodyRule) => nameOf(rule) },
       { title: "PROTOCOL", cell: (rule) => enumName(Protocol, rule.protocol).toLowerCase() },
       {
         title: "PORTS",

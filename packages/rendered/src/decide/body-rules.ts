@@ -18,20 +18,33 @@ export interface BodyRule extends DecisionRule {
   readonly peerCidrs: readonly string[];
 }
 
+const converted = new WeakMap<ResolvedRule | OrderedRule, BodyRule>();
+
 /**
- * Returns a policy's rules for one direction, from both of its lists, in evaluation order.
+ * Returns all of a policy's rules in evaluation order, with both directions mixed. Policies that
+ * share a canonical rule get the same object for it, so callers can cache by identity.
  *
  * @throws RenderedError `malformed-policy` if `canonical` refuses the policy
  */
+export function bodyRules(policy: PolicyInput | undefined): BodyRule[] {
+  const { inboundRules, orderedRules } = canonical(policy);
+  return [...inboundRules, ...orderedRules].map(toBodyRule).sort(compareRules);
+}
+
+/** Returns the `bodyRules` of one direction. */
 export function rulesInOrder(
   policy: PolicyInput | undefined,
   direction: RuleDirection,
 ): BodyRule[] {
-  const { inboundRules, orderedRules } = canonical(policy);
-  return [
-    ...(direction === RuleDirection.INBOUND ? inboundRules.map(fromInboundRule) : []),
-    ...orderedRules.filter((rule) => rule.direction === direction).map(fromOrderedRule),
-  ].sort(compareRules);
+  return bodyRules(policy).filter((rule) => rule.direction === direction);
+}
+
+function toBodyRule(rule: ResolvedRule | OrderedRule): BodyRule {
+  const known = converted.get(rule);
+  if (known !== undefined) return known;
+  const made = "ruleId" in rule ? fromInboundRule(rule) : fromOrderedRule(rule);
+  converted.set(rule, made);
+  return made;
 }
 
 function fromInboundRule({ ruleId, protocol, ports, peerCidrs }: ResolvedRule): BodyRule {

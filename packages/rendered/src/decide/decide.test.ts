@@ -10,7 +10,9 @@ import {
 } from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { canonical, withVersion } from "../canonical.ts";
 import {
+  bodyRules,
   type DecisionRule,
   decide,
   decideOne,
@@ -132,6 +134,12 @@ describe("rulesInOrder", () => {
     const ids = (each: RuleDirection) => rulesInOrder(policy, each).map((rule) => rule.id);
     expect(ids(INBOUND)).toEqual(["ping/icmp", "icmp/icmp", "closed-in/any"]);
     expect(ids(OUTBOUND)).toEqual(["out/any"]);
+  });
+
+  it("converts a rule once for all policies that share it", () => {
+    const first = canonical(policy);
+    const rules = [...bodyRules(first), ...bodyRules(withVersion(first, 2n))];
+    expect([rules.length, new Set(rules).size]).toEqual([8, 4]);
   });
 
   it("matches ICMP types only in their own IP version", () => {

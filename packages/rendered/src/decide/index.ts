@@ -1,7 +1,7 @@
 // Rule evaluation. Nothing here imports a Node.js module, so the console can load it.
 export { actionName, directionName, matchOf, tierName } from "../ordered-rule.ts";
 export { type Provenance, provenance, ruleId } from "../rule-id.ts";
-export { type BodyRule, rulesInOrder } from "./body-rules.ts";
+export { type BodyRule, bodyRules, rulesInOrder } from "./body-rules.ts";
 export {
   appliesTo,
   compareRules,

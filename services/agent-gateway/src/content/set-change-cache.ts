@@ -1,8 +1,8 @@
 import { create, toBinary } from "@bufbuild/protobuf";
+import type { ContentSet } from "@ringwall/rendered";
 import { setDifference } from "@ringwall/rendered";
 import { GenerationalCache } from "@ringwall/streams";
 import { fromHex, SetChangeSchema, SetKind } from "@ringwall/wire";
-import type { ContentSet } from "./body-objects.ts";
 
 /** Size limit of the cache, in bytes. */
 const CACHE_BYTES = 64 * 1024 * 1024;

@@ -1,4 +1,5 @@
-import type { BodyObjects, ContentSet } from "../content/body-objects.ts";
+import type { ContentSet } from "@ringwall/rendered";
+import type { BodyObjects } from "../content/body-objects.ts";
 
 /**
  * The manifests and sets that a host holds for its guests. Only a body's first and last guest touch

@@ -1,6 +1,6 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { type WatchNext, WatchServer } from "@ringwall/bus";
-import { describeChanges } from "@ringwall/rendered";
+import { bodyRules, describeChanges } from "@ringwall/rendered";
 import type { Advance } from "@ringwall/streams";
 import {
   AckStatus,
@@ -170,18 +170,14 @@ export class VersionEvents {
     if (fromDigest === "") {
       const body = this.#bodies.get(toDigest);
       if (body === undefined) return undefined;
-      const { inboundRules, orderedRules } = body.policy;
-      const rules = inboundRules.length + orderedRules.length;
+      const rules = bodyRules(body.policy).length;
       return [`first policy: ${rules} ${rules === 1 ? "rule" : "rules"}`];
     }
     const step = this.#deltas.between(fromDigest, toDigest);
     const before = this.#bodies.get(fromDigest);
     if (step === undefined || before === undefined) return undefined;
     const { changes } = fromBinary(PolicyDeltaSchema, step);
-    const description = describeChanges(
-      changes.slice(0, MAX_CHANGES_DESCRIBED),
-      before.policy.orderedRules,
-    );
+    const description = describeChanges(changes.slice(0, MAX_CHANGES_DESCRIBED), before.policy);
     return changes.length > MAX_CHANGES_DESCRIBED
       ? [...description, `and ${changes.length - MAX_CHANGES_DESCRIBED} more`]
       : description;

@@ -1,16 +1,5 @@
-import { create } from "@bufbuild/protobuf";
-import { type BodyRule, canonical, marshal, peerSet, rulesInOrder } from "@ringwall/rendered";
-import {
-  icmpTypesOfPorts,
-  type OrderedRule,
-  OrderedRuleSchema,
-  Protocol,
-  type ResolvedRule,
-  ResolvedRuleSchema,
-  RuleAction,
-  RuleDirection,
-  type WorkloadPolicy,
-} from "@ringwall/wire";
+import { hasOrderedRules, marshal, rulesInOrder, withRules } from "@ringwall/rendered";
+import { RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import { addDenials, SizeBudget } from "./add-denials.ts";
 import { MemberSets } from "./member-sets.ts";
 import { narrowRules } from "./narrow-rules.ts";
@@ -30,7 +19,7 @@ export function narrowPolicy(last: WorkloadPolicy, wanted: WorkloadPolicy): Work
   );
   const routed = { ...last, outboundRoutes: narrowRoutes(last, wanted, members) };
   const narrowed = withRules(routed, rules);
-  if (wanted.orderedRules.length === 0) return narrowed;
+  if (!hasOrderedRules(wanted)) return narrowed;
   const budget = new SizeBudget(rules, marshal(narrowed).length);
   return withRules(routed, addDenials(rules, wantedRules.flat(), budget));
 }
@@ -50,30 +39,4 @@ function narrowRoutes(
     }));
     return [{ ...route, splits }];
   });
-}
-
-/** Replaces a policy's rules. A rule stays in `inboundRules` as long as that list can express it. */
-function withRules(policy: WorkloadPolicy, rules: readonly BodyRule[]): WorkloadPolicy {
-  const plainIds = new Set(policy.inboundRules.map(({ ruleId }) => ruleId));
-  const inboundRules: ResolvedRule[] = [];
-  const orderedRules: OrderedRule[] = [];
-  for (const { id, protocol, ports, peerCidrs, direction, action, tier, order } of rules) {
-    const hasTypes = protocol === Protocol.ICMP && ports.length > 0;
-    const match = create(ResolvedRuleSchema, {
-      ruleId: id,
-      protocol,
-      ports: hasTypes ? [] : [...ports],
-    });
-    match.peerCidrs = peerSet(peerCidrs);
-    if (plainIds.has(id) && action === RuleAction.ALLOW && !hasTypes) {
-      inboundRules.push(match);
-      continue;
-    }
-    const { icmpTypes, icmpv6Types } = icmpTypesOfPorts(hasTypes ? ports : []);
-    const types = { icmpTypes: [...icmpTypes], icmpv6Types: [...icmpv6Types] };
-    orderedRules.push(
-      create(OrderedRuleSchema, { match, direction, action, tier, order, ...types }),
-    );
-  }
-  return canonical({ ...policy, inboundRules, orderedRules });
 }

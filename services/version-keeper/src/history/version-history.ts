@@ -74,5 +74,5 @@ function* changesOf(
       : yield* content.policy(past.fromDigest, past.fromVersion, false);
   if (!after.ok || before?.ok === false) return { changes: [], note: "content no longer kept" };
   const changes = diff(before?.policy, after.policy);
-  return { changes: describeChanges(changes, before?.policy.orderedRules ?? []), note: "" };
+  return { changes: describeChanges(changes, before?.policy ?? []), note: "" };
 }

@@ -11,6 +11,7 @@ import {
   actionName,
   type BodyRule,
   directionName,
+  hasOrderedRules,
   rulesInOrder,
   tierName,
 } from "@ringwall/rendered";
@@ -78,7 +79,7 @@ async function counters(session: Session, options: LocalOptions): Promise<void> 
     });
   }
   const names = await fetchRuleNames(session);
-  const isOrdered = policy.orderedRules.length > 0;
+  const isOrdered = hasOrderedRules(policy);
   const rules = [RuleDirection.INBOUND, RuleDirection.OUTBOUND]
     .flatMap((direction) => rulesInOrder(policy, direction))
     .map((each) => ({

@@ -1,6 +1,6 @@
 import { ANY_WORKLOAD, FileStore, type PolicyRecord } from "@ringwall/agent";
 import { count, modeName } from "@ringwall/client";
-import { matchOf, rulesInOrder } from "@ringwall/rendered";
+import { bodyRules, hasOrderedRules, rulesInOrder } from "@ringwall/rendered";
 import { RuleAction, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import { Command } from "commander";
 import type { Out } from "../../output/out.ts";
@@ -41,8 +41,7 @@ async function status({ out }: Session, options: LocalOptions): Promise<void> {
 }
 
 function describe({ epoch, digest, policy }: PolicyRecord) {
-  const { inboundRules, orderedRules } = policy;
-  const rules = [...inboundRules, ...orderedRules.map(matchOf)];
+  const rules = bodyRules(policy);
   return {
     epoch,
     version: policy.version,
@@ -51,7 +50,7 @@ function describe({ epoch, digest, policy }: PolicyRecord) {
     rules: rules.length,
     peers: rules.reduce((sum, { peerCidrs }) => sum + peerCidrs.length, 0),
     routes: policy.outboundRoutes.length,
-    ...(orderedRules.length > 0 && {
+    ...(hasOrderedRules(policy) && {
       inbound: countActions(policy, RuleDirection.INBOUND),
       outbound: countActions(policy, RuleDirection.OUTBOUND),
     }),

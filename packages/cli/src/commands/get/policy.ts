@@ -1,5 +1,6 @@
 import { toJson } from "@bufbuild/protobuf";
 import { modeName, readConfiguration, readPolicy, ruleNames, shortHex } from "@ringwall/client";
+import { bodyRules, hasOrderedRules } from "@ringwall/rendered";
 import { toHex, WorkloadPolicySchema } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { readWorkloadName } from "../../input/workload-name.ts";
@@ -35,7 +36,8 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
   const { out } = session;
   const operator = await session.operator();
   const { policy, answer } = await readPolicy(operator, id, BigInt(options.version));
-  const order = policy.orderedRules.length === 0 ? undefined : evaluationOrder(policy);
+  const rules = bodyRules(policy);
+  const order = hasOrderedRules(policy) ? evaluationOrder(policy) : undefined;
   const document = {
     workload: id,
     epoch: answer.epoch,
@@ -58,9 +60,9 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
     ];
     if (order !== undefined) {
       for (const line of orderedRuleLines(out, order, names)) lines.push(line);
-    } else if (policy.inboundRules.length === 0) lines.push("no inbound rules");
+    } else if (rules.length === 0) lines.push("no inbound rules");
     else {
-      const table = ruleTable(out, policy.inboundRules, ({ ruleId }) => {
+      const table = ruleTable(out, rules, ({ id: ruleId }) => {
         const authored = ruleId.slice(0, ruleId.lastIndexOf("/"));
         return names.get(authored) ?? ruleId;
       });

@@ -1,0 +1,40 @@
+import { create } from "@bufbuild/protobuf";
+import {
+  icmpTypesOfPorts,
+  type OrderedRule,
+  OrderedRuleSchema,
+  Protocol,
+  type ResolvedRule,
+  ResolvedRuleSchema,
+  RuleAction,
+  type WorkloadPolicy,
+} from "@ringwall/wire";
+import { canonical } from "./canonical.ts";
+import type { BodyRule } from "./decide/body-rules.ts";
+import { peerSet } from "./sets.ts";
+
+/** Replaces a policy's rules. A rule stays in `inboundRules` as long as that list can express it. */
+export function withRules(policy: WorkloadPolicy, rules: readonly BodyRule[]): WorkloadPolicy {
+  const plainIds = new Set(policy.inboundRules.map(({ ruleId }) => ruleId));
+  const inboundRules: ResolvedRule[] = [];
+  const orderedRules: OrderedRule[] = [];
+  for (const { id, protocol, ports, peerCidrs, direction, action, tier, order } of rules) {
+    const hasTypes = protocol === Protocol.ICMP && ports.length > 0;
+    const match = create(ResolvedRuleSchema, {
+      ruleId: id,
+      protocol,
+      ports: hasTypes ? [] : [...ports],
+    });
+    match.peerCidrs = peerSet(peerCidrs);
+    if (plainIds.has(id) && action === RuleAction.ALLOW && !hasTypes) {
+      inboundRules.push(match);
+      continue;
+    }
+    const { icmpTypes, icmpv6Types } = icmpTypesOfPorts(hasTypes ? ports : []);
+    const types = { icmpTypes: [...icmpTypes], icmpv6Types: [...icmpv6Types] };
+    orderedRules.push(
+      create(OrderedRuleSchema, { match, direction, action, tier, order, ...types }),
+    );
+  }
+  return canonical({ ...policy, inboundRules, orderedRules });
+}

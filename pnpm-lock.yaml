@@ -67,6 +67,9 @@ importers:
       '@ringwall/lock-file':
         specifier: workspace:*
         version: link:../lock-file
+      '@ringwall/nftables':
+        specifier: workspace:*
+        version: link:../nftables
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../rendered
@@ -465,6 +468,27 @@ importers:
         version: link:../byte-order
 
   packages/lock-file: {}
+
+  packages/nftables:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/actor':
+        specifier: workspace:*
+        version: link:../actor
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../addresses
+      '@ringwall/rendered':
+        specifier: workspace:*
+        version: link:../rendered
+      '@ringwall/streams':
+        specifier: workspace:*
+        version: link:../streams
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../wire
 
   packages/policy:
     dependencies:
@@ -952,6 +976,9 @@ importers:
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../packages/labels
+      '@ringwall/nftables':
+        specifier: workspace:*
+        version: link:../packages/nftables
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../packages/policy

@@ -47,7 +47,17 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   telemetry: ["actor"],
   bus: ["actor", "keys", "streams", "telemetry", "wire"],
   "config-tree": ["actor", "bus", "byte-order", "policy", "streams", "wire"],
-  agent: ["actor", "addresses", "lock-file", "text-formats", "rendered", "streams", "wire"],
+  nftables: ["actor", "addresses", "rendered", "streams", "wire"],
+  agent: [
+    "nftables",
+    "actor",
+    "addresses",
+    "lock-file",
+    "text-formats",
+    "rendered",
+    "streams",
+    "wire",
+  ],
   installation: ["client"],
   devenv: [
     "analysis",

@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
+import { AgentError } from "@ringwall/nftables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { EnforcementMode, WorkloadPolicySchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { type ApplyRequest, applyPolicy } from "./apply.ts";
 import { MemoryBackend } from "./backend/memory-backend.ts";
-import { AgentError } from "./errors.ts";
 import { MemoryStore } from "./store/memory-store.ts";
 
 const POLICY = canonical(

@@ -1,7 +1,7 @@
+import { AgentError } from "@ringwall/nftables";
 import type { Canonical } from "@ringwall/rendered";
 import { EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
 import type { EnforcementBackend, InstalledPolicy } from "./backend/backend.ts";
-import { AgentError } from "./errors.ts";
 import type { PolicyRecord } from "./record.ts";
 import type { PolicyStore } from "./store/policy-store.ts";
 

@@ -1,5 +1,5 @@
+import { AgentError } from "@ringwall/nftables";
 import { isWorkloadId } from "@ringwall/wire";
-import { AgentError } from "./errors.ts";
 import { parseSampleFlows, type SampleFlow } from "./flows/sample-flows.ts";
 import type { HostInventory } from "./inventory.ts";
 

@@ -1,4 +1,14 @@
-export { formatAlwaysAccept, parseAlwaysAccept, parseAlwaysSend } from "./always-accept.ts";
+export {
+  AgentError,
+  type AgentErrorCode,
+  type AgentTraffic,
+  agentExemptions,
+  formatAlwaysAccept,
+  MODE_COMMENTS,
+  OUTBOUND_MODE_COMMENTS,
+  parseAlwaysAccept,
+  parseAlwaysSend,
+} from "@ringwall/nftables";
 export { type ApplyOutcome, type ApplyRequest, applyPolicy } from "./apply.ts";
 export type * from "./backend/backend.ts";
 export { BACKENDS, type BackendDeps, createBackend } from "./backend/create-backend.ts";
@@ -11,7 +21,6 @@ export {
   type NftablesBackendOptions,
 } from "./backend/nftables-backend.ts";
 export { type BootState, boot } from "./boot.ts";
-export { AgentError, type AgentErrorCode } from "./errors.ts";
 export { type FleetWorkload, parseFleetFile } from "./fleet-file.ts";
 export { FlowJournal } from "./flows/flow-journal.ts";
 export { createFlowSource, parsePrefixes, removeFlowTables } from "./flows/flow-source.ts";
@@ -43,11 +52,9 @@ export {
   inventoryReport,
   parseAnnotations,
 } from "./inventory.ts";
-export { type AgentTraffic, agentExemptions } from "./nftables/baseline.ts";
 export { type AlwaysAccept, type CompileOptions, compileNftables } from "./nftables/compile.ts";
 export { namesFile, outboundName } from "./nftables/names-file.ts";
 export { type RouteShare, routeShares } from "./nftables/route-shares.ts";
-export { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "./nftables/ruleset.ts";
 export type { PolicyRecord } from "./record.ts";
 export {
   type AgentActor,

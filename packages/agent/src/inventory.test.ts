@@ -1,5 +1,5 @@
+import { formatAlwaysAccept, parseAlwaysAccept, parseAlwaysSend } from "@ringwall/nftables";
 import { describe, expect, it } from "vitest";
-import { formatAlwaysAccept, parseAlwaysAccept, parseAlwaysSend } from "./always-accept.ts";
 import { parseFleetFile } from "./fleet-file.ts";
 import { parseAnnotations } from "./inventory.ts";
 

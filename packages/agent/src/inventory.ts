@@ -1,7 +1,7 @@
 import type { NetworkInterfaceInfo } from "node:os";
 import { create } from "@bufbuild/protobuf";
+import { AgentError } from "@ringwall/nftables";
 import { type InventoryReport, InventoryReportSchema } from "@ringwall/wire";
-import { AgentError } from "./errors.ts";
 
 /** Maximum size of an annotations file. */
 export const ANNOTATIONS_LIMIT_BYTES = 256 * 1024;

@@ -43,6 +43,7 @@ export {
   type ServiceKeyText,
   type WorkloadId,
 } from "./ids.ts";
+export { memoize } from "./memoize.ts";
 export { NOT_ENFORCED_DETAIL } from "./not-enforced-detail.ts";
 export { formatProtocolPorts, type ProtocolPorts, parseProtocolPorts } from "./protocol-ports.ts";
 export {

@@ -1,6 +1,6 @@
+import type { AgentTraffic } from "@ringwall/nftables";
 import type { Canonical } from "@ringwall/rendered";
 import type { BodyDigest, EnforcementMode, Protocol, WorkloadPolicy } from "@ringwall/wire";
-import type { AgentTraffic } from "../nftables/baseline.ts";
 
 /**
  * The result of a check or an install. `ok: false` is a confirmed refusal caused by the policy

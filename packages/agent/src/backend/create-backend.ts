@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { AgentError } from "../errors.ts";
-import type { AgentTraffic, AlwaysAccept } from "../nftables/baseline.ts";
+import type { AgentTraffic, AlwaysAccept } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/nftables";
 import type { EnforcementBackend } from "./backend.ts";
 import { FileBackend } from "./file-backend.ts";
 import type { NftChecker } from "./nft-check.ts";

@@ -1,5 +1,5 @@
 import { readFile, rm } from "node:fs/promises";
-import { AgentError } from "../errors.ts";
+import { AgentError } from "@ringwall/nftables";
 import { replaceFile } from "../store/durable-file.ts";
 
 /** A file generated from the installed policy for other programs to read. */

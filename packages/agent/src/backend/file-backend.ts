@@ -1,8 +1,8 @@
 import { readFile, rm } from "node:fs/promises";
 import { dirname } from "node:path";
+import { AgentError } from "@ringwall/nftables";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import { type BodyDigest, EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
-import { AgentError } from "../errors.ts";
 import { type CompileOptions, compileNftables } from "../nftables/compile.ts";
 import { replaceFile } from "../store/durable-file.ts";
 import type {

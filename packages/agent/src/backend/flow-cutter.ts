@@ -1,18 +1,15 @@
-import type { WorkloadPolicy } from "@ringwall/wire";
-import { AgentError } from "../errors.ts";
-import { listeningPorts } from "../flows/listening-ports.ts";
-import type { AlwaysAccept } from "../nftables/baseline.ts";
+import type { AlwaysAccept, NftResponse } from "@ringwall/nftables";
 import {
-  cutScript,
+  AgentError,
   type Flow,
-  flowsToCut,
   forgetFlow,
   listFlows,
-  portlessFlowsToCut,
   readPortFlows,
-} from "./nftables-cut.ts";
-import type { NftResponse } from "./nftables-session.ts";
-import { readPortlessFlows } from "./portless-flows.ts";
+  readPortlessFlows,
+} from "@ringwall/nftables";
+import type { WorkloadPolicy } from "@ringwall/wire";
+import { listeningPorts } from "../flows/listening-ports.ts";
+import { cutScript, flowsToCut, portlessFlowsToCut } from "./nftables-cut.ts";
 
 export interface FlowCutterOptions {
   /** Command that runs conntrack. */

@@ -1,9 +1,9 @@
+import type { AgentTraffic } from "@ringwall/nftables";
+import { countElements, countRules, type Ruleset } from "@ringwall/nftables";
 import type { Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
-import type { AgentTraffic } from "../nftables/baseline.ts";
 import { type CompileOptions, compileRuleset } from "../nftables/compile.ts";
 import { type IncrementalUpdate, planIncrementalUpdate } from "../nftables/incremental-update.ts";
-import { countElements, countRules, type Ruleset } from "../nftables/ruleset.ts";
 import type { ReferenceListing } from "./reference-listing.ts";
 
 /** The monitor is paused for loads with more set elements and rules than this. */

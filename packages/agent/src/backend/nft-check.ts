@@ -1,7 +1,6 @@
-import { AgentError } from "../errors.ts";
+import type { NftResponse } from "@ringwall/nftables";
+import { AgentError, runNft } from "@ringwall/nftables";
 import { Semaphore } from "../host/semaphore.ts";
-import type { NftResponse } from "./nftables-session.ts";
-import { runNft } from "./run-nft.ts";
 
 /** Checks scripts with the host's nft, with limited concurrency. */
 export interface NftChecker {

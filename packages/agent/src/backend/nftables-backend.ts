@@ -1,22 +1,29 @@
 import { networkInterfaces, release } from "node:os";
 import { join } from "node:path";
+import {
+  AgentError,
+  type AgentTraffic,
+  agentChain,
+  type Chain,
+  createOnlyScript,
+  fullScript,
+  isSameChain,
+  NftMonitor,
+  type NftResponse,
+  NftSession,
+  type Ruleset,
+  removeScript,
+  replaceChainScript,
+  runNft,
+  sampleScript,
+  serializeStructure,
+} from "@ringwall/nftables";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
-import { AgentError } from "../errors.ts";
 import { Semaphore } from "../host/semaphore.ts";
-import { type AgentTraffic, agentChain } from "../nftables/baseline.ts";
 import { findDifferences } from "../nftables/compare.ts";
 import type { CompileOptions } from "../nftables/compile.ts";
 import { namesFile } from "../nftables/names-file.ts";
-import { type Chain, isSameChain, type Ruleset } from "../nftables/ruleset.ts";
-import {
-  createOnlyScript,
-  fullScript,
-  removeScript,
-  replaceChainScript,
-  sampleScript,
-  serializeStructure,
-} from "../nftables/script.ts";
 import type {
   BackendResult,
   CounterReading,
@@ -28,12 +35,9 @@ import { DerivedFile } from "./derived-file.ts";
 import { FlowCutter } from "./flow-cutter.ts";
 import { type Installed, isLarge, LoadPlanner, type Plan } from "./load-planner.ts";
 import { NftLister } from "./nftables-lister.ts";
-import { NftMonitor } from "./nftables-monitor.ts";
-import { type NftResponse, NftSession } from "./nftables-session.ts";
 import { readCounters } from "./read-counters.ts";
 import { ReferenceListing } from "./reference-listing.ts";
 import { RefusalClassifier } from "./refusal-classifier.ts";
-import { runNft } from "./run-nft.ts";
 
 export interface NftablesBackendOptions {
   /** Directory for temporary scripts, the boot script and the outbound service names file. */

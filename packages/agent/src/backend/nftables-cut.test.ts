@@ -1,9 +1,10 @@
 import { create } from "@bufbuild/protobuf";
+import { listFlows, readFlows } from "@ringwall/nftables";
 import { canonical } from "@ringwall/rendered";
 import { EnforcementMode, Protocol, WorkloadPolicySchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { FlowCutter } from "./flow-cutter.ts";
-import { cutScript, flowsToCut, listFlows, readFlows } from "./nftables-cut.ts";
+import { cutScript, flowsToCut } from "./nftables-cut.ts";
 
 const LISTING = [
   "tcp      6 431999 ESTABLISHED src=10.0.0.2 dst=10.0.0.1 sport=40000 dport=80 src=10.0.0.1 dst=10.0.0.2 sport=80 dport=40000 [ASSURED] mark=0 use=1",

@@ -1,11 +1,17 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { AgentError } from "../errors.ts";
+import {
+  AgentError,
+  type DeniedSets,
+  type LiveTable,
+  NftSession,
+  readLiveTable,
+  runNft,
+  TABLE,
+  type TableContents,
+  terseListCommand,
+} from "@ringwall/nftables";
 import { type RulesetListing, sameRules } from "../nftables/compare.ts";
 import { type DeniedFlow, deniedListings, readDenied } from "../nftables/denied.ts";
-import { type LiveTable, readLiveTable, terseListCommand } from "../nftables/live-table.ts";
-import { type DeniedSets, TABLE, type TableContents } from "../nftables/ruleset.ts";
-import { NftSession } from "./nftables-session.ts";
-import { runNft } from "./run-nft.ts";
 
 /**
  * Lists one of the agent's tables. `listTerse` and `listFull` return undefined if the table does not exist, and

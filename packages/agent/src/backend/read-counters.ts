@@ -3,7 +3,7 @@ import {
   type DeniedSets,
   OUTBOUND_DENIED_SETS,
   type Ruleset,
-} from "../nftables/ruleset.ts";
+} from "@ringwall/nftables";
 import type { CounterReading } from "./backend.ts";
 import type { NftLister } from "./nftables-lister.ts";
 

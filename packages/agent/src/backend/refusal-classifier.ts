@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
+import type { NftResponse } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/nftables";
 import { canonical } from "@ringwall/rendered";
 import { type BodyDigest, EnforcementMode, WorkloadPolicySchema } from "@ringwall/wire";
-import { AgentError } from "../errors.ts";
 import { type CompileOptions, compileNftables } from "../nftables/compile.ts";
 import type { BackendResult } from "./backend.ts";
-import type { NftResponse } from "./nftables-session.ts";
 
 /**
  * Minimum time between two refusals of a body before the refusal is final, so that transient errors

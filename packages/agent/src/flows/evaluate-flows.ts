@@ -1,4 +1,6 @@
 import { type AddressRange, rangeOf } from "@ringwall/addresses";
+import type { SetElements } from "@ringwall/nftables";
+import { type AlwaysAccept, L4, peerCover, trafficOf } from "@ringwall/nftables";
 import {
   appliesTo,
   type BodyRule,
@@ -12,6 +14,7 @@ import {
 import {
   FlowVerdict,
   icmpPort,
+  memoize,
   Protocol,
   type ProtocolPorts,
   protocolOfIpNumber,
@@ -19,11 +22,6 @@ import {
   RuleDirection,
   RuleTier,
 } from "@ringwall/wire";
-import { type AlwaysAccept, trafficOf } from "../always-accept.ts";
-import { L4 } from "../nftables/l4-protocol.ts";
-import { memoize } from "../nftables/memoize.ts";
-import { peerCover } from "../nftables/peer-cover.ts";
-import type { SetElements } from "../nftables/set-elements.ts";
 import type { FlowKey } from "./parse-flow-table.ts";
 import { addressToInteger, findOverlap, parseRange } from "./ranges.ts";
 import { AGGREGATE_PREFIX_LENGTH, createSourceAggregator } from "./source-aggregation.ts";

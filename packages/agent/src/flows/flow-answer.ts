@@ -1,5 +1,5 @@
+import { L4 } from "@ringwall/nftables";
 import { FlowAnswer } from "@ringwall/wire";
-import { L4 } from "../nftables/l4-protocol.ts";
 import type { ObservedFlow } from "./day-page.ts";
 import { sinceOf } from "./flow-table-script.ts";
 import { FIRST_EPHEMERAL_PORT } from "./listening-ports.ts";

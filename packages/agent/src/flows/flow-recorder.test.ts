@@ -1,8 +1,8 @@
 import { create } from "@bufbuild/protobuf";
+import { AgentError } from "@ringwall/nftables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { FlowGapKind, type FlowPage, FlowVerdict, WorkloadPolicySchema } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { AgentError } from "../errors.ts";
 import type { PolicyRecord } from "../record.ts";
 import type { FlowWatermark } from "../session/contract.ts";
 import { DAY_S } from "./day-page.ts";

@@ -1,5 +1,5 @@
+import type { AlwaysAccept } from "@ringwall/nftables";
 import { FlowGapKind, type FlowPage, RuleDirection } from "@ringwall/wire";
-import type { AlwaysAccept } from "../nftables/baseline.ts";
 import type { PolicyRecord } from "../record.ts";
 import type { FlowWatermark } from "../session/contract.ts";
 import { DAY_S, DayPage, dayOf, keysOf } from "./day-page.ts";

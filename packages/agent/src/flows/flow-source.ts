@@ -1,7 +1,7 @@
 import { normalizeCidr, parseIp, parseLength } from "@ringwall/addresses";
 import { bootId } from "@ringwall/lock-file";
-import { AgentError } from "../errors.ts";
-import type { AlwaysAccept } from "../nftables/baseline.ts";
+import type { AlwaysAccept } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/nftables";
 import type { FlowSource } from "./flow-recorder.ts";
 import { GuestFlowTable } from "./guests/guest-flow-table.ts";
 import { JournalFile } from "./journal-file.ts";

@@ -1,8 +1,12 @@
 import { createHash } from "node:crypto";
-import { ESSENTIAL_TRAFFIC } from "../nftables/baseline.ts";
-import { ADDRESSED_CHAIN, ADDRESSED_HERE, REDIRECTED_HERE } from "../nftables/conntrack-labels.ts";
-import { L4 } from "../nftables/l4-protocol.ts";
-import { DIALLED_PORT } from "../nftables/published.ts";
+import {
+  ADDRESSED_CHAIN,
+  ADDRESSED_HERE,
+  DIALLED_PORT,
+  ESSENTIAL_TRAFFIC,
+  L4,
+  REDIRECTED_HERE,
+} from "@ringwall/nftables";
 import { AGGREGATE_PREFIX_LENGTH, nearNets } from "./source-aggregation.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { isJsonObject } from "../nftables/live-table.ts";
+import { isJsonObject } from "@ringwall/nftables";
 import { LOST, SINCE_CHAIN, UPGRADED_CHAIN } from "./flow-table-script.ts";
 import { countPackets } from "./parse-flow-table.ts";
 

@@ -1,6 +1,4 @@
-import { readFlows } from "../backend/nftables-cut.ts";
-import { runNft } from "../backend/run-nft.ts";
-import { L4 } from "../nftables/l4-protocol.ts";
+import { L4, readFlows, runNft } from "@ringwall/nftables";
 import type { OpenFlow } from "./flow-journal.ts";
 import {
   FLOW_TABLE,

@@ -1,14 +1,15 @@
 import { create } from "@bufbuild/protobuf";
-import { FlowVerdict, RuleDirection, WorkloadPolicySchema } from "@ringwall/wire";
-import { type AlwaysAccept, DNS } from "../always-accept.ts";
 import {
   type AgentTraffic,
+  type AlwaysAccept,
   agentExemptions,
   agentTrafficMatches,
+  DNS,
   ESSENTIAL_OUTBOUND,
   exemptionMatches,
-} from "../nftables/baseline.ts";
-import { L4 } from "../nftables/l4-protocol.ts";
+  L4,
+} from "@ringwall/nftables";
+import { FlowVerdict, RuleDirection, WorkloadPolicySchema } from "@ringwall/wire";
 import { evaluateFlows } from "./evaluate-flows.ts";
 import type { OpenFlow } from "./flow-journal.ts";
 import { listeningPorts, socketOwners } from "./listening-ports.ts";

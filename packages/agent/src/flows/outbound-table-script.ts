@@ -1,4 +1,4 @@
-import { L4, PORT_L4 } from "../nftables/l4-protocol.ts";
+import { L4, PORT_L4 } from "@ringwall/nftables";
 import {
   FAMILIES,
   FLOW_SET_SIZE,

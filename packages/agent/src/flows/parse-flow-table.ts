@@ -1,4 +1,4 @@
-import { isJsonObject } from "../nftables/live-table.ts";
+import { isJsonObject } from "@ringwall/nftables";
 import {
   FAMILIES,
   FLOW_TIMEOUT_S,

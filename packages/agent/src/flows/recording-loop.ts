@@ -1,5 +1,5 @@
 import type { Clock } from "@ringwall/actor";
-import { AgentError } from "../errors.ts";
+import { AgentError } from "@ringwall/nftables";
 import type { AgentLog } from "../host/agent-log.ts";
 import { DAY_S } from "./day-page.ts";
 import type { RecordingStep } from "./flow-collector.ts";

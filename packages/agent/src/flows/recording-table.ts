@@ -1,7 +1,5 @@
 import { networkInterfaces } from "node:os";
-import { listFlows } from "../backend/nftables-cut.ts";
-import { runNft } from "../backend/run-nft.ts";
-import { AgentError } from "../errors.ts";
+import { AgentError, listFlows, runNft } from "@ringwall/nftables";
 import { interfaceAddresses } from "../inventory.ts";
 import type { OpenFlow } from "./flow-journal.ts";
 import {

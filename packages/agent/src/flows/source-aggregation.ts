@@ -1,5 +1,5 @@
 import { formatIp, maskIp, packetCidr, parseIp } from "@ringwall/addresses";
-import { peerCover } from "../nftables/peer-cover.ts";
+import { peerCover } from "@ringwall/nftables";
 import { findOverlap, parseRange } from "./ranges.ts";
 
 /**

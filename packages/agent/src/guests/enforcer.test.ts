@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import { AgentError } from "@ringwall/nftables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import {
   type BodyDigest,
@@ -8,7 +9,6 @@ import {
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { AgentError } from "../errors.ts";
 import type { LocalGuest } from "./bindings.ts";
 import { TableEnforcer, type TableEnforcerOptions } from "./enforcer.ts";
 import type { Guest, GuestBody, GuestList } from "./guest.ts";

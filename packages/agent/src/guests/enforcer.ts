@@ -1,6 +1,6 @@
 import type { Clock } from "@ringwall/actor";
+import { AgentError } from "@ringwall/nftables";
 import type { BodyDigest } from "@ringwall/wire";
-import { AgentError } from "../errors.ts";
 import type { AgentLog } from "../host/agent-log.ts";
 import { Semaphore } from "../host/semaphore.ts";
 import { installRetryDelayMs } from "../session/backoff.ts";

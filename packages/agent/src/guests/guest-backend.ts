@@ -1,6 +1,6 @@
+import { toNftComment } from "@ringwall/nftables";
 import type { BodyDigest } from "@ringwall/wire";
 import type { DriftReport } from "../backend/backend.ts";
-import { toNftComment } from "../nftables/comment.ts";
 import type { GuestBody } from "./guest.ts";
 
 /** What applies to one address of a guest. */

@@ -1,5 +1,5 @@
+import { AgentError } from "@ringwall/nftables";
 import type { BodyDigest } from "@ringwall/wire";
-import { AgentError } from "../errors.ts";
 import type { GuestEnforcer, GuestList, GuestStatus } from "./guest.ts";
 import { type GuestState, isEnforced } from "./guest-record.ts";
 

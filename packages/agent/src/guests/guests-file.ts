@@ -1,7 +1,7 @@
 import { normalizeCidr, parseIp, parseLength } from "@ringwall/addresses";
+import { AgentError } from "@ringwall/nftables";
 import { decodeText, readYamlValues } from "@ringwall/text-formats";
 import { isWorkloadId } from "@ringwall/wire";
-import { AgentError } from "../errors.ts";
 import { canonicalAddress, type LocalGuest } from "./bindings.ts";
 
 const GUESTS_FILE_LIMIT_BYTES = 1024 * 1024;

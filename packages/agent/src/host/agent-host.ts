@@ -1,7 +1,7 @@
 import type { Clock, SpanEffect } from "@ringwall/actor";
+import { AgentError } from "@ringwall/nftables";
 import type { InventoryReport } from "@ringwall/wire";
 import type { EnforcementBackend } from "../backend/backend.ts";
-import { AgentError } from "../errors.ts";
 import type { FlowSource } from "../flows/flow-recorder.ts";
 import type { SampleSource } from "../flows/sample-recorder.ts";
 import type { AgentSubjects } from "../session/contract.ts";

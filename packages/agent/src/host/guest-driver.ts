@@ -1,7 +1,7 @@
 import type { Clock } from "@ringwall/actor";
+import { AgentError } from "@ringwall/nftables";
 import { withVersion } from "@ringwall/rendered";
 import type { Up } from "@ringwall/wire";
-import { AgentError } from "../errors.ts";
 import type { GuestFlowRecorderDeps } from "../flows/guests/guest-flow-recorder.ts";
 import type { GuestEnforcer } from "../guests/guest.ts";
 import {

@@ -1,10 +1,10 @@
+import type { Ruleset } from "@ringwall/nftables";
+import { readLiveTable, ruleNames } from "@ringwall/nftables";
 import { canonical } from "@ringwall/rendered";
 import { EnforcementMode, Protocol } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { findDifferences } from "./compare.ts";
 import { compileRuleset } from "./compile.ts";
-import { readLiveTable, ruleNames } from "./live-table.ts";
-import type { Ruleset } from "./ruleset.ts";
 
 function ruleset(...peerCidrs: string[]): Ruleset {
   return compileRuleset(

@@ -1,6 +1,13 @@
 import { type AddressRange, parseV4, parseV6, rangeOf } from "@ringwall/addresses";
-import { isJsonObject, type LiveTable, ruleNames, type TableStructure } from "./live-table.ts";
-import { type AddressSet, changedChains, type TableContents } from "./ruleset.ts";
+import {
+  type AddressSet,
+  changedChains,
+  isJsonObject,
+  type LiveTable,
+  ruleNames,
+  type TableContents,
+  type TableStructure,
+} from "@ringwall/nftables";
 
 const MAX_EXAMPLES = 3;
 

@@ -1,4 +1,4 @@
-import type { AgentTraffic, AlwaysAccept } from "./baseline.ts";
+import type { AgentTraffic, AlwaysAccept } from "@ringwall/nftables";
 
 /** The host's own settings, which shape the script together with the policy. */
 export interface CompileOptions {

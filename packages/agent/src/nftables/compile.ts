@@ -1,21 +1,20 @@
+import { BODY_CHAIN, type Chain, fullScript, type Ruleset } from "@ringwall/nftables";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import {
   type EnforcementMode,
+  memoize,
   RuleAction,
   RuleDirection,
   type WorkloadPolicy,
 } from "@ringwall/wire";
 import type { CompileOptions } from "./compile-options.ts";
 import { INBOUND_FLOW_SETS, inputChains } from "./input-chains.ts";
-import { memoize } from "./memoize.ts";
-import { compileOutbound } from "./outbound.ts";
 import { OUTBOUND_FLOW_SETS, outputChains } from "./output-chains.ts";
 import { policyRules } from "./policy-rules.ts";
+import { compileOutbound } from "./routes.ts";
 import { compileRuleChains, type Layout, type PreviousCompilation } from "./rule-chains.ts";
-import { BODY_CHAIN, type Chain, type Ruleset } from "./ruleset.ts";
-import { fullScript } from "./script.ts";
 
-export type { AlwaysAccept } from "./baseline.ts";
+export type { AlwaysAccept } from "@ringwall/nftables";
 export type { CompileOptions };
 
 const ALL_FLOW_SETS = [...INBOUND_FLOW_SETS, ...OUTBOUND_FLOW_SETS];

@@ -1,8 +1,8 @@
 /** The rules and sets that handle a denied packet: record it, log it, then apply the mode. */
+
+import type { DeniedSets, FlowSet, ModeComments } from "@ringwall/nftables";
+import { FAMILIES, type Family, inexpressible } from "@ringwall/nftables";
 import { EnforcementMode } from "@ringwall/wire";
-import { inexpressible } from "./inexpressible.ts";
-import { FAMILIES, type Family } from "./protocol-match.ts";
-import type { DeniedSets, FlowSet, ModeComments } from "./ruleset.ts";
 
 const LOG_PER_SECOND = 1;
 const LOG_BURST = 5;

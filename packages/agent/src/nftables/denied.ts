@@ -1,6 +1,5 @@
+import { type DeniedSets, isJsonObject, TABLE } from "@ringwall/nftables";
 import { Protocol, protocolOfIpNumber } from "@ringwall/wire";
-import { isJsonObject } from "./live-table.ts";
-import { type DeniedSets, TABLE } from "./ruleset.ts";
 
 /** Packets of one flow that no rule allows. */
 export interface DeniedFlow {

@@ -1,11 +1,11 @@
 import { create } from "@bufbuild/protobuf";
+import type { Ruleset } from "@ringwall/nftables";
 import { canonical } from "@ringwall/rendered";
 import { EnforcementMode, Protocol, WorkloadPolicySchema } from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compileRuleset } from "./compile.ts";
 import { planIncrementalUpdate } from "./incremental-update.ts";
-import type { Ruleset } from "./ruleset.ts";
 
 const { ENFORCED, SIMULATION } = EnforcementMode;
 const MANY = Array.from({ length: 100 }, (_, i) => `10.9.0.${i}/32`);

@@ -1,7 +1,4 @@
-import type { Canonical } from "@ringwall/rendered";
-import type { WorkloadPolicy } from "@ringwall/wire";
-import { type CompileOptions, compileRuleset } from "./compile.ts";
-import type { ListDifference } from "./list-difference.ts";
+import type { ListDifference } from "@ringwall/nftables";
 import {
   type AddressSet,
   BODY_CHAIN,
@@ -13,8 +10,11 @@ import {
   type Ruleset,
   TABLE,
   type TableContents,
-} from "./ruleset.ts";
-import { tableScript } from "./script.ts";
+  tableScript,
+} from "@ringwall/nftables";
+import type { Canonical } from "@ringwall/rendered";
+import type { WorkloadPolicy } from "@ringwall/wire";
+import { type CompileOptions, compileRuleset } from "./compile.ts";
 
 /** An incremental update from one ruleset to another. */
 export interface IncrementalUpdate {

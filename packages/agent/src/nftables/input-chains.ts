@@ -1,14 +1,29 @@
 /** The fixed chains around the inbound rules, for the host's own ports and for published ones. */
-import type { EnforcementMode } from "@ringwall/wire";
-import { baselineRules, dialledAlwaysAcceptRules } from "./baseline.ts";
-import type { CompileOptions } from "./compile-options.ts";
+
 import {
   ADDRESSED_CHAIN,
   ADDRESSED_HERE,
+  ALLOW_CHAIN,
+  ALLOW_PUBLISHED_CHAIN,
+  baselineRules,
+  type Chain,
+  CUT_SETS,
+  DENIED_SETS,
+  DIALLED_PORT,
+  dialledAlwaysAcceptRules,
   EVALUATED_CONNECTION_RULES,
+  FAMILIES,
+  type FlowSet,
+  INPUT_CHAIN,
+  L4,
+  MODE_COMMENTS,
+  PATHS,
+  PORT_L4,
   REDIRECTED_HERE,
   SET_EVALUATED_LABEL,
-} from "./conntrack-labels.ts";
+} from "@ringwall/nftables";
+import type { EnforcementMode } from "@ringwall/wire";
+import type { CompileOptions } from "./compile-options.ts";
 import {
   declareDeniedSets,
   deniedSetsOf,
@@ -17,20 +32,6 @@ import {
   NFPROTO,
   recordRules,
 } from "./denial-rules.ts";
-import { L4, PORT_L4 } from "./l4-protocol.ts";
-import { FAMILIES } from "./protocol-match.ts";
-import { DIALLED_PORT } from "./published.ts";
-import {
-  ALLOW_CHAIN,
-  ALLOW_PUBLISHED_CHAIN,
-  type Chain,
-  CUT_SETS,
-  DENIED_SETS,
-  type FlowSet,
-  INPUT_CHAIN,
-  MODE_COMMENTS,
-  PATHS,
-} from "./ruleset.ts";
 
 /** Chain that evaluates a locally redirected connection by the port that the caller dialled. */
 const REDIRECTED_CHAIN = "redirected";

@@ -5,8 +5,8 @@
  * pass rule for a prefix matches no packet. The guard denies new connections until its own sets,
  * which are declared last and contain every address, have been published.
  */
-import type { AddressSet, PacketPath } from "./ruleset.ts";
-import { SetElements } from "./set-elements.ts";
+import type { AddressSet, PacketPath } from "@ringwall/nftables";
+import { SetElements } from "@ringwall/nftables";
 
 /** The guard's sets. They must follow the sets of all policy rules. */
 export const LOAD_GUARD_SETS: readonly AddressSet[] = [

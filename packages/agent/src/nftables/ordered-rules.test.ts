@@ -1,4 +1,5 @@
 import { create, fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
+import { parseAlwaysAccept, parseAlwaysSend } from "@ringwall/nftables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import {
   DownSchema,
@@ -14,7 +15,6 @@ import {
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { parseAlwaysAccept, parseAlwaysSend } from "../always-accept.ts";
 import { digestToHex } from "../digest.ts";
 import { evaluateFlows } from "../flows/evaluate-flows.ts";
 import { unframe } from "../store/frame.ts";

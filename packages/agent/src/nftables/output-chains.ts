@@ -1,18 +1,20 @@
 /** The fixed chains around the outbound rules. They exist only if the policy has such rules. */
-import type { EnforcementMode } from "@ringwall/wire";
-import { DNS } from "../always-accept.ts";
-import { agentChain, outboundBaselineRules } from "./baseline.ts";
-import type { CompileOptions } from "./compile-options.ts";
-import { SET_SENT_LABEL } from "./conntrack-labels.ts";
-import { declareDeniedSets, logRules, modeRule, recordRules } from "./denial-rules.ts";
-import { PORT_L4 } from "./l4-protocol.ts";
+
 import {
+  agentChain,
   type Chain,
+  DNS,
   type FlowSet,
   OUTBOUND_DENIED_SETS,
   OUTBOUND_MODE_COMMENTS,
+  outboundBaselineRules,
   PATHS,
-} from "./ruleset.ts";
+  PORT_L4,
+  SET_SENT_LABEL,
+} from "@ringwall/nftables";
+import type { EnforcementMode } from "@ringwall/wire";
+import type { CompileOptions } from "./compile-options.ts";
+import { declareDeniedSets, logRules, modeRule, recordRules } from "./denial-rules.ts";
 
 /** The sets of denied outbound flows. */
 export const OUTBOUND_FLOW_SETS: readonly FlowSet[] = declareDeniedSets(

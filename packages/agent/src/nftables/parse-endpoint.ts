@@ -1,6 +1,6 @@
 import { parseV4, parseV6 } from "@ringwall/addresses";
+import { checkPort, inexpressible } from "@ringwall/nftables";
 import type { SocketProtocolName } from "@ringwall/wire";
-import { checkPort, inexpressible } from "./inexpressible.ts";
 
 /** One endpoint of a route. */
 export interface Target {

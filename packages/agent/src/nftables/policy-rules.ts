@@ -1,6 +1,15 @@
+import {
+  comparedPortMatches,
+  dialledProtocolMatches,
+  type Family,
+  inexpressible,
+  protocolMatch,
+  toNftComment,
+} from "@ringwall/nftables";
 import { compareRules, matchOf } from "@ringwall/rendered";
 import {
   icmpPorts,
+  memoize,
   type OrderedRule,
   Protocol,
   type ProtocolPorts,
@@ -11,11 +20,6 @@ import {
   RuleTier,
   type WorkloadPolicy,
 } from "@ringwall/wire";
-import { toNftComment } from "./comment.ts";
-import { inexpressible } from "./inexpressible.ts";
-import { memoize } from "./memoize.ts";
-import { comparedPortMatches } from "./port-cover.ts";
-import { dialledProtocolMatches, type Family, protocolMatch } from "./protocol-match.ts";
 
 /** A rule from either list of a policy, with the nft fragments that do not depend on its peers. */
 export interface PolicyRule extends Pick<OrderedRule, "direction" | "action" | "tier" | "order"> {

@@ -1,5 +1,5 @@
 import type { OutboundRoute } from "@ringwall/wire";
-import { groupsOf } from "./outbound.ts";
+import { groupsOf } from "./routes.ts";
 
 /** Where a share of the new connections to an outbound service goes. */
 export interface RouteShare {

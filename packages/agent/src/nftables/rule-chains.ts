@@ -1,19 +1,19 @@
-import { tierName } from "@ringwall/rendered";
-import { RuleAction, RuleDirection, type RuleTier } from "@ringwall/wire";
-import { REDIRECTED_HERE } from "./conntrack-labels.ts";
-import { LOAD_GUARD_SETS, loadGuardRules } from "./load-guard.ts";
-import { peerCover } from "./peer-cover.ts";
-import type { PolicyRule } from "./policy-rules.ts";
-import { joinRule } from "./protocol-match.ts";
 import {
   type AddressSet,
   ALLOW_CHAIN,
   ALLOW_PUBLISHED_CHAIN,
   type Chain,
   type CompiledRule,
+  joinRule,
   PATHS,
   type PacketPath,
-} from "./ruleset.ts";
+  peerCover,
+  REDIRECTED_HERE,
+} from "@ringwall/nftables";
+import { tierName } from "@ringwall/rendered";
+import { RuleAction, RuleDirection, type RuleTier } from "@ringwall/wire";
+import { LOAD_GUARD_SETS, loadGuardRules } from "./load-guard.ts";
+import type { PolicyRule } from "./policy-rules.ts";
 import { Sections } from "./sections.ts";
 
 /** The four nftables sets that can hold the peers of a rule. */

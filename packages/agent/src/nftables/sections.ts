@@ -1,4 +1,4 @@
-import type { Chain } from "./ruleset.ts";
+import type { Chain } from "@ringwall/nftables";
 
 /** Policy rules per section after a full load. Incremental updates keep roughly this size. */
 const SECTION_RULES = 16;

@@ -1,9 +1,9 @@
 import type { Effect, Message, Reducer, StepClock } from "@ringwall/actor";
+import { AgentError } from "@ringwall/nftables";
 import type { Canonical } from "@ringwall/rendered";
 import type { BodyDigest, InventoryReport, WorkloadPolicy } from "@ringwall/wire";
 import type { ApplyOutcome, ApplyRequest } from "../apply.ts";
 import type { BootState } from "../boot.ts";
-import { AgentError } from "../errors.ts";
 import type { GuestEnforcer, GuestList } from "../guests/guest.ts";
 import {
   failedInstall,

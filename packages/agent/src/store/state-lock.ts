@@ -1,7 +1,7 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { acquireLock, LockHeldError, type Unlock } from "@ringwall/lock-file";
-import { AgentError } from "../errors.ts";
+import { AgentError } from "@ringwall/nftables";
 
 /**
  * Locks a state directory, so that no second agent installs and stores policies for the same

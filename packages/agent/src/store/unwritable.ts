@@ -1,4 +1,4 @@
-import { AgentError } from "../errors.ts";
+import { AgentError } from "@ringwall/nftables";
 
 /** Wraps the error of a failed write to a state directory. */
 export function unwritableError(directory: string, thrown: unknown): AgentError {

@@ -1,6 +1,5 @@
-import { Presence, type WorkloadRecord } from "@ringwall/wire";
+import { memoize, Presence, type WorkloadRecord } from "@ringwall/wire";
 import { InvertedIndex } from "./inverted-index.ts";
-import { memoizeByIdentity } from "./memoize-by-identity.ts";
 import { SortedIds } from "./sorted-ids.ts";
 import type { StoredWorkload } from "./stored-workload.ts";
 
@@ -102,7 +101,7 @@ function labelTerm(key: string, value: string): string {
 }
 
 /** Memoized, because replicas share one interned label set. */
-const termsOf = memoizeByIdentity((labels: WorkloadRecord["labels"]) =>
+const termsOf = memoize((labels: WorkloadRecord["labels"]) =>
   Object.entries(labels).map(([key, value]) => labelTerm(key, value)),
 );
 

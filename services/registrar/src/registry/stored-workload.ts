@@ -6,6 +6,7 @@ import {
   type Encoded,
   type EndpointRow,
   encoded,
+  memoize,
   type PartitionOwner,
   type RefusedRow,
   RefusedRowSchema,
@@ -14,9 +15,8 @@ import {
   type WorkloadRecord,
   WorkloadRecordSchema,
 } from "@ringwall/wire";
-import { memoizeByIdentity } from "./memoize-by-identity.ts";
 
-const problemOf = memoizeByIdentity<EndpointRow, string>(rowProblem);
+const problemOf = memoize<EndpointRow, string>(rowProblem);
 
 /** A workload as stored in REGISTRY, plus the form served to readers. */
 export interface StoredWorkload {

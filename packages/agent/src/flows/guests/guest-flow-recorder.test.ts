@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
 import { formatIp, ipOfBytes } from "@ringwall/addresses";
+import type { Direction } from "@ringwall/nftables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import {
   type Flow,
@@ -15,7 +16,6 @@ import {
 } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { BoundGuest } from "../../guests/bindings.ts";
-import type { Direction } from "../../guests/table/hooks.ts";
 import type { PolicyRecord } from "../../record.ts";
 import { DAY_S } from "../day-page.ts";
 import { sinceName } from "../flow-table-script.ts";

@@ -1,5 +1,5 @@
-import type { Direction } from "../../guests/table/hooks.ts";
-import { L4 } from "../../nftables/l4-protocol.ts";
+import type { Direction } from "@ringwall/nftables";
+import { L4 } from "@ringwall/nftables";
 import { CONNTRACK_LINE } from "../outbound-connections.ts";
 import { GROUP_DESTINATIONS } from "../outbound-table-script.ts";
 import type { FlowKey } from "../parse-flow-table.ts";

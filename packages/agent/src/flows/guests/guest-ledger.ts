@@ -1,5 +1,5 @@
+import { DIRECTIONS, type Direction } from "@ringwall/nftables";
 import { FlowGapKind } from "@ringwall/wire";
-import { DIRECTIONS, type Direction } from "../../guests/table/hooks.ts";
 import { DAY_S } from "../day-page.ts";
 import {
   counterDelta,

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
+import type { Direction } from "@ringwall/nftables";
 import { type FlowPage, GuestRunSchema, RuleDirection } from "@ringwall/wire";
-import type { Direction } from "../../guests/table/hooks.ts";
 import type { PolicyRecord } from "../../record.ts";
 import { DayPage, dayOf, keysOf } from "../day-page.ts";
 import { type DayReport, dayReport } from "../day-report.ts";

@@ -4,8 +4,9 @@ import {
   GUEST_ESSENTIAL,
   GUEST_HOOKS,
   HOST_TRAFFIC,
-} from "../../guests/table/hooks.ts";
-import { L4, PORT_L4 } from "../../nftables/l4-protocol.ts";
+  L4,
+  PORT_L4,
+} from "@ringwall/nftables";
 import { FAMILIES, FLOW_TIMEOUT_S, LOST, tableLayout } from "../flow-table-script.ts";
 import { disjointNets } from "../source-aggregation.ts";
 

@@ -1,4 +1,4 @@
-import { DIRECTIONS, type Direction } from "../../guests/table/hooks.ts";
+import { DIRECTIONS, type Direction } from "@ringwall/nftables";
 import { FAMILIES, FLOW_TIMEOUT_S } from "../flow-table-script.ts";
 import {
   addEntry,

@@ -1,11 +1,17 @@
 /** The maps and sets that have one element for each bound address. */
 import { formatIp, isMappedIpv4, parseIp } from "@ringwall/addresses";
-import { AgentError } from "../../errors.ts";
+import type { FlowSet } from "@ringwall/nftables";
+import {
+  AgentError,
+  DIRECTIONS,
+  type Direction,
+  FAMILIES,
+  type Family,
+  GUEST_TABLE,
+  isJsonObject,
+  type LiveTable,
+} from "@ringwall/nftables";
 import { elementCommands } from "../../nftables/incremental-update.ts";
-import { isJsonObject, type LiveTable } from "../../nftables/live-table.ts";
-import { FAMILIES, type Family } from "../../nftables/protocol-match.ts";
-import type { FlowSet } from "../../nftables/ruleset.ts";
-import { DIRECTIONS, type Direction, GUEST_TABLE } from "./hooks.ts";
 
 /** What the kernel holds for one address: the chain for each direction, and who has the address. */
 export interface CompiledBinding extends Readonly<Record<Direction, string>> {

@@ -1,14 +1,12 @@
 /** Compiles one body to chains that are named after their content, so equal rules share them. */
 import { hash } from "node:crypto";
-import { type EnforcementMode, RuleAction } from "@ringwall/wire";
+import type { Chain, Direction } from "@ringwall/nftables";
+import { type EnforcementMode, memoize, RuleAction } from "@ringwall/wire";
 import { loadGuardRules } from "../../nftables/load-guard.ts";
-import { memoize } from "../../nftables/memoize.ts";
 import { tieredPath } from "../../nftables/rule-chains.ts";
-import type { Chain } from "../../nftables/ruleset.ts";
 import type { GuestBody } from "../guest.ts";
 import { bodyRules, type GuestRule } from "./body-rules.ts";
 import { bodyPrologue, deniedChain } from "./fixed-chains.ts";
-import type { Direction } from "./hooks.ts";
 import type { SharedRules } from "./shared-rules.ts";
 import { ruleMatches, type SharedSets } from "./shared-sets.ts";
 

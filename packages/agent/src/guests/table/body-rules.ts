@@ -1,9 +1,8 @@
-import { RuleDirection, toHex } from "@ringwall/wire";
-import { inexpressible } from "../../nftables/inexpressible.ts";
-import { memoize } from "../../nftables/memoize.ts";
+import type { Direction } from "@ringwall/nftables";
+import { inexpressible } from "@ringwall/nftables";
+import { memoize, RuleDirection, toHex } from "@ringwall/wire";
 import { type PolicyRule, policyRules } from "../../nftables/policy-rules.ts";
 import type { GuestBody } from "../guest.ts";
-import type { Direction } from "./hooks.ts";
 
 /** A rule of a guest's body. */
 export interface GuestRule {

@@ -1,8 +1,8 @@
 import { formatIp, maskIp, parseIp, parseLength } from "@ringwall/addresses";
+import type { Chain, TableContents } from "@ringwall/nftables";
+import { AgentError, DIRECTIONS, type Direction } from "@ringwall/nftables";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
-import { AgentError } from "../../errors.ts";
 import { LOAD_GUARD_SETS } from "../../nftables/load-guard.ts";
-import type { Chain, TableContents } from "../../nftables/ruleset.ts";
 import type { GuestBody } from "../guest.ts";
 import { type GuestTable, holderOf } from "../guest-backend.ts";
 import {
@@ -15,7 +15,6 @@ import {
 import { type BodyChains, chainsKey, compileBody } from "./body-chains.ts";
 import { bodyRules } from "./body-rules.ts";
 import { fixedChains, type Perimeter, waitingChain } from "./fixed-chains.ts";
-import { DIRECTIONS, type Direction } from "./hooks.ts";
 import { assignSharedRules, NO_SHARED_RULES, type SharedRules } from "./shared-rules.ts";
 import { assignSets, NO_SETS, type SetMoves, type SharedSets } from "./shared-sets.ts";
 

@@ -1,12 +1,23 @@
 /** The chains around the guests' rules. */
+
+import {
+  type Chain,
+  connectionRules,
+  DIRECTIONS,
+  type Direction,
+  FAMILIES,
+  GUEST_ESSENTIAL,
+  GUEST_HOOKS,
+  GUEST_LABELS,
+  HOST_TRAFFIC,
+  inexpressible,
+  MODE_COMMENTS,
+  OUTBOUND_MODE_COMMENTS,
+  TO_GUEST,
+} from "@ringwall/nftables";
 import { EnforcementMode } from "@ringwall/wire";
-import { connectionRules, GUEST_LABELS, TO_GUEST } from "../../nftables/conntrack-labels.ts";
 import { logRules, modeRule } from "../../nftables/denial-rules.ts";
-import { inexpressible } from "../../nftables/inexpressible.ts";
-import { FAMILIES } from "../../nftables/protocol-match.ts";
-import { type Chain, MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "../../nftables/ruleset.ts";
 import { boundMatch, familyOf, GUEST_SETS, mapName } from "./bindings.ts";
-import { DIRECTIONS, type Direction, GUEST_ESSENTIAL, GUEST_HOOKS, HOST_TRAFFIC } from "./hooks.ts";
 
 /** The settings that shape the fixed chains. */
 export interface Perimeter {

@@ -1,5 +1,4 @@
-import { forgetAddress } from "../../backend/nftables-cut.ts";
-import { AgentError } from "../../errors.ts";
+import { AgentError, forgetAddress } from "@ringwall/nftables";
 import { Semaphore } from "../../host/semaphore.ts";
 import type { Bindings } from "./bindings.ts";
 

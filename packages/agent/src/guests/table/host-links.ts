@@ -8,7 +8,7 @@ import {
   parseV6,
   rangeOf,
 } from "@ringwall/addresses";
-import type { Family } from "../../nftables/protocol-match.ts";
+import type { Family } from "@ringwall/nftables";
 import { familyOf } from "./bindings.ts";
 import type { Perimeter } from "./fixed-chains.ts";
 

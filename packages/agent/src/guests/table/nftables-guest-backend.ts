@@ -1,16 +1,20 @@
 import { join } from "node:path";
+import {
+  AgentError,
+  FAMILIES,
+  GUEST_TABLE,
+  NftMonitor,
+  type NftResponse,
+  NftSession,
+  removeScript,
+  runNft,
+} from "@ringwall/nftables";
 import type { BodyDigest } from "@ringwall/wire";
 import type { DriftReport } from "../../backend/backend.ts";
 import { MONITORED_LOAD } from "../../backend/load-planner.ts";
 import { NftLister } from "../../backend/nftables-lister.ts";
-import { NftMonitor } from "../../backend/nftables-monitor.ts";
-import { type NftResponse, NftSession } from "../../backend/nftables-session.ts";
 import { ReferenceListing } from "../../backend/reference-listing.ts";
-import { runNft } from "../../backend/run-nft.ts";
-import { AgentError } from "../../errors.ts";
 import { findDifferences } from "../../nftables/compare.ts";
-import { FAMILIES } from "../../nftables/protocol-match.ts";
-import { removeScript } from "../../nftables/script.ts";
 import type { GuestBody } from "../guest.ts";
 import type { FoundTable, GuestBackend, GuestTable } from "../guest-backend.ts";
 import { bindingDifferences, GUEST_SETS, mapName, readChain, readHolder } from "./bindings.ts";
@@ -24,7 +28,6 @@ import {
 } from "./compile-table.ts";
 import { ENFORCING_RULE, waitingChain } from "./fixed-chains.ts";
 import { FormerConnections } from "./former-connections.ts";
-import { GUEST_TABLE } from "./hooks.ts";
 import {
   findForeignNetworks,
   findLinkBypass,

@@ -1,6 +1,7 @@
 /** Gives an allow rule that many bodies have a chain of its own, so that it is written only once. */
+
+import type { Chain } from "@ringwall/nftables";
 import { RuleAction } from "@ringwall/wire";
-import type { Chain } from "../../nftables/ruleset.ts";
 import type { GuestRule } from "./body-rules.ts";
 import { ruleMatches, type SharedSets } from "./shared-sets.ts";
 

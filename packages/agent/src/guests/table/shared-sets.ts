@@ -1,10 +1,16 @@
 /** Decides which nftables sets hold the peers of each rule, so that few elements have to change. */
+
+import {
+  type AddressSet,
+  countElements,
+  type Family,
+  joinRule,
+  type PeerCover,
+  peerCover,
+} from "@ringwall/nftables";
 import { RuleAction } from "@ringwall/wire";
-import { type PeerCover, peerCover } from "../../nftables/peer-cover.ts";
 import type { PolicyRule } from "../../nftables/policy-rules.ts";
-import { type Family, joinRule } from "../../nftables/protocol-match.ts";
 import { SET_KINDS } from "../../nftables/rule-chains.ts";
-import { type AddressSet, countElements } from "../../nftables/ruleset.ts";
 import type { GuestRule } from "./body-rules.ts";
 
 /** The nftables sets of all rules that have the same action and peers. */

@@ -1,12 +1,18 @@
 /** The nft transactions that load a compiled table, or that lead from one to the next. */
+
+import type { ListDifference } from "@ringwall/nftables";
+import {
+  changedChains,
+  countElements,
+  countRules,
+  GUEST_TABLE,
+  removeScript,
+  tableScript,
+} from "@ringwall/nftables";
 import { elementCommands, structureChanges, toScript } from "../../nftables/incremental-update.ts";
-import type { ListDifference } from "../../nftables/list-difference.ts";
-import { changedChains, countElements, countRules } from "../../nftables/ruleset.ts";
-import { removeScript, tableScript } from "../../nftables/script.ts";
 import { bindCommands, isSameBindings, unbindCommands } from "./bindings.ts";
 import { bodyRules } from "./body-rules.ts";
 import { bodiesOf, type CompiledTable } from "./compile-table.ts";
-import { GUEST_TABLE } from "./hooks.ts";
 
 /** The transactions to run, in order. */
 export interface TableUpdate {

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { TABLE } from "../nftables/ruleset.ts";
+import { TABLE } from "../table/ruleset.ts";
 import { ExternalChangeTracker } from "./external-change-tracker.ts";
 import type { NftResponse } from "./nftables-session.ts";
 import { Signatures } from "./signatures.ts";

@@ -1,4 +1,4 @@
-import { memoize } from "./memoize.ts";
+import { memoize } from "@ringwall/wire";
 import {
   type AddressSet,
   BODY_CHAIN,

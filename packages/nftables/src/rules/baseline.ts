@@ -1,10 +1,10 @@
 import { Protocol } from "@ringwall/wire";
-import { type AlwaysAccept, DNS, trafficOf } from "../always-accept.ts";
+import { AGENT_CHAIN, type Chain } from "../table/ruleset.ts";
+import { type AlwaysAccept, DNS, trafficOf } from "./always-accept.ts";
 import { EVALUATED_CONNECTION_RULES, SENT_CONNECTION_RULES, TO_GUEST } from "./conntrack-labels.ts";
 import { checkPort, inexpressible } from "./inexpressible.ts";
 import { formatPortRange } from "./port-cover.ts";
 import { dialledProtocolMatches, FAMILIES, joinRule, protocolMatch } from "./protocol-match.ts";
-import { AGENT_CHAIN, type Chain } from "./ruleset.ts";
 
 export type { AlwaysAccept };
 

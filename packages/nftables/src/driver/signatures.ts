@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { TABLE } from "../nftables/ruleset.ts";
+import { TABLE } from "../table/ruleset.ts";
 
 /** A numbered marker appended to a transaction, so that it can be recognized in `nft monitor`. */
 export interface Signature {

@@ -7,9 +7,9 @@ import {
   unmappedText,
 } from "@ringwall/addresses";
 import { knownDifference } from "@ringwall/rendered";
+import { listDifference } from "../table/list-difference.ts";
+import { SetElements } from "../table/set-elements.ts";
 import { inexpressible } from "./inexpressible.ts";
-import { listDifference } from "./list-difference.ts";
-import { SetElements } from "./set-elements.ts";
 
 /**
  * A rule's peers as disjoint nftables sets, split by family and into hosts and prefixes. A peer

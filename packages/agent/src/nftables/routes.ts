@@ -1,11 +1,8 @@
 import { parseV4, parseV6 } from "@ringwall/addresses";
+import type { AddressSet, Chain } from "@ringwall/nftables";
+import { inexpressible, L4, SetElements, toNftComment } from "@ringwall/nftables";
 import type { OutboundRoute, RouteSplit, SocketProtocolName } from "@ringwall/wire";
-import { toNftComment } from "./comment.ts";
-import { inexpressible } from "./inexpressible.ts";
-import { L4 } from "./l4-protocol.ts";
 import { parseEndpoint, type Target } from "./parse-endpoint.ts";
-import type { AddressSet, Chain } from "./ruleset.ts";
-import { SetElements } from "./set-elements.ts";
 
 /** Largest modulus of nft's number generator. */
 const MODULUS_LIMIT = 0xffff_ffff;

@@ -8,7 +8,7 @@ import {
   protocolName,
   protocolProblem,
 } from "@ringwall/wire";
-import { AgentError } from "./errors.ts";
+import { AgentError } from "../errors.ts";
 
 /** A port or a protocol that stays open whatever the policy says. */
 export interface AlwaysAccept {

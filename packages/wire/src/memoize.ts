@@ -1,8 +1,8 @@
 /**
- * Memoizes `make` by object identity, in a WeakMap. Parts of canonical policies and rulesets are
- * immutable and shared between versions, so an incremental update compiles only the new parts.
+ * Memoizes `make` by object identity, in a WeakMap. Messages and what is derived from them are
+ * immutable and shared between versions, so only the new parts of a version are computed.
  */
-export function memoize<From extends object, Made extends object | string>(
+export function memoize<From extends object, Made>(
   make: (from: From) => Made,
 ): (from: From) => Made {
   const known = new WeakMap<From, Made>();

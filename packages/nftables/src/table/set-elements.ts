@@ -1,6 +1,6 @@
 import { firstIndex } from "@ringwall/streams";
+import { memoize } from "@ringwall/wire";
 import { type ListDifference, listDifference } from "./list-difference.ts";
-import { memoize } from "./memoize.ts";
 
 /** Initial number of elements in a run (chunk). A run is split when it reaches twice this size. */
 const CHUNK_SIZE = 256;

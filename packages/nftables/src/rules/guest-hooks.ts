@@ -1,10 +1,5 @@
 /** Where the guests' table sees packets, and which packets it never denies. */
-import {
-  DHCP_REQUESTS,
-  ESSENTIAL_OUTBOUND,
-  ESSENTIAL_TRAFFIC,
-  ICMP_ERRORS,
-} from "../../nftables/baseline.ts";
+import { DHCP_REQUESTS, ESSENTIAL_OUTBOUND, ESSENTIAL_TRAFFIC, ICMP_ERRORS } from "./baseline.ts";
 
 /** The table that holds the policies of all guests of a host. */
 export const GUEST_TABLE = "inet ringwall_guests";

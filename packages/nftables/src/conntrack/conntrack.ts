@@ -1,0 +1,128 @@
+/** Lists and deletes the kernel's tracked connections. */
+import { spawn } from "node:child_process";
+import type { PortProtocolName, SocketProtocolName } from "@ringwall/wire";
+import { AgentError } from "../errors.ts";
+import { deleteArguments, type PortlessFlow } from "./portless-flows.ts";
+
+/** An established flow towards this host, as the input chain sees it. */
+export interface Flow {
+  readonly family: "ip" | "ip6";
+  readonly protocol: PortProtocolName;
+  readonly source: string;
+  readonly sourcePort: number;
+  readonly port: number;
+  /** The port that the caller dialled, if this host redirected the flow from there to `port`. */
+  readonly dialledPort?: number;
+}
+
+const FAMILY_FLAGS = { ip: "ipv4", ip6: "ipv6" } as const;
+const PORT_PROTOCOLS: readonly PortProtocolName[] = ["tcp", "udp", "sctp"];
+const TIMEOUT_MS = 30_000;
+
+/** Like `readPortFlows`, for TCP and UDP only. */
+export function readFlows(
+  ...args: Parameters<typeof readPortFlows>
+): readonly (Flow & { readonly protocol: SocketProtocolName })[] {
+  return readPortFlows(...args).flatMap(({ protocol, ...flow }) =>
+    protocol === "sctp" ? [] : [{ ...flow, protocol }],
+  );
+}
+
+/**
+ * Parses `conntrack -L` output into the flows that are inbound to `local` addresses. Each has its
+ * original source and the port after NAT, or the dialled port if it is forwarded to another
+ * machine.
+ *
+ * A connection that predates tracking looks outbound if this host sent the first tracked packet. A
+ * TCP flow from a `listening` port is therefore treated as inbound.
+ */
+export function readPortFlows(
+  text: string,
+  local: ReadonlySet<string>,
+  listening: ReadonlySet<number> = new Set(),
+): readonly Flow[] {
+  const flows: Flow[] = [];
+  for (const line of text.split("\n")) {
+    const protocol = PORT_PROTOCOLS.find((name) => line.startsWith(`${name} `));
+    const [, source = "", called = "", sourcePort, dialled] =
+      /src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)/.exec(line) ?? [];
+    const [, here = "", port] = /dport=\d+ .*?src=(\S+) dst=\S+ sport=(\d+)/.exec(line) ?? [];
+    if (protocol === undefined) continue;
+    const family = source.includes(":") ? "ip6" : "ip";
+    const flow = (from: string, fromPort?: string, to?: string): Flow => {
+      return { family, protocol, source: from, sourcePort: Number(fromPort), port: Number(to) };
+    };
+    if (!local.has(source)) {
+      if (local.has(here) && local.has(called) && dialled !== port) {
+        flows.push({ ...flow(source, sourcePort, port), dialledPort: Number(dialled) });
+      } else if (local.has(here)) flows.push(flow(source, sourcePort, port));
+      else if (local.has(called)) flows.push(flow(source, sourcePort, dialled));
+    } else if (protocol === "tcp" && !local.has(here) && listening.has(Number(sourcePort))) {
+      flows.push(flow(here, port, sourcePort));
+    }
+  }
+  return flows;
+}
+
+/**
+ * Returns the output of `conntrack -L` with `args`, for IPv4 and IPv6. Rejects with
+ * `backend-unavailable` if conntrack is missing or fails.
+ */
+export async function listFlows(
+  command: readonly string[],
+  args: readonly string[] = [],
+): Promise<string> {
+  const texts = await Promise.all(
+    Object.values(FAMILY_FLAGS).map((family) =>
+      runConntrack(command, ["-L", "-f", family, ...args]),
+    ),
+  );
+  return texts.join("\n");
+}
+
+/** Deletes a flow's conntrack entry, so that the rules evaluate its next packet. */
+export async function forgetFlow(command: readonly string[], flow: PortlessFlow): Promise<void> {
+  await runConntrack(command, deleteArguments(flow));
+}
+
+/** Deletes the conntrack entries of all connections from and to an address, also through NAT. */
+export async function forgetAddress(command: readonly string[], address: string): Promise<void> {
+  const family = FAMILY_FLAGS[address.includes(":") ? "ip6" : "ip"];
+  for (const end of ["--orig-src", "--reply-src"]) {
+    await runConntrack(command, ["-D", "-f", family, end, address], "deleted");
+  }
+}
+
+function runConntrack(
+  command: readonly string[],
+  args: readonly string[],
+  action = "listed",
+): Promise<string> {
+  const [binary = "conntrack", ...rest] = command;
+  return new Promise((resolve, reject) => {
+    const child = spawn(binary, [...rest, ...args], {
+      stdio: ["ignore", "pipe", "pipe"],
+    });
+    const timer = setTimeout(() => child.kill("SIGKILL"), TIMEOUT_MS);
+    let output = "";
+    let errorText = "";
+    child.stdout.setEncoding("utf8").on("data", (part: string) => {
+      output += part;
+    });
+    child.stderr.setEncoding("utf8").on("data", (part: string) => {
+      errorText += part;
+    });
+    const fail = (why: string) => {
+      clearTimeout(timer);
+      const message = `established flows can't be ${action} (${why}): install conntrack`;
+      reject(new AgentError("backend-unavailable", message));
+    };
+    child.once("error", (error) => fail(error.message));
+    child.once("close", (code) => {
+      clearTimeout(timer);
+      // conntrack fails if the entry that it is asked to delete has expired in the meantime.
+      if (code === 0 || / 0 flow entries have been deleted/.test(errorText)) resolve(output);
+      else fail(errorText.trim());
+    });
+  });
+}

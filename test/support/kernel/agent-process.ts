@@ -11,6 +11,8 @@ const KEYS = join(await testKeys(), "everything");
 /** Options of an agent's process. */
 export interface AgentOptions {
   readonly stateDir: string;
+  /** The program to run. Default: this checkout's agent. */
+  readonly main?: string;
   /** Key directory. Default: one that only the current user can read. */
   readonly keys?: string;
   /** Extra command-line arguments. */
@@ -27,6 +29,8 @@ export interface AgentOptions {
 export class AgentProcess {
   readonly #child: ChildProcess;
   readonly #host: LabHost;
+  /** Everything that the agent has printed so far. */
+  log = "";
   /** Resolves with the exit code and stderr when the process ends. */
   readonly ended: Promise<{ readonly code: number | null; readonly errors: string }>;
 
@@ -36,7 +40,7 @@ export class AgentProcess {
     const [binary = "ip", ...rest] = inNetns(host.netns, [
       ...wrapper,
       process.execPath,
-      MAIN,
+      options.main ?? MAIN,
       "--workload",
       host.name,
       "--state-dir",
@@ -53,8 +57,13 @@ export class AgentProcess {
     ]);
     this.#host = host;
     const environment = { ...process.env, OTEL_SDK_DISABLED: "true", ...options.environment };
-    const child = spawn(binary, rest, { stdio: ["ignore", "ignore", "pipe"], env: environment });
+    const child = spawn(binary, rest, { stdio: ["ignore", "pipe", "pipe"], env: environment });
     this.#child = child;
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.on("data", (part) => {
+        this.log += part;
+      });
+    }
     let errors = "";
     child.stderr.setEncoding("utf8").on("data", (part: string) => {
       errors += part;

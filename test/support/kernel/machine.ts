@@ -46,6 +46,29 @@ export class Machine implements AsyncDisposable {
     return new Machine(host, peer, backend, directory);
   }
 
+  /** Creates a guest of this machine, attached by a routed veth pair. */
+  async addGuest(
+    lab: Netlab,
+    name: string,
+    address: string,
+    ports: readonly PeerPort[],
+  ): Promise<Machine> {
+    const guest = await Machine.add(lab, name, { addresses: [], ports });
+    await this.sh(`echo 1 > /proc/sys/net/ipv4/ip_forward
+      ip link add v-${name} type veth peer name eth0 netns ${guest.host.netns}
+      ip address add 10.30.0.1/32 dev v-${name}; ip link set v-${name} up
+      ip route add ${address} dev v-${name}`);
+    await guest.sh(`ip address add ${address}/32 dev eth0; ip link set eth0 up
+      ip route add default via 10.30.0.1 dev eth0 onlink`);
+    return guest;
+  }
+
+  /** Runs a shell script in the host's namespace, and stops at the first command that fails. */
+  sh(script: string): Promise<string> {
+    const [binary = "ip", ...rest] = inNetns(this.host.netns, ["sh", "-ec", script]);
+    return runTool(binary, rest);
+  }
+
   /** Returns the machine's first address of a family, without prefix length. */
   address(family: 4 | 6 = 4): string {
     const found = this.host.addresses.find((each) => each.includes(":") === (family === 6));

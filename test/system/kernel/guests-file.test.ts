@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { run } from "@ringwall/cli";
-import { BUS_URLS, BusRelay, inNetns, Netlab, runTool } from "@ringwall/devenv";
+import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { AGENT_KEY, eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
@@ -70,28 +70,6 @@ kernelSuite("an agent with --guests", () => {
       DEADLINE_MS,
     );
 
-  function runIn(machine: Machine, script: string): Promise<string> {
-    const [ip = "ip", ...args] = inNetns(machine.host.netns, ["sh", "-ec", script]);
-    return runTool(ip, args);
-  }
-
-  /** Attaches a guest by a routed veth pair. */
-  async function addGuest(name: string, address: string): Promise<void> {
-    const guest = await Machine.add(lab, name, { addresses: [], ports: [SQL] });
-    guests.push(guest);
-    await runIn(
-      host,
-      `ip link add v-${name} type veth peer name eth0 netns ${guest.host.netns}
-      ip address add 10.30.0.1/32 dev v-${name}; ip link set v-${name} up
-      ip route add ${address} dev v-${name}`,
-    );
-    await runIn(
-      guest,
-      `ip address add ${address}/32 dev eth0; ip link set eth0 up
-      ip route add default via 10.30.0.1 dev eth0 onlink`,
-    );
-  }
-
   /** Waits until the calls of the first and the second caller to the database end like this. */
   async function expectCalls(first: string, second: string): Promise<void> {
     const call = ({ peer }: Machine) => peer.try({ ...SQL, address: ADDRESSES.db }, SILENCE_MS);
@@ -110,8 +88,9 @@ kernelSuite("an agent with --guests", () => {
     lab = await Netlab.open("gf");
     bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
     host = await Machine.add(lab, "hv", { addresses: ["10.20.6.11/24"] });
-    await runIn(host, "echo 1 > /proc/sys/net/ipv4/ip_forward");
-    for (const [name, address] of Object.entries(ADDRESSES)) await addGuest(name, address);
+    for (const [name, address] of Object.entries(ADDRESSES)) {
+      guests.push(await host.addGuest(lab, name, address, [SQL]));
+    }
     await ringwall("workload", "admit", "hv", "--key", AGENT_KEY, "role=hv");
     for (const name of ["db", "web"]) {
       await ringwall("workload", "admit", name, "--host", "hv", `role=${name}`);

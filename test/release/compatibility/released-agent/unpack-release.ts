@@ -7,12 +7,11 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { ROOT } from "../../../support/plane/paths.ts";
 
-const ARCHIVE = fileURLToPath(new URL("c95794e.tar.gz", import.meta.url));
-
-/** Unpacks the released agent into a new temporary directory and links its dependencies. */
-export async function unpackRelease(): Promise<string> {
+/** Unpacks a release's agent into a new temporary directory and links its dependencies. */
+export async function unpackRelease(release: "c95794e" | "0ebe184" = "c95794e"): Promise<string> {
+  const archive = fileURLToPath(new URL(`${release}.tar.gz`, import.meta.url));
   const root = await mkdtemp(join(tmpdir(), "ringwall-released-"));
-  await promisify(execFile)("tar", ["-xzf", ARCHIVE, "-C", root]);
+  await promisify(execFile)("tar", ["-xzf", archive, "-C", root]);
   const links = new Map<string, string>();
   for (const name of await readdir(join(root, "packages"))) {
     const folder = join(root, "packages", name);

@@ -1,0 +1,181 @@
+import { rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
+import { eventually } from "@ringwall/testkit";
+import { expect, it, onTestFinished } from "vitest";
+import { unpackRelease } from "../../release/compatibility/released-agent/unpack-release.ts";
+import { AgentProcess } from "../../support/kernel/agent-process.ts";
+import { Machine } from "../../support/kernel/machine.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { ADMITTED } from "../../support/plane/estate.ts";
+import { kernelSuite } from "./kernel-suite.ts";
+
+const DEADLINE_MS = 120_000;
+const ALLOWED = 5432;
+const DENIED = 6379;
+/** Called once before the upgrade, and never again. */
+const ONCE = 8080;
+/** TCP would hide a dropped packet by sending it again, and UDP does not. */
+const PROTOCOLS = ["tcp", "udp"] as const;
+const ports = [ALLOWED, DENIED, ONCE].flatMap((port) =>
+  PROTOCOLS.map((protocol) => ({ protocol, port })),
+);
+const ADDRESSES = { hv: "10.20.6.11", outside: "10.20.6.12", db: "10.30.0.2", web: "10.30.0.3" };
+
+const rule = (action: string, ...numbers: number[]) => {
+  const entries = PROTOCOLS.map((protocol) => ({ protocol, ports: numbers }));
+  return { action, peers: [{ cidr: "10.0.0.0/8" }], entries };
+};
+const ruleset = (name: string, more: object) => ({
+  kind: "Ruleset",
+  name,
+  scope: "app=a",
+  ...more,
+});
+const ENFORCED = { kind: "Inventory", name: "all", selector: "app=a", mode: "enforced" };
+/** The release wrote a different host table for each of these. */
+const LAYOUTS = {
+  "allow-only": [ruleset("open", { rules: [rule("allow", ALLOWED, ONCE)] })],
+  ordered: [
+    ruleset("guardrail", { tier: "admin", rules: [rule("deny", DENIED)] }),
+    ruleset("open", {
+      rules: [rule("allow", ALLOWED, DENIED, ONCE)],
+      outbound: [rule("allow", ALLOWED, ONCE)],
+    }),
+  ],
+};
+
+interface Path {
+  readonly from: Machine;
+  readonly address: string;
+  readonly isFiltered: boolean;
+}
+
+/** Makes allowed and denied calls on every path while `work` runs. Returns the wrong outcomes. */
+async function underTraffic(paths: readonly Path[], work: () => Promise<void>): Promise<string[]> {
+  const wrong = new Set<string>();
+  let isDone = false;
+  const call = async ({ from, address, isFiltered }: Path) => {
+    const check = (what: string, outcome: string, isAllowed: boolean) => {
+      if ((outcome === "open") !== isAllowed) wrong.add(`${what} to ${address}: ${outcome}`);
+    };
+    do {
+      check("open connection", await from.peer.echo(address, 30_000), true);
+      for (const protocol of PROTOCOLS) {
+        const attempt = { protocol, address, port: ALLOWED };
+        check(`allowed ${protocol}`, await from.peer.try(attempt, 30_000), true);
+        if (!isFiltered) continue;
+        check(`denied ${protocol}`, await from.peer.try({ ...attempt, port: DENIED }, 5), false);
+      }
+    } while (!isDone);
+  };
+  const working = work().finally(() => {
+    isDone = true;
+  });
+  await Promise.all([working, ...paths.map(call)]);
+  return [...wrong];
+}
+
+/** Counts the denied packets that pass all other chains, however late an answer would come. */
+const LEAKS = `table inet leaks {
+  chain input { type filter hook input priority 1000; meta l4proto { tcp, udp } th dport ${DENIED} counter; }
+}`;
+
+kernelSuite("an agent of release 0ebe184 with guests", () => {
+  it.each(Object.entries(LAYOUTS))(
+    "works with these services, and upgrades under traffic with %s rules",
+    { timeout: 400_000 },
+    async (layout, rulesets) => {
+      const release = await unpackRelease("0ebe184");
+      onTestFinished(() => rm(release, { recursive: true, force: true }));
+      await using plane = await ControlPlane.start();
+      await using lab = await Netlab.open("ra");
+      using _bus = await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port));
+      const add = (name: "hv" | "outside") =>
+        Machine.add(lab, name, { addresses: [`${ADDRESSES[name]}/24`], ports });
+      await using host = await add("hv");
+      await using outside = await add("outside");
+      await using db = await host.addGuest(lab, "db", ADDRESSES.db, ports);
+      await using web = await host.addGuest(lab, "web", ADDRESSES.web, ports);
+      await outside.sh(`ip route add 10.30.0.0/24 via ${ADDRESSES.hv}`);
+      const paths = [
+        { from: outside, address: ADDRESSES.hv, isFiltered: true },
+        { from: outside, address: ADDRESSES.web, isFiltered: true },
+        { from: web, address: ADDRESSES.db, isFiltered: true },
+        { from: host, address: ADDRESSES.outside, isFiltered: layout === "ordered" },
+      ];
+      const machines = [host, outside, db, web];
+      for (const machine of machines) await machine.nft(LEAKS);
+
+      const documents = [ENFORCED, ...rulesets].map((each) => JSON.stringify(each));
+      await plane.must(["apply", "-f", "-"], documents.join("\n---\n"));
+      await plane.must(["workload", "admit", "hv", ...ADMITTED, "app=a"]);
+      for (const name of ["db", "web"]) {
+        await plane.must(["workload", "admit", name, "--host", "hv", "app=a"]);
+      }
+      const guests = join(host.directory, "guests.yaml");
+      await writeFile(guests, `db: ${ADDRESSES.db}\nweb: ${ADDRESSES.web}\n`);
+      const args = ["--guests", guests, "--addresses", ADDRESSES.hv];
+      const options = { stateDir: join(plane.directory, "hv"), natsUrl: BUS_URLS.v4, args };
+      const main = join(release, "services/agent/src/main.ts");
+      let agent = new AgentProcess(host.host, { ...options, main });
+      await using _agent = { [Symbol.asyncDispose]: () => agent.crash() };
+      await plane.synced(3);
+      // A flow table that is recreated gets a new name, and the flow data gets a gap.
+      const flowTables = async () => (await host.nft("list", "chains")).match(/since_\w+/g)?.sort();
+      const isRecording = (names: string[] | undefined) =>
+        names?.filter((name) => Number(name.split("_")[2]) + 1 < Date.now() / 1000).length === 3;
+      const before = await eventually(
+        "all flows are recorded",
+        flowTables,
+        isRecording,
+        DEADLINE_MS,
+      );
+      for (const { from, address } of paths) {
+        await from.peer.hold(address, { protocol: "tcp", address, port: ALLOWED }, 30_000);
+        expect(await from.peer.try({ protocol: "tcp", address, port: ONCE }, 30_000)).toBe("open");
+      }
+
+      const wrong = await underTraffic(paths, async () => {
+        expect(await agent.stop()).toBe(0);
+        args.push("--drift-interval-ms", "1000");
+        agent = new AgentProcess(host.host, options);
+        const status = async () => JSON.stringify((await agent.status()) ?? {});
+        const isUp = (text: string) =>
+          text.includes('"phase":"open"') && text.includes('"bound":2');
+        await eventually("the new agent has its guests", status, isUp, DEADLINE_MS);
+        const change = ruleset("later", { rules: [rule("allow", 9000)] });
+        await plane.must(["apply", "-f", "-", "--wait=120"], JSON.stringify(change));
+      });
+      expect(wrong).toEqual([]);
+      for (const machine of machines) {
+        expect(await machine.nft("list", "table", "inet", "leaks")).toContain("packets 0 ");
+      }
+
+      const expectFlows = (flags: string[], wanted: string[]) => {
+        const list = async () => {
+          const { flows }: { flows: Record<string, unknown>[] } = JSON.parse(
+            await plane.must(["flows", "app=a", "--json", ...flags]),
+          );
+          const rows = flows.filter(({ target }) => target === `${ONCE}/tcp`);
+          return rows.map(({ to, connections }) => `${to} ${connections}`).sort();
+        };
+        return eventually(
+          `flows to ${wanted}`,
+          list,
+          (got) => `${got}` === `${wanted}`,
+          DEADLINE_MS,
+        );
+      };
+      await expectFlows([], ["db 1", "hv 1", "web 1"]);
+      await expectFlows(["--outbound"], [`${ADDRESSES.outside} 1`, "db 1"]);
+      expect(await flowTables()).toEqual(before);
+      expect(await agent.status()).toMatchObject({ driftCount: 0 });
+      expect(agent.log).not.toMatch(/repaired|recording failed/);
+
+      await host.nft("flush", "table", "inet", "ringwall_guests");
+      const isRepaired = (log: string) => log.includes("repaired");
+      await eventually("real drift is reported", () => agent.log, isRepaired, DEADLINE_MS);
+    },
+  );
+});

@@ -64,6 +64,12 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../addresses
+      '@ringwall/durable-file':
+        specifier: workspace:*
+        version: link:../durable-file
+      '@ringwall/flow-recorder':
+        specifier: workspace:*
+        version: link:../flow-recorder
       '@ringwall/lock-file':
         specifier: workspace:*
         version: link:../lock-file
@@ -390,6 +396,8 @@ importers:
         specifier: 2.9.1
         version: 2.9.1
 
+  packages/durable-file: {}
+
   packages/endpointmeta:
     dependencies:
       '@ringwall/addresses':
@@ -425,6 +433,33 @@ importers:
       '@ringwall/routes':
         specifier: workspace:*
         version: link:../routes
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../wire
+
+  packages/flow-recorder:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/actor':
+        specifier: workspace:*
+        version: link:../actor
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../addresses
+      '@ringwall/durable-file':
+        specifier: workspace:*
+        version: link:../durable-file
+      '@ringwall/lock-file':
+        specifier: workspace:*
+        version: link:../lock-file
+      '@ringwall/nftables':
+        specifier: workspace:*
+        version: link:../nftables
+      '@ringwall/rendered':
+        specifier: workspace:*
+        version: link:../rendered
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../wire

@@ -1,4 +1,5 @@
 export { type AddressRange, isMapped, parseV6, rangeOf, unmappedText } from "./address-range.ts";
+export { interfaceAddresses } from "./interface-addresses.ts";
 export { bytesOfIp, ipOfBytes } from "./ip-bytes.ts";
 export {
   formatIp,

@@ -1,6 +1,6 @@
+import { parseSampleFlows, type SampleFlow } from "@ringwall/flow-recorder";
 import { AgentError } from "@ringwall/nftables";
 import { isWorkloadId } from "@ringwall/wire";
-import { parseSampleFlows, type SampleFlow } from "./flows/sample-flows.ts";
 import type { HostInventory } from "./inventory.ts";
 
 /** One workload of a fleet file (`--estate`). */

@@ -1,4 +1,15 @@
 export {
+  type BoundGuest,
+  type BoundGuests,
+  createFlowSource,
+  createGuestFlowSource,
+  FlowJournal,
+  GuestFlowRecorder,
+  KernelFlowTable,
+  parsePrefixes,
+  removeFlowTables,
+} from "@ringwall/flow-recorder";
+export {
   AgentError,
   type AgentErrorCode,
   type AgentTraffic,
@@ -22,14 +33,7 @@ export {
 } from "./backend/nftables-backend.ts";
 export { type BootState, boot } from "./boot.ts";
 export { type FleetWorkload, parseFleetFile } from "./fleet-file.ts";
-export { FlowJournal } from "./flows/flow-journal.ts";
-export { createFlowSource, parsePrefixes, removeFlowTables } from "./flows/flow-source.ts";
-export { GuestFlowRecorder } from "./flows/guests/guest-flow-recorder.ts";
-export { createGuestFlowSource } from "./flows/guests/guest-flow-source.ts";
-export { KernelFlowTable } from "./flows/kernel-flow-table.ts";
 export {
-  type BoundGuest,
-  type BoundGuests,
   type LocalGuest,
   NRI_SOCKET,
 } from "./guests/bindings.ts";

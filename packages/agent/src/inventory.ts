@@ -1,4 +1,3 @@
-import type { NetworkInterfaceInfo } from "node:os";
 import { create } from "@bufbuild/protobuf";
 import { AgentError } from "@ringwall/nftables";
 import { type InventoryReport, InventoryReportSchema } from "@ringwall/wire";
@@ -30,22 +29,6 @@ export function inventoryReport(parts: HostInventory): InventoryReport {
     attributes: { ...parts.attributes },
     draining: parts.draining ?? false,
   });
-}
-
-/** Loopback and link-local addresses, which no peer sees on a loopback interface. */
-const UNROUTABLE = /^(127\.|169\.254\.|::1$|fe80:)/;
-
-/**
- * Addresses of a host's interfaces with prefix length. Of a loopback interface only routable addresses count,
- * such as those that a routing daemon announces.
- */
-export function interfaceAddresses(
-  interfaces: Readonly<Record<string, readonly NetworkInterfaceInfo[] | undefined>>,
-): readonly string[] {
-  return Object.values(interfaces)
-    .flatMap((addresses) => addresses ?? [])
-    .filter(({ internal, address }) => !(internal && UNROUTABLE.test(address)))
-    .map((address) => address.cidr ?? address.address);
 }
 
 /**

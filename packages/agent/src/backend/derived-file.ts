@@ -1,6 +1,6 @@
 import { readFile, rm } from "node:fs/promises";
+import { replaceFile } from "@ringwall/durable-file";
 import { AgentError } from "@ringwall/nftables";
-import { replaceFile } from "../store/durable-file.ts";
 
 /** A file generated from the installed policy for other programs to read. */
 export class DerivedFile {

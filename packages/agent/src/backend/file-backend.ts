@@ -1,10 +1,10 @@
 import { readFile, rm } from "node:fs/promises";
 import { dirname } from "node:path";
+import { replaceFile } from "@ringwall/durable-file";
 import { AgentError } from "@ringwall/nftables";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import { type BodyDigest, EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
 import { type CompileOptions, compileNftables } from "../nftables/compile.ts";
-import { replaceFile } from "../store/durable-file.ts";
 import type {
   BackendResult,
   CounterReading,

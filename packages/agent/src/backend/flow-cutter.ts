@@ -1,3 +1,4 @@
+import { listeningPorts } from "@ringwall/flow-recorder";
 import type { AlwaysAccept, NftResponse } from "@ringwall/nftables";
 import {
   AgentError,
@@ -8,7 +9,6 @@ import {
   readPortlessFlows,
 } from "@ringwall/nftables";
 import type { WorkloadPolicy } from "@ringwall/wire";
-import { listeningPorts } from "../flows/listening-ports.ts";
 import { cutScript, flowsToCut, portlessFlowsToCut } from "./nftables-cut.ts";
 
 export interface FlowCutterOptions {

@@ -1,7 +1,7 @@
+import { type EvaluatedFlow, evaluateFlows } from "@ringwall/flow-recorder";
 import type { AlwaysAccept, Flow } from "@ringwall/nftables";
 import { CUT_SETS, PORT_L4, type PortlessFlow, TABLE } from "@ringwall/nftables";
 import { EnforcementMode, FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
-import { type EvaluatedFlow, evaluateFlows } from "../flows/evaluate-flows.ts";
 
 /** Returns the flows that an enforced policy would deny as new connections. */
 export function flowsToCut(

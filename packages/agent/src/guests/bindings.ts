@@ -1,28 +1,12 @@
 import { BlockList } from "node:net";
 import { normalizeCidr, parseIp } from "@ringwall/addresses";
+import type { BoundGuest, BoundGuests } from "@ringwall/flow-recorder";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
 import type { Guest, GuestBody, GuestList } from "./guest.ts";
 import { type FoundTable, type GuestBinding, type GuestTable, holderOf } from "./guest-backend.ts";
 
 /** The default socket on which containerd and CRI-O tell plugins about starting pods. */
 export const NRI_SOCKET = "/var/run/nri/nri.sock";
-
-/** A guest and the addresses that it holds. */
-export interface BoundGuest {
-  readonly workload: string;
-  /** A policy applies only if it was rendered for this instance. Empty for guests other than pods. */
-  readonly instance: string;
-  readonly addresses: readonly string[];
-  /** When the guest started, in Unix milliseconds. Present only if it had sent no packet by then. */
-  readonly startedMs?: number;
-}
-
-/** The guests that hold an address, with or without a policy. Addresses are canonical. */
-export interface BoundGuests {
-  readonly guests: readonly BoundGuest[];
-  /** The prefixes from which the guests get their addresses. */
-  readonly networks: readonly string[];
-}
 
 /** A guest that runs on this host, according to the container runtime or the guests file. */
 export interface LocalGuest extends BoundGuest {

@@ -1,4 +1,5 @@
 import type { Clock } from "@ringwall/actor";
+import type { BoundGuests } from "@ringwall/flow-recorder";
 import { AgentError } from "@ringwall/nftables";
 import type { BodyDigest } from "@ringwall/wire";
 import type { AgentLog } from "../host/agent-log.ts";
@@ -7,7 +8,6 @@ import { installRetryDelayMs } from "../session/backoff.ts";
 import { DRIFT_MS, RETRY_MS } from "../session/contract.ts";
 import {
   type Bindings,
-  type BoundGuests,
   bindGuests,
   isEnforced,
   type LocalGuest,

@@ -1,12 +1,17 @@
 import type { Clock, SpanEffect, StepClock } from "@ringwall/actor";
+import {
+  FlowRecorder,
+  type FlowRecorderDeps,
+  type FlowSource,
+  GuestFlowRecorder,
+  SampleRecorder,
+  type SampleSource,
+} from "@ringwall/flow-recorder";
 import { AgentError } from "@ringwall/nftables";
 import type { InventoryReport } from "@ringwall/wire";
 import { applyPolicy } from "../apply.ts";
 import type { EnforcementBackend } from "../backend/backend.ts";
 import { type BootState, boot } from "../boot.ts";
-import { FlowRecorder, type FlowRecorderDeps, type FlowSource } from "../flows/flow-recorder.ts";
-import { GuestFlowRecorder } from "../flows/guests/guest-flow-recorder.ts";
-import { SampleRecorder, type SampleSource } from "../flows/sample-recorder.ts";
 import {
   type AgentEffect,
   type AgentEnv,

@@ -1,9 +1,8 @@
 import type { Clock, SpanEffect } from "@ringwall/actor";
+import type { FlowSource, SampleSource } from "@ringwall/flow-recorder";
 import { AgentError } from "@ringwall/nftables";
 import type { InventoryReport } from "@ringwall/wire";
 import type { EnforcementBackend } from "../backend/backend.ts";
-import type { FlowSource } from "../flows/flow-recorder.ts";
-import type { SampleSource } from "../flows/sample-recorder.ts";
 import type { AgentSubjects } from "../session/contract.ts";
 import type { SessionStatus } from "../session/phase.ts";
 import type { PolicyStore } from "../store/policy-store.ts";

@@ -1,8 +1,8 @@
 import type { Clock } from "@ringwall/actor";
+import type { GuestFlowRecorderDeps } from "@ringwall/flow-recorder";
 import { AgentError } from "@ringwall/nftables";
 import { withVersion } from "@ringwall/rendered";
 import type { Up } from "@ringwall/wire";
-import type { GuestFlowRecorderDeps } from "../flows/guests/guest-flow-recorder.ts";
 import type { GuestEnforcer } from "../guests/guest.ts";
 import {
   failedInstall,

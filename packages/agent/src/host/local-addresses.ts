@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import { networkInterfaces, platform } from "node:os";
-import { parseV6 } from "@ringwall/addresses";
-import { interfaceAddresses } from "../inventory.ts";
+import { interfaceAddresses, parseV6 } from "@ringwall/addresses";
 
 /**
  * Returns a function that reads this host's addresses. Node omits interfaces without a carrier, so

@@ -11,7 +11,6 @@ import {
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { flowTableScript } from "../flows/flow-table-script.ts";
 import { compileNftables, compileRuleset } from "./compile.ts";
 
 const NFT = process.getuid?.() === 0 && spawnSync("nft", ["--version"]).status === 0;
@@ -114,9 +113,7 @@ describe("compileNftables", () => {
   });
 
   it("writes no typed set or anonymous map, which crash an older nft on the same host", () => {
-    for (const script of [compile(ENFORCED, FULL, ROUTES), flowTableScript([])]) {
-      expect(script).not.toMatch(/\btype ipv[46]_addr|\bv?map \{/);
-    }
+    expect(compile(ENFORCED, FULL, ROUTES)).not.toMatch(/\btype ipv[46]_addr|\bv?map \{/);
   });
 
   it("accepts the always-accept ports before any drop rule", () => {

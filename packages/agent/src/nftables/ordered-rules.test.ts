@@ -1,4 +1,6 @@
 import { create, fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
+import { unframe } from "@ringwall/durable-file";
+import { evaluateFlows } from "@ringwall/flow-recorder";
 import { parseAlwaysAccept, parseAlwaysSend } from "@ringwall/nftables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import {
@@ -16,8 +18,6 @@ import {
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { digestToHex } from "../digest.ts";
-import { evaluateFlows } from "../flows/evaluate-flows.ts";
-import { unframe } from "../store/frame.ts";
 import { decodePolicyFile, encodePolicyFile } from "../store/policy-file.ts";
 import { compileNftables, compileRuleset } from "./compile.ts";
 import { planIncrementalUpdate } from "./incremental-update.ts";

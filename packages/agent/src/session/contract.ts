@@ -1,4 +1,5 @@
 import type { Effect, Message } from "@ringwall/actor";
+import type { FlowWatermark } from "@ringwall/flow-recorder";
 import type { Canonical } from "@ringwall/rendered";
 import type { FlowPage, InventoryReport, Up, WorkloadPolicy } from "@ringwall/wire";
 import type { ApplyOutcome, ApplyRequest } from "../apply.ts";
@@ -27,14 +28,6 @@ export interface AgentEnv {
   readonly agentVersion: string;
   /** Facts about the host. Informational only. */
   readonly facts: Readonly<Record<string, string>>;
-}
-
-/** A watermark for the flow pages sent so far. */
-export interface FlowWatermark {
-  /** Id of the latest send that contained new flows for the current day. */
-  readonly id: bigint;
-  /** Unix time in seconds up to which every new flow is in that send or an earlier one. */
-  readonly untilS: number;
 }
 
 /** A session's input: the relevant actor messages, and the results of its own effects. */

@@ -1,4 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
+import type { FlowWatermark } from "@ringwall/flow-recorder";
 import { SCHEMA_LEVEL } from "@ringwall/rendered";
 import {
   type AckStatus,
@@ -21,7 +22,7 @@ import {
 import type { CounterReading, WouldDropReading } from "../backend/backend.ts";
 import { digestBytes } from "../digest.ts";
 import type { PolicyRecord } from "../record.ts";
-import type { AgentEnv, FlowWatermark } from "./contract.ts";
+import type { AgentEnv } from "./contract.ts";
 
 const DETAIL_LIMIT = 1024;
 const EXACT = BigInt(Number.MAX_SAFE_INTEGER);

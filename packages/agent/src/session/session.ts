@@ -1,4 +1,5 @@
 import type { StepClock } from "@ringwall/actor";
+import type { FlowWatermark } from "@ringwall/flow-recorder";
 import type { Down, InventoryReport } from "@ringwall/wire";
 import type { BootState } from "../boot.ts";
 import type { HeldGuests } from "../guests/guest-installer.ts";
@@ -9,7 +10,6 @@ import {
   type AgentEnv,
   type AgentMessage,
   COUNTERS_MS,
-  type FlowWatermark,
   TIMERS,
 } from "./contract.ts";
 import { encodeFlows, encodeHeartbeat, encodeInventory } from "./encode-up.ts";

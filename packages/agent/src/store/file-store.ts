@@ -1,9 +1,9 @@
 import { mkdir, readFile, rm } from "node:fs/promises";
 import { uptime } from "node:os";
 import { join } from "node:path";
+import { commitFile, prepareFile, removeFile, replaceFile } from "@ringwall/durable-file";
 import type { BodyDigest } from "@ringwall/wire";
 import type { PolicyRecord } from "../record.ts";
-import { commitFile, prepareFile, removeFile, replaceFile } from "./durable-file.ts";
 import { decodePolicyFile, encodePolicyFile, type ReadPolicy } from "./policy-file.ts";
 import type { PendingRollback, PolicyStore, StoredState } from "./policy-store.ts";
 import { appliesTo, decodeRollbackFile, encodeRollbackFile } from "./rollback-file.ts";

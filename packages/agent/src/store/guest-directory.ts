@@ -1,5 +1,6 @@
 import { readdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { isCode, prepareFile, syncDirectory } from "@ringwall/durable-file";
 import { assemble, RenderedError } from "@ringwall/rendered";
 import {
   createHeldBody,
@@ -9,7 +10,6 @@ import {
   type HeldBody,
   hasStandIn,
 } from "../guests/guest-record.ts";
-import { isCode, prepareFile, syncDirectory } from "./durable-file.ts";
 import { decodeHeadsFile, encodeHeadsFile, type StoredHeads } from "./guest-heads-file.ts";
 import { ObjectPacks, PACK_NAME } from "./object-packs.ts";
 

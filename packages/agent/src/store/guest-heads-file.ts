@@ -1,10 +1,10 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { frame, unframe } from "@ringwall/durable-file";
 import { EnforcementMode, GuestPushSchema, type Inputs } from "@ringwall/wire";
 import { digestBytes, digestToHex } from "../digest.ts";
 import type { GuestState } from "../guests/guest-record.ts";
 import type { PolicyPosition } from "../policy-position.ts";
-import { frame, unframe } from "./frame.ts";
 
 const HEADS_MAGIC = "RWGUEST1";
 

@@ -2,11 +2,10 @@ import { hash } from "node:crypto";
 import { readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { frame, prepareFile, unframe } from "@ringwall/durable-file";
 import { content } from "@ringwall/rendered";
 import { fromHex, toHex } from "@ringwall/wire";
 import type { HeldBody } from "../guests/guest-record.ts";
-import { prepareFile } from "./durable-file.ts";
-import { frame, unframe } from "./frame.ts";
 
 const PACK_MAGIC = "RWGPACK1";
 

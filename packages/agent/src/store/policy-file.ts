@@ -1,10 +1,10 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
+import { frame, unframe } from "@ringwall/durable-file";
 import { bodyDigest, canonical, schemaLevelOf } from "@ringwall/rendered";
 import { type Down, DownSchema, WorkloadPolicySchema } from "@ringwall/wire";
 import { digestBytes, digestToHex } from "../digest.ts";
 import type { PolicyRecord } from "../record.ts";
-import { frame, unframe } from "./frame.ts";
 
 const POLICY_MAGIC = "RWPOLIC1";
 

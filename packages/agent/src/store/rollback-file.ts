@@ -1,5 +1,5 @@
+import { frame, unframe } from "@ringwall/durable-file";
 import type { PolicyRecord } from "../record.ts";
-import { frame, unframe } from "./frame.ts";
 import { decodePolicyFile, encodePolicyFile } from "./policy-file.ts";
 import type { PendingRollback } from "./policy-store.ts";
 

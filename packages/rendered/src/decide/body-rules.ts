@@ -1,5 +1,6 @@
 import {
   icmpPorts,
+  memoize,
   type OrderedRule,
   Protocol,
   protocolHasPorts,
@@ -18,7 +19,10 @@ export interface BodyRule extends DecisionRule {
   readonly peerCidrs: readonly string[];
 }
 
-const converted = new WeakMap<ResolvedRule | OrderedRule, BodyRule>();
+const toBodyRule = memoize(
+  (rule: ResolvedRule | OrderedRule): BodyRule =>
+    "ruleId" in rule ? fromInboundRule(rule) : fromOrderedRule(rule),
+);
 
 /**
  * Returns all of a policy's rules in evaluation order, with both directions mixed. Policies that
@@ -37,14 +41,6 @@ export function rulesInOrder(
   direction: RuleDirection,
 ): BodyRule[] {
   return bodyRules(policy).filter((rule) => rule.direction === direction);
-}
-
-function toBodyRule(rule: ResolvedRule | OrderedRule): BodyRule {
-  const known = converted.get(rule);
-  if (known !== undefined) return known;
-  const made = "ruleId" in rule ? fromInboundRule(rule) : fromOrderedRule(rule);
-  converted.set(rule, made);
-  return made;
 }
 
 function fromInboundRule({ ruleId, protocol, ports, peerCidrs }: ResolvedRule): BodyRule {

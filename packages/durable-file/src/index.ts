@@ -1,0 +1,9 @@
+export {
+  commitFile,
+  isCode,
+  prepareFile,
+  removeFile,
+  replaceFile,
+  syncDirectory,
+} from "./durable-file.ts";
+export { frame, unframe } from "./frame.ts";

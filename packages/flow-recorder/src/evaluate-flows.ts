@@ -1,0 +1,230 @@
+import { type AddressRange, rangeOf } from "@ringwall/addresses";
+import type { SetElements } from "@ringwall/nftables";
+import { type AlwaysAccept, L4, peerCover, trafficOf } from "@ringwall/nftables";
+import {
+  appliesTo,
+  type BodyRule,
+  type DecisionRule,
+  decideOne,
+  distinctPortRanges,
+  type PolicyInput,
+  rulesInOrder,
+  type Traffic,
+} from "@ringwall/rendered";
+import {
+  FlowVerdict,
+  icmpPort,
+  memoize,
+  Protocol,
+  type ProtocolPorts,
+  protocolOfIpNumber,
+  RuleAction,
+  RuleDirection,
+  RuleTier,
+} from "@ringwall/wire";
+import { addressToInteger, findOverlap, parseRange } from "./ranges.ts";
+import type { FlowKey } from "./tables/parse-flow-table.ts";
+import { AGGREGATE_PREFIX_LENGTH, createSourceAggregator } from "./tables/source-aggregation.ts";
+
+/** A policy's verdict on a flow, regardless of the enforcement mode. */
+export interface FlowEvaluation {
+  readonly verdict: FlowVerdict;
+  /** Id of the rule that allows the flow. Empty if none does. */
+  readonly ruleId: string;
+  /** Id of the deny rule that decides the flow. Empty if none does. */
+  readonly deniedBy: string;
+}
+
+/** A flow to evaluate. For an outbound flow, `source` is the destination. */
+export interface EvaluatedFlow extends FlowKey {
+  /** The port that the caller dialled, if this host redirected the flow from there to `port`. */
+  readonly dialledPort?: number;
+}
+
+/** The flow sources that a peer list covers fully, and those that it covers partly. */
+interface SourceCoverage {
+  readonly whole: ReadonlySet<string>;
+  readonly part: ReadonlySet<string>;
+}
+
+interface Source extends AddressRange {
+  readonly text: string;
+  readonly isV6: boolean;
+}
+
+const EXEMPT: FlowEvaluation = { verdict: FlowVerdict.ALWAYS_ACCEPTED, ruleId: "", deniedBy: "" };
+const UNKNOWN: FlowEvaluation = { verdict: FlowVerdict.UNSPECIFIED, ruleId: "", deniedBy: "" };
+
+/** The rules that apply to one protocol and port. */
+interface TrafficClass {
+  readonly traffic: Traffic;
+  readonly isExempt: boolean;
+  readonly rules: readonly BodyRule[];
+}
+
+/**
+ * Evaluates flows against a policy's rules and the host's exemptions for that direction. Returns one
+ * verdict per flow, in order. The verdict is UNSPECIFIED if it depends on something that the flow
+ * lacks: its ICMP type or SCTP port, or its address within an aggregated prefix. Each peer list is scanned once
+ * for all flows, because peers may far outnumber flows.
+ */
+export function evaluateFlows(
+  policy: PolicyInput,
+  exempt: readonly AlwaysAccept[],
+  flows: readonly EvaluatedFlow[],
+  direction: RuleDirection = RuleDirection.INBOUND,
+): readonly FlowEvaluation[] {
+  const rules = rulesInOrder(policy, direction);
+  const exemptions = exempt.map((entry) => exemptionRule(trafficOf(entry), direction));
+  const sources = sourcesOf(flows);
+  const coverage = new Map<readonly string[], SourceCoverage>();
+  const coverageOf = ({ peerCidrs, id }: BodyRule) => {
+    const found = coverage.get(peerCidrs) ?? coverSources(peerCidrs, id, sources);
+    coverage.set(peerCidrs, found);
+    return found;
+  };
+  const classesByTarget = new Map<string, readonly TrafficClass[]>();
+  return flows.map((flow): FlowEvaluation => {
+    const target = `${flow.protocol} ${flow.port} ${flow.dialledPort}`;
+    const classes = classesByTarget.get(target) ?? classify(flow, direction, rules, exemptions);
+    classesByTarget.set(target, classes);
+    const source = sourceCidr(flow);
+    return combine(classes.map((each) => evaluateClass(each, source, coverageOf)));
+  });
+}
+
+/** Returns each kind of traffic that a flow may be. */
+function classify(
+  flow: EvaluatedFlow,
+  direction: RuleDirection,
+  rules: readonly BodyRule[],
+  exemptions: readonly DecisionRule[],
+): TrafficClass[] {
+  const protocol = protocolOfIpNumber(flow.protocol);
+  return possiblePorts(flow, [...rules, ...exemptions]).map((port) => {
+    const traffic = { direction, protocol, port };
+    const dialled = { ...traffic, port: flow.dialledPort ?? port };
+    // As in the kernel, a rule matches a redirected flow by either of its ports.
+    const applies = (rule: DecisionRule) => appliesTo(rule, traffic) || appliesTo(rule, dialled);
+    return {
+      traffic,
+      isExempt: exemptions.some(applies),
+      rules: rules.filter(applies).map((rule) => ({ ...rule, ports: [] })),
+    };
+  });
+}
+
+/**
+ * Returns the flow's port. If it was recorded without its ICMP type or SCTP port, returns one for
+ * each range that the rules treat alike.
+ */
+function possiblePorts(flow: FlowKey, rules: readonly ProtocolPorts[]): number[] {
+  const protocol = protocolOfIpNumber(flow.protocol);
+  if (protocol === Protocol.SCTP && flow.port === 0) {
+    return distinctPortRanges(rules, protocol).map(({ start }) => start);
+  }
+  if (protocol !== Protocol.ICMP) return [flow.port];
+  const ipVersion = flow.protocol === L4.icmp ? 4 : 6;
+  const [first, last] = [icmpPort(0, ipVersion), icmpPort(255, ipVersion)];
+  return distinctPortRanges(rules, protocol)
+    .filter(({ start, end }) => start <= last && end >= first)
+    .map(({ start }) => Math.max(start, first));
+}
+
+function evaluateClass(
+  { traffic, isExempt, rules }: TrafficClass,
+  source: string,
+  coverageOf: (rule: BodyRule) => SourceCoverage,
+): FlowEvaluation {
+  if (isExempt) return EXEMPT;
+  const isWhole = (rule: BodyRule) => coverageOf(rule).whole.has(source);
+  const { allowed, rule } = decideOne(rules, traffic, isWhole);
+  // An earlier rule that covers only a part of an aggregated prefix may treat that part differently.
+  const agreeing = allowed ? RuleAction.ALLOW : RuleAction.DENY;
+  const earlier = rule === undefined ? rules : rules.slice(0, rules.indexOf(rule));
+  const splits = (each: BodyRule) => !isWhole(each) && coverageOf(each).part.has(source);
+  if (earlier.some((each) => each.action !== agreeing && splits(each))) return UNKNOWN;
+  const id = rule?.id ?? "";
+  return allowed
+    ? { verdict: FlowVerdict.ALLOWED, ruleId: id, deniedBy: "" }
+    : { verdict: FlowVerdict.NOT_ALLOWED, ruleId: "", deniedBy: id };
+}
+
+/** Returns the verdict that all possible ports share. Exempt ports agree with allowed ones. */
+function combine(evaluations: readonly FlowEvaluation[]): FlowEvaluation {
+  const [first, ...more] = evaluations.filter((each) => each !== EXEMPT);
+  if (first === undefined) return EXEMPT;
+  const others = first.verdict === FlowVerdict.ALLOWED ? more : evaluations;
+  return others.every(({ verdict }) => verdict === first.verdict) ? first : UNKNOWN;
+}
+
+function exemptionRule(traffic: ProtocolPorts, direction: RuleDirection): DecisionRule {
+  return {
+    ...traffic,
+    id: "",
+    direction,
+    action: RuleAction.ALLOW,
+    tier: RuleTier.ADMIN,
+    order: 0,
+  };
+}
+
+function coverSources(
+  peers: readonly string[],
+  ruleId: string,
+  sources: readonly Source[],
+): SourceCoverage {
+  const cover = peerCover(peers, ruleId);
+  const whole = new Set<string>();
+  const part = new Set<string>();
+  const hosts = new Set(sources.map(({ text }) => text));
+  const shortened = new Map<string, string>();
+  for (const source of sources) {
+    const { text, first, last, isV6 } = source;
+    if (first !== last) shortened.set(`${isV6} ${first}`, text);
+    const found = findOverlap(netsOf(isV6 ? cover.nets6 : cover.nets4), source);
+    if (found === undefined) continue;
+    if (found.first <= first && last <= found.last) whole.add(text);
+    else part.add(text);
+  }
+  for (const host of cover.hosts4) if (hosts.has(`${host}/32`)) whole.add(`${host}/32`);
+  for (const host of cover.hosts6) if (hosts.has(`${host}/128`)) whole.add(`${host}/128`);
+  if (shortened.size > 0) {
+    for (const host of [...cover.hosts4, ...cover.hosts6]) {
+      const isV6 = host.includes(":");
+      const prefix = rangeOf(
+        addressToInteger(host),
+        AGGREGATE_PREFIX_LENGTH[isV6 ? 6 : 4],
+        isV6 ? 128 : 32,
+      );
+      const text = shortened.get(`${isV6} ${prefix.first}`);
+      if (text !== undefined) part.add(text);
+    }
+  }
+  for (const [text, peers] of [
+    ["0.0.0.0/0", cover.hosts4],
+    ["::/0", cover.hosts6],
+  ] as const) {
+    // An outbound flow that was recorded as /0 may have gone to any address that is not private.
+    if (hosts.has(text) && [...peers].some(isFar)) part.add(text);
+  }
+  return { whole, part };
+}
+
+const aggregate = createSourceAggregator([]);
+
+function isFar(address: string): boolean {
+  return aggregate(address).length === AGGREGATE_PREFIX_LENGTH[address.includes(":") ? 6 : 4];
+}
+
+/** Returns the address ranges of a prefix list. Memoized, because covers are immutable. */
+const netsOf = memoize((nets: SetElements): readonly AddressRange[] => [...nets].map(parseRange));
+
+function sourcesOf(flows: readonly FlowKey[]): readonly Source[] {
+  const texts = new Set(flows.map(sourceCidr));
+  return [...texts].map((text) => ({ text, isV6: text.includes(":"), ...parseRange(text) }));
+}
+
+function sourceCidr({ source, length }: FlowKey): string {
+  return `${source}/${length}`;
+}

@@ -1,0 +1,48 @@
+import { bootId } from "@ringwall/lock-file";
+import { sinceName } from "../tables/inbound-layout.ts";
+import type { KernelFlowTableOptions } from "../tables/recording-table.ts";
+import { GuestFlowTable } from "./guest-flow-table.ts";
+import { GuestJournalFile } from "./guest-journal-file.ts";
+import { GuestLedger } from "./guest-ledger.ts";
+
+/** The kernel table that guests' flows are read from, and the file that they are saved to. */
+export interface GuestFlowSource {
+  readonly kernel: Pick<
+    GuestFlowTable,
+    "setPrefixes" | "read" | "recreate" | "listOpenFlows" | "evict"
+  >;
+  readonly file: Pick<GuestJournalFile, "load" | "save">;
+  /** The kernel's boot id. */
+  readonly boot: string;
+  /** Interval between readings. Default: one minute, or up to two if readings are slow. */
+  readonly readMs?: number;
+}
+
+/** Creates the source for the guests of `workload`. It touches the kernel only when it is read. */
+export async function createGuestFlowSource(
+  options: KernelFlowTableOptions & { readonly workload: string; readonly stateDir: string },
+): Promise<GuestFlowSource> {
+  const file = new GuestJournalFile(options.workload, options.stateDir);
+  return { kernel: new GuestFlowTable(options), file, boot: await bootId() };
+}
+
+const EMPTY_READING = {
+  table: sinceName(0, "none"),
+  lost: 0,
+  lostAnswers: 0,
+  addresses: new Map(),
+  excess: [],
+};
+
+/** Stands in for a backend that does not use the kernel. The recorder reports all its time as a gap. */
+export const NO_KERNEL: GuestFlowSource = {
+  kernel: {
+    setPrefixes: () => undefined,
+    read: async (nowS) => ({ reading: EMPTY_READING, atS: nowS() }),
+    recreate: async (nowS) => nowS(),
+    listOpenFlows: async () => [],
+    evict: async () => undefined,
+  },
+  file: { load: async () => ({ ledger: new GuestLedger(), fault: "" }), save: async () => 0 },
+  boot: "",
+};

@@ -1,0 +1,78 @@
+import type { Direction } from "@ringwall/nftables";
+import { L4 } from "@ringwall/nftables";
+import { CONNTRACK_LINE } from "../tables/outbound-connections.ts";
+import { GROUP_DESTINATIONS } from "../tables/outbound-layout.ts";
+import type { FlowKey } from "../tables/parse-flow-table.ts";
+import { type KernelFlowTableOptions, RecordingTable } from "../tables/recording-table.ts";
+import { createSourceAggregator } from "../tables/source-aggregation.ts";
+import { GUEST_FLOW_LAYOUT, guestPrefixScript } from "./guest-layout.ts";
+import { type Excess, type GuestReading, parseGuestTable } from "./parse-guest-table.ts";
+
+/** One end of an open connection. */
+export interface OpenConnection {
+  readonly direction: Direction;
+  /** The address of this end, which may be a guest's. */
+  readonly address: string;
+  /** The flow with the other end's full address. */
+  readonly exact: FlowKey;
+  /** The flow with a far address shortened to its prefix. */
+  readonly aggregated: FlowKey;
+}
+
+/** Creates and reads the kernel's table of guests' flows, and lists open connections. */
+export class GuestFlowTable extends RecordingTable<GuestReading, OpenConnection> {
+  #prefixes: readonly string[] = [];
+
+  constructor(options: KernelFlowTableOptions) {
+    super(options, GUEST_FLOW_LAYOUT);
+  }
+
+  /** Sets the guest addresses and networks to record. The next `read` loads them. */
+  setPrefixes(prefixes: readonly string[]): void {
+    this.#prefixes = prefixes;
+  }
+
+  override async list(): Promise<GuestReading | undefined> {
+    const json = await this.listing();
+    return json === undefined ? undefined : parseGuestTable(json);
+  }
+
+  /** Returns both ends of each open connection that the host itself did not start. */
+  override async listOpenFlows(): Promise<readonly OpenConnection[]> {
+    const text = await this.openConnections();
+    const local = this.localAddresses();
+    const shorten = createSourceAggregator(this.exact());
+    const found: OpenConnection[] = [];
+    for (const [, name, client = "", , server = "", port] of text.matchAll(CONNTRACK_LINE)) {
+      if (local.has(client) || client === server) continue;
+      const target = { protocol: name === "tcp" ? L4.tcp : L4.udp, port: Number(port) };
+      const end = (direction: Direction, address: string, source: string) => ({
+        direction,
+        address,
+        exact: { source, length: source.includes(":") ? 128 : 32, ...target },
+        aggregated: { ...shorten(source), ...target },
+      });
+      found.push(end("outbound", client, server), end("inbound", server, client));
+    }
+    return found;
+  }
+
+  /** Deletes an address's entries from a shared set, and bars it from that set for a while. */
+  async evict({ address, set, entries }: Excess): Promise<void> {
+    const { table } = this.layout;
+    const keys = entries.map(({ source, protocol, port }) =>
+      [address, source, protocol, port].join(" . "),
+    );
+    await this.load(
+      `add element ${table} ${set.muted} { ${address} }\ndelete element ${table} ${set.name} { ${keys.join(", ")} }\n`,
+    );
+  }
+
+  protected override exact(): readonly string[] {
+    return [...super.exact(), ...GROUP_DESTINATIONS, ...this.#prefixes];
+  }
+
+  protected override addressScript(): string {
+    return super.addressScript() + guestPrefixScript(this.#prefixes);
+  }
+}

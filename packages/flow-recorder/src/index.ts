@@ -1,0 +1,12 @@
+export { type EvaluatedFlow, evaluateFlows } from "./evaluate-flows.ts";
+export { FlowRecorder, type FlowRecorderDeps, type FlowSource } from "./flow-recorder.ts";
+export { createFlowSource, parsePrefixes, removeFlowTables } from "./flow-source.ts";
+export type { BoundGuest, BoundGuests } from "./guests/bound-guests.ts";
+export { GuestFlowRecorder, type GuestFlowRecorderDeps } from "./guests/guest-flow-recorder.ts";
+export { createGuestFlowSource } from "./guests/guest-flow-source.ts";
+export { FlowJournal } from "./journal/flow-journal.ts";
+export { parseSampleFlows, type SampleFlow } from "./sample-flows.ts";
+export { SampleRecorder, type SampleSource } from "./sample-recorder.ts";
+export type { FlowWatermark } from "./send-schedule.ts";
+export { KernelFlowTable } from "./tables/kernel-flow-table.ts";
+export { listeningPorts } from "./tables/listening-ports.ts";

@@ -1,0 +1,104 @@
+import { FlowAnswer, type FlowGapKind } from "@ringwall/wire";
+import { type FlowKey, formatFlowKey } from "../tables/parse-flow-table.ts";
+
+/** Seconds in a day. Pages cover UTC days. */
+export const DAY_S = 86_400;
+
+/** The traffic from one source to one port on one day. */
+export interface ObservedFlow {
+  readonly key: FlowKey;
+  /** Number of new connections. For unanswered traffic, every packet counts. */
+  connections: number;
+  /** Number of connections that were open at the last conntrack poll. */
+  open: number;
+  firstS: number;
+  lastS: number;
+  answer: FlowAnswer;
+}
+
+/** A period for which flow data is incomplete. */
+export interface Gap {
+  readonly kind: FlowGapKind;
+  readonly fromS: number;
+  readonly toS: number;
+  /** Number of connections or packets that were not recorded. 0 if unknown. */
+  readonly lost: number;
+  /** Error message from the host, or empty. */
+  readonly detail: string;
+}
+
+/**
+ * Maximum gaps per page. Beyond it, a new gap extends the last gap of its kind, if there is one.
+ */
+const GAPS_LIMIT = 100;
+
+/** Converts Unix seconds to days since the epoch. */
+export function dayOf(seconds: number): number {
+  return Math.floor(seconds / DAY_S);
+}
+
+/** A workload's flows for one day. Complete from `fromS` to `untilS`, except for its gaps. */
+export class DayPage {
+  readonly day: number;
+  readonly fromS: number;
+  untilS: number;
+  readonly flows = new Map<string, ObservedFlow>();
+  #gaps: readonly Gap[] = [];
+  /** A counter that increases with every change that the control plane needs promptly. */
+  news = 1;
+  /** A counter that increases when a gap grows, which makes an already sent page outdated. */
+  longer = 0;
+
+  constructor(day: number, fromS: number, untilS = fromS) {
+    this.day = day;
+    this.fromS = fromS;
+    this.untilS = untilS;
+  }
+
+  /** The gaps, in the order in which they were detected. */
+  get gaps(): readonly Gap[] {
+    return this.#gaps;
+  }
+
+  /** Returns the flow for a key, creating an empty one if needed. */
+  flow(key: FlowKey, firstS: number): ObservedFlow {
+    const text = formatFlowKey(key);
+    const known = this.flows.get(text);
+    if (known !== undefined) return known;
+    const answer = FlowAnswer.UNSPECIFIED;
+    const flow = { key, connections: 0, open: 0, firstS, lastS: firstS, answer };
+    this.flows.set(text, flow);
+    this.news += 1;
+    return flow;
+  }
+
+  /**
+   * Adds a gap, extended to at least one second and clipped to this day. It is merged with the last
+   * gap of its kind if it continues that gap.
+   */
+  addGap(gap: Gap): void {
+    const fromS = Math.max(gap.fromS, this.day * DAY_S);
+    const toS = Math.min(Math.max(gap.toS, gap.fromS + 1), (this.day + 1) * DAY_S);
+    if (fromS >= toS) return;
+    const last = this.#gaps.findLast(({ kind }) => kind === gap.kind);
+    const goesOn = last !== undefined && fromS <= last.toS && fromS >= last.fromS;
+    if (last !== undefined && (goesOn || this.#gaps.length >= GAPS_LIMIT)) {
+      const longer = {
+        ...last,
+        fromS: Math.min(last.fromS, fromS),
+        toS: Math.max(last.toS, toS),
+        lost: last.lost + gap.lost,
+      };
+      this.#gaps = this.#gaps.map((each) => (each === last ? longer : each));
+      if (toS > last.toS || gap.lost > 0) this.longer += 1;
+      return;
+    }
+    this.#gaps = [...this.#gaps, { ...gap, fromS, toS }];
+    this.news += 1;
+  }
+}
+
+/** Returns the keys of a page's flows, in page order. */
+export function keysOf(page: DayPage | undefined): readonly FlowKey[] {
+  return [...(page?.flows.values() ?? [])].map(({ key }) => key);
+}

@@ -1,0 +1,99 @@
+import { rateLimitDelayMs } from "./flow-collector.ts";
+import type { DayPage } from "./journal/day-page.ts";
+import type { DayReport } from "./journal/day-report.ts";
+
+/** A watermark for the flow pages sent so far. */
+export interface FlowWatermark {
+  /** Id of the latest send that contained new flows for the current day. */
+  readonly id: bigint;
+  /** Unix time in seconds up to which every new flow is in that send or an earlier one. */
+  readonly untilS: number;
+}
+
+/** Interval at which an unchanged page is resent. */
+const RESEND_INTERVAL_MS = 3_600_000;
+/** Delay before a page is resent because a gap grew or the policy changed. */
+const UPDATE_RESEND_MS = 600_000;
+/** Initial backoff before an unacknowledged page is resent. It doubles with each attempt. */
+const RETRY_MS = 120_000;
+/** Approximate encoded size of a flow, on the wire and on disk. */
+const FLOW_BYTES = 45;
+
+/** The state of a page when it was last sent. */
+interface SentPage {
+  readonly id: bigint;
+  readonly atMs: number;
+  readonly news: string;
+  readonly longer: number;
+  /** Digest of the policy that its flows were evaluated against. */
+  readonly policyDigest: string | undefined;
+  /** Delay until the page is resent even if it is unchanged. */
+  readonly againMs: number;
+}
+
+/** A workload's pages at one moment. */
+export interface PagesToSend {
+  readonly reports: readonly DayReport[];
+  /** Today is not necessarily the last page, because the clock may have been ahead. */
+  readonly today: DayPage | undefined;
+  readonly policyDigest: string | undefined;
+  /** Monotonic time. */
+  readonly atMs: number;
+}
+
+/** Decides when one workload's pages are sent and resent, and keeps the watermark for them. */
+export class SendSchedule {
+  readonly #nextId: () => bigint;
+  readonly #sent = new Map<number, SentPage>();
+  #watermark: FlowWatermark;
+
+  constructor(nextId: () => bigint) {
+    this.#nextId = nextId;
+    // Start with a fresh watermark, so that pages sent by a previous process are not taken as
+    // complete.
+    this.#watermark = { id: nextId(), untilS: 0 };
+  }
+
+  get watermark(): FlowWatermark {
+    return this.#watermark;
+  }
+
+  /** Returns the reports that are due with their page ids, and counts them as sent. */
+  takeDue({ reports, today, policyDigest, atMs }: PagesToSend) {
+    const due: { readonly report: DayReport; readonly id: bigint }[] = [];
+    for (const report of reports) {
+      const { inbound: page, news, longer } = report;
+      const sent = this.#sent.get(page.day);
+      const isNews = sent?.news !== news;
+      // Outbound flows do not count. They would delay inbound evidence on hosts that call many addresses.
+      const restMs = rateLimitDelayMs(page.flows.size * FLOW_BYTES);
+      const isSame = sent?.longer === longer && sent.policyDigest === policyDigest;
+      const againMs = isSame ? sent.againMs : UPDATE_RESEND_MS;
+      const pauseMs = isNews ? restMs : Math.max(restMs, againMs);
+      if (sent !== undefined && atMs - sent.atMs < pauseMs) continue;
+      const id = this.#nextId();
+      const nextMs = isNews ? RETRY_MS : Math.min(againMs * 2, RESEND_INTERVAL_MS);
+      this.#sent.set(page.day, { id, atMs, news, longer, policyDigest, againMs: nextMs });
+      if (isNews && page === today) this.#watermark = { ...this.#watermark, id };
+      due.push({ report, id });
+    }
+    if (reports.every((report) => this.isSent(report))) {
+      this.#watermark = { ...this.#watermark, untilS: today?.untilS ?? 0 };
+    }
+    return due;
+  }
+
+  /** Handles the acknowledgement of a page. Returns false if that page is not the last one sent. */
+  acknowledge(day: number, id: bigint): boolean {
+    const sent = this.#sent.get(day);
+    if (sent?.id !== id) return false;
+    this.#sent.set(day, { ...sent, againMs: RESEND_INTERVAL_MS });
+    return true;
+  }
+
+  /** True if the report has had no relevant change since it was last sent. */
+  isSent({ inbound, news, longer }: DayReport): boolean {
+    const sent = this.#sent.get(inbound.day);
+    return sent?.news === news && sent.longer === longer;
+  }
+}

@@ -1,0 +1,90 @@
+import { L4, readFlows, runNft } from "@ringwall/nftables";
+import type { OpenFlow } from "../journal/flow-journal.ts";
+import { isUpgradable } from "./flow-table-upgrade.ts";
+import {
+  FLOW_TABLE,
+  INBOUND_LAYOUT,
+  socketScript,
+  upgradedName,
+  upgradeScript,
+} from "./inbound-layout.ts";
+import { balancedUdpPorts, FIRST_EPHEMERAL_PORT, listeningPorts } from "./listening-ports.ts";
+import {
+  type FlowKey,
+  type FlowTableReading,
+  formatFlowKey,
+  formatPortKey,
+  parseFlowTable,
+} from "./parse-flow-table.ts";
+import { type KernelFlowTableOptions, RecordingTable } from "./recording-table.ts";
+import { createSourceAggregator } from "./source-aggregation.ts";
+
+/** Keeps the time of an upgrade later than any flow from before it, whose times are only accurate to seconds. */
+const UPGRADE_MARGIN_S = 5;
+
+/** Creates and reads the kernel's table of inbound flows, and lists open connections. */
+export class KernelFlowTable extends RecordingTable {
+  constructor(options: KernelFlowTableOptions) {
+    super(options, INBOUND_LAYOUT);
+  }
+
+  override async list(): Promise<FlowTableReading | undefined> {
+    const json = await this.listing();
+    const reading = json === undefined ? undefined : parseFlowTable(json);
+    return reading && (await this.#withSockets(reading));
+  }
+
+  protected override async upgrade(nowS: () => number): Promise<boolean> {
+    const json = await this.listing();
+    if (json === undefined || !isUpgradable(json)) return false;
+    if (!(await runNft(this.options.nft, ["-f", "-"], upgradeScript(this.exact()))).ok)
+      return false;
+    await this.loadOptionalRules();
+    await this.load(`add chain ${FLOW_TABLE} ${upgradedName(nowS() + UPGRADE_MARGIN_S)}\n`);
+    return true;
+  }
+
+  /** Fails on a kernel without nft_socket. Readings then have no `openUdp`, and all UDP counts as real traffic. */
+  protected override async loadOptionalRules(): Promise<void> {
+    await runNft(this.options.nft, ["-f", "-"], socketScript());
+  }
+
+  /**
+   * Returns the open inbound connections. One that predates tracking looks outbound if this host
+   * sent the first tracked packet, so listening ports are used to determine its direction.
+   */
+  override async listOpenFlows(): Promise<readonly OpenFlow[]> {
+    const text = await this.openConnections();
+    const shorten = createSourceAggregator(this.exact());
+    const found = new Map<string, OpenFlow>();
+    const listening = await listeningPorts(this.options.readProc);
+    for (const { source, protocol, port } of readFlows(
+      text,
+      this.localAddresses(),
+      listening.tcp,
+    )) {
+      if (port >= FIRST_EPHEMERAL_PORT && !listening[protocol].has(port)) continue;
+      const key = { ...shorten(source), protocol: L4[protocol], port };
+      const id = formatFlowKey(key);
+      found.set(id, { ...key, count: (found.get(id)?.count ?? 0) + 1 });
+    }
+    return [...found.values()];
+  }
+
+  /** Adds what only /proc knows. Listing sockets is slow on a busy host, so it is done only when a flow needs it. */
+  async #withSockets(reading: FlowTableReading): Promise<FlowTableReading> {
+    const { readProc } = this.options;
+    const texts = (protocol: number, ports: Iterable<number>) =>
+      Array.from(ports, (port) => formatPortKey({ protocol, port }));
+    const balanced = texts(L4.udp, await balancedUdpPorts(readProc));
+    const published = new Set([...(reading.published ?? []), ...balanced]);
+    const isEphemeral = (member: FlowKey) =>
+      member.port >= FIRST_EPHEMERAL_PORT &&
+      (reading.answered.has(formatFlowKey(member)) ||
+        reading.openUdp?.has(formatPortKey(member)) === true);
+    if (!reading.members.some(isEphemeral)) return { ...reading, published };
+    const { tcp, udp } = await listeningPorts(readProc);
+    const listening = new Set([...texts(L4.tcp, tcp), ...texts(L4.udp, udp)]);
+    return { ...reading, published, listening };
+  }
+}

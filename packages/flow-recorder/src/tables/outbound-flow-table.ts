@@ -1,0 +1,111 @@
+import { create } from "@bufbuild/protobuf";
+import {
+  type AgentTraffic,
+  type AlwaysAccept,
+  agentExemptions,
+  agentTrafficMatches,
+  DNS,
+  ESSENTIAL_OUTBOUND,
+  exemptionMatches,
+  L4,
+} from "@ringwall/nftables";
+import { FlowVerdict, RuleDirection, WorkloadPolicySchema } from "@ringwall/wire";
+import { evaluateFlows } from "../evaluate-flows.ts";
+import type { OpenFlow } from "../journal/flow-journal.ts";
+import { listeningPorts, socketOwners } from "./listening-ports.ts";
+import { type OutboundConnection, parseOutboundConnections } from "./outbound-connections.ts";
+import { FAR_HOSTS_SIZE, GROUP_DESTINATIONS, outboundTableLayout } from "./outbound-layout.ts";
+import {
+  type FlowKey,
+  type FlowTableReading,
+  formatFlowKey,
+  parseOutboundTable,
+} from "./parse-flow-table.ts";
+import { type KernelFlowTableOptions, RecordingTable } from "./recording-table.ts";
+import { createSourceAggregator } from "./source-aggregation.ts";
+
+const NO_RULES = create(WorkloadPolicySchema);
+
+export interface OutboundFlowTableOptions extends KernelFlowTableOptions {
+  /** Traffic that any process may send under any policy. It is not recorded. Default: DNS. */
+  readonly alwaysSend?: readonly AlwaysAccept[];
+  /** The agent's own traffic, which is not recorded either. Default: none. */
+  readonly agent?: AgentTraffic;
+}
+
+/** Creates and reads the kernel's table of outbound flows, and lists open connections. */
+export class OutboundFlowTable extends RecordingTable {
+  readonly #alwaysSend: readonly AlwaysAccept[];
+  readonly #agent: AgentTraffic | undefined;
+
+  constructor(options: OutboundFlowTableOptions) {
+    const { alwaysSend = DNS, agent } = options;
+    const exempt = [
+      ...ESSENTIAL_OUTBOUND.map(({ match }) => match),
+      ...alwaysSend.flatMap(exemptionMatches).sort(),
+      ...(agent === undefined ? [] : agentTrafficMatches(agent)),
+    ];
+    super(options, outboundTableLayout(exempt));
+    this.#alwaysSend = alwaysSend;
+    this.#agent = agent;
+  }
+
+  override async list(): Promise<FlowTableReading | undefined> {
+    const json = await this.listing();
+    return json === undefined ? undefined : parseOutboundTable(json, this.layout);
+  }
+
+  override async listOpenFlows(): Promise<readonly OpenFlow[]> {
+    const text = await this.openConnections();
+    const listening = await listeningPorts(this.options.readProc);
+    const connections = parseOutboundConnections(text, this.localAddresses(), listening.tcp);
+    const shorten = createSourceAggregator(this.exact());
+    const farHosts = new Set<string>();
+    const found = new Map<string, OpenFlow>();
+    for (const connection of await this.#withoutExempt(connections)) {
+      const exact = keyOf(connection);
+      const short = { ...exact, ...shorten(exact.source) };
+      // As in the kernel, only a limited number of far destinations is kept individually.
+      if (short.length < exact.length && farHosts.size < FAR_HOSTS_SIZE) {
+        farHosts.add(formatFlowKey(exact));
+      }
+      const key = farHosts.has(formatFlowKey(exact)) ? exact : short;
+      const id = formatFlowKey(key);
+      found.set(id, { ...key, count: (found.get(id)?.count ?? 0) + 1 });
+    }
+    return [...found.values()];
+  }
+
+  protected override exact(): readonly string[] {
+    return [...super.exact(), ...GROUP_DESTINATIONS];
+  }
+
+  /** Conntrack does not know who owns a connection, so the agent's own are identified by their sockets. */
+  async #withoutExempt(all: readonly OutboundConnection[]): Promise<readonly OutboundConnection[]> {
+    const isAlwaysSent = coveredBy(this.#alwaysSend, all);
+    const connections = all.filter((_, at) => !isAlwaysSent[at]);
+    const agent = this.#agent;
+    if (agent === undefined) return connections;
+    const mayBeAgents = coveredBy(agentExemptions(agent), connections);
+    const owners = await socketOwners(this.options.readProc);
+    return connections.filter(({ protocol, localPort }, at) => {
+      const uids = owners[protocol].get(localPort) ?? [];
+      return !mayBeAgents[at] || uids.some((uid) => uid !== agent.uid);
+    });
+  }
+}
+
+/** Returns, for each connection, whether one of the exemptions covers it. */
+function coveredBy(
+  exempt: readonly AlwaysAccept[],
+  connections: readonly OutboundConnection[],
+): readonly boolean[] {
+  return evaluateFlows(NO_RULES, exempt, connections.map(keyOf), RuleDirection.OUTBOUND).map(
+    ({ verdict }) => verdict === FlowVerdict.ALWAYS_ACCEPTED,
+  );
+}
+
+function keyOf({ destination, protocol, port }: OutboundConnection): FlowKey {
+  const length = destination.includes(":") ? 128 : 32;
+  return { source: destination, length, protocol: L4[protocol], port };
+}

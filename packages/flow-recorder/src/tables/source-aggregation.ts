@@ -1,0 +1,57 @@
+import { formatIp, maskIp, packetCidr, parseIp } from "@ringwall/addresses";
+import { peerCover } from "@ringwall/nftables";
+import { findOverlap, parseRange } from "../ranges.ts";
+
+/**
+ * Ranges whose source addresses every host records individually. Such sources are called "near".
+ */
+const PRIVATE = [
+  "10.0.0.0/8",
+  "172.16.0.0/12",
+  "192.168.0.0/16",
+  "100.64.0.0/10",
+  "169.254.0.0/16",
+  "fc00::/7",
+  "fe80::/10",
+];
+
+/** Prefix length, by family, to which all other sources are aggregated. */
+export const AGGREGATE_PREFIX_LENGTH = { 4: 24, 6: 48 } as const;
+
+/**
+ * Returns the near networks by family, as disjoint prefixes and addresses: the private ranges plus
+ * the CIDRs in `exact`.
+ */
+export function nearNets(exact: readonly string[]) {
+  return disjointNets([...PRIVATE, ...exact]);
+}
+
+/** Returns the union of CIDRs by family, as the elements of an interval set. */
+export function disjointNets(cidrs: readonly string[]) {
+  const cover = peerCover(cidrs.map(packetCidr), "flow-exact");
+  return { 4: [...cover.nets4, ...cover.hosts4], 6: [...cover.nets6, ...cover.hosts6] };
+}
+
+/**
+ * Returns a function that aggregates a source as the flow table does: a near address is kept, and
+ * any other becomes its /24 or /48.
+ */
+export function createSourceAggregator(exact: readonly string[]) {
+  const nets = nearNets(exact);
+  const sorted = (texts: readonly string[]) =>
+    texts.map(parseRange).sort((a, b) => (a.first < b.first ? -1 : 1));
+  const ranges = { 4: sorted(nets[4]), 6: sorted(nets[6]) };
+  return (source: string): { readonly source: string; readonly length: number } => {
+    const family = source.includes(":") ? 6 : 4;
+    if (findOverlap(ranges[family], parseRange(source)) !== undefined) {
+      return { source, length: family === 6 ? 128 : 32 };
+    }
+    return { source: maskAddress(source), length: AGGREGATE_PREFIX_LENGTH[family] };
+  };
+}
+
+/** Returns the first address of an address's /24 or /48. */
+export function maskAddress(address: string): string {
+  const length = AGGREGATE_PREFIX_LENGTH[address.includes(":") ? 6 : 4];
+  return formatIp(maskIp(parseIp(address) ?? [], length));
+}

@@ -4,8 +4,8 @@ import { bodyDigest, canonical } from "@ringwall/rendered";
 import { EnforcementMode, WorkloadPolicySchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { type ApplyRequest, applyPolicy } from "./apply.ts";
-import { MemoryBackend } from "./backend/memory-backend.ts";
-import { MemoryStore } from "./store/memory-store.ts";
+import { MemoryBackend } from "./testing/memory-backend.ts";
+import { MemoryStore } from "./testing/memory-store.ts";
 
 const POLICY = canonical(
   create(WorkloadPolicySchema, { version: 1n, mode: EnforcementMode.ENFORCED }),

@@ -3,11 +3,11 @@ import { bodyDigest, canonical } from "@ringwall/rendered";
 import { type Down, DownSchema, EnforcementMode, WorkloadPolicySchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { applyPolicy } from "./apply.ts";
-import { MemoryBackend } from "./backend/memory-backend.ts";
 import { boot } from "./boot.ts";
 import type { PolicyRecord } from "./record.ts";
 import { PushProcessor } from "./session/push-processor.ts";
-import { MemoryStore } from "./store/memory-store.ts";
+import { MemoryBackend } from "./testing/memory-backend.ts";
+import { MemoryStore } from "./testing/memory-store.ts";
 
 function record(version: bigint, mode: EnforcementMode): PolicyRecord {
   const policy = canonical(create(WorkloadPolicySchema, { version, mode }));

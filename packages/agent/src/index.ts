@@ -24,7 +24,6 @@ export { type ApplyOutcome, type ApplyRequest, applyPolicy } from "./apply.ts";
 export type * from "./backend/backend.ts";
 export { BACKENDS, type BackendDeps, createBackend } from "./backend/create-backend.ts";
 export { FileBackend, type FileBackendOptions } from "./backend/file-backend.ts";
-export { MemoryBackend } from "./backend/memory-backend.ts";
 export { type NftChecker, nftChecker } from "./backend/nft-check.ts";
 export {
   NAMES_FILE,
@@ -42,15 +41,6 @@ export type { GuestState } from "./guests/guest-record.ts";
 export { parseGuestsFile } from "./guests/guests-file.ts";
 export { MemoryGuestBackend } from "./guests/table/memory-guest-backend.ts";
 export { NftablesGuestBackend } from "./guests/table/nftables-guest-backend.ts";
-export { AddressMonitor } from "./host/address-monitor.ts";
-export { type AgentDeps, AgentDriver } from "./host/agent-driver.ts";
-export { AgentHost, type AgentHostOptions, type HostedWorkload } from "./host/agent-host.ts";
-export type { AgentLog } from "./host/agent-log.ts";
-export { type ConntrackUsage, conntrackUsage } from "./host/conntrack-usage.ts";
-export type { GuestLink, HostedGuests } from "./host/guest-driver.ts";
-export { createAddressReader } from "./host/local-addresses.ts";
-export { systemClock } from "./host/system-clock.ts";
-export { type AgentTransport, type CoreConnection, natsTransport } from "./host/transport.ts";
 export {
   type HostInventory,
   inventoryReport,
@@ -60,12 +50,19 @@ export { type AlwaysAccept, type CompileOptions, compileNftables } from "./nftab
 export { namesFile, outboundName } from "./nftables/names-file.ts";
 export { type RouteShare, routeShares } from "./nftables/route-shares.ts";
 export type { PolicyRecord } from "./record.ts";
+export { AddressMonitor } from "./runtime/address-monitor.ts";
+export { type AgentDeps, AgentDriver } from "./runtime/agent-driver.ts";
+export type { AgentLog } from "./runtime/agent-log.ts";
 export {
-  type AgentActor,
-  createAgentActor,
-  type SynchronousGuests,
-  type SynchronousHost,
-} from "./session/agent-actor.ts";
+  AgentRuntime,
+  type AgentRuntimeOptions,
+  type RuntimeWorkload,
+} from "./runtime/agent-runtime.ts";
+export { type ConntrackUsage, conntrackUsage } from "./runtime/conntrack-usage.ts";
+export type { GuestLink, HostedGuests } from "./runtime/guest-driver.ts";
+export { createAddressReader } from "./runtime/local-addresses.ts";
+export { systemClock } from "./runtime/system-clock.ts";
+export { type AgentTransport, type CoreConnection, natsTransport } from "./runtime/transport.ts";
 export type {
   AgentEffect,
   AgentEnv,
@@ -79,10 +76,8 @@ export { ANY_WORKLOAD, FileStore } from "./store/file-store.ts";
 export { GuestFileStore } from "./store/guest-file-store.ts";
 export {
   type GuestStore,
-  MemoryGuestStore,
   restoreGuests,
   type StoredGuests,
 } from "./store/guest-store.ts";
-export { MemoryStore } from "./store/memory-store.ts";
 export type { PolicyStore, StoredState } from "./store/policy-store.ts";
 export { lockRuleset, lockStateDirectory } from "./store/state-lock.ts";

@@ -1,6 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { headers } from "@nats-io/nats-core";
-import { AgentHost, MemoryBackend, MemoryStore, natsTransport } from "@ringwall/agent";
+import { AgentRuntime, natsTransport } from "@ringwall/agent";
+import { MemoryBackend, MemoryStore } from "@ringwall/agent/testing";
 import {
   api,
   type Bus,
@@ -42,7 +43,7 @@ const B = body("10.0.0.2/32");
 let server: NatsServer;
 let bus: Bus;
 let gateways: RunningService[];
-let hosts: AgentHost[];
+let hosts: AgentRuntime[];
 
 beforeEach(async () => {
   server = await startNats();
@@ -98,7 +99,7 @@ async function seed(policy: WorkloadPolicy, workload = W): Promise<void> {
 
 async function startAgent(workload = W, url = server.url) {
   const connection = await connectBus({ ...(await accessTo(url, "agents")), name: "agent" });
-  const host = new AgentHost({
+  const host = new AgentRuntime({
     agentVersion: "test",
     subjects: (id) => bus.names.agent(AGENT_KEY, id),
   });

@@ -1,6 +1,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { Effect, Message, Reducer } from "@ringwall/actor";
-import { createAgentActor, type PolicyRecord, type SynchronousHost } from "@ringwall/agent";
+import type { PolicyRecord } from "@ringwall/agent";
+import { createAgentActor, type SynchronousHost } from "@ringwall/agent/testing";
 import { bodyDigest } from "@ringwall/rendered";
 import { AGENT_KEY, type Faults, SimBus } from "@ringwall/testkit";
 import { AckStatus, DownSchema, toHex, UpSchema } from "@ringwall/wire";

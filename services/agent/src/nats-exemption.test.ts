@@ -1,4 +1,5 @@
-import { type AgentTraffic, MemoryBackend } from "@ringwall/agent";
+import type { AgentTraffic } from "@ringwall/agent";
+import { MemoryBackend } from "@ringwall/agent/testing";
 import { connectBus } from "@ringwall/bus";
 import { eventually, freePort, startNats } from "@ringwall/testkit";
 import { expect, it, onTestFinished } from "vitest";

@@ -5,8 +5,8 @@ import { release } from "node:os";
 import { join, resolve } from "node:path";
 import {
   AgentError,
-  AgentHost,
-  type AgentHostOptions,
+  AgentRuntime,
+  type AgentRuntimeOptions,
   createBackend,
   createFlowSource,
   createGuestFlowSource,
@@ -57,8 +57,8 @@ const RENEWAL_MS = 3600 * 1000;
 export class AgentProcess {
   readonly #options: ServiceOptions<AgentOptions>;
   readonly #telemetry: Telemetry;
-  readonly #host: AgentHost;
-  readonly #observers: Required<Pick<AgentHostOptions, "log" | "count">>;
+  readonly #runtime: AgentRuntime;
+  readonly #observers: Required<Pick<AgentRuntimeOptions, "log" | "count">>;
   #guests: Guests | undefined;
   #guestBackend: NftablesGuestBackend | undefined;
   readonly #reported = new Map<string, string>();
@@ -81,7 +81,7 @@ export class AgentProcess {
       count: (name, by, labels) =>
         telemetry.perform({ kind: "count", name: `ringwall_${name}`, by, labels }),
     };
-    this.#host = new AgentHost({
+    this.#runtime = new AgentRuntime({
       ...this.#observers,
       agentVersion: SERVICE_VERSION,
       driftMs: options.own.driftIntervalMs,
@@ -114,15 +114,15 @@ export class AgentProcess {
     }
   }
 
-  get host(): AgentHost {
-    return this.#host;
+  get host(): AgentRuntime {
+    return this.#runtime;
   }
 
   /** Ends the sessions. Policies stay installed. */
   async stop(): Promise<void> {
     this.#shutdown.abort();
     for (const timer of this.#timers) clearInterval(timer);
-    await this.#host.stop();
+    await this.#runtime.stop();
     await this.#guests?.stop();
     this.#guestBackend?.close();
     await Promise.all(this.#buses.map((bus) => bus.close()));
@@ -151,7 +151,7 @@ export class AgentProcess {
     watchHost(own, this.#telemetry, () => void this.#refreshInventory(), this.#shutdown.signal);
     if (httpPort !== undefined) {
       this.#server = await startAgentHealth(httpHost, httpPort, {
-        statuses: () => this.#host.statuses(),
+        statuses: () => this.#runtime.statuses(),
         guests: this.#guests,
         metricsPage: () => this.#telemetry.metrics.page(),
       });
@@ -173,7 +173,7 @@ export class AgentProcess {
   async #renew(ids: readonly string[]): Promise<void> {
     const { log } = this.#telemetry;
     const { signal } = this.#shutdown;
-    if (!(await mayRenew(() => this.#host.statuses(), signal))) return;
+    if (!(await mayRenew(() => this.#runtime.statuses(), signal))) return;
     try {
       if (await this.#identity.renew(ids, log, signal)) {
         await this.#connect(false, signal);
@@ -237,7 +237,7 @@ export class AgentProcess {
     };
     guests?.addFactsTo(facts, () => {
       if (this.#buses.length === 0) return;
-      for (const { workload } of workloads) this.#host.get(workload)?.reconnected();
+      for (const { workload } of workloads) this.#runtime.get(workload)?.reconnected();
     });
     const flowOptions = {
       alwaysAccept,
@@ -272,7 +272,14 @@ export class AgentProcess {
             flows: { enforcer, source },
           },
         };
-        const agent = await this.#host.add({ workload, store, backend, facts, flows, ...hosted });
+        const agent = await this.#runtime.add({
+          workload,
+          store,
+          backend,
+          facts,
+          flows,
+          ...hosted,
+        });
         guests?.reportAddressesTo((guest, addresses) =>
           agent.reportGuest(guest, inventoryReport({ addresses })),
         );
@@ -333,7 +340,7 @@ export class AgentProcess {
     await this.#refreshInventory();
     this.#buses = buses;
     this.#identity.setSubjectKey(publicKey);
-    this.#host.open(transports);
+    this.#runtime.open(transports);
     await Promise.all(former.map((bus) => bus.close()));
   }
 
@@ -348,7 +355,7 @@ export class AgentProcess {
         const text = JSON.stringify(parts);
         if (text !== this.#reported.get(workload)) {
           this.#reported.set(workload, text);
-          this.#host.get(workload)?.report(inventoryReport(parts));
+          this.#runtime.get(workload)?.report(inventoryReport(parts));
         }
       } catch (error) {
         const reason = error instanceof Error ? error.message : String(error);

@@ -3,15 +3,14 @@ import { type FileHandle, open } from "node:fs/promises";
 import { join } from "node:path";
 import type { Clock } from "@ringwall/actor";
 import {
-  AgentHost,
+  AgentRuntime,
   type AgentTransport,
   GuestFileStore,
   type GuestStore,
-  MemoryBackend,
   MemoryGuestBackend,
-  MemoryStore,
   TableEnforcer,
 } from "@ringwall/agent";
+import { MemoryBackend, MemoryStore } from "@ringwall/agent/testing";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY } from "@ringwall/testkit";
 import type { BodyDigest } from "@ringwall/wire";
@@ -54,7 +53,7 @@ export class CountingHosts implements AsyncDisposable {
   tally = new Tally();
   readonly #directory: string;
   readonly #clock: Clock;
-  readonly #running: { readonly agents: AgentHost; readonly enforcer: TableEnforcer }[] = [];
+  readonly #running: { readonly agents: AgentRuntime; readonly enforcer: TableEnforcer }[] = [];
   /** The host on whose behalf a file system call is made. */
   readonly #writer = new AsyncLocalStorage<string>();
   readonly #writes = new Set<Promise<unknown>>();
@@ -71,7 +70,7 @@ export class CountingHosts implements AsyncDisposable {
     this.#restoreSync ??= await this.#countSyncs();
     const clock = this.#clock;
     const subjects = (workload: string) => names().agent(AGENT_KEY, workload);
-    const agents = new AgentHost({ agentVersion: "counts", subjects, clock });
+    const agents = new AgentRuntime({ agentVersion: "counts", subjects, clock });
     const backend = new PlanningBackend((transactions) => {
       this.tally.host(id).nftTransactions += transactions;
     });

@@ -2,13 +2,12 @@
 
 import { fromBinary } from "@bufbuild/protobuf";
 import {
-  AgentHost,
+  AgentRuntime,
   type AgentTransport,
-  MemoryBackend,
-  MemoryStore,
   natsTransport,
   type PolicyRecord,
 } from "@ringwall/agent";
+import { MemoryBackend, MemoryStore } from "@ringwall/agent/testing";
 import { type Bus, connectBus } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo } from "@ringwall/testkit";
@@ -33,7 +32,7 @@ class TimedStore extends MemoryStore {
 }
 
 const callers = new Callers();
-let host: AgentHost | undefined;
+let runtime: AgentRuntime | undefined;
 let buses: readonly Bus[] = [];
 let agents = 0;
 let times: number[] = [];
@@ -60,13 +59,13 @@ async function start(order: Extract<Order, { kind: "start" }>): Promise<void> {
     ),
   );
   const subjects = names();
-  host = new AgentHost({
+  runtime = new AgentRuntime({
     agentVersion: "bench",
     subjects: (workload) => subjects.agent(AGENT_KEY, workload),
   });
   for (let index = 0; index < agents; index += 1) {
     const store = new TimedStore(committed);
-    await host.add({
+    await runtime.add({
       workload: agentId(index),
       store,
       backend: new MemoryBackend(),
@@ -122,7 +121,7 @@ async function take(order: Order): Promise<void> {
       await start(order);
       break;
     case "open":
-      host?.open(buses.map(({ nc }) => watched(natsTransport(nc))));
+      runtime?.open(buses.map(({ nc }) => watched(natsTransport(nc))));
       break;
     case "callers":
       callers.isNew = order.areNew;

@@ -1,4 +1,4 @@
-import { FlowJournal, type HostedWorkload } from "@ringwall/agent";
+import { FlowJournal, type RuntimeWorkload } from "@ringwall/agent";
 
 /**
  * Makes the 18 hosts of `change` send at least as many flow pages as 10,000 real hosts: three a
@@ -18,7 +18,7 @@ export class Callers {
   isNew = false;
 
   /** Creates the flow source for one host. */
-  flows(): NonNullable<HostedWorkload["flows"]> {
+  flows(): NonNullable<RuntimeWorkload["flows"]> {
     let callers = USUAL;
     const sinceS = Math.floor(Date.now() / 1000) - 1;
     const read = async (nowS: () => number) => {

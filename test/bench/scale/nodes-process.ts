@@ -1,14 +1,12 @@
 /** Runs the agents of many nodes: real sessions and connections, with rules and state in memory. */
 import {
-  AgentHost,
+  AgentRuntime,
   type GuestState,
-  MemoryBackend,
   MemoryGuestBackend,
-  MemoryGuestStore,
-  MemoryStore,
   natsTransport,
   TableEnforcer,
 } from "@ringwall/agent";
+import { MemoryBackend, MemoryGuestStore, MemoryStore } from "@ringwall/agent/testing";
 import { connectBus } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo } from "@ringwall/testkit";
@@ -70,7 +68,7 @@ class WatchedStore extends MemoryGuestStore {
 }
 
 interface Node {
-  readonly host: AgentHost;
+  readonly runtime: AgentRuntime;
   readonly backend: MemoryGuestBackend;
   readonly store: WatchedStore;
 }
@@ -82,26 +80,26 @@ const api: NodesApi = {
   async start(url, numbers) {
     natsUrl = url;
     for (const number of numbers) {
-      const host = new AgentHost({
+      const runtime = new AgentRuntime({
         agentVersion: "bench",
         subjects: (workload) => names().agent(AGENT_KEY, workload),
       });
       const [backend, store] = [new MemoryGuestBackend(), new WatchedStore()];
-      await host.add({
+      await runtime.add({
         workload: nodeName(number),
         store: new MemoryStore(),
         backend: new MemoryBackend(),
         guests: { enforcer: new TableEnforcer({ backend, source: "registry" }), store },
       });
-      nodes.set(number, { host, backend, store });
+      nodes.set(number, { runtime, backend, store });
     }
   },
 
   async connect() {
     const access = await accessTo(natsUrl, "agents");
-    for (const [number, { host }] of nodes) {
+    for (const [number, { runtime }] of nodes) {
       const { nc } = await connectBus({ ...access, name: nodeName(number) });
-      host.open([natsTransport(nc)]);
+      runtime.open([natsTransport(nc)]);
     }
   },
 

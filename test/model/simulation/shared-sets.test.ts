@@ -1,6 +1,7 @@
 // A host's guests lie in many partitions, which different renderers serve, so each change of a set
 // that the guests share reaches the gateway in pieces. The host must not load a copy for each piece.
-import { createAgentActor, restoreGuests } from "@ringwall/agent";
+import { restoreGuests } from "@ringwall/agent";
+import { createAgentActor } from "@ringwall/agent/testing";
 import { AGENT_KEY, SimBus } from "@ringwall/testkit";
 import { expect, it } from "vitest";
 import { bindGuests } from "../../../packages/agent/src/guests/bindings.ts";

@@ -1,11 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import {
-  AgentHost,
-  type BackendResult,
-  MemoryBackend,
-  MemoryStore,
-  natsTransport,
-} from "@ringwall/agent";
+import { AgentRuntime, type BackendResult, natsTransport } from "@ringwall/agent";
+import { MemoryBackend, MemoryStore } from "@ringwall/agent/testing";
 import { type Bus, connectBus } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo, eventually } from "@ringwall/testkit";
@@ -44,14 +39,14 @@ class RefusingBackend extends MemoryBackend {
 export class Cycler {
   readonly #bus: Bus;
   readonly #operator: Operator;
-  readonly #host: AgentHost;
+  readonly #runtime: AgentRuntime;
   #cycles = 0;
   #refusals = 0;
 
-  constructor(bus: Bus, operator: Operator, host: AgentHost) {
+  constructor(bus: Bus, operator: Operator, runtime: AgentRuntime) {
     this.#bus = bus;
     this.#operator = operator;
-    this.#host = host;
+    this.#runtime = runtime;
   }
 
   /** Number of policies that the agents have refused. */
@@ -81,7 +76,7 @@ export class Cycler {
   }
 
   async stop(): Promise<void> {
-    await this.#host.stop();
+    await this.#runtime.stop();
     await this.#bus.close();
   }
 
@@ -97,15 +92,15 @@ export class Cycler {
         refusing.add(workload);
       });
       const inventory = create(InventoryReportSchema, { addresses: ["10.207.0.1"] });
-      await this.#host.add({ workload, store: new MemoryStore(), backend, inventory });
+      await this.#runtime.add({ workload, store: new MemoryStore(), backend, inventory });
     }
     await eventually(
       "every agent has refused or was refused",
-      () => known.every((id) => refusing.has(id)) && this.#host.statuses().every(isOpen),
+      () => known.every((id) => refusing.has(id)) && this.#runtime.statuses().every(isOpen),
       Boolean,
       DEADLINE_MS,
     );
-    await Promise.all([...known, ...unknown].map((workload) => this.#host.remove(workload)));
+    await Promise.all([...known, ...unknown].map((workload) => this.#runtime.remove(workload)));
     this.#cycles += KNOWN + UNKNOWN;
   }
 }
@@ -114,11 +109,11 @@ export class Cycler {
 export async function startCycler(url: string, operator: Operator): Promise<Cycler> {
   const bus = await connectBus({ ...(await accessTo(url, "agents")), name: "chaos-cycles" });
   const subjects = names();
-  const host = new AgentHost({
+  const runtime = new AgentRuntime({
     agentVersion: "chaos",
     subjects: (workload) => subjects.agent(AGENT_KEY, workload),
   });
-  host.open([natsTransport(bus.nc)]);
+  runtime.open([natsTransport(bus.nc)]);
   await commitBody(operator, -1);
   await operator.reportAll(
     Array.from({ length: KNOWN }, (_, index) => ({
@@ -127,7 +122,7 @@ export async function startCycler(url: string, operator: Operator): Promise<Cycl
       addresses: [`10.205.0.${index}`],
     })),
   );
-  return new Cycler(bus, operator, host);
+  return new Cycler(bus, operator, runtime);
 }
 
 async function commitBody(operator: Operator, number: number): Promise<void> {

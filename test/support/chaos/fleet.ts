@@ -1,4 +1,5 @@
-import { AgentHost, MemoryBackend, natsTransport } from "@ringwall/agent";
+import { AgentRuntime, natsTransport } from "@ringwall/agent";
+import { MemoryBackend } from "@ringwall/agent/testing";
 import { type Bus, connectBus } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo } from "@ringwall/testkit";
@@ -16,12 +17,12 @@ export interface FleetOptions {
 
 /** Runs agents in this process, with real sessions and in-memory policies that `Witness` checks. */
 export class Fleet {
-  readonly host: AgentHost;
+  readonly host: AgentRuntime;
   readonly #buses: readonly Bus[];
 
   readonly #options: FleetOptions;
 
-  private constructor(options: FleetOptions, host: AgentHost, buses: readonly Bus[]) {
+  private constructor(options: FleetOptions, host: AgentRuntime, buses: readonly Bus[]) {
     this.#options = options;
     this.host = host;
     this.#buses = buses;
@@ -31,7 +32,7 @@ export class Fleet {
   static async start(options: FleetOptions): Promise<Fleet> {
     const { url, connections, workloads, place = "" } = options;
     const subjects = names();
-    const host = new AgentHost({
+    const host = new AgentRuntime({
       agentVersion: "chaos",
       subjects: (workload) => subjects.agent(AGENT_KEY, workload),
     });

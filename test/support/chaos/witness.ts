@@ -1,9 +1,5 @@
-import {
-  MemoryStore,
-  type PolicyRecord,
-  type PolicyStore,
-  type StoredState,
-} from "@ringwall/agent";
+import type { PolicyRecord, PolicyStore, StoredState } from "@ringwall/agent";
+import { MemoryStore } from "@ringwall/agent/testing";
 import { bodyDigest } from "@ringwall/rendered";
 import { EnforcementMode } from "@ringwall/wire";
 import type { Estate } from "./estate.ts";

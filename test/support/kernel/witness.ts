@@ -1,7 +1,7 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { formatIp, ipOfBytes } from "@ringwall/addresses";
 import {
-  AgentHost,
+  AgentRuntime,
   type AgentTransport,
   type AlwaysAccept,
   createFlowSource,
@@ -37,7 +37,7 @@ export interface SeenText {
 
 /** Runs a machine's agent against a fake gateway that collects the flow pages it sends. */
 export class Witness implements AgentTransport, AsyncDisposable {
-  readonly #agents = new AgentHost({ agentVersion: "test", subjects: () => SUBJECTS });
+  readonly #agents = new AgentRuntime({ agentVersion: "test", subjects: () => SUBJECTS });
   /** The parts of the latest page for each day. */
   readonly #pages = new Map<number, readonly FlowPage[]>();
   #take: (payload: Uint8Array) => void = () => undefined;

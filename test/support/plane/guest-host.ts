@@ -1,15 +1,15 @@
 import { join } from "node:path";
 import {
   type AgentDriver,
-  AgentHost,
+  AgentRuntime,
   FileStore,
   GuestFileStore,
   inventoryReport,
-  MemoryBackend,
   MemoryGuestBackend,
   natsTransport,
   TableEnforcer,
 } from "@ringwall/agent";
+import { MemoryBackend } from "@ringwall/agent/testing";
 import { type Bus, connectBus } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo } from "@ringwall/testkit";
@@ -31,7 +31,9 @@ export class GuestHost implements AsyncDisposable {
   readonly #directory: string;
   /** The address of each guest that runs here. */
   readonly #running = new Map<string, string>();
-  #process: { host: AgentHost; agent: AgentDriver; guests: MemoryGuests; bus?: Bus } | undefined;
+  #process:
+    | { runtime: AgentRuntime; agent: AgentDriver; guests: MemoryGuests; bus?: Bus }
+    | undefined;
 
   constructor(id: string, natsUrl: string, parentDirectory: string) {
     this.id = id;
@@ -42,7 +44,7 @@ export class GuestHost implements AsyncDisposable {
   /** Restores the stored policies, without connecting. */
   async start(): Promise<void> {
     await this[Symbol.asyncDispose]();
-    const host = new AgentHost({
+    const runtime = new AgentRuntime({
       agentVersion: "test",
       subjects: (workload) => names().agent(AGENT_KEY, workload),
     });
@@ -50,20 +52,20 @@ export class GuestHost implements AsyncDisposable {
     const enforcer = new TableEnforcer({ backend, source: "local" });
     const guests = { backend, enforcer, store: new GuestFileStore(this.id, this.#directory) };
     const store = new FileStore(this.id, this.#directory);
-    const agent = await host.add({
+    const agent = await runtime.add({
       workload: this.id,
       store,
       backend: new MemoryBackend(),
       guests,
     });
-    this.#process = { host, agent, guests };
+    this.#process = { runtime, agent, guests };
     await this.#bind(this.#running.keys());
   }
 
   async connect(): Promise<void> {
     const bus = await connectBus({ ...(await accessTo(this.#url, "agents")), name: this.id });
     this.#started.bus = bus;
-    this.#started.host.open([natsTransport(bus.nc)]);
+    this.#started.runtime.open([natsTransport(bus.nc)]);
   }
 
   /** Starts a guest with this address, or stops it without one, as a `--guests` file would. */
@@ -94,7 +96,7 @@ export class GuestHost implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#process?.host.stop();
+    await this.#process?.runtime.stop();
     await this.#process?.guests.enforcer.stop();
     await this.#process?.bus?.close();
     this.#process = undefined;

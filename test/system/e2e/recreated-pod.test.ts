@@ -1,12 +1,5 @@
-import {
-  AgentHost,
-  MemoryBackend,
-  MemoryGuestBackend,
-  MemoryGuestStore,
-  MemoryStore,
-  natsTransport,
-  TableEnforcer,
-} from "@ringwall/agent";
+import { AgentRuntime, MemoryGuestBackend, natsTransport, TableEnforcer } from "@ringwall/agent";
+import { MemoryBackend, MemoryGuestStore, MemoryStore } from "@ringwall/agent/testing";
 import { api, connectBus } from "@ringwall/bus";
 import { names, partitionOf } from "@ringwall/streams";
 import { AGENT_KEY, accessTo, eventually } from "@ringwall/testkit";
@@ -28,22 +21,22 @@ it("gives each instance of a recreated pod its own policy", { timeout: 180_000 }
   const bus = await connectBus({ ...(await accessTo(plane.nats.url, "agents")), name: NODE });
   const enforcer = new TableEnforcer({ backend: new MemoryGuestBackend(), source: "registry" });
   const applied = vi.spyOn(enforcer, "apply");
-  const host = new AgentHost({
+  const runtime = new AgentRuntime({
     agentVersion: "test",
     subjects: (workload) => names().agent(AGENT_KEY, workload),
   });
   onTestFinished(async () => {
-    await host.stop();
+    await runtime.stop();
     await Promise.all([enforcer.stop(), bus.close(), adapter.close()]);
   });
   const guests = { enforcer, store: new MemoryGuestStore() };
-  await host.add({
+  await runtime.add({
     workload: NODE,
     store: new MemoryStore(),
     backend: new MemoryBackend(),
     guests,
   });
-  host.open([natsTransport(bus.nc)]);
+  runtime.open([natsTransport(bus.nc)]);
 
   /** Each instance that the node has had a policy for, with the port that the policy opens. */
   const history = () => {

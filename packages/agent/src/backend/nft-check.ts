@@ -1,6 +1,6 @@
 import type { NftResponse } from "@ringwall/nftables";
 import { AgentError, runNft } from "@ringwall/nftables";
-import { Semaphore } from "../host/semaphore.ts";
+import { Semaphore } from "../runtime/semaphore.ts";
 
 /** Checks scripts with the host's nft, with limited concurrency. */
 export interface NftChecker {

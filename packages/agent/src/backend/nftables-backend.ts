@@ -20,10 +20,10 @@ import {
 } from "@ringwall/nftables";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
-import { Semaphore } from "../host/semaphore.ts";
 import { findDifferences } from "../nftables/compare.ts";
 import type { CompileOptions } from "../nftables/compile.ts";
 import { namesFile } from "../nftables/names-file.ts";
+import { Semaphore } from "../runtime/semaphore.ts";
 import type {
   BackendResult,
   CounterReading,

@@ -2,8 +2,8 @@ import type { Clock } from "@ringwall/actor";
 import type { BoundGuests } from "@ringwall/flow-recorder";
 import { AgentError } from "@ringwall/nftables";
 import type { BodyDigest } from "@ringwall/wire";
-import type { AgentLog } from "../host/agent-log.ts";
-import { Semaphore } from "../host/semaphore.ts";
+import type { AgentLog } from "../runtime/agent-log.ts";
+import { Semaphore } from "../runtime/semaphore.ts";
 import { installRetryDelayMs } from "../session/backoff.ts";
 import { DRIFT_MS, RETRY_MS } from "../session/contract.ts";
 import {

@@ -13,10 +13,10 @@ import {
 } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { applyPolicy } from "../apply.ts";
-import { MemoryBackend } from "../backend/memory-backend.ts";
 import { boot } from "../boot.ts";
 import type { PolicyRecord } from "../record.ts";
 import { PushProcessor } from "../session/push-processor.ts";
+import { MemoryBackend } from "../testing/memory-backend.ts";
 import { ANY_WORKLOAD, FileStore } from "./file-store.ts";
 
 let directory: string;

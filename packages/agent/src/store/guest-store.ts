@@ -32,17 +32,3 @@ export function restoreGuests(state: GuestState = NO_GUESTS): StoredGuests {
   const saved = { guests, networks: state.networks };
   return { saved, latest: saved, isLost: false, faults: [] };
 }
-
-/** An in-memory guest store, for in-process hosts. */
-export class MemoryGuestStore implements GuestStore {
-  #state = NO_GUESTS;
-
-  load(): Promise<StoredGuests> {
-    return Promise.resolve(restoreGuests(this.#state));
-  }
-
-  save(state: GuestState): Promise<void> {
-    this.#state = state;
-    return Promise.resolve();
-  }
-}

@@ -1,6 +1,6 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
 import type { Effect } from "@ringwall/actor";
-import { createAgentActor, type SynchronousHost } from "@ringwall/agent";
+import { createAgentActor, type SynchronousHost } from "@ringwall/agent/testing";
 import { AGENT_KEY, SimBus } from "@ringwall/testkit";
 import {
   AgentState,

@@ -1,6 +1,6 @@
 import type { Clock, Effect, Message, Reducer, StepClock } from "@ringwall/actor";
 import {
-  AgentHost,
+  AgentRuntime,
   type AgentTransport,
   createBackend,
   FileStore,
@@ -40,7 +40,7 @@ export interface AgentDeps {
  */
 export class AgentActor implements Reducer, HostProcess {
   readonly #deps: AgentDeps;
-  readonly #agents: AgentHost;
+  readonly #agents: AgentRuntime;
   readonly #calls = new Map<string, () => void>();
   readonly #reconnected: (() => void)[] = [];
   #guests: AgentGuests | undefined;
@@ -55,7 +55,7 @@ export class AgentActor implements Reducer, HostProcess {
     this.#tags = life * 1e9;
     deps.host.process = this;
     const { names } = deps;
-    this.#agents = new AgentHost({
+    this.#agents = new AgentRuntime({
       agentVersion: "sim",
       subjects: (workload) => names.agent(AGENT_KEY, workload),
       clock: this.#clock(),

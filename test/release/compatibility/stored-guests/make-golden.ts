@@ -8,7 +8,7 @@ import { GuestFlowRecorder } from "@ringwall/agent";
 import { connectBus, recordStore } from "@ringwall/bus";
 import { readFlowRecord } from "@ringwall/streams";
 import { AGENT_KEY, eventually } from "@ringwall/testkit";
-import { systemClock } from "../../../../packages/agent/src/host/system-clock.ts";
+import { systemClock } from "../../../../packages/agent/src/runtime/system-clock.ts";
 import { NO_KERNEL } from "../../../../packages/flow-recorder/src/guests/guest-flow-source.ts";
 import { GuestJournalFile } from "../../../../packages/flow-recorder/src/guests/guest-journal-file.ts";
 import { addressKey } from "../../../../packages/flow-recorder/src/guests/parse-guest-table.ts";

@@ -1,5 +1,5 @@
 import { AgentError, forgetAddress } from "@ringwall/nftables";
-import { Semaphore } from "../../host/semaphore.ts";
+import { Semaphore } from "../../runtime/semaphore.ts";
 import type { Bindings } from "./bindings.ts";
 
 /** Maximum number of conntrack processes at a time. */

@@ -6,7 +6,7 @@ import type {
   DriftReport,
   EnforcementBackend,
   InstalledPolicy,
-} from "./backend.ts";
+} from "../backend/backend.ts";
 
 /** An in-memory backend that enforces nothing, for simulation and delivery benchmarks. */
 export class MemoryBackend implements EnforcementBackend {

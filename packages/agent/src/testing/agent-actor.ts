@@ -13,10 +13,10 @@ import {
   type SaveGuestsEffect,
 } from "../guests/guest-effects.ts";
 import type { GuestState } from "../guests/guest-record.ts";
+import type { AgentEnv, AgentMessage } from "../session/contract.ts";
+import type { SessionStatus } from "../session/phase.ts";
+import { AgentSession } from "../session/session.ts";
 import type { StoredGuests } from "../store/guest-store.ts";
-import type { AgentEnv, AgentMessage } from "./contract.ts";
-import type { SessionStatus } from "./phase.ts";
-import { AgentSession } from "./session.ts";
 
 /** A synchronous stand-in for a host's backend and store. Its state outlives the actor. */
 export interface SynchronousHost {

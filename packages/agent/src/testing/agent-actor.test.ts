@@ -4,10 +4,10 @@ import { toHex, UpSchema } from "@ringwall/wire";
 import { expect, it } from "vitest";
 import type { GuestList } from "../guests/guest.ts";
 import { body, stateWith } from "../guests/testing/pushes.ts";
+import { GUEST_TIMERS, TIMERS } from "../session/contract.ts";
+import { ENV } from "../session/testing/session-bench.ts";
 import { restoreGuests } from "../store/guest-store.ts";
 import { createAgentActor } from "./agent-actor.ts";
-import { GUEST_TIMERS, TIMERS } from "./contract.ts";
-import { ENV } from "./testing/session-bench.ts";
 
 it("an agent actor restores its guests, and claims their digests only once they are installed", () => {
   const policy = body(80, ["10.0.0.1/32"]);

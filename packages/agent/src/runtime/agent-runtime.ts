@@ -16,7 +16,7 @@ import type { AgentTransport } from "./transport.ts";
 /** Maximum number of concurrent applies and boots in one process. */
 const MAX_CONCURRENT_APPLIES = 16;
 
-export interface AgentHostOptions {
+export interface AgentRuntimeOptions {
   /** Returns a workload's NATS subjects. */
   readonly subjects: (workload: string) => AgentSubjects;
   /** The agent's version. Informational only. */
@@ -32,7 +32,7 @@ export interface AgentHostOptions {
 }
 
 /** A workload whose agent runs in this process. */
-export interface HostedWorkload {
+export interface RuntimeWorkload {
   readonly workload: string;
   readonly store: PolicyStore;
   readonly backend: EnforcementBackend;
@@ -50,8 +50,8 @@ export interface HostedWorkload {
  * Runs any number of agents over a few shared connections. Stored policies are installed by `add`,
  * without waiting for `open`.
  */
-export class AgentHost {
-  readonly #options: AgentHostOptions;
+export class AgentRuntime {
+  readonly #options: AgentRuntimeOptions;
   readonly #semaphore = new Semaphore(MAX_CONCURRENT_APPLIES);
   readonly #agents = new Map<string, AgentDriver>();
   readonly #clock: Clock;
@@ -59,7 +59,7 @@ export class AgentHost {
   #connections: readonly { transport: AgentTransport; agents: Set<AgentDriver> }[] = [];
   #started = 0;
 
-  constructor(options: AgentHostOptions) {
+  constructor(options: AgentRuntimeOptions) {
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
   }
@@ -69,7 +69,7 @@ export class AgentHost {
    * been called. Rejects with `store-unwritable`, or with `estate-invalid` if the workload already
    * runs here.
    */
-  async add(hosted: HostedWorkload): Promise<AgentDriver> {
+  async add(hosted: RuntimeWorkload): Promise<AgentDriver> {
     const { workload } = hosted;
     if (this.#agents.has(workload)) {
       throw new AgentError("estate-invalid", `workload "${workload}" already runs in this process`);
@@ -109,7 +109,7 @@ export class AgentHost {
     if (transports.length === 0) {
       throw new AgentError(
         "option-invalid",
-        "an agent host needs at least 1 connection, but got 0",
+        "an agent runtime needs at least 1 connection, but got 0",
       );
     }
     for (const { agents } of this.#connections) agents.clear();

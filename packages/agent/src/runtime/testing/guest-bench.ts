@@ -10,15 +10,16 @@ import {
   type Up,
   UpSchema,
 } from "@ringwall/wire";
-import { MemoryBackend } from "../../backend/memory-backend.ts";
 import type { GuestEnforcer, GuestList, GuestStatus } from "../../guests/guest.ts";
 import type { GuestState } from "../../guests/guest-record.ts";
 import { wholePush } from "../../guests/testing/pushes.ts";
 import { ackLabel } from "../../session/ack-label.ts";
-import { MemoryGuestStore, type StoredGuests } from "../../store/guest-store.ts";
-import { MemoryStore } from "../../store/memory-store.ts";
+import type { StoredGuests } from "../../store/guest-store.ts";
+import { MemoryGuestStore } from "../../testing/index.ts";
+import { MemoryBackend } from "../../testing/memory-backend.ts";
+import { MemoryStore } from "../../testing/memory-store.ts";
 import type { AgentDriver } from "../agent-driver.ts";
-import { AgentHost } from "../agent-host.ts";
+import { AgentRuntime } from "../agent-runtime.ts";
 
 /** Lets all pending promises settle. Nothing in these tests does I/O. */
 export const settle = () => new Promise((resolve) => setImmediate(resolve));
@@ -103,10 +104,10 @@ export class GuestBench {
       },
     };
     const subjects = () => ({ hello: "hello", down: "down", up: () => "up" });
-    const host = new AgentHost({ agentVersion: "test", subjects, clock });
+    const runtime = new AgentRuntime({ agentVersion: "test", subjects, clock });
     const own = { workload: "node", store: new MemoryStore(), backend: new MemoryBackend() };
-    this.agent = await host.add({ ...own, guests: this });
-    host.open([
+    this.agent = await runtime.add({ ...own, guests: this });
+    runtime.open([
       {
         publish: (_subject, payload) => this.ups.push(fromBinary(UpSchema, payload)),
         subscribe: (_subject, take) => {

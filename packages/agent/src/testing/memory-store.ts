@@ -1,5 +1,5 @@
 import type { PolicyRecord } from "../record.ts";
-import type { PolicyStore, StoredState } from "./policy-store.ts";
+import type { PolicyStore, StoredState } from "../store/policy-store.ts";
 
 /** An in-memory policy store, for simulation and delivery benchmarks. */
 export class MemoryStore implements PolicyStore {

@@ -13,12 +13,12 @@ import {
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { MemoryBackend } from "../backend/memory-backend.ts";
 import { digestBytes } from "../digest.ts";
 import { systemClock } from "../index.ts";
 import { FileStore } from "../store/file-store.ts";
-import { MemoryStore } from "../store/memory-store.ts";
-import { AgentHost } from "./agent-host.ts";
+import { MemoryBackend } from "../testing/memory-backend.ts";
+import { MemoryStore } from "../testing/memory-store.ts";
+import { AgentRuntime } from "./agent-runtime.ts";
 import type { AgentTransport } from "./transport.ts";
 
 const POLICY = canonical(
@@ -63,12 +63,12 @@ class Wire implements AgentTransport {
 
 let wire: Wire;
 let logged: string[];
-let host: AgentHost;
+let runtime: AgentRuntime;
 
 beforeEach(() => {
   wire = new Wire();
   logged = [];
-  host = new AgentHost({
+  runtime = new AgentRuntime({
     agentVersion: "test",
     subjects: (id) => ({ hello: `${id}.hello`, down: `${id}.down`, up: (gw) => `${id}.up.${gw}` }),
     log: (_level, message) => logged.push(message),
@@ -103,24 +103,24 @@ function pushPolicy(): void {
   down?.(toBinary(DownSchema, push));
 }
 
-describe("AgentHost", () => {
+describe("AgentRuntime", () => {
   it("installs the stored policy before connecting", async () => {
     const store = new MemoryStore();
     await store.save(RECORD);
     const backend = new MemoryBackend();
-    const agent = await host.add({ workload: "web-1", store, backend });
+    const agent = await runtime.add({ workload: "web-1", store, backend });
     expect(backend.policy).toBe(POLICY);
     expect(wire.ups).toEqual([]);
-    host.open([wire]);
+    runtime.open([wire]);
     expect(wire.ups[0]?.up.body).toMatchObject({ case: "hello", value: { appliedVersion: 3n } });
     expect(agent.status).toMatchObject({ version: 3n, installed: true, phase: "dialling" });
-    await host.stop();
+    await runtime.stop();
   });
 
   it("applies and stores a push, and acknowledges it to its gateway", async () => {
     const store = new MemoryStore();
-    const agent = await host.add({ workload: "web-1", store, backend: new MemoryBackend() });
-    host.open([wire]);
+    const agent = await runtime.add({ workload: "web-1", store, backend: new MemoryBackend() });
+    runtime.open([wire]);
     pushPolicy();
     await settled();
     expect(wire.ups.at(-1)).toMatchObject({
@@ -129,7 +129,7 @@ describe("AgentHost", () => {
     });
     expect((await store.load()).record?.policy.version).toBe(3n);
     expect(agent.status.version).toBe(3n);
-    await host.stop();
+    await runtime.stop();
   });
 
   it("lists a refused policy for `agent status` until the agent restarts", async () => {
@@ -138,12 +138,12 @@ describe("AgentHost", () => {
     const store = new FileStore("web-1", directory);
     const backend = new MemoryBackend();
     backend.refuses.add(RECORD.digest);
-    const agent = await host.add({ workload: "web-1", store, backend });
-    host.open([wire]);
+    const agent = await runtime.add({ workload: "web-1", store, backend });
+    runtime.open([wire]);
     pushPolicy();
     await expect.poll(() => store.loadRefused([]), { timeout: 60_000 }).toEqual([RECORD.digest]);
     await agent.stop();
-    const restarted = new AgentHost({
+    const restarted = new AgentRuntime({
       agentVersion: "test",
       subjects: () => ({ hello: "hello", down: "down", up: () => "up" }),
       log: () => undefined,
@@ -156,35 +156,35 @@ describe("AgentHost", () => {
 
   it("refuses to add the same workload twice", async () => {
     const parts = { store: new MemoryStore(), backend: new MemoryBackend() };
-    await host.add({ workload: "web-1", ...parts });
-    await expect(host.add({ workload: "web-1", ...parts })).rejects.toMatchObject({
+    await runtime.add({ workload: "web-1", ...parts });
+    await expect(runtime.add({ workload: "web-1", ...parts })).rejects.toMatchObject({
       code: "estate-invalid",
     });
   });
 
   it("logs a failed publish and keeps running", async () => {
-    await host.add({
+    await runtime.add({
       workload: "web-1",
       store: new MemoryStore(),
       backend: new MemoryBackend(),
     });
     wire.failing = true;
-    host.open([wire]);
+    runtime.open([wire]);
     expect(logged).toContain("the agent could not send a message to NATS");
     wire.failing = false;
-    const agent = host.get("web-1");
+    const agent = runtime.get("web-1");
     expect(agent?.status.phase).toBe("dialling");
-    await host.stop();
+    await runtime.stop();
   });
 
   it("unsubscribes when stopped", async () => {
-    await host.add({
+    await runtime.add({
       workload: "web-1",
       store: new MemoryStore(),
       backend: new MemoryBackend(),
     });
-    host.open([wire]);
-    await host.stop();
+    runtime.open([wire]);
+    await runtime.stop();
     expect(wire.listeners.size).toBe(0);
   });
 });
@@ -195,7 +195,7 @@ it("an agent checks for drift at the configured interval", async () => {
     timers.push({ delayMs, call });
     return () => {};
   };
-  const quick = new AgentHost({
+  const quick = new AgentRuntime({
     agentVersion: "test",
     subjects: () => ({ hello: "hello", down: "down", up: () => "up" }),
     clock: { ...systemClock, after },

@@ -1,5 +1,5 @@
 import { listStatus, type Operator } from "@ringwall/client";
-import { AgentState, DUPLICATE_DETAIL } from "@ringwall/wire";
+import { AgentState, decodeReason, StatusReason } from "@ringwall/wire";
 
 /** Maximum number of copied hosts listed by name; the rest are only counted. */
 const MAX_LISTED = 5;
@@ -14,12 +14,10 @@ export interface CopiedHost {
 /** Returns the workloads for which gateways are refusing a second agent. */
 export async function listCopiedHosts(operator: Operator): Promise<CopiedHost[]> {
   const degraded = await listStatus(operator, [], [AgentState.DEGRADED]);
-  return degraded
-    .filter(({ detail }) => detail.startsWith(DUPLICATE_DETAIL))
-    .map(({ workload, detail }) => ({
-      id: workload,
-      copyAt: detail.slice(DUPLICATE_DETAIL.length).trim(),
-    }));
+  return degraded.flatMap((status) => {
+    const { reason, cause } = decodeReason(status);
+    return reason === StatusReason.DUPLICATE ? { id: status.workload, copyAt: cause } : [];
+  });
 }
 
 /** Formats copied hosts for `status` and `doctor`. */

@@ -10,7 +10,6 @@ export {
   requestBytes,
   type WatchName,
 } from "./calls.ts";
-export { DUPLICATE_DETAIL } from "./duplicate-detail.ts";
 export { type Encoded, encoded, encodedField } from "./encoded.ts";
 export * from "./gen/ringwall/v1/alerts_pb.ts";
 export * from "./gen/ringwall/v1/audit_pb.ts";
@@ -44,7 +43,6 @@ export {
   type WorkloadId,
 } from "./ids.ts";
 export { memoize } from "./memoize.ts";
-export { NOT_ENFORCED_DETAIL } from "./not-enforced-detail.ts";
 export { formatProtocolPorts, type ProtocolPorts, parseProtocolPorts } from "./protocol-ports.ts";
 export {
   ipProtocolNumber,
@@ -61,4 +59,11 @@ export {
 } from "./protocols.ts";
 export { readMessage } from "./read-message.ts";
 export { readUp } from "./read-up.ts";
+export {
+  DUPLICATE_DETAIL,
+  decodeReason,
+  encodeReason,
+  NOT_ENFORCED_DETAIL,
+  type ReasonFields,
+} from "./status-reason.ts";
 export { field, varint } from "./varint.ts";

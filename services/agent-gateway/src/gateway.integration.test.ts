@@ -18,6 +18,7 @@ import {
   EnforcementMode,
   Protocol,
   ResolvedRuleSchema,
+  StatusReason,
   type VersionEvent,
   type WorkloadPolicy,
   WorkloadPolicySchema,
@@ -326,7 +327,7 @@ describe("two gateways", () => {
     await eventually("the first has version 1", () => one.agent.status.version === 1n);
     const two = await startAgent();
     await eventually("the copy is reported", async () =>
-      (await list()).some(({ detail }) => detail.startsWith("copied")),
+      (await list()).some(({ reason }) => reason === StatusReason.DUPLICATE),
     );
     await append(batch("rw", W, { inputs: inputsAt(1) }));
     await append(

@@ -17,7 +17,7 @@ import {
   timeText,
   workloadViews,
 } from "@ringwall/client";
-import { AgentState, type ServiceStatusResponse } from "@ringwall/wire";
+import { AgentState, decodeReason, type ServiceStatusResponse, StatusReason } from "@ringwall/wire";
 import { Command } from "commander";
 import { type CopiedHost, copiedLines, listCopiedHosts } from "../copied-hosts.ts";
 import { type AlertsJson, alertLines, alertsJson } from "../output/alerts.ts";
@@ -132,7 +132,7 @@ async function fleetStatus(operator: Operator) {
 async function listFrozenAgents(operator: Operator): Promise<string[]> {
   const degraded = await listStatus(operator, [], [AgentState.DEGRADED]);
   return degraded
-    .filter(({ detail }) => detail.startsWith("agent too old"))
+    .filter((status) => decodeReason(status).reason === StatusReason.AGENT_TOO_OLD)
     .map(({ workload }) => workload);
 }
 

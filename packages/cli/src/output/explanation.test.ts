@@ -74,7 +74,7 @@ function explain(from: string, to: string, target: string, frozen?: string) {
       session: 1n,
       ackedVersion: 1n,
       facts,
-      detail: workload === frozen ? "agent too old" : "",
+      detail: workload === frozen ? "agent too old: it reads level 1, the policy needs 2" : "",
     });
   const query = { from, to, ...parseConnectionTarget(target) };
   const verdict = connectionVerdict(fleet, undefined, query, statusOf);

@@ -1,6 +1,12 @@
 import { attempt, type StoredRecord } from "@ringwall/actor";
 import { append, purgeHeaders, readStatusPage } from "@ringwall/streams";
-import { AgentState, toHex, type WorkloadStatus } from "@ringwall/wire";
+import {
+  AgentState,
+  decodeReason,
+  type StatusReason,
+  toHex,
+  type WorkloadStatus,
+} from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 
@@ -29,6 +35,7 @@ export interface ListedAgent {
   readonly host: string;
   readonly parked: readonly string[];
   readonly state: AgentState;
+  readonly reason: StatusReason;
   /** Empty if synced. */
   readonly detail: string;
   readonly ackedVersion: number;
@@ -197,6 +204,7 @@ function entryOf(page: string, status: WorkloadStatus, seenUnixMs: bigint): List
     host: status.host,
     parked: status.parkedDigests.length === 0 ? NO_DIGESTS : status.parkedDigests.map(toHex),
     state: status.state,
+    reason: decodeReason(status).reason,
     detail: status.state === AgentState.SYNCED ? "" : status.detail,
     ackedVersion: Number(status.ackedVersion),
     silentMs: Number(seenUnixMs - status.seenUnixMs),

@@ -7,6 +7,7 @@ import {
   DirectiveKind,
   EnforcementMode,
   ReportWorkloadRequestSchema,
+  StatusReason,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { claim } from "../testing/bench.ts";
@@ -220,7 +221,8 @@ describe("a guest's row in STATUS", () => {
     expect(scene.bench.status("pod-0")).toMatchObject({
       state: AgentState.DEGRADED,
       mode: EnforcementMode.UNSPECIFIED,
-      detail: expect.stringContaining("not enforced: the agent of node-1 takes no guests"),
+      reason: StatusReason.NOT_ENFORCED,
+      cause: expect.stringContaining("the agent of node-1 takes no guests"),
     });
   });
 

@@ -1,5 +1,5 @@
 import { isBelow } from "@ringwall/streams";
-import { AgentState } from "@ringwall/wire";
+import { AgentState, StatusReason } from "@ringwall/wire";
 import { hasRecord, whyNotForInstance } from "../guests/guest-decision.ts";
 import { CLAIM_LIMIT } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
@@ -10,7 +10,12 @@ import { isSame, type PolicyVersion, type SyncState } from "./sync-state.ts";
 /** The next action for a member. */
 export type Decision =
   /** Send nothing, and show this state and reason in STATUS. */
-  | { readonly kind: "silent"; readonly state: AgentState; readonly detail: string }
+  | {
+      readonly kind: "silent";
+      readonly state: AgentState;
+      readonly detail: string;
+      readonly reason: StatusReason;
+    }
   /** The agent has the head, the workload's newest version. */
   | { readonly kind: "synced" }
   /** The version that the agent reports contradicts the log. */
@@ -134,7 +139,8 @@ function decidePush({ sync }: Member, head: PolicyVersion): Decision {
       ? withhold(AgentState.PENDING, "retrying a policy that the host refused")
       : withhold(
           AgentState.DEGRADED,
-          `parked: ${sync.lastError || "the host refused this policy"}`,
+          sync.lastError || "the host refused this policy",
+          StatusReason.PARKED,
         );
   }
   if (isSame(sent, head) && pending.length > 0) {
@@ -161,6 +167,10 @@ function contradicts(has: PolicyVersion, head: PolicyVersion): boolean {
   return has.version > head.version || (has.version === head.version && otherBody);
 }
 
-function withhold(state: AgentState, detail: string): Decision {
-  return { kind: "silent", state, detail };
+function withhold(
+  state: AgentState,
+  detail: string,
+  reason: StatusReason = StatusReason.OTHER,
+): Decision {
+  return { kind: "silent", state, detail, reason };
 }

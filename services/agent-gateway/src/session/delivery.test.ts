@@ -1,6 +1,6 @@
 import { apply, bodyDigest, withVersion } from "@ringwall/rendered";
 import { partitionOf } from "@ringwall/streams";
-import { AckStatus, AgentState, fromHex } from "@ringwall/wire";
+import { AckStatus, AgentState, fromHex, StatusReason } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { Bench, claim } from "../testing/bench.ts";
 import { batch, body, registered } from "../testing/records.ts";
@@ -146,7 +146,8 @@ describe("a policy body that the agent refused", () => {
     expect(bench.push()).toEqual(snapshot);
     expect(bench.status()).toMatchObject({
       state: AgentState.DEGRADED,
-      detail: "parked: nft says no",
+      reason: StatusReason.PARKED,
+      cause: "nft says no",
       ackedVersion: 1n,
     });
     expect(bench.status().parkedDigests.map((digest) => [...digest])).toEqual([
@@ -174,7 +175,7 @@ describe("a policy body that the agent refused", () => {
     const bench = withHead();
     const refusedDetail = "nft says no";
     bench.hello("web-1", { refusedDigests: [fromHex(bodyDigest(A))], refusedDetail });
-    expect(bench.status().detail).toBe("parked: nft says no");
+    expect(bench.status()).toMatchObject({ reason: StatusReason.PARKED, cause: "nft says no" });
   });
 
   it.each([

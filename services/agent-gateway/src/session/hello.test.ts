@@ -11,6 +11,7 @@ import {
   ReportWorkloadRequestSchema,
   ReportWorkloadResponseSchema,
   SessionTakenSchema,
+  StatusReason,
   WorkloadSource,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
@@ -112,7 +113,7 @@ describe("a Hello", () => {
     const bench = withHead();
     bench.hello("web-1", { schemaLevel: 0 });
     expect(bench.pushes()).toEqual([]);
-    expect(bench.status().detail).toContain("agent too old");
+    expect(bench.status().reason).toBe(StatusReason.AGENT_TOO_OLD);
   });
 
   it("is not answered if its workload id is invalid", () => {

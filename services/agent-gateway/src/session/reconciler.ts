@@ -1,7 +1,7 @@
 import { childTrace } from "@ringwall/actor";
 import { schemaLevelOf } from "@ringwall/rendered";
 import { type CommitPosition, isLaterCommit } from "@ringwall/streams";
-import { AgentState, EnforcementMode } from "@ringwall/wire";
+import { AgentState, EnforcementMode, StatusReason } from "@ringwall/wire";
 import type { Body, BodyCache } from "../content/body-cache.ts";
 import type { DeltaCache } from "../content/delta-cache.ts";
 import type { GatewayContext } from "../context.ts";
@@ -28,11 +28,6 @@ const WEAKER: ReadonlySet<EnforcementMode> = new Set([
 
 /** Minimum delay between two requests that an agent reconnect. */
 const RECONNECT_DELAY_MS = 2000;
-
-/** `status.convergence` recognizes this detail by its first three words. */
-function tooOldDetail(level: number, needed: number): string {
-  return `agent too old: it gets no updates until you upgrade it (schema level ${level}, the policy needs ${needed})`;
-}
 
 interface ReconcilerDeps {
   readonly context: GatewayContext;
@@ -142,7 +137,7 @@ export class Reconciler {
         if (sync.pending.length === 0 && decision.state !== AgentState.DEGRADED) {
           this.#blocked.add(member);
         }
-        status.setState(decision.state, decision.detail);
+        status.setState(decision.state, decision.detail, decision.reason);
         return undefined;
       case "synced":
         traces.unassign(member);
@@ -256,7 +251,8 @@ export class Reconciler {
     const level = member.agent.profile.schemaLevel;
     if (level >= schemaLevelOf(body.policy)) return true;
     // Nothing needs polling: a new head or a new Hello causes the next reconciliation.
-    member.status.setState(AgentState.DEGRADED, tooOldDetail(level, schemaLevelOf(body.policy)));
+    const cause = `it gets no updates until you upgrade it (schema level ${level}, the policy needs ${schemaLevelOf(body.policy)})`;
+    member.status.setState(AgentState.DEGRADED, cause, StatusReason.AGENT_TOO_OLD);
     return false;
   }
 

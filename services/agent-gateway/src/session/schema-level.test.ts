@@ -7,6 +7,7 @@ import {
   RuleAction,
   RuleDirection,
   RuleTier,
+  StatusReason,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { type Bench, claim } from "../testing/bench.ts";
@@ -44,7 +45,8 @@ describe("an agent that is too old for ordered rules", () => {
     expect(bench.pushes()).toEqual([]);
     expect(bench.status()).toMatchObject({
       state: AgentState.DEGRADED,
-      detail: expect.stringMatching(/^agent too old: .*level 1, the policy needs 2/),
+      reason: StatusReason.AGENT_TOO_OLD,
+      cause: expect.stringMatching(/level 1, the policy needs 2/),
       schemaLevel: 1,
       ackedVersion: 1n,
       headVersion: 3n,

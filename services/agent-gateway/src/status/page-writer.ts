@@ -6,6 +6,7 @@ import {
   EnforcementMode,
   fromHex,
   StatusPageSchema,
+  StatusReason,
   type WorkloadStatus,
   WorkloadStatusSchema,
 } from "@ringwall/wire";
@@ -195,13 +196,16 @@ export function ackedOf({ sync, status }: Member): { version: number; digest: st
 export function statusOf(member: Member, gateway: string, head: HeadView): WorkloadStatus {
   const { agent, sync, presence, status, link } = member;
   const acked = ackedOf(member);
+  const { reason, cause, detail } = status.reasonFields;
   // A plain literal is faster than `create`, which looks up each field by name. This runs for every
   // member after every change.
   return {
     $typeName: "ringwall.v1.WorkloadStatus",
     workload: agent.workload,
     state: status.state,
-    detail: status.detail.slice(0, DETAIL_LIMIT),
+    reason,
+    cause: cause.slice(0, DETAIL_LIMIT),
+    detail: detail.slice(0, DETAIL_LIMIT),
     epoch: head.epoch,
     headVersion: BigInt(head.version),
     ackedVersion: BigInt(acked.version),
@@ -229,6 +233,7 @@ export function offlineStatus(workload: string, host: string, head: HeadView): W
     workload,
     host,
     state: AgentState.OFFLINE,
+    reason: StatusReason.OTHER,
     detail: host === "" ? "no session" : `its host ${host} has no session`,
     epoch: head.epoch,
     headVersion: BigInt(head.version),

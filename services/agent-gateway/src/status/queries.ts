@@ -1,4 +1,4 @@
-import { clone, create } from "@bufbuild/protobuf";
+import { create } from "@bufbuild/protobuf";
 import { compareBytes } from "@ringwall/byte-order";
 import { partitionOf } from "@ringwall/streams";
 import {
@@ -6,13 +6,14 @@ import {
   type ConvergenceRequest,
   type ConvergenceResponse,
   ConvergenceResponseSchema,
+  decodeReason,
+  encodeReason,
   type ListStatusRequest,
   type ListStatusResponse,
   ListStatusResponseSchema,
   MissingAgentSchema,
-  NOT_ENFORCED_DETAIL,
+  StatusReason,
   type WorkloadStatus,
-  WorkloadStatusSchema,
 } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { ListedAgent, OtherGateways } from "../gateways/other-gateways.ts";
@@ -51,6 +52,7 @@ interface QueryDeps {
 /** The latest known delivery state of a workload's agent. */
 interface DeliveryState {
   readonly state: AgentState;
+  readonly reason: StatusReason;
   readonly detail: string;
   /** 0 for a guest whose rules are not in force, whatever its host has acknowledged. */
   readonly ackedVersion: number;
@@ -167,15 +169,17 @@ export class StatusQueries {
   #deliveryState(workload: string): DeliveryState {
     const session = this.#session(workload);
     if (session !== undefined) {
-      const { state, detail } = session.presence.isOpen ? session.status : OFFLINE;
-      const ackedVersion = session.status.isEnforceable ? ackedOf(session).version : 0;
-      return { state, detail, ackedVersion };
+      const { status, presence } = session;
+      const ackedVersion = status.isEnforceable ? ackedOf(session).version : 0;
+      if (!presence.isOpen) return { ...OFFLINE, ackedVersion };
+      const { reason, detail } = status.reasonFields;
+      return { state: status.state, reason, detail, ackedVersion };
     }
     const entry = this.#entry(workload);
     if (entry === undefined) return { ...OFFLINE, ackedVersion: 0 };
-    const { state, detail } = this.#isSilent(entry) ? OFFLINE : entry;
-    const isEnforceable = !entry.detail.startsWith(NOT_ENFORCED_DETAIL);
-    return { state, detail, ackedVersion: isEnforceable ? entry.ackedVersion : 0 };
+    const { state, reason, detail } = this.#isSilent(entry) ? OFFLINE : entry;
+    const isEnforceable = entry.reason !== StatusReason.NOT_ENFORCED;
+    return { state, reason, detail, ackedVersion: isEnforceable ? entry.ackedVersion : 0 };
   }
 
   #status(workload: string): WorkloadStatus {
@@ -184,17 +188,17 @@ export class StatusQueries {
     const session = this.#session(workload);
     if (session !== undefined) {
       const status = statusOf(session, context.instance, head);
-      return session.presence.isOpen ? status : offline(status);
+      return session.presence.isOpen ? status : { ...status, ...OFFLINE };
     }
     const entry = this.#entry(workload);
     const told = others.status(workload);
     if (entry === undefined || told === undefined) {
       return offlineStatus(workload, this.#hostOf(workload), head);
     }
-    const status = clone(WorkloadStatusSchema, told);
+    const status = { ...told, ...(told.detail !== "" && decodeReason(told)) };
     status.headVersion = BigInt(head.version);
     status.epoch = head.epoch;
-    return this.#isSilent(entry) ? offline(status) : status;
+    return this.#isSilent(entry) ? { ...status, ...OFFLINE } : status;
   }
 
   /** Returns our open or ended session of a workload, unless another gateway has a newer one. */
@@ -252,27 +256,18 @@ export class StatusQueries {
   }
 }
 
-const OFFLINE = { state: AgentState.OFFLINE, detail: "no heartbeat" };
-
-function offline(status: WorkloadStatus): WorkloadStatus {
-  status.state = AgentState.OFFLINE;
-  status.detail = OFFLINE.detail;
-  return status;
-}
+const OFFLINE = { state: AgentState.OFFLINE, ...encodeReason(StatusReason.OTHER, "no heartbeat") };
 
 /** Returns why an agent does not count as having `version`, or undefined if it has it. */
 function missingReason(
-  { state, detail, ackedVersion }: DeliveryState,
+  { state, reason, ackedVersion }: DeliveryState,
   version: number,
 ): string | undefined {
   if (state === AgentState.HELD) return "held";
   if (state === AgentState.UNKNOWN) return "unknown";
   if (version > 0 && ackedVersion >= version) return undefined;
   if (state === AgentState.OFFLINE) return "offline";
-  return state === AgentState.DEGRADED ? degraded(detail) : "behind";
-}
-
-function degraded(detail: string): string {
-  if (detail.startsWith("agent too old")) return "agent too old";
-  return detail.startsWith("parked") ? "parked" : "degraded";
+  if (state !== AgentState.DEGRADED) return "behind";
+  if (reason === StatusReason.AGENT_TOO_OLD) return "agent too old";
+  return reason === StatusReason.PARKED ? "parked" : "degraded";
 }

@@ -1,4 +1,4 @@
-import { AgentState } from "@ringwall/wire";
+import { AgentState, StatusReason } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { SessionStatus } from "./session-status.ts";
 
@@ -10,7 +10,10 @@ describe("SessionStatus", () => {
       status.setState(state, "its own reason");
       status.setNotEnforced("no address");
       expect(status.state).toBe(state);
-      expect(status.detail).toBe("not enforced: no address; its own reason");
+      expect(status.reasonFields).toMatchObject({
+        reason: StatusReason.NOT_ENFORCED,
+        cause: "no address; its own reason",
+      });
     },
   );
 });

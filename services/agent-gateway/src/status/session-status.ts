@@ -1,4 +1,10 @@
-import { AgentState, DUPLICATE_DETAIL, type Heartbeat, NOT_ENFORCED_DETAIL } from "@ringwall/wire";
+import {
+  AgentState,
+  encodeReason,
+  type Heartbeat,
+  type ReasonFields,
+  StatusReason,
+} from "@ringwall/wire";
 
 /** States that say less about a guest than the fact that it is not enforced. */
 const REPLACEABLE_STATES: ReadonlySet<AgentState> = new Set([
@@ -16,7 +22,8 @@ export interface Listing {
 /** A session's state as shown in STATUS. Visible changes mark the session's page as dirty. */
 export class SessionStatus {
   #state: AgentState = AgentState.PENDING;
-  #detail = "";
+  #reason: StatusReason = StatusReason.OTHER;
+  #text = "";
   /** Addresses of a second live agent with the same identity; undefined if there is none. */
   #duplicate: string | undefined;
   /** Why a guest's rules are not in force on its host; empty if they are. */
@@ -40,13 +47,14 @@ export class SessionStatus {
     return this.#showsDuplicate || this.#showsNotEnforced ? AgentState.DEGRADED : this.#state;
   }
 
-  get detail(): string {
-    if (this.#showsNotEnforced) return `${NOT_ENFORCED_DETAIL} ${this.#notEnforced}`;
-    // Clients and other gateways recognize by the detail that a guest is not enforced.
+  get reasonFields(): ReasonFields {
+    if (this.#showsNotEnforced) return encodeReason(StatusReason.NOT_ENFORCED, this.#notEnforced);
+    const own = encodeReason(this.#reason, this.#text);
+    // Whatever the state, clients and other gateways must learn that a guest is not enforced.
     if (!this.isEnforceable && this.#state !== AgentState.OFFLINE) {
-      return `${NOT_ENFORCED_DETAIL} ${this.#notEnforced}; ${this.#detail}`;
+      return encodeReason(StatusReason.NOT_ENFORCED, `${this.#notEnforced}; ${own.detail}`);
     }
-    return this.#showsDuplicate ? `${DUPLICATE_DETAIL} ${this.#duplicate}` : this.#detail;
+    return this.#showsDuplicate ? encodeReason(StatusReason.DUPLICATE, this.#duplicate ?? "") : own;
   }
 
   get hasDuplicate(): boolean {
@@ -88,11 +96,12 @@ export class SessionStatus {
     }
   }
 
-  /** Sets the agent's state and detail text. */
-  setState(state: AgentState, detail: string): void {
-    if (this.#state !== state || this.#detail !== detail) {
+  /** Sets the agent's state, and why it is in that state. */
+  setState(state: AgentState, text: string, reason: StatusReason = StatusReason.OTHER): void {
+    if (this.#state !== state || this.#text !== text || this.#reason !== reason) {
       this.#state = state;
-      this.#detail = detail;
+      this.#text = text;
+      this.#reason = reason;
       this.touch();
     }
   }

@@ -24,8 +24,16 @@ interface RenderGateDeps {
   readonly changed: () => void;
 }
 
-const NO_COMMIT_YET = "waiting for the first commit";
-const READING_COMMIT = "reading commit";
+/** Why the gate is closed. */
+interface Blocker {
+  readonly kind: "held" | "starting" | "empty" | "reading-commit";
+  readonly text: string;
+}
+
+function held(cause: string): Blocker {
+  return { kind: "held", text: `held: ${cause}` };
+}
+
 /** Short retry delay, because keepers that start together with this renderer answer soon. */
 const RETRY_DELAY_MS = 50;
 
@@ -49,22 +57,37 @@ export class RenderGate {
 
   /** The reason why rendering and emitting are blocked, or undefined if they are allowed. */
   get reason(): string | undefined {
+    return this.#blocker?.text;
+  }
+
+  get #blocker(): Blocker | undefined {
     const { config, context, tree, history, isCurrent } = this.#deps;
     const { log, problem } = config;
-    if (problem !== undefined) return `held: ${problem}`;
-    if (!isCurrent()) return "reading CONFIG and REGISTRY";
-    if (log.pending !== undefined) return READING_COMMIT;
-    if (log.isEmpty && !history.hasSeenCommit) return NO_COMMIT_YET;
-    if (log.head === undefined) return "held: CONFIG has no commit";
+    if (problem !== undefined) return held(problem);
+    if (!isCurrent()) return { kind: "starting", text: "reading CONFIG and REGISTRY" };
+    if (log.pending !== undefined) return { kind: "reading-commit", text: "reading commit" };
+    if (log.isEmpty && !history.hasSeenCommit) {
+      return { kind: "empty", text: "waiting for the first commit" };
+    }
+    if (log.head === undefined) return held("CONFIG has no commit");
     if (log.environment !== context.environment) {
-      return `held: CONFIG belongs to environment "${log.environment}", but this instance serves "${context.environment}"`;
+      return held(
+        `CONFIG belongs to environment "${log.environment}", but this instance serves "${context.environment}"`,
+      );
     }
     const [lost = this.#lost] = this.#lostIn.values();
-    if (lost !== undefined) return `held: ${lost}`;
-    if (!this.#isConfirmed) return "asking the version-keepers whether the control plane is held";
+    if (lost !== undefined) return held(lost);
+    if (!this.#isConfirmed) {
+      return {
+        kind: "starting",
+        text: "asking the version-keepers whether the control plane is held",
+      };
+    }
     const { state } = tree;
-    if (state.kind === "pending") return `${READING_COMMIT} ${log.head.id.slice(0, 12)}`;
-    return state.kind === "bad" ? `held: ${state.reason}` : undefined;
+    if (state.kind === "pending") {
+      return { kind: "reading-commit", text: `reading commit ${log.head.id.slice(0, 12)}` };
+    }
+    return state.kind === "bad" ? held(state.reason) : undefined;
   }
 
   /** True once the keepers have confirmed this run's inputs. */
@@ -138,14 +161,14 @@ export class RenderGate {
     const { config, context, history } = this.#deps;
     const { outbox } = context;
     history.hasSeenCommit ||= config.log.head !== undefined;
-    const waitsFor = this.reason ?? (rendered ? "" : "rendering");
+    const { kind, text } = this.#blocker ?? { text: rendered ? "" : "rendering" };
     // A new installation has nothing to render, and is healthy.
-    const reason = waitsFor === NO_COMMIT_YET ? "" : waitsFor;
+    const reason = kind === "empty" ? "" : text;
     // Reading a new commit is brief, and should not take the instance out of service.
-    const passing = this.#reported === "" && reason.startsWith(READING_COMMIT);
+    const passing = this.#reported === "" && kind === "reading-commit";
     if (reason === this.#reported || passing) return;
     this.#reported = reason;
-    const isHeld = reason.startsWith("held");
+    const isHeld = kind === "held";
     outbox.setReadiness(reason);
     outbox.gauge("ringwall_held", isHeld ? 1 : 0);
     if (isHeld) outbox.log("warn", reason);

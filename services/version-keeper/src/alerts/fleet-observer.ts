@@ -3,6 +3,7 @@ import { presenceName } from "@ringwall/policy";
 import { type Names, parseRegistryKey, readStatusPage, readWorkload } from "@ringwall/streams";
 import {
   AgentState,
+  decodeReason,
   Presence,
   type WorkloadRecord,
   WorkloadSource,
@@ -18,7 +19,7 @@ const UNREGISTERED_SILENCE_MS = 60_000;
 /** The part of a workload's delivery state that alerts use. */
 export type AgentSummary = Pick<
   WorkloadStatus,
-  "workload" | "host" | "session" | "state" | "detail" | "driftCount" | "seenUnixMs"
+  "workload" | "host" | "session" | "state" | "reason" | "detail" | "driftCount" | "seenUnixMs"
 >;
 
 /** Follows what the registrar (in REGISTRY) and the gateways (in STATUS) have found about hosts. */
@@ -104,11 +105,12 @@ export class FleetObserver {
     if (stored === undefined) return;
     this.#undecoded.delete(subject);
     const agents = (readStatusPage(stored)?.workloads ?? []).map(
-      ({ workload, host, session, state, detail, driftCount, seenUnixMs }) => ({
+      ({ workload, host, session, state, reason, detail, driftCount, seenUnixMs }) => ({
         workload,
         host,
         session,
         state,
+        reason: decodeReason({ reason, detail }).reason,
         detail,
         driftCount,
         seenUnixMs,

@@ -1,7 +1,7 @@
 import { readLast, type Task } from "@ringwall/actor";
 import { EXPIRY_KINDS, type Expiry, type InfrastructureHealth, isExpiring } from "@ringwall/bus";
 import { type ConfigLog, readLeaseFreeze } from "@ringwall/streams";
-import { AgentState, type AlertEvent, DUPLICATE_DETAIL } from "@ringwall/wire";
+import { AgentState, type AlertEvent, StatusReason } from "@ringwall/wire";
 import type { KeeperLogs } from "../context.ts";
 import type { HoldMonitor } from "../held/hold-monitor.ts";
 import type { Observation } from "./alert-evaluator.ts";
@@ -25,7 +25,7 @@ export function* observe(deps: ObserverDeps, fleet: FleetObserver): Task<Observa
   const silent = Math.max(0, ...freezes.map(({ held }) => held));
   const frozen = `${silent} workloads stopped sending heartbeats, and their expiry is frozen; see ringwall leases show`;
   const degraded = agents.filter(({ state }) => state === AgentState.DEGRADED);
-  const isDuplicate = ({ detail }: AgentSummary) => detail.startsWith(DUPLICATE_DETAIL);
+  const isDuplicate = ({ reason }: AgentSummary) => reason === StatusReason.DUPLICATE;
   return {
     conditions: new Map<AlertEvent, Subjects>([
       ["held", single("control-plane", deps.held.reason ?? heldAgents(agents))],

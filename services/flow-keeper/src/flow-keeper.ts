@@ -99,14 +99,12 @@ class FlowKeeper implements ServiceReducer {
     const { outbox, tasks } = this.#context;
     if (message.kind === "start") {
       outbox.setReadiness("loading streams");
-      this.#registry.read();
+      this.#registry.start();
       this.#drafts.start();
       this.#hosts.start();
       this.#log.start();
       this.#trimmer.start();
       tasks.every(GAUGE_MS, () => this.#updateGauges());
-    } else if (message.kind === "reconnected") {
-      this.#registry.reconnected();
     } else if (message.kind === "failed" && !message.tag.startsWith("slots/")) {
       const { tag, effect, code, detail } = message;
       outbox.log("error", `${effect} failed: ${detail}`, { tag, code });

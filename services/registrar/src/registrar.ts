@@ -1,15 +1,7 @@
 import { create } from "@bufbuild/protobuf";
-import {
-  type Effect,
-  type Message,
-  pause,
-  type Reducer,
-  type StepClock,
-  type StoredRecord,
-  type Task,
-} from "@ringwall/actor";
+import type { Effect, Message, Reducer, StepClock, StoredRecord } from "@ringwall/actor";
 import { type Operations, partitionOfSlot, Slots, serviceContext } from "@ringwall/bus";
-import { ALL_PARTITIONS } from "@ringwall/streams";
+import { ALL_PARTITIONS, RegistryFollower, type RegistryKey } from "@ringwall/streams";
 import {
   type Inputs,
   InputsSchema,
@@ -27,7 +19,7 @@ import { EXPIRE_AFTER_MS, type RegistrarEnv, STALE_AFTER_MS } from "./options.ts
 import { Readiness } from "./readiness.ts";
 import { REGISTRY_ADVANCED, readOperations } from "./reads/read-operations.ts";
 import { WorkloadWatches } from "./reads/workload-watches.ts";
-import { MARKER_TTL_MS, Registry, type RegistryChange } from "./registry/registry.ts";
+import { Registry, type RegistryChange } from "./registry/registry.ts";
 import { RegistryMetrics } from "./registry/registry-metrics.ts";
 import { Scopes } from "./reports/scopes.ts";
 import { RevocationKeeper } from "./revocations/revocation-keeper.ts";
@@ -40,7 +32,6 @@ import { writeOperations } from "./writes/write-operations.ts";
 export const LEASE_SLOT = "registrar.leases";
 const SLOT_NAMES = [...ALL_PARTITIONS.map((each) => `registrar.${each}`), LEASE_SLOT];
 
-const FOLLOW_AGAIN_MS = 300;
 const UPKEEP_MS = 5_000;
 const MISSING_PODS_LISTED = 5;
 
@@ -53,6 +44,7 @@ export class Registrar implements Reducer {
   readonly #context: RegistrarContext;
   readonly #slots: Slots;
   readonly #registry: Registry;
+  readonly #follower: RegistryFollower;
   readonly #writers: readonly PartitionWriter[];
   readonly #writes: readonly Operations[];
   readonly #reads: Operations;
@@ -67,9 +59,7 @@ export class Registrar implements Reducer {
   #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
   #readState: "reading" | "current" = "reading";
   #slotsStarted = false;
-  #endReading: () => void = () => undefined;
   #unsubscribeLeases: () => void = () => undefined;
-  #lastTrafficMs = 0;
   #keptPods: KeptPods = { ids: new Set(), reason: "" };
 
   constructor(env: RegistrarEnv) {
@@ -78,6 +68,11 @@ export class Registrar implements Reducer {
     const registry = new Registry(names);
     this.#context = context;
     this.#registry = registry;
+    this.#follower = new RegistryFollower(context, {
+      apply: (record, key) => this.#record(record, key),
+      caughtUp: () => this.#caughtUp(),
+      lost: (detail) => this.#lost(detail),
+    });
     this.#slots = new Slots({ names, instance, service: "registrar", slots: SLOT_NAMES });
     this.#writes = ALL_PARTITIONS.map((partition) =>
       writeOperations(context, partition, registry.indexes.addresses, (job) =>
@@ -108,7 +103,7 @@ export class Registrar implements Reducer {
         const change = registry.drop(id);
         if (change !== undefined) this.#changed(change);
       },
-      contradicted: (detail: string) => this.#contradicted(detail),
+      contradicted: (detail: string) => this.#follower.restart(detail),
       batching: new Set<number>(),
     };
     this.#writers = ALL_PARTITIONS.map((partition) => new PartitionWriter(host, partition));
@@ -131,7 +126,7 @@ export class Registrar implements Reducer {
     this.#enrolment = new Enrolment(context, env.signers, revoked);
   }
 
-  /** Changes whenever this instance finds that REGISTRY was recreated or rolled back. */
+  /** Changes whenever this instance finds that REGISTRY was replaced, or that it missed a removal. */
   get registryIncarnation(): number {
     return this.#registry.incarnation;
   }
@@ -169,10 +164,9 @@ export class Registrar implements Reducer {
     if (message.kind === "start") {
       this.#start();
     } else if (message.kind === "reconnected") {
-      this.#reconnected();
-    } else if (FROM_BUS.has(message.kind)) {
-      this.#recordTraffic();
+      for (const writer of this.#writers) writer.reconnected();
     }
+    if (FROM_BUS.has(message.kind)) this.#leases.recordTraffic(moment.monotonicMs);
     if (!tasks.handleMessage(message) && message.kind === "failed") this.#failed(message);
     this.#stepSlots(message);
     this.#readiness.update();
@@ -188,43 +182,20 @@ export class Registrar implements Reducer {
     this.#revocations.start(() => this.#readState === "current");
     this.#enrolment.start();
     this.#watches.start();
-    this.#read("reading the registry");
-  }
-
-  /** Starts reading all of REGISTRY. The existing in-memory state stays readable meanwhile. */
-  #read(reason: string): void {
-    const { names, tasks } = this.#context;
-    this.#endReading();
+    this.#readiness.markReading("reading the registry");
     this.#registry.beginScan(this.#moment.wallMs);
-    if (this.#readState === "reading") this.#readiness.markReading(reason);
-    this.#endReading = tasks.follow(
-      { stream: "REGISTRY", filters: [names.registryAll], from: "last-per-subject" },
-      {
-        record: (record) => this.#record(record),
-        caughtUp: (sequence) => this.#caughtUp(sequence),
-        lost: (detail) => this.#lost(detail),
-      },
-    );
+    this.#follower.start();
   }
 
-  /** Re-reads REGISTRY after a long disconnect, because removal markers may have expired unseen. */
-  #reconnected(): void {
-    if (this.#moment.monotonicMs - this.#lastTrafficMs > MARKER_TTL_MS / 2) {
-      this.#read("reading the registry again");
-    }
-    for (const writer of this.#writers) writer.reconnected();
-    this.#recordTraffic();
-  }
-
-  #record(record: StoredRecord): void {
-    const folded = this.#registry.apply(record);
+  #record(record: StoredRecord, key: RegistryKey | undefined): void {
+    const folded = this.#registry.apply(record, key);
     if (folded === undefined) {
       this.#watches.changed();
       this.#context.tasks.signal(REGISTRY_ADVANCED);
       return;
     }
     if (folded.change !== undefined) this.#changed(folded.change);
-    this.#revocations.record(record);
+    this.#revocations.record(record, key);
     this.#writers[folded.partition]?.onRecordApplied(record);
     this.#context.tasks.signal(REGISTRY_ADVANCED);
   }
@@ -237,13 +208,8 @@ export class Registrar implements Reducer {
     this.#leases.changed(change, this.#moment.monotonicMs);
   }
 
-  #caughtUp(sequence: number): void {
-    for (const change of this.#registry.endScan(sequence)) this.#changed(change);
-    const { contradiction } = this.#registry;
-    if (contradiction !== undefined) {
-      this.#contradicted(contradiction);
-      return;
-    }
+  #caughtUp(): void {
+    this.#registry.endScan(this.#follower.revision);
     this.#context.tasks.signal(REGISTRY_ADVANCED);
     if (this.#readState === "current") return;
     this.#readState = "current";
@@ -253,32 +219,18 @@ export class Registrar implements Reducer {
     for (const slot of this.#slots.owned) this.#acquireSlot(slot);
   }
 
-  /** Handles in-memory state that contradicts the stream in the same way as a lost stream. */
-  #contradicted(detail: string): void {
-    this.#endReading();
-    this.#lost(detail);
-  }
-
-  /** Discards all state and re-reads REGISTRY after it was recreated or rolled back. */
+  /** Discards all state after REGISTRY was recreated or rolled back. */
   #lost(detail: string): void {
-    const { outbox, tasks } = this.#context;
     for (const slot of this.#slots.owned) this.#releaseSlot(slot);
     this.#reads.close();
     this.#watches.operations.close();
     this.#registry.reset();
+    this.#registry.beginScan(this.#moment.wallMs);
     this.#revocations.lost();
     this.#watches.changed();
     this.#metrics.publish();
     this.#readState = "reading";
-    const message = "REGISTRY was recreated or rolled back; re-reading it";
-    outbox.log("error", message, { detail });
     this.#readiness.markReading(`REGISTRY was lost: ${detail}`);
-    tasks.start(this.#readAgain());
-  }
-
-  *#readAgain(): Task<void> {
-    yield* pause(FOLLOW_AGAIN_MS);
-    this.#read("reading the registry again");
   }
 
   #failed({ tag, effect, code, detail }: Extract<Message, { kind: "failed" }>): void {
@@ -331,15 +283,11 @@ export class Registrar implements Reducer {
       this.#writers[partitionOfSlot(slot)]?.release();
     }
   }
-
-  #recordTraffic(): void {
-    this.#lastTrafficMs = this.#moment.monotonicMs;
-    this.#leases.recordTraffic(this.#lastTrafficMs);
-  }
 }
 
 /** Message kinds that prove NATS is reachable. */
 const FROM_BUS: ReadonlySet<Message["kind"]> = new Set([
+  "reconnected",
   "record",
   "delivery",
   "appended",

@@ -14,7 +14,14 @@ import {
 import { Admission, HeadTree } from "@ringwall/config-tree";
 import { Engine } from "@ringwall/engine";
 import { type Configuration, groupBy, POLICY_MODULE } from "@ringwall/policy";
-import { ALL_PARTITIONS, ConfigReader, partitionOf, readBlob } from "@ringwall/streams";
+import {
+  ALL_PARTITIONS,
+  ConfigReader,
+  partitionOf,
+  RegistryFollower,
+  type RegistryKey,
+  readBlob,
+} from "@ringwall/streams";
 import { fromHex, type Inputs, InputsSchema, toHex } from "@ringwall/wire";
 import { ContentStore } from "./content-store.ts";
 import type { RendererContext } from "./context.ts";
@@ -25,7 +32,6 @@ import { EnforcementMarks } from "./partition/enforcement-marks.ts";
 import { Heads } from "./partition/heads.ts";
 import { PartitionWriter } from "./partition/partition-writer.ts";
 import { UnchangedWriter } from "./partition/unchanged-writer.ts";
-import { closeGap } from "./registry/close-gap.ts";
 import { ClusterInput } from "./registry/cluster-input.ts";
 import { RegistryFeed } from "./registry/registry-feed.ts";
 
@@ -42,9 +48,9 @@ const WANTED_AGE_MS = 5_000;
  */
 export class RenderRun {
   readonly #context: RendererContext;
-  readonly #lost: (why: string) => void;
   readonly #config: ConfigReader;
-  readonly #registry: RegistryFeed;
+  readonly #follower: RegistryFollower;
+  readonly #registry = new RegistryFeed();
   readonly #cluster: ClusterInput;
   readonly #tree: HeadTree;
   readonly #gate: RenderGate;
@@ -56,7 +62,6 @@ export class RenderRun {
   readonly #debounce: Debounce;
   readonly #writers: readonly PartitionWriter[];
   readonly #unchanged: UnchangedWriter;
-  #registryRead = false;
   #applied: Configuration | undefined;
   /** Traces of the changes that are not rendered yet. */
   readonly #traces = new TraceCoalescer();
@@ -65,12 +70,15 @@ export class RenderRun {
   /** `lost` is called if a stream was recreated or rolled back. The run must then be ended. */
   constructor(context: RendererContext, history: RendererHistory, lost: (why: string) => void) {
     this.#context = context;
-    this.#lost = lost;
-    this.#registry = new RegistryFeed(context.names);
-    this.#cluster = new ClusterInput(this.#registry.cluster);
+    this.#cluster = new ClusterInput(context.names);
     this.#content = new ContentStore(context);
     this.#debounce = new Debounce(context.options.quietMs, context.options.windowMs);
     const wake = () => context.tasks.signal(WAKE);
+    this.#follower = new RegistryFollower(context, {
+      apply: (record, key) => this.#handleRegistryRecord(record, key),
+      consistent: wake,
+      lost: (detail) => lost(`REGISTRY: ${detail}`),
+    });
     this.#config = new ConfigReader({
       context,
       kept: "tree",
@@ -101,6 +109,7 @@ export class RenderRun {
       history,
       isCurrent: () => this.#current,
       read: () => this.#read(),
+      unknownPeer: () => this.#unknownPeer(),
       changed: wake,
     });
     this.#oversized = new OversizedWorkloads(context, (workloads) => this.#revisit(workloads));
@@ -130,21 +139,9 @@ export class RenderRun {
 
   /** Starts reading the streams and rendering. */
   start(): void {
-    const { names, tasks } = this.#context;
     this.#config.open();
-    tasks.follow(
-      { stream: "REGISTRY", filters: [names.registryAll], from: "last-per-subject" },
-      {
-        record: (record) => this.#handleRegistryRecord(record),
-        caughtUp: (sequence) => {
-          this.#registry.advanceTo(sequence);
-          this.#registryRead = true;
-          tasks.signal(WAKE);
-        },
-        lost: (detail) => this.#lost(`REGISTRY: ${detail}`),
-      },
-    );
-    tasks.start(this.#run());
+    this.#follower.start();
+    this.#context.tasks.start(this.#run());
     this.#unchanged.start();
     this.#reportReadiness();
   }
@@ -174,31 +171,35 @@ export class RenderRun {
     this.#context.tasks.start(this.#rewriteContent(this.#engine.find(digests.map(toHex))));
   }
 
-  #handleRegistryRecord(record: StoredRecord): void {
+  #handleRegistryRecord(record: StoredRecord, key: RegistryKey | undefined): void {
     const { outbox, moment } = this.#context;
-    const result = this.#registry.fold(record);
-    switch (result.kind) {
-      case "change": {
-        const partition = partitionOf(result.id);
-        this.#engine.apply([result.change]);
-        if (this.#review(partition, result.id)) this.#writers[partition]?.wake();
-        this.#addTrace(record);
-        this.#noteChange(moment().monotonicMs);
-        break;
-      }
-      case "cluster":
-        this.#noteChange(moment().monotonicMs);
-        break;
-      case "unreadable":
-        outbox.count("ringwall_registry_unreadable_total");
-        outbox.log("error", "a registry record can't be read by this build", {
-          workload: result.id,
-          sequence: record.sequence,
-        });
-        break;
-      case "none":
-        break;
+    if (this.#cluster.apply(record)) this.#noteChange(moment().monotonicMs);
+    if (key?.kind !== "workload") return;
+    const { id, partition } = key;
+    this.#engine.apply([this.#registry.apply(id, partition, record)]);
+    if (this.#registry.unreadable.has(id)) {
+      outbox.count("ringwall_registry_unreadable_total");
+      const fields = { workload: id, sequence: record.sequence };
+      outbox.log("error", "a registry record can't be read by this build", fields);
     }
+    if (this.#review(partition, id)) this.#writers[partition]?.wake();
+    this.#addTrace(record);
+    this.#noteChange(moment().monotonicMs);
+  }
+
+  /** Returns a workload that was never readable, if rendering without it could lift a denial. */
+  #unknownPeer(): string | undefined {
+    const { configuration } = this.#tree;
+    const id = [...this.#registry.unreadable.keys()].find((each) => !this.#registry.get(each));
+    if (id === undefined || configuration === undefined) return undefined;
+    const { rulesets } = this.#cluster.merge(configuration);
+    const mayDeny = rulesets
+      .flatMap(({ enabled = true, rules = [], outbound = [] }) =>
+        enabled ? [...rules, ...outbound] : [],
+      )
+      .filter(({ enabled = true, action = "allow" }) => enabled && action !== "allow")
+      .some(({ peers }) => peers.some(({ workloads }) => workloads !== undefined));
+    return mayDeny ? id : undefined;
   }
 
   /** Records a change. Only the first change of a window wakes the render loop. */
@@ -231,7 +232,7 @@ export class RenderRun {
   /** The render loop: one flush per debounce window. */
   *#run(): Task<never> {
     const { moment, options } = this.#context;
-    while (!this.#registryRead || !this.#config.isCaughtUp || this.#config.log.pending) {
+    while (!this.#follower.isCaughtUp || !this.#config.isCaughtUp || this.#config.log.pending) {
       yield* waitForSignal(WAKE, 60_000);
     }
     this.#current = true;
@@ -245,12 +246,10 @@ export class RenderRun {
       const waitMs = this.#debounce.waitMs(moment().monotonicMs);
       if (this.#gate.reason !== undefined) {
         yield* waitForSignal(WAKE, options.heldCheckMs);
-      } else if (waitMs === undefined) {
+      } else if (waitMs === undefined || !this.#follower.isConsistent) {
         yield* waitForSignal(WAKE, 60_000);
       } else if (waitMs > 0) {
         yield* pause(waitMs);
-      } else if (this.#registry.takeGap()) {
-        yield* closeGap(this.#context, this.#registry);
       } else if (this.#cluster.shouldWait(this.#tree.configuration, moment().monotonicMs)) {
         yield* pause(options.quietMs);
       } else {
@@ -268,8 +267,8 @@ export class RenderRun {
           generation,
           configSequence: BigInt(head.sequence),
           commitId: fromHex(head.id),
-          registryRevision: BigInt(this.#registry.revision),
-          registryTimeUnixMs: BigInt(this.#registry.timeUnixMs),
+          registryRevision: BigInt(this.#follower.revision),
+          registryTimeUnixMs: BigInt(this.#follower.timeUnixMs),
         });
   }
 

@@ -1,62 +1,92 @@
-import { readLast, type StoredRecord, scan, type Task } from "@ringwall/actor";
-import { type Configuration, followsCluster, withClusterPolicies } from "@ringwall/policy";
-import { ClusterRecords, isLaterCommit } from "@ringwall/streams";
+import type { Task } from "@ringwall/actor";
+import {
+  type Configuration,
+  followsCluster,
+  type WorkloadSpec,
+  withClusterPolicies,
+  workloadSpec,
+} from "@ringwall/policy";
+import {
+  ClusterRecords,
+  isStillEnforced,
+  nextWorkload,
+  RegistryFollower,
+  readWorkload,
+} from "@ringwall/streams";
+import type { CommitPlace, WorkloadRecord } from "@ringwall/wire";
 import type { KeeperLogs } from "./context.ts";
-import { type RegisteredWorkload, WorkloadCache } from "./workload-cache.ts";
 
-/** A scan misses an index that is replaced meanwhile, so it is repeated up to this many times. */
-const CLUSTER_READS_MAX = 3;
+/** A workload as it is stored in REGISTRY. */
+export interface RegisteredWorkload extends WorkloadSpec {
+  /** The commit that put it in enforced mode. Undefined if it is not enforced or none was recorded. */
+  readonly enforcedAt: CommitPlace | undefined;
+}
 
-/** Reads the workloads and the Kubernetes policies from REGISTRY on demand, and caches them. */
+/** The keeper's projection of REGISTRY: workloads and Kubernetes policies, followed from first use. */
 export class Fleet {
   readonly #context: KeeperLogs;
-  readonly workloads: WorkloadCache;
+  readonly #follower: RegistryFollower;
+  readonly #workloads = new Map<string, RegisteredWorkload>();
   readonly #cluster: ClusterRecords;
-  /** The index record in `#cluster`. */
-  #index: StoredRecord | undefined;
+  /** The last result of `workloads`, and the number of changes since. */
+  #listed: { readonly all: readonly RegisteredWorkload[]; changes: number } | undefined;
+  #isStarted = false;
 
   constructor(context: KeeperLogs) {
-    this.#cluster = new ClusterRecords(context.names);
     this.#context = context;
-    this.workloads = new WorkloadCache(context.tasks, context.names);
+    this.#cluster = new ClusterRecords(context.names);
+    this.#follower = new RegistryFollower(context, {
+      apply: (stored, key) => {
+        if (this.#cluster.apply(stored) || key?.kind !== "workload") return;
+        const { id } = key;
+        const next = nextWorkload(this.#workloads.get(id), readWorkload(id, stored), registered);
+        if (next === undefined) this.#workloads.delete(id);
+        else this.#workloads.set(id, next);
+        if (this.#listed !== undefined) this.#listed.changes += 1;
+      },
+      lost: () => {
+        this.#workloads.clear();
+        this.#cluster.clear();
+        this.#listed = undefined;
+      },
+    });
+  }
+
+  /**
+   * Returns all workloads; an unchanged one stays the same object. Returns the previous array unless
+   * more than the share `tolerance` of them has changed since. Throws EffectFailed.
+   */
+  *workloads(tolerance = 0): Task<readonly RegisteredWorkload[]> {
+    yield* this.#catchUp();
+    if (this.#listed === undefined || this.#listed.changes > this.#listed.all.length * tolerance) {
+      this.#listed = { all: [...this.#workloads.values()], changes: 0 };
+    }
+    return this.#listed.all;
   }
 
   /** Returns all workloads, taking into account commits that weakened them. Throws EffectFailed. */
   *members(): Task<readonly RegisteredWorkload[]> {
     const { log } = this.#context.config;
-    return (yield* this.workloads.all()).map((record) => {
-      const { id, enforcedAt } = record;
-      const enforced = record.enforced && !isLaterCommit(log.weakenedBy(id), enforcedAt);
-      return { ...record, enforced, enforcedAt: enforced ? enforcedAt : undefined };
+    return (yield* this.workloads()).map((record) => {
+      const enforced = isStillEnforced(record, log.weakenedBy(record.id));
+      return { ...record, enforced, enforcedAt: enforced ? record.enforcedAt : undefined };
     });
   }
 
   /** Adds the Kubernetes policies to a configuration that follows them. Throws EffectFailed. */
   *merge(configuration: Configuration): Task<Configuration> {
     if (!followsCluster(configuration)) return configuration;
-    yield* this.#readCluster();
+    yield* this.#catchUp();
     return withClusterPolicies(configuration, this.#cluster);
   }
 
-  /** Reads the `k.` records until the index that was read is the latest one. */
-  *#readCluster(): Task<void> {
-    const { names, tasks } = this.#context;
-    const keys = {
-      stream: "REGISTRY",
-      filters: [names.clusterAll],
-      from: "last-per-subject",
-    } as const;
-    for (let tries = 0; tries < CLUSTER_READS_MAX; tries += 1) {
-      const latest = yield* readLast("REGISTRY", names.clusterIndex);
-      const known = this.#index;
-      if (latest?.sequence === known?.sequence && latest?.timeUnixMs === known?.timeUnixMs) return;
-      const stored: StoredRecord[] = [];
-      yield* scan(tasks, keys, (record) => {
-        stored.push(record);
-      });
-      this.#index = stored.findLast(({ subject }) => subject === names.clusterIndex);
-      this.#cluster.clear();
-      for (const record of stored) this.#cluster.apply(record);
-    }
+  #catchUp(): Task<void> {
+    if (!this.#isStarted) this.#follower.start();
+    this.#isStarted = true;
+    return this.#follower.catchUp();
   }
+}
+
+function registered(record: WorkloadRecord): RegisteredWorkload {
+  return { ...workloadSpec(record), enforcedAt: record.enforcedAt };
 }

@@ -74,7 +74,6 @@ class Keeper implements ServiceReducer {
   readonly #head: HeadTree;
   readonly #logs: VersionReader<KeeperPartition>;
   readonly #held: HoldMonitor;
-  readonly #fleet: Fleet;
   readonly #heldOperation: Operations;
   readonly #owners: readonly PartitionOwner[];
   readonly #operations: Operations;
@@ -154,7 +153,6 @@ class Keeper implements ServiceReducer {
       this.#slots.owned.has(COLLECTOR_SLOT),
     );
     const fleet = new Fleet(context);
-    this.#fleet = fleet;
     const committer = new Committer({ context, blobs, admission, fleet, held, head });
     const confirming = new RollbackTimer(context, (waiting) => committer.rollBack(waiting));
     this.#confirmWatch = confirming;
@@ -207,7 +205,6 @@ class Keeper implements ServiceReducer {
         break;
       case "reconnected":
         this.#held.reconnected();
-        this.#fleet.workloads.reconnected();
         for (const owner of this.#owners) owner.reconnected();
         break;
       case "failed":

@@ -18,9 +18,7 @@ export class ClusterRecords {
   readonly #names: Names;
   readonly #prefix: string;
   #index: ClusterPolicyIndex | undefined;
-  #rulesets = new Map<string, StoredRuleset>();
-  /** The rulesets from before `clear`. Reusing them saves decoding and rendering them again. */
-  #former = new Map<string, StoredRuleset>();
+  readonly #rulesets = new Map<string, StoredRuleset>();
   #sequence = 0;
 
   constructor(names: Names) {
@@ -53,23 +51,15 @@ export class ClusterRecords {
       this.#index = isRemoval(record) ? undefined : readMessage(ClusterPolicyIndexSchema, payload);
     } else if (subject === this.#names.clusterRuleset(digest)) {
       if (isRemoval(record)) this.#rulesets.delete(digest);
-      else this.#put({ digest, text: new TextDecoder().decode(payload) });
+      else this.#rulesets.set(digest, { digest, text: new TextDecoder().decode(payload) });
     }
     return true;
   }
 
   /** Forgets all records. Call it before reading REGISTRY from the start. */
   clear(): void {
-    this.#former = this.#rulesets;
-    this.#rulesets = new Map();
+    this.#rulesets.clear();
     this.#index = undefined;
     this.#sequence = 0;
-  }
-
-  #put(ruleset: StoredRuleset): void {
-    const { digest, text } = ruleset;
-    const known = this.#rulesets.get(digest) ?? this.#former.get(digest);
-    this.#former.delete(digest);
-    this.#rulesets.set(digest, known?.text === text ? known : ruleset);
   }
 }

@@ -19,7 +19,7 @@ export function whyNotForInstance({ agent, placement }: Guest, logs: Logs): stri
   }
   const refusal = refused.get(agent.workload);
   if (!isKnown && refusal !== undefined) return `not rendered: ${refusal}`;
-  return (inputs?.registryRevision ?? 0n) > logs.registry.revision
+  return (inputs?.registryRevision ?? 0n) > logs.registryRevision
     ? "the gateway has not yet read the registry that the policy is from"
     : "";
 }
@@ -47,7 +47,7 @@ export function hasDeparted(guest: Guest, logs: Logs): boolean {
   const { inputs } = sync;
   const { generation, head } = logs.config;
   if (head === undefined || !(logs.hasInputs(inputs) || isOverruled(guest, logs))) return false;
-  if (inputs?.generation === generation && inputs.registryRevision > logs.registry.revision) {
+  if (inputs?.generation === generation && inputs.registryRevision > logs.registryRevision) {
     return false;
   }
   const { registry } = logs;

@@ -9,6 +9,7 @@ import {
   type AppliedVersionRecord,
   Checkpoints,
   ConfigLog,
+  RegistryFollower,
   UnchangedLog,
   VersionLog,
   VersionReader,
@@ -39,7 +40,8 @@ interface LogEvents {
  * push from. A stream that was recreated or rolled back is read again.
  */
 export class Logs {
-  readonly registry: WorkloadKeyIndex;
+  readonly registry = new WorkloadKeyIndex();
+  readonly #follower: RegistryFollower;
   readonly #context: GatewayContext;
   readonly #environment: string;
   readonly #events: LogEvents;
@@ -57,6 +59,7 @@ export class Logs {
   #knownInputs = new WeakSet<Inputs>();
   /** The registry revision that the last VERSIONS record is from. */
   #renderedRevision = 0n;
+  #isRegistryBehind = false;
   #isRereading = false;
   #config = new ConfigLog("ids");
   /** Evidence that a commit once existed, to distinguish a lost store from a new one. May be empty. */
@@ -67,7 +70,27 @@ export class Logs {
     this.#context = context;
     this.#environment = environment;
     this.#events = events;
-    this.registry = new WorkloadKeyIndex(context.names);
+    this.#follower = new RegistryFollower(context, {
+      headersOnly: true,
+      apply: (record, key) => {
+        if (key?.kind === "workload" && this.registry.apply(key.id, record))
+          events.registered(key.id);
+        // Guests wait until the gateway has read the revision that their heads are from.
+        if (this.#isRegistryBehind && this.registryRevision >= this.#renderedRevision) {
+          this.#isRegistryBehind = false;
+          events.moved();
+        }
+      },
+      caughtUp: () => {
+        this.registry.guests.markCaughtUp();
+        events.moved();
+      },
+      lost: () => {
+        this.registry.clear();
+        this.#isRegistryBehind = true;
+        events.registryLost();
+      },
+    });
     this.#keepers = new HoldStatusPoller(context, events.moved);
     this.#versions = new VersionLog(
       context.names,
@@ -100,24 +123,9 @@ export class Logs {
         this.#knownInputs = new WeakSet();
       },
     });
+    this.#follower.start();
+    // The follower delivers no payloads. Owner keys need theirs, and are never removed.
     const registry = { stream: "REGISTRY", from: "last-per-subject" } as const;
-    this.read({ ...registry, filters: [names.registryAll], headersOnly: true }, "REGISTRY", {
-      record: (record) => {
-        const wasBehind = this.registry.revision < this.#renderedRevision;
-        const changed = this.registry.applyRecord(record);
-        if (changed !== undefined) this.#events.registered(changed);
-        // Guests wait until the gateway has read the revision that their heads are from.
-        if (wasBehind && this.registry.revision >= this.#renderedRevision) this.#events.moved();
-      },
-      caughtUp: (sequence) => {
-        this.registry.advanceTo(sequence);
-        this.registry.guests.markCaughtUp();
-      },
-      lost: () => {
-        this.registry.clear();
-        this.#events.registryLost();
-      },
-    });
     this.read({ ...registry, filters: [names.registryOwners] }, "owners of REGISTRY", {
       record: (record) => {
         this.registry.owners.add(record);
@@ -154,7 +162,14 @@ export class Logs {
 
   /** A message naming the logs that are still being read; empty once all have caught up. */
   get loading(): string {
-    return this.#unread.size === 0 ? "" : `reading ${[...this.#unread].join(", ")}`;
+    const { isCaughtUp } = this.#follower;
+    if (isCaughtUp && this.#unread.size === 0) return "";
+    return `reading ${[...this.#unread, ...(isCaughtUp ? [] : ["REGISTRY"])].join(", ")}`;
+  }
+
+  /** The REGISTRY sequence read so far. */
+  get registryRevision(): number {
+    return this.#follower.revision;
   }
 
   /** Why the control plane is held; empty if it is not. A new installation is not held. */
@@ -256,6 +271,7 @@ export class Logs {
     const { partition, log } = taken;
     const { unreadEpoch, inputs } = log;
     this.#renderedRevision = inputs?.registryRevision ?? 0n;
+    this.#isRegistryBehind = this.registryRevision < this.#renderedRevision;
     if (unreadEpoch > (this.#rereadEpochs.get(partition) ?? 0n)) {
       // The record is in an epoch whose start was not read: the log was rolled back and grew again
       // within the range that a checkpoint covers.

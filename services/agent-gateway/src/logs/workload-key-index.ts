@@ -1,12 +1,5 @@
 import type { StoredRecord } from "@ringwall/actor";
-import {
-  copyString,
-  HEADER,
-  isRemoval,
-  type Names,
-  parseRegistryKey,
-  TakeoverHistory,
-} from "@ringwall/streams";
+import { copyString, HEADER, isRemoval, TakeoverHistory } from "@ringwall/streams";
 import { GuestIndex } from "./guest-index.ts";
 
 /**
@@ -19,32 +12,12 @@ export class WorkloadKeyIndex {
   readonly #keys = new Map<string, string>();
   readonly #retired = new Map<string, string>();
   readonly #hostNetwork = new Set<string>();
-  readonly #names: Names;
-  #revision = 0;
-
-  constructor(names: Names) {
-    this.#names = names;
-  }
-
-  /** The REGISTRY sequence read so far. */
-  get revision(): number {
-    return this.#revision;
-  }
-
-  /** Notes that everything up to a sequence has been delivered. */
-  advanceTo(sequence: number): void {
-    this.#revision = Math.max(this.#revision, sequence);
-  }
 
   /**
-   * Applies a record. Returns the workload's id if it was added or removed, or if its keys or its
+   * Applies a workload's record. Returns true if it was added or removed, or if its keys or its
    * entry in `guests` changed.
    */
-  applyRecord(record: StoredRecord): string | undefined {
-    this.advanceTo(record.sequence);
-    const key = parseRegistryKey(this.#names, record.subject);
-    if (key?.kind !== "workload") return undefined;
-    const { id } = key;
+  apply(id: string, record: StoredRecord): boolean {
     const retired = record.headers[HEADER.retiredKeys];
     if (retired === undefined) {
       this.#retired.delete(id);
@@ -57,11 +30,11 @@ export class WorkloadKeyIndex {
       this.#hostNetwork.add(copyString(id));
     }
     const hasGuestChange = this.guests.apply(id, record);
-    if (isRemoval(record)) return this.#keys.delete(id) ? id : undefined;
+    if (isRemoval(record)) return this.#keys.delete(id);
     const keys = record.headers[HEADER.keys] ?? "";
-    if (this.#keys.get(id) === keys) return hasGuestChange ? id : undefined;
+    if (this.#keys.get(id) === keys) return hasGuestChange;
     this.#keys.set(copyString(id), copyString(keys));
-    return id;
+    return true;
   }
 
   /** Returns the public keys that are authorized for a workload. */
@@ -112,6 +85,5 @@ export class WorkloadKeyIndex {
     this.#retired.clear();
     this.#hostNetwork.clear();
     this.guests.clear();
-    this.#revision = 0;
   }
 }

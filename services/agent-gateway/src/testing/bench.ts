@@ -57,6 +57,8 @@ export class Bench {
   readonly #stored = new Map<string, StoredRecord>();
   /** Monotonic due times of the timers, by id. */
   readonly #timers = new Map<string, number>();
+  /** The REGISTRY sequence that was delivered last. */
+  #registryEnd = 0;
 
   constructor(instance = "gw1") {
     this.instance = instance;
@@ -97,6 +99,7 @@ export class Bench {
 
   /** Sends `caught-up` to every reader of a stream. */
   caughtUp(stream: string, sequence: number): void {
+    if (stream === "REGISTRY") this.#registryEnd = sequence;
     for (const { reader } of this.#following(stream)) {
       this.step({ kind: "caught-up", reader, sequence });
     }
@@ -135,6 +138,7 @@ export class Bench {
   record(stream: string, init: Partial<StoredRecord> & Pick<StoredRecord, "subject">): void {
     const empty = { sequence: 1, payload: new Uint8Array(), headers: {}, timeUnixMs: this.wallMs };
     const record = { ...empty, ...init };
+    if (stream === "REGISTRY") this.#registryEnd = record.sequence;
     if (stream === "CONTENT") this.#stored.set(record.subject, record);
     for (const { reader, filters } of this.#following(stream)) {
       if (
@@ -173,7 +177,9 @@ export class Bench {
     if (effect.kind === "again") {
       this.step({ kind: "again", tag: effect.tag });
     } else if (effect.kind === "stream-info") {
-      this.step({ kind: "stream-info", tag: effect.tag, ...this.info });
+      const registry = { ...INFO, lastSequence: this.#registryEnd };
+      const info = effect.stream === "REGISTRY" ? registry : this.info;
+      this.step({ kind: "stream-info", tag: effect.tag, ...info });
     } else if (effect.kind === "read-last" && this.#stored.has(effect.subject)) {
       this.step({ kind: "read", tag: effect.tag, record: this.#stored.get(effect.subject) });
     }

@@ -29,7 +29,7 @@ it("listing members throws while the registry is re-read, so a partial list cann
     context.tasks.handleMessage({ kind: "record", reader, record });
   };
 
-  estate.read();
+  estate.start();
   const first = follow();
   read(first, "db", 1);
   read(first, "web", 2);
@@ -37,7 +37,7 @@ it("listing members throws while the registry is re-read, so a partial list cann
   expect(members()).toEqual(["db", "web"]);
 
   monotonicMs = 24 * 3_600_000;
-  estate.reconnected();
+  read(first, "web", 4);
   const second = follow();
   expect(members).toThrow("the registry is still loading");
   read(second, "db", 1);

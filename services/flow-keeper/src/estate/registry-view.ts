@@ -5,17 +5,15 @@ import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
 import {
   ClusterRecords,
   type ConfigLog,
-  isLaterCommit,
-  parseRegistryKey,
+  isStillEnforced,
+  nextWorkload,
+  RegistryFollower,
   readWorkload,
 } from "@ringwall/streams";
 import { type CommitPlace, type FlowParty, FlowPartySchema, NodeRole } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import { AddressHistory } from "./address-history.ts";
 import { FormerGuests } from "./former-guests.ts";
-
-/** Tombstones expire after a day, so a reconnect after this long without records re-reads all. */
-const RELOAD_AFTER_MS = 12 * 3_600_000;
 
 interface Member {
   readonly spec: WorkloadSpec;
@@ -35,22 +33,28 @@ export class RegistryView {
   readonly addresses = new AddressHistory();
   readonly cluster: ClusterRecords;
   readonly formerGuests = new FormerGuests();
-  readonly #context: FlowContext;
-  readonly #caughtUp: () => void;
+  readonly #follower: RegistryFollower;
   readonly #members = new Map<string, Member>();
-  #isCurrent = false;
-  #end: () => void = () => undefined;
-  #lastRecordMs = 0;
 
   constructor(context: FlowContext, caughtUp: () => void) {
     this.cluster = new ClusterRecords(context.names);
-    this.#context = context;
-    this.#caughtUp = caughtUp;
+    this.#follower = new RegistryFollower(context, {
+      apply: (stored, key) => {
+        if (key?.kind === "workload") this.#applyWorkload(key.id, stored);
+        else this.cluster.apply(stored);
+      },
+      caughtUp,
+      lost: () => {
+        this.#members.clear();
+        this.addresses.clear();
+        this.cluster.clear();
+      },
+    });
   }
 
   /** True once the records that existed at the start of the read have been applied. */
   get isCurrent(): boolean {
-    return this.#isCurrent;
+    return this.#follower.isCaughtUp;
   }
 
   /**
@@ -58,36 +62,13 @@ export class RegistryView {
    * could wrongly appear to deny nothing, and workloads would be taken for unknown sources.
    */
   checkCurrent(): void {
-    if (!this.#isCurrent) {
+    if (!this.isCurrent) {
       throw new ApiFailure("unavailable", "the registry is still loading; try again shortly");
     }
   }
 
-  /** Starts reading REGISTRY from scratch. */
-  read(): void {
-    const { names, tasks } = this.#context;
-    this.#end();
-    this.#isCurrent = false;
-    this.#members.clear();
-    this.addresses.clear();
-    this.cluster.clear();
-    const filters = [names.registryAll];
-    this.#end = tasks.follow(
-      { stream: "REGISTRY", filters, from: "last-per-subject" },
-      {
-        record: (record) => this.#applyRecord(record),
-        caughtUp: () => {
-          this.#isCurrent = true;
-          this.#caughtUp();
-        },
-        lost: () => this.read(),
-      },
-    );
-  }
-
-  /** Handles a NATS reconnect, re-reading REGISTRY if removals may have been missed. */
-  reconnected(): void {
-    if (this.#context.moment().monotonicMs - this.#lastRecordMs > RELOAD_AFTER_MS) this.read();
+  start(): void {
+    this.#follower.start();
   }
 
   /**
@@ -97,7 +78,8 @@ export class RegistryView {
   members(log: ConfigLog): readonly WorkloadSpec[] {
     this.checkCurrent();
     return Array.from(this.#members.values(), ({ spec, enforcedAt }) => {
-      const enforced = spec.enforced && !isLaterCommit(log.weakenedBy(spec.id), enforcedAt);
+      const mark = { enforced: spec.enforced, enforcedAt };
+      const enforced = isStillEnforced(mark, log.weakenedBy(spec.id));
       return enforced === spec.enforced ? spec : { ...spec, enforced };
     });
   }
@@ -140,28 +122,27 @@ export class RegistryView {
     });
   }
 
-  #applyRecord(stored: StoredRecord): void {
-    const { names, moment } = this.#context;
-    this.#lastRecordMs = moment().monotonicMs;
-    if (this.cluster.apply(stored)) return;
-    const key = parseRegistryKey(names, stored.subject);
-    const record = key?.kind === "workload" ? readWorkload(key.id, stored) : "unreadable";
-    // Keep the previous value: a corrupt record is not a removal.
-    if (key?.kind !== "workload" || record === "unreadable") return;
+  #applyWorkload(id: string, stored: StoredRecord): void {
+    const before = this.#members.get(id);
+    const record = readWorkload(id, stored);
+    const spec = nextWorkload(before?.spec, record, workloadSpec);
+    if (record === "unreadable") {
+      if (before && spec) this.#members.set(id, { ...before, spec });
+      return;
+    }
     const present = record === "removed" ? undefined : record;
     const timeS = Math.floor(stored.timeUnixMs / 1_000);
-    this.addresses.record(key.id, present, timeS);
-    const before = this.#members.get(key.id);
+    this.addresses.record(id, present, timeS);
     if (before !== undefined && before.host !== "" && before.host !== present?.host) {
       this.formerGuests.add(before.spec, before.host, timeS);
     }
-    if (present === undefined) {
-      this.#members.delete(key.id);
+    if (present === undefined || spec === undefined) {
+      this.#members.delete(id);
     } else {
       const { host, hostNetwork, keys, enforcedAt, node } = present;
       const isOnHostNetwork = hostNetwork && keys.length === 0;
-      const [spec, isNode] = [workloadSpec(present), present.nodeRole === NodeRole.NODE];
-      this.#members.set(key.id, { spec, host, isOnHostNetwork, node, isNode, enforcedAt });
+      const isNode = present.nodeRole === NodeRole.NODE;
+      this.#members.set(id, { spec, host, isOnHostNetwork, node, isNode, enforcedAt });
     }
   }
 }

@@ -13,11 +13,7 @@ function writing(v: string): Registry {
   const record = create(WorkloadRecordSchema, { id: "a", labels: { v } });
   const { subject } = storedRecord(NAMES, 1, { id: "a" });
   const payload = toBinary(WorkloadRecordSchema, record);
-  registry.writes.add(subject, {
-    key: { kind: "workload", partition: 0, id: "a" },
-    record,
-    payload,
-  });
+  registry.writes.add(subject, { record, payload });
   return registry;
 }
 

@@ -6,8 +6,7 @@ import type { WorkloadRecord } from "@ringwall/wire";
 const WRITES_MAX = 16_384;
 
 /** A workload's record that is about to be stored. */
-export interface OwnWrite {
-  readonly key: { readonly kind: "workload"; readonly partition: number; readonly id: string };
+interface OwnWrite {
   readonly record: WorkloadRecord;
   readonly payload: Uint8Array;
 }

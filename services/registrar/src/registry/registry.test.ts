@@ -1,4 +1,4 @@
-import { names } from "@ringwall/streams";
+import { names, partitionOf } from "@ringwall/streams";
 import { Presence } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { storedRecord, storedRemoval } from "../testing/stored.ts";
@@ -37,11 +37,11 @@ describe("the in-memory registry", () => {
     expect(fold.size).toBe(0);
   });
 
-  it("keeps the last good value when a new one cannot be decoded", () => {
+  it("serves the last good value as expired when a new one cannot be decoded", () => {
     const fold = registry();
     fold.apply(storedRecord(NAMES, 1, { id: "a", labels: { v: "1" } }));
     const broken = { ...storedRecord(NAMES, 2, { id: "a" }), payload: new Uint8Array([255]) };
-    expect(fold.apply(broken)?.change).toBeUndefined();
+    expect(fold.apply(broken)?.change?.after?.served.presence).toBe(Presence.EXPIRED);
     expect(fold.unreadable).toBe(1);
     expect(fold.get("a")?.record.labels).toEqual({ v: "1" });
     fold.apply(storedRecord(NAMES, 3, { id: "a" }));
@@ -80,30 +80,13 @@ describe("the in-memory registry", () => {
     expect([...addresses.shared]).toEqual([]);
   });
 
-  it("removes workloads that a rescan does not find, but keeps newer ones", () => {
+  it("ends watches, and keeps the fence, when it learns of a removal whose marker has expired", () => {
     const fold = registry();
-    for (const [index, id] of ["a", "b", "c"].entries()) {
-      fold.apply(storedRecord(NAMES, index + 1, { id }));
-    }
-    fold.beginScan(0);
-    fold.apply(storedRecord(NAMES, 1, { id: "a" }));
-    fold.apply(storedRecord(NAMES, 9, { id: "c" }));
-    expect(fold.endScan(8).map((change) => change.id)).toEqual(["b"]);
-    expect(fold.indexes.ids.all()).toEqual(["a", "c"]);
-  });
-
-  it.each([
-    ["holds an older value of a key", [storedRecord(NAMES, 5, { id: "a" })]],
-    ["ends before a key that it does not hold", []],
-  ])("detects a replaced stream when it %s", (_what, records) => {
-    const fold = registry();
-    fold.apply(storedRecord(NAMES, 9, { id: "a" }));
-    fold.beginScan(0);
-    for (const record of records) fold.apply(record);
-    fold.endScan(6);
-    expect(fold.contradiction).toContain("a was at 9");
-    fold.reset();
-    expect(fold.contradiction).toBeUndefined();
+    fold.apply(storedRecord(NAMES, 5, { id: "a" }));
+    fold.apply(storedRemoval(NAMES, 0, "a"));
+    fold.endScan(8);
+    expect([fold.size, fold.incarnation, fold.fence(partitionOf("a"))]).toEqual([0, 1, 5]);
+    expect(fold.log.since(5)).toBeUndefined();
   });
 
   it("allows a resume only from revisions after which no removal can have been missed", () => {

@@ -1,15 +1,15 @@
 import type { StoredRecord } from "@ringwall/actor";
 import {
   ClusterRecords,
+  MARKER_TTL_MS,
   type Names,
   PARTITIONS,
   parseRegistryKey,
   partitionOf,
   readWorkload,
 } from "@ringwall/streams";
-import type { WorkloadRecord } from "@ringwall/wire";
 import { ChangeLog } from "./change-log.ts";
-import { type OwnWrite, OwnWrites } from "./own-writes.ts";
+import { OwnWrites } from "./own-writes.ts";
 import { RecordInterner } from "./record-interner.ts";
 import { RegistryIndexes } from "./registry-indexes.ts";
 import {
@@ -17,18 +17,14 @@ import {
   type StoredWorkload,
   storedOwner,
   storedWorkload,
+  unreadableWorkload,
 } from "./stored-workload.ts";
-
-/**
- * How long a removal marker stays in REGISTRY. A reader that was disconnected longer must re-read.
- */
-export const MARKER_TTL_MS = 24 * 3_600_000;
 
 /**
  * A removal younger than this still has its marker, allowing for clock skew between server and
  * reader.
  */
-const MARKER_SAFE_AGE_MS = MARKER_TTL_MS - 3_600_000;
+const MARKER_SAFE_AGE_MS = (MARKER_TTL_MS * 23) / 24;
 
 /** A change of one workload. */
 export interface RegistryChange {
@@ -47,7 +43,7 @@ interface AppliedRecord {
 }
 
 /**
- * The in-memory view of REGISTRY, from which every instance serves reads. It changes only by
+ * The registrar's projection of REGISTRY, from which every instance serves reads. It changes only by
  * applying records in stream order, so its content always corresponds to its revision.
  */
 export class Registry {
@@ -70,8 +66,8 @@ export class Registry {
   #foreign = 0;
   #incarnation = 0;
   #revision = 0;
-  #scan: StreamScan | undefined;
-  #contradiction: string | undefined;
+  /** During the first read: removals since `recentUnixMs`, which follow `floor`, have their markers. */
+  #scan: { readonly recentUnixMs: number; floor?: number } | undefined;
 
   constructor(names: Names) {
     this.#names = names;
@@ -83,21 +79,16 @@ export class Registry {
     return this.#revision;
   }
 
-  /** The stream's incarnation number. Revisions from different incarnations are not comparable. */
+  /** Changes when the stream was replaced or a removal was missed. Watches must then start over. */
   get incarnation(): number {
     return this.#incarnation;
-  }
-
-  /** How a full scan contradicted the earlier in-memory state, or undefined if it did not. */
-  get contradiction(): string | undefined {
-    return this.#contradiction;
   }
 
   get size(): number {
     return this.#workloads.size;
   }
 
-  /** The number of keys with an unreadable value. Their last good value stays in use. */
+  /** The number of keys with an unreadable value. Their last good value is served as expired. */
   get unreadable(): number {
     return this.#unreadable.size;
   }
@@ -130,47 +121,40 @@ export class Registry {
   }
 
   /** Applies a record. Returns undefined if its key belongs to no partition. */
-  apply(stored: StoredRecord): AppliedRecord | undefined {
+  apply(
+    stored: StoredRecord,
+    key = parseRegistryKey(this.#names, stored.subject),
+  ): AppliedRecord | undefined {
     this.#revision = Math.max(this.#revision, stored.sequence);
     if (this.cluster.apply(stored)) return undefined;
-    const own = this.writes.take(stored);
-    const key = own?.key ?? parseRegistryKey(this.#names, stored.subject);
     if (key === undefined) {
       this.#foreign += 1;
       return undefined;
     }
-    this.#scan?.note(stored);
+    if (this.#scan && stored.timeUnixMs >= this.#scan.recentUnixMs) {
+      this.#scan.floor ??= stored.sequence - 1;
+    }
     const { partition } = key;
     this.#fences[partition] = Math.max(this.fence(partition), stored.sequence);
     if (key.kind === "owner") {
       this.#applyOwner(partition, stored);
       return { partition, change: undefined };
     }
-    this.#scan?.seen.add(key.id);
-    return { partition, change: this.#applyWorkload(key, stored, own?.record) };
+    if (stored.sequence > 0) return { partition, change: this.#applyWorkload(key, stored) };
+    this.#incarnation += 1;
+    return { partition, change: this.drop(key.id) };
   }
 
-  /**
-   * Starts a full scan of the stream. `endScan` removes the workloads that the scan did not see.
-   */
+  /** Call before the first read of the stream. */
   beginScan(wallMs: number): void {
-    this.#scan = new StreamScan(wallMs - MARKER_SAFE_AGE_MS);
+    this.#scan = { recentUnixMs: wallMs - MARKER_SAFE_AGE_MS };
   }
 
-  /** Ends the scan at `sequence` and removes the workloads that the stream does not have. */
-  endScan(sequence: number): RegistryChange[] {
-    const scan = this.#scan;
-    this.#scan = undefined;
+  /** Call after each full read, which skips replaced values and expired markers up to `sequence`. */
+  endScan(sequence: number): void {
     this.#revision = Math.max(this.#revision, sequence);
-    if (scan === undefined) return [];
-    this.log.raise(scan.floor(sequence), sequence);
-    const unseen = [...this.#workloads.values()].filter(({ record }) => !scan.seen.has(record.id));
-    const [stray] = unseen.filter((each) => each.sequence > sequence);
-    if (stray !== undefined) {
-      this.#contradiction ??= `${stray.record.id} was at ${stray.sequence}, the stream ends at ${sequence}`;
-    }
-    const gone = unseen.filter((each) => each.sequence <= sequence);
-    return gone.flatMap((each) => this.drop(each.record.id) ?? []);
+    this.log.raise(this.#scan?.floor ?? sequence, sequence);
+    this.#scan = undefined;
   }
 
   /** Removes a workload whose removal marker has expired already. */
@@ -192,31 +176,24 @@ export class Registry {
     this.#incarnation += 1;
     this.#revision = 0;
     this.#scan = undefined;
-    this.#contradiction = undefined;
   }
 
   #applyWorkload(
-    { id, partition }: OwnWrite["key"],
+    { id, partition }: Pick<RegistryChange, "id" | "partition">,
     stored: StoredRecord,
-    own: WorkloadRecord | undefined,
   ): RegistryChange | undefined {
     const before = this.#workloads.get(id);
-    if (before !== undefined && before.sequence >= stored.sequence) {
-      // A full scan returns each key's latest value, so a newer one in memory is a contradiction.
-      if (this.#scan !== undefined && before.sequence > stored.sequence) {
-        this.#contradiction ??= `${id} was at ${before.sequence}, it is at ${stored.sequence}`;
-      }
-      return undefined;
-    }
-    const record = own ?? readWorkload(id, stored);
-    if (record === "removed") return this.#remove(id, partition, stored.sequence);
-    if (record === "unreadable") {
-      this.#unreadable.add(id);
-      return undefined;
-    }
-    this.#unreadable.delete(id);
-    const { sequence } = stored;
-    const after = storedWorkload(this.#interner.intern(record), sequence, stored.payload);
+    const { sequence, payload } = stored;
+    if (before !== undefined && before.sequence >= sequence) return undefined;
+    const record = this.writes.take(stored)?.record ?? readWorkload(id, stored);
+    if (record === "removed") return this.#remove(id, partition, sequence);
+    if (record === "unreadable") this.#unreadable.add(id);
+    else this.#unreadable.delete(id);
+    const after =
+      record === "unreadable"
+        ? before && unreadableWorkload(before, sequence)
+        : storedWorkload(this.#interner.intern(record), sequence, payload);
+    if (after === undefined) return undefined;
     this.#workloads.set(id, after);
     return this.#changed({ id, partition, before, after, sequence });
   }
@@ -253,30 +230,6 @@ export class Registry {
     const { labels, rows } = before?.record ?? {};
     const former = labels && rows && { id, labels, rows };
     this.log.push({ id, sequence, removes: after === undefined, former });
-    // A full scan skips intermediate values, so the change log is incomplete up to here.
-    if (this.#scan !== undefined) this.log.raise(0, sequence);
     return change;
-  }
-}
-
-/** The state of one full scan of the stream. */
-class StreamScan {
-  readonly seen = new Set<string>();
-  readonly #recentFromUnixMs: number;
-  #firstRecent: number | undefined;
-
-  constructor(recentFromUnixMs: number) {
-    this.#recentFromUnixMs = recentFromUnixMs;
-  }
-
-  note(stored: StoredRecord): void {
-    if (this.#firstRecent === undefined && stored.timeUnixMs >= this.#recentFromUnixMs) {
-      this.#firstRecent = stored.sequence;
-    }
-  }
-
-  /** Returns the revision at or below which removal markers may have expired before the scan. */
-  floor(sequence: number): number {
-    return this.#firstRecent === undefined ? sequence : this.#firstRecent - 1;
   }
 }

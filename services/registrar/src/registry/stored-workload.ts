@@ -8,6 +8,7 @@ import {
   encoded,
   memoize,
   type PartitionOwner,
+  Presence,
   type RefusedRow,
   RefusedRowSchema,
   type RegistryPlace,
@@ -30,6 +31,8 @@ export interface StoredWorkload {
   readonly sequence: number;
   /** `served`, pre-encoded. Encoding it per request would dominate the cost of a list page. */
   readonly bytes: Encoded;
+  /** True if the stored value is unreadable, and `record` is the last one that was not. */
+  readonly isUnreadable?: true;
 }
 
 /** Separates a stored record's usable rows from its refused ones. */
@@ -47,6 +50,13 @@ export function storedWorkload(
   const served = refused.length === 0 ? record : { ...record, rows: record.rows.filter(isGood) };
   const bytes = encoded(served === record ? payload : toBinary(WorkloadRecordSchema, served));
   return { record, served, refused, sequence, bytes };
+}
+
+/** Serves a workload whose record is unreadable as expired, which is how `nextWorkload` renders it. */
+export function unreadableWorkload(known: StoredWorkload, sequence: number): StoredWorkload {
+  const served = { ...known.served, presence: Presence.EXPIRED };
+  const bytes = encoded(toBinary(WorkloadRecordSchema, served));
+  return { ...known, served, bytes, sequence, isUnreadable: true };
 }
 
 /** The value and position of a partition's OWNER key. */

@@ -1,6 +1,6 @@
 import { attempt, pause, type StoredRecord, type Task } from "@ringwall/actor";
 import { callService, Operations } from "@ringwall/bus";
-import { ALL_PARTITIONS, parseRegistryKey, partitionOf, TakeoverHistory } from "@ringwall/streams";
+import { ALL_PARTITIONS, partitionOf, type RegistryKey, TakeoverHistory } from "@ringwall/streams";
 import { type Inputs, Presence } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import { READ_QUEUE } from "../reads/read-operations.ts";
@@ -42,10 +42,8 @@ export class RevocationKeeper {
   }
 
   /** Call for each REGISTRY record, after `changed`. */
-  record(record: StoredRecord): void {
-    if (parseRegistryKey(this.#context.names, record.subject)?.kind === "owner") {
-      this.#takeOvers.add(record);
-    }
+  record(record: StoredRecord, key: RegistryKey | undefined): void {
+    if (key?.kind === "owner") this.#takeOvers.add(record);
     this.#list.markWatched(record.timeUnixMs);
   }
 

@@ -2,9 +2,8 @@ import { create, equals, type MessageInitShape, toBinary } from "@bufbuild/proto
 import { type BatchedRecord, EffectFailed } from "@ringwall/actor";
 import type { RecordStore } from "@ringwall/bus";
 import { CLUSTER_FORMAT, isIntact, type StoredRuleset } from "@ringwall/policy";
-import { ClusterRecords, HEADER, type Names, purgeHeaders } from "@ringwall/streams";
+import { ClusterRecords, HEADER, MARKER_TTL_MS, type Names, purgeHeaders } from "@ringwall/streams";
 import { type ClusterPolicyIndex, ClusterPolicyIndexSchema } from "@ringwall/wire";
-import { MARKER_TTL_MS } from "../registry/registry.ts";
 
 /** An atomic batch is full once it reaches this many records or this many bytes. */
 const MAX_BATCH_RECORDS = 128;

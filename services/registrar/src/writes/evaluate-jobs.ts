@@ -41,7 +41,9 @@ export function evaluateJobs(
       if (reports && reported && result.record !== record) break;
       reported ||= reports;
       if (record !== undefined && result.record === undefined) rememberRemoval(ownerKey, record);
-      record = result.record;
+      // Registering again replaces an unreadable value, even if it repeats the last readable one.
+      const repairs = before.isUnreadable && (reports || operation.kind === "admit");
+      record = repairs ? result.record && { ...result.record } : result.record;
     }
     results.push(result);
   }

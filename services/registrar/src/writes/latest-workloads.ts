@@ -13,10 +13,7 @@ export class LatestWorkloads {
 
   /** Returns the latest known state of a workload. */
   get(id: string): Current {
-    const ahead = this.#ahead.get(id);
-    if (ahead !== undefined) return ahead;
-    const stored = this.#registry.get(id);
-    return { record: stored?.record, sequence: stored?.sequence ?? 0 };
+    return this.#ahead.get(id) ?? this.#registry.get(id) ?? { record: undefined, sequence: 0 };
   }
 
   /** Records a stored write. Calls must be in sequence order. */

@@ -60,6 +60,7 @@ export interface Current {
   readonly record: WorkloadRecord | undefined;
   /** Revision of the record; 0 if there is none. */
   readonly sequence: number;
+  readonly isUnreadable?: true;
 }
 
 /** The result of applying an operation to a workload. */

@@ -352,10 +352,7 @@ export class PartitionWriter {
   #subjectOf({ id, record, payload }: WrittenWorkload): string {
     const { context, registry } = this.#host;
     const subject = context.names.registryWorkload(this.#partition, id);
-    if (record !== undefined) {
-      const key = { kind: "workload", partition: this.#partition, id } as const;
-      registry.writes.add(subject, { key, record, payload });
-    }
+    if (record !== undefined) registry.writes.add(subject, { record, payload });
     return subject;
   }
 

@@ -1,7 +1,6 @@
 import type { Headers } from "@ringwall/actor";
-import { HEADER, purgeHeaders } from "@ringwall/streams";
+import { HEADER, MARKER_TTL_MS, purgeHeaders } from "@ringwall/streams";
 import { type WorkloadRecord, WorkloadRecordSchema } from "@ringwall/wire";
-import { MARKER_TTL_MS } from "../registry/registry.ts";
 import type { Job } from "./job.ts";
 import type { Result } from "./operation.ts";
 

@@ -20,6 +20,8 @@ interface RenderGateDeps {
   readonly isCurrent: () => boolean;
   /** Returns the current read position in CONFIG and REGISTRY. Undefined if there is no commit. */
   readonly read: () => Inputs | undefined;
+  /** Returns a workload that rules may deny, but whose labels and addresses are unknown. */
+  readonly unknownPeer: () => string | undefined;
   /** Called when the version-keepers' answer changes. */
   readonly changed: () => void;
 }
@@ -87,7 +89,10 @@ export class RenderGate {
     if (state.kind === "pending") {
       return { kind: "reading-commit", text: `reading commit ${log.head.id.slice(0, 12)}` };
     }
-    return state.kind === "bad" ? held(state.reason) : undefined;
+    if (state.kind === "bad") return held(state.reason);
+    const peer = this.#deps.unknownPeer();
+    if (peer === undefined) return undefined;
+    return held(`the record of ${peer} can't be read, and rules may deny it; register it again`);
   }
 
   /** True once the keepers have confirmed this run's inputs. */

@@ -250,7 +250,7 @@ export class PartitionWriter {
     if (inputs.registryRevision < BigInt(registry.markedAt(this.#partition))) return false;
     const full = position.emitted === undefined || this.#requestFullBatch;
     // A full batch would report a workload with an unreadable record as removed.
-    const blocked = full && registry.unreadableIn(this.#partition).length > 0;
+    const blocked = full && [...registry.unreadable.values()].includes(this.#partition);
     if (blocked) context.outbox.count("ringwall_render_blocked_total");
     return !blocked;
   }

@@ -1,5 +1,6 @@
+import type { StoredRecord } from "@ringwall/actor";
 import { type Configuration, followsCluster, withClusterPolicies } from "@ringwall/policy";
-import type { ClusterRecords } from "@ringwall/streams";
+import { ClusterRecords, type Names } from "@ringwall/streams";
 
 /** How long rendering waits for the registrar to finish changing pods and policies together. */
 const UPDATE_WAIT_MS = 1_000;
@@ -7,20 +8,26 @@ const UPDATE_WAIT_MS = 1_000;
 /** Merges a Kubernetes cluster's policies into the configuration that is rendered. */
 export class ClusterInput {
   readonly #records: ClusterRecords;
-  #last: { authored: Configuration; sequence: number; merged: Configuration } | undefined;
+  #last: { authored: Configuration; merged: Configuration } | undefined;
   /** Monotonic time at which a render first had to wait for the current update. */
   #waitingSinceMs: number | undefined;
 
-  constructor(records: ClusterRecords) {
-    this.#records = records;
+  constructor(names: Names) {
+    this.#records = new ClusterRecords(names);
+  }
+
+  /** Applies a REGISTRY record. Returns false if it is not part of the cluster's policies. */
+  apply(record: StoredRecord): boolean {
+    const isApplied = this.#records.apply(record);
+    if (isApplied) this.#last = undefined;
+    return isApplied;
   }
 
   /** Returns the merged configuration. It is the same object until an input changes. */
   merge(authored: Configuration): Configuration {
-    const { sequence, index } = this.#records;
-    if (index?.updating !== true) this.#waitingSinceMs = undefined;
-    if (this.#last?.authored !== authored || this.#last.sequence !== sequence) {
-      this.#last = { authored, sequence, merged: withClusterPolicies(authored, this.#records) };
+    if (this.#records.index?.updating !== true) this.#waitingSinceMs = undefined;
+    if (this.#last?.authored !== authored) {
+      this.#last = { authored, merged: withClusterPolicies(authored, this.#records) };
     }
     return this.#last.merged;
   }

@@ -1,57 +1,22 @@
 import type { StoredRecord } from "@ringwall/actor";
 import type { SourceChange } from "@ringwall/engine";
 import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
-import {
-  ClusterRecords,
-  isLaterCommit,
-  type Names,
-  parseRegistryKey,
-  readWorkload,
-} from "@ringwall/streams";
+import { isStillEnforced, nextWorkload, readWorkload } from "@ringwall/streams";
 import type { CommitPlace } from "@ringwall/wire";
 
-/** The effect of one REGISTRY record. */
-export type RegistryChange =
-  | { readonly kind: "change"; readonly id: string; readonly change: SourceChange }
-  /** The record is not a workload but a partition's owner key. */
-  | { readonly kind: "none" }
-  /** The record is part of the Kubernetes cluster's policies. */
-  | { readonly kind: "cluster" }
-  | { readonly kind: "unreadable"; readonly id: string };
-
-/** The renderer's view of REGISTRY: all workloads, and the revision read so far. */
+/** The renderer's projection of REGISTRY's workloads. */
 export class RegistryFeed {
-  readonly cluster: ClusterRecords;
-  readonly #names: Names;
   readonly #workloads = new Map<string, WorkloadSpec>();
   /** Stored `enforced` marks, each with the commit that justified it. */
   readonly #marks = new Map<string, CommitPlace | undefined>();
   /** The last commit that weakened a workload. */
   readonly #weakened = new Map<string, CommitPlace>();
-  /** Workloads whose latest record is unreadable, by partition. */
-  readonly #unreadable = new Map<number, Set<string>>();
+  /** Workloads whose latest record is unreadable, each with its partition. */
+  readonly #unreadable = new Map<string, number>();
   /** By partition, the sequence of the newest record that added a mark. */
   readonly #markedAt = new Map<number, number>();
   /** Partitions in which the record of a workload with an instance has changed. */
   #withInstances = new Set<number>();
-  #revision = 0;
-  #hasGap = false;
-  #last = { sequence: 0, timeUnixMs: 0 };
-
-  constructor(names: Names) {
-    this.#names = names;
-    this.cluster = new ClusterRecords(names);
-  }
-
-  /** The REGISTRY sequence read so far. */
-  get revision(): number {
-    return this.#revision;
-  }
-
-  /** When the record at that revision was stored, Unix milliseconds; 0 if it was not read. */
-  get timeUnixMs(): number {
-    return this.#last.sequence === this.#revision ? Math.trunc(this.#last.timeUnixMs) : 0;
-  }
 
   get size(): number {
     return this.#workloads.size;
@@ -79,17 +44,8 @@ export class RegistryFeed {
   }
 
   #isEnforced(id: string): boolean {
-    return this.#marks.has(id) && !isLaterCommit(this.#weakened.get(id), this.#marks.get(id));
-  }
-
-  /**
-   * True if a sequence was skipped since the last call, because a later record replaced it. Until
-   * that later record is read, the view is a state that never existed.
-   */
-  takeGap(): boolean {
-    const hadGap = this.#hasGap;
-    this.#hasGap = false;
-    return hadGap;
+    const mark = { enforced: this.#marks.has(id), enforcedAt: this.#marks.get(id) };
+    return isStillEnforced(mark, this.#weakened.get(id));
   }
 
   /**
@@ -103,14 +59,9 @@ export class RegistryFeed {
     return partitions;
   }
 
-  /** Notes that everything up to a sequence has been delivered. */
-  advanceTo(sequence: number): void {
-    this.#revision = Math.max(this.#revision, sequence);
-  }
-
-  /** Returns the partition's workloads whose latest record this build cannot read. */
-  unreadableIn(partition: number): readonly string[] {
-    return [...(this.#unreadable.get(partition) ?? [])];
+  /** The workloads whose latest record this build cannot read, each with its partition. */
+  get unreadable(): ReadonlyMap<string, number> {
+    return this.#unreadable;
   }
 
   /** Returns the REGISTRY sequence of the partition's newest `enforced` mark, or 0 if none. */
@@ -118,38 +69,24 @@ export class RegistryFeed {
     return this.#markedAt.get(partition) ?? 0;
   }
 
-  fold(record: StoredRecord): RegistryChange {
-    this.#hasGap ||= record.sequence > this.#revision + 1;
-    this.advanceTo(record.sequence);
-    this.#last = { sequence: record.sequence, timeUnixMs: record.timeUnixMs };
-    if (this.cluster.apply(record)) return { kind: "cluster" };
-    const key = parseRegistryKey(this.#names, record.subject);
-    if (key?.kind !== "workload") return { kind: "none" };
-    const { id, partition } = key;
-    const unreadable = this.#unreadable.get(partition);
-    unreadable?.delete(id);
-    const workload = readWorkload(id, record);
-    if (workload === "removed") {
+  /** Applies a workload's record, and returns the change for the engine. */
+  apply(id: string, partition: number, stored: StoredRecord): SourceChange {
+    const value = readWorkload(id, stored);
+    if (value === "unreadable") this.#unreadable.set(id, partition);
+    else this.#unreadable.delete(id);
+    if (value !== "unreadable") this.#marks.delete(id);
+    const known = this.#workloads.get(id);
+    const workload = nextWorkload(known, value, (record) => {
+      if (record.instance !== "") this.#withInstances.add(partition);
+      if (record.enforced) this.#marks.set(id, record.enforcedAt);
+      return { ...workloadSpec(record), enforced: this.#isEnforced(id) };
+    });
+    if (workload === undefined) {
       this.#workloads.delete(id);
-      this.#marks.delete(id);
-      return { kind: "change", id, change: { kind: "removal", id } };
+      return { kind: "removal", id };
     }
-    if (workload === "unreadable") {
-      // Keep the previous value: a corrupt record is not a removal.
-      this.#unreadable.set(partition, (unreadable ?? new Set()).add(id));
-      return { kind: "unreadable", id };
-    }
-    if (workload.instance !== "") this.#withInstances.add(partition);
-    if (workload.enforced) {
-      this.#marks.set(id, workload.enforcedAt);
-    } else {
-      this.#marks.delete(id);
-    }
-    const spec = { ...workloadSpec(workload), enforced: this.#isEnforced(id) };
-    if (spec.enforced && this.#workloads.get(id)?.enforced !== true) {
-      this.#markedAt.set(partition, record.sequence);
-    }
-    this.#workloads.set(id, spec);
-    return { kind: "change", id, change: { kind: "workload", workload: spec } };
+    if (workload.enforced && !known?.enforced) this.#markedAt.set(partition, stored.sequence);
+    this.#workloads.set(id, workload);
+    return { kind: "workload", workload };
   }
 }

@@ -1,6 +1,6 @@
 import { type Context, type StoredRecord, type Task, yieldToMailbox } from "@ringwall/actor";
 import { presenceName } from "@ringwall/policy";
-import { type Names, parseRegistryKey, readStatusPage, readWorkload } from "@ringwall/streams";
+import { type Names, RegistryFollower, readStatusPage, readWorkload } from "@ringwall/streams";
 import {
   AgentState,
   decodeReason,
@@ -30,42 +30,40 @@ export class FleetObserver {
   /** Pages are decoded on demand, because a rollout rewrites them often. */
   readonly #undecoded = new Map<string, StoredRecord>();
   readonly #pages = new Map<string, { storedMs: number; agents: readonly AgentSummary[] }>();
-  readonly #catchingUp = new Set(["REGISTRY", "STATUS"]);
+  readonly #registry: RegistryFollower;
+  #isStatusRead = false;
 
   /** Starts readers that end with `tasks.dropAll()`. */
   constructor(tasks: Context, names: Names) {
-    const follow = (stream: string, record: (stored: StoredRecord) => void, clear: () => void) =>
-      tasks.keepFollowing(
-        { stream, from: "last-per-subject" },
-        {
-          record,
-          caughtUp: () => this.#catchingUp.delete(stream),
-          lost: () => {
-            this.#catchingUp.add(stream);
-            clear();
-          },
+    this.#registry = new RegistryFollower(
+      { tasks, names },
+      {
+        apply: (stored, key) => key?.kind === "workload" && this.#applyWorkload(key.id, stored),
+        lost: () => {
+          this.#offline.clear();
+          this.#isPresent.clear();
         },
-      );
-    follow(
-      "REGISTRY",
-      (stored) => this.#handleRegistryRecord(names, stored),
-      () => {
-        this.#offline.clear();
-        this.#isPresent.clear();
       },
     );
-    follow(
-      "STATUS",
-      (stored) => this.#undecoded.set(stored.subject, stored),
-      () => {
-        this.#undecoded.clear();
-        this.#pages.clear();
+    this.#registry.start();
+    tasks.keepFollowing(
+      { stream: "STATUS", from: "last-per-subject" },
+      {
+        record: (stored) => this.#undecoded.set(stored.subject, stored),
+        caughtUp: () => {
+          this.#isStatusRead = true;
+        },
+        lost: () => {
+          this.#isStatusRead = false;
+          this.#undecoded.clear();
+          this.#pages.clear();
+        },
       },
     );
   }
 
   get isCaughtUp(): boolean {
-    return this.#catchingUp.size === 0;
+    return this.#registry.isCaughtUp && this.#isStatusRead;
   }
 
   /** The hosts whose lease has lapsed. */
@@ -119,21 +117,19 @@ export class FleetObserver {
     this.#pages.set(subject, { storedMs: stored.timeUnixMs, agents });
   }
 
-  #handleRegistryRecord(names: Names, stored: StoredRecord): void {
-    const key = parseRegistryKey(names, stored.subject);
-    if (key?.kind !== "workload") return;
-    const record = readWorkload(key.id, stored);
+  #applyWorkload(id: string, stored: StoredRecord): void {
+    const record = readWorkload(id, stored);
     if (record === "unreadable") return;
-    this.#offline.delete(key.id);
+    this.#offline.delete(id);
     if (record === "removed") {
-      this.#isPresent.delete(key.id);
+      this.#isPresent.delete(id);
       return;
     }
     const { presence } = record;
     const hasLapsed = presence === Presence.STALE || presence === Presence.EXPIRED;
-    this.#isPresent.set(key.id, !hasLapsed);
+    this.#isPresent.set(id, !hasLapsed);
     if (hasLapsed && isHost(record)) {
-      this.#offline.set(key.id, `no heartbeat; its lease is ${presenceName(presence)}`);
+      this.#offline.set(id, `no heartbeat; its lease is ${presenceName(presence)}`);
     }
   }
 }

@@ -17,7 +17,7 @@ import type { Fleet } from "../fleet.ts";
 /** Workloads named in one finding. */
 const NAMED_WORKLOADS = 5;
 
-/** Share of the fleet that may have changed before REGISTRY is read again for a commit that passes. */
+/** Share of the fleet that may have changed before it is rendered again for a commit that passes. */
 const TOLERATED_CHANGE = 0.01;
 
 /**
@@ -57,9 +57,9 @@ export class RenderCheck {
   }
 
   *#limitFindings(after: Configuration, current: Configuration): Task<readonly Finding[]> {
-    const recent = yield* this.#fleet.workloads.all(TOLERATED_CHANGE);
+    const recent = yield* this.#fleet.workloads(TOLERATED_CHANGE);
     if ((yield* this.#render(after, recent)).size === 0) return [];
-    const records = yield* this.#fleet.workloads.all();
+    const records = yield* this.#fleet.workloads();
     const previous = yield* this.#render(yield* this.#fleet.merge(current), records);
     const refusals = [...(yield* this.#render(after, records))];
     const groups = groupBy(

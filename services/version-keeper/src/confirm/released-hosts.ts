@@ -2,7 +2,7 @@ import { ApiFailure } from "@ringwall/bus";
 import { type Configuration, effectiveWorkloads, LIMITS, modeChange } from "@ringwall/policy";
 import { type CommitEntry, isLaterCommit } from "@ringwall/streams";
 import { abbreviate } from "../abbreviate.ts";
-import type { RegisteredWorkload } from "../workload-cache.ts";
+import type { RegisteredWorkload } from "../fleet.ts";
 
 /**
  * Returns the hosts that rolling back `commit` takes out of enforced mode: the restored inventory

@@ -30,7 +30,7 @@ import {
 } from "@ringwall/streams";
 import { changedPaths, isInventory } from "../api/permissions.ts";
 import { releasedHosts } from "../confirm/released-hosts.ts";
-import type { RegisteredWorkload } from "../workload-cache.ts";
+import type { RegisteredWorkload } from "../fleet.ts";
 import { isQuarantineRuleset, type QuarantineDeps, readHeadDocuments } from "./head-documents.ts";
 import { keysOf, RollbackDraft } from "./rollback-draft.ts";
 

@@ -15,8 +15,6 @@ export {
   type AgentTraffic,
   agentExemptions,
   formatAlwaysAccept,
-  MODE_COMMENTS,
-  OUTBOUND_MODE_COMMENTS,
   parseAlwaysAccept,
   parseAlwaysSend,
 } from "@ringwall/nftables";
@@ -49,6 +47,7 @@ export {
 export { type AlwaysAccept, type CompileOptions, compileNftables } from "./nftables/compile.ts";
 export { namesFile, outboundName } from "./nftables/names-file.ts";
 export { type RouteShare, routeShares } from "./nftables/route-shares.ts";
+export { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "./nftables/ruleset.ts";
 export type { PolicyRecord } from "./record.ts";
 export { AddressMonitor } from "./runtime/address-monitor.ts";
 export { type AgentDeps, AgentDriver } from "./runtime/agent-driver.ts";

@@ -7,11 +7,13 @@ export {
   readPortFlows,
 } from "./conntrack/conntrack.ts";
 export { type PortlessFlow, readPortlessFlows } from "./conntrack/portless-flows.ts";
-export type { ExternalChangeTracker } from "./driver/external-change-tracker.ts";
-export { NftMonitor } from "./driver/nftables-monitor.ts";
-export { type NftResponse, NftSession } from "./driver/nftables-session.ts";
+export type { NftLister } from "./driver/nftables-lister.ts";
+export type { NftResponse } from "./driver/nftables-session.ts";
+export * from "./driver/refusal-classifier.ts";
 export { runNft } from "./driver/run-nft.ts";
+export * from "./driver/table-driver.ts";
 export { AgentError, type AgentErrorCode } from "./errors.ts";
+export * from "./planner/plan-update.ts";
 export {
   type AlwaysAccept,
   DNS,
@@ -64,48 +66,14 @@ export {
   protocolMatch,
 } from "./rules/protocol-match.ts";
 export { DIALLED_PORT } from "./rules/published.ts";
-export type { ListDifference } from "./table/list-difference.ts";
+export { findDifferences, matchesModel } from "./table/compare.ts";
 export {
   isJsonObject,
+  type LiveRule,
   type LiveTable,
   readLiveTable,
   ruleNames,
-  type TableStructure,
-  terseListCommand,
 } from "./table/live-table.ts";
-export {
-  type AddressSet,
-  ALLOW_CHAIN,
-  ALLOW_PUBLISHED_CHAIN,
-  BODY_CHAIN,
-  type Chain,
-  type CompiledRule,
-  CUT_SETS,
-  changedChains,
-  countElements,
-  countRules,
-  DENIED_SETS,
-  type DeniedSets,
-  type FlowSet,
-  INPUT_CHAIN,
-  isSameChain,
-  MODE_COMMENTS,
-  type ModeComments,
-  OUTBOUND_DENIED_SETS,
-  OUTBOUND_MODE_COMMENTS,
-  PATHS,
-  type PacketPath,
-  type Ruleset,
-  TABLE,
-  type TableContents,
-} from "./table/ruleset.ts";
-export {
-  createOnlyScript,
-  fullScript,
-  removeScript,
-  replaceChainScript,
-  sampleScript,
-  serializeStructure,
-  tableScript,
-} from "./table/script.ts";
+export { elementCommands, fullScript, tableScript, toScript } from "./table/script.ts";
 export { SetElements } from "./table/set-elements.ts";
+export * from "./table/table.ts";

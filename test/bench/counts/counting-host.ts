@@ -11,6 +11,7 @@ import {
   TableEnforcer,
 } from "@ringwall/agent";
 import { MemoryBackend, MemoryStore } from "@ringwall/agent/testing";
+import { planFullLoad, planUpdate } from "@ringwall/nftables";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY } from "@ringwall/testkit";
 import type { BodyDigest } from "@ringwall/wire";
@@ -19,7 +20,6 @@ import {
   type CompiledTable,
   compileTable,
 } from "../../../packages/agent/src/guests/table/compile-table.ts";
-import { planFullLoad, planUpdate } from "../../../packages/agent/src/guests/table/table-update.ts";
 import { Tally } from "./tally.ts";
 
 const NO_LINKS = { uplinks: [], guestBridges: [] };
@@ -38,7 +38,7 @@ class PlanningBackend extends MemoryGuestBackend {
     const before = this.#compiled;
     const compiled = compileTable(source, NO_LINKS, before);
     if (!compiled.ok) return Promise.resolve(compiled.refused);
-    const plan = before ? planUpdate(before, compiled.table) : planFullLoad(compiled.table);
+    const plan = (before && planUpdate(before, compiled.table)) ?? planFullLoad(compiled.table);
     this.#compiled = compiled.table;
     this.#planned(plan.transactions.length);
     return super.install(source);

@@ -7,6 +7,7 @@ export interface RuleMutation extends Mutation {
 
 const DECIDE = "packages/rendered/src/decide/decide.ts";
 const COMPILER = "packages/policy/src/compile-ruleset.ts";
+const NFT_RULES = "packages/nftables/src/rules/";
 const NFTABLES = "packages/agent/src/nftables/";
 
 function mutation(
@@ -20,7 +21,7 @@ function mutation(
     name,
     description,
     patches: [{ file, find, replace }],
-    needsKernel: file.startsWith(NFTABLES),
+    needsKernel: file.includes("/nftables/"),
   };
 }
 
@@ -135,8 +136,8 @@ export const MUTATIONS: readonly RuleMutation[] = [
     "nft-rule-order",
     "rules are written in the order of their ids",
     `${NFTABLES}policy-rules.ts`,
-    ".sort(compareRules)",
-    ".sort((a, b) => a.tier - b.tier)",
+    ".map(toPolicyRule)",
+    ".map(toPolicyRule).sort((a, b) => a.tier - b.tier || (a.id < b.id ? -1 : 1))",
   ),
   mutation("nft-pass-accepts", "pass accepts", `${NFTABLES}rule-chains.ts`, '"return"', '"accept"'),
   mutation(
@@ -156,14 +157,14 @@ export const MUTATIONS: readonly RuleMutation[] = [
   mutation(
     "nft-protocol",
     "a protocol without ports matches every protocol",
-    `${NFTABLES}protocol-match.ts`,
+    `${NFT_RULES}protocol-match.ts`,
     "if (number !== undefined) return",
     'if (number !== undefined) return protocol > 1000 ? "" :',
   ),
   mutation(
     "nft-icmp-family",
     "ICMPv6 rules use the types of IPv4",
-    `${NFTABLES}protocol-match.ts`,
+    `${NFT_RULES}protocol-match.ts`,
     '["icmpv6", icmpv6Types]',
     '["icmpv6", icmpTypes]',
   ),

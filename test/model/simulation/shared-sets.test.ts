@@ -2,6 +2,7 @@
 // that the guests share reaches the gateway in pieces. The host must not load a copy for each piece.
 import { restoreGuests } from "@ringwall/agent";
 import { createAgentActor } from "@ringwall/agent/testing";
+import { planUpdate } from "@ringwall/nftables";
 import { AGENT_KEY, SimBus } from "@ringwall/testkit";
 import { expect, it } from "vitest";
 import { bindGuests } from "../../../packages/agent/src/guests/bindings.ts";
@@ -10,7 +11,6 @@ import {
   type CompiledTable,
   compileTable,
 } from "../../../packages/agent/src/guests/table/compile-table.ts";
-import { planUpdate } from "../../../packages/agent/src/guests/table/table-update.ts";
 import type { EstateFile } from "./schedule/estate.ts";
 import { Operator, type Wish } from "./world/operator.ts";
 import { createService } from "./world/services.ts";
@@ -57,7 +57,8 @@ class CompilingHost {
     this.#table = compiled.table;
     const sets = [...compiled.table.sets.byKey.values()];
     const copies = sets.filter(({ peers }) => peers.length >= PEERS).length;
-    if (before) this.updates.push({ copies, size: planUpdate(before, compiled.table).size });
+    if (before)
+      this.updates.push({ copies, size: planUpdate(before, compiled.table)?.size ?? Infinity });
     return new Map<never, string>();
   }
 }

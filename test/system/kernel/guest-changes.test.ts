@@ -2,16 +2,16 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { NftablesGuestBackend } from "@ringwall/agent";
 import { inNetns } from "@ringwall/devenv";
+import { planUpdate, REFUSAL_CONFIRM_MS } from "@ringwall/nftables";
 import { canonical, decideOne, rulesInOrder } from "@ringwall/rendered";
 import { eventually } from "@ringwall/testkit";
 import { Protocol, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import fc from "fast-check";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import {
   type CompiledTable,
   compileTable,
 } from "../../../packages/agent/src/guests/table/compile-table.ts";
-import { planUpdate } from "../../../packages/agent/src/guests/table/table-update.ts";
 import {
   ADDRESSES,
   GUESTS,
@@ -256,7 +256,7 @@ kernelSuite("changes to the table of guests", () => {
         await backend.install(table);
         const total = await committed(`step${step}`);
         if (before)
-          expect(total - count).toBe(planUpdate(before, compiled.table).transactions.length);
+          expect(total - count).toBe(planUpdate(before, compiled.table)?.transactions.length);
         [before, count] = [compiled.table, total];
       }
       expect(count).toBeGreaterThanOrEqual(tables.length);
@@ -278,14 +278,23 @@ kernelSuite("changes to the table of guests", () => {
     expect(found).toEqual([]);
   });
 
-  it("finds the body that nft rejects and keeps the rules", async () => {
+  it("finds the body that nft rejects, confirms that, and keeps the rules", async () => {
     // This nft has no interactive mode, and gets a syntax error in place of one port.
-    const script = `case "$1" in -i) exit 1;; -j) exec nft "$@";; esac; sed 's/dport 666/dport ?/' | nft "$@"`;
+    const script = `case "$*" in *-i) exit 1;; -j*) exec nft "$@";; esac; sed 's/dport 666/dport ?/' | nft "$@"`;
     const picky = lab.backend({ nft: inNetns(lab.netns("node"), ["sh", "-c", script, "nft"]) });
     await picky.install(tableOf({ routed1: "closed" }));
     const [good, bad] = ["udp 80", "udp 666"].map((to) => enforced([{ to, from: EVERYBODY }]));
     if (good === undefined || bad === undefined) throw new Error("no policies");
-    const refused = await picky.install(tableOf({ routed1: good, routed2: bad }));
+    // The body's peers differ at the retry.
+    const earlier = enforced([{ to: "udp 666", from: peersOf("far") }]);
+    await expect(picky.install(tableOf({ routed1: good, routed2: earlier }))).rejects.toMatchObject(
+      { code: "backend-unavailable" },
+    );
+    const later = performance.now() + REFUSAL_CONFIRM_MS;
+    const clock = vi.spyOn(performance, "now").mockReturnValue(later);
+    const refused = await picky
+      .install(tableOf({ routed1: good, routed2: bad }))
+      .finally(() => clock.mockRestore());
     expect([...refused]).toEqual([
       [guestBody(bad).digest, expect.stringContaining("syntax error")],
     ]);
@@ -295,6 +304,14 @@ kernelSuite("changes to the table of guests", () => {
       [{ from: "far", to: "routed1" }],
     );
     expect(found).toEqual([]);
+  });
+
+  it("does not take a dormant table for one that enforces", async () => {
+    restart();
+    await backend.install(tableOf({ routed1: "closed" }));
+    expect(await backend.current()).toMatchObject({ isEnforcing: true });
+    await lab.nft("node", `add table ${TABLE} { flags dormant; }`);
+    expect(await backend.current()).toMatchObject({ isEnforcing: false });
   });
 
   it("reports and repairs what another process changes", async () => {

@@ -130,7 +130,7 @@ kernelSuite("updating peer sets", () => {
       enforced([...others(from), last].map((rule) => ({ ...rule, to: "udp 9" })));
     const section = async () => {
       const table = await server.nft("list", "table", "inet", "ringwall");
-      return /chain (allow_r\d+) \{[^}]*"c\/udp"/.exec(table)?.[1];
+      return /chain (rules_in_ordinary_r\d+) \{[^}]*"c\/udp"/.exec(table)?.[1];
     };
     await server.enforce(policy(0));
     const first = await section();

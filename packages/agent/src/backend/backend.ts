@@ -1,6 +1,8 @@
-import type { AgentTraffic } from "@ringwall/nftables";
+import type { AgentTraffic, DriftReport } from "@ringwall/nftables";
 import type { Canonical } from "@ringwall/rendered";
 import type { BodyDigest, EnforcementMode, Protocol, WorkloadPolicy } from "@ringwall/wire";
+
+export type { DriftReport };
 
 /**
  * The result of a check or an install. `ok: false` is a confirmed refusal caused by the policy
@@ -38,14 +40,6 @@ export interface CounterReading {
   readonly wouldDrops: readonly WouldDropReading[];
   /** Like `wouldDrops`, for flows from the host. Present if the policy has outbound rules. */
   readonly outboundWouldDrops?: readonly WouldDropReading[];
-}
-
-/** The result of comparing the live ruleset with the expected one and repairing it. */
-export interface DriftReport {
-  /** Number of differences repaired. */
-  readonly repaired: number;
-  /** Human-readable description of the differences. Empty if there were none. */
-  readonly detail: string;
 }
 
 /**

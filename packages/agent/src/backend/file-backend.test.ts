@@ -2,12 +2,12 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
+import { REFUSAL_CONFIRM_MS } from "@ringwall/nftables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { EnforcementMode, Protocol, WorkloadPolicySchema } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { FileBackend } from "./file-backend.ts";
 import { nftChecker } from "./nft-check.ts";
-import { REFUSAL_CONFIRM_MS } from "./refusal-classifier.ts";
 
 let directory: string;
 

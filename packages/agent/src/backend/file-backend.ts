@@ -1,10 +1,10 @@
 import { readFile, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { replaceFile } from "@ringwall/durable-file";
-import { AgentError } from "@ringwall/nftables";
+import { AgentError, DETAIL_LIMIT, RefusalClassifier } from "@ringwall/nftables";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import { type BodyDigest, EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
-import { type CompileOptions, compileNftables } from "../nftables/compile.ts";
+import { type CompileOptions, compileNftables, NO_RULES } from "../nftables/compile.ts";
 import type {
   BackendResult,
   CounterReading,
@@ -13,7 +13,6 @@ import type {
   InstalledPolicy,
 } from "./backend.ts";
 import type { NftChecker } from "./nft-check.ts";
-import { RefusalClassifier } from "./refusal-classifier.ts";
 
 export interface FileBackendOptions {
   /** File that receives the script; its check result goes to `<path>.check`. */
@@ -23,7 +22,6 @@ export interface FileBackendOptions {
   readonly checker?: NftChecker;
 }
 
-const DETAIL_LIMIT = 1024;
 const DIGEST_LINE = /^# body ([0-9a-f]{64})$/m;
 const MODE_LINE = /^# mode (\d+)$/m;
 
@@ -40,10 +38,10 @@ export class FileBackend implements EnforcementBackend {
 
   constructor(options: FileBackendOptions) {
     this.#options = options;
-    this.#classifier = new RefusalClassifier(async (script) => {
-      const answer = await this.#runChecker(script);
+    this.#classifier = new RefusalClassifier(async () => {
+      const answer = await this.#runChecker(compileNftables(NO_RULES, options.compile));
       return "unavailable" in answer ? { ok: false, errorText: answer.unavailable } : answer;
-    }, options.compile);
+    });
   }
 
   async check(policy: Canonical<WorkloadPolicy>): Promise<BackendResult> {
@@ -58,7 +56,9 @@ export class FileBackend implements EnforcementBackend {
     }
     const answer = await this.#runChecker(script);
     if (!("unavailable" in answer) && !answer.ok) {
-      return this.#classifier.classify(bodyDigest(policy), answer.errorText.slice(0, DETAIL_LIMIT));
+      const detail = answer.errorText.slice(0, DETAIL_LIMIT);
+      await this.#classifier.confirm(detail, () => [{ key: bodyDigest(policy) }]);
+      return { ok: false, detail };
     }
     this.#classifier.recordAccepted(bodyDigest(policy));
     const errorText =

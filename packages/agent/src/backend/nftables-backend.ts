@@ -1,28 +1,26 @@
-import { networkInterfaces, release } from "node:os";
+import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import {
   AgentError,
   type AgentTraffic,
   agentChain,
   type Chain,
-  createOnlyScript,
   fullScript,
-  isSameChain,
-  NftMonitor,
   type NftResponse,
-  NftSession,
-  type Ruleset,
-  removeScript,
-  replaceChainScript,
-  runNft,
-  sampleScript,
-  serializeStructure,
+  planFullLoad,
+  planUpdate,
+  RefusalClassifier,
+  TableDriver,
+  type TableUpdate,
+  tableScript,
 } from "@ringwall/nftables";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
-import { findDifferences } from "../nftables/compare.ts";
 import type { CompileOptions } from "../nftables/compile.ts";
+import { compileRuleset, NO_RULES } from "../nftables/compile.ts";
+import { planIncrementalUpdate } from "../nftables/incremental-update.ts";
 import { namesFile } from "../nftables/names-file.ts";
+import { holdsPolicyRules, type Ruleset, TABLE } from "../nftables/ruleset.ts";
 import { Semaphore } from "../runtime/semaphore.ts";
 import type {
   BackendResult,
@@ -33,11 +31,7 @@ import type {
 } from "./backend.ts";
 import { DerivedFile } from "./derived-file.ts";
 import { FlowCutter } from "./flow-cutter.ts";
-import { type Installed, isLarge, LoadPlanner, type Plan } from "./load-planner.ts";
-import { NftLister } from "./nftables-lister.ts";
-import { readCounters } from "./read-counters.ts";
-import { ReferenceListing } from "./reference-listing.ts";
-import { RefusalClassifier } from "./refusal-classifier.ts";
+import { packetsByComment, readCounters, readMode } from "./read-table.ts";
 
 export interface NftablesBackendOptions {
   /** Directory for temporary scripts, the boot script and the outbound service names file. */
@@ -55,11 +49,18 @@ export interface NftablesBackendOptions {
   readonly listening?: () => Promise<ReadonlySet<number>>;
 }
 
-/** Maximum elements per set in a script that is only checked. */
-const CHECK_SAMPLE = 128;
+/** How a policy will be installed. */
+interface Plan {
+  readonly policy: Canonical<WorkloadPolicy>;
+  readonly ruleset: Ruleset;
+  /** An incremental update and the ruleset that it starts from. Absent for a full load. */
+  readonly update?: TableUpdate;
+  readonly base?: Ruleset;
+}
+
 /** Number of ruleset structures cached as already checked. */
 const CHECK_CACHE_SIZE = 4;
-const DETAIL_LIMIT = 1024;
+const LOAD_DETAILS = { elements: "changed peers", rules: "changed rules", table: "loaded whole" };
 
 /** File with the names of outbound services in the backend's directory. */
 export const NAMES_FILE = "names.hosts";
@@ -73,11 +74,7 @@ export const BOOT_FILE = "boot.nft";
  */
 export class NftablesBackend implements EnforcementBackend {
   readonly name = "nftables";
-  readonly #nft: readonly string[];
-  readonly #checker: NftSession;
-  readonly #loader: NftSession;
-  readonly #lister: NftLister;
-  readonly #planner: LoadPlanner;
+  readonly #driver: TableDriver<Ruleset>;
   readonly #classifier: RefusalClassifier;
   readonly #names: DerivedFile;
   readonly #boot: DerivedFile;
@@ -85,20 +82,18 @@ export class NftablesBackend implements EnforcementBackend {
   readonly #cutter: FlowCutter | undefined;
   /** Keeps `exemptAgent` from overlapping with the calls that plan or change the table. */
   readonly #mutex = new Semaphore(1);
-  #monitor: NftMonitor | undefined;
-  #installed: Installed | undefined;
+  #compile: CompileOptions;
+  /** The plan of the last successful `check`, for the `install` that follows. */
+  #checkedPlan: Plan | undefined;
   #checked: readonly string[] = [];
 
   constructor(options: NftablesBackendOptions) {
-    this.#planner = new LoadPlanner(options.compile);
-    this.#nft = options.nft ?? ["nft"];
-    const { directory } = options;
-    this.#checker = new NftSession({ command: this.#nft, directory, purpose: "check" });
-    this.#loader = new NftSession({ command: this.#nft, directory, purpose: "load" });
-    this.#lister = new NftLister(this.#nft);
-    this.#classifier = new RefusalClassifier(
-      (script) => this.#checker.run(script),
-      options.compile,
+    const { directory, nft } = options;
+    this.#compile = options.compile;
+    const refill = () => this.#cutter?.script ?? "";
+    this.#driver = new TableDriver({ table: TABLE, nft, directory, refill });
+    this.#classifier = new RefusalClassifier(() =>
+      this.#driver.check(compileRuleset(NO_RULES, options.compile)),
     );
     this.#names = new DerivedFile(join(directory, NAMES_FILE));
     this.#boot = new DerivedFile(join(directory, BOOT_FILE));
@@ -108,7 +103,7 @@ export class NftablesBackend implements EnforcementBackend {
         alwaysAccept: options.compile.alwaysAccept ?? [],
         localAddresses: options.localAddresses ?? localInterfaceAddresses,
         ...(options.listening && { listening: options.listening }),
-        load: (script) => this.#runSigned(script),
+        load: (script) => this.#driver.run(script),
       });
     }
   }
@@ -120,9 +115,9 @@ export class NftablesBackend implements EnforcementBackend {
    */
   async check(policy: Canonical<WorkloadPolicy>): Promise<BackendResult> {
     return this.#exclusively(async () => {
-      const plan = this.#planner.plan(policy, this.#installed);
+      const plan = this.#plan(policy, this.#driver.installed);
       const result = await this.#checkStructure(plan);
-      this.#planner.remember(result.ok ? plan : undefined);
+      this.#checkedPlan = result.ok ? plan : undefined;
       return result;
     });
   }
@@ -133,54 +128,54 @@ export class NftablesBackend implements EnforcementBackend {
     isFirst = false,
   ): Promise<BackendResult> {
     return this.#exclusively(async () => {
-      const plan = this.#planner.take(policy, previous === undefined ? undefined : this.#installed);
+      const base = previous && this.#driver.installed;
+      const known = this.#checkedPlan;
+      this.#checkedPlan = undefined;
+      const isValid = known?.policy === policy && (known.base === undefined || known.base === base);
+      const plan = isValid ? known : this.#plan(policy, base);
       const checked = await this.#checkStructure(plan);
       if (!checked.ok) return checked;
-      const result = await this.#load(plan, isFirst);
-      if (!result.ok) return this.#classifier.classify(plan.ruleset.body, result.detail);
-      this.#classifier.recordAccepted(plan.ruleset.body);
+      const { ruleset, update = isFirst ? planCreation(ruleset) : undefined } = plan;
+      const { ok, errorText, scope } = await this.#driver.install(ruleset, update);
+      if (!ok) return this.#refuse(ruleset, errorText);
+      this.#classifier.recordAccepted(ruleset.body);
       await this.#cutter?.cut(policy);
-      return result;
+      return { ok, detail: LOAD_DETAILS[scope] };
     });
   }
 
   async exemptAgent(agent: AgentTraffic): Promise<void> {
     await this.#mutex.run(async () => {
-      this.#planner.exemptAgent(agent);
-      await this.#replaceChain(agentChain(agent));
+      this.#compile = { ...this.#compile, agent };
+      this.#checkedPlan = undefined;
+      const answer = await this.#replaceChain(agentChain(agent));
+      if (answer?.ok === false) throw new AgentError("backend-unavailable", answer.errorText);
     });
   }
 
   async persist(policy: Canonical<WorkloadPolicy>): Promise<void> {
-    const known = this.#installed?.ruleset;
-    const isKnown = known?.body === bodyDigest(policy);
-    await this.#boot.write(fullScript(isKnown ? known : this.#planner.compile(policy)));
+    await this.#boot.write(fullScript(this.#rulesetOf(policy)));
     await this.#names.write(namesFile(policy.outboundRoutes));
   }
 
-  async validatorVersion(): Promise<string> {
-    const { output } = await runNft(this.#nft, ["--version"]);
-    return `${output.trim()} on ${release()}`;
+  validatorVersion(): Promise<string> {
+    return this.#driver.validatorVersion();
   }
 
   async current(): Promise<InstalledPolicy | undefined> {
-    const live = await this.#lister.listTerse();
-    return live && { digest: live.body, mode: live.mode };
+    const live = await this.#driver.lister.listTerse();
+    return live && { digest: live.body, mode: readMode(live) };
   }
 
   async remove(): Promise<void> {
-    await this.#installed?.frame.reading;
-    const answer = await this.#loader.run(removeScript());
-    this.#installed = undefined;
-    if (!answer.ok) throw new AgentError("backend-unavailable", answer.errorText);
-    this.close();
+    await this.#driver.remove();
     await this.#boot.remove();
     await this.#names.remove();
   }
 
   async counters(): Promise<CounterReading | undefined> {
-    const ruleset = this.#installed?.ruleset;
-    return ruleset === undefined ? undefined : readCounters(this.#lister, ruleset);
+    const ruleset = this.#driver.installed;
+    return ruleset === undefined ? undefined : readCounters(this.#driver.lister, ruleset);
   }
 
   /**
@@ -188,7 +183,7 @@ export class NftablesBackend implements EnforcementBackend {
    * installed.
    */
   async countersOf(policy: Canonical<WorkloadPolicy>): Promise<CounterReading | undefined> {
-    return readCounters(this.#lister, this.#planner.compile(policy));
+    return readCounters(this.#driver.lister, this.#rulesetOf(policy));
   }
 
   /**
@@ -196,51 +191,26 @@ export class NftablesBackend implements EnforcementBackend {
    * flows, cut flows and routes.
    */
   async chainPackets(): Promise<ReadonlyMap<string, bigint>> {
-    return (await this.#lister.listTerse())?.otherPackets ?? new Map();
+    const live = await this.#driver.lister.listTerse();
+    return packetsByComment(live, (chain) => !holdsPolicyRules(chain));
   }
 
   repairDrift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
-    return this.#mutex.run(() => this.#repairDrift(expected));
-  }
-
-  async #repairDrift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
-    const found = await this.#differences(expected);
-    if (found.length === 0) {
-      if (this.#cutter?.isCutting === true) await this.#cutter.cut(expected);
-      return { repaired: 0, detail: "" };
-    }
-    const result = await this.#load(this.#planner.planFullLoad(expected));
-    if (!result.ok) {
-      throw new AgentError("backend-unavailable", `drift can't be repaired: ${result.detail}`);
-    }
-    // Disallowed connections may have been established while rules were missing.
-    await this.#cutter?.cut(expected);
-    return { repaired: found.length, detail: found.join("; ").slice(0, DETAIL_LIMIT) };
-  }
-
-  /**
-   * Calls `changed` when another process modifies the table. Returns a function that stops
-   * watching.
-   */
-  watch(changed: () => void): () => void {
-    this.#monitor ??= new NftMonitor({
-      command: this.#nft,
-      load: (script) => this.#loader.run(script),
-      changed,
+    return this.#mutex.run(async () => {
+      const report = await this.#driver.repair(this.#rulesetOf(expected));
+      // Disallowed connections may have been established while rules were missing.
+      if (report.repaired > 0 || this.#cutter?.isCutting) await this.#cutter?.cut(expected);
+      return report;
     });
-    return () => {
-      this.#monitor?.stop();
-      this.#monitor = undefined;
-    };
+  }
+
+  watch(changed: () => void): () => void {
+    return this.#driver.watch(changed);
   }
 
   /** Stops the backend's nft processes. The installed rules stay. */
   close(): void {
-    this.#monitor?.stop();
-    this.#monitor = undefined;
-    this.#checker.close();
-    this.#loader.close();
-    void Promise.resolve(this.#installed?.frame.reading).then(() => this.#lister.close());
+    this.#driver.close();
   }
 
   /** Runs `work` under the mutex and converts a `policy-not-expressible` error into a refusal. */
@@ -256,119 +226,52 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   /** Rewrites a chain if the live table has it, even if another process loaded that table. */
-  async #replaceChain(chain: Chain): Promise<void> {
-    const before = this.#installed;
-    const old = before?.ruleset.chains.find(({ name }) => name === chain.name);
-    const isNeeded =
-      before === undefined
-        ? (await this.#lister.listTerse())?.frame.has(`chain ${chain.name}`) === true
-        : old !== undefined && !isSameChain(old, chain);
-    if (!isNeeded) return;
-    await before?.frame.reading;
-    const tracker = this.#monitor?.tracker;
-    // After a failure, the next drift check reloads the table.
-    this.#installed = undefined;
-    const answer = await this.#runSigned(replaceChainScript(chain));
-    if (!answer.ok) throw new AgentError("backend-unavailable", answer.errorText);
-    if (before === undefined) return;
-    const chains = before.ruleset.chains.map((each) => (each === old ? chain : each));
-    const ruleset = { ...before.ruleset, chains };
-    const frame = before.frame.afterUpdate(() => this.#lister.listStructure(ruleset), tracker);
-    this.#installed = { ruleset, frame };
+  async #replaceChain(chain: Chain): Promise<NftResponse | undefined> {
+    const before = this.#driver.installed;
+    if (before !== undefined) {
+      const chains = before.chains.map((each) => (each.name === chain.name ? chain : each));
+      const ruleset = { ...before, chains };
+      return this.#driver.install(ruleset, planUpdate(before, ruleset));
+    }
+    if (!(await this.#driver.lister.listTerse())?.chains.has(chain.name)) return undefined;
+    const rules = tableScript({ name: TABLE, chains: [chain] });
+    return this.#driver.run(`flush chain ${TABLE} ${chain.name}\n${rules}`);
   }
 
-  async #checkStructure({ ruleset, base }: Plan): Promise<BackendResult> {
-    const frame = base === undefined ? serializeStructure(ruleset) : undefined;
-    if (frame === undefined || this.#checked.includes(frame)) return { ok: true, detail: "" };
-    const answer = await this.#checker.run(sampleScript(ruleset, CHECK_SAMPLE));
-    if (!answer.ok)
-      return this.#classifier.classify(ruleset.body, answer.errorText.slice(0, DETAIL_LIMIT));
-    this.#checked = [...this.#checked, frame].slice(-CHECK_CACHE_SIZE);
+  #rulesetOf(policy: Canonical<WorkloadPolicy>): Ruleset {
+    const { installed } = this.#driver;
+    return installed?.body === bodyDigest(policy)
+      ? installed
+      : compileRuleset(policy, this.#compile);
+  }
+
+  #plan(policy: Canonical<WorkloadPolicy>, base: Ruleset | undefined): Plan {
+    const update = base && planIncrementalUpdate(policy, this.#compile, base);
+    if (base && update) return { policy, ruleset: update.ruleset, update, base };
+    return { policy, ruleset: compileRuleset(policy, this.#compile) };
+  }
+
+  async #checkStructure({ ruleset, update }: Plan): Promise<BackendResult> {
+    if (update !== undefined) return { ok: true, detail: "" };
+    const { body: _, ...contents } = ruleset;
+    const structure = tableScript(contents, 0);
+    if (!this.#checked.includes(structure)) {
+      const { ok, errorText } = await this.#driver.check(ruleset);
+      if (!ok) return this.#refuse(ruleset, errorText);
+      this.#checked = [...this.#checked, structure].slice(-CHECK_CACHE_SIZE);
+    }
     return { ok: true, detail: "" };
   }
 
-  async #load(plan: Plan, isFirst = false): Promise<BackendResult> {
-    const before = this.#installed;
-    await before?.frame.reading;
-    const tracker = this.#monitor?.tracker;
-    // If nft does not answer, the table's state is unknown and the next load must be a full one.
-    this.#installed = undefined;
-    let done = plan;
-    let answer = await this.#run(plan, before, isFirst);
-    if (!answer.ok && plan.step !== undefined) {
-      // The live table is not what the update expected, so fall back to a full load.
-      done = this.#planner.planFullLoad(plan.policy);
-      answer = await this.#run(done, before);
-    }
-    if (!answer.ok) {
-      // Earlier transactions of a refused update may have changed sets. Those changes must not
-      // stay under the old policy.
-      const isPure = before === undefined || (plan.step?.transactions.length ?? 1) === 1;
-      this.#installed = isPure ? before : await this.#restore(before.ruleset);
-      return { ok: false, detail: answer.errorText.slice(0, DETAIL_LIMIT) };
-    }
-    const { ruleset, base, step } = done;
-    const print = () => this.#lister.listStructure(ruleset);
-    if (base === undefined || step === undefined) {
-      this.#installed = { ruleset, frame: new ReferenceListing(print, tracker) };
-      return { ok: true, detail: "loaded whole" };
-    }
-    const frame = step.isOfMembers ? base.frame : base.frame.afterUpdate(print, tracker);
-    this.#installed = { ruleset, frame };
-    return { ok: true, detail: step.isOfMembers ? "changed peers" : "changed rules" };
+  async #refuse({ body }: Ruleset, errorText: string): Promise<BackendResult> {
+    await this.#classifier.confirm(errorText, () => [{ key: body }]);
+    return { ok: false, detail: errorText };
   }
+}
 
-  /**
-   * Reloads the previous ruleset. Returns undefined if nft refuses it, which forces a full load
-   * next time.
-   */
-  async #restore(ruleset: Ruleset): Promise<Installed | undefined> {
-    const { ok } = await this.#runSigned(`${fullScript(ruleset)}${this.#cutter?.script ?? ""}`);
-    return ok
-      ? { ruleset, frame: new ReferenceListing(() => this.#lister.listStructure(ruleset)) }
-      : undefined;
-  }
-
-  /**
-   * Runs a plan's transactions, pausing the monitor for a large one. The next drift check finds
-   * external changes made during the pause.
-   */
-  async #run(plan: Plan, before: Installed | undefined, isFirst = false): Promise<NftResponse> {
-    const { ruleset, step } = plan;
-    const monitor = isLarge(plan) ? this.#monitor : undefined;
-    // Take any deferred listing now, while the monitor can still confirm it.
-    if (monitor !== undefined)
-      await before?.frame.read(() => this.#lister.listStructure(before.ruleset));
-    monitor?.pause();
-    try {
-      if (step === undefined) {
-        const whole = isFirst ? createOnlyScript(ruleset) : fullScript(ruleset);
-        return await this.#runSigned(`${whole}${this.#cutter?.script ?? ""}`);
-      }
-      let answer: NftResponse = { ok: true, errorText: "" };
-      for (const script of step.transactions) if (answer.ok) answer = await this.#runSigned(script);
-      return answer;
-    } finally {
-      if (monitor === this.#monitor) monitor?.resume();
-    }
-  }
-
-  /**
-   * Runs a signed transaction. The table must exist after `script`, because the signature adds a
-   * chain to it.
-   */
-  #runSigned(script: string): Promise<NftResponse> {
-    return this.#loader.run(script, this.#monitor?.sign());
-  }
-
-  async #differences(expected: Canonical<WorkloadPolicy>): Promise<readonly string[]> {
-    const installed = this.#installed;
-    if (installed?.ruleset.body !== bodyDigest(expected)) return ["the policy was not in force"];
-    const live = await this.#lister.listFull();
-    const { ruleset, frame } = installed;
-    const loaded = await frame.read(() => Promise.resolve(live && { ruleset, frame: live.frame }));
-    return findDifferences(ruleset, loaded?.frame, live);
-  }
+/** Plans a full load that fails if another process has created the table in the meantime. */
+function planCreation(ruleset: Ruleset): TableUpdate {
+  return planFullLoad(ruleset, `create table ${TABLE}\n${fullScript(ruleset)}`);
 }
 
 function localInterfaceAddresses(): readonly string[] {

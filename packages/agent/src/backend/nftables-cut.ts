@@ -1,7 +1,8 @@
 import { type EvaluatedFlow, evaluateFlows } from "@ringwall/flow-recorder";
 import type { AlwaysAccept, Flow } from "@ringwall/nftables";
-import { CUT_SETS, PORT_L4, type PortlessFlow, TABLE } from "@ringwall/nftables";
+import { PORT_L4, type PortlessFlow } from "@ringwall/nftables";
 import { EnforcementMode, FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
+import { CUT_SETS, TABLE } from "../nftables/ruleset.ts";
 
 /** Returns the flows that an enforced policy would deny as new connections. */
 export function flowsToCut(

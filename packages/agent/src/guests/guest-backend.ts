@@ -48,6 +48,8 @@ export interface GuestBackend {
    * rules stay. An address that loses its binding or changes its holder loses its connections.
    */
   install(table: GuestTable): Promise<ReadonlyMap<BodyDigest, string>>;
+  /** Identifies the software that validates rules. When it changes, refused bodies are retried. */
+  validatorVersion?(): Promise<string>;
   /** Describes the rules in the kernel. Undefined if there are none. */
   current(): Promise<FoundTable | undefined>;
   /** Says why packets of the bound guests skip the rules. Empty if none do. */

@@ -1,10 +1,9 @@
-import type { Ruleset } from "@ringwall/nftables";
-import { readLiveTable, ruleNames } from "@ringwall/nftables";
+import { findDifferences, readLiveTable, ruleNames } from "@ringwall/nftables";
 import { canonical } from "@ringwall/rendered";
 import { EnforcementMode, Protocol } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { findDifferences } from "./compare.ts";
 import { compileRuleset } from "./compile.ts";
+import type { Ruleset } from "./ruleset.ts";
 
 function ruleset(...peerCidrs: string[]): Ruleset {
   return compileRuleset(
@@ -34,10 +33,12 @@ function printed(of: Ruleset, members: Readonly<Record<string, readonly unknown[
     const expr = [{ counter: { packets, bytes: packets * 60 } }, { accept: null }];
     return { rule: { chain, handle, comment: name.slice(chain.length + 1), expr } };
   });
-  const sets = of.addressSets.map(({ name, type }, index) => ({
-    set: { name, type, handle: index, ...(members[name] ? { elem: members[name] } : {}) },
+  const sets = [...of.addressSets, ...of.dynamicSets].map(({ name }, index) => ({
+    set: { name, handle: index, ...(members[name] ? { elem: members[name] } : {}) },
   }));
-  const chains = of.chains.map(({ name }, handle) => ({ chain: { name, handle } }));
+  const chains = [{ name: `body_${of.body}`, hook: "" }, ...of.chains].map(
+    ({ name, hook }, handle) => ({ chain: { name, handle, ...(hook && { hook }) } }),
+  );
   return JSON.stringify({ nftables: [{ metainfo: {} }, ...sets, ...chains, ...rules] });
 }
 

@@ -105,9 +105,8 @@ describe("compileNftables", () => {
       const different = enforced.filter((line, index) => line !== other[index]);
       expect(different).toEqual([
         expect.stringContaining("chain body_"),
-        // One for inbound traffic, one for published ports.
-        '    counter drop comment "denied"',
-        '    counter drop comment "denied"',
+        // For the host's own and for published ports: after a deny rule, and after no rule.
+        ...Array(4).fill('    counter drop comment "denied"'),
       ]);
     }
   });
@@ -117,7 +116,7 @@ describe("compileNftables", () => {
   });
 
   it("accepts the always-accept ports before any drop rule", () => {
-    const script = compile(ENFORCED, []);
+    const [, script = ""] = compile(ENFORCED, []).split("chain input {");
     expect(script.indexOf("tcp dport 22 counter accept")).toBeGreaterThan(0);
     expect(script.indexOf("tcp dport 22")).toBeLessThan(script.indexOf('drop comment "denied"'));
   });
@@ -139,6 +138,10 @@ describe("compileNftables", () => {
     expect(() => compile(ENFORCED, [{ peerCidrs: ["::ffff:10.1.0.0/112"] }])).toThrow(
       'peer "::ffff:10.1.0.0/112" of rule "r/tcp" is an IPv4-mapped prefix; write 10.1.0.0/16',
     );
+  });
+
+  it("refuses an inbound rule with a protocol that only ordered rules have", () => {
+    expect(() => compile(ENFORCED, [{ protocol: Protocol.ANY }])).toThrow("is not known");
   });
 
   it("refuses a policy without a mode rather than treating it as permissive", () => {

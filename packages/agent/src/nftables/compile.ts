@@ -1,25 +1,33 @@
-import { BODY_CHAIN, type Chain, fullScript, type Ruleset } from "@ringwall/nftables";
-import { bodyDigest, type Canonical } from "@ringwall/rendered";
+import { create } from "@bufbuild/protobuf";
+import { type Chain, fullScript } from "@ringwall/nftables";
+import { bodyDigest, type Canonical, canonical } from "@ringwall/rendered";
 import {
-  type EnforcementMode,
+  EnforcementMode,
   memoize,
   RuleAction,
   RuleDirection,
   type WorkloadPolicy,
+  WorkloadPolicySchema,
 } from "@ringwall/wire";
 import type { CompileOptions } from "./compile-options.ts";
 import { INBOUND_FLOW_SETS, inputChains } from "./input-chains.ts";
 import { OUTBOUND_FLOW_SETS, outputChains } from "./output-chains.ts";
 import { policyRules } from "./policy-rules.ts";
-import { compileOutbound } from "./routes.ts";
+import { compileRoutes } from "./routes.ts";
 import { compileRuleChains, type Layout, type PreviousCompilation } from "./rule-chains.ts";
+import { type Ruleset, TABLE } from "./ruleset.ts";
 
 export type { AlwaysAccept } from "@ringwall/nftables";
 export type { CompileOptions };
 
+/** A policy that every working nft accepts. */
+export const NO_RULES = canonical(
+  create(WorkloadPolicySchema, { version: 1n, mode: EnforcementMode.ENFORCED }),
+);
+
 const ALL_FLOW_SETS = [...INBOUND_FLOW_SETS, ...OUTBOUND_FLOW_SETS];
 
-const routesOf = memoize(compileOutbound);
+const routesOf = memoize(compileRoutes);
 const fixedChainCache = memoize((_: CompileOptions) => new Map<string, readonly Chain[]>());
 
 /**
@@ -33,25 +41,20 @@ export function compileRuleset(
   options: CompileOptions,
   former?: PreviousCompilation,
 ): Ruleset {
-  const { orderedRules } = policy;
+  const rules = policyRules(policy);
   const layout = {
-    hasInboundTiers: orderedRules.some((rule) => rule.direction === RuleDirection.INBOUND),
-    hasOutbound: orderedRules.some((rule) => rule.direction === RuleDirection.OUTBOUND),
-    hasDenyOrPass: orderedRules.some((rule) => rule.action !== RuleAction.ALLOW),
+    hasOutbound: rules.some((rule) => rule.direction === RuleDirection.OUTBOUND),
+    hasDenyOrPass: rules.some((rule) => rule.action !== RuleAction.ALLOW),
   };
-  const compiled = compileRuleChains(policyRules(policy), layout, former);
+  const compiled = compileRuleChains(rules, layout, former);
   const routes = routesOf(policy.outboundRoutes);
-  const body = bodyDigest(policy);
   return {
-    body,
+    name: TABLE,
+    body: bodyDigest(policy),
+    hasOrderedSets: true,
     addressSets: [...compiled.addressSets, ...routes.addressSets],
-    flowSets: layout.hasOutbound ? ALL_FLOW_SETS : INBOUND_FLOW_SETS,
-    chains: [
-      { name: `${BODY_CHAIN}${body}`, hook: "", rules: [] },
-      ...compiled.chains,
-      ...fixedChains(policy.mode, layout, options),
-      ...routes.chains,
-    ],
+    dynamicSets: layout.hasOutbound ? ALL_FLOW_SETS : INBOUND_FLOW_SETS,
+    chains: [...compiled.chains, ...fixedChains(policy.mode, layout, options), ...routes.chains],
     hasDenyOrPass: layout.hasDenyOrPass,
     rules: compiled.rules,
     ruleIds: compiled.ruleIds,
@@ -72,13 +75,13 @@ export function compileNftables(
 /** Returns the chains around the policy's rules. They depend only on the arguments. */
 function fixedChains(
   mode: EnforcementMode,
-  { hasInboundTiers, hasOutbound }: Layout,
+  { hasOutbound }: Layout,
   options: CompileOptions,
 ): readonly Chain[] {
   const known = fixedChainCache(options);
-  const key = `${mode} ${hasInboundTiers} ${hasOutbound}`;
+  const key = `${mode} ${hasOutbound}`;
   const chains = known.get(key) ?? [
-    ...inputChains(mode, options, hasInboundTiers),
+    ...inputChains(mode, options),
     ...(hasOutbound ? outputChains(mode, options) : []),
   ];
   known.set(key, chains);

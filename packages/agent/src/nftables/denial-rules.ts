@@ -1,13 +1,17 @@
 /** The rules and sets that handle a denied packet: record it, log it, then apply the mode. */
 
-import type { DeniedSets, FlowSet, ModeComments } from "@ringwall/nftables";
-import { FAMILIES, type Family, inexpressible } from "@ringwall/nftables";
+import type { DynamicSet } from "@ringwall/nftables";
+import { FAMILIES, type Family, inexpressible, PORT_L4 } from "@ringwall/nftables";
 import { EnforcementMode } from "@ringwall/wire";
+import type { DeniedSets, ModeComments } from "./ruleset.ts";
 
 const LOG_PER_SECOND = 1;
 const LOG_BURST = 5;
 /** Capacity of each set of denied flows. An entry expires an hour after its last packet. */
 const DENIED_SIZE = 4096;
+
+/** The IP protocols whose denied flows are recorded with a port. */
+export const WITH_PORTS: readonly number[] = Object.values(PORT_L4);
 
 /** The `meta nfproto` value of each family. */
 export const NFPROTO = { ip: "ipv4", ip6: "ipv6" } as const;
@@ -20,11 +24,10 @@ export function deniedSetsOf(sets: DeniedSets, family: Family): { ports: string;
 }
 
 /** Declares the sets in which the kernel records denied flows, by the address in `field`. */
-export function declareDeniedSets(sets: DeniedSets, field: "saddr" | "daddr"): FlowSet[] {
-  const declare = (name: string, fields: string): FlowSet => ({
+export function declareDeniedSets(sets: DeniedSets, field: "saddr" | "daddr"): DynamicSet[] {
+  const declare = (name: string, fields: string): DynamicSet => ({
     name,
     declaration: `set ${name} { typeof ${fields}; size ${DENIED_SIZE}; flags dynamic,timeout; timeout 1h; counter; }`,
-    holdsDenied: true,
   });
   return FAMILIES.flatMap((family) => {
     const { ports, other } = deniedSetsOf(sets, family);
@@ -37,14 +40,10 @@ export function declareDeniedSets(sets: DeniedSets, field: "saddr" | "daddr"): F
 
 /**
  * Returns the rules that record a denied packet's peer, with the port for the IP protocols in
- * `withPorts`. When a set is full, packets still continue to the next rule.
+ * `WITH_PORTS`. When a set is full, packets still continue to the next rule.
  */
-export function recordRules(
-  sets: DeniedSets,
-  field: "saddr" | "daddr",
-  withPorts: readonly number[],
-): string[] {
-  const protocols = `{ ${withPorts.join(", ")} }`;
+export function recordRules(sets: DeniedSets, field: "saddr" | "daddr"): string[] {
+  const protocols = `{ ${WITH_PORTS.join(", ")} }`;
   return FAMILIES.flatMap((family) => {
     const { ports, other } = deniedSetsOf(sets, family);
     const match = `meta nfproto ${NFPROTO[family]} meta l4proto`;

@@ -1,4 +1,4 @@
-import { type DeniedSets, isJsonObject, TABLE } from "@ringwall/nftables";
+import { isJsonObject } from "@ringwall/nftables";
 import { Protocol, protocolOfIpNumber } from "@ringwall/wire";
 
 /** Packets of one flow that no rule allows. */
@@ -14,32 +14,14 @@ export interface DeniedFlow {
   readonly packets: bigint;
 }
 
-/**
- * Returns the nft commands whose output `readDenied` parses. There is one command per set,
- * because nft 1.0 finds only the last set when one invocation names several.
- */
-export function deniedListings(sets: DeniedSets): readonly (readonly string[])[] {
-  return Object.values(sets).map((name) => ["-n", "list", "set", ...TABLE.split(" "), name]);
-}
-
-/** Parses nft's JSON listings of the denied sets. Returns the flows, newest last. */
-export function readDenied(listings: readonly string[]): readonly DeniedFlow[] {
-  const found: { readonly denied: DeniedFlow; readonly left: number }[] = [];
-  for (const listing of listings) {
-    const document: unknown = JSON.parse(listing);
-    const entries =
-      isJsonObject(document) && Array.isArray(document.nftables) ? document.nftables : [];
-    for (const entry of entries) {
-      const set = isJsonObject(entry) ? entry.set : undefined;
-      for (const member of isJsonObject(set) && Array.isArray(set.elem) ? set.elem : []) {
-        const elem = isJsonObject(member) ? member.elem : undefined;
-        const denied = isJsonObject(elem) ? readMember(elem) : undefined;
-        if (denied !== undefined && isJsonObject(elem)) {
-          found.push({ denied, left: typeof elem.expires === "number" ? elem.expires : 0 });
-        }
-      }
-    }
-  }
+/** Parses the listed elements of the denied sets. Returns the flows, newest last. */
+export function readDenied(members: readonly unknown[]): readonly DeniedFlow[] {
+  const found = members.flatMap((member) => {
+    const elem = isJsonObject(member) && isJsonObject(member.elem) ? member.elem : {};
+    const denied = readMember(elem);
+    const left = typeof elem.expires === "number" ? elem.expires : 0;
+    return denied === undefined ? [] : { denied, left };
+  });
   // An entry expires an hour after its last packet, so the newest has the most time left.
   return found.sort((a, b) => a.left - b.left).map(({ denied }) => denied);
 }

@@ -1,11 +1,11 @@
 import { create } from "@bufbuild/protobuf";
-import type { Ruleset } from "@ringwall/nftables";
 import { canonical } from "@ringwall/rendered";
 import { EnforcementMode, Protocol, WorkloadPolicySchema } from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compileRuleset } from "./compile.ts";
 import { planIncrementalUpdate } from "./incremental-update.ts";
+import type { Ruleset } from "./ruleset.ts";
 
 const { ENFORCED, SIMULATION } = EnforcementMode;
 const MANY = Array.from({ length: 100 }, (_, i) => `10.9.0.${i}/32`);
@@ -37,17 +37,17 @@ function step(from: Rules, to: Rules, mode?: EnforcementMode) {
 
 describe("planIncrementalUpdate, when only peers change", () => {
   it("deletes before it adds, so that a prefix can replace an overlapping one", () => {
-    const { script = "", isOfMembers } =
+    const { script = "", scope } =
       step({ a: ["10.1.0.0/24", "10.2.0.0/24"] }, { a: ["10.1.0.0/16", "10.2.0.0/24"] }) ?? {};
     const gone = script.indexOf("delete element inet ringwall r0_nets4 { 10.1.0.0/24 }");
     const come = script.indexOf("add element inet ringwall r0_nets4 { 10.1.0.0/16 }");
-    expect([isOfMembers, gone >= 0, gone < come]).toEqual([true, true, true]);
+    expect([scope, gone >= 0, gone < come]).toEqual(["elements", true, true]);
   });
 
   it("keeps a set that loses its last member", () => {
-    const { script, isOfMembers } = step({ a: ["10.0.0.1/32"] }, { a: [] }) ?? {};
+    const { script, scope } = step({ a: ["10.0.0.1/32"] }, { a: [] }) ?? {};
     expect(script).toContain("delete element inet ringwall r0_hosts4");
-    expect(isOfMembers).toBe(true);
+    expect(scope).toBe("elements");
   });
 
   it("returns no incremental step when nearly all peers change", () => {
@@ -88,7 +88,7 @@ describe("planIncrementalUpdate, when an address moves between sets", () => {
 describe("planIncrementalUpdate, when rules change", () => {
   it("fills the new rule's set and leaves the other sets unchanged", () => {
     const { script = "", ruleset } = step({ b: MANY }, { a: ["10.0.0.1/32"], b: MANY }) ?? {};
-    expect(script).toContain("flush chain inet ringwall allow\n");
+    expect(script).toContain("flush chain inet ringwall rules_in_ordinary\n");
     expect(script).toContain("set r1_hosts4 { typeof ip saddr; elements = { 10.0.0.1 }; }");
     expect(script).not.toContain("10.9.0.1");
     expect(ruleset?.addressSets.map(({ name }) => name)).toEqual(["r1_hosts4", "r0_hosts4"]);
@@ -96,23 +96,23 @@ describe("planIncrementalUpdate, when rules change", () => {
 
   it("deletes a removed rule's sets after flushing the chain that references them", () => {
     const { script = "" } = step({ a: MANY, b: MANY.slice(1) }, { b: MANY.slice(1) }) ?? {};
-    const emptied = script.indexOf("flush chain inet ringwall allow");
+    const emptied = script.indexOf("flush chain inet ringwall rules_in_ordinary");
     expect(emptied).toBeGreaterThanOrEqual(0);
     expect(script.indexOf("delete set inet ringwall r0_hosts4")).toBeGreaterThan(emptied);
   });
 
   it("creates new sets for a rule whose set types and peers both change", () => {
     const from = { a: ["10.0.0.1/32", "10.1.0.1/32"] };
-    const { script = "" } = step(from, { a: ["10.0.0.0/24", "10.1.0.1/32"] }) ?? {};
+    const { ahead, script = "" } = step(from, { a: ["10.0.0.0/24", "10.1.0.1/32"] }) ?? {};
     expect(script).toContain("delete set inet ringwall r0_hosts4");
-    expect(script).toContain("set r1_hosts4 { typeof ip saddr; elements = { 10.1.0.1 }; }");
+    expect(ahead).toContain("set r1_hosts4 { typeof ip saddr; elements = { 10.1.0.1 }; }");
     expect(script).not.toContain("element inet");
   });
 
-  it("changes the mode without rewriting the allow chain", () => {
+  it("changes the mode without rewriting the policy's rules", () => {
     const { script } = step({ a: MANY }, { a: MANY }, SIMULATION) ?? {};
     expect(script).toContain("flush chain inet ringwall input");
-    expect(script).not.toContain("chain allow");
+    expect(script).not.toContain("chain rules_");
   });
 });
 
@@ -125,24 +125,29 @@ describe("planIncrementalUpdate, with many rules", () => {
 
   it("rewrites only one section when a rule is added", () => {
     const { script } = step(all, { ...all, [`${id(100)}a`]: ["10.0.0.2/32"] }) ?? {};
-    expect(flushed(script)).toEqual(["allow_r96", "allow_published_r96"]);
-    expect(script?.match(/counter accept/g)).toHaveLength(2 * 17);
+    expect(flushed(script)).toEqual(["rules_in_ordinary_r96", "rules_published_ordinary_r96"]);
+    expect(script?.match(/counter accept/g)).toHaveLength(3 * 17);
   });
 
   it("merges a section into the previous one when its first rule is removed", () => {
     const { script = "" } = step(all, without(96)) ?? {};
     expect(flushed(script)?.filter((name) => !name.includes("published"))).toEqual([
-      "allow_r96",
-      "allow_r80",
-      "allow",
+      "rules_in_ordinary_r80",
+      "rules_in_ordinary",
+      "rules_in_ordinary_r96",
     ]);
-    const unnamed = script.indexOf("flush chain inet ringwall allow\n");
+    const unnamed = script.indexOf("flush chain inet ringwall rules_in_ordinary\n");
     expect(unnamed).toBeGreaterThanOrEqual(0);
-    expect(script.indexOf("delete chain inet ringwall allow_r96")).toBeGreaterThan(unnamed);
+    expect(script.indexOf("delete chain inet ringwall rules_in_ordinary_r96")).toBeGreaterThan(
+      unnamed,
+    );
   });
 
   it("keeps the rules in policy order after any sequence of changes", () => {
-    const asked = ({ chains }: Pick<Ruleset, "chains">, name = "allow"): readonly string[] =>
+    const asked = (
+      { chains }: Pick<Ruleset, "chains">,
+      name = "rules_in_ordinary",
+    ): readonly string[] =>
       (chains.find((chain) => chain.name === name)?.rules ?? []).flatMap((rule) => {
         const [, section] = /^jump (\w+)/.exec(rule) ?? [];
         return section === undefined ? (rule.split('"')[1] ?? "") : asked({ chains }, section);
@@ -154,7 +159,7 @@ describe("planIncrementalUpdate, with many rules", () => {
         for (const ids of versions) {
           const next = policy(Object.fromEntries(ids.map((name) => [name, ["10.0.0.1/32"]])));
           ruleset = planIncrementalUpdate(next, {}, ruleset)?.ruleset ?? compileRuleset(next, {});
-          expect(asked(ruleset)).toEqual(ids);
+          expect(asked(ruleset)).toEqual(ids.flatMap((name) => [name, name]));
         }
       }),
     );

@@ -3,23 +3,16 @@
 import {
   ADDRESSED_CHAIN,
   ADDRESSED_HERE,
-  ALLOW_CHAIN,
-  ALLOW_PUBLISHED_CHAIN,
   baselineRules,
   type Chain,
-  CUT_SETS,
-  DENIED_SETS,
   DIALLED_PORT,
+  type DynamicSet,
   dialledAlwaysAcceptRules,
   EVALUATED_CONNECTION_RULES,
   FAMILIES,
-  type FlowSet,
-  INPUT_CHAIN,
   L4,
-  MODE_COMMENTS,
-  PATHS,
-  PORT_L4,
   REDIRECTED_HERE,
+  regularChain,
   SET_EVALUATED_LABEL,
 } from "@ringwall/nftables";
 import type { EnforcementMode } from "@ringwall/wire";
@@ -31,54 +24,46 @@ import {
   modeRule,
   NFPROTO,
   recordRules,
+  WITH_PORTS,
 } from "./denial-rules.ts";
+import { CUT_SETS, DENIED_SETS, INPUT_CHAIN, MODE_COMMENTS, PATHS } from "./ruleset.ts";
 
-/** Chain that evaluates a locally redirected connection by the port that the caller dialled. */
+/** Chain that accepts a locally redirected connection if its caller dialled an always-accept port. */
 const REDIRECTED_CHAIN = "redirected";
 
 /** The sets of denied and cut inbound flows. */
-export const INBOUND_FLOW_SETS: readonly FlowSet[] = [
+export const INBOUND_FLOW_SETS: readonly DynamicSet[] = [
   ...declareDeniedSets(DENIED_SETS, "saddr"),
   ...FAMILIES.map((family) => ({
     name: CUT_SETS[family],
     declaration: `set ${CUT_SETS[family]} { typeof ${family} saddr . meta l4proto . th sport . th dport; }`,
-    holdsDenied: false,
   })),
 ];
 
 /**
- * Returns the fixed inbound chains. `hasTiers` is true for a policy with ordered inbound rules. Only
- * the rule for denied packets depends on the mode. It is the last rule of the input chain.
+ * Returns the fixed inbound chains. Only the rule for denied packets depends on the mode. It is the
+ * last rule of the input chain, where every release looks for it.
  */
-export function inputChains(
-  mode: EnforcementMode,
-  options: CompileOptions,
-  hasTiers: boolean,
-): readonly Chain[] {
+export function inputChains(mode: EnforcementMode, options: CompileOptions): readonly Chain[] {
   const { alwaysAccept = [], logPerSecond } = options;
-  const withPorts = hasTiers ? Object.values(PORT_L4) : [L4.tcp, L4.udp];
   const log = logRules("not allowed", logPerSecond);
   const last = modeRule(mode, MODE_COMMENTS, SET_EVALUATED_LABEL);
   const denial = [
-    ...recordRules(DENIED_SETS, "saddr", withPorts),
+    ...recordRules(DENIED_SETS, "saddr"),
     ...log,
     `meta l4proto != { ${Object.values(L4).join(", ")} } counter comment "other protocols"`,
     last,
   ];
-  const publishedDenial = [...recordPublishedRules(withPorts, hasTiers), ...log, last];
+  const publishedDenial = [...recordPublishedRules(), ...log, last];
   const dialledAlwaysAccept = dialledAlwaysAcceptRules(alwaysAccept);
-  const dialledRules = [
-    ...dialledAlwaysAccept,
-    jump(hasTiers ? PATHS.published.rules : ALLOW_PUBLISHED_CHAIN),
-  ];
+  const dialledRules = [...dialledAlwaysAccept, jump(PATHS.published.rules)];
   const redirected = `${REDIRECTED_HERE} jump ${REDIRECTED_CHAIN} comment "redirected"`;
   const [loopback = "", ...baseline] = baselineRules(alwaysAccept);
   return [
-    ...(hasTiers
-      ? [chain(PATHS.input.denied, denial), chain(PATHS.published.denied, publishedDenial)]
-      : []),
+    regularChain(PATHS.input.denied, denial),
+    regularChain(PATHS.published.denied, publishedDenial),
     // Tiers match the dialled port themselves, and always-accept ports must precede their denials.
-    chain(REDIRECTED_CHAIN, hasTiers ? dialledAlwaysAccept : dialledRules),
+    regularChain(REDIRECTED_CHAIN, dialledAlwaysAccept),
     {
       name: INPUT_CHAIN,
       hook: "type filter hook input priority filter; policy accept;",
@@ -89,24 +74,25 @@ export function inputChains(
             `ct state established ${family} saddr . meta l4proto . th sport . th dport @${CUT_SETS[family]} counter drop comment "cut off"`,
         ),
         ...baseline,
-        ...(hasTiers ? [redirected, jump(PATHS.input.rules)] : [jump(ALLOW_CHAIN), redirected]),
+        redirected,
+        jump(PATHS.input.rules),
         ...denial,
       ],
     },
     ADDRESSED_CHAIN,
-    chain("published", [...EVALUATED_CONNECTION_RULES, ...dialledRules, ...publishedDenial]),
-    forwardChain(withPorts),
+    regularChain("published", [...EVALUATED_CONNECTION_RULES, ...dialledRules, ...publishedDenial]),
+    forwardChain(),
   ];
 }
 
 /** Builds the base chain for ports that the host publishes for containers or other machines. */
-function forwardChain(withPorts: readonly number[]): Chain {
+function forwardChain(): Chain {
   return {
     name: "forward",
     hook: "type filter hook forward priority filter; policy accept;",
     rules: [
       ...FAMILIES.flatMap((family) =>
-        withPorts.map(
+        WITH_PORTS.map(
           (protocol) =>
             `ct state established ct status dnat meta l4proto ${protocol} ${family} saddr . meta l4proto . th sport . ${DIALLED_PORT} @${CUT_SETS[family]} counter drop comment "cut off"`,
         ),
@@ -117,23 +103,19 @@ function forwardChain(withPorts: readonly number[]): Chain {
 }
 
 /** Returns the rules that record a denied connection to a published port, by the dialled port. */
-function recordPublishedRules(withPorts: readonly number[], recordsOthers: boolean): string[] {
+function recordPublishedRules(): string[] {
   return FAMILIES.flatMap((family) => {
     const { ports, other } = deniedSetsOf(DENIED_SETS, family);
     const match = `meta nfproto ${NFPROTO[family]} meta l4proto`;
-    const others = `${match} != { ${withPorts.join(", ")} } update @${other} { ${family} saddr . meta l4proto } comment "note others"`;
+    const others = `${match} != { ${WITH_PORTS.join(", ")} } update @${other} { ${family} saddr . meta l4proto } comment "note others"`;
     return [
-      ...withPorts.map(
+      ...WITH_PORTS.map(
         (protocol) =>
           `${match} ${protocol} update @${ports} { ${family} saddr . meta l4proto . ${DIALLED_PORT} } comment "note ports"`,
       ),
-      ...(recordsOthers ? [others] : []),
+      others,
     ];
   });
-}
-
-function chain(name: string, rules: readonly string[]): Chain {
-  return { name, hook: "", rules };
 }
 
 function jump(name: string): string {

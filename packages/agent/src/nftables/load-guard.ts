@@ -5,8 +5,9 @@
  * pass rule for a prefix matches no packet. The guard denies new connections until its own sets,
  * which are declared last and contain every address, have been published.
  */
-import type { AddressSet, PacketPath } from "@ringwall/nftables";
+import type { AddressSet } from "@ringwall/nftables";
 import { SetElements } from "@ringwall/nftables";
+import type { PacketPath } from "./ruleset.ts";
 
 /** The guard's sets. They must follow the sets of all policy rules. */
 export const LOAD_GUARD_SETS: readonly AddressSet[] = [

@@ -99,14 +99,16 @@ describe("an incremental update with deny rules", () => {
 
   it("adds to deny sets first, removes from them last, and changes the digest last", () => {
     const to = policy([guardrail(DENY, [b])], [b, c]);
-    const [first, second, third, ...more] = plan(policy([guardrail(DENY, [a])], [a, c]), to);
-    expect(first).toBe("add element inet ringwall r0_hosts4 { 10.0.0.2 }\n");
-    expect(second).toBe(
-      "delete element inet ringwall r1_hosts4 { 10.0.0.1 }\n" +
-        "add element inet ringwall r1_hosts4 { 10.0.0.2 }\n",
+    const [first, second, ...more] = plan(policy([guardrail(DENY, [a])], [a, c]), to);
+    expect(first).toBe(
+      "add element inet ringwall r0_hosts4 { 10.0.0.2 }\n" +
+        "delete element inet ringwall r1_hosts4 { 10.0.0.1 }\n",
     );
-    expect(third).toContain("delete element inet ringwall r0_hosts4 { 10.0.0.1 }");
-    expect([third?.includes(bodyDigest(to)), more]).toEqual([true, []]);
+    expect(second).toContain(
+      "add element inet ringwall r1_hosts4 { 10.0.0.2 }\n" +
+        "delete element inet ringwall r0_hosts4 { 10.0.0.1 }\n",
+    );
+    expect([second?.includes(bodyDigest(to)), more]).toEqual([true, []]);
   });
 
   it.each([
@@ -116,7 +118,7 @@ describe("an incremental update with deny rules", () => {
     const closed = rule("closed-in/any", [INBOUND, ORDINARY, 1, DENY], "any", EVERYBODY);
     const having = (peers: string[]) => policy([guardrail(action, peers), closed]);
     const [first, second] = plan(having(before), having(after));
-    expect(first).toMatch(/^table inet ringwall \{\n {2}set r3_\w+ .*\n\}\n$/);
+    expect(first).toMatch(/^table inet ringwall \{\n {2}set r3_\w+ .*\n\}\s*$/);
     expect(second).toContain("delete set inet ringwall r0_");
     expect(second).not.toContain("element");
   });
@@ -134,7 +136,7 @@ describe("a policy with a pass rule and no deny rule", () => {
     const from = compileRuleset(passing("10.9.0.0/24"), {});
     const [first, second] =
       planIncrementalUpdate(passing("10.9.0.0/16"), {}, from)?.transactions ?? [];
-    expect(first).toMatch(/^table inet ringwall \{\n {2}set r3_nets4 .*\n\}\n$/);
+    expect(first).toMatch(/^table inet ringwall \{\n {2}set r3_nets4 .*\n\}\s*$/);
     expect(second).toContain("@r3_nets4 counter return");
   });
 

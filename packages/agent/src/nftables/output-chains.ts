@@ -4,20 +4,17 @@ import {
   agentChain,
   type Chain,
   DNS,
-  type FlowSet,
-  OUTBOUND_DENIED_SETS,
-  OUTBOUND_MODE_COMMENTS,
+  type DynamicSet,
   outboundBaselineRules,
-  PATHS,
-  PORT_L4,
   SET_SENT_LABEL,
 } from "@ringwall/nftables";
 import type { EnforcementMode } from "@ringwall/wire";
 import type { CompileOptions } from "./compile-options.ts";
 import { declareDeniedSets, logRules, modeRule, recordRules } from "./denial-rules.ts";
+import { OUTBOUND_DENIED_SETS, OUTBOUND_MODE_COMMENTS, PATHS } from "./ruleset.ts";
 
 /** The sets of denied outbound flows. */
-export const OUTBOUND_FLOW_SETS: readonly FlowSet[] = declareDeniedSets(
+export const OUTBOUND_FLOW_SETS: readonly DynamicSet[] = declareDeniedSets(
   OUTBOUND_DENIED_SETS,
   "daddr",
 );
@@ -30,7 +27,7 @@ export function outputChains(mode: EnforcementMode, options: CompileOptions): re
       name: PATHS.output.denied,
       hook: "",
       rules: [
-        ...recordRules(OUTBOUND_DENIED_SETS, "daddr", Object.values(PORT_L4)),
+        ...recordRules(OUTBOUND_DENIED_SETS, "daddr"),
         ...logRules("outbound not allowed", logPerSecond),
         modeRule(mode, OUTBOUND_MODE_COMMENTS, SET_SENT_LABEL),
       ],

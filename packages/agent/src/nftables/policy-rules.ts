@@ -6,23 +6,17 @@ import {
   protocolMatch,
   toNftComment,
 } from "@ringwall/nftables";
-import { compareRules, matchOf } from "@ringwall/rendered";
+import { type BodyRule, bodyRules } from "@ringwall/rendered";
 import {
-  icmpPorts,
   memoize,
-  type OrderedRule,
   Protocol,
-  type ProtocolPorts,
   portProtocolName,
-  type ResolvedRule,
   RuleAction,
-  RuleDirection,
-  RuleTier,
   type WorkloadPolicy,
 } from "@ringwall/wire";
 
-/** A rule from either list of a policy, with the nft fragments that do not depend on its peers. */
-export interface PolicyRule extends Pick<OrderedRule, "direction" | "action" | "tier" | "order"> {
+/** A rule of a policy, with the nft fragments that do not depend on its peers. */
+export interface PolicyRule extends Pick<BodyRule, "direction" | "action" | "tier" | "order"> {
   readonly id: string;
   readonly peers: readonly string[];
   readonly comment: string;
@@ -34,42 +28,16 @@ export interface PolicyRule extends Pick<OrderedRule, "direction" | "action" | "
   readonly hasPorts: boolean;
 }
 
-const ORDINARY_ALLOW = {
-  direction: RuleDirection.INBOUND,
-  action: RuleAction.ALLOW,
-  tier: RuleTier.ORDINARY,
-  order: 0,
-} as const;
-
-/** The protocols that `WorkloadPolicy.inbound_rules` may use. */
-const INBOUND_RULE_PROTOCOLS = new Set<Protocol>([Protocol.TCP, Protocol.UDP, Protocol.ICMP]);
-
 /** Returns the rules of a canonical policy in evaluation order, with both directions mixed. */
-export function policyRules({ inboundRules, orderedRules }: WorkloadPolicy): readonly PolicyRule[] {
-  const plain = inboundRules.map(fromInboundRule);
-  if (orderedRules.length === 0) return plain;
-  return [...plain, ...orderedRules.map(fromOrderedRule)].sort(compareRules);
+export function policyRules(policy: WorkloadPolicy): readonly PolicyRule[] {
+  return bodyRules(policy).map(toPolicyRule);
 }
 
-const fromInboundRule = memoize((rule: ResolvedRule): PolicyRule => {
-  const { protocol, ports, ruleId } = rule;
-  if (!INBOUND_RULE_PROTOCOLS.has(protocol)) {
-    throw inexpressible(`protocol ${protocol} of rule "${ruleId}" is not known`);
+const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
+  const { id, direction, action, tier, order, protocol, ports, peerCidrs: peers } = rule;
+  if (rule.hasUnknownProtocol) {
+    throw inexpressible(`protocol ${protocol} of rule "${id}" is not known`);
   }
-  return toPolicyRule(ORDINARY_ALLOW, rule, protocol === Protocol.ICMP ? [] : ports);
-});
-
-const fromOrderedRule = memoize((rule: OrderedRule): PolicyRule => {
-  const match = matchOf(rule);
-  const ports = match.protocol === Protocol.ICMP ? icmpPorts(rule) : match.ports;
-  return toPolicyRule(rule, match, ports);
-});
-
-function toPolicyRule(
-  { direction, action, tier, order }: Pick<PolicyRule, "direction" | "action" | "tier" | "order">,
-  { ruleId: id, protocol, peerCidrs: peers }: ResolvedRule,
-  ports: ProtocolPorts["ports"],
-): PolicyRule {
   const traffic = { protocol, ports };
   // An ICMP rule allows pinging the host, not the machines to which the host forwards.
   const isLocal = protocol === Protocol.ICMP && action === RuleAction.ALLOW;
@@ -97,4 +65,4 @@ function toPolicyRule(
     published: { ip: published("ip"), ip6: published("ip6") },
     hasPorts: withPorts !== undefined && ports.length > 0,
   };
-}
+});

@@ -11,7 +11,7 @@ const FAMILIES = ["ip", "ip6"] as const;
 type Family = (typeof FAMILIES)[number];
 
 /** The compiled form of a policy's outbound routes. */
-export interface Outbound {
+export interface CompiledRoutes {
   readonly chains: readonly Chain[];
   readonly addressSets: readonly AddressSet[];
 }
@@ -37,7 +37,7 @@ export interface Group {
  * route change does not affect existing connections. Traffic to a virtual address with no endpoint
  * is rejected, so that callers fail fast.
  */
-export function compileOutbound(routes: readonly OutboundRoute[]): Outbound {
+export function compileRoutes(routes: readonly OutboundRoute[]): CompiledRoutes {
   const entries: string[] = [];
   const chains: Chain[] = [];
   const virtual = { ip: [] as string[], ip6: [] as string[] };

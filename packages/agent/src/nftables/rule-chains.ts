@@ -1,12 +1,7 @@
 import {
   type AddressSet,
-  ALLOW_CHAIN,
-  ALLOW_PUBLISHED_CHAIN,
   type Chain,
-  type CompiledRule,
   joinRule,
-  PATHS,
-  type PacketPath,
   peerCover,
   REDIRECTED_HERE,
 } from "@ringwall/nftables";
@@ -14,6 +9,7 @@ import { tierName } from "@ringwall/rendered";
 import { RuleAction, RuleDirection, type RuleTier } from "@ringwall/wire";
 import { LOAD_GUARD_SETS, loadGuardRules } from "./load-guard.ts";
 import type { PolicyRule } from "./policy-rules.ts";
+import { type CompiledRule, PATHS, type PacketPath } from "./ruleset.ts";
 import { Sections } from "./sections.ts";
 
 /** The four nftables sets that can hold the peers of a rule. */
@@ -44,9 +40,8 @@ export interface PreviousCompilation {
   readonly keep?: ReadonlySet<string>;
 }
 
-/** The kinds of ordered rules that a policy has. */
+/** The kinds of rules that a policy has. */
 export interface Layout {
-  readonly hasInboundTiers: boolean;
   readonly hasOutbound: boolean;
   readonly hasDenyOrPass: boolean;
 }
@@ -59,12 +54,12 @@ const NO_PREVIOUS: PreviousCompilation = { rules: new Map() };
  */
 export function compileRuleChains(
   policyRules: readonly PolicyRule[],
-  { hasInboundTiers, hasOutbound, hasDenyOrPass }: Layout,
+  { hasOutbound, hasDenyOrPass }: Layout,
   { rules: before, keep }: PreviousCompilation = NO_PREVIOUS,
 ): RuleChains {
   const tiered = (path: PacketPath) => tieredPath(path, hasDenyOrPass ? loadGuardRules(path) : []);
-  const input = hasInboundTiers ? tiered(PATHS.input) : flatPath(ALLOW_CHAIN);
-  const published = hasInboundTiers ? tiered(PATHS.published) : flatPath(ALLOW_PUBLISHED_CHAIN);
+  const input = tiered(PATHS.input);
+  const published = tiered(PATHS.published);
   const output = tiered(PATHS.output);
   const addressSets: AddressSet[] = [];
   const rules = new Map<string, CompiledRule>();
@@ -89,7 +84,7 @@ export function compileRuleChains(
       const elements = cover[key];
       const matches = rule.matches[family];
       if (matches.length === 0 || (elements.length === 0 && keep?.has(name) !== true)) continue;
-      addressSets.push({ name, type, interval, elements, denies: action === RuleAction.DENY });
+      addressSets.push({ name, type, interval, elements, action });
       const peer = `${family} ${isOutbound ? "daddr" : "saddr"} @${name}`;
       for (const match of matches) add(joinRule(peer, match));
       if (addPublished === undefined) continue;
@@ -97,7 +92,7 @@ export function compileRuleChains(
         addPublished(joinRule(peer, dialled));
         // Both ports of a redirected connection are tried rule by rule. Otherwise an allow rule for
         // one port would override an earlier deny rule for the other.
-        if (hasInboundTiers && rule.hasPorts) add(`${REDIRECTED_HERE} ${peer} ${dialled}`);
+        if (rule.hasPorts) add(`${REDIRECTED_HERE} ${peer} ${dialled}`);
       }
     }
   }
@@ -111,22 +106,6 @@ export interface PathBuilder {
   /** Starts the next rule. Returns a function that adds one nft rule for it, given the match. */
   begin(rule: PolicyRule, number: number): (match: string) => void;
   chains(): readonly Chain[];
-}
-
-/** A path that has only ordinary allow rules. */
-function flatPath(name: string): PathBuilder {
-  const sections = new Sections(name);
-  return {
-    begin: ({ comment }, number) => {
-      sections.begin(number);
-      return (match) => sections.add(`${match} counter accept comment "${comment}"`);
-    },
-    chains: () => sections.chains,
-  };
-}
-
-/** Collects the chains of a path that has tiers. */
-export interface TieredPathBuilder extends PathBuilder {
   /** Adds the next rule, an allow rule whose nft rules are in `chain`. */
   jump(rule: PolicyRule, chain: string): void;
 }
@@ -135,7 +114,7 @@ export interface TieredPathBuilder extends PathBuilder {
  * A path with one chain per tier. A deny rule goes to a chain that ends in a verdict. A pass rule is
  * a `return`, so it must be in the tier's own chain: in a section it would leave only that section.
  */
-export function tieredPath(path: PacketPath, guard: readonly string[]): TieredPathBuilder {
+export function tieredPath(path: PacketPath, guard: readonly string[]): PathBuilder {
   const tiers = new Map<RuleTier, Sections>();
   const nameOf = (tier: RuleTier) => `${path.rules}_${tierName(tier)}`;
   const sectionsOf = (tier: RuleTier) => {

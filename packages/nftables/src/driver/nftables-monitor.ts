@@ -1,6 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { TABLE } from "../table/ruleset.ts";
 import { ExternalChangeTracker } from "./external-change-tracker.ts";
 import type { NftResponse } from "./nftables-session.ts";
 import { Signatures } from "./signatures.ts";
@@ -8,8 +7,8 @@ import { Signatures } from "./signatures.ts";
 export interface NftMonitorOptions {
   /** Command that runs nft. */
   readonly command: readonly string[];
-  /** The table to watch. Default: that of the host's own policy. */
-  readonly table?: string;
+  /** The table to watch. */
+  readonly table: string;
   /** Runs an nft transaction as the agent. */
   readonly load: (script: string) => Promise<NftResponse>;
   /** Called when another process changed the agent's table, or when events were lost. */
@@ -42,7 +41,7 @@ export class NftMonitor {
   #tracker: ExternalChangeTracker | undefined;
 
   constructor(options: NftMonitorOptions) {
-    const { table = TABLE } = options;
+    const { table } = options;
     this.#options = options;
     this.#signatures = new Signatures(table);
     this.#ownTable = new RegExp(` ${table}(?: |$)`);

@@ -15,13 +15,13 @@ export interface NftResponse {
 export interface NftSessionOptions {
   /** Command that runs nft, such as `["nft"]`. */
   readonly command: readonly string[];
-  /** Directory for the script files passed to nft. */
-  readonly directory: string;
+  /** Directory for the script files passed to nft. Without one, each script has its own process. */
+  readonly directory: string | undefined;
   readonly purpose: keyof typeof FLAGS;
 }
 
 /** nft flags by purpose: load scripts, only check them, or list as JSON without set elements. */
-const FLAGS = { load: [], check: ["-c"], list: ["-j", "-t"] } as const;
+const FLAGS = { load: [], check: ["-c"], list: ["-j", "-t", "-n"] } as const;
 
 /**
  * A sentinel that is not a valid command. nft's syntax error for it marks the end of a response,
@@ -73,7 +73,8 @@ export class NftSession {
     const { directory } = this.#options;
     if (this.#state.kind === "idle") await this.#start();
     const state = this.#state;
-    if (state.kind !== "running") return this.#runOneShot(script + ending);
+    if (state.kind !== "running" || directory === undefined)
+      return this.#runOneShot(script + ending);
     const tell = (text: string) => this.#send(state, (text + ending).replaceAll("\n", ";"));
     if (SHORT_SCRIPT.test(script)) return tell(script);
     try {
@@ -139,6 +140,7 @@ export class NftSession {
   async #start(): Promise<void> {
     const { command, directory, purpose } = this.#options;
     const [binary = "nft", ...rest] = command;
+    if (directory === undefined) return;
     try {
       await mkdir(directory, { recursive: true, mode: 0o700 });
     } catch {

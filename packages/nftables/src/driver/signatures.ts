@@ -1,5 +1,4 @@
 import { randomBytes } from "node:crypto";
-import { TABLE } from "../table/ruleset.ts";
 
 /** A numbered marker appended to a transaction, so that it can be recognized in `nft monitor`. */
 export interface Signature {
@@ -20,7 +19,7 @@ export class Signatures {
   readonly #line: RegExp;
   #counter = 0;
 
-  constructor(table = TABLE) {
+  constructor(table: string) {
     this.#table = table;
     this.#line = new RegExp(`^add chain ${table} ${this.#prefix}(\\d+)`);
   }

@@ -1,5 +1,5 @@
 import { Protocol } from "@ringwall/wire";
-import { AGENT_CHAIN, type Chain } from "../table/ruleset.ts";
+import type { Chain } from "../table/table.ts";
 import { type AlwaysAccept, DNS, trafficOf } from "./always-accept.ts";
 import { EVALUATED_CONNECTION_RULES, SENT_CONNECTION_RULES, TO_GUEST } from "./conntrack-labels.ts";
 import { checkPort, inexpressible } from "./inexpressible.ts";
@@ -7,6 +7,9 @@ import { formatPortRange } from "./port-cover.ts";
 import { dialledProtocolMatches, FAMILIES, joinRule, protocolMatch } from "./protocol-match.ts";
 
 export type { AlwaysAccept };
+
+/** Chain that lets the agent's own connections out. */
+const AGENT_CHAIN = "agent";
 
 /** Identifies the agent's own connections, which outbound rules never deny. */
 export interface AgentTraffic {

@@ -1,14 +1,5 @@
-import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
-import {
-  BODY_CHAIN,
-  CUT_SETS,
-  DENIED_SETS,
-  holdsPolicyRules,
-  INPUT_CHAIN,
-  modeOfComment,
-  OUTBOUND_DENIED_SETS,
-  type TableContents,
-} from "./ruleset.ts";
+import type { BodyDigest } from "@ringwall/wire";
+import { BODY_CHAIN, type Table } from "./table.ts";
 
 /**
  * A table's structure as nft lists it, without set elements, counter values and handles. Maps
@@ -21,19 +12,21 @@ export interface LiveTable {
   readonly frame: TableStructure;
   /** Digest of the installed policy body. Undefined if the table has no digest chain. */
   readonly body: BodyDigest | undefined;
-  /**
-   * The mode, read from the last rule of the input chain. Unspecified if that rule is not
-   * recognized, the table is dormant, or it has foreign rules, which could accept any traffic.
-   */
-  readonly mode: EnforcementMode;
-  /** `chain comment` of each rule in order. */
-  readonly rules: readonly string[];
-  /** Elements of each address set or map, by name. */
+  /** True if the table has any flag. No layout sets one, and nft releases print `dormant` differently. */
+  readonly isDormant: boolean;
+  /** For each chain, whether it is a base chain. */
+  readonly chains: ReadonlyMap<string, boolean>;
+  readonly rules: readonly LiveRule[];
+  /** Elements of each set or map, by name. */
   readonly members: ReadonlyMap<string, readonly unknown[]>;
-  /** Packets per comment in the chains of policy rules. */
-  readonly packets: ReadonlyMap<string, bigint>;
-  /** Packets per comment in all other chains, summed. */
-  readonly otherPackets: ReadonlyMap<string, bigint>;
+}
+
+/** A listed rule. */
+export interface LiveRule {
+  readonly chain: string;
+  readonly comment: string;
+  /** 0 if the rule has no counter. */
+  readonly packets: bigint;
 }
 
 /**
@@ -47,24 +40,16 @@ export function terseListCommand(table: string): string {
 
 type JsonObject = Readonly<Record<string, unknown>>;
 
-const FLOW_SETS: ReadonlySet<string> = new Set([
-  ...Object.values(DENIED_SETS),
-  ...Object.values(OUTBOUND_DENIED_SETS),
-  ...Object.values(CUT_SETS),
-]);
-
 /** Parses the last JSON listing in nft's output. Throws SyntaxError if it is not JSON. */
 export function readLiveTable(printed: string): LiveTable {
   const document: unknown = JSON.parse(printed.slice(printed.trimEnd().lastIndexOf("\n") + 1));
   const list = isJsonObject(document) && Array.isArray(document.nftables) ? document.nftables : [];
   const frame = new Map<string, string>();
-  const rules: string[] = [];
+  const rules: LiveRule[] = [];
   const members = new Map<string, readonly unknown[]>();
-  const packets = new Map<string, bigint>();
-  const otherPackets = new Map<string, bigint>();
+  const chains = new Map<string, boolean>();
   let body: BodyDigest | undefined;
-  let mode: EnforcementMode = EnforcementMode.UNSPECIFIED;
-  let isChanged = false;
+  let isDormant = false;
   for (const entry of list) {
     const [[kind, value] = ["", undefined]] = isJsonObject(entry) ? Object.entries(entry) : [];
     if (!isJsonObject(value) || kind === "metainfo") continue;
@@ -74,30 +59,23 @@ export function readLiveTable(printed: string): LiveTable {
       body = name.slice(BODY_CHAIN.length) as BodyDigest;
       continue;
     }
-    if ((kind === "set" || kind === "map") && !FLOW_SETS.has(name)) {
+    if (kind === "set" || kind === "map") {
       members.set(name, Array.isArray(value.elem) ? value.elem : []);
     }
-    // Any flag counts as a change: the agent sets none, and nft releases print the dormant flag
-    // differently.
-    if (kind === "table") isChanged ||= value.flags !== undefined;
+    if (kind === "table") isDormant = value.flags !== undefined;
+    if (kind === "chain") chains.set(name, value.hook !== undefined);
+    const chain = stringOrEmpty(value.chain);
     if (kind === "rule") {
-      const comment = stringOrEmpty(value.comment);
-      rules.push(`${stringOrEmpty(value.chain)} ${comment}`);
-      // A rule without a comment is foreign, except in the agent's route chains.
-      isChanged ||= comment === "" && !/^route\d/.test(stringOrEmpty(value.chain));
-      if (value.chain === INPUT_CHAIN) mode = modeOfComment(comment);
-      const counts = holdsPolicyRules(stringOrEmpty(value.chain)) ? packets : otherPackets;
-      counts.set(comment, (counts.get(comment) ?? 0n) + packetsOf(value.expr));
+      rules.push({ chain, comment: stringOrEmpty(value.comment), packets: packetsOf(value.expr) });
     }
-    const part = kind === "rule" ? `chain ${stringOrEmpty(value.chain)}` : `${kind} ${name}`;
+    const part = kind === "rule" ? `chain ${chain}` : `${kind} ${name}`;
     frame.set(part, `${frame.get(part) ?? ""}${JSON.stringify(value, omitVolatileFields)}`);
   }
-  if (isChanged) mode = EnforcementMode.UNSPECIFIED;
-  return { frame, body, mode, rules, members, packets, otherPackets };
+  return { frame, body, isDormant, chains, rules, members };
 }
 
 /** Returns `chain comment` for each rule of a ruleset, in order. */
-export function ruleNames(ruleset: TableContents): readonly string[] {
+export function ruleNames(ruleset: Table): readonly string[] {
   return ruleset.chains.flatMap(({ name, rules }) =>
     rules.map((rule) => `${name} ${/ comment "([^"]*)"$/.exec(rule)?.[1] ?? ""}`),
   );

@@ -1,69 +1,58 @@
 import { memoize } from "@ringwall/wire";
-import {
-  type AddressSet,
-  BODY_CHAIN,
-  type Chain,
-  type Ruleset,
-  TABLE,
-  type TableContents,
-} from "./ruleset.ts";
+import { type AddressSet, BODY_CHAIN, type Chain, regularChain, type Table } from "./table.ts";
 
 /**
  * Returns the script that replaces the whole table. It is one transaction, so packets see either
- * the old ruleset or the new one, never a mix.
+ * the old table or the new one, never a mix. `limit` caps the elements of each address set.
  */
-export function fullScript(ruleset: Ruleset): string {
-  return script(ruleset, Number.POSITIVE_INFINITY);
-}
-
-/**
- * Like `fullScript`, for a host without the table. The script fails if another process has created
- * the table in the meantime.
- */
-export function createOnlyScript(ruleset: Ruleset): string {
-  return `create table ${TABLE}\n${fullScript(ruleset)}`;
-}
-
-/**
- * Like `fullScript`, but with at most `elements` elements per set, for a cheap check. nft's errors
- * concern chains and declarations, because elements are generated only from parsed addresses. The
- * real load is atomic in any case.
- */
-export function sampleScript(ruleset: Ruleset, elements: number): string {
-  return script(ruleset, elements);
+export function fullScript(table: Table, limit?: number): string {
+  return removeScript(table.name) + tableScript(table, limit);
 }
 
 /** Returns an idempotent script that deletes the table. */
-export function removeScript(table = TABLE): string {
+export function removeScript(table: string): string {
   return `table ${table}\ndelete table ${table}\n`;
 }
 
-/** Returns the script that replaces the rules of an existing chain. */
-export function replaceChainScript(chain: Chain): string {
-  const table = tableScript({ addressSets: [], flowSets: [], chains: [chain] });
-  return `flush chain ${TABLE} ${chain.name}\n${table}`;
-}
-
-function script(ruleset: Ruleset, limit: number): string {
-  return `${removeScript()}${tableScript(ruleset, TABLE, limit)}`;
-}
-
-/**
- * Returns a script that declares the given sets and chains and leaves the rest of the table as is.
- */
+/** Returns a script that declares the given sets and chains and leaves the rest of the table as is. */
 export function tableScript(
-  { addressSets, flowSets, chains }: TableContents,
-  table = TABLE,
+  table: Pick<Table, "name"> & Partial<Table>,
   limit = Number.POSITIVE_INFINITY,
 ): string {
-  return [
-    `table ${table} {`,
+  const { name, body, addressSets = [], dynamicSets = [], bindingSets = [], chains = [] } = table;
+  return toScript([
+    `table ${name} {`,
     ...addressSets.map((set) => `  ${declaration(set, limit)}`),
-    ...flowSets.map((set) => `  ${set.declaration}`),
+    ...[...dynamicSets, ...bindingSets].map((set) => `  ${set.declaration}`),
+    ...(body === undefined ? [] : [formatChain(regularChain(BODY_CHAIN + body, []))]),
     ...chains.map(formatChain),
     "}",
-    "",
-  ].join("\n");
+    ...bindingSets.flatMap((set) =>
+      elementCommands(
+        "add",
+        name,
+        set.name,
+        [...set.entries].map((entry) => entry.join(" ")),
+      ),
+    ),
+  ]);
+}
+
+/** Joins commands into the script of one transaction. */
+export function toScript(commands: readonly string[]): string {
+  return [...commands, ""].join("\n");
+}
+
+/** Returns the command that adds or deletes elements, or no command if there are none. */
+export function elementCommands(
+  verb: "add" | "delete",
+  table: string,
+  set: string,
+  elements: readonly string[],
+): string[] {
+  return elements.length === 0
+    ? []
+    : [`${verb} element ${table} ${set} { ${elements.join(", ")} }`];
 }
 
 /**
@@ -83,11 +72,3 @@ const formatChain = memoize(({ name, hook, rules }: Chain) => {
   const lines = hook === "" ? rules : [hook, ...rules];
   return `${[`  chain ${name} {`, ...lines].join("\n    ")}\n  }`;
 });
-
-/** Serializes a ruleset's structure: everything except address set elements and the body digest. */
-export function serializeStructure(ruleset: Ruleset): string {
-  const chains = ruleset.chains.filter(({ name }) => !name.startsWith(BODY_CHAIN));
-  const sets = ruleset.addressSets.map(({ name, type, interval }) => `${name} ${type} ${interval}`);
-  const flowSets = ruleset.flowSets.map((set) => set.declaration);
-  return [...sets, ...flowSets, ...chains.map(formatChain)].join("\n");
-}

@@ -17,12 +17,16 @@ import { compareRules, type DecisionRule } from "./decide.ts";
 export interface BodyRule extends DecisionRule {
   /** The canonical peer set, shared with the policy. */
   readonly peerCidrs: readonly string[];
+  /** Set if the rule's list does not define its protocol. An agent refuses such a policy. */
+  readonly hasUnknownProtocol?: true;
 }
 
 const toBodyRule = memoize(
   (rule: ResolvedRule | OrderedRule): BodyRule =>
     "ruleId" in rule ? fromInboundRule(rule) : fromOrderedRule(rule),
 );
+
+const INBOUND_RULE_PROTOCOLS = new Set<Protocol>([Protocol.TCP, Protocol.UDP, Protocol.ICMP]);
 
 /**
  * Returns all of a policy's rules in evaluation order, with both directions mixed. Policies that
@@ -54,6 +58,7 @@ function fromInboundRule({ ruleId, protocol, ports, peerCidrs }: ResolvedRule): 
     // Hosts ignore the ports of an ICMP rule, so they must not be read as types.
     ports: protocolHasPorts(protocol) ? ports : [],
     peerCidrs,
+    ...(!INBOUND_RULE_PROTOCOLS.has(protocol) && { hasUnknownProtocol: true }),
   };
 }
 

@@ -1,17 +1,15 @@
 /** The maps and sets that have one element for each bound address. */
+
 import { formatIp, isMappedIpv4, parseIp } from "@ringwall/addresses";
-import type { FlowSet } from "@ringwall/nftables";
+import type { BindingSet } from "@ringwall/nftables";
 import {
   AgentError,
   DIRECTIONS,
   type Direction,
   FAMILIES,
   type Family,
-  GUEST_TABLE,
   isJsonObject,
-  type LiveTable,
 } from "@ringwall/nftables";
-import { elementCommands } from "../../nftables/incremental-update.ts";
 
 /** What the kernel holds for one address: the chain for each direction, and who has the address. */
 export interface CompiledBinding extends Readonly<Record<Direction, string>> {
@@ -47,16 +45,33 @@ export function boundMatch(family: Family, field: "saddr" | "daddr"): string {
   return `${family} ${field} . ${family} ${field} @${GUEST_SETS[family]}`;
 }
 
-/** The declarations of the maps and sets. */
-export const BINDING_SETS: readonly FlowSet[] = FAMILIES.flatMap((family) => [
-  declare("set", GUEST_SETS[family], `${family} saddr . ${family} daddr`),
-  ...DIRECTIONS.map((direction) =>
-    declare("map", mapName(direction, family), `${family} saddr : verdict`),
-  ),
-]);
+/** Returns the maps and sets that hold the bindings. */
+export function bindingSets(bindings: Bindings): BindingSet[] {
+  return FAMILIES.flatMap((family): BindingSet[] => {
+    const own = [...bindings].filter(([address]) => familyOf(address) === family);
+    return [
+      {
+        name: GUEST_SETS[family],
+        declaration: `set ${GUEST_SETS[family]} { typeof ${family} saddr . ${family} daddr; }`,
+        entries: new Map(own.map(([address, { holder }]) => holderEntry([address, holder]))),
+        read: (listed) => readHolder(listed).map(holderEntry),
+      },
+      ...DIRECTIONS.map((direction) => ({
+        name: mapName(direction, family),
+        declaration: `map ${mapName(direction, family)} { typeof ${family} saddr : verdict; }`,
+        entries: new Map(own.map(([address, chains]) => chainEntry([address, chains[direction]]))),
+        read: (listed: unknown) => readChain(listed).map(chainEntry),
+      })),
+    ];
+  });
+}
 
-function declare(kind: "set" | "map", name: string, fields: string): FlowSet {
-  return { name, declaration: `${kind} ${name} { typeof ${fields}; }`, holdsDenied: false };
+function holderEntry([address, holder]: [string, string]): [string, string] {
+  return [`${address} . ${address}`, `comment "${holder}"`];
+}
+
+function chainEntry([address, chain]: [string, string]): [string, string] {
+  return [address, `: goto ${chain}`];
 }
 
 /** Returns an address in canonical form. Throws AgentError `option-invalid` if no packet can have it. */
@@ -69,72 +84,6 @@ export function checkAddress(text: string): string {
 /** Returns the family of an address or a prefix. */
 export function familyOf(address: string): Family {
   return address.includes(":") ? "ip6" : "ip";
-}
-
-/** One of the maps or sets, and how a binding is written to it. */
-interface Column {
-  readonly family: Family;
-  readonly name: string;
-  readonly field: keyof CompiledBinding;
-  key(address: string): string;
-  element(address: string, value: string): string;
-}
-
-const COLUMNS: readonly Column[] = FAMILIES.flatMap((family): Column[] => [
-  {
-    family,
-    name: GUEST_SETS[family],
-    field: "holder",
-    key: (address) => `${address} . ${address}`,
-    element: (address, holder) => `${address} . ${address} comment "${holder}"`,
-  },
-  ...DIRECTIONS.map(
-    (field): Column => ({
-      family,
-      name: mapName(field, family),
-      field,
-      key: (address) => address,
-      element: (address, chain) => `${address} : goto ${chain}`,
-    }),
-  ),
-]);
-
-/** Returns the commands that add the new bindings of `to` and replace the changed ones. */
-export function bindCommands(from: Bindings, to: Bindings): string[] {
-  return COLUMNS.flatMap(({ family, name, field, key, element }) => {
-    const changed = [...to].filter(
-      ([address, binding]) =>
-        familyOf(address) === family && from.get(address)?.[field] !== binding[field],
-    );
-    const replaced = changed.filter(([address]) => from.has(address)).map(([each]) => key(each));
-    const added = changed.map(([address, binding]) => element(address, binding[field]));
-    return [
-      ...elementCommands("delete", name, replaced, GUEST_TABLE),
-      ...elementCommands("add", name, added, GUEST_TABLE),
-    ];
-  });
-}
-
-/** Returns the commands that delete the bindings that `to` lacks. */
-export function unbindCommands(from: Bindings, to: Bindings): string[] {
-  const gone = [...from.keys()].filter((address) => !to.has(address));
-  return COLUMNS.flatMap(({ family, name, key }) => {
-    const keys = gone.filter((address) => familyOf(address) === family).map(key);
-    return elementCommands("delete", name, keys, GUEST_TABLE);
-  });
-}
-
-/** Returns one message for each map or set whose live elements differ from `expected`. */
-export function bindingDifferences(expected: Bindings, live: LiveTable): string[] {
-  return COLUMNS.flatMap(({ family, name, field }) => {
-    const wanted = [...expected].filter(([address]) => familyOf(address) === family);
-    const listed = live.members.get(name) ?? [];
-    const found = new Map(listed.flatMap(field === "holder" ? readHolder : readChain));
-    const isSame =
-      listed.length === wanted.length &&
-      wanted.every(([address, binding]) => found.get(address) === binding[field]);
-    return isSame ? [] : [`the addresses in ${name} differ`];
-  });
 }
 
 /** Parses a listed element of `GUEST_SETS` into its address and holder. Empty for a foreign one. */

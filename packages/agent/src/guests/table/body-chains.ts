@@ -5,7 +5,7 @@ import { type EnforcementMode, memoize, RuleAction } from "@ringwall/wire";
 import { loadGuardRules } from "../../nftables/load-guard.ts";
 import { tieredPath } from "../../nftables/rule-chains.ts";
 import type { GuestBody } from "../guest.ts";
-import { bodyRules, type GuestRule } from "./body-rules.ts";
+import { type GuestRule, guestRules } from "./body-rules.ts";
 import { bodyPrologue, deniedChain } from "./fixed-chains.ts";
 import type { SharedRules } from "./shared-rules.ts";
 import { ruleMatches, type SharedSets } from "./shared-sets.ts";
@@ -23,8 +23,8 @@ export type BodyChains = Readonly<Record<Direction, DirectionChains>>;
 const HASH_LENGTH = 24;
 
 /** Hashes all that a body's chains depend on, except its peers. */
-const shapeOf = memoize((body: GuestBody): string => {
-  const rules = [...bodyRules(body).values()];
+export const shapeOf = memoize((body: GuestBody): string => {
+  const rules = [...guestRules(body).values()];
   const shape = rules.map(({ identity, rule }) => [identity, rule.tier, rule.action, rule.matches]);
   return hash("sha256", JSON.stringify([body.policy.mode, shape]));
 });
@@ -34,7 +34,7 @@ const shapeOf = memoize((body: GuestBody): string => {
  * body keeps its key when its sets change in place.
  */
 export function chainsKey(body: GuestBody, sets: SharedSets, shared: SharedRules): string {
-  const names = [...bodyRules(body).values()].map(
+  const names = [...guestRules(body).values()].map(
     ({ key, setKey }) => shared.byKey.get(key)?.chain.name ?? sets.byKey.get(setKey)?.number,
   );
   return `${shapeOf(body)} ${names.join()}`;
@@ -42,7 +42,7 @@ export function chainsKey(body: GuestBody, sets: SharedSets, shared: SharedRules
 
 /** Compiles a body whose rules all have a set. Throws AgentError `policy-not-expressible`. */
 export function compileBody(body: GuestBody, sets: SharedSets, shared: SharedRules): BodyChains {
-  const rules = [...bodyRules(body).values()];
+  const rules = [...guestRules(body).values()];
   const of = (direction: Direction) => {
     const own = rules.filter((rule) => rule.direction === direction);
     return compileDirection(direction, body.policy.mode, own, sets, shared);

@@ -1,6 +1,7 @@
 import type { Direction } from "@ringwall/nftables";
 import { inexpressible } from "@ringwall/nftables";
-import { memoize, RuleDirection, toHex } from "@ringwall/wire";
+import { contentSets } from "@ringwall/rendered";
+import { memoize, RuleDirection } from "@ringwall/wire";
 import { type PolicyRule, policyRules } from "../../nftables/policy-rules.ts";
 import type { GuestBody } from "../guest.ts";
 
@@ -20,22 +21,16 @@ export interface GuestRule {
 }
 
 /** Returns a body's rules by id, in evaluation order. Throws AgentError `policy-not-expressible`. */
-export const bodyRules = memoize(
-  ({ manifest, policy }: GuestBody): ReadonlyMap<string, GuestRule> => {
-    const listed = [
-      ...manifest.rules,
-      ...manifest.orderedRules.flatMap(({ match }) => match ?? []),
-    ];
-    const digests = new Map(listed.map(({ id, peers }) => [id, toHex(peers)]));
-    return new Map(
-      policyRules(policy).map((rule) => {
-        const digest = digests.get(rule.id);
-        if (digest === undefined) throw inexpressible(`rule "${rule.id}" is not in the manifest`);
-        const direction = rule.direction === RuleDirection.OUTBOUND ? "outbound" : "inbound";
-        const [setKey, identity] = [`${rule.action} ${digest}`, `${direction} ${rule.id}`];
-        const key = JSON.stringify([identity, setKey, rule.matches]);
-        return [rule.id, { rule, direction, setKey, identity, key }];
-      }),
-    );
-  },
-);
+export const guestRules = memoize(({ policy }: GuestBody): ReadonlyMap<string, GuestRule> => {
+  const sets = contentSets(policy);
+  return new Map(
+    policyRules(policy).map((rule) => {
+      const digest = sets.get(`rule ${rule.id}`)?.digest;
+      if (digest === undefined) throw inexpressible(`rule "${rule.id}" has no peer set`);
+      const direction = rule.direction === RuleDirection.OUTBOUND ? "outbound" : "inbound";
+      const [setKey, identity] = [`${rule.action} ${digest}`, `${direction} ${rule.id}`];
+      const key = JSON.stringify([identity, setKey, rule.matches]);
+      return [rule.id, { rule, direction, setKey, identity, key }];
+    }),
+  );
+});

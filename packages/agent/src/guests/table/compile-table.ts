@@ -1,25 +1,25 @@
 import { formatIp, maskIp, parseIp, parseLength } from "@ringwall/addresses";
-import type { Chain, TableContents } from "@ringwall/nftables";
-import { AgentError, DIRECTIONS, type Direction } from "@ringwall/nftables";
+import type { Chain, Table } from "@ringwall/nftables";
+import { AgentError, DIRECTIONS, type Direction, GUEST_TABLE } from "@ringwall/nftables";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
 import { LOAD_GUARD_SETS } from "../../nftables/load-guard.ts";
 import type { GuestBody } from "../guest.ts";
 import { type GuestTable, holderOf } from "../guest-backend.ts";
 import {
-  BINDING_SETS,
   type Bindings,
+  bindingSets,
   type CompiledBinding,
   checkAddress,
   isSameBindings,
 } from "./bindings.ts";
 import { type BodyChains, chainsKey, compileBody } from "./body-chains.ts";
-import { bodyRules } from "./body-rules.ts";
+import { guestRules } from "./body-rules.ts";
 import { fixedChains, type Perimeter, waitingChain } from "./fixed-chains.ts";
 import { assignSharedRules, NO_SHARED_RULES, type SharedRules } from "./shared-rules.ts";
 import { assignSets, NO_SETS, type SetMoves, type SharedSets } from "./shared-sets.ts";
 
 /** A compiled `GuestTable`. */
-export interface CompiledTable extends TableContents {
+export interface CompiledTable extends Table {
   readonly source: GuestTable;
   readonly options: TableOptions;
   readonly bindings: Bindings;
@@ -59,7 +59,7 @@ export function compileTable(
     }
   };
   const bodies = bodiesOf(source).flatMap((body) =>
-    attempt(body, () => ({ body, rules: [...bodyRules(body).values()] })),
+    attempt(body, () => ({ body, rules: [...guestRules(body).values()] })),
   );
   const allRules = bodies.flatMap(({ rules }) => rules);
   const sets = assignSets(
@@ -86,16 +86,16 @@ export function compileTable(
     }
     if (refused.size > 0) return { ok: false, refused };
     const bindings = compileBindings(source, chainsOf, before?.bindings);
+    const keepsBindings = isSameBindings(before?.bindings, bindings);
     // A guest that switches chains could otherwise meet a mix of its old and its new rules.
-    if (sharedRules.rewritesChains && !isSameBindings(before?.bindings, bindings)) {
-      return compileChains(false);
-    }
+    if (sharedRules.rewritesChains && !keepsBindings) return compileChains(false);
     const perimeter = {
       ...options,
       isEnforcing: isEnforcing(source),
       closedNetworks: closedNetworks(source),
     };
     const table = {
+      name: GUEST_TABLE,
       source,
       options,
       sets,
@@ -103,7 +103,9 @@ export function compileTable(
       bodyChains,
       bindings,
       addressSets: [...[...sets.byKey.values()].flatMap(({ parts }) => parts), ...LOAD_GUARD_SETS],
-      flowSets: BINDING_SETS,
+      dynamicSets: [],
+      bindingSets: (keepsBindings && before?.bindingSets) || bindingSets(bindings),
+      ...packetPaths(source, sets, bindings),
       chains: [
         ...fixedChains(perimeter, options.logPerSecond),
         ...[...sharedRules.byKey.values()].map(({ chain }) => chain),
@@ -113,6 +115,26 @@ export function compileTable(
     return { ok: true, table };
   };
   return compileChains(true);
+}
+
+/** Tells the planner which sets and peers bound guests have. Its closures keep no earlier table alive. */
+function packetPaths(
+  source: GuestTable,
+  sets: SharedSets,
+  bindings: Bindings,
+): Pick<Table, "reachableSets" | "isLocalPeer"> {
+  return {
+    isLocalPeer: (address) => bindings.has(address),
+    reachableSets: () => {
+      const names = new Set<string>();
+      for (const body of bodiesOf({ ...source, bodies: [] })) {
+        for (const { setKey } of guestRules(body).values()) {
+          for (const { name } of sets.byKey.get(setKey)?.parts ?? []) names.add(name);
+        }
+      }
+      return names;
+    },
+  };
 }
 
 /** True if the table denies traffic of any guest. */
@@ -188,8 +210,8 @@ function setMoves(from: GuestTable, to: GuestTable): SetMoves {
     const pair = `${body.digest} ${nextBody?.digest}`;
     if (followed.has(pair)) continue;
     followed.add(pair);
-    const nextRules = nextBody && bodyRules(nextBody);
-    for (const [id, { setKey }] of bodyRules(body)) {
+    const nextRules = nextBody && guestRules(nextBody);
+    for (const [id, { setKey }] of guestRules(body)) {
       const targets = moves.get(setKey) ?? new Set<string>();
       moves.set(setKey, targets);
       const target = nextRules?.get(id)?.setKey;

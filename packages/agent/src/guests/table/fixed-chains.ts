@@ -11,12 +11,12 @@ import {
   GUEST_LABELS,
   HOST_TRAFFIC,
   inexpressible,
-  MODE_COMMENTS,
-  OUTBOUND_MODE_COMMENTS,
+  regularChain,
   TO_GUEST,
 } from "@ringwall/nftables";
 import { EnforcementMode } from "@ringwall/wire";
 import { logRules, modeRule } from "../../nftables/denial-rules.ts";
+import { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "../../nftables/ruleset.ts";
 import { boundMatch, familyOf, GUEST_SETS, mapName } from "./bindings.ts";
 
 /** The settings that shape the fixed chains. */
@@ -40,8 +40,8 @@ const MODE_NAMES = new Map<EnforcementMode, string>([
   [EnforcementMode.VISIBILITY, "visibility"],
 ]);
 
-/** The `chain comment` of a rule that only an enforcing table has. */
-export const ENFORCING_RULE = "sources loopback";
+/** The base chain that has rules only in an enforcing table. */
+export const SOURCES_CHAIN = "sources";
 
 /** Returns the name of the chain that handles a denied packet. Throws for an unknown mode. */
 export function deniedChain(direction: Direction, mode: EnforcementMode): string {
@@ -63,33 +63,33 @@ export function bodyPrologue(direction: Direction): string[] {
 /** Returns all fixed chains, each before the chains that refer to it. Their names never vary. */
 export function fixedChains(perimeter: Perimeter, logPerSecond: number | undefined): Chain[] {
   return [
-    chain("unfiltered", ['accept comment "no policy yet"']),
+    regularChain("unfiltered", ['accept comment "no policy yet"']),
     ...DIRECTIONS.flatMap((direction) => [
-      chain(`exempt_${direction}`, exemptRules(direction)),
+      regularChain(`exempt_${direction}`, exemptRules(direction)),
       ...deniedChains(direction, logPerSecond),
-      chain(waitingChain(direction, "closed"), [
+      regularChain(waitingChain(direction, "closed"), [
         jumpToExempt(direction),
         ...logRules(`guest ${direction} without a policy`, logPerSecond),
         'counter drop comment "no policy"',
       ]),
-      chain(`unbound_${direction}`, unboundRules(direction, perimeter)),
+      regularChain(`unbound_${direction}`, unboundRules(direction, perimeter)),
       baseChain(direction, dispatchRules(direction)),
     ]),
     baseChain("to_host", dispatchRules("outbound")),
     baseChain("from_host", fromHostRules(perimeter)),
-    chain("link_local", [
+    regularChain("link_local", [
       'ct state established,related ct direction reply accept comment "established"',
       ...essentialRules("outbound"),
       'counter drop comment "link-local source"',
     ]),
-    chain("reverse_path", [
+    regularChain("reverse_path", [
       // A guest's link-local address has no binding, so it would escape the outbound rules.
       'ip6 saddr fe80::/10 goto link_local comment "link-local"',
       'ip6 saddr :: goto link_local comment "no address yet"',
       'ip saddr 0.0.0.0 goto link_local comment "no address yet"',
       'fib saddr . iif oif missing counter drop comment "forged source"',
     ]),
-    baseChain("sources", perimeter.isEnforcing ? sourceRules(perimeter) : []),
+    baseChain(SOURCES_CHAIN, perimeter.isEnforcing ? sourceRules(perimeter) : []),
   ];
 }
 
@@ -126,7 +126,7 @@ function essentialRules(direction: Direction): string[] {
 function deniedChains(direction: Direction, logPerSecond: number | undefined): Chain[] {
   const comments = direction === "inbound" ? MODE_COMMENTS : OUTBOUND_MODE_COMMENTS;
   return [...MODE_NAMES.keys()].map((mode) =>
-    chain(deniedChain(direction, mode), [
+    regularChain(deniedChain(direction, mode), [
       ...logRules(`guest ${direction} not allowed`, logPerSecond),
       modeRule(mode, comments, GUEST_LABELS[direction].set),
     ]),
@@ -180,10 +180,6 @@ function guestMatches(field: "saddr" | "daddr", { closedNetworks }: Perimeter): 
 
 function jumpToExempt(direction: Direction): string {
   return `jump exempt_${direction} comment "exempt"`;
-}
-
-function chain(name: string, rules: readonly string[]): Chain {
-  return { name, hook: "", rules };
 }
 
 function baseChain(name: keyof typeof GUEST_HOOKS, rules: readonly string[]): Chain {

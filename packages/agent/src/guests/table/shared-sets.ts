@@ -4,6 +4,7 @@ import {
   type AddressSet,
   countElements,
   type Family,
+  isCheaperToRefill,
   joinRule,
   type PeerCover,
   peerCover,
@@ -48,8 +49,6 @@ export const NO_SETS: SharedSets = { byKey: new Map(), nextNumber: 0 };
 const MAX_SPARES = 4;
 /** A set with fewer elements is cheap to load, and is not kept as a spare. */
 const MIN_SPARE_ELEMENTS = 256;
-/** A change of up to this many peers is made in place, however small the set is. */
-const ALWAYS_IN_PLACE = 16;
 
 /**
  * Returns the sets for `rules`. A set that is no longer needed is reused for other peers if all its
@@ -145,8 +144,7 @@ function isSmallChange(from: PeerCover, to: PeerCover): boolean {
     return removed.length + added.length;
   };
   if (count("nets4") + count("nets6") > 0) return false;
-  const limit = (to.hosts4.length + to.hosts6.length) / 2 + ALWAYS_IN_PLACE;
-  return count("hosts4") + count("hosts6") <= limit;
+  return !isCheaperToRefill(count("hosts4") + count("hosts6"), to.hosts4.length + to.hosts6.length);
 }
 
 /** Sets of hosts exist even when empty, so that the first peer of a family changes no chain. */
@@ -155,8 +153,7 @@ function partsOf(number: number, { action }: PolicyRule, cover: PeerCover): Shar
     const [firstNet] = family === "ip" ? cover.nets4 : cover.nets6;
     const isNeeded = interval ? firstNet !== undefined : firstNet?.endsWith("/0") !== true;
     const name = `s${number}_${key}`;
-    const denies = action === RuleAction.DENY;
-    return isNeeded ? [{ name, family, type, interval, elements: cover[key], denies }] : [];
+    return isNeeded ? [{ name, family, type, interval, elements: cover[key], action }] : [];
   });
 }
 

@@ -1,4 +1,5 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
+import { planFullLoad, planUpdate } from "@ringwall/nftables";
 import { bodyDigest, canonical, content } from "@ringwall/rendered";
 import {
   BodyManifestSchema,
@@ -13,7 +14,6 @@ import { describe, expect, it } from "vitest";
 import type { GuestBody } from "../guest.ts";
 import type { GuestBinding, GuestTable } from "../guest-backend.ts";
 import { type CompiledTable, compileTable } from "./compile-table.ts";
-import { planFullLoad, planUpdate } from "./table-update.ts";
 
 const { ALLOW, DENY, PASS } = RuleAction;
 const TABLE = "inet ringwall_guests";
@@ -70,6 +70,7 @@ function compile(source: GuestTable, before?: CompiledTable): CompiledTable {
 function transactions(from: GuestTable, to: GuestTable): string[] {
   const before = compile(from);
   const update = planUpdate(before, compile(to, before));
+  if (update === undefined) throw new Error("no safe update");
   return update.transactions.map((script) => script.replaceAll(` ${TABLE}`, "").trim());
 }
 
@@ -228,7 +229,7 @@ describe("an update of the table of guests", () => {
     for (let count = 1; count <= 10; count++) {
       for (const late of [count - 1, count]) {
         const next = compile(guests([version(count), version(late)]), table);
-        sizes.push(planUpdate(table, next).size);
+        sizes.push(planUpdate(table, next)?.size ?? Number.POSITIVE_INFINITY);
         table = next;
       }
     }

@@ -1,19 +1,12 @@
 import { type AddressRange, parseV4, parseV6, rangeOf } from "@ringwall/addresses";
-import {
-  type AddressSet,
-  changedChains,
-  isJsonObject,
-  type LiveTable,
-  ruleNames,
-  type TableContents,
-  type TableStructure,
-} from "@ringwall/nftables";
+import { isJsonObject, type LiveTable, ruleNames, type TableStructure } from "./live-table.ts";
+import { type AddressSet, changedChains, setNames, type Table } from "./table.ts";
 
 const MAX_EXAMPLES = 3;
 
 /** A ruleset together with nft's listing of its structure. */
 export interface RulesetListing {
-  readonly ruleset: TableContents;
+  readonly ruleset: Table;
   readonly frame: TableStructure;
 }
 
@@ -24,13 +17,13 @@ export interface RulesetListing {
  * by the address ranges they cover.
  */
 export function findDifferences(
-  expected: TableContents,
+  expected: Table,
   frame: TableStructure | undefined,
   live: LiveTable | undefined,
 ): readonly string[] {
   if (live === undefined) return ["the table is missing"];
   const found: string[] = [];
-  if (!sameRules(expected, live) || differingParts(frame ?? live.frame, live.frame).length > 0) {
+  if (!matchesModel(expected, live) || differingParts(frame ?? live.frame, live.frame).length > 0) {
     found.push("chains or rules differ");
   } else if (frame === undefined) {
     found.push("chains or rules may have changed since they were loaded");
@@ -39,6 +32,13 @@ export function findDifferences(
   for (const set of expected.addressSets) {
     const description = memberDifference(set, live.members.get(set.name) ?? []);
     if (description !== undefined) found.push(`set ${set.name} differs: ${description}`);
+  }
+  for (const { name, entries, read } of expected.bindingSets ?? []) {
+    const listed = live.members.get(name) ?? [];
+    const matching = listed.flatMap(read).filter(([key, rest]) => entries.get(key) === rest);
+    if (listed.length !== entries.size || matching.length !== entries.size) {
+      found.push(`the addresses in ${name} differ`);
+    }
   }
   return found;
 }
@@ -58,9 +58,7 @@ export function differsOnlyWhereUpdated(before: RulesetListing, after: RulesetLi
 /**
  * Returns the chains and sets of `ruleset` that `other` lacks, and the chains whose rules differ.
  */
-function changedParts(ruleset: TableContents, other: TableContents): readonly string[] {
-  const setNames = ({ addressSets, flowSets }: TableContents) =>
-    [...addressSets, ...flowSets].map(({ name }) => name);
+function changedParts(ruleset: Table, other: Table): readonly string[] {
   const known = new Set(setNames(other));
   return [
     ...changedChains(other, ruleset).map(({ name }) => `chain ${name}`),
@@ -74,11 +72,17 @@ function differingParts(one: TableStructure, other: TableStructure): readonly st
   return [...one.keys(), ...other.keys()].filter((part) => one.get(part) !== other.get(part));
 }
 
-/** True if the live table has the expected rules, compared by chain name and comment only. */
-export function sameRules(expected: TableContents, live: LiveTable): boolean {
-  // nft lists chains either in declaration order or by name, so chain order is ignored.
-  const wanted = [...ruleNames(expected)];
-  return byChain(wanted) === byChain(live.rules);
+/** True if the live table is active and has the expected sets, chains and rule comments. */
+export function matchesModel(expected: Table, live: LiveTable): boolean {
+  const listed = live.rules.map(({ chain, comment }) => `${chain} ${comment}`);
+  return (
+    !live.isDormant &&
+    live.chains.size === expected.chains.length &&
+    expected.chains.every(({ name, hook }) => live.chains.get(name) === (hook !== "")) &&
+    setNames(expected).every((name) => live.members.has(name)) &&
+    // nft lists chains either in declaration order or by name, so chain order is ignored.
+    byChain(ruleNames(expected)) === byChain(listed)
+  );
 }
 
 function byChain(rules: readonly string[]): string {

@@ -1,17 +1,10 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import {
-  AgentError,
-  type DeniedSets,
-  type LiveTable,
-  NftSession,
-  readLiveTable,
-  runNft,
-  TABLE,
-  type TableContents,
-  terseListCommand,
-} from "@ringwall/nftables";
-import { type RulesetListing, sameRules } from "../nftables/compare.ts";
-import { type DeniedFlow, deniedListings, readDenied } from "../nftables/denied.ts";
+import { AgentError } from "../errors.ts";
+import { matchesModel, type RulesetListing } from "../table/compare.ts";
+import { type LiveTable, readLiveTable, terseListCommand } from "../table/live-table.ts";
+import type { Table } from "../table/table.ts";
+import { NftSession } from "./nftables-session.ts";
+import { runNft } from "./run-nft.ts";
 
 /**
  * Lists one of the agent's tables. `listTerse` and `listFull` return undefined if the table does not exist, and
@@ -22,11 +15,12 @@ export class NftLister {
   readonly #table: string;
   readonly #session: NftSession;
 
-  constructor(nft: readonly string[], table = TABLE) {
+  constructor(nft: readonly string[], table: string, keepsProcess: boolean) {
     this.#nft = nft;
     this.#table = table;
     // The directory is unused: a list session is given no script files.
-    this.#session = new NftSession({ command: nft, directory: "/", purpose: "list" });
+    const directory = keepsProcess ? "/" : undefined;
+    this.#session = new NftSession({ command: nft, directory, purpose: "list" });
   }
 
   /** Lists the table without set elements. */
@@ -44,25 +38,18 @@ export class NftLister {
     return (await this.#list(`list set ${this.#table} ${set}`))?.members.get(set) ?? [];
   }
 
-  /** The denied flows of one direction, newest last. */
-  async denied(sets: DeniedSets): Promise<readonly DeniedFlow[]> {
-    const listings = await Promise.all(
-      deniedListings(sets).map((args) => runNft(this.#nft, ["-j", ...args])),
-    );
-    return readDenied(listings.filter(({ ok }) => ok).map(({ output }) => output));
-  }
-
   /**
    * Lists the structure of a ruleset that was just loaded. Returns undefined if the live table does
    * not match it. Calls must not overlap.
    */
-  async listStructure(ruleset: TableContents): Promise<RulesetListing | undefined> {
+  async listStructure(ruleset: Table): Promise<RulesetListing | undefined> {
     // Yield first, so that the listing does not delay the caller waiting for the load.
     await nextTurn();
     try {
       const json = await this.#session.list(terseListCommand(this.#table));
       const live = json === undefined ? await this.listTerse() : readLiveTable(json);
-      const asLoaded = live !== undefined && live.body === ruleset.body && sameRules(ruleset, live);
+      const asLoaded =
+        live !== undefined && live.body === ruleset.body && matchesModel(ruleset, live);
       return asLoaded ? { ruleset, frame: live.frame } : undefined;
     } catch {
       // Without a reference listing, the next drift check reloads the table and reports any error.
@@ -76,7 +63,7 @@ export class NftLister {
   }
 
   async #list(command: string): Promise<LiveTable | undefined> {
-    const { ok, output, errorText } = await runNft(this.#nft, ["-j", ...command.split(" ")]);
+    const { ok, output, errorText } = await runNft(this.#nft, ["-j", "-n", ...command.split(" ")]);
     if (ok) return readLiveTable(output);
     if (/No such file or directory/.test(errorText)) return undefined;
     throw new AgentError("backend-unavailable", `the table can't be listed: ${errorText}`);

@@ -1,5 +1,5 @@
-import type { ExternalChangeTracker } from "@ringwall/nftables";
-import { differsOnlyWhereUpdated, type RulesetListing } from "../nftables/compare.ts";
+import { differsOnlyWhereUpdated, type RulesetListing } from "../table/compare.ts";
+import type { ExternalChangeTracker } from "./external-change-tracker.ts";
 
 /**
  * A listing of the table. Undefined if the table is not, or may not be, the one that was loaded.

@@ -1,14 +1,8 @@
+import type { Table } from "@ringwall/nftables";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
-import type { SetElements } from "./set-elements.ts";
 
 /** The table that holds the policy. Applying a policy changes no other table. */
 export const TABLE = "inet ringwall";
-
-/** Chain of the inbound rules of a policy that has no ordered inbound rules. */
-export const ALLOW_CHAIN = "allow";
-
-/** Chain of the allow rules for published ports, which match on the dialled port. */
-export const ALLOW_PUBLISHED_CHAIN = "allow_published";
 
 /** The chains that evaluate ordered rules on one path through the kernel. */
 export interface PacketPath {
@@ -27,17 +21,12 @@ export const PATHS = {
 
 /** True for a chain that holds policy rules, whose comments are rule ids. */
 export function holdsPolicyRules(chain: string): boolean {
-  return chain.startsWith(ALLOW_CHAIN) || chain.startsWith("rules_");
+  // Until its agent restarts, a table of an earlier release has them in chains named `allow…`.
+  return chain.startsWith("rules_") || chain.startsWith("allow");
 }
-
-/** Chain that lets the agent's own connections out. */
-export const AGENT_CHAIN = "agent";
 
 /** Base chain on the input hook. */
 export const INPUT_CHAIN = "input";
-
-/** Name prefix of an empty chain whose suffix is the digest of the installed policy body. */
-export const BODY_CHAIN = "body_";
 
 /**
  * Dynamic sets in which the kernel records flows that no rule allows: `ports…` for TCP and UDP,
@@ -98,34 +87,6 @@ export function modeOfComment(comment: string): EnforcementMode {
   }
 }
 
-/** A set of addresses. */
-export interface AddressSet {
-  readonly name: string;
-  readonly type: "ipv4_addr" | "ipv6_addr";
-  /** True if it holds prefixes, false if it holds bare addresses. */
-  readonly interval: boolean;
-  /** The elements do not overlap. */
-  readonly elements: SetElements;
-  /** True if it holds the peers of a deny rule. */
-  readonly denies?: boolean;
-}
-
-/** A set that the kernel or the agent fills after loading. */
-export interface FlowSet {
-  readonly name: string;
-  readonly declaration: string;
-  /** True if it records denied flows, which become outdated when the rules change. */
-  readonly holdsDenied: boolean;
-}
-
-/** A chain with its rules in order. */
-export interface Chain {
-  readonly name: string;
-  /** Hook line of a base chain. Empty for a regular chain. */
-  readonly hook: string;
-  readonly rules: readonly string[];
-}
-
 /** The state kept for a compiled rule. */
 export interface CompiledRule {
   /** Number used in the names of the rule's sets, and of its section if it starts one. */
@@ -133,17 +94,8 @@ export interface CompiledRule {
   readonly peers: readonly string[];
 }
 
-/** The sets and chains of a table. */
-export interface TableContents {
-  /** Digest of the policy's body, if the table holds exactly one policy. */
-  readonly body?: BodyDigest;
-  readonly addressSets: readonly AddressSet[];
-  readonly flowSets: readonly FlowSet[];
-  readonly chains: readonly Chain[];
-}
-
 /** A compiled policy. */
-export interface Ruleset extends TableContents {
+export interface Ruleset extends Table {
   readonly body: BodyDigest;
   /** True if the policy has a deny or pass rule, so that a peer missing from a set can gain access. */
   readonly hasDenyOrPass: boolean;
@@ -151,30 +103,4 @@ export interface Ruleset extends TableContents {
   readonly rules: ReadonlyMap<string, CompiledRule>;
   /** Maps each comment in the chains of policy rules to its rule id. */
   readonly ruleIds: ReadonlyMap<string, string>;
-}
-
-/** Returns the total number of elements in the sets. */
-export function countElements(sets: readonly AddressSet[]): number {
-  return sets.reduce((sum, { elements }) => sum + elements.length, 0);
-}
-
-/** Returns the total number of rules in the chains. */
-export function countRules(chains: readonly Chain[]): number {
-  return chains.reduce((sum, { rules }) => sum + rules.length, 0);
-}
-
-/** Returns the chains of `to` that are new or whose rules differ from those in `from`. */
-export function changedChains(from: TableContents, to: TableContents): readonly Chain[] {
-  const before = new Map(from.chains.map((chain) => [chain.name, chain]));
-  return to.chains.filter((chain) => !isSameChain(before.get(chain.name), chain));
-}
-
-/** True if both chains have the same name and rules. */
-export function isSameChain(before: Chain | undefined, after: Chain): boolean {
-  return (
-    before === after ||
-    (before?.name === after.name &&
-      before.rules.length === after.rules.length &&
-      before.rules.every((rule, index) => rule === after.rules[index]))
-  );
 }

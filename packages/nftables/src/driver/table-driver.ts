@@ -1,0 +1,205 @@
+import { release } from "node:os";
+import { AgentError } from "../errors.ts";
+import { planFullLoad, type TableUpdate } from "../planner/plan-update.ts";
+import { findDifferences, matchesModel } from "../table/compare.ts";
+import type { LiveTable } from "../table/live-table.ts";
+import { fullScript, removeScript } from "../table/script.ts";
+import type { Table } from "../table/table.ts";
+import { NftLister } from "./nftables-lister.ts";
+import { NftMonitor } from "./nftables-monitor.ts";
+import { type NftResponse, NftSession } from "./nftables-session.ts";
+import { ReferenceListing } from "./reference-listing.ts";
+import { runNft } from "./run-nft.ts";
+
+export interface TableDriverOptions {
+  /** Family and name. */
+  readonly table: string;
+  /** Command that runs nft; default `["nft"]`. */
+  readonly nft?: readonly string[] | undefined;
+  /** A directory of this driver's own, for scripts. With one, nft keeps running between calls. */
+  readonly directory?: string;
+  /** Returns commands that refill dynamic sets. They join each transaction that replaces the table. */
+  readonly refill?: () => string;
+}
+
+/** The result of a load. */
+export interface LoadResult extends NftResponse {
+  /** The scope of the update that ran last. */
+  readonly scope: TableUpdate["scope"];
+}
+
+/** The result of comparing the live ruleset with the expected one and repairing it. */
+export interface DriftReport {
+  /** Number of differences repaired. */
+  readonly repaired: number;
+  /** Human-readable description of the differences. Empty if there were none. */
+  readonly detail: string;
+}
+
+/** The monitor is paused for loads with more set elements and rules than this. */
+const MONITORED_LOAD = 1000;
+/** Maximum elements per set in a script that is only checked. */
+const CHECK_SAMPLE = 128;
+/** Maximum length of nft's error output or of a list of differences in a result. */
+export const DETAIL_LIMIT = 1024;
+const NOT_IN_FORCE = "the policy was not in force";
+
+/**
+ * Loads, monitors, compares and repairs one table, and touches no other. Calls must not overlap.
+ * A host failure rejects with `backend-unavailable`.
+ */
+export class TableDriver<Model extends Table = Table> {
+  readonly lister: NftLister;
+  readonly #options: TableDriverOptions;
+  readonly #nft: readonly string[];
+  readonly #checker: NftSession;
+  readonly #loader: NftSession;
+  #monitor: NftMonitor | undefined;
+  #loaded: { readonly table: Model; readonly reference: ReferenceListing } | undefined;
+
+  constructor(options: TableDriverOptions) {
+    const { table, directory, nft: command = ["nft"] } = options;
+    this.#options = options;
+    this.#nft = command;
+    this.#checker = new NftSession({ command, directory, purpose: "check" });
+    this.#loader = new NftSession({ command, directory, purpose: "load" });
+    this.lister = new NftLister(command, table, directory !== undefined);
+  }
+
+  /** The table from which an update can start. Undefined if the kernel's state is not known. */
+  get installed(): Model | undefined {
+    return this.#loaded?.table;
+  }
+
+  /**
+   * Asks nft whether it would load a table. A sample of the elements is enough: they are generated
+   * from parsed addresses, so nft's errors concern chains and declarations.
+   */
+  async check(table: Table): Promise<NftResponse> {
+    return shorten(await this.#checker.run(fullScript(table, CHECK_SAMPLE)));
+  }
+
+  /** Identifies the software that accepts or refuses tables. */
+  async validatorVersion(): Promise<string> {
+    const { output } = await runNft(this.#nft, ["--version"]);
+    return `${output.trim()} on ${release()}`;
+  }
+
+  /** Like `load`, but falls back on a full load. If nft refuses that too, the previous table stays. */
+  async install(table: Model, update?: TableUpdate): Promise<LoadResult> {
+    const before = this.installed;
+    let result = await this.load(table, update);
+    // The live table may not be what the update expected.
+    if (!result.ok && result.scope !== "table") result = await this.load(table);
+    // The first transactions of a refused update must not stay under the old rules.
+    if (before !== undefined && this.installed === undefined) await this.load(before);
+    return result;
+  }
+
+  /** Brings the kernel to `table`. An incremental `update` must start from `installed`. */
+  async load(table: Model, update = planFullLoad(table)): Promise<LoadResult> {
+    const { scope, transactions, size } = update;
+    const before = this.#loaded;
+    // The next drift check finds external changes made during the pause.
+    const paused = size > MONITORED_LOAD ? this.#monitor : undefined;
+    // Take any deferred listing now, while the monitor can still confirm it.
+    if (paused !== undefined)
+      await before?.reference.read(() => this.lister.listStructure(before.table));
+    if (scope !== "elements" || table.body !== before?.table.body) await before?.reference.reading;
+    const tracker = this.#monitor?.tracker;
+    const refill = scope === "table" ? (this.#options.refill?.() ?? "") : "";
+    // If nft does not answer or stops halfway, the next load must be a full one.
+    this.#loaded = undefined;
+    paused?.pause();
+    try {
+      for (const [index, script] of transactions.entries()) {
+        const answer = await this.run(script + refill);
+        if (answer.ok) continue;
+        if (index === 0) this.#loaded = before;
+        return { ...answer, scope };
+      }
+    } finally {
+      if (paused === this.#monitor) paused?.resume();
+    }
+    const print = () => this.lister.listStructure(table);
+    let reference = scope === "table" ? undefined : before?.reference;
+    if (scope === "rules") reference = reference?.afterUpdate(print, tracker);
+    this.#loaded = { table, reference: reference ?? new ReferenceListing(print, tracker) };
+    return { ok: true, errorText: "", scope };
+  }
+
+  /**
+   * Takes over a table that an earlier process loaded, without changing it. Returns false if it does
+   * not match. Only `matchesModel` vouches for its rules, so a table that enforces is loaded instead.
+   */
+  adopt(table: Model, live: LiveTable): boolean {
+    if (!matchesModel(table, live)) return false;
+    const listing = Promise.resolve({ ruleset: table, frame: live.frame });
+    this.#loaded = { table, reference: new ReferenceListing(() => listing) };
+    return true;
+  }
+
+  /** Runs one transaction that the monitor does not report. The table must exist after it. */
+  async run(script: string): Promise<NftResponse> {
+    return shorten(await this.#loader.run(script, this.#monitor?.sign()));
+  }
+
+  /** Returns one message per difference between the installed table and a result of `listFull`. */
+  async differences(live: LiveTable | undefined): Promise<readonly string[]> {
+    if (this.#loaded === undefined) return [NOT_IN_FORCE];
+    const { table, reference } = this.#loaded;
+    const listing = await reference.read(async () => live && { ruleset: table, frame: live.frame });
+    return findDifferences(table, listing?.frame, live);
+  }
+
+  /** Compares the kernel with `table`, and repairs any difference by a full load. */
+  async repair(table: Model): Promise<DriftReport> {
+    const found =
+      table === this.installed
+        ? await this.differences(await this.lister.listFull())
+        : [NOT_IN_FORCE];
+    if (found.length > 0) {
+      const { ok, errorText } = await this.load(table);
+      if (!ok) throw new AgentError("backend-unavailable", `drift can't be repaired: ${errorText}`);
+    }
+    return { repaired: found.length, detail: found.join("; ").slice(0, DETAIL_LIMIT) };
+  }
+
+  /** Calls `changed` when another process modifies the table. Returns a function that stops this. */
+  watch(changed: () => void): () => void {
+    this.#monitor ??= new NftMonitor({
+      command: this.#nft,
+      table: this.#options.table,
+      load: (script) => this.#loader.run(script),
+      changed,
+    });
+    return () => this.#stopMonitor();
+  }
+
+  /** Deletes the table if it exists, and closes the driver. */
+  async remove(): Promise<void> {
+    await this.#loaded?.reference.reading;
+    this.#loaded = undefined;
+    this.close();
+    const script = removeScript(this.#options.table);
+    const { ok, errorText } = await runNft(this.#nft, ["-f", "-"], script);
+    if (!ok) throw new AgentError("backend-unavailable", errorText);
+  }
+
+  /** Stops the driver's nft processes. The table stays. */
+  close(): void {
+    this.#stopMonitor();
+    this.#checker.close();
+    this.#loader.close();
+    void Promise.resolve(this.#loaded?.reference.reading).then(() => this.lister.close());
+  }
+
+  #stopMonitor(): void {
+    this.#monitor?.stop();
+    this.#monitor = undefined;
+  }
+}
+
+function shorten({ ok, errorText }: NftResponse): NftResponse {
+  return { ok, errorText: errorText.slice(0, DETAIL_LIMIT) };
+}

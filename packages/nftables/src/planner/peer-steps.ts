@@ -1,0 +1,93 @@
+/** Orders the changes to the peers of allow and deny rules. */
+import { RuleAction } from "@ringwall/wire";
+import type { ListDifference } from "../table/list-difference.ts";
+import { elementCommands } from "../table/script.ts";
+import type { AddressSet, Table } from "../table/table.ts";
+
+/** The elements added to and removed from one set. */
+export interface SetChange extends ListDifference {
+  readonly set: AddressSet;
+}
+
+/** Commands for the transaction before the rules switch, and for the transactions after that. */
+export interface PeerSteps {
+  readonly tighten: readonly string[];
+  readonly loosen: readonly (readonly string[])[];
+}
+
+/**
+ * Deny sets grow first and shrink last. Allow sets shrink first, except that a peer that moves
+ * between them stays in one at all times. Returns undefined if no order is safe.
+ */
+export function planPeerSteps(
+  from: Table,
+  to: Table,
+  changes: readonly SetChange[],
+  switchesRules: boolean,
+): PeerSteps | undefined {
+  const of = (action: RuleAction) => changes.filter(({ set }) => set.action === action);
+  const [allowing, denying] = [of(RuleAction.ALLOW), of(RuleAction.DENY)];
+  // A change to a pass rule can both open and close.
+  if (of(RuleAction.PASS).length > 0) return undefined;
+  const movesAhead = mayMiss(allowing);
+  const changesSet = movesAhead || mayMiss(allowing.toReversed());
+  const addsFirst = to.hasOrderedSets === true ? movesAhead : changesSet;
+  const exchanges = allowing.some(isExchange);
+  // An interval set rejects a new prefix until the prefixes it overlaps are deleted.
+  if (denying.some(isExchange) || (exchanges && addsFirst)) return undefined;
+  // A local peer always leaves first: its old rules and another's new rules could together admit it.
+  const isLocal = (peer: string) => from.isLocalPeer?.(peer) || to.isLocalPeer?.(peer) || false;
+  // Without either, one transaction can both remove and add.
+  const needsOrder = denying.length > 0 || allowing.some(({ removed }) => removed.some(isLocal));
+  const allLeaveFirst = switchesRules || (needsOrder && !changesSet && !exchanges);
+  const leavesFirst = (peer: string) => allLeaveFirst || isLocal(peer);
+  const tighten = [...additions(to, denying), ...removals(to, allowing, leavesFirst)];
+  const joining = additions(to, allowing);
+  const leaving = removals(to, allowing, (peer) => !leavesFirst(peer));
+  const undenied = removals(to, denying);
+  if (leaving.length === 0) return { tighten, loosen: [[...joining, ...undenied]] };
+  const moves = addsFirst ? [joining, leaving] : [[...leaving, ...joining]];
+  return { tighten, loosen: [...moves, undenied] };
+}
+
+/** Returns the commands for changes that need no order. A prefix can replace one that it overlaps. */
+export function replacements(table: Table, changes: readonly SetChange[]): string[] {
+  return [...removals(table, changes), ...additions(table, changes)];
+}
+
+function additions({ name }: Table, changes: readonly SetChange[]): string[] {
+  return changes.flatMap(({ set, added }) => elementCommands("add", name, set.name, added));
+}
+
+function removals(
+  { name }: Table,
+  changes: readonly SetChange[],
+  only = (_peer: string) => true,
+): string[] {
+  return changes.flatMap(({ set, removed }) =>
+    elementCommands("delete", name, set.name, removed.filter(only)),
+  );
+}
+
+/**
+ * True if an address may move to a set that packets are matched against earlier. The kernel can
+ * switch to the new elements between two lookups for one packet, which would then miss in both
+ * sets. The check is conservative: it assumes that any prefix may overlap.
+ */
+function mayMiss(changes: readonly SetChange[]): boolean {
+  const hosts = new Set<string>();
+  const joined = { ipv4_addr: { any: false, net: false }, ipv6_addr: { any: false, net: false } };
+  for (const { set, removed, added } of changes) {
+    const { any, net } = joined[set.type];
+    if (removed.length > 0 && (set.interval ? any : net)) return true;
+    if (removed.some((text) => hosts.has(text))) return true;
+    if (added.length === 0) continue;
+    joined[set.type] = { any: true, net: net || set.interval };
+    for (const text of added) hosts.add(text);
+  }
+  return false;
+}
+
+function isExchange({ set, removed, added }: SetChange): boolean {
+  return set.interval && removed.length > 0 && added.length > 0;
+}

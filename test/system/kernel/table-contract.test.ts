@@ -1,0 +1,170 @@
+/** What the planner and the driver guarantee for every layout, on a real kernel. */
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { inNetns, Netlab } from "@ringwall/devenv";
+import { planUpdate, regularChain, type Table, TableDriver } from "@ringwall/nftables";
+import { eventually } from "@ringwall/testkit";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { compileTable } from "../../../packages/agent/src/guests/table/compile-table.ts";
+import { compileRuleset } from "../../../packages/agent/src/nftables/compile.ts";
+import { tableOf } from "../../support/kernel/guest-lab.ts";
+import { withOrdered } from "../../support/kernel/ordered-policies.ts";
+import { runIn } from "../../support/kernel/packet-probes.ts";
+import { enforced } from "../../support/kernel/policies.ts";
+import { kernelSuite } from "./kernel-suite.ts";
+
+interface Layout {
+  readonly name: string;
+  /** Builds the table, with `peers` in some of its address sets. */
+  build(peers: string[]): Table;
+  /** A dynamic set and an element that fits it. */
+  readonly dynamic?: readonly [set: string, element: string];
+}
+
+const allowing = (from: string[]) => enforced([{ to: "tcp 80", from }]);
+const ordered = (peers: string[]) =>
+  withOrdered(allowing(peers), [
+    ["in", "admin", "pass", "tcp/22", ["10.8.0.0/16"]],
+    ["in", "admin", "deny", "udp/53", peers],
+    ["out", "ordinary", "deny", "tcp/25", peers],
+  ]);
+
+const LAYOUTS: readonly Layout[] = [
+  {
+    name: "a host",
+    build: (peers) => compileRuleset(allowing(peers), {}),
+    dynamic: ["denied4_ports", "10.0.0.1 . 6 . 81"],
+  },
+  {
+    name: "a host with ordered rules",
+    build: (peers) => compileRuleset(ordered(peers), {}),
+    dynamic: ["denied_out4_ports", "10.0.0.1 . 6 . 25"],
+  },
+  {
+    name: "guests",
+    build: (peers) => {
+      const source = tableOf({ routed1: ordered(peers), routed2: "closed" });
+      const compiled = compileTable(source, { uplinks: [], guestBridges: [] });
+      if (!compiled.ok) throw new Error([...compiled.refused.values()].join());
+      return compiled.table;
+    },
+  },
+];
+
+const [STAYS, LEAVES, JOINS] = ["198.51.100.1", "198.51.100.3", "198.51.100.5"];
+const NO_DRIFT = { repaired: 0, detail: "" };
+
+kernelSuite("the table contract", () => {
+  let lab: Netlab;
+  let netns: string;
+  let directory: string;
+  const nft = (script: string) => runIn(netns, ["nft", "-f", "-"], script);
+
+  beforeAll(async () => {
+    lab = await Netlab.open(`tc${process.pid}`);
+    ({ netns } = await lab.addHost("host", []));
+    directory = await mkdtemp(join(tmpdir(), "ringwall-contract-"));
+    await nft("table inet other { chain kept { }; }");
+  });
+
+  afterAll(async () => {
+    await lab[Symbol.asyncDispose]();
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  describe.each(LAYOUTS)("of $name", ({ build, dynamic }) => {
+    const table = build([`${STAYS}/32`, `${LEAVES}/32`]);
+    const next = build([`${STAYS}/32`, `${JOINS}/32`]);
+    const { name } = table;
+    const set = table.addressSets.find(({ elements }) => elements.format().includes(LEAVES))?.name;
+    const base = table.chains.find(({ hook, rules }) => hook !== "" && rules.length > 0);
+    const withRule = (rule: string): Table => ({
+      ...next,
+      chains: next.chains.map((chain) =>
+        chain.name === base?.name ? { ...chain, rules: [rule, ...chain.rules] } : chain,
+      ),
+    });
+    let driver: TableDriver;
+
+    beforeEach(async () => {
+      driver = new TableDriver({ table: name, nft: inNetns(netns, ["nft"]), directory });
+      expect(await driver.install(table)).toMatchObject({ ok: true });
+      expect(await driver.repair(table)).toEqual(NO_DRIFT);
+    });
+
+    afterEach(() => driver.remove());
+
+    it("changes only elements if only addresses change", async () => {
+      const update = planUpdate(table, next);
+      expect(update?.transactions.join("")).toMatch(
+        /^((add|delete) (element .*|chain .* body_\w+)\n)+$/,
+      );
+      expect(await driver.install(next, update)).toMatchObject({ ok: true, scope: "elements" });
+      expect(await driver.repair(next)).toEqual(NO_DRIFT);
+    });
+
+    it("changes rules in place, and keeps what the kernel has recorded", async () => {
+      if (dynamic) await nft(`add element ${name} ${dynamic[0]} { ${dynamic[1]} }`);
+      const changed = withRule('counter comment "added"');
+      const result = await driver.install(changed, planUpdate(table, changed));
+      expect(result).toMatchObject({ ok: true, scope: "rules" });
+      expect(await driver.repair(changed)).toEqual(NO_DRIFT);
+      if (dynamic) expect(await driver.lister.listElements(dynamic[0])).toHaveLength(1);
+    });
+
+    it("keeps the previous table if nft refuses the next", async () => {
+      const broken = withRule("jump nowhere");
+      expect(await driver.check(next)).toMatchObject({ ok: true });
+      expect(await driver.check(broken)).toMatchObject({ ok: false });
+      expect(await driver.install(broken, planUpdate(table, broken))).toMatchObject({ ok: false });
+      expect(await driver.repair(table)).toEqual(NO_DRIFT);
+    });
+
+    it("loads the whole table if an update does not fit the kernel's", async () => {
+      await nft(`delete table ${name}`);
+      const result = await driver.install(next, planUpdate(table, next));
+      expect(result).toMatchObject({ ok: true, scope: "table" });
+      expect(await driver.repair(next)).toEqual(NO_DRIFT);
+    });
+
+    it("finds and repairs every kind of change", async () => {
+      for (const change of [
+        `add element ${name} ${set} { ${JOINS} }`,
+        `flush set ${name} ${set}`,
+        `insert rule ${name} ${base?.name} accept`,
+        `flush chain ${name} ${base?.name}`,
+        `add chain ${name} ${base?.name} { ${base?.hook.replace("accept", "drop")} }`,
+        `add chain ${name} foreign`,
+        `add table ${name} { flags dormant; }`,
+        `delete table ${name}`,
+      ]) {
+        await nft(change);
+        expect((await driver.repair(table)).repaired, change).toBeGreaterThan(0);
+        expect(await driver.repair(table), change).toEqual(NO_DRIFT);
+      }
+    });
+
+    it("reports a change by another process", async () => {
+      let isReported = false;
+      driver.watch(() => {
+        isReported = true;
+      });
+      // The change is repeated, because the monitor gives no sign that it has started.
+      await eventually("the monitor reports a change", async () => {
+        await nft(`add rule ${name} ${base?.name} counter`);
+        return isReported;
+      });
+      expect((await driver.repair(table)).repaired).toBe(1);
+    });
+
+    it("replaces a table of another layout, and touches no other table", async () => {
+      const chains = [regularChain("former", ["counter"])];
+      await driver.install({ name, addressSets: [], dynamicSets: [], chains });
+      await driver.install(table);
+      expect(await driver.repair(table)).toEqual(NO_DRIFT);
+      await driver.remove();
+      expect(await runIn(netns, ["nft", "list", "tables"])).toBe("table inet other\n");
+    });
+  });
+});

@@ -1,4 +1,5 @@
 import { FIRST_GUEST_SEED } from "./schedule/guests.ts";
+import { FIRST_MARKER_SEED } from "./schedule/markers.ts";
 import { FIRST_ORDERED_SEED } from "./schedule/ordered-rules.ts";
 
 /** One simulation of the corpus. */
@@ -113,7 +114,8 @@ const WITH_GUESTS: readonly Omit<CorpusEntry, "partitions">[] = [
 
 /**
  * Returns the corpus in run order: regression seeds, seeds with 64 partitions, a range of
- * single-server seeds, a range of cluster seeds, a range with ordered rules and seeds with guests.
+ * single-server seeds, a range of cluster seeds, a range with ordered rules, seeds with guests, and
+ * a range with expired removal markers.
  */
 export function corpus(): readonly CorpusEntry[] {
   const onOneServer = [
@@ -143,5 +145,11 @@ export function corpus(): readonly CorpusEntry[] {
     // A renderer stopped waiting for a lagging replica of REGISTRY.
     { seed: 12_261_243, steps: 500, partitions: 4, singleServer: false },
     ...WITH_GUESTS.map((entry) => ({ ...entry, partitions: 4 })),
+    ...Array.from({ length: 4 }, (_, index) => ({
+      seed: FIRST_MARKER_SEED + index,
+      steps: 150,
+      partitions: 4,
+      singleServer: false,
+    })),
   ];
 }

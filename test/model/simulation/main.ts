@@ -2,7 +2,7 @@
 import { simulateHosts } from "./host/simulated-host.ts";
 import { HELP, readOptions } from "./options.ts";
 import { patchSources } from "./patch-sources.ts";
-import { partitionsPatch, READ_ONCE } from "./patches.ts";
+import { partitionsPatch, READ_ONCE, SHORT_MARKERS } from "./patches.ts";
 
 if (process.argv.includes("--help")) {
   process.stdout.write(HELP);
@@ -16,6 +16,7 @@ if (process.argv.includes("--help")) {
     patchSources([
       partitionsPatch(options.partitions),
       READ_ONCE,
+      SHORT_MARKERS,
       ...(options.mutation?.patches ?? []),
     ]);
     simulateHosts();

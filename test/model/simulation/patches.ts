@@ -1,4 +1,5 @@
 import type { SourcePatch } from "./patch-sources.ts";
+import { MARKER_LIFE_MS } from "./schedule/markers.ts";
 
 /**
  * Overrides the partition count. Fewer partitions exercise the same code with a fraction of the
@@ -11,6 +12,13 @@ export function partitionsPatch(partitions: number): SourcePatch {
     replace: `export const PARTITIONS: number = ${partitions};`,
   };
 }
+
+/** Makes REGISTRY's removal markers expire within a run. */
+export const SHORT_MARKERS: SourcePatch = {
+  file: "packages/streams/src/registry/registry-values.ts",
+  find: "export const MARKER_TTL_MS = 24 * 3_600_000;",
+  replace: `export const MARKER_TTL_MS = ${MARKER_LIFE_MS};`,
+};
 
 /**
  * Caches parsed documents by layer, path and text, across all services and seeds in the process.

@@ -8,6 +8,7 @@ import {
   type WorkloadRecord,
   WorkloadRecordSchema,
 } from "@ringwall/wire";
+import { MARKER_LIFE_MS } from "../schedule/markers.ts";
 import { Violation } from "./violation.ts";
 
 interface Change {
@@ -48,6 +49,8 @@ export class RegistryOracle {
   readonly #fences = new Map<string, number>();
   /** Last sequence of each partition, by key prefix. */
   readonly #last = new Map<string, number>();
+  /** When each partition's last record expires, if it is a removal marker. */
+  readonly #expiresMs = new Map<string, number>();
   /** For each partition with an incomplete atomic batch, the sequence that precedes the batch. */
   readonly #behind = new Map<string, number>();
   /**
@@ -148,10 +151,13 @@ export class RegistryOracle {
    * validated it against the whole partition. In an atomic batch, only the last record carries the
    * write id.
    */
-  #checkFence({ subject, sequence, headers }: StoredRecord): void {
+  #checkFence({ subject, sequence, headers, timeUnixMs }: StoredRecord): void {
     const partition = partitionOfKey(subject);
     const last = this.#behind.get(partition) ?? this.#last.get(partition) ?? 0;
     this.#last.set(partition, sequence);
+    const hasExpired = timeUnixMs >= (this.#expiresMs.get(partition) ?? Number.POSITIVE_INFINITY);
+    if (headers[HEADER.ttl] === undefined) this.#expiresMs.delete(partition);
+    else this.#expiresMs.set(partition, timeUnixMs + MARKER_LIFE_MS);
     const write = headers[HEADER.write];
     if (write === undefined) {
       this.#behind.set(partition, last);
@@ -159,7 +165,8 @@ export class RegistryOracle {
     }
     this.#behind.delete(partition);
     const fence = this.#fences.get(write);
-    if (fence !== last) {
+    // The expiry of a marker moves the end of its partition backwards.
+    if (fence !== last && !hasExpired) {
       throw new Violation(
         "I10",
         `${write} wrote REGISTRY ${sequence} behind ${fence}, not ${last}`,

@@ -1,4 +1,5 @@
 import type { SourcePatch } from "../patch-sources.ts";
+import { FIRST_MARKER_SEED } from "../schedule/markers.ts";
 import type { Mutation } from "./mutation.ts";
 
 const KEEPER = "version-keeper/src";
@@ -213,6 +214,18 @@ export const STORING: readonly Mutation[] = [
         file: "packages/actor/src/chain.ts",
         find: 'return kind === "publish" || kind === "reply";',
         replace: 'return kind === "publish";',
+      },
+    ],
+  },
+  {
+    name: "trust-an-old-gap",
+    description: "a service does not read REGISTRY again after a removal marker may have expired",
+    firstSeed: FIRST_MARKER_SEED,
+    patches: [
+      {
+        file: "packages/streams/src/registry/registry-follower.ts",
+        find: "if (elapsedMs > MARKER_TTL_MS / 2) this.#reread();",
+        replace: "",
       },
     ],
   },

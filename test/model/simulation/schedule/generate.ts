@@ -2,10 +2,11 @@ import type { StreamName } from "@ringwall/streams";
 import { derivedSeed, type Faults, seededRandom } from "@ringwall/testkit";
 import { badFile, someDeclaration, someFile, someInventory, WORKLOADS } from "./estate.ts";
 import { FIRST_GUEST_SEED, someGuestChange } from "./guests.ts";
+import { FIRST_MARKER_SEED, MARKER_OUTAGE_MS } from "./markers.ts";
 import type { Action, Move, Setting } from "./move.ts";
 import { FIRST_ORDERED_SEED, someOrderedRuleset, someVisitor } from "./ordered-rules.ts";
 
-type WeightedKind = Exclude<Action["kind"], "visit" | "guest">;
+type WeightedKind = Exclude<Action["kind"], "visit" | "guest" | "miss-removal">;
 
 const SERVICES = ["registrar", "renderer", "keeper", "gateway"] as const;
 
@@ -132,6 +133,9 @@ const ORDERED_SHARE = 0.2;
 /** Share of the moves that a seed with guests spends on them. */
 const GUEST_SHARE = 0.3;
 
+/** Share of the moves that a seed with expiring markers spends on long outages. */
+const MARKER_SHARE = 0.02;
+
 /** Longer than a lease lasts with short intervals. */
 const EXPIRY_MS = 50_000;
 
@@ -179,6 +183,7 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
   const cluster = dice(seed, "cluster");
   const ordered = dice(seed, "ordered");
   const guests = dice(seed, "guests");
+  const markers = dice(seed, "markers");
   const hasGuests = seed >= FIRST_GUEST_SEED;
   const moves: Move[] = [];
   for (let step = 0; step < steps; step += 1) {
@@ -189,7 +194,14 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
     const isOrdered = seed >= FIRST_ORDERED_SEED && ordered.random() < ORDERED_SHARE;
     const usual = isCluster ? someAction(CLUSTER, instances, cluster) : anywhere;
     const move = { action: usual, thenMs: someGap(chance) };
-    if (hasGuests && guests.random() < GUEST_SHARE) {
+    if (seed >= FIRST_MARKER_SEED && markers.random() < MARKER_SHARE) {
+      const service = `${markers.pick(SERVICES)}-${1 + markers.below(instances)}`;
+      const declaration = someVisitor(`visitor-${step}`, markers.pick);
+      moves.push({
+        action: { kind: "miss-removal", service, declaration },
+        thenMs: MARKER_OUTAGE_MS,
+      });
+    } else if (hasGuests && guests.random() < GUEST_SHARE) {
       moves.push({ ...move, action: { kind: "guest", change: someGuestChange(step, guests) } });
     } else {
       moves.push(isOrdered ? { ...move, ...orderedMove(step, hurried, ordered) } : move);

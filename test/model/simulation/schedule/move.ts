@@ -39,6 +39,8 @@ export type Action =
   | { readonly kind: "freeze"; readonly actor: string; readonly forMs: number }
   /** An actor's bus connection drops and later reconnects. */
   | { readonly kind: "cut"; readonly actor: string; readonly forMs: number }
+  /** A workload is deregistered while a service is cut off, until the removal marker has expired. */
+  | { readonly kind: "miss-removal"; readonly service: string; readonly declaration: Declaration }
   /** The bus drops, delays, duplicates or reorders messages. */
   | { readonly kind: "noise"; readonly faults: Partial<Faults>; readonly forMs: number }
   /** The NATS server restarts with its store intact. */

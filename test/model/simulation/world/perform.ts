@@ -4,6 +4,7 @@ import type { Faults, StreamCopy } from "@ringwall/testkit";
 import { InventoryReportSchema } from "@ringwall/wire";
 import type { Host } from "../host/host.ts";
 import type { KernelTrouble } from "../host/kernel.ts";
+import { MARKER_LIFE_MS, MARKER_OUTAGE_MS } from "../schedule/markers.ts";
 import type { Action } from "../schedule/move.ts";
 import { GuestFleet } from "./guest-fleet.ts";
 import type { Member, World } from "./world.ts";
@@ -57,6 +58,9 @@ export class Performer {
         );
         break;
       }
+      case "miss-removal":
+        this.#missRemoval(action);
+        break;
       case "accept":
         this.#world.wish(0, { kind: "accept", commits: () => this.#world.checker.config.commits });
         break;
@@ -133,6 +137,23 @@ export class Performer {
       member.host.callMs = 0;
     }
     this.#failSomeKernels();
+  }
+
+  /**
+   * Two more workloads hide the missed removal. The marker of `late` keeps up the number of records,
+   * and `last` is a record that the service finds unchanged, so that it suspects no rollback.
+   */
+  #missRemoval({ service, declaration }: Extract<Action, { kind: "miss-removal" }>): void {
+    const cutMs = 1000;
+    const removals = { missed: cutMs, late: MARKER_LIFE_MS, last: 2 * MARKER_LIFE_MS };
+    this.#later(cutMs, () =>
+      this.perform({ kind: "cut", actor: service, forMs: MARKER_OUTAGE_MS }),
+    );
+    for (const [name, afterMs] of Object.entries(removals)) {
+      const workload = `${declaration.workload}-${name}`;
+      this.#world.wish(1, { kind: "declare", declaration: { ...declaration, workload } });
+      this.#later(afterMs, () => this.#world.wish(1, { kind: "deregister", workload }));
+    }
   }
 
   #failSomeKernels(): void {

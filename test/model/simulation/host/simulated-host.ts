@@ -1,7 +1,7 @@
 import { registerHooks } from "node:module";
 
-/** Modules under this path get the simulated file system, processes and timers. */
-const ON_HOSTS = "/packages/agent/src/";
+/** Modules of these packages get the simulated file system, processes and timers. */
+const ON_HOSTS = /\/packages\/(agent|durable-file|flow-recorder|nftables)\/src\//;
 
 const here = (file: string) => new URL(file, import.meta.url).href;
 
@@ -20,14 +20,14 @@ export function simulateHosts(): void {
   registerHooks({
     resolve: (specifier, context, nextResolve) => {
       const url = MODULES[specifier];
-      return url !== undefined && context.parentURL?.includes(ON_HOSTS) === true
+      return url !== undefined && ON_HOSTS.test(context.parentURL ?? "")
         ? { url, shortCircuit: true }
         : nextResolve(specifier, context);
     },
     load: (url, context, nextLoad) => {
       const result = nextLoad(url, context);
       const { source } = result;
-      if (!url.includes(ON_HOSTS) || source === undefined || source === null) return result;
+      if (!ON_HOSTS.test(url) || source === undefined || source === null) return result;
       const text = typeof source === "string" ? source : new TextDecoder().decode(source);
       return { ...result, source: TIME + text };
     },

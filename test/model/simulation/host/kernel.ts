@@ -12,7 +12,7 @@ export interface NftAnswer {
 }
 
 const BODY_CHAIN = "body_";
-const RULES_CHAINS = ["allow", "rules_in", "rules_out"];
+const RULES_CHAINS = ["rules_in", "rules_out"];
 
 /** Simulates one host's nftables. A loaded ruleset stays in force until the host reboots. */
 export class Kernel {
@@ -111,7 +111,9 @@ function bodyOf({ chains }: Table): BodyDigest | undefined {
 function listing({ sets, chains }: Table, members: boolean): readonly unknown[] {
   return [
     ...Array.from(sets, ([name, elem]) => ({ set: members ? { name, elem } : { name } })),
-    ...Array.from(chains.keys(), (name) => ({ chain: { name } })),
+    ...Array.from(chains, ([name, [first]]) => ({
+      chain: { name, hook: /^type \w+ hook (\w+)/.exec(first ?? "")?.[1] },
+    })),
     ...Array.from(chains, ([chain, rules]) =>
       rules
         .filter((rule) => !rule.startsWith("type "))

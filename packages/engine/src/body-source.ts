@@ -1,4 +1,5 @@
 import type { Configuration, ConfigurationEdits, ModeName, WorkloadSpec } from "@ringwall/policy";
+import type { Refusal } from "./bodies/refusal.ts";
 
 /** A change to the inputs that policy bodies are rendered from. Applying it is idempotent. */
 export type SourceChange =
@@ -25,6 +26,8 @@ export type Head = (
       readonly kind: "refused";
       /** Names the exceeded limit, with the actual and the allowed value, or the missing input. */
       readonly reason: string;
+      /** Absent if an input is missing. */
+      readonly exceeded?: Refusal;
       /** Set if some of the workload's rulesets are unavailable, so that its body is unknown. */
       readonly isHeld?: true;
     }

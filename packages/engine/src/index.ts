@@ -1,4 +1,4 @@
-export { readRefusal } from "./bodies/refusal.ts";
+export { type Refusal, refusalText } from "./bodies/refusal.ts";
 export type {
   BodyChanges,
   BodyStep,

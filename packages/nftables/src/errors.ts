@@ -19,10 +19,17 @@ export type AgentErrorCode =
 export class AgentError extends Error {
   override readonly name = "AgentError";
   readonly code: AgentErrorCode;
+  /** True if the process lacks the privileges for the operation. */
+  readonly isPermissionDenied: boolean;
 
-  constructor(code: AgentErrorCode, message: string, options?: ErrorOptions) {
+  constructor(
+    code: AgentErrorCode,
+    message: string,
+    options?: ErrorOptions & { readonly isPermissionDenied?: boolean },
+  ) {
     super(message, options);
     this.code = code;
+    this.isPermissionDenied = options?.isPermissionDenied ?? false;
   }
 
   /** Wraps any thrown value in an AgentError. An AgentError is returned unchanged. */

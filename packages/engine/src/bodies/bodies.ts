@@ -146,7 +146,7 @@ export class Bodies {
     const reason = refusalText(refusal);
     return this.#heads.hold(
       `${mode} ${reason}`,
-      (id) => new InternedHead(id, { kind: "refused", reason, mode }),
+      (id) => new InternedHead(id, { kind: "refused", reason, exceeded: refusal, mode }),
     );
   }
 

@@ -12,12 +12,6 @@ export function refusalText({ limit, actual, allowed }: Refusal): string {
   return `${limit}: ${actual}, allowed are ${allowed}`;
 }
 
-/** Reads the limit's name and the actual value back from `refusalText`. */
-export function readRefusal(reason: string): { readonly limit: string; readonly actual: number } {
-  const [, limit = "", actual = ""] = /^(\w+): (\d+),/.exec(reason) ?? [];
-  return { limit, actual: Number(actual) };
-}
-
 /** Makes a refusal if the actual value is above the limit. */
 export function refuseIfAbove(limit: LimitName, actual: number): Refusal | undefined {
   const allowed = LIMITS[limit];

@@ -92,6 +92,7 @@ export function detectHostError(
     return new AgentError(
       "backend-unavailable",
       `${binary} lacks permission to change the ruleset: run the agent with CAP_NET_ADMIN (as root or from its systemd unit), or use --backend file`,
+      { isPermissionDenied: true },
     );
   }
   const trouble = errorText.split("\n").find((line) => HOST_ERROR_PATTERN.test(line));

@@ -1,6 +1,6 @@
 import { attempt, EffectFailed, type Task, yieldToMailbox } from "@ringwall/actor";
 import { compareBytes } from "@ringwall/byte-order";
-import { Engine, readRefusal } from "@ringwall/engine";
+import { Engine, type Refusal, refusalText } from "@ringwall/engine";
 import {
   type AssembledConfiguration,
   authoredPeerFindings,
@@ -30,7 +30,7 @@ export class RenderCheck {
   #engine: Engine | undefined;
   #records: readonly WorkloadSpec[] = [];
   /** Why the last render refused each workload, by workload id. */
-  readonly #refusals = new Map<string, string>();
+  readonly #refusals = new Map<string, Refusal>();
 
   constructor(fleet: Fleet) {
     this.#fleet = fleet;
@@ -64,12 +64,13 @@ export class RenderCheck {
     const refusals = [...(yield* this.#render(after, records))];
     const groups = groupBy(
       refusals,
-      ([id, reason]) => `${isWorse(reason, previous.get(id))} ${reason}`,
+      ([id, refusal]) => `${isWorse(refusal, previous.get(id))} ${refusalText(refusal)}`,
     );
-    return [...groups.values()].map((group) => {
-      const [id = "", reason = ""] = group[0] ?? [];
+    return [...groups.values()].flatMap((group) => {
+      if (group[0] === undefined) return [];
+      const [id, refusal] = group[0];
       const ids = group.map(([each]) => each).sort(compareBytes);
-      return limitFinding(ids, reason, isWorse(reason, previous.get(id)));
+      return limitFinding(ids, refusalText(refusal), isWorse(refusal, previous.get(id)));
     });
   }
 
@@ -77,7 +78,7 @@ export class RenderCheck {
   *#render(
     configuration: Configuration,
     records: readonly WorkloadSpec[],
-  ): Task<ReadonlyMap<string, string>> {
+  ): Task<ReadonlyMap<string, Refusal>> {
     this.#engine ??= new Engine();
     const engine = this.#engine;
     engine.apply([{ kind: "configuration", configuration }]);
@@ -98,7 +99,7 @@ export class RenderCheck {
     }
     for (const { to, workloads } of changes.steps) {
       for (const id of workloads) {
-        if (to.kind === "refused" && to.isHeld !== true) this.#refusals.set(id, to.reason);
+        if (to.kind === "refused" && to.exceeded !== undefined) this.#refusals.set(id, to.exceeded);
         else this.#refusals.delete(id);
       }
     }
@@ -108,10 +109,8 @@ export class RenderCheck {
 }
 
 /** A refusal names only the first exceeded limit, so a change of limit may be part of a repair. */
-function isWorse(reason: string, previous: string | undefined): boolean {
-  if (previous === undefined) return true;
-  const [now, before] = [readRefusal(reason), readRefusal(previous)];
-  return now.limit === before.limit && now.actual > before.actual;
+function isWorse(now: Refusal, before: Refusal | undefined): boolean {
+  return before === undefined || (now.limit === before.limit && now.actual > before.actual);
 }
 
 function limitFinding(ids: readonly string[], reason: string, isCaused: boolean): Finding {

@@ -59,9 +59,6 @@ export async function withAgentErrors<T>(work: () => Promise<T>): Promise<T> {
     return await work();
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
-    throw new OperatorError(
-      /CAP_NET_ADMIN/.test(error.message) ? "denied" : "refused",
-      error.message,
-    );
+    throw new OperatorError(error.isPermissionDenied ? "denied" : "refused", error.message);
   }
 }

@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { applyPolicy } from "./apply.ts";
 import { boot } from "./boot.ts";
 import type { PolicyRecord } from "./record.ts";
-import { PushProcessor } from "./session/push-processor.ts";
+import { HostInstaller } from "./session/host-installer.ts";
 import { MemoryBackend } from "./testing/memory-backend.ts";
 import { MemoryStore } from "./testing/memory-store.ts";
 
@@ -46,45 +46,56 @@ describe("boot", () => {
   it("reports the live ruleset's mode even if no stored policy has that mode", async () => {
     const { backend, state } = await restarted();
     const bare = await boot(new MemoryStore(), backend);
-    const modes = [new PushProcessor(state).mode, new PushProcessor(bare).mode];
+    const modes = [new HostInstaller(state).mode, new HostInstaller(bare).mode];
     expect(modes).toEqual([EnforcementMode.ENFORCED, EnforcementMode.ENFORCED]);
   });
 
   it("reports the mode of a policy applied after boot", async () => {
-    const intake = new PushProcessor((await restarted()).state);
-    intake.push(pushOf(LOOSER));
-    intake.onApplied({ kind: "applied" });
-    expect(intake.mode).toBe(EnforcementMode.SIMULATION);
+    const installer = new HostInstaller((await restarted()).state);
+    installer.push(pushOf(LOOSER));
+    installer.onApplied({ kind: "applied" });
+    expect(installer.mode).toBe(EnforcementMode.SIMULATION);
   });
 
   it("reports ENFORCED while an enforcing policy is still being applied", () => {
-    const intake = new PushProcessor({ record: STORED, outcome: { kind: "applied" }, faults: [] });
-    intake.push(pushOf(TIGHTER));
-    expect(intake.applying).toBe(true);
-    expect(intake.mode).toBe(EnforcementMode.ENFORCED);
+    const installer = new HostInstaller({
+      record: STORED,
+      outcome: { kind: "applied" },
+      faults: [],
+    });
+    installer.push(pushOf(TIGHTER));
+    expect(installer.isBusy).toBe(true);
+    expect(installer.mode).toBe(EnforcementMode.ENFORCED);
   });
 
   it("keeps retrying the stored policy, without overriding a newer live ruleset", async () => {
     const { state } = await restarted();
-    const order = new PushProcessor(state).retry();
+    const order = new HostInstaller(state).retry();
     expect(order).toMatchObject({ record: STORED, installed: false, keepsEnforcedTable: true });
   });
 
   it("claims an unstored policy when a push has the same version with a different body", () => {
-    const intake = new PushProcessor({ record: STORED, outcome: { kind: "applied" }, faults: [] });
-    intake.push(pushOf(TIGHTER));
-    intake.onApplied({ kind: "unstored", detail: "disk full" });
-    expect(intake.claimed).toEqual({ record: STORED, installed: false });
-    intake.push(pushOf(record(2n, EnforcementMode.SIMULATION)));
-    expect(intake.claimed).toMatchObject({ record: { digest: TIGHTER.digest }, installed: true });
+    const installer = new HostInstaller({
+      record: STORED,
+      outcome: { kind: "applied" },
+      faults: [],
+    });
+    installer.push(pushOf(TIGHTER));
+    installer.onApplied({ kind: "unstored", detail: "disk full" });
+    expect(installer.claimed).toEqual({ record: STORED, installed: false });
+    installer.push(pushOf(record(2n, EnforcementMode.SIMULATION)));
+    expect(installer.claimed).toMatchObject({
+      record: { digest: TIGHTER.digest },
+      installed: true,
+    });
   });
 
   it("lets a push replace the live ruleset, also on a retry", async () => {
-    const intake = new PushProcessor((await restarted()).state);
+    const installer = new HostInstaller((await restarted()).state);
     const { policy } = TIGHTER;
-    const [first] = intake.push(pushOf(TIGHTER));
-    intake.onApplied({ kind: "failed", detail: "no memory", mayBeInForce: false });
-    const orders = [first, intake.retry()];
+    const first = installer.push(pushOf(TIGHTER));
+    installer.onApplied({ kind: "failed", detail: "no memory", mayBeInForce: false });
+    const orders = [first, installer.retry()];
     expect(orders).toMatchObject([{ record: { policy } }, { record: { policy } }]);
     expect(orders.map((order) => "keepsEnforcedTable" in (order ?? {}))).toEqual([false, false]);
   });
@@ -95,14 +106,14 @@ describe("boot", () => {
     await backend.install(TIGHTER.policy);
     const { current } = backend;
     backend.current = () => Promise.reject(new Error("nft is busy"));
-    const intake = new PushProcessor(await boot(store, backend));
+    const installer = new HostInstaller(await boot(store, backend));
     backend.current = current;
-    const [order] = intake.push(pushOf(LOOSER));
+    const order = installer.push(pushOf(LOOSER));
     if (order?.kind !== "apply") throw new Error("nothing is applied");
     const outcome = await applyPolicy(backend, store, order);
-    intake.onApplied(outcome);
+    installer.onApplied(outcome);
     expect(outcome.kind).toBe("overtaken");
-    expect([backend.policy, intake.mode]).toEqual([TIGHTER.policy, EnforcementMode.ENFORCED]);
-    expect("keepsEnforcedTable" in (intake.push(pushOf(LOOSER))[0] ?? {})).toBe(false);
+    expect([backend.policy, installer.mode]).toEqual([TIGHTER.policy, EnforcementMode.ENFORCED]);
+    expect("keepsEnforcedTable" in (installer.push(pushOf(LOOSER)) ?? {})).toBe(false);
   });
 });

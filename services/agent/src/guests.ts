@@ -13,8 +13,7 @@ import { NriPlugin } from "./nri/nri-plugin.ts";
 /** How long the stored policies wait for a container runtime that accepts but does not answer. */
 const FIRST_ATTEMPT_MS = 3000;
 
-export interface GuestsDeps
-  extends Pick<TableEnforcerOptions, "backend" | "found" | "clock" | "count" | "driftMs"> {
+export interface GuestsDeps extends Pick<TableEnforcerOptions, "backend" | "found" | "clock"> {
   readonly log: AgentLog;
 }
 

@@ -200,16 +200,15 @@ export class AgentProcess {
   }
 
   async #startGuests(options: GuestOptions): Promise<void> {
-    const { stateDir, nft, logPerSecond, driftIntervalMs: driftMs } = this.#options.own;
+    const { stateDir, nft, logPerSecond } = this.#options.own;
     const backend = new NftablesGuestBackend({ directory: stateDir, nft: [nft], logPerSecond });
     this.#guestBackend = backend;
     // A table that cannot be read may be enforcing, so it is kept like one that is.
     const found = await backend.current().catch(() => ({ isEnforcing: true }));
     this.#guests = new Guests(options, {
-      ...this.#observers,
+      log: this.#observers.log,
       backend,
       found,
-      driftMs,
       clock: systemClock,
     });
     await this.#guests.start();

@@ -1,8 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import { AgentError } from "@ringwall/nftables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import {
-  type BodyDigest,
   BodyManifestSchema,
   EnforcementMode,
   Protocol,
@@ -12,7 +10,8 @@ import { describe, expect, it } from "vitest";
 import type { LocalGuest } from "./bindings.ts";
 import { TableEnforcer, type TableEnforcerOptions } from "./enforcer.ts";
 import type { Guest, GuestBody, GuestList } from "./guest.ts";
-import { type GuestBackend, type GuestTable, holderOf } from "./guest-backend.ts";
+import { holderOf } from "./guest-backend.ts";
+import { FaultyBackend } from "./testing/faulty-backend.ts";
 
 function bodyOf(mode: EnforcementMode, peer: string): GuestBody {
   const inboundRules = [{ ruleId: "r/icmp", protocol: Protocol.ICMP, peerCidrs: [peer] }];
@@ -42,35 +41,6 @@ function stored(...guests: Guest[]): GuestList {
 function pod(workload: string, host: number, more: Partial<LocalGuest> = {}): LocalGuest {
   const addresses = [`10.244.1.${host}`];
   return { key: workload, workload, instance: "uid", addresses, isExempt: false, ...more };
-}
-
-/** A backend whose faults and timing a test controls. */
-class FaultyBackend implements GuestBackend {
-  readonly tables: GuestTable[] = [];
-  readonly refuses = new Set<BodyDigest>();
-  gate: Promise<void> = Promise.resolve();
-  isBroken = false;
-  bypass = "";
-  drift = 0;
-  foreign: readonly string[] = [];
-  changed = () => {};
-
-  async install(table: GuestTable) {
-    await this.gate;
-    if (this.isBroken) throw new AgentError("backend-unavailable", "nft is missing");
-    const refused = table.bodies.filter(({ digest }) => this.refuses.has(digest));
-    if (refused.length === 0) this.tables.push(table);
-    return new Map(refused.map(({ digest }) => [digest, "too large"]));
-  }
-  current = async () => undefined;
-  findBypass = async () => this.bypass;
-  findForeignNetworks = async () => this.foreign;
-  repairDrift = async () => ({ repaired: this.drift, detail: "table missing" });
-  remove = async () => {};
-  watch(changed: () => void) {
-    this.changed = changed;
-    return () => {};
-  }
 }
 
 function setUp(options: Partial<TableEnforcerOptions> = {}) {
@@ -317,18 +287,32 @@ describe("a restart", () => {
     expect(await rules()).toEqual({ 2: "db", 3: "open", unknown: "closed" });
   });
 
-  it("opens no pod when the stored policies are lost", async () => {
-    const { enforcer, rules } = setUp({ found: { isEnforcing: true } });
-    enforcer.replace([pod("a", 2), pod("b", 3), pod("nats", 4, { isExempt: true })]);
-    await enforcer.apply(stored());
-    expect(await rules()).toBe("not installed");
-    await enforcer.check();
-    expect(await rules()).toEqual({ 2: "closed", 3: "closed", 4: "open", unknown: "closed" });
-    await enforcer.apply(pushed(guest("a", "visible")));
-    expect(await rules()).toEqual({ 2: "visible", 3: "closed", 4: "open", unknown: "closed" });
-    await enforcer.apply(pushed(guest("a", "visible"), guest("b", "visible")));
-    expect(await rules()).toEqual({ 2: "visible", 3: "visible", 4: "open", unknown: "open" });
-  });
+  it.each(["30 s", "an external change"])(
+    "opens no pod when the stored policies are lost, and closes them after %s",
+    async (end) => {
+      const timers = new Map<number, () => void>();
+      const after = (delayMs: number, call: () => void) => {
+        timers.set(delayMs, call);
+        return () => {};
+      };
+      const { backend, enforcer, rules } = setUp({
+        found: { isEnforcing: true },
+        clock: { after },
+      });
+      enforcer.watchTable(() => {});
+      enforcer.replace([pod("a", 2), pod("b", 3), pod("nats", 4, { isExempt: true })]);
+      await enforcer.apply(stored());
+      await enforcer.check();
+      expect(await rules()).toBe("not installed");
+      if (end === "30 s") timers.get(30_000)?.();
+      else backend.changed();
+      expect(await rules()).toEqual({ 2: "closed", 3: "closed", 4: "open", unknown: "closed" });
+      await enforcer.apply(pushed(guest("a", "visible")));
+      expect(await rules()).toEqual({ 2: "visible", 3: "closed", 4: "open", unknown: "closed" });
+      await enforcer.apply(pushed(guest("a", "visible"), guest("b", "visible")));
+      expect(await rules()).toEqual({ 2: "visible", 3: "visible", 4: "open", unknown: "open" });
+    },
+  );
 
   it("closes only the guest whose stored policy the kernel refuses", async () => {
     const { backend, enforcer, rules } = setUp();
@@ -370,70 +354,20 @@ describe("installs", () => {
     expect(await rules()).toEqual({ 2: "web", 3: "closed", unknown: "closed" });
   });
 
-  it.each([
-    [undefined, [500, 500]],
-    [{ isEnforcing: true }, [30_000, 500]],
-  ])(
-    "checks at a shorter interval, after the wait for the policies of table %j",
-    async (found, expected) => {
-      const delays: number[] = [];
-      const after = (delayMs: number) => {
-        delays.push(delayMs);
-        return () => {};
-      };
-      await setUp({ clock: { after }, driftMs: 500, found }).enforcer.check();
-      expect(delays).toEqual(expected);
-    },
-  );
-
-  it("backs off while installs fail, and starts over after a success", async () => {
-    const delays: number[] = [];
-    const after = (delayMs: number) => {
-      delays.push(delayMs);
-      return () => {};
-    };
-    const { backend, enforcer } = setUp({ clock: { after } });
-    const nextDelay = () => enforcer.check().then(() => delays.at(-1));
-    await enforcer.apply(stored(guest("a", "web")));
-    backend.isBroken = true;
-    enforcer.replace([pod("a", 2)]);
-    for (const seconds of [2, 4, 8, 16, 30, 30]) expect(await nextDelay()).toBe(seconds * 1000);
-    backend.isBroken = false;
-    await enforcer.check();
-    backend.isBroken = true;
-    enforcer.replace([pod("a", 3)]);
-    await enforcer.settled();
-    expect(delays.at(-1)).toBe(1000);
-  });
-
   it("retries a failed install, repairs drift and reports a bypass", async () => {
-    const timers: { delayMs: number; call: () => void }[] = [];
-    const counted: string[] = [];
-    const after = (delayMs: number, call: () => void) => {
-      timers.push({ delayMs, call });
-      return () => {};
-    };
-    const { backend, enforcer, rules } = setUp({
-      clock: { after },
-      count: (name, by) => counted.push(`${name} ${by}`),
-    });
+    const { backend, enforcer, rules } = setUp();
     enforcer.replace([pod("a", 2)]);
     backend.isBroken = true;
     await expect(enforcer.apply(stored(guest("a", "web")))).rejects.toThrow("nft is missing");
     expect(enforcer.status().problem).toBe("cannot install the guests' rules: nft is missing");
     backend.isBroken = false;
-    expect(timers.at(-1)?.delayMs).toBe(1000);
-    timers.at(-1)?.call();
+    await enforcer.check();
     expect(await rules()).toEqual({ 2: "web", unknown: "closed" });
     expect(enforcer.status().problem).toBe("");
 
     backend.drift = 2;
     backend.bypass = "bridged packets skip netfilter";
-    backend.changed();
-    expect(timers.at(-1)?.delayMs).toBe(0);
-    timers.at(-1)?.call();
-    await enforcer.settled();
-    expect(counted).toEqual(["agent_host_faults_total 1", "agent_drift_repairs_total 2"]);
+    expect(await enforcer.check()).toMatchObject({ repaired: 2, error: undefined });
     expect(enforcer.status().problem).toBe("bridged packets skip netfilter");
     expect(enforcer.outdatedReason).toBe("");
   });

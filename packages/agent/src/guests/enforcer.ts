@@ -4,8 +4,6 @@ import { AgentError } from "@ringwall/nftables";
 import type { BodyDigest } from "@ringwall/wire";
 import type { AgentLog } from "../runtime/agent-log.ts";
 import { Semaphore } from "../runtime/semaphore.ts";
-import { installRetryDelayMs } from "../session/backoff.ts";
-import { DRIFT_MS, RETRY_MS } from "../session/contract.ts";
 import {
   type Bindings,
   bindGuests,
@@ -15,7 +13,7 @@ import {
   lostAddresses,
 } from "./bindings.ts";
 import { ForeignNetworks } from "./foreign-networks.ts";
-import type { Guest, GuestEnforcer, GuestList, GuestStatus } from "./guest.ts";
+import type { Guest, GuestCheck, GuestEnforcer, GuestList, GuestStatus } from "./guest.ts";
 import type { FoundTable, GuestBackend } from "./guest-backend.ts";
 
 export interface TableEnforcerOptions {
@@ -28,12 +26,9 @@ export interface TableEnforcerOptions {
   readonly networks?: readonly string[];
   /** Closes guests without a policy even if no guest is enforced. Default: false. */
   readonly alwaysCloses?: boolean;
-  /** Without a clock, drift checks and retries run only when `check` is called. */
+  /** Limits the wait for policies that the store has lost. */
   readonly clock?: Pick<Clock, "after">;
-  /** The interval between drift checks. Default: `DRIFT_MS`. */
-  readonly driftMs?: number;
   readonly log?: AgentLog;
-  readonly count?: (name: string, by: number, labels: Readonly<Record<string, string>>) => void;
 }
 
 /** Where the addresses come from. `guests` is undefined until the local source has listed them. */
@@ -50,12 +45,15 @@ export interface GuestProgress {
   readonly needsRules: boolean;
 }
 
+/** How long a table that was found stays in place of policies that the store has lost. */
+const LOST_POLICIES_WAIT_MS = 30_000;
+
 const NO_REFUSALS: ReadonlyMap<BodyDigest, string> = new Map();
 const NO_GUESTS: GuestList = { guests: new Map(), networks: [] };
 
 /**
  * Keeps a host's guest table current. One install runs at a time, and the next one takes all changes
- * that arrived meanwhile.
+ * that arrived meanwhile. The session's `ApplyQueue` decides when to check and retry.
  */
 export class TableEnforcer implements GuestEnforcer {
   readonly #options: TableEnforcerOptions;
@@ -64,7 +62,6 @@ export class TableEnforcer implements GuestEnforcer {
   readonly #refused = new Set<BodyDigest>();
   readonly #restored = new WeakSet<Guest>();
   readonly #foreign: ForeignNetworks;
-  readonly #unwatch: (() => void) | undefined;
   #source: Source;
   #list: GuestList | undefined;
   #installed: (Bindings & { readonly source: Source }) | undefined;
@@ -79,9 +76,8 @@ export class TableEnforcer implements GuestEnforcer {
   #lost: ReadonlyMap<string, string> = new Map();
   readonly #problems = { source: "", backend: "", bypass: "" };
   #status: GuestStatus = { unbound: [], problem: "" };
-  /** Failures since the last check that succeeded. */
-  #failures = 0;
-  #cancelTimer: (() => void) | undefined;
+  #needsCheck: ((error?: string) => void) | undefined;
+  readonly #cancelTimer: (() => void) | undefined;
   #isStopped = false;
 
   constructor(options: TableEnforcerOptions) {
@@ -91,9 +87,7 @@ export class TableEnforcer implements GuestEnforcer {
       options.source === "local" ? { kind: "local", guests: undefined } : { kind: "registry" };
     this.#inheritsClosing = options.found?.isEnforcing ?? false;
     this.#awaitsLostPolicies = this.#inheritsClosing;
-    this.#unwatch = options.backend.watch?.(() => this.#scheduleCheck(0));
-    // The first check ends the wait for lost policies, which a short interval must not cut.
-    this.#scheduleCheck(this.#awaitsLostPolicies ? DRIFT_MS : (options.driftMs ?? DRIFT_MS));
+    this.#cancelTimer = options.clock?.after(LOST_POLICIES_WAIT_MS, () => this.#stopWaiting());
   }
 
   apply(list: GuestList): Promise<ReadonlyMap<BodyDigest, string>> {
@@ -211,37 +205,47 @@ export class TableEnforcer implements GuestEnforcer {
     return this.#mutex.run(() => Promise.resolve());
   }
 
-  /** Retries a failed install, repairs external changes and looks for packets that skip the table. */
-  check(): Promise<void> {
-    const { backend, log, count } = this.#options;
+  check(retriesRefused = false): Promise<GuestCheck> {
+    const { backend } = this.#options;
     return this.#mutex.run(async () => {
-      if (this.#isStopped) return;
-      this.#scheduleCheck(this.#options.driftMs ?? DRIFT_MS);
-      this.#awaitsLostPolicies = false;
-      if (await this.#foreign.refresh()) this.#isStale = true;
-      await this.#flush();
-      if (this.#installed === undefined || this.#isStale) return;
-      try {
-        const { repaired, detail } = await backend.repairDrift();
-        if (repaired > 0) {
-          count?.("agent_drift_repairs_total", repaired, {});
-          log?.("warn", "guest rules repaired", { repaired, detail });
+      if (retriesRefused) this.#refused.clear();
+      if ((await this.#foreign.refresh()) || retriesRefused) this.#isStale = true;
+      let drift = { repaired: 0, detail: "" };
+      let error = await this.#flush();
+      if (this.#installed !== undefined && !this.#isStale && !this.#isStopped) {
+        try {
+          drift = await backend.repairDrift();
+          this.#problems.backend = "";
+          this.#problems.bypass = await backend.findBypass();
+        } catch (thrown) {
+          error = this.#fail(thrown).message;
         }
-        this.#problems.backend = "";
-        this.#problems.bypass = await backend.findBypass();
-        this.#failures = 0;
-      } catch (thrown) {
-        this.#fail(thrown);
+        this.#publish();
       }
-      this.#publish();
+      return { ...drift, error, hasRefused: this.#refused.size > 0 };
     });
   }
 
-  /** Stops the checks, and waits for a running install. The rules stay. */
+  async validatorVersion(): Promise<string | undefined> {
+    return this.#options.backend.validatorVersion?.().catch(() => undefined);
+  }
+
+  watchTable(needsCheck: (error?: string) => void): () => void {
+    this.#needsCheck = needsCheck;
+    const unwatch = this.#options.backend.watch?.(() => {
+      this.#stopWaiting();
+      needsCheck();
+    });
+    return () => {
+      this.#needsCheck = undefined;
+      unwatch?.();
+    };
+  }
+
+  /** Stops following the source, and waits for a running install. The rules stay. */
   stop(): Promise<void> {
     this.#isStopped = true;
     this.#cancelTimer?.();
-    this.#unwatch?.();
     return this.settled();
   }
 
@@ -249,24 +253,35 @@ export class TableEnforcer implements GuestEnforcer {
     return this.#source.kind === "local" ? this.#source.guests : undefined;
   }
 
+  #stopWaiting(): void {
+    if (!this.#awaitsLostPolicies) return;
+    this.#awaitsLostPolicies = false;
+    this.#setSource(this.#source);
+  }
+
   #setSource(source: Source): void {
     this.#source = source;
     this.#isStale = true;
     if (this.#isFlushQueued) return;
     this.#isFlushQueued = true;
-    void this.#mutex.run(() => {
+    void this.#mutex.run(async () => {
       this.#isFlushQueued = false;
-      return this.#flush();
+      const error = await this.#flush();
+      if (error !== undefined) this.#needsCheck?.(error);
     });
   }
 
-  async #flush(): Promise<void> {
-    if (!this.#isStale || this.#list === undefined || this.#isStopped) return;
-    // If it rejects, `#install` has reported the failure and scheduled a retry.
-    const refused = await this.#install(this.#list).catch(() => NO_REFUSALS);
-    if (refused.size === 0) return;
-    this.#fail([...refused.values()].join("; "));
-    this.#publish();
+  /** Installs the current list if the table is out of date. Returns the error if that fails. */
+  async #flush(): Promise<string | undefined> {
+    if (!this.#isStale || this.#list === undefined || this.#isStopped) return undefined;
+    try {
+      const refused = await this.#install(this.#list);
+      return refused.size === 0 ? undefined : this.#fail([...refused.values()].join("; ")).message;
+    } catch (thrown) {
+      return AgentError.from(thrown, "backend-unavailable").message;
+    } finally {
+      this.#publish();
+    }
   }
 
   /** Says what is missing to build a table that binds the running guests. Empty if nothing is. */
@@ -365,18 +380,17 @@ export class TableEnforcer implements GuestEnforcer {
     this.#notify();
     if (before?.size !== bindings.size || [...bindings.keys()].some((key) => !before.has(key))) {
       this.#problems.bypass = await this.#options.backend.findBypass().catch((thrown: unknown) => {
-        this.#scheduleCheck(RETRY_MS);
-        return AgentError.from(thrown, "backend-unavailable").message;
+        const { message } = AgentError.from(thrown, "backend-unavailable");
+        this.#needsCheck?.(message);
+        return message;
       });
     }
   }
 
   #fail(thrown: unknown): AgentError {
     const error = AgentError.from(thrown, "backend-unavailable");
-    this.#options.count?.("agent_host_faults_total", 1, { part: "kernel" });
     this.#problems.backend = `cannot install the guests' rules: ${error.message}`;
     this.#isStale = true;
-    this.#scheduleCheck(installRetryDelayMs(this.#failures++));
     return error;
   }
 
@@ -396,11 +410,5 @@ export class TableEnforcer implements GuestEnforcer {
 
   #notify(): void {
     for (const changed of [...this.#listeners]) changed();
-  }
-
-  #scheduleCheck(delayMs: number): void {
-    this.#cancelTimer?.();
-    if (this.#isStopped) return;
-    this.#cancelTimer = this.#options.clock?.after(delayMs, () => void this.check());
   }
 }

@@ -5,7 +5,7 @@ import { type GuestState, isEnforced } from "./guest-record.ts";
 
 /**
  * Hands the guests to the enforcer, without departed ones that have stopped. The result is a
- * `guests-installed` message. At most one guest effect runs at a time.
+ * `guests-installed` message. At most one install or save runs at a time.
  */
 export interface InstallGuestsEffect {
   readonly kind: "install-guests";
@@ -21,6 +21,12 @@ export interface SaveGuestsEffect {
   readonly kind: "save-guests";
   readonly state: GuestState;
 }
+
+export type GuestEffect =
+  | InstallGuestsEffect
+  | SaveGuestsEffect
+  | { readonly kind: "check-guests"; readonly retriesRefused: boolean }
+  | { readonly kind: "read-guests-validator" };
 
 /** The outcome of an `install-guests` effect. */
 export type GuestInstallOutcome =

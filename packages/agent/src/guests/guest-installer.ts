@@ -1,4 +1,5 @@
 import { AckStatus, type BodyDigest, type GuestHead, type GuestPush } from "@ringwall/wire";
+import { describeFault, type HostFault } from "../host-fault.ts";
 import type { StoredGuests } from "../store/guest-store.ts";
 import { acceptPush } from "./accept-push.ts";
 import type {
@@ -19,12 +20,7 @@ export interface GuestRejection {
   readonly head: GuestHead;
   readonly status: AckStatus;
   readonly detail: string;
-}
-
-/** A failure of the host, after which the same guests must be installed again. */
-export interface HostFault {
-  readonly part: "kernel" | "disk";
-  readonly detail: string;
+  readonly isFault?: boolean;
 }
 
 /** The next step of an update: an effect to perform, or the update's result. */
@@ -62,6 +58,10 @@ interface Update {
  */
 export class GuestInstaller implements HeldGuests {
   readonly refusals = new Map<string, GuestRefusal>();
+  /** True from a failure until the latest guests are installed and stored. */
+  isBehind = false;
+  /** The error of the last update. Empty if it succeeded. */
+  detail = "";
   /** The latest accepted guests, installed or not. Older heads are rejected. */
   #latest: GuestState;
   /** The guests that the host accepted last, in this process or the one before. */
@@ -201,15 +201,17 @@ export class GuestInstaller implements HeldGuests {
     const update = this.#update;
     this.#update = undefined;
     // A host failure is not the body's fault, so the gateway is asked to resend it.
-    const prefix = fault?.part === "disk" ? "FAILED: in force, but not stored" : "FAILED";
     const failure = fault && {
       status: AckStatus.OUT_OF_STEP,
-      detail: `${prefix}: ${fault.detail}`,
+      detail: describeFault(fault),
+      isFault: true,
     };
     const rejections = (update?.heads ?? []).flatMap((head) => {
       const rejection = update?.rejected.get(head.workload) ?? failure;
       return rejection === undefined ? [] : { head, ...rejection };
     });
+    this.isBehind = fault !== undefined;
+    this.detail = (failure ?? rejections[0])?.detail ?? "";
     return { kind: "done", rejections, fault };
   }
 }

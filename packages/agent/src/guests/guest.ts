@@ -1,5 +1,6 @@
 import type { Canonical } from "@ringwall/rendered";
 import type { BodyDigest, BodyManifest, WorkloadPolicy } from "@ringwall/wire";
+import type { DriftReport } from "../backend/backend.ts";
 
 /** A policy body of one or more guests. Guests with the same digest share one object. */
 export interface GuestBody {
@@ -42,6 +43,14 @@ export interface GuestStatus {
   readonly problem: string;
 }
 
+/** The result of `GuestEnforcer.check`. */
+export interface GuestCheck extends DriftReport {
+  /** Why the rules could not be installed, read or repaired. */
+  readonly error?: string | undefined;
+  /** True if bodies that were stored or accepted are left out, because the host refused them. */
+  readonly hasRefused: boolean;
+}
+
 /** Binds guests to their addresses, and keeps the kernel's rules for them current. */
 export interface GuestEnforcer {
   /**
@@ -53,6 +62,15 @@ export interface GuestEnforcer {
   /** True while the guest is running here. Its policy is then kept, even if it is deregistered. */
   isRunning(workload: string): boolean;
   status(): GuestStatus;
+  /** Repeats a failed install, repairs drift and looks for packets that skip the table. Never rejects. */
+  check(retriesRefused: boolean): Promise<GuestCheck>;
+  /** Returns the nft and kernel versions, if known. Never rejects. */
+  validatorVersion(): Promise<string | undefined>;
+  /**
+   * Calls `needsCheck` when another process changes the rules, or with the error when work outside
+   * `apply` and `check` fails. Returns a function that stops this.
+   */
+  watchTable(needsCheck: (error?: string) => void): () => void;
   /** Calls `changed` after a binding or the status changes. Returns a function that stops this. */
   watch(changed: () => void): () => void;
 }

@@ -17,6 +17,7 @@ import {
   type AgentEnv,
   type AgentMessage,
   DRIFT_MS,
+  GUEST_TIMERS,
   RETRY_MS,
   TIMERS,
 } from "../session/contract.ts";
@@ -280,7 +281,7 @@ export class AgentDriver {
       case "read-validator-version":
         this.#runOnBackend(async () => {
           const name = await backend.validatorVersion?.();
-          if (name !== undefined) this.#step({ kind: "judge", name });
+          if (name !== undefined) this.#step({ kind: "validator", name });
         });
         break;
       case "read-counters":
@@ -294,6 +295,8 @@ export class AgentDriver {
         break;
       case "install-guests":
       case "save-guests":
+      case "check-guests":
+      case "read-guests-validator":
         this.#guests?.perform(effect);
         break;
       default:
@@ -303,8 +306,9 @@ export class AgentDriver {
 
   #runOnBackend(work: () => Promise<void>, failed?: (detail: string) => void): void {
     this.#hostMutex.run(work).catch((thrown: unknown) => {
-      this.#deps.count("agent_host_faults_total", 1, { part: "kernel" });
-      failed?.(this.#logError("cannot query the enforcement backend", thrown));
+      const detail = this.#logError("cannot query the enforcement backend", thrown);
+      if (failed !== undefined) failed(detail);
+      else this.#deps.count("agent_host_faults_total", 1, { part: "kernel" });
     });
   }
 
@@ -327,7 +331,8 @@ export class AgentDriver {
   #setTimer(id: string, delayMs: number): void {
     this.#cancelTimer(id);
     const { clock, driftMs = DRIFT_MS } = this.#deps;
-    const cancel = clock.after(id === TIMERS.drift ? Math.min(delayMs, driftMs) : delayMs, () => {
+    const isCheck = id === TIMERS.drift || id === GUEST_TIMERS.drift;
+    const cancel = clock.after(isCheck ? Math.min(delayMs, driftMs) : delayMs, () => {
       this.#timers.delete(id);
       this.#step({ kind: "timer", id });
     });

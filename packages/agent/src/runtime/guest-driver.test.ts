@@ -62,6 +62,7 @@ describe("an agent with guests", () => {
     const headsOnly = { ...wholePush(2n, { d: WIDE, e: NARROW }), manifests: [], sets: [] };
     expect(await node.push(headsOnly)).toEqual({ e: expect.stringContaining("not have body") });
 
+    await node.advance(30_000);
     await node.advance(24 * 3600 * 1000);
     await node.advance(15_000);
     const { claim } = node.hello.guests?.claims[0] ?? {};

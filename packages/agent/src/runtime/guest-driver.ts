@@ -6,6 +6,7 @@ import type { Up } from "@ringwall/wire";
 import type { GuestEnforcer } from "../guests/guest.ts";
 import {
   failedInstall,
+  type GuestEffect,
   type GuestInstallOutcome,
   type InstallGuestsEffect,
   installOutcome,
@@ -14,7 +15,7 @@ import {
 } from "../guests/guest-effects.ts";
 import { type GuestState, hasStandIn, NO_GUESTS } from "../guests/guest-record.ts";
 import type { PolicyRecord } from "../record.ts";
-import type { GuestMessage } from "../session/contract.ts";
+import { type AgentMessage, GUEST_TIMERS, type GuestMessage } from "../session/contract.ts";
 import type { AgentSession } from "../session/session.ts";
 import type { GuestStore } from "../store/guest-store.ts";
 
@@ -49,14 +50,14 @@ export class GuestDriver implements GuestLink {
   readonly #enforcer: GuestEnforcer;
   readonly #store: GuestStore;
   readonly #session: AgentSession;
-  readonly #step: (message: GuestMessage) => void;
+  readonly #step: (message: AgentMessage) => void;
   readonly #watchers = new Set<() => void>();
   #policies = { of: NO_GUESTS, records: new Map<string, PolicyRecord>() };
   /** The effect in progress. */
   #running: Promise<void> | undefined;
-  #unwatch: (() => void) | undefined;
+  #unwatch: readonly (() => void)[] = [];
 
-  constructor(guests: HostedGuests, session: AgentSession, step: (message: GuestMessage) => void) {
+  constructor(guests: HostedGuests, session: AgentSession, step: (message: AgentMessage) => void) {
     this.#enforcer = guests.enforcer;
     this.#store = guests.store;
     this.#session = session;
@@ -65,7 +66,13 @@ export class GuestDriver implements GuestLink {
 
   /** Hands the stored guests to the enforcer. The session retries if that fails. */
   async restore(clock: Clock): Promise<void> {
-    this.#unwatch = this.#enforcer.watch(() => this.#reportChange());
+    this.#unwatch = [
+      this.#enforcer.watch(() => this.#reportChange()),
+      this.#enforcer.watchTable((detail) => {
+        if (detail === undefined) this.#step({ kind: "timer", id: GUEST_TIMERS.drift });
+        else this.#step({ kind: "guests-failed", detail });
+      }),
+    ];
     this.#step({ kind: "restore-guests" });
     await new Promise<void>((resolve) => {
       const cancel = clock.after(RESTORE_TIMEOUT_MS, resolve);
@@ -73,7 +80,17 @@ export class GuestDriver implements GuestLink {
     });
   }
 
-  perform(effect: InstallGuestsEffect | SaveGuestsEffect): void {
+  perform(effect: GuestEffect): void {
+    if (effect.kind === "check-guests") {
+      const checked = this.#enforcer.check(effect.retriesRefused);
+      void checked.then((result) => this.#step({ kind: "guests-checked", ...result }));
+    } else if (effect.kind === "read-guests-validator") {
+      const read = this.#enforcer.validatorVersion();
+      void read.then((version) => this.#step({ kind: "guests-validator", version }));
+    } else this.#update(effect);
+  }
+
+  #update(effect: InstallGuestsEffect | SaveGuestsEffect): void {
     const result =
       effect.kind === "install-guests" ? this.#install(effect) : this.#save(effect.state);
     this.#running = result.then((message) => {
@@ -88,7 +105,7 @@ export class GuestDriver implements GuestLink {
 
   /** Waits for the effect in progress. The guests' rules stay installed. */
   async stop(): Promise<void> {
-    this.#unwatch?.();
+    for (const unwatch of this.#unwatch) unwatch();
     await this.#idle();
   }
 

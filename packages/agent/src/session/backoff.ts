@@ -1,5 +1,3 @@
-import { DRIFT_MS, RETRY_MS } from "./contract.ts";
-
 const BASE_MS = 1000;
 const CAP_MS = 15_000;
 const FLOOR_MS = 250;
@@ -19,12 +17,4 @@ export function firstDelayMs(random: () => number): number {
 export function helloDelayMs(attempt: number, random: () => number): number {
   const range = Math.min(CAP_MS, BASE_MS * 2 ** Math.min(attempt, 10));
   return Math.max(FLOOR_MS, Math.ceil(random() * range));
-}
-
-/**
- * Returns the delay before a failed install is repeated, after this many earlier failures in a row.
- * It doubles from 1 s up to the interval of the drift check.
- */
-export function installRetryDelayMs(earlierFailures: number): number {
-  return Math.min(DRIFT_MS, RETRY_MS * 2 ** earlierFailures);
 }

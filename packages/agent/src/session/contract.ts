@@ -4,12 +4,8 @@ import type { Canonical } from "@ringwall/rendered";
 import type { FlowPage, InventoryReport, Up, WorkloadPolicy } from "@ringwall/wire";
 import type { ApplyOutcome, ApplyRequest } from "../apply.ts";
 import type { CounterReading } from "../backend/backend.ts";
-import type { GuestStatus } from "../guests/guest.ts";
-import type {
-  GuestInstallOutcome,
-  InstallGuestsEffect,
-  SaveGuestsEffect,
-} from "../guests/guest-effects.ts";
+import type { GuestCheck, GuestStatus } from "../guests/guest.ts";
+import type { GuestEffect, GuestInstallOutcome } from "../guests/guest-effects.ts";
 import type { PolicyRecord } from "../record.ts";
 import type { PendingRollback } from "../store/policy-store.ts";
 
@@ -42,7 +38,7 @@ export type AgentMessage =
   /** The result of a `check-drift` effect that failed. */
   | { readonly kind: "drift-failed"; readonly detail: string }
   /** The result of a `read-validator-version` effect. */
-  | { readonly kind: "judge"; readonly name: string }
+  | { readonly kind: "validator"; readonly name: string }
   /** The result of a `read-counters` effect. `reading` is undefined if there are no counters. */
   | { readonly kind: "counters"; readonly reading: CounterReading | undefined }
   /** Updates the flow watermark that heartbeats carry, optionally with part of a page to send. */
@@ -57,6 +53,12 @@ export type GuestMessage =
   | { readonly kind: "guests-installed"; readonly outcome: GuestInstallOutcome }
   /** The result of a `save-guests` effect. `error` is undefined on success. */
   | { readonly kind: "guests-saved"; readonly error: string | undefined }
+  /** The result of a `check-guests` effect. */
+  | ({ readonly kind: "guests-checked" } & GuestCheck)
+  /** The result of a `read-guests-validator` effect. */
+  | { readonly kind: "guests-validator"; readonly version: string | undefined }
+  /** The enforcer failed at work of its own, such as binding a pod that starts. */
+  | { readonly kind: "guests-failed"; readonly detail: string }
   /** The enforcer's state has changed. `hasStopped` if a departed guest no longer runs. */
   | { readonly kind: "guests-changed"; readonly status: GuestStatus; readonly hasStopped: boolean }
   /** A guest's inventory, which is also sent in every later session. */
@@ -91,7 +93,7 @@ export interface CheckDriftEffect {
 
 /**
  * Reads the identity of the host's ruleset validator, such as the nft and kernel versions. The
- * result is a `judge` message, if the backend provides one.
+ * result is a `validator` message, if the backend provides one.
  */
 export interface ReadValidatorVersionEffect {
   readonly kind: "read-validator-version";
@@ -121,8 +123,7 @@ export type AgentEffect =
   | ReadValidatorVersionEffect
   | ReadCountersEffect
   | FlowsStoredEffect
-  | InstallGuestsEffect
-  | SaveGuestsEffect;
+  | GuestEffect;
 
 /** Ids of a session's timers. */
 export const TIMERS = {
@@ -135,8 +136,7 @@ export const TIMERS = {
 
 /** Ids of the timers that only a session with guests uses. */
 export const GUEST_TIMERS = {
-  retry: "guests-retry",
-  refused: "guests-refused",
+  drift: "guests-drift",
   status: "guests-status",
   reports: "guests-reports",
   reportCheck: "guests-report-check",

@@ -2,42 +2,50 @@ import { AckStatus, type Down, EnforcementMode } from "@ringwall/wire";
 import type { ApplyOutcome } from "../apply.ts";
 import type { CounterReading } from "../backend/backend.ts";
 import type { BootState } from "../boot.ts";
-import { ackLabel } from "./ack-label.ts";
-import { DriftReconciler } from "./drift-reconciler.ts";
+import { ApplyQueue, type ApplyTarget } from "./apply-queue.ts";
+import { TIMERS } from "./contract.ts";
 import { encodeAck, encodeCounters } from "./encode-up.ts";
+import { faultOf, HostInstaller } from "./host-installer.ts";
 import type { HelloClaims, Link } from "./link.ts";
-import { type PushAction, PushProcessor } from "./push-processor.ts";
-import { PushTraces } from "./push-traces.ts";
 import { RollbackGuard } from "./rollback-guard.ts";
 
-/** The host's own policy in a session: its pushes, acknowledgements, drift and rollback. */
-export class HostMember {
-  readonly pushes: PushProcessor;
+const NAMES = { timer: TIMERS.drift, policy: "policy", rules: "live ruleset" } as const;
+
+/** A host failure is not the body's fault, so it is OUT_OF_STEP and the gateway resends the body. */
+const ACK_OF = {
+  applied: AckStatus.APPLIED,
+  refused: AckStatus.REFUSED,
+  unstored: AckStatus.OUT_OF_STEP,
+  overtaken: AckStatus.OUT_OF_STEP,
+  failed: AckStatus.OUT_OF_STEP,
+} as const;
+
+/** The host's own policy in a session: its claim, its wire format and its rollback. */
+export class HostMember implements ApplyTarget {
+  readonly names = NAMES;
+  readonly installer: HostInstaller;
+  readonly queue: ApplyQueue;
   readonly #link: Link;
-  readonly #reconciler: DriftReconciler;
-  readonly #traces: PushTraces;
   readonly #rollback: RollbackGuard;
+  /** The push that is being applied. */
+  #push: Down | undefined;
   /** The mode reported in the last Hello. */
   #reportedMode: EnforcementMode = EnforcementMode.UNSPECIFIED;
-  /** True until a gateway has been told that it may resend bodies that this host refused. */
-  #retriesRefused = true;
 
   constructor(workload: string, link: Link, boot: BootState) {
     this.#link = link;
-    this.pushes = new PushProcessor(boot);
-    this.#reconciler = new DriftReconciler(workload, this.pushes);
-    this.#traces = new PushTraces(workload);
-    this.#rollback = new RollbackGuard(workload, this.pushes, boot.rollback);
+    this.installer = new HostInstaller(boot);
+    this.queue = new ApplyQueue(workload, link, this);
+    this.#rollback = new RollbackGuard(workload, this.installer, boot.rollback);
   }
 
-  /** Number of differences repaired in the live ruleset since start. */
-  get driftCount(): number {
-    return this.#reconciler.driftCount;
+  get hasRefused(): boolean {
+    return this.installer.refused.length > 0;
   }
 
   /** Returns the host's claim for a Hello that is about to be sent. */
   claim(): Omit<HelloClaims, "inventory" | "guests"> {
-    const { claimed, latest, mode, hasUnstoredPolicy, refused, refusedDetail } = this.pushes;
+    const { claimed, latest, mode, hasUnstoredPolicy, refused, refusedDetail } = this.installer;
     this.#reportedMode = mode;
     return {
       ...claimed,
@@ -46,12 +54,13 @@ export class HostMember {
       isUnstored: hasUnstoredPolicy,
       refused,
       refusedDetail,
-      retriesRefused: this.#retriesRefused,
+      retriesRefused: this.queue.retriesRefused,
     };
   }
 
-  onOpened(): void {
-    this.#retriesRefused = false;
+  clearQueue(): void {
+    this.queue.clear();
+    this.installer.clearChunks();
   }
 
   /** Handles any message of the agent's own session. */
@@ -59,19 +68,23 @@ export class HostMember {
     this.#link.emit(...this.#rollback.onGatewayMessage(down, this.#nowMs));
   }
 
-  onPush(down: Down, trace: string | undefined): void {
-    this.#traces.startSpan(down, trace, this.#link.moment);
-    this.#perform(this.pushes.push(down));
+  begin(push: Down | undefined): void {
+    const action = push === undefined ? this.installer.retry() : this.installer.push(push);
+    this.#push = action && push;
+    if (action?.kind === "out-of-step") this.#acknowledge(AckStatus.OUT_OF_STEP, false);
+    if (action?.kind !== "apply") return;
+    if (push !== undefined) this.#link.emit(...this.#rollback.beforePush(action, this.#nowMs));
+    this.#link.emit(action);
   }
 
   onApplied(outcome: ApplyOutcome): void {
     const link = this.#link;
-    const actions = this.pushes.onApplied(outcome);
-    const isOwn = !actions.some(({ kind }) => kind === "ack");
+    const fault = faultOf(outcome);
     const wasRollback = this.#rollback.isApplying;
+    this.installer.onApplied(outcome);
     link.emit(...this.#rollback.onApplied(this.#nowMs));
-    this.#perform(actions);
-    link.emit(...this.#reconciler.onApplied(outcome, isOwn && !wasRollback));
+    this.#acknowledge(ACK_OF[outcome.kind], fault !== undefined);
+    this.queue.finish(fault);
     if (wasRollback && (outcome.kind === "applied" || outcome.kind === "unstored")) {
       // Earlier Hellos claim the abandoned policy, and their backoff no longer applies.
       link.resetBackoff();
@@ -79,25 +92,19 @@ export class HostMember {
     } else if (outcome.kind === "overtaken" && outcome.mode !== this.#reportedMode) {
       // The gateway has the wrong mode for this host, so start a new session immediately.
       if (link.phase.kind !== "closed") link.dial();
-    } else if (isOwn && outcome.kind === "applied" && link.phase.kind === "open") {
-      // A retry has no push to acknowledge, so report the new state in a Hello.
-      link.dialLater();
     }
   }
 
-  onDriftTimer(): void {
-    this.#link.emit(...this.#reconciler.onTimer(this.#nowMs));
-    this.retryRefused();
+  check(): boolean {
+    const { inForce, isBusy } = this.installer;
+    if (inForce === undefined || isBusy) return false;
+    this.#link.emit({ kind: "check-drift", policy: inForce.policy });
+    return true;
   }
 
-  onDriftChecked(repaired: number, detail: string): void {
-    this.#link.emit(...this.#reconciler.onChecked(repaired, detail));
-    if (repaired > 0) this.#link.scheduleEarlyHeartbeat();
-  }
-
-  onDriftCheckFailed(detail: string): void {
-    this.#link.emit(...this.#reconciler.onCheckFailed(detail));
-    this.#link.scheduleEarlyHeartbeat();
+  onCheckFailed(error: string): void {
+    this.installer.markUnknown(error);
+    this.queue.onChecked({ repaired: 0, detail: "" }, error);
   }
 
   onRollbackTimer(): void {
@@ -105,47 +112,31 @@ export class HostMember {
   }
 
   onCounters(reading: CounterReading | undefined): void {
-    const record = this.pushes.latest;
+    const record = this.installer.latest;
     if (reading !== undefined && record !== undefined) {
       this.#link.send((session) => encodeCounters(session, record, reading));
     }
   }
 
-  /** Sends a new Hello if it is time to retry the bodies that the host refused. */
-  retryRefused(validatorVersion?: string): void {
-    if (this.#reconciler.shouldRetryRefused(this.#nowMs, validatorVersion)) {
-      this.pushes.clearRefused();
-      this.#retriesRefused = true;
-      this.#link.dialLater();
-    }
+  readValidatorVersion(): void {
+    this.#link.emit({ kind: "read-validator-version" });
+  }
+
+  clearRefused(): void {
+    this.installer.clearRefused();
   }
 
   get #nowMs(): number {
     return this.#link.moment.monotonicMs;
   }
 
-  #perform(actions: readonly PushAction[]): void {
-    for (const action of actions) {
-      if (action.kind === "ack") this.#acknowledge(action);
-      else this.#link.emit(...this.#rollback.beforePush(action, this.#nowMs), action);
-    }
-  }
-
-  #acknowledge({ down, status, detail }: PushAction & { kind: "ack" }): void {
-    const link = this.#link;
-    const span = this.#traces.endSpan(down, status, ackLabel(status), detail, link.moment);
-    if (span !== undefined) link.emit(span);
-    link.emit({ kind: "count", name: "agent_acks_total", labels: { status: ackLabel(status) } });
-    if (status !== AckStatus.APPLIED) {
-      const message =
-        status === AckStatus.REFUSED
-          ? "policy refused"
-          : "policy update does not fit the agent's current state; not applied";
-      link.log("warn", message, { version: String(down.headVersion), detail });
-    }
-    // An apply may outlive its session. The next Hello or Heartbeat then reports the result.
-    if (link.session === down.session) {
-      link.send((session) => encodeAck(session, down, status, detail), span?.trace);
-    }
+  #acknowledge(status: AckStatus, isFault: boolean): void {
+    const push = this.#push;
+    if (push === undefined) return;
+    this.#push = undefined;
+    const { detail } = this.installer;
+    const head = { version: push.headVersion };
+    const rejections = status === AckStatus.APPLIED ? [] : [{ head, status, detail, isFault }];
+    this.queue.acknowledge(push, rejections, (session) => encodeAck(session, push, status, detail));
   }
 }

@@ -113,7 +113,11 @@ export class Link {
     this.#out.push({ kind: "count", name });
   }
 
-  log(level: "info" | "warn", message: string, fields: Readonly<Record<string, string>>): void {
+  log(
+    level: "info" | "warn",
+    message: string,
+    fields: Readonly<Record<string, string | number>>,
+  ): void {
     const { workload } = this.#env;
     this.#out.push({ kind: "log", level, message, fields: { workload, ...fields } });
   }

@@ -1,6 +1,7 @@
 import type { BodyDigest, Down, HelloAck } from "@ringwall/wire";
+import type { GuestInstaller } from "../guests/guest-installer.ts";
 import { HEARTBEAT_MS } from "./contract.ts";
-import type { PushProcessor } from "./push-processor.ts";
+import type { HostInstaller } from "./host-installer.ts";
 
 /** The state of a session that is open with a gateway. */
 export interface OpenPhase {
@@ -63,22 +64,25 @@ export interface SessionStatus {
   /** True if that version is installed on the host. */
   readonly installed: boolean;
   readonly refused: readonly BodyDigest[];
-  /** Number of differences repaired in the live ruleset since start. */
+  /** Number of differences repaired in the rules of the host and its guests since start. */
   readonly driftCount: number;
   /** Set while gateways refuse this agent because another live one has its identity. */
   readonly duplicate?: true;
   /** Why pushes are withheld, or the error of the last push. Empty if there is no problem. */
   readonly detail: string;
+  /** `refused` and `detail` for the guests, if the agent takes any. */
+  readonly guestPolicies?: Pick<SessionStatus, "refused" | "detail">;
 }
 
-/** Builds a session's status from its phase and intake. */
+/** Builds a session's status from its phase and installer. */
 export function statusOf(
   workload: string,
   phase: Phase,
-  intake: PushProcessor,
+  installer: HostInstaller,
   driftCount: number,
+  guests: GuestInstaller | undefined,
 ): SessionStatus {
-  const { record, installed, refused, detail } = intake;
+  const { record, installed, refused, detail } = installer;
   return {
     workload,
     phase: phase.kind,
@@ -90,5 +94,11 @@ export function statusOf(
     refused,
     driftCount,
     detail: phase.kind === "open" && phase.state !== "" ? phase.state : detail,
+    ...(guests && {
+      guestPolicies: {
+        refused: [...new Set([...guests.refusals.values()].map(({ digest }) => digest))],
+        detail: guests.detail,
+      },
+    }),
   };
 }

@@ -1,5 +1,6 @@
 import { childTrace, type SpanEffect, type StepClock } from "@ringwall/actor";
 import { AckStatus, type Down } from "@ringwall/wire";
+import { ackLabel } from "./ack-label.ts";
 
 /** Creates a tracing span for each traced push, from arrival to acknowledgement. */
 export class PushTraces {
@@ -23,7 +24,6 @@ export class PushTraces {
   endSpan(
     down: Down,
     status: AckStatus,
-    word: string,
     detail: string,
     { wallMs, random }: StepClock,
   ): SpanEffect | undefined {
@@ -38,8 +38,9 @@ export class PushTraces {
       endUnixMs: wallMs,
       attributes: {
         "ringwall.workload": this.#workload,
-        "ringwall.version": Number(down.headVersion),
-        "ringwall.status": word,
+        // A push for guests has one version for each of them.
+        ...(down.body.case !== "guests" && { "ringwall.version": Number(down.headVersion) }),
+        "ringwall.status": ackLabel(status),
       },
       ...(status === AckStatus.APPLIED ? {} : { failed: detail }),
     };

@@ -1,7 +1,7 @@
 import type { Down } from "@ringwall/wire";
 import type { PendingRollback } from "../store/policy-store.ts";
 import { type AgentEffect, type ApplyEffect, TIMERS } from "./contract.ts";
-import type { PushProcessor } from "./push-processor.ts";
+import type { HostInstaller } from "./host-installer.ts";
 
 /** A message handled this soon after an install may have arrived before the new rules did. */
 const SETTLE_MS = 2000;
@@ -21,7 +21,7 @@ const NO_EFFECTS: readonly AgentEffect[] = [];
  */
 export class RollbackGuard {
   readonly #workload: string;
-  readonly #pushes: PushProcessor;
+  readonly #installer: HostInstaller;
   #pending: PendingRollback | undefined;
   /** Undefined until the first `check` after a restart. */
   #deadlineMs: number | undefined;
@@ -29,9 +29,9 @@ export class RollbackGuard {
   #isApplying = false;
 
   /** `stored` is the rollback that was pending when the last process ended. */
-  constructor(workload: string, intake: PushProcessor, stored: PendingRollback | undefined) {
+  constructor(workload: string, installer: HostInstaller, stored: PendingRollback | undefined) {
     this.#workload = workload;
-    this.#pushes = intake;
+    this.#installer = installer;
     this.#pending = stored;
   }
 
@@ -61,8 +61,8 @@ export class RollbackGuard {
   /** Handles a message of the agent's own session. */
   onGatewayMessage({ body }: Down, nowMs: number): readonly AgentEffect[] {
     if (this.#pending === undefined) return NO_EFFECTS;
-    const { inForce, applying } = this.#pushes;
-    if (applying || inForce === undefined || inForce.digest === this.#pending.to.digest) {
+    const { inForce, isBusy } = this.#installer;
+    if (isBusy || inForce === undefined || inForce.digest === this.#pending.to.digest) {
       return NO_EFFECTS;
     }
     const answersAck = body.case === "pulse" && body.value.ackedVersion === inForce.policy.version;
@@ -72,11 +72,11 @@ export class RollbackGuard {
   /** Handles the rollback timer. The first call after a restart resumes the countdown. */
   check(nowMs: number): readonly AgentEffect[] {
     if (this.#pending === undefined) return NO_EFFECTS;
-    if (this.#pushes.applying) return [timer(RETRY_MS)];
+    if (this.#installer.isBusy) return [timer(RETRY_MS)];
     if (this.#isOnPrevious) return this.#disarm(true);
     const { to, afterMs } = this.#pending;
     // The previous rules are back, and the regular retries will store them.
-    const { inForce, latest } = this.#pushes;
+    const { inForce, latest } = this.#installer;
     if (inForce === to && latest === to) return NO_EFFECTS;
     this.#deadlineMs ??= nowMs + Math.max(afterMs, RESTART_GRACE_MS);
     if (nowMs < this.#deadlineMs) return [timer(Math.ceil(this.#deadlineMs - nowMs))];
@@ -86,14 +86,14 @@ export class RollbackGuard {
     const fields = { workload: this.#workload, toVersion: String(to.policy.version) };
     return [
       { kind: "log", level: "warn", message, fields },
-      this.#pushes.rollBack(to),
+      this.#installer.rollBack(to),
       timer(RETRY_MS),
     ];
   }
 
   /** True if the previous rules are in force and stored, and no later policy awaits a retry. */
   get #isOnPrevious(): boolean {
-    const { record, latest, installed } = this.#pushes;
+    const { record, latest, installed } = this.#installer;
     return installed && latest === record && record?.digest === this.#pending?.to.digest;
   }
 

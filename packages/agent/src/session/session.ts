@@ -14,11 +14,11 @@ import {
 } from "./contract.ts";
 import { encodeFlows, encodeHeartbeat, encodeInventory } from "./encode-up.ts";
 import { GuestMember } from "./guest-member.ts";
+import type { HostInstaller } from "./host-installer.ts";
 import { HostMember } from "./host-member.ts";
 import { DUPLICATE_STATUS } from "./identity-guard.ts";
 import { Link, type LinkListener } from "./link.ts";
 import { type SessionStatus, statusOf } from "./phase.ts";
-import type { PushProcessor } from "./push-processor.ts";
 
 /**
  * One agent's session with the gateways, as a state machine without I/O: `step` takes a message and
@@ -42,29 +42,34 @@ export class AgentSession {
     this.#workload = env.workload;
     this.#link = new Link(env, this.#createListener());
     this.#host = new HostMember(env.workload, this.#link, boot);
-    this.#guests = guests && new GuestMember(this.#link, guests);
+    this.#guests = guests && new GuestMember(env.workload, this.#link, guests);
   }
 
   /** The session's status, for display. */
   get status(): SessionStatus {
-    const { pushes, driftCount } = this.#host;
-    const status = statusOf(this.#workload, this.#link.phase, pushes, driftCount);
+    const status = statusOf(
+      this.#workload,
+      this.#link.phase,
+      this.#host.installer,
+      this.#driftCount,
+      this.#guests?.installer,
+    );
     return this.#link.isRefused ? { ...status, duplicate: true, detail: DUPLICATE_STATUS } : status;
   }
 
   /** Digests of the policies that the host refuses, oldest first. */
-  get refused(): PushProcessor["refused"] {
-    return this.#host.pushes.refused;
+  get refused(): HostInstaller["refused"] {
+    return this.#host.installer.refused;
   }
 
   /** The installed policy, stored or not. Undefined if there is none or it is unknown. */
   get inForce(): PolicyRecord | undefined {
-    return this.#host.pushes.inForce;
+    return this.#host.installer.inForce;
   }
 
   /** Undefined if the agent takes no guests. */
   get guests(): HeldGuests | undefined {
-    return this.#guests?.held;
+    return this.#guests?.installer;
   }
 
   /** Handles one message and returns effects, which must be performed in order. */
@@ -74,12 +79,16 @@ export class AgentSession {
     return this.#link.endStep();
   }
 
+  get #driftCount(): number {
+    return this.#host.queue.driftCount + (this.#guests?.queue.driftCount ?? 0);
+  }
+
   #handleMessage(message: AgentMessage, moment: StepClock): void {
     const link = this.#link;
     const host = this.#host;
     switch (message.kind) {
       case "start":
-        link.setTimer(TIMERS.drift, Math.ceil(moment.random() * host.pushes.nextCheckDelayMs));
+        link.setTimer(TIMERS.drift, Math.ceil(moment.random() * host.queue.nextCheckDelayMs));
         link.setTimer(TIMERS.counters, Math.ceil(moment.random() * COUNTERS_MS));
         link.dial();
         break;
@@ -105,13 +114,13 @@ export class AgentSession {
         this.#reportInventory(message.report);
         break;
       case "drift":
-        host.onDriftChecked(message.repaired, message.detail);
+        host.queue.onChecked(message);
         break;
       case "drift-failed":
-        host.onDriftCheckFailed(message.detail);
+        host.onCheckFailed(message.detail);
         break;
-      case "judge":
-        host.retryRefused(message.name);
+      case "validator":
+        host.queue.retryRefused(message.name);
         break;
       case "counters":
         host.onCounters(message.reading);
@@ -136,7 +145,7 @@ export class AgentSession {
         this.#link.onHeartbeatTimer();
         break;
       case TIMERS.drift:
-        this.#host.onDriftTimer();
+        this.#host.queue.onTimer();
         break;
       case TIMERS.rollback:
         this.#host.onRollbackTimer();
@@ -158,28 +167,27 @@ export class AgentSession {
         guests: this.#guests?.claims(),
       }),
       heartbeat: ({ session, lastSeq }) => {
-        const { record, installed } = this.#host.pushes.claimed;
-        const { driftCount } = this.#host;
-        return encodeHeartbeat(session, record, installed, lastSeq, driftCount, this.#flows);
+        const { record, installed } = this.#host.installer.claimed;
+        return encodeHeartbeat(session, record, installed, lastSeq, this.#driftCount, this.#flows);
       },
       clearQueues: () => {
-        this.#host.pushes.clearQueue();
+        this.#host.clearQueue();
         this.#guests?.clearQueue();
       },
       onOpened: () => {
-        this.#host.onOpened();
+        this.#host.queue.retriesRefused = false;
         if (this.#isInventoryLate && this.#inventory) this.#reportInventory(this.#inventory);
         this.#guests?.onOpened();
       },
       onContact: (down) => this.#host.onContact(down),
-      isFull: (down) => (this.#guestsFor(down) ?? this.#host.pushes).full,
+      isFull: (down) => (this.#guestsFor(down) ?? this.#host).queue.isFull,
       onPush: (down, phase, trace) => {
         const guests = this.#guestsFor(down);
         if (guests === undefined) {
           phase.state = "";
-          this.#host.onPush(down, trace);
+          this.#host.queue.push(down, trace);
         } else {
-          guests.onPush(down);
+          guests.onPush(down, trace);
         }
       },
     };

@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import {
-  AckStatus,
   DownSchema,
   EnforcementMode,
   fromHex,
@@ -15,7 +14,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { applyPolicy } from "../apply.ts";
 import { boot } from "../boot.ts";
 import type { PolicyRecord } from "../record.ts";
-import { PushProcessor } from "../session/push-processor.ts";
+import { HostInstaller } from "../session/host-installer.ts";
 import { MemoryBackend } from "../testing/memory-backend.ts";
 import { ANY_WORKLOAD, FileStore } from "./file-store.ts";
 
@@ -55,7 +54,7 @@ describe("a host that loses power while it stores a new policy", () => {
 
     const rebooted = new MemoryBackend();
     await rebooted.install(later.policy);
-    const intake = new PushProcessor(await boot(new FileStore("web-1", directory), rebooted));
+    const installer = new HostInstaller(await boot(new FileStore("web-1", directory), rebooted));
 
     const { epoch, inputs, digest, policy: value } = former;
     const push = create(DownSchema, {
@@ -66,8 +65,8 @@ describe("a host that loses power while it stores a new policy", () => {
       digest: fromHex(digest),
       body: { case: "snapshot", value },
     });
-    expect(intake.push(push)).toMatchObject([{ kind: "ack", status: AckStatus.OUT_OF_STEP }]);
-    expect(intake.record).toEqual(later);
+    expect(installer.push(push)).toEqual({ kind: "out-of-step" });
+    expect(installer.record).toEqual(later);
   });
 
   it("ignores a partially written policy", async () => {

@@ -35,7 +35,7 @@ it("an agent actor restores its guests, and claims their digests only once they 
     });
 
   expect(claimedDigests({ kind: "start" })).toEqual([""]);
-  expect(claimedDigests({ kind: "timer", id: GUEST_TIMERS.retry })).toEqual([]);
+  expect(claimedDigests({ kind: "timer", id: GUEST_TIMERS.drift })).toEqual([]);
   expect(claimedDigests({ kind: "timer", id: TIMERS.hello })).toEqual([bodyDigest(policy)]);
   expect(lists.map(({ guests }) => guests.get("a")?.addresses)).toEqual([[], []]);
 });

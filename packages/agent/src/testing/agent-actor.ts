@@ -74,6 +74,12 @@ export function createAgentActor(
         case "save-guests":
           if (host.guests) effects.push(...take(performOnGuests(host.guests, effect), moment));
           break;
+        case "check-guests": {
+          const result = { repaired: 0, detail: "", hasRefused: false };
+          effects.push(...take({ kind: "guests-checked", ...result }, moment));
+          break;
+        }
+        case "read-guests-validator":
         case "save-rollback":
         case "clear-rollback":
         case "flows-stored":

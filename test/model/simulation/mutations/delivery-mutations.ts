@@ -96,10 +96,9 @@ export const DELIVERY: readonly Mutation[] = [
     description: "the agent acknowledges a push before it is installed and stored",
     patches: [
       {
-        file: `${AGENT}/session/push-processor.ts`,
-        find: "    this.#applying = { down, record };\n",
-        replace:
-          '    this.#applying = { down, record };\n    if (down) this.#ack(down, AckStatus.APPLIED, "");\n',
+        file: `${AGENT}/session/host-member.ts`,
+        find: "this.#link.emit(action);",
+        replace: "this.#acknowledge(AckStatus.APPLIED, false); this.#link.emit(action);",
       },
     ],
   },
@@ -108,9 +107,9 @@ export const DELIVERY: readonly Mutation[] = [
     description: "the agent does not retry a failed installation",
     patches: [
       {
-        file: `${AGENT}/session/push-processor.ts`,
-        find: "return this.#failures > 0 && this.#applying === undefined",
-        replace: "return this.#failures < 0 && this.#applying === undefined",
+        file: `${AGENT}/session/apply-queue.ts`,
+        find: "this.#target.begin(undefined);",
+        replace: "",
       },
     ],
   },

@@ -62,6 +62,9 @@ export class AgentGuests {
           return refused;
         },
         isRunning: (workload) => enforcer.isRunning(workload),
+        check: (retriesRefused) => enforcer.check(retriesRefused),
+        validatorVersion: () => enforcer.validatorVersion(),
+        watchTable: (needsCheck) => enforcer.watchTable(needsCheck),
         status: () => enforcer.status(),
         watch: (changed) => enforcer.watch(changed),
       },

@@ -1,5 +1,5 @@
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import type { Clock } from "@ringwall/actor";
+import type { Clock, SpanEffect } from "@ringwall/actor";
 import {
   AckStatus,
   type BodyDigest,
@@ -47,6 +47,9 @@ class ScriptedEnforcer implements GuestEnforcer {
 
   isRunning = (workload: string) => this.running.has(workload);
   status = () => this.current;
+  check = async () => ({ repaired: 0, detail: "", hasRefused: false });
+  validatorVersion = async () => undefined;
+  watchTable = () => () => {};
 
   watch(changed: () => void): () => void {
     this.changed = changed;
@@ -72,11 +75,13 @@ class FlakyStore extends MemoryGuestStore {
 export class GuestBench {
   readonly enforcer = new ScriptedEnforcer();
   readonly store = new FlakyStore();
+  readonly counts: Record<string, number> = {};
+  readonly spans: SpanEffect[] = [];
   readonly ups: Up[] = [];
   agent: AgentDriver | undefined;
   readonly #timers = new Set<{ readonly atMs: number; readonly call: () => void }>();
   #nowMs = 0;
-  #deliver = (_payload: Uint8Array) => {};
+  #deliver = (_payload: Uint8Array, _trace?: string) => {};
   #session = 0n;
   #seq = 0n;
 
@@ -90,7 +95,7 @@ export class GuestBench {
     return node;
   }
 
-  async restart(): Promise<void> {
+  async restart(createEnforcer?: (clock: Clock) => GuestEnforcer): Promise<void> {
     await this.agent?.stop();
     const clock: Clock = {
       wallMs: () => this.#nowMs,
@@ -104,9 +109,14 @@ export class GuestBench {
       },
     };
     const subjects = () => ({ hello: "hello", down: "down", up: () => "up" });
-    const runtime = new AgentRuntime({ agentVersion: "test", subjects, clock });
+    const count = (name: string, by: number) => {
+      this.counts[name] = (this.counts[name] ?? 0) + by;
+    };
+    const span = (finished: SpanEffect) => void this.spans.push(finished);
+    const guests = { store: this.store, enforcer: createEnforcer?.(clock) ?? this.enforcer };
+    const runtime = new AgentRuntime({ agentVersion: "test", subjects, clock, count, span });
     const own = { workload: "node", store: new MemoryStore(), backend: new MemoryBackend() };
-    this.agent = await runtime.add({ ...own, guests: this });
+    this.agent = await runtime.add({ ...own, guests });
     runtime.open([
       {
         publish: (_subject, payload) => this.ups.push(fromBinary(UpSchema, payload)),
@@ -128,11 +138,11 @@ export class GuestBench {
     await this.send({ body: { case: "helloAck", value: { nonce: this.hello.nonce } } });
   }
 
-  async send(init: MessageInitShape<typeof DownSchema>): Promise<void> {
+  async send(init: MessageInitShape<typeof DownSchema>, trace?: string): Promise<void> {
     this.#seq += 1n;
     const down = create(DownSchema, init);
     Object.assign(down, { workloadId: "node", session: this.#session, seq: this.#seq });
-    this.#deliver(toBinary(DownSchema, down));
+    this.#deliver(toBinary(DownSchema, down), trace);
     await settle();
   }
 

@@ -1,37 +1,22 @@
 import { unmarshal } from "@ringwall/rendered";
-import { AckStatus, type BodyDigest, type Down, EnforcementMode } from "@ringwall/wire";
+import { type BodyDigest, type Down, EnforcementMode } from "@ringwall/wire";
 import type { ApplyOutcome } from "../apply.ts";
 import type { BootState } from "../boot.ts";
 import { digestToHex } from "../digest.ts";
+import { describeFault, type HostFault } from "../host-fault.ts";
 import { type PolicyRecord, rememberRefused } from "../record.ts";
-import { installRetryDelayMs } from "./backoff.ts";
 import { ChunkAssembler } from "./chunks.ts";
-import { type ApplyEffect, DRIFT_MS } from "./contract.ts";
+import type { ApplyEffect } from "./contract.ts";
 import { type PushBody, validatePush } from "./validate-push.ts";
 
-/** An action that the intake requests: apply a policy, or acknowledge a push. */
-export type PushAction =
-  | ApplyEffect
-  | {
-      readonly kind: "ack";
-      readonly down: Down;
-      readonly status: AckStatus;
-      readonly detail: string;
-    };
-
-/** Frozen placeholder for the action list between calls. */
-const NO_ACTIONS: PushAction[] = [];
-Object.freeze(NO_ACTIONS);
-
-/** Maximum number of queued pushes. Must exceed every gateway's in-flight window. */
-export const QUEUE_LIMIT = 128;
+/** The next step for a push: apply a policy, or reject the push. Undefined while chunks are due. */
+type PushAction = ApplyEffect | { readonly kind: "out-of-step" } | undefined;
 
 /**
- * Processes pushes serially: validates each one, requests its installation and acknowledges it.
- * After a host failure, the policy is retried until it is installed and stored. Like the policy,
- * the intake outlives sessions.
+ * Takes the host's own policy through one update at a time, and tracks which policy is accepted,
+ * installed and stored. It outlives sessions.
  */
-export class PushProcessor {
+export class HostInstaller {
   readonly #chunks = new ChunkAssembler(unmarshal);
   /** The policy on disk, which a restart returns to. */
   #stored: PolicyRecord | undefined;
@@ -54,15 +39,11 @@ export class PushProcessor {
   #desired: PolicyRecord | undefined;
   /** True if `#desired` was ahead of the last push, or conflicted with it (see `isAheadOf`). */
   #isAheadOfLog = false;
-  /** Consecutive failures to install or store `#desired`. Failed pushes raise it to at most 1. */
-  #failures = 0;
+  #isBehind = false;
   #refused: readonly BodyDigest[] = [];
   #refusedDetail = "";
-  #queue: Down[] = [];
-  #applying: { readonly down: Down | undefined; readonly record: PolicyRecord } | undefined;
+  #applying: PolicyRecord | undefined;
   #detail = "";
-  /** Actions collected during the current call. */
-  #out: PushAction[] = NO_ACTIONS;
 
   constructor({ record, latest = record, outcome, foundMode }: BootState) {
     this.#foundMode = foundMode ?? EnforcementMode.UNSPECIFIED;
@@ -110,7 +91,7 @@ export class PushProcessor {
    * reads the value.
    */
   get mode(): EnforcementMode {
-    return this.#applying?.record.policy.mode === EnforcementMode.ENFORCED
+    return this.#applying?.policy.mode === EnforcementMode.ENFORCED
       ? EnforcementMode.ENFORCED
       : this.#foundMode || (this.#desired?.policy.mode ?? EnforcementMode.UNSPECIFIED);
   }
@@ -120,11 +101,9 @@ export class PushProcessor {
     return this.#foundMode !== EnforcementMode.UNSPECIFIED;
   }
 
-  /**
-   * Delay until the next check of the host: `DRIFT_MS`, or an exponential backoff after failures.
-   */
-  get nextCheckDelayMs(): number {
-    return this.#failures === 0 ? DRIFT_MS : installRetryDelayMs(this.#failures - 1);
+  /** True from a failure until the latest policy is installed and stored. */
+  get isBehind(): boolean {
+    return this.#isBehind;
   }
 
   /** Digests of the bodies that the host refused, oldest first. */
@@ -138,13 +117,8 @@ export class PushProcessor {
   }
 
   /** True while an apply is in progress. */
-  get applying(): boolean {
+  get isBusy(): boolean {
     return this.#applying !== undefined;
-  }
-
-  /** True if the push queue is full. */
-  get full(): boolean {
-    return this.#queue.length >= QUEUE_LIMIT;
   }
 
   /** The error of the last push. Empty if it succeeded. */
@@ -152,22 +126,30 @@ export class PushProcessor {
     return this.#detail;
   }
 
-  /** Discards queued pushes and chunks. An apply in progress continues. */
-  clearQueue(): void {
-    this.#queue = [];
+  clearChunks(): void {
     this.#chunks.clear();
   }
 
-  /** Enqueues a push: a snapshot, a delta or a chunk. */
-  push(down: Down): readonly PushAction[] {
-    return this.#collect(() => {
-      this.#queue.push(down);
-      this.#next();
-    });
+  /** Validates a push: a snapshot, a delta or a chunk. No apply may be in progress. */
+  push(down: Down): PushAction {
+    switch (down.body.case) {
+      case "snapshot":
+        return this.#processPush(down, { kind: "snapshot", policy: down.body.value });
+      case "delta":
+        return this.#processPush(down, { kind: "delta", delta: down.body.value });
+      case "chunk": {
+        const result = this.#chunks.add(down.body.value);
+        if (result.kind === "bad") return this.#reject(result.detail);
+        if (result.kind !== "whole") return undefined;
+        return this.#processPush(down, { kind: "snapshot", policy: result.value });
+      }
+      default:
+        return this.#reject("push has a type that this agent does not support");
+    }
   }
 
   /**
-   * Retries the latest policy if it is not installed or not stored, and no apply is in progress.
+   * Applies the latest policy again. No apply may be in progress.
    *
    * If the latest policy is known not to be installed and the previous one may be missing too, the
    * previous one is restored first: the host has accepted it before, and a host without rules is
@@ -177,32 +159,19 @@ export class PushProcessor {
     const isBare = this.#isLatestMissing && this.inForce === undefined && !this.hasUnstoredPolicy;
     const former = isBare ? (this.#inForce ?? this.#stored) : undefined;
     const record = former ?? this.#desired;
-    return this.#failures > 0 && this.#applying === undefined && record !== undefined
-      ? this.#apply(record, undefined)
-      : undefined;
+    return record && this.#apply(record);
   }
 
   /** Returns to an earlier policy, replacing whatever is installed. No apply may be in progress. */
   rollBack(record: PolicyRecord): ApplyEffect {
-    this.clearQueue();
-    return { ...this.#apply(record, undefined), keepsEnforcedTable: false };
+    this.clearChunks();
+    return { ...this.#apply(record), keepsEnforcedTable: false };
   }
 
   /** Handles the outcome of the apply in progress. */
-  onApplied(outcome: ApplyOutcome): readonly PushAction[] {
-    return this.#collect(() => {
-      const applying = this.#applying;
-      if (applying !== undefined) {
-        const before = this.#failures;
-        this.#applying = undefined;
-        this.#recordOutcome(applying.record, outcome);
-        if (applying.down !== undefined) {
-          this.#failures = Math.min(this.#failures, Math.max(before, 1));
-          this.#ack(applying.down, ACK_OF[outcome.kind], this.#detail);
-        }
-        this.#next();
-      }
-    });
+  onApplied(outcome: ApplyOutcome): void {
+    if (this.#applying !== undefined) this.#recordOutcome(this.#applying, outcome);
+    this.#applying = undefined;
   }
 
   /**
@@ -210,8 +179,8 @@ export class PushProcessor {
    */
   markUnknown(detail: string): void {
     this.#isInstalledUnknown = true;
-    this.#failures += 1;
-    this.#detail = detail;
+    this.#isBehind = true;
+    this.#detail = describeFault({ part: "kernel", detail });
   }
 
   /** Clears the refused list, so that those bodies can be retried. */
@@ -219,60 +188,22 @@ export class PushProcessor {
     this.#refused = [];
   }
 
-  /** Runs `work` and returns the actions it emitted, without retaining them in memory. */
-  #collect(work: () => void): readonly PushAction[] {
-    const out: PushAction[] = [];
-    this.#out = out;
-    work();
-    this.#out = NO_ACTIONS;
-    return out;
-  }
-
-  #next(): void {
-    while (this.#applying === undefined) {
-      const down = this.#queue.shift();
-      if (down === undefined) return;
-      const body = this.#bodyOf(down);
-      if (body !== undefined) this.#processPush(down, body);
-    }
-  }
-
-  #bodyOf(down: Down): PushBody | undefined {
-    switch (down.body.case) {
-      case "snapshot":
-        return { kind: "snapshot", policy: down.body.value };
-      case "delta":
-        return { kind: "delta", delta: down.body.value };
-      case "chunk": {
-        const result = this.#chunks.add(down.body.value);
-        if (result.kind === "bad") this.#ack(down, AckStatus.OUT_OF_STEP, result.detail);
-        return result.kind === "whole" ? { kind: "snapshot", policy: result.value } : undefined;
-      }
-      default:
-        this.#ack(down, AckStatus.OUT_OF_STEP, "push has a type that this agent does not support");
-        return undefined;
-    }
-  }
-
-  #processPush(down: Down, body: PushBody): void {
+  #processPush(down: Down, body: PushBody): PushAction {
     const verdict = validatePush(this.#stored, down, body, this.#desired);
     this.#isAheadOfLog = this.#desired !== undefined && isAheadOf(this.#desired, down);
-    if (verdict.kind === "out-of-step") {
-      this.#ack(down, AckStatus.OUT_OF_STEP, verdict.detail);
-      return;
-    }
-    const apply = this.#apply(verdict.record, down);
+    if (verdict.kind === "out-of-step") return this.#reject(verdict.detail);
+    const apply = this.#apply(verdict.record);
     const afterMs = Number(down.rollbackAfterMs);
     // An unstored policy from a previous process is not available here, so it can't be a rollback
     // target.
     const to =
       afterMs === 0 || this.hasUnstoredPolicy ? undefined : (this.#inForce ?? this.#stored);
-    this.#out.push(to === undefined ? apply : { ...apply, rollback: { to, afterMs } });
+    return to === undefined ? apply : { ...apply, rollback: { to, afterMs } };
   }
 
-  #apply(record: PolicyRecord, down: Down | undefined): ApplyEffect {
+  #apply(record: PolicyRecord): ApplyEffect {
     const { inForce } = this;
-    this.#applying = { down, record };
+    this.#applying = record;
     const installed = inForce?.digest === record.digest;
     const order = { kind: "apply", record, previous: inForce?.policy, installed } as const;
     // Until this process installs a policy, rules left by the previous one may be newer.
@@ -285,21 +216,23 @@ export class PushProcessor {
   }
 
   #recordOutcome(record: PolicyRecord, outcome: ApplyOutcome): void {
-    this.#detail = describeOutcome(outcome);
+    const fault = faultOf(outcome);
+    if (fault !== undefined) this.#detail = describeFault(fault);
+    else this.#detail = outcome.kind === "applied" ? "" : outcome.detail;
     switch (outcome.kind) {
       case "applied":
         this.#stored = record;
         this.#markInstalled(record);
-        this.#failures = 0;
+        this.#isBehind = false;
         return;
       case "unstored":
         this.#markInstalled(record);
-        this.#failures += 1;
+        this.#isBehind = true;
         return;
       case "overtaken":
         this.#foundMode = outcome.mode;
         this.#knowsHost = true;
-        this.#failures += 1;
+        this.#isBehind = true;
         return;
       case "refused":
         this.#refused = rememberRefused(this.#refused, record.digest);
@@ -307,14 +240,14 @@ export class PushProcessor {
         if (record.digest === this.#desired?.digest) {
           // Fall back to the previous policy. A stored policy is retried indefinitely.
           this.#desired = this.#inForce ?? this.#stored;
-          this.#failures += 1;
+          this.#isBehind = true;
         }
         return;
       case "failed":
         this.#desired = record;
         this.#isInstalledUnknown = outcome.mayBeInForce;
         this.#isLatestMissing = !outcome.mayBeInForce;
-        this.#failures += 1;
+        this.#isBehind = true;
         return;
       default:
         outcome satisfies never;
@@ -331,9 +264,9 @@ export class PushProcessor {
     this.#refused = this.#refused.filter((digest) => digest !== record.digest);
   }
 
-  #ack(down: Down, status: AckStatus, detail: string): void {
+  #reject(detail: string): PushAction {
     this.#detail = detail;
-    this.#out.push({ kind: "ack", down, status, detail });
+    return { kind: "out-of-step" };
   }
 }
 
@@ -348,28 +281,8 @@ function isAheadOf({ epoch, policy: { version }, digest }: PolicyRecord, down: D
     : epoch > down.epoch;
 }
 
-/**
- * Maps an outcome to its acknowledgement. A host failure is not the body's fault, so it maps to
- * OUT_OF_STEP and the gateway resends the body.
- */
-const ACK_OF = {
-  applied: AckStatus.APPLIED,
-  refused: AckStatus.REFUSED,
-  unstored: AckStatus.OUT_OF_STEP,
-  overtaken: AckStatus.OUT_OF_STEP,
-  failed: AckStatus.OUT_OF_STEP,
-} as const;
-
-function describeOutcome(outcome: ApplyOutcome): string {
-  switch (outcome.kind) {
-    case "applied":
-      return "";
-    case "refused":
-    case "overtaken":
-      return outcome.detail;
-    case "unstored":
-      return `FAILED: in force, but not stored: ${outcome.detail}`;
-    case "failed":
-      return `FAILED: ${outcome.detail}`;
-  }
+/** Returns the host's failure, if an apply ended in one. */
+export function faultOf(outcome: ApplyOutcome): HostFault | undefined {
+  if (outcome.kind === "unstored") return { part: "disk", detail: outcome.detail };
+  return outcome.kind === "failed" ? { part: "kernel", detail: outcome.detail } : undefined;
 }

@@ -184,10 +184,10 @@ describe("a body that the host refused", () => {
   it("may be retried once the nft version changes", () => {
     const bench = refusing();
     expect(look(bench)).toContainEqual({ kind: "read-validator-version" });
-    bench.step({ kind: "judge", name: "nftables v1.0.6" });
-    bench.step({ kind: "judge", name: "nftables v1.0.6" });
+    bench.step({ kind: "validator", name: "nftables v1.0.6" });
+    bench.step({ kind: "validator", name: "nftables v1.0.6" });
     expect(retries(bench)).toBe(false);
-    bench.step({ kind: "judge", name: "nftables v1.1.0" });
+    bench.step({ kind: "validator", name: "nftables v1.1.0" });
     expect(retries(bench)).toBe(true);
   });
 });

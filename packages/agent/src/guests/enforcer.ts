@@ -212,10 +212,10 @@ export class TableEnforcer implements GuestEnforcer {
       if ((await this.#foreign.refresh()) || retriesRefused) this.#isStale = true;
       let drift = { repaired: 0, detail: "" };
       let error = await this.#flush();
-      if (this.#installed !== undefined && !this.#isStale && !this.#isStopped) {
+      // Even an outdated table is repaired, because guests without one are open.
+      if (this.#installed !== undefined && !this.#isStopped) {
         try {
           drift = await backend.repairDrift();
-          this.#problems.backend = "";
           this.#problems.bypass = await backend.findBypass();
         } catch (thrown) {
           error = this.#fail(thrown).message;

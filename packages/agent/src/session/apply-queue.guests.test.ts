@@ -144,6 +144,16 @@ describe("the guests' table, like the host's,", () => {
     }
   });
 
+  it("repairs the installed rules while newer ones cannot be installed", async () => {
+    backend.isBroken = true;
+    enforcer.add(pod("b", 3));
+    await settle();
+    backend.drift = 1;
+    await pass(1);
+    expect(node.counts.agent_drift_repairs_total).toBe(1);
+    expect(enforcer.status().problem).toContain("nft is missing");
+  });
+
   it("retries a push although its drift check keeps failing", async () => {
     backend.repairDrift = () => Promise.reject(new Error("cannot list the table"));
     backend.isBroken = true;

@@ -1,12 +1,11 @@
 import type { Clock } from "@ringwall/actor";
-import { FlowJournal } from "./journal/flow-journal.ts";
+import { FlowJournal, type OpenFlow } from "./journal/flow-journal.ts";
 import type { JournalFile } from "./journal/journal-file.ts";
-import { FLOW_TIMEOUT_S } from "./tables/inbound-layout.ts";
-import type { Redirects } from "./tables/parse-flow-table.ts";
-import type { RecordingTable } from "./tables/recording-table.ts";
+import type { RecordingLoop, RecordingStep } from "./recording-loop.ts";
+import { type KernelTable, TableReader } from "./table-reader.ts";
+import type { FlowTableReading, Redirects } from "./tables/parse-flow-table.ts";
+import { FLOW_TIMEOUT_S } from "./tables/recording-layout.ts";
 
-/** Interval between conntrack polls for open connections. */
-export const CONNTRACK_POLL_MS = 600_000;
 /** Interval at which the journal is saved when it has no urgent changes. */
 const SAVE_MS = 600_000;
 /** Average rate limit in bytes per second, which makes large pages be sent and saved less often. */
@@ -16,36 +15,29 @@ const LONGEST_DELAY_MS = 3_600_000;
 
 /** The kernel table that one direction's flows are read from, and the file that they are saved to. */
 export interface DirectionSource {
-  readonly kernel: Pick<RecordingTable, "read" | "recreate" | "listOpenFlows">;
+  readonly kernel: KernelTable<FlowTableReading, OpenFlow>;
   readonly file: Pick<JournalFile, "load" | "save">;
 }
-
-/** The step of flow recording that can fail. It is a label of `agent_flow_faults_total`. */
-export type RecordingStep = "kernel" | "conntrack" | "disk" | "page";
-
-/** Runs `work` and reports a failure. Returns the error message, or an empty string on success. */
-export type TryStep = (step: RecordingStep, work: () => Promise<void>) => Promise<string>;
 
 /** Keeps the journal of one direction up to date: reads the kernel, polls conntrack and saves. */
 export class FlowCollector {
   readonly #source: DirectionSource;
   readonly #clock: Clock;
-  readonly #try: TryStep;
+  readonly #try: (step: RecordingStep, work: () => Promise<void>) => Promise<string>;
+  readonly #reader: TableReader<FlowTableReading>;
   #journal = new FlowJournal("");
-  /** Offset of the wall clock from the monotonic clock at the last reading, to detect clock jumps. */
-  #offsetMs: number;
-  #lastPoll = { atMs: Number.NEGATIVE_INFINITY, day: 0 };
   readonly #saves: SaveSchedule;
   /** The days in the file, and the day of its last reading. Undefined until the first save. */
   #inFile: { readonly days: readonly number[]; readonly today: number } | undefined;
   #redirects: { readonly flows: Redirects; readonly fromS: number } | undefined;
 
-  constructor(source: DirectionSource, clock: Clock, tryStep: TryStep) {
+  constructor(source: DirectionSource, loop: RecordingLoop, direction: string) {
+    const { clock } = loop;
     this.#source = source;
     this.#clock = clock;
-    this.#try = tryStep;
+    this.#try = (step, work) => loop.try(step, work, direction);
     this.#saves = new SaveSchedule(clock);
-    this.#offsetMs = clock.wallMs() - clock.monotonicMs();
+    this.#reader = new TableReader(source.kernel, loop, direction);
   }
 
   get journal(): FlowJournal {
@@ -69,26 +61,21 @@ export class FlowCollector {
   /** Adds a reading of the kernel's table to the journal, and the open connections if a poll is due. */
   async read(): Promise<void> {
     const { kernel } = this.#source;
-    const clock = this.#clock;
-    const nowS = () => Math.floor(clock.wallMs() / 1000);
+    const reader = this.#reader;
     await this.#try("kernel", async () => {
-      const { reading, atS } = await kernel.read(nowS);
-      const offsetMs = clock.wallMs() - clock.monotonicMs();
-      const aheadS = (offsetMs - this.#offsetMs) / 1000;
-      this.#offsetMs = offsetMs;
+      const { reading, atS, aheadS } = await reader.read();
       const isWhole = this.#journal.addReading(reading, atS, aheadS);
       this.#redirects = reading.redirects && {
         flows: reading.redirects,
         fromS: atS - FLOW_TIMEOUT_S,
       };
-      if (!isWhole) await kernel.recreate(nowS);
+      if (!isWhole) await reader.recreate();
     });
     const { today } = this.#journal;
-    const nowMs = clock.monotonicMs();
-    if (today === undefined) return;
-    if (nowMs - this.#lastPoll.atMs < CONNTRACK_POLL_MS && today.day === this.#lastPoll.day) return;
-    this.#lastPoll = { atMs: nowMs, day: today.day };
-    const pollS = nowS();
+    const nowMs = this.#clock.monotonicMs();
+    if (today === undefined || !reader.isPollDue(nowMs, today.day)) return;
+    reader.lastPoll = { atMs: nowMs, day: today.day };
+    const pollS = reader.nowS();
     const error = await this.#try("conntrack", async () => {
       this.#journal.recordOpenFlows(await kernel.listOpenFlows(), pollS);
     });

@@ -8,8 +8,8 @@ import type { InstalledPolicy } from "./installed-policy.ts";
 import { DAY_S } from "./journal/day-page.ts";
 import { FlowJournal } from "./journal/flow-journal.ts";
 import type { FlowWatermark } from "./send-schedule.ts";
-import { sinceName } from "./tables/inbound-layout.ts";
 import type { FlowTableEntry } from "./tables/parse-flow-table.ts";
+import { sinceName } from "./tables/recording-layout.ts";
 import { HandClock, MORNING_S } from "./testing/hand-clock.ts";
 
 const MINUTE_MS = 60_000;
@@ -21,6 +21,7 @@ describe("FlowRecorder", () => {
   let fault: string;
   let pages: FlowPage[];
   let reach: FlowWatermark;
+  let counted: string[];
   let logged: string[];
   let recorder: FlowRecorder;
   let stored: FlowJournal;
@@ -29,6 +30,7 @@ describe("FlowRecorder", () => {
   beforeEach(() => {
     stored = new FlowJournal("b");
     policy = undefined;
+    counted = [];
     clock = new HandClock();
     [members, fault, pages, logged] = [[], "", [], []];
   });
@@ -62,7 +64,7 @@ describe("FlowRecorder", () => {
       source: from,
       clock,
       log: (_level, message) => logged.push(message),
-      count: () => undefined,
+      count: (name) => counted.push(name),
       policy: () => policy,
       isOpen: () => true,
       send: (told, part) => {
@@ -74,6 +76,32 @@ describe("FlowRecorder", () => {
     });
     await clock.pass(0);
   }
+
+  it("repairs a modified table at the next drift check, and counts the repair", async () => {
+    const { kernel, ...rest } = source();
+    const drift: string[] = [];
+    const read: typeof kernel.read = async (nowS) => ({
+      ...(await kernel.read(nowS)),
+      repaired: drift.splice(0),
+    });
+    await start({ ...rest, kernel: { ...kernel, read, hasDrifted: async () => drift.length > 0 } });
+    drift.push("chains or rules differ");
+    recorder.loop.checkDrift();
+    await clock.pass(1);
+    expect(counted).toEqual(["agent_drift_repairs_total"]);
+    expect(recorder.loop.status).toEqual({ driftCount: 1, problems: [] });
+  });
+
+  it("shows a failure of the kernel as a host fault, and retries at the next drift check", async () => {
+    fault = "no memory";
+    await start();
+    expect(counted).toContain("agent_host_faults_total");
+    expect(recorder.loop.status.problems).toEqual([fault]);
+    fault = "";
+    recorder.loop.checkDrift();
+    await clock.pass(1);
+    expect(recorder.loop.status.problems).toEqual([]);
+  });
 
   it("sends a page within a minute of a new flow, and otherwise every hour", async () => {
     await start();

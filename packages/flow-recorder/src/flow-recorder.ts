@@ -51,28 +51,27 @@ export class FlowRecorder {
   readonly #outbound: FlowCollector | undefined;
   /** Assigns page ids when no kernel records flows. */
   readonly #emptyJournal = new FlowJournal("");
-  readonly #loop: RecordingLoop;
+  readonly loop: RecordingLoop;
   /** Undefined until the journals are loaded. */
   #schedule: SendSchedule | undefined;
   #blank: DayPage | undefined;
 
   constructor(deps: FlowRecorderDeps) {
     this.#deps = deps;
-    const collector = (direction: string, source: DirectionSource | undefined) =>
-      source &&
-      new FlowCollector(source, deps.clock, (step, work) => this.#loop.try(step, work, direction));
-    this.#inbound = collector("inbound", deps.source);
-    this.#outbound = collector("outbound", deps.source?.outbound);
     const work = {
       load: () => this.#load(),
       read: () => this.#read(),
+      tables: [deps.source?.kernel, deps.source?.outbound?.kernel],
       day: () => this.#journal.today?.day,
       send: () => this.#sendDue(),
       saveIfDue: () => this.#save((each) => each.saveIfDue()),
       save: () => this.#save((each) => each.save()),
     };
-    this.#loop = new RecordingLoop(deps, work, deps.source?.readMs);
-    this.#loop.start();
+    this.loop = new RecordingLoop(deps, work, deps.source?.readMs);
+    const { source } = deps;
+    this.#inbound = source && new FlowCollector(source, this.loop, "inbound");
+    this.#outbound = source?.outbound && new FlowCollector(source.outbound, this.loop, "outbound");
+    this.loop.start();
   }
 
   /**
@@ -91,7 +90,7 @@ export class FlowRecorder {
    * Stops recording and saves the journal. The kernel keeps counting for the next agent process.
    */
   stop(): Promise<void> {
-    return this.#loop.stop();
+    return this.loop.stop();
   }
 
   /** Inbound comes first, so that a successful outbound reading is never the older one. */
@@ -158,9 +157,9 @@ export class FlowRecorder {
     const parts = due.flatMap(({ report, id }) => this.#encodeWithVerdicts(report, id));
     send(schedule.watermark);
     for (const part of parts) {
-      if (this.#loop.isStopped) return;
+      if (this.loop.isStopped) return;
       send(schedule.watermark, part);
-      if (part !== parts.at(-1)) await this.#loop.pause(PART_PAUSE_MS);
+      if (part !== parts.at(-1)) await this.loop.pause(PART_PAUSE_MS);
     }
   }
 

@@ -5,6 +5,7 @@ export type { BoundGuest, BoundGuests } from "./guests/bound-guests.ts";
 export { GuestFlowRecorder, type GuestFlowRecorderDeps } from "./guests/guest-flow-recorder.ts";
 export { createGuestFlowSource } from "./guests/guest-flow-source.ts";
 export { FlowJournal } from "./journal/flow-journal.ts";
+export type { RecordingLoop, RecordingStatus } from "./recording-loop.ts";
 export { parseSampleFlows, type SampleFlow } from "./sample-flows.ts";
 export { SampleRecorder, type SampleSource } from "./sample-recorder.ts";
 export type { FlowWatermark } from "./send-schedule.ts";

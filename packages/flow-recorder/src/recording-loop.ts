@@ -1,6 +1,5 @@
 import type { Clock } from "@ringwall/actor";
 import { AgentError } from "@ringwall/nftables";
-import type { RecordingStep } from "./flow-collector.ts";
 import { DAY_S } from "./journal/day-page.ts";
 
 /** Normal interval between readings of the kernel's flow table. */
@@ -21,6 +20,17 @@ const STOP_MS = 2000;
 /** Margin for the midnight reading, because timers may fire slightly early. */
 const AFTER_MIDNIGHT_MS = 5;
 
+/** The step of flow recording that can fail. It is a label of `agent_flow_faults_total`. */
+export type RecordingStep = "kernel" | "conntrack" | "disk" | "page";
+
+/** The state of an agent's flow recording, for display. */
+export interface RecordingStatus {
+  /** Number of differences repaired in the flow tables since start. */
+  readonly driftCount: number;
+  /** The errors of the steps that are failing now. */
+  readonly problems: readonly string[];
+}
+
 /** What every recorder needs from its agent. */
 export interface RecorderEnv {
   /** The workload whose agent records. */
@@ -39,6 +49,7 @@ export interface RecordingWork {
   /** Runs once, before the first reading. */
   load(): Promise<void>;
   read(): Promise<void>;
+  readonly tables: readonly ({ hasDrifted?(): Promise<boolean> } | undefined)[];
   /** Returns the day of the last reading. */
   day(): number | undefined;
   send(): Promise<void>;
@@ -51,8 +62,10 @@ export class RecordingLoop {
   readonly #env: RecorderEnv;
   readonly #work: RecordingWork;
   readonly #readMs: number | undefined;
-  /** The components that are currently failing, so that each failure is logged once. */
-  readonly #failing = new Set<string>();
+  /** The error of each step that is currently failing, so that each failure is logged once. */
+  readonly #failing = new Map<string, string>();
+  #driftCount = 0;
+  #isChecking = false;
   /** The timer of the next cycle. Undefined during a cycle. */
   #next: { readonly atMs: number; readonly cancel: () => void } | undefined;
   #running: Promise<void> = Promise.resolve();
@@ -69,6 +82,35 @@ export class RecordingLoop {
 
   get isStopped(): boolean {
     return this.#isStopped;
+  }
+
+  get clock(): Clock {
+    return this.#env.clock;
+  }
+
+  get status(): RecordingStatus {
+    return { driftCount: this.#driftCount, problems: [...this.#failing.values()] };
+  }
+
+  /** Takes a reading at once if a table was modified, or if its last load or reading failed. */
+  checkDrift(): void {
+    if (this.#isChecking || this.#isStopped) return;
+    this.#isChecking = true;
+    this.#running = this.#running.then(async () => {
+      let isDue = [...this.#failing.keys()].some((key) => key.startsWith("kernel"));
+      // If a check fails, the reading reports why.
+      for (const table of this.#work.tables)
+        isDue ||= (await table?.hasDrifted?.().catch(() => true)) === true;
+      this.#isChecking = false;
+      if (isDue && this.#next !== undefined) this.#schedule(0);
+    });
+  }
+
+  reportRepair(differences: readonly string[], direction: string): void {
+    const { count, log, workload } = this.#env;
+    this.#driftCount += differences.length;
+    count("agent_drift_repairs_total", differences.length, {});
+    log("warn", "flow table repaired", { workload, direction, detail: differences.join("; ") });
   }
 
   start(): void {
@@ -112,10 +154,11 @@ export class RecordingLoop {
     } catch (thrown) {
       const { message: fault } = AgentError.from(thrown, "backend-unavailable");
       count("agent_flow_faults_total", 1, { part });
+      if (part === "kernel") count("agent_host_faults_total", 1, { part });
       if (!this.#failing.has(key)) {
         log("warn", "flow recording failed; flow data may be incomplete", { ...fields, fault });
       }
-      this.#failing.add(key);
+      this.#failing.set(key, fault);
       return fault;
     }
   }
@@ -150,7 +193,7 @@ export class RecordingLoop {
     this.#next?.cancel();
     const cancel = clock.after(delayMs, () => {
       this.#next = undefined;
-      this.#running = this.#runCycle();
+      this.#running = this.#running.then(() => this.#runCycle());
     });
     this.#next = { atMs, cancel };
   }

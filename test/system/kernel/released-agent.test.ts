@@ -170,12 +170,17 @@ kernelSuite("an agent of release 0ebe184 with guests", () => {
       await expectFlows([], ["db 1", "hv 1", "web 1"]);
       await expectFlows(["--outbound"], [`${ADDRESSES.outside} 1`, "db 1"]);
       expect(await flowTables()).toEqual(before);
-      expect(await agent.status()).toMatchObject({ driftCount: 0 });
+      expect(await agent.status()).toMatchObject({
+        driftCount: 0,
+        flows: { driftCount: 0, problems: [] },
+      });
       expect(agent.log).not.toMatch(/repaired|recording failed/);
 
-      await host.nft("flush", "table", "inet", "ringwall_guests");
-      const isRepaired = (log: string) => log.includes("repaired");
+      for (const suffix of ["", "_out", "_guests"])
+        await host.nft(`flush table inet ringwall_seen${suffix}`);
+      const isRepaired = (log: string) => log.match(/flow table repaired/g)?.length === 3;
       await eventually("real drift is reported", () => agent.log, isRepaired, DEADLINE_MS);
+      expect(await agent.status()).toMatchObject({ flows: { driftCount: 3 } });
     },
   );
 });

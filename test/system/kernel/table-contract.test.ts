@@ -8,6 +8,10 @@ import { eventually } from "@ringwall/testkit";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { compileTable } from "../../../packages/agent/src/guests/table/compile-table.ts";
 import { compileRuleset } from "../../../packages/agent/src/nftables/compile.ts";
+import { GUEST_FLOW_LAYOUT } from "../../../packages/flow-recorder/src/guests/guest-layout.ts";
+import { INBOUND_LAYOUT } from "../../../packages/flow-recorder/src/tables/inbound-layout.ts";
+import { outboundTableLayout } from "../../../packages/flow-recorder/src/tables/outbound-layout.ts";
+import { buildTable } from "../../../packages/flow-recorder/src/tables/recording-layout.ts";
 import { tableOf } from "../../support/kernel/guest-lab.ts";
 import { withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { runIn } from "../../support/kernel/packet-probes.ts";
@@ -49,6 +53,21 @@ const LAYOUTS: readonly Layout[] = [
       if (!compiled.ok) throw new Error([...compiled.refused.values()].join());
       return compiled.table;
     },
+  },
+  {
+    name: "inbound flows",
+    build: (peers) => buildTable(INBOUND_LAYOUT, peers, []),
+    dynamic: ["near4_ports", "10.0.0.1 . 6 . 81"],
+  },
+  {
+    name: "outbound flows",
+    build: (peers) => buildTable(outboundTableLayout(["udp dport 53"]), peers, []),
+    dynamic: ["near4_ports", "10.0.0.1 . 6 . 81"],
+  },
+  {
+    name: "guests' flows",
+    build: (peers) => buildTable(GUEST_FLOW_LAYOUT, [], peers),
+    dynamic: ["inbound4_near", "10.0.0.2 . 10.0.0.1 . 6 . 81"],
   },
 ];
 

@@ -4,6 +4,7 @@ import {
   type FlowRecorderDeps,
   type FlowSource,
   GuestFlowRecorder,
+  type RecordingLoop,
   SampleRecorder,
   type SampleSource,
 } from "@ringwall/flow-recorder";
@@ -105,7 +106,18 @@ export class AgentDriver {
 
   /** The session's status, for display. */
   get status(): SessionStatus {
-    return this.#session.status;
+    const all = this.#recordingLoops.map(({ status }) => status);
+    const flows = {
+      driftCount: all.reduce((sum, { driftCount }) => sum + driftCount, 0),
+      problems: all.flatMap(({ problems }) => problems),
+    };
+    return { ...this.#session.status, ...(all.length > 0 && { flows }) };
+  }
+
+  get #recordingLoops(): RecordingLoop[] {
+    return [this.#recorder, this.#guestRecorder].flatMap((each) =>
+      each && "loop" in each ? each.loop : [],
+    );
   }
 
   get backend(): EnforcementBackend {
@@ -268,6 +280,7 @@ export class AgentDriver {
         );
         break;
       case "check-drift":
+        for (const loop of this.#recordingLoops) loop.checkDrift();
         this.#runOnBackend(
           async () => {
             if (this.#session.inForce?.policy === effect.policy) {

@@ -1,3 +1,4 @@
+import type { RecordingStatus } from "@ringwall/flow-recorder";
 import type { BodyDigest, Down, HelloAck } from "@ringwall/wire";
 import type { GuestInstaller } from "../guests/guest-installer.ts";
 import { HEARTBEAT_MS } from "./contract.ts";
@@ -66,6 +67,8 @@ export interface SessionStatus {
   readonly refused: readonly BodyDigest[];
   /** Number of differences repaired in the rules of the host and its guests since start. */
   readonly driftCount: number;
+  /** Added by the runtime if it records flows. */
+  readonly flows?: RecordingStatus;
   /** Set while gateways refuse this agent because another live one has its identity. */
   readonly duplicate?: true;
   /** Why pushes are withheld, or the error of the last push. Empty if there is no problem. */

@@ -17,8 +17,8 @@ import {
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { InstalledPolicy } from "../installed-policy.ts";
 import { DAY_S } from "../journal/day-page.ts";
-import { sinceName } from "../tables/inbound-layout.ts";
 import { type FlowKey, formatFlowKey } from "../tables/parse-flow-table.ts";
+import { sinceName } from "../tables/recording-layout.ts";
 import { HandClock, MORNING_S } from "../testing/hand-clock.ts";
 import type { BoundGuest } from "./bound-guests.ts";
 import { GuestFlowRecorder } from "./guest-flow-recorder.ts";

@@ -1,16 +1,18 @@
 import { create } from "@bufbuild/protobuf";
 import { FlowGapKind, GuestFlowWatermarksSchema, type Up } from "@ringwall/wire";
-import { CONNTRACK_POLL_MS, changeCountOf, SaveSchedule } from "../flow-collector.ts";
+import { changeCountOf, SaveSchedule } from "../flow-collector.ts";
 import type { InstalledPolicy } from "../installed-policy.ts";
 import { dayOf } from "../journal/day-page.ts";
 import { nextPageId } from "../journal/flow-journal.ts";
 import { type RecorderEnv, RecordingLoop } from "../recording-loop.ts";
 import { SendSchedule } from "../send-schedule.ts";
+import { TableReader } from "../table-reader.ts";
 import type { BoundGuests } from "./bound-guests.ts";
 import { type GuestFlowSource, NO_KERNEL } from "./guest-flow-source.ts";
 import type { OpenConnection } from "./guest-flow-table.ts";
 import { GuestLedger, recordOpenConnections } from "./guest-ledger.ts";
 import type { GuestRun } from "./guest-run.ts";
+import type { GuestReading } from "./parse-guest-table.ts";
 import { RunTracker } from "./run-tracker.ts";
 
 /** Delay between page parts. It keeps a host with many guests within the gateway's rate limit. */
@@ -52,7 +54,7 @@ export interface GuestFlowRecorderDeps extends RecorderEnv {
 export class GuestFlowRecorder {
   readonly #deps: GuestFlowRecorderDeps;
   readonly #source: GuestFlowSource;
-  readonly #loop: RecordingLoop;
+  readonly loop: RecordingLoop;
   readonly #saves: SaveSchedule;
   readonly #schedules = new WeakMap<GuestRun, SendSchedule>();
   /** The runs whose open connections have been listed at least once. */
@@ -61,9 +63,7 @@ export class GuestFlowRecorder {
   #ledger = new GuestLedger();
   /** Undefined until the ledger is loaded. */
   #tracker: RunTracker | undefined;
-  /** Offset of the wall clock from the monotonic clock at the last reading, to detect clock jumps. */
-  #offsetMs: number;
-  #lastPoll = { atMs: Number.NEGATIVE_INFINITY, day: 0 };
+  readonly #reader: TableReader<GuestReading>;
   /** Why guests' packets may have skipped the kernel's hooks at the last reading. */
   #bypass = "";
 
@@ -72,10 +72,10 @@ export class GuestFlowRecorder {
     this.#deps = deps;
     this.#source = source;
     this.#saves = new SaveSchedule(clock);
-    this.#offsetMs = clock.wallMs() - clock.monotonicMs();
     const work = {
       load: () => this.#load(),
       read: () => this.#read(),
+      tables: [source.kernel],
       day: () => this.#ledger.last && dayOf(this.#ledger.last.readS),
       send: () => this.#sendDue(),
       saveIfDue: async () => {
@@ -83,12 +83,13 @@ export class GuestFlowRecorder {
       },
       save: () => this.#save(),
     };
-    this.#loop = new RecordingLoop(deps, work, source.readMs);
+    this.loop = new RecordingLoop(deps, work, source.readMs);
+    this.#reader = new TableReader(source.kernel, this.loop, LOG_LABEL);
     const changed = () => {
-      if (this.#updateRuns() || this.#ledger.last === undefined) this.#loop.readEarly();
+      if (this.#updateRuns() || this.#ledger.last === undefined) this.loop.readEarly();
     };
     this.#unwatch = [enforcer.watch(changed), deps.link.watch(changed)];
-    this.#loop.start();
+    this.loop.start();
   }
 
   /** Handles the acknowledgement of a page. Drops the page if it is final, and a run with its last. */
@@ -110,7 +111,7 @@ export class GuestFlowRecorder {
   /** Stops recording and saves the journal. The kernel keeps counting for the next agent process. */
   stop(): Promise<void> {
     for (const unwatch of this.#unwatch) unwatch();
-    return this.#loop.stop();
+    return this.loop.stop();
   }
 
   async #load(): Promise<void> {
@@ -128,7 +129,7 @@ export class GuestFlowRecorder {
     const { enforcer, link } = this.#deps;
     const bindings = enforcer.bound();
     if (bindings === undefined || this.#tracker === undefined) return false;
-    const hasChanged = this.#tracker.update(bindings.guests, this.#nowS());
+    const hasChanged = this.#tracker.update(bindings.guests, this.#reader.nowS());
     const installed = link.policies();
     for (const run of this.#ledger.runs) {
       if (run.endS === undefined || run.policy === undefined)
@@ -150,33 +151,31 @@ export class GuestFlowRecorder {
       if (poll === undefined || poll.error === "") continue;
       for (const each of Object.values(run.journals)) each.recordPollFailure(poll.error, poll.atS);
     }
-    if (poll !== undefined) this.#lastPoll = { atMs: poll.atMs, day: dayOf(poll.atS) };
+    if (poll !== undefined) this.#reader.lastPoll = { atMs: poll.atMs, day: dayOf(poll.atS) };
     this.#updateRuns();
-    if (this.#ledger.runs.some(({ isNew }) => isNew)) this.#loop.readEarly();
+    if (this.#ledger.runs.some(({ isNew }) => isNew)) this.loop.readEarly();
   }
 
   async #readKernel(): Promise<void> {
-    const { clock, enforcer } = this.#deps;
+    const { enforcer } = this.#deps;
     const { kernel, boot } = this.#source;
-    const nowS = () => this.#nowS();
+    const { nowS } = this.#reader;
     const bindings = enforcer.bound();
     const tracker = this.#tracker;
     if (bindings === undefined || tracker === undefined)
       throw new Error("the guests are not known");
     const prefixes = tracker.prefixes(bindings);
     kernel.setPrefixes(prefixes);
-    const { reading, atS } = await kernel.read(nowS);
+    const { reading, atS, aheadS } = await this.#reader.read();
     this.#updateRuns();
     tracker.setRecorded(prefixes, atS);
-    const offsetMs = clock.wallMs() - clock.monotonicMs();
-    const time = { atS, doneS: Math.max(atS, nowS()), aheadS: (offsetMs - this.#offsetMs) / 1000 };
-    this.#offsetMs = offsetMs;
+    const time = { atS, doneS: Math.max(atS, nowS()), aheadS };
     const blindSinceS = this.#ledger.last?.readS ?? 0;
     const unfinished = this.#ledger.runs.filter(({ isFinished }) => !isFinished);
     const isWhole = this.#ledger.addReading(reading, time, boot);
     this.#addBlindGap(unfinished, blindSinceS, atS);
     if (!isWhole) {
-      await kernel.recreate(nowS);
+      await this.#reader.recreate();
       return;
     }
     for (const excess of reading.excess) {
@@ -205,11 +204,10 @@ export class GuestFlowRecorder {
 
   /** Lists the open connections every ten minutes, on a new day, and for guests found running. */
   async #pollIfDue() {
-    const [atMs, atS] = [this.#deps.clock.monotonicMs(), this.#nowS()];
+    const [atMs, atS] = [this.#deps.clock.monotonicMs(), this.#reader.nowS()];
     const runs = this.#ledger.runs.filter(({ endS }) => endS === undefined);
     const isDue =
-      atMs - this.#lastPoll.atMs >= CONNTRACK_POLL_MS ||
-      dayOf(atS) !== this.#lastPoll.day ||
+      this.#reader.isPollDue(atMs, dayOf(atS)) ||
       runs.some((run) => !run.identity.isFromStart && !this.#polled.has(run));
     if (!isDue || runs.length === 0) return undefined;
     let connections: readonly OpenConnection[] = [];
@@ -231,9 +229,9 @@ export class GuestFlowRecorder {
         atMs: clock.monotonicMs(),
       });
       for (const part of due.flatMap(({ report, id }) => run.encode(report, id))) {
-        if (this.#loop.isStopped) return;
+        if (this.loop.isStopped) return;
         link.send(run.identity.workload, { case: "flows", value: part });
-        await this.#loop.pause(PART_PAUSE_MS);
+        await this.loop.pause(PART_PAUSE_MS);
       }
     }
     const running = runs.filter(({ endS }) => endS === undefined).slice(0, WATERMARKS_LIMIT);
@@ -275,10 +273,6 @@ export class GuestFlowRecorder {
   }
 
   #try(step: "kernel" | "conntrack" | "disk", work: () => Promise<void>): Promise<string> {
-    return this.#loop.try(step, work, LOG_LABEL);
-  }
-
-  #nowS(): number {
-    return Math.floor(this.#deps.clock.wallMs() / 1000);
+    return this.loop.try(step, work, LOG_LABEL);
   }
 }

@@ -1,16 +1,16 @@
 import { bootId } from "@ringwall/lock-file";
-import { sinceName } from "../tables/inbound-layout.ts";
+import type { KernelTable } from "../table-reader.ts";
+import { sinceName } from "../tables/recording-layout.ts";
 import type { KernelFlowTableOptions } from "../tables/recording-table.ts";
-import { GuestFlowTable } from "./guest-flow-table.ts";
+import { GuestFlowTable, type OpenConnection } from "./guest-flow-table.ts";
 import { GuestJournalFile } from "./guest-journal-file.ts";
 import { GuestLedger } from "./guest-ledger.ts";
+import type { GuestReading } from "./parse-guest-table.ts";
 
 /** The kernel table that guests' flows are read from, and the file that they are saved to. */
 export interface GuestFlowSource {
-  readonly kernel: Pick<
-    GuestFlowTable,
-    "setPrefixes" | "read" | "recreate" | "listOpenFlows" | "evict"
-  >;
+  readonly kernel: KernelTable<GuestReading, OpenConnection> &
+    Pick<GuestFlowTable, "setPrefixes" | "evict">;
   readonly file: Pick<GuestJournalFile, "load" | "save">;
   /** The kernel's boot id. */
   readonly boot: string;

@@ -5,7 +5,7 @@ import { GROUP_DESTINATIONS } from "../tables/outbound-layout.ts";
 import type { FlowKey } from "../tables/parse-flow-table.ts";
 import { type KernelFlowTableOptions, RecordingTable } from "../tables/recording-table.ts";
 import { createSourceAggregator } from "../tables/source-aggregation.ts";
-import { GUEST_FLOW_LAYOUT, guestPrefixScript } from "./guest-layout.ts";
+import { GUEST_FLOW_LAYOUT } from "./guest-layout.ts";
 import { type Excess, type GuestReading, parseGuestTable } from "./parse-guest-table.ts";
 
 /** One end of an open connection. */
@@ -21,21 +21,16 @@ export interface OpenConnection {
 
 /** Creates and reads the kernel's table of guests' flows, and lists open connections. */
 export class GuestFlowTable extends RecordingTable<GuestReading, OpenConnection> {
-  #prefixes: readonly string[] = [];
-
   constructor(options: KernelFlowTableOptions) {
     super(options, GUEST_FLOW_LAYOUT);
   }
 
   /** Sets the guest addresses and networks to record. The next `read` loads them. */
   setPrefixes(prefixes: readonly string[]): void {
-    this.#prefixes = prefixes;
+    this.guestPrefixes = prefixes;
   }
 
-  override async list(): Promise<GuestReading | undefined> {
-    const json = await this.listing();
-    return json === undefined ? undefined : parseGuestTable(json);
-  }
+  protected override parse = parseGuestTable;
 
   /** Returns both ends of each open connection that the host itself did not start. */
   override async listOpenFlows(): Promise<readonly OpenConnection[]> {
@@ -59,20 +54,17 @@ export class GuestFlowTable extends RecordingTable<GuestReading, OpenConnection>
 
   /** Deletes an address's entries from a shared set, and bars it from that set for a while. */
   async evict({ address, set, entries }: Excess): Promise<void> {
-    const { table } = this.layout;
+    const table = GUEST_FLOW_LAYOUT.name;
     const keys = entries.map(({ source, protocol, port }) =>
       [address, source, protocol, port].join(" . "),
     );
-    await this.load(
+    const answer = await this.driver.run(
       `add element ${table} ${set.muted} { ${address} }\ndelete element ${table} ${set.name} { ${keys.join(", ")} }\n`,
     );
+    this.mustLoad(answer);
   }
 
   protected override exact(): readonly string[] {
-    return [...super.exact(), ...GROUP_DESTINATIONS, ...this.#prefixes];
-  }
-
-  protected override addressScript(): string {
-    return super.addressScript() + guestPrefixScript(this.#prefixes);
+    return [...super.exact(), ...GROUP_DESTINATIONS, ...this.guestPrefixes];
   }
 }

@@ -1,5 +1,5 @@
+import type { LiveTable } from "@ringwall/nftables";
 import { DIRECTIONS, type Direction } from "@ringwall/nftables";
-import { FAMILIES, FLOW_TIMEOUT_S } from "../tables/inbound-layout.ts";
 import {
   addEntry,
   type FlowKey,
@@ -8,8 +8,9 @@ import {
   parseElement,
   parseListing,
 } from "../tables/parse-flow-table.ts";
+import { FAMILIES, FLOW_TIMEOUT_S } from "../tables/recording-layout.ts";
 import { maskAddress } from "../tables/source-aggregation.ts";
-import { type FlowSet, GUEST_FLOW_LAYOUT, guestSets } from "./guest-layout.ts";
+import { type FlowSet, guestSets } from "./guest-layout.ts";
 
 /** The key of the entry that counts an address's unrecorded connections. No flow has length 0. */
 export const LOST_KEY: FlowKey = { source: "0.0.0.0", length: 0, protocol: 0, port: 0 };
@@ -55,11 +56,9 @@ export function addressKey(direction: Direction, address: string): string {
   return `${direction} ${address}`;
 }
 
-/** Parses a listing of the guests' flow table. Returns undefined if the table was modified. */
-export function parseGuestTable(json: string): GuestReading | undefined {
-  const listing = parseListing(json, GUEST_FLOW_LAYOUT);
-  if (listing === undefined) return undefined;
-  const { table, sets, lost, lostAnswers } = listing;
+/** Parses a listing of the guests' flow table. */
+export function parseGuestTable(live: LiveTable): GuestReading {
+  const { table, sets, lost, lostAnswers } = parseListing(live);
   const addresses = new Map<string, AddressFlows>();
   const excess: Excess[] = [];
   const elementsOf = (name: string) => (sets.get(name) ?? []).map(parseElement);

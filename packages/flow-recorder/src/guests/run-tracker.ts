@@ -1,6 +1,6 @@
 import { normalizeCidr } from "@ringwall/addresses";
 import { findOverlap, parseRange } from "../ranges.ts";
-import { sinceOf } from "../tables/inbound-layout.ts";
+import { sinceOf } from "../tables/recording-layout.ts";
 import type { BoundGuest, BoundGuests } from "./bound-guests.ts";
 import type { GuestLedger } from "./guest-ledger.ts";
 import { GuestRun } from "./guest-run.ts";

@@ -1,7 +1,7 @@
 import { FlowAnswer } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { sinceName } from "../tables/inbound-layout.ts";
 import type { FlowTableReading } from "../tables/parse-flow-table.ts";
+import { sinceName } from "../tables/recording-layout.ts";
 import type { ObservedFlow } from "./day-page.ts";
 import { classifyAnswer } from "./flow-answer.ts";
 

@@ -1,8 +1,8 @@
 import { L4 } from "@ringwall/nftables";
 import { FlowAnswer } from "@ringwall/wire";
-import { sinceOf } from "../tables/inbound-layout.ts";
 import { FIRST_EPHEMERAL_PORT } from "../tables/listening-ports.ts";
 import { type FlowTableReading, formatFlowKey, formatPortKey } from "../tables/parse-flow-table.ts";
+import { sinceOf } from "../tables/recording-layout.ts";
 import type { ObservedFlow } from "./day-page.ts";
 
 /** How long a TCP answer may take, in seconds. */

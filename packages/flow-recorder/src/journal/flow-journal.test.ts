@@ -1,7 +1,7 @@
 import { FlowAnswer, FlowGapKind } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { FLOW_TIMEOUT_S, sinceName } from "../tables/inbound-layout.ts";
 import type { FlowTableReading } from "../tables/parse-flow-table.ts";
+import { FLOW_TIMEOUT_S, sinceName } from "../tables/recording-layout.ts";
 import { DAY_S } from "./day-page.ts";
 import { FLOWS_LIMIT, FlowJournal } from "./flow-journal.ts";
 

@@ -1,6 +1,6 @@
 import { FlowAnswer, FlowGapKind } from "@ringwall/wire";
-import { FLOW_TIMEOUT_S, sinceOf } from "../tables/inbound-layout.ts";
 import { type FlowKey, type FlowTableReading, formatFlowKey } from "../tables/parse-flow-table.ts";
+import { FLOW_TIMEOUT_S, sinceOf } from "../tables/recording-layout.ts";
 import { DAY_S, DayPage, dayOf, type Gap, type ObservedFlow } from "./day-page.ts";
 import { classifyAnswer } from "./flow-answer.ts";
 

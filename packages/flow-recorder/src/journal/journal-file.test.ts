@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { sinceName } from "../tables/inbound-layout.ts";
+import { sinceName } from "../tables/recording-layout.ts";
 import { FlowJournal } from "./flow-journal.ts";
 import { JournalFile } from "./journal-file.ts";
 

@@ -1,13 +1,7 @@
-import { L4, readFlows, runNft } from "@ringwall/nftables";
+import type { LiveTable } from "@ringwall/nftables";
+import { L4, readFlows } from "@ringwall/nftables";
 import type { OpenFlow } from "../journal/flow-journal.ts";
-import { isUpgradable } from "./flow-table-upgrade.ts";
-import {
-  FLOW_TABLE,
-  INBOUND_LAYOUT,
-  socketScript,
-  upgradedName,
-  upgradeScript,
-} from "./inbound-layout.ts";
+import { INBOUND_LAYOUT } from "./inbound-layout.ts";
 import { balancedUdpPorts, FIRST_EPHEMERAL_PORT, listeningPorts } from "./listening-ports.ts";
 import {
   type FlowKey,
@@ -19,34 +13,10 @@ import {
 import { type KernelFlowTableOptions, RecordingTable } from "./recording-table.ts";
 import { createSourceAggregator } from "./source-aggregation.ts";
 
-/** Keeps the time of an upgrade later than any flow from before it, whose times are only accurate to seconds. */
-const UPGRADE_MARGIN_S = 5;
-
 /** Creates and reads the kernel's table of inbound flows, and lists open connections. */
 export class KernelFlowTable extends RecordingTable {
   constructor(options: KernelFlowTableOptions) {
     super(options, INBOUND_LAYOUT);
-  }
-
-  override async list(): Promise<FlowTableReading | undefined> {
-    const json = await this.listing();
-    const reading = json === undefined ? undefined : parseFlowTable(json);
-    return reading && (await this.#withSockets(reading));
-  }
-
-  protected override async upgrade(nowS: () => number): Promise<boolean> {
-    const json = await this.listing();
-    if (json === undefined || !isUpgradable(json)) return false;
-    if (!(await runNft(this.options.nft, ["-f", "-"], upgradeScript(this.exact()))).ok)
-      return false;
-    await this.loadOptionalRules();
-    await this.load(`add chain ${FLOW_TABLE} ${upgradedName(nowS() + UPGRADE_MARGIN_S)}\n`);
-    return true;
-  }
-
-  /** Fails on a kernel without nft_socket. Readings then have no `openUdp`, and all UDP counts as real traffic. */
-  protected override async loadOptionalRules(): Promise<void> {
-    await runNft(this.options.nft, ["-f", "-"], socketScript());
   }
 
   /**
@@ -72,7 +42,8 @@ export class KernelFlowTable extends RecordingTable {
   }
 
   /** Adds what only /proc knows. Listing sockets is slow on a busy host, so it is done only when a flow needs it. */
-  async #withSockets(reading: FlowTableReading): Promise<FlowTableReading> {
+  protected override async parse(live: LiveTable): Promise<FlowTableReading> {
+    const reading = parseFlowTable(live);
     const { readProc } = this.options;
     const texts = (protocol: number, ports: Iterable<number>) =>
       Array.from(ports, (port) => formatPortKey({ protocol, port }));

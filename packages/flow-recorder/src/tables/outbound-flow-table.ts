@@ -15,12 +15,7 @@ import type { OpenFlow } from "../journal/flow-journal.ts";
 import { listeningPorts, socketOwners } from "./listening-ports.ts";
 import { type OutboundConnection, parseOutboundConnections } from "./outbound-connections.ts";
 import { FAR_HOSTS_SIZE, GROUP_DESTINATIONS, outboundTableLayout } from "./outbound-layout.ts";
-import {
-  type FlowKey,
-  type FlowTableReading,
-  formatFlowKey,
-  parseOutboundTable,
-} from "./parse-flow-table.ts";
+import { type FlowKey, formatFlowKey, parseOutboundTable } from "./parse-flow-table.ts";
 import { type KernelFlowTableOptions, RecordingTable } from "./recording-table.ts";
 import { createSourceAggregator } from "./source-aggregation.ts";
 
@@ -50,10 +45,7 @@ export class OutboundFlowTable extends RecordingTable {
     this.#agent = agent;
   }
 
-  override async list(): Promise<FlowTableReading | undefined> {
-    const json = await this.listing();
-    return json === undefined ? undefined : parseOutboundTable(json, this.layout);
-  }
+  protected override parse = parseOutboundTable;
 
   override async listOpenFlows(): Promise<readonly OpenFlow[]> {
     const text = await this.openConnections();

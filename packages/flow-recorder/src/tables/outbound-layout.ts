@@ -1,12 +1,20 @@
-import { L4, PORT_L4 } from "@ringwall/nftables";
+import { type Chain, regularChain } from "@ringwall/nftables";
 import {
+  baseChain,
+  COUNT_LOST,
+  dynamicSet,
+  EXPIRING,
   FAMILIES,
+  type Family,
   FLOW_SET_SIZE,
-  FLOW_TIMEOUT_S,
-  LOST,
-  type TableLayout,
-  tableLayout,
-} from "./inbound-layout.ts";
+  type LayoutSet,
+  LONG_LIVED,
+  PORT_PROTOCOLS,
+  prefixSet,
+  type RecordingLayout,
+  recordingLayout,
+  SKIP_OLDER,
+} from "./recording-layout.ts";
 
 /**
  * The table in which the kernel records outbound flows. It is separate from the inbound one, so
@@ -22,10 +30,6 @@ export const FAR_HOSTS_SIZE = 512;
 
 /** Capacity of each set that records far destinations by prefix. */
 export const FAR_NETS_SIZE = 1024;
-
-const PORT_PROTOCOLS = `{ ${Object.values(PORT_L4).join(", ")} }`;
-
-type Family = (typeof FAMILIES)[number];
 
 /**
  * Names of the sets that record TCP answers. Far destinations share one entry for each port, so a
@@ -74,90 +78,79 @@ export function destinationSets({ id, bits, length, mask }: Family): {
  * Returns the layout of the table. `exempt` has the nft matches of traffic that no policy can deny,
  * which is not recorded. They are part of the hash, so changing them causes a gap in the flow data.
  */
-export function outboundTableLayout(exempt: readonly string[]): TableLayout {
-  return tableLayout(OUTBOUND_FLOW_TABLE, [
-    ...FAMILIES.flatMap(setLines),
+export function outboundTableLayout(exempt: readonly string[]): RecordingLayout {
+  return recordingLayout(OUTBOUND_FLOW_TABLE, FAMILIES.flatMap(declareSets), [
     ...FAMILIES.flatMap((family) => [...flowChains(family), ...answerChain(family)]),
-    ...hookLines(exempt),
+    ...hookChains(exempt),
   ]);
 }
 
-function setLines(family: Family): string[] {
+function declareSets(family: Family): LayoutSet[] {
   const { id, ip } = family;
   const { near, far } = destinationSets(family);
-  const flags = `flags dynamic,timeout; timeout ${FLOW_TIMEOUT_S}s;`;
   const key = `typeof ${ip} daddr . meta l4proto`;
   return [
-    `  set near${id} { typeof ${ip} daddr; flags interval; }`,
+    prefixSet("near", id, `${ip} daddr`),
     ...[near, ...far].flatMap(({ ports, other, size }) => [
-      `  set ${ports} { ${key} . th dport; size ${size}; ${flags} counter; }`,
-      `  set ${other} { ${key}; size ${size}; ${flags} counter; }`,
+      dynamicSet(ports, `${key} . th dport; size ${size}; ${EXPIRING} counter;`),
+      dynamicSet(other, `${key}; size ${size}; ${EXPIRING} counter;`),
     ]),
     // An answer expires after its flow, so this set needs more room than the set of flows.
-    `  set ${answerSets(family).near} { ${key} . th dport; size ${2 * near.size}; ${flags} }`,
-    `  set ${answerSets(family).far} { typeof meta l4proto . th dport; size 65536; ${flags} }`,
+    dynamicSet(answerSets(family).near, `${key} . th dport; size ${2 * near.size}; ${EXPIRING}`),
+    dynamicSet(answerSets(family).far, `typeof meta l4proto . th dport; size 65536; ${EXPIRING}`),
   ];
 }
 
 /** An update of a full set aborts its rule, so the packet reaches the next set or the `lost` counter. */
-function flowChains(family: Family): string[] {
+function flowChains(family: Family): Chain[] {
   const { id, ip } = family;
   const { near, far } = destinationSets(family);
   const record = ({ ports, other, mask }: DestinationSets) => [
-    `    meta l4proto ${PORT_PROTOCOLS} update @${ports} { ${ip} daddr${mask} . meta l4proto . th dport } accept`,
-    `    meta l4proto != ${PORT_PROTOCOLS} update @${other} { ${ip} daddr${mask} . meta l4proto } accept`,
+    `meta l4proto ${PORT_PROTOCOLS} update @${ports} { ${ip} daddr${mask} . meta l4proto . th dport } accept`,
+    `meta l4proto != ${PORT_PROTOCOLS} update @${other} { ${ip} daddr${mask} . meta l4proto } accept`,
   ];
-  const lost = `    counter comment "${LOST}"`;
   return [
-    `  chain flows_far${id} {`,
-    ...far.flatMap(record),
-    lost,
-    "  }",
-    `  chain flows${id} {`,
-    `    ${ip} daddr != @near${id} goto flows_far${id}`,
-    ...record(near),
-    lost,
-    "  }",
+    regularChain(`flows_far${id}`, [...far.flatMap(record), COUNT_LOST]),
+    regularChain(`flows${id}`, [
+      `${ip} daddr != @near${id} goto flows_far${id}`,
+      ...record(near),
+      COUNT_LOST,
+    ]),
   ];
 }
 
 /** Records a SYN+ACK. It must not look up the sets of flows, because a lookup increments their counters. */
-function answerChain(family: Family): string[] {
+function answerChain(family: Family): Chain[] {
   const { id, ip } = family;
   const { near, far } = answerSets(family);
   return [
-    `  chain answers${id} {`,
-    `    ${ip} saddr @near${id} update @${near} { ${ip} saddr . meta l4proto . th sport } accept`,
-    `    ${ip} saddr != @near${id} update @${far} { meta l4proto . th sport } accept`,
-    `    counter comment "${LOST}"`,
-    "  }",
+    regularChain(`answers${id}`, [
+      `${ip} saddr @near${id} update @${near} { ${ip} saddr . meta l4proto . th sport } accept`,
+      `${ip} saddr != @near${id} update @${far} { meta l4proto . th sport } accept`,
+      COUNT_LOST,
+    ]),
   ];
 }
 
-function hookLines(exempt: readonly string[]): string[] {
-  const byFamily = (chain: string, match = "") =>
-    FAMILIES.map(({ id, nfproto }) => `    ${match}meta nfproto ${nfproto} goto ${chain}${id}`);
-  // A tunnel or a heartbeat stays established for months, and the agent lists only open TCP and UDP connections.
-  const otherProtocols = `meta l4proto != { ${Object.values(L4).join(", ")} }`;
+function hookChains(exempt: readonly string[]): Chain[] {
+  const byFamily = (target: string, match = "") =>
+    FAMILIES.map(({ id, nfproto }) => `${match}meta nfproto ${nfproto} goto ${target}${id}`);
   return [
-    "  chain begun {",
-    // If a connection predates tracking, its first tracked packet may be a reply. Record only SYNs.
-    "    tcp flags & (syn | ack) != syn accept",
-    // Not `oif "lo"`: after a route's DNAT, `oif` is still the interface of the original destination.
-    "    fib daddr type local accept",
-    ...exempt.map((match) => `    ${match} accept`),
-    ...byFamily("flows"),
-    "  }",
+    regularChain("begun", [
+      SKIP_OLDER,
+      // Not `oif "lo"`: after a route's DNAT, `oif` is still the interface of the original destination.
+      "fib daddr type local accept",
+      ...exempt.map((match) => `${match} accept`),
+      ...byFamily("flows"),
+    ]),
     // Runs after routes have translated or rejected the destination, and before the outbound rules.
-    "  chain output {",
-    "    type filter hook output priority filter + 5; policy accept;",
-    "    ct state new,untracked jump begun",
-    `    ${otherProtocols} ct state established ct direction original jump begun`,
-    "  }",
+    baseChain("output", "filter + 5", [
+      "ct state new,untracked jump begun",
+      `${LONG_LIVED} jump begun`,
+    ]),
     // Runs before NAT restores the address that the client dialled.
-    "  chain input {",
-    "    type filter hook input priority filter - 1; policy accept;",
-    ...byFamily("answers", 'tcp flags & (syn | ack) == (syn | ack) iif != "lo" '),
-    "  }",
+    baseChain("input", "filter - 1", [
+      ...byFamily("answers", 'tcp flags & (syn | ack) == (syn | ack) iif != "lo" '),
+    ]),
   ];
 }

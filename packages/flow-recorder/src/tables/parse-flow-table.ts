@@ -1,19 +1,8 @@
+import type { LiveTable } from "@ringwall/nftables";
 import { isJsonObject } from "@ringwall/nftables";
-import {
-  FAMILIES,
-  FLOW_TIMEOUT_S,
-  flowSetNames,
-  INBOUND_LAYOUT,
-  LOST,
-  OPEN_UDP_SET,
-  PUBLISHED_SET,
-  SINCE_CHAIN,
-  SOCKET_CHAIN,
-  SOCKET_RULES,
-  type TableLayout,
-  UPGRADED_CHAIN,
-} from "./inbound-layout.ts";
+import { flowSetNames, OPEN_UDP_SET, PUBLISHED_SET, SOCKET_CHAIN } from "./inbound-layout.ts";
 import { answerSets, type DestinationSets, destinationSets } from "./outbound-layout.ts";
+import { FAMILIES, FLOW_TIMEOUT_S, LOST, markersOf } from "./recording-layout.ts";
 
 /** The key of an observed flow: the remote prefix, the protocol and the destination port. */
 export interface FlowKey {
@@ -83,55 +72,22 @@ interface Listing {
   readonly sets: ReadonlyMap<string, readonly unknown[]>;
   readonly lost: number;
   readonly lostAnswers: number;
-  readonly socketRules: number;
 }
 
-/**
- * Parses the output of `nft -n -j list table`. Returns undefined if the table's structure is not
- * what the agent created, because it may then have missed any traffic.
- */
-export function parseListing(json: string, layout: TableLayout): Listing | undefined {
-  const document: unknown = JSON.parse(json);
-  const list = isJsonObject(document) && Array.isArray(document.nftables) ? document.nftables : [];
-  const sets = new Map<string, readonly unknown[]>();
-  const lost = { flows: 0, answers: 0 };
-  let table: string | undefined;
-  let upgraded: string | undefined;
-  let rules = 0;
-  let socketRules = 0;
-  let hooks = 0;
-  for (const entry of list) {
-    const [[kind, value] = ["", undefined]] = isJsonObject(entry) ? Object.entries(entry) : [];
-    if (!isJsonObject(value)) continue;
-    const name = String(value.name);
-    if (kind === "set") sets.set(name, Array.isArray(value.elem) ? value.elem : []);
-    if (kind === "chain" && name.startsWith(SINCE_CHAIN)) table = name;
-    if (kind === "chain" && name.startsWith(`${UPGRADED_CHAIN}${layout.hash}_`)) upgraded = name;
-    if (kind === "chain" && value.hook !== undefined) hooks += 1;
-    if (kind === "rule" && value.chain === SOCKET_CHAIN) socketRules += 1;
-    else if (kind === "rule") {
-      rules += 1;
-      if (value.comment === LOST) {
-        lost[/^(to_|answers)/.test(String(value.chain)) ? "answers" : "flows"] += countPackets(
-          value.expr,
-        );
-      }
-    }
+/** Reads what the listings of all flow tables have in common. */
+export function parseListing(live: LiveTable): Listing {
+  const [table = "", ...upgrades] = markersOf(live);
+  const counts = { lost: 0, lostAnswers: 0 };
+  for (const { chain, comment, packets } of live.rules) {
+    const kind = /^(to_|answers)/.test(chain) ? "lostAnswers" : "lost";
+    if (comment === LOST) counts[kind] += Number(packets);
   }
-  if (table === undefined || rules !== layout.rules || hooks !== layout.hooks) return undefined;
-  if (upgraded === undefined && !table.startsWith(`${SINCE_CHAIN}${layout.hash}_`))
-    return undefined;
-  return { table, upgraded, sets, lost: lost.flows, lostAnswers: lost.answers, socketRules };
+  return { table, upgraded: upgrades.at(-1), sets: live.members, ...counts };
 }
 
-/** Parses a listing of the outbound table. Returns undefined if the table was modified. */
-export function parseOutboundTable(
-  json: string,
-  layout: TableLayout,
-): FlowTableReading | undefined {
-  const listing = parseListing(json, layout);
-  if (listing === undefined) return undefined;
-  const { table, sets, lost, lostAnswers } = listing;
+/** Parses a listing of the outbound table. */
+export function parseOutboundTable(live: LiveTable): FlowTableReading {
+  const { table, sets, lost, lostAnswers } = parseListing(live);
   const members = new Map<string, FlowTableEntry>();
   const answered = new Map<string, number>();
   const entriesOf = (name: string, length: number) =>
@@ -155,11 +111,10 @@ export function parseOutboundTable(
   return { table, members: [...members.values()], answered, lost, lostAnswers };
 }
 
-/** Parses a listing of the inbound table. Returns undefined if the table was modified. */
-export function parseFlowTable(json: string): FlowTableReading | undefined {
-  const listing = parseListing(json, INBOUND_LAYOUT);
-  if (listing === undefined) return undefined;
-  const { table, upgraded, sets, lost, lostAnswers, socketRules } = listing;
+/** Parses a listing of the inbound table. */
+export function parseFlowTable(live: LiveTable): FlowTableReading {
+  const { table, upgraded, sets, lost, lostAnswers } = parseListing(live);
+  const seesSockets = live.rules.some(({ chain }) => chain === SOCKET_CHAIN);
   const direct: FlowTableEntry[] = [];
   const redirected: RedirectedMember[] = [];
   const answered = new Map<string, number>();
@@ -170,8 +125,7 @@ export function parseFlowTable(json: string): FlowTableReading | undefined {
     ] as const) {
       const names = flowSetNames(distance, id);
       const found = [names.ports, names.other, names.answered].map((name) => sets.get(name));
-      const [ports, other, answers] = found;
-      if (ports === undefined || other === undefined || answers === undefined) return undefined;
+      const [ports = [], other = [], answers = []] = found;
       for (const member of [...ports, ...other]) direct.push(...parseEntry(member, prefix));
       for (const member of sets.get(names.redirected) ?? []) {
         const dialled = Number(parseElement(member)[0][3]);
@@ -191,7 +145,7 @@ export function parseFlowTable(json: string): FlowTableReading | undefined {
     lostAnswers,
     ...mergeRedirected(direct, redirected),
     ...(upgraded !== undefined && { upgraded }),
-    ...(socketRules === SOCKET_RULES && { openUdp: readPorts(sets.get(OPEN_UDP_SET)) }),
+    ...(seesSockets && { openUdp: readPorts(sets.get(OPEN_UDP_SET)) }),
     published: new Set(readPorts(sets.get(PUBLISHED_SET)).keys()),
   };
 }
@@ -259,12 +213,6 @@ export function parseElement(
   const parts = isJsonObject(val) && Array.isArray(val.concat) ? val.concat : [val];
   const left = typeof expires === "number" ? expires : FLOW_TIMEOUT_S;
   return [parts, { packets: packetsOf(counter), idleS: Math.max(0, FLOW_TIMEOUT_S - left - 1) }];
-}
-
-/** Returns the packets that the counters among a rule's expressions have counted. */
-export function countPackets(expressions: unknown): number {
-  const list = Array.isArray(expressions) ? expressions : [];
-  return list.reduce((sum, each) => sum + (isJsonObject(each) ? packetsOf(each.counter) : 0), 0);
 }
 
 function packetsOf(counter: unknown): number {

@@ -1,16 +1,35 @@
 import { networkInterfaces } from "node:os";
 import { interfaceAddresses } from "@ringwall/addresses";
-import { AgentError, listFlows, runNft } from "@ringwall/nftables";
-import type { OpenFlow } from "../journal/flow-journal.ts";
 import {
-  flowTableScript,
-  nearScript,
-  removeFlowTableScript,
-  sinceName,
-  type TableLayout,
-} from "./inbound-layout.ts";
+  AgentError,
+  type LiveTable,
+  listFlows,
+  matchesModel,
+  type NftResponse,
+  planRewrite,
+  planUpdate,
+  regularChain,
+  type Table,
+  TableDriver,
+} from "@ringwall/nftables";
+import type { OpenFlow } from "../journal/flow-journal.ts";
 import type { ReadProc } from "./listening-ports.ts";
 import type { FlowTableReading } from "./parse-flow-table.ts";
+import {
+  buildTable,
+  hashOf,
+  isUpgradable,
+  markersOf,
+  type RecordingLayout,
+  SINCE_CHAIN,
+  sinceName,
+  UPGRADED_CHAIN,
+  withChain,
+  withLostCounts,
+} from "./recording-layout.ts";
+
+/** Keeps the time of an upgrade later than any flow from before it, whose times are only accurate to seconds. */
+const UPGRADE_MARGIN_S = 5;
 
 export interface KernelFlowTableOptions {
   /** Command that runs nft, such as `["nft"]`. */
@@ -30,99 +49,158 @@ export interface KernelFlowTableOptions {
   readonly readProc?: ReadProc;
 }
 
-/** Creates, repairs and reads an nftables table in which the kernel records flows. */
+export interface ReadResult<Reading> {
+  readonly reading: Reading;
+  /** The Unix second up to which the reading is complete. */
+  readonly atS: number;
+  /** The external changes for which the table was recreated. */
+  readonly repaired?: readonly string[];
+}
+
+/**
+ * A table in which the kernel records flows. Its `since_…` chain claims that it has missed nothing
+ * since that second. A modified table may have missed anything, so it is recreated with a new claim,
+ * and the journal reports a gap. Calls must not overlap.
+ */
 export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow> {
   protected readonly options: KernelFlowTableOptions;
-  protected readonly layout: TableLayout;
-  /** The last `addressScript` that was loaded. Empty until this process has loaded one. */
-  #near = "";
+  protected readonly driver: TableDriver;
+  protected guestPrefixes: readonly string[] = [];
+  readonly #layout: RecordingLayout;
+  /** Differences that are not repaired yet. */
+  #drift: readonly string[] = [];
 
-  protected constructor(options: KernelFlowTableOptions, layout: TableLayout) {
+  protected constructor(options: KernelFlowTableOptions, layout: RecordingLayout) {
     this.options = options;
-    this.layout = layout;
+    this.#layout = layout;
+    this.driver = new TableDriver({ table: layout.name, nft: options.nft });
   }
-
-  /** Reads the flow table without repairing it. Returns undefined if it is missing or modified. */
-  abstract list(): Promise<Reading | undefined>;
 
   /** Returns the open TCP and UDP connections of the kind that the table records. */
   abstract listOpenFlows(): Promise<readonly Open[]>;
 
-  /**
-   * Reads the flow table. The reading is complete up to `atS`; traffic that arrives during the read
-   * may be missing. A table from an earlier release is upgraded first, and a missing or modified
-   * one is recreated. Rejects with `backend-unavailable` on a host failure.
-   */
-  async read(nowS: () => number): Promise<{ readonly reading: Reading; readonly atS: number }> {
-    const beforeS = nowS();
-    const found = await this.list();
-    const near = this.addressScript();
-    let sinceS = 0;
-    if (found === undefined) {
-      if (!(await this.upgrade(nowS))) sinceS = await this.recreate(nowS);
-    } else if (this.#near === near) return { reading: found, atS: beforeS };
-    else await this.load(near);
-    this.#near = near;
-    const atS = Math.max(sinceS, nowS());
-    const reading = await this.list();
-    if (reading === undefined) {
-      const message = `another process is modifying table ${this.layout.table}`;
-      throw new AgentError("backend-unavailable", message);
-    }
-    return { reading, atS };
+  protected abstract parse(live: LiveTable): Reading | Promise<Reading>;
+
+  /** Reads the flow table without repairing it. Returns undefined if it is missing or modified. */
+  async list(): Promise<Reading | undefined> {
+    const live = await this.driver.lister.listFull();
+    return live && this.#isCurrent(live) ? this.parse(live) : undefined;
   }
 
-  /**
-   * Recreates the table and returns the Unix second from which it is complete. The `since_…` chain
-   * that claims this is added last, once the table is counting.
-   */
+  /** Reads the flow table, after creating, upgrading or repairing it. Rejects with `backend-unavailable`. */
+  async read(nowS: () => number): Promise<ReadResult<Reading>> {
+    const { driver } = this;
+    const isKept = this.#drift.length === 0 && (await this.#update(nowS));
+    const sinceS = isKept ? 0 : await this.recreate(nowS);
+    const repaired = this.#drift;
+    this.#drift = [];
+    const atS = Math.max(sinceS, nowS());
+    const live = await driver.lister.listFull();
+    this.#drift = await driver.differences(live);
+    if (live && this.#drift.length === 0) return { reading: await this.parse(live), atS, repaired };
+    if (isKept) return this.read(nowS);
+    const message = `another process is modifying table ${this.#layout.name}`;
+    throw new AgentError("backend-unavailable", message);
+  }
+
+  /** True if the next `read` will repair the table. This check is cheap, because it lists no elements. */
+  async hasDrifted(): Promise<boolean> {
+    const { installed, lister } = this.driver;
+    if (installed !== undefined && this.#drift.length === 0) {
+      this.#drift = await this.driver.differences(await lister.listTerse(), "structure");
+    }
+    return this.#drift.length > 0;
+  }
+
+  /** Recreates the table and returns the Unix second from which it is complete. */
   async recreate(nowS: () => number): Promise<number> {
-    const { layout } = this;
-    const addresses = this.addressScript();
-    await this.load(flowTableScript(this.exact(), layout, addresses));
-    await this.loadOptionalRules();
+    const table = await this.#withOptionalRules(this.#model());
+    this.mustLoad(await this.driver.load(table));
+    // The claim is added last, once the table is counting.
     const random = Math.floor(Math.random() * 0xffff_ffff).toString(16);
     const sinceS = nowS() + 1;
-    await this.load(`add chain ${layout.table} ${sinceName(sinceS, random, layout)}\n`);
-    this.#near = addresses;
+    await this.#mark(table, sinceName(sinceS, random, this.#layout.hash));
     return sinceS;
   }
 
   /** Deletes the table if it exists. */
-  async remove(): Promise<void> {
-    await this.load(removeFlowTableScript(this.layout));
+  remove(): Promise<void> {
+    return this.driver.remove();
   }
 
-  /** Updates the rules of an earlier release's table, keeping its flows. Returns false if it cannot. */
-  protected async upgrade(_nowS: () => number): Promise<boolean> {
-    return false;
-  }
-
-  /** Returns the script that fills the sets of addresses. It is loaded whenever it changes. */
-  protected addressScript(): string {
-    return nearScript(this.exact(), this.layout);
-  }
-
-  /** Adds the rules that not every kernel supports. */
-  protected async loadOptionalRules(): Promise<void> {}
-
-  /** Returns the table as JSON, or undefined if there is none. */
-  protected async listing(): Promise<string | undefined> {
-    const { table } = this.layout;
-    const args = ["-n", "-j", "list", "table", ...table.split(" ")];
-    const { ok, output, errorText } = await runNft(this.options.nft, args);
-    if (ok) return output;
-    if (/No such file or directory/.test(errorText)) return undefined;
-    throw new AgentError("backend-unavailable", `table ${table} can't be listed: ${errorText}`);
-  }
-
-  protected async load(script: string): Promise<void> {
-    const { ok, errorText } = await runNft(this.options.nft, ["-f", "-"], script);
+  /** A refusal is never final, because the table holds no policy: the next reading tries again. */
+  protected mustLoad({ ok, errorText }: NftResponse): void {
     if (ok) return;
     throw new AgentError(
       "backend-unavailable",
-      `${this.layout.table} can't be loaded: ${errorText}`,
+      `${this.#layout.name} can't be loaded: ${errorText}`,
     );
+  }
+
+  /** Brings the table up to date and keeps its flows. Returns false if it must be recreated instead. */
+  async #update(nowS: () => number): Promise<boolean> {
+    const { driver } = this;
+    const { installed } = driver;
+    if (!installed?.chains.some(({ name }) => name.startsWith(SINCE_CHAIN)))
+      return this.#takeOver(nowS);
+    const table = { ...this.#model(), chains: installed.chains };
+    const update = planUpdate(installed, table);
+    if (update?.transactions.length === 0) return true;
+    // New addresses would overwrite an external change to the old ones.
+    const live = await driver.lister.listFull();
+    this.#drift = await driver.differences(live);
+    if (live === undefined || this.#drift.length > 0) return false;
+    if (update !== undefined && (await driver.load(table, update)).ok) return true;
+    this.mustLoad(await driver.load(table, planRewrite(withLostCounts(table, live))));
+    return true;
+  }
+
+  /**
+   * Rewrites the rules of the table that an earlier agent left. The listing from before becomes the
+   * reference, so a rule that was modified while no agent ran shows as a difference.
+   */
+  async #takeOver(nowS: () => number): Promise<boolean> {
+    const { driver } = this;
+    const before = await driver.lister.listTerse();
+    if (before === undefined) return false;
+    const isUpgrade = isUpgradable(this.#layout, before);
+    if (!isUpgrade && !this.#isCurrent(before)) return false;
+    const table = isUpgrade
+      ? await this.#withOptionalRules(this.#model(before))
+      : this.#model(before);
+    const rewrite = () => driver.load(table, planRewrite(withLostCounts(table, before)));
+    // Giving up costs the recorded flows, so nft must refuse twice.
+    if (!(await rewrite()).ok && !(await rewrite()).ok) return false;
+    if (!isUpgrade) return driver.adopt(table, before);
+    await this.#mark(table, `${UPGRADED_CHAIN}${this.#layout.hash}_${nowS() + UPGRADE_MARGIN_S}`);
+    return true;
+  }
+
+  async #mark(table: Table, marker: string): Promise<void> {
+    const { driver } = this;
+    const marked = withChain(table, regularChain(marker, []));
+    this.mustLoad(await driver.load(marked, planUpdate(table, marked)));
+  }
+
+  /** Adds the optional rules, unless nft refuses them twice. */
+  async #withOptionalRules(table: Table): Promise<Table> {
+    const { optional } = this.#layout;
+    if (optional === undefined) return table;
+    const whole = withChain(table, optional);
+    const isSupported = async () => (await this.driver.check(whole)).ok;
+    return (await isSupported()) || (await isSupported()) ? whole : table;
+  }
+
+  #isCurrent(live: LiveTable): boolean {
+    return hashOf(live) === this.#layout.hash && matchesModel(this.#model(live), live);
+  }
+
+  /** Returns the table for the current addresses, with the markers and optional rules that `live` has. */
+  #model(live?: LiveTable): Table {
+    const { optional } = this.#layout;
+    const added = (live ? markersOf(live) : []).map((name) => regularChain(name, []));
+    if (optional && live?.rules.some(({ chain }) => chain === optional.name)) added.push(optional);
+    return added.reduce(withChain, buildTable(this.#layout, this.exact(), this.guestPrefixes));
   }
 
   /** Returns conntrack's lines for established TCP connections and answered UDP exchanges. */

@@ -144,12 +144,13 @@ export class TableDriver<Model extends Table = Table> {
     return shorten(await this.#loader.run(script, this.#monitor?.sign()));
   }
 
-  /** Returns one message per difference between the installed table and a result of `listFull`. */
-  async differences(live: LiveTable | undefined): Promise<readonly string[]> {
+  /** Returns one message per difference between the installed table and a listing. Use `structure` for a terse one. */
+  async differences(live: LiveTable | undefined, scope?: "structure"): Promise<readonly string[]> {
     if (this.#loaded === undefined) return [NOT_IN_FORCE];
     const { table, reference } = this.#loaded;
     const listing = await reference.read(async () => live && { ruleset: table, frame: live.frame });
-    return findDifferences(table, listing?.frame, live);
+    const compared = scope === "structure" ? { ...table, addressSets: [], bindingSets: [] } : table;
+    return findDifferences(compared, listing?.frame, live);
   }
 
   /** Compares the kernel with `table`, and repairs any difference by a full load. */

@@ -12,7 +12,7 @@ import { systemClock } from "../../../../packages/agent/src/runtime/system-clock
 import { NO_KERNEL } from "../../../../packages/flow-recorder/src/guests/guest-flow-source.ts";
 import { GuestJournalFile } from "../../../../packages/flow-recorder/src/guests/guest-journal-file.ts";
 import { addressKey } from "../../../../packages/flow-recorder/src/guests/parse-guest-table.ts";
-import { sinceName } from "../../../../packages/flow-recorder/src/tables/inbound-layout.ts";
+import { sinceName } from "../../../../packages/flow-recorder/src/tables/recording-layout.ts";
 import { formatFlowKey } from "../../../../packages/flow-recorder/src/tables/parse-flow-table.ts";
 import { startCluster } from "../../../support/plane/cluster.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";

@@ -1,0 +1,15 @@
+import { expect, it } from "vitest";
+import { GUEST_FLOW_LAYOUT } from "../guests/guest-layout.ts";
+import { INBOUND_LAYOUT } from "./inbound-layout.ts";
+import { outboundTableLayout } from "./outbound-layout.ts";
+
+const LAYOUTS = [INBOUND_LAYOUT, outboundTableLayout(["udp dport 53"]), GUEST_FLOW_LAYOUT];
+
+// If a layout has to change, add the released one to its `upgradesFrom`.
+it("keeps the released layouts, so that an upgrade leaves no gap", () => {
+  expect(LAYOUTS.map(({ hash }) => hash)).toEqual(["3fbe839f", "b2e71c79", "765d834d"]);
+});
+
+it("has no typed set or anonymous map, which crash an older nft on the same host", () => {
+  expect(JSON.stringify(LAYOUTS)).not.toMatch(/\btype ipv[46]_addr|\bv?map \{/);
+});

@@ -42,7 +42,10 @@ type JsonObject = Readonly<Record<string, unknown>>;
 
 /** Parses the last JSON listing in nft's output. Throws SyntaxError if it is not JSON. */
 export function readLiveTable(printed: string): LiveTable {
-  const document: unknown = JSON.parse(printed.slice(printed.trimEnd().lastIndexOf("\n") + 1));
+  const json = printed.slice(printed.trimEnd().lastIndexOf("\n") + 1);
+  // nft 1.0.6 can stop printing at the flag of a dormant table, and still exit with 0.
+  const isCutOff = json.trimEnd().endsWith('"flags":');
+  const document: unknown = JSON.parse(isCutOff ? `${json} "dormant"}}]}` : json);
   const list = isJsonObject(document) && Array.isArray(document.nftables) ? document.nftables : [];
   const frame = new Map<string, string>();
   const rules: LiveRule[] = [];

@@ -29,9 +29,15 @@ export {
   RecordedConnections,
   type RecordedOutcome,
 } from "./connections/recorded-connections.ts";
-export { type RouteMove, type RouteShare, routeMoves } from "./connections/route-moves.ts";
+export {
+  dataplaneOf,
+  type RouteMove,
+  type RouteShare,
+  routeMoves,
+} from "./connections/route-moves.ts";
 export { type SetName, SetNames } from "./connections/set-names.ts";
 export { groupWorkloads, type WorkloadGroup } from "./connections/workload-groups.ts";
+export type { TrafficQuery } from "./explain/connection-paths.ts";
 export {
   ExplainError,
   type ExplainOptions,
@@ -47,6 +53,22 @@ export {
   ruleLabel,
 } from "./explain/explanation.ts";
 export { closedText, formerHoldersText } from "./explain/reasons.ts";
+export { overlaps } from "./fleet/agent-report.ts";
+export { type ConnectionVerdict, connectionVerdict } from "./fleet/connection-verdict.ts";
+export {
+  detailOf,
+  hasNeverEnforced,
+  hostOf,
+  isEnforcementUnknown,
+  notEnforcedReason,
+  sharedNodeOf,
+} from "./fleet/enforcement.ts";
+export {
+  ALWAYS_ACCEPT_FACT,
+  type ExemptPorts,
+  FleetModel,
+  unknownPortsText,
+} from "./fleet/fleet-model.ts";
 export { checkFlows, checkFlowsSync, type FlowCheck } from "./flows/check-flows.ts";
 export {
   encodeBrokenFlow,
@@ -54,6 +76,7 @@ export {
   encodeMissingEvidence,
   FLOW_CHECK_VERDICTS,
 } from "./flows/check-response.ts";
+export { currentVerdicts } from "./flows/current-verdicts.ts";
 export { deniedTraffic } from "./flows/denied-traffic.ts";
 export { type HostFlowStatus, missingEvidence } from "./flows/evidence.ts";
 export { FlowTable, type Span } from "./flows/flow-table.ts";
@@ -71,7 +94,13 @@ export {
   type Source,
   withLaterHolders,
 } from "./flows/source.ts";
-export { DAY_S, type FlowDirection, flowDataOf, type ObservedFlow } from "./flows/stored-day.ts";
+export {
+  DAY_S,
+  type FlowDirection,
+  type FlowView,
+  flowDataOf,
+  type ObservedFlow,
+} from "./flows/stored-day.ts";
 export {
   type OmittedFlow,
   type RulePairs,

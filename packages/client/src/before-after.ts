@@ -1,3 +1,4 @@
+import type { FleetModel } from "@ringwall/analysis";
 import {
   type Configuration,
   type ParsedTree,
@@ -5,12 +6,12 @@ import {
   type WorkloadSpec,
   workloadSpec,
 } from "@ringwall/policy";
-import { type AlwaysAcceptReport, readAlwaysAccept } from "./always-accept.ts";
 import { mapParallel } from "./blobs.ts";
 import { textOf } from "./bytes.ts";
 import type { Change } from "./change.ts";
 import { clusterMerger } from "./cluster-policies.ts";
 import { OperatorError } from "./errors.ts";
+import { readFleetModel } from "./fleet.ts";
 import type { LiveFile } from "./live-file.ts";
 import type { Operator } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";
@@ -25,8 +26,8 @@ export interface BeforeAfter {
   readonly workloads: readonly WorkloadSpec[];
   /** Live files whose contents the blob store has lost. Both configurations omit them. */
   readonly lost: readonly string[];
-  /** The ports that agents keep open; absent if they were not read. */
-  readonly alwaysAccept?: AlwaysAcceptReport;
+  /** Absent if the agents' statuses were not read. */
+  readonly model?: FleetModel;
 }
 
 /**
@@ -35,22 +36,22 @@ export interface BeforeAfter {
 export async function readBeforeAfter(
   operator: Operator,
   change: Pick<Change, "puts" | "removals">,
-  withAlwaysAccept = false,
+  withModel = false,
 ): Promise<BeforeAfter> {
   const [configurations, { workloads }] = await Promise.all([
     readConfigurations(operator, change),
     listWorkloads(operator),
   ]);
   const sides = { ...configurations, workloads: workloads.map(workloadSpec) };
-  if (!withAlwaysAccept) return sides;
-  return { ...sides, alwaysAccept: await readAlwaysAccept(operator, workloads) };
+  if (!withModel) return sides;
+  return { ...sides, model: await readFleetModel(operator, workloads) };
 }
 
 /** Like `readBeforeAfter`, without reading the registry. */
 export async function readConfigurations(
   operator: Operator,
   change: Pick<Change, "puts" | "removals">,
-): Promise<Omit<BeforeAfter, "workloads" | "alwaysAccept">> {
+): Promise<Omit<BeforeAfter, "workloads" | "model">> {
   const { files } = await readLiveTree(operator);
   const texts = (await mapParallel(files, (file) => readTextIfStored(operator, file))).flat();
   const held = new Set(texts.map(({ layer, path }) => `${layer}/${path}`));

@@ -1,6 +1,6 @@
+import { sharedNodeOf } from "@ringwall/analysis";
 import { partitionOf } from "@ringwall/streams";
 import type { TraceCommitResponse, WorkloadStatus, WorkloadTrace } from "@ringwall/wire";
-import { sharedNodeOf } from "./enforcement.ts";
 import { OperatorError } from "./errors.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";

@@ -1,6 +1,7 @@
 import {
   type ConnectionChanges,
   connectionChanges,
+  FleetModel,
   FleetTooLargeError,
   type RouteMove,
   routeMoves,
@@ -51,7 +52,7 @@ export async function connectionEffect(
 
 /** Like `connectionEffect`, for before and after configurations that are already loaded. */
 export function computeConnectionEffect(
-  { before, after, workloads, lost, alwaysAccept }: BeforeAfter,
+  { before, after, workloads, lost, model }: BeforeAfter,
   weakened?: readonly string[],
 ): ConnectionEffect {
   if (lost.length > 0) {
@@ -61,15 +62,15 @@ export function computeConnectionEffect(
       hint: "apply the same documents again to restore the files",
     });
   }
-  const effect = effectOf(before, after, workloads, weakened);
-  if (alwaysAccept === undefined) return effect;
+  const effect = effectOf(before, after, workloads, model, weakened);
+  if (model === undefined) return effect;
   const closed = new Set(effect.closes.flatMap(({ called }) => called));
-  const guests = [...closed].filter((id) => alwaysAccept.hosts?.has(id)).sort();
+  const guests = [...closed].filter((id) => model.hosts.has(id)).sort();
   return {
     ...effect,
     ...(guests.length > 0 && { guests }),
-    alwaysAccept: unaffectedPorts(alwaysAccept, effect),
-    ...(effect.outbound && { alwaysSend: unaffectedSendPorts(alwaysAccept, effect) }),
+    alwaysAccept: unaffectedPorts(model.alwaysAccept, effect),
+    ...(effect.outbound && { alwaysSend: unaffectedSendPorts(model.alwaysSend, effect) }),
   };
 }
 
@@ -87,18 +88,21 @@ export async function pastEffect(
   const specs = workloads.map((record) => ({ ...workloadSpec(record), enforced: false }));
   const [older, newer] = [readTree(before).configuration, readTree(after).configuration];
   const merge = await clusterMerger(operator, older, newer);
-  return effectOf(merge(older), merge(newer), specs);
+  return effectOf(merge(older), merge(newer), specs, new FleetModel(workloads));
 }
 
 function effectOf(
   before: Configuration,
   after: Configuration,
   workloads: readonly WorkloadSpec[],
+  model: FleetModel | undefined,
   weakened?: readonly string[],
 ): ConnectionEffect {
+  // A host-network pod's own rules change nothing. Its connections are listed under its node.
+  const owners = workloads.filter(({ id }) => (model?.networkOwnerOf(id) ?? id) === id);
   return withSizeLimitError(() => ({
-    ...connectionChanges(before, after, workloads, weakened),
-    names: new SetNames(after, workloads),
+    ...connectionChanges(before, after, owners, weakened),
+    names: new SetNames(after, owners),
     moves: routeMoves(before, after, workloads),
   }));
 }

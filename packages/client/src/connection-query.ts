@@ -1,26 +1,12 @@
 /** Parses and checks the connection that `explain` is asked about. */
+import type { TrafficQuery } from "@ringwall/analysis";
 import { isAddress, isCidr, parseTestTarget } from "@ringwall/policy";
-import { type IcmpTypes, icmpTypesOfPorts, Protocol, protocolHasPorts } from "@ringwall/wire";
+import { icmpTypesOfPorts, Protocol, protocolHasPorts } from "@ringwall/wire";
 import { OperatorError } from "./errors.ts";
 import { type FleetSnapshot, findWorkload } from "./fleet.ts";
 
-/** Protocol and port of a connection. */
-export interface ConnectionTarget {
-  /** 0 for a protocol without ports. */
-  readonly port: number;
-  readonly protocol: Protocol;
-  /** For ICMP. Without it, every type is considered. */
-  readonly icmpTypes?: IcmpTypes;
-}
-
-/** A connection from a workload or an address to a workload, an address or a prefix. */
-export interface ConnectionQuery extends ConnectionTarget {
-  readonly from: string;
-  readonly to: string;
-}
-
 /** Parses `5432/tcp`, `icmp`, `icmp/echo-request`, `gre` or `ip-89`. Throws OperatorError `usage`. */
-export function parseConnectionTarget(text: string): ConnectionTarget {
+export function parseConnectionTarget(text: string): TrafficQuery {
   const ranges = parseTestTarget(text.trim()) ?? [];
   const [first] = ranges;
   if (first?.protocol === Protocol.ANY) {

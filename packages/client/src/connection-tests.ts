@@ -1,18 +1,17 @@
-import { hasOutboundRules, testFindings } from "@ringwall/analysis";
+import { type FleetModel, testFindings } from "@ringwall/analysis";
 import {
   clusterHoldReason,
   type Finding,
   folderOf,
   type ParsedTree,
-  type WorkloadSpec,
   workloadSpec,
 } from "@ringwall/policy";
-import { type AlwaysAcceptReport, readAlwaysAccept } from "./always-accept.ts";
 import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change } from "./change.ts";
 import { withLivePolicies } from "./cluster-policies.ts";
 import { withSizeLimitError } from "./connection-effect.ts";
 import { type FindingLine, OperatorError } from "./errors.ts";
+import { readFleetModel } from "./fleet.ts";
 import type { Operator } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";
 
@@ -47,28 +46,23 @@ export interface HostTestResult {
   readonly unknown: readonly string[];
 }
 
-/** Runs the tests of a tree as the hosts would answer: by rules, always-accept and always-send. */
+/** Runs the tests of a tree as the hosts would answer: by the rules and the model of the fleet. */
 export async function runHostTests(
   operator: Operator,
   { documents, locate }: TestedTree,
 ): Promise<HostTestResult> {
   if (countTests(documents) === 0) return { failed: [], warnings: [], unknown: [] };
   const { workloads } = await listWorkloads(operator);
-  const report = await readAlwaysAccept(operator, workloads);
-  const specs = workloads.map(workloadSpec);
+  const model = await readFleetModel(operator, workloads);
   const tree = await withLivePolicies(operator, documents);
   const reason = clusterHoldReason(tree.configuration);
   if (reason !== undefined) {
     throw new OperatorError("refused", `the tests cannot be decided, because ${reason}`);
   }
   return {
-    failed: locate(
-      withSizeLimitError(() =>
-        testFindings(tree, specs, undefined, report.ports, report.sends, report.hosts),
-      ),
-    ),
-    warnings: locate(alwaysAcceptWarnings(tree, specs, report)),
-    unknown: report.unknown,
+    failed: locate(withSizeLimitError(() => testFindings(tree, model.workloads, undefined, model))),
+    warnings: locate(modelWarnings(tree, model)),
+    unknown: model.unknown,
   };
 }
 
@@ -83,8 +77,8 @@ export async function commitWarnings(operator: Operator, change: Change): Promis
   );
   if (!hasTests) return [];
   try {
-    const { tree, workloads, alwaysAccept } = await readBeforeAfter(operator, change, true);
-    return alwaysAcceptWarnings(tree, workloads, alwaysAccept);
+    const { tree, model } = await readBeforeAfter(operator, change, true);
+    return modelWarnings(tree, model);
   } catch (error) {
     // The commit is already stored, so a failed check must not fail the command.
     if (!(error instanceof OperatorError)) throw error;
@@ -93,17 +87,13 @@ export async function commitWarnings(operator: Operator, change: Change): Promis
   }
 }
 
-function alwaysAcceptWarnings(
-  tree: ParsedTree,
-  workloads: readonly WorkloadSpec[],
-  report: AlwaysAcceptReport | undefined,
-): Finding[] {
-  const hasSends = report?.sends !== undefined && hasOutboundRules(tree.configuration);
-  if (report === undefined || (report.ports.size === 0 && !hasSends && !report.hosts)) return [];
+function modelWarnings(tree: ParsedTree, model: FleetModel | undefined): Finding[] {
+  if (model === undefined) return [];
+  const { workloads } = model;
   const keyOf = ({ file, line, path }: Finding) => `${file}:${line}:${path}`;
   return withSizeLimitError(() => {
     const byRules = new Set(testFindings(tree, workloads).map(keyOf));
-    return testFindings(tree, workloads, undefined, report.ports, report.sends, report.hosts)
+    return testFindings(tree, workloads, undefined, model)
       .filter((finding) => !byRules.has(keyOf(finding)))
       .map((finding): Finding => ({ ...finding, warning: true }));
   });
@@ -114,11 +104,11 @@ function alwaysAcceptWarnings(
  * that fails only because of an always-accept port, is reported as a warning.
  */
 export function testChange(
-  { before, tree, workloads, alwaysAccept }: BeforeAfter,
+  { before, tree, workloads, model }: BeforeAfter,
   locate: TestedTree["locate"],
 ): readonly FindingLine[] {
   const byRules = withSizeLimitError(() => testFindings(tree, workloads, before));
-  return locate([...byRules, ...alwaysAcceptWarnings(tree, workloads, alwaysAccept)]);
+  return locate([...byRules, ...modelWarnings(tree, model)]);
 }
 
 /** Error hint for a change that breaks connection tests or may deny observed flows. */

@@ -1,8 +1,10 @@
+import { FleetModel } from "@ringwall/analysis";
 import { type EffectiveWorkload, effectiveWorkloads, workloadSpec } from "@ringwall/policy";
 import type { WorkloadRecord } from "@ringwall/wire";
 import { OperatorError } from "./errors.ts";
 import type { Operator } from "./operator.ts";
 import { listWorkloads, type Registry } from "./registry.ts";
+import { tryListStatus } from "./status.ts";
 import { type LiveConfiguration, readConfiguration } from "./tree.ts";
 
 /** A snapshot of the fleet: the registry, the configuration and the effective workloads. */
@@ -65,4 +67,12 @@ function unknownWorkload(ids: readonly string[], id: string): OperatorError {
         ? `did you mean ${near.join(", ")}?`
         : "`ringwall get workloads` lists them; `ringwall workload admit` creates one",
   });
+}
+
+/** Builds the model of these workloads. If no gateway answers, every agent's ports are unknown. */
+export async function readFleetModel(
+  operator: Operator,
+  records: readonly WorkloadRecord[],
+): Promise<FleetModel> {
+  return new FleetModel(records, await tryListStatus(operator));
 }

@@ -8,7 +8,6 @@ import {
   workloadSpec,
 } from "@ringwall/policy";
 import type { WorkloadRecord, WorkloadStatus } from "@ringwall/wire";
-import { tryListStatus } from "./always-accept.ts";
 import { type BeforeAfter, readConfigurations } from "./before-after.ts";
 import type { Change, FrozenAgents } from "./change.ts";
 import { count } from "./count.ts";
@@ -16,6 +15,7 @@ import { OperatorError } from "./errors.ts";
 import { formatIdList } from "./id-list.ts";
 import type { Operator } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";
+import { tryListStatus } from "./status.ts";
 
 /** The schema level that an agent needs for a policy with ordered rules. */
 const ORDERED_RULES_LEVEL = 2;

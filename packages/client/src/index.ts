@@ -1,15 +1,9 @@
 export { PARTITIONS } from "@ringwall/streams";
 export { type Admission, admitWorkload } from "./admit-workload.ts";
 export {
-  ALWAYS_ACCEPT_FACT,
   type AlwaysAcceptPort,
-  type AlwaysAcceptReport,
   alwaysAcceptPorts,
-  alwaysAcceptReport,
   OWN_HOST_TEXT,
-  readAlwaysAccept,
-  tryListStatus,
-  unknownPortsText,
 } from "./always-accept.ts";
 export { authorText } from "./author-text.ts";
 export { type BeforeAfter, computeBeforeAfter, mergeBeforeAfter } from "./before-after.ts";
@@ -34,7 +28,6 @@ export {
   pastEffect,
 } from "./connection-effect.ts";
 export {
-  type ConnectionTarget,
   checkConnectionEnds,
   parseConnectionTarget,
 } from "./connection-query.ts";
@@ -46,22 +39,10 @@ export {
   type TestedTree,
   testChange,
 } from "./connection-tests.ts";
-export {
-  type ConnectionVerdict,
-  connectionVerdict,
-} from "./connection-verdict.ts";
 export { convergenceOf } from "./convergence.ts";
 export { count } from "./count.ts";
 export { findDanglingReferences, unmatchedSelectors } from "./dangling-references.ts";
 export { parseDuration } from "./duration.ts";
-export {
-  detailOf,
-  hasNeverEnforced,
-  hostOf,
-  isEnforcementUnknown,
-  notEnforcedReason,
-  sharedNodeOf,
-} from "./enforcement.ts";
 export { enumName } from "./enum-name.ts";
 export {
   type FindingLine,
@@ -70,7 +51,13 @@ export {
   type OperatorErrorCode,
   type OperatorErrorDetails,
 } from "./errors.ts";
-export { type FleetSnapshot, findWorkload, missingWorkload, readFleet } from "./fleet.ts";
+export {
+  type FleetSnapshot,
+  findWorkload,
+  missingWorkload,
+  readFleet,
+  readFleetModel,
+} from "./fleet.ts";
 export { type FlowMatcher, peerMatcher, portMatcher } from "./flow-filter.ts";
 export {
   checkFlowImpact,
@@ -138,7 +125,7 @@ export { type RouteView, rankText, routeView } from "./route-view.ts";
 export { authoredRuleName, isClosingRule, ruleNames, withRuleNames } from "./rule-names.ts";
 export { sanitizeControlCharacters } from "./sanitize.ts";
 export { environmentFor, listServices } from "./services.ts";
-export { countStates, listStatus, modeName, stateName } from "./status.ts";
+export { countStates, listStatus, modeName, stateName, tryListStatus } from "./status.ts";
 export { clockText, timeText } from "./time.ts";
 export {
   effectiveFile,

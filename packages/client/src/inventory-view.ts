@@ -1,6 +1,6 @@
+import { detailOf, hostOf, sharedNodeOf } from "@ringwall/analysis";
 import { type EffectiveWorkload, presenceName } from "@ringwall/policy";
 import { Presence, type WorkloadRecord, WorkloadSource, type WorkloadStatus } from "@ringwall/wire";
-import { detailOf, hostOf, sharedNodeOf } from "./enforcement.ts";
 import type { FleetSnapshot } from "./fleet.ts";
 import { modeName, stateName } from "./status.ts";
 import { effectiveFile, inventoryPath } from "./tree.ts";

@@ -1,8 +1,7 @@
+import { dataplaneOf } from "@ringwall/analysis";
 import { servingTags } from "@ringwall/policy";
 import {
-  type Dataplane,
   explainRoute,
-  inboundTags,
   type Route,
   type RouteVerdict,
   type SplitShare,
@@ -29,12 +28,7 @@ export interface RouteView {
 export function routeView(estate: FleetSnapshot, id: string, service: string): RouteView {
   const caller = findWorkload(estate, id);
   checkService(estate, service);
-  const dataplane: Dataplane = {
-    inbounds: caller.workload.rows.map((row) => ({
-      tags: inboundTags(row.service, caller.labels, row.metadata),
-    })),
-    outbounds: caller.outbounds,
-  };
+  const dataplane = dataplaneOf(caller);
   const { selected, verdicts } = explainRoute(dataplane, service, estate.configuration.routes);
   return {
     outbounds: caller.outbounds,

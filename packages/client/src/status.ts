@@ -60,3 +60,16 @@ export function modeName(mode: EnforcementMode): string {
       return "-";
   }
 }
+
+/** Like `listStatus`, but returns undefined if no gateway answers: rules can be evaluated without one. */
+export async function tryListStatus(
+  operator: Operator,
+  ids: readonly string[] = [],
+): Promise<WorkloadStatus[] | undefined> {
+  try {
+    return await listStatus(operator, ids);
+  } catch (error) {
+    if (error instanceof OperatorError && error.code !== "interrupted") return undefined;
+    throw error;
+  }
+}

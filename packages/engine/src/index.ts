@@ -9,3 +9,4 @@ export type {
 export { Engine } from "./engine.ts";
 export type { EngineSizes } from "./engine-sizes.ts";
 export { LabelIndex } from "./labels/label-index.ts";
+export { endpointText, readServed } from "./routes/served.ts";

@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import {
+  type ClusterPort,
   type ReportWorkloadRequest,
   ReportWorkloadRequestSchema,
   type WorkloadSource,
@@ -32,6 +33,7 @@ export interface WorkloadDescription {
   readonly instance?: string;
   /** True for a pod on its node's network. */
   readonly hostNetwork?: boolean;
+  readonly clusterPorts?: readonly ClusterPort[];
   readonly outbounds: readonly string[];
   readonly attributes: Readonly<Record<string, string>>;
   /** True if it is shutting down or not ready: still a peer, but not a route endpoint. */
@@ -60,6 +62,7 @@ export function workloadReport(described: WorkloadDescription): ReportWorkloadRe
     host: described.host ?? "",
     instance: described.instance ?? "",
     hostNetwork: described.hostNetwork ?? false,
+    clusterPorts: [...(described.clusterPorts ?? [])],
     outbounds: [...described.outbounds],
     attributes: sorted(described.attributes),
     draining: described.draining,

@@ -27,7 +27,11 @@ const ruleOf = (name: string, role: string, port: number) => ({
 const FROM_API = ruleOf("from-api", "api", 5432);
 const NO_SSH = { ...ruleOf("no-ssh", "web", 22), action: "deny" as const };
 const DOCUMENTS = [
-  document("ruleset", "db", { kind: "Ruleset", scope: { role: ["db"] }, rules: [FROM_API] }),
+  document("ruleset", "db", {
+    kind: "Ruleset",
+    scope: { role: ["db"] },
+    rules: [FROM_API, ruleOf("discard", "db", 9)],
+  }),
   document("ruleset", "guard", {
     kind: "Ruleset",
     tier: "admin",
@@ -68,7 +72,12 @@ function recordOf(
   }));
   return create(FlowRecordSchema, {
     workload,
-    parties: peers.map((peer) => ({ workload: peer?.id ?? "", labels: peer?.labels ?? {} })),
+    parties: peers.map((peer, at) => ({
+      workload: peer?.id ?? "",
+      labels: peer?.labels ?? {},
+      // The rules treat the two holders of this address differently, so the host's verdict stays.
+      others: all[at]?.[1] === 9 ? [{ workload: "db-0", labels: { role: "db" } }] : [],
+    })),
     flowParties: inbound.map((_, at) => at),
     outboundFlowParties: outbound.map((_, at) => inbound.length + at),
     page: {

@@ -163,6 +163,15 @@ describe("a followed cluster", { timeout: 240_000 }, () => {
     expect((await ringwall("get", "rulesets")).stdout).toContain("cluster:k8s.shop.db");
   });
 
+  it("makes explain name a Service without a selector instead of giving a verdict", async () => {
+    cluster.server.put({
+      kind: "Service",
+      metadata: { namespace: "default", name: "kubernetes", uid: "api-server" },
+      spec: { clusterIP: "10.96.0.1", ports: [{ port: 443, targetPort: 6443 }] },
+    });
+    await until(/default\/kubernetes/, "explain", "shop_web", "10.96.0.1", "443/tcp");
+  });
+
   it("lets a baseline ruleset precede Kubernetes' default, and runs tests on the merge", async () => {
     const baseline = `kind: Ruleset
 name: no-telnet

@@ -1,10 +1,12 @@
+import { create } from "@bufbuild/protobuf";
 import type { Configuration, ConnectionTestSpec, PeerSpec, WorkloadSpec } from "@ringwall/policy";
 import { effectiveWorkloads } from "@ringwall/policy";
 import { configurations, workloadLists } from "@ringwall/policy/testing";
-import { Protocol } from "@ringwall/wire";
+import { Protocol, WorkloadRecordSchema } from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { explainConnection } from "../explain/explain-connection.ts";
+import { FleetModel } from "../fleet/fleet-model.ts";
 import { failedTests } from "./failed-tests.ts";
 
 const host = (id: string, role: string, address: string): WorkloadSpec => ({
@@ -46,14 +48,12 @@ const paths = (...given: Parameters<typeof failedTests>) =>
 
 describe("failedTests", () => {
   it("lets only a guest's own host through, whatever the rules of either end say", () => {
-    const hosts = new Map([["pay-1", "web-1"]]);
+    const model = new FleetModel([create(WorkloadRecordSchema, { id: "pay-1", host: "web-1" })]);
     const from = (workload: string) => ({ from: { workload }, to: PAYMENTS, denied: ["22/tcp"] });
     const open = tree([WEB], from("web-1"), from("web-2"));
     const silent = { name: "silent", scope: WEB.workloads, outbound: [] };
     for (const configuration of [open, { ...open, rulesets: [...open.rulesets, silent] }]) {
-      expect(
-        failedTests(configuration, ESTATE, undefined, undefined, undefined, hosts),
-      ).toMatchObject([
+      expect(failedTests(configuration, ESTATE, undefined, model)).toMatchObject([
         { test: 0, connection: { callers: { addresses: ["10.0.0.1"] }, called: ["pay-1"] } },
       ]);
     }

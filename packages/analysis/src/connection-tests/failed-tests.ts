@@ -8,11 +8,10 @@ import { ComparedFleet } from "../connections/compared-fleet.ts";
 import { type Grant, intersectGrants } from "../connections/grants.ts";
 import type { RuleSide } from "../connections/rule-side.ts";
 import { Senders } from "../connections/senders.ts";
+import { type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
 import {
   type Destination,
-  type ExemptPorts,
   type ExpiredSource,
-  type GuestHosts,
   isAddressParty,
   TestParties,
 } from "./test-parties.ts";
@@ -61,28 +60,19 @@ type Failure = Omit<FailedTest, "document" | "test">;
 /**
  * Runs a configuration's connection tests against the rules of both ends, for every matching pair,
  * as if every workload were enforced. With `before`, `isNew` marks the failures that the change
- * causes. Ports in `alwaysAccept` count as if an inbound rule allowed them from every address. Ports
- * in `alwaysSend` count as allowed outbound where a test expects a denial. A guest in `hosts` accepts
- * everything from its host.
+ * causes. The model's always-accept ports count as allowed inbound, and its always-send ports as
+ * allowed outbound where a test expects a denial. A guest accepts everything from its host, and a
+ * host-network pod counts as its node.
  */
 export function failedTests(
   configuration: Configuration,
   workloads: readonly WorkloadSpec[],
   before?: Configuration,
-  alwaysAccept: ExemptPorts = new Map(),
-  alwaysSend: ExemptPorts = new Map(),
-  hosts: GuestHosts = new Map(),
+  model: FleetModel = RULES_ONLY,
 ): readonly FailedTest[] {
   const documents = configuration.connectionTests ?? [];
   if (documents.every(({ tests }) => tests.length === 0)) return [];
-  const evaluator = new TestEvaluator(
-    configuration,
-    workloads,
-    before,
-    alwaysAccept,
-    alwaysSend,
-    hosts,
-  );
+  const evaluator = new TestEvaluator(configuration, workloads, before, model);
   return documents.flatMap(({ tests }, document) =>
     tests.flatMap((test, at) =>
       evaluator.evaluate(test).map((failure) => ({ document, test: at, ...failure })),
@@ -104,22 +94,23 @@ class TestEvaluator {
     configuration: Configuration,
     workloads: readonly WorkloadSpec[],
     before: Configuration | undefined,
-    alwaysAccept: ExemptPorts,
-    alwaysSend: ExemptPorts,
-    hosts: GuestHosts,
+    model: FleetModel,
   ) {
     const tests = testsOf(configuration);
     const parties = tests.flatMap(({ from, to }) => [from, to]);
     const named = new Set([
       ...parties.flatMap(({ workload }) => workload ?? []),
-      ...hosts.values(),
+      ...model.hosts.values(),
+      ...workloads.flatMap(({ id }) =>
+        model.networkOwnerOf(id) === id ? [] : model.networkOwnerOf(id),
+      ),
     ]);
     const ranges = [
       ...tests.flatMap(({ allowed = [], denied = [] }) =>
         [...allowed, ...denied].map(targetRanges),
       ),
-      ...alwaysAccept.values(),
-      ...alwaysSend.values(),
+      ...model.alwaysAccept.values(),
+      ...model.alwaysSend.values(),
     ];
     this.#fleet = new ComparedFleet(before ?? configuration, configuration, workloads, {
       selectors: parties.flatMap((party) => (party.workloads ? [party.workloads] : [])),
@@ -129,10 +120,10 @@ class TestEvaluator {
       ],
       protocols: [...new Set(ranges.flat().map(({ protocol }) => protocol))],
     });
-    this.#parties = new TestParties(this.#fleet, workloads, alwaysAccept, hosts);
+    this.#parties = new TestParties(this.#fleet, workloads, model);
     this.#before = before && this.#fleet.before;
     this.#known = new Set(before && testsOf(before).map((test) => JSON.stringify(test)));
-    this.#alwaysSend = this.#fleet.hasOutbound ? this.#parties.sendGrants(alwaysSend) : [];
+    this.#alwaysSend = this.#fleet.hasOutbound ? this.#parties.sendGrants() : [];
   }
 
   evaluate(test: ConnectionTestSpec): Failure[] {

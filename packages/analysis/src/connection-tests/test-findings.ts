@@ -10,8 +10,9 @@ import { type AssembledConfiguration, containsTraffic, locateFindings } from "@r
 import { icmpTypesOfPorts, Protocol, protocolHasPorts, protocolName } from "@ringwall/wire";
 import type { Callers } from "../connections/address-classes.ts";
 import { ExplainError, explainConnection } from "../explain/explain-connection.ts";
+import { type ExemptPorts, type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
 import { type FailedTest, failedTests } from "./failed-tests.ts";
-import { type ExemptPorts, type GuestHosts, isAddressParty } from "./test-parties.ts";
+import { isAddressParty } from "./test-parties.ts";
 
 /** Maximum number of findings that name the responsible rule, which is slow on a large fleet. */
 const MAX_EXPLAINED = 20;
@@ -25,18 +26,15 @@ export function testFindings(
   { configuration, sources }: AssembledConfiguration,
   workloads: readonly WorkloadSpec[],
   before?: Configuration,
-  alwaysAccept: ExemptPorts = new Map(),
-  alwaysSend: ExemptPorts = new Map(),
-  hosts: GuestHosts = new Map(),
+  model: FleetModel = RULES_ONLY,
 ): Finding[] {
   const enforced = workloads.map((each) => ({ ...each, enforced: true }));
-  const failures = failedTests(configuration, workloads, before, alwaysAccept, alwaysSend, hosts);
+  const failures = failedTests(configuration, workloads, before, model);
   const findings = failures.map((failed, at): Finding => {
     const path = `connectionTests[${failed.document}].tests[${failed.test}].${failed.path}`;
     const why =
-      alwaysAcceptReason(alwaysAccept, failed) ??
-      ownHostReason(workloads, hosts, failed) ??
-      (at < MAX_EXPLAINED ? reasonOf(configuration, enforced, failed, alwaysSend) : "");
+      exemptionReason(model, failed) ??
+      (at < MAX_EXPLAINED ? reasonOf(configuration, enforced, failed, model.alwaysSend) : "");
     const message = `${describeFailure(configuration, workloads, failed)}${why}`;
     return { path, rule: "test-failed", message, ...(failed.isNew ? {} : { warning: true }) };
   });
@@ -81,28 +79,14 @@ function targetText(protocol: Protocol, port: number, assertion: string): string
   return protocolHasPorts(protocol) ? `${port}/${protocolName(protocol)}` : protocolName(protocol);
 }
 
-/** Names the agent's setting as the cause, if the port that passes is an always-accept port. */
-function alwaysAcceptReason(
-  alwaysAccept: ExemptPorts,
-  { connection, path }: FailedTest,
-): string | undefined {
+/** Names the cause if the first destination accepts the connection whatever its rules say. */
+function exemptionReason(model: FleetModel, { connection, path }: FailedTest): string | undefined {
   if (connection === undefined || path.startsWith("allowed[")) return undefined;
-  const { called, protocol, port } = connection;
+  const { callers, called, protocol, port } = connection;
   const [to = ""] = called;
-  const isOpen = containsTraffic(alwaysAccept.get(to) ?? [], protocol, port);
-  return isOpen ? `: it is an always-accept port of ${to}` : undefined;
-}
-
-/** Names the cause if the first source is the host of the first destination. */
-function ownHostReason(
-  workloads: readonly WorkloadSpec[],
-  hosts: GuestHosts,
-  { connection, path }: FailedTest,
-): string | undefined {
-  if (connection === undefined || path.startsWith("allowed[")) return undefined;
-  const host = hosts.get(connection.called[0] ?? "");
-  const own = host === undefined ? undefined : workloads.find(({ id }) => id === host);
-  const isOwn = own?.addresses.includes(connection.callers.addresses[0] ?? "") === true;
+  if (containsTraffic(model.alwaysAccept.get(to) ?? [], protocol, port))
+    return `: it is an always-accept port of ${to}`;
+  const isOwn = model.find(callers.addresses[0] ?? "").some(({ id }) => id === model.hosts.get(to));
   return isOwn ? ": a guest's own host always reaches it" : undefined;
 }
 

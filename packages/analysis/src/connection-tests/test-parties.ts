@@ -1,4 +1,5 @@
 /** Resolves the `from` and `to` of connection tests to address classes. */
+
 import { groupBy, type PartySpec, type PortRange, type WorkloadSpec } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
 import { bareAddress, lastRoutesOf, routesOf } from "../connections/address-classes.ts";
@@ -6,12 +7,7 @@ import { type BitSet, bitSet, EMPTY, membersOf, memberTest } from "../connection
 import type { ComparedFleet, Endpoint } from "../connections/compared-fleet.ts";
 import type { Grant } from "../connections/grants.ts";
 import type { RuleSide } from "../connections/rule-side.ts";
-
-/** Traffic that agents exempt from their rules, by workload id. */
-export type ExemptPorts = ReadonlyMap<string, readonly PortRange[]>;
-
-/** The id of each guest's host, by the guest's id. */
-export type GuestHosts = ReadonlyMap<string, string>;
+import type { FleetModel } from "../fleet/fleet-model.ts";
 
 /** Destinations of a test that every source reaches alike. */
 export interface Destination {
@@ -42,32 +38,36 @@ export class TestParties {
   readonly #byProfile: ReadonlyMap<number, readonly number[]>;
   /** Every address that no workload has. */
   readonly #outside: BitSet;
-  readonly #alwaysAccept: ExemptPorts;
-  readonly #hosts: GuestHosts;
+  readonly #model: FleetModel;
+  /** For each workload, the index of the workload that it counts as. */
+  readonly #owners: readonly number[];
 
-  constructor(
-    fleet: ComparedFleet,
-    workloads: readonly WorkloadSpec[],
-    alwaysAccept: ExemptPorts,
-    hosts: GuestHosts,
-  ) {
-    this.#hosts = hosts;
+  constructor(fleet: ComparedFleet, workloads: readonly WorkloadSpec[], model: FleetModel) {
+    this.#model = model;
     this.#fleet = fleet;
     this.#workloads = workloads;
-    this.#alwaysAccept = alwaysAccept;
+    this.#owners = model.networkOwners(workloads);
     this.#positions = new Map(workloads.map(({ id }, at) => [id, at]));
     this.#byProfile = groupBy(workloads.keys(), (at) => fleet.profileOf[at] ?? 0);
     this.#outside = fleet.classes.unheldIn(fleet.classes.all);
   }
 
   /** Returns the addresses that a party matches, using one side's labels. */
-  addresses({ peers }: RuleSide, { workloads, workload, cidr, outside }: PartySpec): BitSet {
+  addresses(side: RuleSide, party: PartySpec): BitSet {
+    const { peers } = side;
+    const { workloads = {}, workload, cidr, outside } = party;
     if (outside === true) return this.#outside;
     if (cidr !== undefined) return peers.inPrefix(cidr);
-    if (workload === undefined) return peers.selected(workloads ?? {});
-    const own = this.#workloads[this.#positions.get(workload) ?? -1];
-    const routes = own === undefined ? [] : routesOf(own);
-    return routes.reduce((set, each) => set | peers.inPrefix(each), EMPTY);
+    // A selector's peers lack the nodes that stand for its host-network pods.
+    const isNamed = workload !== undefined;
+    return this.#members(side, party)
+      .filter((at) => isNamed || this.#owners[at] !== at)
+      .flatMap((at) => this.#workloads[this.#owners[at] ?? at] ?? [])
+      .flatMap(routesOf)
+      .reduce(
+        (set, each) => set | peers.inPrefix(each),
+        isNamed ? EMPTY : peers.selected(workloads),
+      );
   }
 
   /** Returns the last addresses of a party's expired workloads, unless another has taken them. */
@@ -100,9 +100,9 @@ export class TestParties {
    */
   destinations(side: RuleSide, to: PartySpec, byAddress: boolean): Destination[] {
     if (isAddressParty(to)) return this.#atAddresses(this.addresses(side, to));
-    const named = this.#positions.get(to.workload ?? "");
-    return this.profiles(side, to).flatMap((profile) => {
-      const positions = named === undefined ? (this.#byProfile.get(profile) ?? []) : [named];
+    const owners = new Set(this.#members(side, to).map((at) => this.#owners[at] ?? at));
+    const byProfile = groupBy(owners, (at) => this.#fleet.profileOf[at] ?? 0);
+    return [...byProfile].flatMap(([profile, positions]) => {
       if (!byAddress) return this.#split(profile, positions, undefined);
       return [...groupBy(positions, (at) => this.#fleet.endpointsOf(at))].flatMap(
         ([endpoints, some]) => endpoints.flatMap((each) => this.#split(profile, some, each)),
@@ -111,7 +111,8 @@ export class TestParties {
   }
 
   /** Converts always-send ports to grants whose peers are the senders. */
-  sendGrants(alwaysSend: ExemptPorts): Grant[] {
+  sendGrants(): Grant[] {
+    const { alwaysSend } = this.#model;
     const { classes } = this.#fleet;
     const senders = this.#workloads.filter(({ id }) => alwaysSend.has(id));
     const groups = groupBy(senders, ({ id }) => JSON.stringify(alwaysSend.get(id)));
@@ -125,6 +126,13 @@ export class TestParties {
   expand(ranges: readonly PortRange[]): readonly PortRange[] {
     const isAny = ranges.some(({ protocol }) => protocol === Protocol.ANY);
     return isAny ? this.#fleet.after.traffic : ranges;
+  }
+
+  /** Returns the indexes of the workloads that a selector or an id matches. */
+  #members(side: RuleSide, party: PartySpec): readonly number[] {
+    const named = this.#positions.get(party.workload ?? "");
+    if (named !== undefined) return [named];
+    return this.profiles(side, party).flatMap((profile) => this.#byProfile.get(profile) ?? []);
   }
 
   #atAddresses(addresses: BitSet): Destination[] {
@@ -159,11 +167,12 @@ export class TestParties {
   /** Splits workloads into destinations with equal always-accept ports and the same host. */
   #split(profile: number, positions: readonly number[], endpoint?: Endpoint): Destination[] {
     const all = positions.flatMap((at) => this.#workloads[at] ?? []);
-    if (this.#alwaysAccept.size === 0 && this.#hosts.size === 0) {
+    const { alwaysAccept, hosts } = this.#model;
+    if (alwaysAccept.size === 0 && hosts.size === 0) {
       return [{ profile, workloads: all, endpoint, open: [], fromHost: [] }];
     }
-    const portsOf = (workload?: WorkloadSpec) => this.#alwaysAccept.get(workload?.id ?? "") ?? [];
-    const hostOf = (workload?: WorkloadSpec) => this.#hosts.get(workload?.id ?? "") ?? "";
+    const portsOf = (workload?: WorkloadSpec) => alwaysAccept.get(workload?.id ?? "") ?? [];
+    const hostOf = (workload?: WorkloadSpec) => hosts.get(workload?.id ?? "") ?? "";
     const groups = groupBy(all, (workload) =>
       JSON.stringify([portsOf(workload), hostOf(workload)]),
     );

@@ -8,6 +8,7 @@ import type {
 } from "@ringwall/policy";
 import { append, groupBy } from "@ringwall/policy";
 import { RuleAction, RuleDirection } from "@ringwall/wire";
+import { type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
 import { routesOf } from "./address-classes.ts";
 import { type BitSet, EMPTY, membersOf, memberTest } from "./bit-set.ts";
 import { ComparedFleet, type Endpoint } from "./compared-fleet.ts";
@@ -58,13 +59,22 @@ export class Reachability {
   /** Mode of each workload, by its position. */
   readonly modes: readonly ModeName[];
 
-  constructor(configuration: Configuration, workloads: readonly WorkloadSpec[]) {
+  /** For each workload, the position of the workload that it counts as. */
+  readonly owners: readonly number[];
+
+  constructor(
+    configuration: Configuration,
+    workloads: readonly WorkloadSpec[],
+    model: FleetModel = RULES_ONLY,
+  ) {
+    this.owners = model.networkOwners(workloads);
     this.#fleet = new ComparedFleet(undefined, configuration, workloads);
-    this.modes = this.#fleet.modes;
+    this.modes = this.owners.flatMap((owner) => this.#fleet.modes[owner] ?? []);
     const { classes, hasOutbound, after } = this.#fleet;
     this.#senders = hasOutbound ? new Senders(after, () => true) : undefined;
     for (const [at, workload] of workloads.entries()) {
-      const members = routesOf(workload).flatMap((route) => classes.ofAddress(route));
+      const owner = workloads[this.owners[at] ?? at] ?? workload;
+      const members = routesOf(owner).flatMap((route) => classes.ofAddress(route));
       this.#classesOf.push(members);
       for (const member of new Set(members)) append(this.#holders, member, at);
     }
@@ -80,8 +90,8 @@ export class Reachability {
 
   /** Returns the destinations that a workload's outbound rules allow, in place of sources. */
   outOf(at: number): InboundAccess {
-    const { after, profileOf } = this.#fleet;
-    return this.#accessOf(after.grants(profileOf[at] ?? -1, RuleDirection.OUTBOUND));
+    const { after } = this.#fleet;
+    return this.#accessOf(after.grants(this.#profileOf(at), RuleDirection.OUTBOUND));
   }
 
   /**
@@ -89,10 +99,10 @@ export class Reachability {
    * document order.
    */
   rulesInto(called: readonly number[]): AllowingRule[] {
-    const { after, profileOf } = this.#fleet;
+    const { after } = this.#fleet;
     return after.rulesets.flatMap((ruleset) => {
       const scope = new Set(after.peers.profiles(ruleset.scope));
-      const inside = called.filter((at) => scope.has(profileOf[at] ?? -1));
+      const inside = called.filter((at) => scope.has(this.#profileOf(at)));
       if (inside.length === 0) return [];
       const byGrants = groupBy(inside, (at) => this.#grantsTo(at));
       const allows = after.rules
@@ -149,11 +159,15 @@ export class Reachability {
     return this.#fleet.classes.unheldIn(this.outside(cidrs)) !== EMPTY;
   }
 
+  #profileOf(at: number): number {
+    return this.#fleet.profileOf[this.owners[at] ?? at] ?? -1;
+  }
+
   #grantsTo(at: number): readonly Grant[] {
-    const inbound = this.#fleet.after.into(this.#fleet.profileOf[at] ?? -1);
+    const inbound = this.#fleet.after.into(this.#profileOf(at));
     const senders = this.#senders;
     if (senders === undefined) return inbound;
-    const endpoints = this.#fleet.endpointsOf(at);
+    const endpoints = this.#fleet.endpointsOf(this.owners[at] ?? at);
     const [only] = endpoints;
     if (only !== undefined && endpoints.length === 1) return senders.restrict(inbound, only.member);
     const cache = this.#reaching.get(inbound) ?? new Map<readonly Endpoint[], readonly Grant[]>();

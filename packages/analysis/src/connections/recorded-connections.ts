@@ -6,10 +6,10 @@ import {
   type PortSpan,
   type WorkloadSpec,
 } from "@ringwall/policy";
-import { decide, distinctPortRanges } from "@ringwall/rendered/decide";
+import { type Decision, decide, distinctPortRanges } from "@ringwall/rendered/decide";
 import { icmpPort, Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
 import { hostRoute, isV6, routesOf } from "./address-classes.ts";
-import { bitSet, EMPTY, type MemberTest, memberTest } from "./bit-set.ts";
+import { type BitSet, bitSet, EMPTY, type MemberTest, memberTest } from "./bit-set.ts";
 import { ComparedFleet, type RuleGroup } from "./compared-fleet.ts";
 import { allowedPeers } from "./grants.ts";
 
@@ -133,22 +133,31 @@ export class RecordedConnections {
     protocol: Protocol | undefined,
     port: number | undefined,
   ): boolean {
-    const { after, classes } = this.#fleet;
-    const rules = this.rulesOf(way, workload);
-    const denies = rules.filter((rule) => rule.action === RuleAction.DENY && rule.origin);
-    const members = this.#members[party] ?? [];
-    if (denies.length === 0 || members.length === 0) return false;
-    const traffic = this.#traffic(directionOf(way), party, protocol, port);
-    const peers = bitSet(members, classes.size);
-    return distinctPortRanges(rules, traffic.protocol)
-      .filter(({ start, end }) => start <= traffic.span.end && end >= traffic.span.start)
-      .every(({ start }) => {
-        const { steps } = decide(rules, { ...traffic, port: start }, peers, (rule) =>
-          after.rules.peersOf(rule),
-        );
-        const denied = steps.filter(({ rule }) => denies.includes(rule));
-        return denied.reduce((set, step) => set | step.peers, EMPTY) === peers;
-      });
+    const isDeny = ({ action, origin }: PolicyRule) => action === RuleAction.DENY && origin;
+    if (!this.rulesOf(way, workload).some(isDeny)) return false;
+    const { peers, decisions } = this.#decide(way, workload, party, protocol, port);
+    const deniedBy = ({ steps }: Decision<PolicyRule>) =>
+      steps.reduce((set, step) => (isDeny(step.rule) ? set | step.peers : set), EMPTY);
+    return peers !== EMPTY && decisions.every((each) => deniedBy(each) === peers);
+  }
+
+  /**
+   * Returns whether a workload's own rules allow a recorded connection after the change, in any mode,
+   * and the id of the rule that decides, if any. Undefined if the possibilities disagree.
+   */
+  verdict(
+    way: "inbound" | "outbound",
+    workload: string,
+    party: number,
+    protocol: Protocol | undefined,
+    port: number | undefined,
+  ): { readonly allowed: boolean; readonly rule: string } | undefined {
+    const { peers, decisions } = this.#decide(way, workload, party, protocol, port);
+    const allowed = decisions.every((each) => each.allowed === peers);
+    if (peers === EMPTY || (!allowed && decisions.some((each) => each.allowed !== EMPTY)))
+      return undefined;
+    const step = decisions[0]?.steps.find(({ rule }) => rule.action !== RuleAction.PASS);
+    return { allowed, rule: step?.rule.id ?? "" };
   }
 
   /** Returns a number that workloads share if the same rules apply to them. */
@@ -172,21 +181,36 @@ export class RecordedConnections {
     protocol: Protocol | undefined,
     port: number | undefined,
   ): readonly PolicyRule[] {
-    const { after, classes } = this.#fleet;
+    const { classes } = this.#fleet;
     const families = groupBy([...parties], (party) => this.#isV6[party]);
     return [...families.values()].flatMap((family) => {
       const traffic = this.#traffic(directionOf(way), family[0] ?? 0, protocol, port);
       const members = family.map((party) => this.#members[party] ?? []);
       const hasUnknown = members.some(({ length }) => length === 0);
       const peers = hasUnknown ? classes.all : bitSet(members.flat(), classes.size);
-      const { start, end } = traffic.span;
-      const ranges = start === end ? [traffic.span] : distinctPortRanges(rules, traffic.protocol);
-      return ranges
-        .filter((range) => range.start <= end && range.end >= start)
-        .map((range) => ({ ...traffic, port: Math.max(range.start, start) }))
-        .flatMap((each) => decide(rules, each, peers, (rule) => after.rules.peersOf(rule)).steps)
-        .map(({ rule }) => rule);
+      return this.#decisions(rules, traffic, peers).flatMap(({ steps }) =>
+        steps.map(({ rule }) => rule),
+      );
     });
+  }
+
+  #decide(...[way, workload, party, protocol, port]: Parameters<RecordedConnections["verdict"]>) {
+    const peers = bitSet(this.#members[party] ?? [], this.#fleet.classes.size);
+    const traffic = this.#traffic(directionOf(way), party, protocol, port);
+    return { peers, decisions: this.#decisions(this.rulesOf(way, workload), traffic, peers) };
+  }
+
+  /** Evaluates `rules` once for each range of ports that the traffic may have used. */
+  #decisions(
+    rules: readonly PolicyRule[],
+    { direction, protocol, span }: RecordedTraffic,
+    peers: BitSet,
+  ): Decision<PolicyRule>[] {
+    const peersOf = (rule: PolicyRule) => this.#fleet.after.rules.peersOf(rule);
+    return (span.start === span.end ? [span] : distinctPortRanges(rules, protocol))
+      .filter(({ start, end }) => start <= span.end && end >= span.start)
+      .map(({ start }) => Math.max(start, span.start))
+      .map((port) => decide(rules, { direction, protocol, port }, peers, peersOf));
   }
 
   #traffic(
@@ -276,12 +300,17 @@ class PlaceholderWorkloads {
     const key = JSON.stringify([id, labels]);
     const known = this.#places.get(key);
     if (known !== undefined) return known;
-    const nothing = { addresses: [], rows: [], outbounds: [], presence: "expired" } as const;
     const place = this.#first + this.list.length;
-    this.list.push({ id, labels, ...nothing, enforced: false });
+    this.list.push(placeholder({ id, labels }));
     this.#places.set(key, place);
     return place;
   }
+}
+
+/** Returns a stand-in for a workload that is no longer registered. */
+export function placeholder({ id, labels }: Pick<WorkloadSpec, "id" | "labels">): WorkloadSpec {
+  const nothing = { addresses: [], rows: [], outbounds: [] };
+  return { id, labels, ...nothing, presence: "expired", enforced: false };
 }
 
 function directionOf(way: "inbound" | "outbound"): RuleDirection {

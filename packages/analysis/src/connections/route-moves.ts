@@ -1,6 +1,7 @@
 import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import { type EffectiveWorkload, effectiveWorkloads, groupBy, servingTags } from "@ringwall/policy";
 import {
+  type Dataplane,
   inboundTags,
   RouteIndex,
   type Split,
@@ -57,6 +58,14 @@ export function routeMoves(
   return [...moves.values()].sort((a, b) => b.callers.length - a.callers.length);
 }
 
+/** Describes a calling workload as routes match it. */
+export function dataplaneOf({ workload, labels, outbounds }: EffectiveWorkload): Dataplane {
+  const inbounds = workload.rows.map(({ service, metadata }) => ({
+    tags: inboundTags(service, labels, metadata),
+  }));
+  return { inbounds, outbounds };
+}
+
 class RoutedSide {
   readonly #fleet: readonly EffectiveWorkload[];
   readonly #routes: RouteIndex;
@@ -74,11 +83,7 @@ class RoutedSide {
   sharesOf(at: number): ReadonlyMap<string, readonly RouteShare[]> {
     const caller = this.#fleet[at];
     if (caller === undefined || caller.outbounds.length === 0) return new Map();
-    const { workload, labels, outbounds } = caller;
-    const inbounds = workload.rows.map(({ service, metadata }) => ({
-      tags: inboundTags(service, labels, metadata),
-    }));
-    const selected = select({ inbounds, outbounds }, this.#routes);
+    const selected = select(dataplaneOf(caller), this.#routes);
     return new Map(
       Array.from(selected, ([service, { split }]) => [service, this.#split(service, split)]),
     );

@@ -25,7 +25,13 @@ export interface Path {
 export interface TrafficQuery {
   readonly protocol: Protocol;
   readonly port: number;
-  readonly icmpTypes: IcmpTypes | undefined;
+  readonly icmpTypes?: IcmpTypes | undefined;
+}
+
+/** A connection from a workload or an address to a workload, an address or a prefix. */
+export interface ConnectionQuery extends TrafficQuery {
+  readonly from: string;
+  readonly to: string;
 }
 
 /** The addresses of both ends, and the ends that have rules. */

@@ -1,5 +1,6 @@
 import { FlowVerdict } from "@ringwall/wire";
 import { flowKey, mergeAcrossDays, type WorkloadFlow } from "./broken-flows.ts";
+import { currentVerdicts } from "./current-verdicts.ts";
 import { DAY_S, type ObservedFlow } from "./stored-day.ts";
 import type { RecordedFleet } from "./unused-rules.ts";
 
@@ -28,7 +29,7 @@ export interface DeniedTraffic {
   readonly top: readonly DeniedFlow[];
 }
 
-/** Adds up the flows of both directions that hosts reported as not allowed. */
+/** Adds up the flows of both directions that hosts reported as not allowed, and that still are. */
 export function* deniedTraffic(fleet: RecordedFleet): Generator<void, DeniedTraffic, void> {
   const { span } = fleet;
   const days = new Map<number, DeniedDay>();
@@ -40,7 +41,9 @@ export function* deniedTraffic(fleet: RecordedFleet): Generator<void, DeniedTraf
   for (const { table, missing } of [fleet.inbound, fleet.outbound]) {
     const { direction } = table;
     const guests = [...table.workloads].filter((id) => table.days(id).at(-1)?.run !== undefined);
-    for (const [at, workload] of [...new Set([...registered, ...guests])].entries()) {
+    const ids = [...new Set([...registered, ...guests])];
+    const evaluate = currentVerdicts(fleet.configuration, fleet.workloads, table, ids);
+    for (const [at, workload] of ids.entries()) {
       if (at % WORKLOADS_PER_STEP === 0) yield;
       for (const { fromUnixS, toUnixS } of registered.has(workload) ? missing(workload) : []) {
         for (const { day, missing } of days.values()) {
@@ -53,6 +56,7 @@ export function* deniedTraffic(fleet: RecordedFleet): Generator<void, DeniedTraf
         const sums = days.get(page.day);
         for (const flow of page.flows(span.sinceS)) {
           if (flow.verdict !== FlowVerdict.NOT_ALLOWED) continue;
+          if (evaluate(workload, flow).verdict !== FlowVerdict.NOT_ALLOWED) continue;
           if (sums) sums[page.isEnforced ? "denied" : "wouldBeDenied"] += flow.connections;
           flows.push(flow);
           enforced.set(flowKey(flow), page.isEnforced);

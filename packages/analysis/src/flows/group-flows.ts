@@ -1,7 +1,7 @@
 import { FlowVerdict } from "@ringwall/wire";
 import type { FlowTable, Span } from "./flow-table.ts";
 import type { Source } from "./source.ts";
-import type { ObservedFlow } from "./stored-day.ts";
+import type { FlowView } from "./stored-day.ts";
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -24,14 +24,15 @@ export function groupFlows(
   called: Iterable<{ readonly id: string; readonly labels: Labels }>,
   span: Span,
   keys: readonly string[],
-  isWanted: (flow: ObservedFlow) => boolean = () => true,
+  view: FlowView = (_, flow) => flow,
 ): readonly GroupedFlows[] {
   const groups = new Map<string, GroupedFlows>();
   const callers = new Map<Source, readonly string[]>();
   for (const { id, labels } of called) {
     const callee = valuesOf(labels, keys);
-    for (const flow of table.flowsTo(id, span)) {
-      if (!isWanted(flow)) continue;
+    for (const recorded of table.flowsTo(id, span)) {
+      const flow = view(id, recorded);
+      if (flow === undefined) continue;
       const { source, protocol, port, connections, verdict, lastS } = flow;
       const caller = callers.get(source) ?? nameOfSource(source, keys);
       callers.set(source, caller);

@@ -97,9 +97,10 @@ export function ruleForFlow(request: FlowRuleRequest): FlowRule {
  * the address alone is narrower.
  */
 function tableOfFlow({ table, span, workload, isWanted }: FlowRuleRequest): FlowTable {
+  const view = (_: string, flow: ObservedFlow) => (isWanted(flow) ? flow : undefined);
   const copy = new FlowTable(table.direction);
   for (const day of table.days(workload)) {
-    const record = day.record(workload, span.sinceS, isWanted, ({ party }) => ({
+    const record = day.record(workload, span.sinceS, view, ({ party }) => ({
       ...party,
       addressGroup: "",
       others: party.others.map((other) => ({ ...other, addressGroup: "" })),

@@ -43,6 +43,9 @@ export interface ObservedFlow {
   readonly deniedBy: string;
 }
 
+/** Returns a workload's flow as a query shows it, or undefined to leave it out. */
+export type FlowView = (workload: string, flow: ObservedFlow) => ObservedFlow | undefined;
+
 /** A host resends a running guest's page at least this often, in seconds. */
 const RESEND_S = 3600;
 
@@ -195,17 +198,18 @@ export class StoredDay {
   }
 
   /**
-   * Converts the day back to a FlowRecord, with the flows seen since `sinceS` that satisfy
-   * `isWanted`. `partyOf` can supply more candidates for a source.
+   * Converts the day back to a FlowRecord, with the flows seen since `sinceS` as `view`
+   * shows them. `partyOf` can supply more candidates for a source.
    */
   record(
     workload: string,
     sinceS: number,
-    isWanted: (flow: ObservedFlow) => boolean = () => true,
+    view: FlowView = (_, flow) => flow,
     partyOf: (source: Source) => FlowParty = ({ party }) => party,
   ): FlowRecord {
     const known = new Map<Source, Source>();
-    const flows = [...this.flows(sinceS)].filter(isWanted).map((flow) => {
+    const visible = [...this.flows(sinceS)].flatMap((flow) => view(workload, flow) ?? []);
+    const flows = visible.map((flow) => {
       const source = known.get(flow.source) ?? { ...flow.source, party: partyOf(flow.source) };
       known.set(flow.source, source);
       return { ...flow, source };

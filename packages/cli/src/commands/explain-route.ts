@@ -1,4 +1,5 @@
-import { count, hostOf, rankText, readFleet, routeView } from "@ringwall/client";
+import { hostOf } from "@ringwall/analysis";
+import { count, rankText, readFleet, routeView } from "@ringwall/client";
 import { type Route, type RouteVerdict, routeName, type SplitShare } from "@ringwall/routes";
 import { Command } from "commander";
 import { readWorkloadName } from "../input/workload-name.ts";

@@ -1,14 +1,20 @@
-import { ExplainError, ruleLabel } from "@ringwall/analysis";
 import {
   type ConnectionVerdict,
-  checkConnectionEnds,
   connectionVerdict,
+  ExplainError,
+  FleetModel,
+  ruleLabel,
+  sharedNodeOf,
+} from "@ringwall/analysis";
+import {
+  checkConnectionEnds,
   OperatorError,
   parseConnectionTarget,
+  readClusterIndex,
   readFleet,
   tryListStatus,
 } from "@ringwall/client";
-import { isClusterRuleset, type RulesetSpec } from "@ringwall/policy";
+import { isAddress, isCidr, isClusterRuleset, type RulesetSpec } from "@ringwall/policy";
 import type { WorkloadStatus } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { ExitStatus } from "../errors.ts";
@@ -72,18 +78,22 @@ async function explain(
   const fleet = await readFleet(operator);
   checkConnectionEnds(fleet, from, to);
   warnIfClusterHeld(session.out, fleet.configuration);
+  const index = isCidr(to) || isAddress(to) ? await readClusterIndex(operator) : undefined;
   const verdictWith = (statuses: readonly WorkloadStatus[]) => {
-    const statusOf = (id: string) => statuses.find(({ workload }) => workload === id);
+    const model = new FleetModel(fleet.registry.workloads, statuses, index?.selectorlessServices);
     try {
-      return connectionVerdict(fleet, statusOf(to), query, statusOf);
+      return connectionVerdict(fleet.configuration, model, query);
     } catch (error) {
       if (!(error instanceof ExplainError)) throw error;
       throw new OperatorError("usage", error.message);
     }
   };
   // The rules show whose agents matter: an end may be given by address or have no outbound rules.
-  const { destination = to, outbound } = verdictWith([]);
-  const ids = [destination, outbound?.workload].flatMap((id) => id ?? []);
+  const { destination = to, outbound, endpoints = [] } = verdictWith([]);
+  const serving = endpoints.map(
+    ({ workload }) => sharedNodeOf(fleet.records.get(workload)) || workload,
+  );
+  const ids = [destination, outbound?.workload, ...serving].flatMap((id) => id ?? []);
   const statuses = ids.length === 0 ? [] : await tryListStatus(operator, [...new Set(ids)]);
   const explanation = verdictWith(statuses ?? []);
   const descriptions = descriptionsOf(fleet.configuration.rulesets, explanation);

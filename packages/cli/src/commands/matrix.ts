@@ -1,4 +1,9 @@
-import { hasOutboundRules, type MatrixCell, Reachability } from "@ringwall/analysis";
+import {
+  hasOutboundRules,
+  type MatrixCell,
+  Reachability,
+  unknownPortsText,
+} from "@ringwall/analysis";
 import {
   type AlwaysAcceptPort,
   alwaysAcceptPorts,
@@ -9,9 +14,8 @@ import {
   type MatrixView,
   matrixView,
   OWN_HOST_TEXT,
-  readAlwaysAccept,
   readFleet,
-  unknownPortsText,
+  readFleetModel,
 } from "@ringwall/client";
 import { Command } from "commander";
 import { warnIfClusterHeld } from "../output/cluster-policies.ts";
@@ -49,21 +53,20 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
   const operator = await session.operator();
   const estate = await readFleet(operator);
   warnIfClusterHeld(session.out, estate.configuration);
-  const report = await readAlwaysAccept(operator, estate.registry.workloads);
+  const model = await readFleetModel(operator, estate.registry.workloads);
   const workloads = estate.workloads.map(({ workload }) => workload);
-  const reach = new Reachability(estate.configuration, workloads);
+  const reach = new Reachability(estate.configuration, workloads, model);
   const view = matrixView(reach, estate.configuration, toFilterInput(estate), query);
   const idsOf = ({ members }: MatrixSide) => members.flatMap((at) => workloads[at]?.id ?? []);
   const enforced = (side: MatrixSide) =>
     side.members.filter((at) => reach.modes[at] === "enforced").length;
-  const alwaysOpen = (side: MatrixSide) => alwaysAcceptPorts(report, idsOf(side));
-  const sends = { ports: report.sends ?? new Map(), unknown: [] };
+  const alwaysOpen = (side: MatrixSide) => alwaysAcceptPorts(model.alwaysAccept, idsOf(side));
   const hasOutbound = hasOutboundRules(estate.configuration);
   const alwaysSent = (side: MatrixSide) =>
-    hasOutbound ? alwaysAcceptPorts(sends, idsOf(side)) : [];
+    hasOutbound ? alwaysAcceptPorts(model.alwaysSend, idsOf(side)) : [];
   const called = new Set(view.columns.flatMap(idsOf));
-  const unknown = report.unknown.filter((id) => called.has(id));
-  const hosts = [...(report.hosts ?? [])].filter(([guest]) => called.has(guest));
+  const unknown = model.unknown.filter((id) => called.has(id));
+  const hosts = [...model.hosts].filter(([guest]) => called.has(guest));
   const document = {
     by: query.by,
     callers: view.rows.map((side) => ({

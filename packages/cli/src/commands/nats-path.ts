@@ -1,5 +1,5 @@
-import { explainConnection } from "@ringwall/analysis";
-import { alwaysAcceptReport, type FleetSnapshot, formatIdList } from "@ringwall/client";
+import { explainConnection, FleetModel } from "@ringwall/analysis";
+import { type FleetSnapshot, formatIdList } from "@ringwall/client";
 import { containsTraffic, parseTestTarget, type WorkloadSpec } from "@ringwall/policy";
 import { NodeRole, type WorkloadStatus } from "@ringwall/wire";
 
@@ -59,13 +59,13 @@ function cutBy(
   enforced: ReadonlySet<string>,
 ): (from: string, to: string, targets: readonly string[]) => boolean {
   const specs = new Map(fleet.workloads.map(({ workload }) => [workload.id, workload]));
-  const { ports: accepted, sends } = alwaysAcceptReport(fleet.registry.workloads, statuses);
+  const { alwaysAccept, alwaysSend } = new FleetModel(fleet.registry.workloads, statuses);
   const passes = (ends: readonly WorkloadSpec[], from: string, to: string, target: string) =>
     (parseTestTarget(target) ?? []).some(({ protocol, start }) => {
       // An agent's own connection to NATS is exempt from its host's outbound rules.
       const isSent =
-        NATS.includes(target) || containsTraffic(sends?.get(from) ?? [], protocol, start);
-      const isAccepted = containsTraffic(accepted.get(to) ?? [], protocol, start);
+        NATS.includes(target) || containsTraffic(alwaysSend.get(from) ?? [], protocol, start);
+      const isAccepted = containsTraffic(alwaysAccept.get(to) ?? [], protocol, start);
       const unfiltered = [
         ...(isSent ? (["source"] as const) : []),
         ...(isAccepted ? (["destination"] as const) : []),

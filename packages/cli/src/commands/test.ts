@@ -1,3 +1,4 @@
+import { unknownPortsText } from "@ringwall/analysis";
 import {
   count,
   countTests,
@@ -6,7 +7,6 @@ import {
   readTexts,
   runHostTests,
   type TestedTree,
-  unknownPortsText,
 } from "@ringwall/client";
 import { RINGWALL } from "@ringwall/declared";
 import { readTree } from "@ringwall/policy";

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { create, fromJsonString, toJsonString } from "@bufbuild/protobuf";
+import { ALWAYS_ACCEPT_FACT } from "@ringwall/analysis";
 import {
-  ALWAYS_ACCEPT_FACT,
   getBlob,
   listWorkloads,
   mapParallel,

@@ -5,10 +5,10 @@ import {
   listWorkloads,
   mergeBeforeAfter,
   OperatorError,
-  readAlwaysAccept,
+  readFleetModel,
   touchesInventory,
 } from "@ringwall/client";
-import { PolicyTree, workloadSpec } from "@ringwall/policy";
+import { PolicyTree } from "@ringwall/policy";
 import type { Session } from "../session.ts";
 import type { PlanResult } from "./make-plan.ts";
 import { planChange } from "./plan-change.ts";
@@ -32,7 +32,7 @@ export async function planBeforeAfter(
   if (!flows && countTests(repo.documents) === 0 && !touchesInventory(change)) return undefined;
   const operator = await session.operator();
   const { workloads } = await listWorkloads(operator);
-  const alwaysAccept = await readAlwaysAccept(operator, workloads);
+  const model = await readFleetModel(operator, workloads);
   const documents = new PolicyTree();
   for (const layer of ["core", "environment"] as const) {
     for (const [path, live] of reading.live[layer]) {
@@ -42,5 +42,5 @@ export async function planBeforeAfter(
     }
   }
   const sides = await mergeBeforeAfter(operator, computeBeforeAfter(documents, change));
-  return { ...sides, workloads: workloads.map(workloadSpec), lost: [], alwaysAccept };
+  return { ...sides, workloads: model.workloads, lost: [], model };
 }

@@ -1,13 +1,14 @@
 import { create } from "@bufbuild/protobuf";
-import { connectionChanges, SetNames, testFindings } from "@ringwall/analysis";
-import { connectionVerdict, type FleetSnapshot, parseConnectionTarget } from "@ringwall/client";
 import {
-  assembleConfiguration,
-  effectiveWorkloads,
-  readDocuments,
-  workloadSpec,
-} from "@ringwall/policy";
-import { WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
+  connectionChanges,
+  connectionVerdict,
+  FleetModel,
+  SetNames,
+  testFindings,
+} from "@ringwall/analysis";
+import { parseConnectionTarget } from "@ringwall/client";
+import { assembleConfiguration, readDocuments, workloadSpec } from "@ringwall/policy";
+import { Presence, WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { connectionLines, connectionsJson } from "./connections.ts";
 import { formatExplanation } from "./explanation.ts";
@@ -42,14 +43,17 @@ outbound:
     entries: [{ protocol: tcp, ports: [443] }]
 `;
 
-const RECORDS = ["db", "web", "lab", "ops"].map((role) =>
-  create(WorkloadRecordSchema, { id: `${role}-1`, labels: { role }, enforced: true, leased: true }),
+const RECORDS = ["db", "web", "lab", "ops"].map((role, at) =>
+  create(WorkloadRecordSchema, {
+    id: `${role}-1`,
+    labels: { role },
+    enforced: true,
+    leased: true,
+    addresses: [`10.0.0.${at + 1}`],
+    presence: role === "lab" ? Presence.EXPIRED : Presence.LIVE,
+  }),
 );
-const WORKLOADS = RECORDS.map(workloadSpec).map((each, at) => ({
-  ...each,
-  addresses: [`10.0.0.${at + 1}`],
-  presence: each.id === "lab-1" ? ("expired" as const) : ("live" as const),
-}));
+const WORKLOADS = RECORDS.map(workloadSpec);
 
 function treeOf(text: string) {
   const { documents, findings } = readDocuments(text, "policy.yaml");
@@ -59,10 +63,6 @@ function treeOf(text: string) {
 
 function explain(from: string, to: string, target: string, frozen?: string) {
   const { configuration } = treeOf(OUTBOUND);
-  const workloads = effectiveWorkloads(configuration, WORKLOADS);
-  const records = new Map(RECORDS.map((record) => [record.id, record]));
-  // The verdict reads nothing else of the snapshot.
-  const fleet = { configuration, workloads, records } as unknown as FleetSnapshot;
   const facts = {
     always_accept: "tcp/22,vrrp",
     always_send: "udp/53",
@@ -77,7 +77,11 @@ function explain(from: string, to: string, target: string, frozen?: string) {
       detail: workload === frozen ? "agent too old: it reads level 1, the policy needs 2" : "",
     });
   const query = { from, to, ...parseConnectionTarget(target) };
-  const verdict = connectionVerdict(fleet, undefined, query, statusOf);
+  const fleet = new FleetModel(
+    RECORDS,
+    RECORDS.map(({ id }) => statusOf(id)),
+  );
+  const verdict = connectionVerdict(configuration, fleet, query);
   return {
     ...verdict,
     text: formatExplanation(PLAIN, { from, to, target, ...verdict }).join("\n"),
@@ -225,10 +229,11 @@ tests:
   - { from: role=ops, to: db-1, allowed: [icmp/echo-request], denied: [icmp/redirect, ip-89] }
   - { from: role=web, to: "2001:db8::/32", allowed: [] }
 `);
-    const sends = new Map([
-      ["web-1", [{ ...parseConnectionTarget("53/udp"), start: 53, end: 53 }]],
-    ]);
-    const findings = testFindings(tree, WORKLOADS, undefined, new Map(), sends);
+    const status = create(WorkloadStatusSchema, {
+      workload: "web-1",
+      facts: { always_send: "udp/53" },
+    });
+    const findings = testFindings(tree, WORKLOADS, undefined, new FleetModel(RECORDS, [status]));
     expect(findings.map(({ path, message }) => `${path}: ${message}`)).toMatchInlineSnapshot(`
       [
         "tests[0].denied[0]: 53/udp passes from web-1 to 203.0.113.0/25: it is an always-send port of web-1",

@@ -1,4 +1,6 @@
 /** The text output of `ringwall explain`. */
+
+import type { ConnectionVerdict } from "@ringwall/analysis";
 import {
   closedText,
   type Denial,
@@ -7,7 +9,6 @@ import {
   type RuleVerdict,
   ruleLabel,
 } from "@ringwall/analysis";
-import type { ConnectionVerdict } from "@ringwall/client";
 import { containsCidr } from "@ringwall/policy";
 import type { Paint } from "./paint.ts";
 import { paintMode } from "./states.ts";

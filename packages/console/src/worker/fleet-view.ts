@@ -1,14 +1,10 @@
 import { packetCidr } from "@ringwall/addresses";
-import { Reachability } from "@ringwall/analysis";
+import { detailOf, FleetModel, Reachability, sharedNodeOf } from "@ringwall/analysis";
 import {
-  type AlwaysAcceptReport,
-  alwaysAcceptReport,
-  detailOf,
   type FilterableWorkload,
   type FleetSnapshot,
   type LiveConfiguration,
   modeName,
-  sharedNodeOf,
   stateName,
 } from "@ringwall/client";
 import {
@@ -128,7 +124,7 @@ export class FleetView {
     if (estate === undefined) return undefined;
     return this.memoize("reach", this.rulesStamp, () => {
       const specs = estate.workloads.map(({ workload }) => workload);
-      return new Reachability(estate.configuration, specs);
+      return new Reachability(estate.configuration, specs, this.model);
     });
   }
 
@@ -185,20 +181,22 @@ export class FleetView {
     return this.areStatesKnown ? this.#live.states.value?.get(id) : undefined;
   }
 
-  /** The ports that agents keep open, and a stamp that changes only when the report does. */
-  get alwaysAccept(): AlwaysAcceptReport & { readonly stamp: number } {
-    const current = this.memoize("always-accept", this.stamp, () => {
+  /** The model of the workloads and agent states that are known. */
+  get model(): FleetModel {
+    return this.memoize("model", this.stamp, () => {
       const states = this.areStatesKnown ? this.#live.states.value : undefined;
-      const report = alwaysAcceptReport(this.estate?.registry.workloads ?? [], states?.values());
-      return {
-        report,
-        key: JSON.stringify([[...report.ports], report.unknown, report.hosts?.size]),
-      };
+      const services = this.#live.workloads.value?.selectorlessServices;
+      return new FleetModel(this.estate?.registry.workloads ?? [], states?.values(), services);
     });
-    return this.memoize("always-accept-stamp", current.key, () => {
-      this.#alwaysAcceptChanges += 1;
-      return { ...current.report, stamp: this.#alwaysAcceptChanges };
-    });
+  }
+
+  /** Cache key that changes only when the always-accept ports or the number of guests do. */
+  get alwaysAcceptStamp(): number {
+    const { alwaysAccept, unknown, hosts } = this.model;
+    const key = this.memoize("always-accept", this.stamp, () =>
+      JSON.stringify([[...alwaysAccept], unknown, hosts.size]),
+    );
+    return this.memoize("always-accept-stamp", key, () => ++this.#alwaysAcceptChanges);
   }
 
   /** True if agent states are current, or are shown as timestamped old data. */

@@ -1,4 +1,5 @@
-import { ALWAYS_ACCEPT_FACT, listStatus, type Operator } from "@ringwall/client";
+import { ALWAYS_ACCEPT_FACT } from "@ringwall/analysis";
+import { listStatus, type Operator } from "@ringwall/client";
 import { AgentState, type WorkloadStatus } from "@ringwall/wire";
 import type { CachedValue } from "./cached-value.ts";
 

@@ -6,6 +6,8 @@ export interface Records {
   readonly byId: ReadonlyMap<string, WorkloadRecord>;
   /** False while the first snapshot is still coming in. */
   readonly isWhole: boolean;
+  /** Names of the Kubernetes Services without a selector, by ClusterIP. */
+  readonly selectorlessServices?: Readonly<Record<string, string>>;
 }
 
 /**
@@ -22,6 +24,7 @@ export async function followWorkloads(
 ): Promise<void> {
   let byId = new Map(known?.byId);
   let isWhole = known !== undefined;
+  let selectorlessServices = known?.selectorlessServices ?? {};
   let hasSnapshot = known !== undefined;
   const frames = operator.follow(
     "workload.watch",
@@ -37,11 +40,13 @@ export async function followWorkloads(
     if (body.case === "endOfSnapshot") clusterChanged();
     if (body.case === "workloads") {
       if (body.value.clusterPolicies !== undefined) clusterChanged();
+      selectorlessServices =
+        body.value.clusterPolicies?.index?.selectorlessServices ?? selectorlessServices;
       for (const record of body.value.upserts) byId.set(record.id, record);
       for (const id of body.value.removes) byId.delete(id);
     }
     if (body.case === "endOfSnapshot") isWhole = true;
     hasSnapshot ||= isWhole;
-    if (isWhole || !hasSnapshot) take({ byId, isWhole });
+    if (isWhole || !hasSnapshot) take({ byId, isWhole, selectorlessServices });
   }
 }

@@ -58,7 +58,7 @@ export function createQueryHandlers({
   const reached = new Map<number, RolloutProgress>();
   const files = new Map<number, CommitFiles>();
   const ofRules = () => `${fleetView.rulesStamp} ${fleetView.isOld}`;
-  const ofHosts = () => `${ofRules()} ${fleetView.alwaysAccept.stamp}`;
+  const ofHosts = () => `${ofRules()} ${fleetView.alwaysAcceptStamp}`;
   const ofHead = () =>
     `${live.head?.inputs?.configSequence} ${live.configuration.problem?.message}`;
   /** Coarser than single acknowledgements, because each refresh queries the control plane. */
@@ -96,11 +96,11 @@ export function createQueryHandlers({
       answer: ({ id }) => workloadAnswer(operator, live, fleetView, id),
     },
     matrix: {
-      stamp: (ask) => `${matrixCacheKey(fleetView, ask)} ${fleetView.alwaysAccept.stamp}`,
+      stamp: (ask) => `${matrixCacheKey(fleetView, ask)} ${fleetView.alwaysAcceptStamp}`,
       answer: (ask) => matrixAnswer(fleetView, ask),
     },
     cell: {
-      stamp: (ask) => `${matrixCacheKey(fleetView, ask)} ${fleetView.alwaysAccept.stamp}`,
+      stamp: (ask) => `${matrixCacheKey(fleetView, ask)} ${fleetView.alwaysAcceptStamp}`,
       answer: (ask) => cellAnswer(fleetView, ask),
     },
     seen: {
@@ -147,7 +147,7 @@ export function createQueryHandlers({
       },
     },
     connection: {
-      stamp: ({ to }) => `${ofHosts()} ${fleetView.statusOf(to)?.ackedVersion}`,
+      stamp: () => fleetView.stamp,
       answer: (ask) => connectionAnswer(fleetView, ask),
     },
     route: { stamp: ofRules, answer: (ask) => routeAnswer(fleetView, ask) },

@@ -45,12 +45,16 @@ export function isIpv6Endpoint(endpoint: string): boolean {
   return endpoint.includes("[");
 }
 
+/** Formats an endpoint as a rendered split lists it. */
+export function endpointText(protocol: string, address: string, port: number): string {
+  return `${protocol}/${address.includes(":") ? `[${address}]` : address}:${port}@${port}`;
+}
+
 function addEndpoints(row: RowSpec, address: string, endpoints: string[]): void {
-  const host = address.includes(":") ? `[${address}]` : address;
   for (const port of new Set([...(row.port === 0 ? [] : [row.port]), ...row.ports])) {
     if (Number.isInteger(port) && port >= 1 && port <= 65_535) {
       const protocol = row.portClasses[port] === PortClass.UDP ? "udp" : "tcp";
-      endpoints.push(`${protocol}/${host}:${port}@${port}`);
+      endpoints.push(endpointText(protocol, address, port));
     }
   }
 }

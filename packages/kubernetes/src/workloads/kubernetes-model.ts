@@ -157,6 +157,16 @@ export class KubernetesModel {
     return [...this.#podsByWorkload.keys()].sort().flatMap((id) => this.#newest(id) ?? []);
   }
 
+  /** Returns each ClusterIP of the services without a selector, with the service's key. */
+  selectorlessServices(): [address: string, service: string][] {
+    // Callers may truncate the list, and the API server's service is the one that everybody dials.
+    const rank = (key: string) => (key === "default/kubernetes" ? "" : key);
+    return [...this.#services.values()]
+      .filter(({ selector }) => Object.keys(selector).length === 0)
+      .flatMap((each) => each.clusterIps.map((ip): [string, string] => [ip, nameOf(each)]))
+      .sort(([, a], [, b]) => (rank(a) < rank(b) ? -1 : 1));
+  }
+
   #putPod(value: Json, place: string): void {
     const pod = readPod(value);
     if (pod === undefined) {
@@ -276,7 +286,7 @@ export class KubernetesModel {
   }
 }
 
-function nameOf({ namespace, name }: Pod): string {
+function nameOf({ namespace, name }: Pod | Service): string {
   return `${namespace}/${name}`;
 }
 

@@ -98,7 +98,8 @@ function portAnnotations(ports: readonly TargetPort[]): Record<string, string> {
   };
 }
 
-function targetOf(port: ServicePort, pod: Pod): number | undefined {
+/** Returns the port on a pod to which a service's port leads, if the pod has it. */
+export function targetOf(port: ServicePort, pod: Pod): number | undefined {
   return typeof port.target === "number"
     ? port.target
     : pod.ports.find((each) => each.name === port.target)?.port;

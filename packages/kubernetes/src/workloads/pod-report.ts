@@ -1,16 +1,28 @@
+import { create } from "@bufbuild/protobuf";
 import { isServiceKey } from "@ringwall/endpointmeta";
-import { type ReportWorkloadRequest, WorkloadSource } from "@ringwall/wire";
+import {
+  type ClusterPort,
+  ClusterPortSchema,
+  Protocol,
+  parseProtocol,
+  type ReportWorkloadRequest,
+  WorkloadSource,
+} from "@ringwall/wire";
 import { workloadReport } from "../report.ts";
 import type { Pod } from "./pod.ts";
 import {
   declaresEndpoint,
   podAnnotations,
   serviceRows,
+  targetOf,
   withoutTraffic,
 } from "./pod-annotations.ts";
 import { podLabels } from "./pod-labels.ts";
 import type { Service } from "./service.ts";
 import { nodeWorkloadId, podWorkloadId } from "./workload-id.ts";
+
+/** Keeps a Service with thousands of ports from making its pods' records too large to store. */
+const CLUSTER_PORTS_MAX = 256;
 
 /**
  * Builds the report for an unfinished pod, given the services that select it. A pod that is not ready
@@ -50,6 +62,9 @@ export function podReport(
     serviceAnnotations,
     ...(pod.node === "" ? {} : { host: nodeWorkloadId(pod.node), instance: pod.runtimeUid }),
     hostNetwork: pod.hostNetwork,
+    clusterPorts: services
+      .flatMap((service) => clusterPorts(pod, service, isReady))
+      .slice(0, CLUSTER_PORTS_MAX),
     outbounds: [],
     attributes: { namespace: pod.namespace, node: pod.node, pod: pod.name, uid: pod.uid },
     draining,
@@ -70,6 +85,20 @@ function serviceKeys(pod: Pod, services: readonly Service[]): string[] {
       ? [account]
       : [];
   return [...new Set([...own, ...services.map(keyOf)])].sort();
+}
+
+function clusterPorts(pod: Pod, service: Service, isReady: boolean): ClusterPort[] {
+  if (service.clusterIps.length === 0) return [];
+  const valid = (port = 0) => (Number.isInteger(port) && port > 0 && port <= 65_535 ? port : 0);
+  return service.ports.map((port) =>
+    create(ClusterPortSchema, {
+      service: keyOf(service),
+      addresses: [...service.clusterIps],
+      protocol: parseProtocol(port.protocol) ?? Protocol.UNSPECIFIED,
+      port: valid(port.port),
+      targetPort: isReady || service.publishesNotReady ? valid(targetOf(port, pod)) : 0,
+    }),
+  );
 }
 
 function keyOf({ namespace, name }: Service): string {

@@ -1,3 +1,4 @@
+import { isAddress } from "@ringwall/policy";
 import { asArray, asObject, asString, type Json, stringMap } from "./json.ts";
 import { type Meta, readMeta } from "./meta.ts";
 
@@ -17,6 +18,8 @@ export interface Service extends Meta {
   readonly kind: "service";
   /** Selects the pods that have all of these labels. An empty selector selects none. */
   readonly selector: Readonly<Record<string, string>>;
+  /** Empty for a headless or ExternalName service. */
+  readonly clusterIps: readonly string[];
   readonly ports: readonly ServicePort[];
   /** True if pods are endpoints even while they are not ready or are being deleted. */
   readonly publishesNotReady: boolean;
@@ -35,6 +38,9 @@ export function readService(value: Json): Service | undefined {
     ...meta,
     kind: "service",
     selector: external ? {} : stringMap(spec.selector),
+    clusterIps: [...new Set([spec.clusterIP, ...asArray(spec.clusterIPs)].map(asString))].filter(
+      isAddress,
+    ),
     publishesNotReady: spec.publishNotReadyAddresses === true,
     ports: asArray(spec.ports)
       .map(asObject)

@@ -1,12 +1,14 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { type Task, yieldToMailbox } from "@ringwall/actor";
 import {
+  currentVerdicts,
   encodeMissingEvidence,
   type FlowTable,
-  type ObservedFlow,
+  type FlowView,
   type Span,
   withLaterHolders,
 } from "@ringwall/analysis";
+import { withClusterPolicies } from "@ringwall/policy";
 import {
   type FlowRecord,
   FlowRecordSchema,
@@ -43,7 +45,7 @@ export function* listFlows(
   { table, selected, span, onlyNotAllowed, after }: Listing,
 ): Task<MessageInitShape<typeof ListFlowsResponseSchema>> {
   const evidence = createGapLookup(table, deps, span);
-  const isWanted = flowFilter(onlyNotAllowed);
+  const view = yield* flowView(deps, { table, selected, onlyNotAllowed });
   const [first = "", day = "", run = "0"] = after.split(" ");
   const records: FlowRecord[] = [];
   const missing: MissingEvidence[] = [];
@@ -61,7 +63,7 @@ export function* listFlows(
       if (isSplit && (stored.day - Number(day) || stored.runS - Number(run)) <= 0) continue;
       if (stored.untilS < span.sinceS && stored !== days.at(-1)) continue;
       const sinceS = isNewest ? 0 : span.sinceS;
-      const record = stored.record(id, sinceS, isWanted, ({ cidr, party }) =>
+      const record = stored.record(id, sinceS, view, ({ cidr, party }) =>
         isNewest ? withLaterHolders(party, deps.estate.holdersSince(cidr, stored.untilS)) : party,
       );
       // In an unfiltered list, keep empty pages: they show that there was no traffic.
@@ -84,7 +86,16 @@ function cursorAfter(id: string, { day, runS }: { day: number; runS: number }): 
 /** A response ends once it has more gaps than this. Each takes about 100 bytes. */
 const MAX_GAPS = 1_000;
 
-/** Returns a filter that keeps all flows, or only those that no rule allows. */
-export function flowFilter(onlyNotAllowed: boolean): (flow: ObservedFlow) => boolean {
-  return ({ verdict }) => !onlyNotAllowed || verdict === FlowVerdict.NOT_ALLOWED;
+/** Returns a view that gives flows the verdicts of the current rules, and then filters by them. */
+export function* flowView(
+  { drafts, estate }: QueryDeps,
+  { table, selected, onlyNotAllowed }: Omit<Listing, "span" | "after">,
+): Task<FlowView> {
+  const configuration = withClusterPolicies(yield* drafts.head(), estate.cluster);
+  const ids = selected.map(({ id }) => id);
+  const evaluate = currentVerdicts(configuration, estate.members(drafts.log), table, ids);
+  return (workload, recorded) => {
+    const flow = evaluate(workload, recorded);
+    return !onlyNotAllowed || flow.verdict === FlowVerdict.NOT_ALLOWED ? flow : undefined;
+  };
 }

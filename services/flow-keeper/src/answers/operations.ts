@@ -5,7 +5,7 @@ import type { WorkloadFilter } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import { checkDraft } from "./check-draft.ts";
 import { createGapLookup } from "./evidence.ts";
-import { flowFilter, listFlows } from "./list-flows.ts";
+import { flowView, listFlows } from "./list-flows.ts";
 import type { QueryDeps } from "./query-deps.ts";
 import { type SelectedWorkload, selectWorkloads } from "./selection.ts";
 import { summarizeFlows } from "./summarize-flows.ts";
@@ -44,13 +44,9 @@ export function addFlowOperations(
     const selected = yield* select(deps, filter, span);
     const table = deps.log.tables[outbound ? "outbound" : "inbound"];
     const calling = callers && new Set((yield* select(deps, callers, span)).map(({ id }) => id));
-    const isWanted = flowFilter(onlyNotAllowed);
-    const groups = groupFlows(
-      table,
-      selected,
-      span,
-      keys,
-      (flow) => isWanted(flow) && calling?.has(flow.source.party.workload) !== false,
+    const view = yield* flowView(deps, { table, selected, onlyNotAllowed });
+    const groups = groupFlows(table, selected, span, keys, (id, flow) =>
+      calling?.has(flow.source.party.workload) === false ? undefined : view(id, flow),
     );
     yield* yieldToMailbox();
     const evidence = createGapLookup(table, deps, span);

@@ -59,6 +59,7 @@ function evaluatePod(
     // The record is new, so it can be completed in place.
     decision.record.node = request.host;
     decision.record.hostNetwork = request.hostNetwork;
+    decision.record.clusterPorts = request.clusterPorts;
     decision.record.instance = request.instance;
   }
   return decision;

@@ -188,6 +188,7 @@ function applyInventory(
     guestNetworks: existing?.guestNetworks ?? [],
     node: existing?.node ?? "",
     hostNetwork: false,
+    clusterPorts: [],
     nodeRole: existing?.nodeRole ?? NodeRole.UNSPECIFIED,
   };
   // Spreading this into the literal would make the engine add every later field one by one.

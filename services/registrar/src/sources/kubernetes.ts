@@ -185,7 +185,11 @@ class KubernetesSync {
     if (type === "DELETED") this.#model.delete(object);
     else this.#model.put(object);
     if (this.#unlisted.size === 0 && this.#flushTimer === undefined && !this.#signal.aborted) {
-      this.#flushTimer = setTimeout(() => this.#flush(), BATCH_WINDOW_MS);
+      this.#flushTimer = setTimeout(() => {
+        this.#flush();
+        // A service without a selector changes the index but no pod.
+        this.#writer.wake();
+      }, BATCH_WINDOW_MS);
     }
   }
 

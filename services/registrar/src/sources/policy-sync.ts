@@ -22,6 +22,7 @@ const POD_WAIT_MS = 10_000;
 
 /** These limits keep the index within one frame of a watch. */
 const RULESETS_MAX = 15_000;
+const SERVICE_ADDRESSES_LISTED = 200;
 const PROBLEMS_LISTED = 50;
 const PROBLEM_CHARACTERS = 300;
 
@@ -42,7 +43,7 @@ export interface PolicySyncDeps {
 interface PodSource {
   readonly writer: Pick<RegistryWriter, "report" | "remove" | "isIdle" | "idle">;
   /** Queues all known changes of pods and returns the pods; undefined while they are incomplete. */
-  readonly takePods: () => Pick<KubernetesModel, "pods"> | undefined;
+  readonly takePods: () => Pick<KubernetesModel, "pods" | "selectorlessServices"> | undefined;
 }
 
 /**
@@ -167,7 +168,9 @@ export class PolicySync {
     if (state.kind === "current") {
       if (pods === undefined) return;
       const { model } = this.#feed;
-      await this.#sync(store, model.latest ?? model.translate(pods.pods(), RULESETS_MAX));
+      const translation = model.latest ?? model.translate(pods.pods(), RULESETS_MAX);
+      const services = pods.selectorlessServices().slice(0, SERVICE_ADDRESSES_LISTED);
+      await this.#sync(store, translation, Object.fromEntries(services));
     } else if (store.index === undefined && !this.#feed.wasGranted) {
       // Nobody means to follow the policies, and without an index no pod in scope is rendered.
       this.#release(this.#take(() => true));
@@ -191,7 +194,11 @@ export class PolicySync {
     this.#release(this.#take(() => true));
   }
 
-  async #sync(store: PolicyStore, translation: ClusterTranslation): Promise<void> {
+  async #sync(
+    store: PolicyStore,
+    translation: ClusterTranslation,
+    selectorlessServices: Record<string, string>,
+  ): Promise<void> {
     const { length } = translation.rulesets;
     if (length > RULESETS_MAX) {
       return this.#declareUnavailable(
@@ -200,6 +207,7 @@ export class PolicySync {
       );
     }
     const state = this.#encode(translation);
+    state.index.selectorlessServices = selectorlessServices;
     const { writer } = this.#pods;
     // Namespace selectors cannot account for a pod whose namespace has not been read yet.
     const pods = this.#take(({ namespace }) => this.#feed.model.hasNamespace(namespace));

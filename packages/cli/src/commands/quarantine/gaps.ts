@@ -1,12 +1,5 @@
-import {
-  ALWAYS_ACCEPT_FACT,
-  count,
-  type FleetSnapshot,
-  formatIdList,
-  hasNeverEnforced,
-  hostOf,
-  sharedNodeOf,
-} from "@ringwall/client";
+import { ALWAYS_ACCEPT_FACT, hasNeverEnforced, hostOf, sharedNodeOf } from "@ringwall/analysis";
+import { count, type FleetSnapshot, formatIdList } from "@ringwall/client";
 import { groupBy, type Quarantine } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import { AgentState, type WorkloadStatus } from "@ringwall/wire";

@@ -62,11 +62,11 @@ describe("the console", () => {
 
   it("refreshes its answers only when an agent reports other ports", () => {
     const { fleetView, report, note } = fleet();
-    const { stamp } = fleetView.alwaysAccept;
+    const stamp = fleetView.alwaysAcceptStamp;
     report("tcp/22,udp/68", 2n);
-    expect(fleetView.alwaysAccept.stamp).toBe(stamp);
+    expect(fleetView.alwaysAcceptStamp).toBe(stamp);
     report("");
-    expect(fleetView.alwaysAccept.stamp).not.toBe(stamp);
+    expect(fleetView.alwaysAcceptStamp).not.toBe(stamp);
     expect(note("db")).toBe("All other traffic is denied.");
   });
 

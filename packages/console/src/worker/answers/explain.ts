@@ -1,14 +1,14 @@
 import {
+  type ConnectionVerdict,
   closedText,
+  connectionVerdict,
   type Denial,
   formerHoldersText,
   type RuleVerdict,
   ruleLabel,
 } from "@ringwall/analysis";
 import {
-  type ConnectionVerdict,
   checkConnectionEnds,
-  connectionVerdict,
   type FleetSnapshot,
   parseConnectionTarget,
   rankText,
@@ -35,8 +35,7 @@ export function connectionAnswer(
   const [from, to] = [idOf(estate, ask.from), idOf(estate, ask.to)];
   const query = { from, to, ...parseConnectionTarget(ask.target) };
   checkConnectionEnds(estate, from, to);
-  const statusOf = (id: string) => fleetView.statusOf(id);
-  return answerOf(connectionVerdict(estate, statusOf(to), query, statusOf), to);
+  return answerOf(connectionVerdict(estate.configuration, fleetView.model, query), to);
 }
 
 /** Resolves a pod's `namespace/name`. Returns any other text unchanged. */

@@ -1,9 +1,9 @@
 import type { ObservedFlow } from "@ringwall/analysis";
+import { hasNeverEnforced } from "@ringwall/analysis";
 import {
   type FlowMatcher,
   type FlowRow,
   flowRowKey,
-  hasNeverEnforced,
   messageOf,
   parseDuration,
   peerMatcher,

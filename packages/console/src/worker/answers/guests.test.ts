@@ -1,5 +1,6 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { connectionVerdict, parseConnectionTarget } from "@ringwall/client";
+import { connectionVerdict } from "@ringwall/analysis";
+import { parseConnectionTarget } from "@ringwall/client";
 import { PolicyTree } from "@ringwall/policy";
 import {
   AgentState,
@@ -48,9 +49,10 @@ function fleet(podStatus: Status = {}) {
   const hosts = ["node-1", "node-2", "db"].map((id) => status(id, { facts }));
   live.states.set(new Map([...hosts, status("shop_web", { host: "node-1", ...podStatus })]));
   const verdict = (from: string, to: string, target: string) => {
-    const statusOf = (id: string) => fleetView.statusOf(id);
     const query = { from, to, ...parseConnectionTarget(target) };
-    return fleetView.ruled && connectionVerdict(fleetView.ruled, statusOf(to), query, statusOf);
+    return (
+      fleetView.ruled && connectionVerdict(fleetView.ruled.configuration, fleetView.model, query)
+    );
   };
   return {
     fleetView,

@@ -1,4 +1,9 @@
-import { type MatrixCell, type Reachability, workloadPairs } from "@ringwall/analysis";
+import {
+  type MatrixCell,
+  type Reachability,
+  unknownPortsText,
+  workloadPairs,
+} from "@ringwall/analysis";
 import {
   alwaysAcceptPorts,
   BY_ID,
@@ -10,7 +15,6 @@ import {
   matrixView,
   OperatorError,
   OWN_HOST_TEXT,
-  unknownPortsText,
 } from "@ringwall/client";
 import { formatTargets } from "@ringwall/policy";
 import type { Cell, CellAnswer, CellRule, MatrixAnswer, MatrixGroup } from "../../shared/matrix.ts";
@@ -99,7 +103,7 @@ export function cellAnswer(
   });
   const all = registered(fleetView);
   const endOf = ({ members: inside, cidrs }: MatrixSide): CellEnd => {
-    const own = inside.flatMap((at) => all[at]?.effective ?? []);
+    const own = inside.flatMap((at) => all[reach.owners[at] ?? at]?.effective ?? []);
     const held = own.flatMap(({ workload }) => workload.addresses);
     return { labels: own.map(({ labels }) => labels), addresses: [...cidrs, ...held] };
   };
@@ -124,18 +128,16 @@ export function registered({ members = [] }: FleetView): readonly FleetMember[] 
 function alwaysAcceptNotes(fleetView: FleetView, columns: readonly MatrixSide[]): string[] {
   const all = registered(fleetView);
   const ids = columns.flatMap(({ members }) => members.flatMap((at) => all[at]?.id ?? []));
-  const report = fleetView.alwaysAccept;
-  const open = alwaysAcceptPorts(report, ids).map(({ target, workloads }) => {
+  const { model } = fleetView;
+  const open = alwaysAcceptPorts(model.alwaysAccept, ids).map(({ target, workloads }) => {
     const where = workloads.length === 1 ? workloads[0] : count(workloads.length, "workload");
     return `${target} on ${where}`;
   });
   const called = new Set(ids);
-  const unknown = report.unknown.filter((id) => called.has(id));
+  const unknown = model.unknown.filter((id) => called.has(id));
   return [
     ...(open.length === 0 ? [] : [`Open to everyone (always-accept): ${open.join(", ")}.`]),
-    ...(ids.some((id) => report.hosts?.has(id))
-      ? [`Whatever the rules say, ${OWN_HOST_TEXT}.`]
-      : []),
+    ...(ids.some((id) => model.hosts.has(id)) ? [`Whatever the rules say, ${OWN_HOST_TEXT}.`] : []),
     ...(unknown.length === 0 ? [] : [`The ${unknownPortsText(unknown)}.`]),
   ];
 }

@@ -1,14 +1,16 @@
 import {
-  alwaysAcceptPorts,
   hasNeverEnforced,
   hostOf,
   isEnforcementUnknown,
   notEnforcedReason,
+  sharedNodeOf,
+} from "@ringwall/analysis";
+import {
+  alwaysAcceptPorts,
   type Operator,
   OperatorError,
   readPolicy,
   ruleNames,
-  sharedNodeOf,
   unregisteredAgentViews,
   unwrapResponse,
   withRuleNames,
@@ -103,11 +105,11 @@ export function reachNote(
   }
   if (isEnforcementUnknown(record, status)) return HOST_OFFLINE;
   if (hostOf(record) !== "") return "Its host always reaches it. All other traffic is denied.";
-  const report = fleetView.alwaysAccept;
-  if (report.unknown.includes(id)) {
+  const { model } = fleetView;
+  if (model.unknown.includes(id)) {
     return "Its always-accept ports are unknown. All other traffic is denied.";
   }
-  const open = alwaysAcceptPorts(report, [id]).map(({ target }) => target);
+  const open = alwaysAcceptPorts(model.alwaysAccept, [id]).map(({ target }) => target);
   return open.length === 0
     ? "All other traffic is denied."
     : `Open to everyone (always-accept): ${open.join(", ")}. All other traffic is denied.`;

@@ -1,6 +1,7 @@
 import { isIPv6 } from "node:net";
 import type { V1Service } from "@kubernetes/client-node";
-import { connectionVerdict, type FleetSnapshot, parseConnectionTarget } from "@ringwall/client";
+import { connectionVerdict, FleetModel } from "@ringwall/analysis";
+import { type FleetSnapshot, parseConnectionTarget } from "@ringwall/client";
 import type { WorkloadStatus } from "@ringwall/wire";
 import { apply, list, namespace, networkPolicy } from "../harness/kubectl.ts";
 import { type Pod, startPods } from "../harness/pods.ts";
@@ -113,7 +114,7 @@ export class Lane implements Disposable {
     fleet: FleetSnapshot,
     statuses: readonly WorkloadStatus[],
   ): string[] {
-    const statusOf = (id: string) => statuses.find(({ workload }) => workload === id);
+    const model = new FleetModel(fleet.registry.workloads, statuses);
     const mismatches: string[] = [];
     for (const from of this.#members) {
       for (const to of this.#members.filter((member) => member !== from)) {
@@ -124,7 +125,7 @@ export class Lane implements Disposable {
               to: address,
               ...parseConnectionTarget(port),
             };
-            const { allowed, reason } = connectionVerdict(fleet, undefined, query, statusOf);
+            const { allowed, reason } = connectionVerdict(fleet.configuration, model, query);
             if (allowed === scenario.allows(connection(from, to, port, address))) continue;
             mismatches.push(`explain ${from.name} → ${to.name} (${address}) ${port}: ${reason}`);
           }

@@ -10,7 +10,7 @@ import type { ApiError } from "./config_pb.ts";
 import { file_ringwall_v1_config } from "./config_pb.ts";
 import type { CommitPlace } from "./inputs_pb.ts";
 import { file_ringwall_v1_inputs } from "./inputs_pb.ts";
-import type { EnforcementMode } from "./policy_pb.ts";
+import type { EnforcementMode, Protocol } from "./policy_pb.ts";
 import { file_ringwall_v1_policy } from "./policy_pb.ts";
 import type { Message, UnknownEnum } from "@bufbuild/protobuf";
 
@@ -18,7 +18,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/registry.proto.
  */
 export const file_ringwall_v1_registry: GenFile = /*@__PURE__*/
-  fileDesc("ChpyaW5nd2FsbC92MS9yZWdpc3RyeS5wcm90bxILcmluZ3dhbGwudjEi4wUKDldvcmtsb2FkUmVjb3JkEgoKAmlkGAEgASgJEisKBnNvdXJjZRgCIAEoDjIbLnJpbmd3YWxsLnYxLldvcmtsb2FkU291cmNlEjcKBmxhYmVscxgDIAMoCzInLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkLkxhYmVsc0VudHJ5EhEKCWFkZHJlc3NlcxgEIAMoCRImCgRyb3dzGAUgAygLMhgucmluZ3dhbGwudjEuRW5kcG9pbnRSb3cSEQoJb3V0Ym91bmRzGAYgAygJEicKCHByZXNlbmNlGAcgASgOMhUucmluZ3dhbGwudjEuUHJlc2VuY2USEAoIZW5mb3JjZWQYCCABKAgSPwoKYXR0cmlidXRlcxgJIAMoCzIrLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkLkF0dHJpYnV0ZXNFbnRyeRIUCgx0aW1lX3VuaXhfbXMYCiABKAQSEQoJbmFtZXNwYWNlGAsgASgJEhAKCGRyYWluaW5nGAwgASgIEg4KBmxlYXNlZBgNIAEoCBItCgtlbmZvcmNlZF9hdBgOIAEoCzIYLnJpbmd3YWxsLnYxLkNvbW1pdFBsYWNlEgwKBGtleXMYFCADKAkSDwoHc3VibmV0cxgVIAMoCRIUCgxyZXRpcmVkX2tleXMYFiADKAkSDAoEaG9zdBgXIAEoCRIQCghpbnN0YW5jZRgYIAEoCRIWCg5ndWVzdF9uZXR3b3JrcxgZIAMoCRIMCgRub2RlGBogASgJEigKCW5vZGVfcm9sZRgbIAEoDjIVLnJpbmd3YWxsLnYxLk5vZGVSb2xlEhQKDGhvc3RfbmV0d29yaxgcIAEoCBotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjEKD0F0dHJpYnV0ZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBItQCCgtFbmRwb2ludFJvdxIPCgdzZXJ2aWNlGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSDAoEcG9ydBgDIAEoDRINCgVwb3J0cxgEIAMoDRI/Cgxwb3J0X2NsYXNzZXMYBSADKAsyKS5yaW5nd2FsbC52MS5FbmRwb2ludFJvdy5Qb3J0Q2xhc3Nlc0VudHJ5Eg4KBndlaWdodBgGIAEoDRI4CghtZXRhZGF0YRgHIAMoCzImLnJpbmd3YWxsLnYxLkVuZHBvaW50Um93Lk1ldGFkYXRhRW50cnkaSgoQUG9ydENsYXNzZXNFbnRyeRILCgNrZXkYASABKA0SJQoFdmFsdWUYAiABKA4yFi5yaW5nd2FsbC52MS5Qb3J0Q2xhc3M6AjgBGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKcBgoVUmVwb3J0V29ya2xvYWRSZXF1ZXN0EgoKAmlkGAEgASgJEisKBnNvdXJjZRgCIAEoDjIbLnJpbmd3YWxsLnYxLldvcmtsb2FkU291cmNlEj4KBmxhYmVscxgDIAMoCzIuLnJpbmd3YWxsLnYxLlJlcG9ydFdvcmtsb2FkUmVxdWVzdC5MYWJlbHNFbnRyeRIRCglhZGRyZXNzZXMYBCADKAkSEAoIc2VydmljZXMYBSADKAkSSAoLYW5ub3RhdGlvbnMYBiADKAsyMy5yaW5nd2FsbC52MS5SZXBvcnRXb3JrbG9hZFJlcXVlc3QuQW5ub3RhdGlvbnNFbnRyeRIRCglvdXRib3VuZHMYByADKAkSRgoKYXR0cmlidXRlcxgIIAMoCzIyLnJpbmd3YWxsLnYxLlJlcG9ydFdvcmtsb2FkUmVxdWVzdC5BdHRyaWJ1dGVzRW50cnkSEQoJbmFtZXNwYWNlGAkgASgJEg4KBnN0cmljdBgKIAEoCBIVCg1leGlzdGluZ19vbmx5GAsgASgIEhAKCGRyYWluaW5nGAwgASgIEhkKEXNlcnZpY2VfYWRkcmVzc2VzGA0gAygJEgwKBGtleXMYDiADKAkSDwoHc3BlYWtlchgPIAEoCRIwCgRtb3JlGBAgAygLMiIucmluZ3dhbGwudjEuUmVwb3J0V29ya2xvYWRSZXF1ZXN0EjwKE3NlcnZpY2VfYW5ub3RhdGlvbnMYESADKAsyHy5yaW5nd2FsbC52MS5TZXJ2aWNlQW5ub3RhdGlvbnMSDAoEaG9zdBgSIAEoCRIQCghpbnN0YW5jZRgTIAEoCRIUCgxob3N0X25ldHdvcmsYFCABKAgaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMQoPQXR0cmlidXRlc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEioAEKElNlcnZpY2VBbm5vdGF0aW9ucxIPCgdzZXJ2aWNlGAEgASgJEkUKC2Fubm90YXRpb25zGAIgAygLMjAucmluZ3dhbGwudjEuU2VydmljZUFubm90YXRpb25zLkFubm90YXRpb25zRW50cnkaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIr8BChZSZXBvcnRXb3JrbG9hZFJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISEAoIcmV2aXNpb24YAiABKAQSDwoHY2hhbmdlZBgDIAEoCBIpCghwcm9ibGVtcxgEIAMoCzIXLnJpbmd3YWxsLnYxLlJvd1Byb2JsZW0SMQoEbW9yZRgFIAMoCzIjLnJpbmd3YWxsLnYxLlJlcG9ydFdvcmtsb2FkUmVzcG9uc2UifwoKUm93UHJvYmxlbRIMCgRjb2RlGAEgASgJEg8KB3NlcnZpY2UYAiABKAkSEgoKYW5ub3RhdGlvbhgDIAEoCRINCgVlbnRyeRgEIAEoCRINCgV2YWx1ZRgFIAEoCRIPCgdtZXNzYWdlGAYgASgJEg8KB3JlZnVzZWQYByABKAgiOQoZRGVyZWdpc3Rlcldvcmtsb2FkUmVxdWVzdBIKCgJpZBgBIAEoCRIQCghwb2Rfb25seRgCIAEoCCJUChpEZXJlZ2lzdGVyV29ya2xvYWRSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEIuIBChRBZG1pdFdvcmtsb2FkUmVxdWVzdBIKCgJpZBgBIAEoCRI9CgZsYWJlbHMYAiADKAsyLS5yaW5nd2FsbC52MS5BZG1pdFdvcmtsb2FkUmVxdWVzdC5MYWJlbHNFbnRyeRIRCgluYW1lc3BhY2UYAyABKAkSDAoEa2V5cxgEIAMoCRITCgtrZWVwX2xhYmVscxgFIAEoCBIMCgRob3N0GAYgASgJEgwKBG5vZGUYByABKAgaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJPChVBZG1pdFdvcmtsb2FkUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBCJBCg5Xb3JrbG9hZEZpbHRlchILCgNpZHMYASADKAkSEAoIc2VsZWN0b3IYAiABKAkSEAoIc2VydmljZXMYAyADKAki5gEKFExpc3RXb3JrbG9hZHNSZXF1ZXN0EisKBmZpbHRlchgBIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyEhkKEWF0X2xlYXN0X3JldmlzaW9uGAIgASgEEg0KBWFmdGVyGAMgASgJEg0KBWxpbWl0GAQgASgNEhcKD2luY2x1ZGVfcmVmdXNlZBgFIAEoCBIUCgxvbmx5X3JlZnVzZWQYBiABKAgSOQoQY2x1c3Rlcl9wb2xpY2llcxgHIAEoCzIfLnJpbmd3YWxsLnYxLkNsdXN0ZXJQb2xpY3lRdWVyeSL0AQoVTGlzdFdvcmtsb2Fkc1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISEAoIcmV2aXNpb24YAiABKAQSLgoJd29ya2xvYWRzGAMgAygLMhsucmluZ3dhbGwudjEuV29ya2xvYWRSZWNvcmQSKAoHcmVmdXNlZBgEIAMoCzIXLnJpbmd3YWxsLnYxLlJlZnVzZWRSb3cSDAoEbW9yZRgFIAEoCBI7ChBjbHVzdGVyX3BvbGljaWVzGAYgASgLMiEucmluZ3dhbGwudjEuQ2x1c3RlclBvbGljeVJlY29yZHMiVQoKUmVmdXNlZFJvdxIQCgh3b3JrbG9hZBgBIAEoCRIlCgNyb3cYAiABKAsyGC5yaW5nd2FsbC52MS5FbmRwb2ludFJvdxIOCgZyZWFzb24YAyABKAkiugEKFVdhdGNoV29ya2xvYWRzUmVxdWVzdBINCgVpbmJveBgBIAEoCRIrCgZmaWx0ZXIYAiABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlchIXCg9yZXN1bWVfcmV2aXNpb24YAyABKAQSMgoNcmVzdW1lX2ZpbHRlchgEIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyEhgKEGNsdXN0ZXJfcG9saWNpZXMYBSABKAgiXwoNV2F0Y2hSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHdhdGNoX2lkGAIgASgJEhYKDmNyZWRpdF9zdWJqZWN0GAMgASgJIj4KC1dhdGNoQ3JlZGl0EhAKCHdhdGNoX2lkGAEgASgJEg4KBmZyYW1lcxgCIAEoDRINCgVjbG9zZRgDIAEoCCLEAQoKV2F0Y2hGcmFtZRILCgNzZXEYASABKAQSEAoIcmV2aXNpb24YAiABKAQSMQoJd29ya2xvYWRzGAMgASgLMhwucmluZ3dhbGwudjEuV29ya2xvYWRDaGFuZ2VzSAASLwoIdmVyc2lvbnMYBCABKAsyGy5yaW5nd2FsbC52MS5WZXJzaW9uQ2hhbmdlc0gAEhkKD2VuZF9vZl9zbmFwc2hvdBgFIAEoCEgAEhAKBnJlc3luYxgGIAEoCEgAQgYKBGJvZHkijQEKD1dvcmtsb2FkQ2hhbmdlcxIsCgd1cHNlcnRzGAEgAygLMhsucmluZ3dhbGwudjEuV29ya2xvYWRSZWNvcmQSDwoHcmVtb3ZlcxgCIAMoCRI7ChBjbHVzdGVyX3BvbGljaWVzGAMgASgLMiEucmluZ3dhbGwudjEuQ2x1c3RlclBvbGljeVJlY29yZHMiOwoOVmVyc2lvbkNoYW5nZXMSKQoGZXZlbnRzGAEgAygLMhkucmluZ3dhbGwudjEuVmVyc2lvbkV2ZW50IrkBCgxWZXJzaW9uRXZlbnQSEAoId29ya2xvYWQYASABKAkSDQoFZXBvY2gYAiABKAQSFAoMZnJvbV92ZXJzaW9uGAMgASgEEhIKCnRvX3ZlcnNpb24YBCABKAQSDwoHY2hhbmdlcxgFIAMoCRILCgNhY2sYBiABKAkSKgoEbW9kZRgHIAEoDjIcLnJpbmd3YWxsLnYxLkVuZm9yY2VtZW50TW9kZRIUCgx0aW1lX3VuaXhfbXMYCCABKAQiMAoKTGVhc2VCYXRjaBIPCgdnYXRld2F5GAEgASgJEhEKCXdvcmtsb2FkcxgCIAMoCSJgChNNYXJrRW5mb3JjZWRSZXF1ZXN0EhEKCXdvcmtsb2FkcxgBIAMoCRIQCghlbmZvcmNlZBgCIAEoCBIkCgJhdBgDIAEoCzIYLnJpbmd3YWxsLnYxLkNvbW1pdFBsYWNlIk4KFE1hcmtFbmZvcmNlZFJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISEAoIcmV2aXNpb24YAiABKAQiowIKDlBhcnRpdGlvbk93bmVyEhAKCGluc3RhbmNlGAEgASgJEhQKDHRpbWVfdW5peF9tcxgCIAEoBBIYChBlbmZvcmNlZF9yZW1vdmVkGAMgAygJEioKBmNsYWltcxgEIAMoCzIaLnJpbmd3YWxsLnYxLlJlZ2lzdHJ5UGxhY2USTwoTZW5mb3JjZWRfcmVtb3ZlZF9hdBgFIAMoCzIyLnJpbmd3YWxsLnYxLlBhcnRpdGlvbk93bmVyLkVuZm9yY2VkUmVtb3ZlZEF0RW50cnkaUgoWRW5mb3JjZWRSZW1vdmVkQXRFbnRyeRILCgNrZXkYASABKAkSJwoFdmFsdWUYAiABKAsyGC5yaW5nd2FsbC52MS5Db21taXRQbGFjZToCOAEiNwoNUmVnaXN0cnlQbGFjZRIQCghyZXZpc2lvbhgBIAEoBBIUCgx0aW1lX3VuaXhfbXMYAiABKAQiawoMUHJlc2VuY2VNYXJrEhAKCHdvcmtsb2FkGAEgASgJEicKCHByZXNlbmNlGAIgASgOMhUucmluZ3dhbGwudjEuUHJlc2VuY2USEAoIcmV2aXNpb24YAyABKAQSDgoGcmV2b2tlGAQgASgIImcKE01hcmtQcmVzZW5jZVJlcXVlc3QSKAoFbWFya3MYASADKAsyGS5yaW5nd2FsbC52MS5QcmVzZW5jZU1hcmsSJgoFbm9kZXMYAiADKAsyFy5yaW5nd2FsbC52MS5Ob2RlUmVwb3J0IpQBCgpOb2RlUmVwb3J0EgoKAmlkGAEgASgJEjMKBmxhYmVscxgCIAMoCzIjLnJpbmd3YWxsLnYxLk5vZGVSZXBvcnQuTGFiZWxzRW50cnkSFgoOZ3Vlc3RfbmV0d29ya3MYAyADKAkaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJgChRNYXJrUHJlc2VuY2VSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEhAKCHVuam9pbmVkGAMgAygJIhIKEEdldExlYXNlc1JlcXVlc3QikwEKEUdldExlYXNlc1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISDgoGbGVhc2VkGAIgASgNEg0KBXN0YWxlGAMgASgNEg8KB2V4cGlyZWQYBCABKA0SKAoGZnJvemVuGAUgAygLMhgucmluZ3dhbGwudjEuTGVhc2VGcmVlemUiawoLTGVhc2VGcmVlemUSJAoFc3RhZ2UYASABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRIVCg1zaW5jZV91bml4X21zGAIgASgEEgwKBGhlbGQYAyABKA0SEQoJd29ya2xvYWRzGAQgAygJIiMKEUxpZnRGcmVlemVSZXF1ZXN0Eg4KBnJlYXNvbhgBIAEoCSJKChJMaWZ0RnJlZXplUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIOCgZsaWZ0ZWQYAiABKA0iPwoRR2V0U2VydmljZVJlcXVlc3QSDwoHc2VydmljZRgBIAEoCRIZChFhdF9sZWFzdF9yZXZpc2lvbhgCIAEoBCJ3ChJHZXRTZXJ2aWNlUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBBIpCgdzZXJ2aWNlGAMgASgLMhgucmluZ3dhbGwudjEuU2VydmljZVZpZXciswEKC1NlcnZpY2VWaWV3Eg8KB3NlcnZpY2UYASABKAkSJwoFcG9ydHMYAiADKAsyGC5yaW5nd2FsbC52MS5TZXJ2aWNlUG9ydBIvCgllbmRwb2ludHMYAyADKAsyHC5yaW5nd2FsbC52MS5TZXJ2aWNlRW5kcG9pbnQSDwoHY2FsbGVycxgEIAMoCRIoCgdyZWZ1c2VkGAUgAygLMhcucmluZ3dhbGwudjEuUmVmdXNlZFJvdyJsCgtTZXJ2aWNlUG9ydBIMCgRwb3J0GAEgASgNEicKB2VsZWN0ZWQYAiABKA4yFi5yaW5nd2FsbC52MS5Qb3J0Q2xhc3MSJgoFdm90ZXMYAyADKAsyFy5yaW5nd2FsbC52MS5DbGFzc1ZvdGVzIloKCkNsYXNzVm90ZXMSKgoKcG9ydF9jbGFzcxgBIAEoDjIWLnJpbmd3YWxsLnYxLlBvcnRDbGFzcxINCgV2b3RlcxgCIAEoDRIRCgl3b3JrbG9hZHMYAyADKAki+wEKD1NlcnZpY2VFbmRwb2ludBIQCgh3b3JrbG9hZBgBIAEoCRIRCglhZGRyZXNzZXMYAiADKAkSDAoEcG9ydBgDIAEoDRINCgVwb3J0cxgEIAMoDRIOCgZ3ZWlnaHQYBSABKA0SJwoIcHJlc2VuY2UYBiABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRI8CghtZXRhZGF0YRgHIAMoCzIqLnJpbmd3YWxsLnYxLlNlcnZpY2VFbmRwb2ludC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJOChNMaXN0U2VydmljZXNSZXF1ZXN0Eg0KBWFmdGVyGAEgASgJEg0KBWxpbWl0GAIgASgNEhkKEWF0X2xlYXN0X3JldmlzaW9uGAMgASgEIosBChRMaXN0U2VydmljZXNSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEi0KCHNlcnZpY2VzGAMgAygLMhsucmluZ3dhbGwudjEuU2VydmljZVN1bW1hcnkSDAoEbW9yZRgEIAEoCCJCCg5TZXJ2aWNlU3VtbWFyeRIPCgdzZXJ2aWNlGAEgASgJEhEKCWVuZHBvaW50cxgCIAEoDRIMCgRsaXZlGAMgASgNIjEKEUxpc3RDbGFpbXNSZXF1ZXN0Eg0KBWFmdGVyGAEgASgJEg0KBWxpbWl0GAIgASgNIoUBChJMaXN0Q2xhaW1zUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBBIpCgZjbGFpbXMYAyADKAsyGS5yaW5nd2FsbC52MS5BZGRyZXNzQ2xhaW0SDAoEbW9yZRgEIAEoCCIyCgxBZGRyZXNzQ2xhaW0SDwoHYWRkcmVzcxgBIAEoCRIRCgl3b3JrbG9hZHMYAiADKAkiuwEKEkNsdXN0ZXJQb2xpY3lJbmRleBIOCgZmb3JtYXQYASABKA0SEAoIcnVsZXNldHMYAiADKAkSEwoLdW5hdmFpbGFibGUYAyABKAkSEAoIdXBkYXRpbmcYBCABKAgSEAoIcG9saWNpZXMYBSABKA0SMwoIcHJvYmxlbXMYBiADKAsyIS5yaW5nd2FsbC52MS5DbHVzdGVyUG9saWN5UHJvYmxlbRIVCg1wcm9ibGVtX2NvdW50GAcgASgNIjcKFENsdXN0ZXJQb2xpY3lQcm9ibGVtEg4KBm9iamVjdBgBIAEoCRIPCgdtZXNzYWdlGAIgASgJIi4KDkNsdXN0ZXJSdWxlc2V0Eg4KBmRpZ2VzdBgBIAEoCRIMCgR0ZXh0GAIgASgJInUKFENsdXN0ZXJQb2xpY3lSZWNvcmRzEi4KBWluZGV4GAEgASgLMh8ucmluZ3dhbGwudjEuQ2x1c3RlclBvbGljeUluZGV4Ei0KCHJ1bGVzZXRzGAIgAygLMhsucmluZ3dhbGwudjEuQ2x1c3RlclJ1bGVzZXQiJQoSQ2x1c3RlclBvbGljeVF1ZXJ5Eg8KB2RpZ2VzdHMYASADKAkqZAoJUG9ydENsYXNzEhoKFlBPUlRfQ0xBU1NfVU5TUEVDSUZJRUQQABITCg9QT1JUX0NMQVNTX0hUVFAQARISCg5QT1JUX0NMQVNTX1RDUBACEhIKDlBPUlRfQ0xBU1NfVURQEAMqqQEKDldvcmtsb2FkU291cmNlEh8KG1dPUktMT0FEX1NPVVJDRV9VTlNQRUNJRklFRBAAEhkKFVdPUktMT0FEX1NPVVJDRV9BR0VOVBABEh0KGVdPUktMT0FEX1NPVVJDRV9JTlZFTlRPUlkQAhIeChpXT1JLTE9BRF9TT1VSQ0VfS1VCRVJORVRFUxADEhwKGFdPUktMT0FEX1NPVVJDRV9PUEVSQVRPUhAEKngKCFByZXNlbmNlEhgKFFBSRVNFTkNFX1VOU1BFQ0lGSUVEEAASEQoNUFJFU0VOQ0VfTElWRRABEhIKDlBSRVNFTkNFX1NUQUxFEAISFQoRUFJFU0VOQ0VfRFJBSU5JTkcQAxIUChBQUkVTRU5DRV9FWFBJUkVEEAQqTQoITm9kZVJvbGUSGQoVTk9ERV9ST0xFX1VOU1BFQ0lGSUVEEAASEgoOTk9ERV9ST0xFX05PREUQARISCg5OT0RFX1JPTEVfTk9ORRACYgZwcm90bzM", [file_ringwall_v1_config, file_ringwall_v1_inputs, file_ringwall_v1_policy]);
+  fileDesc("ChpyaW5nd2FsbC92MS9yZWdpc3RyeS5wcm90bxILcmluZ3dhbGwudjEilAYKDldvcmtsb2FkUmVjb3JkEgoKAmlkGAEgASgJEisKBnNvdXJjZRgCIAEoDjIbLnJpbmd3YWxsLnYxLldvcmtsb2FkU291cmNlEjcKBmxhYmVscxgDIAMoCzInLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkLkxhYmVsc0VudHJ5EhEKCWFkZHJlc3NlcxgEIAMoCRImCgRyb3dzGAUgAygLMhgucmluZ3dhbGwudjEuRW5kcG9pbnRSb3cSEQoJb3V0Ym91bmRzGAYgAygJEicKCHByZXNlbmNlGAcgASgOMhUucmluZ3dhbGwudjEuUHJlc2VuY2USEAoIZW5mb3JjZWQYCCABKAgSPwoKYXR0cmlidXRlcxgJIAMoCzIrLnJpbmd3YWxsLnYxLldvcmtsb2FkUmVjb3JkLkF0dHJpYnV0ZXNFbnRyeRIUCgx0aW1lX3VuaXhfbXMYCiABKAQSEQoJbmFtZXNwYWNlGAsgASgJEhAKCGRyYWluaW5nGAwgASgIEg4KBmxlYXNlZBgNIAEoCBItCgtlbmZvcmNlZF9hdBgOIAEoCzIYLnJpbmd3YWxsLnYxLkNvbW1pdFBsYWNlEgwKBGtleXMYFCADKAkSDwoHc3VibmV0cxgVIAMoCRIUCgxyZXRpcmVkX2tleXMYFiADKAkSDAoEaG9zdBgXIAEoCRIQCghpbnN0YW5jZRgYIAEoCRIWCg5ndWVzdF9uZXR3b3JrcxgZIAMoCRIMCgRub2RlGBogASgJEigKCW5vZGVfcm9sZRgbIAEoDjIVLnJpbmd3YWxsLnYxLk5vZGVSb2xlEhQKDGhvc3RfbmV0d29yaxgcIAEoCBIvCg1jbHVzdGVyX3BvcnRzGB0gAygLMhgucmluZ3dhbGwudjEuQ2x1c3RlclBvcnQaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoxCg9BdHRyaWJ1dGVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJ9CgtDbHVzdGVyUG9ydBIPCgdzZXJ2aWNlGAEgASgJEhEKCWFkZHJlc3NlcxgCIAMoCRInCghwcm90b2NvbBgDIAEoDjIVLnJpbmd3YWxsLnYxLlByb3RvY29sEgwKBHBvcnQYBCABKA0SEwoLdGFyZ2V0X3BvcnQYBSABKA0i1AIKC0VuZHBvaW50Um93Eg8KB3NlcnZpY2UYASABKAkSDwoHYWRkcmVzcxgCIAEoCRIMCgRwb3J0GAMgASgNEg0KBXBvcnRzGAQgAygNEj8KDHBvcnRfY2xhc3NlcxgFIAMoCzIpLnJpbmd3YWxsLnYxLkVuZHBvaW50Um93LlBvcnRDbGFzc2VzRW50cnkSDgoGd2VpZ2h0GAYgASgNEjgKCG1ldGFkYXRhGAcgAygLMiYucmluZ3dhbGwudjEuRW5kcG9pbnRSb3cuTWV0YWRhdGFFbnRyeRpKChBQb3J0Q2xhc3Nlc0VudHJ5EgsKA2tleRgBIAEoDRIlCgV2YWx1ZRgCIAEoDjIWLnJpbmd3YWxsLnYxLlBvcnRDbGFzczoCOAEaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIs0GChVSZXBvcnRXb3JrbG9hZFJlcXVlc3QSCgoCaWQYASABKAkSKwoGc291cmNlGAIgASgOMhsucmluZ3dhbGwudjEuV29ya2xvYWRTb3VyY2USPgoGbGFiZWxzGAMgAygLMi4ucmluZ3dhbGwudjEuUmVwb3J0V29ya2xvYWRSZXF1ZXN0LkxhYmVsc0VudHJ5EhEKCWFkZHJlc3NlcxgEIAMoCRIQCghzZXJ2aWNlcxgFIAMoCRJICgthbm5vdGF0aW9ucxgGIAMoCzIzLnJpbmd3YWxsLnYxLlJlcG9ydFdvcmtsb2FkUmVxdWVzdC5Bbm5vdGF0aW9uc0VudHJ5EhEKCW91dGJvdW5kcxgHIAMoCRJGCgphdHRyaWJ1dGVzGAggAygLMjIucmluZ3dhbGwudjEuUmVwb3J0V29ya2xvYWRSZXF1ZXN0LkF0dHJpYnV0ZXNFbnRyeRIRCgluYW1lc3BhY2UYCSABKAkSDgoGc3RyaWN0GAogASgIEhUKDWV4aXN0aW5nX29ubHkYCyABKAgSEAoIZHJhaW5pbmcYDCABKAgSGQoRc2VydmljZV9hZGRyZXNzZXMYDSADKAkSDAoEa2V5cxgOIAMoCRIPCgdzcGVha2VyGA8gASgJEjAKBG1vcmUYECADKAsyIi5yaW5nd2FsbC52MS5SZXBvcnRXb3JrbG9hZFJlcXVlc3QSPAoTc2VydmljZV9hbm5vdGF0aW9ucxgRIAMoCzIfLnJpbmd3YWxsLnYxLlNlcnZpY2VBbm5vdGF0aW9ucxIMCgRob3N0GBIgASgJEhAKCGluc3RhbmNlGBMgASgJEhQKDGhvc3RfbmV0d29yaxgUIAEoCBIvCg1jbHVzdGVyX3BvcnRzGBUgAygLMhgucmluZ3dhbGwudjEuQ2x1c3RlclBvcnQaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMQoPQXR0cmlidXRlc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEioAEKElNlcnZpY2VBbm5vdGF0aW9ucxIPCgdzZXJ2aWNlGAEgASgJEkUKC2Fubm90YXRpb25zGAIgAygLMjAucmluZ3dhbGwudjEuU2VydmljZUFubm90YXRpb25zLkFubm90YXRpb25zRW50cnkaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIr8BChZSZXBvcnRXb3JrbG9hZFJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISEAoIcmV2aXNpb24YAiABKAQSDwoHY2hhbmdlZBgDIAEoCBIpCghwcm9ibGVtcxgEIAMoCzIXLnJpbmd3YWxsLnYxLlJvd1Byb2JsZW0SMQoEbW9yZRgFIAMoCzIjLnJpbmd3YWxsLnYxLlJlcG9ydFdvcmtsb2FkUmVzcG9uc2UifwoKUm93UHJvYmxlbRIMCgRjb2RlGAEgASgJEg8KB3NlcnZpY2UYAiABKAkSEgoKYW5ub3RhdGlvbhgDIAEoCRINCgVlbnRyeRgEIAEoCRINCgV2YWx1ZRgFIAEoCRIPCgdtZXNzYWdlGAYgASgJEg8KB3JlZnVzZWQYByABKAgiOQoZRGVyZWdpc3Rlcldvcmtsb2FkUmVxdWVzdBIKCgJpZBgBIAEoCRIQCghwb2Rfb25seRgCIAEoCCJUChpEZXJlZ2lzdGVyV29ya2xvYWRSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEIuIBChRBZG1pdFdvcmtsb2FkUmVxdWVzdBIKCgJpZBgBIAEoCRI9CgZsYWJlbHMYAiADKAsyLS5yaW5nd2FsbC52MS5BZG1pdFdvcmtsb2FkUmVxdWVzdC5MYWJlbHNFbnRyeRIRCgluYW1lc3BhY2UYAyABKAkSDAoEa2V5cxgEIAMoCRITCgtrZWVwX2xhYmVscxgFIAEoCBIMCgRob3N0GAYgASgJEgwKBG5vZGUYByABKAgaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJPChVBZG1pdFdvcmtsb2FkUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBCJBCg5Xb3JrbG9hZEZpbHRlchILCgNpZHMYASADKAkSEAoIc2VsZWN0b3IYAiABKAkSEAoIc2VydmljZXMYAyADKAki5gEKFExpc3RXb3JrbG9hZHNSZXF1ZXN0EisKBmZpbHRlchgBIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyEhkKEWF0X2xlYXN0X3JldmlzaW9uGAIgASgEEg0KBWFmdGVyGAMgASgJEg0KBWxpbWl0GAQgASgNEhcKD2luY2x1ZGVfcmVmdXNlZBgFIAEoCBIUCgxvbmx5X3JlZnVzZWQYBiABKAgSOQoQY2x1c3Rlcl9wb2xpY2llcxgHIAEoCzIfLnJpbmd3YWxsLnYxLkNsdXN0ZXJQb2xpY3lRdWVyeSL0AQoVTGlzdFdvcmtsb2Fkc1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISEAoIcmV2aXNpb24YAiABKAQSLgoJd29ya2xvYWRzGAMgAygLMhsucmluZ3dhbGwudjEuV29ya2xvYWRSZWNvcmQSKAoHcmVmdXNlZBgEIAMoCzIXLnJpbmd3YWxsLnYxLlJlZnVzZWRSb3cSDAoEbW9yZRgFIAEoCBI7ChBjbHVzdGVyX3BvbGljaWVzGAYgASgLMiEucmluZ3dhbGwudjEuQ2x1c3RlclBvbGljeVJlY29yZHMiVQoKUmVmdXNlZFJvdxIQCgh3b3JrbG9hZBgBIAEoCRIlCgNyb3cYAiABKAsyGC5yaW5nd2FsbC52MS5FbmRwb2ludFJvdxIOCgZyZWFzb24YAyABKAkiugEKFVdhdGNoV29ya2xvYWRzUmVxdWVzdBINCgVpbmJveBgBIAEoCRIrCgZmaWx0ZXIYAiABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZEZpbHRlchIXCg9yZXN1bWVfcmV2aXNpb24YAyABKAQSMgoNcmVzdW1lX2ZpbHRlchgEIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkRmlsdGVyEhgKEGNsdXN0ZXJfcG9saWNpZXMYBSABKAgiXwoNV2F0Y2hSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHdhdGNoX2lkGAIgASgJEhYKDmNyZWRpdF9zdWJqZWN0GAMgASgJIj4KC1dhdGNoQ3JlZGl0EhAKCHdhdGNoX2lkGAEgASgJEg4KBmZyYW1lcxgCIAEoDRINCgVjbG9zZRgDIAEoCCLEAQoKV2F0Y2hGcmFtZRILCgNzZXEYASABKAQSEAoIcmV2aXNpb24YAiABKAQSMQoJd29ya2xvYWRzGAMgASgLMhwucmluZ3dhbGwudjEuV29ya2xvYWRDaGFuZ2VzSAASLwoIdmVyc2lvbnMYBCABKAsyGy5yaW5nd2FsbC52MS5WZXJzaW9uQ2hhbmdlc0gAEhkKD2VuZF9vZl9zbmFwc2hvdBgFIAEoCEgAEhAKBnJlc3luYxgGIAEoCEgAQgYKBGJvZHkijQEKD1dvcmtsb2FkQ2hhbmdlcxIsCgd1cHNlcnRzGAEgAygLMhsucmluZ3dhbGwudjEuV29ya2xvYWRSZWNvcmQSDwoHcmVtb3ZlcxgCIAMoCRI7ChBjbHVzdGVyX3BvbGljaWVzGAMgASgLMiEucmluZ3dhbGwudjEuQ2x1c3RlclBvbGljeVJlY29yZHMiOwoOVmVyc2lvbkNoYW5nZXMSKQoGZXZlbnRzGAEgAygLMhkucmluZ3dhbGwudjEuVmVyc2lvbkV2ZW50IrkBCgxWZXJzaW9uRXZlbnQSEAoId29ya2xvYWQYASABKAkSDQoFZXBvY2gYAiABKAQSFAoMZnJvbV92ZXJzaW9uGAMgASgEEhIKCnRvX3ZlcnNpb24YBCABKAQSDwoHY2hhbmdlcxgFIAMoCRILCgNhY2sYBiABKAkSKgoEbW9kZRgHIAEoDjIcLnJpbmd3YWxsLnYxLkVuZm9yY2VtZW50TW9kZRIUCgx0aW1lX3VuaXhfbXMYCCABKAQiMAoKTGVhc2VCYXRjaBIPCgdnYXRld2F5GAEgASgJEhEKCXdvcmtsb2FkcxgCIAMoCSJgChNNYXJrRW5mb3JjZWRSZXF1ZXN0EhEKCXdvcmtsb2FkcxgBIAMoCRIQCghlbmZvcmNlZBgCIAEoCBIkCgJhdBgDIAEoCzIYLnJpbmd3YWxsLnYxLkNvbW1pdFBsYWNlIk4KFE1hcmtFbmZvcmNlZFJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISEAoIcmV2aXNpb24YAiABKAQiowIKDlBhcnRpdGlvbk93bmVyEhAKCGluc3RhbmNlGAEgASgJEhQKDHRpbWVfdW5peF9tcxgCIAEoBBIYChBlbmZvcmNlZF9yZW1vdmVkGAMgAygJEioKBmNsYWltcxgEIAMoCzIaLnJpbmd3YWxsLnYxLlJlZ2lzdHJ5UGxhY2USTwoTZW5mb3JjZWRfcmVtb3ZlZF9hdBgFIAMoCzIyLnJpbmd3YWxsLnYxLlBhcnRpdGlvbk93bmVyLkVuZm9yY2VkUmVtb3ZlZEF0RW50cnkaUgoWRW5mb3JjZWRSZW1vdmVkQXRFbnRyeRILCgNrZXkYASABKAkSJwoFdmFsdWUYAiABKAsyGC5yaW5nd2FsbC52MS5Db21taXRQbGFjZToCOAEiNwoNUmVnaXN0cnlQbGFjZRIQCghyZXZpc2lvbhgBIAEoBBIUCgx0aW1lX3VuaXhfbXMYAiABKAQiawoMUHJlc2VuY2VNYXJrEhAKCHdvcmtsb2FkGAEgASgJEicKCHByZXNlbmNlGAIgASgOMhUucmluZ3dhbGwudjEuUHJlc2VuY2USEAoIcmV2aXNpb24YAyABKAQSDgoGcmV2b2tlGAQgASgIImcKE01hcmtQcmVzZW5jZVJlcXVlc3QSKAoFbWFya3MYASADKAsyGS5yaW5nd2FsbC52MS5QcmVzZW5jZU1hcmsSJgoFbm9kZXMYAiADKAsyFy5yaW5nd2FsbC52MS5Ob2RlUmVwb3J0IpQBCgpOb2RlUmVwb3J0EgoKAmlkGAEgASgJEjMKBmxhYmVscxgCIAMoCzIjLnJpbmd3YWxsLnYxLk5vZGVSZXBvcnQuTGFiZWxzRW50cnkSFgoOZ3Vlc3RfbmV0d29ya3MYAyADKAkaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJgChRNYXJrUHJlc2VuY2VSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEhAKCHVuam9pbmVkGAMgAygJIhIKEEdldExlYXNlc1JlcXVlc3QikwEKEUdldExlYXNlc1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISDgoGbGVhc2VkGAIgASgNEg0KBXN0YWxlGAMgASgNEg8KB2V4cGlyZWQYBCABKA0SKAoGZnJvemVuGAUgAygLMhgucmluZ3dhbGwudjEuTGVhc2VGcmVlemUiawoLTGVhc2VGcmVlemUSJAoFc3RhZ2UYASABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRIVCg1zaW5jZV91bml4X21zGAIgASgEEgwKBGhlbGQYAyABKA0SEQoJd29ya2xvYWRzGAQgAygJIiMKEUxpZnRGcmVlemVSZXF1ZXN0Eg4KBnJlYXNvbhgBIAEoCSJKChJMaWZ0RnJlZXplUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIOCgZsaWZ0ZWQYAiABKA0iPwoRR2V0U2VydmljZVJlcXVlc3QSDwoHc2VydmljZRgBIAEoCRIZChFhdF9sZWFzdF9yZXZpc2lvbhgCIAEoBCJ3ChJHZXRTZXJ2aWNlUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBBIpCgdzZXJ2aWNlGAMgASgLMhgucmluZ3dhbGwudjEuU2VydmljZVZpZXciswEKC1NlcnZpY2VWaWV3Eg8KB3NlcnZpY2UYASABKAkSJwoFcG9ydHMYAiADKAsyGC5yaW5nd2FsbC52MS5TZXJ2aWNlUG9ydBIvCgllbmRwb2ludHMYAyADKAsyHC5yaW5nd2FsbC52MS5TZXJ2aWNlRW5kcG9pbnQSDwoHY2FsbGVycxgEIAMoCRIoCgdyZWZ1c2VkGAUgAygLMhcucmluZ3dhbGwudjEuUmVmdXNlZFJvdyJsCgtTZXJ2aWNlUG9ydBIMCgRwb3J0GAEgASgNEicKB2VsZWN0ZWQYAiABKA4yFi5yaW5nd2FsbC52MS5Qb3J0Q2xhc3MSJgoFdm90ZXMYAyADKAsyFy5yaW5nd2FsbC52MS5DbGFzc1ZvdGVzIloKCkNsYXNzVm90ZXMSKgoKcG9ydF9jbGFzcxgBIAEoDjIWLnJpbmd3YWxsLnYxLlBvcnRDbGFzcxINCgV2b3RlcxgCIAEoDRIRCgl3b3JrbG9hZHMYAyADKAki+wEKD1NlcnZpY2VFbmRwb2ludBIQCgh3b3JrbG9hZBgBIAEoCRIRCglhZGRyZXNzZXMYAiADKAkSDAoEcG9ydBgDIAEoDRINCgVwb3J0cxgEIAMoDRIOCgZ3ZWlnaHQYBSABKA0SJwoIcHJlc2VuY2UYBiABKA4yFS5yaW5nd2FsbC52MS5QcmVzZW5jZRI8CghtZXRhZGF0YRgHIAMoCzIqLnJpbmd3YWxsLnYxLlNlcnZpY2VFbmRwb2ludC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJOChNMaXN0U2VydmljZXNSZXF1ZXN0Eg0KBWFmdGVyGAEgASgJEg0KBWxpbWl0GAIgASgNEhkKEWF0X2xlYXN0X3JldmlzaW9uGAMgASgEIosBChRMaXN0U2VydmljZXNSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJldmlzaW9uGAIgASgEEi0KCHNlcnZpY2VzGAMgAygLMhsucmluZ3dhbGwudjEuU2VydmljZVN1bW1hcnkSDAoEbW9yZRgEIAEoCCJCCg5TZXJ2aWNlU3VtbWFyeRIPCgdzZXJ2aWNlGAEgASgJEhEKCWVuZHBvaW50cxgCIAEoDRIMCgRsaXZlGAMgASgNIjEKEUxpc3RDbGFpbXNSZXF1ZXN0Eg0KBWFmdGVyGAEgASgJEg0KBWxpbWl0GAIgASgNIoUBChJMaXN0Q2xhaW1zUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZXZpc2lvbhgCIAEoBBIpCgZjbGFpbXMYAyADKAsyGS5yaW5nd2FsbC52MS5BZGRyZXNzQ2xhaW0SDAoEbW9yZRgEIAEoCCIyCgxBZGRyZXNzQ2xhaW0SDwoHYWRkcmVzcxgBIAEoCRIRCgl3b3JrbG9hZHMYAiADKAki0gIKEkNsdXN0ZXJQb2xpY3lJbmRleBIOCgZmb3JtYXQYASABKA0SEAoIcnVsZXNldHMYAiADKAkSEwoLdW5hdmFpbGFibGUYAyABKAkSEAoIdXBkYXRpbmcYBCABKAgSEAoIcG9saWNpZXMYBSABKA0SMwoIcHJvYmxlbXMYBiADKAsyIS5yaW5nd2FsbC52MS5DbHVzdGVyUG9saWN5UHJvYmxlbRIVCg1wcm9ibGVtX2NvdW50GAcgASgNElgKFXNlbGVjdG9ybGVzc19zZXJ2aWNlcxgIIAMoCzI5LnJpbmd3YWxsLnYxLkNsdXN0ZXJQb2xpY3lJbmRleC5TZWxlY3Rvcmxlc3NTZXJ2aWNlc0VudHJ5GjsKGVNlbGVjdG9ybGVzc1NlcnZpY2VzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASI3ChRDbHVzdGVyUG9saWN5UHJvYmxlbRIOCgZvYmplY3QYASABKAkSDwoHbWVzc2FnZRgCIAEoCSIuCg5DbHVzdGVyUnVsZXNldBIOCgZkaWdlc3QYASABKAkSDAoEdGV4dBgCIAEoCSJ1ChRDbHVzdGVyUG9saWN5UmVjb3JkcxIuCgVpbmRleBgBIAEoCzIfLnJpbmd3YWxsLnYxLkNsdXN0ZXJQb2xpY3lJbmRleBItCghydWxlc2V0cxgCIAMoCzIbLnJpbmd3YWxsLnYxLkNsdXN0ZXJSdWxlc2V0IiUKEkNsdXN0ZXJQb2xpY3lRdWVyeRIPCgdkaWdlc3RzGAEgAygJKmQKCVBvcnRDbGFzcxIaChZQT1JUX0NMQVNTX1VOU1BFQ0lGSUVEEAASEwoPUE9SVF9DTEFTU19IVFRQEAESEgoOUE9SVF9DTEFTU19UQ1AQAhISCg5QT1JUX0NMQVNTX1VEUBADKqkBCg5Xb3JrbG9hZFNvdXJjZRIfChtXT1JLTE9BRF9TT1VSQ0VfVU5TUEVDSUZJRUQQABIZChVXT1JLTE9BRF9TT1VSQ0VfQUdFTlQQARIdChlXT1JLTE9BRF9TT1VSQ0VfSU5WRU5UT1JZEAISHgoaV09SS0xPQURfU09VUkNFX0tVQkVSTkVURVMQAxIcChhXT1JLTE9BRF9TT1VSQ0VfT1BFUkFUT1IQBCp4CghQcmVzZW5jZRIYChRQUkVTRU5DRV9VTlNQRUNJRklFRBAAEhEKDVBSRVNFTkNFX0xJVkUQARISCg5QUkVTRU5DRV9TVEFMRRACEhUKEVBSRVNFTkNFX0RSQUlOSU5HEAMSFAoQUFJFU0VOQ0VfRVhQSVJFRBAEKk0KCE5vZGVSb2xlEhkKFU5PREVfUk9MRV9VTlNQRUNJRklFRBAAEhIKDk5PREVfUk9MRV9OT0RFEAESEgoOTk9ERV9ST0xFX05PTkUQAmIGcHJvdG8z", [file_ringwall_v1_config, file_ringwall_v1_inputs, file_ringwall_v1_policy]);
 
 /**
  * One workload with all its endpoint rows. It is the value of a single REGISTRY key, so that a
@@ -195,6 +195,13 @@ export type WorkloadRecord = Message<"ringwall.v1.WorkloadRecord"> & {
    * @generated from field: bool host_network = 28;
    */
   hostNetwork: boolean;
+
+  /**
+   * For a pod, the ports of the Kubernetes Services that select it. They affect no policy.
+   *
+   * @generated from field: repeated ringwall.v1.ClusterPort cluster_ports = 29;
+   */
+  clusterPorts: ClusterPort[];
 };
 
 /**
@@ -203,6 +210,55 @@ export type WorkloadRecord = Message<"ringwall.v1.WorkloadRecord"> & {
  */
 export const WorkloadRecordSchema: GenMessage<WorkloadRecord> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_registry, 0);
+
+/**
+ * One port of a Kubernetes Service, as it leads to one pod.
+ *
+ * @generated from message ringwall.v1.ClusterPort
+ */
+export type ClusterPort = Message<"ringwall.v1.ClusterPort"> & {
+  /**
+   * Service key "<namespace>/<service>".
+   *
+   * @generated from field: string service = 1;
+   */
+  service: string;
+
+  /**
+   * The Service's ClusterIPs.
+   *
+   * @generated from field: repeated string addresses = 2;
+   */
+  addresses: string[];
+
+  /**
+   * TCP, UDP or SCTP.
+   *
+   * @generated from field: ringwall.v1.Protocol protocol = 3;
+   */
+  protocol: Protocol;
+
+  /**
+   * Port that callers dial.
+   *
+   * @generated from field: uint32 port = 4;
+   */
+  port: number;
+
+  /**
+   * Port on the pod; 0 if the pod is not ready or lacks the named port.
+   *
+   * @generated from field: uint32 target_port = 5;
+   */
+  targetPort: number;
+};
+
+/**
+ * Describes the message ringwall.v1.ClusterPort.
+ * Use `create(ClusterPortSchema)` to create a new message.
+ */
+export const ClusterPortSchema: GenMessage<ClusterPort> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_registry, 1);
 
 /**
  * One workload serving one service.
@@ -265,7 +321,7 @@ export type EndpointRow = Message<"ringwall.v1.EndpointRow"> & {
  * Use `create(EndpointRowSchema)` to create a new message.
  */
 export const EndpointRowSchema: GenMessage<EndpointRow> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 1);
+  messageDesc(file_ringwall_v1_registry, 2);
 
 /**
  * Registers or replaces a workload.
@@ -417,6 +473,13 @@ export type ReportWorkloadRequest = Message<"ringwall.v1.ReportWorkloadRequest">
    * @generated from field: bool host_network = 20;
    */
   hostNetwork: boolean;
+
+  /**
+   * WorkloadRecord.cluster_ports; only for pods.
+   *
+   * @generated from field: repeated ringwall.v1.ClusterPort cluster_ports = 21;
+   */
+  clusterPorts: ClusterPort[];
 };
 
 /**
@@ -424,7 +487,7 @@ export type ReportWorkloadRequest = Message<"ringwall.v1.ReportWorkloadRequest">
  * Use `create(ReportWorkloadRequestSchema)` to create a new message.
  */
 export const ReportWorkloadRequestSchema: GenMessage<ReportWorkloadRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 2);
+  messageDesc(file_ringwall_v1_registry, 3);
 
 /**
  * The endpoint annotations of one row of one service.
@@ -452,7 +515,7 @@ export type ServiceAnnotations = Message<"ringwall.v1.ServiceAnnotations"> & {
  * Use `create(ServiceAnnotationsSchema)` to create a new message.
  */
 export const ServiceAnnotationsSchema: GenMessage<ServiceAnnotations> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 3);
+  messageDesc(file_ringwall_v1_registry, 4);
 
 /**
  * Response to ReportWorkloadRequest.
@@ -501,7 +564,7 @@ export type ReportWorkloadResponse = Message<"ringwall.v1.ReportWorkloadResponse
  * Use `create(ReportWorkloadResponseSchema)` to create a new message.
  */
 export const ReportWorkloadResponseSchema: GenMessage<ReportWorkloadResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 4);
+  messageDesc(file_ringwall_v1_registry, 5);
 
 /**
  * A problem of a reported row.
@@ -564,7 +627,7 @@ export type RowProblem = Message<"ringwall.v1.RowProblem"> & {
  * Use `create(RowProblemSchema)` to create a new message.
  */
 export const RowProblemSchema: GenMessage<RowProblem> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 5);
+  messageDesc(file_ringwall_v1_registry, 6);
 
 /**
  * Removes a workload and its rows.
@@ -592,7 +655,7 @@ export type DeregisterWorkloadRequest = Message<"ringwall.v1.DeregisterWorkloadR
  * Use `create(DeregisterWorkloadRequestSchema)` to create a new message.
  */
 export const DeregisterWorkloadRequestSchema: GenMessage<DeregisterWorkloadRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 6);
+  messageDesc(file_ringwall_v1_registry, 7);
 
 /**
  * Response to DeregisterWorkloadRequest.
@@ -620,7 +683,7 @@ export type DeregisterWorkloadResponse = Message<"ringwall.v1.DeregisterWorkload
  * Use `create(DeregisterWorkloadResponseSchema)` to create a new message.
  */
 export const DeregisterWorkloadResponseSchema: GenMessage<DeregisterWorkloadResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 7);
+  messageDesc(file_ringwall_v1_registry, 8);
 
 /**
  * Registers a workload manually, for an agent that the registry does not know.
@@ -683,7 +746,7 @@ export type AdmitWorkloadRequest = Message<"ringwall.v1.AdmitWorkloadRequest"> &
  * Use `create(AdmitWorkloadRequestSchema)` to create a new message.
  */
 export const AdmitWorkloadRequestSchema: GenMessage<AdmitWorkloadRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 8);
+  messageDesc(file_ringwall_v1_registry, 9);
 
 /**
  * Response to AdmitWorkloadRequest.
@@ -711,7 +774,7 @@ export type AdmitWorkloadResponse = Message<"ringwall.v1.AdmitWorkloadResponse">
  * Use `create(AdmitWorkloadResponseSchema)` to create a new message.
  */
 export const AdmitWorkloadResponseSchema: GenMessage<AdmitWorkloadResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 9);
+  messageDesc(file_ringwall_v1_registry, 10);
 
 /**
  * Selects workloads and rows.
@@ -746,7 +809,7 @@ export type WorkloadFilter = Message<"ringwall.v1.WorkloadFilter"> & {
  * Use `create(WorkloadFilterSchema)` to create a new message.
  */
 export const WorkloadFilterSchema: GenMessage<WorkloadFilter> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 10);
+  messageDesc(file_ringwall_v1_registry, 11);
 
 /**
  * Lists workloads at one revision.
@@ -809,7 +872,7 @@ export type ListWorkloadsRequest = Message<"ringwall.v1.ListWorkloadsRequest"> &
  * Use `create(ListWorkloadsRequestSchema)` to create a new message.
  */
 export const ListWorkloadsRequestSchema: GenMessage<ListWorkloadsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 11);
+  messageDesc(file_ringwall_v1_registry, 12);
 
 /**
  * Response to ListWorkloadsRequest.
@@ -865,7 +928,7 @@ export type ListWorkloadsResponse = Message<"ringwall.v1.ListWorkloadsResponse">
  * Use `create(ListWorkloadsResponseSchema)` to create a new message.
  */
 export const ListWorkloadsResponseSchema: GenMessage<ListWorkloadsResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 12);
+  messageDesc(file_ringwall_v1_registry, 13);
 
 /**
  * A stored row that readers ignore.
@@ -900,7 +963,7 @@ export type RefusedRow = Message<"ringwall.v1.RefusedRow"> & {
  * Use `create(RefusedRowSchema)` to create a new message.
  */
 export const RefusedRowSchema: GenMessage<RefusedRow> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 13);
+  messageDesc(file_ringwall_v1_registry, 14);
 
 /**
  * Opens a watch on workloads. Frames are sent to the given inbox.
@@ -952,7 +1015,7 @@ export type WatchWorkloadsRequest = Message<"ringwall.v1.WatchWorkloadsRequest">
  * Use `create(WatchWorkloadsRequestSchema)` to create a new message.
  */
 export const WatchWorkloadsRequestSchema: GenMessage<WatchWorkloadsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 14);
+  messageDesc(file_ringwall_v1_registry, 15);
 
 /**
  * Response to a request that opens a watch.
@@ -987,7 +1050,7 @@ export type WatchResponse = Message<"ringwall.v1.WatchResponse"> & {
  * Use `create(WatchResponseSchema)` to create a new message.
  */
 export const WatchResponseSchema: GenMessage<WatchResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 15);
+  messageDesc(file_ringwall_v1_registry, 16);
 
 /**
  * Flow control for a watch. The client sends it every 2 s; after 10 s without one, the server
@@ -1023,7 +1086,7 @@ export type WatchCredit = Message<"ringwall.v1.WatchCredit"> & {
  * Use `create(WatchCreditSchema)` to create a new message.
  */
 export const WatchCreditSchema: GenMessage<WatchCredit> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 16);
+  messageDesc(file_ringwall_v1_registry, 17);
 
 /**
  * One frame of a watch, at most 512 KiB.
@@ -1091,7 +1154,7 @@ export type WatchFrame = Message<"ringwall.v1.WatchFrame"> & {
  * Use `create(WatchFrameSchema)` to create a new message.
  */
 export const WatchFrameSchema: GenMessage<WatchFrame> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 17);
+  messageDesc(file_ringwall_v1_registry, 18);
 
 /**
  * Changes of workloads.
@@ -1126,7 +1189,7 @@ export type WorkloadChanges = Message<"ringwall.v1.WorkloadChanges"> & {
  * Use `create(WorkloadChangesSchema)` to create a new message.
  */
 export const WorkloadChangesSchema: GenMessage<WorkloadChanges> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 18);
+  messageDesc(file_ringwall_v1_registry, 19);
 
 /**
  * Policy version changes and their acknowledgements, for display.
@@ -1147,7 +1210,7 @@ export type VersionChanges = Message<"ringwall.v1.VersionChanges"> & {
  * Use `create(VersionChangesSchema)` to create a new message.
  */
 export const VersionChangesSchema: GenMessage<VersionChanges> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 19);
+  messageDesc(file_ringwall_v1_registry, 20);
 
 /**
  * A change of one workload's policy version, or its acknowledgement.
@@ -1217,7 +1280,7 @@ export type VersionEvent = Message<"ringwall.v1.VersionEvent"> & {
  * Use `create(VersionEventSchema)` to create a new message.
  */
 export const VersionEventSchema: GenMessage<VersionEvent> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 20);
+  messageDesc(file_ringwall_v1_registry, 21);
 
 /**
  * Heartbeats received by one gateway, sent once a second.
@@ -1245,7 +1308,7 @@ export type LeaseBatch = Message<"ringwall.v1.LeaseBatch"> & {
  * Use `create(LeaseBatchSchema)` to create a new message.
  */
 export const LeaseBatchSchema: GenMessage<LeaseBatch> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 21);
+  messageDesc(file_ringwall_v1_registry, 22);
 
 /**
  * Sets or clears WorkloadRecord.enforced. Sent to the registrar that owns the partition. Renderers
@@ -1283,7 +1346,7 @@ export type MarkEnforcedRequest = Message<"ringwall.v1.MarkEnforcedRequest"> & {
  * Use `create(MarkEnforcedRequestSchema)` to create a new message.
  */
 export const MarkEnforcedRequestSchema: GenMessage<MarkEnforcedRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 22);
+  messageDesc(file_ringwall_v1_registry, 23);
 
 /**
  * Response to MarkEnforcedRequest.
@@ -1311,7 +1374,7 @@ export type MarkEnforcedResponse = Message<"ringwall.v1.MarkEnforcedResponse"> &
  * Use `create(MarkEnforcedResponseSchema)` to create a new message.
  */
 export const MarkEnforcedResponseSchema: GenMessage<MarkEnforcedResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 23);
+  messageDesc(file_ringwall_v1_registry, 24);
 
 /**
  * The value of a partition's OWNER key. Written at every takeover and after every removal, so that
@@ -1364,7 +1427,7 @@ export type PartitionOwner = Message<"ringwall.v1.PartitionOwner"> & {
  * Use `create(PartitionOwnerSchema)` to create a new message.
  */
 export const PartitionOwnerSchema: GenMessage<PartitionOwner> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 24);
+  messageDesc(file_ringwall_v1_registry, 25);
 
 /**
  * The revision of a REGISTRY record and the time it was stored.
@@ -1392,7 +1455,7 @@ export type RegistryPlace = Message<"ringwall.v1.RegistryPlace"> & {
  * Use `create(RegistryPlaceSchema)` to create a new message.
  */
 export const RegistryPlaceSchema: GenMessage<RegistryPlace> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 25);
+  messageDesc(file_ringwall_v1_registry, 26);
 
 /**
  * The presence of one workload, as derived from its lease.
@@ -1434,7 +1497,7 @@ export type PresenceMark = Message<"ringwall.v1.PresenceMark"> & {
  * Use `create(PresenceMarkSchema)` to create a new message.
  */
 export const PresenceMarkSchema: GenMessage<PresenceMark> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 26);
+  messageDesc(file_ringwall_v1_registry, 27);
 
 /**
  * Updates the presence of workloads in one partition. The registrar that tracks leases sends this
@@ -1464,7 +1527,7 @@ export type MarkPresenceRequest = Message<"ringwall.v1.MarkPresenceRequest"> & {
  * Use `create(MarkPresenceRequestSchema)` to create a new message.
  */
 export const MarkPresenceRequestSchema: GenMessage<MarkPresenceRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 27);
+  messageDesc(file_ringwall_v1_registry, 28);
 
 /**
  * What a Kubernetes cluster knows about one of its nodes.
@@ -1499,7 +1562,7 @@ export type NodeReport = Message<"ringwall.v1.NodeReport"> & {
  * Use `create(NodeReportSchema)` to create a new message.
  */
 export const NodeReportSchema: GenMessage<NodeReport> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 28);
+  messageDesc(file_ringwall_v1_registry, 29);
 
 /**
  * Response to MarkPresenceRequest.
@@ -1534,7 +1597,7 @@ export type MarkPresenceResponse = Message<"ringwall.v1.MarkPresenceResponse"> &
  * Use `create(MarkPresenceResponseSchema)` to create a new message.
  */
 export const MarkPresenceResponseSchema: GenMessage<MarkPresenceResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 29);
+  messageDesc(file_ringwall_v1_registry, 30);
 
 /**
  * Reads a summary of the workload leases.
@@ -1549,7 +1612,7 @@ export type GetLeasesRequest = Message<"ringwall.v1.GetLeasesRequest"> & {
  * Use `create(GetLeasesRequestSchema)` to create a new message.
  */
 export const GetLeasesRequestSchema: GenMessage<GetLeasesRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 30);
+  messageDesc(file_ringwall_v1_registry, 31);
 
 /**
  * Response to GetLeasesRequest.
@@ -1598,7 +1661,7 @@ export type GetLeasesResponse = Message<"ringwall.v1.GetLeasesResponse"> & {
  * Use `create(GetLeasesResponseSchema)` to create a new message.
  */
 export const GetLeasesResponseSchema: GenMessage<GetLeasesResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 31);
+  messageDesc(file_ringwall_v1_registry, 32);
 
 /**
  * A presence transition that is suspended because too many workloads went silent at once.
@@ -1640,7 +1703,7 @@ export type LeaseFreeze = Message<"ringwall.v1.LeaseFreeze"> & {
  * Use `create(LeaseFreezeSchema)` to create a new message.
  */
 export const LeaseFreezeSchema: GenMessage<LeaseFreeze> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 32);
+  messageDesc(file_ringwall_v1_registry, 33);
 
 /**
  * Lifts the freeze: an operator confirms that the workloads it protects are really gone.
@@ -1661,7 +1724,7 @@ export type LiftFreezeRequest = Message<"ringwall.v1.LiftFreezeRequest"> & {
  * Use `create(LiftFreezeRequestSchema)` to create a new message.
  */
 export const LiftFreezeRequestSchema: GenMessage<LiftFreezeRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 33);
+  messageDesc(file_ringwall_v1_registry, 34);
 
 /**
  * Response to LiftFreezeRequest.
@@ -1689,7 +1752,7 @@ export type LiftFreezeResponse = Message<"ringwall.v1.LiftFreezeResponse"> & {
  * Use `create(LiftFreezeResponseSchema)` to create a new message.
  */
 export const LiftFreezeResponseSchema: GenMessage<LiftFreezeResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 34);
+  messageDesc(file_ringwall_v1_registry, 35);
 
 /**
  * Reads one service as callers see it.
@@ -1717,7 +1780,7 @@ export type GetServiceRequest = Message<"ringwall.v1.GetServiceRequest"> & {
  * Use `create(GetServiceRequestSchema)` to create a new message.
  */
 export const GetServiceRequestSchema: GenMessage<GetServiceRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 35);
+  messageDesc(file_ringwall_v1_registry, 36);
 
 /**
  * Response to GetServiceRequest.
@@ -1752,7 +1815,7 @@ export type GetServiceResponse = Message<"ringwall.v1.GetServiceResponse"> & {
  * Use `create(GetServiceResponseSchema)` to create a new message.
  */
 export const GetServiceResponseSchema: GenMessage<GetServiceResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 36);
+  messageDesc(file_ringwall_v1_registry, 37);
 
 /**
  * One service as callers see it.
@@ -1801,7 +1864,7 @@ export type ServiceView = Message<"ringwall.v1.ServiceView"> & {
  * Use `create(ServiceViewSchema)` to create a new message.
  */
 export const ServiceViewSchema: GenMessage<ServiceView> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 37);
+  messageDesc(file_ringwall_v1_registry, 38);
 
 /**
  * One port of a service. Each endpoint row votes for the port's class.
@@ -1836,7 +1899,7 @@ export type ServicePort = Message<"ringwall.v1.ServicePort"> & {
  * Use `create(ServicePortSchema)` to create a new message.
  */
 export const ServicePortSchema: GenMessage<ServicePort> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 38);
+  messageDesc(file_ringwall_v1_registry, 39);
 
 /**
  * Votes for one class.
@@ -1871,7 +1934,7 @@ export type ClassVotes = Message<"ringwall.v1.ClassVotes"> & {
  * Use `create(ClassVotesSchema)` to create a new message.
  */
 export const ClassVotesSchema: GenMessage<ClassVotes> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 39);
+  messageDesc(file_ringwall_v1_registry, 40);
 
 /**
  * One workload that serves a service.
@@ -1934,7 +1997,7 @@ export type ServiceEndpoint = Message<"ringwall.v1.ServiceEndpoint"> & {
  * Use `create(ServiceEndpointSchema)` to create a new message.
  */
 export const ServiceEndpointSchema: GenMessage<ServiceEndpoint> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 40);
+  messageDesc(file_ringwall_v1_registry, 41);
 
 /**
  * Lists services.
@@ -1969,7 +2032,7 @@ export type ListServicesRequest = Message<"ringwall.v1.ListServicesRequest"> & {
  * Use `create(ListServicesRequestSchema)` to create a new message.
  */
 export const ListServicesRequestSchema: GenMessage<ListServicesRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 41);
+  messageDesc(file_ringwall_v1_registry, 42);
 
 /**
  * Response to ListServicesRequest.
@@ -2011,7 +2074,7 @@ export type ListServicesResponse = Message<"ringwall.v1.ListServicesResponse"> &
  * Use `create(ListServicesResponseSchema)` to create a new message.
  */
 export const ListServicesResponseSchema: GenMessage<ListServicesResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 42);
+  messageDesc(file_ringwall_v1_registry, 43);
 
 /**
  * One service in a listing.
@@ -2046,7 +2109,7 @@ export type ServiceSummary = Message<"ringwall.v1.ServiceSummary"> & {
  * Use `create(ServiceSummarySchema)` to create a new message.
  */
 export const ServiceSummarySchema: GenMessage<ServiceSummary> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 43);
+  messageDesc(file_ringwall_v1_registry, 44);
 
 /**
  * Lists address conflicts: addresses that more than one present workload reports.
@@ -2074,7 +2137,7 @@ export type ListClaimsRequest = Message<"ringwall.v1.ListClaimsRequest"> & {
  * Use `create(ListClaimsRequestSchema)` to create a new message.
  */
 export const ListClaimsRequestSchema: GenMessage<ListClaimsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 44);
+  messageDesc(file_ringwall_v1_registry, 45);
 
 /**
  * Response to ListClaimsRequest.
@@ -2116,7 +2179,7 @@ export type ListClaimsResponse = Message<"ringwall.v1.ListClaimsResponse"> & {
  * Use `create(ListClaimsResponseSchema)` to create a new message.
  */
 export const ListClaimsResponseSchema: GenMessage<ListClaimsResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 45);
+  messageDesc(file_ringwall_v1_registry, 46);
 
 /**
  * One address and the workloads that report it.
@@ -2144,7 +2207,7 @@ export type AddressClaim = Message<"ringwall.v1.AddressClaim"> & {
  * Use `create(AddressClaimSchema)` to create a new message.
  */
 export const AddressClaimSchema: GenMessage<AddressClaim> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 46);
+  messageDesc(file_ringwall_v1_registry, 47);
 
 /**
  * The value of the REGISTRY key "k.INDEX". It lists the rulesets that are in force, so replacing it
@@ -2202,6 +2265,13 @@ export type ClusterPolicyIndex = Message<"ringwall.v1.ClusterPolicyIndex"> & {
    * @generated from field: uint32 problem_count = 7;
    */
   problemCount: number;
+
+  /**
+   * Keys of the Services without a selector, by ClusterIP; bounded. No pod's record names them.
+   *
+   * @generated from field: map<string, string> selectorless_services = 8;
+   */
+  selectorlessServices: { [key: string]: string };
 };
 
 /**
@@ -2209,7 +2279,7 @@ export type ClusterPolicyIndex = Message<"ringwall.v1.ClusterPolicyIndex"> & {
  * Use `create(ClusterPolicyIndexSchema)` to create a new message.
  */
 export const ClusterPolicyIndexSchema: GenMessage<ClusterPolicyIndex> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 47);
+  messageDesc(file_ringwall_v1_registry, 48);
 
 /**
  * A policy that was skipped or not translated exactly.
@@ -2237,7 +2307,7 @@ export type ClusterPolicyProblem = Message<"ringwall.v1.ClusterPolicyProblem"> &
  * Use `create(ClusterPolicyProblemSchema)` to create a new message.
  */
 export const ClusterPolicyProblemSchema: GenMessage<ClusterPolicyProblem> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 48);
+  messageDesc(file_ringwall_v1_registry, 49);
 
 /**
  * One ruleset. Its text is the value of the REGISTRY key "k.r.<digest>".
@@ -2265,7 +2335,7 @@ export type ClusterRuleset = Message<"ringwall.v1.ClusterRuleset"> & {
  * Use `create(ClusterRulesetSchema)` to create a new message.
  */
 export const ClusterRulesetSchema: GenMessage<ClusterRuleset> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 49);
+  messageDesc(file_ringwall_v1_registry, 50);
 
 /**
  * An index, rulesets, or both.
@@ -2293,7 +2363,7 @@ export type ClusterPolicyRecords = Message<"ringwall.v1.ClusterPolicyRecords"> &
  * Use `create(ClusterPolicyRecordsSchema)` to create a new message.
  */
 export const ClusterPolicyRecordsSchema: GenMessage<ClusterPolicyRecords> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 50);
+  messageDesc(file_ringwall_v1_registry, 51);
 
 /**
  * Asks for a cluster's policies.
@@ -2314,7 +2384,7 @@ export type ClusterPolicyQuery = Message<"ringwall.v1.ClusterPolicyQuery"> & {
  * Use `create(ClusterPolicyQuerySchema)` to create a new message.
  */
 export const ClusterPolicyQuerySchema: GenMessage<ClusterPolicyQuery> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_registry, 51);
+  messageDesc(file_ringwall_v1_registry, 52);
 
 /**
  * Application protocol class of a port. The enum is open: unknown values are preserved in storage.

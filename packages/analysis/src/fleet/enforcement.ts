@@ -1,7 +1,8 @@
 /** Whether an agent enforces a workload: its own agent, or that of its host. */
 import {
   AgentState,
-  NOT_ENFORCED_DETAIL,
+  decodeReason,
+  StatusReason,
   type WorkloadRecord,
   type WorkloadStatus,
 } from "@ringwall/wire";
@@ -25,7 +26,7 @@ export function hasNeverEnforced(
   record: WorkloadRecord | undefined,
   status: WorkloadStatus | undefined,
 ): boolean {
-  if (status?.detail.startsWith(NOT_ENFORCED_DETAIL) === true) return true;
+  if (notEnforcedReason(status) !== undefined) return true;
   if (status === undefined || status.session === 0n) {
     return record?.leased !== true && hostOf(record) === "";
   }
@@ -36,10 +37,8 @@ export function hasNeverEnforced(
 
 /** Returns a guest's host's reason for not enforcing it, if it has given one. */
 export function notEnforcedReason(status: WorkloadStatus | undefined): string | undefined {
-  const detail = status?.detail ?? "";
-  return detail.startsWith(NOT_ENFORCED_DETAIL)
-    ? detail.slice(NOT_ENFORCED_DETAIL.length).trim()
-    : undefined;
+  const { reason, cause } = decodeReason(status);
+  return reason === StatusReason.NOT_ENFORCED ? cause : undefined;
 }
 
 /**

@@ -1,0 +1,118 @@
+import {
+  ALL_PORTS,
+  append,
+  type PortRange,
+  type WorkloadSpec,
+  workloadSpec,
+} from "@ringwall/policy";
+import { parseProtocolPorts, type WorkloadRecord, type WorkloadStatus } from "@ringwall/wire";
+import { hostRoute, lastRoutesOf } from "../connections/address-classes.ts";
+import { sharedNodeOf } from "./enforcement.ts";
+
+/** The key under which an agent reports its `--always-accept` ports, as `tcp/22,vrrp`. */
+export const ALWAYS_ACCEPT_FACT = "always_accept";
+
+/** Traffic that agents exempt from their rules, by workload id. */
+export type ExemptPorts = ReadonlyMap<string, readonly PortRange[]>;
+
+/**
+ * Everything besides the rules that decides whether a connection passes: where each workload runs,
+ * and what its agent reports. It holds no configuration, so it serves both sides of a change.
+ */
+export class FleetModel {
+  readonly records: ReadonlyMap<string, WorkloadRecord>;
+  readonly statuses: ReadonlyMap<string, WorkloadStatus>;
+  /** The ports that are open to everyone. Hosts that have not reported them are absent. */
+  readonly alwaysAccept: ExemptPorts;
+  /** The ports that outbound rules do not filter, for every process and for the agent's user. */
+  readonly alwaysSend: ExemptPorts;
+  readonly agentSends: ExemptPorts;
+  /** Ids of the hosts that have an agent whose always-accept ports no gateway knows. */
+  readonly unknown: readonly string[];
+  /** The host of each guest, which always reaches it. */
+  readonly hosts: ReadonlyMap<string, string>;
+  /** The ClusterIPs of Kubernetes Services without a selector, with the name of each Service. */
+  readonly selectorlessServices: Readonly<Record<string, string>>;
+  #workloads: readonly WorkloadSpec[] | undefined;
+  #byName: Map<string, WorkloadSpec[]> | undefined;
+
+  constructor(
+    records: readonly WorkloadRecord[],
+    statuses: Iterable<WorkloadStatus> = [],
+    selectorlessServices: Readonly<Record<string, string>> = {},
+  ) {
+    this.records = new Map(records.map((record) => [record.id, record]));
+    this.statuses = new Map(Array.from(statuses, (status) => [status.workload, status]));
+    this.selectorlessServices = selectorlessServices;
+    this.hosts = new Map(records.flatMap(({ id, host }) => (host === "" ? [] : [[id, host]])));
+    // A guest has no exempt ports.
+    const others = records.filter(({ host }) => host === "");
+    const reported = (fact: string): ExemptPorts =>
+      new Map(
+        others.flatMap(({ id }) => {
+          const text = this.statuses.get(id)?.facts[fact];
+          return text === undefined ? [] : [[id, parsePorts(text)]];
+        }),
+      );
+    this.alwaysAccept = reported(ALWAYS_ACCEPT_FACT);
+    this.alwaysSend = reported("always_send");
+    this.agentSends = reported("always_send_agent");
+    this.unknown = others
+      .filter(({ id, leased }) => leased || (this.statuses.get(id)?.session ?? 0n) > 0n)
+      .flatMap(({ id }) => (this.alwaysAccept.has(id) ? [] : [id]));
+  }
+
+  get workloads(): readonly WorkloadSpec[] {
+    this.#workloads ??= Array.from(this.records.values(), workloadSpec);
+    return this.#workloads;
+  }
+
+  /** Returns the workload whose addresses and rules apply: `id`, or a host-network pod's node. */
+  networkOwnerOf(id: string): string {
+    const node = sharedNodeOf(this.records.get(id));
+    return this.records.has(node) ? node : id;
+  }
+
+  /** Returns, for each of `workloads`, the index of its network's owner in the same list. */
+  networkOwners(workloads: readonly WorkloadSpec[]): number[] {
+    const positions = new Map(workloads.map(({ id }, at) => [id, at]));
+    return workloads.map(({ id }, at) => positions.get(this.networkOwnerOf(id)) ?? at);
+  }
+
+  /** Returns the workload with this id, or those that have or last had this address. */
+  find(name: string): readonly WorkloadSpec[] {
+    if (this.#byName === undefined) {
+      this.#byName = new Map();
+      for (const workload of this.workloads) {
+        for (const key of [workload.id, ...lastRoutesOf(workload)])
+          append(this.#byName, key, workload);
+      }
+    }
+    return this.#byName.get(hostRoute(name) ?? name) ?? [];
+  }
+
+  /** Returns the record with this id, or that of a workload that has this address now. */
+  recordOf(name: string): WorkloadRecord | undefined {
+    const holder = this.find(name).find(({ presence }) => presence !== "expired");
+    return this.records.get(holder?.id ?? name);
+  }
+}
+
+/** The model that adds nothing to the rules. Commits are refused by it, as agents can lie. */
+export const RULES_ONLY: FleetModel = new FleetModel([]);
+
+/** The warning for workloads whose always-accept ports are unknown. */
+export function unknownPortsText(unknown: readonly string[]): string {
+  const [first] = unknown;
+  const who = unknown.length === 1 ? first : `${unknown.length} workloads, such as ${first}`;
+  return `always-accept ports are unknown for ${who}: no agent report is available`;
+}
+
+function parsePorts(text: string): PortRange[] {
+  return [...new Set(text.split(","))].flatMap((entry) => {
+    const parsed = parseProtocolPorts(entry);
+    if (typeof parsed === "string") return [];
+    const { protocol, ports } = parsed;
+    return (ports.length === 0 ? [ALL_PORTS] : ports).map((span) => ({ protocol, ...span }));
+  });
+}

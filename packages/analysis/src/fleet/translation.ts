@@ -1,0 +1,105 @@
+/** Resolves a ClusterIP or a route's virtual address to the endpoints that the rules see. */
+
+import { endpointText, readServed } from "@ringwall/engine";
+import { type Configuration, containsCidr, effectiveWorkloads, groupBy } from "@ringwall/policy";
+import { inboundTags, RouteIndex, select, selectorMatches } from "@ringwall/routes";
+import {
+  assignVirtualAddresses,
+  VIRTUAL_V4_CIDR,
+  VIRTUAL_V6_CIDR,
+} from "@ringwall/routes/virtual-addresses";
+import { protocolName } from "@ringwall/wire";
+import { hostRoute, isV6 } from "../connections/address-classes.ts";
+import { dataplaneOf } from "../connections/route-moves.ts";
+import type { ConnectionQuery } from "../explain/connection-paths.ts";
+import { ExplainError } from "../explain/resolve-ends.ts";
+import type { FleetModel } from "./fleet-model.ts";
+
+/** A workload, address and port to which a connection may be sent. */
+export interface ServiceTarget {
+  readonly workload: string;
+  readonly address: string;
+  readonly port: number;
+}
+
+interface Translation {
+  readonly service: string;
+  readonly endpoints: readonly ServiceTarget[];
+}
+
+/**
+ * Returns the service and endpoints behind the dialled address, or undefined if it is not
+ * translated. Throws ExplainError if it is a service's address, but no endpoint is known.
+ */
+export function translate(
+  configuration: Configuration,
+  fleet: FleetModel,
+  query: ConnectionQuery,
+): Translation | undefined {
+  const to = hostRoute(query.to);
+  if (to === undefined || fleet.recordOf(to) !== undefined) return undefined;
+  const found =
+    throughRoute(configuration, fleet, { ...query, to }) ??
+    throughClusterIp(fleet, { ...query, to });
+  const refuse = (service: string, why: string) =>
+    new ExplainError("address", `${query.to} is the address of the service ${service}, ${why}`);
+  if (found === undefined) {
+    const [, service] =
+      Object.entries(fleet.selectorlessServices).find(([ip]) => hostRoute(ip) === to) ?? [];
+    if (service === undefined) return undefined;
+    throw refuse(service, "which has no selector; ask about an endpoint's address and port");
+  }
+  const usable = found.endpoints.filter(({ address }) => isV6(address) === isV6(to));
+  if (usable.length === 0) throw refuse(found.service, "which has no ready endpoint for this port");
+  const distinct = groupBy(usable, (each) => JSON.stringify(each));
+  return { ...found, endpoints: [...distinct.values()].flatMap((same) => same.slice(0, 1)) };
+}
+
+function throughClusterIp(fleet: FleetModel, query: ConnectionQuery): Translation | undefined {
+  let service: string | undefined;
+  const endpoints: ServiceTarget[] = [];
+  for (const { id: workload, clusterPorts, addresses, rows } of fleet.records.values()) {
+    for (const each of clusterPorts) {
+      if (!each.addresses.some((address) => hostRoute(address) === query.to)) continue;
+      service = each.service;
+      const port = each.targetPort;
+      if (port === 0 || each.port !== query.port || each.protocol !== query.protocol) continue;
+      // A host-network pod has its node's addresses only in its rows.
+      const serving = [...addresses, ...rows.flatMap(({ address }) => address || [])];
+      endpoints.push(...serving.map((address) => ({ workload, address, port })));
+    }
+  }
+  return service === undefined ? undefined : { service, endpoints };
+}
+
+function throughRoute(
+  configuration: Configuration,
+  fleet: FleetModel,
+  { from, to, port, protocol }: ConnectionQuery,
+): Translation | undefined {
+  const id = fleet.networkOwnerOf(fleet.recordOf(from)?.id ?? "");
+  const isVirtual = containsCidr(isV6(to) ? VIRTUAL_V6_CIDR : VIRTUAL_V4_CIDR, to);
+  // A guest has no routes.
+  if (!isVirtual || fleet.hosts.has(id)) return undefined;
+  const everyone = effectiveWorkloads(configuration, fleet.workloads);
+  const caller = everyone.find(({ workload }) => workload.id === id);
+  const assigned = assignVirtualAddresses(everyone.flatMap(({ outbounds }) => outbounds));
+  const service = caller?.outbounds.find(
+    (name) => hostRoute(assigned.get(name)?.[isV6(to) ? "v6" : "v4"] ?? "") === to,
+  );
+  if (caller === undefined || service === undefined) return undefined;
+  const route = select(dataplaneOf(caller), new RouteIndex(configuration.routes)).get(service);
+  const splits = route?.split.filter(({ weight }) => weight > 0) ?? [];
+  const endpoints = everyone.flatMap(({ workload, labels }) =>
+    readServed(workload).rows.flatMap(({ row, endpoints }) => {
+      const own = inboundTags(row.service, labels, row.metadata);
+      if (!splits.some(({ tags }) => selectorMatches(tags, own))) return [];
+      return (row.address ? [row.address] : workload.addresses)
+        .filter((address) =>
+          endpoints.includes(endpointText(protocolName(protocol), address, port)),
+        )
+        .map((address) => ({ workload: workload.id, address, port }));
+    }),
+  );
+  return { service, endpoints };
+}

@@ -57,6 +57,7 @@ export function compileRuleset(
     chains: [...compiled.chains, ...fixedChains(policy.mode, layout, options), ...routes.chains],
     hasDenyOrPass: layout.hasDenyOrPass,
     rules: compiled.rules,
+    ruleChains: compiled.chains,
     ruleIds: compiled.ruleIds,
   };
 }

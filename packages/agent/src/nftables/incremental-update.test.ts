@@ -44,6 +44,12 @@ describe("planIncrementalUpdate, when only peers change", () => {
     expect([scope, gone >= 0, gone < come]).toEqual(["elements", true, true]);
   });
 
+  it("does not build the chains again", () => {
+    const from = compileRuleset(policy({ a: MANY }), {});
+    const update = planIncrementalUpdate(policy({ a: MANY.slice(1) }), {}, from);
+    expect(update?.ruleset.ruleChains).toBe(from.ruleChains);
+  });
+
   it("keeps a set that loses its last member", () => {
     const { script, scope } = step({ a: ["10.0.0.1/32"] }, { a: [] }) ?? {};
     expect(script).toContain("delete element inet ringwall r0_hosts4");

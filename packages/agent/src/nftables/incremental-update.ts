@@ -26,9 +26,9 @@ export function planIncrementalUpdate(
   options: CompileOptions,
   from: Ruleset,
 ): IncrementalUpdate | undefined {
-  const { rules, addressSets } = from;
+  const { rules, ruleChains, addressSets } = from;
   const keep = new Set(addressSets.map(({ name }) => name));
-  const alike = compileRuleset(policy, options, { rules, keep });
+  const alike = compileRuleset(policy, options, { rules, ruleChains, keep });
   if (isSameStructure(from, alike)) {
     const update = planUpdate(from, alike);
     if (update !== undefined && !isMostOf(update, alike)) return { ...update, ruleset: alike };

@@ -20,6 +20,8 @@ export interface PolicyRule extends Pick<BodyRule, "direction" | "action" | "tie
   readonly id: string;
   readonly peers: readonly string[];
   readonly comment: string;
+  /** Equal for rules that differ only in their peers. */
+  readonly shape: string;
   /** Alternative matches for protocol and port. None if the rule covers nothing in that family. */
   readonly matches: Readonly<Record<Family, readonly string[]>>;
   /** Alternative matches for a connection to a published port. */
@@ -60,6 +62,7 @@ const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
     tier,
     order,
     peers,
+    shape: JSON.stringify([id, direction, action, tier, traffic]),
     comment: toNftComment(id),
     matches: { ip: matches("ip"), ip6: matches("ip6") },
     published: { ip: published("ip"), ip6: published("ip6") },

@@ -33,6 +33,8 @@ export interface RuleChains {
 /** The previous compilation, used to keep the set names of surviving rules stable. */
 export interface PreviousCompilation {
   readonly rules: ReadonlyMap<string, CompiledRule>;
+  /** The chains of `rules`, which are reused if only peers have changed. */
+  readonly ruleChains?: readonly Chain[];
   /**
    * Names of sets to keep even when empty, so that peers can be removed and added without changing
    * any chain. If absent, a rule keeps its sets only when its peers are unchanged.
@@ -54,13 +56,9 @@ const NO_PREVIOUS: PreviousCompilation = { rules: new Map() };
  */
 export function compileRuleChains(
   policyRules: readonly PolicyRule[],
-  { hasOutbound, hasDenyOrPass }: Layout,
-  { rules: before, keep }: PreviousCompilation = NO_PREVIOUS,
+  layout: Layout,
+  { rules: before, ruleChains, keep }: PreviousCompilation = NO_PREVIOUS,
 ): RuleChains {
-  const tiered = (path: PacketPath) => tieredPath(path, hasDenyOrPass ? loadGuardRules(path) : []);
-  const input = tiered(PATHS.input);
-  const published = tiered(PATHS.published);
-  const output = tiered(PATHS.output);
   const addressSets: AddressSet[] = [];
   const rules = new Map<string, CompiledRule>();
   const ruleIds = new Map<string, string>();
@@ -72,21 +70,57 @@ export function compileRuleChains(
     const known = before.get(id);
     // A change to a pass rule can both open and close, so no order of in-place changes is safe.
     const mayChangeInPlace = keep !== undefined && action !== RuleAction.PASS;
-    const keepsSets = known !== undefined && (mayChangeInPlace || isSame(known.peers, peers));
+    const keepsSets = known !== undefined && (mayChangeInPlace || isSame(known.rule.peers, peers));
     const number = keepsSets ? known.number : next++;
-    rules.set(id, { number, peers });
-    const isOutbound = rule.direction === RuleDirection.OUTBOUND;
-    const add = (isOutbound ? output : input).begin(rule, number);
-    const addPublished = isOutbound ? undefined : published.begin(rule, number);
-    const cover = peerCover(peers, id, known?.peers);
+    const sets: CompiledRule["sets"][number][] = [];
+    rules.set(id, { number, rule, sets });
+    const cover = peerCover(peers, id, known?.rule.peers);
     for (const { key, family, type, interval } of SET_KINDS) {
       const name = `r${number}_${key}`;
       const elements = cover[key];
       const matches = rule.matches[family];
       if (matches.length === 0 || (elements.length === 0 && keep?.has(name) !== true)) continue;
       addressSets.push({ name, type, interval, elements, action });
+      sets.push({ name, family });
+    }
+  }
+  if (layout.hasDenyOrPass) addressSets.push(...LOAD_GUARD_SETS);
+  const compiled = [...rules.values()];
+  const isReusable = ruleChains !== undefined && hasSameChains([...before.values()], compiled);
+  const chains = isReusable ? ruleChains : buildChains(compiled, layout);
+  return { chains, addressSets, rules, ruleIds };
+}
+
+function hasSameChains(before: readonly CompiledRule[], after: readonly CompiledRule[]): boolean {
+  return (
+    before.length === after.length &&
+    after.every(({ number, rule, sets }, at) => {
+      const former = before[at];
+      return (
+        former?.number === number &&
+        former.rule.shape === rule.shape &&
+        former.sets.length === sets.length &&
+        sets.every(({ name }, index) => name === former.sets[index]?.name)
+      );
+    })
+  );
+}
+
+function buildChains(
+  rules: readonly CompiledRule[],
+  { hasOutbound, hasDenyOrPass }: Layout,
+): Chain[] {
+  const tiered = (path: PacketPath) => tieredPath(path, hasDenyOrPass ? loadGuardRules(path) : []);
+  const input = tiered(PATHS.input);
+  const published = tiered(PATHS.published);
+  const output = tiered(PATHS.output);
+  for (const { rule, number, sets } of rules) {
+    const isOutbound = rule.direction === RuleDirection.OUTBOUND;
+    const add = (isOutbound ? output : input).begin(rule, number);
+    const addPublished = isOutbound ? undefined : published.begin(rule, number);
+    for (const { name, family } of sets) {
       const peer = `${family} ${isOutbound ? "daddr" : "saddr"} @${name}`;
-      for (const match of matches) add(joinRule(peer, match));
+      for (const match of rule.matches[family]) add(joinRule(peer, match));
       if (addPublished === undefined) continue;
       for (const dialled of rule.published[family]) {
         addPublished(joinRule(peer, dialled));
@@ -96,9 +130,8 @@ export function compileRuleChains(
       }
     }
   }
-  if (hasDenyOrPass) addressSets.push(...LOAD_GUARD_SETS);
   const paths = hasOutbound ? [input, published, output] : [input, published];
-  return { chains: paths.flatMap((path) => path.chains()), addressSets, rules, ruleIds };
+  return paths.flatMap((path) => path.chains());
 }
 
 /** Collects the chains that evaluate rules on one packet path. */

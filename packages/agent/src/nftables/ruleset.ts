@@ -1,5 +1,6 @@
-import type { Table } from "@ringwall/nftables";
+import type { Chain, Family, Table } from "@ringwall/nftables";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
+import type { PolicyRule } from "./policy-rules.ts";
 
 /** The table that holds the policy. Applying a policy changes no other table. */
 export const TABLE = "inet ringwall";
@@ -91,7 +92,8 @@ export function modeOfComment(comment: string): EnforcementMode {
 export interface CompiledRule {
   /** Number used in the names of the rule's sets, and of its section if it starts one. */
   readonly number: number;
-  readonly peers: readonly string[];
+  readonly rule: PolicyRule;
+  readonly sets: readonly { readonly name: string; readonly family: Family }[];
 }
 
 /** A compiled policy. */
@@ -101,6 +103,8 @@ export interface Ruleset extends Table {
   readonly hasDenyOrPass: boolean;
   /** Policy rules by id. */
   readonly rules: ReadonlyMap<string, CompiledRule>;
+  /** The chains that hold the policy rules. */
+  readonly ruleChains: readonly Chain[];
   /** Maps each comment in the chains of policy rules to its rule id. */
   readonly ruleIds: ReadonlyMap<string, string>;
 }

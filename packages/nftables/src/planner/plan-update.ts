@@ -78,8 +78,8 @@ export function planUpdate(from: Table, to: Table): TableUpdate | undefined {
   const last = [...(steps.pop() ?? []), ...replacements(to, unordered)];
   // The digest changes last, so that the table never claims a policy that it has only in part.
   if (from.body !== to.body) {
-    last.push(`delete chain ${name} ${BODY_CHAIN}${from.body}`);
-    last.push(`add chain ${name} ${BODY_CHAIN}${to.body}`);
+    const marker = `chain ${name} ${BODY_CHAIN}`;
+    last.unshift(`delete ${marker}${from.body}`, `add ${marker}${to.body}`);
   }
   const elements = [...reachable, ...unreachable].reduce(
     (sum, { added, removed }) => sum + added.length + removed.length,

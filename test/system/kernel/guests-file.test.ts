@@ -4,8 +4,10 @@ import { join } from "node:path";
 import { run } from "@ringwall/cli";
 import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { AGENT_KEY, eventually } from "@ringwall/testkit";
+import { StatusReason, type WorkloadStatus } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { FaultyNft } from "../../resilience/faults/faulty-nft.ts";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
@@ -37,8 +39,8 @@ kernelSuite("an agent with --guests", () => {
   const file = () => join(directory, "guests.yaml");
   const listWeb = (address: string) => writeFile(file(), `db: ${ADDRESSES.db}\nweb: ${address}\n`);
 
-  function startAgent(): void {
-    const args = ["--guests", file(), "--addresses", host.address()];
+  function startAgent(...more: string[]): void {
+    const args = ["--guests", file(), "--addresses", host.address(), ...more];
     agent = new AgentProcess(host.host, {
       stateDir: join(directory, "state"),
       natsUrl: BUS_URLS.v4,
@@ -82,6 +84,14 @@ kernelSuite("an agent with --guests", () => {
   const statusHas = (text: string) =>
     eventually(`/status has ${text}`, guestStatus, (found) => found.includes(text), DEADLINE_MS);
 
+  const awaitStatus = (id: string, what: string, holds: (status: WorkloadStatus) => boolean) =>
+    eventually(
+      `${id} ${what}`,
+      () => plane.operator.statuses(),
+      (all) => all.some((status) => status.workload === id && holds(status)),
+      DEADLINE_MS,
+    );
+
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), "ringwall-guests-"));
     plane = await ControlPlane.start();
@@ -117,6 +127,26 @@ kernelSuite("an agent with --guests", () => {
     await expectCalls("open", "silent");
     await listWeb(ADDRESSES.second);
     await expectCalls("silent", "open");
+  });
+
+  it("restores a deleted table, and reports the repair to the control plane", async () => {
+    await host.nft("delete", "table", "inet", "ringwall_guests");
+    await awaitStatus("hv", "reports drift", ({ driftCount }) => driftCount > 0n);
+    await expectCalls("silent", "open");
+  });
+
+  it("parks a policy with a peer that nft refuses, and keeps the previous one", async () => {
+    const nft = await FaultyNft.make(directory);
+    await nft.refuse(host.address());
+    await agent.stop();
+    // Frequent checks reinstall the previous policy, which must not hide the refusal.
+    startAgent("--nft", nft.path, "--drift-interval-ms", "2000");
+    await allSynced();
+    await ringwall("label", "hv", "role=web");
+    await awaitStatus("db", "is parked", ({ reason }) => reason === StatusReason.PARKED);
+    await expectCalls("silent", "open");
+    await ringwall("label", "hv", "role=hv");
+    await allSynced();
   });
 
   it("keeps the rules when the file is invalid, also across a restart", async () => {

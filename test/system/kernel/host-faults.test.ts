@@ -1,6 +1,6 @@
 import { rm } from "node:fs/promises";
 import { eventually } from "@ringwall/testkit";
-import { AgentState, type WorkloadStatus } from "@ringwall/wire";
+import { AgentState, StatusReason, type WorkloadStatus } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
 import { GuardedEstate, type Probe } from "../../resilience/faults/guarded-estate.ts";
 import type { GuardedHost } from "../../resilience/faults/guarded-host.ts";
@@ -89,7 +89,8 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
     await estate.settled("after");
     await host.nft.refuse("10.1.0.2");
     await estate.declare("before");
-    const parked = await degraded("parked: Error: refused");
+    const parked = await status("it is parked", ({ reason }) => reason === StatusReason.PARKED);
+    expect(parked?.cause).toContain("Error: refused");
     expect(parked?.parkedDigests).toHaveLength(1);
     expect(await isOpen()).toBe(false);
     await host.nft.mend();

@@ -96,8 +96,9 @@ export class NftablesGuestBackend implements GuestBackend {
       const refused = await this.#classifier.confirm(errorText, () => this.#findRejected(source));
       return new Map(refused.map(({ digest, detail }) => [digest, detail]));
     }
+    // A body that was already installed says nothing about a refused one of the same shape.
+    for (const body of this.#newBodies(source)) this.#classifier.recordAccepted(shapeOf(body));
     this.#table = table;
-    for (const body of bodiesOf(source)) this.#classifier.recordAccepted(shapeOf(body));
     await this.#connections.update(table.bindings);
     return NONE_REFUSED;
   }
@@ -169,14 +170,18 @@ export class NftablesGuestBackend implements GuestBackend {
     return new FormerConnections(this.#options.conntrack ?? ["conntrack"], holders);
   }
 
-  /** Checks each new body alone. */
-  async #findRejected(source: GuestTable): Promise<RejectedBody[]> {
+  /** Returns the bodies that the installed table lacks. */
+  #newBodies(source: GuestTable): GuestBody[] {
     const accepted = new Set(
       this.#table && bodiesOf(this.#table.source).map(({ digest }) => digest),
     );
-    const suspects = bodiesOf(source).filter(({ digest }) => !accepted.has(digest));
+    return bodiesOf(source).filter(({ digest }) => !accepted.has(digest));
+  }
+
+  /** Checks each new body alone. */
+  async #findRejected(source: GuestTable): Promise<RejectedBody[]> {
     const rejected: RejectedBody[] = [];
-    for (const body of suspects) {
+    for (const body of this.#newBodies(source)) {
       const { ok, errorText } = await this.#check([body]);
       if (!ok) rejected.push({ key: shapeOf(body), digest: body.digest, detail: errorText });
     }

@@ -137,7 +137,10 @@ function hookChains(): Chain[] {
   const answer = "tcp flags & (syn | ack) == (syn | ack) ";
   return [
     regularChain(SOCKET_CHAIN, []),
-    regularChain("vital", [...ESSENTIAL_TRAFFIC.map(({ match }) => `${match} accept`)]),
+    regularChain(
+      "vital",
+      ESSENTIAL_TRAFFIC.map(({ match }) => `${match} accept`),
+    ),
     regularChain("begun", [
       SKIP_OLDER,
       `meta l4proto != ${L4.tcp} jump vital`,
@@ -148,7 +151,7 @@ function hookChains(): Chain[] {
       'ct state new,untracked iif != "lo" jump begun',
       `${LONG_LIVED} iif != "lo" jump begun`,
     ]),
-    baseChain("output", "filter + 1", [...byFamily("to", `${answer}oif != "lo" `)]),
+    baseChain("output", "filter + 1", byFamily("to", `${answer}oif != "lo" `)),
     ADDRESSED_CHAIN,
     baseChain("forward", "filter - 1", [
       ...[L4.tcp, L4.udp].map(

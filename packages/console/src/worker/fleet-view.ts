@@ -83,7 +83,7 @@ export class FleetView {
   get holders(): ReadonlyMap<string, readonly string[]> {
     const { estate } = this;
     if (estate === undefined) return new Map();
-    return this.memoize("holders", this.rulesStamp, () => {
+    return this.cached("holders", this.rulesStamp, () => {
       const holders = new Map<string, string[]>();
       for (const { workload } of estate.workloads) {
         if (workload.presence === "expired") continue;
@@ -106,7 +106,7 @@ export class FleetView {
   get estate(): FleetSnapshot | undefined {
     const records = this.#live.workloads.value;
     if (records === undefined) return undefined;
-    return this.memoize("estate", this.rulesStamp, () => {
+    return this.cached("estate", this.rulesStamp, () => {
       const known = this.#live.configuration.value ?? NO_CONFIGURATION;
       const workloads = [...records.byId.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
       return {
@@ -122,7 +122,7 @@ export class FleetView {
   get reach(): Reachability | undefined {
     const estate = this.ruled;
     if (estate === undefined) return undefined;
-    return this.memoize("reach", this.rulesStamp, () => {
+    return this.cached("reach", this.rulesStamp, () => {
       const specs = estate.workloads.map(({ workload }) => workload);
       return new Reachability(estate.configuration, specs, this.model);
     });
@@ -132,7 +132,7 @@ export class FleetView {
   get members(): readonly FleetMember[] | undefined {
     const { estate } = this;
     if (estate === undefined) return undefined;
-    return this.memoize("members", this.stamp, () => {
+    return this.cached("members", this.stamp, () => {
       const areKnown = this.areStatesKnown;
       const states = areKnown ? this.#live.states.value : undefined;
       const isConfigured = this.#live.configuration.value !== undefined;
@@ -183,7 +183,7 @@ export class FleetView {
 
   /** The model of the workloads and agent states that are known. */
   get model(): FleetModel {
-    return this.memoize("model", this.stamp, () => {
+    return this.cached("model", this.stamp, () => {
       const states = this.areStatesKnown ? this.#live.states.value : undefined;
       const services = this.#live.workloads.value?.selectorlessServices;
       return new FleetModel(this.estate?.registry.workloads ?? [], states?.values(), services);
@@ -193,10 +193,10 @@ export class FleetView {
   /** Cache key that changes only when the always-accept ports or the number of guests do. */
   get alwaysAcceptStamp(): number {
     const { alwaysAccept, unknown, hosts } = this.model;
-    const key = this.memoize("always-accept", this.stamp, () =>
+    const key = this.cached("always-accept", this.stamp, () =>
       JSON.stringify([[...alwaysAccept], unknown, hosts.size]),
     );
-    return this.memoize("always-accept-stamp", key, () => ++this.#alwaysAcceptChanges);
+    return this.cached("always-accept-stamp", key, () => ++this.#alwaysAcceptChanges);
   }
 
   /** True if agent states are current, or are shown as timestamped old data. */
@@ -208,8 +208,8 @@ export class FleetView {
     );
   }
 
-  /** Memoizes `work` under `name`, and recomputes it when `key` changes. */
-  memoize<Value>(name: string, key: string, work: () => Value): Value {
+  /** Caches `work` under `name`, and recomputes it when `key` changes. */
+  cached<Value>(name: string, key: string, work: () => Value): Value {
     const known = this.#cache.get(name);
     // The cast is safe because each name is always used with the same computation.
     if (known?.key === key) return known.value as Value;

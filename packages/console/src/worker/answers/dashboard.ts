@@ -94,7 +94,7 @@ export async function sampleAnswer(operator: Operator): Promise<boolean> {
 
 /** An application is split by `env`, and its groups by `role`, if the fleet has those labels. */
 function groupingOf(fleetView: FleetView, wanted: string) {
-  const keys = fleetView.memoize("application-keys", fleetView.rulesStamp, () => {
+  const keys = fleetView.cached("application-keys", fleetView.rulesStamp, () => {
     const all = new Set(fleetView.estate?.workloads.flatMap(({ labels }) => Object.keys(labels)));
     return [...all].filter((key) => !isRevisionLabel(key)).sort(compareBytes);
   });

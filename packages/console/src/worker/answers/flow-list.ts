@@ -159,7 +159,7 @@ export function tableRows(
   isWanted: FlowMatcher,
 ): FlowTableRow[] {
   const { live, fleetView } = sources;
-  const names = fleetView.memoize("rule-names", `${live.configuration.stamp}`, () => {
+  const names = fleetView.cached("rule-names", `${live.configuration.stamp}`, () => {
     const known = live.configuration.value;
     return known === undefined ? new Map<string, string>() : ruleNames(known.configuration);
   });
@@ -191,7 +191,7 @@ export function tableRows(
 /** The record holds the rules' verdict and no mode, so the workload's current mode decides. */
 function denialText({ live, fleetView }: FlowSources, workload: string): FlowVerdictText {
   if (live.isReading || !fleetView.areStatesKnown) return "not allowed";
-  const modes = fleetView.memoize(
+  const modes = fleetView.cached(
     "modes",
     fleetView.stamp,
     () => new Map(fleetView.members?.map(({ id, mode }) => [id, mode])),

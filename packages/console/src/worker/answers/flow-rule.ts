@@ -35,7 +35,7 @@ export function flowRuleAnswer(
   const [row] = tableRows(sources, loaded, workload, isWanted);
   if (row === undefined) throw new OperatorError("refused", NOT_RECORDED);
   const key = JSON.stringify([sources.fleetView.rulesStamp, loaded.span, ask]);
-  const rule = sources.fleetView.memoize("flow-rule", key, () =>
+  const rule = sources.fleetView.cached("flow-rule", key, () =>
     ruleForFlow({
       table: loaded.table,
       span: loaded.span,

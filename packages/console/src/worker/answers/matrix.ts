@@ -144,7 +144,7 @@ function alwaysAcceptNotes(fleetView: FleetView, columns: readonly MatrixSide[])
 
 function viewOf(fleetView: FleetView, reach: Reachability, query: MatrixQuery): MatrixView {
   const key = `${matrixCacheKey(fleetView, query)} ${matrixKey(query)}`;
-  return fleetView.memoize("matrix", key, () => {
+  return fleetView.cached("matrix", key, () => {
     const { configuration } = fleetView.estate ?? {};
     if (configuration === undefined) return { rows: [], columns: [], cells: [] };
     return matrixView(reach, configuration, registered(fleetView), {

@@ -151,7 +151,7 @@ function documentIssues(live: LiveFleet, fleetView: FleetView): Issue[] {
   const configuration = live.configuration.value;
   if (estate === undefined || configuration === undefined) return [];
   if (live.workloads.value?.isWhole !== true) return [];
-  return fleetView.memoize("documentNeeds", fleetView.rulesStamp, () => {
+  return fleetView.cached("documentNeeds", fleetView.rulesStamp, () => {
     const waits = pendingCommitText(configuration.tree.waiting);
     const kept = estate.workloads.filter(({ modeOrigin }) => modeOrigin.kind === "kept");
     const views = workloadViews({ ...estate, workloads: kept }, []);

@@ -16,7 +16,7 @@ export function workloadsAnswer(
   const { members } = fleetView;
   if (members === undefined) return undefined;
   const { filter, problem } = readFilter(text);
-  const matched = fleetView.memoize("matched", `${fleetView.stamp} ${text}`, () =>
+  const matched = fleetView.cached("matched", `${fleetView.stamp} ${text}`, () =>
     filterMembers(members, filter),
   );
   checkWorkloadLimit(matched.length);

@@ -1,3 +1,4 @@
+export { asObject } from "./workloads/json.ts";
 export {
   type KubernetesChanges,
   KubernetesModel,

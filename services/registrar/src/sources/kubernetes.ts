@@ -1,5 +1,5 @@
 import { setImmediate } from "node:timers/promises";
-import { KubernetesModel } from "@ringwall/kubernetes";
+import { asObject, KubernetesModel } from "@ringwall/kubernetes";
 import type { ReportWorkloadRequest } from "@ringwall/wire";
 import { type ClusterEvent, KINDS, type Kind } from "./cluster.ts";
 import { followCluster } from "./cluster-feed.ts";
@@ -184,12 +184,10 @@ class KubernetesSync {
   #changed({ type, object }: ClusterEvent): void {
     if (type === "DELETED") this.#model.delete(object);
     else this.#model.put(object);
+    // A service without a selector changes the index but no pod.
+    if (asObject(object).kind === "Service") this.#writer.wake();
     if (this.#unlisted.size === 0 && this.#flushTimer === undefined && !this.#signal.aborted) {
-      this.#flushTimer = setTimeout(() => {
-        this.#flush();
-        // A service without a selector changes the index but no pod.
-        this.#writer.wake();
-      }, BATCH_WINDOW_MS);
+      this.#flushTimer = setTimeout(() => this.#flush(), BATCH_WINDOW_MS);
     }
   }
 

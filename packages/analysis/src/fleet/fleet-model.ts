@@ -45,12 +45,12 @@ export class FleetModel {
     this.statuses = new Map(Array.from(statuses, (status) => [status.workload, status]));
     this.selectorlessServices = selectorlessServices;
     this.hosts = new Map(records.flatMap(({ id, host }) => (host === "" ? [] : [[id, host]])));
-    // A guest has no exempt ports.
+    // A guest has no exempt ports, and a host-network pod has its node's.
     const others = records.filter(({ host }) => host === "");
     const reported = (fact: string): ExemptPorts =>
       new Map(
         others.flatMap(({ id }) => {
-          const text = this.statuses.get(id)?.facts[fact];
+          const text = this.statuses.get(this.networkOwnerOf(id))?.facts[fact];
           return text === undefined ? [] : [[id, parsePorts(text)]];
         }),
       );
@@ -98,7 +98,7 @@ export class FleetModel {
   }
 }
 
-/** The model that adds nothing to the rules. Commits are refused by it, as agents can lie. */
+/** The model that adds nothing to the rules. Commit checks use it, because an agent can lie. */
 export const RULES_ONLY: FleetModel = new FleetModel([]);
 
 /** The warning for workloads whose always-accept ports are unknown. */

@@ -12,6 +12,7 @@ import {
 import { describe, expect, it } from "vitest";
 import { createTestFleet } from "../testing/test-fleet.ts";
 import { connectionAnswer } from "./explain.ts";
+import { cellAnswer } from "./matrix.ts";
 import { reachNote } from "./workload.ts";
 
 type Status = MessageInitShape<typeof WorkloadStatusSchema>;
@@ -114,6 +115,8 @@ describe("a connection from a pod to a host", () => {
     const { fleetView, verdict } = fleet();
     expect(verdict("shop_proxy", "db", "5432/tcp")).toMatchObject({ by: "rule" });
     expect(verdict("db", "shop_proxy", "22/tcp")).toMatchObject({ by: "always-accept" });
+    const cell = { by: "id", callers: "", called: "", from: "db", to: "shop_proxy" };
+    expect(cellAnswer(fleetView, cell)?.alwaysAccept.join()).toContain("22/tcp");
     expect(fleetView.members?.find(({ id }) => id === "shop_proxy")?.state).toBe("SYNCED");
   });
 });

@@ -118,19 +118,19 @@ export const DELIVERY: readonly Mutation[] = [
     description: "every nft failure is treated as a rejection of the ruleset",
     patches: [
       {
-        file: `${AGENT}/backend/run-nft.ts`,
+        file: "packages/nftables/src/driver/run-nft.ts",
         find: "  return trouble === undefined\n",
         replace: "  return trouble !== null\n",
       },
       {
-        file: `${AGENT}/backend/refusal-classifier.ts`,
+        file: "packages/nftables/src/driver/refusal-classifier.ts",
         find: "    if (!probe.ok)",
         replace: "    if (probe === undefined)",
       },
       {
-        file: `${AGENT}/backend/refusal-classifier.ts`,
-        find: "    if (nowMs - sinceMs < REFUSAL_CONFIRM_MS) {",
-        replace: "    if (nowMs < sinceMs) {",
+        file: "packages/nftables/src/driver/refusal-classifier.ts",
+        find: ">= REFUSAL_CONFIRM_MS",
+        replace: ">= 0",
       },
     ],
   },

@@ -1,6 +1,6 @@
 import { childTrace } from "@ringwall/actor";
 import { schemaLevelOf } from "@ringwall/rendered";
-import { type CommitPosition, isLaterCommit } from "@ringwall/streams";
+import { type CommitPosition, isStillEnforced } from "@ringwall/streams";
 import { AgentState, EnforcementMode, StatusReason } from "@ringwall/wire";
 import type { Body, BodyCache } from "../content/body-cache.ts";
 import type { DeltaCache } from "../content/delta-cache.ts";
@@ -299,9 +299,8 @@ export class Reconciler {
     if (member.link !== undefined && hasEarlierInstance(member, logs)) return false;
     const enforces = sync.enforces || sync.pending.some((push) => push.enforces);
     const weakened = logs.config.weakenedBy(agent.workload);
-    return (
-      enforces && WEAKER.has(policy.mode) && !isLaterCommit(weakened, this.#enforcedAt(member))
-    );
+    if (!enforces || !WEAKER.has(policy.mode)) return false;
+    return isStillEnforced({ enforced: true, enforcedAt: this.#enforcedAt(member) }, weakened);
   }
 
   #enforcedAt({ sync }: Member): CommitPosition | undefined {

@@ -32,6 +32,11 @@ export interface RecordedCaller {
  */
 export type RecordedOutcome = "same" | "closed" | "unclear";
 
+interface RecordedVerdict {
+  readonly allowed: boolean;
+  readonly rule: string;
+}
+
 interface CachedGroup extends RuleGroup {
   /** Cache of the address classes that lose access on each port that a flow may have used. */
   readonly closed: Map<number, readonly MemberTest[]>;
@@ -58,6 +63,7 @@ const MATCH_ALL: MemberTest = () => true;
 export class RecordedConnections {
   readonly #fleet: ComparedFleet;
   readonly #called: ReadonlyMap<string, CachedGroup>;
+  readonly #verdicts = new Map<string, RecordedVerdict | undefined>();
   readonly #isV6: readonly boolean[];
   readonly #members: readonly (readonly number[])[];
 
@@ -151,13 +157,17 @@ export class RecordedConnections {
     party: number,
     protocol: Protocol | undefined,
     port: number | undefined,
-  ): { readonly allowed: boolean; readonly rule: string } | undefined {
+  ): RecordedVerdict | undefined {
+    const key = `${way} ${this.profileOf(workload)} ${this.#members[party]} ${protocol} ${port}`;
+    if (this.#verdicts.has(key)) return this.#verdicts.get(key);
     const { peers, decisions } = this.#decide(way, workload, party, protocol, port);
     const allowed = decisions.every((each) => each.allowed === peers);
-    if (peers === EMPTY || (!allowed && decisions.some((each) => each.allowed !== EMPTY)))
-      return undefined;
+    const isClear =
+      peers !== EMPTY && (allowed || decisions.every((each) => each.allowed === EMPTY));
     const step = decisions[0]?.steps.find(({ rule }) => rule.action !== RuleAction.PASS);
-    return { allowed, rule: step?.rule.id ?? "" };
+    const verdict = isClear ? { allowed, rule: step?.rule.id ?? "" } : undefined;
+    this.#verdicts.set(key, verdict);
+    return verdict;
   }
 
   /** Returns a number that workloads share if the same rules apply to them. */

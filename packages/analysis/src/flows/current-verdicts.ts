@@ -11,8 +11,12 @@ import type { ObservedFlow } from "./stored-day.ts";
 /** Returns a workload's flow with another verdict and rule. */
 export type FlowEvaluator = (workload: string, flow: ObservedFlow) => ObservedFlow;
 
-/** Workloads are evaluated in batches, so that one page of a listing does not cost a whole fleet. */
-const BATCH_SIZE = 500;
+/**
+ * The first batch of workloads is small, so that one page of a listing does not cost a whole fleet.
+ * Later ones grow, because each batch classifies its peers again.
+ */
+const FIRST_BATCH_SIZE = 1_000;
+const BATCH_GROWTH = 10;
 
 const AS_RECORDED: FlowEvaluator = (_, flow) => flow;
 
@@ -39,7 +43,7 @@ export function currentVerdicts(
     if (flow.verdict === FlowVerdict.ALWAYS_ACCEPTED) return flow;
     if (!batch.has(workload)) {
       const first = ids.indexOf(workload);
-      batch = new Set(ids.slice(first, first + BATCH_SIZE));
+      batch = new Set(ids.slice(first, first + (batch.size * BATCH_GROWTH || FIRST_BATCH_SIZE)));
       try {
         evaluate = batchEvaluator(configuration, byName, table, [...batch]);
       } catch (error) {

@@ -12,7 +12,8 @@ it("groupFlows treats constructor as an ordinary label key", () => {
   const party = { workload: "web", labels: { role: "web" } };
   table.put(dayRecord("db", DAY, [{ from: "10.0.0.1", port: 5432, party }]));
   const called = [{ id: "db", labels: { constructor: "acme" } }];
-  expect(groupFlows(table, called, SPAN, ["constructor"])).toMatchObject([
-    { caller: [""], callee: ["acme"], port: 5432 },
-  ]);
+  const steps = groupFlows(table, called, SPAN, ["constructor"]);
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  expect(step.value).toMatchObject([{ caller: [""], callee: ["acme"], port: 5432 }]);
 });

@@ -3,6 +3,8 @@ import type { FlowTable, Span } from "./flow-table.ts";
 import type { Source } from "./source.ts";
 import type { FlowView } from "./stored-day.ts";
 
+const WORKLOADS_PER_STEP = 500;
+
 type Labels = Readonly<Record<string, string>>;
 
 /** Connections between two groups to one port. */
@@ -19,16 +21,17 @@ export interface GroupedFlows {
 }
 
 /** Aggregates flows to these workloads by the label values of both ends, most connections first. */
-export function groupFlows(
+export function* groupFlows(
   table: FlowTable,
   called: Iterable<{ readonly id: string; readonly labels: Labels }>,
   span: Span,
   keys: readonly string[],
   view: FlowView = (_, flow) => flow,
-): readonly GroupedFlows[] {
+): Generator<void, readonly GroupedFlows[], void> {
   const groups = new Map<string, GroupedFlows>();
   const callers = new Map<Source, readonly string[]>();
-  for (const { id, labels } of called) {
+  for (const [at, { id, labels }] of [...called].entries()) {
+    if (at % WORKLOADS_PER_STEP === 0) yield;
     const callee = valuesOf(labels, keys);
     for (const recorded of table.flowsTo(id, span)) {
       const flow = view(id, recorded);

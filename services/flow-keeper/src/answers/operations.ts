@@ -1,9 +1,9 @@
-import { type Task, yieldToMailbox } from "@ringwall/actor";
+import type { Task } from "@ringwall/actor";
 import { deletedGuests, groupFlows, type Span } from "@ringwall/analysis";
 import { ApiFailure, type Operations } from "@ringwall/bus";
 import type { WorkloadFilter } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
-import { checkDraft } from "./check-draft.ts";
+import { checkDraft, finish } from "./check-draft.ts";
 import { createGapLookup } from "./evidence.ts";
 import { flowView, listFlows } from "./list-flows.ts";
 import type { QueryDeps } from "./query-deps.ts";
@@ -45,10 +45,10 @@ export function addFlowOperations(
     const table = deps.log.tables[outbound ? "outbound" : "inbound"];
     const calling = callers && new Set((yield* select(deps, callers, span)).map(({ id }) => id));
     const view = yield* flowView(deps, { table, selected, onlyNotAllowed });
-    const groups = groupFlows(table, selected, span, keys, (id, flow) =>
+    const steps = groupFlows(table, selected, span, keys, (id, flow) =>
       calling?.has(flow.source.party.workload) === false ? undefined : view(id, flow),
     );
-    yield* yieldToMailbox();
+    const groups = yield* finish(steps);
     const evidence = createGapLookup(table, deps, span);
     return {
       outbound,

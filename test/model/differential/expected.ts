@@ -17,7 +17,7 @@ export function headOf(head: OracleHead): Head {
   const { mode } = head;
   return head.kind === "body"
     ? { kind: "body", digest: head.digest, mode }
-    : { kind: "refused", reason: head.reason, mode };
+    : { kind: "refused", reason: head.reason, exceeded: head.exceeded, mode };
 }
 
 /** Fails unless two sets of objects are equal, byte for byte. */

@@ -13,12 +13,19 @@ const MOST = {
 /** Upper bound on the encoded size of one peer or endpoint. */
 const TEXT_BYTES = 100;
 
-/** Returns the first limit that the policy exceeds, worded as in a render batch, or undefined. */
+/** A limit that a policy exceeds. */
+export interface ExceededLimit {
+  readonly limit: keyof typeof MOST;
+  readonly actual: number;
+  readonly allowed: number;
+}
+
+/** Returns the first limit that the policy exceeds, or undefined. */
 export function refusalOf(
   mode: EnforcementMode,
   rules: readonly OracleRule[],
   routes: readonly OracleRoute[],
-): string | undefined {
+): ExceededLimit | undefined {
   const counts = rules.map(({ peerCidrs }) => peerCidrs.length);
   const total = counts.reduce((sum, count) => sum + count, 0);
   const endpoints = routes
@@ -34,8 +41,8 @@ export function refusalOf(
   );
 }
 
-function above(limit: keyof typeof MOST, actual: number): string | undefined {
-  return actual > MOST[limit] ? `${limit}: ${actual}, allowed are ${MOST[limit]}` : undefined;
+function above(limit: keyof typeof MOST, actual: number): ExceededLimit | undefined {
+  return actual > MOST[limit] ? { limit, actual, allowed: MOST[limit] } : undefined;
 }
 
 function policyBytes(

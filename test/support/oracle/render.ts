@@ -8,7 +8,7 @@ import {
   PeerSetSchema,
 } from "@ringwall/wire";
 import { effective } from "./inventory.ts";
-import { refusalOf } from "./limits.ts";
+import { type ExceededLimit, refusalOf } from "./limits.ts";
 import { type OracleRoute, routesOf, skippedRows } from "./routes.ts";
 import { type OracleRule, rulesOf } from "./rules.ts";
 
@@ -34,6 +34,7 @@ export interface OracleRefusal {
   readonly kind: "refused";
   readonly mode: ModeName;
   readonly reason: string;
+  readonly exceeded: ExceededLimit;
 }
 
 /** The reference renderer's result for a whole fleet. */
@@ -69,10 +70,10 @@ export function renderByDefinition(
     const { workload, mode } = member;
     const own = rules(member);
     const ownRoutes = routes(member);
-    const reason = refusalOf(MODES[mode], own, ownRoutes);
+    const exceeded = refusalOf(MODES[mode], own, ownRoutes);
     heads.set(
       workload.id,
-      reason === undefined
+      exceeded === undefined
         ? {
             kind: "body",
             mode,
@@ -80,7 +81,12 @@ export function renderByDefinition(
             orderedRules: own.filter(({ ordered }) => ordered !== undefined),
             ...encoder.encode(mode, own, ownRoutes),
           }
-        : { kind: "refused", mode, reason },
+        : {
+            kind: "refused",
+            mode,
+            exceeded,
+            reason: `${exceeded.limit}: ${exceeded.actual}, allowed are ${exceeded.allowed}`,
+          },
     );
   }
   return { heads, skippedRows: skippedRows(members) };

@@ -1,14 +1,13 @@
 import { OperatorError } from "@ringwall/client";
 import { CommanderError } from "commander";
 import { EXIT_CODES, ExitStatus, fromLab } from "./errors.ts";
-import { Out } from "./output/out.ts";
-import type { CommandContext } from "./session.ts";
+import { Out, type OutOptions } from "./output/out.ts";
 
 /** Prints the error that ended a run, unless it is printed already, and returns the exit code. */
 export function reportFailure(
   error: unknown,
   argv: readonly string[],
-  context: CommandContext,
+  context: Pick<OutOptions, "stdout" | "stderr" | "environment">,
 ): number {
   if (error instanceof ExitStatus) return error.exitCode;
   const json = argv.includes("--json");

@@ -146,12 +146,12 @@ export class Engine {
 
   /** Returns the workloads in the scope of any added, removed or changed ruleset. */
   *#rescoped(): Generator<void, readonly number[]> {
-    const { book, labels, lists, roles } = this.#state;
+    const { rulesetStore, labels, lists, roles } = this.#state;
     const { sets } = roles;
     const found: number[] = [];
     this.#rescopedSets.clear();
     const pause = new YieldBudget(MOVES_PER_STEP);
-    for (const scope of book.takeTouchedScopes()) {
+    for (const scope of rulesetStore.takeTouchedScopes()) {
       if (pause.isDue(1 + labels.setCount(scope))) yield;
       for (let index = labels.setCount(scope) - 1; index >= 0; index--) {
         const set = labels.setAt(scope, index);

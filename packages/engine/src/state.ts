@@ -1,4 +1,4 @@
-import type { Configuration, ConfigurationEdits } from "@ringwall/policy";
+import type { Configuration, ConfigurationEdits, WorkloadSpec } from "@ringwall/policy";
 import { WireWriter } from "@ringwall/rendered";
 import { routeName } from "@ringwall/routes";
 import { Bodies } from "./bodies/bodies.ts";
@@ -32,8 +32,8 @@ interface Comparison {
 }
 
 /**
- * All engine state, from labels and addresses up to rendered classes. The components reach each
- * other through this object.
+ * All engine state, from labels and addresses up to rendered classes. Each component depends
+ * on those declared before it, and reaches later ones only through the three callbacks below.
  */
 export class EngineState {
   readonly texts = new StringInterner();
@@ -42,22 +42,22 @@ export class EngineState {
   readonly writer = new WireWriter();
   readonly inventory = new Inventory(this.labels);
   readonly sources = new PeerSources(this.labels, this.texts);
-  readonly peers: PeerSets = new PeerSets(this);
   readonly buckets: EndpointBuckets = new EndpointBuckets(this);
   readonly names = new VirtualNames();
   readonly decisions: RouteDecisions = new RouteDecisions(this);
   readonly routes: RouteStore = new RouteStore(this);
   readonly roles: Roles = new Roles(this);
   readonly fleet: Fleet = new Fleet(this);
-  readonly book = new RulesetStore(this.labels, this.sources);
-  readonly lists = new RuleLists(this.labels, this.book);
+  readonly peers: PeerSets = new PeerSets(this);
+  readonly rulesetStore = new RulesetStore(this.labels, this.sources);
+  readonly lists = new RuleLists(this.labels, this.rulesetStore);
   readonly classes: PolicyClasses = new PolicyClasses(this);
   readonly bodies: Bodies = new Bodies(this);
   #configuration: Configuration = EMPTY_CONFIGURATION;
   /** Components to garbage-collect, ordered so that referrers are swept before their referents. */
   readonly #sweeps: readonly { sweep(): void }[] = [
     this.lists,
-    this.book,
+    this.rulesetStore,
     this.peers,
     this.buckets,
     this.inventory,
@@ -65,6 +65,18 @@ export class EngineState {
     this.texts,
     this.fleet,
   ];
+
+  specOf(workload: number): WorkloadSpec | undefined {
+    return this.fleet.get(workload);
+  }
+
+  labelSetOf(workload: number): number {
+    return this.roles.sets.of(workload);
+  }
+
+  addressesMoved(set: number, texts: readonly number[]): void {
+    this.peers.moved(set, texts);
+  }
 
   /**
    * Returns what to diff: `edits` if they are based on the current configuration, else everything.
@@ -88,19 +100,19 @@ export class EngineState {
   ): Generator<void, void> {
     this.#configuration = configuration;
     yield* applyUnitDiff(before.services, after.services, {
-      put: ({ name, entries }) => this.book.defineService(name, entries),
-      remove: (name) => this.book.defineService(name, undefined),
+      put: ({ name, entries }) => this.rulesetStore.defineService(name, entries),
+      remove: (name) => this.rulesetStore.defineService(name, undefined),
     });
     const touch = (source: number, text: number) => this.peers.touch(source, text);
     const defineGroup = (name: string, cidrs: readonly string[]) => {
       this.sources.defineGroup(name, cidrs, touch);
-      this.book.defineGroup(name, cidrs);
+      this.rulesetStore.defineGroup(name, cidrs);
     };
     yield* applyUnitDiff(before.addressGroups, after.addressGroups, {
       put: ({ name, cidrs }) => defineGroup(name, cidrs),
       remove: (name) => defineGroup(name, []),
     });
-    yield* applyUnitDiff(before.rulesets, after.rulesets, this.book);
+    yield* applyUnitDiff(before.rulesets, after.rulesets, this.rulesetStore);
     yield* applyUnitDiff(before.routes, after.routes, this.routes, routeName);
   }
 

@@ -9,8 +9,8 @@ import { VersionLog } from "../../support/chaos/version-log.ts";
 import { Witness } from "../../support/chaos/witness.ts";
 import { Writer } from "../../support/chaos/writer.ts";
 import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
-import { type GroundKind, type Scenario, type Size, Skipped } from "./scenario.ts";
-import { Trial, type TrialDeps } from "./trial.ts";
+import { type GroundKind, type Scenario, Skipped } from "./scenario.ts";
+import { type Size, Trial, type TrialDeps } from "./trial.ts";
 
 const INSTANCES = 2;
 const CONNECTIONS = 4;

@@ -5,10 +5,10 @@
  */
 import { readFlags } from "../../support/flags.ts";
 import { Ground } from "./ground.ts";
-import { type Measured, type Scenario, type Size, Skipped } from "./scenario.ts";
+import { type Measured, type Scenario, Skipped } from "./scenario.ts";
 import { CORE_SCENARIOS, SCENARIOS } from "./scenarios/index.ts";
 import { header, row } from "./table.ts";
-import type { Trial } from "./trial.ts";
+import type { Size, Trial } from "./trial.ts";
 import { judge } from "./verdict.ts";
 
 const USAGE = "usage: chaos [--only NAME]... [--size full|ci] [--core] [--list]\n";

@@ -1,8 +1,5 @@
 import type { PlaneOptions } from "../../support/plane/control-plane.ts";
-import type { Trial } from "./trial.ts";
-
-/** How large a run is: `ci` ends within a few minutes on two cores. */
-export type Size = "ci" | "full";
+import type { Size, Trial } from "./trial.ts";
 
 /** A scenario's measurements. The runner checks correctness. */
 export interface Measured {

@@ -10,9 +10,11 @@ import type { VersionLog } from "../../support/chaos/version-log.ts";
 import type { Witness } from "../../support/chaos/witness.ts";
 import type { Writer } from "../../support/chaos/writer.ts";
 import type { ControlPlane } from "../../support/plane/control-plane.ts";
-import type { Size } from "./scenario.ts";
 
 const HEAD_DEADLINE_MS = 120_000;
+
+/** How large a run is: `ci` ends within a few minutes on two cores. */
+export type Size = "ci" | "full";
 
 /** The components of a scenario's fixture. */
 export interface TrialDeps {

@@ -2,13 +2,14 @@ import { hash } from "node:crypto";
 import { holdReasonOf } from "@ringwall/policy";
 import { WireWriter } from "@ringwall/rendered";
 import type { ContentObject } from "../body-source.ts";
-import type { EngineState } from "../state.ts";
+import type { PeerSets } from "../peers/peer-sets.ts";
+import type { EndpointBuckets } from "../routes/buckets.ts";
 import { Interner } from "../store/interner.ts";
 import { Membership, NO_LIST } from "../store/membership.ts";
 import type { FlushPhase } from "../store/string-sets.ts";
-import { BodyHead, InternedHead } from "./interned-head.ts";
+import type { PolicyClasses } from "./classes.ts";
 import { writeManifest } from "./manifest.ts";
-import type { PolicyClass } from "./policy-class.ts";
+import { BodyHead, InternedHead, type PolicyClass } from "./policy-class.ts";
 import { type Refusal, refusalText } from "./refusal.ts";
 import { type BodySets, countRefusal, sizeRefusal } from "./sizes.ts";
 
@@ -18,12 +19,18 @@ const BODY_TYPE = 3;
 /** Number of leading hex digits of a digest that the lookup table hashes. Collisions are rare. */
 const DIGITS_HASHED = 12;
 
+interface BodiesDeps {
+  readonly buckets: EndpointBuckets;
+  readonly classes: PolicyClasses;
+  readonly peers: PeerSets;
+}
+
 /**
  * Renders policy classes into bodies. Encoded bytes are not stored: a manifest and its sets are
  * encoded again on demand, either in their current state or as they were before this flush.
  */
 export class Bodies {
-  readonly #state: EngineState;
+  readonly #deps: BodiesDeps;
   readonly #sets: BodySets;
   readonly #writer = new WireWriter();
   /** Interned heads. Unused ones survive until the next flush, so equal heads stay one object. */
@@ -32,9 +39,9 @@ export class Bodies {
   readonly #holders = new Membership();
   #flush = 1;
 
-  constructor(state: EngineState) {
-    this.#state = state;
-    this.#sets = { peers: state.peers.sets, endpoints: state.buckets.sets };
+  constructor(deps: BodiesDeps) {
+    this.#deps = deps;
+    this.#sets = { peers: deps.peers.sets, endpoints: deps.buckets.sets };
   }
 
   /** Renders a class. Returns true if its head changed. */
@@ -115,7 +122,7 @@ export class Bodies {
     const known = this.#heads.find(digest);
     if (known === undefined) return undefined;
     const isHeld = this.#holders.count(known.id) > 0;
-    const holder = isHeld ? this.#state.classes.get(this.#holders.at(known.id, 0)) : known.former;
+    const holder = isHeld ? this.#deps.classes.get(this.#holders.at(known.id, 0)) : known.former;
     if (holder === undefined) return undefined;
     // The running flush may have updated the class's sets without having re-rendered it yet.
     const isNow = isHeld && holder.renderedIn === this.#flush;

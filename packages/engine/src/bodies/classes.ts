@@ -1,19 +1,31 @@
 import type { ModeName } from "@ringwall/policy";
-import type { RouteList } from "../routes/decisions.ts";
-import type { RuleList } from "../rules/rule-lists.ts";
-import type { EngineState } from "../state.ts";
+import type { RouteDecisions, RouteList } from "../routes/decisions.ts";
+import type { RouteStore } from "../routes/route-store.ts";
+import type { RuleList, RuleLists } from "../rules/rule-lists.ts";
+import type { RulesetStore } from "../rules/ruleset-store.ts";
 import { DirtySet } from "../store/dirty-set.ts";
 import { itemAt } from "../store/item-at.ts";
 import { Links } from "../store/links.ts";
 import type { MarkSet } from "../store/mark-set.ts";
 import { Membership, NO_LIST } from "../store/membership.ts";
 import { SequenceInterner } from "../store/sequence-interner.ts";
+import type { Fleet } from "../workloads/fleet.ts";
+import type { Roles } from "../workloads/roles.ts";
 import { MODES } from "./modes.ts";
 import type { PolicyClass } from "./policy-class.ts";
 
+interface PolicyClassesDeps {
+  readonly rulesetStore: RulesetStore;
+  readonly decisions: RouteDecisions;
+  readonly fleet: Fleet;
+  readonly lists: RuleLists;
+  readonly roles: Roles;
+  readonly routes: RouteStore;
+}
+
 /** The policy classes and the workloads that are in each. */
 export class PolicyClasses {
-  readonly #state: EngineState;
+  readonly #deps: PolicyClassesDeps;
   readonly #keys = new SequenceInterner();
   readonly #classes: (PolicyClass | undefined)[] = [];
   readonly #members = new Membership();
@@ -25,8 +37,8 @@ export class PolicyClasses {
   readonly #emptied = new DirtySet();
   readonly #key = new Int32Array(3);
 
-  constructor(state: EngineState) {
-    this.#state = state;
+  constructor(deps: PolicyClassesDeps) {
+    this.#deps = deps;
   }
 
   get size(): number {
@@ -44,7 +56,7 @@ export class PolicyClasses {
 
   /** Assigns a workload to its class. Returns true if the class changed. */
   assign(workload: number): boolean {
-    const { lists, roles, routes } = this.#state;
+    const { lists, roles, routes } = this.#deps;
     const before = this.of(workload);
     const set = roles.sets.of(workload);
     const after =
@@ -78,7 +90,7 @@ export class PolicyClasses {
     let found = 0;
     for (let at = 0; at < names.length; at++) {
       const workload = this.#members.at(policyClass.index, at);
-      if (!except.has(workload)) names[found++] = this.#state.fleet.name(workload);
+      if (!except.has(workload)) names[found++] = this.#deps.fleet.name(workload);
     }
     if (found < names.length) return names.slice(0, found);
     policyClass.names = names;
@@ -92,9 +104,9 @@ export class PolicyClasses {
 
   /** Marks every class that uses a peer set as dirty. */
   peersChanged(source: number): void {
-    const { book } = this.#state;
-    for (let rule = book.countOfSource(source) - 1; rule >= 0; rule--) {
-      this.#markAll(this.#byRuleset, book.ofSourceAt(source, rule));
+    const { rulesetStore } = this.#deps;
+    for (let rule = rulesetStore.countOfSource(source) - 1; rule >= 0; rule--) {
+      this.#markAll(this.#byRuleset, rulesetStore.ofSourceAt(source, rule));
     }
   }
 
@@ -142,8 +154,8 @@ export class PolicyClasses {
       names: undefined,
     };
     this.#classes[index] = policyClass;
-    this.#state.lists.keep(list);
-    this.#state.decisions.keepList(routes);
+    this.#deps.lists.keep(list);
+    this.#deps.decisions.keepList(routes);
     for (const ruleset of list.rulesets) this.#byRuleset.link(ruleset.index, index);
     if (routes.decisions.length > 0) this.#byRoutes.link(routes.index, index);
     return policyClass;
@@ -153,8 +165,8 @@ export class PolicyClasses {
     const { index, list, routes } = policyClass;
     this.#byRuleset.dropRight(index);
     this.#byRoutes.dropRight(index);
-    this.#state.lists.release(list);
-    this.#state.decisions.releaseList(routes);
+    this.#deps.lists.release(list);
+    this.#deps.decisions.releaseList(routes);
     this.#classes[index] = undefined;
     this.#keys.remove(index);
   }

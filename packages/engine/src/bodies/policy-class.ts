@@ -1,7 +1,7 @@
 import type { ModeName } from "@ringwall/policy";
+import type { Head } from "../body-source.ts";
 import type { RouteList } from "../routes/decisions.ts";
 import type { RuleList } from "../rules/rule-lists.ts";
-import type { InternedHead } from "./interned-head.ts";
 
 /** Workloads that share one body: same rules, same mode, same routes. */
 export interface PolicyClass {
@@ -15,4 +15,37 @@ export interface PolicyClass {
   renderedIn: number;
   /** Cached workload ids. Cleared when a workload joins or leaves. */
   names: readonly string[] | undefined;
+}
+
+/**
+ * The two types below are classes, not object literals, to avoid V8's allocation-site pretenuring. All
+ * heads from the first build survive, so V8 would allocate later objects of the same literal in the
+ * old generation. There, short-lived heads would pile up and retain what they reference through
+ * many collections. V8 does not pretenure objects created with `new`.
+ */
+
+/** Head of a body that is within the limits. */
+export class BodyHead {
+  readonly kind = "body";
+  readonly digest: string;
+  readonly mode: ModeName;
+
+  constructor(digest: string, mode: ModeName) {
+    this.digest = digest;
+    this.mode = mode;
+  }
+}
+
+/** An interned head, shared by all classes that have it. Its identity is stable across flushes. */
+export class InternedHead {
+  readonly id: number;
+  readonly head: Head;
+  /** Once no class has this head, the last class that had it before the current flush. */
+  former: PolicyClass | undefined;
+
+  constructor(id: number, head: Head) {
+    this.id = id;
+    this.head = head;
+    this.former = undefined;
+  }
 }

@@ -3,8 +3,7 @@ import type { EngineState } from "../state.ts";
 import { Column } from "../store/column.ts";
 import { MarkSet } from "../store/mark-set.ts";
 import type { YieldBudget } from "../store/yield-budget.ts";
-import type { InternedHead } from "./interned-head.ts";
-import type { PolicyClass } from "./policy-class.ts";
+import type { InternedHead, PolicyClass } from "./policy-class.ts";
 
 /**
  * Collects the result of a flush: which workloads got which head. A re-rendered class is reported

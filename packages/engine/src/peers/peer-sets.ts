@@ -1,11 +1,16 @@
-import type { EngineState } from "../state.ts";
+import type { WireWriter } from "@ringwall/rendered";
+import type { LabelIndex } from "../labels/label-index.ts";
 import { Column } from "../store/column.ts";
 import { IntLists } from "../store/int-lists.ts";
 import { MarkSet } from "../store/mark-set.ts";
 import { ScratchBuffer } from "../store/scratch-buffer.ts";
 import { insertionSort, RUN_LENGTH, sortStringIds } from "../store/sort-strings.ts";
+import type { StringInterner } from "../store/string-interner.ts";
 import { StringSets } from "../store/string-sets.ts";
 import { YieldBudget } from "../store/yield-budget.ts";
+import type { Fleet } from "../workloads/fleet.ts";
+import type { Roles } from "../workloads/roles.ts";
+import type { PeerSources } from "./peer-sources.ts";
 
 /** Domain-separation byte that precedes a PeerSet when it is hashed. */
 const PEER_SET_TYPE = 1;
@@ -15,6 +20,15 @@ const PEER_SET_TYPE = 1;
 const FEW_TOUCHED = 64;
 const PER_STEP = 8_192;
 
+interface PeerSetsDeps {
+  readonly fleet: Fleet;
+  readonly labels: LabelIndex;
+  readonly roles: Roles;
+  readonly sources: PeerSources;
+  readonly texts: StringInterner;
+  readonly writer: WireWriter;
+}
+
 /**
  * Maintains the resolved peer set of each peer source. A change only marks the addresses ("texts")
  * that may have joined or left a set. Each is checked once at the end of the flush, so intermediate
@@ -22,7 +36,7 @@ const PER_STEP = 8_192;
  */
 export class PeerSets {
   readonly sets: StringSets;
-  readonly #state: EngineState;
+  readonly #deps: PeerSetsDeps;
   /** 1 if a source's set must be rebuilt from scratch. */
   readonly #isStale = new Column();
   /** Addresses to recheck, per source. */
@@ -32,14 +46,14 @@ export class PeerSets {
   /** Addresses found so far for the source being rebuilt. */
   readonly #found = new ScratchBuffer();
 
-  constructor(state: EngineState) {
-    this.#state = state;
-    this.sets = new StringSets({ type: PEER_SET_TYPE, texts: state.texts, writer: state.writer });
+  constructor(deps: PeerSetsDeps) {
+    this.#deps = deps;
+    this.sets = new StringSets({ type: PEER_SET_TYPE, texts: deps.texts, writer: deps.writer });
   }
 
   /** Frees unreferenced sources and their sets. */
   sweep(): void {
-    for (const source of this.#state.sources.sweep()) {
+    for (const source of this.#deps.sources.sweep()) {
       this.sets.drop(source);
       this.#touched.clear(source);
     }
@@ -60,7 +74,7 @@ export class PeerSets {
   /** Marks addresses that the workloads of a label set may have gained or lost. Ignores set -1. */
   moved(set: number, texts: readonly number[]): void {
     if (set < 0 || texts.length === 0) return;
-    const { labels, sources } = this.#state;
+    const { labels, sources } = this.#deps;
     for (let at = labels.selectorCount(set) - 1; at >= 0; at--) {
       const selector = labels.selectorAt(set, at);
       for (let index = sources.countOfSelector(selector) - 1; index >= 0; index--) {
@@ -76,7 +90,7 @@ export class PeerSets {
     const dirty = this.#dirty;
     this.#dirty = [];
     const pause = new YieldBudget(PER_STEP);
-    for (const source of this.#state.sources.takeCreated()) {
+    for (const source of this.#deps.sources.takeCreated()) {
       yield* this.#rebuild(source);
       if (pause.isDue(1 + this.sets.size(source))) yield;
     }
@@ -92,7 +106,7 @@ export class PeerSets {
   /** Rebuilds a source's set from scratch. Returns true if it changed. */
   *#rebuild(source: number): Generator<void, boolean> {
     this.#isStale.put(source, 0);
-    const { texts } = this.#state;
+    const { texts } = this.#deps;
     const { items, length } = this.#collect(source);
     if (length > RUN_LENGTH) {
       return this.sets.fill(source, yield* sortStringIds(items.slice(0, length), texts));
@@ -119,7 +133,7 @@ export class PeerSets {
 
   /** True if a source includes `text`, as an authored prefix or a selected workload's address. */
   #contains(source: number, text: number): boolean {
-    const { fleet, labels, roles, sources } = this.#state;
+    const { fleet, labels, roles, sources } = this.#deps;
     const withExpired = sources.includesExpired(source);
     for (let at = sources.termCount(source) - 1; at >= 0; at--) {
       const selector = sources.selectorAt(source, at);
@@ -136,7 +150,7 @@ export class PeerSets {
 
   /** Returns all addresses and prefixes of a source, unsorted. */
   #collect(source: number): ScratchBuffer {
-    const { fleet, labels, roles, sources } = this.#state;
+    const { fleet, labels, roles, sources } = this.#deps;
     this.#seen.clear();
     this.#found.clear();
     const withExpired = sources.includesExpired(source);

@@ -1,8 +1,10 @@
 import type { WorkloadSpec } from "@ringwall/policy";
+import type { WireWriter } from "@ringwall/rendered";
 import { inboundTags, SERVICE_TAG, selectorMatches, type Tags, tagsText } from "@ringwall/routes";
-import type { EngineState } from "../state.ts";
+import type { LabelIndex } from "../labels/label-index.ts";
 import { Interner } from "../store/interner.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
+import type { StringInterner } from "../store/string-interner.ts";
 import { StringSets } from "../store/string-sets.ts";
 import { isIpv6Endpoint, readServed } from "./served.ts";
 
@@ -26,13 +28,21 @@ interface Entry extends Bucket {
 /** Domain-separation byte that precedes an EndpointSet when it is hashed. */
 const ENDPOINT_SET_TYPE = 2;
 
+interface EndpointBucketsDeps {
+  readonly labels: LabelIndex;
+  readonly texts: StringInterner;
+  readonly writer: WireWriter;
+  specOf(workload: number): WorkloadSpec | undefined;
+  labelSetOf(workload: number): number;
+}
+
 /**
  * Maintains an endpoint set for each set of tags that routes point to. Adding or removing an
  * endpoint touches only the matching buckets.
  */
 export class EndpointBuckets {
   readonly sets: StringSets;
-  readonly #state: EngineState;
+  readonly #deps: EndpointBucketsDeps;
   readonly #buckets = new Interner<Entry>();
   readonly #byService = new SetMultimap<string, Entry>();
   /** Workloads that serve a service. */
@@ -40,12 +50,12 @@ export class EndpointBuckets {
   #dirty = new Set<Entry>();
   #skipped = 0;
 
-  constructor(state: EngineState) {
-    this.#state = state;
+  constructor(deps: EndpointBucketsDeps) {
+    this.#deps = deps;
     this.sets = new StringSets({
       type: ENDPOINT_SET_TYPE,
-      texts: state.texts,
-      writer: state.writer,
+      texts: deps.texts,
+      writer: deps.writer,
     });
   }
 
@@ -72,7 +82,7 @@ export class EndpointBuckets {
     for (const entry of this.#buckets.sweep()) {
       this.#byService.delete(entry.service, entry);
       for (const [text, count] of entry.counts) {
-        for (let held = 0; held < count; held++) this.#state.texts.release(text);
+        for (let held = 0; held < count; held++) this.#deps.texts.release(text);
       }
       this.sets.drop(entry.set);
     }
@@ -83,7 +93,7 @@ export class EndpointBuckets {
     if (spec.rows.length === 0) return;
     const { rows, skipped } = readServed(spec);
     this.#skipped += skipped * by;
-    const labels = this.#state.labels.labels(set);
+    const labels = this.#deps.labels.labels(set);
     for (const { row, endpoints } of rows) {
       if (by === 1) {
         this.#servers.add(row.service, workload);
@@ -109,7 +119,6 @@ export class EndpointBuckets {
   }
 
   #create(set: number, tags: Tags): Entry {
-    const { fleet, labels, roles } = this.#state;
     const service = tags[SERVICE_TAG] ?? "";
     const entry: Entry = {
       set,
@@ -122,10 +131,10 @@ export class EndpointBuckets {
     };
     this.#byService.add(service, entry);
     for (const workload of this.#servers.of(service)) {
-      const spec = fleet.get(workload);
+      const spec = this.#deps.specOf(workload);
       const { rows } = spec === undefined ? { rows: [] } : readServed(spec);
       for (const { row, endpoints } of rows) {
-        const own = labels.labels(roles.sets.of(workload));
+        const own = this.#deps.labels.labels(this.#deps.labelSetOf(workload));
         const tagged = inboundTags(row.service, own, row.metadata);
         if (row.service === service && selectorMatches(tags, tagged)) {
           this.#adjust(entry, endpoints, 1);
@@ -136,7 +145,7 @@ export class EndpointBuckets {
   }
 
   #adjust(entry: Entry, endpoints: readonly string[], by: 1 | -1): void {
-    const { texts } = this.#state;
+    const { texts } = this.#deps;
     for (const endpoint of endpoints) {
       const text = texts.hold(endpoint);
       const count = (entry.counts.get(text) ?? 0) + by;
@@ -160,7 +169,7 @@ export class EndpointBuckets {
       const isServed = entry.counts.has(text);
       if (this.sets.has(entry.set, text) !== isServed) {
         moved.push(text);
-        const family = isIpv6Endpoint(this.#state.texts.text(text)) ? "v6" : "v4";
+        const family = isIpv6Endpoint(this.#deps.texts.text(text)) ? "v6" : "v4";
         entry[family] += isServed ? 1 : -1;
       }
     }

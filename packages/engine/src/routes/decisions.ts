@@ -1,9 +1,9 @@
 import { effectiveSplits, routeName, type Selection } from "@ringwall/routes";
-import type { EngineState } from "../state.ts";
 import { Interner } from "../store/interner.ts";
 import { Links } from "../store/links.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
-import type { Bucket } from "./buckets.ts";
+import type { Bucket, EndpointBuckets } from "./buckets.ts";
+import type { VirtualNames } from "./virtual-names.ts";
 
 /** The virtual addresses rendered into a body. Empty for a family that has no endpoints. */
 interface RenderedAddresses {
@@ -41,9 +41,14 @@ export interface RouteList {
 
 const NO_ADDRESSES: RenderedAddresses = { v4: "", v6: "" };
 
+interface RouteDecisionsDeps {
+  readonly buckets: EndpointBuckets;
+  readonly names: VirtualNames;
+}
+
 /** Interns decisions and route lists, and propagates bucket and virtual address changes to them. */
 export class RouteDecisions {
-  readonly #state: EngineState;
+  readonly #deps: RouteDecisionsDeps;
   readonly #decisions = new Interner<Decision>();
   readonly #byOutbound = new SetMultimap<string, Decision>();
   /** Reverse index from endpoint sets to the decisions that use them. */
@@ -54,8 +59,8 @@ export class RouteDecisions {
   /** Reverse index from decisions to the lists that contain them. */
   readonly #byDecision = new Links();
 
-  constructor(state: EngineState) {
-    this.#state = state;
+  constructor(deps: RouteDecisionsDeps) {
+    this.#deps = deps;
   }
 
   /** Takes a reference to the decision for an outbound. */
@@ -70,7 +75,7 @@ export class RouteDecisions {
         splits: effectiveSplits(split).map(({ tags, key: text, weight }) => ({
           key: text,
           weight,
-          bucket: this.#state.buckets.hold(tags),
+          bucket: this.#deps.buckets.hold(tags),
         })),
         virtualAddresses: NO_ADDRESSES,
         previousVirtualAddresses: NO_ADDRESSES,
@@ -109,7 +114,7 @@ export class RouteDecisions {
   /** Applies bucket and virtual address changes. Returns the lists that may need re-rendering. */
   update(): ReadonlySet<number> {
     const changed = new Set<Decision>();
-    for (const { set } of this.#state.buckets.update()) {
+    for (const { set } of this.#deps.buckets.update()) {
       for (let index = this.#byBucket.countOfLeft(set) - 1; index >= 0; index--) {
         const decision = this.#decisions.get(this.#byBucket.rightAt(set, index));
         if (decision !== undefined) {
@@ -118,7 +123,7 @@ export class RouteDecisions {
         }
       }
     }
-    for (const name of this.#state.names.update()) {
+    for (const name of this.#deps.names.update()) {
       for (const decision of this.#byOutbound.of(name)) this.#dirty.add(decision);
     }
     for (const decision of this.#dirty) {
@@ -150,12 +155,12 @@ export class RouteDecisions {
     for (const decision of this.#decisions.sweep()) {
       this.#byOutbound.delete(decision.outbound, decision);
       this.#byBucket.dropRight(decision.index);
-      for (const { bucket } of decision.splits) this.#state.buckets.release(bucket);
+      for (const { bucket } of decision.splits) this.#deps.buckets.release(bucket);
     }
   }
 
   #updateAddresses(decision: Decision): boolean {
-    const { v4, v6 } = this.#state.names.of(decision.outbound) ?? NO_ADDRESSES;
+    const { v4, v6 } = this.#deps.names.of(decision.outbound) ?? NO_ADDRESSES;
     const virtualAddresses = {
       v4: decision.splits.some(({ bucket }) => bucket.v4 > 0) ? v4 : "",
       v6: decision.splits.some(({ bucket }) => bucket.v6 > 0) ? v6 : "",

@@ -8,12 +8,13 @@ import {
   select,
   servicesReached,
 } from "@ringwall/routes";
-import type { EngineState } from "../state.ts";
+import type { LabelIndex } from "../labels/label-index.ts";
 import { Interner } from "../store/interner.ts";
 import { Membership, NO_LIST } from "../store/membership.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
 import { YieldBudget } from "../store/yield-budget.ts";
-import type { RouteList } from "./decisions.ts";
+import type { RouteDecisions, RouteList } from "./decisions.ts";
+import type { VirtualNames } from "./virtual-names.ts";
 
 /** A class of workloads that are routed identically: same labels, service rows and outbounds. */
 interface Caller {
@@ -25,9 +26,15 @@ interface Caller {
   list: RouteList | undefined;
 }
 
+interface RouteStoreDeps {
+  readonly decisions: RouteDecisions;
+  readonly labels: LabelIndex;
+  readonly names: VirtualNames;
+}
+
 /** Holds the traffic routes and selects one for each outbound of each caller. */
 export class RouteStore {
-  readonly #state: EngineState;
+  readonly #deps: RouteStoreDeps;
   readonly #index = new RouteIndex();
   readonly #routes = new Map<string, TrafficRouteSpec>();
   readonly #callers = new Interner<Caller>();
@@ -37,9 +44,9 @@ export class RouteStore {
   #touched = new Set<Caller>();
   readonly #none: RouteList;
 
-  constructor(state: EngineState) {
-    this.#state = state;
-    this.#none = state.decisions.holdList([]);
+  constructor(deps: RouteStoreDeps) {
+    this.#deps = deps;
+    this.#none = deps.decisions.holdList([]);
   }
 
   /** Adds or replaces a route. */
@@ -104,7 +111,7 @@ export class RouteStore {
       .map(({ service, metadata }) => ({ service, metadata }));
     const key = `${set} ${JSON.stringify([outbounds, usable])}`;
     const { id } = this.#callers.hold(key, (made) => {
-      const labels = this.#state.labels.labels(set);
+      const labels = this.#deps.labels.labels(set);
       const inbounds = usable.map(({ service, metadata }) => ({
         tags: inboundTags(service, labels, metadata),
       }));
@@ -126,7 +133,7 @@ export class RouteStore {
   #createCaller(caller: Caller): Caller {
     this.#touched.add(caller);
     for (const outbound of caller.outbounds) {
-      this.#state.names.hold(outbound);
+      this.#deps.names.hold(outbound);
       this.#byOutbound.add(outbound, caller);
     }
     return caller;
@@ -134,15 +141,15 @@ export class RouteStore {
 
   #dropCaller(caller: Caller): void {
     this.#touched.delete(caller);
-    if (caller.list !== undefined) this.#state.decisions.releaseList(caller.list);
+    if (caller.list !== undefined) this.#deps.decisions.releaseList(caller.list);
     for (const outbound of caller.outbounds) {
-      this.#state.names.release(outbound);
+      this.#deps.names.release(outbound);
       this.#byOutbound.delete(outbound, caller);
     }
   }
 
   #decide(caller: Caller): void {
-    const { decisions } = this.#state;
+    const { decisions } = this.#deps;
     const selected = Array.from(select(caller, this.#index), ([outbound, selection]) =>
       decisions.hold(outbound, selection),
     );

@@ -18,7 +18,7 @@ export interface RuleList {
 /** Finds the rule list of each label set. */
 export class RuleLists {
   readonly #labels: LabelIndex;
-  readonly #book: RulesetStore;
+  readonly #rulesetStore: RulesetStore;
   readonly #keys = new SequenceInterner();
   readonly #lists: (RuleList | undefined)[] = [];
   readonly #references = new RefCounts();
@@ -26,9 +26,9 @@ export class RuleLists {
   readonly #ofSet = new Column();
   readonly #indexes = new ScratchBuffer();
 
-  constructor(labels: LabelIndex, book: RulesetStore) {
+  constructor(labels: LabelIndex, rulesetStore: RulesetStore) {
     this.#labels = labels;
-    this.#book = book;
+    this.#rulesetStore = rulesetStore;
   }
 
   get size(): number {
@@ -75,8 +75,8 @@ export class RuleLists {
     indexes.clear();
     for (let at = this.#labels.selectorCount(set) - 1; at >= 0; at--) {
       const selector = this.#labels.selectorAt(set, at);
-      for (let index = this.#book.countOfScope(selector) - 1; index >= 0; index--) {
-        indexes.push(this.#book.ofScopeAt(selector, index));
+      for (let index = this.#rulesetStore.countOfScope(selector) - 1; index >= 0; index--) {
+        indexes.push(this.#rulesetStore.ofScopeAt(selector, index));
       }
     }
     indexes.sort();
@@ -90,12 +90,12 @@ export class RuleLists {
   }
 
   #rulesets({ items, length }: ScratchBuffer): readonly Ruleset[] {
-    const first = this.#book.ruleset(items[0] ?? 0);
+    const first = this.#rulesetStore.ruleset(items[0] ?? 0);
     // Most lists have one ruleset, and an array literal allocates no spare capacity.
     if (length === 1 && first !== undefined) return [first];
     const rulesets: Ruleset[] = [];
     for (let at = 0; at < length; at++) {
-      const ruleset = this.#book.ruleset(items[at] ?? 0);
+      const ruleset = this.#rulesetStore.ruleset(items[at] ?? 0);
       if (ruleset !== undefined) rulesets.push(ruleset);
     }
     return rulesets;

@@ -1,19 +1,31 @@
 import type { WorkloadSpec } from "@ringwall/policy";
-import type { EngineState } from "../state.ts";
+import type { EndpointBuckets } from "../routes/buckets.ts";
 import { Column } from "../store/column.ts";
 import { deepEqual } from "../store/deep-equal.ts";
 import { IdAllocator } from "../store/id-allocator.ts";
 import { IntLists } from "../store/int-lists.ts";
 import { itemAt } from "../store/item-at.ts";
 import { StringIndex } from "../store/string-index.ts";
+import type { StringInterner } from "../store/string-interner.ts";
 import { YieldBudget } from "../store/yield-budget.ts";
+import type { Inventory } from "./inventory.ts";
+import type { Roles } from "./roles.ts";
 
 /** Maximum length of a workload id. */
 const ID_LENGTH = 64;
 
+interface FleetDeps {
+  readonly buckets: EndpointBuckets;
+  readonly inventory: Inventory;
+  readonly roles: Roles;
+  readonly texts: StringInterner;
+  /** Called when addresses join or leave a label set. */
+  addressesMoved(set: number, texts: readonly number[]): void;
+}
+
 /** Assigns each workload a number, and indexes workloads by id and by address. */
 export class Fleet {
-  readonly #state: EngineState;
+  readonly #deps: FleetDeps;
   readonly #ids = new IdAllocator();
   readonly #specs: (WorkloadSpec | undefined)[] = [];
   readonly #byName = new StringIndex({
@@ -29,8 +41,8 @@ export class Fleet {
   /** The workloads that have each address. Nearly always just one. */
   readonly #holders = new IntLists("in heads");
 
-  constructor(state: EngineState) {
-    this.#state = state;
+  constructor(deps: FleetDeps) {
+    this.#deps = deps;
   }
 
   get size(): number {
@@ -108,7 +120,7 @@ export class Fleet {
 
   /** Re-evaluates the workloads that inventory edits may affect. */
   *applyInventory(perStep: number): Generator<void, void> {
-    const { inventory, roles } = this.#state;
+    const { inventory, roles } = this.#deps;
     const { workloads, sets } = inventory.takeTouched();
     const touched = Array.from(workloads, (name) => this.#byName.find(name));
     for (let workload = 0; sets.size > 0 && workload < this.#ids.bound; workload++) {
@@ -124,7 +136,7 @@ export class Fleet {
 
   /** Applies one workload's change, and marks the peer sets and buckets that it may affect. */
   #applyChange(workload: number, former?: WorkloadSpec, spec?: WorkloadSpec): void {
-    const { buckets, peers, roles, texts } = this.#state;
+    const { buckets, roles, texts } = this.#deps;
     const before = roles.sets.of(workload);
     if (spec === undefined) roles.remove(workload);
     else roles.assign(workload, spec);
@@ -134,7 +146,7 @@ export class Fleet {
       buckets.count(workload, former, before, -1);
       const left = this.#addresses.toArray(workload);
       this.#addresses.clear(workload);
-      peers.moved(before, left);
+      this.#deps.addressesMoved(before, left);
       for (const text of left) {
         this.#holders.remove(text, workload);
         texts.release(text);
@@ -148,7 +160,7 @@ export class Fleet {
       this.#holders.push(text, workload);
       this.#addresses.push(workload, text);
     }
-    peers.moved(after, held);
+    this.#deps.addressesMoved(after, held);
   }
 }
 

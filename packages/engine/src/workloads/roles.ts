@@ -1,14 +1,22 @@
 import { compareBytes } from "@ringwall/byte-order";
 import type { ModeName, WorkloadSpec } from "@ringwall/policy";
-import type { EngineState } from "../state.ts";
+import type { LabelIndex } from "../labels/label-index.ts";
+import type { RouteStore } from "../routes/route-store.ts";
 import { Column } from "../store/column.ts";
 import { Membership, NO_LIST } from "../store/membership.ts";
+import type { Inventory } from "./inventory.ts";
+
+interface RolesDeps {
+  readonly inventory: Inventory;
+  readonly labels: LabelIndex;
+  readonly routes: RouteStore;
+}
 
 /** Tracks each workload's role: its effective labels, mode and outbound services. */
 export class Roles {
   /** Workloads by their effective label set. */
   readonly sets = new Membership();
-  readonly #state: EngineState;
+  readonly #deps: RolesDeps;
   /** Each workload's base label set, plus 1. Selector units are matched against it. */
   readonly #bases = new Column();
   readonly #modes: (ModeName | undefined)[] = [];
@@ -17,8 +25,8 @@ export class Roles {
   /** Label sets that lost their last workload since `takeVacated`. */
   #vacated: number[] = [];
 
-  constructor(state: EngineState) {
-    this.#state = state;
+  constructor(deps: RolesDeps) {
+    this.#deps = deps;
   }
 
   modeOf(workload: number): ModeName {
@@ -34,7 +42,7 @@ export class Roles {
 
   /** Computes and stores a workload's role. */
   assign(workload: number, { id, labels, enforced, outbounds, rows }: WorkloadSpec): void {
-    const { inventory, labels: index, routes } = this.#state;
+    const { inventory, labels: index, routes } = this.#deps;
     const own = inventory.ownOf(id);
     const base = index.holdSet(own?.labels === undefined ? labels : { ...labels, ...own.labels });
     const overlay = inventory.overlay(base, own);
@@ -51,7 +59,7 @@ export class Roles {
 
   /** Removes a workload. */
   remove(workload: number): void {
-    this.#state.routes.leave(workload);
+    this.#deps.routes.leave(workload);
     this.#move(workload, NO_LIST, NO_LIST);
     this.#modes[workload] = undefined;
     this.#touched.push(workload);
@@ -78,7 +86,7 @@ export class Roles {
    * new ones, and releases the old ones.
    */
   #move(workload: number, base: number, set: number): void {
-    const { labels } = this.#state;
+    const { labels } = this.#deps;
     const formerBase = this.baseOf(workload);
     const former = this.sets.of(workload);
     this.#bases.put(workload, base + 1);

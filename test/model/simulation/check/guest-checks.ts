@@ -1,9 +1,9 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
-import { AgentState, type GuestPush, type Inputs, StatusPageSchema } from "@ringwall/wire";
+import { AgentState, type GuestPush, StatusPageSchema } from "@ringwall/wire";
 import { type AddressSource, GUESTS, guestPrefix } from "../schedule/guests.ts";
 import type { ConfigOracle } from "./config-oracle.ts";
-import { GuestHostChecks } from "./guest-host-checks.ts";
+import { GuestHostChecks, type Head } from "./guest-host-checks.ts";
 import { hex, short } from "./hex.ts";
 import type { OpeningChecks } from "./opening-checks.ts";
 import type { RegistryOracle, RegistryState } from "./registry-oracle.ts";
@@ -19,27 +19,17 @@ interface GuestCheckDeps {
   readonly openings: OpeningChecks;
 }
 
-/** A guest's policy, as a gateway sends it or a host holds it. */
-interface Head {
-  readonly workload: string;
-  readonly instance: string;
-  readonly epoch: bigint;
-  readonly version: bigint;
-  readonly digest: string;
-  readonly inputs: Inputs | undefined;
-}
-
 /** Checks what the control plane stores, sends and shows about guests. */
 export class GuestChecks {
-  readonly #parts: GuestCheckDeps;
+  readonly #deps: GuestCheckDeps;
   readonly #hosts = new Map<string, GuestHostChecks>();
   /** Each guest, instance and host that REGISTRY ever had together. */
   readonly #assigned = new Set<string>();
   /** Each guest, instance and body of the renders that a partition was checked against. */
   readonly #rendered = new Set<string>();
 
-  constructor(parts: GuestCheckDeps) {
-    this.#parts = parts;
+  constructor(deps: GuestCheckDeps) {
+    this.#deps = deps;
   }
 
   /** The checks of the hosts that take guests. */
@@ -49,14 +39,14 @@ export class GuestChecks {
 
   /** Starts checking a host that takes guests. */
   watch(host: string, source: AddressSource): void {
-    const { openings } = this.#parts;
+    const { openings } = this.#deps;
     this.#hosts.set(host, new GuestHostChecks({ host, source, guests: this, openings }));
   }
 
   /** Checks, after a write to REGISTRY, that no guest has an address that another host reported. */
   registered(): void {
     for (const guest of GUESTS) {
-      const record = this.#parts.registry.current.get(guest);
+      const record = this.#deps.registry.current.get(guest);
       if (record === undefined || record.host === "") continue;
       const { host, instance, addresses } = record;
       this.#assigned.add(`${guest} ${instance} ${host}`);
@@ -88,7 +78,7 @@ export class GuestChecks {
     if (!this.#assigned.has(`${workload} ${instance} ${host}`)) {
       throw new Violation("I9", `${words}, which never was its guest`);
     }
-    if (!this.#parts.versions.named(workload, epoch, version, digest)) {
+    if (!this.#deps.versions.named(workload, epoch, version, digest)) {
       throw new Violation("I2", `${words}, which no log ever named`);
     }
     if (!this.#wasRendered(head)) {
@@ -111,7 +101,7 @@ export class GuestChecks {
 
   #wasRendered({ workload, instance, digest, inputs }: Head): boolean {
     if (this.#rendered.has(`${workload} ${instance} ${digest}`)) return true;
-    const { config, registry, renders } = this.#parts;
+    const { config, registry, renders } = this.#deps;
     const tree = inputs && config.tree(hex(inputs.commitId));
     if (inputs === undefined || tree === undefined) return false;
     return registry

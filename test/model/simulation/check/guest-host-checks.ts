@@ -1,28 +1,38 @@
 import type { GuestState, LocalGuest } from "@ringwall/agent";
 import { bodyDigest } from "@ringwall/rendered";
+import type { Inputs } from "@ringwall/wire";
 import type { GuestTable } from "../../../../packages/agent/src/guests/guest-backend.ts";
 import {
   type GuestRecord,
   hasStandIn,
 } from "../../../../packages/agent/src/guests/guest-record.ts";
 import type { AddressSource } from "../schedule/guests.ts";
-import type { GuestChecks } from "./guest-checks.ts";
 import { short } from "./hex.ts";
 import { isOlder } from "./host-checks.ts";
 import type { Loaded, OpeningChecks } from "./opening-checks.ts";
 import { ALL_OPEN, opennessOfPolicy } from "./openness.ts";
 import { Violation } from "./violation.ts";
 
+/** A guest's policy, as a gateway sends it or a host holds it. */
+export interface Head {
+  readonly workload: string;
+  readonly instance: string;
+  readonly epoch: bigint;
+  readonly version: bigint;
+  readonly digest: string;
+  readonly inputs: Inputs | undefined;
+}
+
 interface GuestHostDeps {
   readonly host: string;
   readonly source: AddressSource;
-  readonly guests: GuestChecks;
+  readonly guests: { checkHead(host: string, head: Head): void };
   readonly openings: OpeningChecks;
 }
 
 /** Checks what one host installs and stores for its guests. */
 export class GuestHostChecks {
-  readonly #parts: GuestHostDeps;
+  readonly #deps: GuestHostDeps;
   /** The latest record that the enforcer was given for each guest, instance and body. */
   readonly #offered = new Map<string, GuestRecord>();
   /** The instance of the latest such record for each guest, registered address and body. */
@@ -37,8 +47,8 @@ export class GuestHostChecks {
   /** Checks that wait for `flush`, because the agent's code would catch a Violation. */
   #pending: (() => void)[] = [];
 
-  constructor(parts: GuestHostDeps) {
-    this.#parts = parts;
+  constructor(deps: GuestHostDeps) {
+    this.#deps = deps;
   }
 
   /** The guests that the enforcer accepted last. */
@@ -96,7 +106,7 @@ export class GuestHostChecks {
 
   /** Checks a table that the kernel has loaded. `running` are the guests that the enforcer knew of. */
   loaded({ bindings }: GuestTable, running: readonly LocalGuest[]): void {
-    const { host, source, openings } = this.#parts;
+    const { host, source, openings } = this.#deps;
     const loaded = new Map<string, Loaded>();
     const guests = source === "local" ? running : this.#registered(bindings);
     for (const { key, workload, instance, addresses } of guests) {
@@ -133,7 +143,7 @@ export class GuestHostChecks {
   }
 
   #checkRecord(record: GuestRecord, saved: GuestRecord | undefined): void {
-    const { host, guests } = this.#parts;
+    const { host, guests } = this.#deps;
     const { workload, epoch, version, digest, body } = record;
     guests.checkHead(host, record);
     if (!hasStandIn(record) && bodyDigest(body.policy) !== digest) {

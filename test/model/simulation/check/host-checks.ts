@@ -35,11 +35,11 @@ const assembledDigests = new Set<string>();
 
 /** Checks the policies that agents install, store and acknowledge. */
 export class HostChecks {
-  readonly #parts: HostCheckDeps;
+  readonly #deps: HostCheckDeps;
   readonly #memories = new Map<Host, Memory>();
 
-  constructor(parts: HostCheckDeps) {
-    this.#parts = parts;
+  constructor(deps: HostCheckDeps) {
+    this.#deps = deps;
   }
 
   /** Discards a host's history because the host was restored from an older disk image. */
@@ -52,7 +52,7 @@ export class HostChecks {
     if (body === undefined) {
       throw new Violation("I5", `${workload} has no policy in force after one was installed`);
     }
-    if (!this.#parts.versions.namedBody(workload, body)) {
+    if (!this.#deps.versions.namedBody(workload, body)) {
       throw new Violation("I2", `${workload} installed ${short(body)}, which no log ever named`);
     }
   }
@@ -120,7 +120,7 @@ export class HostChecks {
     if (workloadId !== workload) {
       throw new Violation("I9", `${workload} stored a policy of ${workloadId}`);
     }
-    if (!this.#parts.versions.named(workload, epoch, headVersion, hex(digest))) {
+    if (!this.#deps.versions.named(workload, epoch, headVersion, hex(digest))) {
       const words = `${workload} stored ${epoch}/${headVersion} ${short(hex(digest))}`;
       throw new Violation("I2", `${words}, which no log ever named`);
     }
@@ -134,7 +134,7 @@ export class HostChecks {
       throw new Violation("I3", `${workload} stored ${short(actual)} as ${short(digest)}`);
     }
     if (assembledDigests.has(digest)) return;
-    const { content, names } = this.#parts;
+    const { content, names } = this.#deps;
     const lookup = (part: string) => content().last(names.content(part, 0))?.payload;
     const manifest = lookup(digest);
     // Skip the comparison if CONTENT has lost an object. It is stored again on demand.

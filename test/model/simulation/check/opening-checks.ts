@@ -42,7 +42,7 @@ export interface Loaded {
  * declared.
  */
 export class OpeningChecks {
-  readonly #parts: OpeningDeps;
+  readonly #deps: OpeningDeps;
   /** The last ruleset of each host. Kept across reboots. */
   readonly #last = new Map<Host, Loaded>();
   /** When each healthy host with a stored policy was first seen without a ruleset. */
@@ -51,8 +51,8 @@ export class OpeningChecks {
   /** Pushes to each workload in order, starting with the body that is in force. */
   readonly #pushes = new Map<string, readonly Push[]>();
 
-  constructor(parts: OpeningDeps) {
-    this.#parts = parts;
+  constructor(deps: OpeningDeps) {
+    this.#deps = deps;
   }
 
   /** Discards a host's history and pushes because it was restored from an older disk image. */
@@ -110,7 +110,7 @@ export class OpeningChecks {
   checkStep(workload: string, before: Loaded, after: Loaded): void {
     const opened = after.open & ~before.open;
     if (opened === 0n) return;
-    const { config } = this.#parts;
+    const { config } = this.#deps;
     const place = before.inputs === undefined ? -1 : config.placeOf(before.inputs);
     const words = `${workload} went from ${short(before.body)} to ${short(after.body)}`;
     if (after.open === ALL_OPEN) {
@@ -133,7 +133,7 @@ export class OpeningChecks {
    * state that the registry ever had.
    */
   #declaredOpenness(workload: string, tree: TreeState): Openness {
-    const name = `${tree.id} ${this.#parts.registry.formsEver}`;
+    const name = `${tree.id} ${this.#deps.registry.formsEver}`;
     let open = this.#declared.get(name);
     if (open === undefined) {
       open = this.#declaredByTree(tree);
@@ -143,7 +143,7 @@ export class OpeningChecks {
   }
 
   #declaredByTree(tree: TreeState): ReadonlyMap<string, Openness> {
-    const forms = this.#parts.registry.ever().map((spec, index) => ({
+    const forms = this.#deps.registry.ever().map((spec, index) => ({
       of: spec.id,
       spec: { ...spec, id: `${spec.id}_${index}`, presence: "live" as const, enforced: true },
     }));

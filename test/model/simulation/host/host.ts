@@ -3,8 +3,8 @@ import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { type BodyDigest, type Down, DownSchema } from "@ringwall/wire";
 import { Disk } from "./disk.ts";
 import type { GuestMachine } from "./guest-machine.ts";
-import { directoryOf } from "./hosts.ts";
 import { Kernel } from "./kernel.ts";
+import { directoryOf } from "./paths.ts";
 
 /** Lets a simulated host schedule work in its agent's process. */
 export interface HostProcess {

@@ -1,5 +1,6 @@
 import type { StreamName } from "@ringwall/streams";
-import { derivedSeed, type Faults, seededRandom } from "@ringwall/testkit";
+import type { Faults } from "@ringwall/testkit";
+import { type Dice, dice } from "./dice.ts";
 import { badFile, someDeclaration, someFile, someInventory, WORKLOADS } from "./estate.ts";
 import { FIRST_GUEST_SEED, someGuestChange } from "./guests.ts";
 import { FIRST_MARKER_SEED, MARKER_OUTAGE_MS } from "./markers.ts";
@@ -138,31 +139,6 @@ const MARKER_SHARE = 0.02;
 
 /** Longer than a lease lasts with short intervals. */
 const EXPIRY_MS = 50_000;
-
-/** A seeded random generator. */
-export interface Dice {
-  readonly random: () => number;
-  pick<Item>(items: readonly Item[]): Item;
-  /** Returns a random integer from 0 to `limit - 1`. */
-  below(limit: number): number;
-}
-
-/** Creates an independent random generator for a seed and a name. */
-export function dice(seed: number, name: string): Dice {
-  const random = seededRandom(derivedSeed(seed, name));
-  const below = (limit: number) => Math.floor(random() * limit);
-  return {
-    random,
-    below,
-    pick: (items) => picked(items, below(items.length)),
-  };
-}
-
-function picked<Item>(items: readonly Item[], at: number): Item {
-  if (items.length === 0) throw new RangeError("nothing to pick from");
-  // The index is in range. The cast is needed because an item may itself be undefined.
-  return items[at] as Item;
-}
 
 /**
  * Generates a seed's settings and schedule deterministically. Fewer steps yield a prefix of the

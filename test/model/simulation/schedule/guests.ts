@@ -1,6 +1,7 @@
 /** Random changes to guests: pods, and virtual machines that an operator admits. */
+
+import type { Dice } from "./dice.ts";
 import { ROLES } from "./estate.ts";
-import type { Dice } from "./generate.ts";
 
 /** Seeds from this one on have guests. Lower seeds keep the schedules of the corpus. */
 export const FIRST_GUEST_SEED = 2_000_000_000;

@@ -175,6 +175,9 @@ importers:
       '@ringwall/client':
         specifier: workspace:*
         version: link:../client
+      '@ringwall/console-server':
+        specifier: workspace:*
+        version: link:../console-server
       '@ringwall/declared':
         specifier: workspace:*
         version: link:../declared
@@ -187,6 +190,9 @@ importers:
       '@ringwall/engine':
         specifier: workspace:*
         version: link:../engine
+      '@ringwall/host-import':
+        specifier: workspace:*
+        version: link:../host-import
       '@ringwall/installation':
         specifier: workspace:*
         version: link:../installation
@@ -199,9 +205,6 @@ importers:
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../labels
-      '@ringwall/lock-file':
-        specifier: workspace:*
-        version: link:../lock-file
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../policy
@@ -211,6 +214,9 @@ importers:
       '@ringwall/routes':
         specifier: workspace:*
         version: link:../routes
+      '@ringwall/server-setup':
+        specifier: workspace:*
+        version: link:../server-setup
       '@ringwall/streams':
         specifier: workspace:*
         version: link:../streams
@@ -226,15 +232,6 @@ importers:
       commander:
         specifier: 14.0.3
         version: 14.0.3
-      csv-parse:
-        specifier: 7.0.3
-        version: 7.0.3
-      openid-client:
-        specifier: 6.9.1
-        version: 6.9.1
-      ws:
-        specifier: 8.23.3
-        version: 8.23.3
       yaml:
         specifier: 2.9.1
         version: 2.9.1
@@ -248,6 +245,9 @@ importers:
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
+      ws:
+        specifier: 8.23.3
+        version: 8.23.3
 
   packages/client:
     dependencies:
@@ -305,6 +305,9 @@ importers:
       '@dagrejs/dagre':
         specifier: 3.1.5
         version: 3.1.5
+      '@noble/hashes':
+        specifier: 2.5.1
+        version: 2.5.1
       '@preact/signals':
         specifier: 2.11.4
         version: 2.11.4(preact@11.3.0)
@@ -341,6 +344,40 @@ importers:
       preact:
         specifier: 11.3.0
         version: 11.3.0
+
+  packages/console-server:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/bus':
+        specifier: workspace:*
+        version: link:../bus
+      '@ringwall/client':
+        specifier: workspace:*
+        version: link:../client
+      '@ringwall/installation':
+        specifier: workspace:*
+        version: link:../installation
+      '@ringwall/keys':
+        specifier: workspace:*
+        version: link:../keys
+      '@ringwall/text-formats':
+        specifier: workspace:*
+        version: link:../text-formats
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../wire
+      openid-client:
+        specifier: 6.9.1
+        version: 6.9.1
+      ws:
+        specifier: 8.23.3
+        version: 8.23.3
+    devDependencies:
+      '@types/ws':
+        specifier: 8.18.2
+        version: 8.18.2
 
   packages/declared:
     dependencies:
@@ -464,6 +501,30 @@ importers:
         specifier: workspace:*
         version: link:../wire
 
+  packages/host-import:
+    dependencies:
+      '@ringwall/client':
+        specifier: workspace:*
+        version: link:../client
+      '@ringwall/endpointmeta':
+        specifier: workspace:*
+        version: link:../endpointmeta
+      '@ringwall/labels':
+        specifier: workspace:*
+        version: link:../labels
+      '@ringwall/text-formats':
+        specifier: workspace:*
+        version: link:../text-formats
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../wire
+      csv-parse:
+        specifier: 7.0.3
+        version: 7.0.3
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
+
   packages/installation:
     dependencies:
       '@ringwall/client':
@@ -579,6 +640,30 @@ importers:
         specifier: workspace:*
         version: link:../byte-order
 
+  packages/server-setup:
+    dependencies:
+      '@ringwall/client':
+        specifier: workspace:*
+        version: link:../client
+      '@ringwall/console-server':
+        specifier: workspace:*
+        version: link:../console-server
+      '@ringwall/installation':
+        specifier: workspace:*
+        version: link:../installation
+      '@ringwall/keys':
+        specifier: workspace:*
+        version: link:../keys
+      '@ringwall/lock-file':
+        specifier: workspace:*
+        version: link:../lock-file
+      '@ringwall/streams':
+        specifier: workspace:*
+        version: link:../streams
+      '@ringwall/text-formats':
+        specifier: workspace:*
+        version: link:../text-formats
+
   packages/streams:
     dependencies:
       '@bufbuild/protobuf':
@@ -686,6 +771,9 @@ importers:
       '@bufbuild/protobuf':
         specifier: 2.17.0
         version: 2.17.0
+      '@ringwall/actor':
+        specifier: workspace:*
+        version: link:../../packages/actor
       '@ringwall/agent':
         specifier: workspace:*
         version: link:../../packages/agent
@@ -2722,9 +2810,6 @@ packages:
     resolution: {integrity: sha512-6eZs5Ls3WtCisHWp9S2GUy8dqkpGi4BVSz3GaqiE6ezub0512ESztXUwUB6C6IKbQkY2Pnb/mD4WYojCRwcwLA==}
     engines: {node: '>=0.10.0'}
 
-  oauth4webapi@3.8.8:
-    resolution: {integrity: sha512-8N28E+a/oxfXWBgOMt+ZP/JUf/XR+IFbvkAEPP3gznXOMv9BpAAwiIj0TFNz3tGTPc0ZQ8zmWBNgN1nAys0gng==}
-
   oauth4webapi@3.8.9:
     resolution: {integrity: sha512-gyn4jpaxyYFm1epl3mwqc1sFShLjT9eq/63JW+Nvk286Lz6FC72pVv/SyhJHxo+sQiHEcjIHs4TtFKX/+Md07A==}
 
@@ -2749,9 +2834,6 @@ packages:
 
   once@1.4.0:
     resolution: {integrity: sha512-lNaJgI+2Q5URQBkccEKHTQOPaXdUxnZZElQTZY0MFUAuaEqe1E+Nyvgdz/aIyNi6Z9MzO5dv1H8n58/GELp3+w==}
-
-  openid-client@6.9.0:
-    resolution: {integrity: sha512-2IvamJR8PAnWHngaCsGGA8TYfcLI2egvuqa9cOQYHIISwIUhxJwwwcCnkgVX95fzZ6J0TAna0aVGUMOxnPeRqg==}
 
   openid-client@6.9.1:
     resolution: {integrity: sha512-wysSRjtNRRpu1S/HCVaQ7LRPSNc42lhS1szB1SihVTcA2kAarpzKyvAd+sjFX41ky7iDblGerORC8ASwpt3zqA==}
@@ -3564,7 +3646,7 @@ snapshots:
       isomorphic-ws: 5.0.0(ws@8.23.3)
       js-yaml: 5.5.0
       jsonpath-plus: 10.4.0
-      openid-client: 6.9.0
+      openid-client: 6.9.1
       rfc4648: 1.5.4
       socks: 2.8.11
       socks-proxy-agent: 10.1.0
@@ -4723,8 +4805,6 @@ snapshots:
 
   normalize-path@3.0.0: {}
 
-  oauth4webapi@3.8.8: {}
-
   oauth4webapi@3.8.9: {}
 
   object-assign@4.1.1: {}
@@ -4748,11 +4828,6 @@ snapshots:
   once@1.4.0:
     dependencies:
       wrappy: 1.0.2
-
-  openid-client@6.9.0:
-    dependencies:
-      jose: 6.2.18
-      oauth4webapi: 3.8.8
 
   openid-client@6.9.1:
     dependencies:

@@ -18,7 +18,9 @@ export const FILES = [...STATIC, "page.js", "page.css", "worker.js"];
 const standIns: Plugin = {
   name: "stand-ins",
   setup({ onResolve }) {
-    onResolve({ filter: /^node:crypto$/ }, () => ({ path: join(source, "worker", "sha256.ts") }));
+    onResolve({ filter: /^node:crypto$/ }, () => ({
+      path: join(source, "worker", "node-crypto.ts"),
+    }));
     onResolve({ filter: /^\.\/hex\.ts$/ }, ({ importer }) =>
       importer === join(root, "packages", "wire", "src", "index.ts")
         ? { path: join(source, "worker", "hex.ts") }

@@ -83,7 +83,21 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "text-formats",
     "wire",
   ],
+  "console-server": ["bus", "client", "installation", "keys", "text-formats", "wire"],
+  "host-import": ["client", "endpointmeta", "labels", "text-formats", "wire"],
+  "server-setup": [
+    "client",
+    "console-server",
+    "installation",
+    "keys",
+    "lock-file",
+    "streams",
+    "text-formats",
+  ],
   cli: [
+    "console-server",
+    "host-import",
+    "server-setup",
     "agent",
     "analysis",
     "bus",
@@ -95,7 +109,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "installation",
     "keys",
     "labels",
-    "lock-file",
     "policy",
     "text-formats",
     "rendered",
@@ -167,7 +180,7 @@ const PURE_BUILTINS: Readonly<Record<string, readonly string[]>> = {
   "node:buffer": ["Buffer", "isUtf8"],
 };
 const IMPURE_WORDS =
-  /\b(Date\.now|new Date\(\)|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.(env|stdout|stderr|hrtime|argv|cwd)|console\.|(?<![.#\w])fetch\(|crypto\.randomUUID|randomBytes)/;
+  /\b(Date\.now|new Date\(\)|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.(env|stdout|stderr|hrtime|argv|cwd)|console\.|(?<![.#\w])fetch\(|crypto\.randomUUID|randomBytes|systemClock)/;
 const IMPURE_LIBRARIES = /^(@nats-io\/|pino|@opentelemetry\/|prom-client)/;
 
 /** Only packages/streams may decode stored records or define the ordering of inputs. */

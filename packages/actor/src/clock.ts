@@ -11,3 +11,17 @@ export interface Clock {
   /** Calls `call` once after other pending work has run, like `setImmediate`. */
   soon(call: () => void): void;
 }
+
+/** The system's clocks, timers and random source. */
+export const systemClock: Clock = {
+  wallMs: () => Date.now(),
+  monotonicMs: () => performance.now(),
+  random: Math.random,
+  after: (delayMs, call) => {
+    const timer = setTimeout(call, delayMs);
+    return () => clearTimeout(timer);
+  },
+  soon: (call) => {
+    setImmediate(call);
+  },
+};

@@ -60,7 +60,6 @@ export {
 export { type ConntrackUsage, conntrackUsage } from "./runtime/conntrack-usage.ts";
 export type { GuestLink, HostedGuests } from "./runtime/guest-driver.ts";
 export { createAddressReader } from "./runtime/local-addresses.ts";
-export { systemClock } from "./runtime/system-clock.ts";
 export { type AgentTransport, type CoreConnection, natsTransport } from "./runtime/transport.ts";
 export type {
   AgentEffect,

@@ -4,7 +4,6 @@ export { ensureTopology } from "./apply-topology.ts";
 export { callService } from "./call-service.ts";
 export { readClaimedAuthor } from "./claimed-author.ts";
 export * from "./client.ts";
-export { systemClock } from "./clock.ts";
 export { traceHeaders } from "./driver/headers.ts";
 export { NatsDriver } from "./driver/nats-driver.ts";
 export { respondToInbox } from "./inbox.ts";

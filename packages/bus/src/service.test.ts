@@ -1,8 +1,8 @@
 import { Svcm } from "@nats-io/services";
 import type { Message } from "@ringwall/actor";
+import { systemClock } from "@ringwall/actor";
 import { eventually, freePort, type NatsServer, startNats } from "@ringwall/test-server";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
-import { systemClock } from "./clock.ts";
 import {
   api,
   BusError,

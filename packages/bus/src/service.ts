@@ -1,12 +1,11 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { deferred, type RunningActor, runActor } from "@ringwall/actor";
+import { deferred, type RunningActor, runActor, systemClock } from "@ringwall/actor";
 import type { AccountName } from "@ringwall/keys";
 import { names } from "@ringwall/streams";
 import { startTelemetry, type Telemetry } from "@ringwall/telemetry";
 import { ServiceStatusResponseSchema } from "@ringwall/wire";
 import { resolveAccess } from "./access.ts";
 import { ensureTopology, type TopologyChange } from "./apply-topology.ts";
-import { systemClock } from "./clock.ts";
 import type { Bus } from "./connect.ts";
 import { connectBus } from "./connect-with-expiry.ts";
 import { Discovery } from "./discovery.ts";

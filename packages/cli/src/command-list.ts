@@ -1,5 +1,5 @@
+import { splitShellWords } from "@ringwall/text-formats/shell-words";
 import type { Command } from "commander";
-import { splitShellWords } from "./input/shell-words.ts";
 import type { CommandContext } from "./session.ts";
 
 /** A top-level command. The entry has everything that `ringwall --help` shows about it. */

@@ -31,8 +31,8 @@ export class ExitStatus extends Error {
   }
 }
 
-/** Converts a LabError to an OperatorError. Returns any other error unchanged. */
-export function fromLab(error: unknown): unknown {
+/** Converts a SetupError to an OperatorError. Returns any other error unchanged. */
+export function fromSetupError(error: unknown): unknown {
   return error instanceof SetupError
     ? new OperatorError(error.code, error.message, error.details)
     : error;

@@ -1,6 +1,6 @@
 import { OperatorError } from "@ringwall/client";
 import { CommanderError } from "commander";
-import { EXIT_CODES, ExitStatus, fromLab } from "./errors.ts";
+import { EXIT_CODES, ExitStatus, fromSetupError } from "./errors.ts";
 import { Out, type OutOptions } from "./output/out.ts";
 
 /** Prints the error that ended a run, unless it is printed already, and returns the exit code. */
@@ -20,7 +20,9 @@ export function reportFailure(
     colour: !argv.includes("--no-color"),
     environment: context.environment,
   });
-  return out.failure(usage ? new OperatorError("usage", usageMessage(error)) : fromLab(error));
+  return out.failure(
+    usage ? new OperatorError("usage", usageMessage(error)) : fromSetupError(error),
+  );
 }
 
 function usageMessage(error: CommanderError): string {

@@ -14,7 +14,7 @@ export interface SetupErrorDetails {
 
 /** The error type of this package. */
 export class SetupError extends Error {
-  override readonly name = "LabError";
+  override readonly name = "SetupError";
   readonly code: SetupErrorCode;
   readonly details: SetupErrorDetails;
 

@@ -1,4 +1,5 @@
 export { withCompileCache } from "./compile-cache.ts";
+export { findDefaultKeys, SERVER_DIRECTORY, setDefaultKeys } from "./default-keys.ts";
 export {
   SetupError,
   type SetupErrorCode,

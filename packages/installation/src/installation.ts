@@ -19,7 +19,7 @@ export const INSTALLATION_ROOT: string = fileURLToPath(
 /** Folder of the shop example. */
 export const SHOP_EXAMPLE: string = join(INSTALLATION_ROOT, "examples", "shop");
 
-/** Returns the file that Node runs for a program. Throws LabError `refused` if it is not installed. */
+/** Returns the file that Node runs for a program. Throws SetupError `refused` if it is not installed. */
 export function findProgram(name: ProgramName): string {
   const file = join(INSTALLATION_ROOT, IS_CHECKOUT ? ENTRY_POINTS[name] : `${name}.mjs`);
   if (existsSync(file)) return file;

@@ -4,7 +4,7 @@ import { type NatsBinary, provideNatsServerIn } from "./tools/nats-server.mjs";
 
 /**
  * Finds a nats-server that is new enough: `$RINGWALL_NATS_SERVER`, one on PATH, or an earlier download.
- * Otherwise downloads one into `toolsDirectory()` and reports progress through `say`. Throws LabError
+ * Otherwise downloads one into `toolsDirectory()` and reports progress through `say`. Throws SetupError
  * `usage` with what was tried.
  */
 export async function provideNatsServer(

@@ -1,5 +1,6 @@
 export { describeOddCharacter } from "./characters.ts";
 export { decodeText, type TextProblem, toUtf8 } from "./decode-text.ts";
+export { type Address, hostPort } from "./host-port.ts";
 export { DEPTH_MESSAGE, YAML_LIMITS } from "./limits.ts";
 export {
   type ParsedYaml,

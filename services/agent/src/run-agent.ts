@@ -3,6 +3,7 @@ import { readlink } from "node:fs/promises";
 import type { Server } from "node:http";
 import { release } from "node:os";
 import { join, resolve } from "node:path";
+import { systemClock } from "@ringwall/actor";
 import {
   AgentError,
   AgentRuntime,
@@ -21,7 +22,6 @@ import {
   natsTransport,
   nftChecker,
   parsePrefixes,
-  systemClock,
   TableEnforcer,
 } from "@ringwall/agent";
 import {

@@ -1,5 +1,6 @@
 import { setTimeout } from "node:timers/promises";
-import { natsTransport, systemClock } from "@ringwall/agent";
+import { systemClock } from "@ringwall/actor";
+import { natsTransport } from "@ringwall/agent";
 import { type Bus, connectBus } from "@ringwall/bus";
 import { HEADER, type StreamName } from "@ringwall/streams";
 import { accessTo, eventually, startNats } from "@ringwall/testkit";

@@ -8,11 +8,11 @@ import { join } from "node:path";
 import {
   SHARED_OPTION_NAMES,
   variableOf,
-} from "../../../packages/cli/src/console/shared/options.ts";
+} from "../../../packages/console-server/src/shared/options.ts";
 import {
   parseListenAddress,
   readSharedSettings,
-} from "../../../packages/cli/src/console/shared/settings.ts";
+} from "../../../packages/console-server/src/shared/settings.ts";
 import { renderChart } from "../../../scripts/kubernetes/helm.ts";
 import { PLAIN_FOLDER, plainManifests } from "../../../scripts/kubernetes/plain-manifests.ts";
 import { checkObject } from "./check-object.ts";

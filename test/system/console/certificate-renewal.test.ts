@@ -6,11 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "node:tls";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { listen } from "../../../packages/cli/src/console/listen.ts";
+import { listen } from "../../../packages/console-server/src/listen.ts";
 import {
   readCertificate,
   reloadCertificate,
-} from "../../../packages/cli/src/console/shared/certificate.ts";
+} from "../../../packages/console-server/src/shared/certificate.ts";
 import {
   createAuthority,
   createServerCertificate,

@@ -10,10 +10,10 @@ import { connectBus } from "@ringwall/bus/client";
 import { eventually, freePort } from "@ringwall/testkit";
 import { BusOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import { findContext } from "../../../packages/cli/src/connection/context.ts";
-import { findBundle } from "../../../packages/cli/src/console/find-bundle.ts";
-import { readPages } from "../../../packages/cli/src/console/pages.ts";
-import { serveSharedConsole } from "../../../packages/cli/src/console/shared/serve-shared.ts";
-import { readSharedSettings } from "../../../packages/cli/src/console/shared/settings.ts";
+import { findBundle } from "../../../packages/console-server/src/find-bundle.ts";
+import { readPages } from "../../../packages/console-server/src/pages.ts";
+import { serveSharedConsole } from "../../../packages/console-server/src/shared/serve-shared.ts";
+import { readSharedSettings } from "../../../packages/console-server/src/shared/settings.ts";
 import {
   createAuthority,
   createServerCertificate,

@@ -1,11 +1,11 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { systemClock } from "@ringwall/actor";
 import {
   createGuestFlowSource,
   GuestFlowRecorder,
   NftablesGuestBackend,
-  systemClock,
   TableEnforcer,
 } from "@ringwall/agent";
 import { cidrOf } from "@ringwall/analysis";

@@ -2,6 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { systemClock } from "@ringwall/actor";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import {
   AckStatus,
@@ -14,7 +15,6 @@ import {
 } from "@ringwall/wire";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { digestBytes } from "../digest.ts";
-import { systemClock } from "../index.ts";
 import { FileStore } from "../store/file-store.ts";
 import { MemoryBackend } from "../testing/memory-backend.ts";
 import { MemoryStore } from "../testing/memory-store.ts";

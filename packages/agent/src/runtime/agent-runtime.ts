@@ -1,4 +1,5 @@
 import type { Clock, SpanEffect } from "@ringwall/actor";
+import { systemClock } from "@ringwall/actor";
 import type { FlowSource, SampleSource } from "@ringwall/flow-recorder";
 import { AgentError } from "@ringwall/nftables";
 import type { InventoryReport } from "@ringwall/wire";
@@ -10,7 +11,6 @@ import { AgentDriver } from "./agent-driver.ts";
 import type { AgentLog } from "./agent-log.ts";
 import type { HostedGuests } from "./guest-driver.ts";
 import { Semaphore } from "./semaphore.ts";
-import { systemClock } from "./system-clock.ts";
 import type { AgentTransport } from "./transport.ts";
 
 /** Maximum number of concurrent applies and boots in one process. */

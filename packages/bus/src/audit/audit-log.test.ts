@@ -1,11 +1,11 @@
 import { create, toBinary } from "@bufbuild/protobuf";
+import { systemClock } from "@ringwall/actor";
 import { names, readAuditRecord, streamSettings } from "@ringwall/streams";
 import type { TelemetryEffect } from "@ringwall/telemetry";
 import { type NatsServer, startNats } from "@ringwall/test-server";
 import { RevokeAgentRequestSchema, RevokeAgentResponseSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { type Bus, connectBus } from "../client.ts";
-import { systemClock } from "../clock.ts";
 import { AuditLog } from "./audit-log.ts";
 
 const STREAM = "rw-AUDIT";

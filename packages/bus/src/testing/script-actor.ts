@@ -4,9 +4,9 @@ import {
   type Reducer,
   type RunningActor,
   runActor,
+  systemClock,
 } from "@ringwall/actor";
 import { startTelemetry } from "@ringwall/telemetry";
-import { systemClock } from "../clock.ts";
 import type { Bus } from "../connect.ts";
 import { NatsDriver } from "../driver/nats-driver.ts";
 

@@ -1,28 +1,27 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import {
+  CALLBACK_PATH,
+  CONSOLE_PORT,
+  findBundle,
+  parseListenAddress,
+  readClientSecret,
+  readPages,
+  readSharedSettings,
+  requireContainer,
+  SHARED_OPTION_NAMES,
+  type SharedOptions,
+  type SharedSettings,
+  serveConsole,
+} from "@ringwall/console-server";
+import type { Address } from "@ringwall/text-formats";
+import { quoteShellWord } from "@ringwall/text-formats/shell-words";
 import { Command, Option } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { checkEnvironment } from "../connection/environment.ts";
-import { requireContainer } from "../console/container.ts";
-import { findBundle } from "../console/find-bundle.ts";
-import { readPages } from "../console/pages.ts";
-import { CONSOLE_PORT, serveConsole } from "../console/serve-console.ts";
-import {
-  readClientSecret,
-  SHARED_OPTION_NAMES,
-  type SharedOptions,
-  sharedOptions,
-} from "../console/shared/options.ts";
-import {
-  CALLBACK_PATH,
-  parseListenAddress,
-  readSharedSettings,
-  type SharedSettings,
-} from "../console/shared/settings.ts";
 import { connectionArguments, type Globals } from "../globals.ts";
-import { quoteShellWord } from "../input/shell-words.ts";
-import type { Address } from "../server/address.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
+import { sharedOptions } from "./console-options.ts";
 import { readPort } from "./options.ts";
 import { cliVersion } from "./version.ts";
 
@@ -76,7 +75,7 @@ async function serveShared(
   const clientSecret = await readClientSecret(options, session.context.environment);
   const pages = await readPages(await findBundle());
   // Imported here, so that other commands do not load the OpenID Connect library.
-  const { serveSharedConsole } = await import("../console/shared/serve-shared.ts");
+  const { serveSharedConsole } = await import("@ringwall/console-server/shared");
   await using operator = await connectOperator(globals, out, interrupted);
   await checkEnvironment(operator, globals.environment);
   // Users run the copied commands with their own credentials, so the server's options stay here.

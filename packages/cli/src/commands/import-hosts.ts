@@ -1,12 +1,20 @@
 import { count, OperatorError } from "@ringwall/client";
+import {
+  type AnsibleChoices,
+  type CsvColumns,
+  type Host,
+  type HostEntries,
+  type LabelSources,
+  labelKeyOf,
+  readAnsibleHosts,
+  readCsvHosts,
+  validateHosts,
+} from "@ringwall/host-import";
 import { isLabelKey } from "@ringwall/labels";
 import { Command, InvalidArgumentError } from "commander";
 import { stringify } from "yaml";
 import type { FindingLine } from "../errors.ts";
-import { type AnsibleChoices, readAnsibleHosts } from "../import/ansible/ansible-hosts.ts";
-import { type CsvColumns, labelKeyOf, readCsvHosts } from "../import/csv.ts";
-import { type Host, type HostEntries, type LabelSources, validateHosts } from "../import/hosts.ts";
-import { readInventoryInput, readInventoryText } from "../import/read-text.ts";
+import { LOCAL_FILES, readInventoryInput, readInventoryText } from "../import/read-text.ts";
 import { registerHosts } from "../import/register-hosts.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { showWarnings } from "./commit-result.ts";
@@ -75,7 +83,7 @@ export function importAnsibleCommand(context: CommandContext): Command {
   return addHostOptions(command).action((path: string, options: HostOptions & AnsibleChoices) =>
     withSession(context, command, (session) =>
       importHosts(session, path, options, {
-        read: (file, text) => readAnsibleHosts(file, text, options),
+        read: (file, text) => readAnsibleHosts(file, text, options, LOCAL_FILES),
         labelHint: "choose the labels with --groups and --vars",
       }),
     ),

@@ -1,13 +1,17 @@
 import { join, resolve } from "node:path";
 import { BusError, CopyRefused, copyStreams } from "@ringwall/bus/client";
 import { count, OperatorError } from "@ringwall/client";
+import {
+  accountDirectory,
+  listDirectory,
+  listStreams,
+  migrateStore,
+  readControlAccount,
+} from "@ringwall/server-setup";
 import { Command, Option } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { messageOf, systemCode } from "../errors.ts";
 import { withKeyErrors } from "../input/key-errors.ts";
-import { readControlAccount } from "../migrate/control-account.ts";
-import { migrateStore } from "../migrate/migrate-store.ts";
-import { accountDirectory, listDirectory, listStreams } from "../migrate/store-layout.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 
 interface MigrateOptions {

@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pushAccounts } from "@ringwall/bus/client";
 import { count, OperatorError } from "@ringwall/client";
+import { findDefaultKeys } from "@ringwall/installation";
 import {
   contextFile,
   createPerson,
@@ -19,7 +20,6 @@ import {
 import { Command, Option } from "commander";
 import { withKeyErrors } from "../input/key-errors.ts";
 import { notKeysDirectory, requireRoot } from "../input/root-keys.ts";
-import { findDefaultKeys } from "../server/default-keys.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { readPositive } from "./options.ts";
 

@@ -1,20 +1,32 @@
 import { realpath } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { OperatorError } from "@ringwall/client";
-import { findProgram, provideNatsServer } from "@ringwall/installation";
+import type { SharedOptions } from "@ringwall/console-server";
+import {
+  findProgram,
+  provideNatsServer,
+  SERVER_DIRECTORY,
+  setDefaultKeys,
+} from "@ringwall/installation";
+import type { Server } from "@ringwall/server-setup";
+import {
+  folderOf,
+  natsUrl,
+  parseAddress,
+  parseCluster,
+  readConsoleSetup,
+  requireEmpty,
+  SYSTEM_STORE,
+  serviceProgram,
+  writeInstallation,
+} from "@ringwall/server-setup";
+import type { Address } from "@ringwall/text-formats";
 import { Command } from "commander";
-import { type SharedOptions, sharedOptions } from "../console/shared/options.ts";
 import { messageOf } from "../errors.ts";
 import { withKeyErrors } from "../input/key-errors.ts";
-import { type Address, natsUrl, parseAddress, parseCluster } from "../server/address.ts";
-import { readConsoleSetup } from "../server/console-setup.ts";
-import { SERVER_DIRECTORY, setDefaultKeys } from "../server/default-keys.ts";
-import { folderOf, requireEmpty, writeInstallation } from "../server/installation.ts";
-import { nextSteps } from "../server/next-steps.ts";
-import type { Server } from "../server/server-folder.ts";
-import { serviceProgram } from "../server/service-access.ts";
-import { SYSTEM_STORE } from "../server/units.ts";
+import { nextSteps } from "../output/server-next-steps.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
+import { sharedOptions } from "./console-options.ts";
 
 interface InitOptions extends SharedOptions {
   readonly url?: string;

@@ -1,9 +1,9 @@
 import { homedir } from "node:os";
 import { isLabelKey, isLabelValue } from "@ringwall/labels";
+import { splitShellWords } from "@ringwall/text-formats/shell-words";
 import { isWorkloadId } from "@ringwall/wire";
 import { type Argument, type Command, Option } from "commander";
 import { globalsOf } from "../globals.ts";
-import { splitShellWords } from "../input/shell-words.ts";
 import type { CommandContext } from "../session.ts";
 import { type FleetNames, readFleetNames } from "./fleet-names.ts";
 

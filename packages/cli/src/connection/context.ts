@@ -2,6 +2,7 @@ import { existsSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { OperatorError } from "@ringwall/client";
+import { findDefaultKeys } from "@ringwall/installation";
 import {
   type ConnectionFlags,
   type Context,
@@ -13,7 +14,6 @@ import {
   standaloneFiles,
 } from "@ringwall/keys";
 import type { Globals } from "../globals.ts";
-import { findDefaultKeys } from "../server/default-keys.ts";
 
 /** Admin credentials of `ringwall dev`, relative to the directory in which it was started. */
 export const DEV_KEYS = ".ringwall/dev/keys/admin";

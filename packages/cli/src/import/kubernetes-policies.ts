@@ -1,7 +1,7 @@
+import type { FindingLine } from "@ringwall/client";
 import { OperatorError } from "@ringwall/client";
 import { type Dependency, kubernetesRulesets } from "@ringwall/kubernetes/policies";
 import { rulesetDocument, rulesetText } from "@ringwall/policy";
-import type { FindingLine } from "../errors.ts";
 import type { Session } from "../session.ts";
 
 const INPUT_HINT = "write the input with: kubectl get ns,pods,netpol -A -o json";

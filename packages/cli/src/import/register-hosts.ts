@@ -1,10 +1,10 @@
+import type { FindingLine } from "@ringwall/client";
 import { count, listWorkloads, mapParallel, type Operator, OperatorError } from "@ringwall/client";
+import { errorAt, type Host, warningAt } from "@ringwall/host-import";
 import { partitionOf } from "@ringwall/streams";
 import { type WorkloadRecord, WorkloadSource } from "@ringwall/wire";
 import { Progress } from "../declared/progress.ts";
-import type { FindingLine } from "../errors.ts";
 import type { Session } from "../session.ts";
-import { errorAt, type Host, warningAt } from "./hosts.ts";
 
 /** The outcome of registering hosts. Errors among the findings are the registrar's refusals. */
 export interface Registration {

@@ -36,7 +36,7 @@ export class Netlab implements AsyncDisposable {
     process.once("exit", this.#cleanUpOnExit);
   }
 
-  /** Creates an empty lab and removes those of dead processes. Throws LabError without root. */
+  /** Creates an empty lab and removes those of dead processes. Throws SetupError without root. */
   static async open(tag = ""): Promise<Netlab> {
     if (process.platform !== "linux" || process.getuid?.() !== 0) {
       throw new SetupError("denied", "network namespaces need root on Linux");

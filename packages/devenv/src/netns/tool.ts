@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { SetupError } from "@ringwall/installation";
 
-/** Runs a system tool and returns its stdout. On failure, throws a LabError with its stderr. */
+/** Runs a system tool and returns its stdout. On failure, throws a SetupError with its stderr. */
 export function runTool(binary: string, args: readonly string[], input = ""): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = spawn(binary, [...args]);

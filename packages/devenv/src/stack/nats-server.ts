@@ -4,7 +4,7 @@ import { join, relative } from "node:path";
 import { SetupError, systemCode } from "@ringwall/installation";
 import { formatServerConfig } from "@ringwall/keys";
 
-/** Throws LabError if the port is in use or needs more privileges. */
+/** Throws SetupError if the port is in use or needs more privileges. */
 export async function checkPort(host: string, port: number): Promise<void> {
   const probe = createServer();
   try {

@@ -20,7 +20,7 @@ const LOCK = "running.pid";
 
 /**
  * Creates and locks the state directory, so that two control planes never share a store. Throws
- * LabError `denied` without write permission, and `refused` if another process holds the lock.
+ * SetupError `denied` without write permission, and `refused` if another process holds the lock.
  */
 export async function openStateDirectory(path: string, fresh: boolean): Promise<StateDirectory> {
   const root = resolve(path);

@@ -4,8 +4,9 @@ import {
   type Message,
   type Reducer,
   runActor,
+  systemClock,
 } from "@ringwall/actor";
-import { connectBus, NatsDriver, systemClock } from "@ringwall/bus";
+import { connectBus, NatsDriver } from "@ringwall/bus";
 import { type Names, purgeHeaders, streamSettings } from "@ringwall/streams";
 import { eventually, type NatsServer, startNats } from "@ringwall/test-server";
 import fc from "fast-check";

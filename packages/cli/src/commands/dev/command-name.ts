@@ -1,7 +1,7 @@
 import { existsSync, realpathSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { IS_CHECKOUT } from "@ringwall/installation";
-import { quoteShellWord } from "../../input/shell-words.ts";
+import { quoteShellWord } from "@ringwall/text-formats/shell-words";
 
 /** How this process was started. */
 export interface Invocation {

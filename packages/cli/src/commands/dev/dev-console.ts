@@ -1,9 +1,13 @@
 import { OperatorError } from "@ringwall/client";
+import {
+  CONSOLE_PORT,
+  type ConsoleServer,
+  findBundle,
+  readPages,
+  serveConsole,
+} from "@ringwall/console-server";
 import { IS_CHECKOUT } from "@ringwall/installation";
 import type { BusOperator } from "../../connection/bus-operator.ts";
-import { findBundle } from "../../console/find-bundle.ts";
-import { readPages } from "../../console/pages.ts";
-import { CONSOLE_PORT, type ConsoleServer, serveConsole } from "../../console/serve-console.ts";
 import { cliVersion } from "../version.ts";
 import { commandName } from "./command-name.ts";
 import { cliInvocation, type DevAccess } from "./try-commands.ts";

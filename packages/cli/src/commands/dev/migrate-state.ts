@@ -1,7 +1,11 @@
 import type { StateDirectory } from "@ringwall/devenv";
 import { initKeys } from "@ringwall/keys";
-import { readControlAccount } from "../../migrate/control-account.ts";
-import { listUnmigratedStreams, migrateStore, StoreConflict } from "../../migrate/migrate-store.ts";
+import {
+  listUnmigratedStreams,
+  migrateStore,
+  readControlAccount,
+  StoreConflict,
+} from "@ringwall/server-setup";
 
 /** Migrates a format 1 store before nats-server starts. Returns the lines to show. */
 export async function migrateState(

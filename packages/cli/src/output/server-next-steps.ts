@@ -1,0 +1,93 @@
+import { join } from "node:path";
+import { CALLBACK_PATH } from "@ringwall/console-server";
+import { SERVER_DIRECTORY } from "@ringwall/installation";
+import {
+  CONSOLE_ENVIRONMENT_FILE,
+  ENVIRONMENT_FILE,
+  folderOf,
+  type Installation,
+  NATS_COPY,
+  needsNatsCopy,
+  portOf,
+  type Server,
+} from "@ringwall/server-setup";
+import { hostPort } from "@ringwall/text-formats";
+import { quoteShellWord } from "@ringwall/text-formats/shell-words";
+
+/** Returns the lines that tell the user how to start an installation and add the first host. */
+export function nextSteps(installation: Installation, isDefaultContext: boolean): string[] {
+  const { directory, url, prefix, servers } = installation;
+  const flags = [
+    ...(isDefaultContext ? [] : [` --context ${quoteShellWord(join(directory, "keys", "admin"))}`]),
+    ...(prefix === "rw" ? [] : [` --prefix ${prefix}`]),
+  ].join("");
+  return [
+    `Wrote the keys and configuration to ${directory}.`,
+    `Hosts will connect to ${url}.`,
+    "",
+    ...startSteps(installation),
+    "",
+    "Then create a join token for your first host:",
+    `  ringwall${flags} token create --id HOST_ID`,
+    "",
+    ...servers.flatMap(consoleSteps),
+    ...firewallSteps(servers),
+    `Back up ${join(directory, "keys", "root")} and keep it offline:`,
+    "anyone who has it controls the whole fleet.",
+  ];
+}
+
+function startSteps(installation: Installation): string[] {
+  const { directory, servers } = installation;
+  const [server] = servers;
+  if (server === undefined) return [];
+  if (servers.length === 1) {
+    const hint = "(No systemd? Delete the new directory and repeat with --no-systemd.)";
+    return [
+      "Start the control plane:",
+      ...startCommands(server, directory),
+      ...(server.systemd === undefined ? [] : [`  ${hint}`]),
+    ];
+  }
+  return [
+    "Install Ringwall and Node on each server at the same paths as here.",
+    `Copy each folder to ${SERVER_DIRECTORY} on its server, keeping file modes:`,
+    ...servers.map((each) => `  ${folderOf(installation, each)}`),
+    "",
+    "Start the control plane on each server:",
+    ...startCommands(server, SERVER_DIRECTORY),
+  ];
+}
+
+function startCommands(server: Server, directory: string): string[] {
+  if (server.systemd !== undefined) {
+    return [`  systemctl enable --now ${quoteShellWord(directory)}/*.service`];
+  }
+  return [
+    `  cd ${quoteShellWord(directory)}`,
+    `  ${needsNatsCopy(server) ? NATS_COPY : quoteShellWord(server.natsServer)} --config nats.conf &`,
+    `  env $(cat ${ENVIRONMENT_FILE}) ringwall serve &`,
+  ];
+}
+
+function consoleSteps({ name, systemd, console: setup }: Server): string[] {
+  if (setup === undefined) return [];
+  const start = [
+    "Start it in the server's folder:",
+    `  (set -a; . ./${CONSOLE_ENVIRONMENT_FILE}; exec ringwall console) &`,
+  ];
+  return [
+    `The console listens on ${hostPort(setup.listen.host, setup.listen.port)} of ${name}.`,
+    ...(systemd === undefined ? start : []),
+    "Register its redirect URI with your identity provider:",
+    `  ${new URL(CALLBACK_PATH, setup.url)}`,
+    "",
+  ];
+}
+
+function firewallSteps(servers: readonly Server[]): string[] {
+  const ports = (name: "client" | "route") =>
+    [...new Set(servers.map(({ address }) => portOf(address, name)))].join(", ");
+  const routes = servers.length > 1 ? `, and ${ports("route")} between the servers` : "";
+  return [`Allow TCP port ${ports("client")} from your hosts${routes}.`];
+}

@@ -1,0 +1,11 @@
+export { type AnsibleChoices, readAnsibleHosts } from "./ansible/ansible-hosts.ts";
+export type { InventoryFiles } from "./ansible/variable-files.ts";
+export { type CsvColumns, labelKeyOf, readCsvHosts } from "./csv.ts";
+export {
+  errorAt,
+  type Host,
+  type HostEntries,
+  type LabelSources,
+  validateHosts,
+  warningAt,
+} from "./hosts.ts";

@@ -1,0 +1,95 @@
+import { cp, mkdir, readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { OperatorError } from "@ringwall/client";
+import { systemCode } from "@ringwall/installation";
+import { initKeys, SERVICE_NAMES } from "@ringwall/keys";
+import { writeConsoleSecrets } from "./console-setup.ts";
+import { type Server, writeServerFolder } from "./server-folder.ts";
+
+/** Everything that `ringwall server init` writes. */
+export interface Installation {
+  /** Absolute path. */
+  readonly directory: string;
+  /** The NATS URLs that hosts and people connect to. */
+  readonly url: string;
+  readonly prefix: string;
+  readonly servers: readonly Server[];
+}
+
+/** The key folders that a cluster's server gets: neither `root` nor a person's credentials. */
+const SERVER_KEYS = ["nats", ...SERVICE_NAMES];
+
+/** Returns the folder of one server: a subfolder in a cluster, or else the directory itself. */
+export function folderOf({ directory }: Installation, server: Server): string {
+  return server.peers.length > 0 ? join(directory, server.name) : directory;
+}
+
+/** Throws OperatorError `refused` unless `directory` is missing or empty. */
+export async function requireEmpty(directory: string, hint: string): Promise<void> {
+  const entries = await readdir(directory).catch((error: unknown) => {
+    if (systemCode(error) === "ENOENT") return [];
+    throw writeError(directory, error);
+  });
+  if (entries.length > 0) {
+    throw new OperatorError("refused", `${directory} is not empty; nothing was changed`, { hint });
+  }
+}
+
+/** Writes an installation into an empty directory, and empties the directory again on failure. */
+export async function writeInstallation(installation: Installation): Promise<void> {
+  const { directory } = installation;
+  try {
+    await mkdir(directory, { recursive: true });
+    // Not recursive: of two concurrent runs, only one gets past this line.
+    await mkdir(join(directory, "keys"), { mode: 0o700 });
+  } catch (error) {
+    throw writeError(directory, error);
+  }
+  try {
+    await writeFiles(installation);
+  } catch (error) {
+    for (const name of await readdir(directory)) {
+      await rm(join(directory, name), { recursive: true });
+    }
+    throw writeError(directory, error);
+  }
+}
+
+async function writeFiles(installation: Installation): Promise<void> {
+  const { directory, url, prefix, servers } = installation;
+  const keys = join(directory, "keys");
+  const isCluster = servers.length > 1;
+  const routeHosts = [...new Set(servers.map(({ address }) => address.host))];
+  const root = await initKeys(keys, {
+    prefix,
+    url,
+    nowMs: Date.now(),
+    ...(isCluster && { routeHosts }),
+  });
+  for (const server of servers) {
+    const folder = folderOf(installation, server);
+    if (isCluster) {
+      await mkdir(join(folder, "keys"), { recursive: true, mode: 0o700 });
+      for (const name of SERVER_KEYS) {
+        await cp(join(keys, name), join(folder, "keys", name), { recursive: true });
+      }
+    }
+    if (server.console !== undefined) {
+      await writeConsoleSecrets(folder, server.console, { keys, root, prefix, url });
+    }
+    await writeServerFolder(folder, server);
+  }
+}
+
+function writeError(directory: string, error: unknown): unknown {
+  const code = systemCode(error);
+  if (code === undefined) return error;
+  const isDenied = code === "EACCES" || code === "EPERM";
+  return new OperatorError(
+    isDenied ? "denied" : "refused",
+    `cannot write to ${directory} (${code})`,
+    {
+      hint: `${isDenied ? "run this command as root, or " : ""}choose another directory with --dir`,
+    },
+  );
+}

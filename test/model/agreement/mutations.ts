@@ -1,14 +1,16 @@
 import type { Mutation } from "../simulation/mutations/mutation.ts";
 
-/** A bug in rule evaluation. Only real packets can show one in the nft compiler. */
+/** A bug in rule evaluation. Only real packets can show one in the nft compiler or the fleet model. */
 export interface RuleMutation extends Mutation {
-  readonly needsKernel: boolean;
+  /** The flags of run.ts that choose the comparison. */
+  readonly flags: readonly string[];
 }
 
 const DECIDE = "packages/rendered/src/decide/decide.ts";
 const COMPILER = "packages/policy/src/compile-ruleset.ts";
 const NFT_RULES = "packages/nftables/src/rules/";
 const NFTABLES = "packages/agent/src/nftables/";
+const FLEET = "packages/analysis/src/fleet/";
 
 function mutation(
   name: string,
@@ -21,7 +23,11 @@ function mutation(
     name,
     description,
     patches: [{ file, find, replace }],
-    needsKernel: file.includes("/nftables/"),
+    flags: /\/(fleet|guests)\//.test(file)
+      ? ["--cluster"]
+      : file.includes("/nftables/")
+        ? ["--kernel"]
+        : [],
   };
 }
 
@@ -167,5 +173,40 @@ export const MUTATIONS: readonly RuleMutation[] = [
     `${NFT_RULES}protocol-match.ts`,
     '["icmpv6", icmpv6Types]',
     '["icmpv6", icmpTypes]',
+  ),
+  mutation(
+    "fleet-host-network",
+    "a host-network pod is judged by its own rules",
+    `${FLEET}fleet-model.ts`,
+    "this.records.has(node) ? node : id",
+    "id",
+  ),
+  mutation(
+    "fleet-own-host",
+    "rules apply between a host and its guests",
+    `${FLEET}connection-verdict.ts`,
+    "source === host || ",
+    "",
+  ),
+  mutation(
+    "fleet-target-port",
+    "a Service's port is judged instead of its target port",
+    `${FLEET}connection-verdict.ts`,
+    ", port: target.port }",
+    " }",
+  ),
+  mutation(
+    "fleet-zero-weight",
+    "a split without weight counts as a destination",
+    `${FLEET}translation.ts`,
+    "weight > 0",
+    "true",
+  ),
+  mutation(
+    "guest-to-host",
+    "a guest's outbound rules skip traffic to its host",
+    "packages/agent/src/guests/table/fixed-chains.ts",
+    'baseChain("to_host", dispatchRules("outbound"))',
+    'baseChain("to_host", [])',
   ),
 ];

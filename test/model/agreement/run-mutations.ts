@@ -1,6 +1,6 @@
 // Mutation testing: shows that the agreement tests catch bugs in rule evaluation.
 //
-// `.ci/run rule-mutations -- [--mutation NAME] [--seeds N]`. Those of the nft compiler need root.
+// `.ci/run rule-mutations -- [--mutation NAME] [--seeds N]`. Those that send packets need root.
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { readFlags } from "../../support/flags.ts";
@@ -31,12 +31,12 @@ function passesUnmutated(flags: readonly string[]): boolean {
 
 const wanted = MUTATIONS.filter(({ name }) => name === (values.mutation ?? name));
 let caught = 0;
-for (const { name, description, needsKernel } of wanted) {
-  const kind = needsKernel ? ["--kernel"] : [];
-  const { stdout } = agreement(...kind, "--mutation", name, "--seeds", values.seeds);
+for (const { name, description, flags } of wanted) {
+  const { stdout } = agreement(...flags, "--mutation", name, "--seeds", values.seeds);
   const [line = ""] = stdout.split("\n");
   const seed = /^seed (\d+):/.exec(line)?.[1];
-  const isCaught = seed !== undefined && passesUnmutated([...kind, "--seed", seed, "--seeds", "1"]);
+  const isCaught =
+    seed !== undefined && passesUnmutated([...flags, "--seed", seed, "--seeds", "1"]);
   if (isCaught) caught += 1;
   const detail =
     seed === undefined || isCaught ? line : `seed ${seed} fails without the mutation, too`;

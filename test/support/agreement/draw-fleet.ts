@@ -41,23 +41,40 @@ const ENTRIES: readonly [EntrySpec, ...EntrySpec[]] = [
   ...["gre", "47", "esp", "ah", "vrrp", "89"].map((protocol) => ({ protocol })),
 ];
 
-const V4_PARTS = ["10.1.0.1/32", "10.1.0.2/31", "10.1.0.4/32", "10.1.1.0/24"] as const;
-const V6_PARTS = ["fd00:1::1/128", "fd00:1::2/127", "fd00:1::4/128"] as const;
+/** A network, and parts of it that separate its machines. */
+interface Prefixes {
+  readonly whole: string;
+  readonly parts: readonly [string, ...string[]];
+}
+
+/** The workloads that a fleet has, and the prefixes that its rules name. */
+export interface Topology {
+  readonly addresses: ReadonlyMap<string, readonly string[]>;
+  readonly v4: Prefixes;
+  readonly v6: Prefixes;
+}
+
+const THREE_HOSTS: Topology = {
+  addresses: new Map(HOSTS.map((id) => [id, ADDRESSES.get(id) ?? []])),
+  v4: { whole: "10.1.0.0/16", parts: ["10.1.0.1/32", "10.1.0.2/31", "10.1.0.4/32", "10.1.1.0/24"] },
+  v6: { whole: "fd00:1::/120", parts: ["fd00:1::1/128", "fd00:1::2/127", "fd00:1::4/128"] },
+};
 
 /** Draws a fleet whose hosts may be expired or in any mode. Every fleet has the same documents. */
-export function drawFleet(chance: SeededRandom): DrawnFleet {
-  const workloads = HOSTS.map(
-    (id): WorkloadSpec => ({
+export function drawFleet(chance: SeededRandom, topology = THREE_HOSTS): DrawnFleet {
+  const { v4, v6 } = topology;
+  const workloads = [...topology.addresses].map(
+    ([id, addresses]): WorkloadSpec => ({
       id,
       labels: { app: "fleet" },
-      addresses: ADDRESSES.get(id) ?? [],
+      addresses,
       rows: [],
       outbounds: [],
       presence: chance.happens(0.1) ? "expired" : "live",
       enforced: false,
     }),
   );
-  const inventory = HOSTS.map((id) => ({
+  const inventory = workloads.map(({ id }) => ({
     name: id,
     workload: id,
     labels: {
@@ -78,22 +95,27 @@ export function drawFleet(chance: SeededRandom): DrawnFleet {
     "baseline",
   ] as const;
   const configuration = {
-    rulesets: chance.shuffled(tiers).map((tier, at) => drawRuleset(`ruleset-${at}`, tier, chance)),
+    rulesets: chance
+      .shuffled(tiers)
+      .map((tier, at) => drawRuleset(`ruleset-${at}`, tier, chance, topology)),
     services: [{ name: "service", entries: [chance.pick(ENTRIES), chance.pick(ENTRIES)] }],
-    addressGroups: [
-      { name: "group", cidrs: [chance.pick(["10.1.0.0/16", ...V4_PARTS]), "fd00:1::/120"] },
-    ],
+    addressGroups: [{ name: "group", cidrs: [chance.pick([v4.whole, ...v4.parts]), v6.whole] }],
     routes: [],
     inventory,
   };
   return { configuration, workloads };
 }
 
-function drawRuleset(name: string, tier: RulesetSpec["tier"], chance: SeededRandom): RulesetSpec {
+function drawRuleset(
+  name: string,
+  tier: RulesetSpec["tier"],
+  chance: SeededRandom,
+  topology: Topology,
+): RulesetSpec {
   const isTiered = tier !== undefined;
   const drawRules = () =>
     Array.from({ length: chance.between(isTiered ? 1 : 0, 3) }, (_, at) =>
-      drawRule(`rule-${at}`, isTiered, chance),
+      drawRule(`rule-${at}`, isTiered, chance, topology),
     );
   const lists = chance.pick(isTiered ? ["in", "out", "both", "both"] : ["in", "in", "out", "both"]);
   return {
@@ -107,27 +129,32 @@ function drawRuleset(name: string, tier: RulesetSpec["tier"], chance: SeededRand
   };
 }
 
-function drawRule(name: string, isTiered: boolean, chance: SeededRandom): RuleSpec {
+function drawRule(
+  name: string,
+  isTiered: boolean,
+  chance: SeededRandom,
+  topology: Topology,
+): RuleSpec {
   return {
     name,
     ...(chance.happens(0.05) ? { enabled: false } : {}),
     ...(isTiered ? { action: chance.pick(["allow", "deny", "pass"] as const) } : {}),
-    peers: Array.from({ length: chance.between(1, 2) }, () => drawPeer(chance)),
+    peers: Array.from({ length: chance.between(1, 2) }, () => drawPeer(chance, topology)),
     ...(chance.happens(0.2) ? { services: ["service"] } : {}),
     entries: Array.from({ length: chance.between(1, 3) }, () => chance.pick(ENTRIES)),
   };
 }
 
-function drawPeer(chance: SeededRandom): PeerSpec {
+function drawPeer(chance: SeededRandom, { v4, v6 }: Topology): PeerSpec {
   return chance.pick<PeerSpec>([
     { workloads: drawSelector(chance) },
     { workloads: drawSelector(chance) },
     { workloads: EVERY_WORKLOAD },
-    { cidr: chance.pick(["0.0.0.0/0", "::/0", ...V4_PARTS, ...V6_PARTS]) },
-    { cidr: "10.1.0.0/16", except: [chance.pick(V4_PARTS)] },
-    { cidr: "fd00:1::/120", except: [chance.pick(V6_PARTS)] },
+    { cidr: chance.pick(["0.0.0.0/0", "::/0", ...v4.parts, ...v6.parts]) },
+    { cidr: v4.whole, except: [chance.pick(v4.parts)] },
+    { cidr: v6.whole, except: [chance.pick(v6.parts)] },
     { addressGroup: "group" },
-    { addressGroup: "group", except: [chance.pick(V4_PARTS), chance.pick(V6_PARTS)] },
+    { addressGroup: "group", except: [chance.pick(v4.parts), chance.pick(v6.parts)] },
   ]);
 }
 

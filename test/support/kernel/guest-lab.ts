@@ -164,17 +164,7 @@ export class GuestLab implements AsyncDisposable {
     let pending = packets;
     const deadline = performance.now() + RETRY_MS;
     while (pending.length > 0 && performance.now() < deadline) {
-      const sending = [...new Set(pending.map(({ from }) => from))].map((name) => {
-        const lines = pending.filter(({ from }) => from === name).map(({ line }) => `${line}\n`);
-        return runIn(this.netns(name), ["perl", "-e", SEND], lines.join(""));
-      });
-      await Promise.all(sending);
-      const reading = receivers.map(async (name) => {
-        const set = "set inet observer seen";
-        const listed = await this.sh(name, `nft list ${set}`, `nft flush ${set}`);
-        for (const [key] of listed.matchAll(/ipv\d \. \d+ \. \d+/g)) seen.add(`${name} ${key}`);
-      });
-      await Promise.all(reading);
+      for (const key of await this.send(pending, receivers)) seen.add(key);
       pending = packets.filter(({ key, passes }) => passes && !seen.has(key));
     }
     return packets
@@ -182,6 +172,27 @@ export class GuestLab implements AsyncDisposable {
       .map(
         ({ from, to, line, passes }) => `${from} to ${to} ${passes ? "lost" : "leaked"}: ${line}`,
       );
+  }
+
+  /**
+   * Sends each line, `SOURCE PORT DESTINATION PORT tcp|udp`, once. Returns what has arrived at the
+   * receivers since the last call, as `MACHINE ipv4 . SOURCE_PORT . PORT`.
+   */
+  async send(
+    packets: readonly { readonly from: Name; readonly line: string }[],
+    receivers: readonly Name[],
+  ): Promise<string[]> {
+    const sending = [...new Set(packets.map(({ from }) => from))].map((name) => {
+      const lines = packets.filter(({ from }) => from === name).map(({ line }) => `${line}\n`);
+      return runIn(this.netns(name), ["perl", "-e", SEND], lines.join(""));
+    });
+    await Promise.all(sending);
+    const reading = receivers.map(async (name) => {
+      const set = "set inet observer seen";
+      const listed = await this.sh(name, `nft list ${set}`, `nft flush ${set}`);
+      return Array.from(listed.matchAll(/ipv\d \. \d+ \. \d+/g), ([key]) => `${name} ${key}`);
+    });
+    return (await Promise.all(reading)).flat();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

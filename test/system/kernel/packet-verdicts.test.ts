@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { ClusterLab } from "../../support/agreement/cluster-lab.ts";
 import { PacketLab } from "../../support/agreement/packet-lab.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
@@ -11,6 +12,15 @@ kernelSuite("compiled ordered rules", () => {
     timeout: 300_000,
   }, async () => {
     await using lab = await PacketLab.open();
+    for (let seed = SEED; seed < SEED + POLICIES; seed++) {
+      expect((await lab.findDisagreements(seed)).slice(0, 10)).toEqual([]);
+    }
+  });
+
+  it(`treat guests, host-network pods and services as the oracle, explain and tests do, seed ${SEED}`, {
+    timeout: 300_000,
+  }, async () => {
+    await using lab = await ClusterLab.open();
     for (let seed = SEED; seed < SEED + POLICIES; seed++) {
       expect((await lab.findDisagreements(seed)).slice(0, 10)).toEqual([]);
     }

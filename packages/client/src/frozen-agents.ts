@@ -2,7 +2,7 @@ import { matches } from "@ringwall/labels";
 import {
   CLOSED_IN,
   type Configuration,
-  compileRuleset,
+  rulesetCompiler,
   type SelectorSpec,
   workloadRoles,
   workloadSpec,
@@ -79,17 +79,11 @@ function withOrderedRules(
   return new Set(selected.map(({ id }) => id));
 }
 
-function orderedScopes({ rulesets, services, addressGroups }: Configuration): SelectorSpec[] {
-  const context = {
-    services: new Map(services.map(({ name, entries }) => [name, entries])),
-    addressGroups: new Map(addressGroups.map(({ name, cidrs }) => [name, cidrs])),
-    ports: new Map(),
-  };
+function orderedScopes(configuration: Configuration): SelectorSpec[] {
+  const compiler = rulesetCompiler(configuration);
   // `CLOSED_IN` reaches a policy only together with another ordered rule.
-  return rulesets
-    .filter((spec) =>
-      compileRuleset(spec, context).some((rule) => rule.isOrdered && rule !== CLOSED_IN),
-    )
+  return configuration.rulesets
+    .filter((spec) => compiler.compile(spec).some((rule) => rule.isOrdered && rule !== CLOSED_IN))
     .map(({ scope }) => scope);
 }
 

@@ -129,4 +129,5 @@ export {
   type StoredQuarantine,
 } from "./quarantine/rulesets.ts";
 export { authoredRuleId } from "./rule-id.ts";
+export { type RulesetCompiler, rulesetCompiler } from "./ruleset-compiler.ts";
 export { presenceName, workloadSpec } from "./workload-spec.ts";

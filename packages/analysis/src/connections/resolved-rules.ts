@@ -1,30 +1,23 @@
 import type { Configuration, PeerSpec, PolicyRule, RulesetSpec } from "@ringwall/policy";
-import { type CompileContext, compileRuleset } from "@ringwall/policy";
+import { type RulesetCompiler, rulesetCompiler } from "@ringwall/policy";
 import { RuleAction } from "@ringwall/wire";
 import { type BitSet, EMPTY } from "./bit-set.ts";
 import type { PeerSets } from "./peer-sets.ts";
 
 /** Compiles the rulesets of one configuration and resolves their peers, lazily and with caching. */
 export class ResolvedRules {
-  readonly #context: CompileContext;
+  readonly #compiler: RulesetCompiler;
   readonly #peers: PeerSets;
-  readonly #compiled = new Map<RulesetSpec, readonly PolicyRule[]>();
   readonly #resolved = new Map<PolicyRule, BitSet>();
 
-  constructor({ services, addressGroups }: Configuration, peers: PeerSets) {
-    this.#context = {
-      services: new Map(services.map(({ name, entries }) => [name, entries])),
-      addressGroups: new Map(addressGroups.map(({ name, cidrs }) => [name, cidrs])),
-      ports: new Map(),
-    };
+  constructor(configuration: Configuration, peers: PeerSets) {
+    this.#compiler = rulesetCompiler(configuration);
     this.#peers = peers;
   }
 
   /** Returns a ruleset's rules for both directions, in authored order. */
   of(ruleset: RulesetSpec): readonly PolicyRule[] {
-    const rules = this.#compiled.get(ruleset) ?? compileRuleset(ruleset, this.#context);
-    this.#compiled.set(ruleset, rules);
-    return rules;
+    return this.#compiler.compile(ruleset);
   }
 
   /** Returns the addresses that a rule matches. */
@@ -46,7 +39,7 @@ export class ResolvedRules {
       return keepsExpired ? live | this.#peers.expired(workloads) : live;
     }
     const cidrs =
-      addressGroup === undefined ? [cidr] : this.#context.addressGroups.get(addressGroup);
+      addressGroup === undefined ? [cidr] : this.#compiler.addressGroups.get(addressGroup);
     const set = this.#inPrefixes(cidrs ?? []);
     return except === undefined ? set : set & ~this.#inPrefixes(except);
   }

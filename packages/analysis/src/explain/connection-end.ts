@@ -1,13 +1,16 @@
 import { compareBytes } from "@ringwall/byte-order";
 import { matches } from "@ringwall/labels";
 import type { Configuration, PolicyRule, RuleList, RulesetSpec } from "@ringwall/policy";
-import { authoredRules, compileRuleset, groupBy, joinPolicyRules } from "@ringwall/policy";
+import { authoredRules, groupBy, joinPolicyRules, rulesetCompiler } from "@ringwall/policy";
 import { appliesTo, compareRules, type Decision, decide } from "@ringwall/rendered/decide";
-import { RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
+import { memoize, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { type BitSet, EMPTY } from "../connections/bit-set.ts";
 import { authoredPeers } from "../connections/resolved-rules.ts";
 import type { Denial, RuleVerdict } from "./explanation.ts";
 import { distance, type EndQuery, ruleVerdict } from "./rule-verdict.ts";
+
+/** A question about a service asks about each endpoint, and most of them have the same rulesets. */
+const compilerOf = memoize(rulesetCompiler);
 
 /** Some of the other end's addresses on one port. */
 export interface Probe {
@@ -48,11 +51,7 @@ export class ConnectionEnd {
       ({ enabled, scope }) => enabled !== false && matches(scope, query.local.labels),
     );
     this.#inScope = new Map(inScope.map((ruleset) => [ruleset.name, ruleset]));
-    const addressGroups = new Map(
-      configuration.addressGroups.map((each) => [each.name, each.cidrs]),
-    );
-    const context = { services: query.services, addressGroups };
-    this.rules = joinPolicyRules(inScope.map((each) => compileRuleset(each, context))).filter(
+    this.rules = joinPolicyRules(inScope.map(compilerOf(configuration).compile)).filter(
       ({ direction }) => direction === this.#direction,
     );
   }

@@ -2,15 +2,21 @@
 import type { AddressRange } from "@ringwall/addresses";
 import type {
   AssembledConfiguration,
-  CompileContext,
   Configuration,
   Finding,
   PolicyRule,
   RuleList,
+  RulesetCompiler,
   RulesetSpec,
   SelectorSpec,
 } from "@ringwall/policy";
-import { ALL_PORTS, compileRuleset, groupBy, locateFindings, peerPrefixes } from "@ringwall/policy";
+import {
+  ALL_PORTS,
+  groupBy,
+  locateFindings,
+  peerPrefixes,
+  rulesetCompiler,
+} from "@ringwall/policy";
 import { compareRules } from "@ringwall/rendered/decide";
 import { Protocol, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { addressRanges, coversRanges, coversSelector, mergeRanges } from "./covering.ts";
@@ -42,16 +48,13 @@ const EVERY_ADDRESS = addressRanges(["0.0.0.0/0", "::/0"]);
  * disabled without effect. Ordinary rules have no order, so they never shadow each other.
  */
 export function shadowedRules(configuration: Configuration): ShadowedRule[] {
-  const { rulesets, services, addressGroups } = configuration;
+  const { rulesets } = configuration;
   if (rulesets.every(({ tier }) => tier === undefined)) return [];
-  const context = {
-    services: new Map(services.map(({ name, entries }) => [name, entries])),
-    addressGroups: new Map(addressGroups.map(({ name, cidrs }) => [name, cidrs])),
-  };
+  const compiler = rulesetCompiler(configuration);
   const groupRanges = new Map<string, readonly AddressRange[]>();
   const all = rulesets.map((ruleset) => ({
     ruleset,
-    rules: wholeRules(ruleset, context, groupRanges),
+    rules: wholeRules(ruleset, compiler, groupRanges),
   }));
   const tiered = all.filter(({ ruleset }) => ruleset.tier !== undefined);
   const passes = tiered
@@ -88,17 +91,17 @@ export function shadowFindings({ configuration, sources }: AssembledConfiguratio
 
 function wholeRules(
   ruleset: RulesetSpec,
-  context: CompileContext,
+  compiler: RulesetCompiler,
   groupRanges: Map<string, readonly AddressRange[]>,
 ): WholeRule[] {
-  const groups = groupBy(compileRuleset(ruleset, context), (rule) => rule.origin ?? rule);
+  const groups = groupBy(compiler.compile(ruleset), (rule) => rule.origin ?? rule);
   return [...groups.values()].flatMap((rules) => {
     const [first] = rules;
     if (first === undefined) return [];
     const addresses = first.peers.flatMap((peer) => {
       const { addressGroup = "" } = peer;
       const ranges =
-        groupRanges.get(addressGroup) ?? addressRanges(peerPrefixes(peer, context.addressGroups));
+        groupRanges.get(addressGroup) ?? addressRanges(peerPrefixes(peer, compiler.addressGroups));
       if (addressGroup !== "") groupRanges.set(addressGroup, ranges);
       return ranges;
     });

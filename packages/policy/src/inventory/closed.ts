@@ -7,9 +7,10 @@ import {
 } from "@ringwall/rendered/decide";
 import { RuleAction, RuleDirection } from "@ringwall/wire";
 import { containsCidr } from "../cidr.ts";
-import { compileRuleset, joinPolicyRules, type PolicyRule } from "../compile-ruleset.ts";
+import { joinPolicyRules, type PolicyRule } from "../compile-ruleset.ts";
 import { peerPrefixes } from "../except.ts";
 import type { Configuration, WorkloadSpec } from "../model.ts";
+import { rulesetCompiler } from "../ruleset-compiler.ts";
 import { type EffectiveWorkload, effectiveWorkloads } from "./effective.ts";
 
 /** A workload, or a prefix that a rule names. */
@@ -32,17 +33,14 @@ export function findLockedOutWorkloads(
     ({ mode }, index) => mode === "enforced" && former[index]?.mode !== "enforced",
   );
   if (enforced.length === 0) return [];
-  const context = {
-    services: new Map(after.services.map(({ name, entries }) => [name, entries])),
-    addressGroups: new Map(after.addressGroups.map(({ name, cidrs }) => [name, cidrs])),
-  };
+  const compiler = rulesetCompiler(after);
   const sourcesByRulesets = new Map<string, readonly Source[]>();
   const isLockedOut = (workload: EffectiveWorkload) => {
     const rulesets = after.rulesets.filter(({ scope }) => matches(scope, workload.labels));
     const key = rulesets.map(({ name }) => name).join("/");
-    const rules = () => joinPolicyRules(rulesets.map((spec) => compileRuleset(spec, context)));
+    const rules = () => joinPolicyRules(rulesets.map((spec) => compiler.compile(spec)));
     const sources =
-      sourcesByRulesets.get(key) ?? someAllowedSources(rules(), fleet, context.addressGroups);
+      sourcesByRulesets.get(key) ?? someAllowedSources(rules(), fleet, compiler.addressGroups);
     sourcesByRulesets.set(key, sources);
     return sources.every((source) => source === workload);
   };

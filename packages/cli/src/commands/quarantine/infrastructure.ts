@@ -3,7 +3,7 @@ import { lookup } from "node:dns/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type FleetSnapshot, OperatorError } from "@ringwall/client";
 import { matches } from "@ringwall/labels";
-import { compileRuleset, type EffectiveWorkload } from "@ringwall/policy";
+import { type EffectiveWorkload, rulesetCompiler } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import { Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
 import { findContext } from "../../connection/context.ts";
@@ -62,14 +62,11 @@ export function infrastructureLines(
   hosts: readonly EffectiveWorkload[],
   infrastructure: readonly Infrastructure[],
 ): string[] {
-  const context = {
-    services: new Map(configuration.services.map(({ name, entries }) => [name, entries])),
-    addressGroups: new Map(configuration.addressGroups.map(({ name, cidrs }) => [name, cidrs])),
-  };
+  const compiler = rulesetCompiler(configuration);
   return hosts.flatMap(({ workload: { id, addresses, rows }, labels }) => {
     const opened = configuration.rulesets
       .filter(({ scope }) => matches(scope, labels))
-      .flatMap((ruleset) => compileRuleset(ruleset, context))
+      .flatMap((ruleset) => compiler.compile(ruleset))
       .filter(
         ({ direction, action, protocol }) =>
           direction === RuleDirection.INBOUND &&

@@ -1,13 +1,13 @@
 import { authoredRuleName, type FleetSnapshot } from "@ringwall/client";
 import { matches } from "@ringwall/labels";
 import {
-  compileRuleset,
   containsCidr,
   groupBy,
   type PeerSpec,
   type PolicyRule,
   peerPrefixes,
   type RulesetSpec,
+  rulesetCompiler,
 } from "@ringwall/policy";
 import { actionName, compareRules, tierName } from "@ringwall/rendered/decide";
 import { RuleAction, RuleDirection } from "@ringwall/wire";
@@ -32,22 +32,21 @@ export function cellRestrictions(
   source: CellEnd,
   destination: CellEnd,
 ): CellRestriction[] {
-  const context = {
-    services: new Map(configuration.services.map(({ name, entries }) => [name, entries])),
-    addressGroups: new Map(configuration.addressGroups.map(({ name, cidrs }) => [name, cidrs])),
-  };
+  const compiler = rulesetCompiler(configuration);
   const names = (peer: PeerSpec, { labels, addresses }: CellEnd) =>
     peer.workloads === undefined
-      ? peerPrefixes(peer, context.addressGroups).some((prefix) =>
+      ? peerPrefixes(peer, compiler.addressGroups).some((prefix) =>
           addresses.some((each) => containsCidr(prefix, each) || containsCidr(each, prefix)),
         )
       : labels.some((each) => matches(peer.workloads, each));
   const found: { first: PolicyRule; restriction: CellRestriction }[] = [];
   for (const ruleset of configuration.rulesets.filter(canRestrict)) {
-    const compiled = compileRuleset(ruleset, context).filter(
-      ({ direction, action, origin }) =>
-        direction === RuleDirection.OUTBOUND || (action !== RuleAction.ALLOW && origin),
-    );
+    const compiled = compiler
+      .compile(ruleset)
+      .filter(
+        ({ direction, action, origin }) =>
+          direction === RuleDirection.OUTBOUND || (action !== RuleAction.ALLOW && origin),
+      );
     for (const [origin, rules] of groupBy(compiled, (rule) => rule.origin)) {
       const [first] = rules;
       if (first === undefined) continue;

@@ -2,6 +2,8 @@ import { mkdir, mkdtemp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeAll, expect, it } from "vitest";
 import { IS_FULL_TIER } from "../../../support/tier.ts";
+import { kubectl, twoNodes } from "./harness/kubectl.ts";
+import { startPods } from "./harness/pods.ts";
 import { assertProbes, tcp } from "./harness/prober.ts";
 import { applyDocuments, converge, ringwall } from "./harness/ringwall.ts";
 import { retry, workDirectory } from "./harness/shell.ts";
@@ -33,6 +35,20 @@ it("explain names the NetworkPolicy that decides between two pods", async () => 
   expect(await ringwall("explain", "shop_web", "shop_db", "5432/tcp")).toMatch(/^DENIED/);
 });
 
+it("explain names the API server's Service instead of judging its ClusterIP", async () => {
+  const address = await kubectl(
+    "get",
+    "service/kubernetes",
+    "-n",
+    "default",
+    "-o",
+    "jsonpath={.spec.clusterIP}",
+  );
+  await expect(ringwall("explain", "shop_api", address, "443/tcp")).rejects.toThrow(
+    "default/kubernetes",
+  );
+});
+
 it("doctor finds no problem", async () => {
   expect(await ringwall("doctor")).toMatch(/, 0 failed$/m);
 });
@@ -48,6 +64,23 @@ if (IS_FULL_TIER) {
     const denied = await ringwall("flows", selector, "--not-allowed");
     expect(denied).toMatch(/shop_web .*shop_db .*5432/);
     expect(denied).not.toMatch(/shop_api .*5432/);
+  });
+
+  it("flows --not-allowed leaves out the allowed traffic of a deleted caller", async () => {
+    const [node] = await twoNodes();
+    const [job] = await startPods([
+      { namespace: "shop", name: "job", node, labels: { app: "api" } },
+    ]);
+    await converge({ pods: [job] });
+    await assertProbes(job, tcp(shop.db.addresses, 5432, true));
+    await kubectl("delete", "pod", "-n", "shop", "job");
+    const flows = (...flags: string[]) =>
+      ringwall("flows", "kubernetes.io/namespace=shop app=db", ...flags);
+    await retry(async () => {
+      expect(await ringwall("get", "workloads")).not.toContain(job.id);
+      expect(await flows()).toMatch(/shop_job .*5432/);
+    }, 3000);
+    expect(await flows("--not-allowed")).not.toMatch(/shop_job .*5432/);
   });
 
   it("plan --flows shows that a change would close a connection that pods use", async () => {

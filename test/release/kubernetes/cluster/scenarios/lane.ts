@@ -108,7 +108,7 @@ export class Lane implements Disposable {
     return (await Promise.all(results)).flat();
   }
 
-  /** Asks the function behind `ringwall explain` about every connection between two pods. */
+  /** Asks the function behind `ringwall explain` about every connection that `packetMismatches` probes. */
   explainMismatches(
     scenario: Scenario,
     fleet: FleetSnapshot,
@@ -117,16 +117,19 @@ export class Lane implements Disposable {
     const model = new FleetModel(fleet.registry.workloads, statuses);
     const mismatches: string[] = [];
     for (const from of this.#members) {
-      for (const to of this.#members.filter((member) => member !== from)) {
+      for (const to of this.#members) {
         for (const port of PORTS) {
-          for (const [index, address] of to.pod.addresses.entries()) {
+          const target = parseConnectionTarget(port);
+          for (const address of [...to.pod.addresses, ...to.serviceAddresses]) {
             const query = {
-              from: from.pod.addresses[index] ?? "",
+              ...target,
+              from: from.pod.addresses.find((each) => isIPv6(each) === isIPv6(address)) ?? "",
               to: address,
-              ...parseConnectionTarget(port),
+              port: target.port - (to.serviceAddresses.includes(address) ? SERVICE_OFFSET : 0),
             };
             const { allowed, reason } = connectionVerdict(fleet.configuration, model, query);
-            if (allowed === scenario.allows(connection(from, to, port, address))) continue;
+            if (allowed === (from === to || scenario.allows(connection(from, to, port, address))))
+              continue;
             mismatches.push(`explain ${from.name} → ${to.name} (${address}) ${port}: ${reason}`);
           }
         }

@@ -151,7 +151,7 @@ function say(report: Report): void {
 }
 
 process.on("message", (order) => {
-  // String messages are for probe.ts. All others are the benchmark's `Order` objects.
+  // String messages are for probe.mjs. All others are the benchmark's `Order` objects.
   if (typeof order !== "string") void take(order as Order);
 });
 process.channel?.ref();

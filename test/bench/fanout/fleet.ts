@@ -1,9 +1,9 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { PROBE } from "../../support/plane/service-process.ts";
 import type { Order, Report } from "./protocol.ts";
 
 const AGENTS = fileURLToPath(new URL("./agents.ts", import.meta.url));
-const PROBE = fileURLToPath(new URL("../../support/chaos/probe.ts", import.meta.url));
 const DEADLINE_MS = 180_000;
 
 /** The process that hosts the agents. */

@@ -163,7 +163,7 @@ function formatPeers(peers: ReadonlyMap<number, readonly string[]>): string {
 }
 
 process.on("message", async (message) => {
-  // Strings are for probe.ts. The benchmark sends only `Request` objects otherwise.
+  // Strings are for probe.mjs. The benchmark sends only `Request` objects otherwise.
   if (typeof message === "string") return;
   const { id, method, args } = message as Request;
   const result: unknown = await Reflect.apply(api[method], api, args);

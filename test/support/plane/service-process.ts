@@ -6,7 +6,7 @@ import type { ProgramName } from "@ringwall/installation";
 import { cleanEnvironment } from "../cli/command.ts";
 import { program } from "../programs.ts";
 
-const PROBE = fileURLToPath(new URL("./probe.mjs", import.meta.url));
+export const PROBE: string = fileURLToPath(new URL("./probe.mjs", import.meta.url));
 const STOP_DEADLINE_MS = 10_000;
 const ANSWER_MS = 2000;
 const PAGE_MS = 60_000;

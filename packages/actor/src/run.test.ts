@@ -1,18 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { type Clock, DONE, type Driver, type Message, type Reducer, runActor } from "./index.ts";
-
-const clock: Clock = {
-  wallMs: () => Date.now(),
-  monotonicMs: () => performance.now(),
-  random: Math.random,
-  after: (delayMs, call) => {
-    const timer = setTimeout(call, delayMs);
-    return () => clearTimeout(timer);
-  },
-  soon: (call) => {
-    setImmediate(call);
-  },
-};
+import { DONE, type Driver, type Message, type Reducer, runActor, systemClock } from "./index.ts";
 
 const driver: Driver = {
   attach: () => undefined,
@@ -33,7 +20,7 @@ describe("runActor", () => {
           : [];
       },
     };
-    const actor = runActor(reducer, driver, clock);
+    const actor = runActor(reducer, driver, systemClock);
     expect(await actor.stop(1000)).toBe(true);
     await actor.ended;
     expect(seen).toEqual(["start", "stop"]);
@@ -47,7 +34,7 @@ describe("runActor", () => {
         },
       },
       driver,
-      clock,
+      systemClock,
     );
     await expect(actor.ended).rejects.toThrow("broken invariant");
   });
@@ -62,7 +49,7 @@ describe("runActor", () => {
         },
       },
       driver,
-      clock,
+      systemClock,
     );
     await new Promise((resolve) => setTimeout(resolve, 20));
     expect(steps).toBeGreaterThan(10);
@@ -82,7 +69,7 @@ describe("runActor", () => {
         },
       },
       driver,
-      clock,
+      systemClock,
       (kind) => slow.push(kind),
     );
     await actor.stop(1000);

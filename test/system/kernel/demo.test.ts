@@ -105,15 +105,15 @@ kernelSuite("ringwall demo --kernel", () => {
   });
 
   it("leaves nothing behind after Ctrl-C", { timeout: DEADLINE_MS }, async () => {
-    expect((await traces()).join()).toContain("rwlab");
+    expect((await traces(child)).join()).toContain("rwlab");
     child.kill("SIGINT");
     expect(await ended).toBe(0);
-    expect(await traces()).toEqual(before);
+    expect(await traces(child)).toEqual(before);
   });
 });
 
 /** Lists the network namespaces and directories that the demo creates. */
-async function traces(): Promise<readonly string[]> {
+async function traces(child?: ChildProcess): Promise<readonly string[]> {
   const netns = await readdir("/var/run/netns").catch(() => []);
   const directories = await readdir(tmpdir());
   return [

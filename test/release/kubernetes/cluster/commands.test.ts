@@ -7,7 +7,7 @@ import { startPods } from "./harness/pods.ts";
 import { assertProbes, tcp } from "./harness/prober.ts";
 import { applyDocuments, converge, ringwall } from "./harness/ringwall.ts";
 import { retry, workDirectory } from "./harness/shell.ts";
-import { readShop, type Shop } from "./harness/shop.ts";
+import { assertShopTraffic, readShop, type Shop } from "./harness/shop.ts";
 
 const KEEP_API_OUT = `kind: Ruleset
 name: keep-api-out
@@ -57,13 +57,14 @@ it("doctor finds no problem", async () => {
 if (IS_FULL_TIER) {
   it("flows lists the allowed and the denied traffic of a pod", async () => {
     const selector = "kubernetes.io/namespace=shop app=db";
-    await retry(
-      async () => expect(await ringwall("flows", selector)).toMatch(/shop_api .*shop_db .*5432/),
-      3000,
-    );
-    const denied = await ringwall("flows", selector, "--not-allowed");
-    expect(denied).toMatch(/shop_web .*shop_db .*5432/);
-    expect(denied).not.toMatch(/shop_api .*5432/);
+    // The shop's first traffic can precede the start of recording on a new node.
+    await assertShopTraffic(shop);
+    const denied = () => ringwall("flows", selector, "--not-allowed");
+    await retry(async () => {
+      expect(await ringwall("flows", selector)).toMatch(/shop_api .*shop_db .*5432/);
+      expect(await denied()).toMatch(/shop_web .*shop_db .*5432/);
+    }, 3000);
+    expect(await denied()).not.toMatch(/shop_api .*5432/);
   });
 
   it("flows --not-allowed leaves out the allowed traffic of a deleted caller", async () => {

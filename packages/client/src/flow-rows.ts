@@ -24,6 +24,8 @@ export interface FlowRow {
   readonly from: string;
   /** Addresses of the remote end: the source, or the destination of an outbound flow. */
   readonly addresses: readonly string[];
+  /** Other workloads that had one of these addresses, and may have been the remote end. */
+  readonly otherHolders?: readonly string[];
   readonly to: string;
   readonly target: string;
   /** The name of a protocol that `target` gives as a number. */
@@ -54,12 +56,17 @@ export function toFlowRows(
     const key = flowRowKey(flow);
     const [allowRule = ""] = flow.rule.split("/");
     const denyRule = denyRuleOf(flow);
-    const { addresses = [], connections = 0 } = rows.get(key) ?? {};
+    const { addresses = [], connections = 0, otherHolders = [] } = rows.get(key) ?? {};
+    const others = [
+      ...otherHolders,
+      ...flow.source.party.others.flatMap((each) => each.workload || []),
+    ].filter((id) => id !== remote);
     rows.set(key, {
       from,
       to,
       ...target,
       addresses: [...new Set([...addresses, flow.source.cidr])],
+      ...(others.length > 0 && { otherHolders: [...new Set(others)] }),
       connections: connections + flow.connections,
       open: flow.open,
       last: secondsToIso(flow.lastS),

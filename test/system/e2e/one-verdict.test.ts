@@ -245,6 +245,15 @@ describe("flows --not-allowed", { timeout: 90_000 }, () => {
     await expect.poll(notAllowed, POLL).toEqual(["shop_job 7001/tcp"]);
   });
 
+  it("does not blame a deleted caller alone if another pod has taken its address", async () => {
+    const items = [pod("stranger", "stranger", ADDRESSES.shop_job)];
+    await must("import", "kubernetes", "-f", await fileOf(JSON.stringify({ items })));
+    await expect
+      .poll(async () => (await json("flows", "--not-allowed", "--port", "7001")).flows, POLL)
+      .toMatchObject([{ from: "shop_job", otherHolders: ["shop_stranger"] }]);
+    expect(await must("flows", "--not-allowed")).toMatch(/shop_job .*may be shop_stranger/);
+  });
+
   it("agrees with explain after a commit, without a new report from the host", async () => {
     await record(FlowVerdict.NOT_ALLOWED, [ADDRESSES.shop_db, 7002]);
     await expect.poll(notAllowed, POLL).toContain("shop_db 7002/tcp");

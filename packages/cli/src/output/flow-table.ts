@@ -13,7 +13,7 @@ export function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[]
       { title: "LAST", cell: ({ last }) => timeText(last) },
       {
         title: "",
-        cell: ({ verdict, deniedBy, answer }) =>
+        cell: ({ verdict, deniedBy, answer, otherHolders }) =>
           [
             ...(verdict === "NOT_ALLOWED"
               ? [
@@ -24,6 +24,7 @@ export function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[]
               : []),
             ...(answer === "UNANSWERED" ? ["unanswered"] : []),
             ...(answer === "EPHEMERAL" ? ["past ephemeral port"] : []),
+            ...(otherHolders ? [`may be ${otherHolders.join(" or ")}`] : []),
           ].join(", "),
         flexible: true,
       },

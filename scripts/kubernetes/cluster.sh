@@ -23,8 +23,9 @@ Each machine has its own namespaces and cgroups, and no route to the internet.
 
 Needs root, cgroup v1, micromamba, nft, ip, pgrep, jq and openssl.
 
-  RINGWALL_CLUSTER_DIR  state and logs (default: /var/tmp/ringwall-cluster)
-  RINGWALL_CLUSTER_CNI  ptp (routed pods, the default) or bridge
+  RINGWALL_CLUSTER_DIR   state and logs (default: /var/tmp/ringwall-cluster)
+  RINGWALL_CLUSTER_NAME  tells clusters apart that run at once (default: k8)
+  RINGWALL_CLUSTER_CNI   ptp (routed pods, the default) or bridge
 END
 }
 
@@ -32,7 +33,8 @@ self=$(realpath "$0")
 state=${RINGWALL_CLUSTER_DIR:-/var/tmp/ringwall-cluster}
 cni=${RINGWALL_CLUSTER_CNI:-ptp}
 tools=$state/tools
-run=$state/run
+prefix=${RINGWALL_CLUSTER_NAME:-k8}
+run=$state/$prefix
 export PATH=$tools/conda/bin:$tools/deb/usr/bin:$PATH
 export KUBECONFIG=$run/admin.conf KUBECACHEDIR=$run/cache
 
@@ -89,7 +91,7 @@ down() {
 
 case "${1:-}" in
   up) up "${2:-2}" ;;
-  exec) RINGWALL_CLUSTER_SCRIPT=$self exec nsenter --net=/run/netns/k8-hub "${@:2}" ;;
+  exec) RINGWALL_CLUSTER_SCRIPT=$self exec nsenter --net="/run/netns/$prefix-hub" "${@:2}" ;;
   on) on "${@:2}" ;;
   load) load_images "$2" ;;
   restart) on "$2" sh -c 'kill -KILL "$(cat "/run/$0.pid")"' "$3" ;;

@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 cluster() { bash scripts/kubernetes/cluster.sh "$@"; }
 # The build shares its cache with Compose. Removing the image afterwards could discard that cache.
-export RINGWALL_TEST_IMAGE=ringwall:kubernetes
+export RINGWALL_TEST_IMAGE=ringwall:${RINGWALL_CLUSTER_NAME:-kubernetes}
 nats_image=$(grep -m1 -o 'nats:2[.0-9]*' deploy/helm/ringwall/values.yaml)
 
 if [ "$(id -u)" != 0 ] || [ ! -d /sys/fs/cgroup/memory ] || ! command -v micromamba >/dev/null ||

@@ -10,7 +10,7 @@ machines() {
 init_pid() {
   local pid
   pid=$(pgrep -P "$(cat "$run/$1/pid" 2>/dev/null)" 2>/dev/null) &&
-    grep -qs "/k8-$1\$" "/proc/$pid/cgroup" && echo "$pid"
+    grep -qs "/$prefix-$1\$" "/proc/$pid/cgroup" && echo "$pid"
 }
 
 is_running() { init_pid "$1" >/dev/null; }
@@ -31,13 +31,13 @@ power_on() {
   mkdir -p "$disk"/{lib,log}
   # Nest the cgroups in the caller's, so that the caller's limits apply.
   hierarchies | while read -r directory _ path; do
-    echo "/sys/fs/cgroup/$directory${path%/}/k8-$name"
+    echo "/sys/fs/cgroup/$directory${path%/}/$prefix-$name"
   done >"$disk/cgroups"
   (
     while read -r path; do enter_cgroup "$path"; done <"$disk/cgroups"
     echo "$BASHPID" >"$disk/pid"
     exec env -i PATH="$PATH" RINGWALL_CLUSTER_DIR="$state" RINGWALL_CLUSTER_CNI="$cni" \
-      setsid nsenter --net="/run/netns/k8-$name" \
+      RINGWALL_CLUSTER_NAME="$prefix" setsid nsenter --net="/run/netns/$prefix-$name" \
       unshare --pid --fork --kill-child --mount-proc --uts --ipc --cgroup \
       bash -c "$(<"$self")" "$self" init "$name"
   ) </dev/null >"$disk/boot.log" 2>&1 &

@@ -1,10 +1,10 @@
 # All machines share one bridge in the hub. Pod addresses are routed, with no overlay and no NAT.
 
-in_network() { nsenter --net="/run/netns/k8-$1" "${@:2}"; }
-has_network() { [ -e "/run/netns/k8-$1" ]; }
+in_network() { nsenter --net="/run/netns/$prefix-$1" "${@:2}"; }
+has_network() { [ -e "/run/netns/$prefix-$1" ]; }
 
 create_network() {
-  ip netns add "k8-$1"
+  ip netns add "$prefix-$1"
   in_network "$1" ip link set lo up
   in_network "$1" sysctl -qw net.ipv6.conf.{all,default}.accept_dad=0
 }
@@ -12,7 +12,7 @@ create_network() {
 remove_network() {
   has_network "$1" || return 0
   in_network hub ip link del "$1" 2>/dev/null || true
-  ip netns del "k8-$1"
+  ip netns del "$prefix-$1"
 }
 
 create_bridge() {
@@ -31,7 +31,7 @@ connect_machine() {
   local name=$1 number=$2
   create_network "$name"
   in_network hub ip -batch - <<END
-link add $name type veth peer eth0 address $(printf '02:00:00:00:01:%02x' "$number") netns k8-$name
+link add $name type veth peer eth0 address $(printf '02:00:00:00:01:%02x' "$number") netns $prefix-$name
 link set $name master lan up
 END
   in_network "$name" ip -batch - <<END

@@ -12,6 +12,7 @@ Usage: cluster.sh COMMAND
   load ARCHIVE          load an OCI or `docker save` archive on every node
   restart MACHINE NAME  kill one program, such as containerd; it starts again
   stop MACHINE          cut the power; `up` boots the machine from its disk
+  destroy MACHINE       cut the power, and erase the disk
   down [--keep]         remove everything; --keep leaves downloaded programs
 
 Each machine has its own namespaces and cgroups, and no route to the internet.
@@ -26,6 +27,7 @@ Needs root, cgroup v1, micromamba, nft, ip, pgrep, jq and openssl.
   RINGWALL_CLUSTER_DIR   state and logs (default: /var/tmp/ringwall-cluster)
   RINGWALL_CLUSTER_NAME  tells clusters apart that run at once (default: k8)
   RINGWALL_CLUSTER_CNI   ptp (routed pods, the default) or bridge
+  RINGWALL_CLUSTER_TAINT the key of a NoSchedule taint for new nodes
 END
 }
 
@@ -96,6 +98,7 @@ case "${1:-}" in
   load) load_images "$2" ;;
   restart) on "$2" sh -c 'kill -KILL "$(cat "/run/$0.pid")"' "$3" ;;
   stop) power_off "$2" ;;
+  destroy) power_off "${2:?}" && rm -rf --one-file-system "$run/$2" ;;
   down) down "${2:-}" ;;
   # Only for power_on: the first process of a machine.
   init) [ $$ = 1 ] && init_machine "$2" ;;

@@ -18,12 +18,16 @@ await_node() {
 }
 
 node_objects() {
-  local name=node$1 volume
+  local name=node$1 volume taint=${RINGWALL_CLUSTER_TAINT:-} taints=
+  [ -z "$taint" ] || [ -d "$run/$name" ] || taints="taints: [{ key: $taint, effect: NoSchedule }]"
   cat <<END
 apiVersion: v1
 kind: Node
 metadata: { name: $name }
-spec: { podCIDR: 10.244.$1.0/24, podCIDRs: [10.244.$1.0/24, "fd00:244:$1::/64"] }
+spec:
+  podCIDR: 10.244.$1.0/24
+  podCIDRs: [10.244.$1.0/24, "fd00:244:$1::/64"]
+  $taints
 ---
 apiVersion: storage.k8s.io/v1
 kind: StorageClass

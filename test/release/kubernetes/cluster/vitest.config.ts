@@ -3,11 +3,14 @@ import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { IS_FULL_TIER } from "../../../support/tier.ts";
 
-/** These upgrade the chart and reboot the nodes. */
-const FULL_TIER_ONLY = ["**/outside-host.test.ts", "**/nodes.test.ts"];
-
-/** Agents report flows once a minute, so that test runs late. The power cut disturbs all others. */
-const LAST = ["commands.test.ts", "nodes.test.ts"];
+/** Agents report flows once a minute, so that test runs late. The others disturb all that follow. */
+const LAST = [
+  "commands.test.ts",
+  "nodes.full.test.ts",
+  "churn.full.test.ts",
+  "uninstall.test.ts",
+  "reinstall.full.test.ts",
+];
 
 class Sequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -21,7 +24,7 @@ export default defineConfig({
   test: {
     root: new URL("../../../..", import.meta.url).pathname,
     include: ["test/release/kubernetes/cluster/*.test.ts"],
-    exclude: IS_FULL_TIER ? [] : FULL_TIER_ONLY,
+    exclude: IS_FULL_TIER ? [] : ["**/*.full.test.ts"],
     environment: "node",
     globalSetup: [
       "test/support/temporary-folder.ts",

@@ -1,3 +1,4 @@
+import { kubectl } from "./kubectl.ts";
 import { run } from "./shell.ts";
 
 /** Set by `scripts/kubernetes/cluster.sh exec`. */
@@ -13,6 +14,26 @@ export const OUTSIDE_ADDRESSES: readonly string[] = ["10.200.0.100", "fd00:200::
 export function cluster(...args: readonly string[]): Promise<string> {
   if (SCRIPT === undefined) throw new Error("this needs the project's own cluster");
   return run("bash", [SCRIPT, ...args]);
+}
+
+/** Boots the new machine `nodeNUMBER`, which registers with the taint of this key, if one is given. */
+export async function addNode(number: number, taint = ""): Promise<void> {
+  if (SCRIPT === undefined) throw new Error("this needs the project's own cluster");
+  await run("env", [`RINGWALL_CLUSTER_TAINT=${taint}`, "bash", SCRIPT, "up", String(number)]);
+}
+
+/** Evicts all pods from a node, except those of DaemonSets. The node stays cordoned. */
+export async function drain(node: string): Promise<void> {
+  const flags = ["--ignore-daemonsets", "--delete-emptydir-data", "--force", "--timeout=5m"];
+  await kubectl("drain", node, ...flags);
+}
+
+/** Drains `nodeNUMBER`, destroys its machine and deletes its Node, as an autoscaler does. */
+export async function removeNode(number: number): Promise<void> {
+  const node = `node${number}`;
+  await drain(node);
+  await cluster("destroy", node);
+  await kubectl("delete", "node", node);
 }
 
 /** Runs a shell script inside a machine of the project's cluster. */

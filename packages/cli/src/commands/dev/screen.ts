@@ -4,7 +4,7 @@ import { labelText } from "../../output/labels.ts";
 import type { Out } from "../../output/out.ts";
 import { paintMode, paintState } from "../../output/states.ts";
 import { truncate } from "../../output/table.ts";
-import { labelsOf, versionText } from "../get/workloads.ts";
+import { labelsOf, versionText } from "../../output/workload-table.ts";
 
 const UP = (lines: number) => (lines === 0 ? "" : `\u001b[${lines}A`);
 const CLEAR_LINE = "\u001b[2K";

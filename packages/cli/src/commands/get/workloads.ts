@@ -12,14 +12,15 @@ import {
 import { Command } from "commander";
 import { writeSnapshotFile } from "../../connection/snapshot-file.ts";
 import { readWorkloadNames } from "../../input/workload-name.ts";
-import { labelText } from "../../output/labels.ts";
 import type { Out } from "../../output/out.ts";
 import { paintMode, paintState } from "../../output/states.ts";
+import { labelsOf, versionText, workloadTable } from "../../output/workload-table.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { parseFilterOption } from "../workload-filter.ts";
 
 interface WorkloadsOptions {
   readonly selector?: string;
+  readonly wide?: boolean;
   readonly export?: string;
 }
 
@@ -37,6 +38,7 @@ export function getWorkloadsCommand(context: CommandContext): Command {
       readWorkloadNames,
     )
     .option("-l, --selector <selector>", "filter by labels, `state` or `mode`")
+    .option("--wide", "show labels, versions and all addresses for Kubernetes pods and nodes too")
     .option("--export <file>", "write all workloads and the configuration to a file, for --estate")
     .action((ids: string[], options: WorkloadsOptions, command: Command) =>
       withSession(context, command, (session) =>
@@ -75,7 +77,7 @@ async function getWorkloads(
   session.out.result({ revision: estate.registry.revision, workloads: chosen }, () =>
     ids.length === 1 && only !== undefined
       ? describeWorkload(session.out, only)
-      : workloadTable(session.out, chosen),
+      : workloadTable(session.out, chosen, options.wide === true),
   );
 }
 
@@ -89,42 +91,6 @@ async function exportSnapshot(session: Session, file: string, isPart: boolean): 
   session.out.result({ file, workloads }, () => [
     `wrote ${count(workloads, "workload")} and the live tree to ${file}`,
   ]);
-}
-
-/** Returns a workload's labels as a key-value object. */
-export function labelsOf(view: WorkloadView): Record<string, string> {
-  return Object.fromEntries(view.labels.map(({ key, value }) => [key, value]));
-}
-
-const HOST_COLUMN = { title: "HOST", cell: (view: WorkloadView) => view.host ?? "-" };
-
-/** Formats the workload table and its summary lines. */
-export function workloadTable(out: Out, views: readonly WorkloadView[]): string[] {
-  const { paint } = out;
-  const synced = views.filter((view) => view.state === "SYNCED").length;
-  return [
-    ...out.table(
-      [
-        { title: "WORKLOAD", cell: (view: WorkloadView) => paint.bold(view.id) },
-        ...(views.some(({ host }) => host !== undefined) ? [HOST_COLUMN] : []),
-        { title: "LABELS", cell: (view) => labelText(labelsOf(view)), flexible: true },
-        { title: "ADDRESSES", cell: (view) => view.addresses.join(" ") || "-", flexible: true },
-        { title: "MODE", cell: (view) => paintMode(view.mode, paint) },
-        { title: "VERSION", cell: versionText, align: "right" },
-        { title: "STATE", cell: (view) => paintState(view.state, paint) },
-        { title: "", cell: (view) => (view.state === "SYNCED" ? "" : view.detail) },
-      ],
-      views,
-    ),
-    paint.dim(`${count(views.length, "workload")}, ${synced} synced`),
-    ...keptEnforcedLines(views),
-  ];
-}
-
-/** Formats the latest version, as `acknowledged→latest` if the two differ. */
-export function versionText(view: Pick<WorkloadView, "version" | "acked">): string {
-  if (view.version === 0n && view.acked === 0n) return "-";
-  return view.version === view.acked ? `${view.version}` : `${view.acked}→${view.version}`;
 }
 
 function describeWorkload(out: Out, view: WorkloadView): string[] {

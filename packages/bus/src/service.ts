@@ -16,7 +16,7 @@ import { type HealthServer, startHealth } from "./health.ts";
 import { respondToInbox } from "./inbox.ts";
 import type { ServiceDefinition, ServiceReducer } from "./service-definition.ts";
 import { StoreMonitor } from "./store-monitor.ts";
-import { syncWarning } from "./sync-warning.ts";
+import { SyncCheck } from "./sync-warning.ts";
 
 /** Version that services report. */
 export const SERVICE_VERSION = "0.1.0";
@@ -92,6 +92,7 @@ class Service<Own extends object> implements RunningService {
   #agents: Bus | undefined;
   #driver: NatsDriver | undefined;
   #store: StoreMonitor | undefined;
+  #sync: SyncCheck | undefined;
   #discovery: Discovery | undefined;
   #actor: RunningActor | undefined;
   #reducer: ServiceReducer | undefined;
@@ -144,7 +145,11 @@ class Service<Own extends object> implements RunningService {
     const { options, service, registerHealth: showHealth } = this.#definition;
     const view = {
       problems: () => this.problems(),
-      warnings: () => [...this.#warnings, ...(this.#store?.warnings ?? [])],
+      warnings: () => [
+        ...this.#warnings,
+        ...(this.#sync?.warnings ?? []),
+        ...(this.#store?.warnings ?? []),
+      ],
       metricsPage: () => this.telemetry.metrics.page(),
     };
     showHealth?.(view);
@@ -258,16 +263,16 @@ class Service<Own extends object> implements RunningService {
 
   async #updateWarnings(differences: readonly TopologyChange[]): Promise<void> {
     const { monitorUrl } = this.#definition.options;
-    const unsynced = monitorUrl === undefined ? undefined : await syncWarning(monitorUrl);
-    this.#warnings = [
-      ...differences.flatMap((change) =>
-        change.kind === "update"
-          ? [`topology: ${change.stream} has ${change.setting} ${change.is}, not ${change.wanted}`]
-          : [],
-      ),
-      ...(unsynced === undefined ? [] : [unsynced]),
-    ];
-    for (const warning of this.#warnings) this.telemetry.log.warn({}, warning);
+    if (monitorUrl !== undefined) this.#sync ??= new SyncCheck(monitorUrl);
+    await this.#sync?.run(systemClock.monotonicMs());
+    this.#warnings = differences.flatMap((change) =>
+      change.kind === "update"
+        ? [`topology: ${change.stream} has ${change.setting} ${change.is}, not ${change.wanted}`]
+        : [],
+    );
+    for (const warning of [...this.#warnings, ...(this.#sync?.warnings ?? [])]) {
+      this.telemetry.log.warn({}, warning);
+    }
   }
 
   #runActor(bus: Bus): void {
@@ -364,6 +369,10 @@ class Service<Own extends object> implements RunningService {
           inputs,
           alerts,
           missingPods,
+          store: this.#sync && {
+            syncWarning: this.#sync.warnings[0] ?? "",
+            usedRatio: this.#store?.usedShare ?? 0,
+          },
         });
         respondToInbox(message, toBinary(ServiceStatusResponseSchema, status));
       },
@@ -399,6 +408,7 @@ class Service<Own extends object> implements RunningService {
     metrics.gauge({ name: "ringwall_mailbox_depth", value: this.depth });
     metrics.gauge({ name: "ringwall_bus_connected", value: this.#bus?.connected === true ? 1 : 0 });
     metrics.gauge({ name: "ringwall_ready", value: this.problems().length === 0 ? 1 : 0 });
+    this.#sync?.poll(systemClock.monotonicMs());
     this.#store?.poll(systemClock.monotonicMs());
     metrics.gauge({ name: "ringwall_streams_refusing", value: this.#store?.refusing ?? 0 });
     metrics.gauge({ name: "ringwall_store_used_ratio", value: this.#store?.usedShare ?? 0 });

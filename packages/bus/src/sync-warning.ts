@@ -1,7 +1,33 @@
 import { fetchMonitorPage, field } from "./monitor-page.ts";
 
-/** Services ask while they start, when the machine is busiest, and keep the warning. */
+/** Services ask while they start, when the machine is busiest. */
 const TIMEOUT_MS = 5000;
+const RECHECK_MS = 10_000;
+
+/** Keeps a service's `syncWarning` current. The endpoint's name may not resolve at start-up. */
+export class SyncCheck {
+  readonly #monitorUrl: string;
+  #warning: string | undefined;
+  #checkedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(monitorUrl: string) {
+    this.#monitorUrl = monitorUrl;
+  }
+
+  get warnings(): readonly string[] {
+    return this.#warning === undefined ? [] : [this.#warning];
+  }
+
+  async run(nowMs: number): Promise<void> {
+    this.#checkedMs = nowMs;
+    this.#warning = await syncWarning(this.#monitorUrl);
+  }
+
+  /** Checks again while there is a warning. Call it frequently. */
+  poll(nowMs: number): void {
+    if (this.#warning !== undefined && nowMs - this.#checkedMs >= RECHECK_MS) void this.run(nowMs);
+  }
+}
 
 /**
  * Returns a warning unless the server's monitoring endpoint confirms that it syncs every write to

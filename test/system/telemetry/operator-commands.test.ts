@@ -88,7 +88,7 @@ describe("a service that is down", () => {
 });
 
 describe("ringwall doctor", () => {
-  it("passes a healthy control plane, and warns about single instances", async () => {
+  it("passes a healthy control plane, where one NATS server needs no second instances", async () => {
     const { code, stdout } = await plane.ringwall(["doctor", "--json"]);
     // The CLI's documented JSON output.
     const { checks } = JSON.parse(stdout) as {
@@ -107,7 +107,7 @@ describe("ringwall doctor", () => {
     ]) {
       expect([subject, verdicts.get(subject)]).toEqual([subject, "ok"]);
     }
-    expect(verdicts.get("renderer")).toBe("warn");
+    expect(verdicts.get("renderer")).toBe("ok");
   });
 
   it("says which checks it skipped for a non-admin role", async () => {

@@ -1,5 +1,5 @@
 import { readExpiries } from "@ringwall/bus/client";
-import { OperatorError } from "@ringwall/client";
+import { listServices, OperatorError } from "@ringwall/client";
 import { Command } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { findContext } from "../connection/context.ts";
@@ -8,8 +8,9 @@ import { type Check, fail, type Verdict } from "../doctor/check.ts";
 import { controlPlaneChecks } from "../doctor/control-plane-checks.ts";
 import { expiryChecks } from "../doctor/expiry-checks.ts";
 import { hostChecks } from "../doctor/host-checks.ts";
-import { EXIT_CODES, ExitStatus } from "../errors.ts";
-import type { Paint } from "../output/paint.ts";
+import { EXIT_CODES, ExitStatus, messageOf } from "../errors.ts";
+import type { Out } from "../output/out.ts";
+import { hangingLines } from "../output/table.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { cliVersion } from "./version.ts";
 
@@ -40,7 +41,7 @@ async function doctor(session: Session, hostOnly: boolean): Promise<void> {
   const count = (verdict: Verdict) => checks.filter((check) => check.verdict === verdict).length;
   const counts = { ok: count("ok"), warn: count("warn"), fail: count("fail") };
   out.result({ counts, checks }, () => [
-    ...checks.flatMap((check) => lines(check, out.paint)),
+    ...checks.flatMap((check) => lines(check, out)),
     "",
     `${counts.ok} passed, ${counts.warn} with warnings, ${counts.fail} failed`,
   ]);
@@ -51,9 +52,15 @@ async function remoteChecks({ globals, out, interrupted, context }: Session): Pr
   try {
     // Do not retry: an unreachable server is itself the diagnosis.
     await using operator = await connectOperator({ ...globals, retry: false }, out, interrupted);
+    const services = await listServices(operator).catch(messageOf);
+    const reports =
+      typeof services === "string" ? [] : services.flatMap(({ store }) => store ?? []);
+    const url = context.environment.RINGWALL_NATS_MONITOR_URL;
     return [
-      ...(await busChecks(operator.bus, context.environment.RINGWALL_NATS_MONITOR_URL)),
-      ...(await controlPlaneChecks(operator, cliVersion(), globals.environment)),
+      ...(await busChecks(operator.bus, { url, reports })),
+      ...(typeof services === "string"
+        ? [fail("services", services, "run `ringwall status` for details")]
+        : await controlPlaneChecks(operator, services, cliVersion(), globals.environment)),
     ];
   } catch (error) {
     if (!(error instanceof OperatorError) || error.code === "usage") throw error;
@@ -64,8 +71,12 @@ async function remoteChecks({ globals, out, interrupted, context }: Session): Pr
 const MARKS: Readonly<Record<Verdict, string>> = { ok: "✓", warn: "!", fail: "✗" };
 const SUBJECT_WIDTH = 18;
 
-function lines({ subject, verdict, found, todo }: Check, paint: Paint): string[] {
+function lines({ subject, verdict, found, todo }: Check, { paint, columns }: Out): string[] {
   const colour = { ok: paint.green, warn: paint.yellow, fail: paint.red }[verdict];
-  const line = `${colour(MARKS[verdict])} ${subject.padEnd(SUBJECT_WIDTH)} ${found}`;
-  return todo === "" ? [line] : [line, `  ${"".padEnd(SUBJECT_WIDTH)} ${paint.dim("→")} ${todo}`];
+  const title = `${colour(MARKS[verdict])} ${subject.padEnd(SUBJECT_WIDTH)} `;
+  const arrow = `  ${"".padEnd(SUBJECT_WIDTH)} ${paint.dim("→")} `;
+  return [
+    ...hangingLines(title, found, columns),
+    ...(todo === "" ? [] : hangingLines(arrow, todo, columns)),
+  ];
 }

@@ -7,6 +7,7 @@ import {
   syncWarning,
 } from "@ringwall/bus/client";
 import { STREAMS } from "@ringwall/streams";
+import type { StoreStatus } from "@ringwall/wire";
 import { messageOf } from "../errors.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 import { checkServerVersion } from "./server-version.ts";
@@ -16,22 +17,25 @@ const SLOW_MS = 50;
 const SKEW_WARN_MS = 500;
 const SKEW_FAIL_MS = 5000;
 
+/** The ways to see NATS's monitoring endpoint: directly, or through the services. */
+export interface Monitoring {
+  readonly url: string | undefined;
+  readonly reports: readonly StoreStatus[];
+}
+
 /** Checks NATS: version, limits, latency, durability, clock skew, storage and streams. */
-export async function busChecks(
-  bus: Bus,
-  monitorUrl: string | undefined,
-): Promise<readonly Check[]> {
+export async function busChecks(bus: Bus, monitoring: Monitoring): Promise<readonly Check[]> {
   return [
     checkServerVersion(bus.nc.info?.version ?? "unknown", bus.nc.getServer()),
     checkMaxPayload(bus),
     await checkLatency(bus),
-    await checkDurability(monitorUrl),
-    ...(await storeChecks(bus, monitorUrl)),
+    await checkDurability(monitoring),
+    ...(await storeChecks(bus, monitoring)),
   ];
 }
 
 /** Runs the JetStream checks, which need the admin role. Other roles get a single warning. */
-async function storeChecks(bus: Bus, monitorUrl: string | undefined): Promise<readonly Check[]> {
+async function storeChecks(bus: Bus, monitoring: Monitoring): Promise<readonly Check[]> {
   try {
     await bus.jsm.getAccountInfo();
   } catch (error) {
@@ -42,7 +46,7 @@ async function storeChecks(bus: Bus, monitorUrl: string | undefined): Promise<re
   }
   return [
     await checkClockSkew(bus),
-    await checkStorage(bus, monitorUrl),
+    await checkStorage(bus, monitoring),
     ...(await checkStreams(bus)),
   ];
 }
@@ -98,25 +102,33 @@ function readTimestamp(answer: unknown): string | undefined {
   return known && typeof answer.ts === "string" ? answer.ts : undefined;
 }
 
-async function checkDurability(monitorUrl: string | undefined): Promise<Check> {
+async function checkDurability({ url, reports }: Monitoring): Promise<Check> {
   const subject = "durability";
-  if (monitorUrl === undefined || monitorUrl === "") {
+  if (!url && reports.length === 0) {
     const todo = "set RINGWALL_NATS_MONITOR_URL to check that nats-server syncs every write";
     return warn(subject, "not checked", todo);
   }
-  const warning = await syncWarning(monitorUrl);
+  const warning = url
+    ? await syncWarning(url)
+    : reports.map((each) => each.syncWarning).find(Boolean);
   return warning === undefined
     ? ok(subject, "NATS syncs every write to disk")
     : warn(subject, warning, "set sync_interval: always in the server's jetstream block");
 }
 
-async function checkStorage(bus: Bus, monitorUrl: string | undefined): Promise<Check> {
+async function checkStorage(bus: Bus, { url, reports }: Monitoring): Promise<Check> {
   const subject = "room";
   try {
-    const use = await fetchStoreUsage(bus, monitorUrl);
-    if (use === undefined) return ok(subject, "no storage limit is visible to this client");
-    const { what, share, usedBytes, limitBytes } = use;
-    const found = `${mib(usedBytes)} of ${mib(limitBytes)} MiB of ${what} are used`;
+    const use = await fetchStoreUsage(bus, url);
+    const reported = url ? [] : reports.map(({ usedRatio }) => usedRatio);
+    if (use === undefined && reported.length === 0) {
+      return ok(subject, "no storage limit is visible to this client");
+    }
+    const share = Math.max(use?.share ?? 0, ...reported);
+    const found =
+      use?.share === share
+        ? `${mib(use.usedBytes)} of ${mib(use.limitBytes)} MiB of ${use.what} are used`
+        : `the store is ${Math.floor(share * 100)}% full`;
     const todo = "raise the NATS storage limit: a full store rejects all changes";
     return share < STORE_WARN_RATIO ? ok(subject, found) : warn(subject, found, todo);
   } catch (error) {

@@ -1,11 +1,4 @@
-import {
-  convergenceOf,
-  count,
-  countStates,
-  listServices,
-  OperatorError,
-  readLiveTree,
-} from "@ringwall/client";
+import { convergenceOf, count, countStates, OperatorError, readLiveTree } from "@ringwall/client";
 import { SERVICE_NAMES } from "@ringwall/keys";
 import type { ConvergenceResponse, ServiceStatusResponse } from "@ringwall/wire";
 import type { BusOperator } from "../connection/bus-operator.ts";
@@ -27,21 +20,18 @@ const DISCOVERY_MS = 700;
  */
 export async function controlPlaneChecks(
   operator: BusOperator,
+  services: readonly ServiceStatusResponse[],
   version: string,
   wanted: string | undefined,
 ): Promise<readonly Check[]> {
-  let services: readonly ServiceStatusResponse[];
-  try {
-    services = await listServices(operator);
-  } catch (error) {
-    return [fail("services", messageOf(error), "run `ringwall status` for details")];
-  }
+  // With one NATS server, a second instance does not help the control plane to survive a failure.
+  const isClustered = operator.bus.nc.info?.cluster !== undefined;
   const missing = NEEDED_SERVICES.filter((name) =>
     services.every(({ service }) => service !== name),
   );
   const checks = [
-    ...NEEDED_SERVICES.map((name) => checkService(name, services)),
-    checkFlowKeeper(services),
+    ...NEEDED_SERVICES.map((name) => checkService(name, services, isClustered)),
+    checkFlowKeeper(services, isClustered),
     checkEnvironments(services, wanted),
     ...services.flatMap(checkMissingPods),
   ];
@@ -65,7 +55,11 @@ export async function controlPlaneChecks(
   return checks;
 }
 
-function checkService(name: string, services: readonly ServiceStatusResponse[]): Check {
+function checkService(
+  name: string,
+  services: readonly ServiceStatusResponse[],
+  isClustered: boolean,
+): Check {
   const instances = services.filter((each) => each.service === name);
   const unready = instances.filter(({ ready }) => !ready);
   const [first] = unready;
@@ -80,14 +74,14 @@ function checkService(name: string, services: readonly ServiceStatusResponse[]):
       "the service's other instances handle requests meanwhile",
     );
   }
-  return instances.length === 1
+  return instances.length === 1 && isClustered
     ? warn(name, "1 instance", "run two instances, so that the service survives a host failure")
     : ok(name, count(instances.length, "instance"));
 }
 
-function checkFlowKeeper(services: readonly ServiceStatusResponse[]): Check {
+function checkFlowKeeper(services: readonly ServiceStatusResponse[], isClustered: boolean): Check {
   return services.some((each) => each.service === FLOW_KEEPER)
-    ? checkService(FLOW_KEEPER, services)
+    ? checkService(FLOW_KEEPER, services, isClustered)
     : warn(FLOW_KEEPER, "no instance answers", "start the flow-keeper to record flows");
 }
 

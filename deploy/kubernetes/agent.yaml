@@ -5,6 +5,7 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata:
   name: agent
+  namespace: "ringwall"
 spec:
   selector:
     matchLabels: { app.kubernetes.io/name: agent }

@@ -4,6 +4,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: nats
+  namespace: "ringwall"
 spec:
   maxUnavailable: 1
   selector:
@@ -13,6 +14,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: registrar
+  namespace: "ringwall"
 spec:
   maxUnavailable: 1
   selector:
@@ -22,6 +24,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: renderer
+  namespace: "ringwall"
 spec:
   maxUnavailable: 1
   selector:
@@ -31,6 +34,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: version-keeper
+  namespace: "ringwall"
 spec:
   maxUnavailable: 1
   selector:
@@ -40,6 +44,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: agent-gateway
+  namespace: "ringwall"
 spec:
   maxUnavailable: 1
   selector:
@@ -49,6 +54,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: flow-keeper
+  namespace: "ringwall"
 spec:
   maxUnavailable: 1
   selector:

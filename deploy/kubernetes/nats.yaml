@@ -4,6 +4,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: nats-config
+  namespace: "ringwall"
 data:
   nats.conf: |
     # The NATS configuration of the ha profile. The StatefulSet sets the variables.
@@ -63,6 +64,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: nats
+  namespace: "ringwall"
 spec:
   type: ClusterIP
   selector: { app.kubernetes.io/name: nats }
@@ -74,6 +76,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: nats-peers
+  namespace: "ringwall"
 spec:
   clusterIP: None
   # Servers find each other before they are ready: readiness needs a quorum.
@@ -88,6 +91,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: nats
+  namespace: "ringwall"
 spec:
   serviceName: nats-peers
   replicas: 3
@@ -127,9 +131,12 @@ spec:
             - { name: route, containerPort: 6222 }
             - { name: monitor, containerPort: 8222 }
           startupProbe:
-            httpGet: { path: "/healthz?js-server-only=true", port: monitor }
+            # Passes once every stream has caught up, so a rolling update keeps a quorum. A cold start
+            # needs `podManagementPolicy: Parallel` and `publishNotReadyAddresses` to pass it.
+            httpGet: { path: /healthz, port: monitor }
+            timeoutSeconds: 5
             periodSeconds: 2
-            failureThreshold: 150
+            failureThreshold: 900
           readinessProbe:
             httpGet: { path: "/healthz?js-server-only=true", port: monitor }
             periodSeconds: 5

@@ -1,17 +1,19 @@
 # Generated from deploy/helm/ringwall by `pnpm generate manifests`. Do not edit.
 ---
-# Only the registrar uses the Kubernetes API. It reads pods, nodes and network policies, and has the
-# tokens reviewed with which agents join.
+# The registrar is the only service that uses the Kubernetes API. It reads pods, nodes and network
+# policies, has the agents' tokens reviewed, reports Events and removes the start-up taint.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: registrar
+  namespace: "ringwall"
 automountServiceAccountToken: false
 ---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: ringwall
+  namespace: "ringwall"
 automountServiceAccountToken: false
 ---
 # A pod with this account can join as the node that it runs on. Give it to no other pod.
@@ -19,6 +21,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: agent
+  namespace: "ringwall"
 automountServiceAccountToken: false
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -38,6 +41,9 @@ rules:
   - apiGroups: ["authentication.k8s.io"]
     resources: ["tokenreviews"]
     verbs: ["create"]
+  - apiGroups: [""]
+    resources: ["events"]
+    verbs: ["create", "patch"]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

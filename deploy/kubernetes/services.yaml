@@ -4,6 +4,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: registrar
+  namespace: "ringwall"
 spec:
   replicas: 2
   strategy:
@@ -84,6 +85,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: renderer
+  namespace: "ringwall"
 spec:
   replicas: 2
   strategy:
@@ -161,6 +163,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: version-keeper
+  namespace: "ringwall"
 spec:
   replicas: 2
   strategy:
@@ -236,6 +239,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: agent-gateway
+  namespace: "ringwall"
 spec:
   replicas: 2
   strategy:
@@ -311,6 +315,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: flow-keeper
+  namespace: "ringwall"
 spec:
   replicas: 2
   strategy:

@@ -18,6 +18,10 @@ image:
 # The StorageClass of all volumes. Default: the cluster's default class.
 storageClass: ""
 
+# The key of a taint that new nodes register with, such as ringwall.io/agent-not-ready. Ringwall
+# removes it once the node enforces: see docs/kubernetes-nodes.md.
+startupTaint: ""
+
 nats:
   image: nats:2.14.6
   storage: 10Gi

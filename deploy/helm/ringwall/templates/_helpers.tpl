@@ -19,7 +19,11 @@ securityContext:
 {{- with .root.Values.controlPlane.nodeSelector }}
 nodeSelector: {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- with .root.Values.controlPlane.tolerations }}
+{{- $tolerations := .root.Values.controlPlane.tolerations }}
+{{- with .root.Values.startupTaint }}
+{{- $tolerations = append $tolerations (dict "key" . "operator" "Exists") }}
+{{- end }}
+{{- with $tolerations }}
 tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- with .root.Values.image.pullSecrets }}

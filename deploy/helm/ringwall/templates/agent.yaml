@@ -16,6 +16,7 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata:
   name: agent
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   selector:
     matchLabels: { app.kubernetes.io/name: agent }

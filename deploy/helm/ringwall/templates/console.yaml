@@ -33,6 +33,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: console
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   # Sessions are in the console's memory, so there is exactly one.
   replicas: 1
@@ -89,6 +90,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: console
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   type: {{ $console.serviceType }}
   selector: { app.kubernetes.io/name: console }

@@ -5,6 +5,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ . }}
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   maxUnavailable: 1
   selector:

@@ -10,6 +10,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: nats-config
+  namespace: {{ quote $.Release.Namespace }}
 data:
   nats.conf: | {{- trim $config | nindent 4 }}
 ---
@@ -17,6 +18,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: nats
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   type: {{ .Values.nats.serviceType }}
   selector: { app.kubernetes.io/name: nats }
@@ -31,6 +33,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: nats-peers
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   clusterIP: None
   # Servers find each other before they are ready: readiness needs a quorum.
@@ -45,6 +48,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: nats
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   serviceName: nats-peers
   replicas: {{ $replicas }}
@@ -79,9 +83,16 @@ spec:
             - { name: route, containerPort: 6222 }
             - { name: monitor, containerPort: 8222 }
           startupProbe:
+            {{- if $isHa }}
+            # Passes once every stream has caught up, so a rolling update keeps a quorum. A cold start
+            # needs `podManagementPolicy: Parallel` and `publishNotReadyAddresses` to pass it.
+            httpGet: { path: /healthz, port: monitor }
+            timeoutSeconds: 5
+            {{- else }}
             httpGet: { path: "/healthz?js-server-only=true", port: monitor }
+            {{- end }}
             periodSeconds: 2
-            failureThreshold: 150
+            failureThreshold: {{ ternary 900 150 $isHa }}
           readinessProbe:
             httpGet: { path: "/healthz?js-server-only=true", port: monitor }
             periodSeconds: 5

@@ -1,9 +1,10 @@
-# Only the registrar uses the Kubernetes API. It reads pods, nodes and network policies, and has the
-# tokens reviewed with which agents join.
+# The registrar is the only service that uses the Kubernetes API. It reads pods, nodes and network
+# policies, has the agents' tokens reviewed, reports Events and removes the start-up taint.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: registrar
+  namespace: {{ quote $.Release.Namespace }}
 automountServiceAccountToken: false
 ---
 {{- if eq .Values.profile "ha" }}
@@ -11,6 +12,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: ringwall
+  namespace: {{ quote $.Release.Namespace }}
 automountServiceAccountToken: false
 ---
 {{- end }}
@@ -19,6 +21,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: agent
+  namespace: {{ quote $.Release.Namespace }}
 automountServiceAccountToken: false
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -38,6 +41,14 @@ rules:
   - apiGroups: ["authentication.k8s.io"]
     resources: ["tokenreviews"]
     verbs: ["create"]
+  - apiGroups: [""]
+    resources: ["events"]
+    verbs: ["create", "patch"]
+  {{- if .Values.startupTaint }}
+  - apiGroups: [""]
+    resources: ["nodes"]
+    verbs: ["patch"]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

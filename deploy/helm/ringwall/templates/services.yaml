@@ -18,6 +18,9 @@
 {{- if $isRegistrar }}
 {{- $_ := set $env "RINGWALL_KUBERNETES" "on" }}
 {{- $_ := set $env "RINGWALL_REVOCATIONS_DIR" "/var/lib/ringwall" }}
+{{- with $.Values.startupTaint }}
+{{- $_ := set $env "RINGWALL_STARTUP_TAINT" . }}
+{{- end }}
 {{- end }}
 {{- with $alerts.hosts }}
 {{- $_ := set $env "RINGWALL_ALERT_HOSTS" (join "," .) }}
@@ -31,6 +34,7 @@ apiVersion: apps/v1
 kind: {{ ternary "StatefulSet" "Deployment" $hasClaim }}
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   replicas: {{ ternary 2 1 $isHa }}
   {{- if $hasClaim }}

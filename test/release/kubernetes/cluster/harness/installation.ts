@@ -14,6 +14,7 @@ import { documentedBlock, retry, run, runDocumented, startScript } from "./shell
  * variables that the rest of the harness reads. Disposing of the result uninstalls it.
  *
  * If RINGWALL_TEST_DIR is set, the keys are kept there, and the installation is kept and reused.
+ * RINGWALL_TEST_PROFILE selects the chart's profile.
  */
 export async function install(): Promise<AsyncDisposable> {
   const kept = process.env.RINGWALL_TEST_DIR;
@@ -28,11 +29,20 @@ export async function install(): Promise<AsyncDisposable> {
   // The project's cluster is removed as a whole.
   if (!kept && !CONTROLS_MACHINES) stack.defer(uninstall);
   if (!isInstalled) {
-    for (const block of ["install", "join"]) await runDocumented(block);
+    await runWithSuiteValues("install");
+    await runDocumented("join");
     await retry(converge);
     for (const block of ["simulate", "enforce"]) await runDocumented(block);
   }
   return stack.move();
+}
+
+/** Runs a block of the documentation, and adds the suite's values to its `helm` command. */
+export function runWithSuiteValues(block: string): Promise<string> {
+  const profile = process.env.RINGWALL_TEST_PROFILE || "small";
+  const values = `profile=${profile},startupTaint=ringwall.io/agent-not-ready`;
+  const script = `helm() { command helm "$@" --set ${values}; }\n${documentedBlock(block)}`;
+  return run("bash", ["-euo", "pipefail", "-c", script]);
 }
 
 function prepareEnvironment(directory: string): void {

@@ -10,7 +10,12 @@ import { BodyManifestSchema, EnforcementMode, WorkloadPolicySchema } from "@ring
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { readGuestOptions } from "./guest-options.ts";
 import { Guests } from "./guests.ts";
-import { Event, PodRequestSchema, StateChangeEventSchema } from "./nri/gen/nri_pb.ts";
+import {
+  ContainerState,
+  Event,
+  PodRequestSchema,
+  StateChangeEventSchema,
+} from "./nri/gen/nri_pb.ts";
 import { MockRuntime, type Sandbox } from "./nri/testing/mock-runtime.ts";
 import { AGENT_OPTIONS } from "./options.ts";
 
@@ -121,6 +126,25 @@ describe("pods from NRI", () => {
       unbound: ["shop_before-reboot", "shop_on-host"],
       problem: "",
     });
+  });
+
+  it.each([
+    ["containerd", 100],
+    ["CRI-O", 0],
+  ])("ignores stopped sandboxes that %s lists with a container", async (_runtime, pid) => {
+    const { CREATED, RUNNING, STOPPED } = ContainerState;
+    const listed = [
+      [sandbox("old", 2, { pid: 0 }), CREATED],
+      [sandbox("web", 2, { pid }), RUNNING],
+      [sandbox("web", 3, { pid: 0, id: "former-web" }), CREATED],
+      [sandbox("ended", 4, { pid: 0 }), STOPPED],
+      [sandbox("starting", 5, { pid }), CREATED],
+    ] as const;
+    const containers = listed.map(([{ id = "" }, state]) => ({ podSandboxId: id, state }));
+    runtime.parts = [{ pods: listed.map(([pod]) => pod), containers }];
+    await connect();
+    await push(["shop_web", "shop_starting"]);
+    expect(installed()).toEqual({ "10.244.1.2": "shop_web", "10.244.1.5": "shop_starting" });
   });
 
   it("answers RunPodSandbox only once the pod's policy has arrived and is installed", async () => {

@@ -1,6 +1,7 @@
 import type { AgentLog, GuestProgress, LocalGuest, TableEnforcer } from "@ringwall/agent";
 import { podWorkloadId } from "@ringwall/kubernetes";
 import type { Container, PodSandbox } from "./gen/nri_pb.ts";
+import { liveSandboxes } from "./live-sandboxes.ts";
 
 /**
  * After a pod has waited in vain for its policy, no pod waits for this long. The runtime makes one
@@ -9,7 +10,7 @@ import type { Container, PodSandbox } from "./gen/nri_pb.ts";
 const NO_WAIT_MS = 10_000;
 
 const NO_ADDRESSES =
-  "the container runtime does not report pod addresses over NRI; upgrade it, or set --pods registry";
+  "the container runtime does not report pod addresses over NRI, which needs containerd 2.1 or CRI-O 1.32";
 
 export interface SandboxBinderOptions {
   readonly enforcer: TableEnforcer;
@@ -33,14 +34,9 @@ export class SandboxBinder {
     this.#options = options;
   }
 
-  /**
-   * Replaces all bindings. Runtimes also list stopped sandboxes with their former addresses, such as
-   * all those from before a reboot. Only a sandbox with a process or a container is running. CRI-O's
-   * sandboxes usually have no process, so one without a container is bound by `beforeContainer`.
-   */
+  /** Replaces all bindings. A sandbox without a process or a container is bound by `beforeContainer`. */
   synchronize(pods: readonly PodSandbox[], containers: readonly Container[]): void {
-    const occupied = new Set(containers.map(({ podSandboxId }) => podSandboxId));
-    const running = pods.filter((pod) => pod.pid > 0 || occupied.has(pod.id));
+    const running = liveSandboxes(pods, containers);
     this.#stopped.clear();
     this.#reportsAddresses = undefined;
     this.#options.enforcer.setSourceProblem("");
@@ -120,15 +116,18 @@ export class SandboxBinder {
     };
   }
 
-  /** Runtimes with NRI older than 0.8 leave the addresses out: https://github.com/containerd/nri/pull/119. */
+  /**
+   * Older runtimes leave the addresses out. See https://github.com/containerd/containerd/pull/10921
+   * and https://github.com/cri-o/cri-o/pull/8731.
+   */
   #noteMissingAddresses(): void {
     const { enforcer, mayFallBack, log } = this.#options;
     this.#reportsAddresses = false;
     if (mayFallBack) {
-      log("warn", "the container runtime reports no pod addresses; using the registry's", {});
+      log("warn", `${NO_ADDRESSES}; using the registry's`, {});
       enforcer.useRegistry();
     } else {
-      enforcer.setSourceProblem(NO_ADDRESSES);
+      enforcer.setSourceProblem(`${NO_ADDRESSES}; upgrade it, or set --pods registry`);
     }
   }
 

@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file nri.proto.
  */
 export const file_nri: GenFile = /*@__PURE__*/
-  fileDesc("CglucmkucHJvdG8SA25yaSI7CgdSZXF1ZXN0Eg8KB3NlcnZpY2UYASABKAkSDgoGbWV0aG9kGAIgASgJEg8KB3BheWxvYWQYAyABKAwiOAoIUmVzcG9uc2USGwoGc3RhdHVzGAEgASgLMgsubnJpLlN0YXR1cxIPCgdwYXlsb2FkGAIgASgMIicKBlN0YXR1cxIMCgRjb2RlGAEgASgFEg8KB21lc3NhZ2UYAiABKAkiQAoVUmVnaXN0ZXJQbHVnaW5SZXF1ZXN0EhMKC3BsdWdpbl9uYW1lGAEgASgJEhIKCnBsdWdpbl9pZHgYAiABKAkiWgoQQ29uZmlndXJlUmVxdWVzdBIUCgxydW50aW1lX25hbWUYAiABKAkSFwoPcnVudGltZV92ZXJzaW9uGAMgASgJEhcKD3JlcXVlc3RfdGltZW91dBgFIAEoAyIjChFDb25maWd1cmVSZXNwb25zZRIOCgZldmVudHMYAiABKAUiZQoSU3luY2hyb25pemVSZXF1ZXN0Eh0KBHBvZHMYASADKAsyDy5ucmkuUG9kU2FuZGJveBIiCgpjb250YWluZXJzGAIgAygLMg4ubnJpLkNvbnRhaW5lchIMCgRtb3JlGAMgASgIIiMKE1N5bmNocm9uaXplUmVzcG9uc2USDAoEbW9yZRgCIAEoCCIqCgpQb2RSZXF1ZXN0EhwKA3BvZBgBIAEoCzIPLm5yaS5Qb2RTYW5kYm94IksKEFN0YXRlQ2hhbmdlRXZlbnQSGQoFZXZlbnQYASABKA4yCi5ucmkuRXZlbnQSHAoDcG9kGAIgASgLMg8ubnJpLlBvZFNhbmRib3gihQEKClBvZFNhbmRib3gSCgoCaWQYASABKAkSDAoEbmFtZRgCIAEoCRILCgN1aWQYAyABKAkSEQoJbmFtZXNwYWNlGAQgASgJEiMKBWxpbnV4GAggASgLMhQubnJpLkxpbnV4UG9kU2FuZGJveBILCgNwaWQYCSABKA0SCwoDaXBzGAogAygJIjoKD0xpbnV4UG9kU2FuZGJveBInCgpuYW1lc3BhY2VzGAUgAygLMhMubnJpLkxpbnV4TmFtZXNwYWNlIh4KDkxpbnV4TmFtZXNwYWNlEgwKBHR5cGUYASABKAkiIwoJQ29udGFpbmVyEhYKDnBvZF9zYW5kYm94X2lkGAIgASgJKo8BCgVFdmVudBIVChFFVkVOVF9VTlNQRUNJRklFRBAAEhkKFUVWRU5UX1JVTl9QT0RfU0FOREJPWBABEhoKFkVWRU5UX1NUT1BfUE9EX1NBTkRCT1gQAhIcChhFVkVOVF9SRU1PVkVfUE9EX1NBTkRCT1gQAxIaChZFVkVOVF9DUkVBVEVfQ09OVEFJTkVSEARiBnByb3RvMw");
+  fileDesc("CglucmkucHJvdG8SA25yaSI7CgdSZXF1ZXN0Eg8KB3NlcnZpY2UYASABKAkSDgoGbWV0aG9kGAIgASgJEg8KB3BheWxvYWQYAyABKAwiOAoIUmVzcG9uc2USGwoGc3RhdHVzGAEgASgLMgsubnJpLlN0YXR1cxIPCgdwYXlsb2FkGAIgASgMIicKBlN0YXR1cxIMCgRjb2RlGAEgASgFEg8KB21lc3NhZ2UYAiABKAkiQAoVUmVnaXN0ZXJQbHVnaW5SZXF1ZXN0EhMKC3BsdWdpbl9uYW1lGAEgASgJEhIKCnBsdWdpbl9pZHgYAiABKAkiWgoQQ29uZmlndXJlUmVxdWVzdBIUCgxydW50aW1lX25hbWUYAiABKAkSFwoPcnVudGltZV92ZXJzaW9uGAMgASgJEhcKD3JlcXVlc3RfdGltZW91dBgFIAEoAyIjChFDb25maWd1cmVSZXNwb25zZRIOCgZldmVudHMYAiABKAUiZQoSU3luY2hyb25pemVSZXF1ZXN0Eh0KBHBvZHMYASADKAsyDy5ucmkuUG9kU2FuZGJveBIiCgpjb250YWluZXJzGAIgAygLMg4ubnJpLkNvbnRhaW5lchIMCgRtb3JlGAMgASgIIiMKE1N5bmNocm9uaXplUmVzcG9uc2USDAoEbW9yZRgCIAEoCCIqCgpQb2RSZXF1ZXN0EhwKA3BvZBgBIAEoCzIPLm5yaS5Qb2RTYW5kYm94IksKEFN0YXRlQ2hhbmdlRXZlbnQSGQoFZXZlbnQYASABKA4yCi5ucmkuRXZlbnQSHAoDcG9kGAIgASgLMg8ubnJpLlBvZFNhbmRib3gihQEKClBvZFNhbmRib3gSCgoCaWQYASABKAkSDAoEbmFtZRgCIAEoCRILCgN1aWQYAyABKAkSEQoJbmFtZXNwYWNlGAQgASgJEiMKBWxpbnV4GAggASgLMhQubnJpLkxpbnV4UG9kU2FuZGJveBILCgNwaWQYCSABKA0SCwoDaXBzGAogAygJIjoKD0xpbnV4UG9kU2FuZGJveBInCgpuYW1lc3BhY2VzGAUgAygLMhMubnJpLkxpbnV4TmFtZXNwYWNlIh4KDkxpbnV4TmFtZXNwYWNlEgwKBHR5cGUYASABKAkiRwoJQ29udGFpbmVyEhYKDnBvZF9zYW5kYm94X2lkGAIgASgJEiIKBXN0YXRlGAQgASgOMhMubnJpLkNvbnRhaW5lclN0YXRlKo8BCgVFdmVudBIVChFFVkVOVF9VTlNQRUNJRklFRBAAEhkKFUVWRU5UX1JVTl9QT0RfU0FOREJPWBABEhoKFkVWRU5UX1NUT1BfUE9EX1NBTkRCT1gQAhIcChhFVkVOVF9SRU1PVkVfUE9EX1NBTkRCT1gQAxIaChZFVkVOVF9DUkVBVEVfQ09OVEFJTkVSEAQqpAEKDkNvbnRhaW5lclN0YXRlEh8KG0NPTlRBSU5FUl9TVEFURV9VTlNQRUNJRklFRBAAEhsKF0NPTlRBSU5FUl9TVEFURV9DUkVBVEVEEAESGgoWQ09OVEFJTkVSX1NUQVRFX1BBVVNFRBACEhsKF0NPTlRBSU5FUl9TVEFURV9SVU5OSU5HEAMSGwoXQ09OVEFJTkVSX1NUQVRFX1NUT1BQRUQQBGIGcHJvdG8z");
 
 /**
  * A ttrpc call.
@@ -347,6 +347,11 @@ export type Container = Message<"nri.Container"> & {
    * @generated from field: string pod_sandbox_id = 2;
    */
   podSandboxId: string;
+
+  /**
+   * @generated from field: nri.ContainerState state = 4;
+   */
+  state: ContainerState;
 };
 
 /**
@@ -396,4 +401,45 @@ export type Event = (typeof Event)[keyof typeof Event] | UnknownEnum;
  */
 export const EventSchema: GenEnum<Event> = /*@__PURE__*/
   enumDesc(file_nri, 0);
+
+/**
+ * @generated from enum nri.ContainerState
+ */
+export const ContainerState = {
+  /**
+   * @generated from enum value: CONTAINER_STATE_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * @generated from enum value: CONTAINER_STATE_CREATED = 1;
+   */
+  CREATED: 1,
+
+  /**
+   * @generated from enum value: CONTAINER_STATE_PAUSED = 2;
+   */
+  PAUSED: 2,
+
+  /**
+   * @generated from enum value: CONTAINER_STATE_RUNNING = 3;
+   */
+  RUNNING: 3,
+
+  /**
+   * @generated from enum value: CONTAINER_STATE_STOPPED = 4;
+   */
+  STOPPED: 4,
+} as const;
+
+/**
+ * @generated from enum nri.ContainerState
+ */
+export type ContainerState = (typeof ContainerState)[keyof typeof ContainerState] | UnknownEnum;
+
+/**
+ * Describes the enum nri.ContainerState.
+ */
+export const ContainerStateSchema: GenEnum<ContainerState> = /*@__PURE__*/
+  enumDesc(file_nri, 1);
 

@@ -9,6 +9,7 @@ import {
   withAuthority,
 } from "@ringwall/keys";
 import {
+  type JoinRequest,
   JoinRequestSchema,
   type JoinResponse,
   JoinResponseSchema,
@@ -30,6 +31,8 @@ export interface JoinOptions {
   readonly workloads: readonly string[];
   /** The Kubernetes service account token, if the host is a pod. */
   readonly podToken?: string;
+  /** True if a node joins again after it was removed. The join then waits for its Node object. */
+  readonly rejoins?: boolean;
   /** True for a key rotation, where `text` holds the host's current key; default false. */
   readonly renews?: boolean;
   /** The CA and client certificate apply; the URL and credentials always come from `text`. */
@@ -62,7 +65,7 @@ export async function joinHost(options: JoinOptions): Promise<Login> {
     ...(log === undefined ? {} : { log }),
     ...(signal === undefined ? {} : { signal }),
   });
-  const { key = KeyPair.create("user"), timeoutMs = DEADLINE_MS } = options;
+  const { key = KeyPair.create("user"), timeoutMs = DEADLINE_MS, rejoins = false } = options;
   const { ask, answer } = bus.names.enrol(login.key.publicKey);
   try {
     const answered = deferred<JoinResponse>();
@@ -86,7 +89,7 @@ export async function joinHost(options: JoinOptions): Promise<Login> {
     const say = () =>
       bus.nc.publish(
         ask,
-        encodeSignedJoin(login.key, key, { workloads: [...workloads], renews, podToken }),
+        encodeSignedJoin(login.key, key, { workloads: [...workloads], renews, podToken, rejoins }),
       );
     say();
     const asking = setInterval(say, RESEND_INTERVAL_MS);
@@ -111,7 +114,7 @@ export async function joinHost(options: JoinOptions): Promise<Login> {
 function encodeSignedJoin(
   token: KeyPair,
   key: KeyPair,
-  wish: { readonly workloads: string[]; readonly renews: boolean; readonly podToken: string },
+  wish: Pick<JoinRequest, "workloads" | "renews" | "podToken" | "rejoins">,
 ): Uint8Array {
   const request = toBinary(
     JoinRequestSchema,

@@ -7,11 +7,12 @@ export {
 export { type KubernetesReports, kubernetesReports } from "./workloads/kubernetes-reports.ts";
 export { isOlder, namespaceUid } from "./workloads/meta.ts";
 export {
+  type ClusterNode,
   compareNodeLabelKeys,
   NODE_LABEL,
   NODE_LABEL_PREFIX,
-  nodeAddresses,
   nodeReport,
+  readNode,
 } from "./workloads/node-report.ts";
 export { isLivePod } from "./workloads/pod.ts";
 export { NAMESPACE_LABEL, SERVICE_ACCOUNT_LABEL } from "./workloads/pod-labels.ts";

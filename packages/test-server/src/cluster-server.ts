@@ -9,7 +9,13 @@ import { testKeys } from "./test-keys.ts";
 
 interface Stored {
   readonly kind: string;
-  readonly metadata: { readonly namespace: string; readonly name: string; readonly uid?: string };
+  readonly metadata: { readonly namespace?: string; readonly name: string; readonly uid?: string };
+}
+
+interface PatchStep {
+  readonly op: "test" | "remove";
+  readonly path: string;
+  readonly value?: unknown;
 }
 
 interface LoggedEvent {
@@ -46,6 +52,7 @@ const CUSTOM_GROUP = "policy.networking.k8s.io";
 const DISCOVERY = /^\/apis(?:\/policy\.networking\.k8s\.io\/(\w+))?\/?$/;
 
 const POD = /^\/api\/v1\/namespaces\/([^/]+)\/pods\/([^/]+)$/;
+const NODE = /^\/api\/v1\/nodes\/([^/]+)$/;
 
 /**
  * A fake Kubernetes API server over HTTPS. It lists and watches pods, services, nodes, namespaces
@@ -104,7 +111,8 @@ export class ClusterServer {
     const { pathname, searchParams } = new URL(request.url ?? "/", "https://localhost");
     const [, namespace = "", name = ""] = POD.exec(pathname) ?? [];
     const discovery = DISCOVERY.exec(pathname);
-    const kind = discovery === null ? (KINDS[pathname] ?? "") : "discovery";
+    const [, node] = NODE.exec(pathname) ?? [];
+    const kind = discovery === null ? (KINDS[pathname] ?? (node ? "Node" : "")) : "discovery";
     if (this.isUnresponsive) return;
     if (this.failures > 0) {
       this.failures -= 1;
@@ -119,6 +127,9 @@ export class ClusterServer {
       send(response, 200, this.#discover(discovery[1]));
     } else if (this.absent.has(kind) || this.otherVersions.has(kind)) {
       send(response, 404, { kind: "Status", code: 404, reason: "NotFound" });
+    } else if (node !== undefined) {
+      const patch = request.method === "PATCH" ? JSON.parse(await text(request)) : undefined;
+      this.#answerForNode(node, patch, response);
     } else if (name !== "" && this.podStatus !== undefined) {
       send(response, this.podStatus, {});
     } else if (name !== "") {
@@ -129,6 +140,37 @@ export class ClusterServer {
     } else {
       this.#list(kind, searchParams, response);
     }
+  }
+
+  /** Returns the Node of this name. */
+  node(name: string): object | undefined {
+    return this.#objects.get(`Node//${name}`);
+  }
+
+  /** Gets or patches a Node. A JSON Patch may test values and remove the elements of arrays. */
+  #answerForNode(
+    name: string,
+    patch: readonly PatchStep[] | undefined,
+    response: ServerResponse,
+  ): void {
+    const node = structuredClone(this.node(name));
+    if (node === undefined) {
+      send(response, 404, { kind: "Status", code: 404, reason: "NotFound" });
+      return;
+    }
+    for (const { op, path, value } of patch ?? []) {
+      const keys = path.split("/").slice(1);
+      const last = keys.pop() ?? "";
+      const parent = keys.reduce((object, key) => Object(object[key]), Object(node));
+      if (op === "remove") {
+        parent.splice(Number(last), 1);
+      } else if (parent[last] !== value) {
+        send(response, 422, { kind: "Status", code: 422, reason: "Invalid" });
+        return;
+      }
+    }
+    if (patch !== undefined) this.put(node);
+    send(response, 200, node);
   }
 
   async stop(): Promise<void> {
@@ -274,5 +316,5 @@ function send(response: ServerResponse, status: number, body: object): void {
 }
 
 function keyOf({ kind, metadata }: Stored): string {
-  return `${kind}/${metadata.namespace}/${metadata.name}`;
+  return `${kind}/${metadata.namespace ?? ""}/${metadata.name}`;
 }

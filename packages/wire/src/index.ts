@@ -43,6 +43,7 @@ export {
   type WorkloadId,
 } from "./ids.ts";
 export { memoize } from "./memoize.ts";
+export { NODE_ATTRIBUTE } from "./node-attributes.ts";
 export { formatProtocolPorts, type ProtocolPorts, parseProtocolPorts } from "./protocol-ports.ts";
 export {
   ipProtocolNumber,

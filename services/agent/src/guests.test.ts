@@ -10,6 +10,7 @@ import { BodyManifestSchema, EnforcementMode, WorkloadPolicySchema } from "@ring
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { readGuestOptions } from "./guest-options.ts";
 import { Guests } from "./guests.ts";
+import { nodeAttributes } from "./node-attributes.ts";
 import {
   ContainerState,
   Event,
@@ -256,6 +257,44 @@ describe("pods from NRI", () => {
     await connect(pods);
     await push(["shop_a"]);
     expect(guests.view()).toMatchObject({ source, problem: expect.stringMatching(text) });
+  });
+});
+
+describe("a node", () => {
+  function isProtected(installed = true): boolean {
+    const status = { installed, version: 1n, detail: "" };
+    return nodeAttributes({ canRejoin: true, bootId: "b", guests, status }).protected_boot === "b";
+  }
+
+  it("protects new pods only with its own policy, a gateway's guests and a working table", async () => {
+    await connect();
+    await guests.enforcer.apply({ guests: new Map(), networks: [], isRestored: true });
+    expect(isProtected()).toBe(false);
+    await push([]);
+    expect([isProtected(), isProtected(false)]).toEqual([true, false]);
+    beforeInstall = () => Promise.reject(new Error("no kernel"));
+    await expect(push(["shop_web"])).rejects.toThrow();
+    expect(isProtected()).toBe(false);
+  });
+
+  it.each([
+    ["auto", false],
+    ["always", true],
+  ])("without NRI and with --close-unknown %s protects new pods: %s", async (mode, expected) => {
+    await start("--pods", "auto", "--close-unknown", mode);
+    await push([]);
+    expect(isProtected()).toBe(expected);
+  });
+
+  it("reports a sandbox's addresses with its UID, and withdraws them when it stops", async () => {
+    runtime.parts = [{ pods: [sandbox("web", 2)] }];
+    await connect();
+    const reports: string[] = [];
+    guests.reportAddressesTo((...report) => reports.push(report.join("|")));
+    await push(["shop_web"]);
+    guests.enforcer.delete("web");
+    await guests.enforcer.settled();
+    expect(reports.slice(0, 2)).toEqual(["shop_web|10.244.1.2|uid", "shop_web||uid"]);
   });
 });
 

@@ -29,7 +29,9 @@ export interface GuestsView {
   readonly problem: string;
 }
 
-type AddressReporter = (guest: string, addresses: readonly string[]) => void;
+type AddressReporter = (guest: string, addresses: readonly string[], instance: string) => void;
+
+type Placement = Pick<LocalGuest, "workload" | "addresses" | "instance">;
 
 /** Feeds a host's guest enforcer from the configured source of addresses. */
 export class Guests {
@@ -37,9 +39,9 @@ export class Guests {
   readonly #options: GuestOptions;
   readonly #log: AgentLog;
   readonly #stopped = new AbortController();
-  /** The addresses in the guests file. Undefined until a valid file has been read. */
-  #listed: ReadonlyMap<string, readonly string[]> | undefined;
-  #reported: ReadonlyMap<string, readonly string[]> = new Map();
+  /** The guests in the file. Undefined until a valid file has been read. */
+  #listed: readonly Placement[] | undefined;
+  #reported: ReadonlyMap<string, Placement> = new Map();
   #report: AddressReporter | undefined;
   #plugin: NriPlugin | undefined;
   #lacksNetworks = false;
@@ -59,9 +61,10 @@ export class Guests {
       networks,
       alwaysCloses,
     });
-    this.enforcer.watch(() =>
-      source.kind === "file" ? this.#reportAddresses() : this.#checkNetworks(),
-    );
+    this.enforcer.watch(() => {
+      this.#reportAddresses();
+      if (source.kind !== "file") this.#checkNetworks();
+    });
   }
 
   /**
@@ -84,7 +87,7 @@ export class Guests {
     }
   }
 
-  /** Calls `report` with the addresses of each guest in the file, now and when they change. */
+  /** Calls `report` with the addresses of each guest in the file or the runtime, now and when they change. */
   reportAddressesTo(report: AddressReporter): void {
     this.#report = report;
     this.#reportAddresses();
@@ -134,23 +137,33 @@ export class Guests {
     this.enforcer.replace(guests);
     this.enforcer.setSourceProblem("");
     this.#log("info", "guests file loaded", { guests: guests.length });
-    this.#listed = new Map(guests.map(({ workload, addresses }) => [workload, addresses]));
+    this.#listed = guests;
     this.#reportAddresses();
   }
 
   /**
-   * A guest that the file lacks has no address. It may have left the file while the agent was down,
+   * A guest that the source lacks has no address. It may have stopped while the agent was down,
    * and its peers must stop allowing an address that another guest may now have.
    */
   #reportAddresses(): void {
-    if (this.#listed === undefined || this.#report === undefined) return;
-    const next = new Map(this.#listed);
-    for (const guest of this.enforcer.status().unbound) next.set(guest, next.get(guest) ?? []);
+    const running = this.source === "nri" ? this.enforcer.bound()?.guests : this.#listed;
+    if (running === undefined || this.#report === undefined) return;
     const before = this.#reported;
+    const stopped = (workload: string): Placement => ({
+      workload,
+      addresses: [],
+      instance: before.get(workload)?.instance ?? "",
+    });
+    const next = new Map<string, Placement>(running.map((each) => [each.workload, each]));
+    for (const guest of this.enforcer.status().unbound)
+      next.set(guest, next.get(guest) ?? stopped(guest));
     this.#reported = next;
     for (const guest of new Set([...before.keys(), ...next.keys()])) {
-      const addresses = next.get(guest) ?? [];
-      if (addresses.join() !== before.get(guest)?.join()) this.#report(guest, addresses);
+      const { addresses, instance } = next.get(guest) ?? stopped(guest);
+      const last = before.get(guest);
+      if (addresses.join() !== last?.addresses.join() || instance !== last.instance) {
+        this.#report(guest, addresses, instance);
+      }
     }
   }
 

@@ -7,6 +7,7 @@ import {
   type ConnectionFlags,
   type Context,
   credentialsFile,
+  type JoinToken,
   parseJoinToken,
   readToken,
   withPendingKey,
@@ -49,19 +50,44 @@ export class Identity {
   async join(workloads: readonly string[], log: BusLog, signal: AbortSignal): Promise<void> {
     const text = await this.#joinToken();
     if (text === undefined) return;
-    const podToken = this.#environment.RINGWALL_POD_TOKEN ?? "";
-    const pod = podToken === "" ? {} : { podToken: (await readFile(podToken, "utf8")).trim() };
-    const request = { text, workloads, ...pod, flags: this.#flags, log, signal };
+    const podToken = await this.#readPodToken();
+    const request = { text, workloads, podToken, flags: this.#flags, log, signal };
     await withPendingKey(this.folder, request, async (key) => {
       await writeLogin(this.folder, "agents", await joinHost({ ...request, key }), text.url);
     });
     log.info({ workloads: workloads.length }, "this host has joined");
   }
 
+  /** True if this host has a join token and a pod's token, which it can use any number of times. */
+  get canRejoin(): boolean {
+    const { RINGWALL_JOIN, RINGWALL_POD_TOKEN } = this.#environment;
+    return Boolean(RINGWALL_JOIN && RINGWALL_POD_TOKEN) && !this.#flags.natsCreds;
+  }
+
+  /** Registers a removed node again. It keeps its key, so a revocation of that key still holds. */
+  async rejoin(workloads: readonly string[], log: BusLog, signal: AbortSignal): Promise<void> {
+    const { url, keys } = this.read();
+    // An enforced node can always reach the agent's own URL, but perhaps not the token's.
+    const text = { ...(await this.#readJoinToken()), url };
+    const podToken = await this.#readPodToken();
+    const request = { text, workloads, podToken, flags: this.#flags, log, signal };
+    await joinHost({ ...request, key: keys().key, rejoins: true });
+  }
+
+  async #readPodToken(): Promise<string> {
+    const file = this.#environment.RINGWALL_POD_TOKEN;
+    return file ? (await readFile(file, "utf8")).trim() : "";
+  }
+
   /** Returns the join token, or undefined if none is given or the host needs none. */
-  async #joinToken(): Promise<ReturnType<typeof parseJoinToken> | undefined> {
+  async #joinToken(): Promise<JoinToken | undefined> {
+    const isNeeded =
+      this.#environment.RINGWALL_JOIN && !this.#flags.natsCreds && !this.#hasJoined();
+    return isNeeded ? this.#readJoinToken() : undefined;
+  }
+
+  async #readJoinToken(): Promise<JoinToken> {
     const given = this.#environment.RINGWALL_JOIN ?? "";
-    if (given === "" || this.#flags.natsCreds || this.#hasJoined()) return undefined;
     return parseJoinToken(given.startsWith("/") ? await readFile(given, "utf8") : given);
   }
 

@@ -14,6 +14,7 @@ import {
   FileStore,
   formatAlwaysAccept,
   GuestFileStore,
+  type HostInventory,
   inventoryReport,
   lockRuleset,
   lockStateDirectory,
@@ -40,6 +41,7 @@ import { startAgentHealth } from "./health.ts";
 import { Identity } from "./identity.ts";
 import { mayRenew } from "./may-renew.ts";
 import { NatsExemption } from "./nats-exemption.ts";
+import { nodeAttributes, readBootId } from "./node-attributes.ts";
 import type { AgentOptions } from "./options.ts";
 import { watchHost } from "./watch-host.ts";
 import { readWorkloads, type WorkloadConfig } from "./workloads.ts";
@@ -52,6 +54,9 @@ const INVENTORY_MS = 10_000;
 
 /** Interval between checks of whether the host's key is due for rotation. */
 const RENEWAL_MS = 3600 * 1000;
+
+/** Interval at which the agent of a Kubernetes node checks its attributes and its registration. */
+const NODE_CHECK_MS = 500;
 
 /** A process that runs agents. */
 export class AgentProcess {
@@ -67,6 +72,7 @@ export class AgentProcess {
   readonly #identity: Identity;
   readonly #nats: NatsExemption;
   readonly #unlocks: (() => Promise<void>)[] = [];
+  #bootId = "";
   #server: Server | undefined;
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #shutdown = new AbortController();
@@ -145,6 +151,7 @@ export class AgentProcess {
     }
     await Promise.all(locks);
     this.#workloads = workloads;
+    this.#bootId = await readBootId();
     if (guestOptions !== undefined) await this.#startGuests(guestOptions);
     await this.#boot(workloads);
     const { own, httpPort, httpHost } = this.#options;
@@ -164,6 +171,55 @@ export class AgentProcess {
       setInterval(() => void this.#refreshInventory(), INVENTORY_MS),
       setInterval(() => void this.#renew(ids), RENEWAL_MS),
     );
+    if (this.#identity.canRejoin || own.pods !== "off") for (const id of ids) this.#watchNode(id);
+  }
+
+  /** Reports changes of a node's attributes, and joins again when a gateway asks for it. */
+  #watchNode(workload: string): void {
+    const requests = () => this.#runtime.get(workload)?.status.rejoinRequests ?? 0;
+    let answered = 0;
+    let isJoining = false;
+    let reported = "";
+    const check = async () => {
+      const attributes = JSON.stringify(this.#nodeAttributes(workload));
+      if (attributes !== reported) void this.#refreshInventory();
+      reported = attributes;
+      if (isJoining || requests() === answered) return;
+      isJoining = true;
+      await this.#rejoin(workload);
+      answered = requests();
+      isJoining = false;
+    };
+    this.#timers.push(setInterval(() => void check(), NODE_CHECK_MS));
+  }
+
+  /** The rules stay in force meanwhile. After a failure, the gateway asks again at the next heartbeat. */
+  async #rejoin(workload: string): Promise<void> {
+    const { log } = this.#telemetry;
+    // The gateway keeps this report until the node is registered.
+    this.#reported.delete(workload);
+    await this.#refreshInventory();
+    try {
+      await this.#identity.rejoin([workload], log, this.#shutdown.signal);
+      log.info({}, "this node has joined again");
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error);
+      log.warn({ reason }, "this node was removed from the registry and cannot join again");
+    }
+  }
+
+  #nodeAttributes(workload: string): Record<string, string> {
+    return nodeAttributes({
+      canRejoin: this.#identity.canRejoin,
+      bootId: this.#bootId,
+      guests: this.#guests,
+      status: this.#runtime.get(workload)?.status,
+    });
+  }
+
+  #withNodeAttributes(workload: string, inventory: HostInventory): HostInventory {
+    const attributes = { ...inventory.attributes, ...this.#nodeAttributes(workload) };
+    return { ...inventory, attributes };
   }
 
   /**
@@ -279,8 +335,8 @@ export class AgentProcess {
           flows,
           ...hosted,
         });
-        guests?.reportAddressesTo((guest, addresses) =>
-          agent.reportGuest(guest, inventoryReport({ addresses })),
+        guests?.reportAddressesTo((guest, addresses, instance) =>
+          agent.reportGuest(guest, { ...inventoryReport({ addresses }), instance }),
         );
         if (agent.status.version === 0n) {
           // Without a stored policy, fail now if the backend is unusable, instead of at the first
@@ -288,7 +344,7 @@ export class AgentProcess {
           await backend.current();
         }
         await nats.attach(backend);
-        const served = await inventory();
+        const served = this.#withNodeAttributes(workload, await inventory());
         this.#reported.set(workload, JSON.stringify(served));
         agent.report(inventoryReport(served));
       }),
@@ -350,7 +406,7 @@ export class AgentProcess {
   async #refreshInventory(): Promise<void> {
     for (const { workload, inventory } of this.#workloads) {
       try {
-        const parts = await inventory();
+        const parts = this.#withNodeAttributes(workload, await inventory());
         const text = JSON.stringify(parts);
         if (text !== this.#reported.get(workload)) {
           this.#reported.set(workload, text);

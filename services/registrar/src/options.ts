@@ -33,6 +33,10 @@ export const OWN_OPTIONS = ownOptions("RINGWALL_", {
     ["on", "off"],
     "register Kubernetes pods as workloads, using KUBECONFIG or the pod's service account",
   ),
+  startupTaint: text(
+    "",
+    "key of a taint to remove from each Kubernetes node once its agent protects new pods",
+  ),
 });
 
 /** Parsed values of the registrar's flags. */
@@ -48,7 +52,7 @@ export interface Scope {
 
 /** Settings of a registrar. */
 export interface RegistrarOptions
-  extends Partial<Omit<RegistrarFlags, "scopes" | "revocationsDir">> {
+  extends Partial<Omit<RegistrarFlags, "scopes" | "revocationsDir" | "startupTaint">> {
   /** Scopes by namespace; a namespace without one has the defaults. */
   readonly scopes?: Readonly<Record<string, Scope>>;
 }

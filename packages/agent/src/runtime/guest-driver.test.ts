@@ -258,4 +258,23 @@ describe("an agent with guests", () => {
     await register([]);
     expect(reported()).toBe(3);
   });
+
+  it("repeats a pod's report only while the registry lacks its addresses", async () => {
+    const node = await GuestBench.with({});
+    const reported = () => node.ups.filter(({ body }) => body.case === "inventory").length;
+    const register = async (instance: string, addresses: string[]) => {
+      const push = wholePush(1n, { pod: WIDE });
+      for (const head of push.heads) Object.assign(head, { instance, addresses });
+      await node.push(push);
+    };
+    const report = { addresses: ["10.88.0.2"], instance: "new" };
+    node.agent?.reportGuest("pod", create(InventoryReportSchema, report));
+    await register("old", []);
+    expect(reported()).toBe(1);
+    await register("new", []);
+    expect(reported()).toBe(2);
+    await register("new", report.addresses);
+    await node.advance(30_000);
+    expect(reported()).toBe(2);
+  });
 });

@@ -181,13 +181,15 @@ export class GuestMember implements ApplyTarget {
     const { guests } = this.installer.latest;
     const isHeld = ({ workload }: GuestHead) => guests.get(workload)?.isDeparted === false;
     this.#reports.resend(heads.filter((head) => !isHeld(head)).map(({ workload }) => workload));
-    this.#reports.resendIfDifferent(heads.filter(isHeld));
+    this.#reports.resendIfDifferent(heads.filter((head) => isHeld(head) || head.instance !== ""));
     for (const workload of gone) this.#reports.forgetIfEmpty(workload);
   }
 
   #checkReports(): void {
     const guests = [...this.installer.latest.guests.values()];
-    this.#reports.resendIfDifferent(guests.filter(({ isDeparted }) => !isDeparted));
+    const registered = guests.filter(({ isDeparted }) => !isDeparted);
+    this.#reports.resendIfDifferent(registered);
+    this.#reports.forgetStoppedPods(new Set(registered.map(({ workload }) => workload)));
   }
 
   #advance(step: InstallerStep): void {

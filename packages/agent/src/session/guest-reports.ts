@@ -14,7 +14,8 @@ const CHECK_MS = 30_000;
 
 /**
  * Sends the inventory of each guest when it changes, again in every new session, and while the
- * registry has other addresses for the guest.
+ * registry has other addresses for the guest. The registry usually has a pod's addresses from its
+ * cluster, so a new session repeats a pod's report only if they differ.
  */
 export class GuestReports {
   readonly #link: Link;
@@ -28,14 +29,16 @@ export class GuestReports {
   }
 
   set(guest: string, report: InventoryReport): void {
+    const last = this.#reports.get(guest);
+    // A stopped pod is reported a second time, without its instance, once it counts as unbound.
+    if (last?.instance && last.addresses.length + report.addresses.length === 0) return;
     this.#reports.set(guest, report);
-    this.resend([guest]);
+    if (report.instance === "" || this.#link.session !== undefined) this.#send([guest]);
   }
 
-  /** Sends the reports of these guests again. Default: all. */
+  /** Sends the reports of these guests again, except those of pods. Default: all. */
   resend(guests: Iterable<string> = this.#reports.keys()): void {
-    for (const guest of guests) if (this.#reports.has(guest)) this.#unsent.add(guest);
-    this.#flush();
+    this.#send([...guests].filter((guest) => this.#reports.get(guest)?.instance === ""));
   }
 
   /**
@@ -44,11 +47,11 @@ export class GuestReports {
    */
   resendIfDifferent(guests: Iterable<Omit<Guest, "body">>): void {
     const different = [...guests].filter(({ workload, instance, addresses }) => {
-      // The addresses of a pod, which has an instance, come from its cluster alone.
-      const report = instance === "" ? this.#reports.get(workload) : undefined;
-      return report !== undefined && keyOf(report.addresses) !== keyOf(addresses);
+      const report = this.#reports.get(workload);
+      const applies = report && (report.instance === instance || report.addresses.length === 0);
+      return applies && keyOf(report.addresses) !== keyOf(addresses);
     });
-    this.resend(different.map(({ workload }) => workload));
+    this.#send(different.map(({ workload }) => workload));
   }
 
   /** Forgets the report of a guest that has left both the host and the registry. */
@@ -56,8 +59,20 @@ export class GuestReports {
     if (this.#reports.get(guest)?.addresses.length === 0) this.#reports.delete(guest);
   }
 
+  /** Forgets the pods that have stopped after they left the registry, or without ever being in it. */
+  forgetStoppedPods(registered: ReadonlySet<string>): void {
+    for (const [guest, { instance }] of this.#reports) {
+      if (instance !== "" && !registered.has(guest)) this.forgetIfEmpty(guest);
+    }
+  }
+
   onTimer(): void {
     this.#sent = 0;
+    this.#flush();
+  }
+
+  #send(guests: readonly string[]): void {
+    for (const guest of guests) this.#unsent.add(guest);
     this.#flush();
   }
 

@@ -58,6 +58,7 @@ export class Link {
   /** Hellos sent since the last session was opened. */
   #unanswered = 0;
   #lastSession = 0n;
+  #rejoinRequests = 0;
   /** True if the next heartbeat has news and must not be skipped. */
   #isHeartbeatUrgent = false;
   #out: AgentEffect[] = NO_EFFECTS;
@@ -81,6 +82,11 @@ export class Link {
   /** True while gateways refuse this agent because another live one has its identity. */
   get isRefused(): boolean {
     return this.#identity.isRefused;
+  }
+
+  /** How often a gateway has asked this agent to join again. */
+  get rejoinRequests(): number {
+    return this.#rejoinRequests;
   }
 
   /** The clock of the current step. */
@@ -285,6 +291,9 @@ export class Link {
         this.log("info", "the agent-gateway asked this agent to reconnect", { reason });
         if (gatewayGone) this.#attempt = 0;
         this.dialLater();
+        break;
+      case DirectiveKind.REJOIN:
+        this.#rejoinRequests += 1;
         break;
       case DirectiveKind.REENROL:
         this.log("warn", "gateway requested re-enrolment", { reason });

@@ -71,6 +71,8 @@ export interface SessionStatus {
   readonly flows?: RecordingStatus;
   /** Set while gateways refuse this agent because another live one has its identity. */
   readonly duplicate?: true;
+  /** How often a gateway has asked this agent to join again. Absent if none has. */
+  readonly rejoinRequests?: number;
   /** Why pushes are withheld, or the error of the last push. Empty if there is no problem. */
   readonly detail: string;
   /** `refused` and `detail` for the guests, if the agent takes any. */

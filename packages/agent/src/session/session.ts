@@ -54,7 +54,9 @@ export class AgentSession {
       this.#driftCount,
       this.#guests?.installer,
     );
-    return this.#link.isRefused ? { ...status, duplicate: true, detail: DUPLICATE_STATUS } : status;
+    const { isRefused, rejoinRequests } = this.#link;
+    if (isRefused) return { ...status, duplicate: true, detail: DUPLICATE_STATUS };
+    return rejoinRequests === 0 ? status : { ...status, rejoinRequests };
   }
 
   /** Digests of the policies that the host refuses, oldest first. */

@@ -7,7 +7,7 @@ import { type Pod, readPod } from "./pod.ts";
 import { podLabels } from "./pod-labels.ts";
 import { podReport } from "./pod-report.ts";
 import { readService, type Service, selects } from "./service.ts";
-import { hasTruncatedId, podWorkloadId } from "./workload-id.ts";
+import { hasTruncatedId, nodeWorkloadId, podWorkloadId } from "./workload-id.ts";
 
 /** Maximum tombstones per kind. They stop a late event from resurrecting a deleted object. */
 const DELETED_KEPT = 100_000;
@@ -50,6 +50,8 @@ export class KubernetesModel {
   readonly #services = new Map<string, Service>();
   readonly #podsByWorkload = new Map<string, Set<string>>();
   readonly #podsByNamespace = new Map<string, Set<string>>();
+  readonly #podsByNode = new Map<string, Set<string>>();
+  readonly #deletedNodes = new Set<string>();
   readonly #servicesByNamespace = new Map<string, Set<string>>();
   readonly #deleted = { pod: new Set<string>(), service: new Set<string>() };
   readonly #reports = new Map<string, ReportWorkloadRequest>();
@@ -86,16 +88,24 @@ export class KubernetesModel {
     if (!isObject(value) || (value.kind !== "Pod" && value.kind !== "Service")) return;
     const gone = value.kind === "Pod" ? readPod(value) : readService(value);
     if (gone === undefined) return;
-    const deleted = this.#deleted[gone.kind];
-    deleted.add(gone.uid);
-    if (deleted.size > DELETED_KEPT) {
-      const [oldest] = deleted;
-      deleted.delete(oldest ?? "");
-    }
+    addTombstone(this.#deleted[gone.kind], gone.uid);
     if (gone.kind === "pod") {
       this.#dropPod(gone.uid);
     } else {
       this.#dropService(gone.uid);
+    }
+  }
+
+  /**
+   * Withdraws the pods of the node with this workload id, or reports them again. Kubernetes itself
+   * deletes such pods only about a minute after their node.
+   */
+  setNodeDeleted(id: string, isDeleted: boolean): void {
+    if (isDeleted) addTombstone(this.#deletedNodes, id);
+    else if (!this.#deletedNodes.delete(id)) return;
+    for (const uid of this.#podsByNode.get(id) ?? []) {
+      const pod = this.#pods.get(uid);
+      if (pod !== undefined) this.#dirty.add(podWorkloadId(pod.namespace, pod.name));
     }
   }
 
@@ -180,6 +190,7 @@ export class KubernetesModel {
     const owner = this.#newest(id);
     this.#pods.set(pod.uid, pod);
     link(this.#podsByWorkload, id, pod.uid);
+    if (pod.node !== "") link(this.#podsByNode, nodeWorkloadId(pod.node), pod.uid);
     link(this.#podsByNamespace, pod.namespace, pod.uid);
     this.#podsChanged(id, owner);
   }
@@ -226,6 +237,7 @@ export class KubernetesModel {
     const owner = this.#newest(id);
     this.#pods.delete(uid);
     unlink(this.#podsByWorkload, id, uid);
+    unlink(this.#podsByNode, nodeWorkloadId(pod.node), uid);
     unlink(this.#podsByNamespace, pod.namespace, uid);
     this.#problems.delete(nameOf(pod));
     this.#podsChanged(id, owner);
@@ -254,6 +266,7 @@ export class KubernetesModel {
   #reportOf(id: string): ReportWorkloadRequest | undefined {
     const pod = this.#newest(id);
     if (pod === undefined || (this.#scheduledOnly && pod.node === "")) return undefined;
+    if (this.#deletedNodes.has(nodeWorkloadId(pod.node))) return undefined;
     const services = [...(this.#servicesByNamespace.get(pod.namespace) ?? [])]
       .flatMap((uid) => this.#services.get(uid) ?? [])
       .filter((service) => selects(service, pod.labels))
@@ -288,6 +301,13 @@ export class KubernetesModel {
 
 function nameOf({ namespace, name }: Pod | Service): string {
   return `${namespace}/${name}`;
+}
+
+function addTombstone(tombstones: Set<string>, key: string): void {
+  tombstones.add(key);
+  if (tombstones.size <= DELETED_KEPT) return;
+  const [oldest = ""] = tombstones;
+  tombstones.delete(oldest);
 }
 
 function link(index: Map<string, Set<string>>, key: string, uid: string): void {

@@ -33,10 +33,32 @@ export function nodeReport(value: unknown): NodeReport | undefined {
   });
 }
 
-/** Returns the addresses and host names in a Node object's status. */
-export function nodeAddresses(value: unknown): string[] {
-  const { addresses } = asObject(asObject(value).status);
-  return asArray(addresses).map((each) => asString(asObject(each).address));
+/** The fields of a Node object that Ringwall uses. */
+export interface ClusterNode {
+  readonly report: NodeReport;
+  readonly name: string;
+  readonly uid: string;
+  /** The addresses and host names in its status. */
+  readonly addresses: readonly string[];
+  readonly bootId: string;
+  /** The key of each taint, in the object's order. */
+  readonly taints: readonly string[];
+}
+
+/** Parses a Node object, or returns undefined if it has no name. */
+export function readNode(value: unknown): ClusterNode | undefined {
+  const report = nodeReport(value);
+  if (report === undefined) return undefined;
+  const { metadata, spec, status } = asObject(value);
+  const { addresses, nodeInfo } = asObject(status);
+  return {
+    report,
+    name: asString(asObject(metadata).name),
+    uid: asString(asObject(metadata).uid),
+    addresses: asArray(addresses).map((each) => asString(asObject(each).address)),
+    bootId: asString(asObject(nodeInfo).bootID),
+    taints: asArray(asObject(spec).taints).map((each) => asString(asObject(each).key)),
+  };
 }
 
 /**

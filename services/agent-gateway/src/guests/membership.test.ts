@@ -56,7 +56,7 @@ describe("a host that names another host's guest", () => {
     });
   });
 
-  it("cannot report its addresses, while its own host can unless it is a pod", () => {
+  it("cannot report its addresses, while its own host can", () => {
     const scene = twoHosts();
     scene.admit("pod-1", { instance: "uid-1" });
     const value = { addresses: ["10.0.0.9"], services: ["shop/db"] };
@@ -71,6 +71,19 @@ describe("a host that names another host's guest", () => {
     ).toMatchObject([
       { id: "pod-0", host: HOST, speaker: AGENT_KEY, addresses: ["10.0.0.9"], services: [] },
     ]);
+  });
+
+  it("cannot report a pod's addresses, while its own node can for the registered UID", () => {
+    const scene = twoHosts();
+    scene.admit("pod-1", { instance: "uid-1" });
+    const value = { addresses: ["10.0.0.9"], instance: "uid-1" };
+    scene.up({ case: "inventory", value }, OTHER, "pod-1");
+    scene.up({ case: "inventory", value: { ...value, instance: "uid-0" } }, HOST, "pod-1");
+    expect(scene.bench.requests()).toEqual([]);
+    scene.up({ case: "inventory", value }, HOST, "pod-1");
+    expect(
+      scene.bench.requests().map(({ payload }) => fromBinary(ReportWorkloadRequestSchema, payload)),
+    ).toMatchObject([{ id: "pod-1", ...value }]);
   });
 
   it("gets nothing by opening a session under the id of an unregistered host", () => {

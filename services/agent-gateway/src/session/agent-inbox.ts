@@ -192,6 +192,13 @@ export class AgentInbox {
     outbox.count("ringwall_sessions_opened_total");
     reconciler.reconcile(session);
     guests.open(session, hello.guests);
+    this.#checkRegistration(session);
+  }
+
+  #checkRegistration(session: Session): void {
+    const { logs, downs } = this.#deps;
+    if (logs.loading === "" && !logs.registry.has(session.agent.workload))
+      downs.requestRejoin(session);
   }
 
   /**
@@ -248,12 +255,15 @@ export class AgentInbox {
   #dispatchForGuest(guest: Guest, body: Up["body"]): void {
     const { context, logs, reports } = this.#deps;
     switch (body.case) {
-      case "inventory":
-        // The addresses of a pod, which has an instance, come from its cluster alone.
-        if (logs.registry.guests.get(guest.agent.workload)?.instance === "") {
-          reports.add(guest, create(InventoryReportSchema, { addresses: body.value.addresses }));
+      case "inventory": {
+        const { addresses } = body.value;
+        const instance = logs.registry.guests.get(guest.agent.workload)?.instance ?? "";
+        // An agent that has restarted does not know the instance of a pod that stopped meanwhile.
+        if (body.value.instance === instance || addresses.length === 0) {
+          reports.add(guest, create(InventoryReportSchema, { addresses, instance }));
         }
         return;
+      }
       default:
         context.outbox.count("ringwall_malformed_ups_total");
     }
@@ -297,6 +307,7 @@ export class AgentInbox {
         status.setFlowPosition(body.value);
         if (sync.has.version !== version) status.touch();
         reconciler.reconcile(session);
+        this.#checkRegistration(session);
         this.#dispatchForGuests(session, body);
         return;
       }

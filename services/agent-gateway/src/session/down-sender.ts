@@ -82,6 +82,13 @@ export class DownSender {
     this.sendUnsequenced(speaker, { session: BigInt(session), body: { case: "directive", value } });
   }
 
+  /** Tells the agent of an unregistered workload to join again, if it can do so by itself. */
+  requestRejoin({ agent }: Session): void {
+    if (!agent.profile.rejoins) return;
+    const body = { case: "directive", value: { kind: DirectiveKind.REJOIN } } as const;
+    this.sendUnsequenced(agent, { session: BigInt(agent.session), body });
+  }
+
   /** Sends a Down that has no sequence number. */
   sendUnsequenced(
     { key, workload }: AgentIdentity,

@@ -62,6 +62,7 @@ export class LogChanges {
       table.forget(workload);
       downs.requestReconnectAll([session], "the gateway did not keep the agent's inventory report");
     } else {
+      if (!isKnown) downs.requestRejoin(session);
       queue.add(session);
     }
   }

@@ -125,6 +125,7 @@ export class ReportForwarder {
       attributes,
       draining,
       id: workload,
+      instance: inventory.instance,
       source: WorkloadSource.AGENT,
       speaker: member.agent.key,
       // Only a join or an operator may create a workload. An agent's report never does.
@@ -152,7 +153,12 @@ export class ReportForwarder {
     if (code === "not_found") this.#buffer(member, report.inventory);
     // An unregistered workload already has its own state in STATUS.
     const isReported = problem !== "" && code !== "not_found";
-    member.status.setReportProblem(isReported ? `report refused: ${problem}` : "");
+    if (report.inventory.instance === "") {
+      member.status.setReportProblem(isReported ? `report refused: ${problem}` : "");
+    } else if (isReported) {
+      // In STATUS, the refusal would remain after the cluster has published the pod's addresses.
+      outbox.log("warn", "a node's report of a pod's addresses was refused", { workload, problem });
+    }
     this.#settled(member);
   }
 

@@ -17,7 +17,7 @@ function session(workload: string): Session {
   const start = { inputs: undefined, enforces: false, isPlaceLost: false, refusals: NO_REFUSALS };
   const presence = new Presence({ monotonicMs: 0, wallMs: 0, random: () => 0 });
   return {
-    agent: { ...agent, profile: { schemaLevel: 1, version: "test", facts: {} } },
+    agent: { ...agent, profile: { schemaLevel: 1, version: "test", rejoins: false, facts: {} } },
     sync: new SyncState({ has, ...start, needsSnapshot: false, lastError: "" }),
     presence,
     status: new SessionStatus(),

@@ -41,6 +41,8 @@ describe("the registrar's options", () => {
     ["--expire-after-ms", "45000", "--expire-after-ms is 45000"],
     ["--scopes", "/nowhere.json", "can't be read"],
     ["--kubernetes", "yes", "must be on or off"],
+    ["--startup-taint", "new:NoSchedule", "only the taint's key"],
+    ["--startup-taint", "example.com/new", "needs --kubernetes on"],
   ])("%s %s is refused", (flag, value, words) => {
     expect(() => read(flag, value)).toThrow(words);
   });

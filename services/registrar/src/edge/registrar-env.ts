@@ -5,14 +5,24 @@ import type { RegistrarEnv, RegistrarFlags, Scope } from "../options.ts";
 import { Scopes } from "../reports/scopes.ts";
 import { openJournal } from "./journal-file.ts";
 
+/** A Kubernetes qualified name: an optional DNS subdomain and a slash, then up to 63 characters. */
+const TAINT_KEY =
+  /^([a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?\/)?[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$/;
+
 /**
  * Builds the registrar's environment from flags and files. Throws BusError `invalid-option` for
- * inconsistent timeouts or an unreadable scopes file, and KeysError if the host signing keys are
+ * inconsistent flags or an unreadable scopes file, and KeysError if the host signing keys are
  * missing.
  */
 export function registrarEnv(env: ServiceEnv<RegistrarFlags>): RegistrarEnv {
-  const { scopes, revocationsDir, ...given } = env.options;
-  const { staleAfterMs, expireAfterMs } = given;
+  const { scopes, revocationsDir, startupTaint, ...given } = env.options;
+  const { staleAfterMs, expireAfterMs, kubernetes } = given;
+  if (startupTaint && !TAINT_KEY.test(startupTaint)) {
+    throw invalid(
+      `--startup-taint is "${startupTaint}"; give only the taint's key, such as ringwall.io/agent-not-ready`,
+    );
+  }
+  if (startupTaint && kubernetes !== "on") throw invalid("--startup-taint needs --kubernetes on");
   if (expireAfterMs <= staleAfterMs) {
     throw invalid(
       `--expire-after-ms is ${expireAfterMs}; it must be above --stale-after-ms, which is ${staleAfterMs}`,

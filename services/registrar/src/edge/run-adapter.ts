@@ -6,6 +6,7 @@ import {
   type ServiceOptions,
   type ServiceReducer,
 } from "@ringwall/bus";
+import type { RegistrarFlags } from "../options.ts";
 import { LEASE_SLOT, Registrar } from "../registrar.ts";
 import { createClusterClient, defaultConfig } from "../sources/cluster.ts";
 import { runKubernetes } from "../sources/kubernetes.ts";
@@ -18,7 +19,7 @@ import { answerPodReviews, podReviewer } from "../sources/pod-review.ts";
  * cluster, but every instance reviews pod tokens.
  */
 export async function runAdapter(
-  options: ServiceOptions,
+  options: ServiceOptions<RegistrarFlags>,
   registrar: ServiceReducer,
   signal: AbortSignal,
 ): Promise<void> {
@@ -37,6 +38,7 @@ export async function runAdapter(
       api: api(bus),
       records: recordStore(bus, "REGISTRY"),
       names: bus.names,
+      startupTaint: options.own.startupTaint,
       isActive: () => registrar.status?.().slots?.includes(LEASE_SLOT) === true,
       incarnation: () => (registrar instanceof Registrar ? registrar.registryIncarnation : 0),
       onKept: (kept: KeptPods) => {

@@ -9,6 +9,7 @@ import {
   type JoinRequest,
   JoinRequestSchema,
   type JoinResponseSchema,
+  type NodeReport,
   type RevokeTokenResponseSchema,
   readMessage,
   type SignedJoin,
@@ -27,12 +28,19 @@ import {
 } from "./token-rules.ts";
 import { TokenStore } from "./token-store.ts";
 
-/** Timeout for a pod review, which takes two Kubernetes API calls: the token, then its pod. */
-const REVIEW_TIMEOUT_MS = 7000;
+/** Timeout for a pod review, which takes three Kubernetes API calls: the token, its pod and its node. */
+const REVIEW_TIMEOUT_MS = 10_000;
 /** Maximum workloads that one host may join for. */
 const WORKLOADS_MAX = 1000;
 /** Maximum concurrent record writes for one joining host, which waits for all of them. */
 const ENROL_CONCURRENCY = 64;
+
+/** The result of checking a join's token and pod. Empty for a renewal. */
+interface Authorization {
+  readonly token?: TokenRecord | undefined;
+  readonly fault?: JoinRefusal | undefined;
+  readonly node?: NodeReport | undefined;
+}
 
 /** Creates and revokes join tokens, and enrols the hosts that present one. */
 export class Enrolment {
@@ -123,10 +131,10 @@ export class Enrolment {
     if (unsigned !== undefined) return { error: unsigned };
     if (this.#signers === undefined) return { error: NO_SIGNERS };
     if (this.#usesRevokedKey(request)) return { error: KEY_REVOKED };
-    const { token, fault } = request.renews
-      ? { token: undefined, fault: undefined }
+    const authorization: Authorization = request.renews
+      ? {}
       : yield* this.#useToken(request, nowMs);
-    const refused = fault ?? (yield* this.#enrol(token, request));
+    const refused = authorization.fault ?? (yield* this.#enrol(authorization, request));
     if (refused !== undefined) return { error: refused };
     const name = request.workloads[0] ?? "";
     return { credential: this.#signers.sign("agent", request.key, name, nowMs) };
@@ -146,10 +154,7 @@ export class Enrolment {
    * Validates the token and records the host's key as one use. Idempotent, so a host can retry
    * after a lost response.
    */
-  *#useToken(
-    request: JoinRequest,
-    nowMs: number,
-  ): Task<{ readonly token: TokenRecord | undefined; readonly fault: JoinRefusal | undefined }> {
+  *#useToken(request: JoinRequest, nowMs: number): Task<Authorization> {
     let token: TokenRecord | undefined;
     let fault: JoinRefusal | undefined;
     yield* this.#tokens.change(request.token, (stored) => {
@@ -160,38 +165,35 @@ export class Enrolment {
         ? { ...stored, usedBy: [...stored.usedBy, request.key] }
         : undefined;
     });
-    if (token !== undefined && token.serviceAccount !== "") {
-      fault ??= yield* this.#review(token, request);
-    }
-    return { token, fault };
+    if (fault !== undefined || !token?.serviceAccount) return { token, fault };
+    return { token, ...(yield* this.#review(token, request)) };
   }
 
   /** Asks Kubernetes to authenticate the requesting pod. Fails closed if there is no response. */
-  *#review(
-    token: TokenRecord,
-    { podToken, workloads }: JoinRequest,
-  ): Task<JoinRefusal | undefined> {
+  *#review(token: TokenRecord, { podToken, workloads, rejoins }: JoinRequest): Task<Authorization> {
     if (podToken === "") {
       const account = token.serviceAccount;
-      return {
-        code: "denied",
-        message: `only pods of ${account} can join with this token; pass the pod's token too`,
-      };
+      const message = `only pods of ${account} can join with this token; pass the pod's token too`;
+      return { fault: { code: "denied", message } };
     }
     const { names } = this.#context;
     const options = { timeoutMs: REVIEW_TIMEOUT_MS };
     const answer = yield* attempt(callService(names, "pod.review", { token: podToken }, options));
-    return answer instanceof EffectFailed ? NO_CLUSTER : checkJoiningPod(token, answer, workloads);
+    if (answer instanceof EffectFailed) return { fault: NO_CLUSTER };
+    const node = answer.nodeReport;
+    // The agent's pod outlives a deleted Node, and must not bring the node back.
+    const missing = rejoins && node === undefined ? NO_NODE : undefined;
+    return { node, fault: checkJoiningPod(token, answer, workloads) ?? missing };
   }
 
   /**
    * Asks each workload's partition owner to add the key to its record. No `token` means a renewal.
    */
-  *#enrol(token: TokenRecord | undefined, request: JoinRequest): Task<JoinRefusal | undefined> {
+  *#enrol({ token, node }: Authorization, request: JoinRequest): Task<JoinRefusal | undefined> {
     const { tasks, names } = this.#context;
     const { key, workloads } = request;
     const errors = yield* parallel(tasks, workloads, ENROL_CONCURRENCY, function* (id) {
-      const terms = token === undefined ? { renews: request.token } : termsOf(token, id);
+      const terms = token === undefined ? { renews: request.token } : termsOf(token, id, node);
       const place = { partition: partitionOf(id) };
       const { error } = yield* callService(names, "workload.enrol", { id, key, ...terms }, place);
       return error;
@@ -200,11 +202,12 @@ export class Enrolment {
   }
 }
 
-function termsOf(token: TokenRecord, id: string) {
+function termsOf(token: TokenRecord, id: string, node: NodeReport | undefined) {
   const { namespace, labels, subnets } = token;
   // Kubernetes has verified the node's identity, so it counts as exact even if a pattern matched.
   const vouched = token.serviceAccount !== "";
-  return { namespace, labels, subnets, exact: vouched || listsExactId(token, id), vouched };
+  const exact = vouched || listsExactId(token, id);
+  return { namespace, labels, subnets, exact, vouched, ...(node && { node }) };
 }
 
 const KEY_REVOKED: JoinRefusal = {
@@ -216,6 +219,11 @@ const NO_CLUSTER: JoinRefusal = {
   code: "unavailable",
   message:
     "pods can't join: no registrar with Kubernetes access responded; see RINGWALL_KUBERNETES",
+};
+
+const NO_NODE: JoinRefusal = {
+  code: "unavailable",
+  message: "this node's Node object was deleted, or the registrar can't read it",
 };
 
 const NO_SIGNERS: JoinRefusal = {

@@ -88,6 +88,8 @@ export function enrolKey(
   const record = {
     ...existing,
     ...own,
+    // What a former node's agent said about itself does not hold for this one.
+    ...(vouched && existing.source === WorkloadSource.AGENT ? { attributes: {} } : {}),
     ...(says ? { labels: sortedMap(labels) } : {}),
     ...restrictToNamespace(home, existing, context.scopes),
     presence: Presence.LIVE,

@@ -31,9 +31,14 @@ export class GuestReconciler {
 
   /** Call for each change of the registry. */
   changed({ id, before, after }: RegistryChange): void {
-    const { hosts } = this.#deps.registry.indexes;
+    const { hosts, addresses } = this.#deps.registry.indexes;
     const [was, is] = [before?.record, after?.record];
     if (is !== undefined && (is.host !== "" || is.node !== "")) this.#check(id);
+    for (const address of is?.addresses ?? []) {
+      // A pod loses a provisional address as soon as that gets a second holder.
+      if (!addresses.shared.has(address) || addresses.of(address).size > 2) continue;
+      for (const holder of addresses.of(address)) this.#check(holder);
+    }
     if (was?.nodeRole === is?.nodeRole && was?.presence === is?.presence) return;
     for (const guest of hosts.of(id)) this.#check(guest);
   }

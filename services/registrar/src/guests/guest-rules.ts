@@ -16,6 +16,7 @@ import {
 } from "../reports/report.ts";
 import { validateWorkloadId } from "../reports/report-check.ts";
 import type { HostDirectory } from "./host-directory.ts";
+import { evaluatePodAddresses, keepProvisional } from "./pod-addresses.ts";
 
 /** The inputs of a write that may involve a host or a guest. */
 export interface WriteContext extends ReportContext {
@@ -34,7 +35,7 @@ export function evaluateHostedReport(
 ): WriteDecision {
   if (isPod(request)) return evaluatePod(request, existing, context);
   const fromAgent = request.source === WorkloadSource.AGENT;
-  if (fromAgent && existing !== undefined && existing.host !== "" && !isPod(existing)) {
+  if (fromAgent && existing !== undefined && existing.host !== "") {
     return evaluateHostsReport(request, existing, context);
   }
   const decision = evaluateReport(request, existing, context);
@@ -55,14 +56,13 @@ function evaluatePod(
     return refused("id-taken", `workload ${request.id} exists and is not a pod; ${how}`);
   }
   const decision = evaluateReport(request, existing, context);
-  if (decision.kind === "record") {
-    // The record is new, so it can be completed in place.
-    decision.record.node = request.host;
-    decision.record.hostNetwork = request.hostNetwork;
-    decision.record.clusterPorts = request.clusterPorts;
-    decision.record.instance = request.instance;
-  }
-  return decision;
+  if (decision.kind === "refused") return decision;
+  // The record is new, so it can be completed in place.
+  decision.record.node = request.host;
+  decision.record.hostNetwork = request.hostNetwork;
+  decision.record.clusterPorts = request.clusterPorts;
+  decision.record.instance = request.instance;
+  return { ...decision, record: keepProvisional(decision.record, existing) };
 }
 
 function isInUse(record: WorkloadRecord, hosts: HostDirectory): boolean {
@@ -86,6 +86,7 @@ function evaluateHostsReport(
     // Gateways retry a conflict, which covers a key that this registrar has not read yet.
     return refused("conflict", `only the agent of ${guest.host} may report its guest ${guest.id}`);
   }
+  if (isPod(guest)) return evaluatePodAddresses(request, guest, host, context);
   const decision = evaluateReport(request, { ...guest, subnets: host.subnets }, context);
   return decision.kind === "refused"
     ? decision

@@ -6,6 +6,7 @@ import {
   EnrolWorkloadRequestSchema,
   NodeRole,
   Presence,
+  PresenceMarkSchema,
   ReportWorkloadRequestSchema,
   type WorkloadRecord,
   WorkloadRecordSchema,
@@ -250,5 +251,122 @@ describe("a node", () => {
       rack: "7",
       "kubernetes.io/node/topology.kubernetes.io/zone": "a",
     });
+  });
+});
+
+describe("a deleted node", () => {
+  const remove = (id = "node-1") => write(id, { kind: "node-deleted" });
+  const describeAgent = (attributes: Record<string, string>) =>
+    report("node-1", { source: AGENT, attributes });
+
+  it("is removed at once if its agent can join again", () => {
+    joinNode("node-1");
+    describeAgent({ rejoins: "true", pods: "nri" });
+    expect([remove(), records.size]).toEqual(["ok", 0]);
+  });
+
+  it.each<Record<string, string>>([{}, { rejoins: "true", pods: "registry" }])(
+    "with the attributes %j stays until its agent is silent",
+    (attributes) => {
+      joinNode("node-1");
+      describeAgent(attributes);
+      expect(remove()).toBe("conflict");
+      const mark = create(PresenceMarkSchema, { revision: 1n, presence: Presence.STALE });
+      write("node-1", { kind: "presence", mark });
+      expect([remove(), records.size]).toEqual(["ok", 0]);
+    },
+  );
+
+  it("stays revoked", () => {
+    joinNode("node-1");
+    write("node-1", { kind: "revoke" });
+    expect([remove(), joinNode("node-1")]).toEqual(["refused", "key-revoked"]);
+  });
+
+  it("is never a host, a node that the cluster has not had, or the host of a VM", () => {
+    admit("host", { namespace: "nodes", labels: { "kubernetes.io/role/node": "true" } });
+    admit("future", { node: true });
+    admit("hypervisor", { node: true, namespace: "nodes" });
+    admit("vm", { host: "hypervisor" });
+    for (const id of ["host", "future", "hypervisor"]) expect(remove(id)).toBe("refused");
+  });
+
+  it("comes back with its labels and pod CIDRs in one write", () => {
+    const node = {
+      id: "node-1",
+      labels: { "kubernetes.io/node/zone": "a" },
+      guestNetworks: ["10.4.0.0/24"],
+    };
+    join("node-1", { vouched: true, exact: true, node });
+    expect(records.get("node-1")).toMatchObject(node);
+  });
+});
+
+describe("the addresses that a node reports for its pod", () => {
+  const claim = (addresses: string[], init: Pick<Report, "speaker" | "instance"> = {}) =>
+    report("pod", { source: AGENT, speaker: "key-node-1", instance: "uid-1", addresses, ...init });
+  const publish = (addresses: string[], id = "pod", instance = "uid-1") =>
+    report(id, { source: KUBERNETES, host: "node-1", instance, addresses });
+  const addresses = () => reconciled("pod")?.addresses;
+  beforeEach(() => {
+    joinNode("node-1");
+    reportNode({});
+    publish([]);
+  });
+
+  it("count until the cluster publishes some", () => {
+    claim(["10.4.0.5"]);
+    publish([]);
+    expect(addresses()).toEqual(["10.4.0.5"]);
+    claim(["10.4.0.6"]);
+    expect(addresses()).toEqual(["10.4.0.6"]);
+    publish(["10.4.0.7"]);
+    claim(["10.4.0.6"]);
+    claim([]);
+    expect(addresses()).toEqual(["10.4.0.7"]);
+    publish([]);
+    expect(addresses()).toEqual([]);
+  });
+
+  it.each<[string, () => unknown]>([
+    ["the sandbox stops", () => claim([])],
+    ["another pod takes the name", () => publish([], "pod", "uid-2")],
+    ["the cluster publishes one for another pod", () => publish(["10.4.0.5"], "other")],
+    ["the node is revoked", () => write("node-1", { kind: "revoke" })],
+  ])("end when %s", (_name, event) => {
+    claim(["10.4.0.5"]);
+    expect(addresses()).toEqual(["10.4.0.5"]);
+    event();
+    expect(addresses()).toEqual([]);
+  });
+
+  it("are refused from another node, for another UID, outside the pod CIDRs and in bulk", () => {
+    joinNode("node-2");
+    expect(claim(["10.4.0.5"], { speaker: "key-node-2" })).toBe("conflict");
+    expect(claim(["10.4.0.5"], { instance: "uid-0" })).toBe("refused");
+    expect(claim(["10.4.1.5"])).toBe("refused");
+    expect(claim(["10.4.0.5", "fd00::5"])).toBe("refused");
+    expect(claim(["10.4.0.5", "10.4.0.6"])).toBe("refused");
+    expect(addresses()).toEqual([]);
+  });
+
+  it("wait for their former holder to go", () => {
+    publish(["10.4.0.5"], "former");
+    expect([claim(["::ffff:10.4.0.5"]), addresses()]).toEqual(["conflict", []]);
+    write("former", { kind: "deregister" });
+    expect([claim(["10.4.0.5"]), addresses()]).toEqual(["ok", ["10.4.0.5"]]);
+  });
+
+  it("may lie in the token's subnets if the network plugin ignores the pod CIDRs", () => {
+    join("node-1", {
+      vouched: true,
+      exact: true,
+      namespace: "nodes",
+      key: "new",
+      subnets: ["172.16.0.0/16"],
+    });
+    publish(["172.16.0.1"], "other");
+    expect(claim(["172.17.0.2"], { speaker: "new" })).toBe("refused");
+    expect(claim(["172.16.0.2"], { speaker: "new" })).toBe("ok");
   });
 });

@@ -6,6 +6,8 @@ export interface HostDirectory {
   get(id: string): WorkloadRecord | undefined;
   /** Returns the workloads that name this one as their host or their node. */
   dependents(id: string): readonly WorkloadRecord[];
+  /** Returns the ids of the unexpired workloads that have this address. */
+  holders(address: string): ReadonlySet<string>;
   /** True if Kubernetes nodes join into this namespace. */
   isNodeNamespace(namespace: string): boolean;
 }
@@ -19,6 +21,7 @@ export function hostDirectory(
   return {
     get,
     dependents: (id) => [...registry.indexes.hosts.of(id)].flatMap((each) => get(each) ?? []),
+    holders: (address) => registry.indexes.addresses.of(address),
     isNodeNamespace,
   };
 }

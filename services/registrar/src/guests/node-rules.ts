@@ -1,12 +1,26 @@
 import { compareNodeLabelKeys, NODE_LABEL, NODE_LABEL_PREFIX } from "@ringwall/kubernetes";
 import { LABELS_PER_WORKLOAD_MAX } from "@ringwall/labels";
 import { isCidr } from "@ringwall/policy";
-import { type NodeReport, NodeRole, type WorkloadRecord } from "@ringwall/wire";
+import {
+  NODE_ATTRIBUTE,
+  type NodeReport,
+  NodeRole,
+  Presence,
+  type WorkloadRecord,
+} from "@ringwall/wire";
+import { isRevoked } from "../enrolment/workload-key.ts";
 import { REPORT_LIMITS } from "../reports/limits.ts";
-import { refused, sortedMap, type WriteDecision } from "../reports/report.ts";
+import {
+  leaseOf,
+  type Refusal,
+  refused,
+  sortedMap,
+  type WriteDecision,
+} from "../reports/report.ts";
 import { validateLabels } from "../reports/report-check.ts";
-import { followHost, isPod } from "./guest-rules.ts";
+import { followHost, hasAdmittedGuests, isPod } from "./guest-rules.ts";
 import type { HostDirectory } from "./host-directory.ts";
+import { reviewProvisional } from "./pod-addresses.ts";
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -27,7 +41,7 @@ function recognizeNode(record: WorkloadRecord, hosts: HostDirectory): WorkloadRe
 export function reconcile(record: WorkloadRecord, hosts: HostDirectory): WorkloadRecord {
   const node = recognizeNode(record, hosts);
   if (node !== record && hosts.dependents(record.id).some(provesNode)) return node;
-  return followHost(record, hosts);
+  return followHost(reviewProvisional(record, hosts), hosts);
 }
 
 /**
@@ -54,6 +68,29 @@ export function evaluateNode(
   }
   if (faults.length > 0) return refused("invalid", faults.join("; "));
   return { kind: "record", record: labelNode({ ...node, guestNetworks }, labels), problems: [] };
+}
+
+/** Returns why a workload stays although the cluster has no such Node. A conflict is temporary. */
+export function refuseNodeRemoval(
+  record: WorkloadRecord,
+  hosts: HostDirectory,
+): Refusal | undefined {
+  const { id, labels, attributes } = record;
+  // An operator can admit a node before its Node exists.
+  const wasInCluster =
+    hosts.isNodeNamespace(record.namespace) ||
+    Object.keys(labels).some((key) => key.startsWith(NODE_LABEL_PREFIX));
+  if (record.nodeRole !== NodeRole.NODE || !wasInCluster || hasAdmittedGuests(id, hosts)) {
+    return refused("refused", `${id} is not a node of the cluster, or has guests other than pods`);
+  }
+  if (isRevoked(record)) return refused("refused", `only its record keeps revoked node ${id} out`);
+  // An agent that cannot join again would be cut off for good. Without NRI, an agent would drop the
+  // rules of running pods that leave the registry.
+  const survivesRemoval =
+    attributes[NODE_ATTRIBUTE.rejoins] === "true" && attributes[NODE_ATTRIBUTE.pods] !== "registry";
+  const mayBeRunning = record.leased && leaseOf(record) === Presence.LIVE;
+  if (survivesRemoval || !mayBeRunning) return undefined;
+  return refused("conflict", `the agent of ${id} may still be running`);
 }
 
 /**

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { usableAddresses } from "@ringwall/endpointmeta";
-import { namespaceUid, nodeAddresses, nodeReport } from "@ringwall/kubernetes";
+import { type ClusterNode, namespaceUid, readNode } from "@ringwall/kubernetes";
 import type { ReportWorkloadRequest } from "@ringwall/wire";
 import type { Cluster } from "./cluster.ts";
 import type { Registered } from "./registered-workloads.ts";
@@ -65,19 +65,26 @@ export class ClusterIdentity {
     return namespaceUid(await this.#list("Namespace", signal), "kube-system");
   }
 
-  /** Clusters often have nodes of the same name, so an address must match too. */
   async #hasNodeAmong(joined: readonly Registered[], signal: AbortSignal): Promise<boolean> {
-    const addresses = new Map(joined.map((node) => [node.id, node.addresses]));
-    return (await this.#list("Node", signal)).some((node) => {
-      const registered = addresses.get(nodeReport(node)?.id ?? "") ?? [];
-      return usableAddresses(nodeAddresses(node)).some((each) => registered.includes(each));
-    });
+    const nodes = (await this.#list("Node", signal)).flatMap((node) => readNode(node) ?? []);
+    return hasJoinedNode(nodes, joined);
   }
 
   /** A failed list is no evidence. The feeds that follow these kinds log such failures. */
   async #list(kind: "Namespace" | "Node", signal: AbortSignal): Promise<readonly unknown[]> {
     return (await this.#cluster.list(kind, signal).catch(() => undefined))?.items ?? [];
   }
+}
+
+/** True if one of `nodes` has joined. Clusters often share node names, so an address must match too. */
+export function hasJoinedNode(
+  nodes: readonly ClusterNode[],
+  joined: readonly Registered[],
+): boolean {
+  const registered = new Map(joined.map(({ id, addresses }) => [id, addresses]));
+  return nodes.some(({ report, addresses }) =>
+    usableAddresses(addresses).some((each) => registered.get(report.id)?.includes(each)),
+  );
 }
 
 function clusterOf({ attributes }: Registered): string {

@@ -51,12 +51,14 @@ type WatchEnd =
   | { readonly kind: "expired" }
   | { readonly kind: "failed"; readonly detail: string; readonly status?: number | undefined };
 
-/** Read access to a Kubernetes cluster. */
+/** Access to a Kubernetes cluster. */
 export interface Cluster {
   /** Lists all objects of a kind. Rejects if the request fails. */
   list(kind: Kind, signal: AbortSignal): Promise<ClusterList>;
   /** Reads a pod's latest state, or undefined if it does not exist. Rejects if the request fails. */
   pod(namespace: string, name: string, signal: AbortSignal): Promise<unknown>;
+  /** Applies a JSON Patch (RFC 6902) to a Node. Rejects if the request fails. */
+  patchNode(name: string, patch: readonly object[], signal: AbortSignal): Promise<unknown>;
   /** Returns the current resource version of a kind's list. Rejects if the request fails. */
   version(kind: Kind, signal: AbortSignal): Promise<string>;
   /** Returns the API versions that serve a kind outside the core group. Rejects if discovery fails. */
@@ -122,6 +124,10 @@ export async function createClusterClient(
         api.readNamespacedPod({ namespace, name }, optionsFor(deadline)).catch((error: unknown) => {
           if (!isNotFound(error)) throw error;
         }),
+      ),
+    patchNode: (name, body, signal) =>
+      withDeadline(requestTimeoutMs, signal, (deadline) =>
+        api.patchNode({ name, body }, optionsFor(deadline)),
       ),
     version: async (kind, signal) =>
       (await pageOf(kind, { limit: 1 }, signal)).metadata?.resourceVersion ?? "",

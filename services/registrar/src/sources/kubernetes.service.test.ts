@@ -46,6 +46,7 @@ async function startAdapter(
     records: recordStore(service.bus, "REGISTRY"),
     names: service.bus.names,
     isActive,
+    startupTaint: "starting",
     log: (level: string, message: string) => lines.push(`${level}: ${message}`),
   };
   adapters.push({ stop, running: runKubernetes(parts, stop.signal) });
@@ -426,4 +427,98 @@ describe("pods that a list lacks", () => {
     cluster.put(pod("c"));
     await settled(["lab_x", "shop_b", "shop_c"]);
   });
+});
+
+describe("nodes", () => {
+  const node = (
+    number: number,
+    { network = "10.9.0", taints = [] as string[], uid = "first" } = {},
+  ) => ({
+    kind: "Node",
+    metadata: { name: `node-${number}`, uid, labels: { zone: "a" } },
+    spec: { taints: taints.map((key) => ({ key })) },
+    status: {
+      addresses: [{ address: `${network}.${number}` }],
+      nodeInfo: { bootID: `boot-${uid}` },
+    },
+  });
+  const logged = (text: string) => eventually(text, () => lines.join().includes(text));
+  const expectTaints = (...keys: string[]) =>
+    expect(cluster.node("node-1")).toMatchObject({ spec: node(1, { taints: keys }).spec });
+
+  async function register(number: number, attributes: Record<string, string>): Promise<void> {
+    const [client, id] = [registrarClient(service), `node-${number}`];
+    await client.admit({ id, node: true });
+    await client.report({
+      id,
+      source: WorkloadSource.AGENT,
+      addresses: [`10.9.0.${number}`],
+      attributes,
+    });
+  }
+
+  async function startTwoNodes(): Promise<void> {
+    for (const number of [1, 2]) {
+      await register(number, { rejoins: "true" });
+      cluster.put(node(number));
+    }
+    cluster.put(pod("a", { node: "node-2" }));
+    await startAdapter();
+    for (const id of ["node-1", "node-2"]) {
+      await eventually("the labels", async () => "kubernetes.io/node/zone" in (await labelsOf(id)));
+    }
+    await settled(["node-1", "node-2", "shop_a"]);
+  }
+
+  it("removes a node and its pods that was deleted while the adapter was down", async () => {
+    await startTwoNodes();
+    await stopAdapters();
+    cluster.delete(node(2));
+    await startAdapter();
+    await settled(["node-1"]);
+    cluster.put(node(2));
+    await settled(["node-1", "shop_a"]);
+  });
+
+  it("keeps all nodes while it reads another cluster with the same node names", async () => {
+    await startTwoNodes();
+    await stopAdapters();
+    cluster.delete(node(2));
+    cluster.put(node(1, { network: "10.8.0" }));
+    await startAdapter();
+    await logged("has none of the registered nodes");
+    expect(await ids()).toEqual(["node-1", "node-2", "shop_a"]);
+  });
+
+  it("removes the start-up taint only on a report from the node's present boot", async () => {
+    await register(1, { protected_boot: "boot-former" });
+    cluster.put(node(1, { taints: ["starting", "gpu", "starting"] }));
+    await startAdapter();
+    await logged("keeps its start-up taint");
+    expectTaints("starting", "gpu", "starting");
+    await register(1, { protected_boot: "boot-first" });
+    await logged("taint was removed");
+    expectTaints("gpu");
+  });
+
+  it.each([
+    ["gets another taint", { taints: ["gpu", "starting"] }, "taint was removed", ["gpu"]],
+    ["is replaced", { taints: ["starting"], uid: "second" }, "keeps its start-up", ["starting"]],
+  ])(
+    "loses no taint of a Node that %s just before the patch",
+    async (_name, change, line, left) => {
+      await register(1, { protected_boot: "boot-first" });
+      cluster.put(node(1, { taints: ["starting"] }));
+      const changes = [node(1, change)];
+      await startAdapter(undefined, (client) => ({
+        ...client,
+        patchNode: (...args) => {
+          for (const changed of changes.splice(0)) cluster.put(changed);
+          return client.patchNode(...args);
+        },
+      }));
+      await logged(line);
+      expectTaints(...left);
+    },
+  );
 });

@@ -10,6 +10,7 @@ import { pause } from "./pause.ts";
 import { PolicySync, type PolicySyncDeps } from "./policy-sync.ts";
 import { type RegisteredWorkloads, readRegistered } from "./registered-workloads.ts";
 import { RegistryWriter } from "./registry-writer.ts";
+import type { StartupTaintDeps } from "./startup-taint.ts";
 
 /** Changes within this time are written together. */
 const BATCH_WINDOW_MS = 50;
@@ -23,7 +24,7 @@ const POLL_INTERVAL_MS = 1_000;
  */
 const OBJECTS_PER_SLICE = 250;
 
-interface KubernetesAdapterDeps extends PolicySyncDeps, MissingPodsDeps {
+interface KubernetesAdapterDeps extends PolicySyncDeps, MissingPodsDeps, StartupTaintDeps {
   /** Returns true while this instance is the one that syncs the cluster. */
   readonly isActive: () => boolean;
   /**
@@ -46,10 +47,7 @@ export async function runKubernetes(
       const incarnation = deps.incarnation?.();
       const turn = new AbortController();
       const ended = AbortSignal.any([signal, turn.signal]);
-      const running = Promise.all([
-        new KubernetesSync(deps, ended).run(() => turn.abort()),
-        new NodeSync(deps, ended).run(),
-      ]);
+      const running = new KubernetesSync(deps, ended).run(() => turn.abort());
       while (!ended.aborted && deps.isActive() && deps.incarnation?.() === incarnation) {
         await pause(POLL_INTERVAL_MS, ended);
       }
@@ -101,7 +99,17 @@ class KubernetesSync {
 
   /** Runs until the signal aborts. Calls `end` if the sync must start over. */
   async run(end: () => void): Promise<void> {
-    await Promise.all([this.#readPods(), this.#writer.read(), this.#writer.write().finally(end)]);
+    const setNodeDeleted = (id: string, isDeleted: boolean) => {
+      this.#model.setNodeDeleted(id, isDeleted);
+      this.#scheduleFlush();
+    };
+    const nodes = new NodeSync({ ...this.#deps, setNodeDeleted }, this.#signal);
+    await Promise.all([
+      nodes.run(),
+      this.#readPods(),
+      this.#writer.read(),
+      this.#writer.write().finally(end),
+    ]);
   }
 
   #takePods(): KubernetesModel | undefined {
@@ -186,6 +194,10 @@ class KubernetesSync {
     else this.#model.put(object);
     // A service without a selector changes the index but no pod.
     if (asObject(object).kind === "Service") this.#writer.wake();
+    this.#scheduleFlush();
+  }
+
+  #scheduleFlush(): void {
     if (this.#unlisted.size === 0 && this.#flushTimer === undefined && !this.#signal.aborted) {
       this.#flushTimer = setTimeout(() => this.#flush(), BATCH_WINDOW_MS);
     }

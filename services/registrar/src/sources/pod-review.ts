@@ -2,10 +2,11 @@ import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { KubeConfig, V1TokenReviewStatus } from "@kubernetes/client-node";
 import { deferred } from "@ringwall/actor";
 import { type Bus, respondToInbox } from "@ringwall/bus";
+import { nodeReport } from "@ringwall/kubernetes";
 import { ReviewPodRequestSchema, ReviewPodResponseSchema, readMessage } from "@ringwall/wire";
 import { AUDIENCE, podTokenFault } from "./pod-token.ts";
 
-/** Timeout for each of the two API server requests. */
+/** Timeout for each of the three API server requests. */
 const TIMEOUT_MS = 3000;
 
 const POD_NAME = "authentication.kubernetes.io/pod-name";
@@ -38,7 +39,7 @@ export function answerPodReviews(bus: Bus, review: PodReviewer): void {
 export async function podReviewer(config: KubeConfig): Promise<PodReviewer> {
   const { AuthenticationV1Api, CoreV1Api } = await import("@kubernetes/client-node");
   const tokens = config.makeApiClient(AuthenticationV1Api);
-  const pods = config.makeApiClient(CoreV1Api);
+  const core = config.makeApiClient(CoreV1Api);
   return async (token) => {
     const fault = podTokenFault(token, Date.now());
     if (fault !== undefined) return { error: fault };
@@ -48,11 +49,21 @@ export async function podReviewer(config: KubeConfig): Promise<PodReviewer> {
       const pod = authenticatedPod(status);
       if ("error" in pod) return pod;
       const { namespace, account, name, uid } = pod;
-      const { metadata, spec } = await withTimeout(pods.readNamespacedPod({ namespace, name }));
+      const { metadata, spec } = await withTimeout(core.readNamespacedPod({ namespace, name }));
       const node = spec?.nodeName ?? "";
-      return metadata?.uid === uid && node !== ""
-        ? { serviceAccount: `${namespace}/${account}`, node }
-        : denied(`pod ${namespace}/${name} was replaced or is not scheduled on a node`);
+      if (metadata?.uid !== uid || node === "") {
+        return denied(`pod ${namespace}/${name} was replaced or is not scheduled on a node`);
+      }
+      // A first join does not need the right to read nodes.
+      const report = await withTimeout(core.readNode({ name: node })).then(
+        nodeReport,
+        () => undefined,
+      );
+      return {
+        serviceAccount: `${namespace}/${account}`,
+        node,
+        ...(report && { nodeReport: report }),
+      };
     } catch (error) {
       return { error: { code: "unavailable", message: `${REVIEW_FAILED}: ${reasonOf(error)}` } };
     }

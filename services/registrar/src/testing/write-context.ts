@@ -11,6 +11,8 @@ export function writeContext(records = new Map<string, WorkloadRecord>()): Write
     hosts: {
       get: (id) => records.get(id),
       dependents: (id) => [...records.values()].filter(({ host, node }) => (node || host) === id),
+      holders: (address) =>
+        new Set([...records.keys()].filter((id) => records.get(id)?.addresses.includes(address))),
       isNodeNamespace: (namespace) => namespace === "nodes",
     },
   };

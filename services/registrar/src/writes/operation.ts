@@ -23,7 +23,13 @@ import {
   isPod,
   type WriteContext,
 } from "../guests/guest-rules.ts";
-import { evaluateNode, isNodeLabel, labelNode, reconcile } from "../guests/node-rules.ts";
+import {
+  evaluateNode,
+  isNodeLabel,
+  labelNode,
+  reconcile,
+  refuseNodeRemoval,
+} from "../guests/node-rules.ts";
 import {
   enforcedMark,
   keysAfter,
@@ -51,6 +57,7 @@ export type Operation =
   | { readonly kind: "revoke" }
   | { readonly kind: "deregister"; readonly podOnly?: boolean }
   | { readonly kind: "node"; readonly report: NodeReport }
+  | { readonly kind: "node-deleted" }
   | { readonly kind: "reconcile" }
   | { readonly kind: "enforced"; readonly enforced: boolean; readonly at?: CommitPlace }
   | { readonly kind: "presence"; readonly mark: PresenceMark };
@@ -83,10 +90,12 @@ export function applyOperation(
   const result = decide(current, operation, context);
   if (result.kind === "refused" || result.record === undefined) return result;
   // These hold for every record, whichever operation wrote it.
-  const labelled =
-    operation.kind === "node"
-      ? result.record
-      : labelNode(result.record, current.record?.labels ?? {});
+  const hasNodeReport =
+    operation.kind === "node" ||
+    (operation.kind === "enrol" && operation.request.node !== undefined);
+  const labelled = hasNodeReport
+    ? result.record
+    : labelNode(result.record, current.record?.labels ?? {});
   const record = followHost(labelled, context.hosts);
   const fault = guestFault(record);
   if (fault !== undefined) return refused("too_large", fault);
@@ -101,7 +110,7 @@ function decide(current: Current, operation: Operation, context: WriteContext): 
     case "admit":
       return admit(operation.request, current, context);
     case "enrol":
-      return toResult(current, enrolKey(operation.request, current.record, context));
+      return toResult(current, enrol(operation.request, current.record, context));
     case "revoke":
       return revoke(current, context);
     case "deregister": {
@@ -114,6 +123,11 @@ function decide(current: Current, operation: Operation, context: WriteContext): 
         ? decision
         : amend(current, context, () => decision.record);
     }
+    case "node-deleted":
+      return (
+        (current.record && refuseNodeRemoval(current.record, context.hosts)) ??
+        next(current, undefined)
+      );
     case "reconcile":
       return amend(current, context, (record) => reconcile(record, context.hosts));
     case "enforced":
@@ -131,6 +145,17 @@ function decide(current: Current, operation: Operation, context: WriteContext): 
     default:
       return operation satisfies never;
   }
+}
+
+/** A node joins with its labels, because a policy that is rendered without them could allow more. */
+function enrol(
+  request: EnrolWorkloadRequest,
+  existing: WorkloadRecord | undefined,
+  context: WriteContext,
+): WriteDecision {
+  const decision = enrolKey(request, existing, context);
+  if (decision.kind === "refused" || request.node === undefined) return decision;
+  return evaluateNode(request.node, decision.record, context.hosts);
 }
 
 function revoke(current: Current, context: ReportContext): Result {

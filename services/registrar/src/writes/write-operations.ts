@@ -72,9 +72,12 @@ export function writeOperations(
       reply({ ...first, more });
     });
   });
-  operations.addDirect("workload.deregister", ({ id, podOnly }, reply, delivery) =>
-    write(delivery, id, { kind: "deregister", podOnly }, (settlement) => reply(answer(settlement))),
-  );
+  operations.addDirect("workload.deregister", ({ id, podOnly, deletedNode }, reply, delivery) => {
+    const operation: Operation = deletedNode
+      ? { kind: "node-deleted" }
+      : { kind: "deregister", podOnly };
+    write(delivery, id, operation, (settlement) => reply(answer(settlement)));
+  });
   operations.addDirect("workload.admit", (request, reply, delivery) =>
     write(delivery, request.id, { kind: "admit", request }, (settlement) =>
       reply(answer(settlement)),

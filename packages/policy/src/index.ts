@@ -10,6 +10,14 @@ export { append } from "./append.ts";
 export { type AuthoredRule, authoredRules, type RuleList } from "./authored-rules.ts";
 export { containsCidr, isAddress, isCidr } from "./cidr.ts";
 export {
+  HOST_NETWORK_LABEL,
+  NAMESPACE_LABEL,
+  NODE_LABEL,
+  NODE_LABEL_PREFIX,
+  OVERFLOW_LABEL,
+} from "./cluster/labels.ts";
+export { withNewPodDecision } from "./cluster/marker-ruleset.ts";
+export {
   clusterHoldReason,
   followsCluster,
   holdReasonOf,
@@ -17,6 +25,7 @@ export {
   withClusterPolicies,
   withHeldPodsIsolated,
 } from "./cluster/merge.ts";
+export { decideNewPods } from "./cluster/new-pods.ts";
 export {
   CLUSTER_FORMAT,
   isIntact,

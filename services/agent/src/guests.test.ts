@@ -124,6 +124,7 @@ describe("pods from NRI", () => {
       source: "nri",
       addresses: { bound: 1, closed: 1, open: 1 },
       closedNetworks: ["10.244.1.0/24"],
+      openNamespaces: [],
       unbound: ["shop_before-reboot", "shop_on-host"],
       problem: "",
     });
@@ -159,6 +160,18 @@ describe("pods from NRI", () => {
     await push(["shop_first"]);
     expect(await atAnswer).toEqual({ "10.244.1.2": "shop_first" });
     expect(guests.enforcer.bound()?.guests[0]?.startedMs).toBeGreaterThan(0);
+  });
+
+  it.each([
+    ["auto", ["hook"]],
+    ["always", []],
+  ])("with --close-unknown %s has the open namespaces %j", async (value, open) => {
+    await start("--pods", "nri", "--close-unknown", value);
+    // Nodes store this id, so its form must not change.
+    const inboundRules = [{ ruleId: "new-pods:open:hook/tcp" }];
+    const policy = create(WorkloadPolicySchema, { inboundRules });
+    guests.enforcer.followHost({ policy, hasSession: true });
+    expect(guests.view().openNamespaces).toEqual(open);
   });
 
   it("unbinds only what a stopping sandbox still holds", async () => {

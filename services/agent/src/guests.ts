@@ -25,6 +25,8 @@ export interface GuestsView {
   readonly addresses: Readonly<Record<"bound" | "open" | "closed", number>>;
   /** The prefixes in which an unknown address is closed. */
   readonly closedNetworks: readonly string[];
+  /** The namespaces whose pods are opened if their policies are overdue. */
+  readonly openNamespaces: readonly string[];
   readonly unbound: readonly string[];
   readonly problem: string;
 }
@@ -60,6 +62,7 @@ export class Guests {
       source: source.kind === "registry" || lacksNri ? "registry" : "local",
       networks,
       alwaysCloses,
+      followsDecision: source.kind === "nri" && !alwaysCloses,
     });
     this.enforcer.watch(() => {
       this.#reportAddresses();
@@ -110,6 +113,7 @@ export class Guests {
       else facts.guest_networks = networks;
       return JSON.stringify(facts) !== before;
     };
+    if (this.#options.alwaysCloses) facts.close_unknown = "always";
     update();
     this.enforcer.watch(() => {
       if (update()) changed();
@@ -117,13 +121,19 @@ export class Guests {
   }
 
   view(): GuestsView {
-    const { table } = this.enforcer;
+    const { table, openNamespaces } = this.enforcer;
     const addresses = { bound: 0, open: 0, closed: 0 };
     for (const { rules } of table?.bindings.values() ?? []) {
       addresses[typeof rules === "string" ? rules : "bound"] += 1;
     }
     const closedNetworks = table?.closesUnbound ? table.networks : [];
-    return { source: this.source, addresses, closedNetworks, ...this.enforcer.status() };
+    return {
+      source: this.source,
+      addresses,
+      closedNetworks,
+      openNamespaces,
+      ...this.enforcer.status(),
+    };
   }
 
   /** Stops the source. The rules stay. */

@@ -62,7 +62,7 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
   closeUnknown: choice(
     "auto",
     ["auto", "always"],
-    "when guests without a policy are closed: always, auto (once a guest is enforced)",
+    "when guests without a policy are closed: always, auto (once a guest is enforced, except in open namespaces)",
   ),
 });
 

@@ -281,16 +281,17 @@ export class RenderRun {
     const joined = this.#traces.take();
     const withInstances = this.#registry.takeInstanceChanges();
     this.#debounce.close(beganMs);
-    const configuration = this.#cluster.merge(state.configuration);
-    const edits = configuration === state.configuration ? state.edits : undefined;
-    if (configuration !== this.#applied) {
-      this.#applied = configuration;
-      this.#engine.apply([{ kind: "configuration", configuration, edits }]);
-    }
     const weakened = this.#config.log.takeWeakened();
     for (const [id, commit] of weakened) {
       const change = this.#registry.weaken(id, commit);
       this.#engine.apply(change === undefined ? [] : [change]);
+    }
+    const merged = this.#cluster.merge(state.configuration);
+    const configuration = this.#registry.newPods.addTo(merged, this.#cluster.namespaces);
+    const edits = configuration === state.configuration ? state.edits : undefined;
+    if (configuration !== this.#applied) {
+      this.#applied = configuration;
+      this.#engine.apply([{ kind: "configuration", configuration, edits }]);
     }
     this.#engine.begin();
     let changes = this.#engine.work();

@@ -103,6 +103,7 @@ export function connectionsOf(
 }
 
 const EMPTY = { rulesets: [], services: [], addressGroups: [], routes: [], inventory: [] };
+const DOCUMENT = { name: "cluster", scope: { "kubernetes.io/namespace?": ["*"] } };
 
 /** Returns what `import kubernetes --policies` prints. Throws if admission refuses it. */
 function importedConfiguration(list: unknown): Configuration {
@@ -113,7 +114,10 @@ function importedConfiguration(list: unknown): Configuration {
 }
 
 /** Translates, encodes and merges the policies as the registrar and the renderer do. */
-function followedConfiguration({ items }: { readonly items: readonly unknown[] }): Configuration {
+export function followedConfiguration(
+  { items }: { readonly items: readonly unknown[] },
+  authored: Configuration = { ...EMPTY, kubernetesPolicies: [DOCUMENT] },
+): Configuration {
   const [pods, policies] = [new KubernetesModel(), new PolicyModel()];
   for (const item of items) {
     pods.put(item);
@@ -124,11 +128,10 @@ function followedConfiguration({ items }: { readonly items: readonly unknown[] }
     format: CLUSTER_FORMAT,
     rulesets: stored.map(({ digest }) => digest),
   });
-  const document = { name: "cluster", scope: { "kubernetes.io/namespace?": ["*"] } };
-  return withClusterPolicies(
-    { ...EMPTY, kubernetesPolicies: [document] },
-    { index, rulesets: new Map(stored.map((each) => [each.digest, each])) },
-  );
+  return withClusterPolicies(authored, {
+    index,
+    rulesets: new Map(stored.map((each) => [each.digest, each])),
+  });
 }
 
 /** Translates and renders a cluster whose policies are followed, or else imported. */

@@ -94,6 +94,8 @@ kernelSuite("the table of guests", () => {
     await install(everyGuest("open"));
     await check(PATHS);
     expect((await backend.current())?.holders).toEqual(new Map());
+    const open = [...tableOf(everyGuest("open")).bindings.values()].map(({ workload }) => workload);
+    expect((await backend.current())?.openHolders).toEqual(new Set(open));
   });
 
   it.each([

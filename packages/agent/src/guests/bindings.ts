@@ -14,6 +14,8 @@ export interface LocalGuest extends BoundGuest {
   readonly key: string;
   /** If true, the guest is open until its policy arrives. */
   readonly isExempt: boolean;
+  /** A pod's namespace. Absent for other guests. */
+  readonly namespace?: string;
 }
 
 /** Everything from which a host's guest table follows. */
@@ -29,6 +31,8 @@ export interface BindingInputs {
   readonly networks: readonly string[];
   /** Closes guests without a policy even if no guest is enforced. */
   readonly alwaysCloses: boolean;
+  /** The guests that are open without a policy although they are not exempt. Default: none. */
+  readonly open?: Pick<ReadonlySet<LocalGuest>, "has"> | undefined;
   /** The table that this process found in the kernel. Undefined after a reboot. */
   readonly found: FoundTable | undefined;
   /** Guests that came from the store, so that their registered addresses are unknown. */
@@ -86,9 +90,10 @@ export function bindGuests(inputs: BindingInputs): Bindings {
   const closesUnbound = inputs.alwaysCloses || (inputs.running !== undefined && hasEnforced);
 
   const bindings = new Map<string, GuestBinding>();
-  const rulesOf = ({ key, isExempt }: LocalGuest): GuestBinding["rules"] => {
-    const body = bodies.get(key);
-    if (body === undefined) return closesUnbound && !isExempt ? "closed" : "open";
+  const rulesOf = (guest: LocalGuest): GuestBinding["rules"] => {
+    const body = bodies.get(guest.key);
+    const startsOpen = guest.isExempt || inputs.open?.has(guest);
+    if (body === undefined) return closesUnbound && !startsOpen ? "closed" : "open";
     if (!refused.has(body.digest)) return body;
     return isEnforced(body) ? "closed" : "open";
   };

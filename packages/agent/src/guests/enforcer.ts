@@ -13,8 +13,16 @@ import {
   lostAddresses,
 } from "./bindings.ts";
 import { ForeignNetworks } from "./foreign-networks.ts";
-import type { Guest, GuestCheck, GuestEnforcer, GuestList, GuestStatus } from "./guest.ts";
+import type {
+  Guest,
+  GuestCheck,
+  GuestEnforcer,
+  GuestList,
+  GuestStatus,
+  HostState,
+} from "./guest.ts";
 import type { FoundTable, GuestBackend } from "./guest-backend.ts";
+import { OpenPods } from "./open-pods.ts";
 
 export interface TableEnforcerOptions {
   readonly backend: GuestBackend;
@@ -26,7 +34,9 @@ export interface TableEnforcerOptions {
   readonly networks?: readonly string[];
   /** Closes guests without a policy even if no guest is enforced. Default: false. */
   readonly alwaysCloses?: boolean;
-  /** Limits the wait for policies that the store has lost. */
+  /** Applies the decision for new pods in the host's policy to the local source. Default: false. */
+  readonly followsDecision?: boolean;
+  /** Limits the waits for policies that the store has lost, and for those of new pods. */
   readonly clock?: Pick<Clock, "after">;
   readonly log?: AgentLog;
 }
@@ -62,6 +72,7 @@ export class TableEnforcer implements GuestEnforcer {
   readonly #refused = new Set<BodyDigest>();
   readonly #restored = new WeakSet<Guest>();
   readonly #foreign: ForeignNetworks;
+  readonly #openPods: OpenPods | undefined;
   #source: Source;
   #list: GuestList | undefined;
   #installed: (Bindings & { readonly source: Source }) | undefined;
@@ -85,6 +96,9 @@ export class TableEnforcer implements GuestEnforcer {
     this.#foreign = new ForeignNetworks(options.backend);
     this.#source =
       options.source === "local" ? { kind: "local", guests: undefined } : { kind: "registry" };
+    const { clock, found, followsDecision } = options;
+    const changed = () => this.#reviewOpenPods();
+    this.#openPods = followsDecision ? new OpenPods({ clock, found, changed }) : undefined;
     this.#inheritsClosing = options.found?.isEnforcing ?? false;
     this.#awaitsLostPolicies = this.#inheritsClosing;
     this.#cancelTimer = options.clock?.after(LOST_POLICIES_WAIT_MS, () => this.#stopWaiting());
@@ -114,6 +128,15 @@ export class TableEnforcer implements GuestEnforcer {
     return [...guests.values()].some(
       (guest) => guest.workload === workload && guest.instance === (instance ?? guest.instance),
     );
+  }
+
+  followHost(state: HostState): void {
+    if (!this.#isStopped) this.#openPods?.followHost(state);
+  }
+
+  /** The namespaces whose pods are opened if their policies are overdue. */
+  get openNamespaces(): readonly string[] {
+    return this.source === "local" ? [...(this.#openPods?.decision.openNamespaces ?? [])] : [];
   }
 
   status(): GuestStatus {
@@ -198,10 +221,11 @@ export class TableEnforcer implements GuestEnforcer {
     const body = bodies.get(key);
     // Until the store has been read, any guest may be enforced.
     const mayClose = this.#list === undefined || table.closesUnbound;
+    const startsOpen = guest.isExempt || this.#openPods?.has(guest);
     return {
       hasPolicy: body !== undefined,
       isInstalled,
-      needsRules: body === undefined ? mayClose && !guest.isExempt : isEnforced(body),
+      needsRules: body === undefined ? mayClose && !startsOpen : isEnforced(body),
     };
   }
 
@@ -251,6 +275,7 @@ export class TableEnforcer implements GuestEnforcer {
   stop(): Promise<void> {
     this.#isStopped = true;
     this.#cancelTimer?.();
+    this.#openPods?.stop();
     return this.settled();
   }
 
@@ -264,8 +289,22 @@ export class TableEnforcer implements GuestEnforcer {
     this.#setSource(this.#source);
   }
 
+  /** Rebuilds the table, unless every pod has its policy and unknown addresses stay closed. */
+  #reviewOpenPods(): void {
+    const installed = this.#installed;
+    const isUnaffected =
+      installed?.source === this.#source &&
+      installed.bodies.size === this.#running?.size &&
+      installed.table.closesUnbound &&
+      this.#openPods?.decision.enforcesPods &&
+      !this.#isStale;
+    // The copy makes an install that is running count as outdated.
+    if (!isUnaffected && this.source === "local") this.#setSource({ ...this.#source });
+  }
+
   #setSource(source: Source): void {
     this.#source = source;
+    if (!this.#isStopped) this.#openPods?.followPods(this.#running ?? new Map());
     this.#isStale = true;
     if (this.#isFlushQueued) return;
     this.#isFlushQueued = true;
@@ -311,6 +350,7 @@ export class TableEnforcer implements GuestEnforcer {
     const isLocal = this.#source.kind === "local";
     const running = isLocal ? [...(this.#running?.values() ?? [])] : undefined;
     const lacksPolicy = running?.some((each) => !each.isExempt && !listedBody(list, each));
+    const enforcesPods = isLocal && this.#openPods?.decision.enforcesPods === true;
     return bindGuests({
       list: this.#foreign.removeFrom(list),
       running,
@@ -320,7 +360,8 @@ export class TableEnforcer implements GuestEnforcer {
       found: this.#options.found,
       restored: this.#restored,
       lost: this.#lost,
-      alwaysCloses: alwaysCloses || (this.#inheritsClosing && lacksPolicy === true),
+      open: this.#openPods,
+      alwaysCloses: alwaysCloses || enforcesPods || (this.#inheritsClosing && lacksPolicy === true),
     });
   }
 

@@ -30,6 +30,8 @@ export interface FoundTable {
   readonly isEnforcing: boolean;
   /** The holder of each address that has a policy or is closed. Absent if they cannot be read. */
   readonly holders?: ReadonlyMap<string, string>;
+  /** The holders that are open without a policy. Absent if there are none. */
+  readonly openHolders?: ReadonlySet<string>;
 }
 
 /** Returns the name under which a table records that this guest holds an address. */

@@ -51,6 +51,13 @@ export interface GuestCheck extends DriftReport {
   readonly hasRefused: boolean;
 }
 
+/** What the host's own session means for pods without a policy. */
+export interface HostState {
+  /** The host's policy. Undefined if it has none, or if a newer one is known to exist. */
+  readonly policy: WorkloadPolicy | undefined;
+  readonly hasSession: boolean;
+}
+
 /** Binds guests to their addresses, and keeps the kernel's rules for them current. */
 export interface GuestEnforcer {
   /**
@@ -61,6 +68,8 @@ export interface GuestEnforcer {
   apply(list: GuestList): Promise<ReadonlyMap<BodyDigest, string>>;
   /** True while the guest is running here. Its policy is then kept, even if it is deregistered. */
   isRunning(workload: string): boolean;
+  /** Takes the current state of the host, changed or not. */
+  followHost?(state: HostState): void;
   status(): GuestStatus;
   /** Repeats a failed install, repairs drift and looks for packets that skip the table. Never rejects. */
   check(retriesRefused: boolean): Promise<GuestCheck>;

@@ -219,7 +219,9 @@ export class AgentDriver {
 
   #step(message: AgentMessage): void {
     if (this.#stopped) return;
-    for (const effect of this.#session.step(message, this.#moment())) this.#perform(effect);
+    const effects = this.#session.step(message, this.#moment());
+    this.#deps.guests?.enforcer.followHost?.(this.#session.hostState);
+    for (const effect of effects) this.#perform(effect);
     this.#reportRefused();
   }
 

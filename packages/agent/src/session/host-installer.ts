@@ -85,6 +85,12 @@ export class HostInstaller {
     return this.#desired;
   }
 
+  /** The latest accepted policy, unless a newer one was refused, or installed and then lost. */
+  get current(): PolicyRecord | undefined {
+    const isRefusing = this.#refused.length > 0 && this.#detail !== "";
+    return this.hasUnstoredPolicy || isRefusing ? undefined : this.#desired;
+  }
+
   /**
    * The host's enforcement mode. An installed policy counts even if it was not stored. An enforced
    * policy that is still being applied counts too, because it may be active by the time a gateway

@@ -2,6 +2,7 @@ import type { StepClock } from "@ringwall/actor";
 import type { FlowWatermark } from "@ringwall/flow-recorder";
 import type { Down, InventoryReport } from "@ringwall/wire";
 import type { BootState } from "../boot.ts";
+import type { HostState } from "../guests/guest.ts";
 import type { HeldGuests } from "../guests/guest-installer.ts";
 import type { PolicyRecord } from "../record.ts";
 import type { StoredGuests } from "../store/guest-store.ts";
@@ -67,6 +68,11 @@ export class AgentSession {
   /** The installed policy, stored or not. Undefined if there is none or it is unknown. */
   get inForce(): PolicyRecord | undefined {
     return this.#host.installer.inForce;
+  }
+
+  get hostState(): HostState {
+    const policy = this.#host.installer.current?.policy;
+    return { policy, hasSession: this.#link.phase.kind === "open" };
   }
 
   /** Undefined if the agent takes no guests. */

@@ -1,5 +1,6 @@
 import { groupBy, type RulesetSpec } from "@ringwall/policy";
 import type { Pod } from "../workloads/pod.ts";
+import { mapLabelValue } from "../workloads/pod-labels.ts";
 import { type Dependency, labelledPod } from "./cluster-index.ts";
 import { PodDependencies } from "./pod-dependencies.ts";
 import { PolicyTranslator, type TranslatedPolicy } from "./policy-translator.ts";
@@ -16,6 +17,8 @@ export interface ClusterTranslation {
   /** In order of the policies' names. A ruleset that did not change is the same object. */
   readonly rulesets: readonly RulesetSpec[];
   readonly policies: number;
+  /** The namespaces that were read, sorted, except those that a pod's label has only as a digest. */
+  readonly namespaces: readonly string[];
   readonly problems: readonly PolicyProblem[];
 }
 
@@ -105,6 +108,9 @@ export class PolicyModel {
     const translation = {
       rulesets: translated.flatMap(({ rulesets }) => rulesets),
       policies: policies.length,
+      namespaces: [...this.#namespaces.keys()]
+        .filter((name) => mapLabelValue(name) === name)
+        .sort(),
       problems: [...[...crowded].map(problemOf), ...translated.flatMap(({ problems }) => problems)],
     };
     // Any selector may need a correction once a pod has too many labels.

@@ -1,19 +1,12 @@
 import { create } from "@bufbuild/protobuf";
 import { isLabelKey, LABELS_PER_WORKLOAD_MAX } from "@ringwall/labels";
-import { isCidr } from "@ringwall/policy";
+import { isCidr, NODE_LABEL, NODE_LABEL_PREFIX } from "@ringwall/policy";
 import { type NodeReport, NodeReportSchema } from "@ringwall/wire";
 import { asArray, asObject, asString, stringMap } from "./json.ts";
 import { digestOf, mapLabelValue } from "./pod-labels.ts";
 import { nodeWorkloadId } from "./workload-id.ts";
 
-/** Label of the workloads that joined as nodes. No pod can set a key with a second slash. */
-export const NODE_LABEL = "kubernetes.io/role/node";
-
-/**
- * Prefix of the labels copied from a Node object. A kubelet can give its own node almost any label,
- * such as `app=db`, so without the prefix it could match rules that are meant for other workloads.
- */
-export const NODE_LABEL_PREFIX = "kubernetes.io/node/";
+export { NODE_LABEL, NODE_LABEL_PREFIX };
 
 /** Converts a Node object, or returns undefined if it has no name. */
 export function nodeReport(value: unknown): NodeReport | undefined {

@@ -1,18 +1,12 @@
 import { createHash } from "node:crypto";
 import { isLabelKey, isLabelValue, LABELS_PER_WORKLOAD_MAX } from "@ringwall/labels";
+import { HOST_NETWORK_LABEL, NAMESPACE_LABEL, OVERFLOW_LABEL } from "@ringwall/policy";
 import type { ContainerPort, Pod } from "./pod.ts";
 
-/** Label that carries a pod's namespace. */
-export const NAMESPACE_LABEL = "kubernetes.io/namespace";
+export { HOST_NETWORK_LABEL, NAMESPACE_LABEL, OVERFLOW_LABEL };
 
 /** Label that carries a pod's service account. */
 export const SERVICE_ACCOUNT_LABEL = "kubernetes.io/service-account";
-
-/** Label of the pods on the host's network. */
-export const HOST_NETWORK_LABEL = "kubernetes.io/pod/host-network";
-
-/** Label of a pod with too many labels. Its value is a digest of all of them. */
-export const OVERFLOW_LABEL = "kubernetes.io/pod/labels";
 
 /** Derived keys have a second slash, which Kubernetes does not allow in a pod's own keys. */
 const DERIVED_KEY = /^kubernetes\.io\/.*\//;

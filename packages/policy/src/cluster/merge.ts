@@ -4,13 +4,14 @@ import { DEFAULT_PRIORITY } from "../compile-ruleset.ts";
 import { LIMITS } from "../limits.ts";
 import type { Configuration, KubernetesPoliciesSpec, RulesetSpec, SelectorSpec } from "../model.ts";
 import { authoredRuleId } from "../rule-id.ts";
+import { NAMESPACE_LABEL } from "./labels.ts";
 import { readClusterRulesets, type StoredClusterPolicies } from "./stored-rulesets.ts";
 
 /** Joins the names of a document and a ruleset. No authored name contains it. */
 const SEPARATOR = ":";
 
 /** Only pods have this label. */
-const PODS: SelectorSpec = { "kubernetes.io/namespace?": ["*"] };
+const PODS: SelectorSpec = { [`${NAMESPACE_LABEL}?`]: ["*"] };
 
 /** Puts a cluster's tiered rulesets after all authored ones, such as a quarantine, of their tier. */
 const PRIORITY_OFFSET = LIMITS.priority + 1;

@@ -10,6 +10,7 @@ import {
   RuleTier,
 } from "@ringwall/wire";
 import { canonical, type PolicyInput } from "../canonical.ts";
+import { isMarker } from "../new-pod-decision.ts";
 import { matchOf } from "../ordered-rule.ts";
 import { compareRules, type DecisionRule } from "./decide.ts";
 
@@ -30,13 +31,15 @@ const INBOUND_RULE_PROTOCOLS = new Set<Protocol>([Protocol.TCP, Protocol.UDP, Pr
 
 /**
  * Returns all of a policy's rules in evaluation order, with both directions mixed. Policies that
- * share a canonical rule get the same object for it, so callers can cache by identity.
+ * share a canonical rule get the same object for it, so callers can cache by identity. The markers
+ * in a node's policy are left out.
  *
  * @throws RenderedError `malformed-policy` if `canonical` refuses the policy
  */
 export function bodyRules(policy: PolicyInput | undefined): BodyRule[] {
   const { inboundRules, orderedRules } = canonical(policy);
-  return [...inboundRules, ...orderedRules].map(toBodyRule).sort(compareRules);
+  const plainRules = inboundRules.filter((rule) => !isMarker(rule));
+  return [...plainRules, ...orderedRules].map(toBodyRule).sort(compareRules);
 }
 
 /** Returns the `bodyRules` of one direction. */

@@ -1,4 +1,5 @@
 // Rule evaluation. Nothing here imports a Node.js module, so the console can load it.
+export { markerIds, type NewPodDecision, readNewPodDecision } from "../new-pod-decision.ts";
 export { actionName, directionName, matchOf, tierName } from "../ordered-rule.ts";
 export { type Provenance, provenance, ruleId } from "../rule-id.ts";
 export { type BodyRule, bodyRules, rulesInOrder } from "./body-rules.ts";

@@ -112,6 +112,7 @@ export class SandboxBinder {
       workload: podWorkloadId(pod.namespace, pod.name),
       instance: pod.uid,
       addresses: pod.ips,
+      namespace: pod.namespace,
       isExempt: this.#options.exemptNamespaces.has(pod.namespace),
     };
   }

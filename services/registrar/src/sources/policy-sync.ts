@@ -23,6 +23,7 @@ const POD_WAIT_MS = 10_000;
 /** These limits keep the index within one frame of a watch. */
 const RULESETS_MAX = 15_000;
 const SERVICE_ADDRESSES_LISTED = 200;
+const NAMESPACE_BYTES = 48 * 1024;
 const PROBLEMS_LISTED = 50;
 const PROBLEM_CHARACTERS = 300;
 
@@ -211,8 +212,12 @@ export class PolicySync {
     const { writer } = this.#pods;
     // Namespace selectors cannot account for a pod whose namespace has not been read yet.
     const pods = this.#take(({ namespace }) => this.#feed.model.hasNamespace(namespace));
-    if (store.has(state)) return this.#release(pods);
-    if (pods.size > 0 || !writer.isIdle) {
+    // The list of namespaces decides no pod's rules, so pods need not wait for it.
+    state.index.namespaces = store.index?.namespaces ?? [];
+    const hasSameRules = store.has(state);
+    state.index.namespaces = listedNamespaces(translation);
+    if (hasSameRules) this.#release(pods);
+    else if (pods.size > 0 || !writer.isIdle) {
       try {
         await store.write(unavailable(store, UPDATING, true));
       } catch (error) {
@@ -269,6 +274,15 @@ export class PolicySync {
     });
     return { index, rulesets };
   }
+}
+
+/** Returns the namespaces that fit into the index, where each has two bytes of framing. */
+function listedNamespaces({ namespaces }: ClusterTranslation): string[] {
+  let bytes = 0;
+  return namespaces.filter(({ length }) => {
+    bytes += length + 2;
+    return bytes <= NAMESPACE_BYTES;
+  });
 }
 
 /** Keeps the last rulesets listed, so that they can be inspected and need not be stored again. */

@@ -16,6 +16,11 @@ export class ClusterInput {
     this.#records = new ClusterRecords(names);
   }
 
+  /** The namespaces that the policies were translated for. The same object until the index changes. */
+  get namespaces(): readonly string[] | undefined {
+    return this.#records.index?.namespaces;
+  }
+
   /** Applies a REGISTRY record. Returns false if it is not part of the cluster's policies. */
   apply(record: StoredRecord): boolean {
     const isApplied = this.#records.apply(record);

@@ -3,9 +3,11 @@ import type { SourceChange } from "@ringwall/engine";
 import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
 import { isStillEnforced, nextWorkload, readWorkload } from "@ringwall/streams";
 import type { CommitPlace } from "@ringwall/wire";
+import { NewPodInput } from "./new-pod-input.ts";
 
 /** The renderer's projection of REGISTRY's workloads. */
 export class RegistryFeed {
+  readonly newPods = new NewPodInput();
   readonly #workloads = new Map<string, WorkloadSpec>();
   /** Stored `enforced` marks, each with the commit that justified it. */
   readonly #marks = new Map<string, CommitPlace | undefined>();
@@ -34,6 +36,7 @@ export class RegistryFeed {
     const known = this.#workloads.get(id);
     if (known === undefined || known.enforced === this.#isEnforced(id)) return undefined;
     const workload = { ...known, enforced: !known.enforced };
+    this.newPods.workloadChanged(known, workload);
     this.#workloads.set(id, workload);
     return { kind: "workload", workload };
   }
@@ -81,6 +84,7 @@ export class RegistryFeed {
       if (record.enforced) this.#marks.set(id, record.enforcedAt);
       return { ...workloadSpec(record), enforced: this.#isEnforced(id) };
     });
+    this.newPods.workloadChanged(known, workload);
     if (workload === undefined) {
       this.#workloads.delete(id);
       return { kind: "removal", id };

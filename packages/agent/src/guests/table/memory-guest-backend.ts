@@ -35,7 +35,12 @@ export class MemoryGuestBackend implements GuestBackend {
     const table = this.#table;
     const filtered = [...(table?.bindings ?? [])].filter(([, { rules }]) => rules !== "open");
     const holders = new Map(filtered.map(([address, binding]) => [address, holderOf(binding)]));
-    return Promise.resolve(table && { isEnforcing: isEnforcing(table), holders });
+    const open = [...(table?.bindings.values() ?? [])].filter(({ rules }) => rules === "open");
+    const listed = {
+      holders,
+      ...(open.length > 0 && { openHolders: new Set(open.map(holderOf)) }),
+    };
+    return Promise.resolve(table && { isEnforcing: isEnforcing(table), ...listed });
   }
 
   findBypass(): Promise<string> {

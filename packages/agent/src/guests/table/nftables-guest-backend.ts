@@ -113,13 +113,21 @@ export class NftablesGuestBackend implements GuestBackend {
     const elements = (names: string[]) => names.flatMap((name) => live.members.get(name) ?? []);
     const holders = new Map(elements(Object.values(GUEST_SETS)).flatMap(readHolder));
     const maps = FAMILIES.map((family) => mapName("inbound", family));
+    const openHolders = new Set<string>();
     for (const [address, chain] of elements(maps).flatMap(readChain)) {
-      if (chain === waitingChain("inbound", "open")) holders.delete(address);
+      const holder = holders.get(address);
+      if (holder === undefined || chain !== waitingChain("inbound", "open")) continue;
+      openHolders.add(holder);
+      holders.delete(address);
     }
     const checksSources = live.rules.some(
       ({ chain, comment }) => chain === SOURCES_CHAIN && comment !== "",
     );
-    return { isEnforcing: checksSources && !live.isDormant, holders };
+    return {
+      isEnforcing: checksSources && !live.isDormant,
+      holders,
+      ...(openHolders.size > 0 && { openHolders }),
+    };
   }
 
   async findBypass(): Promise<string> {

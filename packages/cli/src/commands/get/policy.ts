@@ -1,6 +1,6 @@
 import { toJson } from "@bufbuild/protobuf";
 import { modeName, readConfiguration, readPolicy, ruleNames, shortHex } from "@ringwall/client";
-import { bodyRules, hasOrderedRules } from "@ringwall/rendered";
+import { bodyRules, hasOrderedRules, readNewPodDecision } from "@ringwall/rendered";
 import { toHex, WorkloadPolicySchema } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { readWorkloadName } from "../../input/workload-name.ts";
@@ -38,6 +38,7 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
   const { policy, answer } = await readPolicy(operator, id, BigInt(options.version));
   const rules = bodyRules(policy);
   const order = hasOrderedRules(policy) ? evaluationOrder(policy) : undefined;
+  const openNamespaces = [...readNewPodDecision(policy).openNamespaces];
   const document = {
     workload: id,
     epoch: answer.epoch,
@@ -46,6 +47,7 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
     registryRevision: answer.inputs?.registryRevision ?? 0n,
     policy: toJson(WorkloadPolicySchema, policy),
     ...(order && { evaluationOrder: order }),
+    ...(openNamespaces.length > 0 && { openNamespaces }),
   };
   const names = out.json
     ? new Map<string, string>()
@@ -67,6 +69,10 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
         return names.get(authored) ?? ruleId;
       });
       for (const line of table) lines.push(line);
+    }
+    if (openNamespaces.length > 0) {
+      lines.push("", "open namespaces, whose new pods can start without the control plane:");
+      for (const name of openNamespaces) lines.push(`  ${name}`);
     }
     if (policy.outboundRoutes.length === 0) return lines;
     return [...lines, "", ...routeTable(out, policy.outboundRoutes)];

@@ -16,6 +16,7 @@ case "$*" in
         "list one ; list two") printf '{"of": 1}\\n{"of": 2}\\n' ;;
         "list one ; list half") printf '{"of": 1}\\n{"of": ' ;;
         "list half") printf '{"pid": ' ;;
+        "list large") printf '{"large": "%0600000d"}\n' 0 ;;
         "list end") exit 1 ;;
         "list home") test -d "$HOME" && echo '{"home": true}' || echo '{"home": false}' ;;
         add*) echo "$line" >> "$(dirname "$0")/typed" ;;
@@ -86,6 +87,20 @@ describe("NftSession", () => {
       expect(next).not.toBe(first);
     },
   );
+
+  it.each([
+    ["script", () => session.run(LONG.repeat(100))],
+    ["listing", () => session.list("list large")],
+  ])("starts another process after a large %s, to free its memory", async (_, runLarge) => {
+    session = open("state");
+    const first = await session.list("list pid");
+    await session.run(LONG);
+    expect(await session.list("list pid")).toBe(first);
+    await runLarge();
+    const next = await session.list("list pid");
+    expect(next).toMatch(/pid/);
+    expect(next).not.toBe(first);
+  });
 
   it("returns only the listing of the last command on a line", async () => {
     session = open("state", "list");

@@ -32,6 +32,12 @@ const START_TIMEOUT_MS = 10_000;
 const RESPONSE_TIMEOUT_MS = 120_000;
 /** The nft process is restarted after this many responses, to bound its resource use. */
 const MAX_RESPONSES = 2000;
+/**
+ * It is also restarted after a script or a listing of more characters than these, because an idle
+ * nft keeps the memory of its largest command: up to 200 times the size of a script.
+ */
+const LARGE_SCRIPT = 64 * 1024;
+const LARGE_LISTING = 512 * 1024;
 const STDERR_LIMIT = 64 * 1024;
 /** Number of trailing characters of a response that are searched for the sentinel. */
 const TAIL = 4096;
@@ -82,7 +88,9 @@ export class NftSession {
     } catch {
       return this.#runOneShot(script + ending);
     }
-    return tell(`include "./${this.#file}"\n`);
+    const answer = await tell(`include "./${this.#file}"\n`);
+    if (script.length > LARGE_SCRIPT) this.close();
+    return answer;
   }
 
   /**
@@ -102,6 +110,7 @@ export class NftSession {
     state.child.stdout.off("data", collect);
     const printed = Buffer.concat(parts).toString("utf8");
     const json = printed.match(/\{.*\n/g)?.[line.split(";").length - 1];
+    if (printed.length > LARGE_LISTING) this.close();
     if (answer?.ok === true && json !== undefined) return json;
     // Close the process, or its late output would be mistaken for the next listing.
     this.close();

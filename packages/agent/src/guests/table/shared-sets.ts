@@ -49,6 +49,9 @@ export const NO_SETS: SharedSets = { byKey: new Map(), nextNumber: 0 };
 const MAX_SPARES = 4;
 /** A set with fewer elements is cheap to load, and is not kept as a spare. */
 const MIN_SPARE_ELEMENTS = 256;
+/** No budget counts the spares, so together they may take only the memory of this many addresses. */
+const MAX_SPARE_ADDRESSES = 20_000;
+const ADDRESSES_PER_PREFIX = 3;
 
 /**
  * Returns the sets for `rules`. A set that is no longer needed is reused for other peers if all its
@@ -97,7 +100,15 @@ export function assignSets(
   const spares = [...free].filter(
     ([, set]) => countElements(set.parts) >= MIN_SPARE_ELEMENTS && overlaps(set.ruleIds, liveIds),
   );
-  for (const [key, set] of spares.slice(0, MAX_SPARES)) byKey.set(key, set);
+  let room = MAX_SPARE_ADDRESSES;
+  for (const [key, set] of spares.slice(0, MAX_SPARES)) {
+    const { hosts4, hosts6, nets4, nets6 } = set.cover;
+    const size =
+      hosts4.length + hosts6.length + ADDRESSES_PER_PREFIX * (nets4.length + nets6.length);
+    if (size > room) continue;
+    room -= size;
+    byKey.set(key, set);
+  }
   return { byKey, nextNumber };
 }
 

@@ -316,3 +316,15 @@ describe("an allow rule that many bodies have", () => {
     expect(steps.join()).not.toMatch(/rules_shared|^table/);
   });
 });
+
+it("keeps no pile of unused sets while a rule with many prefixes is edited", () => {
+  let table: CompiledTable | undefined;
+  for (let edit = 0; edit < 5; edit += 1) {
+    const peers = Array.from(
+      { length: 4000 },
+      (_, at) => `10.${edit}.${at >> 6}.${(at & 63) * 4}/31`,
+    );
+    table = compile(guests([body([[ALLOW, 80, peers]])]), table);
+  }
+  expect(table?.sets.byKey.size).toBe(2);
+});

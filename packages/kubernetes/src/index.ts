@@ -1,3 +1,4 @@
+export { type Budgets, DEFAULT_BUDGETS } from "./policies/budget/budgets.ts";
 export { asObject } from "./workloads/json.ts";
 export {
   type KubernetesChanges,

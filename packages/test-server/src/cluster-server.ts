@@ -49,6 +49,7 @@ const KINDS: Readonly<Record<string, string>> = {
 const CUSTOM_KINDS = ["ClusterNetworkPolicy", "AdminNetworkPolicy", "BaselineAdminNetworkPolicy"];
 
 const CUSTOM_GROUP = "policy.networking.k8s.io";
+const EVENT = /^\/api\/v1\/namespaces\/[^/]+\/events(?:\/([^/]+))?$/;
 const DISCOVERY = /^\/apis(?:\/policy\.networking\.k8s\.io\/(\w+))?\/?$/;
 
 const POD = /^\/api\/v1\/namespaces\/([^/]+)\/pods\/([^/]+)$/;
@@ -84,6 +85,10 @@ export class ClusterServer {
   isUnresponsive = false;
   /** Number of pod and service lists, not counting continuation pages or `limit=1` resource version probes. */
   lists = 0;
+  /** The Event objects that clients have written, by name. */
+  readonly warnings = new Map<string, Record<string, unknown>>();
+  /** Number of writes that were refused because `forbidden` has "Event". */
+  refusedWarnings = 0;
 
   /** Starts the server and returns a kubeconfig for it. */
   async start(): Promise<Kubeconfig> {
@@ -121,6 +126,8 @@ export class ClusterServer {
       send(response, 201, this.tokens.review(JSON.parse(await text(request))));
     } else if (this.forbidden.has(kind)) {
       send(response, 403, { kind: "Status", code: 403, reason: "Forbidden" });
+    } else if (EVENT.test(pathname)) {
+      send(response, this.#writeWarning(EVENT.exec(pathname)?.[1], await text(request)), {});
     } else if (this.failing.has(kind)) {
       send(response, 500, { kind: "Status", code: 500, message: "on purpose" });
     } else if (discovery !== null) {
@@ -258,6 +265,24 @@ export class ClusterServer {
 
   #pod(namespace: string, name: string): Stored | undefined {
     return this.#objects.get(`Pod/${namespace}/${name}`);
+  }
+
+  /** Creates an Event, or patches the named one. Returns the HTTP status. */
+  #writeWarning(name: string | undefined, json: string): number {
+    const body = JSON.parse(json);
+    if (this.forbidden.has("Event")) {
+      this.refusedWarnings += 1;
+      return 403;
+    }
+    if (name === undefined) {
+      if (this.warnings.has(body.metadata.name)) return 409;
+      this.warnings.set(body.metadata.name, body);
+      return 201;
+    }
+    const stored = this.warnings.get(name);
+    if (stored === undefined) return 404;
+    for (const { path, value } of body) stored[path.slice(1)] = value;
+    return 200;
   }
 
   #versioned(object: object): Stored {

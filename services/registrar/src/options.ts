@@ -1,5 +1,6 @@
-import { choice, ms, type OwnValues, ownOptions, text } from "@ringwall/bus";
+import { choice, count, ms, type OwnValues, ownOptions, text } from "@ringwall/bus";
 import type { AgentSigners } from "@ringwall/keys";
+import { DEFAULT_BUDGETS } from "@ringwall/kubernetes";
 import type { Names } from "@ringwall/streams";
 import type { RevocationJournal } from "./revocations/journal.ts";
 
@@ -9,6 +10,7 @@ export const STALE_AFTER_MS = 45_000;
 export const EXPIRE_AFTER_MS = 600_000;
 
 const LEAST = { least: 1000 };
+const BUDGET_MAX_MIB = 1_000_000;
 const SCOPES = '{"<namespace>": {"services": ["<namespace>/*"], "subnets": ["10.0.0.0/8"]}}';
 
 /** The registrar's own flags and environment variables. */
@@ -27,6 +29,16 @@ export const OWN_OPTIONS = ownOptions("RINGWALL_", {
   revocationsDir: text(
     "",
     "directory outside the NATS store that keeps revocations across a restore; empty: the keys folder",
+  ),
+  namespaceBudgetMib: count(
+    DEFAULT_BUDGETS.namespaceMib,
+    { least: 1, most: BUDGET_MAX_MIB },
+    "agent memory that one Kubernetes namespace's network policies may need on a node",
+  ),
+  nodeBudgetMib: count(
+    DEFAULT_BUDGETS.nodeMib,
+    { least: 1, most: BUDGET_MAX_MIB },
+    "agent memory that all Kubernetes network policies may need on a node",
   ),
   kubernetes: choice(
     "off",

@@ -2,7 +2,12 @@
 import { create } from "@bufbuild/protobuf";
 import { packetCidr } from "@ringwall/addresses";
 import { renderPolicies } from "@ringwall/engine/testing";
-import { KubernetesModel, kubernetesReports, podWorkloadId } from "@ringwall/kubernetes";
+import {
+  type Budgets,
+  KubernetesModel,
+  kubernetesReports,
+  podWorkloadId,
+} from "@ringwall/kubernetes";
 import { kubernetesRulesets, PolicyModel } from "@ringwall/kubernetes/policies";
 import {
   admit,
@@ -31,6 +36,7 @@ export interface ClusterPod {
   readonly ips: readonly string[];
   readonly ports?: readonly (Probe & { readonly name?: string })[];
   readonly hostNetwork?: boolean;
+  readonly nodeName?: string;
 }
 
 export interface Cluster<Policy = unknown> {
@@ -69,10 +75,11 @@ export function kubectlList({ namespaces, pods, policies }: Cluster): {
       kind: "Namespace",
       metadata: { name, labels },
     })),
-    ...pods.map(({ ns, name, labels, ips, ports = [], hostNetwork }) => ({
+    ...pods.map(({ ns, name, labels, ips, ports = [], hostNetwork, nodeName }) => ({
       kind: "Pod",
       metadata: { namespace: ns, name, labels },
       spec: {
+        nodeName,
         hostNetwork,
         containers: [
           { ports: ports.map(({ port, ...rest }) => ({ ...rest, containerPort: port })) },
@@ -106,7 +113,7 @@ const EMPTY = { rulesets: [], services: [], addressGroups: [], routes: [], inven
 const DOCUMENT = { name: "cluster", scope: { "kubernetes.io/namespace?": ["*"] } };
 
 /** Returns what `import kubernetes --policies` prints. Throws if admission refuses it. */
-function importedConfiguration(list: unknown): Configuration {
+export function importedConfiguration(list: unknown): Configuration {
   const configuration = { ...EMPTY, rulesets: kubernetesRulesets(list).rulesets };
   const findings = admit(configuration);
   if (findings.length > 0) throw new Error(`not admitted: ${JSON.stringify(findings)}`);
@@ -117,8 +124,9 @@ function importedConfiguration(list: unknown): Configuration {
 export function followedConfiguration(
   { items }: { readonly items: readonly unknown[] },
   authored: Configuration = { ...EMPTY, kubernetesPolicies: [DOCUMENT] },
+  budgets?: Budgets,
 ): Configuration {
-  const [pods, policies] = [new KubernetesModel(), new PolicyModel()];
+  const [pods, policies] = [new KubernetesModel(), new PolicyModel(budgets)];
   for (const item of items) {
     pods.put(item);
     policies.put(item);
@@ -134,15 +142,9 @@ export function followedConfiguration(
   });
 }
 
-/** Translates and renders a cluster whose policies are followed, or else imported. */
-export function translateCluster(
-  cluster: Cluster,
-  way: "follow" | "import" = "follow",
-): (connection: Connection) => Refusal {
-  const list = kubectlList(cluster);
-  const configuration =
-    way === "follow" ? followedConfiguration(list) : importedConfiguration(list);
-  const workloads = kubernetesReports(list).reports.map(
+/** Returns the workloads of the pods in a list. */
+export function podWorkloads(list: unknown): WorkloadSpec[] {
+  return kubernetesReports(list).reports.map(
     ({ id, labels, addresses }): WorkloadSpec => ({
       id,
       labels,
@@ -153,6 +155,20 @@ export function translateCluster(
       enforced: false,
     }),
   );
+}
+
+/** Translates and renders a cluster whose policies are followed, or else imported. */
+export function translateCluster(
+  cluster: Cluster,
+  way: "follow" | "import" = "follow",
+  budgets?: Budgets,
+): (connection: Connection) => Refusal {
+  const list = kubectlList(cluster);
+  const configuration =
+    way === "follow"
+      ? followedConfiguration(list, undefined, budgets)
+      : importedConfiguration(list);
+  const workloads = podWorkloads(list);
   const bodies = new Map(
     Array.from(renderPolicies(configuration, workloads), ([id, policy]) => [
       id,

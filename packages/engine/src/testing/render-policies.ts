@@ -27,13 +27,14 @@ export function runFlush(engine: Engine, changes: readonly SourceChange[]): Body
 }
 
 /**
- * Renders every workload's policy with the engine, and assembles it as a gateway would.
+ * Renders each wanted workload's policy with the engine, and assembles it as a gateway would.
  *
  * @throws Error if a policy exceeds a limit
  */
 export function renderPolicies(
   configuration: Configuration,
   workloads: readonly WorkloadSpec[],
+  isWanted: (id: string) => boolean = () => true,
 ): Map<string, Canonical<WorkloadPolicy>> {
   const engine = new Engine();
   const { heads } = flush(engine, [
@@ -42,6 +43,7 @@ export function renderPolicies(
   ]);
   const policies = new Map<string, Canonical<WorkloadPolicy>>();
   for (const [id, head] of heads) {
+    if (!isWanted(id)) continue;
     const [manifest, ...sets] = head.kind === "body" ? engine.objectsOf(head.digest) : [];
     if (manifest === undefined) throw new Error(`${id} has no body: ${JSON.stringify(head)}`);
     const objects = new Map(sets.map(({ digest, encode }) => [digest, encode()]));

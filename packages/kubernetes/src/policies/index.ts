@@ -1,4 +1,4 @@
 export type { Dependency } from "./cluster-index.ts";
 export { type KubernetesRulesets, kubernetesRulesets } from "./kubernetes-rulesets.ts";
 export { type ClusterTranslation, PolicyModel } from "./policy-model.ts";
-export type { PolicyProblem } from "./read-cluster.ts";
+export type { PolicyProblem, PolicyReference } from "./read-cluster.ts";

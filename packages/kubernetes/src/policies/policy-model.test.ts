@@ -52,6 +52,21 @@ describe("PolicyModel", () => {
     expect(changed.map(({ name }) => name)).toEqual(names);
   });
 
+  it("prepares one new policy in each step, and then translates the latest ones", () => {
+    const model = new PolicyModel();
+    for (const name of ["a", "b", "c"]) model.put(policy(name, {}));
+    const steps = Array.from(
+      model.prepare(() => []),
+      () => model.delete(policy("b", {})),
+    );
+    expect(steps).toHaveLength(3);
+    expect([...model.prepare(() => [])]).toEqual([]);
+    expect(model.translate([]).rulesets).toMatchObject([
+      { name: "k8s.shop.a" },
+      { name: "k8s.shop.c" },
+    ]);
+  });
+
   it("selects a new pod by a label that does not fit among its registered ones", () => {
     const { put } = cluster(policy("last", {}, { matchLabels: { k79: "v" } }));
     const names = put(pod("a", [], manyLabels)).rulesets.map(({ name }) => name);

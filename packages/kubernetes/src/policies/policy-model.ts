@@ -1,10 +1,19 @@
 import { groupBy, type RulesetSpec } from "@ringwall/policy";
+import { memoize } from "@ringwall/wire";
 import type { Pod } from "../workloads/pod.ts";
 import { mapLabelValue } from "../workloads/pod-labels.ts";
-import { type Dependency, labelledPod } from "./cluster-index.ts";
+import { BudgetTracker, type NodeExcess } from "./budget/budget-tracker.ts";
+import { type Budgets, DEFAULT_BUDGETS } from "./budget/budgets.ts";
+import { ADDED_RULESETS_MAX, closeExcess, excessProblem } from "./budget/close-excess.ts";
+import { ClusterIndex, type Dependency, labelledPod } from "./cluster-index.ts";
 import { PodDependencies } from "./pod-dependencies.ts";
 import { PolicyTranslator, type TranslatedPolicy } from "./policy-translator.ts";
-import { type PolicyObject, type PolicyProblem, readCluster } from "./read-cluster.ts";
+import {
+  type PolicyObject,
+  type PolicyProblem,
+  type PolicyReference,
+  readCluster,
+} from "./read-cluster.ts";
 
 /** Every service keeps all rulesets in memory, so their total size needs a limit too. */
 const CLUSTER_BYTES_MAX = 32 * 1024 * 1024;
@@ -20,6 +29,8 @@ export interface ClusterTranslation {
   /** The namespaces that were read, sorted, except those that a pod's label has only as a digest. */
   readonly namespaces: readonly string[];
   readonly problems: readonly PolicyProblem[];
+  /** The policy to blame for a problem, by the problem's `object`. */
+  readonly references: ReadonlyMap<string, PolicyReference>;
 }
 
 /** The policies and namespaces of a cluster, kept current by lists and watch events. */
@@ -27,14 +38,21 @@ export class PolicyModel {
   readonly #policies = new Map<string, PolicyObject>();
   readonly #namespaces = new Map<string, Readonly<Record<string, string>>>();
   readonly #translator = new PolicyTranslator();
-  #latest: { translation: ClusterTranslation; pods: PodDependencies } | undefined;
+  readonly #budgets: Budgets;
+  #latest: { translation: () => ClusterTranslation; pods: PodDependencies } | undefined;
+  /** Belongs to the last `translate`. */
+  #tracker: BudgetTracker | undefined;
+
+  constructor(budgets: Budgets = DEFAULT_BUDGETS) {
+    this.#budgets = budgets;
+  }
 
   /**
-   * The result of the last `translate`, or undefined if a change since may have outdated it. Valid
-   * only if `podChanged` is told of every change of a pod.
+   * The result of the last `translate`, with the budgets applied to the present pods, or undefined if
+   * a change since may have outdated it. Valid only if `podChanged` is told of every change of a pod.
    */
   get latest(): ClusterTranslation | undefined {
-    return this.#latest?.translation;
+    return this.#latest?.translation();
   }
 
   /** Records that a pod has appeared, changed or gone. */
@@ -42,6 +60,7 @@ export class PolicyModel {
     // Computing the labels of all pods in `translate` would block a large cluster's registrar.
     if (after !== undefined && this.#policies.size > 0) labelledPod(after);
     if (this.#latest?.pods.update(before, after) === false) this.#latest = undefined;
+    if (this.#latest !== undefined) this.#tracker?.podChanged(before, after);
   }
 
   hasNamespace(name: string): boolean {
@@ -75,10 +94,16 @@ export class PolicyModel {
     for (const item of items) this.put(item);
   }
 
+  /** Does the slow part of the next `translate` in steps, between which the model may change. */
+  prepare(listPods: () => readonly Pod[]): Iterable<void> {
+    const indexCluster = () => new ClusterIndex(this.#namespaces, listPods());
+    return this.#translator.prepare([...this.#policies.values()], indexCluster);
+  }
+
   /**
    * Translates the policies for these pods. The result is wrong for a pod that is left out. Beyond
    * `maxRulesets` or `maxBytes`, the namespaces that need the most are isolated instead, so that the
-   * users of one namespace cannot use up a limit for all others.
+   * users of one namespace cannot use up a limit for all others. Policies over a budget are closed.
    */
   translate(
     pods: readonly Pod[],
@@ -92,34 +117,54 @@ export class PolicyModel {
     const large = new Set(crowdedNamespaces(all, maxBytes, ({ bytes }) => bytes, ISOLATION_BYTES));
     const countOf = ({ rulesets }: TranslatedPolicy) => rulesets.length;
     const others = all.filter(({ namespace }) => namespace === undefined || !large.has(namespace));
+    const reserved = all.some(({ namespace }) => namespace === undefined) ? ADDED_RULESETS_MAX : 0;
     const crowded = new Set([
       ...large,
-      ...crowdedNamespaces(others, maxRulesets - large.size, countOf, 1),
+      ...crowdedNamespaces(others, maxRulesets - reserved - large.size, countOf, 1),
     ]);
     const translated = [
       ...others.filter(({ namespace }) => namespace === undefined || !crowded.has(namespace)),
       ...translate([...crowded].map(isolation)),
     ];
-    const problemOf = (name: string): PolicyProblem => {
+    const references = new Map(
+      policies.flatMap(({ title, reference }) => (reference ? [[title, reference] as const] : [])),
+    );
+    const problems: PolicyProblem[] = [];
+    for (const [name, own] of groupBy(all, ({ namespace }) => namespace)) {
+      if (name === undefined || !crowded.has(name)) continue;
+      const { title } = own.reduce((a, b) => (b.bytes > a.bytes ? b : a));
       const limit = large.has(name) ? `${maxBytes} bytes` : `${maxRulesets} rulesets`;
-      const message = `the cluster's policies need more than ${limit}; this namespace is isolated and allows nothing`;
-      return { object: `Namespace ${name}`, code: "inexact", message };
-    };
-    const translation = {
-      rulesets: translated.flatMap(({ rulesets }) => rulesets),
-      policies: policies.length,
-      namespaces: [...this.#namespaces.keys()]
-        .filter((name) => mapLabelValue(name) === name)
-        .sort(),
-      problems: [...[...crowded].map(problemOf), ...translated.flatMap(({ problems }) => problems)],
-    };
+      const message = `the cluster's policies need more than ${limit}; this namespace is isolated and allows nothing; its largest policy is ${title}`;
+      const [object, reference] = [`Namespace ${name}`, references.get(title)];
+      problems.push({ object, code: "over-budget", message });
+      if (reference !== undefined) references.set(object, reference);
+    }
+    const namespaces = [...this.#namespaces.keys()]
+      .filter((name) => mapLabelValue(name) === name)
+      .sort();
+    const tracker = new BudgetTracker(translated, pods, this.#budgets, this.#tracker);
+    this.#tracker = tracker;
+    const withinBudgets = memoize(
+      (excess: readonly NodeExcess[]): ClusterTranslation => ({
+        rulesets: closeExcess(translated, excess),
+        policies: policies.length,
+        namespaces,
+        problems: [
+          ...problems,
+          ...excess.map((each) => excessProblem(each, this.#budgets)),
+          ...translated.flatMap((each) => each.problems),
+        ],
+        references,
+      }),
+    );
+    const translation = () => withinBudgets(tracker.excess());
     // Any selector may need a correction once a pod has too many labels.
     const dependencies = [...all, ...translated].flatMap((each): Dependency[] => [
       ...each.dependencies,
       "pod-labels",
     ]);
     this.#latest = { translation, pods: new PodDependencies(new Set(dependencies), pods) };
-    return translation;
+    return translation();
   }
 }
 

@@ -1,12 +1,15 @@
 import {
   admit,
-  authoredPeerFindings,
+  authoredRules,
   documentCostFinding,
   LIMITS,
+  type PeerSpec,
   type RulesetSpec,
   rulesetDocument,
 } from "@ringwall/policy";
+import { rulesetCost } from "./budget/ruleset-cost.ts";
 import { ClusterIndex, type Dependency } from "./cluster-index.ts";
+import { countPrefixes } from "./count-prefixes.ts";
 import { withoutExcessPorts } from "./excess-ports.ts";
 import { type PolicyContext, policyRulesets } from "./policy-rulesets.ts";
 import type { ClusterObjects, PolicyObject, PolicyProblem } from "./read-cluster.ts";
@@ -18,6 +21,7 @@ import {
   readNetworkPolicy,
   type Warn,
 } from "./read-policy.ts";
+import { sum } from "./sum.ts";
 
 /** A ruleset must fit in one NATS message. */
 const RULESET_BYTES_MAX = 512 * 1024;
@@ -28,13 +32,19 @@ const RULESETS_PER_POLICY_MAX = 256;
 /** Each of those rulesets repeats the peers, which multiplies the size of a policy. */
 const POLICY_BYTES_MAX = 1024 * 1024;
 
+/** What each prefix that an `except` leaves adds to a policy's size. The renderer lists them all. */
+const REMAINING_PREFIX_BYTES = 64;
+
+/** A larger policy takes milliseconds to translate. */
+const LARGE_POLICY_BYTES = 32 * 1024;
+
 /** The result of translating one policy. */
 export interface TranslatedPolicy {
   readonly title: string;
   /** Undefined for the cluster-wide kinds. */
   readonly namespace: string | undefined;
   readonly rulesets: readonly RulesetSpec[];
-  /** The stored size of the rulesets. */
+  /** The size of the rulesets, with the prefixes that their exceptions leave. */
   readonly bytes: number;
   readonly problems: readonly PolicyProblem[];
   readonly dependencies: ReadonlySet<Dependency>;
@@ -64,23 +74,47 @@ export class PolicyTranslator {
     if (policies.length === 0) return [];
     const cluster = new ClusterIndex(namespaces, pods);
     const priorities = baselinePriorities(policies.map((object) => this.#read(object).policy));
-    return policies.map((object) => {
-      const known = this.#read(object);
-      const { policy, latest } = known;
-      const priority =
-        policy.rank?.tier === "baseline" ? priorities.get(policy.rank.priority) : undefined;
-      const isCurrent =
-        latest !== undefined &&
-        latest.priority === priority &&
-        [...latest.states].every(([part, state]) => cluster.stateOf(part) === state);
-      if (isCurrent) return latest.result;
-      const result = translatePolicy(object, known, priorities, cluster);
-      // Any selector may need a correction once a pod has too many labels.
-      const parts = [...result.dependencies, "pod-labels" as const];
-      const states = new Map(parts.map((part) => [part, cluster.stateOf(part)]));
-      known.latest = { result, priority, states };
-      return result;
+    return policies.map((object) => this.#translateOne(object, priorities, cluster));
+  }
+
+  /** Translates the NetworkPolicies that may take long, one in each step, and keeps the results. */
+  *prepare(policies: readonly PolicyObject[], indexCluster: () => ClusterIndex): Generator<void> {
+    const slow = policies.filter((object) => {
+      if (object.namespace === undefined) return false;
+      const result = this.#known.get(object)?.latest?.result;
+      // A policy that was too large to store has a small result.
+      return (
+        result === undefined || result.bytes > LARGE_POLICY_BYTES || result.problems.length > 0
+      );
     });
+    if (slow.length < 2) return;
+    const cluster = indexCluster();
+    for (const object of slow) {
+      for (const spec of this.#translateOne(object, new Map(), cluster).rulesets) rulesetCost(spec);
+      yield;
+    }
+  }
+
+  #translateOne(
+    object: PolicyObject,
+    priorities: ReadonlyMap<number, number>,
+    cluster: ClusterIndex,
+  ): TranslatedPolicy {
+    const known = this.#read(object);
+    const { policy, latest } = known;
+    const priority =
+      policy.rank?.tier === "baseline" ? priorities.get(policy.rank.priority) : undefined;
+    const isCurrent =
+      latest !== undefined &&
+      latest.priority === priority &&
+      [...latest.states].every(([part, state]) => cluster.stateOf(part) === state);
+    if (isCurrent) return latest.result;
+    const result = translatePolicy(object, known, priorities, cluster);
+    // Any selector may need a correction once a pod has too many labels.
+    const parts = [...result.dependencies, "pod-labels" as const];
+    const states = new Map(parts.map((part) => [part, cluster.stateOf(part)]));
+    known.latest = { result, priority, states };
+    return result;
   }
 
   #read(object: PolicyObject): KnownPolicy {
@@ -114,7 +148,8 @@ function translatePolicy(
   const problems = messages.map(
     (message): PolicyProblem => ({ object: title, code: "inexact", message }),
   );
-  const bytes = rulesets.reduce((sum, ruleset) => sum + bytesOf(ruleset), 0);
+  const split = peerLists(rulesets).flatMap((peers) => peers.filter(({ except }) => except));
+  const bytes = sum(rulesets, bytesOf) + REMAINING_PREFIX_BYTES * sum(split, countPrefixes);
   return { title, namespace, rulesets, bytes, problems, dependencies };
 }
 
@@ -203,8 +238,13 @@ function admissionProblem(rulesets: readonly RulesetSpec[]): string | undefined 
     if (bytes > POLICY_BYTES_MAX) return "the document is too large";
   }
   const configuration = { rulesets, services: [], addressGroups: [], routes: [], inventory: [] };
-  const finding = admit(configuration)[0] ?? authoredPeerFindings(configuration)[0];
+  const finding = admit(configuration)[0];
   if (finding !== undefined) return finding.message.split(";")[0];
+  for (const peers of peerLists(rulesets)) {
+    const prefixes = sum(peers, countPrefixes);
+    if (prefixes <= LIMITS.peersPerRule) continue;
+    return `the rule has ${prefixes} prefixes, but the limit is ${LIMITS.peersPerRule}`;
+  }
   const isTooLarge = rulesets.some((ruleset) => {
     if (bytesOf(ruleset) > RULESET_BYTES_MAX) return true;
     // Indented JSON is larger than the same document in YAML.
@@ -212,6 +252,10 @@ function admissionProblem(rulesets: readonly RulesetSpec[]): string | undefined 
     return text.length > LIMITS.documentBytes || documentCostFinding(text, "") !== undefined;
   });
   return isTooLarge ? "the document is too large" : undefined;
+}
+
+function peerLists(rulesets: readonly RulesetSpec[]): (readonly PeerSpec[])[] {
+  return rulesets.flatMap(authoredRules).map(({ rule }) => rule.peers);
 }
 
 function bytesOf(ruleset: RulesetSpec): number {

@@ -18,8 +18,16 @@ const KINDS: ReadonlyMap<string, { readonly group: string; readonly prefix: stri
 export interface PolicyProblem {
   /** The object's kind and name, or its path in the input document. */
   readonly object: string;
-  readonly code: "skipped" | "inexact";
+  readonly code: "skipped" | "inexact" | "over-budget";
   readonly message: string;
+}
+
+/** Identifies a policy to the API server. */
+export interface PolicyReference {
+  readonly kind: string;
+  readonly namespace?: string;
+  readonly name: string;
+  readonly uid: string;
 }
 
 /** A policy whose spec has not been read yet. */
@@ -33,6 +41,8 @@ export interface PolicyObject {
   readonly name: string;
   readonly resourceVersion: string;
   readonly spec: unknown;
+  /** Absent if the cluster has no such object. */
+  readonly reference?: PolicyReference;
 }
 
 /** The objects that the translation uses. */
@@ -79,7 +89,9 @@ export function readCluster(document: unknown): ClusterObjects {
       const { resourceVersion } = meta;
       if (isOlder(resourceVersion, policies.get(name)?.resourceVersion ?? "")) continue;
       const title = `${kind} ${path.join("/")}`;
-      policies.set(name, { kind, namespace, title, name, resourceVersion, spec: value.spec });
+      const reference = { kind, ...(namespace && { namespace }), name: meta.name, uid: meta.uid };
+      const { spec } = value;
+      policies.set(name, { kind, namespace, title, name, resourceVersion, spec, reference });
     }
   }
   const sorted = [...policies.values()].sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -27,7 +27,7 @@ function file(text: string): string {
 describe("the registrar's options", () => {
   it("are parsed from command-line strings", () => {
     const scopes = file('{"shop": {"services": ["shop/*"], "subnets": ["10.0.0.0/8"]}, "a": {}}');
-    expect(read("--scopes", scopes, "--stale-after-ms", "2000")).toEqual({
+    expect(read("--scopes", scopes, "--stale-after-ms", "2000")).toMatchObject({
       kubernetes: "off",
       staleAfterMs: 2_000,
       expireAfterMs: 600_000,
@@ -37,6 +37,7 @@ describe("the registrar's options", () => {
 
   it.each([
     ["--stale-after-ms", "soon", "--stale-after-ms"],
+    ["--node-budget-mib", "512Mi", "--node-budget-mib"],
     ["--stale-after-ms", "999", "--stale-after-ms"],
     ["--expire-after-ms", "45000", "--expire-after-ms is 45000"],
     ["--scopes", "/nowhere.json", "can't be read"],

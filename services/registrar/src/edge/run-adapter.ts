@@ -41,6 +41,7 @@ export async function runAdapter(
       startupTaint: options.own.startupTaint,
       isActive: () => registrar.status?.().slots?.includes(LEASE_SLOT) === true,
       incarnation: () => (registrar instanceof Registrar ? registrar.registryIncarnation : 0),
+      budgets: { namespaceMib: options.own.namespaceBudgetMib, nodeMib: options.own.nodeBudgetMib },
       onKept: (kept: KeptPods) => {
         if (registrar instanceof Registrar) registrar.setKeptPods(kept);
       },

@@ -1,4 +1,5 @@
-import type { KubeConfig, ObservableMiddleware } from "@kubernetes/client-node";
+import type { CoreV1Event, KubeConfig, ObservableMiddleware } from "@kubernetes/client-node";
+import type { PolicyReference } from "@ringwall/kubernetes/policies";
 
 /** The API path of each kind that is read from a cluster. */
 const PATHS = {
@@ -43,6 +44,15 @@ export interface ClusterEvent {
   readonly object: unknown;
 }
 
+/** A Kubernetes Event of the type Warning. */
+export interface Warning {
+  /** The name of the Event itself. */
+  readonly name: string;
+  readonly object: PolicyReference;
+  readonly reason: string;
+  readonly message: string;
+}
+
 /** How a watch ended. */
 type WatchEnd =
   /** The server closed the watch, as it does periodically, or the client did after 30 s of silence. */
@@ -63,6 +73,8 @@ export interface Cluster {
   version(kind: Kind, signal: AbortSignal): Promise<string>;
   /** Returns the API versions that serve a kind outside the core group. Rejects if discovery fails. */
   servedVersions(kind: Kind, signal: AbortSignal): Promise<string[]>;
+  /** Creates an Event, or renews the one with that name. Rejects if the request fails. */
+  warn(warning: Warning, signal: AbortSignal): Promise<void>;
   /** Calls `onEvent` for each change after `resourceVersion`, until the watch ends. */
   watch(
     kind: Kind,
@@ -144,6 +156,23 @@ export async function createClusterClient(
         }
         return served;
       }),
+    warn: (warning, signal) =>
+      withDeadline(requestTimeoutMs, signal, async (deadline) => {
+        const options = optionsFor(deadline);
+        const event = eventOf(warning, new Date());
+        // The Events of a cluster-wide object belong in the namespace `default`.
+        const { namespace = "default" } = warning.object;
+        try {
+          await api.createNamespacedEvent({ namespace, body: event }, options);
+        } catch (error) {
+          if (statusOf(error) !== 409) throw error;
+          const body = [
+            { op: "add", path: "/message", value: event.message },
+            { op: "add", path: "/lastTimestamp", value: event.lastTimestamp },
+          ];
+          await api.patchNamespacedEvent({ namespace, name: warning.name, body }, options);
+        }
+      }),
     async list(kind, signal) {
       const items: unknown[] = [];
       let next: string | undefined;
@@ -168,6 +197,22 @@ export async function createClusterClient(
         },
         { kind, resourceVersion, signal, onEvent },
       ),
+  };
+}
+
+function eventOf({ name, object, reason, message }: Warning, now: Date): CoreV1Event {
+  // The cast is safe: only policies that were read from these paths are referred to.
+  const { group, version } = resourceOf(object.kind as Kind);
+  return {
+    metadata: { name },
+    involvedObject: { ...object, apiVersion: `${group}/${version}` },
+    type: "Warning",
+    reason,
+    message,
+    source: { component: "ringwall" },
+    count: 1,
+    firstTimestamp: now,
+    lastTimestamp: now,
   };
 }
 

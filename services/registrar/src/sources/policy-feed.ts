@@ -1,3 +1,4 @@
+import type { Budgets } from "@ringwall/kubernetes";
 import { PolicyModel } from "@ringwall/kubernetes/policies";
 import { type Cluster, type Kind, resourceOf } from "./cluster.ts";
 import { followCluster } from "./cluster-feed.ts";
@@ -27,7 +28,7 @@ export type FeedState =
 
 /** Keeps a model of a cluster's namespaces and policies, and knows whether it is complete. */
 export class PolicyFeed {
-  readonly model = new PolicyModel();
+  readonly model: PolicyModel;
   readonly #log: Log;
   readonly #kinds = new Map<Kind, FeedState["kind"]>(POLICY_KINDS.map((kind) => [kind, "behind"]));
   /** The reason for each kind that is unsupported. */
@@ -35,7 +36,8 @@ export class PolicyFeed {
   #wasGranted = false;
   #loggedDenial = "";
 
-  constructor(log: Log) {
+  constructor(log: Log, budgets?: Budgets) {
+    this.model = new PolicyModel(budgets);
     this.#log = log;
   }
 

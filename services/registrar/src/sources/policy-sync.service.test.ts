@@ -1,6 +1,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { KubeConfig } from "@kubernetes/client-node";
 import { api, recordStore } from "@ringwall/bus";
+import { DEFAULT_BUDGETS } from "@ringwall/kubernetes";
 import { ClusterServer, eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { ClusterPolicyIndexSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
@@ -32,7 +33,7 @@ const policy = (name: string, rule: object) => ({
 });
 
 /** Starts a registrar and its adapter on a cluster that `prepare` sets up. */
-async function start(prepare: (cluster: ClusterServer) => void) {
+async function start(prepare: (cluster: ClusterServer) => void, budgets = DEFAULT_BUDGETS) {
   const cluster = new ClusterServer();
   const config = new KubeConfig();
   config.loadFromString(JSON.stringify(await cluster.start()));
@@ -61,6 +62,7 @@ async function start(prepare: (cluster: ClusterServer) => void) {
     api: api(bus),
     records,
     names,
+    budgets,
     podWaitMs: 0,
     isActive: () => true,
     log: () => undefined,
@@ -236,4 +238,49 @@ it("refuses a write from a store that has missed another one's write", async () 
     () => PolicyStore.open(records, names, signal),
     ({ index }) => index?.unavailable === "",
   );
+});
+
+const manyRules = (length: number) => ({
+  ...policy("large", {}),
+  spec: {
+    podSelector: {},
+    ingress: Array.from({ length }, (_, at) => ({ ports: [{ port: 1 + at }] })),
+  },
+});
+
+it("closes a policy together with the pod that takes it over a budget, and writes an Event", async () => {
+  const prepare = (server: ClusterServer) => {
+    grant(server);
+    server.forbidden.add("Event");
+    server.put(manyRules(40));
+  };
+  const { cluster, until, query } = await start(prepare, { namespaceMib: 1, nodeMib: 8 });
+  const problems = async () => (await query([]))?.index?.problems ?? [];
+  const events = async () => [...cluster.warnings.values()];
+  await until(/^1 rulesets/);
+  cluster.put(pod("shop", "web"));
+  expect(await until(/^1 rulesets/)).toEqual(["updating", "shop_web", "1 rulesets"]);
+  await eventually(
+    "the problem",
+    problems,
+    ([first]) => first?.object === "NetworkPolicy shop/large",
+  );
+
+  // An older ClusterRole refuses Events, which must hold up nothing else.
+  await eventually(
+    "a refused Event",
+    async () => cluster.refusedWarnings,
+    (count) => count > 0,
+  );
+  cluster.put(pod("shop", "db"));
+  expect(await until(/shop_db/)).toEqual(["shop_db"]);
+  cluster.forbidden.clear();
+  await eventually("the Event", events, ([first]) => /need 3 MiB/.test(`${first?.message}`));
+  cluster.put(manyRules(80));
+  await eventually("its update", events, ([first]) => /need 5 MiB/.test(`${first?.message}`));
+  const involvedObject = { kind: "NetworkPolicy", namespace: "shop", name: "large" };
+  expect(await events()).toMatchObject([{ type: "Warning", reason: "OverBudget", involvedObject }]);
+
+  cluster.put(manyRules(2));
+  await eventually("the recovery", problems, ({ length }) => length === 0);
 });

@@ -1,18 +1,23 @@
+import { setImmediate } from "node:timers/promises";
 import { deferred, EffectFailed } from "@ringwall/actor";
 import type { RecordStore } from "@ringwall/bus";
-import type { KubernetesModel } from "@ringwall/kubernetes";
+import type { Budgets, KubernetesModel } from "@ringwall/kubernetes";
 import type { ClusterTranslation, PolicyModel } from "@ringwall/kubernetes/policies";
 import { type RulesetSpec, type StoredRuleset, storedRuleset } from "@ringwall/policy";
 import type { Names } from "@ringwall/streams";
 import type { ReportWorkloadRequest } from "@ringwall/wire";
 import type { Cluster } from "./cluster.ts";
 import { pause } from "./pause.ts";
+import { PolicyEvents } from "./policy-events.ts";
 import { type Log, PolicyFeed } from "./policy-feed.ts";
 import { type PolicyState, PolicyStore, policyIndex } from "./policy-store.ts";
 import type { RegistryWriter } from "./registry-writer.ts";
 
 /** Policy changes within this time are written together. */
 const BATCH_WINDOW_MS = 50;
+
+/** How long policies are translated before the registrar handles its messages again. */
+const SLICE_MS = 20;
 
 /** How often the stored index is checked, and the delay after a failed write. */
 const POLL_INTERVAL_MS = 1_000;
@@ -36,6 +41,7 @@ export interface PolicySyncDeps {
   readonly records: RecordStore;
   readonly names: Names;
   readonly log: Log;
+  readonly budgets?: Budgets;
   /** Overrides `POD_WAIT_MS`. */
   readonly podWaitMs?: number;
 }
@@ -58,6 +64,7 @@ export class PolicySync {
   readonly #pods: PodSource;
   readonly #signal: AbortSignal;
   readonly #feed: PolicyFeed;
+  readonly #events: PolicyEvents;
   /** The pods that wait for their turn: a report, or undefined for a removal. */
   readonly #queue = new Map<string, ReportWorkloadRequest | undefined>();
   readonly #encoded = new WeakMap<RulesetSpec, StoredRuleset>();
@@ -73,7 +80,8 @@ export class PolicySync {
     this.#deps = deps;
     this.#pods = pods;
     this.#signal = signal;
-    this.#feed = new PolicyFeed(deps.log);
+    this.#feed = new PolicyFeed(deps.log, deps.budgets);
+    this.#events = new PolicyEvents(deps.log);
   }
 
   /** Queues a pod's report. */
@@ -99,7 +107,7 @@ export class PolicySync {
     this.#woken.resolve();
   }
 
-  /** Reads the cluster's policies until the signal aborts. */
+  /** Reads the cluster's policies, and reports their problems as Events, until the signal aborts. */
   async read(): Promise<void> {
     const changed = () => {
       this.#timer ??= setTimeout(() => {
@@ -107,7 +115,11 @@ export class PolicySync {
         this.wake();
       }, BATCH_WINDOW_MS);
     };
-    await this.#feed.run(this.#deps.cluster, changed, this.#signal);
+    const { cluster } = this.#deps;
+    await Promise.all([
+      this.#feed.run(cluster, changed, this.#signal),
+      this.#events.run(cluster, this.#signal),
+    ]);
     clearTimeout(this.#timer);
     this.wake();
   }
@@ -162,6 +174,8 @@ export class PolicySync {
     const { records, names } = this.#deps;
     this.#store ??= await PolicyStore.open(records, names, this.#signal);
     const store = this.#store;
+    await this.#prepare();
+    if (this.#signal.aborted) return;
     const { state } = this.#feed;
     const pods = state.kind === "current" ? this.#pods.takePods() : undefined;
     this.#isDue = false;
@@ -170,6 +184,7 @@ export class PolicySync {
       if (pods === undefined) return;
       const { model } = this.#feed;
       const translation = model.latest ?? model.translate(pods.pods(), RULESETS_MAX);
+      this.#events.update(translation.problems, translation.references);
       const services = pods.selectorlessServices().slice(0, SERVICE_ADDRESSES_LISTED);
       await this.#sync(store, translation, Object.fromEntries(services));
     } else if (store.index === undefined && !this.#feed.wasGranted) {
@@ -179,6 +194,21 @@ export class PolicySync {
       await this.#declareUnavailable(store, state.reason);
     } else {
       this.#release(this.#take(() => false));
+    }
+  }
+
+  /** Translating many large policies at once would block the process until its lease ends. */
+  async #prepare(): Promise<void> {
+    const { state, model } = this.#feed;
+    if (state.kind !== "current" || model.latest !== undefined) return;
+    const pods = this.#pods.takePods();
+    if (pods === undefined) return;
+    let yieldedMs = performance.now();
+    for (const _ of model.prepare(() => pods.pods())) {
+      if (performance.now() - yieldedMs < SLICE_MS) continue;
+      await setImmediate();
+      if (this.#signal.aborted) return;
+      yieldedMs = performance.now();
     }
   }
 

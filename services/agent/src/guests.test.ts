@@ -279,11 +279,10 @@ describe("a node", () => {
     return nodeAttributes({ canRejoin: true, bootId: "b", guests, status }).protected_boot === "b";
   }
 
-  it("protects new pods only with its own policy, a gateway's guests and a working table", async () => {
+  it("protects new pods only with its own policy and a working table, even without guests", async () => {
     await connect();
-    await guests.enforcer.apply({ guests: new Map(), networks: [], isRestored: true });
     expect(isProtected()).toBe(false);
-    await push([]);
+    await guests.enforcer.apply({ guests: new Map(), networks: [], isRestored: true });
     expect([isProtected(), isProtected(false)]).toEqual([true, false]);
     beforeInstall = () => Promise.reject(new Error("no kernel"));
     await expect(push(["shop_web"])).rejects.toThrow();

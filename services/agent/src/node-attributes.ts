@@ -32,7 +32,7 @@ function whyUnprotected(guests: Guests, status: NodeState["status"]): string | u
     return "its agent has not installed the node's policy";
   }
   const { problem, closedNetworks } = guests.view();
-  if (!guests.enforcer.hasHeardGateway || guests.enforcer.table === undefined || problem !== "") {
+  if (guests.enforcer.table === undefined || problem !== "") {
     return "its pods' rules are not in force; see its agent's log";
   }
   const startsOpen = guests.source === "registry" && closedNetworks.length === 0;

@@ -153,11 +153,6 @@ export class TableEnforcer implements GuestEnforcer {
     return () => this.#listeners.delete(changed);
   }
 
-  /** True once a gateway has sent guests to this process. */
-  get hasHeardGateway(): boolean {
-    return this.#hasHeardGateway;
-  }
-
   /** Where the addresses come from now. */
   get source(): Source["kind"] {
     return this.#source.kind;

@@ -26,6 +26,8 @@ export interface BeforeAfter {
   readonly workloads: readonly WorkloadSpec[];
   /** Live files whose contents the blob store has lost. Both configurations omit them. */
   readonly lost: readonly string[];
+  /** For an edit of a cluster's policies, the ids of the pods whose rules it changes. */
+  readonly edited?: readonly string[];
   /** Absent if the agents' statuses were not read. */
   readonly model?: FleetModel;
 }

@@ -253,18 +253,18 @@ export function conflictError(head: CommitSummary | undefined): OperatorError {
 
 /** Converts the control plane's findings for display. `locate` maps live paths to local files. */
 export function wireFindings(
-  findings: readonly Finding[],
+  findings: readonly (Pick<FindingLine, "path" | "rule" | "message"> & Partial<FindingLine>)[],
   locate: (file: string) => { readonly file: string; readonly lineOffset: number } | undefined,
 ): FindingLine[] {
-  return findings.map((finding) => {
-    const local = locate(finding.file);
+  return findings.map(({ file = "", line = 0, path, rule, message, warning = false }) => {
+    const local = locate(file);
     return {
-      file: local?.file ?? finding.file,
-      line: finding.line === 0 ? 0 : finding.line + (local?.lineOffset ?? 0),
-      path: finding.path,
-      rule: finding.rule,
-      message: finding.message,
-      warning: finding.warning,
+      file: local?.file ?? file,
+      line: line === 0 ? 0 : line + (local?.lineOffset ?? 0),
+      path,
+      rule,
+      message,
+      warning,
     };
   });
 }

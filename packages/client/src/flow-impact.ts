@@ -2,6 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import {
   type ConnectionChange,
   checkFlowsSync,
+  closingWorkloads,
   encodeFlowCheck,
   type FlowDirection,
   FlowTable,
@@ -14,6 +15,7 @@ import {
   type CheckFlowsResponse,
   FlowCheckVerdict,
   type FlowFile,
+  FlowFileSchema,
   type FlowGap,
   FlowGapKind,
   FlowGapSchema,
@@ -24,6 +26,8 @@ import type { BeforeAfter } from "./before-after.ts";
 import type { Change } from "./change.ts";
 import { prepareCommitRequest } from "./commit.ts";
 import { withSizeLimitError } from "./connection-effect.ts";
+import { listFlows, namespacesSelector } from "./flows.ts";
+import { mergeBrokenFlows } from "./merge-broken-flows.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
 /** The result of checking a change against observed flows. */
@@ -66,7 +70,7 @@ export async function checkFlowImpact(
   );
   const untilS = Math.floor(nowMs / 1_000);
   const sinceS = untilS - Math.ceil(windowMs / 1_000);
-  return { answer: unwrapResponse("flow.check", answer), sinceS, untilS };
+  return { answer: mergeBrokenFlows(unwrapResponse("flow.check", answer)), sinceS, untilS };
 }
 
 /**
@@ -74,7 +78,7 @@ export async function checkFlowImpact(
  * by default everything in the file. Workloads and times that the file does not cover count as missing evidence.
  */
 export function checkRecordedFlowImpact(
-  { before, after, workloads }: BeforeAfter,
+  { before, after, workloads, edited = [] }: BeforeAfter,
   file: FlowFile,
   windowMs?: number,
 ): FlowImpact {
@@ -110,9 +114,40 @@ export function checkRecordedFlowImpact(
   const inbound = evidence("inbound", file.records, file.missing);
   const outbound = evidence("outbound", file.outboundRecords, file.outboundMissing);
   const check = withSizeLimitError(() =>
-    checkFlowsSync({ before, after, workloads, span, ...inbound, outbound }),
+    checkFlowsSync({ before, after, workloads, span, ...inbound, outbound, alsoReplayed: edited }),
   );
-  return { answer: encodeFlowCheck(check, span.untilS), ...span };
+  return { answer: mergeBrokenFlows(encodeFlowCheck(check, span.untilS)), ...span };
+}
+
+/**
+ * Checks a change that is not a commit, such as an edit of a cluster's policies. Fetches the flows
+ * of the namespaces that it affects. Throws OperatorError.
+ */
+export async function checkListedFlowImpact(
+  operator: Operator,
+  sides: BeforeAfter,
+  nowMs: number,
+  windowMs = WEEK_MS,
+): Promise<FlowImpact> {
+  const { before, after, workloads, edited = [] } = sides;
+  const sinceMs = nowMs - Math.ceil(windowMs / 1_000) * 1_000;
+  const closing = withSizeLimitError(() => closingWorkloads(before, after, workloads));
+  const list = async (direction: FlowDirection) => {
+    const ids = new Set([...closing[direction], ...edited]);
+    if (ids.size === 0) return { records: [], missing: [] };
+    const selector = namespacesSelector(workloads.filter(({ id }) => ids.has(id)));
+    return listFlows(operator, { selector, sinceMs, outbound: direction === "outbound" });
+  };
+  const [inbound, outbound] = await Promise.all([list("inbound"), list("outbound")]);
+  const file = create(FlowFileSchema, {
+    timeUnixMs: BigInt(nowMs),
+    sinceUnixMs: BigInt(sinceMs),
+    records: [...inbound.records],
+    missing: [...inbound.missing],
+    outboundRecords: [...outbound.records],
+    outboundMissing: [...outbound.missing],
+  });
+  return checkRecordedFlowImpact(sides, file);
 }
 
 /** True if the change denies no observed flow and the flow data is complete. */

@@ -1,9 +1,15 @@
+import { formatSelector } from "@ringwall/labels";
+import type { WorkloadSpec } from "@ringwall/policy";
 import type { FlowRecord, MissingEvidence } from "@ringwall/wire";
 import { OperatorError } from "./errors.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
 const VERB = "flow.list";
 const PAGES_LIMIT = 100_000;
+const NAMESPACE_LABEL = "kubernetes.io/namespace";
+
+/** Keeps a selector within the limits of a request. */
+const NAMESPACES_MAX = 16;
 
 /** Filter for recorded flows. */
 export interface FlowQuery {
@@ -71,4 +77,15 @@ export async function listFlows(operator: Operator, query: FlowQuery): Promise<R
     after = answer.next;
   }
   throw new OperatorError("transport", `the flow list exceeds ${PAGES_LIMIT} pages`);
+}
+
+/**
+ * Returns a `FlowQuery.selector` for at least the namespaces of these pods, which includes their
+ * deleted replicas. It matches every workload if one of them is not a pod.
+ */
+export function namespacesSelector(pods: readonly Pick<WorkloadSpec, "labels">[]): string {
+  const names = new Set(pods.map(({ labels }) => labels[NAMESPACE_LABEL] ?? ""));
+  if (names.has("")) return "";
+  if (names.size === 0 || names.size > NAMESPACES_MAX) return `${NAMESPACE_LABEL}=*`;
+  return formatSelector({ [NAMESPACE_LABEL]: [...names] });
 }

@@ -10,6 +10,7 @@ export { type BeforeAfter, computeBeforeAfter, mergeBeforeAfter } from "./before
 export { getBlob, mapParallel, restoreLostBlobs, sha256 } from "./blobs.ts";
 export { ByteOperator } from "./byte-operator.ts";
 export type { Change, FrozenAgents, ModeEffect, Put, Removal } from "./change.ts";
+export { type ClusterEdit, type ClusterEditSides, readClusterEdit } from "./cluster-edit.ts";
 export { readClusterIndex, readClusterPolicies, withLivePolicies } from "./cluster-policies.ts";
 export {
   type CommitOutcome,
@@ -61,6 +62,7 @@ export {
 export { type FlowMatcher, peerMatcher, portMatcher } from "./flow-filter.ts";
 export {
   checkFlowImpact,
+  checkListedFlowImpact,
   checkRecordedFlowImpact,
   type FlowImpact,
   isSafe,

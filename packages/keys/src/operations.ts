@@ -20,8 +20,8 @@ export const OPERATIONS = {
     "config.commits",
     "config.trace",
   ],
-  // Flows reveal addresses, so reading them needs a higher role than other reads.
-  observer: ["flow.*"],
+  // Flows reveal addresses, and previews the labels of namespaces, so both need a higher role.
+  observer: ["flow.*", "workload.translate"],
   author: ["config.blob", "config.commit"],
   operator: [
     "workload.report.*",

@@ -32,6 +32,7 @@ export {
   type StoredClusterPolicies,
   type StoredRuleset,
   storedRuleset,
+  withEditedRulesets,
 } from "./cluster/stored-rulesets.ts";
 export {
   CLOSED_IN,

@@ -103,6 +103,10 @@ export const CALLS = {
     registry.ReportWorkloadRequestSchema,
     registry.ReportWorkloadResponseSchema,
   ),
+  "workload.translate": people(
+    registry.TranslateEditRequestSchema,
+    registry.TranslateEditResponseSchema,
+  ),
   "workload.watch": people(registry.WatchWorkloadsRequestSchema, registry.WatchResponseSchema),
 } as const;
 

@@ -26,6 +26,7 @@ export const LEAST_ROLE: Readonly<Record<string, PersonRole>> = {
   "flow.groups": "observer",
   "flow.check": "observer",
   "flow.summary": "observer",
+  "workload.translate": "observer",
   "config.blob": "author",
   "config.commit": "author",
   "workload.report.0": "operator",

@@ -43,6 +43,11 @@ export interface FlowCheckInput extends FlowEvidence {
   readonly workloads: readonly WorkloadSpec[];
   /** Workloads that the author explicitly takes out of enforced mode. */
   readonly weakened?: readonly string[];
+  /**
+   * Workloads whose flows are replayed even if the change closes nothing among the registered
+   * workloads, because it may cut off a job that has no pod now. Their gaps then do not count.
+   */
+  readonly alsoReplayed?: readonly string[];
   /** Without it, no workload has outbound flow data. */
   readonly outbound?: FlowEvidence;
   readonly span: Span;
@@ -112,11 +117,19 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
   const closing = closingWorkloads(before, after, workloads, weakened);
   yield;
   const registered = new Set(workloads.map(({ id }) => id));
+  const endsOf = (direction: FlowDirection, evidence: FlowEvidence | undefined): RecordedEnd[] => {
+    const closed = new Set(closing[direction]);
+    const others = question.alsoReplayed?.filter((id) => !closed.has(id)) ?? [];
+    return [
+      ...recordedEnds(closing[direction], direction, evidence, span, registered),
+      ...recordedEnds(others, direction, evidence, span, registered).map((end) => ({
+        ...end,
+        gaps: [],
+      })),
+    ];
+  };
   // Take a snapshot: these lists are immutable, even if the tables change between yields.
-  const ends = [
-    ...recordedEnds(closing.inbound, "inbound", question, span, registered),
-    ...recordedEnds(closing.outbound, "outbound", outbound, span, registered),
-  ];
+  const ends = [...endsOf("inbound", question), ...endsOf("outbound", outbound)];
   const standby = standbyAdvertisements(table, outbound?.table, workloads, span);
   const callers = new Callers(question.holdersSince, sizeOf(ends.flatMap(({ days }) => days)));
   for (const [at, { days }] of ends.entries()) {

@@ -1,4 +1,5 @@
 import {
+  type Change,
   type ConnectionEffect,
   confirmClosed,
   effectivePuts,
@@ -19,6 +20,7 @@ import { Command, Option } from "commander";
 import type { FindingLine } from "../errors.ts";
 import { Checkout } from "../input/checkout.ts";
 import { filesOf, filesOfRepo, type InputFile, isDeclaredRepo } from "../input/find-files.ts";
+import { KubernetesManifests } from "../input/kubernetes-manifests.ts";
 import { readSources, type Sources } from "../input/read-sources.ts";
 import { confirmReverts, findRevertedCommits } from "../input/reverted-commits.ts";
 import { readStandardInput } from "../input/standard-input.ts";
@@ -46,9 +48,15 @@ import {
   overrideOption,
   waitOption,
 } from "./options.ts";
+import {
+  addClusterEditOptions,
+  type ClusterEditOptions,
+  previewClusterEdit,
+  refuseClusterEditOptions,
+} from "./preview-cluster-edit.ts";
 import { previewConnectionChanges } from "./preview-connections.ts";
 
-interface ApplyOptions extends ApplyRepoOptions {
+interface ApplyOptions extends ApplyRepoOptions, ClusterEditOptions {
   readonly file?: readonly string[];
   readonly layer: LayerName;
 }
@@ -65,7 +73,8 @@ export function applyCommand(context: CommandContext): Command {
         "folder of YAML or JSON files; - is stdin.\nWith --file, nothing is deleted. All findings are " +
         "shown at once, with file, line and path.\nWith --repo, the live configuration is made " +
         "to match the repo: once the plan passes its safety gates, documents that the repo no " +
-        "longer declares are deleted.",
+        "longer declares are deleted.\nWith --dry-run, the files may hold Kubernetes NetworkPolicies: " +
+        "it shows the connections, tests and observed flows that `kubectl apply` would break.",
     )
     .option("-f, --file <paths...>", "files, directories, or - for stdin")
     .addOption(
@@ -85,13 +94,15 @@ export function applyCommand(context: CommandContext): Command {
     .addOption(overrideOption())
     .addOption(confirmWithinOption())
     .addOption(waitOption());
-  return addApplyRepoOptions(command).action((options: ApplyOptions, invoked: Command) =>
+  addClusterEditOptions(addApplyRepoOptions(command));
+  return command.action((options: ApplyOptions, invoked: Command) =>
     withSession(context, invoked, (session) => {
       const { file, repo } = options;
       if (options.all === true && options.dryRun !== true) {
         throw new OperatorError("usage", "--all requires --dry-run");
       }
       if (file !== undefined && repo === undefined) return apply(session, { ...options, file });
+      refuseClusterEditOptions(options);
       if (file === undefined && repo !== undefined) return applyRepo(session, { ...options, repo });
       throw new OperatorError(
         "usage",
@@ -121,7 +132,8 @@ async function apply(
   for (const repo of repos) {
     for (const file of await filesOfRepo(repo, environment, warn)) files.push(file);
   }
-  const sources = readSources(files, { layer: options.layer, environment });
+  const manifests = new KubernetesManifests(options.namespace);
+  const sources = readSources(files, { layer: options.layer, environment, manifests });
   const locate: SourceLocator = (file) => sources.origins.get(file);
   const puts = effectivePuts(tree, sources.puts);
   const checkout = options.file.includes("-") ? undefined : await Checkout.of(options.file);
@@ -136,6 +148,10 @@ async function apply(
     ...toChangeOptions(options),
     checkModes: (effect: ModeEffect) => confirmClosed(effect, options.expectClosed),
   };
+  if (manifests.files.size > 0) {
+    const findings = [...unread, ...sources.findings, ...manifests.findings];
+    return previewManifests(session, { manifests, change, findings, locate }, options);
+  }
   if (sources.findings.some((finding) => !finding.warning)) {
     const outcome = await submit(operator, { ...change, dryRun: true });
     const further = outcome.kind === "rejected" ? wireFindings(outcome.findings, locate) : [];
@@ -145,6 +161,7 @@ async function apply(
       ...further.filter((finding) => !FOLLOW_UP_RULES.has(finding.rule)),
     ]);
   }
+  refuseClusterEditOptions(options);
   if (sources.puts.length === 0) {
     showWarnings(session, unread);
     throw new OperatorError("usage", `no documents in ${options.file.join(", ")}`, {
@@ -179,6 +196,41 @@ async function apply(
   const flows = change.dryRun ? await previewConnectionChanges(session, change) : undefined;
   const applied = { tree, sources, puts, restored, committed, warnings, waited, change, flows };
   report(session, applied, options);
+}
+
+/** Input that has Kubernetes objects. `change` holds Ringwall's own documents among them. */
+interface MixedInput {
+  readonly manifests: KubernetesManifests;
+  readonly change: Change;
+  readonly findings: readonly FindingLine[];
+  readonly locate: SourceLocator;
+}
+
+async function previewManifests(
+  session: Session,
+  { manifests, change, findings, locate }: MixedInput,
+  options: ApplyOptions,
+): Promise<void> {
+  const { objects: applied, positions } = manifests;
+  const [file] = manifests.files;
+  if (!change.dryRun) {
+    throw new OperatorError("invalid", `${file} has Kubernetes objects; nothing was written`, {
+      hint: "apply them with `kubectl apply -f`, or add --dry-run to preview them",
+    });
+  }
+  const outcome =
+    change.puts.length > 0 ? await submit(await session.operator(), change) : undefined;
+  const refusals = outcome?.kind === "rejected" ? wireFindings(outcome.findings, locate) : [];
+  // The control plane ran the tests without the edit. The preview runs them with it.
+  const all = [...findings, ...refusals.filter(({ rule }) => rule !== "test-failed")];
+  if (all.some(({ warning }) => !warning)) throw invalidDocumentsError(all);
+  if (applied.length === 0 && change.puts.length === 0) {
+    throw new OperatorError("invalid", `no network policy in ${options.file?.join(", ")}`, {
+      findings: all,
+    });
+  }
+  const input = { applied, deleted: [], change, locate, positions, warnings: all };
+  await previewClusterEdit(session, input, options);
 }
 
 function invalidDocumentsError(findings: readonly FindingLine[]): OperatorError {

@@ -26,8 +26,14 @@ import {
   overrideOption,
   waitOption,
 } from "./options.ts";
+import {
+  addClusterEditOptions,
+  type ClusterEditOptions,
+  previewClusterEdit,
+  refuseClusterEditOptions,
+} from "./preview-cluster-edit.ts";
 
-interface DeleteOptions extends EditOptions {
+interface DeleteOptions extends EditOptions, ClusterEditOptions {
   readonly expectClosed?: number;
 }
 
@@ -36,6 +42,15 @@ const KINDS = new Map(
     isDocumentKind(kind) ? [[type, kind]] : [],
   ),
 );
+
+/** Kubernetes' policy kinds, by the names that kubectl takes. */
+const POLICY_KINDS: ReadonlyMap<string, string> = new Map([
+  ["networkpolicy", "NetworkPolicy"],
+  ["netpol", "NetworkPolicy"],
+  ["clusternetworkpolicy", "ClusterNetworkPolicy"],
+  ["adminnetworkpolicy", "AdminNetworkPolicy"],
+  ["baselineadminnetworkpolicy", "BaselineAdminNetworkPolicy"],
+]);
 
 /** The subcommand that lists each document type, for error hints. */
 const LIST_COMMANDS: Readonly<Record<string, string>> = {
@@ -49,24 +64,54 @@ const LIST_COMMANDS: Readonly<Record<string, string>> = {
 
 /** `ringwall delete`: removes documents from the live tree. */
 export function deleteCommand(context: CommandContext): Command {
-  return new Command()
+  const command = new Command()
     .description(
       "Deletes documents from all layers in one commit. Fails, naming the rule, if a rule " +
         "still uses one of them.\nDelete them from your declared repo too, or the next apply " +
-        "will restore them.",
+        "will restore them.\nFor a Kubernetes policy, --dry-run shows what `kubectl delete` would open and break.",
     )
-    .addArgument(new Argument("<kind>", "document kind").choices([...KINDS.keys()]))
-    .argument("<names...>", "document names; <namespace>/<name> for a traffic route")
+    .addArgument(
+      new Argument("<kind>", "document kind").choices([...KINDS.keys(), ...POLICY_KINDS.keys()]),
+    )
+    .argument(
+      "<names...>",
+      "document names; <namespace>/<name> for a traffic route or NetworkPolicy",
+    )
     .option("-m, --message <text>", "commit message")
     .option("--dry-run", "validate and show what would be deleted")
     .addOption(expectClosedOption())
     .addOption(expectFrozenOption())
     .addOption(authorOption())
     .addOption(overrideOption())
-    .addOption(waitOption())
-    .action((type: string, names: string[], options: DeleteOptions, command: Command) =>
-      withSession(context, command, (session) => remove(session, type, names, options)),
-    );
+    .addOption(waitOption());
+  return addClusterEditOptions(command).action(
+    (type: string, names: string[], options: DeleteOptions) =>
+      withSession(context, command, (session) => {
+        const kind = POLICY_KINDS.get(type);
+        if (kind !== undefined) return previewDeletion(session, kind, names, options);
+        refuseClusterEditOptions(options);
+        return remove(session, type, names, options);
+      }),
+  );
+}
+
+async function previewDeletion(
+  session: Session,
+  kind: string,
+  names: readonly string[],
+  options: DeleteOptions,
+): Promise<void> {
+  if (options.dryRun !== true) {
+    throw new OperatorError("usage", "Ringwall does not delete Kubernetes objects", {
+      hint: "use `kubectl delete`, or add --dry-run to preview the deletion",
+    });
+  }
+  const deleted = names.map((text) => {
+    const [, namespace = options.namespace, name] = /^(?:([^/]+)\/)?([^/]+)$/.exec(text) ?? [];
+    if (name !== undefined) return { kind, metadata: { namespace, name } };
+    throw new OperatorError("usage", `"${text}" is neither <name> nor <namespace>/<name>`);
+  });
+  await previewClusterEdit(session, { applied: [], deleted }, options);
 }
 
 async function remove(

@@ -5,7 +5,6 @@ import {
   computeConnectionEffect,
   computeModeEffect,
   type FlowImpact,
-  isSafe,
   type ModeEffect,
   modeLines,
   NO_EFFECT,
@@ -38,6 +37,7 @@ import type { Out } from "../output/out.ts";
 import { PLAIN } from "../output/paint.ts";
 import { type CommandContext, type Session, withSession, withSnapshot } from "../session.ts";
 import { showWarnings } from "./commit-result.ts";
+import { closesAnything, EXIT_CHECK_FAILED, failOnOption, meetsFailOn } from "./fail-on.ts";
 import { flowWindowOption } from "./flow-window.ts";
 import { estateOption } from "./options.ts";
 import { previewDeniedFlows, requirePassingTests } from "./preview-connections.ts";
@@ -56,9 +56,6 @@ interface PlanCommandOptions extends RepoOptions {
   readonly markdown?: boolean;
   readonly estate?: string;
 }
-
-/** Exit code when `--check` finds a change or drift, or a `--fail-on` condition is met. */
-const EXIT_CHECK_FAILED = 1;
 
 /** `ringwall plan`: previews what applying a declared repo would change. */
 export function planCommand(context: CommandContext): Command {
@@ -85,11 +82,7 @@ export function planCommand(context: CommandContext): Command {
       new Option("--all", "list all connection changes, not only 20").implies({ flows: true }),
     )
     .option("--check", "exit with 1 if there is a change or drift")
-    .addOption(
-      new Option("--fail-on <what...>", "exit with 1 if the plan has one of these effects")
-        .choices(Object.keys(FAIL_ON_CONDITIONS))
-        .implies({ flows: true }),
-    )
+    .addOption(failOnOption().implies({ flows: true }))
     .addOption(
       new Option("--markdown", "print Markdown for a pull request comment").implies({
         flows: true,
@@ -153,29 +146,8 @@ async function planRepo(session: Session, options: PlanCommandOptions): Promise<
   requirePassingTests(session, broken);
   const { hasChanges, drift } = planned.plan;
   const isDifferent = options.check === true && (hasChanges || drift.length > 0);
-  const isFound = (options.failOn ?? []).some(
-    (what) => flows && FAIL_ON_CONDITIONS[what]?.(flows, seen),
-  );
+  const isFound = flows !== undefined && meetsFailOn(options.failOn, flows, seen);
   if (isDifferent || isFound) throw new ExitStatus(EXIT_CHECK_FAILED);
-}
-
-/** The conditions that `--fail-on` accepts, each with its predicate. */
-const FAIL_ON_CONDITIONS: Readonly<
-  Record<string, (flows: ConnectionEffect, seen?: FlowImpact) => boolean>
-> = {
-  opens: (flows) => flows.opens.length > 0 || opensOutbound(flows),
-  "opens-outside": (flows) => flows.opens.some(({ outside }) => outside) || opensOutbound(flows),
-  closes: closesAnything,
-  // Missing flow data counts as a failure: the closed connections may be in use.
-  "closes-seen": (flows, seen) => closesAnything(flows) && !(seen !== undefined && isSafe(seen)),
-};
-
-function opensOutbound({ outbound }: ConnectionEffect): boolean {
-  return outbound !== undefined && outbound.opens.length > 0;
-}
-
-function closesAnything({ closes, outbound }: ConnectionEffect): boolean {
-  return closes.length > 0 || (outbound !== undefined && outbound.closes.length > 0);
 }
 
 /** Returns the observed flows that a plan would deny, or undefined if flow data is unavailable. */

@@ -34,14 +34,24 @@ export async function previewConnectionChanges(
  * Returns the observed flows that a change would deny. Warns and returns undefined if that cannot
  * be determined. Callers must not treat undefined as safe.
  */
-export async function previewDeniedFlows(
+export function previewDeniedFlows(
   session: Session,
   change: Change,
   weakened: readonly string[] = [],
   windowMs?: number,
 ): Promise<FlowImpact | undefined> {
+  return tryFlowCheck(session, async () =>
+    checkFlowImpact(await session.operator(), change, weakened, Date.now(), windowMs),
+  );
+}
+
+/** Runs a check against observed flows. Warns and returns undefined if it fails. */
+export async function tryFlowCheck(
+  session: Session,
+  check: () => Promise<FlowImpact>,
+): Promise<FlowImpact | undefined> {
   try {
-    return await checkFlowImpact(await session.operator(), change, weakened, Date.now(), windowMs);
+    return await check();
   } catch (error) {
     if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
     session.out.warn(`could not check the change against observed flows: ${error.message}`);
@@ -53,7 +63,11 @@ export async function previewDeniedFlows(
  * Throws OperatorError `invalid` if a connection test fails, as `apply` would. Otherwise prints any
  * warnings.
  */
-export function requirePassingTests(session: Session, findings: readonly FindingLine[]): void {
+export function requirePassingTests(
+  session: Session,
+  findings: readonly FindingLine[],
+  hint: string = OVERRIDE_HINT,
+): void {
   const broken = findings.filter(({ warning }) => !warning);
   if (broken.length === 0) {
     if (session.out.json) return;
@@ -62,6 +76,6 @@ export function requirePassingTests(session: Session, findings: readonly Finding
   }
   throw new OperatorError("invalid", `${count(broken.length, "connection test")} would fail`, {
     findings,
-    hint: OVERRIDE_HINT,
+    hint,
   });
 }

@@ -39,6 +39,16 @@ export function readKubernetesFile(file: string, bytes: Uint8Array): unknown {
   return values.length === 1 ? values[0] : { kind: "List", items: values };
 }
 
+/** Reads the values of a JSON or YAML text in the same way. Undefined if the text is invalid. */
+export function readKubernetesValues(text: string): readonly unknown[] | undefined {
+  try {
+    return readJson(text) ?? readYaml("", text);
+  } catch (error) {
+    if (error instanceof OperatorError) return undefined;
+    throw error;
+  }
+}
+
 function hasAnyKey(value: unknown, keys: readonly string[]): boolean {
   return typeof value === "object" && value !== null && keys.some((key) => key in value);
 }

@@ -12,6 +12,7 @@ import { decodeText, toUtf8 } from "@ringwall/text-formats";
 import type { FindingLine } from "../errors.ts";
 import { locateInRepo } from "./file-location.ts";
 import type { InputFile } from "./find-files.ts";
+import type { KubernetesManifests } from "./kubernetes-manifests.ts";
 import { eachDocument, splitDocuments } from "./split-documents.ts";
 
 /** The input file and position that a document was read from. */
@@ -36,6 +37,8 @@ export interface SourceOptions {
   readonly layer: LayerName;
   /** The only environment whose overlay files are accepted. */
   readonly environment: string;
+  /** Takes the Kubernetes objects outside a declared repo. Without it, they are errors. */
+  readonly manifests?: KubernetesManifests;
 }
 
 // A byte order mark is kept, so that the stored bytes are those of the file.
@@ -94,6 +97,7 @@ function readFileInto(input: InputFile, options: SourceOptions, collected: Colle
   }
   const documents = place === undefined ? splitDocuments(text) : [{ text, lineOffset: 0 }];
   for (const document of documents) {
+    if (place === undefined && options.manifests?.take(file, document) === true) continue;
     const tooCostly = documentCostFinding(document.text, file);
     const found: DocumentResult =
       tooCostly === undefined ? readDocument(document.text, file) : { findings: [tooCostly] };

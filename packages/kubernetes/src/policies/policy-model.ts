@@ -37,7 +37,7 @@ export interface ClusterTranslation {
 export class PolicyModel {
   readonly #policies = new Map<string, PolicyObject>();
   readonly #namespaces = new Map<string, Readonly<Record<string, string>>>();
-  readonly #translator = new PolicyTranslator();
+  #translator = new PolicyTranslator();
   readonly #budgets: Budgets;
   #latest: { translation: () => ClusterTranslation; pods: PodDependencies } | undefined;
   /** Belongs to the last `translate`. */
@@ -65,6 +65,24 @@ export class PolicyModel {
 
   hasNamespace(name: string): boolean {
     return this.#namespaces.has(name);
+  }
+
+  namespaceLabels(name: string): Readonly<Record<string, string>> | undefined {
+    return this.#namespaces.get(name);
+  }
+
+  /** Returns the policy with this `PolicyObject.name`. */
+  policy(name: string): PolicyObject | undefined {
+    return this.#policies.get(name);
+  }
+
+  /** Returns a model to try an edit on. It shares the cache, so only the edit is translated. */
+  copy(): PolicyModel {
+    const copy = new PolicyModel(this.#budgets);
+    copy.#translator = this.#translator;
+    for (const [name, policy] of this.#policies) copy.#policies.set(name, policy);
+    for (const [name, labels] of this.#namespaces) copy.#namespaces.set(name, labels);
+    return copy;
   }
 
   /** Adds or replaces a policy or namespace. Other objects are ignored. */

@@ -1,6 +1,6 @@
 /** The stored form of the rulesets that are translated from a Kubernetes cluster's policies. */
 import { hash } from "node:crypto";
-import type { ClusterPolicyIndex, ClusterRuleset } from "@ringwall/wire";
+import type { ClusterPolicyIndex, ClusterRuleset, TranslateEditResponse } from "@ringwall/wire";
 import type { RulesetSpec } from "../model.ts";
 
 /**
@@ -53,6 +53,24 @@ export function readClusterRulesets({ index, rulesets }: StoredClusterPolicies):
   const isDamaged = found.length < index.rulesets.length;
   const damage = isDamaged ? "some are missing from the registry or damaged" : undefined;
   return { rulesets: found, unavailable: index.unavailable || damage };
+}
+
+/** Returns the records as they would be after an edit that the registrar has translated. */
+export function withEditedRulesets(
+  { index, rulesets }: StoredClusterPolicies,
+  edit: Pick<TranslateEditResponse, "rulesets" | "removedRulesets">,
+): StoredClusterPolicies {
+  if (index === undefined) return { index, rulesets };
+  const gone = new Set([
+    ...edit.removedRulesets,
+    ...edit.rulesets.map((each) => decode(each)?.name),
+  ]);
+  const kept = index.rulesets.filter((digest) => !gone.has(decode(rulesets.get(digest))?.name));
+  const added = new Map(edit.rulesets.map((each) => [each.digest, each]));
+  return {
+    index: { ...index, rulesets: [...kept, ...added.keys()] },
+    rulesets: new Map([...rulesets, ...added]),
+  };
 }
 
 /** True if a stored text is the one that its digest names. */

@@ -9,6 +9,7 @@ import {
 import type { RegistrarFlags } from "../options.ts";
 import { LEASE_SLOT, Registrar } from "../registrar.ts";
 import { createClusterClient, defaultConfig } from "../sources/cluster.ts";
+import { answerEditRequests, type EditTranslator } from "../sources/edit-requests.ts";
 import { runKubernetes } from "../sources/kubernetes.ts";
 import type { KeptPods } from "../sources/missing-pods.ts";
 import { answerPodReviews, podReviewer } from "../sources/pod-review.ts";
@@ -39,6 +40,7 @@ export async function runAdapter(
       records: recordStore(bus, "REGISTRY"),
       names: bus.names,
       startupTaint: options.own.startupTaint,
+      servePreviews: (translate: EditTranslator) => answerEditRequests(bus, translate),
       isActive: () => registrar.status?.().slots?.includes(LEASE_SLOT) === true,
       incarnation: () => (registrar instanceof Registrar ? registrar.registryIncarnation : 0),
       budgets: { namespaceMib: options.own.namespaceBudgetMib, nodeMib: options.own.nodeBudgetMib },

@@ -2,11 +2,13 @@ import { setImmediate } from "node:timers/promises";
 import { deferred, EffectFailed } from "@ringwall/actor";
 import type { RecordStore } from "@ringwall/bus";
 import type { Budgets, KubernetesModel } from "@ringwall/kubernetes";
+import { type PolicyEdit, type TranslatedEdit, translateEdit } from "@ringwall/kubernetes/edits";
 import type { ClusterTranslation, PolicyModel } from "@ringwall/kubernetes/policies";
 import { type RulesetSpec, type StoredRuleset, storedRuleset } from "@ringwall/policy";
 import type { Names } from "@ringwall/streams";
 import type { ReportWorkloadRequest } from "@ringwall/wire";
 import type { Cluster } from "./cluster.ts";
+import type { EditTranslator } from "./edit-requests.ts";
 import { pause } from "./pause.ts";
 import { PolicyEvents } from "./policy-events.ts";
 import { type Log, PolicyFeed } from "./policy-feed.ts";
@@ -42,6 +44,8 @@ export interface PolicySyncDeps {
   readonly names: Names;
   readonly log: Log;
   readonly budgets?: Budgets;
+  /** Starts to answer previews of edits, and returns a function that stops it. */
+  readonly servePreviews?: (translate: EditTranslator) => () => void;
   /** Overrides `POD_WAIT_MS`. */
   readonly podWaitMs?: number;
 }
@@ -116,10 +120,11 @@ export class PolicySync {
       }, BATCH_WINDOW_MS);
     };
     const { cluster } = this.#deps;
+    const stopPreviews = this.#deps.servePreviews?.((edit) => this.#preview(edit));
     await Promise.all([
       this.#feed.run(cluster, changed, this.#signal),
       this.#events.run(cluster, this.#signal),
-    ]);
+    ]).finally(stopPreviews);
     clearTimeout(this.#timer);
     this.wake();
   }
@@ -144,6 +149,21 @@ export class PolicySync {
         await this.#recover(error);
       }
     }
+  }
+
+  #preview(edit: PolicyEdit): TranslatedEdit {
+    const { state, model } = this.#feed;
+    const pods = state.kind === "current" ? this.#pods.takePods() : undefined;
+    if (pods === undefined) {
+      const message =
+        state.kind === "current" ? "the registrar is still listing the pods" : state.reason;
+      return { error: { code: "unavailable", message } };
+    }
+    return translateEdit(
+      model,
+      edit,
+      (each) => each.latest ?? each.translate(pods.pods(), RULESETS_MAX),
+    );
   }
 
   async #waitForChange(): Promise<void> {

@@ -1,0 +1,42 @@
+import { type ConnectionEffect, type FlowImpact, isSafe } from "@ringwall/client";
+import { Option } from "commander";
+
+/** Exit code when `--check` finds a change or drift, or a `--fail-on` condition is met. */
+export const EXIT_CHECK_FAILED = 1;
+
+/** The conditions that `--fail-on` accepts, each with its predicate. */
+const FAIL_ON_CONDITIONS: Readonly<
+  Record<string, (flows: ConnectionEffect, seen?: FlowImpact) => boolean>
+> = {
+  opens: (flows) => flows.opens.length > 0 || opensOutbound(flows),
+  "opens-outside": (flows) => flows.opens.some(({ outside }) => outside) || opensOutbound(flows),
+  closes: closesAnything,
+  // Missing flow data counts as a failure: the closed connections may be in use.
+  "closes-seen": (flows, seen) => (seen === undefined ? closesAnything(flows) : !isSafe(seen)),
+};
+
+/** `--fail-on` of the commands that preview a change. */
+export function failOnOption(): Option {
+  return new Option(
+    "--fail-on <what...>",
+    "exit with 1 if the change has one of these effects",
+  ).choices(Object.keys(FAIL_ON_CONDITIONS));
+}
+
+/** True if a change meets one of the conditions that `--fail-on` names. */
+export function meetsFailOn(
+  conditions: readonly string[] | undefined,
+  flows: ConnectionEffect,
+  seen: FlowImpact | undefined,
+): boolean {
+  return (conditions ?? []).some((what) => FAIL_ON_CONDITIONS[what]?.(flows, seen));
+}
+
+function opensOutbound({ outbound }: ConnectionEffect): boolean {
+  return outbound !== undefined && outbound.opens.length > 0;
+}
+
+/** True if a change closes a connection in either direction. */
+export function closesAnything({ closes, outbound }: ConnectionEffect): boolean {
+  return closes.length > 0 || (outbound !== undefined && outbound.closes.length > 0);
+}

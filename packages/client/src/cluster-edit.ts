@@ -1,0 +1,125 @@
+/** Computes the configuration before and after an edit of a Kubernetes cluster's policies. */
+import { matches } from "@ringwall/labels";
+import {
+  clusterHoldReason,
+  followsCluster,
+  isClusterRuleset,
+  type RulesetSpec,
+  type StoredClusterPolicies,
+  withClusterPolicies,
+  withEditedRulesets,
+  workloadRoles,
+} from "@ringwall/policy";
+import type { TranslateEditResponse } from "@ringwall/wire";
+import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
+import type { Change } from "./change.ts";
+import { readClusterPolicies } from "./cluster-policies.ts";
+import { OperatorError } from "./errors.ts";
+import { apiFailure, type Operator } from "./operator.ts";
+
+const VERB = "workload.translate";
+const TIMEOUT_MS = 30_000;
+
+/** A request must fit in one NATS message. */
+const EDIT_BYTES_MAX = 480 * 1024;
+
+/** The Kubernetes objects to apply and to delete. */
+export interface ClusterEdit {
+  readonly applied: readonly unknown[];
+  readonly deleted: readonly unknown[];
+}
+
+/** The two sides of an edit. In both, the pods whose rules it changes are enforced. */
+export interface ClusterEditSides extends BeforeAfter {
+  readonly translation: TranslateEditResponse;
+  /** Ids of those pods that are not really enforced. */
+  readonly unenforced: readonly string[];
+  /** The applied policies that select no pod in the scope of a KubernetesPolicies document. */
+  readonly unmatched: readonly string[];
+}
+
+/** Has the registrar translate an edit, and adds it to a change of the tree. Throws OperatorError. */
+export async function readClusterEdit(
+  operator: Operator,
+  edit: ClusterEdit,
+  change: Pick<Change, "puts" | "removals">,
+): Promise<ClusterEditSides> {
+  const sides = await readBeforeAfter(operator, change, true);
+  if (!followsCluster(sides.after)) {
+    throw new OperatorError("refused", "Ringwall does not follow a cluster's network policies", {
+      hint: "apply a KubernetesPolicies document, or add one to the files of the preview",
+    });
+  }
+  const stored = ignoringUpdate(await readClusterPolicies(operator));
+  const unedited = withClusterPolicies(sides.after, stored);
+  const reason = clusterHoldReason(unedited);
+  if (reason !== undefined) {
+    throw new OperatorError("refused", `the edit cannot be previewed, because ${reason}`);
+  }
+  const translation = await requestTranslation(operator, edit);
+  const after = withClusterPolicies(sides.after, withEditedRulesets(stored, translation));
+  const changed = symmetricDifference(unedited.rulesets, after.rulesets);
+  const roles = workloadRoles(after, sides.workloads);
+  const isEdited = roles.map(({ labels }) => changed.some(({ scope }) => matches(scope, labels)));
+  const isAssumed = roles.map(({ mode }, at) => mode !== "enforced" && isEdited[at]);
+  const selectsPods = (title: string): boolean =>
+    after.rulesets
+      .filter((spec) => spec.description === title && isClusterRuleset(spec))
+      .some(({ scope }) => roles.some(({ labels }) => matches(scope, labels)));
+  return {
+    ...sides,
+    before: withClusterPolicies(sides.before, stored),
+    after,
+    tree: { ...sides.tree, configuration: after },
+    workloads: sides.workloads.map((each, at) =>
+      isAssumed[at] ? { ...each, enforced: true } : each,
+    ),
+    translation,
+    edited: sides.workloads.filter((_, at) => isEdited[at]).map(({ id }) => id),
+    unenforced: sides.workloads.filter((_, at) => isAssumed[at]).map(({ id }) => id),
+    unmatched: [...translation.added, ...translation.replaced].filter(
+      (title) => !selectsPods(title),
+    ),
+  };
+}
+
+/** While pods and rulesets change together, the index lists the rulesets of just before. */
+function ignoringUpdate({ index, rulesets }: StoredClusterPolicies): StoredClusterPolicies {
+  return { index: index?.updating === true ? { ...index, unavailable: "" } : index, rulesets };
+}
+
+/** Compares by identity, which the merge keeps for the rulesets that did not change. */
+function symmetricDifference(a: readonly RulesetSpec[], b: readonly RulesetSpec[]): RulesetSpec[] {
+  const [inA, inB] = [new Set(a), new Set(b)];
+  return [...a, ...b].filter((spec) => inA.has(spec) !== inB.has(spec));
+}
+
+async function requestTranslation(
+  operator: Operator,
+  edit: ClusterEdit,
+): Promise<TranslateEditResponse> {
+  const { length } = new TextEncoder().encode(JSON.stringify([edit.applied, edit.deleted]));
+  if (length > EDIT_BYTES_MAX) {
+    const message = `the edit has ${length} bytes, but the limit of a preview is ${EDIT_BYTES_MAX}`;
+    throw new OperatorError("invalid", message, { hint: "preview fewer policies at once" });
+  }
+  const request = {
+    applied: edit.applied.map((object) => JSON.stringify(object)),
+    deleted: edit.deleted.map((object) => JSON.stringify(object)),
+  };
+  const answer = await operator
+    .call(VERB, request, { timeoutMs: TIMEOUT_MS })
+    .catch(rethrowWithHint);
+  if (answer.error === undefined) return answer;
+  const { code, details } = apiFailure(VERB, answer.error);
+  throw new OperatorError(code, answer.error.message, details);
+}
+
+function rethrowWithHint(error: unknown): never {
+  if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
+  const hint =
+    error.code === "denied"
+      ? "a preview needs the role observer; after an upgrade, run `ringwall keys init` and `keys apply`"
+      : "a preview needs a registrar of this release that watches the cluster: see `ringwall status`";
+  throw new OperatorError(error.code, error.message, { ...error.details, hint });
+}

@@ -1,0 +1,2 @@
+export { type ManifestItem, readManifest } from "./read-manifest.ts";
+export { type PolicyEdit, type TranslatedEdit, translateEdit } from "./translate-edit.ts";

@@ -11,3 +11,4 @@ export {
   parseV4,
 } from "./ip-text.ts";
 export { isCanonicalIpv4, normalizeCidr, packetCidr } from "./normalize-cidr.ts";
+export { PRIVATE_NETWORKS } from "./private-networks.ts";

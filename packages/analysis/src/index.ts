@@ -84,6 +84,7 @@ export { groupFlows } from "./flows/group-flows.ts";
 export { type GroupReadiness, groupReadiness } from "./flows/group-readiness.ts";
 export { missingGuestEvidence } from "./flows/guest-evidence.ts";
 export { closingHeldPods } from "./flows/held-pods.ts";
+export type { OmittedFlow } from "./flows/omitted-flows.ts";
 export { protocolOf, recordedPort, targetText } from "./flows/protocol.ts";
 export { deletedGuests, isRevisionLabel } from "./flows/replicas.ts";
 export { type FlowRule, ruleForFlow } from "./flows/rule-for-flow.ts";
@@ -102,10 +103,18 @@ export {
   type ObservedFlow,
 } from "./flows/stored-day.ts";
 export {
-  type OmittedFlow,
   type RulePairs,
   type Suggestion,
+  type SuggestionRequest,
   suggestRules,
 } from "./flows/suggest-rules.ts";
 export { type UnusedRule, unusedRules } from "./flows/unused-rules.ts";
+export type { PodIdentity } from "./network-policies/applications.ts";
+export type { PodReader } from "./network-policies/remote-resolver.ts";
+export {
+  type NetworkPolicy,
+  type PolicySuggestion,
+  type SkippedWorkload,
+  suggestNetworkPolicies,
+} from "./network-policies/suggest-network-policies.ts";
 export { type ShadowedRule, shadowedRules, shadowFindings } from "./shadowing/shadowed-rules.ts";

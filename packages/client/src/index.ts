@@ -83,6 +83,7 @@ export {
   type FlowQuery,
   listFlowPage,
   listFlows,
+  namespacesSelector,
   OutboundFlowsUnavailableError,
   type RecordedFlows,
 } from "./flows.ts";

@@ -16,5 +16,5 @@ export {
   readNode,
 } from "./workloads/node-report.ts";
 export { isLivePod } from "./workloads/pod.ts";
-export { NAMESPACE_LABEL, SERVICE_ACCOUNT_LABEL } from "./workloads/pod-labels.ts";
+export { NAMESPACE_LABEL, podIdentity, SERVICE_ACCOUNT_LABEL } from "./workloads/pod-labels.ts";
 export { nodeWorkloadId, podWorkloadId } from "./workloads/workload-id.ts";

@@ -5,10 +5,11 @@ import { RecordedConnections } from "../connections/recorded-connections.ts";
 import type { RuleDocuments } from "./denied-by-rule.ts";
 import type { Labelled } from "./fleet-index.ts";
 import { FlowTable, type Span } from "./flow-table.ts";
+import type { OmittedFlow, RulesetLimit } from "./omitted-flows.ts";
 import { protocolOf, recordedPort } from "./protocol.ts";
 import { recordedCaller } from "./source.ts";
 import type { ObservedFlow } from "./stored-day.ts";
-import { type OmittedFlow, type Suggestion, suggestRules } from "./suggest-rules.ts";
+import { type Suggestion, suggestRules } from "./suggest-rules.ts";
 
 /** The input of `ruleForFlow`. */
 export interface FlowRuleRequest {
@@ -31,7 +32,7 @@ export type FlowRule =
       /** Workloads for which the ruleset is the first ordinary one, and ends other traffic. */
       readonly closes: readonly string[];
     }
-  | { readonly kind: "already-allowed" | "not-recorded" | OmittedFlow["reason"] };
+  | { readonly kind: "already-allowed" | "not-recorded" | OmittedFlow<RulesetLimit>["reason"] };
 
 /**
  * Writes the narrowest ruleset by labels that allows one flow at the end that recorded it, whatever

@@ -1,11 +1,11 @@
 import { compareBytes } from "@ringwall/byte-order";
 import { matches, selectorTerms } from "@ringwall/labels";
 import { LIMITS, type RulesetSpec, type SelectorSpec } from "@ringwall/policy";
-import { FlowAnswer, FlowVerdict, protocolName } from "@ringwall/wire";
-import { flowKey, mergeAcrossDays } from "./broken-flows.ts";
+import { protocolName } from "@ringwall/wire";
 import { createDenyTest, type RuleDocuments } from "./denied-by-rule.ts";
 import { FleetIndex, type Labelled, type Labels } from "./fleet-index.ts";
 import type { FlowTable, Span } from "./flow-table.ts";
+import { allowNeededFlows, type OmittedFlow, type RulesetLimit } from "./omitted-flows.ts";
 import { protocolOf, recordedPort } from "./protocol.ts";
 import { deletedGuests, stableLabels } from "./replicas.ts";
 import {
@@ -16,7 +16,7 @@ import {
   type Target,
 } from "./ruleset-draft.ts";
 import { candidatesOf, type Source } from "./source.ts";
-import type { FlowDirection, ObservedFlow } from "./stored-day.ts";
+import type { ObservedFlow } from "./stored-day.ts";
 
 /** The input of `suggestRules`. */
 export interface SuggestionRequest {
@@ -43,20 +43,12 @@ export interface RulePairs {
   readonly seen: number;
 }
 
-/** A flow that got no rule. */
-export interface OmittedFlow {
-  readonly workload: string;
-  readonly direction: FlowDirection;
-  readonly flow: ObservedFlow;
-  readonly reason: "denied" | "ephemeral-port" | "other-protocol" | "no-labels";
-}
-
 /** Rules for the observed flows, and the flows that got none. */
 export interface Suggestion {
   readonly rulesets: readonly RulesetSpec[];
   readonly pairs: readonly RulePairs[];
   /** Always-accept ports are not listed, nor are unanswered flows unless a rule denies them. */
-  readonly omitted: readonly OmittedFlow[];
+  readonly omitted: readonly OmittedFlow<RulesetLimit>[];
 }
 
 /** A possible remote end of a flow, and the peer that matches it. */
@@ -76,7 +68,6 @@ export function suggestRules(request: SuggestionRequest): Suggestion {
   const { table, span, fleet, selector, groupBy } = request;
   const index = new FleetIndex(fleet);
   const callers = new CallerResolver(request, index);
-  const { direction } = table;
   // The next pod of a deleted pod's kind needs the same rules.
   const isRegistered = (id: string) => index.labelsOf(id) !== undefined;
   const recorded = [...fleet, ...deletedGuests(table, isRegistered, span.sinceS)];
@@ -87,39 +78,25 @@ export function suggestRules(request: SuggestionRequest): Suggestion {
   const scopeKeys = groupBy && [...groupBy, ...required.map(({ key }) => key)];
   const drafts = new Map<string, RulesetDraft>();
   const calls = new Map<string, Call[]>();
-  const omitted: OmittedFlow[] = [];
+  const omitted: OmittedFlow<RulesetLimit>[] = [];
   for (const { id, labels } of recorded.filter((each) => isSelected(each, selector))) {
     const scope = pickLabels(labels, scopeKeys);
     const key = JSON.stringify(scope);
     const draft = drafts.get(key) ?? new RulesetDraft(scope);
-    const [allowed, left, denied]: [Call[], ObservedFlow[], ObservedFlow[]] = [[], [], []];
-    const allowedKeys = new Set<string>();
-    for (const flow of table.flowsTo(id, span)) {
-      if (flow.verdict === FlowVerdict.ALWAYS_ACCEPTED) continue;
-      if (isDenied(id, flow)) {
-        denied.push(flow);
-        continue;
-      }
-      if (flow.answer === FlowAnswer.UNANSWERED) continue;
+    const allowed: Call[] = [];
+    const left = allowNeededFlows({ table, span, isDenied }, id, (flow) => {
       const target = targetOf(flow);
-      if (target === undefined || isEmpty(scope) || flow.answer === FlowAnswer.EPHEMERAL) {
-        left.push(flow);
-        continue;
-      }
+      if (target === undefined) return "other-protocol";
+      if (isEmpty(scope)) return "no-labels";
       drafts.set(key, draft);
-      allowedKeys.add(flowKey(flow));
       for (const { source, peer } of callers.resolve(flow.source)) {
         draft.allow(peer, target);
         allowed.push({ source, target });
       }
-    }
+      return undefined;
+    });
     calls.set(id, allowed);
-    for (const flow of mergeAcrossDays(denied)) {
-      omitted.push({ workload: id, direction, flow, reason: "denied" });
-    }
-    for (const flow of mergeAcrossDays(left.filter((each) => !allowedKeys.has(flowKey(each))))) {
-      omitted.push({ workload: id, direction, flow, reason: omissionReason(flow, scope) });
-    }
+    for (const each of left) omitted.push(each);
   }
   return { ...writeRulesets([...drafts.values()], request, index, calls), omitted };
 }
@@ -260,11 +237,6 @@ function targetOf(flow: ObservedFlow): Target | undefined {
   const protocol = protocolOf(flow.protocol);
   if (protocol === undefined) return undefined;
   return { protocol: protocolName(protocol), port: recordedPort(flow.protocol, flow.port) };
-}
-
-function omissionReason(flow: ObservedFlow, scope: Labels): OmittedFlow["reason"] {
-  if (targetOf(flow) === undefined) return "other-protocol";
-  return isEmpty(scope) ? "no-labels" : "ephemeral-port";
 }
 
 function takeName(wanted: string, taken: Set<string>): string {

@@ -6,12 +6,14 @@ import { omittedJson, omittedLines, suggestionLines } from "../output/suggestion
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { readSelector } from "./mode.ts";
 import { sinceOption } from "./options.ts";
+import { suggestPolicies } from "./suggest-policies.ts";
 
 interface SuggestOptions {
   /** Window of observed flows in milliseconds. */
   readonly since: number;
   readonly groupBy?: readonly string[];
   readonly outbound?: boolean;
+  readonly format: "ruleset" | "networkpolicy";
 }
 
 /** `ringwall suggest`. */
@@ -20,10 +22,17 @@ export function suggestCommand(context: CommandContext): Command {
     .description(
       "Writes rulesets that allow the observed flows to these workloads, for you to review and apply. " +
         "Scopes stay within the selector, and peers are as narrow as their labels allow. " +
-        "Closed ports, past ephemeral ports and flows that a deny rule decides get no rule.",
+        "Closed ports, past ephemeral ports and flows that a deny rule decides get no rule.\n" +
+        "With --format networkpolicy, it writes one policy for each application, for `kubectl apply`. " +
+        "Each restricts ingress and egress, or with --outbound only egress, and allows DNS.",
     )
     .argument("<selector>", "the workloads to write rules for, for example 'role=db env=prod'")
     .addOption(sinceOption("7d"))
+    .addOption(
+      new Option("--format <format>", "kind of document to write")
+        .choices(["ruleset", "networkpolicy"])
+        .default("ruleset"),
+    )
     .option("--outbound", "write outbound rules for the flows that these workloads started")
     .addOption(
       new Option(
@@ -45,16 +54,17 @@ function readKeys(text: string): readonly string[] {
 async function suggest(
   session: Session,
   selector: string,
-  { since, groupBy, outbound = false }: SuggestOptions,
+  { since, format, groupBy, outbound = false }: SuggestOptions,
 ): Promise<void> {
   const { out } = session;
   const operator = await session.operator();
   const nowMs = Date.now();
   const sinceMs = nowMs - since;
-  const [{ workloads, configuration }, found] = await Promise.all([
+  const [snapshot, found] = await Promise.all([
     readFleet(operator),
-    listFlows(operator, { selector, sinceMs, outbound }),
+    format === "ruleset" ? listFlows(operator, { selector, sinceMs, outbound }) : undefined,
   ]);
+  const { workloads, configuration } = snapshot;
   const fleet = workloads.map(({ workload: { id, addresses }, labels }) => ({
     id,
     addresses,
@@ -66,16 +76,17 @@ async function suggest(
       hint: "`ringwall get workloads` shows the labels",
     });
   }
-  const table = new FlowTable(outbound ? "outbound" : "inbound");
-  for (const record of found.records) table.put(record);
-  const suggestion = suggestRules({
-    table,
+  const request = {
     fleet,
     configuration,
     selector: readSelector(selector),
     span: { sinceS: Math.floor(sinceMs / 1000), untilS: Math.ceil(nowMs / 1000) },
     ...(groupBy && { groupBy }),
-  });
+  };
+  if (found === undefined) return suggestPolicies(session, snapshot, request, outbound);
+  const table = new FlowTable(outbound ? "outbound" : "inbound");
+  for (const record of found.records) table.put(record);
+  const suggestion = suggestRules({ ...request, table });
   const { rulesets, pairs, omitted } = suggestion;
   for (const line of omittedLines(omitted)) out.note(line);
   if (rulesets.length === 0) {

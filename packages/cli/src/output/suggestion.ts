@@ -1,6 +1,13 @@
-import type { OmittedFlow, Suggestion } from "@ringwall/analysis";
+import type {
+  NetworkPolicy,
+  OmittedFlow,
+  PolicySuggestion,
+  SkippedWorkload,
+  Suggestion,
+} from "@ringwall/analysis";
 import { count, targetJson } from "@ringwall/client";
 import { groupBy, rulesetText } from "@ringwall/policy";
+import { stringify } from "yaml";
 
 /** Maximum number of omitted flows listed for each reason. */
 const OMITTED_SHOWN = 10;
@@ -10,7 +17,23 @@ const HEADINGS: Readonly<Record<OmittedFlow["reason"], string>> = {
   "ephemeral-port": "left out: temporary ports (for passive FTP or RPC, allow the port range)",
   "other-protocol": "left out: the host reported an invalid IP protocol number",
   "no-labels": "left out: the workload has no labels to select it by",
+  "unsupported-protocol": "left out: a NetworkPolicy can name only TCP, UDP and SCTP ports",
+  "unlabelled-pod": "left out: the other pod has no stable label; add one to its template",
+  "pod-address": "left out: the other end is unknown, and an ipBlock for it would admit pods",
 };
+
+const SKIPPED_HEADINGS: Readonly<Record<SkippedWorkload["reason"], string>> = {
+  "not-a-pod": "no policy: a NetworkPolicy cannot select hosts or host-network pods",
+  "no-labels": "no policy: these pods have no stable label; add one to their template",
+  "no-flow-data": "no policy: these pods have no flow data yet",
+  "empty-namespace": "no policy: the namespace of these deleted pods has no pod now",
+};
+
+const AMBIGUOUS_HEADING =
+  "review: several applications had the address, and all of them are allowed";
+
+/** A flow and the workload that recorded it. */
+type ListedFlow = Omit<OmittedFlow, "reason">;
 
 /** Formats suggested rulesets as YAML, with a comment above each rule that says how much the rule opens. */
 export function suggestionLines({ rulesets, pairs }: Suggestion): readonly string[] {
@@ -24,22 +47,70 @@ export function suggestionLines({ rulesets, pairs }: Suggestion): readonly strin
   return text.trimEnd().split("\n");
 }
 
+/** Formats policies for kubectl, which reads YAML 1.1: a label value such as `no` needs quotes. */
+export function networkPolicyLines(policies: readonly NetworkPolicy[]): readonly string[] {
+  const options = { compat: "yaml-1.1", aliasDuplicateObjects: false, lineWidth: 0 };
+  return policies
+    .map((policy) => stringify(policy, options))
+    .join("---\n")
+    .trimEnd()
+    .split("\n");
+}
+
+/** Lists the flows and pods that suggested NetworkPolicies do not cover exactly. */
+export function policyNoteLines({
+  omitted,
+  ambiguous,
+  skipped,
+}: PolicySuggestion): readonly string[] {
+  return [
+    ...omittedLines(omitted),
+    ...section(AMBIGUOUS_HEADING, ambiguous.map(flowText)),
+    ...[...groupBy(skipped, ({ reason }) => reason)].flatMap(([reason, pods]) =>
+      section(
+        SKIPPED_HEADINGS[reason],
+        pods.map(({ workload }) => workload),
+      ),
+    ),
+  ];
+}
+
 /** Lists the flows that got no rule, by reason. */
 export function omittedLines(omitted: readonly OmittedFlow[]): readonly string[] {
-  return [...groupBy(omitted, ({ reason }) => reason)].flatMap(([reason, flows]) => [
-    HEADINGS[reason],
-    ...omittedJson(flows.slice(0, OMITTED_SHOWN)).map(
-      ({ from, to, target, protocol }) => `  ${from} → ${to}  ${protocol ?? target}`,
-    ),
-    ...(flows.length > OMITTED_SHOWN ? [`  and ${flows.length - OMITTED_SHOWN} more`] : []),
-  ]);
+  return [...groupBy(omitted, ({ reason }) => reason)].flatMap(([reason, flows]) =>
+    section(HEADINGS[reason], flows.map(flowText)),
+  );
 }
 
 /** Converts the flows that got no rule to JSON. */
 export function omittedJson(omitted: readonly OmittedFlow[]) {
-  return omitted.map(({ workload, direction, flow: { source, protocol, port }, reason }) => {
-    const remote = source.party.workload || source.cidr;
-    const [from, to] = direction === "inbound" ? [remote, workload] : [workload, remote];
-    return { from, to, ...targetJson(protocol, port), reason };
-  });
+  return distinct(omitted.map((each) => ({ ...flowJson(each), reason: each.reason })));
+}
+
+/** Converts flows to JSON. */
+export function flowsJson(flows: readonly ListedFlow[]) {
+  return distinct(flows.map(flowJson));
+}
+
+function flowJson({ workload, direction, flow: { source, protocol, port } }: ListedFlow) {
+  const remote = source.party.workload || source.cidr;
+  const [from, to] = direction === "inbound" ? [remote, workload] : [workload, remote];
+  return { from, to, ...targetJson(protocol, port) };
+}
+
+function flowText(flow: ListedFlow): string {
+  const { from, to, target, protocol } = flowJson(flow);
+  return `${from} → ${to}  ${protocol ?? target}`;
+}
+
+function section(heading: string, texts: readonly string[]): string[] {
+  const lines = distinct(texts).map((text) => `  ${text}`);
+  if (lines.length === 0) return [];
+  const rest = lines.length - OMITTED_SHOWN;
+  return [heading, ...lines.slice(0, OMITTED_SHOWN), ...(rest > 0 ? [`  and ${rest} more`] : [])];
+}
+
+/** A flow is recorded at both of its ends, and once for each address family. */
+function distinct<Item>(items: readonly Item[]): Item[] {
+  return [...new Map(items.map((item) => [JSON.stringify(item), item])).values()];
 }

@@ -1,29 +1,16 @@
-import { formatIp, maskIp, packetCidr, parseIp } from "@ringwall/addresses";
+import { formatIp, maskIp, PRIVATE_NETWORKS, packetCidr, parseIp } from "@ringwall/addresses";
 import { peerCover } from "@ringwall/nftables";
 import { findOverlap, parseRange } from "../ranges.ts";
 
-/**
- * Ranges whose source addresses every host records individually. Such sources are called "near".
- */
-const PRIVATE = [
-  "10.0.0.0/8",
-  "172.16.0.0/12",
-  "192.168.0.0/16",
-  "100.64.0.0/10",
-  "169.254.0.0/16",
-  "fc00::/7",
-  "fe80::/10",
-];
-
-/** Prefix length, by family, to which all other sources are aggregated. */
+/** Prefix length, by family, to which sources outside the near networks are aggregated. */
 export const AGGREGATE_PREFIX_LENGTH = { 4: 24, 6: 48 } as const;
 
 /**
  * Returns the near networks by family, as disjoint prefixes and addresses: the private ranges plus
- * the CIDRs in `exact`.
+ * the CIDRs in `exact`. Their addresses are recorded individually.
  */
 export function nearNets(exact: readonly string[]) {
-  return disjointNets([...PRIVATE, ...exact]);
+  return disjointNets([...PRIVATE_NETWORKS, ...exact]);
 }
 
 /** Returns the union of CIDRs by family, as the elements of an interval set. */

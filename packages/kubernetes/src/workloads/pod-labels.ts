@@ -73,6 +73,20 @@ export function podLabels(pod: Pod): PodLabels {
   return labels;
 }
 
+/**
+ * Reverses `podLabels`: returns a pod's namespace and own labels, except those that became a digest.
+ * Undefined for a workload that is not on the pod network.
+ */
+export function podIdentity(labels: Labels): { namespace: string; labels: Labels } | undefined {
+  const namespace = labels[NAMESPACE_LABEL];
+  if (namespace === undefined || Object.hasOwn(labels, HOST_NETWORK_LABEL)) return undefined;
+  const empty = mapLabelValue("");
+  const own = Object.entries(labels)
+    .map(([key, value]) => [key, value === empty ? "" : value] as const)
+    .filter(([key, value]) => mapLabelKey(key) === key && !DIGEST_VALUE.test(value));
+  return { namespace, labels: Object.fromEntries(own) };
+}
+
 function computeLabels(pod: Pod): PodLabels {
   const own = Object.entries(pod.labels).sort(([a], [b]) => (a < b ? -1 : 1));
   const isPlain = ([key, value]: [string, string]) =>

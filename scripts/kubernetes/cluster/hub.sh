@@ -51,7 +51,7 @@ run_hub() {
     --client-ca-file "$run/ca.crt" \
     --tls-cert-file "$run/api.crt" --tls-private-key-file "$run/api.key" \
     --kubelet-client-certificate "$run/admin.crt" --kubelet-client-key "$run/admin.key" \
-    --kubelet-preferred-address-types InternalIP \
+    --kubelet-preferred-address-types InternalIP --enable-aggregator-routing \
     --service-account-issuer https://kubernetes.default.svc \
     --service-account-key-file "$run/sa.key" --service-account-signing-key-file "$run/sa.key"
   await "the API server" kubectl get --raw /readyz

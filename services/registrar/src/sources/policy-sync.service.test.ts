@@ -134,6 +134,18 @@ it("stops the rendering of pods while pods and rulesets change together", async 
   ]);
 });
 
+it("lists a new namespace without stopping the rendering of pods", async () => {
+  const { cluster, until, query } = await start(grant);
+  await until(/^0 rulesets/);
+  cluster.put(pod("lab", "early"));
+  cluster.put(pod("shop", "later"));
+  await until(/shop_later/);
+  cluster.put(namespace("lab"));
+  expect(await until(/lab_early/)).not.toContain("updating");
+  const listed = async () => (await query([]))?.index?.namespaces.join();
+  await eventually("the new list", listed, (names) => names === "lab,shop");
+});
+
 it("follows a kind whose definition is installed later, and removes unused rulesets", async () => {
   const { cluster, until, query } = await start(grant);
   await until(/^0 rulesets/);

@@ -2,7 +2,7 @@
 #
 #   ringwall apply -f deploy/kubernetes/node-baseline.yaml
 #
-# Remove the entries that your network plugin does not use. These are inbound rules. If you give
+# Remove the entries that your cluster does not use. These are inbound rules. If you give
 # nodes outbound rules, allow the same traffic there.
 kind: Ruleset
 name: kubernetes-nodes
@@ -45,6 +45,23 @@ rules:
     entries:
       - protocol: tcp
         ports: ["6443"]
+  - name: rke2-supervisor
+    description: RKE2's supervisor API. A node calls it before it joins, so add your nodes' network as a peer.
+    peers:
+      - workloads:
+          kubernetes.io/role/node: ["true"]
+    entries:
+      - protocol: tcp
+        ports: ["9345"]
+  - name: node-local-dns
+    description: NodeLocal DNSCache
+    peers:
+      - workloads: kubernetes.io/namespace=*
+    entries:
+      - protocol: udp
+        ports: ["53"]
+      - protocol: tcp
+        ports: ["53"]
   - name: kubelet
     description: For the API server and metrics-server
     peers:

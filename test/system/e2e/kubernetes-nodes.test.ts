@@ -64,9 +64,20 @@ it("the node baseline keeps the path to NATS open, and commands treat pods as gu
   const enforced = await ringwall(...nodes, "--expect", "2");
   expect(enforced).toContain("set enforced on 2 workloads");
   expect(enforced).not.toContain("NATS");
-  for (const target of ["8472/udp", "4789/udp", "6081/udp", "179/tcp", "ip-4", "10256/tcp"]) {
+  for (const target of [
+    "8472/udp",
+    "4789/udp",
+    "6081/udp",
+    "179/tcp",
+    "ip-4",
+    "10256/tcp",
+    "9345/tcp",
+  ]) {
     expect(await ringwall("explain", "node-2", "node-1", target)).toMatch(/^ALLOWED/);
     expect(await ringwall("explain", "192.0.2.1", "node-1", target)).not.toMatch(/^ALLOWED/);
+  }
+  for (const target of ["53/udp", "53/tcp"]) {
+    expect(await ringwall("explain", "ringwall/nats", "node-1", target)).toMatch(/^ALLOWED/);
   }
 
   const closed = await ringwall("mode", "ringwall/nats", "enforced", "--expect-closed", "1");

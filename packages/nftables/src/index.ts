@@ -45,6 +45,7 @@ export {
   SET_EVALUATED_LABEL,
   SET_SENT_LABEL,
   TO_GUEST,
+  TO_SERVICE,
 } from "./rules/conntrack-labels.ts";
 export {
   DIRECTIONS,
@@ -55,6 +56,7 @@ export {
   HOST_TRAFFIC,
 } from "./rules/guest-hooks.ts";
 export { checkPort, inexpressible } from "./rules/inexpressible.ts";
+export { AFTER_IPVS, deferServiceCalls, FORWARDED_BY_IPVS } from "./rules/ipvs.ts";
 export { L4, PORT_L4 } from "./rules/l4-protocol.ts";
 export { type PeerCover, peerCover } from "./rules/peer-cover.ts";
 export { comparedPortMatches } from "./rules/port-cover.ts";
@@ -66,6 +68,7 @@ export {
   protocolMatch,
 } from "./rules/protocol-match.ts";
 export { DIALLED_PORT } from "./rules/published.ts";
+export { UNTRACKED_DNS_ANSWERS, UNTRACKED_DNS_QUERY } from "./rules/untracked-dns.ts";
 export { findDifferences, matchesModel } from "./table/compare.ts";
 export {
   isJsonObject,

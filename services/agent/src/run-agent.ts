@@ -298,6 +298,7 @@ export class AgentProcess {
       alwaysAccept,
       alwaysSend,
       agent: parts.agent,
+      hasGuests: parts.hasGuests,
       nft: [own.nft],
       exact: parsePrefixes(own.flowExact),
     };

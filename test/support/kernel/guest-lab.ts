@@ -217,48 +217,54 @@ export class GuestLab implements AsyncDisposable {
       await this.#lab.addHost(name, [`${ADDRESSES[name][0]}/24`, `${ADDRESSES[name][1]}/64`]);
     }
     for (const name of GUESTS) await this.#lab.addHost(name, []);
-    const noDad = "echo 0 > /proc/sys/net/ipv6/conf/default/accept_dad";
-    const noRpFilter = "echo 0 | tee /proc/sys/net/ipv4/conf/*/rp_filter";
-    await Promise.all(GUESTS.map((name) => this.sh(name, noDad, noRpFilter)));
-    await this.sh(
-      "node",
-      noDad,
-      noRpFilter,
-      "echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv6/conf/all/forwarding",
-      "echo 1 | tee /proc/sys/net/bridge/bridge-nf-call-ip*tables",
-      "ip link add cni0 up type bridge forward_delay 0 mcast_snooping 0",
-      `ip addr add ${BRIDGE[0]}/24 dev cni0; ip addr add ${BRIDGE[1]}/64 dev cni0`,
-      ...GUESTS.flatMap((name) => [
-        `ip link add ${name} up type veth peer name eth0 netns ${this.netns(name)}`,
-        ...(name.startsWith("bridged")
-          ? [`ip link set ${name} master cni0`, `bridge link set dev ${name} hairpin on`]
-          : [
-              `ip addr add 10.244.0.1/32 dev ${name}; ip addr add fe80::1/64 dev ${name}`,
-              ...ADDRESSES[name].map((address) => `ip route add ${address} dev ${name}`),
-            ]),
-      ]),
-    );
-    await Promise.all(GUESTS.map((name) => this.#configureGuest(name)));
-    const routes = NETWORKS.map(
-      (network, at) => `ip route add ${network} via ${ADDRESSES.node[at]}`,
-    );
-    await this.sh("far", noRpFilter, ...routes);
+    await connectGuests(this);
     await Promise.all(
       ["node" as const, "far" as const, ...GUESTS].map((n) => this.nft(n, OBSERVER)),
     );
   }
+}
 
-  #configureGuest(name: Name): Promise<string> {
-    const [v4, v6] = ADDRESSES[name];
-    const isBridged = name.startsWith("bridged");
-    const [gateway4, gateway6] = isBridged ? BRIDGE : ["10.244.0.1", "fe80::1"];
-    return this.sh(
-      name,
-      "ip link set eth0 up",
-      `ip addr add ${v4}/${isBridged ? 24 : 32} dev eth0`,
-      `ip addr add ${v6}/${isBridged ? 64 : 128} dev eth0`,
-      `ip route add default via ${gateway4} dev eth0 onlink`,
-      `ip -6 route add default via ${gateway6} dev eth0`,
-    );
-  }
+/** The lab's machines, on this kernel or in a virtual machine. */
+export type Machines = Pick<GuestLab, "netns" | "sh" | "nft">;
+
+/** Attaches the guests to the node. The node and `far` must already share a link. */
+export async function connectGuests(lab: Machines): Promise<void> {
+  const noDad = "echo 0 > /proc/sys/net/ipv6/conf/default/accept_dad";
+  const noRpFilter = "echo 0 | tee /proc/sys/net/ipv4/conf/*/rp_filter";
+  await Promise.all(GUESTS.map((name) => lab.sh(name, noDad, noRpFilter)));
+  await lab.sh(
+    "node",
+    noDad,
+    noRpFilter,
+    "echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv6/conf/all/forwarding",
+    "echo 1 | tee /proc/sys/net/bridge/bridge-nf-call-ip*tables",
+    "ip link add cni0 up type bridge forward_delay 0 mcast_snooping 0",
+    `ip addr add ${BRIDGE[0]}/24 dev cni0; ip addr add ${BRIDGE[1]}/64 dev cni0`,
+    ...GUESTS.flatMap((name) => [
+      `ip link add ${name} up type veth peer name eth0 netns ${lab.netns(name)}`,
+      ...(name.startsWith("bridged")
+        ? [`ip link set ${name} master cni0`, `bridge link set dev ${name} hairpin on`]
+        : [
+            `ip addr add 10.244.0.1/32 dev ${name}; ip addr add fe80::1/64 dev ${name}`,
+            ...ADDRESSES[name].map((address) => `ip route add ${address} dev ${name}`),
+          ]),
+    ]),
+  );
+  await Promise.all(GUESTS.map((name) => configureGuest(lab, name)));
+  const routes = NETWORKS.map((network, at) => `ip route add ${network} via ${ADDRESSES.node[at]}`);
+  await lab.sh("far", noRpFilter, ...routes);
+}
+
+function configureGuest(lab: Machines, name: Name): Promise<string> {
+  const [v4, v6] = ADDRESSES[name];
+  const isBridged = name.startsWith("bridged");
+  const [gateway4, gateway6] = isBridged ? BRIDGE : ["10.244.0.1", "fe80::1"];
+  return lab.sh(
+    name,
+    "ip link set eth0 up",
+    `ip addr add ${v4}/${isBridged ? 24 : 32} dev eth0`,
+    `ip addr add ${v6}/${isBridged ? 64 : 128} dev eth0`,
+    `ip route add default via ${gateway4} dev eth0 onlink`,
+    `ip -6 route add default via ${gateway6} dev eth0`,
+  );
 }

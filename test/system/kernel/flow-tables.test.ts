@@ -26,9 +26,9 @@ kernelSuite("the flow table", () => {
   const refusals = () => join(host.directory, "refusals");
 
   /** Opens a table as a newly started agent does. */
-  async function open(kind: (typeof TABLES)[number][0]) {
+  async function open(kind: (typeof TABLES)[number][0], hasGuests = false) {
     const options = {
-      ...{ workload: "host", stateDir: host.directory, alwaysAccept: [] },
+      ...{ workload: "host", stateDir: host.directory, alwaysAccept: [], hasGuests },
       nft: inNetns(host.host.netns, ["sh", "-c", FUSSY_NFT, refusals()]),
       localAddresses: () => addresses,
     };
@@ -77,6 +77,16 @@ kernelSuite("the flow table", () => {
         expect(await host.nft(`list set ${name} near4`)).toContain(prefix);
       }
       expect(await table.hasDrifted()).toBe(false);
+      expect(await host.nft("-n", `list set ${name} ${set}`)).toContain(flow);
+    });
+
+    it("keeps its flows when it gets the rules for a host with guests", async () => {
+      const { reading } = await (await open(kind)).read();
+      await host.nft(`add element ${name} ${set} { ${flow} }`);
+      const kept = { reading: { table: reading.table }, repaired: [] };
+      for (const start of ["upgrade", "restart"]) {
+        expect(await (await open(kind, true)).read(), start).toMatchObject(kept);
+      }
       expect(await host.nft("-n", `list set ${name} ${set}`)).toContain(flow);
     });
 

@@ -6,70 +6,9 @@ import { inNetns, Netlab } from "@ringwall/devenv";
 import { planUpdate, regularChain, type Table, TableDriver } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { compileTable } from "../../../packages/agent/src/guests/table/compile-table.ts";
-import { compileRuleset } from "../../../packages/agent/src/nftables/compile.ts";
-import { GUEST_FLOW_LAYOUT } from "../../../packages/flow-recorder/src/guests/guest-layout.ts";
-import { INBOUND_LAYOUT } from "../../../packages/flow-recorder/src/tables/inbound-layout.ts";
-import { outboundTableLayout } from "../../../packages/flow-recorder/src/tables/outbound-layout.ts";
-import { buildTable } from "../../../packages/flow-recorder/src/tables/recording-layout.ts";
-import { tableOf } from "../../support/kernel/guest-lab.ts";
-import { withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { runIn } from "../../support/kernel/packet-probes.ts";
-import { enforced } from "../../support/kernel/policies.ts";
+import { LAYOUTS } from "../../support/kernel/table-layouts.ts";
 import { kernelSuite } from "./kernel-suite.ts";
-
-interface Layout {
-  readonly name: string;
-  /** Builds the table, with `peers` in some of its address sets. */
-  build(peers: string[]): Table;
-  /** A dynamic set and an element that fits it. */
-  readonly dynamic?: readonly [set: string, element: string];
-}
-
-const allowing = (from: string[]) => enforced([{ to: "tcp 80", from }]);
-const ordered = (peers: string[]) =>
-  withOrdered(allowing(peers), [
-    ["in", "admin", "pass", "tcp/22", ["10.8.0.0/16"]],
-    ["in", "admin", "deny", "udp/53", peers],
-    ["out", "ordinary", "deny", "tcp/25", peers],
-  ]);
-
-const LAYOUTS: readonly Layout[] = [
-  {
-    name: "a host",
-    build: (peers) => compileRuleset(allowing(peers), {}),
-    dynamic: ["denied4_ports", "10.0.0.1 . 6 . 81"],
-  },
-  {
-    name: "a host with ordered rules",
-    build: (peers) => compileRuleset(ordered(peers), {}),
-    dynamic: ["denied_out4_ports", "10.0.0.1 . 6 . 25"],
-  },
-  {
-    name: "guests",
-    build: (peers) => {
-      const source = tableOf({ routed1: ordered(peers), routed2: "closed" });
-      const compiled = compileTable(source, { uplinks: [], guestBridges: [] });
-      if (!compiled.ok) throw new Error([...compiled.refused.values()].join());
-      return compiled.table;
-    },
-  },
-  {
-    name: "inbound flows",
-    build: (peers) => buildTable(INBOUND_LAYOUT, peers, []),
-    dynamic: ["near4_ports", "10.0.0.1 . 6 . 81"],
-  },
-  {
-    name: "outbound flows",
-    build: (peers) => buildTable(outboundTableLayout(["udp dport 53"]), peers, []),
-    dynamic: ["near4_ports", "10.0.0.1 . 6 . 81"],
-  },
-  {
-    name: "guests' flows",
-    build: (peers) => buildTable(GUEST_FLOW_LAYOUT, [], peers),
-    dynamic: ["inbound4_near", "10.0.0.2 . 10.0.0.1 . 6 . 81"],
-  },
-];
 
 const [STAYS, LEAVES, JOINS] = ["198.51.100.1", "198.51.100.3", "198.51.100.5"];
 const NO_DRIFT = { repaired: 0, detail: "" };

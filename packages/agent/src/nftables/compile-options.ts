@@ -8,7 +8,7 @@ export interface CompileOptions {
   readonly alwaysSend?: readonly AlwaysAccept[];
   /** The agent's own connections, which outbound rules never deny. Default: none. */
   readonly agent?: AgentTraffic;
-  /** True if the agent enforces guests. Outbound rules then never deny traffic to them. */
+  /** True if the agent enforces guests. The policy then leaves traffic to them and through Services alone. */
   readonly hasGuests?: boolean;
   /** Log rate limit for packets that no rule allows, per second. Default: 1. 0 disables logging. */
   readonly logPerSecond?: number;

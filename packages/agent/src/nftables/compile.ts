@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { type Chain, fullScript } from "@ringwall/nftables";
+import { type Chain, type DynamicSet, fullScript } from "@ringwall/nftables";
 import { bodyDigest, type Canonical, canonical } from "@ringwall/rendered";
 import {
   EnforcementMode,
@@ -10,6 +10,7 @@ import {
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 import type { CompileOptions } from "./compile-options.ts";
+import { DNS_CLIENT_SETS } from "./dns-clients.ts";
 import { INBOUND_FLOW_SETS, inputChains } from "./input-chains.ts";
 import { OUTBOUND_FLOW_SETS, outputChains } from "./output-chains.ts";
 import { policyRules } from "./policy-rules.ts";
@@ -53,7 +54,7 @@ export function compileRuleset(
     body: bodyDigest(policy),
     hasOrderedSets: true,
     addressSets: [...compiled.addressSets, ...routes.addressSets],
-    dynamicSets: layout.hasOutbound ? ALL_FLOW_SETS : INBOUND_FLOW_SETS,
+    dynamicSets: dynamicSets(layout, options),
     chains: [...compiled.chains, ...fixedChains(policy.mode, layout, options), ...routes.chains],
     hasDenyOrPass: layout.hasDenyOrPass,
     rules: compiled.rules,
@@ -71,6 +72,14 @@ export function compileNftables(
   options: CompileOptions,
 ): string {
   return fullScript(compileRuleset(policy, options));
+}
+
+function dynamicSets(
+  { hasOutbound }: Layout,
+  { hasGuests }: CompileOptions,
+): readonly DynamicSet[] {
+  if (!hasOutbound) return INBOUND_FLOW_SETS;
+  return hasGuests ? [...ALL_FLOW_SETS, ...DNS_CLIENT_SETS] : ALL_FLOW_SETS;
 }
 
 /** Returns the chains around the policy's rules. They depend only on the arguments. */

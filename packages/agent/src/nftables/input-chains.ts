@@ -3,10 +3,12 @@
 import {
   ADDRESSED_CHAIN,
   ADDRESSED_HERE,
+  AFTER_IPVS,
   baselineRules,
   type Chain,
   DIALLED_PORT,
   type DynamicSet,
+  deferServiceCalls,
   dialledAlwaysAcceptRules,
   EVALUATED_CONNECTION_RULES,
   FAMILIES,
@@ -45,7 +47,7 @@ export const INBOUND_FLOW_SETS: readonly DynamicSet[] = [
  * last rule of the input chain, where every release looks for it.
  */
 export function inputChains(mode: EnforcementMode, options: CompileOptions): readonly Chain[] {
-  const { alwaysAccept = [], logPerSecond } = options;
+  const { alwaysAccept = [], hasGuests, logPerSecond } = options;
   const log = logRules("not allowed", logPerSecond);
   const last = modeRule(mode, MODE_COMMENTS, SET_EVALUATED_LABEL);
   const denial = [
@@ -59,26 +61,27 @@ export function inputChains(mode: EnforcementMode, options: CompileOptions): rea
   const dialledRules = [...dialledAlwaysAccept, jump(PATHS.published.rules)];
   const redirected = `${REDIRECTED_HERE} jump ${REDIRECTED_CHAIN} comment "redirected"`;
   const [loopback = "", ...baseline] = baselineRules(alwaysAccept);
+  const input: Chain = {
+    name: INPUT_CHAIN,
+    hook: "type filter hook input priority filter; policy accept;",
+    rules: [
+      loopback,
+      ...FAMILIES.map(
+        (family) =>
+          `ct state established ${family} saddr . meta l4proto . th sport . th dport @${CUT_SETS[family]} counter drop comment "cut off"`,
+      ),
+      ...baseline,
+      redirected,
+      jump(PATHS.input.rules),
+      ...denial,
+    ],
+  };
   return [
     regularChain(PATHS.input.denied, denial),
     regularChain(PATHS.published.denied, publishedDenial),
     // Tiers match the dialled port themselves, and always-accept ports must precede their denials.
     regularChain(REDIRECTED_CHAIN, dialledAlwaysAccept),
-    {
-      name: INPUT_CHAIN,
-      hook: "type filter hook input priority filter; policy accept;",
-      rules: [
-        loopback,
-        ...FAMILIES.map(
-          (family) =>
-            `ct state established ${family} saddr . meta l4proto . th sport . th dport @${CUT_SETS[family]} counter drop comment "cut off"`,
-        ),
-        ...baseline,
-        redirected,
-        jump(PATHS.input.rules),
-        ...denial,
-      ],
-    },
+    ...(hasGuests ? deferServiceCalls(input, AFTER_IPVS) : [input]),
     ADDRESSED_CHAIN,
     regularChain("published", [...EVALUATED_CONNECTION_RULES, ...dialledRules, ...publishedDenial]),
     forwardChain(),

@@ -11,6 +11,7 @@ import {
 import type { EnforcementMode } from "@ringwall/wire";
 import type { CompileOptions } from "./compile-options.ts";
 import { declareDeniedSets, logRules, modeRule, recordRules } from "./denial-rules.ts";
+import { DNS_ANSWER_RULES, DNS_QUERY_CHAIN } from "./dns-clients.ts";
 import { OUTBOUND_DENIED_SETS, OUTBOUND_MODE_COMMENTS, PATHS } from "./ruleset.ts";
 
 /** The sets of denied outbound flows. */
@@ -33,12 +34,14 @@ export function outputChains(mode: EnforcementMode, options: CompileOptions): re
       ],
     },
     agentChain(agent),
+    ...(hasGuests ? [DNS_QUERY_CHAIN] : []),
     {
       name: "output",
       // After route translation, the rejection of unrouted addresses and flow recording.
       hook: "type filter hook output priority filter + 10; policy accept;",
       rules: [
         ...outboundBaselineRules(alwaysSend, alwaysAccept, hasGuests),
+        ...(hasGuests ? DNS_ANSWER_RULES : []),
         `jump ${PATHS.output.rules} comment "rules"`,
       ],
     },

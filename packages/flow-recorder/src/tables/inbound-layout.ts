@@ -1,8 +1,10 @@
 import {
   ADDRESSED_CHAIN,
   ADDRESSED_HERE,
+  AFTER_IPVS,
   type Chain,
   DIALLED_PORT,
+  deferServiceCalls,
   ESSENTIAL_TRAFFIC,
   L4,
   REDIRECTED_HERE,
@@ -13,6 +15,7 @@ import {
   COUNT_LOST,
   dynamicSet,
   EXPIRING,
+  extendLayout,
   FAMILIES,
   FLOW_SET_SIZE,
   type LayoutSet,
@@ -182,3 +185,11 @@ export const INBOUND_LAYOUT: RecordingLayout = {
   optional: regularChain(SOCKET_CHAIN, SOCKET_RULES),
   upgradesFrom: [{ hash: "72830455", rules: 66, hooks: 4 }],
 };
+
+/** The layout on a host with guests. A call to a Service counts only if it ends at the host. */
+export const INBOUND_LAYOUT_WITH_GUESTS: RecordingLayout = extendLayout(
+  INBOUND_LAYOUT,
+  INBOUND_LAYOUT.chains.flatMap((chain) =>
+    chain.name === "input" ? deferServiceCalls(chain, AFTER_IPVS - 1) : chain,
+  ),
+);

@@ -1,7 +1,7 @@
 import type { LiveTable } from "@ringwall/nftables";
 import { L4, readFlows } from "@ringwall/nftables";
 import type { OpenFlow } from "../journal/flow-journal.ts";
-import { INBOUND_LAYOUT } from "./inbound-layout.ts";
+import { INBOUND_LAYOUT, INBOUND_LAYOUT_WITH_GUESTS } from "./inbound-layout.ts";
 import { balancedUdpPorts, FIRST_EPHEMERAL_PORT, listeningPorts } from "./listening-ports.ts";
 import {
   type FlowKey,
@@ -16,7 +16,7 @@ import { createSourceAggregator } from "./source-aggregation.ts";
 /** Creates and reads the kernel's table of inbound flows, and lists open connections. */
 export class KernelFlowTable extends RecordingTable {
   constructor(options: KernelFlowTableOptions) {
-    super(options, INBOUND_LAYOUT);
+    super(options, options.hasGuests ? INBOUND_LAYOUT_WITH_GUESTS : INBOUND_LAYOUT);
   }
 
   /**

@@ -40,7 +40,7 @@ export class OutboundFlowTable extends RecordingTable {
       ...alwaysSend.flatMap(exemptionMatches).sort(),
       ...(agent === undefined ? [] : agentTrafficMatches(agent)),
     ];
-    super(options, outboundTableLayout(exempt));
+    super(options, outboundTableLayout(exempt, options.hasGuests));
     this.#alwaysSend = alwaysSend;
     this.#agent = agent;
   }

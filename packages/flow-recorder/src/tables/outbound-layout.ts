@@ -1,9 +1,15 @@
-import { type Chain, regularChain } from "@ringwall/nftables";
+import {
+  type Chain,
+  FORWARDED_BY_IPVS,
+  regularChain,
+  UNTRACKED_DNS_ANSWERS,
+} from "@ringwall/nftables";
 import {
   baseChain,
   COUNT_LOST,
   dynamicSet,
   EXPIRING,
+  extendLayout,
   FAMILIES,
   type Family,
   FLOW_SET_SIZE,
@@ -78,11 +84,18 @@ export function destinationSets({ id, bits, length, mask }: Family): {
  * Returns the layout of the table. `exempt` has the nft matches of traffic that no policy can deny,
  * which is not recorded. They are part of the hash, so changing them causes a gap in the flow data.
  */
-export function outboundTableLayout(exempt: readonly string[]): RecordingLayout {
-  return recordingLayout(OUTBOUND_FLOW_TABLE, FAMILIES.flatMap(declareSets), [
+export function outboundTableLayout(exempt: readonly string[], hasGuests = false): RecordingLayout {
+  const chains = (skipped: readonly string[]) => [
     ...FAMILIES.flatMap((family) => [...flowChains(family), ...answerChain(family)]),
-    ...hookChains(exempt),
-  ]);
+    ...hookChains(skipped),
+  ];
+  const layout = recordingLayout(
+    OUTBOUND_FLOW_TABLE,
+    FAMILIES.flatMap(declareSets),
+    chains(exempt),
+  );
+  if (!hasGuests) return layout;
+  return extendLayout(layout, chains([...exempt, FORWARDED_BY_IPVS, UNTRACKED_DNS_ANSWERS.udp]));
 }
 
 function declareSets(family: Family): LayoutSet[] {

@@ -93,6 +93,19 @@ export function recordingLayout(
   return { name, sets, chains, hash: createHash("sha256").update(text).digest("hex").slice(0, 8) };
 }
 
+/** Returns `base` with other chains. A live table of `base` is upgraded in place, and keeps its flows. */
+export function extendLayout(base: RecordingLayout, chains: readonly Chain[]): RecordingLayout {
+  const { name, sets, hash, optional, upgradesFrom = [] } = base;
+  const required = base.chains.flatMap(({ rules }) => rules).length;
+  const hooks = base.chains.filter(({ hook }) => hook !== "").length;
+  const counts = optional ? [required, required + optional.rules.length] : [required];
+  return {
+    ...base,
+    ...recordingLayout(name, sets, chains),
+    upgradesFrom: [...upgradesFrom, ...counts.map((rules) => ({ hash, rules, hooks }))],
+  };
+}
+
 /** Returns a layout's table. `exact` is recorded individually, and `guests` are the guests' prefixes. */
 export function buildTable(
   { name, sets, chains }: RecordingLayout,
@@ -138,9 +151,11 @@ export function hashOf(live: LiveTable): string | undefined {
 
 /** True for an intact table of a released layout, whose rules can be replaced in place. */
 export function isUpgradable({ upgradesFrom = [] }: RecordingLayout, live: LiveTable): boolean {
-  const released = upgradesFrom.find(({ hash }) => hash === hashOf(live));
+  const released = upgradesFrom.find(
+    ({ hash, rules }) => hash === hashOf(live) && rules === live.rules.length,
+  );
   const hooks = [...live.chains.values()].filter(Boolean).length;
-  return !live.isDormant && released?.rules === live.rules.length && released.hooks === hooks;
+  return !live.isDormant && released?.hooks === hooks;
 }
 
 export function dynamicSet(name: string, body: string): LayoutSet {

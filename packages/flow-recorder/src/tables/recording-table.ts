@@ -47,6 +47,8 @@ export interface KernelFlowTableOptions {
    * Reads a file under /proc in the host's network namespace. Default: this process's namespace.
    */
   readonly readProc?: ReadProc;
+  /** True if the agent enforces guests. Calls that IPVS forwards are then not the host's flows. */
+  readonly hasGuests?: boolean;
 }
 
 export interface ReadResult<Reading> {

@@ -3,6 +3,7 @@ import type { Chain } from "../table/table.ts";
 import { type AlwaysAccept, DNS, trafficOf } from "./always-accept.ts";
 import { EVALUATED_CONNECTION_RULES, SENT_CONNECTION_RULES, TO_GUEST } from "./conntrack-labels.ts";
 import { checkPort, inexpressible } from "./inexpressible.ts";
+import { FORWARDED_BY_IPVS } from "./ipvs.ts";
 import { formatPortRange } from "./port-cover.ts";
 import { dialledProtocolMatches, FAMILIES, joinRule, protocolMatch } from "./protocol-match.ts";
 
@@ -113,7 +114,7 @@ export function outboundBaselineRules(
     send("ct state established,related ct direction reply", "established"),
     ...SENT_CONNECTION_RULES,
     send("fib daddr type local", "loopback"),
-    ...(hasGuests ? [send(TO_GUEST.match, "guests")] : []),
+    ...(hasGuests ? [send(TO_GUEST.match, "guests"), send(FORWARDED_BY_IPVS, "IPVS")] : []),
     ...ESSENTIAL_OUTBOUND.map(({ match, why }) => send(match, why)),
     ...alwaysAccept.flatMap(answerMatches).map((match) => send(match, "always accept")),
     ...alwaysSend.flatMap(exemptionMatches).map((match) => send(match, "always send")),

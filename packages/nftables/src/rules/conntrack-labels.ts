@@ -6,6 +6,7 @@
  * - `sent`: the outbound rules evaluated the connection when it began.
  * - `fromGuest`, `intoGuest`: a guest's outbound or inbound rules evaluated it when it began.
  * - `toOwnGuest`: this host opened the connection to one of its guests.
+ * - `toService`: the connection dialled a local address that belongs to a Service (see ipvs.ts).
  */
 const LABELS = {
   evaluated: 127,
@@ -14,6 +15,7 @@ const LABELS = {
   fromGuest: 124,
   intoGuest: 123,
   toOwnGuest: 122,
+  toService: 121,
 } as const;
 
 /** A conntrack label, as an nft match and as the statement that sets it. */
@@ -31,6 +33,9 @@ export const GUEST_LABELS = { outbound: label(LABELS.fromGuest), inbound: label(
 
 /** The label of a connection from this host to one of its guests. The guests' table sets it. */
 export const TO_GUEST = label(LABELS.toOwnGuest);
+
+/** The label of a call to a Service that IPVS serves. The guests' table sets it. */
+export const TO_SERVICE = label(LABELS.toService);
 
 /** Matches a connection whose destination before NAT was this host. */
 export const ADDRESSED_HERE = `ct label ${LABELS.addressed}`;

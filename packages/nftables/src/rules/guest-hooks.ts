@@ -17,6 +17,8 @@ export const GUEST_HOOKS = {
   /** After destination NAT and IPVS, and before source NAT (100). */
   outbound: { hook: "postrouting", priority: 90 },
   inbound: { hook: "postrouting", priority: 95 },
+  /** Before the host's own inbound rules and flow recording. */
+  services: { hook: "input", priority: -50 },
   /** After IPVS (99), which takes packets for a virtual address out of this hook. */
   to_host: { hook: "input", priority: 101 },
   /** After destination NAT (-100), and before the host's own outbound rules and flow recording. */

@@ -30,7 +30,7 @@ export interface CompiledTable extends Table {
 }
 
 /** What compilation needs to know about the host. */
-export interface TableOptions extends Pick<Perimeter, "uplinks" | "guestBridges"> {
+export interface TableOptions extends Pick<Perimeter, "uplinks" | "guestBridges" | "ipvs"> {
   /** Log rate limit for denied packets, per second. Default: 1. 0 disables logging. */
   readonly logPerSecond?: number | undefined;
 }

@@ -13,6 +13,8 @@ import {
   inexpressible,
   regularChain,
   TO_GUEST,
+  TO_SERVICE,
+  UNTRACKED_DNS_ANSWERS,
 } from "@ringwall/nftables";
 import { EnforcementMode } from "@ringwall/wire";
 import { logRules, modeRule } from "../../nftables/denial-rules.ts";
@@ -29,10 +31,15 @@ export interface Perimeter {
   readonly guestBridges: readonly string[];
   /** Interfaces with a default route. */
   readonly uplinks: readonly string[];
+  /** Present if kube-proxy uses IPVS. Every other local address then belongs to a Service. */
+  readonly ipvs?: { readonly ownAddresses: readonly string[] } | undefined;
 }
 
 /** The field that holds the guest's own address. */
 const GUEST_FIELD = { outbound: "saddr", inbound: "daddr" } as const;
+
+/** `HOST_TRAFFIC` misses the segments that no process owns, such as a reset or the last ACK. */
+const HOST_DNS_SEGMENT = `${UNTRACKED_DNS_ANSWERS.tcp} fib saddr type local`;
 
 const MODE_NAMES = new Map<EnforcementMode, string>([
   [EnforcementMode.ENFORCED, "enforced"],
@@ -60,7 +67,7 @@ export function bodyPrologue(direction: Direction): string[] {
   return [...connectionRules(GUEST_LABELS[direction], "established"), jumpToExempt(direction)];
 }
 
-/** Returns all fixed chains, each before the chains that refer to it. Their names never vary. */
+/** Returns all fixed chains, each before the chains that refer to it. */
 export function fixedChains(perimeter: Perimeter, logPerSecond: number | undefined): Chain[] {
   return [
     regularChain("unfiltered", ['accept comment "no policy yet"']),
@@ -75,6 +82,7 @@ export function fixedChains(perimeter: Perimeter, logPerSecond: number | undefin
       regularChain(`unbound_${direction}`, unboundRules(direction, perimeter)),
       baseChain(direction, dispatchRules(direction)),
     ]),
+    ...(perimeter.ipvs ? [baseChain("services", serviceRules(perimeter.ipvs.ownAddresses))] : []),
     baseChain("to_host", dispatchRules("outbound")),
     baseChain("from_host", fromHostRules(perimeter)),
     regularChain("link_local", [
@@ -108,7 +116,10 @@ function dispatchRules(direction: Direction): string[] {
 
 function exemptRules(direction: Direction): string[] {
   // The host's own addresses can lie in a guest network: that of a bridge or of a tunnel.
-  const ofHost = direction === "outbound" ? ["fib saddr type local"] : ['oif "lo"', HOST_TRAFFIC];
+  const ofHost =
+    direction === "outbound"
+      ? ["fib saddr type local"]
+      : ['oif "lo"', HOST_TRAFFIC, HOST_DNS_SEGMENT];
   return [
     ...ofHost.map((match) => `${match} accept comment "the host itself"`),
     ...FAMILIES.map(
@@ -143,6 +154,19 @@ function unboundRules(direction: Direction, perimeter: Perimeter): string[] {
   return matches.map(
     (match) => `${match} goto ${waitingChain(direction, "closed")} comment "unbound guest"`,
   );
+}
+
+/** Labels calls to Services. A node port is dialled at one of `ownAddresses`, so it gets no label. */
+function serviceRules(ownAddresses: readonly string[]): string[] {
+  return [
+    'ct direction reply accept comment "reply"',
+    `${TO_SERVICE.match} accept comment "labelled"`,
+    'ct status dnat accept comment "redirected"',
+    ...ownAddresses.map((own) => `${familyOf(own)} daddr ${own} accept comment "the host itself"`),
+    // Covers an address that the agent has not seen yet, such as a floating one.
+    'fib daddr . iif type local accept comment "the host itself"',
+    `ct state new,established fib daddr type local ${TO_SERVICE.set} comment "to a Service"`,
+  ];
 }
 
 function fromHostRules(perimeter: Perimeter): string[] {

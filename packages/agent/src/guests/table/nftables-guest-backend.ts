@@ -30,6 +30,7 @@ import {
   readLinks,
   readLocalFile,
 } from "./host-links.ts";
+import { type ListInterfaces, readIpvsHost } from "./ipvs-host.ts";
 
 export interface NftablesGuestBackendOptions {
   /** The agent's state directory. Temporary scripts go into a directory below it. */
@@ -42,6 +43,8 @@ export interface NftablesGuestBackendOptions {
   readonly logPerSecond?: number;
   /** Reads /proc and /sys. Default: those of this process's network namespace. */
   readonly readHostFile?: ReadHostFile;
+  /** Lists the host's addresses. Default: those of this process's network namespace. */
+  readonly listInterfaces?: ListInterfaces;
 }
 
 /** A body that nft rejects. */
@@ -143,7 +146,7 @@ export class NftablesGuestBackend implements GuestBackend {
     const table = this.#table;
     if (table === undefined) return { repaired: 0, detail: "" };
     const report = await this.#driver.repair(table);
-    // Follow new uplinks and bridges. If there are none, this changes nothing.
+    // Follow new uplinks, bridges and addresses. If there are none, this changes nothing.
     await this.#install(table.source, await this.#tableOptions(table.source));
     await this.#connections?.retry();
     return report;
@@ -168,7 +171,8 @@ export class NftablesGuestBackend implements GuestBackend {
     const links = isEnforcing(source)
       ? await readLinks(this.#read, closedNetworks(source))
       : NO_LINKS;
-    return { ...links, logPerSecond: this.#options.logPerSecond };
+    const ipvs = await readIpvsHost(this.#read, this.#options.listInterfaces);
+    return { ...links, ipvs, logPerSecond: this.#options.logPerSecond };
   }
 
   async #inheritConnections(): Promise<FormerConnections> {

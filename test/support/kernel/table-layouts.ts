@@ -1,0 +1,118 @@
+/** Every kind of table that the agent loads. */
+import type { Table } from "@ringwall/nftables";
+import {
+  compileTable,
+  type TableOptions,
+} from "../../../packages/agent/src/guests/table/compile-table.ts";
+import { compileRuleset } from "../../../packages/agent/src/nftables/compile.ts";
+import { GUEST_FLOW_LAYOUT } from "../../../packages/flow-recorder/src/guests/guest-layout.ts";
+import {
+  INBOUND_LAYOUT,
+  INBOUND_LAYOUT_WITH_GUESTS,
+} from "../../../packages/flow-recorder/src/tables/inbound-layout.ts";
+import { outboundTableLayout } from "../../../packages/flow-recorder/src/tables/outbound-layout.ts";
+import {
+  buildTable,
+  withChain,
+} from "../../../packages/flow-recorder/src/tables/recording-layout.ts";
+import { ADDRESSES, type GuestRules, tableOf } from "./guest-lab.ts";
+import { withOrdered } from "./ordered-policies.ts";
+import { enforced, type RouteText } from "./policies.ts";
+
+interface Layout {
+  readonly name: string;
+  /** Builds the table, with `peers` in some of its address sets. */
+  build(peers: string[]): Table;
+  /** A dynamic set and an element that fits it. */
+  readonly dynamic?: readonly [set: string, element: string];
+}
+
+const allowing = (from: string[]) => enforced([{ to: "tcp 80", from }]);
+const ordered = (peers: string[]) =>
+  withOrdered(allowing(peers), [
+    ["in", "admin", "pass", "tcp/22", ["10.8.0.0/16"]],
+    ["in", "admin", "deny", "udp/53", peers],
+    ["out", "ordinary", "deny", "tcp/25", peers],
+  ]);
+
+const ROUTE: RouteText = {
+  outbound: "shop/database",
+  v4: "240.0.0.1",
+  v6: "fd5e:956f:5b7e::1",
+  splits: [1, 2].map((n) => ({
+    key: `version=v${n}`,
+    weight: 50,
+    endpoints: [`tcp/10.1.0.${n}:5432@5432`, `udp/[fd01::${n}]:53@53`],
+  })),
+};
+
+const ON_IPVS_NODE: TableOptions = {
+  uplinks: ["eth0"],
+  guestBridges: ["cni0"],
+  ipvs: { ownAddresses: ADDRESSES.node },
+};
+
+/** Compiles a table of guests. */
+export function guestTable(guests: GuestRules, options: TableOptions): Table {
+  const compiled = compileTable(tableOf(guests), options);
+  if (!compiled.ok) throw new Error([...compiled.refused.values()].join());
+  return compiled.table;
+}
+
+export const LAYOUTS: readonly Layout[] = [
+  {
+    name: "a host",
+    build: (peers) => compileRuleset(allowing(peers), {}),
+    dynamic: ["denied4_ports", "10.0.0.1 . 6 . 81"],
+  },
+  {
+    name: "a host with ordered rules",
+    build: (peers) => compileRuleset(ordered(peers), {}),
+    dynamic: ["denied_out4_ports", "10.0.0.1 . 6 . 25"],
+  },
+  {
+    name: "a host with routes",
+    build: (peers) => compileRuleset(enforced([{ to: "tcp 80", from: peers }], [ROUTE]), {}),
+  },
+  {
+    name: "a host with guests",
+    build: (peers) =>
+      compileRuleset(ordered(peers), {
+        hasGuests: true,
+        alwaysAccept: [{ protocol: "tcp", port: 22 }],
+        agent: { uid: 990, ports: [4222] },
+      }),
+    dynamic: ["dns_clients4", "10.0.0.1 . 10.0.0.2"],
+  },
+  {
+    name: "guests",
+    build: (peers) => guestTable({ routed1: ordered(peers), routed2: "closed" }, ON_IPVS_NODE),
+  },
+  {
+    name: "inbound flows",
+    build: (peers) => buildTable(INBOUND_LAYOUT, peers, []),
+    dynamic: ["near4_ports", "10.0.0.1 . 6 . 81"],
+  },
+  {
+    name: "outbound flows",
+    build: (peers) => buildTable(outboundTableLayout(["udp dport 53"]), peers, []),
+    dynamic: ["near4_ports", "10.0.0.1 . 6 . 81"],
+  },
+  {
+    name: "inbound flows with guests and socket lookups",
+    build: (peers) => {
+      const { optional } = INBOUND_LAYOUT_WITH_GUESTS;
+      const table = buildTable(INBOUND_LAYOUT_WITH_GUESTS, peers, []);
+      return optional ? withChain(table, optional) : table;
+    },
+  },
+  {
+    name: "outbound flows with guests",
+    build: (peers) => buildTable(outboundTableLayout([], true), peers, []),
+  },
+  {
+    name: "guests' flows",
+    build: (peers) => buildTable(GUEST_FLOW_LAYOUT, [], peers),
+    dynamic: ["inbound4_near", "10.0.0.2 . 10.0.0.1 . 6 . 81"],
+  },
+];

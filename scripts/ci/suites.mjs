@@ -144,6 +144,22 @@ export const SUITES = [
     timeoutMinutes: 20,
   },
   {
+    name: "qemu",
+    description: "every table layout and IPVS on Debian's kernels 5.10, 6.1 and 6.12",
+    command: "vitest run --config test/system/qemu/vitest.config.ts",
+    only: "full",
+    packages: [
+      ...NETWORK_TOOLS,
+      "qemu-system-x86",
+      "busybox",
+      "cpio",
+      "ipvsadm",
+      "kmod",
+      "xz-utils",
+    ],
+    timeoutMinutes: 20,
+  },
+  {
     name: "faults",
     description: "real packets while each part fails (root)",
     command: "node test/resilience/faults/run.ts",

@@ -1,0 +1,38 @@
+/** Runs the same cases on the kernel of each Debian release. Each kernel boots once. */
+import { afterAll, beforeAll, describe, expect } from "vitest";
+import type { Machines } from "../../support/kernel/guest-lab.ts";
+import { nodeLocalDnsCases } from "../../support/kernel/node-local-dns-cases.ts";
+import { ipvsCases } from "./cases/ipvs.ts";
+import { layoutCases } from "./cases/layouts.ts";
+import { openVirtualLab } from "./machine/virtual-lab.ts";
+import { VirtualMachine } from "./machine/virtual-machine.ts";
+
+const KERNELS = [
+  ["5.10", "bullseye"],
+  ["6.1", "bookworm"],
+  ["6.12", "trixie"],
+] as const;
+
+/** Each of these gets a node with routed and bridged guests of its own. */
+const LAB_CASES = { IPVS: ipvsCases, NodeLocal: nodeLocalDnsCases };
+
+describe.each(KERNELS)("Linux %s of %s", (version, release) => {
+  let vm: VirtualMachine;
+
+  beforeAll(async () => {
+    vm = await VirtualMachine.boot(release);
+    expect(await vm.sh("uname -r | cut -d. -f1,2")).toBe(`${version}\n`);
+  });
+
+  afterAll(() => vm?.[Symbol.asyncDispose]());
+
+  describe("layouts", () => layoutCases(() => vm));
+
+  describe.each(Object.entries(LAB_CASES))("%s", (name, cases) => {
+    let lab: Machines;
+    beforeAll(async () => {
+      lab = await openVirtualLab(vm, name);
+    });
+    cases(() => lab);
+  });
+});

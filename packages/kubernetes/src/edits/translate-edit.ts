@@ -1,6 +1,5 @@
-import { isDeepStrictEqual } from "node:util";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { storedRuleset } from "@ringwall/policy";
+import { type RulesetSpec, storedRuleset } from "@ringwall/policy";
 import type { TranslateEditResponseSchema } from "@ringwall/wire";
 import type { ClusterTranslation, PolicyModel } from "../policies/policy-model.ts";
 import { type PolicyObject, type PolicyProblem, readCluster } from "../policies/read-cluster.ts";
@@ -42,9 +41,7 @@ export function translateEdit(
   const old = new Map(before.rulesets.map((spec) => [spec.name, spec]));
   const kept = new Set(after.rulesets.map(({ name }) => name));
   return {
-    rulesets: after.rulesets
-      .filter((spec) => !isDeepStrictEqual(spec, old.get(spec.name)))
-      .map(storedRuleset),
+    rulesets: after.rulesets.filter((spec) => !isSame(spec, old.get(spec.name))).map(storedRuleset),
     removedRulesets: [...old.keys()].filter((name) => !kept.has(name)),
     added: policies.filter(({ name }) => model.policy(name) === undefined).map(titleOf),
     replaced: policies.filter(({ name }) => model.policy(name) !== undefined).map(titleOf),
@@ -58,6 +55,10 @@ export function translateEdit(
       ...problemsOfEdit(before, after, new Set(policies.map(titleOf))),
     ],
   };
+}
+
+function isSame(a: RulesetSpec, b: RulesetSpec | undefined): boolean {
+  return a === b || JSON.stringify(a) === JSON.stringify(b);
 }
 
 /** Returns the problems of the edited policies, and those that the edit causes for others. */

@@ -80,6 +80,7 @@ export class PolicyModel {
   copy(): PolicyModel {
     const copy = new PolicyModel(this.#budgets);
     copy.#translator = this.#translator;
+    copy.#tracker = this.#tracker;
     for (const [name, policy] of this.#policies) copy.#policies.set(name, policy);
     for (const [name, labels] of this.#namespaces) copy.#namespaces.set(name, labels);
     return copy;

@@ -163,6 +163,9 @@ importers:
       '@bufbuild/protobuf':
         specifier: 2.17.0
         version: 2.17.0
+      '@kubernetes/client-node':
+        specifier: 2.0.1
+        version: 2.0.1(bare-buffer@3.7.3)
       '@ringwall/agent':
         specifier: workspace:*
         version: link:../agent

@@ -1,5 +1,17 @@
 # Generated from deploy/helm/ringwall by `pnpm generate manifests`. Do not edit.
 ---
+# GKE admits this priority class only in a namespace that has a quota for it.
+apiVersion: v1
+kind: ResourceQuota
+metadata:
+  name: agent
+  namespace: ringwall
+spec:
+  hard: { pods: 1M }
+  scopeSelector:
+    matchExpressions:
+      - { scopeName: PriorityClass, operator: In, values: [system-node-critical] }
+---
 # One agent on each node. It runs in the node's network, so it starts without pod networking or DNS.
 apiVersion: apps/v1
 kind: DaemonSet
@@ -20,13 +32,12 @@ spec:
     spec:
       serviceAccountName: agent
       automountServiceAccountToken: false
-      hostNetwork: true
-      # Only the first join resolves a name.
       dnsPolicy: ClusterFirstWithHostNet
+      terminationGracePeriodSeconds: 15
+      hostNetwork: true
       priorityClassName: system-node-critical
       tolerations:
         - { operator: Exists }
-      terminationGracePeriodSeconds: 15
       securityContext:
         seccompProfile: { type: RuntimeDefault }
       containers:

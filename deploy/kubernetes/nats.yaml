@@ -67,6 +67,7 @@ metadata:
   namespace: "ringwall"
 spec:
   type: ClusterIP
+  ipFamilyPolicy: PreferDualStack
   selector: { app.kubernetes.io/name: nats }
   ports:
     - name: client

@@ -40,6 +40,7 @@ spec:
           args: ["registrar"]
           env:
             - { name: RINGWALL_ENVIRONMENT, value: "prod" }
+            - { name: RINGWALL_HTTP_HOST, value: "::" }
             - { name: RINGWALL_KEYS, value: "/etc/ringwall/keys" }
             - { name: RINGWALL_KUBERNETES, value: "on" }
             - { name: RINGWALL_NATS_MONITOR_URL, value: "http://nats-0.nats-peers:8222" }
@@ -123,6 +124,7 @@ spec:
             - { name: GLIBC_TUNABLES, value: "glibc.malloc.hugetlb=1" }
             - { name: NODE_OPTIONS, value: "--max-semi-space-size=4" }
             - { name: RINGWALL_ENVIRONMENT, value: "prod" }
+            - { name: RINGWALL_HTTP_HOST, value: "::" }
             - { name: RINGWALL_KEYS, value: "/etc/ringwall/keys" }
             - { name: RINGWALL_NATS_MONITOR_URL, value: "http://nats-0.nats-peers:8222" }
             - { name: RINGWALL_NATS_URL, value: "$(NATS_PORT)" }
@@ -199,6 +201,7 @@ spec:
           args: ["version-keeper"]
           env:
             - { name: RINGWALL_ENVIRONMENT, value: "prod" }
+            - { name: RINGWALL_HTTP_HOST, value: "::" }
             - { name: RINGWALL_KEYS, value: "/etc/ringwall/keys" }
             - { name: RINGWALL_NATS_MONITOR_URL, value: "http://nats-0.nats-peers:8222" }
             - { name: RINGWALL_NATS_URL, value: "$(NATS_PORT)" }
@@ -275,6 +278,7 @@ spec:
           args: ["agent-gateway"]
           env:
             - { name: RINGWALL_ENVIRONMENT, value: "prod" }
+            - { name: RINGWALL_HTTP_HOST, value: "::" }
             - { name: RINGWALL_KEYS, value: "/etc/ringwall/keys" }
             - { name: RINGWALL_NATS_MONITOR_URL, value: "http://nats-0.nats-peers:8222" }
             - { name: RINGWALL_NATS_URL, value: "$(NATS_PORT)" }
@@ -352,6 +356,7 @@ spec:
           env:
             - { name: NODE_OPTIONS, value: "--max-semi-space-size=16" }
             - { name: RINGWALL_ENVIRONMENT, value: "prod" }
+            - { name: RINGWALL_HTTP_HOST, value: "::" }
             - { name: RINGWALL_KEYS, value: "/etc/ringwall/keys" }
             - { name: RINGWALL_NATS_MONITOR_URL, value: "http://nats-0.nats-peers:8222" }
             - { name: RINGWALL_NATS_URL, value: "$(NATS_PORT)" }

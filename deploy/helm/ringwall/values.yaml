@@ -6,6 +6,20 @@ profile: small
 # The name of this control plane's environment.
 environment: prod
 
+setup:
+  # Run a Job that creates the keys and the join token, and follows the cluster's NetworkPolicies.
+  # If false, you create them: see docs/kubernetes-install.md.
+  enabled: false
+  # The mode of all pods in a new installation: visibility, simulation or enforced.
+  # An upgrade never changes the mode.
+  initialMode: simulation
+
+uninstall:
+  # Whether `helm uninstall` removes Ringwall's rules and state from the nodes. auto: if setup.enabled.
+  removeRules: auto
+  # How long it waits for the nodes. Keep this below helm's --timeout.
+  timeoutSeconds: 120
+
 image:
   # Build deploy/Dockerfile, and push the image to a registry that your nodes can reach.
   repository: ringwall
@@ -24,6 +38,7 @@ startupTaint: ""
 
 nats:
   image: nats:2.14.6
+  # The size of each server's volume. The store may use 80% of it, and flows take up to 2 GiB.
   storage: 10Gi
   # Use NodePort or LoadBalancer if hosts outside the cluster join.
   serviceType: ClusterIP
@@ -72,6 +87,10 @@ agent:
   alwaysAccept: [tcp/22, tcp/10250, tcp/6443, tcp/2379, tcp/2380]
   # The port of /livez, /readyz and /metrics, on each node's loopback address.
   httpPort: 18088
+  # For a system class, the chart adds the ResourceQuota that GKE requires. "" sets no class.
+  priorityClassName: system-node-critical
+  # On nodes that enforce SELinux, set { type: spc_t }, so that the agent may use its host paths.
+  seLinuxOptions: {}
   # More variables: see docs/reference/configuration.md.
   env: {}
   nodeSelector: {}
@@ -102,7 +121,7 @@ console:
   observerGroups: []
   sessionLifetime: 8h
   serviceType: ClusterIP
-  # More variables. On an IPv6 cluster, set RINGWALL_CONSOLE_LISTEN to "[::]:8080".
+  # More variables.
   env: {}
   resources:
     requests: { cpu: 20m, memory: 128Mi }

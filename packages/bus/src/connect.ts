@@ -45,6 +45,8 @@ export interface BusOptions extends TransportSettings {
    * fix them while the process keeps retrying.
    */
   readonly endIfDenied?: boolean;
+  /** Reconnect only to `url`, not to the addresses that the servers announce; default false. */
+  readonly ignoreClusterUpdates?: boolean;
   readonly log?: BusLog;
   /** Aborts the connection attempts. */
   readonly signal?: AbortSignal;
@@ -273,6 +275,7 @@ function connectionOptions(
     },
     tls: tlsSettings(user.login.authority, hosts, options.clientCertificate),
     inboxPrefix,
+    ignoreClusterUpdates: options.ignoreClusterUpdates === true,
     maxReconnectAttempts: -1,
     reconnectTimeWait: 100,
     reconnectJitter: 400,

@@ -53,7 +53,9 @@ export async function startHealth(
       send(404, "not found; use /livez, /readyz or /metrics\n");
     }
   });
-  await once(server.listen(port, host), "listening").catch((error: NodeJS.ErrnoException) => {
+  // Without a host, Node listens on "::", or on "0.0.0.0" if the kernel has no IPv6.
+  server.listen(port, host === "::" ? undefined : host);
+  await once(server, "listening").catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "EADDRINUSE") throw error;
     throw new BusError("port-in-use", `${host}:${port} is in use; choose another --http-port`);
   });

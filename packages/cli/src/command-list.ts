@@ -174,6 +174,11 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
       load: async () => (await import("./commands/agent.ts")).agentCommand,
     },
     {
+      name: "kubernetes",
+      summary: "connect to a control plane that the Helm chart installed",
+      load: async () => (await import("./commands/kubernetes.ts")).kubernetesCommand,
+    },
+    {
       name: "token",
       description: "Manages join tokens, which let hosts join the fleet.",
       load: async () => (await import("./commands/token.ts")).tokenCommand,

@@ -5,7 +5,8 @@ import { systemCode } from "@ringwall/installation";
 
 /** Starts listening and returns the actual port. Throws OperatorError `usage` if it cannot. */
 export async function listen(server: Server, host: string, port: number): Promise<number> {
-  server.listen(port, host);
+  // Without a host, Node listens on "::", or on "0.0.0.0" if the kernel has no IPv6.
+  server.listen(port, host === "::" ? undefined : host);
   try {
     await once(server, "listening");
   } catch (error) {

@@ -8,8 +8,13 @@ export const SERVER_DIRECTORY = "/etc/ringwall-server";
 
 const SYSTEM_KEYS = join(SERVER_DIRECTORY, "keys");
 
+/** Returns the directory of this user's Ringwall settings. */
+export function userDirectory(): string {
+  return join(process.env.XDG_CONFIG_HOME || join(homedir(), ".config"), "ringwall");
+}
+
 function userLink(): string {
-  return join(process.env.XDG_CONFIG_HOME || join(homedir(), ".config"), "ringwall", "keys");
+  return join(userDirectory(), "keys");
 }
 
 /** Returns the keys directory that `ringwall server init` wrote for this user or this machine. */

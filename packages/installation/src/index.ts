@@ -1,5 +1,10 @@
 export { withCompileCache } from "./compile-cache.ts";
-export { findDefaultKeys, SERVER_DIRECTORY, setDefaultKeys } from "./default-keys.ts";
+export {
+  findDefaultKeys,
+  SERVER_DIRECTORY,
+  setDefaultKeys,
+  userDirectory,
+} from "./default-keys.ts";
 export {
   SetupError,
   type SetupErrorCode,

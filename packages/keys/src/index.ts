@@ -36,7 +36,14 @@ export {
   writeKeys,
 } from "./folders.ts";
 export { formatJoinToken, type JoinToken, parseJoinToken } from "./join-token.ts";
-export { kubernetesSecrets } from "./kubernetes.ts";
+export {
+  folderSecret,
+  keysSecretName,
+  kubernetesSecrets,
+  SECRET_FOLDERS,
+  type SecretData,
+  writeSecretFolder,
+} from "./kubernetes.ts";
 export {
   AUTHORITY_FILE,
   credentialsFile,

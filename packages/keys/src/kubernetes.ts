@@ -1,9 +1,12 @@
 import { createHmac, X509Certificate } from "node:crypto";
-import { readdir, readFile } from "node:fs/promises";
-import { join } from "node:path";
+import { mkdir, readdir, readFile } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { writeLogin } from "./context.ts";
 import { ROOT_FOLDER, SERVER_FOLDER, SERVICE_NAMES } from "./folders.ts";
+import { credentialsFile, keysIn } from "./login.ts";
 import type { Root } from "./root.ts";
 import { readRouteHosts, writeRouteCertificate } from "./route-certificate.ts";
+import { writeSecret } from "./secret-file.ts";
 
 /** The names under which the servers of the Helm chart reach each other. */
 const ROUTE_HOSTS = ["nats-0.nats-peers", "nats-1.nats-peers", "nats-2.nats-peers"];
@@ -11,12 +14,18 @@ const ROUTE_HOSTS = ["nats-0.nats-peers", "nats-1.nats-peers", "nats-2.nats-peer
 const MOUNTED: ReadonlySet<string> = new Set([SERVER_FOLDER, ...SERVICE_NAMES]);
 const DAY_MS = 86_400_000;
 
+/** The folders that the chart's setup keeps as Secrets, in the order in which it creates them. */
+export const SECRET_FOLDERS: readonly string[] = [ROOT_FOLDER, ...MOUNTED, "admin"];
+
+/** The files of a Secret by name, in base64. */
+export type SecretData = Readonly<Record<string, string>>;
+
 /** A Kubernetes Secret manifest. */
 interface Secret {
   readonly apiVersion: "v1";
   readonly kind: "Secret";
   readonly metadata: { readonly name: string; readonly labels?: Readonly<Record<string, string>> };
-  readonly data: Readonly<Record<string, string>>;
+  readonly data: SecretData;
 }
 
 /**
@@ -37,23 +46,48 @@ export async function kubernetesSecrets(
   const folders = entries.filter((entry) => entry.isDirectory() && entry.name !== ROOT_FOLDER);
   const items = await Promise.all(
     folders.map(async ({ name }): Promise<Secret> => {
-      const files = await readdir(join(directory, name));
-      const data = await Promise.all(
-        files.map(async (file) => [file, await readFile(join(directory, name, file), "base64")]),
-      );
+      const secret = await folderSecret(directory, name);
       const more = name === SERVER_FOLDER ? { "route-password": routePassword(root) } : {};
-      return {
-        apiVersion: "v1",
-        kind: "Secret",
-        metadata: {
-          name: `ringwall-keys-${name}`,
-          labels: { "app.kubernetes.io/component": MOUNTED.has(name) ? "control-plane" : "client" },
-        },
-        data: { ...Object.fromEntries(data), ...more },
-      };
+      return { ...secret, data: { ...secret.data, ...more } };
     }),
   );
   return { apiVersion: "v1", kind: "List", items };
+}
+
+/** Returns the name of the Secret that holds a keys folder. */
+export function keysSecretName(folder: string): string {
+  return `ringwall-keys-${folder}`;
+}
+
+/** Returns one folder of a keys directory as a Secret. */
+export async function folderSecret(directory: string, name: string): Promise<Secret> {
+  const files = await readdir(join(directory, name));
+  const data = await Promise.all(
+    files.map(async (file) => [file, await readFile(join(directory, name, file), "base64")]),
+  );
+  return {
+    apiVersion: "v1",
+    kind: "Secret",
+    metadata: {
+      name: keysSecretName(name),
+      labels: { "app.kubernetes.io/component": MOUNTED.has(name) ? "control-plane" : "client" },
+    },
+    data: Object.fromEntries(data),
+  };
+}
+
+/** Writes a Secret's files to a folder. A client's context gets `url` and the folder's own paths. */
+export async function writeSecretFolder(
+  folder: string,
+  data: SecretData,
+  url: string,
+): Promise<void> {
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  for (const [file, text] of Object.entries(data)) {
+    await writeSecret(join(folder, basename(file)), Buffer.from(text, "base64").toString());
+  }
+  const isClient = basename(credentialsFile(folder, "control")) in data;
+  if (isClient) await writeLogin(folder, "control", keysIn(folder, "control")(), url);
 }
 
 /** The new certificate expires together with the server's, and is renewed with it. */

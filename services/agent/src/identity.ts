@@ -88,7 +88,10 @@ export class Identity {
 
   async #readJoinToken(): Promise<JoinToken> {
     const given = this.#environment.RINGWALL_JOIN ?? "";
-    return parseJoinToken(given.startsWith("/") ? await readFile(given, "utf8") : given);
+    const token = parseJoinToken(given.startsWith("/") ? await readFile(given, "utf8") : given);
+    // A node joins by the Service's address, because the cluster's DNS may be waiting for the node.
+    const address = this.#environment.RINGWALL_POD_TOKEN && this.#flags.natsUrl;
+    return address ? { ...token, url: address } : token;
   }
 
   /**

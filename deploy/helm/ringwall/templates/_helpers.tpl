@@ -1,3 +1,8 @@
+{{/*
+`helm upgrade --reuse-values` ignores this chart's values.yaml. The templates therefore repeat the
+default of every value that an earlier chart lacks.
+*/}}
+
 {{/* The services of a control plane, separated by spaces. */}}
 {{- define "ringwall.services" -}}
 registrar renderer version-keeper agent-gateway flow-keeper
@@ -26,7 +31,30 @@ nodeSelector: {{- toYaml . | nindent 2 }}
 {{- with $tolerations }}
 tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- with .root.Values.image.pullSecrets }}
+{{- include "ringwall.pullSecrets" .root }}
+{{- end }}
+
+{{/* Pod fields of the agent, and of the pod that removes its rules. */}}
+{{- define "ringwall.nodePod" -}}
+hostNetwork: true
+{{- with include "ringwall.priorityClass" . }}
+priorityClassName: {{ . }}
+{{- end }}
+tolerations:
+  - { operator: Exists }
+{{- with .Values.agent.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+securityContext:
+  seccompProfile: { type: RuntimeDefault }
+  {{- with .Values.agent.seLinuxOptions }}
+  seLinuxOptions: {{- toYaml . | nindent 4 }}
+  {{- end }}
+{{- include "ringwall.pullSecrets" . }}
+{{- end }}
+
+{{- define "ringwall.pullSecrets" }}
+{{- with .Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
   - { name: {{ quote . }} }
@@ -59,4 +87,53 @@ $(NATS_PORT)
     {{- end }}
     resources:
       requests: { storage: {{ .size }} }
+{{- end }}
+
+{{/* 80% of a volume's size. The rest is for Raft logs and compaction. NATS's units are binary. */}}
+{{- define "ringwall.storeLimit" -}}
+{{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- $number := regexFind "^[0-9.]+([eE][0-9]+)?" . }}
+{{- $megabytes := divf (mulf $number (get $units (trimPrefix $number .)) 0.8) 1048576 | int64 }}
+{{- if lt $megabytes 1 }}
+{{- fail (printf "nats.storage is %q; write a size such as 10Gi" .) }}
+{{- end }}
+{{- if mod $megabytes 1024 }}{{ $megabytes }}MB{{ else }}{{ div $megabytes 1024 }}GB{{ end }}
+{{- end }}
+
+{{- define "ringwall.priorityClass" -}}
+{{ dig "priorityClassName" "system-node-critical" .Values.agent }}
+{{- end }}
+
+{{- define "ringwall.priorityQuota" }}
+{{- $class := include "ringwall.priorityClass" .root }}
+{{- if hasPrefix "system-" $class }}
+---
+# GKE admits this priority class only in a namespace that has a quota for it.
+apiVersion: v1
+kind: ResourceQuota
+metadata: {{- toYaml .metadata | nindent 2 }}
+spec:
+  hard: { pods: 1M }
+  scopeSelector:
+    matchExpressions:
+      - { scopeName: PriorityClass, operator: In, values: [{{ $class }}] }
+{{- end }}
+{{- end }}
+
+{{/* "true" if `helm uninstall` removes the nodes' rules, else empty. */}}
+{{- define "ringwall.removesRules" -}}
+{{- $value := (.Values.uninstall).removeRules }}
+{{- if ternary $value (.Values.setup).enabled (kindIs "bool" $value) }}true{{ end }}
+{{- end }}
+
+{{/* Container fields of a Job that runs the CLI. */}}
+{{- define "ringwall.jobContainer" -}}
+{{ include "ringwall.image" . }}
+resources:
+  requests: { cpu: 20m, memory: 128Mi }
+  limits: { memory: 512Mi }
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: ["ALL"] }
 {{- end }}

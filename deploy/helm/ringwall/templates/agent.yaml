@@ -31,24 +31,9 @@ spec:
     spec:
       serviceAccountName: agent
       automountServiceAccountToken: false
-      hostNetwork: true
-      # Only the first join resolves a name.
       dnsPolicy: ClusterFirstWithHostNet
-      priorityClassName: system-node-critical
-      tolerations:
-        - { operator: Exists }
-      {{- with $agent.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - { name: {{ quote . }} }
-        {{- end }}
-      {{- end }}
       terminationGracePeriodSeconds: 15
-      securityContext:
-        seccompProfile: { type: RuntimeDefault }
+      {{- include "ringwall.nodePod" . | nindent 6 }}
       containers:
         - name: agent
           {{- include "ringwall.image" . | nindent 10 }}
@@ -98,3 +83,4 @@ spec:
         - name: nri
           hostPath: { path: {{ quote $agent.nriDirectory }}, type: DirectoryOrCreate }
         {{- end }}
+{{- include "ringwall.priorityQuota" (dict "root" . "metadata" (dict "name" "agent" "namespace" .Release.Namespace)) }}

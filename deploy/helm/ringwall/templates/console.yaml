@@ -11,7 +11,7 @@
 {{- $env := dict
   "RINGWALL_CONTEXT" "/etc/ringwall/keys/console"
   "RINGWALL_NATS_URL" (include "ringwall.natsUrl" .)
-  "RINGWALL_CONSOLE_LISTEN" "0.0.0.0:8080"
+  "RINGWALL_CONSOLE_LISTEN" "[::]:8080"
   "RINGWALL_CONSOLE_PUBLIC_URL" (required "set console.publicUrl" $console.publicUrl)
   "RINGWALL_CONSOLE_TLS_TERMINATION" $console.tls.termination
   "RINGWALL_CONSOLE_OIDC_ISSUER" (required "set console.oidc.issuer" $console.oidc.issuer)
@@ -93,6 +93,7 @@ metadata:
   namespace: {{ quote $.Release.Namespace }}
 spec:
   type: {{ $console.serviceType }}
+  ipFamilyPolicy: PreferDualStack
   selector: { app.kubernetes.io/name: console }
   ports:
     - { name: {{ lower $scheme }}, port: {{ ternary 443 80 $hasCertificate }}, targetPort: web }

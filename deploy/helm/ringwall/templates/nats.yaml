@@ -1,6 +1,7 @@
 {{- $isHa := eq .Values.profile "ha" }}
 {{- $replicas := ternary 3 1 $isHa }}
 {{- $config := .Files.Get (printf "files/nats-%s.conf" .Values.profile) }}
+{{- $config = regexReplaceAll "max_file_store: .*" $config (print "max_file_store: " (include "ringwall.storeLimit" .Values.nats.storage)) }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace "nats" }}
 {{- if and .spec.replicas (ne (gt (int .spec.replicas) 1) $isHa) }}
 {{- fail (printf "this installation has %v NATS server(s), so it cannot use the profile %s; keep its profile, or install a new one" .spec.replicas $.Values.profile) }}
@@ -21,6 +22,7 @@ metadata:
   namespace: {{ quote $.Release.Namespace }}
 spec:
   type: {{ .Values.nats.serviceType }}
+  ipFamilyPolicy: PreferDualStack
   selector: { app.kubernetes.io/name: nats }
   ports:
     - name: client

@@ -13,6 +13,7 @@
   "RINGWALL_KEYS" "/etc/ringwall/keys"
   "RINGWALL_NATS_URL" (include "ringwall.natsUrl" $)
   "RINGWALL_NATS_MONITOR_URL" "http://nats-0.nats-peers:8222"
+  "RINGWALL_HTTP_HOST" "::"
   "RINGWALL_ENVIRONMENT" $.Values.environment
   "RINGWALL_REPLICAS" (ternary "3" "1" $isHa) }}
 {{- if $isRegistrar }}

@@ -3,6 +3,7 @@ import { listServices, OperatorError } from "@ringwall/client";
 import { Command } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { findContext } from "../connection/context.ts";
+import { withNatsUrl } from "../connection/open-tunnel.ts";
 import { busChecks } from "../doctor/bus-checks.ts";
 import { type Check, fail, type Verdict } from "../doctor/check.ts";
 import { controlPlaneChecks } from "../doctor/control-plane-checks.ts";
@@ -35,7 +36,10 @@ async function doctor(session: Session, hostOnly: boolean): Promise<void> {
   if (!hostOnly) {
     checks.push(...(await remoteChecks(session)));
     // Needs no login, so it also explains a connection that failed.
-    const expiries = await readExpiries(findContext(session.globals), session.interrupted);
+    const context = findContext(session.globals);
+    const expiries = await withNatsUrl(context.url, (url) =>
+      readExpiries({ ...context, url }, session.interrupted),
+    ).catch(() => []);
     checks.push(...expiryChecks(expiries, Date.now()));
   }
   const count = (verdict: Verdict) => checks.filter((check) => check.verdict === verdict).length;

@@ -11,6 +11,7 @@ import {
   writeKeys,
 } from "@ringwall/keys";
 import { Argument, Command, Option } from "commander";
+import { withNatsUrl } from "../connection/open-tunnel.ts";
 import { withKeyErrors } from "../input/key-errors.ts";
 import { requireRoot } from "../input/root-keys.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -106,11 +107,9 @@ async function init(
 
 async function apply(session: Session, directory: string): Promise<void> {
   const url = resolveNatsUrl(session, directory);
-  const accounts = await pushAccounts(
-    url,
-    await requireRoot(directory),
-    Date.now(),
-    session.globals,
+  const root = await requireRoot(directory);
+  const accounts = await withNatsUrl(url, (server) =>
+    pushAccounts(server, root, Date.now(), session.globals),
   );
   session.out.result({ accounts }, () => [`the servers at ${url} have ${accounts} accounts`]);
 }

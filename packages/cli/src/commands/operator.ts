@@ -18,6 +18,7 @@ import {
   writeLogin,
 } from "@ringwall/keys";
 import { Command, Option } from "commander";
+import { withNatsUrl } from "../connection/open-tunnel.ts";
 import { withKeyErrors } from "../input/key-errors.ts";
 import { notKeysDirectory, requireRoot } from "../input/root-keys.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -129,7 +130,7 @@ async function revoke(session: Session, key: string, keys: string): Promise<void
   const root = withRevokedUser(await requireRoot(keys), session.globals.prefix, key, nowMs);
   const url = session.globals.natsUrl ?? readContext(contextFile(join(keys, "admin"))).url;
   await writeKeys(keys, root, { url, nowMs });
-  await pushAccounts(url, root, nowMs, session.globals);
+  await withNatsUrl(url, (server) => pushAccounts(server, root, nowMs, session.globals));
   session.out.result({ key, revoked: true }, () => [`${key} is revoked`]);
 }
 

@@ -2,6 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { OperatorError, timeText, unwrapResponse } from "@ringwall/client";
 import type { TokenRecord } from "@ringwall/wire";
 import { Command, Option } from "commander";
+import { parseClusterUrl } from "../connection/cluster-url.ts";
 import { findContext } from "../connection/context.ts";
 import { labelText } from "../output/labels.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -87,6 +88,11 @@ async function create(session: Session, options: CreateOptions): Promise<void> {
     });
   }
   const { url, keys } = findContext(globals);
+  if (parseClusterUrl(options.agentsUrl ?? url) !== undefined) {
+    throw new OperatorError("usage", "agents cannot reach NATS through your kubeconfig", {
+      hint: "give the address that they use with --agents-url nats://HOST:PORT",
+    });
+  }
   if (globals.retry) await waitForRegistrar(session);
   const text = await createToken(
     await session.operator(),

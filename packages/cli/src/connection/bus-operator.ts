@@ -6,6 +6,7 @@ import type { Globals } from "../globals.ts";
 import type { Out } from "../output/out.ts";
 import { serviceProblems } from "../service-problems.ts";
 import { findContext } from "./context.ts";
+import { tunnelFor } from "./open-tunnel.ts";
 
 /** How long to retry connecting to NATS: enough for a restart, but a wrong address still fails. */
 const CONNECT_TIMEOUT_MS = 30_000;
@@ -22,23 +23,33 @@ export async function connectOperator(
   out: Pick<Out, "note">,
   signal: AbortSignal,
 ): Promise<BusOperator> {
+  const context = findContext(globals);
+  const tunnel = await tunnelFor(context.url);
   try {
     const bus = await connectBus({
-      ...findContext(globals),
+      ...context,
       name: "ringwall-command",
       prefix: globals.prefix,
       failFast: !globals.retry,
       patienceMs: CONNECT_TIMEOUT_MS,
       endIfDenied: true,
       signal,
+      ...(tunnel && {
+        url: tunnel.url,
+        ignoreClusterUpdates: true,
+        signal: AbortSignal.any([signal, tunnel.denied]),
+      }),
       log: {
         info: (_fields, message) => out.note(message),
-        warn: (_fields, message) => out.note(message),
+        warn: (_fields, message) =>
+          out.note(tunnel?.failure ? `${tunnel.failure.message}; retrying` : message),
       },
     });
+    void bus.nc.closed().then(() => tunnel?.[Symbol.dispose]());
     return new BusOperator(bus);
   } catch (error) {
-    throw connectFailure(error);
+    tunnel?.[Symbol.dispose]();
+    throw tunnel?.failure ?? connectFailure(error);
   }
 }
 

@@ -22,7 +22,7 @@ export interface Infrastructure {
 
 /** Returns NATS and DNS with the servers that this CLI uses. */
 export async function findInfrastructure(globals: Globals): Promise<Infrastructure[]> {
-  const resolved = await Promise.all(natsHosts(globals).map(resolve));
+  const resolved = await Promise.all(natsHosts(globals).filter(Boolean).map(resolve));
   return [
     { name: "NATS", port: 4222, servers: resolved.flat().map(normalizeCidr) },
     { name: "DNS", port: 53, servers: getServers().map(normalizeCidr) },

@@ -76,11 +76,15 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "files=init": "test/system/e2e/init.test.ts runs it on a control plane of its own",
   "kubernetes=prune":
     "needs a cluster; test/system/e2e/missing-pods.test.ts runs the ringwall command",
-  "kubernetes=keys": CLUSTER,
   "kubernetes=install": CLUSTER,
   "kubernetes=connect": CLUSTER,
-  "kubernetes=join": CLUSTER,
-  "kubernetes=simulate": CLUSTER,
+  "kubernetes=nodes": CLUSTER,
+  "kubernetes=uninstall": CLUSTER,
+  "kubernetes=hook": CLUSTER,
+  "kubernetes=root": CLUSTER,
+  "kubernetes=template": CLUSTER,
+  "kubernetes=offline": CLUSTER,
+  "kubernetes=cleanup": CLUSTER,
   "kubernetes=enforce": CLUSTER,
   "kubernetes=database": CLUSTER,
 };

@@ -34,7 +34,8 @@ describe.runIf(CONTROLS_MACHINES)("with enforced nodes (own cluster only)", () =
       join(ROOT, "deploy/kubernetes/node-baseline.yaml"),
       join(workDirectory(), "node-baseline.yaml"),
     );
-    await runDocumented("enforce", 1);
+    await runDocumented("nodes");
+    await runDocumented("nodes", 1);
     await converge();
   });
 

@@ -1,13 +1,12 @@
 import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import type { V1Pod } from "@kubernetes/client-node";
 import { CHART, provideHelm } from "../../../../../scripts/kubernetes/helm.ts";
 import { MAIN, NODE } from "../../../../support/cli/command.ts";
-import { kubectl, list, TEST_LABEL } from "./kubectl.ts";
+import { kubectl, TEST_LABEL } from "./kubectl.ts";
 import { CONTROLS_MACHINES } from "./machines.ts";
-import { converge, ringwall } from "./ringwall.ts";
-import { documentedBlock, retry, run, runDocumented, startScript } from "./shell.ts";
+import { converge } from "./ringwall.ts";
+import { documentedBlock, retry, run, runDocumented } from "./shell.ts";
 
 /**
  * Installs Ringwall with the commands of docs/kubernetes.md, and enforces all pods. Sets the
@@ -20,20 +19,17 @@ export async function install(): Promise<AsyncDisposable> {
   const kept = process.env.RINGWALL_TEST_DIR;
   const directory = kept ? resolve(kept) : mkdtempSync(join(tmpdir(), "ringwall-kubernetes-"));
   prepareEnvironment(directory);
-  const isInstalled = existsSync(join(directory, "keys"));
-  // This fails if the namespace exists, so the suite never removes somebody's installation.
-  if (!isInstalled) await runDocumented("keys");
   await using stack = new AsyncDisposableStack();
-  // The port-forward ends whenever its pod does.
-  stack.use(startScript(`while :; do ${documentedBlock("connect")}wait; sleep 1; done`));
+  if (existsSync(process.env.RINGWALL_CONTEXT ?? "")) return stack.move();
+  if ((await kubectl("get", "namespace", "ringwall", "--ignore-not-found")) !== "") {
+    throw new Error("the namespace ringwall exists, and the suite would remove that installation");
+  }
   // The project's cluster is removed as a whole.
   if (!kept && !CONTROLS_MACHINES) stack.defer(uninstall);
-  if (!isInstalled) {
-    await runWithSuiteValues("install");
-    await runDocumented("join");
-    await retry(converge);
-    for (const block of ["simulate", "enforce"]) await runDocumented(block);
-  }
+  await runWithSuiteValues("install");
+  await runDocumented("connect");
+  await retry(converge);
+  await runDocumented("enforce");
   return stack.move();
 }
 
@@ -64,7 +60,8 @@ function prepareEnvironment(directory: string): void {
       .map((file) => resolve(file))
       .join(":"),
     RINGWALL_TEST_DIR: directory,
-    RINGWALL_CONTEXT: join(directory, "keys", "admin"),
+    XDG_CONFIG_HOME: join(directory, "config"),
+    RINGWALL_CONTEXT: join(directory, "config", "ringwall", "kubernetes", "admin"),
     CHART,
     IMAGE: repository,
     TAG: tag,
@@ -73,24 +70,6 @@ function prepareEnvironment(directory: string): void {
 
 async function uninstall(): Promise<void> {
   await kubectl("delete", "namespace", "-l", TEST_LABEL);
-  const agents = await list<V1Pod>("pods", "-n", "ringwall", "-l", "app.kubernetes.io/name=agent");
-  const running = agents.filter(({ status }) => status?.phase === "Running");
-  if (running.length > 0) {
-    await ringwall("delete", "inventory", "pods", "--wait", "120");
-  }
-  // A node that kept its keys could not join the next installation.
-  for (const { metadata } of running) {
-    await kubectl(
-      "exec",
-      "-n",
-      "ringwall",
-      metadata?.name ?? "",
-      "--",
-      "sh",
-      "-c",
-      "rm -rf /var/lib/ringwall/*",
-    );
-  }
   await run("helm", ["uninstall", "ringwall", "-n", "ringwall", "--ignore-not-found"]);
-  await kubectl("delete", "namespace", "ringwall");
+  await kubectl("delete", "namespace", "ringwall", "--ignore-not-found");
 }

@@ -1,9 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { connectBus } from "@ringwall/bus/client";
 import { run } from "@ringwall/cli";
 import { convergenceOf, type FleetSnapshot, readFleet } from "@ringwall/client";
-import { contextFile, readContext } from "@ringwall/keys";
 import {
   BusOperator,
   connectOperator,
@@ -47,8 +45,21 @@ export interface Expected {
 /** A connection to the operator API, for tests that read too often to start the CLI each time. */
 export class Admin extends BusOperator {
   static async connect(): Promise<Admin> {
-    const context = readContext(contextFile(join(workDirectory(), "keys", "admin")));
-    return new Admin(await connectBus({ ...context, name: "kubernetes-tests", prefix: "rw" }));
+    const context = process.env.RINGWALL_CONTEXT;
+    const globals = {
+      context,
+      prefix: "rw",
+      environment: undefined,
+      json: false,
+      colour: false,
+      retry: true,
+    };
+    const { bus } = await connectOperator(
+      globals,
+      { note: () => {} },
+      new AbortController().signal,
+    );
+    return new Admin(bus);
   }
 
   /** Waits until Ringwall has read these objects from the cluster, and every agent has the result. */

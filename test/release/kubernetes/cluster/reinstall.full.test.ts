@@ -1,0 +1,119 @@
+import type { V1PersistentVolume } from "@kubernetes/client-node";
+import { afterEach, describe, expect, it, vi } from "vitest";
+import { runWithSuiteValues } from "./harness/installation.ts";
+import { kubectl, list } from "./harness/kubectl.ts";
+import { leftoversOn } from "./harness/leftovers.ts";
+import { CONTROLS_MACHINES, cluster, onMachine } from "./harness/machines.ts";
+import { converge, ringwall } from "./harness/ringwall.ts";
+import { documentedBlock, retry, run, runDocumented, workDirectory } from "./harness/shell.ts";
+import { assertShopTraffic, readShop } from "./harness/shop.ts";
+
+const shell = (script: string): Promise<string> => run("bash", ["-euo", "pipefail", "-c", script]);
+const readSecrets = (): Promise<string> =>
+  shell("kubectl -n ringwall get secrets --field-selector type=Opaque -o yaml");
+const waitForJobs = (): Promise<string> =>
+  shell("kubectl -n ringwall wait job --all --for condition=Complete --timeout 3m");
+
+async function assertEnforced(): Promise<void> {
+  await retry(async () =>
+    converge({ pods: Object.values(await readShop()), policies: ["shop.db"] }),
+  );
+  await assertShopTraffic(await readShop());
+}
+
+/** Deletes the namespace, and recycles its volumes, for which the cluster has no provisioner. */
+async function deleteNamespace(): Promise<void> {
+  await shell("kubectl delete namespace ringwall; rm -rf keys");
+  for (const { metadata: { name = "" } = {}, spec } of await list<V1PersistentVolume>("pv")) {
+    if (spec?.claimRef?.namespace !== "ringwall" || spec.local === undefined) continue;
+    await onMachine(name.replace(/-.*/, ""), 'find "$1" -mindepth 1 -delete', spec.local.path);
+    await kubectl("patch", "pv", name, "-p", '{"spec":{"claimRef":null}}');
+  }
+}
+
+afterEach(() => void vi.unstubAllEnvs());
+
+// Each test continues where the one before it ended.
+describe.runIf(CONTROLS_MACHINES)(
+  "after an uninstall (own cluster only)",
+  { timeout: 600_000 },
+  () => {
+    it("a reinstall keeps the keys and the modes, and needs no root keys", async () => {
+      await shell("helm uninstall ringwall -n ringwall --ignore-not-found");
+      await runDocumented("root");
+      await runWithSuiteValues("install");
+      await assertEnforced();
+      expect(await shell("ringwall keys apply ./keys")).toContain("accounts");
+    });
+
+    it("an upgrade changes no Secret and commits nothing", async () => {
+      const before = [await readSecrets(), await ringwall("history", "--json")];
+      await shell(`helm upgrade ringwall "$CHART" -n ringwall --reuse-values --wait \
+      --set setup.initialMode=visibility,uninstall.timeoutSeconds=60`);
+      await waitForJobs();
+      expect([await readSecrets(), await ringwall("history", "--json")]).toEqual(before);
+    });
+
+    it("helm uninstall names a node that is down, which can be cleaned later", async () => {
+      await kubectl("cordon", "node2");
+      await cluster("stop", "node2");
+      try {
+        await expect(runDocumented("uninstall")).rejects.toThrow(/not from these:\s+node2: /);
+      } finally {
+        await cluster("up");
+        await kubectl("uncordon", "node2");
+      }
+      expect(await leftoversOn("node1")).toBe("");
+      await runDocumented("cleanup");
+      expect(await leftoversOn("node2")).toBe("");
+    });
+
+    it("helm template installs on tainted nodes without DNS", async () => {
+      await deleteNamespace();
+      // The servers of the ha profile find each other by name.
+      vi.stubEnv("RINGWALL_TEST_PROFILE", "small");
+      await kubectl("taint", "nodes", "--all", "ringwall.io/agent-not-ready:NoSchedule");
+      await onMachine("hub", 'kill -STOP "$(cat /run/coredns.pid)"');
+      try {
+        await runWithSuiteValues("template");
+      } finally {
+        await onMachine("hub", 'kill -CONT "$(cat /run/coredns.pid)"');
+      }
+      await retry(async () =>
+        expect(await kubectl("get", "nodes", "-o", "jsonpath={..taints}")).toBe(""),
+      );
+      expect(await kubectl("get", "namespace", "ringwall", "--show-labels")).toContain(
+        "enforce=privileged",
+      );
+      for (const block of ["connect", "enforce"]) await runDocumented(block);
+      await assertEnforced();
+    });
+
+    it("helm template upgrades to another image, and its hooks remove nothing", async () => {
+      const before = await readSecrets();
+      // Another name of the same image.
+      vi.stubEnv("IMAGE", `docker.io/library/${process.env.IMAGE}`);
+      await shell(documentedBlock("template").replace("--no-hooks", ""));
+      await waitForJobs();
+      expect(await shell("kubectl -n ringwall logs -l app.kubernetes.io/name=uninstall")).toContain(
+        "nothing was removed",
+      );
+      expect(await readSecrets()).toBe(before);
+      await assertEnforced();
+      await kubectl("delete", "-f", "ringwall.yaml");
+      await runDocumented("cleanup");
+    });
+
+    it("an installation with offline keys enforces, and has the hook only on request", async () => {
+      await deleteNamespace();
+      await runDocumented("offline");
+      vi.stubEnv("RINGWALL_CONTEXT", `${workDirectory()}/keys/admin`);
+      await runDocumented("enforce");
+      await assertEnforced();
+      expect(await shell("helm get hooks ringwall -n ringwall")).toBe("");
+      for (const block of ["hook", "uninstall"]) await runDocumented(block);
+      expect(await leftoversOn("node2")).toBe("");
+      expect(await readSecrets()).toContain("name: ringwall-join");
+    });
+  },
+);

@@ -1,0 +1,28 @@
+import { expect, it } from "vitest";
+import { kubectl, twoNodes } from "./harness/kubectl.ts";
+import { leftoversOn } from "./harness/leftovers.ts";
+import { CONTROLS_MACHINES } from "./harness/machines.ts";
+import { startPods } from "./harness/pods.ts";
+import { assertProbes, tcp } from "./harness/prober.ts";
+import { documentedBlock, run } from "./harness/shell.ts";
+import { readShop } from "./harness/shop.ts";
+
+it("a connected CLI needs no option and no variable", async () => {
+  const args = ["-u", "RINGWALL_CONTEXT", "ringwall", "get", "workloads"];
+  expect(await run("env", args)).toContain("shop_db");
+});
+
+it("helm uninstall opens present and future pods, and leaves nothing on the nodes", async () => {
+  const { web, db } = await readShop();
+  await assertProbes(web, tcp(db.addresses, 5432, false));
+
+  const output = await run("bash", ["-ec", `exec 2>&1; ${documentedBlock("uninstall")}`]);
+  expect(output).toMatch(/removed Ringwall's rules from \d+ nodes/);
+
+  const [late] = await startPods([{ namespace: "shop", name: "late", node: db.node }]);
+  await assertProbes(web, tcp([...db.addresses, ...late.addresses], 5432, true));
+  await assertProbes(late, tcp(web.addresses, 8080, true));
+  expect(await kubectl("get", "clusterroles,clusterrolebindings")).not.toContain("ringwall");
+  if (!CONTROLS_MACHINES) return;
+  for (const node of await twoNodes()) expect(await leftoversOn(node)).toBe("");
+});

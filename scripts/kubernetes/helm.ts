@@ -28,6 +28,11 @@ export function provideHelm(): string {
 
 /** Renders the chart for the namespace `ringwall`. Throws with helm's message if it refuses. */
 export function renderChart(...options: readonly string[]): string {
-  const args = ["template", "ringwall", CHART, "--namespace", "ringwall", ...options];
+  return renderChartIn(CHART, options);
+}
+
+/** Like `renderChart`, for a copy of the chart. */
+export function renderChartIn(folder: string, options: readonly string[]): string {
+  const args = ["template", "ringwall", folder, "--namespace", "ringwall", ...options];
   return execFileSync(provideHelm(), args, { encoding: "utf8", stdio: "pipe" });
 }

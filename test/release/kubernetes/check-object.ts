@@ -6,7 +6,6 @@ const KINDS: Readonly<Record<string, string>> = {
   "v1 Service": "V1Service",
   "v1 ServiceAccount": "V1ServiceAccount",
   "v1 ConfigMap": "V1ConfigMap",
-  "v1 Pod": "V1Pod",
   "v1 ResourceQuota": "V1ResourceQuota",
   "batch/v1 Job": "V1Job",
   "rbac.authorization.k8s.io/v1 Role": "V1Role",

@@ -1,7 +1,7 @@
 import { isRecord } from "./check-object.ts";
 import { at, type Manifest, records } from "./manifests.ts";
 
-/** Secrets that the operator creates, as docs/kubernetes.md describes. */
+/** Secrets that the setup or the operator creates, as docs/kubernetes-install.md describes. */
 const OPERATORS_SECRETS: ReadonlySet<string> = new Set([
   ...["nats", "registrar", "renderer", "version-keeper", "agent-gateway", "flow-keeper"].map(
     (folder) => `ringwall-keys-${folder}`,
@@ -31,7 +31,15 @@ export function checkRelations(manifests: readonly Manifest[]): string[] {
     ]),
     ...budgets(manifests, workloads),
     ...roles(manifests),
+    ...namespaces(manifests),
   ];
+}
+
+function namespaces(manifests: readonly Manifest[]): string[] {
+  return manifests
+    .filter(({ kind }) => kind !== "Namespace" && !kind.startsWith("Cluster"))
+    .filter(({ object }) => at(object, "metadata", "namespace") !== "ringwall")
+    .map(({ kind, name }) => `${kind} ${name} does not name its namespace`);
 }
 
 function podLabels({ object }: Manifest): Readonly<Record<string, unknown>> {

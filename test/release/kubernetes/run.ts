@@ -19,6 +19,7 @@ import { checkObject } from "./check-object.ts";
 import { at, type Manifest, parseManifests, readKustomization, records } from "./manifests.ts";
 import { checkNatsConf } from "./nats-conf.ts";
 import { checkRelations } from "./relations.ts";
+import { checkValues } from "./value-checks.ts";
 
 /** Objects of released manifests. `kubectl apply` deletes nothing, so none may be renamed. */
 const RELEASED = [
@@ -100,6 +101,8 @@ for (const values of ["profile=small", "profile=ha", CUSTOM]) {
 for (const values of ["profile=large", "agent.pod=nri", "agent.httpPort=0", "alerts.hosts={*}"]) {
   check(values, isRefused(values) ? [] : ["the values schema accepts it"]);
 }
+checkValues(check);
+check("nats.storage=10GB", isRefused("nats.storage=10GB", "such as 10Gi") ? [] : ["is accepted"]);
 for (const tls of ["console.tls.termination=console", "console.tls.termination=proxy"]) {
   const manifests = parseManifests("chart", renderChart("--set", `${CONSOLE},${tls}`));
   check(

@@ -1,5 +1,6 @@
+import type { V1Pod } from "@kubernetes/client-node";
 import { expect, it } from "vitest";
-import { kubectl, twoNodes } from "./harness/kubectl.ts";
+import { kubectl, list, twoNodes } from "./harness/kubectl.ts";
 import { leftoversOn } from "./harness/leftovers.ts";
 import { CONTROLS_MACHINES } from "./harness/machines.ts";
 import { startPods } from "./harness/pods.ts";
@@ -10,6 +11,17 @@ import { readShop } from "./harness/shop.ts";
 it("a connected CLI needs no option and no variable", async () => {
   const args = ["-u", "RINGWALL_CONTEXT", "ringwall", "get", "workloads"];
   expect(await run("env", args)).toContain("shop_db");
+});
+
+it("the control plane and NATS listen on every address of their pods", async () => {
+  const { web } = await readShop();
+  const pods = await list<V1Pod>("pods", "-n", "ringwall");
+  const probes = pods.flatMap(({ spec, status }) => {
+    const port = spec?.containers[0]?.ports?.at(-1)?.containerPort;
+    return port === undefined ? [] : tcp(status?.podIPs?.map(({ ip }) => ip) ?? [], port, true);
+  });
+  expect(probes).not.toEqual([]);
+  await assertProbes(web, probes);
 });
 
 it("helm uninstall opens present and future pods, and leaves nothing on the nodes", async () => {

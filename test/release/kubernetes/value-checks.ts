@@ -1,0 +1,52 @@
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { CHART, renderChart, renderChartIn } from "../../../scripts/kubernetes/helm.ts";
+
+/** Values, the texts that the rendered chart must have, and those that it must not. */
+type Case = readonly [values: string, present: readonly string[], absent?: readonly string[]];
+
+const HOOK = "helm.sh/hook: post-delete";
+
+const CASES: readonly Case[] = [
+  [
+    "profile=small",
+    ["max_file_store: 8GB", "kind: ResourceQuota", "priorityClassName: system-node-critical"],
+    ["kind: Job"],
+  ],
+  ["profile=ha", ["path: /healthz,", "publishNotReadyAddresses: true", 'HTTP_HOST, value: "::"']],
+  ["nats.storage=4Gi", ["max_file_store: 3276MB"]],
+  ["nats.storage=100G", ["max_file_store: 76293MB"]],
+  ["nats.storage=2.5Ti", ["max_file_store: 2048GB"]],
+  ["setup.enabled=true", ["--mode=simulation", HOOK, "--timeout=120"]],
+  [
+    "setup.enabled=true,setup.initialMode=enforced,uninstall.removeRules=false",
+    ["--mode=enforced"],
+    [HOOK],
+  ],
+  [
+    "uninstall.removeRules=true,agent.seLinuxOptions.type=spc_t",
+    [HOOK, "type: spc_t"],
+    ["name: setup"],
+  ],
+  ["agent.priorityClassName=", [], ["priorityClassName", "ResourceQuota"]],
+];
+
+/** Checks the effect of values, in a new installation and over the first release's values. */
+export function checkValues(check: (name: string, problems: readonly string[]) => void): void {
+  const upgraded = mkdtempSync(join(tmpdir(), "ringwall-chart-"));
+  try {
+    cpSync(CHART, upgraded, { recursive: true });
+    cpSync(new URL("released-values.yaml", import.meta.url), join(upgraded, "values.yaml"));
+    for (const [values, present, absent = []] of CASES) {
+      const problemsOf = (chart: string): string[] => [
+        ...present.filter((text) => !chart.includes(text)).map((text) => `lacks ${text}`),
+        ...absent.filter((text) => chart.includes(text)).map((text) => `has ${text}`),
+      ];
+      check(values, problemsOf(renderChart("--set", values)));
+      check(`--reuse-values, ${values}`, problemsOf(renderChartIn(upgraded, ["--set", values])));
+    }
+  } finally {
+    rmSync(upgraded, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,139 @@
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { run } from "@ringwall/cli";
+import { formatServerConfig, SECRET_FOLDERS } from "@ringwall/keys";
+import { freePort } from "@ringwall/testkit";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { MockApiServer } from "../../../packages/cli/src/kubernetes/testing/mock-api-server.ts";
+import { ServerShell } from "./server-shell.ts";
+
+const POD_SECURITY = "pod-security.kubernetes.io/enforce";
+
+const api = new MockApiServer();
+const shell = new ServerShell({ KUBECONFIG: "kubeconfig" });
+const keys = join(shell.home, "keys");
+const admin = join(shell.home, ".config/ringwall/kubernetes/admin");
+const port = await freePort();
+const url = `nats://127.0.0.1:${port}`;
+
+async function ringwall(...args: readonly string[]): Promise<string> {
+  let output = "";
+  const sink = { write: (text: string) => (output += text) };
+  const interrupted = new AbortController().signal;
+  const code = await run(["--context", admin, ...args], {
+    stdout: sink,
+    stderr: sink,
+    environment: {},
+    interrupted,
+  });
+  return `${output}exit ${code}`;
+}
+
+const setup = (): Promise<string> => ringwall("kubernetes", "setup", "--nats-url", url);
+
+beforeAll(async () => {
+  await writeFile(join(shell.home, "kubeconfig"), await api.listen(port));
+  vi.stubEnv("KUBECONFIG", join(shell.home, "kubeconfig"));
+  vi.stubEnv("XDG_CONFIG_HOME", join(shell.home, ".config"));
+});
+
+afterAll(async () => {
+  vi.unstubAllEnvs();
+  api[Symbol.dispose]();
+  await shell[Symbol.asyncDispose]();
+});
+
+// Each test continues where the one before it ended.
+describe("ringwall kubernetes", { timeout: 120_000 }, () => {
+  it("setup gives a working control plane even if it stops after every Secret", async () => {
+    while (api.secrets.size < SECRET_FOLDERS.length - 1) {
+      api.quota = 1;
+      expect(await setup()).toContain("403: exceeded quota");
+    }
+    api.quota = 1;
+    const waiting = setup();
+    await expect.poll(() => api.secrets.size, { timeout: 60_000 }).toBe(SECRET_FOLDERS.length);
+    expect(await ringwall("kubernetes", "export-keys", keys)).toContain("exit 0");
+    const config = {
+      name: "test",
+      listen: `127.0.0.1:${port}`,
+      storeDir: "data",
+      keysDir: "keys/nats",
+    };
+    await writeFile(join(shell.home, "nats.conf"), formatServerConfig(config));
+    shell.start(`nats-server -c nats.conf & ringwall serve --keys keys --nats-url ${url} &`);
+    expect(await waiting).toMatch(/all pods are in simulation mode.*exceeded quota/s);
+    api.quota = Number.POSITIVE_INFINITY;
+    expect(await setup()).toMatch(/kept the existing configuration.*exit 0/s);
+    expect(api.labels).toEqual({ [POD_SECURITY]: "privileged" });
+  });
+
+  it("connect makes the cluster the default, whatever context is current later", async () => {
+    const { code, stdout, stderr } = await shell.run(`ringwall kubernetes connect
+      echo 'current-context: other' > other
+      KUBECONFIG=other:missing:kubeconfig:kubeconfig ringwall history`);
+    expect(code, stderr).toBe(0);
+    expect(stdout).toMatch(/next: ringwall status.*follow the cluster/s);
+  });
+
+  it("a running command reconnects when its port-forward ends", async () => {
+    const globals = {
+      context: admin,
+      prefix: "rw",
+      environment: undefined,
+      json: false,
+      colour: false,
+      retry: true,
+    };
+    await using operator = await connectOperator(
+      globals,
+      { note: () => {} },
+      new AbortController().signal,
+    );
+    const reconnected = new Promise<void>((resolve) => operator.bus.onReconnect(resolve));
+    api.cutForwards();
+    await reconnected;
+    expect((await operator.call("token.list", {})).tokens).toContainEqual(
+      expect.objectContaining({ serviceAccount: "ringwall/agent" }),
+    );
+  });
+
+  it("setup keeps a user's deletions and labels, and needs no root keys again", async () => {
+    expect(await ringwall("delete", "inventory", "pods")).toContain("exit 0");
+    const history = await ringwall("history", "--json");
+    api.secrets.delete("ringwall-keys-root");
+    api.labels[POD_SECURITY] = "baseline";
+    expect(await setup()).toContain("nothing was changed");
+    api.secrets.delete("ringwall-join");
+    expect(await setup()).toMatch(/set to baseline.*can join now/s);
+    expect(await ringwall("history", "--json")).toBe(history);
+    expect(api.secrets.has("ringwall-keys-root")).toBe(false);
+    expect(api.labels[POD_SECURITY]).toBe("baseline");
+    expect(await ringwall("keys", "apply", keys)).toContain("exit 0");
+  });
+
+  it("setup creates no new root keys beside the keys of an offline root", async () => {
+    for (const name of ["ringwall-join", "ringwall-keys-nats"]) api.secrets.delete(name);
+    expect(await setup()).toMatch(/no Secret ringwall-keys-nats.*exit 6/s);
+    expect(api.secrets.has("ringwall-keys-root")).toBe(false);
+  });
+
+  it.each([
+    ["kubernetes connect -n other", /other has no Secret ringwall-keys-admin.*exit 6/s],
+    ["kubernetes connect --kube-context other", /no\s+context\s+"other".*exit 2/s],
+    ["kubernetes export-keys KEYS", /not\s+empty.*exit 2/s],
+    ["kubernetes clean-nodes --pod {}", /Expected a Pod.*exit 2/s],
+    ["status --nats-url kubernetes://ringwall", /not the URL of a cluster.*exit 2/s],
+    ["token create --id vm", /--agents-url.*exit 2/s],
+  ])("refuses `%s`", async (line, expected) => {
+    expect(await ringwall(...line.split(" ").map((word) => word.replace("KEYS", keys)))).toMatch(
+      expected,
+    );
+  });
+
+  it("names the permission that a port-forward lacks", async () => {
+    api.mayForward = false;
+    expect(await ringwall("status")).toMatch(/pods\/portforward.*exit 5/s);
+  });
+});

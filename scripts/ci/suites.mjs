@@ -19,6 +19,14 @@
 
 const NETWORK_TOOLS = ["nftables", "iproute2", "conntrack", "iputils-ping"];
 
+const ON_CLUSTER = {
+  command:
+    "bash scripts/ci/with-docker.sh bash scripts/kubernetes/with-cluster.sh vitest run --config test/release/kubernetes/cluster/vitest.config.ts",
+  cleanup: "bash scripts/kubernetes/cluster.sh down --keep",
+  packages: [...NETWORK_TOOLS, "jq", "openssl", "procps"],
+  timeoutMinutes: 40,
+};
+
 /** @type {readonly Suite[]} */
 export const SUITES = [
   {
@@ -137,11 +145,14 @@ export const SUITES = [
   {
     name: "cluster",
     description: "the chart and pods' packets on a real Kubernetes (root)",
-    command:
-      "bash scripts/ci/with-docker.sh bash scripts/kubernetes/with-cluster.sh vitest run --config test/release/kubernetes/cluster/vitest.config.ts",
-    cleanup: "bash scripts/kubernetes/cluster.sh down --keep",
-    packages: [...NETWORK_TOOLS, "jq", "openssl", "procps"],
-    timeoutMinutes: 20,
+    ...ON_CLUSTER,
+  },
+  {
+    name: "cluster-ha",
+    description: "the ha profile through drains and an upgrade (root)",
+    ...ON_CLUSTER,
+    command: `RINGWALL_TEST_PROFILE=ha RINGWALL_TEST_TIER=full ${ON_CLUSTER.command} churn`,
+    only: "full",
   },
   {
     name: "qemu",

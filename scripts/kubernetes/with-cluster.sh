@@ -17,7 +17,9 @@ fi
 
 trap 'wait; cluster down --keep' EXIT
 cluster down --keep
-cluster up &
+nodes=2
+[ "${RINGWALL_TEST_PROFILE:-}" != ha ] || nodes=3
+cluster up "$nodes" &
 starting=$!
 # The command runs in the cluster's network, where it cannot download Helm.
 node_modules/.bin/node --eval 'import("./scripts/kubernetes/helm.ts").then((helm) => helm.provideHelm())'

@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { run } from "@ringwall/cli";
-import { convergenceOf, type FleetSnapshot, readFleet } from "@ringwall/client";
+import { convergenceOf, type FleetSnapshot, type Operator, readFleet } from "@ringwall/client";
 import {
   BusOperator,
   connectOperator,
@@ -9,8 +9,14 @@ import {
 import type { Pod } from "./pods.ts";
 import { retry, workDirectory } from "./shell.ts";
 
+type Connect = (...args: Parameters<typeof connectOperator>) => Promise<Operator>;
+
 /** Runs the CLI as the admin, in this process to save its start-up. Rejects unless it exits with 0. */
-export async function ringwall(...args: readonly string[]): Promise<string> {
+export function ringwall(...args: readonly string[]): Promise<string> {
+  return runWith(connectOperator, args);
+}
+
+async function runWith(connect: Connect, args: readonly string[]): Promise<string> {
   const stdout: string[] = [];
   const stderr: string[] = [];
   const code = await run(args, {
@@ -18,7 +24,7 @@ export async function ringwall(...args: readonly string[]): Promise<string> {
     stderr: { write: (text) => stderr.push(text) > 0 },
     environment: process.env,
     interrupted: new AbortController().signal,
-    connect: connectOperator,
+    connect,
   });
   if (code === 0) return stdout.join("");
   throw new Error(
@@ -60,6 +66,17 @@ export class Admin extends BusOperator {
       new AbortController().signal,
     );
     return new Admin(bus);
+  }
+
+  /** Runs the CLI over this connection, and leaves it open. */
+  ringwall(...args: readonly string[]): Promise<string> {
+    const operator: Operator = {
+      call: this.call.bind(this),
+      callAll: this.callAll.bind(this),
+      follow: this.follow.bind(this),
+      [Symbol.asyncDispose]: async () => {},
+    };
+    return runWith(async () => operator, args);
   }
 
   /** Waits until Ringwall has read these objects from the cluster, and every agent has the result. */

@@ -1,4 +1,5 @@
 export { type Budgets, DEFAULT_BUDGETS } from "./policies/budget/budgets.ts";
+export { blockingWebhooks, type Webhook } from "./webhooks.ts";
 export { asObject } from "./workloads/json.ts";
 export {
   type KubernetesChanges,

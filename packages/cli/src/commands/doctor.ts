@@ -2,13 +2,20 @@ import { readExpiries } from "@ringwall/bus/client";
 import { listServices, OperatorError } from "@ringwall/client";
 import { Command } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
+import { parseClusterUrl } from "../connection/cluster-url.ts";
 import { findContext } from "../connection/context.ts";
 import { withNatsUrl } from "../connection/open-tunnel.ts";
 import { busChecks } from "../doctor/bus-checks.ts";
 import { type Check, fail, type Verdict } from "../doctor/check.ts";
 import { controlPlaneChecks } from "../doctor/control-plane-checks.ts";
 import { expiryChecks } from "../doctor/expiry-checks.ts";
-import { hostChecks } from "../doctor/host-checks.ts";
+import { hasAgent, hostChecks } from "../doctor/host-checks.ts";
+import {
+  findHostingCluster,
+  type HostingCluster,
+  kubernetesChecks,
+} from "../doctor/kubernetes-checks.ts";
+import { nodeCheck } from "../doctor/node-check.ts";
 import { EXIT_CODES, ExitStatus, messageOf } from "../errors.ts";
 import type { Out } from "../output/out.ts";
 import { hangingLines } from "../output/table.ts";
@@ -21,7 +28,9 @@ export function doctorCommand(context: CommandContext): Command {
     .description(
       "Checks this host (Node, kernel, nft, permissions), NATS (version, limits, clock, " +
         "durability, streams, expiry of certificates and of your credentials) and the control " +
-        "plane (services, versions, configuration, agents).\nExits with 6 if a check fails. Set " +
+        "plane (services, versions, configuration, agents). If that runs in Kubernetes, it also " +
+        "checks admission webhooks and access to NATS, and this host only if it has an agent." +
+        "\nExits with 6 if a check fails. Unless the services have it, set " +
         "RINGWALL_NATS_MONITOR_URL to the server's monitoring endpoint.",
     )
     .option("--host", "check only this machine, not the control plane")
@@ -32,9 +41,17 @@ export function doctorCommand(context: CommandContext): Command {
 
 async function doctor(session: Session, hostOnly: boolean): Promise<void> {
   const { out } = session;
-  const checks = [...(await hostChecks(session.context.environment))];
+  const { environment } = session.context;
+  const remote = hostOnly ? undefined : await remoteChecks(session);
+  // A cluster's agents run on its nodes, so nothing depends on the admin's own kernel.
+  const isWorkstation = remote?.cluster !== undefined && !hasAgent(environment);
+  const checks = [
+    nodeCheck(process.versions.node),
+    ...(isWorkstation ? [] : await hostChecks(environment)),
+    ...(remote?.checks ?? []),
+    ...(remote?.cluster ? await kubernetesChecks(remote.cluster) : []),
+  ];
   if (!hostOnly) {
-    checks.push(...(await remoteChecks(session)));
     // Needs no login, so it also explains a connection that failed.
     const context = findContext(session.globals);
     const expiries = await withNatsUrl(context.url, (url) =>
@@ -52,7 +69,18 @@ async function doctor(session: Session, hostOnly: boolean): Promise<void> {
   if (counts.fail > 0) throw new ExitStatus(EXIT_CODES.refused);
 }
 
-async function remoteChecks({ globals, out, interrupted, context }: Session): Promise<Check[]> {
+interface RemoteResult {
+  readonly checks: readonly Check[];
+  readonly cluster: HostingCluster | undefined;
+}
+
+async function remoteChecks({
+  globals,
+  out,
+  interrupted,
+  context,
+}: Session): Promise<RemoteResult> {
+  const address = parseClusterUrl(findContext(globals).url);
   try {
     // Do not retry: an unreachable server is itself the diagnosis.
     await using operator = await connectOperator({ ...globals, retry: false }, out, interrupted);
@@ -60,15 +88,18 @@ async function remoteChecks({ globals, out, interrupted, context }: Session): Pr
     const reports =
       typeof services === "string" ? [] : services.flatMap(({ store }) => store ?? []);
     const url = context.environment.RINGWALL_NATS_MONITOR_URL;
-    return [
-      ...(await busChecks(operator.bus, { url, reports })),
+    const checks = [
+      ...(await busChecks(operator.bus, { url, reports }, address !== undefined)),
       ...(typeof services === "string"
         ? [fail("services", services, "run `ringwall status` for details")]
         : await controlPlaneChecks(operator, services, cliVersion(), globals.environment)),
     ];
+    // The checks above report why the fleet cannot be read.
+    return { checks, cluster: await findHostingCluster(operator, address).catch(() => address) };
   } catch (error) {
     if (!(error instanceof OperatorError) || error.code === "usage") throw error;
-    return [fail("NATS", error.message, error.details.hint ?? "start NATS")];
+    const checks = [fail("NATS", error.message, error.details.hint ?? "start NATS")];
+    return { checks, cluster: address };
   }
 }
 

@@ -24,11 +24,15 @@ export interface Monitoring {
 }
 
 /** Checks NATS: version, limits, latency, durability, clock skew, storage and streams. */
-export async function busChecks(bus: Bus, monitoring: Monitoring): Promise<readonly Check[]> {
+export async function busChecks(
+  bus: Bus,
+  monitoring: Monitoring,
+  isTunnelled: boolean,
+): Promise<readonly Check[]> {
   return [
     checkServerVersion(bus.nc.info?.version ?? "unknown", bus.nc.getServer()),
     checkMaxPayload(bus),
-    await checkLatency(bus),
+    await checkLatency(bus, isTunnelled),
     await checkDurability(monitoring),
     ...(await storeChecks(bus, monitoring)),
   ];
@@ -58,10 +62,11 @@ function checkMaxPayload(bus: Bus): Check {
     : fail("max_payload", `${bytes} bytes`, `set it to ${MIN_PAYLOAD_BYTES} or more`);
 }
 
-async function checkLatency(bus: Bus): Promise<Check> {
+async function checkLatency(bus: Bus, isTunnelled: boolean): Promise<Check> {
   const rttMs = Math.min(await bus.nc.rtt(), await bus.nc.rtt());
   const found = `${rttMs.toFixed(1)} ms round trip`;
-  return rttMs > SLOW_MS
+  // The way through a Kubernetes API server says nothing about the services' distance.
+  return rttMs > SLOW_MS && !isTunnelled
     ? warn(
         "distance to NATS",
         found,

@@ -26,3 +26,12 @@ export function warn(subject: string, found: string, todo: string): Check {
 export function fail(subject: string, found: string, todo: string): Check {
   return { subject, verdict: "fail", found, todo };
 }
+
+/** How many names or findings of one kind are shown. */
+export const MAX_LISTED = 3;
+
+/** Joins the first few names, and counts the rest. */
+export function listed(names: readonly string[]): string {
+  const more = names.length - MAX_LISTED;
+  return `${names.slice(0, MAX_LISTED).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
+}

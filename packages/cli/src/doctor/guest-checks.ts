@@ -5,11 +5,10 @@ import { groupBy } from "@ringwall/policy";
 import { AgentState, type WorkloadRecord, type WorkloadStatus } from "@ringwall/wire";
 import { messageOf } from "../errors.ts";
 import { agentSetting, type Variables } from "./agent-settings.ts";
-import { type Check, fail, ok, warn } from "./check.ts";
+import { type Check, fail, listed, MAX_LISTED, ok, warn } from "./check.ts";
 
-const MAX_LISTED = 3;
 const WITHOUT_NRI = "a new pod is open until the registry has its address";
-const ENABLE_NRI = "enable NRI in containerd 2.1 or newer, or in CRI-O";
+const ENABLE_NRI = "enable NRI, which needs at least containerd 2.1 or CRI-O 1.32";
 
 /** Checks the source from which this host's agent takes its guests' addresses, if it has one. */
 export function guestSourceChecks(environment: Variables): readonly Check[] {
@@ -71,13 +70,13 @@ export function guestChecks(
   );
   const checks: Check[] = [];
   if (fallbacks.length > 0) {
-    checks.push(warn("nodes without NRI", listed(fallbacks), `${WITHOUT_NRI}; ${ENABLE_NRI}`));
+    checks.push(warn("nodes without NRI", listedIds(fallbacks), `${WITHOUT_NRI}; ${ENABLE_NRI}`));
   } else if (nri.length > 0) {
     checks.push(ok("pod addresses", `from NRI on ${count(nri.length, "node")}`));
   }
   if (lackNetworks.length > 0) {
     const todo = "pods that start while the agent is down are open; set --guest-networks";
-    checks.push(warn("unknown pod CIDRs", listed(lackNetworks), todo));
+    checks.push(warn("unknown pod CIDRs", listedIds(lackNetworks), todo));
   }
   return [...checks, ...degradedGuestChecks(statuses)];
 }
@@ -90,11 +89,9 @@ function degradedGuestChecks(statuses: readonly WorkloadStatus[]): readonly Chec
   return [...groupBy(degraded, ({ detail }) => detail)]
     .sort(([, a], [, b]) => b.length - a.length)
     .slice(0, MAX_LISTED)
-    .map(([reason, guests]) => warn("degraded guests", listed(guests), reason));
+    .map(([reason, guests]) => warn("degraded guests", listedIds(guests), reason));
 }
 
-function listed(statuses: readonly WorkloadStatus[]): string {
-  const names = statuses.slice(0, MAX_LISTED).map(({ workload }) => workload);
-  const more = statuses.length - names.length;
-  return `${names.join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
+function listedIds(statuses: readonly WorkloadStatus[]): string {
+  return listed(statuses.map(({ workload }) => workload));
 }

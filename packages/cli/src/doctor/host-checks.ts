@@ -2,11 +2,11 @@ import { spawnSync } from "node:child_process";
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { platform, release } from "node:os";
 import { conntrackUsage, nftChecker } from "@ringwall/agent";
+import type { Variables } from "./agent-settings.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 import { guestSourceChecks } from "./guest-checks.ts";
 import { versionCheck } from "./host-versions.ts";
 import { addressCheck, conntrackCheck } from "./network-checks.ts";
-import { nodeCheck } from "./node-check.ts";
 
 const STATE_DIRECTORY = "/var/lib/ringwall";
 const WORLD_WRITABLE = 0o002;
@@ -39,12 +39,14 @@ const PROBE = `table inet ringwall_doctor {
 }
 `;
 
-/** Checks that this host can run the CLI and an enforcing agent. */
-export async function hostChecks(
-  environment: Readonly<Record<string, string | undefined>>,
-): Promise<readonly Check[]> {
+/** True if an agent has run on this host. */
+export function hasAgent(environment: Variables): boolean {
+  return existsSync(environment.RINGWALL_STATE_DIR || STATE_DIRECTORY);
+}
+
+/** Checks that this host can run an enforcing agent. */
+export async function hostChecks(environment: Variables): Promise<readonly Check[]> {
   return [
-    nodeCheck(process.versions.node),
     ...(platform() === "linux"
       ? [
           versionCheck("kernel", release()),

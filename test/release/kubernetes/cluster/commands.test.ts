@@ -49,8 +49,15 @@ it("explain names the API server's Service instead of judging its ClusterIP", as
   );
 });
 
-it("doctor finds no problem", async () => {
-  expect(await ringwall("doctor")).toMatch(/, 0 failed$/m);
+it("doctor has no warning", async () => {
+  // On a busy machine, the first estimate of the clock's offset can be wrong.
+  await retry(async () => expect(await ringwall("doctor")).toMatch(/ 0 with warnings, 0 failed$/m));
+});
+
+it("get workloads fits 80 columns", async () => {
+  const lines = (await ringwall("get", "workloads")).split("\n");
+  expect(lines).toContainEqual(expect.stringMatching(/^shop_db .* enforced +SYNCED$/));
+  expect(lines.filter((line) => line.length > 80)).toEqual([]);
 });
 
 // These wait until the agents have reported their flows.

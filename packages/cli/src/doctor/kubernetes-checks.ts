@@ -1,0 +1,80 @@
+import {
+  type FleetSnapshot,
+  listStatus,
+  type Operator,
+  readFleet,
+  readPolicy,
+} from "@ringwall/client";
+import { NAMESPACE_LABEL, SERVICE_ACCOUNT_LABEL } from "@ringwall/kubernetes";
+import { readNewPodDecision } from "@ringwall/rendered";
+import type { ClusterAddress } from "../connection/cluster-url.ts";
+import { messageOf } from "../errors.ts";
+import { type Check, ok, warn } from "./check.ts";
+import { COMPONENT_LABEL, natsAccessCheck } from "./nats-access-check.ts";
+
+const WEBHOOKS = "admission webhooks";
+
+/** A control plane that runs in Kubernetes. Only its address is known while it is down. */
+export interface HostingCluster extends ClusterAddress {
+  readonly fleet?: FleetSnapshot;
+  /** The UID of the namespace `kube-system`. */
+  readonly uid?: string | undefined;
+  /** The namespaces whose new pods get a network on every node without the control plane. */
+  readonly openNamespaces?: ReadonlySet<string>;
+}
+
+/** Looks for the chart's own pods in the registry. `known` is the address in the CLI's context. */
+export async function findHostingCluster(
+  operator: Operator,
+  known: ClusterAddress | undefined,
+): Promise<HostingCluster | undefined> {
+  const nodes = (await listStatus(operator)).filter(
+    ({ facts }) => facts.guests === "nri" || facts.guests === "registry",
+  );
+  const [node] = nodes;
+  if (node === undefined) return known;
+  const fleet = await readFleet(operator);
+  const registrar = fleet.workloads.find(
+    ({ labels }) =>
+      labels[SERVICE_ACCOUNT_LABEL] === "registrar" &&
+      ["control-plane", "registrar"].includes(labels[COMPONENT_LABEL] ?? ""),
+  );
+  const namespace = known?.namespace ?? registrar?.labels[NAMESPACE_LABEL];
+  if (namespace === undefined) return undefined;
+  const uid = fleet.records.get(registrar?.workload.id ?? "")?.attributes.cluster;
+  const ignoresDecision = nodes.some(({ facts }) => facts.close_unknown === "always");
+  const reading = ignoresDecision
+    ? undefined
+    : await readPolicy(operator, node.workload, 0n).catch(() => undefined);
+  const { openNamespaces } = readNewPodDecision(reading?.policy);
+  return { ...known, namespace, fleet, uid, openNamespaces };
+}
+
+/** Checks that the control plane could come back if its pods were evicted. */
+export async function kubernetesChecks(cluster: HostingCluster): Promise<readonly Check[]> {
+  const { fleet, namespace } = cluster;
+  return [
+    ...(fleet ? [natsAccessCheck(fleet.configuration, fleet.registry.workloads, namespace)] : []),
+    ...(await webhookChecks(cluster).catch((error: unknown) => {
+      const todo = "run doctor with a kubeconfig that may list this cluster's webhooks";
+      return [warn(WEBHOOKS, `not checked: ${messageOf(error)}`, todo)];
+    })),
+  ];
+}
+
+async function webhookChecks(cluster: HostingCluster): Promise<readonly Check[]> {
+  const { readWebhooks } = await import("../kubernetes/read-webhooks.ts");
+  const { webhooks, exemptNamespaces } = await readWebhooks(cluster, cluster.uid);
+  if (webhooks.length === 0)
+    return [ok(WEBHOOKS, `none can block the pods of ${cluster.namespace}`)];
+  return webhooks.map(({ configuration, namespace }) => {
+    const found = `${configuration} fails closed for the namespace ${cluster.namespace}`;
+    if (exemptNamespaces.includes(namespace) || cluster.openNamespaces?.has(namespace)) {
+      return ok(WEBHOOKS, `${found}, but its pods in ${namespace} start open`);
+    }
+    const todo =
+      `leave ${cluster.namespace} out of its namespaceSelector, or one drain can stop all pod ` +
+      "creation: see docs/runbook.md";
+    return warn(WEBHOOKS, found, todo);
+  });
+}

@@ -1,0 +1,83 @@
+import { connectionVerdict, FleetModel, ruleLabel } from "@ringwall/analysis";
+import { count } from "@ringwall/client";
+import { SERVICE_NAMES } from "@ringwall/keys";
+import { NAMESPACE_LABEL, NODE_LABEL } from "@ringwall/kubernetes";
+import type { Configuration } from "@ringwall/policy";
+import { Protocol, type WorkloadRecord } from "@ringwall/wire";
+import { type Check, listed, ok, warn } from "./check.ts";
+
+/** The label by which the chart tells its pods apart. */
+export const COMPONENT_LABEL = "app.kubernetes.io/name";
+
+const SUBJECT = "access to NATS";
+const CLIENT_PORT = 4222;
+const ROUTE_PORT = 6222;
+/** Each question reads all rulesets, so only a sample of a large cluster's nodes is checked. */
+const MAX_NODES = 100;
+
+/**
+ * Warns if the rules keep agents, services or other servers from the NATS pods of `namespace`.
+ * Open connections last, so such a policy does no harm until something restarts.
+ */
+export function natsAccessCheck(
+  configuration: Configuration,
+  records: readonly WorkloadRecord[],
+  namespace: string,
+): Check {
+  const model = new FleetModel(records);
+  const running = model.workloads.filter(({ addresses }) => addresses.length > 0);
+  const podsOf = (...components: readonly string[]) =>
+    running.filter(
+      ({ labels }) =>
+        labels[NAMESPACE_LABEL] === namespace && components.includes(labels[COMPONENT_LABEL] ?? ""),
+    );
+  const allNodes = running.filter(({ labels }) => NODE_LABEL in labels);
+  const stride = Math.ceil(allNodes.length / MAX_NODES);
+  const nodes = allNodes.filter((_node, index) => index % stride === 0);
+  const servers = podsOf("nats");
+  if (servers.length === 0) {
+    const found = `not checked: no NATS pod is registered in ${namespace}`;
+    return warn(SUBJECT, found, "`ringwall status` shows whether the cluster is being read");
+  }
+  const callers = [
+    ...[...nodes, ...podsOf("control-plane", ...SERVICE_NAMES)].map(({ id }) => ({
+      from: id,
+      port: CLIENT_PORT,
+    })),
+    ...servers.map(({ id }) => ({ from: id, port: ROUTE_PORT })),
+  ];
+  const denied = new Set<string>();
+  const causes = new Set<string>();
+  for (const caller of callers) {
+    for (const { id: to } of servers) {
+      const query = { ...caller, to, protocol: Protocol.TCP };
+      const { by, mode, rules, outbound, inboundDeniedBy, deniedBy } = connectionVerdict(
+        configuration,
+        model,
+        query,
+      );
+      const isNotAccepted = mode !== "visibility" && rules.length === 0;
+      // An agent's own connection is exempt from its node's outbound rules.
+      const isNotSent =
+        model.hosts.has(caller.from) &&
+        outbound?.allowed === false &&
+        outbound.mode !== "visibility";
+      if (by === "own-host" || !(isNotAccepted || isNotSent)) continue;
+      denied.add(caller.from);
+      const { rule, closedBy = [] } =
+        (isNotSent ? outbound.deniedBy : (inboundDeniedBy ?? deniedBy)) ?? {};
+      for (const cause of rule === undefined ? closedBy : [ruleLabel(rule)]) causes.add(cause);
+    }
+  }
+  if (denied.size === 0) {
+    const sample = stride > 1 ? "a sample of " : "";
+    return ok(SUBJECT, `allowed for the services and ${sample}${count(nodes.length, "node")}`);
+  }
+  const cause = causes.size === 0 ? ": no rule allows it" : ` by ${listed([...causes])}`;
+  return warn(
+    SUBJECT,
+    `denied for ${listed([...denied])}${cause}`,
+    `allow ${CLIENT_PORT}/tcp from all nodes, and all traffic within ${namespace}; ` +
+      "otherwise the next restart stops all updates",
+  );
+}

@@ -199,6 +199,9 @@ describe("the decision for new pods", () => {
   const isolating = (scope: SelectorSpec): { rulesets: RulesetSpec[] } => ({
     rulesets: [{ name: "r", scope, rules: [] }],
   });
+  const labelling = (key: string, value: string) => ({
+    inventory: [ENFORCE, { name: "u", workload: "a_web", labels: { [key]: value } }],
+  });
   const networkPolicy = {
     kind: "NetworkPolicy",
     metadata: { namespace: "a", name: "p" },
@@ -241,6 +244,16 @@ describe("the decision for new pods", () => {
       "one enforced namespace",
       "bc",
       merged({ kubernetesPolicies: [], inventory: [{ ...ENFORCE, selector: inNamespace("a") }] }),
+    ],
+    [
+      "a unit that labels a pod as a node",
+      "bc",
+      merged({ ...isolating(NODES), ...labelling(NODE_LABEL, "true") }),
+    ],
+    [
+      "a unit that moves a pod",
+      "c",
+      merged({ ...isolating(inNamespace("b")), ...labelling(NAMESPACE_LABEL, "b") }),
     ],
     ["a quarantine", "", merged({ rulesets: quarantineRulesets(quarantine) })],
     [

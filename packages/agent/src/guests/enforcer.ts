@@ -331,6 +331,8 @@ export class TableEnforcer implements GuestEnforcer {
         : "waiting for the guests' addresses from the registry";
     }
     if (this.#source.guests === undefined) return "waiting for the list of running guests";
+    // A node without pods has lost no policy, and the decision keeps its networks closed.
+    if (this.#source.guests.size === 0 && this.#openPods?.decision.enforcesPods) return "";
     return this.#awaitsLostPolicies ? "waiting for the guests' policies" : "";
   }
 

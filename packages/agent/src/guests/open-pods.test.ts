@@ -101,3 +101,10 @@ it("closes new pods on a node without an enforced pod while the cluster enforces
   enforcer.followHost({ policy: body(22, []), hasSession: true });
   expect(await after(0)).toEqual(["open"]);
 });
+
+it("does not wait for lost policies after a restart on a node without pods", async () => {
+  const stored = { ...stateWith(1n, {}), isRestored: true };
+  await (await start(true, [], stored)).stop();
+  const enforcer = await start(true, [], stored);
+  expect([enforcer.outdatedReason, backend.table?.closesUnbound]).toEqual(["", true]);
+});

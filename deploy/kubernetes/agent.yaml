@@ -32,6 +32,7 @@ spec:
     spec:
       serviceAccountName: agent
       automountServiceAccountToken: false
+      # For the names of Services in `agent.env`. The defaults resolve no name.
       dnsPolicy: ClusterFirstWithHostNet
       terminationGracePeriodSeconds: 15
       hostNetwork: true
@@ -72,7 +73,7 @@ spec:
               memory: 512Mi
             requests:
               cpu: 20m
-              memory: 96Mi
+              memory: 160Mi
           securityContext:
             runAsUser: 0
             allowPrivilegeEscalation: false

@@ -94,8 +94,10 @@ agent:
   # More variables: see docs/reference/configuration.md.
   env: {}
   nodeSelector: {}
+  # The limit fits the default budgets for network policies. If you change it, set
+  # RINGWALL_NODE_BUDGET_MIB and RINGWALL_NAMESPACE_BUDGET_MIB in controlPlane.env: see docs/sizing.md.
   resources:
-    requests: { cpu: 20m, memory: 96Mi }
+    requests: { cpu: 20m, memory: 160Mi }
     limits: { memory: 512Mi }
 
 # A web console with sign-in. docs/shared-console.md lists the Secrets that it needs.

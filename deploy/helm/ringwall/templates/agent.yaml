@@ -31,6 +31,7 @@ spec:
     spec:
       serviceAccountName: agent
       automountServiceAccountToken: false
+      # For the names of Services in `agent.env`. The defaults resolve no name.
       dnsPolicy: ClusterFirstWithHostNet
       terminationGracePeriodSeconds: 15
       {{- include "ringwall.nodePod" . | nindent 6 }}

@@ -58,7 +58,7 @@ describe.runIf(CONTROLS_MACHINES)(
       await kubectl("cordon", "node2");
       await cluster("stop", "node2");
       try {
-        await expect(runDocumented("uninstall")).rejects.toThrow(/not from these:\s+node2: /);
+        await expect(runDocumented("uninstall")).rejects.toThrow("but not from node2 (");
       } finally {
         await cluster("up");
         await kubectl("uncordon", "node2");

@@ -1,4 +1,4 @@
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { setTimeout as delay } from "node:timers/promises";
 import { commandBlocks } from "../../../../support/docs/commands.ts";
 
@@ -20,17 +20,6 @@ export function run(program: string, args: readonly string[], input = ""): Promi
     // A program that ends without reading its input is reported by its exit code.
     child.stdin?.on("error", () => {}).end(input);
   });
-}
-
-/** Starts a shell script in its own process group. Disposing of the result kills the group. */
-export function startScript(script: string): Disposable {
-  const options = { cwd: workDirectory(), detached: true };
-  // The pipe closes when this process dies, so the script cannot outlive it.
-  const child = spawn("bash", ["-c", `(${script}) </dev/null & read -r; kill -KILL 0`], {
-    ...options,
-    stdio: ["pipe", "ignore", "ignore"],
-  });
-  return { [Symbol.dispose]: () => void child.stdin.end() };
 }
 
 /** Returns the commands of a block `kubernetes=NAME` in the documentation, by default the first. */

@@ -1,4 +1,5 @@
 import type { V1Node } from "@kubernetes/client-node";
+import { readFleet } from "@ringwall/client";
 import { afterAll, describe, expect, it } from "vitest";
 import {
   agentOf,
@@ -18,7 +19,7 @@ import {
   senderCommand,
   startPods,
 } from "./harness/pods.ts";
-import { converge, ringwall } from "./harness/ringwall.ts";
+import { Admin, converge, ringwall } from "./harness/ringwall.ts";
 import { retry } from "./harness/shell.ts";
 
 const NAMESPACE = "node-lifecycle";
@@ -26,11 +27,11 @@ const TAINT = "ringwall.io/agent-not-ready";
 const SENDER = { namespace: NAMESPACE, name: "sender" };
 
 /** Waits until the registry has all of these workloads, or none of them. */
-function expectRegistered(isRegistered: boolean, ...ids: readonly string[]): Promise<void> {
-  return retry(async () => {
-    const { workloads } = JSON.parse(await ringwall("get", "workloads", "--json"));
-    const known = new Set(workloads.map(({ id }: { id: string }) => id));
-    expect(ids.filter((id) => known.has(id))).toEqual(isRegistered ? ids : []);
+async function expectRegistered(isRegistered: boolean, ...ids: readonly string[]): Promise<void> {
+  await using admin = await Admin.connect();
+  await retry(async () => {
+    const { records } = await readFleet(admin);
+    expect(ids.filter((id) => records.has(id))).toEqual(isRegistered ? ids : []);
   }, 500);
 }
 
@@ -82,13 +83,18 @@ describe.runIf(CONTROLS_MACHINES)("a third node", () => {
   });
 
   it("joins again, and is never open, when its Node is recreated under the running agent", async () => {
+    const agent = await agentOf("node3");
+    const { spec } = JSON.parse(await kubectl("get", "node", "node3", "-o", "json"));
     await kubectl("delete", "node", "node3");
     await expectRegistered(false, "node3", `${NAMESPACE}_sender`);
-    // A kubelet registers its Node only when it starts.
+    const taints = [{ key: TAINT, effect: "NoSchedule" }];
+    const metadata = { name: "node3", labels: { "kubernetes.io/hostname": "node3" } };
+    await apply([{ apiVersion: "v1", kind: "Node", metadata, spec: { ...spec, taints } }]);
     await cluster("restart", "node3", "kubelet");
-    await expectRegistered(true, "node3");
+    await expectRegistered(true, "node3", `${NAMESPACE}_sender`);
     await expectNoTaint();
     await converge();
+    expect((await agentOf("node3")).metadata?.uid).toBe(agent.metadata?.uid);
     expect(await received(denied)).toEqual([]);
   });
 

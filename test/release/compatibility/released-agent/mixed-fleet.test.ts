@@ -28,6 +28,7 @@ rules: [{action: deny, peers: [{cidr: 10.9.0.0/16}], entries: [{protocol: any}]}
 `;
 
 const ENFORCED = "kind: Inventory\nname: db\nselector: role=db\nmode: enforced\n";
+const PODS = "kind: Inventory\nname: pods\nselector: kubernetes.io/namespace=*\nmode: enforced\n";
 
 interface RunningAgent extends AsyncDisposable {
   /** Waits until the agent's nft script contains `text`, and returns the script. */
@@ -92,9 +93,11 @@ it("a released agent is frozen by ordered rules until they go or it is upgraded"
   await using old = start(release, "old", "192.0.2.1");
   await using recent = start(ROOT, "recent", "192.0.2.2");
   for (const id of ["old", "recent"])
-    await plane.must(["workload", "admit", id, "role=db", ...ADMITTED]);
-  await apply(`${allow("10.0.0.0/8")}---\n${ENFORCED}`);
+    await plane.must(["workload", "admit", id, "role=db", "--node", ...ADMITTED]);
+  await apply(`${allow("10.0.0.0/8")}---\n${ENFORCED}---\n${PODS}`);
   await plane.synced(2);
+  // The markers in a node's policy must not freeze its agent.
+  expect(await plane.must(["get", "policy", "old", "--json"])).toContain("new-pods:enforced/tcp");
   const before = await old.script("10.0.0.0/8");
 
   expect(await modesOf(GUARDRAIL, "--dry-run")).toMatchObject({ frozen: ["old"] });

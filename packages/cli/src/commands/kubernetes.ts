@@ -39,7 +39,7 @@ export function kubernetesCommand(context: CommandContext): Command {
   )
     .summary("copy the keys out of the cluster")
     .description(
-      "Copies the keys that the setup created into a directory for `ringwall keys` and `ringwall operator`.",
+      "Copies the keys that the setup created into a directory for the commands `keys` and `operator`.",
     )
     .argument("<directory>", "new keys directory");
   subcommand("setup", ({ setup }, session, command) => setup(session, command.opts()))

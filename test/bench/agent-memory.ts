@@ -25,6 +25,7 @@ const CASES = process.env.MEMORY_CASES?.split(",") ?? [
   "rules=1",
   ...Object.keys(SHAPES),
   "bodiesOf2000Ports+prefixes4",
+  "bodiesOf200Rules+portRanges",
   "bodiesOf200Rules+rulesWithOwnPeers",
 ];
 

@@ -10,6 +10,13 @@ import { acceptPush } from "../../../packages/agent/src/guests/accept-push.ts";
 import { NO_GUESTS } from "../../../packages/agent/src/guests/guest-record.ts";
 import { NftablesGuestBackend } from "../../../packages/agent/src/guests/table/nftables-guest-backend.ts";
 
+const IS_CGROUP_V2 = existsSync("/sys/fs/cgroup/memory.peak");
+const read = (file: string): string => readFileSync(`/sys/fs/cgroup/${file}`, "utf8");
+const cpuMs = (): number =>
+  IS_CGROUP_V2
+    ? Number(/usage_usec (\d+)/.exec(read("cpu.stat"))?.[1]) / 1e3
+    : Number(read("cpuacct/cpuacct.usage")) / 1e6;
+
 const backend = new NftablesGuestBackend({ directory: "/tmp" });
 backend.watch(() => undefined);
 let state = NO_GUESTS;
@@ -33,10 +40,11 @@ for (const file of process.argv.slice(2)) {
 // A repair replaces the whole table, so the kernel briefly holds it twice.
 execFileSync("nft", ["add chain inet ringwall_guests foreign"]);
 if ((await backend.repairDrift()).repaired === 0) throw new Error("the drift was not found");
+const cpuBeforeMs = cpuMs();
 await backend.repairDrift();
+const driftCpuMs = Math.round(cpuMs() - cpuBeforeMs);
 
-const read = (file: string): string => readFileSync(`/sys/fs/cgroup/${file}`, "utf8");
-const [peak, kernel] = existsSync("/sys/fs/cgroup/memory.peak")
+const [peak, kernel] = IS_CGROUP_V2
   ? [read("memory.peak"), /^kernel (\d+)/m.exec(read("memory.stat"))?.[1]]
   : [read("memory/memory.max_usage_in_bytes"), read("memory/memory.kmem.usage_in_bytes")];
 const idleNftKib = readFileSync(`/proc/self/task/${process.pid}/children`, "utf8")
@@ -47,6 +55,7 @@ process.stdout.write(
   JSON.stringify({
     peak: Math.round(Number(peak) / 2 ** 20),
     nodePeak: Math.round(process.resourceUsage().maxRSS / 1024),
+    driftCpuMs,
     idleNft: Math.round((idleNftKib ?? 0) / 1024),
     kernel: Math.round(Number(kernel) / 2 ** 20),
   }),

@@ -56,7 +56,7 @@ describe("a namespace's budget", () => {
     ["exceptions", 30],
     ["rules", 150],
     ["rulesWithOwnPeers", 20],
-    ["rulesWithTwoPorts", 50],
+    ["rulesWithTwoPorts", 40],
     ["ports", 1500],
     ["portRanges", 800],
     ["selectorsOf1000Pods", 6],
@@ -81,6 +81,13 @@ describe("a namespace's budget", () => {
     expect(change("put", [...replicas, ...spread])).toBe(before);
     expect(named(change("put", together))).toEqual(["tenant/list0"]);
     expect(named(change("delete", together))).toEqual([]);
+  });
+
+  it("limits the prefixes of policies that select no pod, which still load the renderer", () => {
+    const tenant = tenantPolicies("tenant", SHAPES.exceptions(110, 0));
+    const { first } = follow(SMALL, [...SHOP, ...tenant]);
+    expect(named(first)).toEqual(["tenant/list0"]);
+    expect(first.rulesets.map(({ rules }) => rules?.length)).toEqual([2, 0, 1]);
   });
 
   it("admits five lists of 10,000 prefixes by default, and closes the sixth", () => {

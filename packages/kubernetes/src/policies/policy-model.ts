@@ -4,7 +4,7 @@ import type { Pod } from "../workloads/pod.ts";
 import { mapLabelValue } from "../workloads/pod-labels.ts";
 import { BudgetTracker, type NodeExcess } from "./budget/budget-tracker.ts";
 import { type Budgets, DEFAULT_BUDGETS } from "./budget/budgets.ts";
-import { ADDED_RULESETS_MAX, closeExcess, excessProblem } from "./budget/close-excess.ts";
+import { ADDED_RULESETS_MAX, closeExcess } from "./budget/close-excess.ts";
 import { ClusterIndex, type Dependency, labelledPod } from "./cluster-index.ts";
 import { PodDependencies } from "./pod-dependencies.ts";
 import { PolicyTranslator, type TranslatedPolicy } from "./policy-translator.ts";
@@ -163,19 +163,16 @@ export class PolicyModel {
       .sort();
     const tracker = new BudgetTracker(translated, pods, this.#budgets, this.#tracker);
     this.#tracker = tracker;
-    const withinBudgets = memoize(
-      (excess: readonly NodeExcess[]): ClusterTranslation => ({
-        rulesets: closeExcess(translated, excess),
+    const withinBudgets = memoize((excess: readonly NodeExcess[]): ClusterTranslation => {
+      const closed = closeExcess(translated, excess, this.#budgets);
+      return {
+        rulesets: closed.rulesets,
         policies: policies.length,
         namespaces,
-        problems: [
-          ...problems,
-          ...excess.map((each) => excessProblem(each, this.#budgets)),
-          ...translated.flatMap((each) => each.problems),
-        ],
+        problems: [...problems, ...closed.problems, ...translated.flatMap((each) => each.problems)],
         references,
-      }),
-    );
+      };
+    });
     const translation = () => withinBudgets(tracker.excess());
     // Any selector may need a correction once a pod has too many labels.
     const dependencies = [...all, ...translated].flatMap((each): Dependency[] => [

@@ -46,6 +46,8 @@ export interface TranslatedPolicy {
   readonly rulesets: readonly RulesetSpec[];
   /** The size of the rulesets, with the prefixes that their exceptions leave. */
   readonly bytes: number;
+  /** The number of prefixes in all rules, after their exceptions. */
+  readonly prefixes: number;
   readonly problems: readonly PolicyProblem[];
   readonly dependencies: ReadonlySet<Dependency>;
 }
@@ -150,7 +152,8 @@ function translatePolicy(
   );
   const split = peerLists(rulesets).flatMap((peers) => peers.filter(({ except }) => except));
   const bytes = sum(rulesets, bytesOf) + REMAINING_PREFIX_BYTES * sum(split, countPrefixes);
-  return { title, namespace, rulesets, bytes, problems, dependencies };
+  const prefixes = sum(peerLists(rulesets).flat(), countPrefixes);
+  return { title, namespace, rulesets, bytes, prefixes, problems, dependencies };
 }
 
 /** Renumbers baseline priorities to free the last one, keeping their order and changing few. */

@@ -7,19 +7,26 @@ import type { PolicyProblem } from "../read-cluster.ts";
 import { EVERY_ADDRESS } from "../read-peers.ts";
 import type { NodeExcess } from "./budget-tracker.ts";
 import type { Budgets } from "./budgets.ts";
+import { excessPrefixes } from "./excess-prefixes.ts";
 
 /** `closeExcess` adds at most this many rulesets, and only if a policy is cluster-wide. */
 export const ADDED_RULESETS_MAX = 2;
 
 /**
- * Returns the rulesets of all policies. A NetworkPolicy in `excess` still isolates its pods, but
+ * Returns the rulesets of all policies. A NetworkPolicy over a budget still isolates its pods, but
  * allows nothing. A namespace that multiplies cluster-wide policies is denied everything instead.
  */
 export function closeExcess(
   policies: readonly TranslatedPolicy[],
   excess: readonly NodeExcess[],
-): RulesetSpec[] {
-  const closed = new Set(excess.map(({ policy }) => policy));
+  budgets: Budgets,
+): { rulesets: RulesetSpec[]; problems: PolicyProblem[] } {
+  const onNodes = new Set(excess.map(({ policy }) => policy));
+  const inCluster = excessPrefixes(
+    policies.filter((policy) => !onNodes.has(policy)),
+    budgets,
+  );
+  const closed = new Set([...onNodes, ...inCluster.keys()]);
   const denied = new Set(
     excess.flatMap(({ policy, namespace = [] }) =>
       policy.namespace === undefined ? namespace : [],
@@ -31,11 +38,14 @@ export function closeExcess(
     if (namespace === undefined) return rulesets.flatMap((spec) => withoutNamespaces(spec, values));
     return closed.has(policy) || denied.has(namespace) ? rulesets.map(withoutRules) : rulesets;
   });
-  return denied.size === 0 ? kept : [...kept, ...denyAll(values)];
+  return {
+    rulesets: denied.size === 0 ? kept : [...kept, ...denyAll(values)],
+    problems: [...excess.map((each) => excessProblem(each, budgets)), ...inCluster.values()],
+  };
 }
 
 /** Describes an excess and its effect. */
-export function excessProblem(excess: NodeExcess, budgets: Budgets): PolicyProblem {
+function excessProblem(excess: NodeExcess, budgets: Budgets): PolicyProblem {
   const { policy, namespace, budget, neededMib, node } = excess;
   const [whose, limit] =
     budget === "node" ? ["all", budgets.nodeMib] : ["the namespace's", budgets.namespaceMib];

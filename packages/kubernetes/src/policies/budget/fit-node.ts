@@ -57,6 +57,8 @@ type PeerKib = (peers: PeerCost) => number;
 
 /** Returns what does not fit. The result does not depend on the order of `bodies`. */
 export function fitNode(bodies: readonly Body[], peerKib: PeerKib, budgets: Budgets): Excess[] {
+  const smallerMib = Math.min(budgets.namespaceMib, budgets.nodeMib);
+  if (upperBoundKib(bodies, peerKib) <= smallerMib * 1024) return [];
   const distinct = sortedDistinct(bodies, (body) => `${body.namespace} ${bodyKey(body)}`);
   const namespaces = [...groupBy(distinct, ({ namespace }) => namespace)];
   const clusterWide = policyClaims(distinct, "clusterWide", peerKib);
@@ -94,6 +96,24 @@ export function fitNode(bodies: readonly Body[], peerKib: PeerKib, budgets: Budg
     excess.push({ policy: largest.policy, namespace: undefined, budget: "node", neededMib });
   }
   return excess;
+}
+
+/** Counts as if bodies shared only their sets, which is much faster and enough for most nodes. */
+function upperBoundKib(bodies: readonly Body[], peerKib: PeerKib): number {
+  const counted = new Set<string>();
+  const once = (peers: PeerCost): number => {
+    if (counted.has(peers.key)) return 0;
+    counted.add(peers.key);
+    return peerKib(peers);
+  };
+  const rulesKib = ({ rulesets }: RulesetList): number =>
+    sum(rulesets, ({ bodyKib, copyKib, peers }) => bodyKib + copyKib + sum(peers, once));
+  // A pod can add a body without its namespace's rules too, in case those are closed.
+  return sum(
+    bodies,
+    ({ own, clusterWide }) =>
+      KIB.body + rulesKib(own) + rulesKib(clusterWide) + listKib(clusterWide),
+  );
 }
 
 /** Returns a claim for each policy of one kind, the cheapest first. */

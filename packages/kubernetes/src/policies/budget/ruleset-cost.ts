@@ -24,7 +24,7 @@ export const KIB = {
   /** An nftables rule. A policy's rule needs one for each of its sets. */
   nftRule: 16,
   /** The bitmap that the kernel allocates for an nftables rule with several ports. */
-  portList: 64,
+  portList: 96,
   /** A port, or one end of a range, in an nftables rule. */
   nftPort: 2,
   /** A distinct body, without its rules. */

@@ -157,6 +157,7 @@ describe("the preview of a NetworkPolicy", { timeout: 240_000 }, () => {
     ['"ingress" in the object', [{ ...policy({}), ingress: [] }]],
     ["invalid port", [policy({ ingress: [{ ports: [{ port: 70_000 }] }] })]],
     ["metadata.name", [policy({}, { name: undefined })]],
+    ["unknown kind", [{ ...policy({}), kind: "Networkpolicy" }]],
     ["already defined", [policy({}), policy({})]],
     ["set spec.policyTypes", [policy({ egress: [{}] })]],
     ['no "kind"', [{ apiVersion: "v1", items: [policy({})] }]],

@@ -6,6 +6,9 @@ import { listItems } from "../workloads/objects.ts";
 
 const OBJECT_FIELDS = ["apiVersion", "kind", "metadata", "spec", "status"];
 
+/** Skipping such an object like any other kind would hide an edit. */
+const MISSPELLED_KIND = /^\W*network\W?polic(?:y|ies)\W*$/i;
+
 /** One object of a manifest. */
 export type ManifestItem =
   /** A policy or namespace, reduced to the fields that the translation reads. */
@@ -30,6 +33,9 @@ function readItem(value: Json, fallback: string | undefined): ManifestItem[] {
   const kind = asString(value.kind);
   const { name, labels, namespace: written } = asObject(value.metadata);
   if (kind === "") return [{ type: "invalid", message: 'the object has no "kind"' }];
+  if (kind !== "NetworkPolicy" && MISSPELLED_KIND.test(kind.normalize("NFKC"))) {
+    return [{ type: "invalid", message: `unknown kind "${kind}"; write "NetworkPolicy"` }];
+  }
   if (kind !== "Namespace" && !kind.endsWith("NetworkPolicy")) return [{ type: "skipped", kind }];
   if (asString(name) === "") {
     return [{ type: "invalid", message: `the ${kind} has no metadata.name` }];

@@ -71,4 +71,6 @@ export interface FrozenAgents {
 export interface ModeEffect extends ModeChange, FrozenAgents {
   /** Hosts that become enforced with no rule allowing any inbound traffic. */
   readonly closed: readonly string[];
+  /** The pods among `closed` that a NetworkPolicy isolates. Absent if there are none. */
+  readonly isolated?: readonly string[];
 }

@@ -1,4 +1,12 @@
-import { findLockedOutWorkloads, modeChange } from "@ringwall/policy";
+import { matches } from "@ringwall/labels";
+import {
+  type Configuration,
+  effectiveWorkloads,
+  findLockedOutWorkloads,
+  isClusterRuleset,
+  modeChange,
+  type WorkloadSpec,
+} from "@ringwall/policy";
 import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change, ModeEffect } from "./change.ts";
 import { count } from "./count.ts";
@@ -31,10 +39,28 @@ export function touchesInventory({ puts, removals }: Pick<Change, "puts" | "remo
 
 /** Like `modeEffect`, for before and after configurations that are already loaded. */
 export function computeModeEffect({ before, after, workloads }: BeforeAfter): ModeEffect {
+  const closed = findLockedOutWorkloads(before, after, workloads);
+  const ids = new Set(closed);
+  const isolated = isolatedPods(
+    after,
+    workloads.filter(({ id }) => ids.has(id)),
+  );
   return {
     ...modeChange(before, after, workloads),
-    closed: findLockedOutWorkloads(before, after, workloads),
+    closed,
+    ...(isolated.length > 0 && { isolated }),
   };
+}
+
+/** Returns the ids of the workloads whose ingress a NetworkPolicy of the cluster restricts. */
+function isolatedPods(configuration: Configuration, workloads: readonly WorkloadSpec[]): string[] {
+  const policies = configuration.rulesets.filter(
+    (spec) => isClusterRuleset(spec) && spec.tier === undefined && spec.rules !== undefined,
+  );
+  if (policies.length === 0) return [];
+  return effectiveWorkloads(configuration, workloads)
+    .filter(({ labels }) => policies.some(({ scope }) => matches(scope, labels)))
+    .map(({ workload }) => workload.id);
 }
 
 /** Formats a mode effect, with one line each for weakened, kept and closed hosts, then frozen agents. */
@@ -60,13 +86,14 @@ export function modeLines(effect: ModeEffect): string[] {
 
 /**
  * Throws OperatorError `refused` unless the number of hosts that become enforced with no inbound
- * rule equals `expected` (default 0). Returns an empty list, so as `checkModes` it weakens no host.
+ * rule equals `expected`. Without it, only pods that a NetworkPolicy isolates may be closed, as is
+ * usual for a worker. Returns an empty list, so as `checkModes` it weakens no host.
  */
 export function confirmClosed(
-  { closed }: ModeEffect,
+  { closed, isolated = [] }: ModeEffect,
   expected: number | undefined,
 ): readonly string[] {
-  if (closed.length === (expected ?? 0)) return [];
+  if (closed.length === (expected ?? isolated.length)) return [];
   const what = `${count(closed.length, "host")} would be enforced with no inbound traffic allowed`;
   const said = expected === undefined ? "" : `, ${expected} expected`;
   throw new OperatorError("refused", `${what}${said}; nothing was written`, {

@@ -19,7 +19,7 @@ name: sql
 tests: [{ from: shop_api, to: shop_db, allowed: [5432/tcp] }]
 `;
 const ENFORCE =
-  "kind: Inventory\nname: pods\nselector: kubernetes.io/namespace=*\nmode: enforced\n";
+  "kind: Inventory\nname: pods\nselector: kubernetes.io/namespace=shop\nmode: enforced\n";
 
 let cluster: Cluster;
 let plane: ControlPlane;
@@ -228,6 +228,23 @@ describe("the preview of a NetworkPolicy", { timeout: 240_000 }, () => {
     });
     expect(real.opens.length + real.closes.length).toBeGreaterThan(0);
     expect(JSON.parse(stdout).connections).toEqual(connectionsJson(real));
+  });
+
+  it("lets you enforce a pod that a NetworkPolicy isolates without --expect-closed", async () => {
+    cluster.server.put(
+      policy({ podSelector: { matchLabels: { app: "probe" } } }, { namespace: "lab" }),
+    );
+    await expect
+      .poll(async () => (await ringwall("get", "rulesets")).stdout, DEADLINE)
+      .toContain("k8s.lab.db");
+    const lab = ENFORCE.replace("pods", "lab").replace("=shop", "=lab");
+    expect(await preview([lab])).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining("no inbound traffic allowed: lab_probe"),
+    });
+    expect((await preview([lab], "--expect-closed", "1")).code).toBe(0);
+    expect((await preview([lab], "--expect-closed", "0")).code).toBe(6);
+    expect((await preview([lab, FOLLOW.replace("=*", "=shop")])).code).toBe(6);
   });
 
   it("refuses to delete a policy that the cluster lacks", async () => {

@@ -52,7 +52,7 @@ export async function connectionEffect(
 
 /** Like `connectionEffect`, for before and after configurations that are already loaded. */
 export function computeConnectionEffect(
-  { before, after, workloads, lost, model }: BeforeAfter,
+  { before, after, workloads, lost, model, edited }: BeforeAfter,
   weakened?: readonly string[],
 ): ConnectionEffect {
   if (lost.length > 0) {
@@ -69,7 +69,8 @@ export function computeConnectionEffect(
   return {
     ...effect,
     ...(guests.length > 0 && { guests }),
-    alwaysAccept: unaffectedPorts(model.alwaysAccept, effect),
+    // A NetworkPolicy closes a connection to a host at the pod, whatever the host accepts.
+    alwaysAccept: edited === undefined ? unaffectedPorts(model.alwaysAccept, effect) : [],
     ...(effect.outbound && { alwaysSend: unaffectedSendPorts(model.alwaysSend, effect) }),
   };
 }

@@ -1,6 +1,7 @@
 import { LabelIndex } from "@ringwall/engine";
 import type { Configuration, SelectorSpec, WorkloadSpec } from "@ringwall/policy";
 import { append, workloadRoles } from "@ringwall/policy";
+import { stableLabels } from "../flows/replicas.ts";
 import { bareAddress, routesOf } from "./address-classes.ts";
 import { exactSelector } from "./exact-selector.ts";
 
@@ -113,10 +114,9 @@ export class SetNames {
     // No selector can separate a member from a non-member with identical labels.
     const isWhole = [...inside].every(([set, count]) => sets.get(set) === count);
     if (!isWhole) return { selector: undefined, members };
-    const selector =
-      others.length === 0
-        ? "every"
-        : exactSelector([...inside.keys()].map(labelsOf), others.map(labelsOf));
+    // A label such as `pod-template-hash` tells a reader less than the pods' ids do.
+    const readable = [...inside.keys()].map((set) => stableLabels(labelsOf(set)));
+    const selector = others.length === 0 ? "every" : exactSelector(readable, others.map(labelsOf));
     return { selector, members };
   }
 }

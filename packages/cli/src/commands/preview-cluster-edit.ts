@@ -14,6 +14,7 @@ import { type Command, Option } from "commander";
 import { EXIT_CODES, ExitStatus, type FindingLine } from "../errors.ts";
 import type { Position } from "../input/kubernetes-manifests.ts";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
+import { foldLine } from "../output/fold-line.ts";
 import { flowVerdictJson, verdictLines } from "../output/observed-flows.ts";
 import type { Session } from "../session.ts";
 import { type SourceLocator, showWarnings } from "./commit-result.ts";
@@ -89,17 +90,19 @@ export async function previewClusterEdit(
     connections: connectionsJson(effect),
     ...(seen && { seen: flowVerdictJson(seen) }),
   };
-  out.result(document, () => [
-    ...document.added.map((name) => `${out.paint.green("+")} ${name}`),
-    ...document.changed.map((name) => `${out.paint.yellow("~")} ${name}`),
-    ...document.deleted.map((name) => `${out.paint.red("-")} ${name}`),
-    ...(unenforced.length === 0
-      ? []
-      : [`not enforced yet, but previewed as if enforced: ${count(unenforced.length, "pod")}`]),
-    ...connectionLines(effect, out.paint, options, seen),
-    ...(seen === undefined ? [] : verdictLines(seen, out.paint, options)),
-    "nothing was changed (--dry-run); make the edit with kubectl",
-  ]);
+  out.result(document, () =>
+    [
+      ...document.added.map((name) => `${out.paint.green("+")} ${name}`),
+      ...document.changed.map((name) => `${out.paint.yellow("~")} ${name}`),
+      ...document.deleted.map((name) => `${out.paint.red("-")} ${name}`),
+      ...(unenforced.length === 0
+        ? []
+        : [`not enforced yet, but previewed as if enforced: ${count(unenforced.length, "pod")}`]),
+      ...connectionLines(effect, out.paint, options, seen),
+      ...(seen === undefined ? [] : verdictLines(seen, out.paint, options)),
+      "nothing was changed (--dry-run); make the edit with kubectl",
+    ].flatMap((line) => foldLine(line, out.columns)),
+  );
   // With --json, the single result document already lists the tests.
   if (out.json && tests.some(({ warning }) => !warning)) throw new ExitStatus(EXIT_CODES.invalid);
   requirePassingTests(session, tests, "fix the policy or the tests: kubectl does not run them");

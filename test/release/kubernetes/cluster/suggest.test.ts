@@ -129,20 +129,25 @@ describe("the guide's way from observed traffic to enforced policies", () => {
     timeout: 600_000,
   }, async () => {
     const observed = await deploy("1");
+    const idOf = (app: string) => observed.find(({ name }) => name.startsWith(app))?.id;
     await converge({ pods: observed });
     // Nodes report once a minute, and the first traffic can precede the start of recording.
     await retry(async () => {
       await probe(observed, "own");
       const flows = await runDocumented("observe");
-      expect(flows.match(/blog_web.*blog_db.*5432|blog_admin.*blog_web.*8080/g)).toHaveLength(
-        2 * CALLS.length,
-      );
+      for (const [from = "", to = "", port] of CALLS.map((call) => call.split(" "))) {
+        // Both ends record a call.
+        expect(
+          flows.match(new RegExp(`${idOf(from)} +${idOf(to)} +${port}`, "g")),
+          flows,
+        ).toHaveLength(2);
+      }
       for (const { id } of observed) expect(flows).toMatch(new RegExp(`${id} .* 53/udp`));
     }, 5000);
     await runDocumented("suggest");
     const previewed = await runDocumented("preview");
     expect(previewed).toMatch(/as if enforced: 3 pods\nopens 0\ncloses [1-9]/);
-    expect(previewed).not.toContain("not safe");
+    expect(previewed).not.toMatch(/not safe|always-accept|pod-template-hash/);
     await runDocumented("preview", 1);
     await converge({ policies: POLICIES, namespaces: ["blog"] });
     await runDocumented("enforce");
@@ -156,8 +161,10 @@ describe("the guide's way from observed traffic to enforced policies", () => {
     await runDocumented("suggest");
     expect(await readFile(file, "utf8")).toBe(policies);
     const broken = await preview(policies.replace("port: 5432", "port: 5433"));
-    const web = observed.find(({ name }) => name.startsWith("web"));
     expect(broken).toContain("not safe");
-    expect(broken.match(new RegExp(`${web?.id} → blog_db.*5432/tcp`, "g")), broken).toHaveLength(1);
+    expect(
+      broken.match(new RegExp(`${idOf("web")} → blog_db.*5432/tcp`, "g")),
+      broken,
+    ).toHaveLength(1);
   });
 });

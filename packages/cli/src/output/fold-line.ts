@@ -1,0 +1,23 @@
+import { stripVTControlCharacters } from "node:util";
+
+const CONTINUATION_INDENT = "    ";
+
+/** Where a line may break, best first: between its fields, before an arrow, between words. */
+const BREAKS = [/(?<=\S)(?= {2})/, /(?= →)/, /(?<=[^\s→])(?= )/];
+
+/** Breaks a line that is wider than `columns`, and indents the rest. Never splits a word. */
+export function foldLine(line: string, columns: number): string[] {
+  const fits = (text: string): boolean => stripVTControlCharacters(text).length <= columns;
+  if (fits(line)) return [line];
+  const indent = line.slice(0, line.search(/\S/)) + CONTINUATION_INDENT;
+  let parts = [line];
+  for (const pattern of BREAKS) {
+    parts = parts.flatMap((part) => (fits(indent + part.trimStart()) ? part : part.split(pattern)));
+  }
+  const lines = parts.slice(0, 1);
+  for (const part of parts.slice(1)) {
+    if (fits(lines.at(-1) + part)) lines.push(lines.pop() + part);
+    else lines.push(indent + part.trimStart());
+  }
+  return lines;
+}

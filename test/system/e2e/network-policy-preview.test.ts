@@ -1,8 +1,10 @@
-import { writeFile } from "node:fs/promises";
+import { mkdtemp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type Bus, connectBus } from "@ringwall/bus";
 import { computeConnectionEffect, readClusterEdit, readConfiguration } from "@ringwall/client";
+import { createPerson, readRoot, writeLogin } from "@ringwall/keys";
 import type { Configuration } from "@ringwall/policy";
+import { testKeys } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { BusOperator, connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import { connectionsJson } from "../../../packages/cli/src/output/connections.ts";
@@ -238,13 +240,35 @@ describe("the preview of a NetworkPolicy", { timeout: 240_000 }, () => {
       .poll(async () => (await ringwall("get", "rulesets")).stdout, DEADLINE)
       .toContain("k8s.lab.db");
     const lab = ENFORCE.replace("pods", "lab").replace("=shop", "=lab");
-    expect(await preview([lab])).toMatchObject({
+    expect((await apply([lab], "--expect-closed", "0")).code).toBe(6);
+    expect((await apply([lab, FOLLOW.replace("=*", "=shop")])).code).toBe(6);
+    expect(await apply([lab])).toMatchObject({
       code: 0,
       stdout: expect.stringContaining("no inbound traffic allowed: lab_probe"),
     });
-    expect((await preview([lab], "--expect-closed", "1")).code).toBe(0);
-    expect((await preview([lab], "--expect-closed", "0")).code).toBe(6);
-    expect((await preview([lab, FOLLOW.replace("=*", "=shop")])).code).toBe(6);
+  });
+
+  it("needs the role observer", async () => {
+    const root = await readRoot(await testKeys());
+    if (root === undefined) throw new Error("the test keys have no root");
+    const as = async (role: "viewer" | "observer") => {
+      const person = createPerson(root, "rw", {
+        name: role,
+        role,
+        nowMs: 0,
+        endsMs: Date.now() + 3_600_000,
+      });
+      const folder = await mkdtemp(join(plane.directory, role));
+      await writeLogin(
+        folder,
+        "control",
+        { ...person, authority: root.authority.certificate },
+        plane.nats.url,
+      );
+      return preview([policy({ ingress: [{}] })], "--context", folder);
+    };
+    expect(await as("observer")).toMatchObject({ code: 0 });
+    expect(await as("viewer")).toMatchObject({ code: 5 });
   });
 
   it("refuses to delete a policy that the cluster lacks", async () => {

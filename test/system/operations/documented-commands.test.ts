@@ -87,6 +87,9 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "kubernetes=template": CLUSTER,
   "kubernetes=offline": CLUSTER,
   "kubernetes=cleanup": CLUSTER,
+  "kubernetes=observe": CLUSTER,
+  "kubernetes=suggest": CLUSTER,
+  "kubernetes=preview": CLUSTER,
   "kubernetes=enforce": CLUSTER,
   "kubernetes=database": CLUSTER,
 };

@@ -2,6 +2,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { V1Pod } from "@kubernetes/client-node";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { IS_FULL_TIER } from "../../../support/tier.ts";
 import {
   apply,
   kubectl,
@@ -160,11 +161,15 @@ describe("the guide's way from observed traffic to enforced policies", () => {
     const policies = await readFile(file, "utf8");
     await runDocumented("suggest");
     expect(await readFile(file, "utf8")).toBe(policies);
-    const broken = await preview(policies.replace("port: 5432", "port: 5433"));
-    expect(broken).toContain("not safe");
-    expect(
-      broken.match(new RegExp(`${idOf("web")} → blog_db.*5432/tcp`, "g")),
-      broken,
-    ).toHaveLength(1);
+    if (!IS_FULL_TIER) return;
+    // A pod inherits the flows of its replicas with its own first report, which takes a minute.
+    await retry(async () => {
+      const broken = await preview(policies.replace("port: 5432", "port: 5433"));
+      expect(broken).toContain("not safe");
+      expect(
+        broken.match(new RegExp(`${idOf("web")} → blog_db.*5432/tcp`, "g")),
+        broken,
+      ).toHaveLength(1);
+    }, 3000);
   });
 });

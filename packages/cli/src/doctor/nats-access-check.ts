@@ -17,7 +17,7 @@ const MAX_NODES = 100;
 
 /**
  * Warns if the rules keep agents, services or other servers from the NATS pods of `namespace`.
- * Open connections last, so such a policy does no harm until something restarts.
+ * Open connections can hide such a policy until something restarts.
  */
 export function natsAccessCheck(
   configuration: Configuration,
@@ -78,6 +78,6 @@ export function natsAccessCheck(
     SUBJECT,
     `denied for ${listed([...denied])}${cause}`,
     `allow ${CLIENT_PORT}/tcp from all nodes, and all traffic within ${namespace}; ` +
-      "otherwise the next restart stops all updates",
+      "otherwise updates stop, at the latest after a restart",
   );
 }

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { apply, kubectl, networkPolicy, remove, twoNodes } from "./harness/kubectl.ts";
-import { converge, ringwall } from "./harness/ringwall.ts";
+import { applyDocuments, converge, ringwall } from "./harness/ringwall.ts";
 import { retry, runDocumented } from "./harness/shell.ts";
 import { assertShopTraffic, readShop } from "./harness/shop.ts";
 import { assertWebhookAdmits, startWebhook, WEBHOOK } from "./harness/webhook.ts";
@@ -36,20 +36,57 @@ it("doctor names a webhook that can block the control plane, and the runbook fre
   expect(await ringwall("doctor")).toContain("✓ admission webhooks none");
 });
 
+function awaitWarning(cause: string): Promise<void> {
+  const warning = new RegExp(`! access to NATS +denied for node.* by ${cause}`);
+  return retry(async () => expect(await ringwall("doctor")).toMatch(warning));
+}
+
+/** Replaces the control plane's pod until the new one cannot reach NATS. */
+function loseControlPlane(): Promise<void> {
+  return retry(async () => {
+    await kubectl("delete", ...CONTROL_PLANE);
+    const wait = ["-n", "ringwall", "statefulset/control-plane", "--timeout=15s"];
+    await expect(kubectl("rollout", "status", ...wait)).rejects.toThrow("timed out");
+  });
+}
+
+/** Gives the services connections that began under their policy, and so outlast a change of it. */
+async function renewConnections(): Promise<void> {
+  await kubectl("delete", ...CONTROL_PLANE);
+  await retry(() => converge(), 1000);
+}
+
 it("doctor names a policy that cuts off NATS, and the runbook recovers from it", async () => {
   const policy = [networkPolicy("ringwall", "deny-all", { podSelector: {} })];
   onTestFinished(() => remove(policy));
+  await renewConnections();
   await apply(policy);
-  await converge({ policies: ["ringwall.deny-all"] });
-  expect(await ringwall("doctor")).toMatch(/! access to NATS +denied for node.*ringwall\.deny-all/);
+  await awaitWarning("cluster:k8s.ringwall.deny-all");
+  await loseControlPlane();
 
-  await kubectl("delete", ...CONTROL_PLANE);
   await remove(policy);
-  const isReady = ["wait", ...CONTROL_PLANE, "--for=condition=Ready", "--timeout=15s"];
-  await retry(() => expect(kubectl(...isReady)).rejects.toThrow("timed out"));
-
   await runDocumented("replace-pods");
   await retry(() => converge({ namespaces: ["ringwall"] }), 1000);
+  expect(await ringwall("doctor")).toContain("✓ access to NATS");
+  await assertShopTraffic(await readShop());
+});
+
+it("doctor names a ruleset that cuts off NATS, and the runbook recovers from it", async () => {
+  await renewConnections();
+  await applyDocuments(`kind: Ruleset
+name: monitor-nats
+scope: kubernetes.io/namespace=ringwall app.kubernetes.io/name=nats
+rules:
+  - peers: [{ workloads: app=prometheus }]
+    entries: [tcp/8222]
+`);
+  await awaitWarning("monitor-nats");
+  await loseControlPlane();
+
+  vi.stubEnv("RULESET", "monitor-nats");
+  await runDocumented("replace-pods", 1);
+  await kubectl("rollout", "status", "-n", "ringwall", "statefulset/control-plane");
+  await retry(() => converge(), 1000);
   expect(await ringwall("doctor")).toContain("✓ access to NATS");
   await assertShopTraffic(await readShop());
 });

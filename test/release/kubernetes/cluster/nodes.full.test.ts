@@ -64,7 +64,7 @@ describe.runIf(CONTROLS_MACHINES)("with enforced nodes (own cluster only)", () =
       await kubectl(
         "wait",
         "pods",
-        "--all",
+        "--selector=!job-name",
         "-n",
         "ringwall",
         "--for",

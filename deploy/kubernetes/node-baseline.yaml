@@ -4,6 +4,9 @@
 #
 # Remove the entries that your cluster does not use. These are inbound rules. If you give
 # nodes outbound rules, allow the same traffic there.
+#
+# A new node matches these peers only once it has joined. If it reaches NATS through a tunnel or a
+# BGP route, add your nodes' subnet as a `cidr` peer of the rules `tunnels` and `routing`.
 kind: Ruleset
 name: kubernetes-nodes
 description: What Kubernetes nodes need from each other and from pods

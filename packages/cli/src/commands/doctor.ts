@@ -17,8 +17,8 @@ import {
 } from "../doctor/kubernetes-checks.ts";
 import { nodeCheck } from "../doctor/node-check.ts";
 import { EXIT_CODES, ExitStatus, messageOf } from "../errors.ts";
+import { foldLine } from "../output/fold-line.ts";
 import type { Out } from "../output/out.ts";
-import { hangingLines } from "../output/table.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { cliVersion } from "./version.ts";
 
@@ -111,7 +111,7 @@ function lines({ subject, verdict, found, todo }: Check, { paint, columns }: Out
   const title = `${colour(MARKS[verdict])} ${subject.padEnd(SUBJECT_WIDTH)} `;
   const arrow = `  ${"".padEnd(SUBJECT_WIDTH)} ${paint.dim("→")} `;
   return [
-    ...hangingLines(title, found, columns),
-    ...(todo === "" ? [] : hangingLines(arrow, todo, columns)),
+    ...foldLine(title + found, columns, SUBJECT_WIDTH + 3),
+    ...(todo === "" ? [] : foldLine(arrow + todo, columns, 2)),
   ];
 }

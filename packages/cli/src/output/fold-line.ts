@@ -1,15 +1,13 @@
 import { stripVTControlCharacters } from "node:util";
 
-const CONTINUATION_INDENT = "    ";
-
 /** Where a line may break, best first: between its fields, before an arrow, between words. */
 const BREAKS = [/(?<=\S)(?= {2})/, /(?= →)/, /(?<=[^\s→])(?= )/];
 
-/** Breaks a line that is wider than `columns`, and indents the rest. Never splits a word. */
-export function foldLine(line: string, columns: number): string[] {
+/** Breaks a line that is wider than `columns`, between words, and indents the rest by `hang` more. */
+export function foldLine(line: string, columns: number, hang = 4): string[] {
   const fits = (text: string): boolean => stripVTControlCharacters(text).length <= columns;
   if (fits(line)) return [line];
-  const indent = line.slice(0, line.search(/\S/)) + CONTINUATION_INDENT;
+  const indent = line.slice(0, line.search(/\S/)) + " ".repeat(hang);
   let parts = [line];
   for (const pattern of BREAKS) {
     parts = parts.flatMap((part) => (fits(indent + part.trimStart()) ? part : part.split(pattern)));

@@ -86,15 +86,6 @@ function wrap(text: string, width: number, most: number): string[] {
   return [...lines.slice(0, most - 1), last.endsWith("…") ? last : `${last.slice(0, width - 1)}…`];
 }
 
-/** Wraps plain text that follows `prefix`, and indents the later lines to match. */
-export function hangingLines(prefix: string, text: string, columns: number): string[] {
-  const indent = visibleLength(prefix);
-  const width = Math.max(MIN_FLEXIBLE_WIDTH, columns - indent);
-  return wrap(oneLine(text), width, Number.POSITIVE_INFINITY).map(
-    (line, index) => (index === 0 ? prefix : " ".repeat(indent)) + line,
-  );
-}
-
 /** Joins multi-line text, such as error output from a host, into one line. */
 function oneLine(text: string): string {
   return text.includes("\n") ? text.replace(/\s*\n\s*/g, " ").trim() : text;

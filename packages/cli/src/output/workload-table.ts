@@ -1,10 +1,11 @@
 import { count, keptEnforcedLines, type WorkloadView } from "@ringwall/client";
 import { NAMESPACE_LABEL, NODE_LABEL } from "@ringwall/kubernetes";
+import { foldLine } from "./fold-line.ts";
 import { labelText } from "./labels.ts";
 import type { Out } from "./out.ts";
 import { type Paint, visibleLength } from "./paint.ts";
 import { paintMode, paintState } from "./states.ts";
-import { type Column, hangingLines } from "./table.ts";
+import type { Column } from "./table.ts";
 
 type ColumnName = "id" | "host" | "labels" | "address" | "addresses" | "mode" | "version" | "state";
 
@@ -55,8 +56,8 @@ function briefTable(out: Out, views: readonly WorkloadView[]): string[] {
   }
   const reasons = ["", ...views.map(reasonOf)];
   return lines.flatMap((line, index) => {
-    const reason = reasons[index];
-    return reason ? [line, ...hangingLines("  ", reason, out.columns)] : [line];
+    const reason = reasons[index]?.replace(/\s+/g, " ");
+    return reason ? [line, ...foldLine(`  ${reason}`, out.columns, 0)] : [line];
   });
 }
 

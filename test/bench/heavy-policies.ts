@@ -42,6 +42,7 @@ async function measure(name: string, tenant: Tenant): Promise<void> {
   await plane.startAll();
   await succeeds(["get", "policy", "shop_local0", "--json"]);
   const { pid } = plane.process("control-plane");
+  if (pid === undefined) throw new Error("the control plane has exited");
   report({
     bench: "heavy-policies",
     case: name,

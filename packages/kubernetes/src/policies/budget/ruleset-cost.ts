@@ -25,8 +25,9 @@ export const KIB = {
   nftRule: 16,
   /** The bitmap that the kernel allocates for an nftables rule with several ports. */
   portList: 96,
-  /** A port, or one end of a range, in an nftables rule. */
+  /** A port in an nftables rule. */
   nftPort: 2,
+  nftRange: 6,
   /** A distinct body, without its rules. */
   body: 256,
   bodyRule: 22,
@@ -73,10 +74,10 @@ export const rulesetCost = memoize((spec: RulesetSpec): RulesetCost => {
     const cost = peerCost(action, rule.peers);
     peers.push(cost);
     for (const { ports } of portsOfEntries(entries)) {
-      // One range turns the whole list into an interval set, which has two ends for each entry.
-      const ends = ports.length * (ports.some(({ start, end }) => start !== end) ? 2 : 1);
+      // One range turns the whole list into an interval set.
+      const portKib = ports.some(({ start, end }) => start !== end) ? KIB.nftRange : KIB.nftPort;
       const listKib = action === "allow" && ports.length > 1 ? KIB.portList : 0;
-      const nftKib = cost.sets * (KIB.nftRule + listKib + ends * KIB.nftPort);
+      const nftKib = cost.sets * (KIB.nftRule + listKib + ports.length * portKib);
       bodyKib += KIB.bodyRule + ports.length * KIB.bodyPort;
       if (action === "allow") copyKib += nftKib;
       else bodyKib += nftKib;

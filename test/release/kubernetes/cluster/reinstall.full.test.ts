@@ -41,7 +41,8 @@ describe.runIf(CONTROLS_MACHINES)(
     it("a reinstall keeps the keys and the modes, and needs no root keys", async () => {
       await shell("helm uninstall ringwall -n ringwall --ignore-not-found");
       await runDocumented("root");
-      await runWithSuiteValues("install");
+      // A host outside the cluster may have joined through the node port.
+      await runWithSuiteValues("install", "nats.serviceType=NodePort");
       await assertEnforced();
       expect(await shell("ringwall keys apply ./keys")).toContain("accounts");
     });

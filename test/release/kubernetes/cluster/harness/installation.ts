@@ -34,9 +34,9 @@ export async function install(): Promise<AsyncDisposable> {
 }
 
 /** Runs a block of the documentation, and adds the suite's values to its `helm` command. */
-export function runWithSuiteValues(block: string): Promise<string> {
+export function runWithSuiteValues(block: string, ...more: readonly string[]): Promise<string> {
   const profile = process.env.RINGWALL_TEST_PROFILE || "small";
-  const values = `profile=${profile},startupTaint=ringwall.io/agent-not-ready`;
+  const values = [`profile=${profile}`, "startupTaint=ringwall.io/agent-not-ready", ...more].join();
   const script = `helm() { command helm "$@" --set ${values}; }\n${documentedBlock(block)}`;
   return run("bash", ["-euo", "pipefail", "-c", script]);
 }

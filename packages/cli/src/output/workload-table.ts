@@ -9,6 +9,8 @@ import type { Column } from "./table.ts";
 
 type ColumnName = "id" | "host" | "labels" | "address" | "addresses" | "mode" | "version" | "state";
 
+const REASON: Column<WorkloadView> = { title: "", cell: reasonOf };
+
 /** Returns a workload's labels as a key-value object. */
 export function labelsOf(view: WorkloadView): Record<string, string> {
   return Object.fromEntries(view.labels.map(({ key, value }) => [key, value]));
@@ -42,13 +44,14 @@ function isFromKubernetes({ labels }: WorkloadView): boolean {
 function wideTable(out: Out, views: readonly WorkloadView[]): string[] {
   const { id, host, labels, addresses, mode, version, state } = columns(out.paint);
   const hosts = views.some((view) => view.host !== undefined) ? [host] : [];
-  const reason = { title: "", cell: reasonOf };
-  return out.table([id, ...hosts, labels, addresses, mode, version, state, reason], views);
+  return out.table([id, ...hosts, labels, addresses, mode, version, state, REASON], views);
 }
 
 /** Ids are never broken, so that they can be copied. Columns that do not fit are left out. */
 function briefTable(out: Out, views: readonly WorkloadView[]): string[] {
   const { id, host, address, mode, state } = columns(out.paint);
+  // A pipe gets one line for each workload.
+  if (!out.isTerminal) return out.table([id, host, address, mode, state, REASON], views);
   let lines: string[] = [];
   for (const middle of [[host, address, mode], [host, mode], [address, mode], [mode], []]) {
     lines = out.table([id, ...middle, state], views);

@@ -114,6 +114,7 @@ const PLACEHOLDERS: readonly (readonly [string, string])[] = [
   ["--repo .", "--repo examples/shop"],
   ["--who NAME", "--who admin"],
   ["NAME", "db-1"],
+  ["NODE", "db-1"],
   ["show N", "show 1"],
 ];
 

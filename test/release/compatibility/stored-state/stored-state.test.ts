@@ -22,6 +22,9 @@ import { openFixture } from "./open-fixture.ts";
 
 const SETTLED = listFixtures().filter((name) => name !== UNCONFIRMED_FIXTURE);
 
+/** The Kubernetes node of the fixtures with guests. */
+const NODE = "node-1";
+
 let stateDir: string;
 
 beforeEach(async () => {
@@ -30,10 +33,21 @@ beforeEach(async () => {
 
 afterEach(() => rm(stateDir, { recursive: true, force: true }));
 
+/** Reads the hosts' stored policies, which an upgrade must not change. */
 function readPolicies(): Promise<Buffer[]> {
-  const files = globSync(join(stateDir, "agents", "*", "policy")).sort();
+  const files = globSync(join(stateDir, "agents", "*", "policy"))
+    .filter((file) => !file.endsWith(join(NODE, "policy")))
+    .sort();
   expect(files).not.toEqual([]);
   return Promise.all(files.map((file) => readFile(file)));
+}
+
+/** A Kubernetes node keeps its history, and gets one more version with the decision for new pods. */
+function withNewPodDecision(workload: StateReport["workloads"][number]) {
+  if (workload.id !== NODE) return workload;
+  const version = workload.version + 1;
+  const changes = [expect.stringContaining("new-pods:enforced")];
+  return { ...workload, version, versions: [{ version, changes }, ...workload.versions] };
 }
 
 it("has a fixture for each released format", () => {
@@ -57,11 +71,14 @@ it("opens the guests' policies that a host stored", async () => {
 describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
   it("opens with its history, versions and modes, and accepts new changes", async () => {
     const report = await unpackFixture(fixture, stateDir);
-    const { commits, workloads, rulesets, quarantines } = report;
+    const { commits, rulesets, quarantines } = report;
+    const workloads = report.workloads.map(withNewPodDecision);
     const policies = await readPolicies();
     await using release = await openFixture(stateDir, report);
 
-    expect(await reportState(release)).toMatchObject({ commits, workloads });
+    await expect
+      .poll(() => reportState(release), { timeout: 120_000 })
+      .toMatchObject({ commits, workloads });
     if (rulesets !== undefined) {
       expect(await reportRules(release)).toMatchObject({ rulesets, quarantines });
     }

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { apply, kubectl, networkPolicy, remove, twoNodes } from "./harness/kubectl.ts";
-import { applyDocuments, converge, ringwall } from "./harness/ringwall.ts";
-import { retry, runDocumented } from "./harness/shell.ts";
+import { converge, ringwall } from "./harness/ringwall.ts";
+import { retry, run, runDocumented } from "./harness/shell.ts";
 import { assertShopTraffic, readShop } from "./harness/shop.ts";
 import { assertWebhookAdmits, startWebhook, WEBHOOK } from "./harness/webhook.ts";
 
@@ -73,13 +73,15 @@ it("doctor names a policy that cuts off NATS, and the runbook recovers from it",
 
 it("doctor names a ruleset that cuts off NATS, and the runbook recovers from it", async () => {
   await renewConnections();
-  await applyDocuments(`kind: Ruleset
+  const ruleset = `kind: Ruleset
 name: monitor-nats
 scope: kubernetes.io/namespace=ringwall app.kubernetes.io/name=nats
 rules:
   - peers: [{ workloads: app=prometheus }]
     entries: [tcp/8222]
-`);
+`;
+  // This can cut an agent off at once, so the commit may never converge.
+  await run("ringwall", ["apply", "-f", "-"], ruleset);
   await awaitWarning("monitor-nats");
   await loseControlPlane();
 

@@ -1,10 +1,12 @@
 import type { V1Job, V1Node, V1Pod } from "@kubernetes/client-node";
 import { expect } from "vitest";
 import { kubectl, list } from "../harness/kubectl.ts";
+import { onMachine } from "../harness/machines.ts";
+import type { Pod } from "../harness/pods.ts";
 import { assertProbes, type Probe, tcp } from "../harness/prober.ts";
 import { Admin, converge, ringwall } from "../harness/ringwall.ts";
 import { retry } from "../harness/shell.ts";
-import { APPS, type Applications, PORTS } from "./applications.ts";
+import { APPS, type Applications, NAMESPACES, PORTS } from "./applications.ts";
 
 /** Waits until all pods run, all Jobs have ended, and Ringwall lists exactly what the cluster has. */
 export async function awaitRecovery(): Promise<void> {
@@ -69,6 +71,27 @@ export async function comparePackets(applications: Applications): Promise<number
     }
   }, 1000);
   await retry(() => converge({ pods: callers.map(({ pod }) => pod) }));
+  await awaitKubeProxy(callers.map(({ pod }) => pod));
   await Promise.all(callers.map(({ pod, probes }) => assertProbes(pod, probes)));
   return callers.flatMap(({ probes }) => probes).length;
+}
+
+/** Waits until the Services on these pods' nodes lead to exactly these pods. */
+async function awaitKubeProxy(pods: readonly Pod[]): Promise<void> {
+  // An endpoint's chain is named after its address, with dots for colons.
+  const wanted = new Set(
+    pods.flatMap(({ addresses }) => addresses).map((each) => each.replaceAll(":", ".")),
+  );
+  const endpoint = new RegExp(`goto endpoint-\\w+-(?:${NAMESPACES.join("|")})/\\S+__([^/]+)`, "g");
+  for (const node of new Set(pods.map((pod) => pod.node))) {
+    await retry(async () => {
+      const rules = await onMachine(
+        node,
+        "nft list table ip kube-proxy; nft list table ip6 kube-proxy",
+      );
+      expect(new Set(Array.from(rules.matchAll(endpoint), ([, address]) => address))).toEqual(
+        wanted,
+      );
+    }, 1000);
+  }
 }

@@ -8,6 +8,8 @@ import { Admin, converge, ringwall } from "../harness/ringwall.ts";
 import { retry } from "../harness/shell.ts";
 import { APPS, type Applications, NAMESPACES, PORTS } from "./applications.ts";
 
+const OUTSIDE_HOST = "vm";
+
 /** Waits until all pods run, all Jobs have ended, and Ringwall lists exactly what the cluster has. */
 export async function awaitRecovery(): Promise<void> {
   const kinds = "statefulsets,deployments,daemonsets";
@@ -27,7 +29,9 @@ export async function awaitRecovery(): Promise<void> {
     const listed: { id: string; state: string }[] = JSON.parse(
       await ringwall("get", "workloads", "--json"),
     ).workloads;
-    expect(listed.map(({ id, state }) => `${id} ${state}`).sort()).toEqual(
+    // An earlier test may have added a host outside the cluster.
+    const inCluster = listed.filter(({ id }) => id !== OUTSIDE_HOST);
+    expect(inCluster.map(({ id, state }) => `${id} ${state}`).sort()).toEqual(
       [...nodes, ...pods.map(idOf)].map((id) => `${id} SYNCED`).sort(),
     );
   }, 2000);

@@ -6,7 +6,7 @@ import {
   type Source,
   targetText,
 } from "@ringwall/analysis";
-import { CLOSED_IN, CLOSED_OUT } from "@ringwall/policy";
+import { authoredIdOf, CLOSED_IN, CLOSED_OUT } from "@ringwall/policy";
 import {
   FlowAnswer,
   FlowVerdict,
@@ -88,7 +88,7 @@ export function flowRowKey({ source, protocol, port }: ObservedFlow): string {
 export function denyRuleOf({ deniedBy }: ObservedFlow): string | undefined {
   const isClosing = deniedBy === CLOSED_IN.id || deniedBy === CLOSED_OUT.id;
   // Not `provenance`, which throws: a host can report any text as a rule id.
-  return deniedBy === "" || isClosing ? undefined : deniedBy.split("/")[0];
+  return deniedBy === "" || isClosing ? undefined : authoredIdOf(deniedBy);
 }
 
 /** Formats a flow's remote end as a workload id, an address group and address, or a bare address. */

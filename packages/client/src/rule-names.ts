@@ -1,5 +1,6 @@
 import {
   type AuthoredRule,
+  authoredIdOf,
   authoredRuleId,
   authoredRules,
   CLOSED_IN,
@@ -29,13 +30,18 @@ export function isClosingRule(authoredId: string): boolean {
   return authoredId === CLOSED_IN.authoredId || authoredId === CLOSED_OUT.authoredId;
 }
 
-const UUID = /\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b/gi;
+/** A UUID, with the prefix that it has in a quarantine's rule. */
+const RULE_ID =
+  /\b(?:quarantine-\w+:)?[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b/gi;
 
 const MODE = /\bENFORCEMENT_MODE_([A-Z]+)\b/g;
 
 /** Replaces known rule ids with their names, and mode enum names with plain words. */
 export function withRuleNames(text: string, names: ReadonlyMap<string, string>): string {
   return text
-    .replace(UUID, (id) => names.get(id.toLowerCase()) ?? names.get(id) ?? id)
+    .replace(
+      RULE_ID,
+      (id) => names.get(authoredIdOf(id).toLowerCase()) ?? names.get(authoredIdOf(id)) ?? id,
+    )
     .replace(MODE, (_name, mode: string) => mode.toLowerCase());
 }

@@ -1,11 +1,17 @@
 /** Turns an authored ruleset into the rules that the engine renders and the analysis evaluates. */
-import { compareRules, type DecisionRule, ruleId } from "@ringwall/rendered/decide";
+import {
+  compareRules,
+  type DecisionRule,
+  ruleId,
+  withQuarantineRole,
+} from "@ringwall/rendered/decide";
 import { Protocol, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { type AuthoredRule, authoredRules } from "./authored-rules.ts";
 import { MARKER_RULESET } from "./cluster/marker-ruleset.ts";
 import { type EntryPorts, entriesKey, portsOfEntries } from "./entry-ports.ts";
 import { peerPrefixes } from "./except.ts";
 import type { ActionName, EntrySpec, PeerSpec, RuleSpec, RulesetSpec, TierName } from "./model.ts";
+import { authoredQuarantineRole } from "./quarantine/rule-role.ts";
 import { authoredRuleId } from "./rule-id.ts";
 
 /** The priority of a tiered ruleset that sets none. It leaves room on both sides. */
@@ -27,7 +33,7 @@ const ACTIONS: Readonly<Record<ActionName, RuleAction>> = {
 
 /** One protocol of an authored rule, ready for `decide`. */
 export interface PolicyRule extends DecisionRule {
-  /** `id` without its protocol suffix. */
+  /** `id` without its protocol suffix and without a quarantine's prefix. */
   readonly authoredId: string;
   /** Never has `except`: such a peer is replaced by its remaining prefixes. */
   readonly peers: readonly PeerSpec[];
@@ -129,9 +135,10 @@ function compileRule(
   const priority = spec.priority ?? DEFAULT_PRIORITY;
   const isOrdinaryAllow = tier === RuleTier.ORDINARY && action === RuleAction.ALLOW;
   const peers = withoutExcept(rule.peers, context);
+  const role = authoredQuarantineRole(spec, rule);
   const origin = { ruleset: spec.name, rule, list, position };
   return portsOf(rule, context).map((entry) => ({
-    id: ruleId(authoredId, entry.protocol),
+    id: withQuarantineRole(ruleId(authoredId, entry.protocol), role),
     authoredId,
     direction: isInbound ? RuleDirection.INBOUND : RuleDirection.OUTBOUND,
     action,

@@ -1,3 +1,4 @@
+export { authoredIdOf } from "@ringwall/rendered/decide";
 export {
   parseProtocol,
   protocolHasPorts as hasPorts,
@@ -129,6 +130,7 @@ export {
   QUARANTINE_LABEL,
   releaseEdit,
 } from "./quarantine/marks.ts";
+export { authoredQuarantineRole } from "./quarantine/rule-role.ts";
 export {
   findQuarantines,
   hasStandardRulesets,

@@ -1,5 +1,6 @@
 import { type Protocol, parseProtocol, protocolName } from "@ringwall/wire";
 import { RenderedError } from "./errors.ts";
+import { withoutQuarantineRole } from "./quarantine-role.ts";
 
 /** The parts of a rendered rule's id. */
 export interface Provenance {
@@ -32,5 +33,10 @@ export function provenance(id: string): Provenance {
       `rule id "${id}" is not "<authored id>/<protocol>": it was not rendered from a rule`,
     );
   }
-  return { authoredId: id.slice(0, slash), protocol };
+  return { authoredId: authoredIdOf(id), protocol };
+}
+
+/** Returns the authored part of a rendered rule's id. Unlike `provenance`, it accepts any text. */
+export function authoredIdOf(id: string): string {
+  return withoutQuarantineRole(id.split("/", 1)[0] ?? "");
 }

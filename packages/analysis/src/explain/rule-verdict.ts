@@ -9,8 +9,8 @@ import type {
   RuleSpec,
   RulesetSpec,
 } from "@ringwall/policy";
-import { authoredRuleId, portsOfEntries } from "@ringwall/policy";
-import { ruleId } from "@ringwall/rendered";
+import { authoredQuarantineRole, authoredRuleId, portsOfEntries } from "@ringwall/policy";
+import { ruleId, withQuarantineRole } from "@ringwall/rendered";
 import {
   formatIcmpTypes,
   icmpTypesOfPorts,
@@ -90,7 +90,10 @@ export function ruleVerdict(
     ...(rule.name !== undefined && { name: rule.name }),
     ...(ruleset.tier !== undefined && { tier: ruleset.tier, action }),
     ...(protocol !== undefined && {
-      renderedId: ruleId(authoredRuleId(ruleset.name, rule, list), protocol),
+      renderedId: withQuarantineRole(
+        ruleId(authoredRuleId(ruleset.name, rule, list), protocol),
+        authoredQuarantineRole(ruleset, rule),
+      ),
     }),
     peers: found.map(({ text }) => text),
     entries: matching,

@@ -7,6 +7,7 @@ import {
   isClusterRuleset,
   type WorkloadSpec,
 } from "@ringwall/policy";
+import { authoredIdOf } from "@ringwall/rendered/decide";
 import { RecordedConnections } from "../connections/recorded-connections.ts";
 import { type FlowEvidence, type RecordedEnd, recordedEnds } from "./check-flows.ts";
 import type { Span } from "./flow-table.ts";
@@ -126,7 +127,7 @@ function* reportedRules(fleet: RecordedFleet): Generator<void, Set<string>, void
       for (const { rule } of table.flowsTo(workload, fleet.span)) reported.add(rule);
     }
   }
-  return new Set([...reported].map((id) => id.split("/")[0] ?? ""));
+  return new Set([...reported].map(authoredIdOf));
 }
 
 /** Returns the indexes of the remote ends that were seen, by protocol and port. */

@@ -7,7 +7,7 @@ import type {
   RulesetSpec,
 } from "@ringwall/policy";
 import { CLOSED_IN, compileRuleset } from "@ringwall/policy";
-import { ruleId } from "@ringwall/rendered";
+import { quarantineRole, ruleId, withQuarantineRole } from "@ringwall/rendered";
 import {
   type IcmpTypes,
   icmpTypesOfPorts,
@@ -24,7 +24,7 @@ export type Ordering = Pick<PolicyRule, "direction" | "action" | "tier" | "order
 
 /** A rule compiled for one protocol. Its peers are resolved separately, through `source`. */
 export interface CompiledRule {
-  /** Id of the authored rule. The rendered id is derived from this and the protocol. */
+  /** The rendered id without its protocol suffix. */
   readonly authored: string;
   readonly protocol: Protocol;
   /** Sorted and deduplicated. Empty means every port. */
@@ -86,11 +86,11 @@ export function compileRules(spec: RulesetSpec, deps: CompileDeps): CompiledRule
 }
 
 function compileRule(rule: PolicyRule, sources: PeerSources): CompiledRule {
-  const { authoredId: authored, protocol, direction, action, tier, order } = rule;
+  const { authoredId, protocol, direction, action, tier, order } = rule;
   const hasTypes = protocol === Protocol.ICMP && rule.ports.length > 0;
   const types = hasTypes ? icmpTypesOfPorts(rule.ports) : NO_TYPES;
   return {
-    authored,
+    authored: withQuarantineRole(authoredId, quarantineRole(rule)),
     protocol,
     ports: hasTypes ? [] : rule.ports,
     ordering: rule.isOrdered ? { direction, action, tier, order, ...types } : undefined,

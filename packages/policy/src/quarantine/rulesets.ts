@@ -92,7 +92,7 @@ function everywhereExcept(prefixes: readonly string[]): PeerSpec[] {
 export function findQuarantines({ rulesets, inventory }: Configuration): StoredQuarantine[] {
   const byKey = new Map<string, RulesetSpec[]>();
   for (const ruleset of rulesets) {
-    const key = ruleset.tier === "admin" ? RULESET_NAME.exec(ruleset.name)?.[1] : undefined;
+    const key = quarantineKeyOf(ruleset);
     if (key !== undefined) byKey.set(key, [...(byKey.get(key) ?? []), ruleset]);
   }
   if (byKey.size === 0) return [];
@@ -114,6 +114,11 @@ export function findQuarantines({ rulesets, inventory }: Configuration): StoredQ
       rulesets: own,
     };
   }).sort((a, b) => (a.workload < b.workload ? -1 : 1));
+}
+
+/** Returns the key of the quarantine to which a ruleset belongs, if there is one. */
+export function quarantineKeyOf({ tier, name }: RulesetSpec): string | undefined {
+  return tier === "admin" ? RULESET_NAME.exec(name)?.[1] : undefined;
 }
 
 /** Returns the key of the quarantine whose ruleset is stored at a tree path, if there is one. */

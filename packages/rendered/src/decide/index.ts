@@ -1,7 +1,8 @@
 // Rule evaluation. Nothing here imports a Node.js module, so the console can load it.
 export { markerIds, type NewPodDecision, readNewPodDecision } from "../new-pod-decision.ts";
 export { actionName, directionName, matchOf, tierName } from "../ordered-rule.ts";
-export { type Provenance, provenance, ruleId } from "../rule-id.ts";
+export { type QuarantineRole, quarantineRole, withQuarantineRole } from "../quarantine-role.ts";
+export { authoredIdOf, type Provenance, provenance, ruleId } from "../rule-id.ts";
 export { type BodyRule, bodyRules, rulesInOrder } from "./body-rules.ts";
 export {
   appliesTo,

@@ -1,3 +1,4 @@
+export * from "./conntrack/connections.ts";
 export {
   type Flow,
   forgetAddress,
@@ -32,6 +33,7 @@ export {
   ESSENTIAL_OUTBOUND,
   ESSENTIAL_TRAFFIC,
   exemptionMatches,
+  NEIGHBOUR_DISCOVERY,
   outboundBaselineRules,
 } from "./rules/baseline.ts";
 export { toNftComment } from "./rules/comment.ts";

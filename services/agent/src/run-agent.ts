@@ -257,7 +257,13 @@ export class AgentProcess {
 
   async #startGuests(options: GuestOptions): Promise<void> {
     const { stateDir, nft, logPerSecond } = this.#options.own;
-    const backend = new NftablesGuestBackend({ directory: stateDir, nft: [nft], logPerSecond });
+    const backend = new NftablesGuestBackend({
+      directory: stateDir,
+      nft: [nft],
+      logPerSecond,
+      natsPorts: () => this.#nats.traffic.ports,
+      warn: (message) => this.#telemetry.log.warn({}, message),
+    });
     this.#guestBackend = backend;
     // A table that cannot be read may be enforcing, so it is kept like one that is.
     const found = await backend.current().catch(() => ({ isEnforcing: true }));
@@ -279,11 +285,13 @@ export class AgentProcess {
       ...(await readBackendOptions(own, workloads)),
       checker: nftChecker(own.nft),
       agent: nats.traffic,
+      warn: (message: string) => this.#telemetry.log.warn({}, message),
       hasGuests: guests !== undefined,
     };
     const { alwaysAccept, alwaysSend } = parts;
     const facts = {
       kernel: release(),
+      quarantine: "isolates",
       always_accept: formatAlwaysAccept(alwaysAccept),
       always_send: formatAlwaysAccept(alwaysSend),
       get always_send_agent() {

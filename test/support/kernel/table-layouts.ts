@@ -1,10 +1,11 @@
 /** Every kind of table that the agent loads. */
-import type { Table } from "@ringwall/nftables";
+import { parseAlwaysAccept, type Table } from "@ringwall/nftables";
 import {
   compileTable,
   type TableOptions,
 } from "../../../packages/agent/src/guests/table/compile-table.ts";
 import { compileRuleset } from "../../../packages/agent/src/nftables/compile.ts";
+import { compileBridgeTable } from "../../../packages/agent/src/quarantine/bridge-table.ts";
 import { GUEST_FLOW_LAYOUT } from "../../../packages/flow-recorder/src/guests/guest-layout.ts";
 import {
   INBOUND_LAYOUT,
@@ -18,6 +19,7 @@ import {
 import { ADDRESSES, type GuestRules, tableOf } from "./guest-lab.ts";
 import { withOrdered } from "./ordered-policies.ts";
 import { enforced, type RouteText } from "./policies.ts";
+import { quarantined } from "./quarantine-policies.ts";
 
 interface Layout {
   readonly name: string;
@@ -87,6 +89,30 @@ export const LAYOUTS: readonly Layout[] = [
   {
     name: "guests",
     build: (peers) => guestTable({ routed1: ordered(peers), routed2: "closed" }, ON_IPVS_NODE),
+  },
+  {
+    name: "a quarantined host",
+    build: (peers) =>
+      compileRuleset(quarantined(allowing(peers), "node", "far"), {
+        hasGuests: true,
+        alwaysAccept: parseAlwaysAccept("tcp/22,udp/60000-61000,icmp,vrrp"),
+        agent: { uid: 990, ports: [4222] },
+      }),
+  },
+  {
+    name: "a quarantined host's bridges",
+    build: (peers) => {
+      const table = compileBridgeTable(quarantined(allowing([]), "node", "far"));
+      if (table === undefined) throw new Error("a quarantined host has no table for its bridges");
+      // The table's own sets never change in place.
+      const { addressSets } = compileRuleset(allowing(peers), {});
+      return { ...table, addressSets: [...addressSets, ...table.addressSets] };
+    },
+  },
+  {
+    name: "a quarantined guest",
+    build: (peers) =>
+      guestTable({ routed1: quarantined(allowing(peers), "routed1", "far") }, ON_IPVS_NODE),
   },
   {
     name: "inbound flows",

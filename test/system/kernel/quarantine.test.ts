@@ -103,7 +103,19 @@ kernelSuite("a quarantine, with real packets", () => {
 
   it("cuts the host off in both directions, except from the forensics host", async () => {
     await expectBlocked([]);
+    const held = PAIRS.filter(({ from, to }) => from === "web" || to === "web");
+    for (const { from, to, number } of held) {
+      await peers
+        .get(from)
+        ?.hold(to, { protocol: "tcp", address: addressesOf(number)[0], port: PORT }, DEADLINE_MS);
+    }
     await plane.must(["quarantine", "web", "--allow", "lab", "--wait=60"]);
+    const echoes = held.map(({ from, to }) =>
+      peers.get(from)?.echo(to, from === "lab" ? DEADLINE_MS : SILENT_MS),
+    );
+    expect(await Promise.all(echoes)).toEqual(
+      held.map(({ from }) => (from === "lab" ? "open" : "silent")),
+    );
     await expectBlocked(["web>db", "web>lab", "web>office", "db>web", "office>web"]);
   });
 

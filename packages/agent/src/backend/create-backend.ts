@@ -28,6 +28,8 @@ export interface BackendDeps {
   readonly logPerSecond: number;
   /** Whether the nftables backend cuts off established flows that a new policy does not allow. */
   readonly cutEstablished: boolean;
+  /** Reports a problem that does not stop an install. */
+  readonly warn?: (message: string) => void;
 }
 
 /** Creates a backend by name. Throws AgentError `option-invalid` for an unknown name. */
@@ -47,6 +49,7 @@ export function createBackend(name: string, deps: BackendDeps): EnforcementBacke
         compile,
         nft: [deps.nft],
         cutEstablished: deps.cutEstablished,
+        ...(deps.warn && { warn: deps.warn }),
       });
     case "file":
       return new FileBackend({

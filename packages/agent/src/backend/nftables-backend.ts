@@ -1,4 +1,3 @@
-import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import {
   AgentError,
@@ -13,6 +12,7 @@ import {
   TableDriver,
   type TableUpdate,
   tableScript,
+  toScript,
 } from "@ringwall/nftables";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
@@ -21,6 +21,13 @@ import { compileRuleset, NO_RULES } from "../nftables/compile.ts";
 import { planIncrementalUpdate } from "../nftables/incremental-update.ts";
 import { namesFile } from "../nftables/names-file.ts";
 import { holdsPolicyRules, type Ruleset, TABLE } from "../nftables/ruleset.ts";
+import { BridgeQuarantine } from "../quarantine/bridge-table.ts";
+import { quarantineAgentChains } from "../quarantine/exemptions.ts";
+import {
+  endDeniedConnections,
+  hostReleases,
+  type ReleaseDeps,
+} from "../quarantine/released-connections.ts";
 import { Semaphore } from "../runtime/semaphore.ts";
 import type {
   BackendResult,
@@ -31,6 +38,7 @@ import type {
 } from "./backend.ts";
 import { DerivedFile } from "./derived-file.ts";
 import { FlowCutter } from "./flow-cutter.ts";
+import { interfaceAddresses } from "./interface-addresses.ts";
 import { packetsByComment, readCounters, readMode } from "./read-table.ts";
 
 export interface NftablesBackendOptions {
@@ -47,6 +55,8 @@ export interface NftablesBackendOptions {
   readonly localAddresses?: () => readonly string[];
   /** Returns the listening TCP ports. Default: those of this network namespace. */
   readonly listening?: () => Promise<ReadonlySet<number>>;
+  /** Reports a problem that does not stop an install. */
+  readonly warn?: (message: string) => void;
 }
 
 /** How a policy will be installed. */
@@ -70,12 +80,14 @@ export const BOOT_FILE = "boot.nft";
 
 /**
  * Enforces policies in the kernel, in the table `inet ringwall`. A transaction either updates the
- * table incrementally or replaces it. No other table is touched.
+ * table incrementally or replaces it. A quarantined host also has a table for its bridges.
  */
 export class NftablesBackend implements EnforcementBackend {
   readonly name = "nftables";
   readonly #driver: TableDriver<Ruleset>;
   readonly #classifier: RefusalClassifier;
+  readonly #bridges: BridgeQuarantine;
+  readonly #host: ReleaseDeps;
   readonly #names: DerivedFile;
   readonly #boot: DerivedFile;
   /** Undefined unless `cutEstablished` is set. */
@@ -88,7 +100,9 @@ export class NftablesBackend implements EnforcementBackend {
   #checked: readonly string[] = [];
 
   constructor(options: NftablesBackendOptions) {
-    const { directory, nft } = options;
+    const { directory, nft, localAddresses = interfaceAddresses } = options;
+    this.#host = { ...options, localAddresses };
+    this.#bridges = new BridgeQuarantine(nft);
     this.#compile = options.compile;
     const refill = () => this.#cutter?.script ?? "";
     this.#driver = new TableDriver({ table: TABLE, nft, directory, refill });
@@ -101,7 +115,7 @@ export class NftablesBackend implements EnforcementBackend {
       this.#cutter = new FlowCutter({
         conntrack: options.conntrack ?? ["conntrack"],
         alwaysAccept: options.compile.alwaysAccept ?? [],
-        localAddresses: options.localAddresses ?? localInterfaceAddresses,
+        localAddresses,
         ...(options.listening && { listening: options.listening }),
         load: (script) => this.#driver.run(script),
       });
@@ -136,9 +150,13 @@ export class NftablesBackend implements EnforcementBackend {
       const checked = await this.#checkStructure(plan);
       if (!checked.ok) return checked;
       const { ruleset, update = isFirst ? planCreation(ruleset) : undefined } = plan;
+      const releases = hostReleases(previous, policy, this.#compile, this.#host.localAddresses);
+      await endDeniedConnections(releases, this.#host);
       const { ok, errorText, scope } = await this.#driver.install(ruleset, update);
       if (!ok) return this.#refuse(ruleset, errorText);
       this.#classifier.recordAccepted(ruleset.body);
+      const problem = await this.#bridges.follow(policy);
+      if (problem !== "") this.#host.warn?.(`the quarantine does not cut bridges: ${problem}`);
       await this.#cutter?.cut(policy);
       return { ok, detail: LOAD_DETAILS[scope] };
     });
@@ -148,13 +166,16 @@ export class NftablesBackend implements EnforcementBackend {
     await this.#mutex.run(async () => {
       this.#compile = { ...this.#compile, agent };
       this.#checkedPlan = undefined;
-      const answer = await this.#replaceChain(agentChain(agent));
+      const answer = await this.#replaceChains([
+        agentChain(agent),
+        ...quarantineAgentChains(agent),
+      ]);
       if (answer?.ok === false) throw new AgentError("backend-unavailable", answer.errorText);
     });
   }
 
   async persist(policy: Canonical<WorkloadPolicy>): Promise<void> {
-    await this.#boot.write(fullScript(this.#rulesetOf(policy)));
+    await this.#boot.write(fullScript(this.#rulesetOf(policy)) + this.#bridges.bootScript);
     await this.#names.write(namesFile(policy.outboundRoutes));
   }
 
@@ -169,6 +190,7 @@ export class NftablesBackend implements EnforcementBackend {
 
   async remove(): Promise<void> {
     await this.#driver.remove();
+    await this.#bridges.remove();
     await this.#boot.remove();
     await this.#names.remove();
   }
@@ -200,7 +222,11 @@ export class NftablesBackend implements EnforcementBackend {
       const report = await this.#driver.repair(this.#rulesetOf(expected));
       // Disallowed connections may have been established while rules were missing.
       if (report.repaired > 0 || this.#cutter?.isCutting) await this.#cutter?.cut(expected);
-      return report;
+      const bridges = await this.#bridges.repair(expected);
+      return {
+        repaired: report.repaired + bridges.repaired,
+        detail: report.detail || bridges.detail,
+      };
     });
   }
 
@@ -225,17 +251,21 @@ export class NftablesBackend implements EnforcementBackend {
     }
   }
 
-  /** Rewrites a chain if the live table has it, even if another process loaded that table. */
-  async #replaceChain(chain: Chain): Promise<NftResponse | undefined> {
+  /** Rewrites those chains that the live table has, even if another process loaded that table. */
+  async #replaceChains(wanted: readonly Chain[]): Promise<NftResponse | undefined> {
     const before = this.#driver.installed;
     if (before !== undefined) {
-      const chains = before.chains.map((each) => (each.name === chain.name ? chain : each));
+      const chains = before.chains.map(
+        (each) => wanted.find(({ name }) => name === each.name) ?? each,
+      );
       const ruleset = { ...before, chains };
       return this.#driver.install(ruleset, planUpdate(before, ruleset));
     }
-    if (!(await this.#driver.lister.listTerse())?.chains.has(chain.name)) return undefined;
-    const rules = tableScript({ name: TABLE, chains: [chain] });
-    return this.#driver.run(`flush chain ${TABLE} ${chain.name}\n${rules}`);
+    const live = await this.#driver.lister.listTerse();
+    const chains = wanted.filter(({ name }) => live?.chains.has(name));
+    if (chains.length === 0) return undefined;
+    const flush = toScript(chains.map(({ name }) => `flush chain ${TABLE} ${name}`));
+    return this.#driver.run(flush + tableScript({ name: TABLE, chains }));
   }
 
   #rulesetOf(policy: Canonical<WorkloadPolicy>): Ruleset {
@@ -272,10 +302,4 @@ export class NftablesBackend implements EnforcementBackend {
 /** Plans a full load that fails if another process has created the table in the meantime. */
 function planCreation(ruleset: Ruleset): TableUpdate {
   return planFullLoad(ruleset, `create table ${TABLE}\n${fullScript(ruleset)}`);
-}
-
-function localInterfaceAddresses(): readonly string[] {
-  return Object.values(networkInterfaces())
-    .flatMap((entries) => entries ?? [])
-    .map(({ address }) => address);
 }

@@ -9,6 +9,8 @@ import {
   type WorkloadPolicy,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
+import { deniedPeers } from "../quarantine/denied-peers.ts";
+import { hostQuarantineChains } from "../quarantine/host-chains.ts";
 import type { CompileOptions } from "./compile-options.ts";
 import { DNS_CLIENT_SETS } from "./dns-clients.ts";
 import { INBOUND_FLOW_SETS, inputChains } from "./input-chains.ts";
@@ -49,13 +51,23 @@ export function compileRuleset(
   };
   const compiled = compileRuleChains(rules, layout, former);
   const routes = routesOf(policy.outboundRoutes);
+  const denials = deniedPeers(policy);
   return {
     name: TABLE,
     body: bodyDigest(policy),
     hasOrderedSets: true,
-    addressSets: [...compiled.addressSets, ...routes.addressSets],
+    addressSets: [
+      ...denials.flatMap(({ sets }) => sets),
+      ...compiled.addressSets,
+      ...routes.addressSets,
+    ],
     dynamicSets: dynamicSets(layout, options),
-    chains: [...compiled.chains, ...fixedChains(policy.mode, layout, options), ...routes.chains],
+    chains: [
+      ...compiled.chains,
+      ...fixedChains(policy.mode, layout, options),
+      ...routes.chains,
+      ...hostQuarantineChains(denials, options),
+    ],
     hasDenyOrPass: layout.hasDenyOrPass,
     rules: compiled.rules,
     ruleChains: compiled.chains,

@@ -9,16 +9,24 @@ import type { AddressSet } from "@ringwall/nftables";
 import { SetElements } from "@ringwall/nftables";
 import type { PacketPath } from "./ruleset.ts";
 
+/** The names of the guard's sets, by family. */
+export const LOADED_SETS = { ip: "loaded4", ip6: "loaded6" } as const;
+
 /** The guard's sets. They must follow the sets of all policy rules. */
 export const LOAD_GUARD_SETS: readonly AddressSet[] = [
-  { name: "loaded4", type: "ipv4_addr", interval: true, elements: SetElements.of(["0.0.0.0/0"]) },
-  { name: "loaded6", type: "ipv6_addr", interval: true, elements: SetElements.of(["::/0"]) },
+  {
+    name: LOADED_SETS.ip,
+    type: "ipv4_addr",
+    interval: true,
+    elements: SetElements.of(["0.0.0.0/0"]),
+  },
+  { name: LOADED_SETS.ip6, type: "ipv6_addr", interval: true, elements: SetElements.of(["::/0"]) },
 ];
 
 /** Returns the guard's rules, which must precede the tiers of a path. */
 export function loadGuardRules({ denied }: PacketPath): string[] {
   return [
-    `ip saddr != @loaded4 goto ${denied} comment "loading"`,
-    `ip6 saddr != @loaded6 goto ${denied} comment "loading"`,
+    `ip saddr != @${LOADED_SETS.ip} goto ${denied} comment "loading"`,
+    `ip6 saddr != @${LOADED_SETS.ip6} goto ${denied} comment "loading"`,
   ];
 }

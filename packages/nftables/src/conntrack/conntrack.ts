@@ -93,7 +93,8 @@ export async function forgetAddress(command: readonly string[], address: string)
   }
 }
 
-function runConntrack(
+/** Runs conntrack and returns its output. `action` completes the error message. */
+export function runConntrack(
   command: readonly string[],
   args: readonly string[],
   action = "listed",
@@ -121,7 +122,8 @@ function runConntrack(
     child.once("close", (code) => {
       clearTimeout(timer);
       // conntrack fails if the entry that it is asked to delete has expired in the meantime.
-      if (code === 0 || / 0 flow entries have been deleted/.test(errorText)) resolve(output);
+      if (code === 0 || / 0 flow entries have been (?:deleted|updated)/.test(errorText))
+        resolve(output);
       else fail(errorText.trim());
     });
   });

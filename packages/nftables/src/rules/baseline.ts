@@ -20,7 +20,8 @@ export interface AgentTraffic {
   readonly ports: readonly number[];
 }
 
-const NEIGHBOUR_DISCOVERY = {
+/** The messages by which IPv6 finds neighbours and routers. No router forwards them. */
+export const NEIGHBOUR_DISCOVERY = {
   match:
     "ip6 hoplimit 255 icmpv6 type { nd-router-solicit, nd-router-advert, nd-neighbor-solicit, nd-neighbor-advert }",
   why: "neighbour discovery",

@@ -1,8 +1,9 @@
 import { formatIp, maskIp, parseIp, parseLength } from "@ringwall/addresses";
-import type { Chain, Table } from "@ringwall/nftables";
+import type { AddressSet, Chain, Table } from "@ringwall/nftables";
 import { AgentError, DIRECTIONS, type Direction, GUEST_TABLE } from "@ringwall/nftables";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
 import { LOAD_GUARD_SETS } from "../../nftables/load-guard.ts";
+import { guestQuarantine } from "../../quarantine/guest-chains.ts";
 import type { GuestBody } from "../guest.ts";
 import { type GuestTable, holderOf } from "../guest-backend.ts";
 import {
@@ -33,6 +34,8 @@ export interface CompiledTable extends Table {
 export interface TableOptions extends Pick<Perimeter, "uplinks" | "guestBridges" | "ipvs"> {
   /** Log rate limit for denied packets, per second. Default: 1. 0 disables logging. */
   readonly logPerSecond?: number | undefined;
+  /** The TCP ports on which this agent reaches NATS. */
+  readonly natsPorts?: readonly number[] | undefined;
 }
 
 /** A compiled table, or the bodies that cannot be expressed, with the reason. */
@@ -94,6 +97,7 @@ export function compileTable(
       isEnforcing: isEnforcing(source),
       closedNetworks: closedNetworks(source),
     };
+    const quarantine = guestQuarantine(source, options.natsPorts);
     const table = {
       name: GUEST_TABLE,
       source,
@@ -102,14 +106,19 @@ export function compileTable(
       sharedRules,
       bodyChains,
       bindings,
-      addressSets: [...[...sets.byKey.values()].flatMap(({ parts }) => parts), ...LOAD_GUARD_SETS],
+      addressSets: [
+        ...[...sets.byKey.values()].flatMap(({ parts }) => parts),
+        ...quarantine.addressSets,
+        ...LOAD_GUARD_SETS,
+      ],
       dynamicSets: [],
       bindingSets: (keepsBindings && before?.bindingSets) || bindingSets(bindings),
-      ...packetPaths(source, sets, bindings),
+      ...packetPaths(source, sets, bindings, quarantine.addressSets),
       chains: [
         ...fixedChains(perimeter, options.logPerSecond),
         ...[...sharedRules.byKey.values()].map(({ chain }) => chain),
         ...distinctChains([...chainsOf.values()]),
+        ...quarantine.chains,
       ],
     };
     return { ok: true, table };
@@ -122,11 +131,12 @@ function packetPaths(
   source: GuestTable,
   sets: SharedSets,
   bindings: Bindings,
+  quarantineSets: readonly AddressSet[],
 ): Pick<Table, "reachableSets" | "isLocalPeer"> {
   return {
     isLocalPeer: (address) => bindings.has(address),
     reachableSets: () => {
-      const names = new Set<string>();
+      const names = new Set(quarantineSets.map(({ name }) => name));
       for (const body of bodiesOf({ ...source, bodies: [] })) {
         for (const { setKey } of guestRules(body).values()) {
           for (const { name } of sets.byKey.get(setKey)?.parts ?? []) names.add(name);

@@ -9,6 +9,8 @@ import {
 } from "@ringwall/nftables";
 import type { BodyDigest } from "@ringwall/wire";
 import type { DriftReport } from "../../backend/backend.ts";
+import { interfaceAddresses } from "../../backend/interface-addresses.ts";
+import { endDeniedConnections, guestReleases } from "../../quarantine/released-connections.ts";
 import type { GuestBody } from "../guest.ts";
 import type { FoundTable, GuestBackend, GuestTable } from "../guest-backend.ts";
 import { GUEST_SETS, mapName, readChain, readHolder } from "./bindings.ts";
@@ -45,6 +47,10 @@ export interface NftablesGuestBackendOptions {
   readonly readHostFile?: ReadHostFile;
   /** Lists the host's addresses. Default: those of this process's network namespace. */
   readonly listInterfaces?: ListInterfaces;
+  /** Returns the TCP ports on which this agent reaches NATS. */
+  readonly natsPorts?: () => readonly number[];
+  /** Reports a problem that does not stop an install. */
+  readonly warn?: (message: string) => void;
 }
 
 /** A body that nft rejects. */
@@ -88,10 +94,15 @@ export class NftablesGuestBackend implements GuestBackend {
     options: TableOptions,
   ): Promise<ReadonlyMap<BodyDigest, string>> {
     const before = this.#table;
-    const compiled = compileTable(source, options, before);
+    const natsPorts = this.#options.natsPorts?.();
+    const compiled = compileTable(source, { ...options, natsPorts }, before);
     if (!compiled.ok) return compiled.refused;
     const { table } = compiled;
     this.#connections ??= await this.#inheritConnections();
+    await endDeniedConnections(guestReleases(before?.source, source, natsPorts), {
+      ...this.#options,
+      localAddresses: () => interfaceAddresses(this.#options.listInterfaces),
+    });
     const { installed } = this.#driver;
     const update = installed && planUpdate(installed, table);
     const { ok, errorText } = await this.#driver.install(table, update);

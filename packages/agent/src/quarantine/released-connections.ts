@@ -1,0 +1,156 @@
+/**
+ * A quarantine only drops packets, so its connections are still established when it is lifted. Those
+ * that the next policy denies must lose that state first, or they would resume.
+ */
+import { evaluateFlows } from "@ringwall/flow-recorder";
+import {
+  AgentError,
+  type AlwaysAccept,
+  type Connection,
+  DIRECTIONS,
+  type Direction,
+  DNS,
+  forgetConnections,
+  invalidateConnections,
+  L4,
+  listFlows,
+  readConnections,
+} from "@ringwall/nftables";
+import { quarantineRole, rulesInOrder, withRules } from "@ringwall/rendered";
+import { EnforcementMode, FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
+import type { GuestTable } from "../guests/guest-backend.ts";
+import { checkAddress } from "../guests/table/bindings.ts";
+import type { CompileOptions } from "../nftables/compile-options.ts";
+import { deniedPeers, RULE_DIRECTIONS } from "./denied-peers.ts";
+import { natsTraffic } from "./exemptions.ts";
+
+/** The change of one workload's policy that lifts a quarantine. */
+export interface Release {
+  readonly addresses: ReadonlySet<string>;
+  readonly from: WorkloadPolicy;
+  /** Undefined for a guest that is closed. */
+  readonly to: WorkloadPolicy | undefined;
+  /** The traffic that the quarantine did not cut. */
+  readonly spared: Readonly<Record<Direction, readonly AlwaysAccept[]>>;
+}
+
+/** What `endDeniedConnections` needs from the host. */
+export interface ReleaseDeps {
+  readonly conntrack?: readonly string[];
+  readonly localAddresses: () => readonly string[];
+  readonly warn?: (message: string) => void;
+}
+
+/** The longest time for which the next policy waits. Each caller and port takes a conntrack process. */
+const TIME_LIMIT_MS = 10_000;
+
+/** Returns the release that a change of the host's policy brings, if any. */
+export function hostReleases(
+  from: WorkloadPolicy | undefined,
+  to: WorkloadPolicy,
+  { alwaysAccept = [], alwaysSend = DNS, agent }: CompileOptions,
+  addresses: () => readonly string[],
+): Release[] {
+  if (from === undefined || !mayStayDenied(from, to)) return [];
+  const nats = natsTraffic(agent?.ports);
+  const spared = { inbound: [...alwaysAccept, ...nats], outbound: [...alwaysSend, ...nats] };
+  return [{ addresses: new Set(addresses()), from, to, spared }];
+}
+
+/** Returns the releases that a change of the guests' table brings. */
+export function guestReleases(
+  before: GuestTable | undefined,
+  after: GuestTable,
+  natsPorts: readonly number[] | undefined,
+): Release[] {
+  const releases: Release[] = [];
+  for (const [address, { rules }] of before?.bindings ?? []) {
+    const next = after.bindings.get(address)?.rules;
+    if (typeof rules === "string" || next === undefined || next === "open") continue;
+    const [from, to] = [rules.policy, next === "closed" ? undefined : next.policy];
+    if (!mayStayDenied(from, to)) continue;
+    const spared = { inbound: natsTraffic(natsPorts), outbound: [] };
+    releases.push({ addresses: new Set([checkAddress(address)]), from, to, spared });
+  }
+  return releases;
+}
+
+/** True if `to` can deny a connection that only the quarantines of `from` cut. */
+function mayStayDenied(from: WorkloadPolicy, to: WorkloadPolicy | undefined): boolean {
+  if (deniedPeers(from).length === 0 || from === to) return false;
+  if (to === undefined) return true;
+  if (to.mode !== EnforcementMode.ENFORCED) return false;
+  return deniedPeers(from).some(({ name, role, direction, sets }) => {
+    const next = deniedPeers(to).find((each) => each.role === role && each.direction === direction);
+    if (next?.name === name) return false;
+    const kept = new Set(next?.sets.flatMap(({ elements }) => [...elements]));
+    return sets.some(({ elements }) => [...elements].some((peer) => !kept.has(peer)));
+  });
+}
+
+/**
+ * Ends the connections that a lifted quarantine has cut and that the next policy denies. A failure is
+ * only a warning, because a host without conntrack must still take its release.
+ */
+export async function endDeniedConnections(
+  releases: readonly Release[],
+  { conntrack = ["conntrack"], localAddresses, warn }: ReleaseDeps,
+): Promise<void> {
+  if (releases.length === 0) return;
+  const deadline = performance.now() + TIME_LIMIT_MS;
+  try {
+    const tracked = readConnections(await listFlows(conntrack));
+    const local = new Set(localAddresses());
+    // A host's calls to itself and to its guests were never cut.
+    const candidates = {
+      outbound: tracked,
+      inbound: tracked.filter(({ caller }) => !local.has(caller)),
+    };
+    for (const direction of DIRECTIONS) {
+      for (const connection of releases.flatMap((each) =>
+        findDenied(each, direction, candidates[direction]),
+      )) {
+        if (performance.now() > deadline) throw new Error("there are too many to end in time");
+        // After a deletion, the callee's next segment would count as a new outbound connection.
+        const isCallee = direction === "inbound" && connection.protocol === L4.tcp;
+        await (isCallee ? invalidateConnections : forgetConnections)(conntrack, connection);
+      }
+    }
+  } catch (thrown) {
+    const { message } = AgentError.from(thrown, "backend-unavailable");
+    warn?.(`denied connections may resume after the quarantine: ${message}`);
+  }
+}
+
+function findDenied(
+  { addresses, from, to, spared }: Release,
+  direction: Direction,
+  tracked: readonly Connection[],
+): Connection[] {
+  const isInbound = direction === "inbound";
+  const own = tracked.filter(({ caller, dialled, callee }) =>
+    isInbound
+      ? !addresses.has(caller) && (addresses.has(callee) || addresses.has(dialled))
+      : addresses.has(caller) && !addresses.has(callee),
+  );
+  const flows = own.map(({ protocol, caller, dialled, dialledPort, callee, port }) => ({
+    protocol,
+    source: isInbound ? caller : callee,
+    length: caller.includes(":") ? 128 : 32,
+    // Rules match a published port as it was dialled, and a redirected one either way.
+    port: isInbound && !addresses.has(callee) ? dialledPort : port,
+    ...(isInbound && addresses.has(dialled) && { dialledPort }),
+  }));
+  const evaluate = (policy: WorkloadPolicy) =>
+    evaluateFlows(policy, spared[direction], flows, RULE_DIRECTIONS[direction]);
+  const findCut = (policy: WorkloadPolicy) => {
+    const rules = rulesInOrder(policy, RULE_DIRECTIONS[direction]).filter(quarantineRole);
+    return evaluate(withRules(policy, rules)).map(({ deniedBy }) => deniedBy !== "");
+  };
+  const wasCut = findCut(from);
+  if (to === undefined) return own.filter((_, at) => wasCut[at]);
+  const [isCut, next] = [findCut(to), evaluate(to)];
+  return own.filter(
+    (_, at) => wasCut[at] && !isCut[at] && next[at]?.verdict === FlowVerdict.NOT_ALLOWED,
+  );
+}

@@ -108,6 +108,7 @@ export class Engine {
     if (configuration !== undefined && comparison !== undefined) {
       yield* state.applyConfiguration(configuration, comparison);
     }
+    yield* state.fleet.applyQuarantines(WORKLOADS_PER_STEP);
     const rerouted = yield* state.routes.applyEdits(CALLERS_PER_STEP);
     yield* this.#classify(rerouted);
     for (const source of yield* state.peers.update()) state.classes.peersChanged(source);

@@ -17,6 +17,7 @@ import { StringInterner } from "./store/string-interner.ts";
 import { YieldBudget } from "./store/yield-budget.ts";
 import { Fleet } from "./workloads/fleet.ts";
 import { Inventory } from "./workloads/inventory.ts";
+import { Quarantines } from "./workloads/quarantines.ts";
 import { Roles } from "./workloads/roles.ts";
 
 /** Maximum number of classes, label sets and selectors that are freed without yielding. */
@@ -41,6 +42,7 @@ export class EngineState {
   /** Scratch writer, shared by the peer and endpoint sets for encoding. */
   readonly writer = new WireWriter();
   readonly inventory = new Inventory(this.labels);
+  readonly quarantines = new Quarantines();
   readonly sources = new PeerSources(this.labels, this.texts);
   readonly buckets: EndpointBuckets = new EndpointBuckets(this);
   readonly names = new VirtualNames();
@@ -99,6 +101,7 @@ export class EngineState {
     { before, after }: Comparison,
   ): Generator<void, void> {
     this.#configuration = configuration;
+    this.quarantines.configure(configuration, [before, after]);
     yield* applyUnitDiff(before.services, after.services, {
       put: ({ name, entries }) => this.rulesetStore.defineService(name, entries),
       remove: (name) => this.rulesetStore.defineService(name, undefined),

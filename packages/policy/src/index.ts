@@ -105,7 +105,7 @@ export {
   type WorkloadRole,
   workloadRoles,
 } from "./inventory/effective.ts";
-export { servingTags } from "./inventory/serving.ts";
+export { rowAddresses, servingTags } from "./inventory/serving.ts";
 export { type ModeChange, modeChange } from "./inventory/weakened.ts";
 export { LIMITS, type LimitName } from "./limits.ts";
 export type * from "./model.ts";
@@ -122,6 +122,12 @@ export {
   parseTestTarget,
   uncoveredTraffic,
 } from "./ports.ts";
+export {
+  type EndpointExclusion,
+  Isolation,
+  standardQuarantines,
+  withPeerAddresses,
+} from "./quarantine/isolation.ts";
 export {
   differOnlyInMarks,
   enforceUntilRelease,

@@ -242,6 +242,10 @@ export interface WorkloadSpec {
   readonly labels: Readonly<Record<string, string>>;
   /** Bare addresses. */
   readonly addresses: readonly string[];
+  /** Those of `addresses` that belong to a bridge for the host's own containers or VMs. */
+  readonly bridgeAddresses?: readonly string[];
+  /** The id of the workload that this one runs on, if it is a guest. */
+  readonly host?: string;
   readonly rows: readonly RowSpec[];
   readonly outbounds: readonly string[];
   readonly presence: "live" | "stale" | "draining" | "expired";

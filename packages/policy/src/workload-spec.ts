@@ -1,4 +1,4 @@
-import { Presence, type WorkloadRecord } from "@ringwall/wire";
+import { Presence, readBridgeAddresses, type WorkloadRecord } from "@ringwall/wire";
 import { Interner } from "./interner.ts";
 import type { RowSpec, WorkloadSpec } from "./model.ts";
 
@@ -28,6 +28,7 @@ export function presenceName(presence: Presence): WorkloadSpec["presence"] {
 
 /** Converts a stored workload record to the form used for rendering and analysis. */
 export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
+  const bridgeAddresses = readBridgeAddresses(record.attributes);
   return {
     id: record.id,
     labels: shared(stringMaps, record.labels),
@@ -44,6 +45,8 @@ export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
     outbounds: record.outbounds,
     presence: presenceName(record.presence),
     enforced: record.enforced,
+    ...(record.host !== "" && { host: record.host }),
+    ...(bridgeAddresses.length > 0 && { bridgeAddresses }),
   };
 }
 

@@ -1,4 +1,5 @@
 export { ALERT_EVENTS, type AlertEvent, alertSecretName } from "./alerts.ts";
+export { bridgeAttributes, readBridgeAddresses } from "./bridge-addresses.ts";
 export {
   answerOf,
   CALLS,

@@ -3,13 +3,14 @@ import { join } from "node:path";
 import {
   AgentError,
   createAddressReader,
+  createBridgeAddressFilter,
   type FleetWorkload,
   type HostInventory,
   parseAnnotations,
   parseFleetFile,
 } from "@ringwall/agent";
 import { nodeWorkloadId } from "@ringwall/kubernetes";
-import { isWorkloadId } from "@ringwall/wire";
+import { bridgeAttributes, isWorkloadId } from "@ringwall/wire";
 import type { AgentOptions } from "./options.ts";
 
 /** A workload to run, with its state directory and a function that reads its current inventory. */
@@ -62,7 +63,8 @@ export async function readWorkloads(values: AgentOptions): Promise<readonly Work
     );
   }
   const own = createAddressReader();
-  return [{ workload, stateDir, inventory: () => readInventory(values, own) }];
+  const onBridges = createBridgeAddressFilter();
+  return [{ workload, stateDir, inventory: () => readInventory(values, own, onBridges) }];
 }
 
 /** Returns the text of a list option, or of the file that it names if it starts with `/` or `.`. */
@@ -90,13 +92,16 @@ async function readFleetFile(path: string): Promise<readonly FleetWorkload[]> {
 async function readInventory(
   values: AgentOptions,
   own: () => readonly string[],
+  onBridges: (addresses: readonly string[]) => readonly string[],
 ): Promise<HostInventory> {
   const { annotations, addresses, services, outbounds } = values;
   const given = list(addresses);
   // Addresses are read after the file, so that of two concurrent calls the later result is the newer one.
   const parsed = annotations === "" ? {} : parseAnnotations(await read(annotations));
+  const reported = given.length > 0 ? given : own();
   return {
-    addresses: given.length > 0 ? given : own(),
+    addresses: reported,
+    attributes: given.length > 0 ? {} : bridgeAttributes(onBridges(reported)),
     services: list(services),
     outbounds: list(outbounds),
     annotations: parsed,

@@ -17,6 +17,7 @@ export function checkChurn(seed: number): void {
   const chance = new SeededRandom(derivedSeed(seed, "churn"));
   const workloads = chance.pick([50, 200, 400, 1_500] as const);
   const writer = new HistoryGenerator(derivedSeed(seed, "churning history"), {
+    quarantines: seed % 3 === 0,
     workloads,
     ordered: seed % 4 !== 0,
   });

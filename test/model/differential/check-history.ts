@@ -42,7 +42,10 @@ class Outcomes {
  * differs from the reference renderer.
  */
 export function checkHistory(seed: number): void {
-  const writer = new HistoryGenerator(derivedSeed(seed, "history"), { ordered: seed % 4 !== 0 });
+  const writer = new HistoryGenerator(derivedSeed(seed, "history"), {
+    ordered: seed % 4 !== 0,
+    quarantines: seed % 3 === 0,
+  });
   const chance = new SeededRandom(derivedSeed(seed, "expansion"));
   const history = writer.begin();
   const edits = chance.between(2, 8);

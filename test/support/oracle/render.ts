@@ -9,6 +9,7 @@ import {
 } from "@ringwall/wire";
 import { effective } from "./inventory.ts";
 import { type ExceededLimit, refusalOf } from "./limits.ts";
+import { quarantinedOf, withoutBridges } from "./quarantines.ts";
 import { type OracleRoute, routesOf, skippedRows } from "./routes.ts";
 import { type OracleRule, rulesOf } from "./rules.ts";
 
@@ -62,8 +63,17 @@ export function renderByDefinition(
     workload,
     ...effective(workload, configuration),
   }));
-  const rules = rulesOf(configuration, members);
-  const routes = routesOf(configuration.routes, members);
+  const quarantined = quarantinedOf(
+    configuration,
+    members.map(({ workload }) => workload),
+  );
+  const peers = members.map((member) =>
+    quarantined.ids.includes(member.workload.id)
+      ? { ...member, workload: withoutBridges(member.workload) }
+      : member,
+  );
+  const rules = rulesOf(configuration, peers);
+  const routes = routesOf(configuration.routes, members, quarantined);
   const encoder = new Encoder();
   const heads = new Map<string, OracleHead>();
   for (const member of members) {

@@ -3,6 +3,7 @@ import type { RowSpec, Tags, TrafficRouteSpec } from "@ringwall/policy";
 import { bareAddressText, v6Text } from "./addresses.ts";
 import type { Member } from "./authored.ts";
 import { byBytes, type Labels } from "./inventory.ts";
+import { type Quarantined, withoutBridges } from "./quarantines.ts";
 
 /** A rendered route. */
 export interface OracleRoute {
@@ -21,6 +22,7 @@ export interface OracleRoute {
 export function routesOf(
   routes: readonly TrafficRouteSpec[],
   members: readonly Member[],
+  quarantined: Quarantined,
 ): (member: Member) => OracleRoute[] {
   const names = [...new Set(members.flatMap(({ outbounds }) => outbounds))].sort(byBytes);
   const virtual = virtualAddresses(names);
@@ -28,7 +30,7 @@ export function routesOf(
   const routeTo = (outbound: string, route: TrafficRouteSpec | undefined): OracleRoute => {
     const split = route?.split ?? [{ weight: 100, tags: { service: outbound } }];
     const splits = splitsOf(split).map(({ key, weight, tags }) => {
-      const endpoints = endpointLists.get(key) ?? endpointsOf(tags, members);
+      const endpoints = endpointLists.get(key) ?? endpointsOf(tags, members, quarantined);
       endpointLists.set(key, endpoints);
       return { key, weight, endpoints };
     });
@@ -130,13 +132,15 @@ function splitsOf(split: TrafficRouteSpec["split"]) {
   }));
 }
 
-function endpointsOf(tags: Tags, members: readonly Member[]): string[] {
+function endpointsOf(tags: Tags, members: readonly Member[], quarantined: Quarantined): string[] {
   const found = new Set<string>();
   for (const { workload, labels } of members) {
+    if (quarantined.ids.some((id) => id === workload.id || id === workload.host)) continue;
     for (const row of workload.presence === "live" ? workload.rows : []) {
       const serves = row.service === tags.service && isUsable(row) && row.weight > 0;
       if (!serves || !satisfies(tagsOf(row, labels), tags)) continue;
-      for (const address of addressesOf(row, workload.addresses)) {
+      for (const address of addressesOf(row, withoutBridges(workload).addresses)) {
+        if (quarantined.addresses.includes(address)) continue;
         for (const port of address === undefined ? [] : listedPorts(row)) {
           const host = address?.includes(":") ? `[${address}]` : address;
           const protocol = row.portClasses[port] === 3 ? "udp" : "tcp";

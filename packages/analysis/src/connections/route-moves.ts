@@ -76,7 +76,8 @@ class RoutedSide {
   constructor(configuration: Configuration, workloads: readonly WorkloadSpec[]) {
     this.#fleet = effectiveWorkloads(configuration, workloads);
     this.#routes = new RouteIndex(configuration.routes);
-    this.#serving = groupBy(servingTags(this.#fleet), (tags) => serviceOf(tags) ?? "");
+    const serving = servingTags(this.#fleet, Isolation.of(configuration, workloads));
+    this.#serving = groupBy(serving, (tags) => serviceOf(tags) ?? "");
   }
 
   /** Returns a caller's traffic split for each service that it calls. */

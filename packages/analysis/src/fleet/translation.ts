@@ -1,7 +1,14 @@
 /** Resolves a ClusterIP or a route's virtual address to the endpoints that the rules see. */
 
 import { endpointText, readServed } from "@ringwall/engine";
-import { type Configuration, containsCidr, effectiveWorkloads, groupBy } from "@ringwall/policy";
+import {
+  type Configuration,
+  containsCidr,
+  effectiveWorkloads,
+  groupBy,
+  Isolation,
+  rowAddresses,
+} from "@ringwall/policy";
 import { inboundTags, RouteIndex, select, selectorMatches } from "@ringwall/routes";
 import {
   assignVirtualAddresses,
@@ -90,11 +97,12 @@ function throughRoute(
   if (caller === undefined || service === undefined) return undefined;
   const route = select(dataplaneOf(caller), new RouteIndex(configuration.routes)).get(service);
   const splits = route?.split.filter(({ weight }) => weight > 0) ?? [];
+  const isolation = Isolation.of(configuration, fleet.workloads);
   const endpoints = everyone.flatMap(({ workload, labels }) =>
-    readServed(workload).rows.flatMap(({ row, endpoints }) => {
+    readServed(workload, isolation).rows.flatMap(({ row, endpoints }) => {
       const own = inboundTags(row.service, labels, row.metadata);
       if (!splits.some(({ tags }) => selectorMatches(tags, own))) return [];
-      return (row.address ? [row.address] : workload.addresses)
+      return rowAddresses(workload, row)
         .filter((address) =>
           endpoints.includes(endpointText(protocolName(protocol), address, port)),
         )

@@ -1,10 +1,18 @@
 import { hostOf } from "@ringwall/analysis";
-import { count, rankText, readFleet, routeView } from "@ringwall/client";
+import { count, formatIdList, rankText, readFleet, routeView } from "@ringwall/client";
+import { type EndpointExclusion, groupBy } from "@ringwall/policy";
 import { type Route, type RouteVerdict, routeName, type SplitShare } from "@ringwall/routes";
 import { Command } from "commander";
 import { readWorkloadName } from "../input/workload-name.ts";
 import { descriptionLines } from "../output/descriptions.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
+
+const EXCLUSIONS: Readonly<Record<EndpointExclusion, string>> = {
+  quarantined: "quarantined",
+  "host-quarantined": "on a quarantined host",
+  "address-quarantined": "at an address that a quarantine denies",
+  "container-bridge": "on a container bridge",
+};
 
 /** `ringwall explain route`. */
 export function explainRouteCommand(context: CommandContext): Command {
@@ -22,7 +30,8 @@ async function explain(session: Session, id: string, service: string): Promise<v
   const { out } = session;
   const { paint } = out;
   const estate = await readFleet(await session.operator());
-  const { outbounds, isDeclared, selected, shares, verdicts } = routeView(estate, id, service);
+  const view = routeView(estate, id, service);
+  const { outbounds, isDeclared, selected, shares, verdicts, excluded, isServed } = view;
   const description = estate.configuration.routes.find(
     (route) => selected !== undefined && routeName(route) === routeName(selected),
   )?.description;
@@ -34,6 +43,8 @@ async function explain(session: Session, id: string, service: string): Promise<v
     declared: isDeclared,
     selected: selected === undefined ? null : routeJson(selected, shares),
     ...(description !== undefined && { description }),
+    served: isServed,
+    excluded,
     candidates: verdicts.map(({ route, outcome, rank, reason }) => ({
       route: routeName(route),
       outcome,
@@ -48,6 +59,11 @@ async function explain(session: Session, id: string, service: string): Promise<v
         : `${paint.bold(id)} reaches ${service} by ${paint.bold(routeName(selected))}: ${splitText(shares)}`,
       ...(selected === undefined ? [] : descriptionLines([[routeName(selected), description]])),
     ];
+    for (const [reason, found] of groupBy(excluded, (each) => each.reason)) {
+      const names = formatIdList(found.map(({ workload, address }) => `${workload} ${address}`));
+      lines.push(`left out, ${EXCLUSIONS[reason]}: ${names}`);
+    }
+    if (!isServed) lines.push(paint.yellow("the route has no endpoint, so calls fail"));
     if (host !== "") lines.push(paint.yellow(`${id} is a guest, and guests get no routes`));
     if (!isDeclared) {
       lines.push(

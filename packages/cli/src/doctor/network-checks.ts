@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import type { ConntrackUsage } from "@ringwall/agent";
+import { type ConntrackUsage, isContainerBridge } from "@ringwall/agent";
 import { agentSetting } from "./agent-settings.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 
@@ -8,15 +8,9 @@ const CONNTRACK_WARN_PERCENT = 80;
 const CONNTRACK_FULL_PERCENT = 99;
 const LINKS_LIMIT_BYTES = 64 * 1024 * 1024;
 
-/** Default bridge names of Docker, Podman, CNI, nerdctl, LXC, LXD, Incus and libvirt. */
-const CONTAINER_BRIDGE =
-  /^(docker_gwbridge|br-[0-9a-f]{12}|(docker|podman|cni-podman|cni|nerdctl|lxcbr|lxdbr|incusbr|virbr)\d+)$/;
-
-/** The fields of `ip -json -details address` that are used here. */
+/** The fields of `ip -json address` that are used here. */
 interface Link {
   readonly ifname?: string;
-  readonly master?: string;
-  readonly linkinfo?: { readonly info_kind?: string };
   readonly addr_info?: readonly { readonly local?: string; readonly scope?: string }[];
 }
 
@@ -50,7 +44,7 @@ export function addressCheck(environment: Readonly<Record<string, string | undef
   }
   const configured = configuredAddresses(environment);
   const claimed = links
-    .filter((link) => isContainerBridge(link, links))
+    .filter(({ ifname = "" }) => isContainerBridge(ifname))
     .flatMap(({ ifname, addr_info = [] }) =>
       addr_info
         .filter(({ scope }) => scope === "global")
@@ -66,18 +60,8 @@ export function addressCheck(environment: Readonly<Record<string, string | undef
       );
 }
 
-/** True for a bridge with a well-known name, or without any port that leads off the host. */
-function isContainerBridge({ ifname = "", linkinfo }: Link, links: readonly Link[]): boolean {
-  if (CONTAINER_BRIDGE.test(ifname)) return true;
-  const ports = links.filter(({ master }) => master === ifname);
-  return (
-    linkinfo?.info_kind === "bridge" &&
-    ports.every((port) => ["veth", "tun"].includes(port.linkinfo?.info_kind ?? ""))
-  );
-}
-
 function listLinks(): readonly Link[] | undefined {
-  const run = spawnSync("ip", ["-json", "-details", "address"], {
+  const run = spawnSync("ip", ["-json", "address"], {
     encoding: "utf8",
     maxBuffer: LINKS_LIMIT_BYTES,
   });

@@ -1,4 +1,4 @@
-import type { WorkloadSpec } from "@ringwall/policy";
+import type { Isolation, WorkloadSpec } from "@ringwall/policy";
 import type { WireWriter } from "@ringwall/rendered";
 import { inboundTags, SERVICE_TAG, selectorMatches, type Tags, tagsText } from "@ringwall/routes";
 import type { LabelIndex } from "../labels/label-index.ts";
@@ -32,6 +32,7 @@ interface EndpointBucketsDeps {
   readonly labels: LabelIndex;
   readonly texts: StringInterner;
   readonly writer: WireWriter;
+  readonly quarantines: { readonly isolation: Isolation };
   specOf(workload: number): WorkloadSpec | undefined;
   labelSetOf(workload: number): number;
 }
@@ -91,7 +92,7 @@ export class EndpointBuckets {
   /** Adds (`by` = 1) or removes (-1) a workload's endpoints, tagged with label set `set`. */
   count(workload: number, spec: WorkloadSpec, set: number, by: 1 | -1): void {
     if (spec.rows.length === 0) return;
-    const { rows, skipped } = readServed(spec);
+    const { rows, skipped } = readServed(spec, this.#deps.quarantines.isolation);
     this.#skipped += skipped * by;
     const labels = this.#deps.labels.labels(set);
     for (const { row, endpoints } of rows) {
@@ -132,7 +133,8 @@ export class EndpointBuckets {
     this.#byService.add(service, entry);
     for (const workload of this.#servers.of(service)) {
       const spec = this.#deps.specOf(workload);
-      const { rows } = spec === undefined ? { rows: [] } : readServed(spec);
+      const { rows } =
+        spec === undefined ? { rows: [] } : readServed(spec, this.#deps.quarantines.isolation);
       for (const { row, endpoints } of rows) {
         const own = this.#deps.labels.labels(this.#deps.labelSetOf(workload));
         const tagged = inboundTags(row.service, own, row.metadata);

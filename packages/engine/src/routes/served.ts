@@ -1,6 +1,6 @@
 import { packetCidr } from "@ringwall/addresses";
 import { rowProblem } from "@ringwall/endpointmeta";
-import type { RowSpec, WorkloadSpec } from "@ringwall/policy";
+import { Isolation, type RowSpec, rowAddresses, type WorkloadSpec } from "@ringwall/policy";
 import { PortClass } from "@ringwall/wire";
 
 /** A service row that routes may point to, with its endpoints. */
@@ -17,8 +17,12 @@ interface Served {
   readonly skipped: number;
 }
 
-/** Returns a workload's rows and endpoints. A draining, stale or expired workload has none. */
-export function readServed({ rows, addresses, presence }: WorkloadSpec): Served {
+/**
+ * Returns a workload's rows and endpoints, except the endpoints that `isolation` excludes. A
+ * draining, stale or expired workload has none.
+ */
+export function readServed(spec: WorkloadSpec, isolation: Isolation = Isolation.NONE): Served {
+  const { rows, presence } = spec;
   const served: ServedRow[] = [];
   let skipped = 0;
   for (const row of rows) {
@@ -26,11 +30,11 @@ export function readServed({ rows, addresses, presence }: WorkloadSpec): Served 
       skipped += 1;
     } else if (presence === "live" && row.weight !== 0) {
       const endpoints: string[] = [];
-      for (const text of row.address ? [row.address] : addresses) {
+      for (const text of rowAddresses(spec, row)) {
         const address = bareAddress(text);
         if (address === undefined) {
           skipped += 1;
-        } else {
+        } else if (isolation.exclusion(spec, row, text) === undefined) {
           addEndpoints(row, address, endpoints);
         }
       }

@@ -9,6 +9,7 @@ import { StringIndex } from "../store/string-index.ts";
 import type { StringInterner } from "../store/string-interner.ts";
 import { YieldBudget } from "../store/yield-budget.ts";
 import type { Inventory } from "./inventory.ts";
+import type { Quarantines } from "./quarantines.ts";
 import type { Roles } from "./roles.ts";
 
 /** Maximum length of a workload id. */
@@ -17,6 +18,7 @@ const ID_LENGTH = 64;
 interface FleetDeps {
   readonly buckets: EndpointBuckets;
   readonly inventory: Inventory;
+  readonly quarantines: Quarantines;
   readonly roles: Roles;
   readonly texts: StringInterner;
   /** Called when addresses join or leave a label set. */
@@ -134,33 +136,79 @@ export class Fleet {
     }
   }
 
+  /** Re-evaluates the workloads that a quarantine starts or stops cutting off. */
+  *applyQuarantines(perStep: number): Generator<void, void> {
+    const { quarantines, roles } = this.#deps;
+    const change = quarantines.takeChange((id) => this.#presentSpec(this.find(id)));
+    if (change === undefined) return;
+    const { next, ids, addresses } = change;
+    const affected = new Set([
+      ...ids.map((id) => this.find(id)).filter((workload) => workload >= 0),
+      ...addresses.flatMap((address) => this.#holdersOf(address)),
+      ...[...ids, ...addresses].flatMap((key) => [...quarantines.dependentsOf(key)]),
+    ]);
+    const pause = new YieldBudget(perStep);
+    for (const workload of affected) {
+      if (pause.isDue(1)) yield;
+      this.#withdraw(workload, this.#presentSpec(workload), roles.sets.of(workload));
+    }
+    quarantines.isolation = next;
+    for (const workload of affected) {
+      if (pause.isDue(1)) yield;
+      this.#publish(workload, this.#presentSpec(workload), roles.sets.of(workload));
+    }
+  }
+
+  #presentSpec(workload: number): WorkloadSpec | undefined {
+    return this.#departed.has(workload) ? undefined : itemAt(this.#specs, workload);
+  }
+
+  #holdersOf(address: string): readonly number[] {
+    const text = this.#deps.texts.holdCidr(address);
+    this.#deps.texts.release(text);
+    return this.#holders.toArray(text);
+  }
+
   /** Applies one workload's change, and marks the peer sets and buckets that it may affect. */
   #applyChange(workload: number, former?: WorkloadSpec, spec?: WorkloadSpec): void {
-    const { buckets, roles, texts } = this.#deps;
+    const { quarantines, roles } = this.#deps;
     const before = roles.sets.of(workload);
     if (spec === undefined) roles.remove(workload);
     else roles.assign(workload, spec);
     const after = roles.sets.of(workload);
     if (before === after && isSameToOthers(former, spec)) return;
-    if (former !== undefined) {
-      buckets.count(workload, former, before, -1);
-      const left = this.#addresses.toArray(workload);
-      this.#addresses.clear(workload);
-      this.#deps.addressesMoved(before, left);
-      for (const text of left) {
-        this.#holders.remove(text, workload);
-        texts.release(text);
-      }
-    }
+    if (former !== undefined) quarantines.track(workload, former, "delete");
+    if (spec !== undefined) quarantines.track(workload, spec, "add");
+    this.#withdraw(workload, former, before);
+    this.#publish(workload, spec, after);
+  }
+
+  /** Takes a workload with label set `set` out of the buckets and peer sets. */
+  #withdraw(workload: number, spec: WorkloadSpec | undefined, set: number): void {
     if (spec === undefined) return;
-    buckets.count(workload, spec, after, 1);
+    const { buckets, texts } = this.#deps;
+    buckets.count(workload, spec, set, -1);
+    const left = this.#addresses.toArray(workload);
+    this.#addresses.clear(workload);
+    this.#deps.addressesMoved(set, left);
+    for (const text of left) {
+      this.#holders.remove(text, workload);
+      texts.release(text);
+    }
+  }
+
+  /** Adds a workload with label set `set` to the buckets and peer sets. */
+  #publish(workload: number, spec: WorkloadSpec | undefined, set: number): void {
+    if (spec === undefined) return;
+    const { buckets, quarantines, texts } = this.#deps;
+    buckets.count(workload, spec, set, 1);
     this.#expired.put(workload, spec.presence === "expired" ? 1 : 0);
-    const held = texts.holdCidrs(spec.addresses);
+    const held = texts.holdCidrs(quarantines.isolation.peerAddresses(spec));
     for (const text of held) {
       this.#holders.push(text, workload);
       this.#addresses.push(workload, text);
     }
-    this.#deps.addressesMoved(after, held);
+    this.#deps.addressesMoved(set, held);
   }
 }
 
@@ -168,6 +216,8 @@ function isSameToOthers(former?: WorkloadSpec, spec?: WorkloadSpec): boolean {
   return (
     former?.presence === spec?.presence &&
     deepEqual(former?.addresses, spec?.addresses) &&
+    former?.host === spec?.host &&
+    deepEqual(former?.bridgeAddresses, spec?.bridgeAddresses) &&
     deepEqual(former?.rows, spec?.rows)
   );
 }

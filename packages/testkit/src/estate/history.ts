@@ -1,5 +1,11 @@
 import type { SourceChange } from "@ringwall/engine";
-import type { Configuration, WorkloadSpec } from "@ringwall/policy";
+import {
+  type Configuration,
+  QUARANTINE_LABEL,
+  quarantineRulesets,
+  type WorkloadSpec,
+} from "@ringwall/policy";
+import { normalizeCidr } from "@ringwall/rendered";
 import { ORDERED_FORMS } from "./ordered-forms.ts";
 import { SeededRandom } from "./seeded-random.ts";
 import {
@@ -29,6 +35,7 @@ export class HistoryGenerator {
   readonly #chance: SeededRandom;
   readonly #pool: Pool;
   readonly #forms: typeof PLAIN_FORMS;
+  readonly #hasQuarantines: boolean;
   readonly #workloads = new Map<string, WorkloadSpec>();
   #configuration: Configuration = {
     rulesets: [],
@@ -40,9 +47,11 @@ export class HistoryGenerator {
 
   /**
    * `workloads` is the maximum number of workloads. With `ordered`, documents also use tiers,
-   * outbound rules, every protocol, `except` and selector operators.
+   * outbound rules, every protocol, `except` and selector operators. With `quarantines`, workloads
+   * are quarantined and released, and have hosts and container bridges.
    */
-  constructor(seed: number, { workloads = 8, ordered = false } = {}) {
+  constructor(seed: number, { workloads = 8, ordered = false, quarantines = false } = {}) {
+    this.#hasQuarantines = quarantines;
     this.#forms = ordered ? ORDERED_FORMS : PLAIN_FORMS;
     this.#chance = new SeededRandom(seed);
     this.#pool = poolOf(workloads);
@@ -66,6 +75,7 @@ export class HistoryGenerator {
       routes: chance.some(ROUTE_NAMES, 3).map((name) => randomRoute(name, chance)),
       inventory: chance.some(UNIT_NAMES, 3).map((name) => this.#forms.unit(name, chance)),
     };
+    if (this.#hasQuarantines) this.#configuration = this.#editQuarantine();
     changes.push({ kind: "configuration", configuration: this.#configuration });
     return chance.shuffled(changes);
   }
@@ -74,11 +84,47 @@ export class HistoryGenerator {
   next(): SourceChange {
     const chance = this.#chance;
     if (chance.happens(0.6)) return this.#changeWorkload(chance.pick(this.#pool.ids));
-    this.#configuration = this.#editConfiguration();
+    this.#configuration =
+      this.#hasQuarantines && chance.happens(0.6)
+        ? this.#editQuarantine()
+        : this.#editConfiguration();
     return { kind: "configuration", configuration: this.#configuration };
   }
 
-  #put(workload: WorkloadSpec): SourceChange {
+  /** Releases a quarantined workload, or quarantines one with some of its addresses recorded. */
+  #editQuarantine(): Configuration {
+    const chance = this.#chance;
+    const workload = chance.pick(this.#pool.ids);
+    const name = `quarantine.${workload}`;
+    const isOther = (unit: { name: string }) => unit.name !== name && unit.name !== `${name}.host`;
+    const rulesets = this.#configuration.rulesets.filter(isOther);
+    const inventory = this.#configuration.inventory.filter(isOther);
+    if (inventory.length === this.#configuration.inventory.length || chance.happens(0.3)) {
+      const addresses = (this.#workloads.get(workload)?.addresses ?? [])
+        .filter(() => chance.happens(0.7))
+        .map(normalizeCidr);
+      rulesets.push(
+        ...quarantineRulesets({ workload, addresses, allowedPrefixes: [], allowedWorkloads: [] }),
+      );
+      inventory.push({ name, workload, labels: { [QUARANTINE_LABEL]: workload } });
+    }
+    return { ...this.#configuration, rulesets, inventory };
+  }
+
+  /** Sometimes gives a workload another host, or other bridge addresses. */
+  #place(spec: WorkloadSpec): WorkloadSpec {
+    const chance = this.#chance;
+    return {
+      ...spec,
+      ...(chance.happens(0.4) && { host: chance.pick(this.#pool.ids) }),
+      ...(chance.happens(0.4) && {
+        bridgeAddresses: spec.addresses.filter(() => chance.happens(0.5)),
+      }),
+    };
+  }
+
+  #put(spec: WorkloadSpec): SourceChange {
+    const workload = this.#hasQuarantines ? this.#place(spec) : spec;
     this.#workloads.set(workload.id, workload);
     return { kind: "workload", workload };
   }

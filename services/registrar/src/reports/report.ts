@@ -1,10 +1,12 @@
 import { create, equals } from "@bufbuild/protobuf";
 import {
+  bridgeAttributes,
   NodeRole,
   Presence,
   type ReportWorkloadRequest,
   type RowProblem,
   RowProblemSchema,
+  readBridgeAddresses,
   type WorkloadRecord,
   WorkloadRecordSchema,
   WorkloadSource,
@@ -225,7 +227,10 @@ function applyMetadata(
   const record = {
     ...existing,
     labels: sortedMap(request.labels),
-    attributes: sortedMap(request.attributes),
+    attributes: sortedMap({
+      ...request.attributes,
+      ...bridgeAttributes(readBridgeAddresses(existing.attributes)),
+    }),
     timeUnixMs: BigInt(context.wallMs),
     keys: keysAfter(request.keys, existing),
     ...restrictToNamespace(context.namespace, existing, context.scopes),

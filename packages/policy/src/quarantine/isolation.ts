@@ -1,0 +1,78 @@
+import { packetCidr } from "@ringwall/addresses";
+import type { Configuration, RowSpec, WorkloadSpec } from "../model.ts";
+import { findQuarantines, hasStandardRulesets, type Quarantine } from "./rulesets.ts";
+
+/** Why routes do not use an address at which a workload serves. */
+export type EndpointExclusion =
+  | "quarantined"
+  | "host-quarantined"
+  | "address-quarantined"
+  | "container-bridge";
+
+/** Returns a configuration's quarantines, without the rulesets that are merely named like one. */
+export function standardQuarantines(configuration: Configuration): Quarantine[] {
+  return findQuarantines(configuration).filter(hasStandardRulesets);
+}
+
+/** The workloads and addresses that a fleet's quarantines cut off. Immutable. */
+export class Isolation {
+  static readonly NONE: Isolation = new Isolation([], () => undefined);
+
+  /** Ids of the quarantined workloads. */
+  readonly workloads: ReadonlySet<string>;
+  /** The denied addresses, as host prefixes: the recorded ones, and those reported since. */
+  readonly addresses: ReadonlySet<string>;
+
+  constructor(
+    quarantines: readonly Quarantine[],
+    specOf: (id: string) => WorkloadSpec | undefined,
+  ) {
+    this.workloads = new Set(quarantines.map(({ workload }) => workload));
+    this.addresses = new Set(
+      quarantines.flatMap(({ workload, addresses }) => {
+        const spec = specOf(workload);
+        return [...addresses, ...(spec ? this.peerAddresses(spec) : [])].map(packetCidr);
+      }),
+    );
+  }
+
+  /** Returns what the quarantines of a configuration cut off in a fleet. */
+  static of(configuration: Configuration, workloads: readonly WorkloadSpec[]): Isolation {
+    const quarantines = standardQuarantines(configuration);
+    if (quarantines.length === 0) return Isolation.NONE;
+    const specs = new Map(workloads.map((spec) => [spec.id, spec]));
+    return new Isolation(quarantines, (id) => specs.get(id));
+  }
+
+  /**
+   * Returns the addresses that a selector of the workload matches. A quarantined host loses those of
+   * its container bridges, because other hosts use the same ones. A host gains nothing by falsely
+   * marking an address: no selector allows it either, and a recorded address stays denied.
+   */
+  peerAddresses({ id, addresses, bridgeAddresses }: WorkloadSpec): readonly string[] {
+    if (bridgeAddresses === undefined || !this.workloads.has(id)) return addresses;
+    return addresses.filter((address) => !bridgeAddresses.includes(address));
+  }
+
+  /** Returns why routes leave out one address of a service row, or undefined if they use it. */
+  exclusion(spec: WorkloadSpec, row: RowSpec, address: string): EndpointExclusion | undefined {
+    if (!row.address && spec.bridgeAddresses?.includes(address)) return "container-bridge";
+    if (this.workloads.size === 0) return undefined;
+    if (this.workloads.has(spec.id)) return "quarantined";
+    if (spec.host !== undefined && this.workloads.has(spec.host)) return "host-quarantined";
+    return this.addresses.has(packetCidr(address)) ? "address-quarantined" : undefined;
+  }
+}
+
+/** Returns the workloads, each with only its `peerAddresses`. */
+export function withPeerAddresses(
+  configuration: Configuration,
+  workloads: readonly WorkloadSpec[],
+): readonly WorkloadSpec[] {
+  const isolation = Isolation.of(configuration, workloads);
+  if (isolation.workloads.size === 0) return workloads;
+  return workloads.map((spec) => {
+    const addresses = isolation.peerAddresses(spec);
+    return addresses === spec.addresses ? spec : { ...spec, addresses };
+  });
+}

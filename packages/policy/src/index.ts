@@ -133,6 +133,7 @@ export {
   enforceUntilRelease,
   FORENSICS_LABEL,
   hasQuarantineMarks,
+  modeEdit,
   QUARANTINE_LABEL,
   releaseEdit,
 } from "./quarantine/marks.ts";

@@ -42,7 +42,7 @@ export function authoredOf(ruleset: RulesetSpec, { services }: Configuration): A
       );
       return [
         {
-          id: ruleId(name, rule, direction),
+          id: idPrefix(name, rule) + ruleId(name, rule, direction),
           direction,
           action: rule.action ?? "allow",
           tier: tier ?? "ordinary",
@@ -84,6 +84,12 @@ export function namedPrefixes(
 
 function listOf(ruleset: RulesetSpec, direction: Direction): readonly RuleSpec[] | undefined {
   return direction === "inbound" ? ruleset.rules : ruleset.outbound;
+}
+
+/** The deny rules of a quarantine say in their ids which end they are for. */
+function idPrefix(ruleset: string, { action }: RuleSpec): string {
+  if (!ruleset.startsWith("quarantine.") || action !== "deny") return "";
+  return ruleset.endsWith(".host") ? "quarantine-self:" : "quarantine-peer:";
 }
 
 /** Returns the rule's explicit id, or a version 8 UUID derived from the ruleset and rule names. */

@@ -6,7 +6,7 @@ import type {
   SelectorSpec,
   WorkloadSpec,
 } from "@ringwall/policy";
-import { groupBy, LIMITS, modeChange, workloadRoles } from "@ringwall/policy";
+import { groupBy, LIMITS, modeChange, withPeerAddresses, workloadRoles } from "@ringwall/policy";
 import { distinctProtocols } from "@ringwall/rendered/decide";
 import { Protocol, parseProtocol, type RuleDirection } from "@ringwall/wire";
 import { AddressClasses, isV6, lastRoutesOf, routesOf } from "./address-classes.ts";
@@ -94,7 +94,7 @@ export class ComparedFleet {
     );
     const newer = workloadRoles(after, later);
     const older = before === undefined ? newer : workloadRoles(before, workloads);
-    this.#workloads = workloads;
+    this.#workloads = withPeerAddresses(after, workloads);
     this.modesBefore = older.map(({ mode }) => mode);
     this.modes = newer.map(({ mode }) => mode);
     this.hasOutbound = sides.some(hasOutboundRules);
@@ -108,7 +108,7 @@ export class ComparedFleet {
     const expired = this.#expiredRoutes(rules);
     this.classes = new AddressClasses(
       [...sides.flatMap(prefixesOf), ...prefixes, ...[...expired.values()].flat()],
-      workloads.flatMap((each, at) => routesOf(each).map((route) => held(route, at))),
+      this.#workloads.flatMap((each, at) => routesOf(each).map((route) => held(route, at))),
       former.map(({ route, holder }) => held(route, holder)),
     );
     this.#checkSize(sides);

@@ -1,5 +1,12 @@
 import type { Configuration, WorkloadSpec } from "@ringwall/policy";
-import { type EffectiveWorkload, effectiveWorkloads, groupBy, servingTags } from "@ringwall/policy";
+import {
+  type EffectiveWorkload,
+  effectiveWorkloads,
+  groupBy,
+  Isolation,
+  servingTags,
+  standardQuarantines,
+} from "@ringwall/policy";
 import {
   type Dataplane,
   inboundTags,
@@ -37,7 +44,8 @@ export function routeMoves(
   after: Configuration,
   workloads: readonly WorkloadSpec[],
 ): readonly RouteMove[] {
-  const relevant = ({ routes, inventory }: Configuration) => JSON.stringify([routes, inventory]);
+  const relevant = (side: Configuration) =>
+    JSON.stringify([side.routes, side.inventory, standardQuarantines(side)]);
   if (relevant(before) === relevant(after)) return [];
   const [older, newer] = [new RoutedSide(before, workloads), new RoutedSide(after, workloads)];
   const moves = new Map<string, RouteMove & { readonly callers: string[] }>();

@@ -1,5 +1,5 @@
 import type { Configuration, EffectiveWorkload, WorkloadSpec } from "@ringwall/policy";
-import { effectiveWorkloads } from "@ringwall/policy";
+import { effectiveWorkloads, withPeerAddresses } from "@ringwall/policy";
 import {
   ICMP_TYPE_NAMES,
   type IcmpTypes,
@@ -65,7 +65,7 @@ export function explainConnection(
   protocol: Protocol,
   { icmpTypes, unfiltered = [] }: ExplainOptions = {},
 ): ConnectionExplanation {
-  const everyone = effectiveWorkloads(configuration, workloads);
+  const everyone = effectiveWorkloads(configuration, withPeerAddresses(configuration, workloads));
   const destination = resolveDestination(everyone, to);
   const source = sourceFor(resolveSource(everyone, from), destination);
   const traffic = { protocol, port, icmpTypes };

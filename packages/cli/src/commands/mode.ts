@@ -10,7 +10,7 @@ import {
   unmatchedText,
 } from "@ringwall/client";
 import { LabelsError, matches, parseBoundedSelector } from "@ringwall/labels";
-import { editUnit, type ModeName, newUnit, type SelectorSpec } from "@ringwall/policy";
+import { editUnit, type ModeName, modeEdit, newUnit, type SelectorSpec } from "@ringwall/policy";
 import { isWorkloadId, NodeRole } from "@ringwall/wire";
 import { Argument, Command, Option } from "commander";
 import { ownUnit, unitPut } from "../input/inventory-unit.ts";
@@ -28,6 +28,7 @@ import {
   readCount,
   waitOption,
 } from "./options.ts";
+import { closedAfterRelease } from "./quarantine/closed-after-release.ts";
 
 interface ModeOptions extends EditOptions {
   readonly expect?: number;
@@ -130,7 +131,7 @@ async function setMode(
     const puts = units.map((unit, index) => {
       const text =
         held.get(`${unit.layer}/${unit.path}`) ?? newUnit(unit.name, matched[index] ?? "");
-      return unitPut(unit, editUnit(text, { mode }));
+      return unitPut(unit, editUnit(text, modeEdit(mode)));
     });
     return {
       tree: estate.tree,
@@ -140,9 +141,15 @@ async function setMode(
         return weakened;
       },
       weakened,
+      closedLater: mode === "enforced" ? closedAfterRelease(estate, chosen) : [],
       asksSeen: mode === "enforced",
     };
   });
+  const { closedLater } = edited.edit;
+  if (closedLater.length > 0)
+    session.out.warn(
+      `no inbound traffic is allowed after the release of ${formatIdList(closedLater)}`,
+    );
   await reportEdit(
     session,
     edited,

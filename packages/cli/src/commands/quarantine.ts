@@ -8,7 +8,7 @@ import {
   readFleet,
   tryListStatus,
 } from "@ringwall/client";
-import type { Quarantine } from "@ringwall/policy";
+import { findQuarantines, type Quarantine } from "@ringwall/policy";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { readWorkloadName } from "../input/workload-name.ts";
@@ -33,8 +33,15 @@ import {
   waitOption,
 } from "./options.ts";
 import { previewConnectionChanges } from "./preview-connections.ts";
+import {
+  findSharedAddresses,
+  readFreedAddress,
+  sharedAddressLines,
+  withoutAddresses,
+} from "./quarantine/addresses.ts";
 import { quarantineFiles } from "./quarantine/documents.ts";
-import { findGaps, findSharedAddresses, gapLines } from "./quarantine/gaps.ts";
+import { findGaps, gapLines } from "./quarantine/gaps.ts";
+import { findImpact, impactLines } from "./quarantine/impact.ts";
 import { findInfrastructure, infrastructureLines } from "./quarantine/infrastructure.ts";
 import { listQuarantines, quarantineJson, quarantineTable } from "./quarantine/list.ts";
 import { planQuarantines, selectQuarantines, selectWorkloads } from "./quarantine/targets.ts";
@@ -42,6 +49,7 @@ import { planQuarantines, selectQuarantines, selectWorkloads } from "./quarantin
 interface QuarantineOptions extends EditOptions {
   readonly allow?: readonly string[];
   readonly release?: boolean;
+  readonly free?: readonly string[];
   readonly list?: boolean;
   readonly expect?: number;
   readonly cutInfrastructure?: boolean;
@@ -52,9 +60,10 @@ export function quarantineCommand(context: CommandContext): Command {
   const command = new Command()
     .description(
       "Denies all traffic to and from workloads in one commit, before any other rule, and " +
-        "enforces them. Every other workload denies their current addresses too, so the " +
-        "quarantine holds if the host is compromised. Reports what it cannot cut.\nWith a " +
-        "selector and without --expect, only reports the number of matches.",
+        "enforces them. That includes open connections, and all that a host forwards for " +
+        "containers, VMs and routed networks. Every other workload denies their current " +
+        "addresses too, so the quarantine holds if the host is compromised. Reports what it " +
+        "cannot cut.\nWith a selector and without --expect, only reports the number of matches.",
     )
     .argument("[target]", "a workload id, or labels such as 'role=web zone=b'", readWorkloadName)
     .addOption(
@@ -74,11 +83,22 @@ export function quarantineCommand(context: CommandContext): Command {
     )
     .addOption(
       new Option(
+        "--free <address>",
+        "stop denying a recorded address that has moved to another workload; repeatable",
+      )
+        .argParser((text, earlier: readonly string[] | undefined) => [...(earlier ?? []), text])
+        .conflicts(["allow", "release", "expect", "cutInfrastructure"]),
+    )
+    .addOption(
+      new Option(
         "--expect <count>",
         "expected number of matching workloads; fails on a mismatch",
       ).argParser(readCount),
     )
-    .option("--cut-infrastructure", "quarantine a host even if it runs NATS or DNS")
+    .option(
+      "--cut-infrastructure",
+      "quarantine a host even if it or a guest runs the control plane, NATS or DNS",
+    )
     .option("-m, --message <text>", "commit message")
     .option("--dry-run", "validate and preview the connection changes")
     .addOption(expectFrozenOption())
@@ -95,6 +115,7 @@ export function quarantineCommand(context: CommandContext): Command {
           throw new OperatorError("usage", "pass either a workload id or selector, or --list");
         }
         if (target === undefined) return listQuarantines(session);
+        if (options.free !== undefined) return freeAddresses(session, target, options);
         return (options.release === true ? release : isolate)(session, target, options);
       }),
     );
@@ -106,29 +127,37 @@ async function isolate(session: Session, target: string, options: QuarantineOpti
     tryListStatus(await session.operator()),
     findInfrastructure(session.globals),
   ]);
+  let isAnnounced = session.out.json;
   const edited = await commitEdit(session, { ...options, message }, async (operator) => {
     const fleet = await readFleet(operator);
     const hosts = selectWorkloads(fleet, target);
     const quarantines = planQuarantines(fleet, hosts, options.allow ?? []);
     confirmCount(target, quarantines, options);
+    const alsoCut = findImpact(fleet, quarantines);
+    if (!isAnnounced) session.out.lines(impactLines(alsoCut));
+    isAnnounced = true;
     const needed = infrastructureLines(fleet, hosts, infrastructure);
     if (needed.length > 0 && options.cutInfrastructure !== true) throw infrastructureError(needed);
     const files = await quarantineFiles(operator, fleet, quarantines, []);
-    return { tree: fleet.tree, ...files, editsQuarantines: true, fleet, quarantines };
+    return { tree: fleet.tree, ...files, editsQuarantines: true, fleet, quarantines, alsoCut };
   });
-  const { fleet, quarantines } = edited.edit;
+  const { fleet, quarantines, alsoCut } = edited.edit;
   const notCut = findGaps(fleet, statuses, quarantines, edited.modes.frozen);
   const sharedAddresses = findSharedAddresses(fleet, quarantines);
   const enforced = newlyEnforced(fleet, quarantines);
   await report(session, edited, options, {
     done: `quarantined ${count(quarantines.length, "workload")}`,
-    data: { quarantines: quarantines.map(quarantineJson), enforced, sharedAddresses, notCut },
+    data: {
+      quarantines: quarantines.map(quarantineJson),
+      enforced,
+      sharedAddresses,
+      alsoCut,
+      notCut,
+    },
     lines: [
       ...quarantineTable(session, fleet, quarantines),
       ...(enforced.length === 0 ? [] : [`enforced until released: ${formatIdList(enforced)}`]),
-      ...sharedAddresses.map(({ address, workloads }) =>
-        session.out.paint.yellow(`${address} is also denied for ${formatIdList(workloads)}`),
-      ),
+      ...sharedAddressLines(sharedAddresses).map(session.out.paint.yellow),
       "",
       ...gapLines(notCut),
     ],
@@ -143,10 +172,42 @@ function newlyEnforced({ workloads }: FleetSnapshot, quarantines: readonly Quara
 }
 
 function infrastructureError(lines: readonly string[]): OperatorError {
-  return new OperatorError("refused", "this would cut off NATS or DNS; nothing was written", {
-    lines: [...lines, "Agents that cannot reach another server would not get the release."],
-    hint: "add --cut-infrastructure, and --confirm-within 10m as a safety net",
-    data: { infrastructure: lines },
+  return new OperatorError(
+    "refused",
+    "this would cut off the control plane, NATS or DNS; nothing was written",
+    {
+      lines: [...lines, "Agents that cannot reach another server would not get the release."],
+      hint: "add --cut-infrastructure, and --confirm-within 10m as a safety net",
+      data: { infrastructure: lines },
+    },
+  );
+}
+
+async function freeAddresses(session: Session, target: string, options: QuarantineOptions) {
+  if (!isWorkloadId(target))
+    throw new OperatorError("usage", "--free needs the id of one quarantined workload");
+  const freed = [...new Set(options.free?.map(readFreedAddress))];
+  const what = `${formatIdList(freed)} from the quarantine of ${target}`;
+  const message = options.message ?? `free ${what}`;
+  const edited = await commitEdit(session, { ...options, message }, async (operator) => {
+    const fleet = await readFleet(operator);
+    const quarantines = selectQuarantines(fleet, target).map((each) =>
+      withoutAddresses(fleet, each, freed),
+    );
+    const files = await quarantineFiles(operator, fleet, quarantines, []);
+    return { tree: fleet.tree, ...files, editsQuarantines: true, fleet, quarantines };
+  });
+  const { fleet, quarantines } = edited.edit;
+  // Another quarantine may have recorded the same address.
+  const others = findQuarantines(fleet.configuration).filter(({ workload }) => workload !== target);
+  const sharedAddresses = findSharedAddresses(fleet, [...quarantines, ...others]);
+  await report(session, edited, options, {
+    done: `freed ${what}`,
+    data: { freed, quarantines: quarantines.map(quarantineJson), sharedAddresses },
+    lines: [
+      ...quarantineTable(session, fleet, quarantines),
+      ...sharedAddressLines(sharedAddresses).map(session.out.paint.yellow),
+    ],
   });
 }
 

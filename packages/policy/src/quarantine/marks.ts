@@ -3,7 +3,7 @@
  * mode if nothing else keeps the workload enforced.
  */
 import type { UnitEdit } from "../inventory/edit-unit.ts";
-import type { InventorySpec } from "../model.ts";
+import type { InventorySpec, ModeName } from "../model.ts";
 
 /** Marks a quarantined workload. The value is its `quarantineKey`. */
 export const QUARANTINE_LABEL = "ringwall/quarantine";
@@ -27,6 +27,11 @@ export function releaseEdit(own: InventorySpec): UnitEdit {
   const mode = own.labels?.[PREVIOUS_MODE_LABEL];
   if (mode === "visibility" || mode === "simulation") return { removeLabels, mode };
   return { removeLabels, removeMode: mode === "inherited" };
+}
+
+/** Returns the edit of a workload's own unit that sets a mode, which a release then leaves alone. */
+export function modeEdit(mode: ModeName): UnitEdit {
+  return { mode, removeLabels: [PREVIOUS_MODE_LABEL] };
 }
 
 /** True if a quarantine has marked the unit. */

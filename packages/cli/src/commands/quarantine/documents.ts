@@ -67,7 +67,9 @@ export async function quarantineFiles(
   const specOf = (id: string) => configuration.inventory.find(({ workload }) => workload === id);
   for (const { workload: id } of added) {
     edits.push([id, { labels: { [QUARANTINE_LABEL]: quarantineKey(id) } }]);
-    if (modes.get(id) !== "enforced") edits.push([id, enforceUntilRelease(specOf(id))]);
+    // A deregistered workload has no mode, and its unit keeps what the quarantine wrote.
+    if (modes.has(id) && modes.get(id) !== "enforced")
+      edits.push([id, enforceUntilRelease(specOf(id))]);
   }
   const unenforced: string[] = [];
   for (const id of released) {

@@ -1,8 +1,8 @@
 import { ALWAYS_ACCEPT_FACT, hasNeverEnforced, hostOf, sharedNodeOf } from "@ringwall/analysis";
-import { count, type FleetSnapshot, formatIdList } from "@ringwall/client";
+import { count, type FleetSnapshot } from "@ringwall/client";
 import { groupBy, type Quarantine } from "@ringwall/policy";
-import { normalizeCidr } from "@ringwall/rendered";
 import { AgentState, type WorkloadStatus } from "@ringwall/wire";
+import { listed } from "./sections.ts";
 
 /** Traffic that some agents let through whatever the policy says. */
 export interface ExemptTraffic {
@@ -100,23 +100,8 @@ export function findGaps(
   };
 }
 
-const LINE_WIDTH = 80;
-
-/** Wraps an abbreviated list of ids. */
-function idLines(ids: readonly string[]): string[] {
-  const lines: string[] = [];
-  for (const word of formatIdList(ids).split(/(?<=,) /)) {
-    const last = lines.at(-1);
-    if (last === undefined || last.length + word.length >= LINE_WIDTH) lines.push(`    ${word}`);
-    else lines[lines.length - 1] = `${last} ${word}`;
-  }
-  return lines;
-}
-
 /** Formats the gaps as an indented list. */
 export function gapLines(gaps: QuarantineGaps): string[] {
-  const listed = (title: string, ids: readonly string[]) =>
-    ids.length === 0 ? [] : [`  ${title} (${ids.length}):`, ...idLines(ids)];
   const ports = (title: string, entries: readonly ExemptTraffic[]) => {
     const byHosts = groupBy(entries, ({ workloads }) =>
       workloads.length <= 3 ? workloads.join(", ") : count(workloads.length, "host"),
@@ -142,24 +127,4 @@ export function gapLines(gaps: QuarantineGaps): string[] {
     ...listed("hosts whose always-accept and always-send ports are unknown", gaps.unknownPorts),
     "  established connections, unless an agent runs with --cut-established",
   ];
-}
-
-/** Returns the other workloads that share a quarantined address, and so are cut off at it too. */
-export function findSharedAddresses(
-  { workloads }: FleetSnapshot,
-  quarantines: readonly Quarantine[],
-): { address: string; workloads: string[] }[] {
-  const hosts = new Set(quarantines.map(({ workload }) => workload));
-  const denied = new Set(quarantines.flatMap(({ addresses }) => addresses));
-  const shared = workloads
-    .filter(({ workload }) => !hosts.has(workload.id))
-    .flatMap(({ workload: { id, addresses } }) =>
-      addresses
-        .filter((address) => denied.has(normalizeCidr(address)))
-        .map((address) => ({ id, address })),
-    );
-  return Array.from(
-    groupBy(shared, ({ address }) => address),
-    ([address, found]) => ({ address, workloads: found.map(({ id }) => id) }),
-  );
 }

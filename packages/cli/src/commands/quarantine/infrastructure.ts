@@ -1,13 +1,27 @@
 import { getServers } from "node:dns";
 import { lookup } from "node:dns/promises";
+import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type FleetSnapshot, OperatorError } from "@ringwall/client";
+import { NAMESPACE_LABEL, SERVICE_ACCOUNT_LABEL } from "@ringwall/kubernetes";
 import { matches } from "@ringwall/labels";
-import { type EffectiveWorkload, rulesetCompiler } from "@ringwall/policy";
+import { containsCidr, type EffectiveWorkload, rulesetCompiler } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import { Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
 import { findContext } from "../../connection/context.ts";
+import { COMPONENT_LABEL } from "../../doctor/nats-access-check.ts";
 import type { Globals } from "../../globals.ts";
+import { residentsOf } from "./impact.ts";
+
+/** The pods through which a release must pass, by their names in the chart and the manifests. */
+const CONTROL_PLANE_PODS = [
+  "nats",
+  "control-plane",
+  "registrar",
+  "renderer",
+  "version-keeper",
+  "agent-gateway",
+];
 
 /** A slow resolver must not delay an emergency. */
 const LOOKUP_TIMEOUT_MS = 2_000;
@@ -18,13 +32,19 @@ export interface Infrastructure {
   readonly port: number;
   /** The servers that this machine uses, as host prefixes. */
   readonly servers: readonly string[];
+  /** This machine's bare addresses, if it reaches the service on its own loopback interface. */
+  readonly localAddresses?: readonly string[];
 }
 
 /** Returns NATS and DNS with the servers that this CLI uses. */
 export async function findInfrastructure(globals: Globals): Promise<Infrastructure[]> {
   const resolved = await Promise.all(natsHosts(globals).filter(Boolean).map(resolve));
+  const servers = resolved.flat().map(normalizeCidr);
+  const isLocal = servers.some((server) => server.startsWith("127.") || server === "::1/128");
+  const interfaces = isLocal ? Object.values(networkInterfaces()) : [];
+  const localAddresses = interfaces.flatMap((each = []) => each.map(({ address }) => address));
   return [
-    { name: "NATS", port: 4222, servers: resolved.flat().map(normalizeCidr) },
+    { name: "NATS", port: 4222, servers, localAddresses },
     { name: "DNS", port: 53, servers: getServers().map(normalizeCidr) },
   ];
 }
@@ -54,16 +74,24 @@ async function resolve(host: string): Promise<string[]> {
 }
 
 /**
- * Describes which of the hosts seem to run NATS or DNS: this CLI uses one of their addresses, they
- * register the port, or a rule opens exactly that port on them.
+ * Describes which of the hosts, and of the workloads on them, seem to run the control plane, NATS or
+ * DNS: they are pods of this installation, this CLI uses one of their addresses, they register the
+ * port, or a rule opens exactly that port on them.
  */
 export function infrastructureLines(
-  { configuration }: Pick<FleetSnapshot, "configuration">,
+  fleet: Pick<FleetSnapshot, "configuration" | "records" | "workloads">,
   hosts: readonly EffectiveWorkload[],
   infrastructure: readonly Infrastructure[],
 ): string[] {
+  const { configuration, records, workloads } = fleet;
   const compiler = rulesetCompiler(configuration);
-  return hosts.flatMap(({ workload: { id, addresses, rows }, labels }) => {
+  const residents = new Set(residentsOf(fleet, new Set(hosts.map(({ workload }) => workload.id))));
+  const cutOff = [...hosts, ...workloads.filter(({ workload }) => residents.has(workload.id))];
+  const pods = controlPlanePods(workloads);
+  return cutOff.flatMap(({ workload: { id, addresses, bridgeAddresses = [], rows }, labels }) => {
+    const { host, node, guestNetworks = [] } = records.get(id) ?? {};
+    const who = residents.has(id) ? `${id} on ${host || node}` : id;
+    if (pods.has(id)) return [`${who} runs the control plane`];
     const opened = configuration.rulesets
       .filter(({ scope }) => matches(scope, labels))
       .flatMap((ruleset) => compiler.compile(ruleset))
@@ -73,13 +101,35 @@ export function infrastructureLines(
           action === RuleAction.ALLOW &&
           (protocol === Protocol.TCP || protocol === Protocol.UDP),
       );
-    return infrastructure.flatMap(({ name, port, servers }) => {
+    return infrastructure.flatMap(({ name, port, servers, localAddresses = [] }) => {
       const address = addresses.find((each) => servers.includes(normalizeCidr(each)));
-      if (address !== undefined) return [`${id} is your ${name} server ${address}`];
+      if (address !== undefined) return [`${who} is your ${name} server ${address}`];
+      const routed = servers.find((each) => guestNetworks.some((cidr) => containsCidr(cidr, each)));
+      if (routed !== undefined) return [`${who} routes to your ${name} server ${routed}`];
+      const isThisMachine = addresses.some(
+        (each) => localAddresses.includes(each) && !bridgeAddresses.includes(each),
+      );
+      if (isThisMachine && bridgeAddresses.length > 0)
+        return [`${who} is this machine, where ${name} may run in a container`];
       const serves =
         rows.some((row) => row.port === port || row.ports.includes(port)) ||
         opened.some(({ ports }) => ports.some(({ start, end }) => start === port && end === port));
-      return serves ? [`${id} serves port ${port} (${name})`] : [];
+      return serves ? [`${who} serves port ${port} (${name})`] : [];
     });
   });
+}
+
+/** Returns the control plane's pods. Their names are common, so a registrar must share their namespace. */
+function controlPlanePods(workloads: readonly EffectiveWorkload[]): ReadonlySet<string> {
+  const named = workloads.filter(({ labels }) =>
+    CONTROL_PLANE_PODS.includes(labels[COMPONENT_LABEL] ?? ""),
+  );
+  const namespaces = named
+    .filter(({ labels }) => labels[SERVICE_ACCOUNT_LABEL] === "registrar")
+    .map(({ labels }) => labels[NAMESPACE_LABEL]);
+  return new Set(
+    named
+      .filter(({ labels }) => namespaces.includes(labels[NAMESPACE_LABEL]))
+      .map(({ workload }) => workload.id),
+  );
 }

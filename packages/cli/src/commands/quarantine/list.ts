@@ -2,6 +2,7 @@ import { count, type FleetSnapshot, readFleet, tryListStatus } from "@ringwall/c
 import { findQuarantines, type Quarantine } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import type { Session } from "../../session.ts";
+import { findSharedAddresses, sharedAddressLines } from "./addresses.ts";
 import { findGaps, gapLines } from "./gaps.ts";
 import { findUnenforced } from "./unenforced.ts";
 
@@ -55,12 +56,15 @@ export async function listQuarantines(session: Session): Promise<void> {
   const statuses = (await tryListStatus(operator)) ?? [];
   const notCut = findGaps(fleet, statuses, quarantines);
   const unenforced = findUnenforced(fleet, statuses, quarantines);
-  session.out.result({ quarantines: quarantines.map(quarantineJson), unenforced, notCut }, () => [
+  const sharedAddresses = findSharedAddresses(fleet, quarantines);
+  const data = { unenforced, sharedAddresses, notCut };
+  session.out.result({ quarantines: quarantines.map(quarantineJson), ...data }, () => [
     ...quarantineTable(session, fleet, quarantines),
     session.out.paint.dim(count(quarantines.length, "quarantine")),
     ...unenforced.map(({ workload, reason, command }) =>
       session.out.paint.red(`${workload} is NOT ENFORCED: ${reason}; run \`${command}\``),
     ),
+    ...sharedAddressLines(sharedAddresses).map(session.out.paint.yellow),
     "",
     ...gapLines(notCut),
   ]);

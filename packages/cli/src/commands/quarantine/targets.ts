@@ -17,6 +17,7 @@ import {
 import { normalizeCidr } from "@ringwall/rendered";
 import { isWorkloadId } from "@ringwall/wire";
 import { readSelector } from "../mode.ts";
+import { addressRecorder } from "./addresses.ts";
 
 /** Each quarantine adds two rules to every policy in the fleet, and kernels load rules slowly. */
 const MAX_QUARANTINES = 500;
@@ -65,9 +66,10 @@ export function planQuarantines(
     });
   }
   const allowed = readAllowed(fleet, allow, quarantined);
-  return hosts.map(({ workload: { id, addresses } }) => ({
-    workload: id,
-    addresses: sortedSet([...(recorded.get(id) ?? []), ...addresses.map(normalizeCidr)]),
+  const addressesOf = addressRecorder(fleet, quarantined);
+  return hosts.map(({ workload }) => ({
+    workload: workload.id,
+    addresses: sortedSet([...(recorded.get(workload.id) ?? []), ...addressesOf(workload)]),
     ...allowed,
   }));
 }

@@ -1,0 +1,65 @@
+import { hostOf, sharedNodeOf } from "@ringwall/analysis";
+import type { FleetSnapshot } from "@ringwall/client";
+import { Isolation, type Quarantine, servingTags, standardQuarantines } from "@ringwall/policy";
+import { serviceOf } from "@ringwall/routes";
+import { readBridgeAddresses } from "@ringwall/wire";
+import { listed } from "./sections.ts";
+
+/** What quarantines cut off besides their own workloads. */
+export interface QuarantineImpact {
+  /** The quarantined workloads that are hosts, and so stop forwarding. */
+  readonly hosts: readonly string[];
+  /** Their registered guests that are not quarantined themselves. */
+  readonly guests: readonly string[];
+  /** The addresses of their container bridges. */
+  readonly bridges: readonly string[];
+  /** The prefixes that they are known to route, such as a node's pod CIDRs. */
+  readonly networks: readonly string[];
+  /** Services that lose their last endpoint. */
+  readonly services: readonly string[];
+}
+
+/** Finds what else is cut off if these quarantines are added. */
+export function findImpact(fleet: FleetSnapshot, added: readonly Quarantine[]): QuarantineImpact {
+  const { configuration, records, workloads } = fleet;
+  const ids = new Set(added.map(({ workload }) => workload));
+  const hosts = [...ids]
+    .flatMap((id) => records.get(id) ?? [])
+    .filter((record) => hostOf(record) === "" && record.node === "");
+  const specs = new Map(workloads.map(({ workload }) => [workload.id, workload]));
+  const servedWith = (quarantines: readonly Quarantine[]) => {
+    const serving = servingTags(workloads, new Isolation(quarantines, (id) => specs.get(id)));
+    return new Set(serving.flatMap((tags) => serviceOf(tags) ?? []));
+  };
+  const others = standardQuarantines(configuration).filter(({ workload }) => !ids.has(workload));
+  const remaining = servedWith([...others, ...added]);
+  return {
+    hosts: hosts.map(({ id }) => id),
+    guests: residentsOf(fleet, ids),
+    bridges: [...new Set(hosts.flatMap(({ attributes }) => readBridgeAddresses(attributes)))],
+    networks: hosts.flatMap(({ guestNetworks }) => guestNetworks),
+    services: [...servedWith(others)].filter((service) => !remaining.has(service)).sort(),
+  };
+}
+
+/** Returns the other workloads that run on some hosts: guests, and pods on a node's network. */
+export function residentsOf(
+  { records }: Pick<FleetSnapshot, "records">,
+  hosts: ReadonlySet<string>,
+): string[] {
+  return [...records.values()]
+    .filter((record) => hosts.has(hostOf(record) || sharedNodeOf(record)) && !hosts.has(record.id))
+    .map(({ id }) => id);
+}
+
+/** Formats the impact as an indented list, followed by an empty line. */
+export function impactLines(impact: QuarantineImpact): string[] {
+  const lines = [
+    ...listed("all containers, VMs and routed networks that these hosts forward for", impact.hosts),
+    ...listed("their guests", impact.guests),
+    ...listed("their container bridges", impact.bridges),
+    ...listed("their guest networks", impact.networks),
+    ...listed("services that have no other endpoint", impact.services),
+  ];
+  return lines.length === 0 ? [] : ["A quarantine also cuts off:", ...lines, ""];
+}

@@ -133,6 +133,7 @@ export {
   enforceUntilRelease,
   FORENSICS_LABEL,
   hasQuarantineMarks,
+  isEnforcedUntilRelease,
   modeEdit,
   QUARANTINE_LABEL,
   releaseEdit,

@@ -173,4 +173,70 @@ describe("ringwall quarantine", () => {
     expect((await cli("get policy web-1")).text).toMatch(/^web-1 version \d+, simulation/);
     expect((await cli("get policy web-2")).text).toMatch(/^web-2 version \d+, visibility/);
   });
+
+  const applyUnit = (fields: string) =>
+    plane.must(["apply", "-f", "-"], `kind: Inventory\n${fields}`);
+
+  it.each<[string, string, () => Promise<unknown>]>([
+    ["id", "late-2", () => json("mode late-2 enforced")],
+    ["selector", "late-3", () => json("mode role=late-3 enforced --expect 1")],
+    [
+      "a selector's Inventory",
+      "late-4",
+      () => applyUnit("name: late\nselector: role=late-4\nmode: enforced"),
+    ],
+    [
+      "its own Inventory",
+      "late-5",
+      () =>
+        applyUnit(
+          "name: late-5\nworkload: late-5\nlabels: { ringwall/quarantine: late-5 }\nmode: enforced",
+        ),
+    ],
+  ])(
+    "keeps a workload enforced that was enforced by %s during its quarantine",
+    async (_, id, enforce) => {
+      await json(`workload admit ${id} role=${id}`);
+      await json(`quarantine ${id}`);
+      await enforce();
+      await json(`quarantine ${id}`);
+      expect(await json(`quarantine ${id} --release`)).toMatchObject({
+        modes: { weakened: [], kept: [] },
+      });
+      expect(await json(`quarantine ${id} --dry-run`)).toMatchObject({ enforced: [] });
+    },
+  );
+
+  it("warns if a mode that is set during a quarantine will leave the host closed", async () => {
+    await json("quarantine web-1");
+    expect((await cli("mode web-1 enforced --dry-run")).text).toContain(
+      "no inbound traffic is allowed after the release of web-1",
+    );
+  });
+
+  it.each([
+    ["web-1 --free 10.30.0.1", 6, "web-1 still reports 10.30.0.1/32"],
+    ["web-1 --free 10.30.0.9", 6, "does not deny 10.30.0.9/32"],
+    ["web-1 --free 10.30.0.0/24", 2, "write one address"],
+    ["web-1 --free fd00::/32", 2, "write one address"],
+    ["web-2 --free 10.30.0.1", 6, "web-2 is not quarantined"],
+    ["role=web --free 10.30.0.1", 2, "the id of one quarantined workload"],
+    ["web-1 --free 10.30.0.1 --release", 2, "--release"],
+  ])("`quarantine %s` exits with %i", async (line, code, message) => {
+    expect(await cli(`quarantine ${line}`)).toEqual({
+      code,
+      text: expect.stringContaining(message),
+    });
+  });
+
+  it("frees an address of a deregistered workload, and keeps its unit and its forensics host", async () => {
+    await json("quarantine web-1 --allow lab-1");
+    await json("workload deregister web-1");
+    const [units] = await documents();
+    await json("quarantine web-1 --free 10.30.0.1");
+    expect(await json("quarantine --list")).toMatchObject({
+      quarantines: [{ workload: "web-1", addresses: [], allowedWorkloads: ["lab-1"] }],
+    });
+    expect((await documents())[0]).toEqual(units);
+  });
 });

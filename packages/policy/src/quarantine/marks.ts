@@ -34,6 +34,12 @@ export function modeEdit(mode: ModeName): UnitEdit {
   return { mode, removeLabels: [PREVIOUS_MODE_LABEL] };
 }
 
+/** True if a release takes the mode `enforced` out of a workload's own unit. */
+export function isEnforcedUntilRelease(own: InventorySpec): boolean {
+  const { mode, removeMode } = releaseEdit(own);
+  return mode !== undefined || removeMode === true;
+}
+
 /** True if a quarantine has marked the unit. */
 export function hasQuarantineMarks({ labels = {} }: InventorySpec): boolean {
   return MARKS.some((key) => key in labels);

@@ -46,7 +46,7 @@ export function* proposeRollback(
   // Read before planning, so that a commit which arrives meanwhile causes a conflict.
   const expectedParent = fromHex(log.head?.id ?? "");
   const restored = yield* planRollback(deps, commit);
-  const { change, left, keptEnforced } = restored;
+  const { change, left, keptEnforced, enforcedByQuarantine } = restored;
   const notes = [`nobody confirmed it within ${durationText(withinMs)}`];
   if (left.length > 0)
     notes.push(`left as later commits wrote them: ${abbreviate(left.map(nameOfKey))}`);
@@ -63,7 +63,10 @@ export function* proposeRollback(
   function* releases(before: Configuration, after: Configuration): Task<readonly string[]> {
     // The registry may have changed since the plan was made.
     const quarantined = new Set(findQuarantines(after).map(({ workload }) => workload));
-    const others = (yield* fleet.members()).filter(({ id }) => !quarantined.has(id));
+    const others = (yield* fleet.members())
+      .filter(({ id }) => !quarantined.has(id))
+      // A lifted quarantine does not count as an earlier commit that enforced the host.
+      .map((each) => (enforcedByQuarantine.has(each.id) ? { ...each, enforced: false } : each));
     return releasedHosts(before, after, others, commit);
   }
   return { request, takesBack: { id: commit.id, ledger, releases } };

@@ -14,6 +14,7 @@ import {
   hasQuarantineMarks,
   hasStandardRulesets,
   indexInventory,
+  isEnforcedUntilRelease,
   LIMITS,
   pathOf,
   QUARANTINE_LABEL,
@@ -38,12 +39,16 @@ import { keysOf, RollbackDraft } from "./rollback-draft.ts";
 export interface RollbackPlan extends RevertPlan {
   /** Workloads that stay enforced only because they are quarantined. */
   readonly keptEnforced: readonly string[];
+  /** Workloads that only a quarantine enforced before the commit, if that quarantine has changed since. */
+  readonly enforcedByQuarantine: ReadonlySet<string>;
 }
 
 /** A rollback that is being planned. */
 interface Rollback {
   readonly log: ConfigLog;
   readonly commit: CommitEntry;
+  /** The later commits that added, changed or lifted a quarantine. */
+  readonly later: readonly CommitEntry[];
   /** The configuration before the rollback. */
   readonly present: Configuration;
   readonly members: readonly RegisteredWorkload[];
@@ -57,22 +62,41 @@ interface Rollback {
 export function* planRollback(deps: QuarantineDeps, commit: CommitEntry): Task<RollbackPlan> {
   const { log } = deps.context.config;
   const plan = planRevert(log, commit);
-  if (![...log.tree.sorted(), ...plan.change.puts].some(({ path }) => isQuarantineRuleset(path))) {
-    return { ...plan, keptEnforced: [] };
+  const later = log.commits.filter(
+    ({ sequence, change }) =>
+      sequence > commit.sequence && changedPaths(change).some(isQuarantineRuleset),
+  );
+  const files = [...log.tree.sorted(), ...plan.change.puts];
+  if (later.length === 0 && !files.some(({ path }) => isQuarantineRuleset(path))) {
+    return { ...plan, keptEnforced: [], enforcedByQuarantine: new Set() };
   }
   const present = yield* readHeadDocuments(deps);
   const draft = new RollbackDraft(deps, plan);
-  const rollback = { log, commit, present, members: yield* deps.fleet.members(), draft };
+  const rollback = { log, commit, later, present, members: yield* deps.fleet.members(), draft };
   leaveRewrittenQuarantines(rollback);
   yield* restoreMarkedUnits(rollback);
   yield* updateLabels(rollback);
   const keptEnforced = yield* keepEnforced(rollback);
-  return { ...plan, change: draft.change, left: draft.left, keptEnforced };
+  const enforcedByQuarantine = yield* findEnforcedByQuarantine(rollback);
+  return { ...plan, change: draft.change, left: draft.left, keptEnforced, enforcedByQuarantine };
+}
+
+function unitPathsOf(commits: readonly CommitEntry[]): ReadonlySet<string> {
+  return new Set(commits.flatMap(({ change }) => changedPaths(change).filter(isInventory)));
+}
+
+function* findEnforcedByQuarantine({ log, commit, later, draft }: Rollback): Task<Set<string>> {
+  const ids = new Set<string>();
+  for (const key of [...unitPathsOf(later)].flatMap(keysOf)) {
+    const unit = yield* draft.readUnit(fileAt(log, key, commit.sequence - 1));
+    if (unit?.workload !== undefined && isEnforcedUntilRelease(unit)) ids.add(unit.workload);
+    yield* yieldToMailbox();
+  }
+  return ids;
 }
 
 /** A quarantine's rulesets belong together: if a later commit wrote one, none is rolled back. */
-function leaveRewrittenQuarantines({ log, commit, draft }: Rollback): void {
-  const later = log.commits.filter(({ sequence }) => sequence > commit.sequence);
+function leaveRewrittenQuarantines({ later, draft }: Rollback): void {
   const keys = new Set(
     later.flatMap(({ change }) => changedPaths(change).map(quarantineKeyOfPath)),
   );
@@ -81,16 +105,19 @@ function leaveRewrittenQuarantines({ log, commit, draft }: Rollback): void {
   }
 }
 
-/** Rolls back the units that later commits have only marked. The following steps mark them again. */
-function* restoreMarkedUnits({ log, commit, present, draft }: Rollback): Task<void> {
+/** Rolls back the units that later commits only marked or released. The next steps redo that. */
+function* restoreMarkedUnits({ log, commit, later, present, draft }: Rollback): Task<void> {
   const left = new Set(draft.left);
   const restoredUnits = new Map<string | undefined, string>();
   for (const file of draft.change.puts.filter(({ path }) => isInventory(path))) {
     restoredUnits.set((yield* draft.readUnit(file))?.workload, file.key);
     yield* yieldToMailbox();
   }
-  for (const spec of [...indexInventory(present).own.values()].filter(hasQuarantineMarks)) {
-    const key = keysOf(pathOf({ kind: "Inventory", spec })).find((each) => log.tree.get(each));
+  const marked = unitPathsOf(later);
+  for (const spec of indexInventory(present).own.values()) {
+    const path = pathOf({ kind: "Inventory", spec });
+    if (!hasQuarantineMarks(spec) && !marked.has(path)) continue;
+    const key = keysOf(path).find((each) => log.tree.get(each));
     if (key === undefined) continue;
     // A unit that a quarantine created would hide or duplicate one that the rollback brings back.
     const isReplaced = (restoredUnits.get(spec.workload) ?? key) !== key;

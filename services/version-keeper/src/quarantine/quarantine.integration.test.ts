@@ -266,6 +266,58 @@ describe("an automatic rollback", () => {
     });
   });
 
+  it("keeps an address free that was freed from an unconfirmed quarantine", async () => {
+    const addresses = ["10.0.0.1/32", "10.0.0.100/32"];
+    await accept([...rulesets({ addresses }), own(enforcedFrom("inherited"))], UNCONFIRMED);
+    await accept(rulesets());
+    await expectRefused(rulesets({ addresses }), { keepQuarantines: true });
+    await rollBack();
+    expect(findQuarantines(await readConfiguration())).toMatchObject([
+      { addresses: ["10.0.0.1/32"] },
+    ]);
+  });
+
+  const enforcedForGood = own({ labels: MARK, mode: "enforced" });
+  const releasedEnforced = [...deleted(rulesets()), own({ mode: "enforced" })];
+
+  it("keeps a mode that was set during an unconfirmed quarantine", async () => {
+    await accept(QUARANTINE, UNCONFIRMED);
+    await accept([enforcedForGood], { keepQuarantines: true });
+    const { quarantined, units, weakens } = await rollBack();
+    expect([quarantined, units.web, weakens]).toEqual([[], { mode: "enforced" }, 0]);
+  });
+
+  it("takes back an unconfirmed mode underneath a quarantine", async () => {
+    await accept(QUARANTINE);
+    await accept([enforcedForGood], UNCONFIRMED);
+    expect((await rollBack()).units.web).toEqual(enforcedFrom("inherited"));
+  });
+
+  it.each([
+    ["its own unit", enforcedForGood, releasedEnforced, 1],
+    ["a selector", everyWeb("enforced"), RELEASE, 2],
+  ])(
+    "takes back a mode that %s set during a quarantine that has ended",
+    async (_, mode, release, hosts) => {
+      await accept(QUARANTINE);
+      const { generation, configSequence } = await rig.headInputs();
+      const enforcedAt = { generation, configSequence };
+      await rig.register({ id: "web", labels: { role: "web" }, enforced: true, enforcedAt });
+      await accept([mode], UNCONFIRMED);
+      await accept(release);
+      const { units, weakens } = await rollBack();
+      expect([units.web ?? {}, weakens]).toEqual([{}, hosts]);
+    },
+  );
+
+  it("takes back a mode although a quarantine began and ended since", async () => {
+    await accept([own({ mode: "enforced" })], UNCONFIRMED);
+    await accept([...rulesets(), enforcedForGood]);
+    await accept(releasedEnforced);
+    const { units, weakens } = await rollBack();
+    expect([units.web, weakens]).toEqual([undefined, 1]);
+  });
+
   it("enforces a quarantine again whose release was not confirmed", async () => {
     await accept(QUARANTINE);
     await accept(RELEASE, { ...UNCONFIRMED, weakens: ["web"] });

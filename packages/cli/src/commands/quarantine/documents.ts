@@ -14,6 +14,7 @@ import {
   enforceUntilRelease,
   FORENSICS_LABEL,
   findQuarantines,
+  isEnforcedUntilRelease,
   newUnit,
   pathOf,
   QUARANTINE_LABEL,
@@ -75,9 +76,8 @@ export async function quarantineFiles(
   for (const id of released) {
     const spec = specOf(id);
     if (spec === undefined) continue;
-    const edit = releaseEdit(spec);
-    edits.push([id, edit]);
-    if (edit.mode !== undefined || edit.removeMode === true) unenforced.push(id);
+    edits.push([id, releaseEdit(spec)]);
+    if (isEnforcedUntilRelease(spec)) unenforced.push(id);
   }
   const forensics = new Set(remaining.flatMap(({ allowedWorkloads }) => allowedWorkloads));
   for (const id of new Set([...added, ...replaced].flatMap((each) => each.allowedWorkloads))) {

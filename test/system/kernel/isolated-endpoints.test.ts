@@ -1,0 +1,148 @@
+import { join } from "node:path";
+import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
+import { assignVirtualAddresses } from "@ringwall/routes/virtual-addresses";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { AgentProcess } from "../../support/kernel/agent-process.ts";
+import { Machine } from "../../support/kernel/machine.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { ADMITTED } from "../../support/plane/estate.ts";
+import { kernelSuite } from "./kernel-suite.ts";
+
+const SERVICE = "shop/database";
+const PORT = 8080;
+const VIRTUAL = assignVirtualAddresses([SERVICE]).get(SERVICE) ?? { v4: "", v6: "" };
+const FLOATING = "10.1.0.100";
+const DOCKER = "172.17.0.1";
+const SILENT_MS = 700;
+const POLL = { timeout: 60_000, interval: 250 };
+
+const DOCUMENTS = `kind: Ruleset
+name: sql
+scope: "*"
+rules:
+  - { peers: [{ workloads: "*" }], entries: [{ protocol: tcp, ports: [${PORT}] }] }
+---
+kind: Inventory
+name: all
+selector: role=host
+mode: enforced
+`;
+
+/** Returns the commands that create a bridge with one container's port. */
+const containerBridge = (name: string, address: string) =>
+  `ip link add ${name} up type bridge; ip address add ${address}/16 dev ${name}
+  ip link add v-${name} up master ${name} type veth peer name c-${name}; ip link set c-${name} up`;
+
+/** Moves db2's addresses to a bridge over its uplink, as on a hypervisor. */
+const UPLINK_BRIDGE = `ip link add br0 up type bridge mcast_snooping 0; ip link set eth0 master br0
+  ip address flush dev eth0
+  ip address add 10.1.0.2/16 dev br0; ip address add fd00:1::2/64 dev br0 nodad
+  ip route replace default dev br0`;
+
+kernelSuite("routes and floating addresses during a quarantine, with real packets", () => {
+  const resources = new AsyncDisposableStack();
+  let plane: ControlPlane;
+  let db1: Machine;
+  let db2: Machine;
+  let web: Machine;
+
+  const ringwall = (line: string) => plane.must(line.split(" "));
+
+  /** Makes 30 calls to each address, and returns who answered them or how they failed. */
+  async function call(...addresses: readonly string[]): Promise<string[]> {
+    const attempts = addresses.flatMap((address) =>
+      Array.from({ length: 30 }, () => ({ protocol: "tcp" as const, address, port: PORT })),
+    );
+    const results = await web.peer.tryAll(attempts, SILENT_MS);
+    return [...new Set(results.map(({ outcome, name }) => name || outcome))].sort();
+  }
+  const calls = (...addresses: readonly string[]) => expect.poll(() => call(...addresses), POLL);
+  const listing = () => expect.poll(() => ringwall("quarantine --list"), POLL);
+
+  beforeAll(async () => {
+    plane = resources.use(await ControlPlane.start());
+    const lab = resources.use(await Netlab.open("e"));
+    resources.use(await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port)));
+    const add = async (name: string, number: number, args: readonly string[], script: string) => {
+      const addresses = [`10.1.0.${number}/16`, `fd00:1::${number}/64`];
+      const machine = resources.use(
+        await Machine.add(lab, name, { addresses, ports: [{ protocol: "tcp", port: PORT }] }),
+      );
+      await machine.sh(`${containerBridge("docker0", DOCKER)}\n${script}`);
+      await plane.must(["workload", "admit", name, ...ADMITTED, "role=host"]);
+      const stateDir = join(plane.directory, "agents", name);
+      const agent = new AgentProcess(machine.host, { stateDir, natsUrl: BUS_URLS.v4, args });
+      resources.defer(async () => void (await agent.stop()));
+      return machine;
+    };
+    const serves = ["--services", SERVICE];
+    db1 = await add("db1", 1, serves, `ip address add ${FLOATING}/32 dev eth0`);
+    db2 = await add("db2", 2, serves, `${UPLINK_BRIDGE}\n${containerBridge("vms", "10.88.0.1")}`);
+    web = await add("web", 3, ["--outbounds", SERVICE], "");
+    await plane.must(["apply", "-f", "-"], DOCUMENTS);
+    await plane.synced(3);
+  }, 240_000);
+
+  afterAll(() => resources.disposeAsync());
+
+  it("uses an uplink bridge's address as an endpoint, but no container bridge's", async () => {
+    await calls(VIRTUAL.v4).toEqual(["db1", "db2"]);
+    expect(await ringwall(`explain route web ${SERVICE}`)).toContain("db2 10.88.0.1");
+  });
+
+  it("sends every call to the other endpoint, and spares the address of docker0", async () => {
+    const output = await ringwall("quarantine db1 --wait=60");
+    expect(output).toMatch(
+      /container bridges \(1\):\n +172\.17\.0\.1\n[\s\S]*quarantined 1 workload/,
+    );
+    await calls(VIRTUAL.v4, VIRTUAL.v6).toEqual(["db2"]);
+    const { evaluationOrder } = JSON.parse(await ringwall("get policy web --json"));
+    expect(evaluationOrder.outbound[0].peers).toEqual([
+      "10.1.0.1/32",
+      `${FLOATING}/32`,
+      "fd00:1::1/128",
+    ]);
+  });
+
+  it("keeps a floating address denied on the standby, and out of routes", async () => {
+    await db1.sh(`ip address del ${FLOATING}/32 dev eth0`);
+    await db2.sh(`ip address add ${FLOATING}/32 dev br0`);
+    await web.sh("ip neighbour flush all");
+    await listing().toContain(`for db2\n  to free it: ringwall quarantine db1 --free ${FLOATING}`);
+    await plane.synced(3);
+    expect(await call(FLOATING)).not.toContain("db2");
+    await calls(VIRTUAL.v4).toEqual(["db2"]);
+    const { excluded } = JSON.parse(await ringwall(`explain route web ${SERVICE} --json`));
+    expect(excluded).toContainEqual({
+      workload: "db2",
+      address: FLOATING,
+      reason: "address-quarantined",
+    });
+  });
+
+  it("frees that address alone, also through a repeated quarantine", async () => {
+    await ringwall(`quarantine db1 --free ${FLOATING} --wait=60`);
+    expect(await ringwall("quarantine db1")).toContain("nothing changed");
+    await calls(FLOATING).toEqual(["db2"]);
+    expect(await call(db1.address(4), db1.address(6))).not.toContain("db1");
+  });
+
+  it("denies a freed address for as long as the quarantined host reports it again", async () => {
+    await db1.sh(`ip address add ${FLOATING}/32 dev lo`);
+    await listing().toContain("it stays denied while db1 reports it");
+    await calls(FLOATING).not.toContain("db2");
+    await db1.sh(`ip address del ${FLOATING}/32 dev lo`);
+    await web.sh("ip neighbour flush all");
+    await calls(FLOATING).toEqual(["db2"]);
+  });
+
+  it("refuses calls once every endpoint is quarantined, until one is released", async () => {
+    expect(await ringwall("quarantine db2 --wait=60")).toContain(
+      `no other endpoint (1):\n    ${SERVICE}`,
+    );
+    expect(await ringwall(`explain route web ${SERVICE}`)).toContain("has no endpoint");
+    await calls(VIRTUAL.v4, VIRTUAL.v6).toEqual(["refused"]);
+    await ringwall("quarantine db1 --release --wait=60");
+    await calls(VIRTUAL.v4, VIRTUAL.v6).toEqual(["db1"]);
+  });
+});

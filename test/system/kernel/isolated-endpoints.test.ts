@@ -18,7 +18,7 @@ const POLL = { timeout: 60_000, interval: 250 };
 
 const DOCUMENTS = `kind: Ruleset
 name: sql
-scope: "*"
+scope: role=host
 rules:
   - { peers: [{ workloads: "*" }], entries: [{ protocol: tcp, ports: [${PORT}] }] }
 ---

@@ -186,7 +186,17 @@ describe("ringwall quarantine", () => {
       () => applyUnit("name: late\nselector: role=late-4\nmode: enforced"),
     ],
     [
-      "its own Inventory",
+      "a new Inventory",
+      "late-6",
+      () => applyUnit("name: late-6\nworkload: late-6\nmode: enforced"),
+    ],
+    [
+      "a selector's Inventory of the same name",
+      "late-7",
+      () => applyUnit("name: late-7\nselector: role=late-7\nmode: enforced"),
+    ],
+    [
+      "its pulled Inventory",
       "late-5",
       () =>
         applyUnit(
@@ -206,6 +216,16 @@ describe("ringwall quarantine", () => {
       expect(await json(`quarantine ${id} --dry-run`)).toMatchObject({ enforced: [] });
     },
   );
+
+  it("keeps an operator's empty unit that hides one in the core layer", async () => {
+    const unit = "name: web-2\nworkload: web-2\n";
+    await applyUnit(`${unit}mode: simulation`);
+    await plane.must(["apply", "-f", "-", "--layer", "environment"], `kind: Inventory\n${unit}`);
+    const before = await documents();
+    await json("quarantine web-2 --override incident");
+    await json("quarantine web-2 --release");
+    expect(await documents()).toEqual(before);
+  });
 
   it("warns if a mode that is set during a quarantine will leave the host closed", async () => {
     await json("quarantine web-1");

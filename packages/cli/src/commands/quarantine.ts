@@ -261,7 +261,7 @@ interface Report {
 async function report(
   session: Session,
   edited: EditResult,
-  { dryRun = false, wait }: QuarantineOptions,
+  { dryRun = false, release, wait }: QuarantineOptions,
   { done, data, lines }: Report,
 ): Promise<void> {
   const { out } = session;
@@ -285,7 +285,7 @@ async function report(
     out.lines([
       dryRun ? `would have ${done}` : `${stored} ${done}: ${commitText(commit)}`.trimStart(),
       // A quarantined host is closed on purpose.
-      ...modeLines({ ...modes, closed: [] }),
+      ...modeLines(release === true ? modes : { ...modes, closed: [] }),
       ...lines,
       ...confirmLines(commit),
       ...(flows === undefined ? [] : connectionLines(flows, out.paint)),

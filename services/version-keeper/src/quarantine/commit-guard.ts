@@ -13,13 +13,19 @@ import {
   findQuarantines,
   hasStandardRulesets,
   indexInventory,
+  pathOf,
   QUARANTINE_LABEL,
   quarantineKey,
   type StoredQuarantine,
   type WorkloadSpec,
 } from "@ringwall/policy";
-import type { TreeChange } from "@ringwall/streams";
-import { type CommitRequest, type CommitResponse, CommitResponseSchema } from "@ringwall/wire";
+import { keyOf, type TreeChange } from "@ringwall/streams";
+import {
+  type CommitRequest,
+  type CommitResponse,
+  CommitResponseSchema,
+  Layer,
+} from "@ringwall/wire";
 import { abbreviate } from "../abbreviate.ts";
 import { changedPaths, isInventory } from "../api/permissions.ts";
 import { isQuarantineRuleset, type QuarantineDeps, readHeadDocuments } from "./head-documents.ts";
@@ -54,7 +60,7 @@ export function* guardQuarantines(
     !request.keepQuarantines &&
     request.ledgerSha256.length === 0 &&
     paths.every((path) => isQuarantineRuleset(path) || isInventory(path)) &&
-    changesOnlyMarks(before, after, now);
+    changesOnlyMarks(before, after, now, change);
   const weakened = new Set(request.weakens);
   const losesMode = (id: string) =>
     weakened.has(id) || (now.unenforced.has(id) && !then.unenforced.has(id));
@@ -107,11 +113,16 @@ function changesOnlyMarks(
   before: Configuration,
   after: Configuration,
   { quarantines }: QuarantineState,
+  { deletes }: TreeChange,
 ): boolean {
+  const deleted = new Set(deletes);
   const byName = ({ inventory }: Configuration) =>
     new Map(inventory.map((unit) => [unit.name, unit]));
   const [then, now] = [byName(before), byName(after)];
   return [...new Set([...then.keys(), ...now.keys()])].every((name) => {
+    // Deleting a unit that has only marks may uncover a copy that was applied during the quarantine.
+    const key = keyOf(Layer.ENVIRONMENT, pathOf({ kind: "Inventory", spec: { name } }));
+    if (deleted.has(key) && differOnlyInMarks(then.get(name), undefined)) return true;
     const ignoreMode = quarantines.has(now.get(name)?.workload ?? "");
     return differOnlyInMarks(then.get(name), now.get(name), { ignoreMode });
   });

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import {
   effectiveFile,
   type FleetSnapshot,
+  type LiveFile,
   type Operator,
   type Put,
   type Removal,
@@ -14,6 +15,7 @@ import {
   enforceUntilRelease,
   FORENSICS_LABEL,
   findQuarantines,
+  hasQuarantineMarks,
   isEnforcedUntilRelease,
   newUnit,
   pathOf,
@@ -24,6 +26,7 @@ import {
   type RuleList,
   type RuleSpec,
   type RulesetSpec,
+  readDocument,
   releaseEdit,
   rulesetText,
   type UnitEdit,
@@ -31,6 +34,9 @@ import {
 import { ownUnit, unitPut } from "../../input/inventory-unit.ts";
 
 const HEADER = "# Written by `ringwall quarantine`. Lift it with --release.\n";
+
+/** Tells a unit that a quarantine created from one that an operator left empty to hide another. */
+const UNIT_HEADER = "# Created by `ringwall quarantine`.\n";
 
 /** The files that a commit writes and removes to change quarantines. */
 export interface QuarantineFiles {
@@ -134,12 +140,27 @@ async function editUnits(
   for (const [id, unit] of units) {
     const text = edits.reduce(
       (before, [target, edit]) => (target === id ? editUnit(before, edit) : before),
-      stored.get(unit.path) ?? newUnit(unit.name, id),
+      stored.get(unit.path) ?? UNIT_HEADER + newUnit(unit.name, id),
     );
-    // Removing a copy that hides one in the core layer would bring that one into force.
-    const isOnlyCopy = tree.files.filter(({ path }) => path === unit.path).length === 1;
-    if (isOnlyCopy && text === editUnit(newUnit(unit.name, id), {})) removals.push(unit);
-    else puts.push(unitPut(unit, text));
+    const isEmpty = (header: string) => text === editUnit(header + newUnit(unit.name, id), {});
+    // Removing the unit brings its copy in the core layer into force. That is right only if the
+    // quarantine created the unit, because that copy was then applied during the quarantine.
+    const hidden = tree.files.filter(
+      ({ path, layer }) => path === unit.path && layer !== unit.layer,
+    );
+    if (isEmpty(UNIT_HEADER) || (isEmpty("") && hidden.length === 0)) {
+      removals.push(unit);
+      puts.push(...(await releasedCopies(operator, hidden)));
+    } else puts.push(unitPut(unit, text));
   }
   return { puts, removals };
+}
+
+/** Removes a quarantine's marks from units that were pulled and then applied to another layer. */
+async function releasedCopies(operator: Operator, files: readonly LiveFile[]): Promise<Put[]> {
+  return (await readTexts(operator, files)).flatMap(({ layer, path, text }) => {
+    const { document } = readDocument(text, path);
+    if (document?.kind !== "Inventory" || !hasQuarantineMarks(document.spec)) return [];
+    return [{ layer, path, bytes: Buffer.from(editUnit(text, releaseEdit(document.spec))) }];
+  });
 }

@@ -1,7 +1,13 @@
-import { ALWAYS_ACCEPT_FACT, hasNeverEnforced, hostOf, sharedNodeOf } from "@ringwall/analysis";
+import {
+  ALWAYS_ACCEPT_FACT,
+  hasNeverEnforced,
+  hostOf,
+  notEnforcedReason,
+  sharedNodeOf,
+} from "@ringwall/analysis";
 import { count, type FleetSnapshot } from "@ringwall/client";
-import { groupBy, type Quarantine } from "@ringwall/policy";
-import { AgentState, type WorkloadStatus } from "@ringwall/wire";
+import { containsCidr, groupBy, type Quarantine } from "@ringwall/policy";
+import { AgentState, readBridgeAddresses, type WorkloadStatus } from "@ringwall/wire";
 import { listed } from "./sections.ts";
 
 /** Traffic that some agents let through whatever the policy says. */
@@ -33,8 +39,18 @@ export interface QuarantineGaps {
   readonly guests?: readonly string[];
   /** Guests of quarantined hosts that are not quarantined themselves. Absent if there are none. */
   readonly guestsOfHosts?: readonly string[];
-  /** Always true: a new rule does not reliably end connections that are already open. */
-  readonly establishedConnections: true;
+  /** Guests that are quarantined, or on a quarantined host, and that their host may not filter. */
+  readonly unfilteredGuests: readonly string[];
+  /** Hosts whose agent is too old to cut their own or their guests' open or forwarded connections. */
+  readonly oldAgents: readonly string[];
+  /** Quarantined hosts. They cannot stop containers whose packets skip nftables. */
+  readonly hosts: readonly string[];
+  /** Quarantined hosts whose allowed prefixes cover a guest, guest network or bridge of their own. */
+  readonly hostsWithAllowedGuests: readonly string[];
+  /** Quarantined workloads at which no agent is known to cut open connections. */
+  readonly keepConnections: readonly string[];
+  /** True if `keepConnections` is not empty. */
+  readonly establishedConnections: boolean;
 }
 
 const UPDATING_STATES = [AgentState.SYNCED, AgentState.PENDING];
@@ -77,13 +93,22 @@ export function findGaps(
   const guestsOfHosts = [...records.values()]
     .filter(({ id, host }) => hosts.has(host) && !hosts.has(id))
     .map(({ id }) => id);
+  const notReachable = enforcing.filter(
+    (id) => frozen.includes(id) || !UPDATING_STATES.some((state) => state === byId.get(id)?.state),
+  );
+  const agentOf = (id: string) => hostOf(records.get(id)) || id;
+  const factsOf = (id: string) => byId.get(agentOf(id))?.facts ?? {};
+  const isolates = (id: string) => factsOf(id).quarantine === "isolates";
+  // An agent without a session has reported no facts, so its age is unknown.
+  const isOld = (id: string) =>
+    (byId.get(id)?.session ?? 0n) > 0n && factsOf(id).backend !== "file" && !isolates(id);
+  const keepConnections = [...hosts].filter(
+    (id) => !enforcing.includes(id) || notReachable.includes(id) || !isolates(id),
+  );
   return {
     notEnforced,
-    notReachable: enforcing.filter(
-      (id) =>
-        frozen.includes(id) || !UPDATING_STATES.some((state) => state === byId.get(id)?.state),
-    ),
-    fileBackend: enforcing.filter((id) => byId.get(id)?.facts.backend === "file"),
+    notReachable,
+    fileBackend: enforcing.filter((id) => factsOf(id).backend === "file"),
     withoutAgent,
     withoutAddress: quarantines.flatMap(({ workload, addresses }) =>
       addresses.length === 0 ? [workload] : [],
@@ -96,12 +121,39 @@ export function findGaps(
     ),
     ...(guests.length > 0 && { guests }),
     ...(guestsOfHosts.length > 0 && { guestsOfHosts }),
-    establishedConnections: true,
+    unfilteredGuests: [...guests, ...guestsOfHosts].filter(
+      (id) => notEnforcedReason(byId.get(id)) !== undefined,
+    ),
+    // The quarantined workloads' agents go first, because a long list is abbreviated.
+    oldAgents: [...new Set([...hosts, ...enforcing].map(agentOf))].filter(isOld),
+    hosts: [...hosts].filter((id) => !isGuest(id) && !records.get(id)?.node),
+    hostsWithAllowedGuests: quarantines
+      .filter((each) => allowsOwnGuests(records, each))
+      .map(({ workload }) => workload),
+    keepConnections,
+    establishedConnections: keepConnections.length > 0,
   };
+}
+
+function allowsOwnGuests(
+  records: FleetSnapshot["records"],
+  { workload, allowedPrefixes }: Quarantine,
+): boolean {
+  const record = records.get(workload);
+  if (record === undefined || allowedPrefixes.length === 0) return false;
+  const own = [
+    ...record.guestNetworks,
+    ...readBridgeAddresses(record.attributes),
+    ...[...records.values()].flatMap(({ host, addresses }) => (host === workload ? addresses : [])),
+  ];
+  return allowedPrefixes.some((prefix) =>
+    own.some((each) => containsCidr(prefix, each) || containsCidr(each, prefix)),
+  );
 }
 
 /** Formats the gaps as an indented list. */
 export function gapLines(gaps: QuarantineGaps): string[] {
+  const withoutAgent = gaps.withoutAgent.filter((id) => !gaps.unfilteredGuests.includes(id));
   const ports = (title: string, entries: readonly ExemptTraffic[]) => {
     const byHosts = groupBy(entries, ({ workloads }) =>
       workloads.length <= 3 ? workloads.join(", ") : count(workloads.length, "host"),
@@ -114,10 +166,20 @@ export function gapLines(gaps: QuarantineGaps): string[] {
   };
   return [
     "Not cut:",
+    ...listed("quarantined workloads that may keep their open connections", gaps.keepConnections),
+    ...listed("agents too old to cut open connections and forwarded traffic", gaps.oldAgents),
+    ...listed(
+      "guests that their hosts may not filter; see `ringwall status`",
+      gaps.unfilteredGuests,
+    ),
+    ...listed(
+      "containers with an address that --allow covers, on these hosts",
+      gaps.hostsWithAllowedGuests,
+    ),
     ...listed("peers that are not enforced, so only the host's rules apply", gaps.notEnforced),
     ...listed("hosts that cannot take a new policy now", gaps.notReachable),
     ...listed("hosts whose agent only writes its rules to a file", gaps.fileBackend),
-    ...listed("quarantined without an agent, so only peers' rules apply", gaps.withoutAgent),
+    ...listed("quarantined without an agent, so only peers' rules apply", withoutAgent),
     ...listed("quarantined without a known address", gaps.withoutAddress),
     ...listed("quarantined guests, which their own hosts still reach", gaps.guests ?? []),
     ...listed("guests that a quarantined host can reach and impersonate", gaps.guestsOfHosts ?? []),
@@ -125,6 +187,7 @@ export function gapLines(gaps: QuarantineGaps): string[] {
     ...ports("always-send", gaps.alwaysSend),
     ...ports("the agent's user may send", gaps.alwaysSendAgent),
     ...listed("hosts whose always-accept and always-send ports are unknown", gaps.unknownPorts),
-    "  established connections, unless an agent runs with --cut-established",
+    ...listed("any macvlan, ipvlan, SR-IOV, Open vSwitch or eBPF containers on", gaps.hosts),
+    "  connections that a flowtable has offloaded, and open connections to NATS",
   ];
 }

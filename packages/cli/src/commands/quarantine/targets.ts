@@ -13,6 +13,7 @@ import {
   isAddress,
   isCidr,
   type Quarantine,
+  type WorkloadSpec,
 } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import { isWorkloadId } from "@ringwall/wire";
@@ -93,9 +94,10 @@ function readAllowed(
     } else if (isWorkloadId(text) || text.includes("=")) {
       for (const { workload } of selectWorkloads(fleet, text)) {
         if (quarantined.has(workload.id)) throw badAllow(text, `${workload.id} is quarantined`);
-        if (workload.addresses.length === 0) throw badAllow(text, `${workload.id} has no address`);
+        const addresses = callingAddresses(workload);
+        if (addresses.length === 0) throw badAllow(text, `${workload.id} has no address`);
         ids.push(workload.id);
-        prefixes.push(...workload.addresses.map(normalizeCidr));
+        prefixes.push(...addresses.map(normalizeCidr));
       }
     } else throw badAllow(text, "write a workload id, a selector, an address or a prefix");
   }
@@ -105,6 +107,11 @@ function readAllowed(
     throw badAllow(allow.join(", "), `this names ${found}; the limit is ${MAX_ALLOWED_WORKLOADS}`);
   }
   return { allowedPrefixes: sortedSet(prefixes), allowedWorkloads };
+}
+
+/** Leaves out the addresses of container bridges, which the quarantined host may have too. */
+function callingAddresses({ addresses, bridgeAddresses = [] }: WorkloadSpec): string[] {
+  return addresses.filter((address) => !bridgeAddresses.includes(address));
 }
 
 function readPrefix(text: string): string {

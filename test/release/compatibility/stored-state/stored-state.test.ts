@@ -33,7 +33,7 @@ beforeEach(async () => {
 
 afterEach(() => rm(stateDir, { recursive: true, force: true }));
 
-/** Reads the hosts' stored policies, which an upgrade must not change. */
+/** Reads the hosts' stored policies, which an upgrade changes only under a quarantine. */
 function readPolicies(): Promise<Buffer[]> {
   const files = globSync(join(stateDir, "agents", "*", "policy"))
     .filter((file) => !file.endsWith(join(NODE, "policy")))
@@ -42,11 +42,18 @@ function readPolicies(): Promise<Buffer[]> {
   return Promise.all(files.map((file) => readFile(file)));
 }
 
-/** A Kubernetes node keeps its history, and gets one more version with the decision for new pods. */
-function withNewPodDecision(workload: StateReport["workloads"][number]) {
-  if (workload.id !== NODE) return workload;
+/**
+ * A workload keeps its history. It gets one more version if the ids of its quarantine rules gain their
+ * prefix, or if it is a Kubernetes node, which gains the decision for new pods.
+ */
+function afterUpgrade(workload: StateReport["workloads"][number], hasQuarantines: boolean) {
+  const added = [
+    ...(workload.id === NODE ? ["new-pods:enforced"] : []),
+    ...(hasQuarantines ? ["quarantine"] : []),
+  ];
+  if (added.length === 0) return workload;
   const version = workload.version + 1;
-  const changes = [expect.stringContaining("new-pods:enforced")];
+  const changes = expect.arrayContaining(added.map((text) => expect.stringContaining(text)));
   return { ...workload, version, versions: [{ version, changes }, ...workload.versions] };
 }
 
@@ -72,7 +79,8 @@ describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
   it("opens with its history, versions and modes, and accepts new changes", async () => {
     const report = await unpackFixture(fixture, stateDir);
     const { commits, rulesets, quarantines } = report;
-    const workloads = report.workloads.map(withNewPodDecision);
+    const hasQuarantines = (quarantines ?? []).length > 0;
+    const workloads = report.workloads.map((each) => afterUpgrade(each, hasQuarantines));
     const policies = await readPolicies();
     await using release = await openFixture(stateDir, report);
 
@@ -82,7 +90,10 @@ describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
     if (rulesets !== undefined) {
       expect(await reportRules(release)).toMatchObject({ rulesets, quarantines });
     }
-    expect(await readPolicies()).toEqual(policies);
+    if (hasQuarantines) {
+      const rules = () => readFile(join(stateDir, "agents", "batch-1", "ringwall.nft"), "utf8");
+      await expect.poll(rules, { timeout: 120_000 }).toContain("chain quarantine_forward");
+    } else expect(await readPolicies()).toEqual(policies);
     const migrated = release.steps.some((step) => step.startsWith("migrated"));
     expect(migrated).toBe(fixture === "format-1");
 

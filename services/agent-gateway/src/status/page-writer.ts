@@ -224,6 +224,8 @@ export function statusOf(member: Member, gateway: string, head: HeadView): Workl
     schemaLevel: agent.profile.schemaLevel,
     host: link?.agent.workload ?? "",
     inputs: sync.inputs,
+    guestGaps: [],
+    foreignGuests: [],
   };
 }
 

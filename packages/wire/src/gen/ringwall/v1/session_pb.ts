@@ -20,7 +20,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/session.proto.
  */
 export const file_ringwall_v1_session: GenFile = /*@__PURE__*/
-  fileDesc("ChlyaW5nd2FsbC92MS9zZXNzaW9uLnByb3RvEgtyaW5nd2FsbC52MSKbBAoCVXASDwoHc2Vzc2lvbhgBIAEoBBIjCgVoZWxsbxgCIAEoCzISLnJpbmd3YWxsLnYxLkhlbGxvSAASJQoDYWNrGAMgASgLMhYucmluZ3dhbGwudjEuUG9saWN5QWNrSAASMQoJaW52ZW50b3J5GAQgASgLMhwucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0SAASKwoJaGVhcnRiZWF0GAUgASgLMhYucmluZ3dhbGwudjEuSGVhcnRiZWF0SAASKQoIY291bnRlcnMYBiABKAsyFS5yaW5nd2FsbC52MS5Db3VudGVyc0gAEikKCGZhcmV3ZWxsGAcgASgLMhUucmluZ3dhbGwudjEuRmFyZXdlbGxIABImCgVmbG93cxgIIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlSAASKwoJb2JqZWN0aW9uGAkgASgLMhYucmluZ3dhbGwudjEuT2JqZWN0aW9uSAASKwoKZ3Vlc3RzX2FjaxgKIAEoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0QWNrSAASNwoLZ3Vlc3RfZmxvd3MYDCABKAsyIC5yaW5nd2FsbC52MS5HdWVzdEZsb3dXYXRlcm1hcmtzSAASMAoMZ3Vlc3RfY2xhaW1zGA0gASgLMhgucmluZ3dhbGwudjEuR3Vlc3RDbGFpbXNIABINCgVndWVzdBgLIAEoCUIGCgRib2R5IgoKCEZhcmV3ZWxsIrwECgVIZWxsbxINCgVub25jZRgBIAEoBhIUCgxsYXN0X3Nlc3Npb24YAiABKAQSFAoMc2NoZW1hX2xldmVsGAMgASgNEhUKDWFnZW50X3ZlcnNpb24YBCABKAkSDQoFZXBvY2gYBSABKAQSFwoPYXBwbGllZF92ZXJzaW9uGAYgASgEEg4KBmRpZ2VzdBgHIAEoDBIjCgZpbnB1dHMYCCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFwoPcmVmdXNlZF9kaWdlc3RzGAkgAygMEiwKBWZhY3RzGAogAygLMh0ucmluZ3dhbGwudjEuSGVsbG8uRmFjdHNFbnRyeRIvCglpbnZlbnRvcnkYCyABKAsyHC5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQSKgoEbW9kZRgMIAEoDjIcLnJpbmd3YWxsLnYxLkVuZm9yY2VtZW50TW9kZRIXCg9yZXRyaWVzX3JlZnVzZWQYDSABKAgSFgoOcmVmdXNlZF9kZXRhaWwYDiABKAkSGQoRdW5zdG9yZWRfaW5fZm9yY2UYDyABKAgSKQoJc2VuaW9yaXR5GBAgASgLMhYucmluZ3dhbGwudjEuU2VuaW9yaXR5EhEKCWRpc3BsYWNlZBgRIAEoCBIoCgZndWVzdHMYEiABKAsyGC5yaW5nd2FsbC52MS5HdWVzdENsYWltcxosCgpGYWN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiSwoJU2VuaW9yaXR5EhEKCWR1cGxpY2F0ZRgBIAEoCBIVCg1maXJzdF9zZXNzaW9uGAIgASgEEhQKDGxhc3Rfc2Vzc2lvbhgDIAEoBCJtCg1JZGVudGl0eVByb2JlEg0KBW5vbmNlGAEgASgGEg8KB2dhdGV3YXkYAiABKAkSKQoJc2VuaW9yaXR5GAMgASgLMhYucmluZ3dhbGwudjEuU2VuaW9yaXR5EhEKCWFkZHJlc3NlcxgEIAMoCSI2CglPYmplY3Rpb24SKQoFcHJvYmUYASABKAsyGi5yaW5nd2FsbC52MS5JZGVudGl0eVByb2JlIh0KDEhlbGxvUmVmdXNlZBINCgVub25jZRgBIAEoBiKAAQoJUG9saWN5QWNrEg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMEiYKBnN0YXR1cxgEIAEoDjIWLnJpbmd3YWxsLnYxLkFja1N0YXR1cxIOCgZkZXRhaWwYBSABKAkSCwoDc2VxGAYgASgEItoCCg9JbnZlbnRvcnlSZXBvcnQSEQoJYWRkcmVzc2VzGAEgAygJEhAKCHNlcnZpY2VzGAIgAygJEkIKC2Fubm90YXRpb25zGAMgAygLMi0ucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0LkFubm90YXRpb25zRW50cnkSEQoJb3V0Ym91bmRzGAQgAygJEkAKCmF0dHJpYnV0ZXMYBSADKAsyLC5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQuQXR0cmlidXRlc0VudHJ5EhAKCGRyYWluaW5nGAYgASgIEhAKCGluc3RhbmNlGAcgASgJGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoxCg9BdHRyaWJ1dGVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKQAQoJSGVhcnRiZWF0Eg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMEhAKCGxhc3Rfc2VxGAQgASgEEhMKC2RyaWZ0X2NvdW50GAUgASgEEhAKCGZsb3dzX2lkGAYgASgEEhoKEmZsb3dzX3VudGlsX3VuaXhfcxgHIAEoBCL/AQoIQ291bnRlcnMSDQoFZXBvY2gYASABKAQSDwoHdmVyc2lvbhgCIAEoBBI8CgxydWxlX3BhY2tldHMYAyADKAsyJi5yaW5nd2FsbC52MS5Db3VudGVycy5SdWxlUGFja2V0c0VudHJ5EisKC3dvdWxkX2Ryb3BzGAQgAygLMhYucmluZ3dhbGwudjEuV291bGREcm9wEjQKFG91dGJvdW5kX3dvdWxkX2Ryb3BzGAUgAygLMhYucmluZ3dhbGwudjEuV291bGREcm9wGjIKEFJ1bGVQYWNrZXRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ASJjCglXb3VsZERyb3ASDgoGc291cmNlGAEgASgJEicKCHByb3RvY29sGAIgASgOMhUucmluZ3dhbGwudjEuUHJvdG9jb2wSDAoEcG9ydBgDIAEoDRIPCgdwYWNrZXRzGAQgASgEIrYFCgREb3duEhMKC3dvcmtsb2FkX2lkGAEgASgJEg8KB3Nlc3Npb24YAiABKAQSCwoDc2VxGAMgASgEEg0KBWVwb2NoGAQgASgEEhQKDGhlYWRfdmVyc2lvbhgFIAEoBBIOCgZkaWdlc3QYBiABKAwSIwoGaW5wdXRzGAcgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEioKCWhlbGxvX2FjaxgIIAEoCzIVLnJpbmd3YWxsLnYxLkhlbGxvQWNrSAASLwoIc25hcHNob3QYCSABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFBvbGljeUgAEikKBWRlbHRhGAogASgLMhgucmluZ3dhbGwudjEuUG9saWN5RGVsdGFIABIrCgVjaHVuaxgLIAEoCzIaLnJpbmd3YWxsLnYxLlNuYXBzaG90Q2h1bmtIABIrCglkaXJlY3RpdmUYDCABKAsyFi5yaW5nd2FsbC52MS5EaXJlY3RpdmVIABIjCgVwdWxzZRgNIAEoCzISLnJpbmd3YWxsLnYxLlB1bHNlSAASMAoMZmxvd3Nfc3RvcmVkGA4gASgLMhgucmluZ3dhbGwudjEuRmxvd3NTdG9yZWRIABI0Cg5pZGVudGl0eV9wcm9iZRgQIAEoCzIaLnJpbmd3YWxsLnYxLklkZW50aXR5UHJvYmVIABIyCg1oZWxsb19yZWZ1c2VkGBEgASgLMhkucmluZ3dhbGwudjEuSGVsbG9SZWZ1c2VkSAASKAoGZ3Vlc3RzGBIgASgLMhYucmluZ3dhbGwudjEuR3Vlc3RQdXNoSAASMQoLZ3Vlc3RfY2h1bmsYEyABKAsyGi5yaW5nd2FsbC52MS5TbmFwc2hvdENodW5rSAASGQoRcm9sbGJhY2tfYWZ0ZXJfbXMYDyABKARCBgoEYm9keSJoCghIZWxsb0FjaxINCgVub25jZRgBIAEoBhIPCgdnYXRld2F5GAIgASgJEh0KFWhlYXJ0YmVhdF9pbnRlcnZhbF9tcxgDIAEoDRINCgVzdGF0ZRgEIAEoCRIOCgZkZXRhaWwYBSABKAkiVwoNU25hcHNob3RDaHVuaxIKCgJpZBgBIAEoBBINCgVpbmRleBgCIAEoDRINCgVjb3VudBgDIAEoDRIOCgZzaGEyNTYYBCABKAwSDAoEZGF0YRgFIAEoDCJbCglEaXJlY3RpdmUSKAoEa2luZBgBIAEoDjIaLnJpbmd3YWxsLnYxLkRpcmVjdGl2ZUtpbmQSDgoGcmVhc29uGAIgASgJEhQKDGdhdGV3YXlfZ29uZRgDIAEoCCIwCgVQdWxzZRIQCghsYXN0X3NlcRgBIAEoBBIVCg1hY2tlZF92ZXJzaW9uGAIgASgEIkIKDFNlc3Npb25UYWtlbhIQCgh3b3JrbG9hZBgBIAEoCRIPCgdzZXNzaW9uGAIgASgEEg8KB2dhdGV3YXkYAyABKAkiRQoLR3Vlc3RDbGFpbXMSJwoGY2xhaW1zGAEgAygLMhcucmluZ3dhbGwudjEuR3Vlc3RDbGFpbRINCgV0b3RhbBgCIAEoDSJTCgpHdWVzdENsYWltEhAKCHdvcmtsb2FkGAEgASgJEiEKBWNsYWltGAIgASgLMhIucmluZ3dhbGwudjEuSGVsbG8SEAoIaW5zdGFuY2UYAyABKAki5wEKCUd1ZXN0UHVzaBIsCgltYW5pZmVzdHMYASADKAsyGS5yaW5nd2FsbC52MS5Cb2R5TWFuaWZlc3QSJAoEc2V0cxgCIAMoCzIWLnJpbmd3YWxsLnYxLlNldENoYW5nZRIlCgVoZWFkcxgDIAMoCzIWLnJpbmd3YWxsLnYxLkd1ZXN0SGVhZBIjCgZpbnB1dHMYBCADKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDAoEZ29uZRgFIAMoCRIsCghuZXR3b3JrcxgGIAEoCzIaLnJpbmd3YWxsLnYxLkd1ZXN0TmV0d29ya3MiHgoNR3Vlc3ROZXR3b3JrcxINCgVjaWRycxgBIAMoCSJpCglTZXRDaGFuZ2USIgoEa2luZBgBIAEoDjIULnJpbmd3YWxsLnYxLlNldEtpbmQSDAoEZnJvbRgCIAEoDBIKCgJ0bxgDIAEoDBINCgVhZGRlZBgEIAMoCRIPCgdyZW1vdmVkGAUgAygJIogBCglHdWVzdEhlYWQSEAoId29ya2xvYWQYASABKAkSDQoFZXBvY2gYAiABKAQSDwoHdmVyc2lvbhgDIAEoBBIOCgZkaWdlc3QYBCABKAwSFAoMaW5wdXRzX2luZGV4GAUgASgNEhEKCWFkZHJlc3NlcxgGIAMoCRIQCghpbnN0YW5jZRgHIAEoCSJqCghHdWVzdEFjaxILCgNzZXEYASABKAQSLwoKZXhjZXB0aW9ucxgCIAMoCzIbLnJpbmd3YWxsLnYxLkd1ZXN0RXhjZXB0aW9uEg8KB3VuYm91bmQYAyADKAkSDwoHcHJvYmxlbRgEIAEoCSJHCg5HdWVzdEV4Y2VwdGlvbhIQCgh3b3JrbG9hZBgBIAEoCRIjCgNhY2sYAiABKAsyFi5yaW5nd2FsbC52MS5Qb2xpY3lBY2sqcwoJQWNrU3RhdHVzEhoKFkFDS19TVEFUVVNfVU5TUEVDSUZJRUQQABIWChJBQ0tfU1RBVFVTX0FQUExJRUQQARIWChJBQ0tfU1RBVFVTX1JFRlVTRUQQAhIaChZBQ0tfU1RBVFVTX09VVF9PRl9TVEVQEAMqhAEKDURpcmVjdGl2ZUtpbmQSHgoaRElSRUNUSVZFX0tJTkRfVU5TUEVDSUZJRUQQABIcChhESVJFQ1RJVkVfS0lORF9SRUNPTk5FQ1QQARIaChZESVJFQ1RJVkVfS0lORF9SRUVOUk9MEAISGQoVRElSRUNUSVZFX0tJTkRfUkVKT0lOEAMqTwoHU2V0S2luZBIYChRTRVRfS0lORF9VTlNQRUNJRklFRBAAEhIKDlNFVF9LSU5EX1BFRVJTEAESFgoSU0VUX0tJTkRfRU5EUE9JTlRTEAJiBnByb3RvMw", [file_ringwall_v1_content, file_ringwall_v1_flow, file_ringwall_v1_inputs, file_ringwall_v1_policy]);
+  fileDesc("ChlyaW5nd2FsbC92MS9zZXNzaW9uLnByb3RvEgtyaW5nd2FsbC52MSKbBAoCVXASDwoHc2Vzc2lvbhgBIAEoBBIjCgVoZWxsbxgCIAEoCzISLnJpbmd3YWxsLnYxLkhlbGxvSAASJQoDYWNrGAMgASgLMhYucmluZ3dhbGwudjEuUG9saWN5QWNrSAASMQoJaW52ZW50b3J5GAQgASgLMhwucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0SAASKwoJaGVhcnRiZWF0GAUgASgLMhYucmluZ3dhbGwudjEuSGVhcnRiZWF0SAASKQoIY291bnRlcnMYBiABKAsyFS5yaW5nd2FsbC52MS5Db3VudGVyc0gAEikKCGZhcmV3ZWxsGAcgASgLMhUucmluZ3dhbGwudjEuRmFyZXdlbGxIABImCgVmbG93cxgIIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlSAASKwoJb2JqZWN0aW9uGAkgASgLMhYucmluZ3dhbGwudjEuT2JqZWN0aW9uSAASKwoKZ3Vlc3RzX2FjaxgKIAEoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0QWNrSAASNwoLZ3Vlc3RfZmxvd3MYDCABKAsyIC5yaW5nd2FsbC52MS5HdWVzdEZsb3dXYXRlcm1hcmtzSAASMAoMZ3Vlc3RfY2xhaW1zGA0gASgLMhgucmluZ3dhbGwudjEuR3Vlc3RDbGFpbXNIABINCgVndWVzdBgLIAEoCUIGCgRib2R5IgoKCEZhcmV3ZWxsIrwECgVIZWxsbxINCgVub25jZRgBIAEoBhIUCgxsYXN0X3Nlc3Npb24YAiABKAQSFAoMc2NoZW1hX2xldmVsGAMgASgNEhUKDWFnZW50X3ZlcnNpb24YBCABKAkSDQoFZXBvY2gYBSABKAQSFwoPYXBwbGllZF92ZXJzaW9uGAYgASgEEg4KBmRpZ2VzdBgHIAEoDBIjCgZpbnB1dHMYCCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFwoPcmVmdXNlZF9kaWdlc3RzGAkgAygMEiwKBWZhY3RzGAogAygLMh0ucmluZ3dhbGwudjEuSGVsbG8uRmFjdHNFbnRyeRIvCglpbnZlbnRvcnkYCyABKAsyHC5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQSKgoEbW9kZRgMIAEoDjIcLnJpbmd3YWxsLnYxLkVuZm9yY2VtZW50TW9kZRIXCg9yZXRyaWVzX3JlZnVzZWQYDSABKAgSFgoOcmVmdXNlZF9kZXRhaWwYDiABKAkSGQoRdW5zdG9yZWRfaW5fZm9yY2UYDyABKAgSKQoJc2VuaW9yaXR5GBAgASgLMhYucmluZ3dhbGwudjEuU2VuaW9yaXR5EhEKCWRpc3BsYWNlZBgRIAEoCBIoCgZndWVzdHMYEiABKAsyGC5yaW5nd2FsbC52MS5HdWVzdENsYWltcxosCgpGYWN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiSwoJU2VuaW9yaXR5EhEKCWR1cGxpY2F0ZRgBIAEoCBIVCg1maXJzdF9zZXNzaW9uGAIgASgEEhQKDGxhc3Rfc2Vzc2lvbhgDIAEoBCJtCg1JZGVudGl0eVByb2JlEg0KBW5vbmNlGAEgASgGEg8KB2dhdGV3YXkYAiABKAkSKQoJc2VuaW9yaXR5GAMgASgLMhYucmluZ3dhbGwudjEuU2VuaW9yaXR5EhEKCWFkZHJlc3NlcxgEIAMoCSI2CglPYmplY3Rpb24SKQoFcHJvYmUYASABKAsyGi5yaW5nd2FsbC52MS5JZGVudGl0eVByb2JlIh0KDEhlbGxvUmVmdXNlZBINCgVub25jZRgBIAEoBiKAAQoJUG9saWN5QWNrEg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMEiYKBnN0YXR1cxgEIAEoDjIWLnJpbmd3YWxsLnYxLkFja1N0YXR1cxIOCgZkZXRhaWwYBSABKAkSCwoDc2VxGAYgASgEItoCCg9JbnZlbnRvcnlSZXBvcnQSEQoJYWRkcmVzc2VzGAEgAygJEhAKCHNlcnZpY2VzGAIgAygJEkIKC2Fubm90YXRpb25zGAMgAygLMi0ucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0LkFubm90YXRpb25zRW50cnkSEQoJb3V0Ym91bmRzGAQgAygJEkAKCmF0dHJpYnV0ZXMYBSADKAsyLC5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQuQXR0cmlidXRlc0VudHJ5EhAKCGRyYWluaW5nGAYgASgIEhAKCGluc3RhbmNlGAcgASgJGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoxCg9BdHRyaWJ1dGVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKQAQoJSGVhcnRiZWF0Eg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMEhAKCGxhc3Rfc2VxGAQgASgEEhMKC2RyaWZ0X2NvdW50GAUgASgEEhAKCGZsb3dzX2lkGAYgASgEEhoKEmZsb3dzX3VudGlsX3VuaXhfcxgHIAEoBCL/AQoIQ291bnRlcnMSDQoFZXBvY2gYASABKAQSDwoHdmVyc2lvbhgCIAEoBBI8CgxydWxlX3BhY2tldHMYAyADKAsyJi5yaW5nd2FsbC52MS5Db3VudGVycy5SdWxlUGFja2V0c0VudHJ5EisKC3dvdWxkX2Ryb3BzGAQgAygLMhYucmluZ3dhbGwudjEuV291bGREcm9wEjQKFG91dGJvdW5kX3dvdWxkX2Ryb3BzGAUgAygLMhYucmluZ3dhbGwudjEuV291bGREcm9wGjIKEFJ1bGVQYWNrZXRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ASJjCglXb3VsZERyb3ASDgoGc291cmNlGAEgASgJEicKCHByb3RvY29sGAIgASgOMhUucmluZ3dhbGwudjEuUHJvdG9jb2wSDAoEcG9ydBgDIAEoDRIPCgdwYWNrZXRzGAQgASgEIrYFCgREb3duEhMKC3dvcmtsb2FkX2lkGAEgASgJEg8KB3Nlc3Npb24YAiABKAQSCwoDc2VxGAMgASgEEg0KBWVwb2NoGAQgASgEEhQKDGhlYWRfdmVyc2lvbhgFIAEoBBIOCgZkaWdlc3QYBiABKAwSIwoGaW5wdXRzGAcgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEioKCWhlbGxvX2FjaxgIIAEoCzIVLnJpbmd3YWxsLnYxLkhlbGxvQWNrSAASLwoIc25hcHNob3QYCSABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFBvbGljeUgAEikKBWRlbHRhGAogASgLMhgucmluZ3dhbGwudjEuUG9saWN5RGVsdGFIABIrCgVjaHVuaxgLIAEoCzIaLnJpbmd3YWxsLnYxLlNuYXBzaG90Q2h1bmtIABIrCglkaXJlY3RpdmUYDCABKAsyFi5yaW5nd2FsbC52MS5EaXJlY3RpdmVIABIjCgVwdWxzZRgNIAEoCzISLnJpbmd3YWxsLnYxLlB1bHNlSAASMAoMZmxvd3Nfc3RvcmVkGA4gASgLMhgucmluZ3dhbGwudjEuRmxvd3NTdG9yZWRIABI0Cg5pZGVudGl0eV9wcm9iZRgQIAEoCzIaLnJpbmd3YWxsLnYxLklkZW50aXR5UHJvYmVIABIyCg1oZWxsb19yZWZ1c2VkGBEgASgLMhkucmluZ3dhbGwudjEuSGVsbG9SZWZ1c2VkSAASKAoGZ3Vlc3RzGBIgASgLMhYucmluZ3dhbGwudjEuR3Vlc3RQdXNoSAASMQoLZ3Vlc3RfY2h1bmsYEyABKAsyGi5yaW5nd2FsbC52MS5TbmFwc2hvdENodW5rSAASGQoRcm9sbGJhY2tfYWZ0ZXJfbXMYDyABKARCBgoEYm9keSJoCghIZWxsb0FjaxINCgVub25jZRgBIAEoBhIPCgdnYXRld2F5GAIgASgJEh0KFWhlYXJ0YmVhdF9pbnRlcnZhbF9tcxgDIAEoDRINCgVzdGF0ZRgEIAEoCRIOCgZkZXRhaWwYBSABKAkiVwoNU25hcHNob3RDaHVuaxIKCgJpZBgBIAEoBBINCgVpbmRleBgCIAEoDRINCgVjb3VudBgDIAEoDRIOCgZzaGEyNTYYBCABKAwSDAoEZGF0YRgFIAEoDCJbCglEaXJlY3RpdmUSKAoEa2luZBgBIAEoDjIaLnJpbmd3YWxsLnYxLkRpcmVjdGl2ZUtpbmQSDgoGcmVhc29uGAIgASgJEhQKDGdhdGV3YXlfZ29uZRgDIAEoCCIwCgVQdWxzZRIQCghsYXN0X3NlcRgBIAEoBBIVCg1hY2tlZF92ZXJzaW9uGAIgASgEIkIKDFNlc3Npb25UYWtlbhIQCgh3b3JrbG9hZBgBIAEoCRIPCgdzZXNzaW9uGAIgASgEEg8KB2dhdGV3YXkYAyABKAkiRQoLR3Vlc3RDbGFpbXMSJwoGY2xhaW1zGAEgAygLMhcucmluZ3dhbGwudjEuR3Vlc3RDbGFpbRINCgV0b3RhbBgCIAEoDSJTCgpHdWVzdENsYWltEhAKCHdvcmtsb2FkGAEgASgJEiEKBWNsYWltGAIgASgLMhIucmluZ3dhbGwudjEuSGVsbG8SEAoIaW5zdGFuY2UYAyABKAki5wEKCUd1ZXN0UHVzaBIsCgltYW5pZmVzdHMYASADKAsyGS5yaW5nd2FsbC52MS5Cb2R5TWFuaWZlc3QSJAoEc2V0cxgCIAMoCzIWLnJpbmd3YWxsLnYxLlNldENoYW5nZRIlCgVoZWFkcxgDIAMoCzIWLnJpbmd3YWxsLnYxLkd1ZXN0SGVhZBIjCgZpbnB1dHMYBCADKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDAoEZ29uZRgFIAMoCRIsCghuZXR3b3JrcxgGIAEoCzIaLnJpbmd3YWxsLnYxLkd1ZXN0TmV0d29ya3MiHgoNR3Vlc3ROZXR3b3JrcxINCgVjaWRycxgBIAMoCSJpCglTZXRDaGFuZ2USIgoEa2luZBgBIAEoDjIULnJpbmd3YWxsLnYxLlNldEtpbmQSDAoEZnJvbRgCIAEoDBIKCgJ0bxgDIAEoDBINCgVhZGRlZBgEIAMoCRIPCgdyZW1vdmVkGAUgAygJIogBCglHdWVzdEhlYWQSEAoId29ya2xvYWQYASABKAkSDQoFZXBvY2gYAiABKAQSDwoHdmVyc2lvbhgDIAEoBBIOCgZkaWdlc3QYBCABKAwSFAoMaW5wdXRzX2luZGV4GAUgASgNEhEKCWFkZHJlc3NlcxgGIAMoCRIQCghpbnN0YW5jZRgHIAEoCSKrAQoIR3Vlc3RBY2sSCwoDc2VxGAEgASgEEi8KCmV4Y2VwdGlvbnMYAiADKAsyGy5yaW5nd2FsbC52MS5HdWVzdEV4Y2VwdGlvbhIPCgd1bmJvdW5kGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSIwoEZ2FwcxgFIAMoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0R2FwEhoKEnByb2JsZW1faXNfc3VtbWFyeRgGIAEoCCKGAQoIR3Vlc3RHYXASEAoId29ya2xvYWQYASABKAkSJwoEa2luZBgCIAEoDjIZLnJpbmd3YWxsLnYxLkd1ZXN0R2FwS2luZBIOCgZkZXRhaWwYAyABKAkSEQoJYWRkcmVzc2VzGAQgAygJEgwKBGhvc3QYBSABKAkSDgoGZXhlbXB0GAYgAygJIkcKDkd1ZXN0RXhjZXB0aW9uEhAKCHdvcmtsb2FkGAEgASgJEiMKA2FjaxgCIAEoCzIWLnJpbmd3YWxsLnYxLlBvbGljeUFjaypzCglBY2tTdGF0dXMSGgoWQUNLX1NUQVRVU19VTlNQRUNJRklFRBAAEhYKEkFDS19TVEFUVVNfQVBQTElFRBABEhYKEkFDS19TVEFUVVNfUkVGVVNFRBACEhoKFkFDS19TVEFUVVNfT1VUX09GX1NURVAQAyqEAQoNRGlyZWN0aXZlS2luZBIeChpESVJFQ1RJVkVfS0lORF9VTlNQRUNJRklFRBAAEhwKGERJUkVDVElWRV9LSU5EX1JFQ09OTkVDVBABEhoKFkRJUkVDVElWRV9LSU5EX1JFRU5ST0wQAhIZChVESVJFQ1RJVkVfS0lORF9SRUpPSU4QAypPCgdTZXRLaW5kEhgKFFNFVF9LSU5EX1VOU1BFQ0lGSUVEEAASEgoOU0VUX0tJTkRfUEVFUlMQARIWChJTRVRfS0lORF9FTkRQT0lOVFMQAiqSAgoMR3Vlc3RHYXBLaW5kEh4KGkdVRVNUX0dBUF9LSU5EX1VOU1BFQ0lGSUVEEAASGwoXR1VFU1RfR0FQX0tJTkRfVU5MSVNURUQQARIjCh9HVUVTVF9HQVBfS0lORF9MSVNURURfRUxTRVdIRVJFEAISGQoVR1VFU1RfR0FQX0tJTkRfQllQQVNTEAMSIAocR1VFU1RfR0FQX0tJTkRfQlJJREdFX0JZUEFTUxAEEh8KG0dVRVNUX0dBUF9LSU5EX1VOS05PV05fTElOSxAFEh4KGkdVRVNUX0dBUF9LSU5EX01BU1FVRVJBREVEEAYSIgoeR1VFU1RfR0FQX0tJTkRfT1RIRVJfQUREUkVTU0VTEAdiBnByb3RvMw", [file_ringwall_v1_content, file_ringwall_v1_flow, file_ringwall_v1_inputs, file_ringwall_v1_policy]);
 
 /**
  * A message from an agent to a gateway. The workload is identified by the NATS subject, never by
@@ -1330,7 +1330,7 @@ export const GuestHeadSchema: GenMessage<GuestHead> = /*@__PURE__*/
  */
 export type GuestAck = Message<"ringwall.v1.GuestAck"> & {
   /**
-   * Sequence of the push in the session; 0 if only `unbound` or `problem` has changed.
+   * Sequence of the push in the session; 0 if only the state of the guests has changed.
    *
    * @generated from field: uint64 seq = 1;
    */
@@ -1356,6 +1356,20 @@ export type GuestAck = Message<"ringwall.v1.GuestAck"> & {
    * @generated from field: string problem = 4;
    */
   problem: string;
+
+  /**
+   * All gaps of the host's guests. `problem` does not cover them, unless `problem_is_summary` is set.
+   *
+   * @generated from field: repeated ringwall.v1.GuestGap gaps = 5;
+   */
+  gaps: GuestGap[];
+
+  /**
+   * True if `problem` only repeats one of `gaps`, for gateways that are older than that field.
+   *
+   * @generated from field: bool problem_is_summary = 6;
+   */
+  problemIsSummary: boolean;
 };
 
 /**
@@ -1364,6 +1378,62 @@ export type GuestAck = Message<"ringwall.v1.GuestAck"> & {
  */
 export const GuestAckSchema: GenMessage<GuestAck> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_session, 24);
+
+/**
+ * One reason why a guest's packets may not be treated as the policies say.
+ *
+ * @generated from message ringwall.v1.GuestGap
+ */
+export type GuestGap = Message<"ringwall.v1.GuestGap"> & {
+  /**
+   * The guest's workload id.
+   *
+   * @generated from field: string workload = 1;
+   */
+  workload: string;
+
+  /**
+   * Code for `detail`.
+   *
+   * @generated from field: ringwall.v1.GuestGapKind kind = 2;
+   */
+  kind: GuestGapKind;
+
+  /**
+   * The cause and its fix, at most 256 characters. Empty if there was no room for it.
+   *
+   * @generated from field: string detail = 3;
+   */
+  detail: string;
+
+  /**
+   * The affected addresses of the guest, at most 16; empty for all of them.
+   *
+   * @generated from field: repeated string addresses = 4;
+   */
+  addresses: string[];
+
+  /**
+   * With LISTED_ELSEWHERE: the host that lists the guest.
+   *
+   * @generated from field: string host = 5;
+   */
+  host: string;
+
+  /**
+   * With MASQUERADED: destination prefixes that are known to see the guest's own address, at most 16.
+   *
+   * @generated from field: repeated string exempt = 6;
+   */
+  exempt: string[];
+};
+
+/**
+ * Describes the message ringwall.v1.GuestGap.
+ * Use `create(GuestGapSchema)` to create a new message.
+ */
+export const GuestGapSchema: GenMessage<GuestGap> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_session, 25);
 
 /**
  * A guest whose pushed policy was not applied.
@@ -1391,7 +1461,7 @@ export type GuestException = Message<"ringwall.v1.GuestException"> & {
  * Use `create(GuestExceptionSchema)` to create a new message.
  */
 export const GuestExceptionSchema: GenMessage<GuestException> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 25);
+  messageDesc(file_ringwall_v1_session, 26);
 
 /**
  * The result of applying a policy on the agent.
@@ -1524,4 +1594,78 @@ export type SetKind = (typeof SetKind)[keyof typeof SetKind] | UnknownEnum;
  */
 export const SetKindSchema: GenEnum<SetKind> = /*@__PURE__*/
   enumDesc(file_ringwall_v1_session, 2);
+
+/**
+ * Why a guest's packets may not be treated as the policies say.
+ *
+ * @generated from enum ringwall.v1.GuestGapKind
+ */
+export const GuestGapKind = {
+  /**
+   * @generated from enum value: GUEST_GAP_KIND_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * The guest's host lists it neither as running nor as stopped.
+   *
+   * @generated from enum value: GUEST_GAP_KIND_UNLISTED = 1;
+   */
+  UNLISTED: 1,
+
+  /**
+   * A host other than the registered one lists the guest with an address.
+   *
+   * @generated from enum value: GUEST_GAP_KIND_LISTED_ELSEWHERE = 2;
+   */
+  LISTED_ELSEWHERE: 2,
+
+  /**
+   * The packets skip the host's rules, as with macvlan or Open vSwitch.
+   *
+   * @generated from enum value: GUEST_GAP_KIND_BYPASS = 3;
+   */
+  BYPASS: 3,
+
+  /**
+   * Packets that stay on the guest's bridge skip the rules. Those that the host routes do not.
+   *
+   * @generated from enum value: GUEST_GAP_KIND_BRIDGE_BYPASS = 4;
+   */
+  BRIDGE_BYPASS: 4,
+
+  /**
+   * The agent cannot tell whether the packets of the guest's link pass the rules.
+   *
+   * @generated from enum value: GUEST_GAP_KIND_UNKNOWN_LINK = 5;
+   */
+  UNKNOWN_LINK: 5,
+
+  /**
+   * The host rewrites the guest's source address. The guest's own rules still apply.
+   *
+   * @generated from enum value: GUEST_GAP_KIND_MASQUERADED = 6;
+   */
+  MASQUERADED: 6,
+
+  /**
+   * The guest's listed addresses are filtered, but others, such as link-local ones, may not be.
+   *
+   * @generated from enum value: GUEST_GAP_KIND_OTHER_ADDRESSES = 7;
+   */
+  OTHER_ADDRESSES: 7,
+} as const;
+
+/**
+ * Why a guest's packets may not be treated as the policies say.
+ *
+ * @generated from enum ringwall.v1.GuestGapKind
+ */
+export type GuestGapKind = (typeof GuestGapKind)[keyof typeof GuestGapKind] | UnknownEnum;
+
+/**
+ * Describes the enum ringwall.v1.GuestGapKind.
+ */
+export const GuestGapKindSchema: GenEnum<GuestGapKind> = /*@__PURE__*/
+  enumDesc(file_ringwall_v1_session, 3);
 

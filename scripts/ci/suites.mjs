@@ -82,7 +82,7 @@ export const SUITES = [
     name: "kernel",
     description: "real nftables and packets in network namespaces (root)",
     command: "vitest run --config test/system/kernel/vitest.config.ts",
-    packages: [...NETWORK_TOOLS, "keepalived"],
+    packages: [...NETWORK_TOOLS, "keepalived", "dnsmasq-base", "isc-dhcp-client"],
     timeoutMinutes: 40,
   },
   {

@@ -29,6 +29,7 @@ export {
   agentExemptions,
   agentTrafficMatches,
   baselineRules,
+  DHCP_RENEWALS,
   dialledAlwaysAcceptRules,
   ESSENTIAL_OUTBOUND,
   ESSENTIAL_TRAFFIC,
@@ -50,6 +51,7 @@ export {
   TO_SERVICE,
 } from "./rules/conntrack-labels.ts";
 export {
+  BRIDGE_ESSENTIAL,
   DIRECTIONS,
   type Direction,
   GUEST_ESSENTIAL,

@@ -39,6 +39,8 @@ export interface Probe {
   readonly isTcp?: boolean;
   /** Default: a port that no earlier probe used. */
   readonly sourcePort?: number;
+  /** The datagram, in hexadecimal. Default: one byte. */
+  readonly payload?: string;
   /** The source addresses, forged or not. Default: those of `from`. An empty one skips its family. */
   readonly source?: readonly string[];
   /** The dialled addresses. Default: those of `to`. */
@@ -49,7 +51,7 @@ export interface Probe {
 const SEND = `
   use Socket qw(:DEFAULT inet_pton pack_sockaddr_in6); use IO::Handle;
   while (<STDIN>) {
-    my ($from, $sport, $to, $port, $kind) = split;
+    my ($from, $sport, $to, $port, $kind, $hex) = split;
     my $v6 = $to =~ /:/;
     my $at = sub {
       my ($ip, $scope) = split /%/, $_[0];
@@ -61,7 +63,7 @@ const SEND = `
     setsockopt($s, SOL_SOCKET, SO_BROADCAST, 1);
     bind($s, $at->($from, $sport)) or die "bind $from: $!";
     $s->blocking(0);
-    my $ok = $kind eq "tcp" ? connect($s, $at->($to, $port)) : send($s, "x", 0, $at->($to, $port));
+    my $ok = $kind eq "tcp" ? connect($s, $at->($to, $port)) : send($s, pack("H*", $hex || "78"), 0, $at->($to, $port));
     $ok or $!{EINPROGRESS} or $!{EPERM} or die "send to $to: $!";
   }
 `;
@@ -145,6 +147,7 @@ export class GuestLab implements AsyncDisposable {
       directory: this.directory,
       nft: inNetns(netns, ["nft"]),
       conntrack: inNetns(netns, ["conntrack"]),
+      ip: inNetns(netns, ["ip"]),
       logPerSecond: 0,
       readHostFile: (path) => runIn(netns, ["cat", path]).catch(() => undefined),
       ...options,
@@ -175,7 +178,7 @@ export class GuestLab implements AsyncDisposable {
   }
 
   /**
-   * Sends each line, `SOURCE PORT DESTINATION PORT tcp|udp`, once. Returns what has arrived at the
+   * Sends each line, `SOURCE PORT DESTINATION PORT tcp|udp [PAYLOAD]`, once. Returns what has arrived at the
    * receivers since the last call, as `MACHINE ipv4 . SOURCE_PORT . PORT`.
    */
   async send(
@@ -206,7 +209,8 @@ export class GuestLab implements AsyncDisposable {
     const sourcePort = probe.sourcePort ?? this.#nextPort++;
     const kind = probe.isTcp === true ? "tcp" : "udp";
     return ["ipv4", "ipv6"].flatMap((family, at) => {
-      const line = `${source[at]} ${sourcePort} ${dial[at]} ${port} ${kind}`;
+      const line =
+        `${source[at]} ${sourcePort} ${dial[at]} ${port} ${kind} ${probe.payload ?? ""}`.trim();
       const key = `${to} ${family} . ${sourcePort} . ${port}`;
       return source[at] === "" ? [] : [{ from, to, passes, line, key }];
     });

@@ -1,5 +1,6 @@
 /** Every kind of table that the agent loads. */
 import { parseAlwaysAccept, type Table } from "@ringwall/nftables";
+import { compilePortTable } from "../../../packages/agent/src/guests/ports/port-table.ts";
 import {
   compileTable,
   type TableOptions,
@@ -113,6 +114,19 @@ export const LAYOUTS: readonly Layout[] = [
     name: "a quarantined guest",
     build: (peers) =>
       guestTable({ routed1: quarantined(allowing(peers), "routed1", "far") }, ON_IPVS_NODE),
+  },
+  {
+    name: "guests' bridge ports",
+    build: (peers) => {
+      const guest = { holder: "vm", inbound: "", outbound: "", isPod: false, isClosed: true };
+      const pods = peers.map(
+        (peer) => [peer.replace(/\/.*/, ""), { ...guest, isPod: true }] as const,
+      );
+      return compilePortTable(
+        new Map([...ADDRESSES.bridged1.map((each) => [each, guest] as const), ...pods]),
+      );
+    },
+    dynamic: ["stations", "1 . 02:00:00:00:00:01"],
   },
   {
     name: "inbound flows",

@@ -1,5 +1,6 @@
 import {
   type Chain,
+  DHCP_RENEWALS,
   DIRECTIONS,
   type Direction,
   GUEST_ESSENTIAL,
@@ -18,6 +19,7 @@ import {
   LONG_LIVED,
   PORT_PROTOCOLS,
   prefixSet,
+  type RecordingLayout,
   recordingLayout,
   SKIP_OLDER,
 } from "../tables/recording-layout.ts";
@@ -113,6 +115,7 @@ function recordingChains(direction: Direction, family: Family): Chain[] {
   return [
     regularChain(`${direction}${id}`, [
       ...GUEST_ESSENTIAL[direction].map(({ match }) => `${match} return`),
+      ...(direction === "outbound" ? [`${DHCP_RENEWALS[ip]} return`] : []),
       ...flows.flatMap(record),
       `update @${lost} { ${guest} } return`,
       COUNT_LOST,
@@ -152,7 +155,10 @@ function hookChains(): Chain[] {
   ];
 }
 
-export const GUEST_FLOW_LAYOUT = recordingLayout(GUEST_FLOW_TABLE, FAMILIES.flatMap(declareSets), [
-  ...FAMILIES.flatMap((family) => DIRECTIONS.flatMap((each) => recordingChains(each, family))),
-  ...hookChains(),
-]);
+export const GUEST_FLOW_LAYOUT: RecordingLayout = {
+  ...recordingLayout(GUEST_FLOW_TABLE, FAMILIES.flatMap(declareSets), [
+    ...FAMILIES.flatMap((family) => DIRECTIONS.flatMap((each) => recordingChains(each, family))),
+    ...hookChains(),
+  ]),
+  upgradesFrom: [{ hash: "765d834d", rules: 78, hooks: 2 }],
+};

@@ -46,6 +46,22 @@ export const DHCP_REQUESTS = {
   why: "DHCPv4 client",
 };
 
+/** The messages of a DHCPv6 client on its own link. */
+export const DHCPV6_REQUESTS = {
+  match: "ip6 saddr fe80::/10 udp sport 546 udp dport 547",
+  why: "DHCPv6 client",
+};
+
+/**
+ * The messages that a client sends straight to its server, which may be behind a router. For IPv4, that
+ * is a request from an Ethernet client with DHCP's magic cookie (RFC 2131 §2 and §3). For IPv6, it is a
+ * Request, Renew, Release or Decline (RFC 8415 §7.3 and §21.12).
+ */
+export const DHCP_RENEWALS = {
+  ip: `${DHCP_REQUESTS.match} meta length <= 600 @th,64,24 0x010106 @th,1952,32 0x63825363`,
+  ip6: "meta nfproto ipv6 udp sport 546 udp dport 547 meta length <= 600 @th,64,8 { 3, 5, 8, 9 }",
+};
+
 /**
  * Traffic that every host accepts, in addition to loopback and replies, because its networking
  * would otherwise break: IPv6 neighbour discovery and the multicast queries that keep it working on
@@ -76,7 +92,7 @@ export const ESSENTIAL_OUTBOUND: typeof ESSENTIAL_TRAFFIC = [
   { match: "ip daddr 224.0.0.0/4 meta l4proto 2", why: "IGMP report" },
   ...ICMP_ERRORS,
   DHCP_REQUESTS,
-  { match: "ip6 saddr fe80::/10 udp sport 546 udp dport 547", why: "DHCPv6 client" },
+  DHCPV6_REQUESTS,
 ];
 
 /**
@@ -117,6 +133,8 @@ export function outboundBaselineRules(
     send("fib daddr type local", "loopback"),
     ...(hasGuests ? [send(TO_GUEST.match, "guests"), send(FORWARDED_BY_IPVS, "IPVS")] : []),
     ...ESSENTIAL_OUTBOUND.map(({ match, why }) => send(match, why)),
+    // A server can ask for unicast, which the client then sends from a global address.
+    send(DHCP_RENEWALS.ip6, "DHCPv6 renewal"),
     ...alwaysAccept.flatMap(answerMatches).map((match) => send(match, "always accept")),
     ...alwaysSend.flatMap(exemptionMatches).map((match) => send(match, "always send")),
     `jump ${AGENT_CHAIN} comment "rules"`,

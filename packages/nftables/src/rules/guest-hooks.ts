@@ -1,5 +1,11 @@
 /** Where the guests' table sees packets, and which packets it never denies. */
-import { DHCP_REQUESTS, ESSENTIAL_OUTBOUND, ESSENTIAL_TRAFFIC, ICMP_ERRORS } from "./baseline.ts";
+import {
+  DHCP_REQUESTS,
+  DHCPV6_REQUESTS,
+  ESSENTIAL_OUTBOUND,
+  ESSENTIAL_TRAFFIC,
+  ICMP_ERRORS,
+} from "./baseline.ts";
 
 /** The table that holds the policies of all guests of a host. */
 export const GUEST_TABLE = "inet ringwall_guests";
@@ -38,12 +44,30 @@ function withoutIcmpErrors(traffic: Traffic): Traffic {
   return traffic.filter((entry) => !ICMP_ERRORS.includes(entry));
 }
 
+/** Returns what a guest may always send. `dhcpServers` matches the destinations of its DHCPv4 messages. */
+function sentOnLink(dhcpServers: string): Traffic {
+  return withoutIcmpErrors(ESSENTIAL_OUTBOUND).map((entry) => {
+    if (entry === DHCP_REQUESTS) return { ...entry, match: `${entry.match} ${dhcpServers}` };
+    if (entry === DHCPV6_REQUESTS) return { ...entry, match: `${entry.match} ip6 daddr ff02::1:2` };
+    return entry;
+  });
+}
+
+function inBridgeFamily(traffic: Traffic): Traffic {
+  return traffic.map(({ match, why }) => ({
+    match: match.replace("meta nfproto ipv4", "meta protocol ip"),
+    why,
+  }));
+}
+
 /** Traffic without which a guest's network would not work. A guest cannot use it to leave its link. */
 export const GUEST_ESSENTIAL: Readonly<Record<Direction, Traffic>> = {
   inbound: withoutIcmpErrors(ESSENTIAL_TRAFFIC),
-  outbound: withoutIcmpErrors(ESSENTIAL_OUTBOUND).map((entry) =>
-    entry === DHCP_REQUESTS
-      ? { ...entry, match: `${entry.match} fib daddr type { local, broadcast }` }
-      : entry,
-  ),
+  outbound: sentOnLink("fib daddr type { local, broadcast }"),
+};
+
+/** `GUEST_ESSENTIAL` for a table of the bridge family, which has neither `nfproto` nor `fib`. */
+export const BRIDGE_ESSENTIAL: Readonly<Record<Direction, Traffic>> = {
+  inbound: inBridgeFamily(GUEST_ESSENTIAL.inbound),
+  outbound: inBridgeFamily(sentOnLink("ip daddr 255.255.255.255")),
 };

@@ -15,6 +15,10 @@ import {
 export interface CompiledBinding extends Readonly<Record<Direction, string>> {
   /** The result of `holderOf`. A restarted agent reads it to detect a reused address. */
   readonly holder: string;
+  /** True for a pod, whose addresses are all known. */
+  readonly isPod: boolean;
+  /** True if the chains drop what no rule allows. */
+  readonly isClosed: boolean;
 }
 
 /** Compiled bindings by canonical address. */

@@ -5,7 +5,7 @@ import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
 import { LOAD_GUARD_SETS } from "../../nftables/load-guard.ts";
 import { guestQuarantine } from "../../quarantine/guest-chains.ts";
 import type { GuestBody } from "../guest.ts";
-import { type GuestTable, holderOf } from "../guest-backend.ts";
+import { type GuestBinding, type GuestTable, holderOf } from "../guest-backend.ts";
 import {
   type Bindings,
   bindingSets,
@@ -15,7 +15,9 @@ import {
 } from "./bindings.ts";
 import { type BodyChains, chainsKey, compileBody } from "./body-chains.ts";
 import { guestRules } from "./body-rules.ts";
+import { RENEWAL_SETS } from "./dhcp.ts";
 import { fixedChains, type Perimeter, waitingChain } from "./fixed-chains.ts";
+import { markMap } from "./marks.ts";
 import { assignSharedRules, NO_SHARED_RULES, type SharedRules } from "./shared-rules.ts";
 import { assignSets, NO_SETS, type SetMoves, type SharedSets } from "./shared-sets.ts";
 
@@ -111,8 +113,11 @@ export function compileTable(
         ...quarantine.addressSets,
         ...LOAD_GUARD_SETS,
       ],
-      dynamicSets: [],
-      bindingSets: (keepsBindings && before?.bindingSets) || bindingSets(bindings),
+      dynamicSets: RENEWAL_SETS,
+      bindingSets: (keepsBindings && before?.bindingSets) || [
+        ...bindingSets(bindings),
+        markMap(bindings),
+      ],
       ...packetPaths(source, sets, bindings, quarantine.addressSets),
       chains: [
         ...fixedChains(perimeter, options.logPerSecond),
@@ -149,14 +154,13 @@ function packetPaths(
 
 /** True if the table denies traffic of any guest. */
 export function isEnforcing({ closesUnbound, bindings }: GuestTable): boolean {
-  return (
-    closesUnbound ||
-    [...bindings.values()].some(({ rules }) =>
-      typeof rules === "string"
-        ? rules === "closed"
-        : rules.policy.mode === EnforcementMode.ENFORCED,
-    )
-  );
+  return closesUnbound || [...bindings.values()].some(isClosed);
+}
+
+function isClosed({ rules }: GuestBinding): boolean {
+  return typeof rules === "string"
+    ? rules === "closed"
+    : rules.policy.mode === EnforcementMode.ENFORCED;
 }
 
 /** Returns the bound bodies and those to keep loaded, each once. */
@@ -195,7 +199,15 @@ function compileBindings(
       chains?.[direction].entry ?? waitingChain(direction, rules === "open" ? "open" : "closed");
     const [outbound, inbound] = [entry("outbound"), entry("inbound")];
     const checked = before?.has(address) ? address : checkAddress(address);
-    compiled.set(checked, { holder: holderOf(binding), outbound, inbound });
+    // A pod whose policy was lost is bound under its holder's name, which includes its instance.
+    const isPod = Boolean(binding.instance) || binding.workload.includes("/");
+    compiled.set(checked, {
+      holder: holderOf(binding),
+      isPod,
+      isClosed: isClosed(binding),
+      outbound,
+      inbound,
+    });
   }
   return compiled;
 }

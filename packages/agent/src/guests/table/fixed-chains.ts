@@ -20,6 +20,8 @@ import { EnforcementMode } from "@ringwall/wire";
 import { logRules, modeRule } from "../../nftables/denial-rules.ts";
 import { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "../../nftables/ruleset.ts";
 import { boundMatch, familyOf, GUEST_SETS, mapName } from "./bindings.ts";
+import { FROM_DHCP_CLIENT, RENEWAL_CHAIN } from "./dhcp.ts";
+import { MARK_MAP, MARKED_GROUP_FRAME, TO_HOST_MARK } from "./marks.ts";
 
 /** The settings that shape the fixed chains. */
 export interface Perimeter {
@@ -64,15 +66,20 @@ export function waitingChain(direction: Direction, rules: "open" | "closed"): st
 
 /** Returns the rules that precede a policy's own. */
 export function bodyPrologue(direction: Direction): string[] {
-  return [...connectionRules(GUEST_LABELS[direction], "established"), jumpToExempt(direction)];
+  return [
+    ...(direction === "outbound" ? [`jump ${RENEWAL_CHAIN.name} comment "DHCP"`] : []),
+    ...connectionRules(GUEST_LABELS[direction], "established"),
+    jumpToExempt(direction),
+  ];
 }
 
 /** Returns all fixed chains, each before the chains that refer to it. */
 export function fixedChains(perimeter: Perimeter, logPerSecond: number | undefined): Chain[] {
   return [
     regularChain("unfiltered", ['accept comment "no policy yet"']),
+    RENEWAL_CHAIN,
     ...DIRECTIONS.flatMap((direction) => [
-      regularChain(`exempt_${direction}`, exemptRules(direction)),
+      regularChain(`exempt_${direction}`, exemptRules(direction, perimeter)),
       ...deniedChains(direction, logPerSecond),
       regularChain(waitingChain(direction, "closed"), [
         jumpToExempt(direction),
@@ -80,6 +87,7 @@ export function fixedChains(perimeter: Perimeter, logPerSecond: number | undefin
         'counter drop comment "no policy"',
       ]),
       regularChain(`unbound_${direction}`, unboundRules(direction, perimeter)),
+      ...(direction === "outbound" ? [regularChain("dhcp_client", lookupRules(direction))] : []),
       baseChain(direction, dispatchRules(direction)),
     ]),
     ...(perimeter.ipvs ? [baseChain("services", serviceRules(perimeter.ipvs.ownAddresses))] : []),
@@ -103,9 +111,17 @@ export function fixedChains(perimeter: Perimeter, logPerSecond: number | undefin
 
 function dispatchRules(direction: Direction): string[] {
   const [, established] = connectionRules(GUEST_LABELS[direction], "established");
+  const neverReplies = direction === "outbound" ? FROM_DHCP_CLIENT : [];
   return [
+    ...neverReplies.map((match) => `${match} goto dhcp_client comment "DHCP"`),
     'ct state established,related ct direction reply accept comment "reply"',
     established,
+    ...lookupRules(direction),
+  ];
+}
+
+function lookupRules(direction: Direction): string[] {
+  return [
     ...FAMILIES.map(
       (family) =>
         `${family} ${GUEST_FIELD[direction]} vmap @${mapName(direction, family)} comment "guests"`,
@@ -114,13 +130,16 @@ function dispatchRules(direction: Direction): string[] {
   ];
 }
 
-function exemptRules(direction: Direction): string[] {
+function exemptRules(direction: Direction, { isEnforcing }: Perimeter): string[] {
   // The host's own addresses can lie in a guest network: that of a bridge or of a tunnel.
   const ofHost =
     direction === "outbound"
       ? ["fib saddr type local"]
       : ['oif "lo"', HOST_TRAFFIC, HOST_DNS_SEGMENT];
   return [
+    ...(direction === "inbound" && isEnforcing
+      ? [`${MARKED_GROUP_FRAME} meta mark set 0 comment "unmark"`]
+      : []),
     ...ofHost.map((match) => `${match} accept comment "the host itself"`),
     ...FAMILIES.map(
       (family) =>
@@ -151,9 +170,14 @@ function unboundRules(direction: Direction, perimeter: Perimeter): string[] {
   const matches = guestMatches(GUEST_FIELD[direction], perimeter);
   // Broadcast, multicast and link-local destinations reach every guest on a bridge.
   if (direction === "inbound") matches.push(...perimeter.guestBridges.map((n) => `oifname "${n}"`));
-  return matches.map(
-    (match) => `${match} goto ${waitingChain(direction, "closed")} comment "unbound guest"`,
-  );
+  const close = (match: string) =>
+    `${match} goto ${waitingChain(direction, "closed")} comment "unbound guest"`;
+  // On any other bridge, the port table marks each guest's copy of a broadcast or multicast frame.
+  const marked = [
+    `${MARKED_GROUP_FRAME} meta mark vmap @${MARK_MAP} comment "guest port"`,
+    close(MARKED_GROUP_FRAME),
+  ];
+  return [...matches.map(close), ...(direction === "inbound" ? marked : [])];
 }
 
 /** Labels calls to Services. A node port is dialled at one of `ownAddresses`, so it gets no label. */
@@ -186,6 +210,7 @@ function sourceRules(perimeter: Perimeter): string[] {
   const kinds = ['"veth"', '"netkit"', '"tun" meta iiftype ether'];
   return [
     'iif "lo" accept comment "loopback"',
+    `meta mark ${TO_HOST_MARK} meta mark set 0 goto link_local comment "unlisted address"`,
     ...perimeter.guestBridges.map((name) => `iifname "${name}"`).map(check("guest bridge")),
     'meta iifkind "bridge" accept comment "shared bridge"',
     ...guestMatches("saddr", perimeter).map(check("guest address")),

@@ -63,6 +63,21 @@ export async function readLinks(
   return { uplinks, guestBridges };
 }
 
+/** Returns the interface of each address to which the host has a route without a gateway. */
+export async function findDirectDevices(
+  read: ReadHostFile,
+  addresses: readonly string[],
+): Promise<ReadonlyMap<string, string>> {
+  const routes = (await readRoutes(read)).sort((a, b) => b.length - a.length);
+  const devices = new Map<string, string>();
+  for (const address of addresses) {
+    const host = prefixOf(address);
+    const route = routes.find((each) => contains(each, host));
+    if (route !== undefined && isDirect(route)) devices.set(address, route.device);
+  }
+  return devices;
+}
+
 /** Returns those of `networks` that contain a smaller prefix with a route through a gateway. */
 export async function findForeignNetworks(
   read: ReadHostFile,

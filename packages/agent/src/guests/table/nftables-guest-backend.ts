@@ -13,6 +13,7 @@ import { interfaceAddresses } from "../../backend/interface-addresses.ts";
 import { endDeniedConnections, guestReleases } from "../../quarantine/released-connections.ts";
 import type { GuestBody } from "../guest.ts";
 import type { FoundTable, GuestBackend, GuestTable } from "../guest-backend.ts";
+import { PortGuard } from "../ports/port-guard.ts";
 import { GUEST_SETS, mapName, readChain, readHolder } from "./bindings.ts";
 import { shapeOf } from "./body-chains.ts";
 import {
@@ -41,6 +42,8 @@ export interface NftablesGuestBackendOptions {
   readonly nft?: readonly string[];
   /** Command that runs conntrack; default `["conntrack"]`. */
   readonly conntrack?: readonly string[];
+  /** Command that runs ip; default `["ip"]`. */
+  readonly ip?: readonly string[];
   /** Log rate limit for denied packets, per second. Default: 1. 0 disables logging. */
   readonly logPerSecond?: number;
   /** Reads /proc and /sys. Default: those of this process's network namespace. */
@@ -64,11 +67,12 @@ interface RejectedBody {
 const NO_LINKS = { uplinks: [], guestBridges: [] };
 const NONE_REFUSED: ReadonlyMap<BodyDigest, string> = new Map();
 
-/** Enforces the policies of guests in the table `inet ringwall_guests`. No other table is touched. */
+/** Enforces the policies of guests in the tables `inet ringwall_guests` and `bridge ringwall_ports`. */
 export class NftablesGuestBackend implements GuestBackend {
   readonly #options: NftablesGuestBackendOptions;
   readonly #read: ReadHostFile;
   readonly #driver: TableDriver<CompiledTable>;
+  readonly #ports: PortGuard;
   readonly #classifier = new RefusalClassifier(() => this.#check([]));
   /** Undefined until the first install has read the table that an earlier agent left. */
   #connections: FormerConnections | undefined;
@@ -80,6 +84,7 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#read = options.readHostFile ?? readLocalFile;
     const directory = join(options.directory, "guest-table");
     this.#driver = new TableDriver({ table: GUEST_TABLE, nft: options.nft, directory });
+    this.#ports = new PortGuard({ nft: options.nft, ip: options.ip ?? ["ip"], read: this.#read });
   }
 
   async install(source: GuestTable): Promise<ReadonlyMap<BodyDigest, string>> {
@@ -113,6 +118,7 @@ export class NftablesGuestBackend implements GuestBackend {
     // A body that was already installed says nothing about a refused one of the same shape.
     for (const body of this.#newBodies(source)) this.#classifier.recordAccepted(shapeOf(body));
     this.#table = table;
+    await this.#ports.update(table.bindings);
     await this.#connections.update(table.bindings);
     return NONE_REFUSED;
   }
@@ -146,7 +152,11 @@ export class NftablesGuestBackend implements GuestBackend {
 
   async findBypass(): Promise<string> {
     const addresses = [...(this.#table?.bindings.keys() ?? [])];
-    return (await findLinkBypass(this.#read, addresses)) || (this.#connections?.problem() ?? "");
+    return (
+      (await findLinkBypass(this.#read, addresses)) ||
+      [...this.#ports.gaps.values()][0] ||
+      (this.#connections?.problem() ?? "")
+    );
   }
 
   findForeignNetworks(networks: readonly string[]): Promise<readonly string[]> {
@@ -160,22 +170,29 @@ export class NftablesGuestBackend implements GuestBackend {
     // Follow new uplinks, bridges and addresses. If there are none, this changes nothing.
     await this.#install(table.source, await this.#tableOptions(table.source));
     await this.#connections?.retry();
-    return report;
+    const ports = await this.#ports.repair();
+    const detail = [report.detail, ports.detail].filter(Boolean).join("; ");
+    return { repaired: report.repaired + ports.repaired, detail };
   }
 
   watch(changed: () => void): () => void {
-    return this.#driver.watch(changed);
+    const stops = [this.#driver.watch(changed), this.#ports.watch(changed)];
+    return () => {
+      for (const stop of stops) stop();
+    };
   }
 
-  remove(): Promise<void> {
+  async remove(): Promise<void> {
     this.#table = undefined;
     this.#connections = undefined;
-    return this.#driver.remove();
+    await this.#driver.remove();
+    await this.#ports.remove();
   }
 
   /** Stops the backend's nft processes. The installed rules stay. */
   close(): void {
     this.#driver.close();
+    this.#ports.close();
   }
 
   async #tableOptions(source: GuestTable): Promise<TableOptions> {

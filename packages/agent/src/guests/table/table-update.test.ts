@@ -96,10 +96,15 @@ describe("a full load of the table of guests", () => {
     await expect(transactions.join("")).toMatchFileSnapshot("golden/guests.golden.nft");
   });
 
-  it("sets no packet or conntrack mark", () => {
+  it("sets no packet or conntrack mark while nothing is enforced", () => {
     const modes = [EnforcementMode.SIMULATION, EnforcementMode.VISIBILITY];
-    const table = compile(guests(modes.map((mode) => body([[DENY, 80, [A]]], mode))));
-    expect(planFullLoad(table).transactions.join("")).not.toMatch(/\bmark\b/);
+    const table = compile(
+      guests(
+        modes.map((mode) => body([[DENY, 80, [A]]], mode)),
+        { closesUnbound: false },
+      ),
+    );
+    expect(planFullLoad(table).transactions.join("")).not.toMatch(/mark set/);
   });
 
   it("keeps text that is not an address out of the script", () => {
@@ -134,12 +139,16 @@ describe("an update of the table of guests", () => {
     ]);
   });
 
-  it("binds an address to a loaded body by adding three elements", () => {
+  it("binds a pod to a loaded body by adding three elements", () => {
     const web = body([[ALLOW, 80, hosts(50)]]);
-    const [script = "", ...more] = transactions(guests([], { bodies: [web] }), guests([web]));
+    const bindings = new Map([["10.244.0.1", { workload: "pod-1", instance: "uid", rules: web }]]);
+    const [script = "", ...more] = transactions(
+      guests([], { bodies: [web] }),
+      guests([], { bindings }),
+    );
     expect(more).toEqual([]);
     expect(script.split("\n")).toEqual([
-      'add element guests4 { 10.244.0.1 . 10.244.0.1 comment "pod-1" }',
+      'add element guests4 { 10.244.0.1 . 10.244.0.1 comment "pod-1/uid" }',
       expect.stringMatching(/^add element outbound4 \{ 10.244.0.1 : goto rules_outbound_/),
       expect.stringMatching(/^add element inbound4 \{ 10.244.0.1 : goto rules_inbound_/),
     ]);

@@ -1,0 +1,70 @@
+/** Lists bridge ports and asks for neighbours with the `ip` program. */
+import { execFile } from "node:child_process";
+import { isJsonObject } from "@ringwall/nftables";
+
+const TIMEOUT_MS = 10_000;
+const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
+
+/** A network interface. */
+export interface Link {
+  readonly name: string;
+  readonly index: number;
+  /** Empty for a physical interface. */
+  readonly kind: string;
+  /** The bridge of which it is a port. Undefined if there is none, or if it has no carrier. */
+  readonly bridge: string | undefined;
+}
+
+/** Lists the host's interfaces. */
+export async function listLinks(ip: readonly string[]): Promise<Link[]> {
+  return (await list(ip, "-details link show")).map(
+    ({ ifname, ifindex, linkinfo, master, flags }) => {
+      const { info_kind = "", info_slave_kind } = isJsonObject(linkinfo) ? linkinfo : {};
+      const isPort =
+        info_slave_kind === "bridge" && Array.isArray(flags) && flags.includes("LOWER_UP");
+      const bridge = isPort ? String(master) : undefined;
+      return { name: String(ifname), index: Number(ifindex), kind: String(info_kind), bridge };
+    },
+  );
+}
+
+/**
+ * Makes the kernel send an ARP request or a neighbour solicitation for each address. The host needs no
+ * address on the device. Static neighbour entries are skipped, because this would replace them.
+ */
+export async function solicit(
+  ip: readonly string[],
+  targets: readonly { readonly address: string; readonly device: string }[],
+): Promise<void> {
+  if (targets.length === 0) return;
+  const entries = await list(ip, "neigh show nud permanent nud noarp");
+  const fixed = new Set(entries.map(({ dst, dev }) => `${dst} dev ${dev}`));
+  const commands = targets
+    .map(({ address, device }) => `${address} dev ${device}`)
+    .filter((entry) => !fixed.has(entry))
+    .map((entry) => `neigh replace ${entry} nud none\nneigh replace ${entry} nud none use\n`);
+  // A device may be gone, or have IPv6 turned off. A guest that stays unknown is reported.
+  await run(ip, "-force -batch -", commands.join("")).catch(() => undefined);
+}
+
+async function list(ip: readonly string[], command: string) {
+  const listed: unknown = JSON.parse(await run(ip, `-json ${command}`));
+  return Array.isArray(listed) ? listed.filter(isJsonObject) : [];
+}
+
+function run(
+  [binary = "ip", ...rest]: readonly string[],
+  command: string,
+  input = "",
+): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const options = { timeout: TIMEOUT_MS, maxBuffer: MAX_OUTPUT_BYTES };
+    const { stdin } = execFile(
+      binary,
+      [...rest, ...command.split(" ")],
+      options,
+      (error, output) => (error ? reject(error) : resolve(output)),
+    );
+    stdin?.on("error", () => undefined).end(input);
+  });
+}

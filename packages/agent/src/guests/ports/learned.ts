@@ -1,0 +1,49 @@
+/** Reads what the kernel has learned in the port table, and writes it back. */
+import { elementCommands, isJsonObject, type LiveTable, toScript } from "@ringwall/nftables";
+import { PORT_TABLE, type PortTable } from "./port-table.ts";
+
+interface LearnedElement {
+  /** The index of the interface. Unlike a name, it is not reused when a guest stops. */
+  readonly port: number;
+  /** The element in nft's syntax. */
+  readonly text: string;
+  /** True if the port is gone and the element never expires. */
+  readonly isStale: boolean;
+}
+
+/** The elements of each set, by its name. */
+export type Learned = ReadonlyMap<string, readonly LearnedElement[]>;
+
+/** `indexes` has the index of each interface by name, and must be newer than the listing. */
+export function readLearned(live: LiveTable, indexes: ReadonlyMap<string, number>): Learned {
+  const existing = new Set(indexes.values());
+  const read = (listed: unknown): LearnedElement[] => {
+    const timed = isJsonObject(listed) && isJsonObject(listed.elem) ? listed.elem : undefined;
+    const key = timed?.val ?? listed;
+    const [name, ...rest] = isJsonObject(key) && Array.isArray(key.concat) ? key.concat : [key];
+    // nft prints the index of an interface that no longer exists.
+    const port = indexes.get(String(name)) ?? Number(name);
+    if (!Number.isInteger(port)) return [];
+    const isStale = timed === undefined && !existing.has(port);
+    return [{ port, text: [port, ...rest].join(" . "), isStale }];
+  };
+  return new Map([...live.members].map(([set, elements]) => [set, elements.flatMap(read)]));
+}
+
+/** Returns the ports in a set, without the stale ones. */
+export function learnedPorts(learned: Learned, set: string): number[] {
+  return (learned.get(set) ?? []).filter(({ isStale }) => !isStale).map(({ port }) => port);
+}
+
+/** Returns the script that adds the current elements to a new table, or deletes the stale ones. */
+export function learnedScript(verb: "add" | "delete", table: PortTable, learned: Learned): string {
+  return toScript(
+    table.dynamicSets.flatMap(({ name }) => {
+      const elements = (learned.get(name) ?? []).filter(
+        ({ isStale }) => isStale === (verb === "delete"),
+      );
+      const texts = elements.map(({ text }) => text);
+      return elementCommands(verb, PORT_TABLE, name, texts);
+    }),
+  );
+}

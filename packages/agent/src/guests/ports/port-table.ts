@@ -1,0 +1,205 @@
+/**
+ * The layout of the table that closes a bridged guest's unlisted addresses. The kernel learns where
+ * each guest is attached, so a guest that starts or moves needs no help from the agent.
+ */
+import {
+  type AddressSet,
+  BRIDGE_ESSENTIAL,
+  type Chain,
+  type Direction,
+  type DynamicSet,
+  FAMILIES,
+  regularChain,
+  SetElements,
+  type Table,
+} from "@ringwall/nftables";
+import { type Bindings, familyOf } from "../table/bindings.ts";
+import { GROUP_FRAME, type ListedAddress, listedAddresses, TO_HOST_MARK } from "../table/marks.ts";
+
+export const PORT_TABLE = "bridge ringwall_ports";
+
+/** The kinds of interface that attach a guest to a bridge. A tap device has the kind `tun`. */
+export const PORT_KINDS: readonly string[] = ["tun", "veth"];
+
+/** A compiled port table. */
+export interface PortTable extends Table {
+  readonly listed: readonly ListedAddress[];
+}
+
+/** A station is a MAC address on a port. */
+const SENDER = "iif . ether saddr";
+const RECEIVER = "oif . ether daddr";
+const MAX_STATIONS_PER_ADDRESS = 1024;
+const MAX_ELEMENTS = 16_384;
+/** Without this match, nft checks the EtherType on the wire, and so misses VLAN-tagged frames. */
+const ARP = "meta protocol arp";
+const UNASSIGNED_IPV4 = ["0.0.0.0", "169.254.0.0/16"];
+const BOUND_SETS = { ip: "bound4", ip6: "bound6" } as const;
+
+/** The set of ports on which several MAC addresses have recently been seen. */
+export const SHARED_PORTS = "shared";
+/** The set of ports on which a machine has announced a listed address, or any assigned IPv4 address. */
+export const IDENTIFIED_PORTS = "identified";
+
+/** Every key starts with a port. */
+const COMMON_SETS = [
+  learnedSet("stations", SENDER, MAX_ELEMENTS),
+  learnedSet(IDENTIFIED_PORTS, "iif", MAX_ELEMENTS),
+  learnedSet("aliases", "iif . ip saddr", MAX_ELEMENTS, "1h"),
+  learnedSet("active", "iif", MAX_ELEMENTS, "5m"),
+  learnedSet("first_senders", SENDER, MAX_ELEMENTS, "5m"),
+  learnedSet(SHARED_PORTS, "iif", MAX_ELEMENTS, "5m"),
+];
+
+/** Returns the name of the set of ports on which an address has been announced. */
+export function portsOf({ id }: ListedAddress): string {
+  return `ports_${id}`;
+}
+
+function stationsOf({ id }: ListedAddress): string {
+  return `stations_${id}`;
+}
+
+/** Compiles the table. Guests are located in every mode, so that enforcement takes effect at once. */
+export function compilePortTable(bindings: Bindings): PortTable {
+  const listed = listedAddresses(bindings);
+  const closed = listed.filter(({ isClosed }) => isClosed);
+  return {
+    name: PORT_TABLE,
+    listed,
+    addressSets: FAMILIES.map(
+      (family): AddressSet => ({
+        name: BOUND_SETS[family],
+        type: family === "ip" ? "ipv4_addr" : "ipv6_addr",
+        interval: false,
+        elements: SetElements.of([...bindings.keys()].filter((each) => familyOf(each) === family)),
+      }),
+    ),
+    dynamicSets: [
+      ...COMMON_SETS,
+      ...listed.flatMap((each) => [
+        learnedSet(stationsOf(each), SENDER, MAX_STATIONS_PER_ADDRESS),
+        learnedSet(portsOf(each), "iif", MAX_STATIONS_PER_ADDRESS),
+      ]),
+    ],
+    chains: [...learningChains(listed), ...outboundChains(closed), ...inboundChains(closed)],
+  };
+}
+
+/** Only ARP and neighbour discovery count, because a router also sends packets with a guest's address. */
+function learningChains(listed: readonly ListedAddress[]): Chain[] {
+  const locate = (each: ListedAddress) =>
+    `${familyOf(each.address) === "ip" ? `${ARP} arp saddr ip` : "ip6 saddr"} ${each.address} ` +
+    `add @${stationsOf(each)} { ${SENDER} } add @${portsOf(each)} { iif } ` +
+    `goto located comment "${each.holder}"`;
+  const identify = `add @${IDENTIFIED_PORTS} { iif }`;
+  const keepFirst = `update @first_senders { ${SENDER} } update @active { iif } return`;
+  return [
+    regularChain("located", [`add @stations { ${SENDER} } ${identify} comment "guest"`]),
+    regularChain("announcement", [
+      ...listed.map(locate),
+      ...UNASSIGNED_IPV4.map((each) => `${ARP} arp saddr ip ${each} return comment "no address"`),
+      `${ARP} ${identify} comment "other address"`,
+      `${ARP} ${SENDER} @stations iif != @${SHARED_PORTS} update @aliases { iif . arp saddr ip } comment "alias"`,
+    ]),
+    regularChain("count_senders", [
+      `${SENDER} @first_senders ${keepFirst} comment "same sender"`,
+      `iif != @active ${keepFirst} comment "first sender"`,
+      `update @${SHARED_PORTS} { iif } comment "another sender"`,
+    ]),
+  ];
+}
+
+function outboundChains(closed: readonly ListedAddress[]): Chain[] {
+  return [
+    regularChain("unlisted_source", [
+      ...essentialRules("outbound"),
+      // Only conntrack can tell a reply to the host, so the guests' table decides.
+      `meta pkttype host ip6 saddr fe80::/10 ip6 daddr fe80::/10 meta mark set ${TO_HOST_MARK} accept comment "to the host"`,
+      ...dropRules("iif", "saddr"),
+    ]),
+    regularChain("from_port", [
+      `icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ip6 hoplimit 255 jump announcement comment "neighbour discovery"`,
+      ...boundRules("saddr"),
+      'jump count_senders comment "senders"',
+      `${ARP} goto announcement comment "ARP"`,
+      ...stationRules(SENDER, closed, "unlisted_source"),
+    ]),
+    // Before br_netfilter (0), which tracks and translates the packet.
+    baseChain(
+      "prerouting",
+      -200,
+      PORT_KINDS.map((kind) => `meta iifkind "${kind}" goto from_port comment "guest port"`),
+    ),
+  ];
+}
+
+function inboundChains(closed: readonly ListedAddress[]): Chain[] {
+  const onPort = (each: ListedAddress, rule: string) =>
+    `oif @${portsOf(each)} ${rule} comment "${each.holder}"`;
+  return [
+    regularChain("unlisted_destination", [
+      ...essentialRules("inbound"),
+      ...dropRules("oif", "daddr"),
+    ]),
+    regularChain("to_group", [
+      'meta protocol != ip meta protocol != ip6 accept comment "not IP"',
+      `oif @${SHARED_PORTS} accept comment "shared port"`,
+      ...essentialRules("inbound"),
+      // br_netfilter may be off for a family in which the guest has no address, so those are dropped here.
+      ...closed.map((each) =>
+        onPort(each, `meta protocol ${familyOf(each.address)} meta mark set ${each.mark} accept`),
+      ),
+      ...closed.map((each) => onPort(each, "counter drop")),
+    ]),
+    regularChain("to_port", [
+      ...boundRules("daddr"),
+      `${GROUP_FRAME} goto to_group comment "group"`,
+      ...stationRules(RECEIVER, closed, "unlisted_destination"),
+    ]),
+    // After br_netfilter (-1), so that other programs' forward rules never see the mark.
+    baseChain("forward", 200, [`oif @${IDENTIFIED_PORTS} goto to_port comment "guest port"`]),
+    // Routed packets pass this hook too, but none of them has a link-local source.
+    baseChain("output", 200, [
+      'ip6 saddr fe80::/10 accept comment "the host itself"',
+      `${RECEIVER} @stations goto to_port comment "guest"`,
+    ]),
+  ];
+}
+
+function boundRules(field: "saddr" | "daddr"): string[] {
+  return FAMILIES.map(
+    (family) => `${family} ${field} @${BOUND_SETS[family]} accept comment "bound address"`,
+  );
+}
+
+function stationRules(station: string, closed: readonly ListedAddress[], target: string): string[] {
+  return [
+    `${station} != @stations accept comment "no guest"`,
+    ...closed.map(
+      (each) => `${station} @${stationsOf(each)} goto ${target} comment "${each.holder}"`,
+    ),
+  ];
+}
+
+/** Other IPv4 addresses pass: they belong to the machines for which a guest routes. */
+function dropRules(port: "iif" | "oif", field: "saddr" | "daddr"): string[] {
+  return [
+    "meta protocol ip6",
+    ...[...UNASSIGNED_IPV4, "224.0.0.0/3"].map((each) => `ip ${field} ${each}`),
+    `${port} . ip ${field} @aliases`,
+  ].map((match) => `${match} counter drop comment "unlisted address"`);
+}
+
+function essentialRules(direction: Direction): string[] {
+  return BRIDGE_ESSENTIAL[direction].map(({ match, why }) => `${match} accept comment "${why}"`);
+}
+
+function learnedSet(name: string, key: string, size: number, timeout?: string): DynamicSet {
+  const flags = timeout === undefined ? "dynamic" : `dynamic, timeout; timeout ${timeout}`;
+  return { name, declaration: `set ${name} { typeof ${key}; size ${size}; flags ${flags}; }` };
+}
+
+function baseChain(name: string, priority: number, rules: readonly string[]): Chain {
+  return { name, hook: `type filter hook ${name} priority ${priority}; policy accept;`, rules };
+}

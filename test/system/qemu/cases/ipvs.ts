@@ -13,6 +13,7 @@ import {
 } from "../../../support/kernel/guest-lab.ts";
 import { allowingOnly, loadNode, recordedPorts } from "../../../support/kernel/node-tables.ts";
 import { EVERYBODY } from "../../../support/kernel/ordered-policies.ts";
+import { quarantined } from "../../../support/kernel/quarantine-policies.ts";
 
 /** The addresses of the Service for each backend. */
 const SERVICES = {
@@ -148,6 +149,11 @@ export function ipvsCases(machines: () => Machines): void {
     await load(node, OPEN);
     const passing = [...TO_NODE_PORT, call("routed1", "node"), call("node", "far")];
     await expectCalls(lab, passing, [call("bridged1", "node"), ...TO_LISTENER]);
+  });
+
+  it("forwards only an allowed caller's calls while the node is quarantined", async () => {
+    await load(quarantined(allowingOnly(), "node", "far"), OPEN);
+    await expectCalls(lab, [call("far", "routed2"), ...FROM_NODE], [...FROM_PODS, ...TO_NODE]);
   });
 
   it("decides each call by the policies of its real ends", async () => {

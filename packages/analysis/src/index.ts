@@ -37,7 +37,7 @@ export {
 } from "./connections/route-moves.ts";
 export { type SetName, SetNames } from "./connections/set-names.ts";
 export { groupWorkloads, type WorkloadGroup } from "./connections/workload-groups.ts";
-export type { TrafficQuery } from "./explain/connection-paths.ts";
+export type { ConnectionQuery, TrafficQuery } from "./explain/connection-paths.ts";
 export {
   ExplainError,
   type ExplainOptions,
@@ -54,8 +54,9 @@ export {
 } from "./explain/explanation.ts";
 export { closedText, formerHoldersText } from "./explain/reasons.ts";
 export { overlaps } from "./fleet/agent-report.ts";
-export { type ConnectionVerdict, connectionVerdict } from "./fleet/connection-verdict.ts";
+export { connectionVerdict } from "./fleet/connection-verdict.ts";
 export {
+  canIsolate,
   detailOf,
   hasNeverEnforced,
   hostOf,
@@ -69,6 +70,9 @@ export {
   FleetModel,
   unknownPortsText,
 } from "./fleet/fleet-model.ts";
+export { type GuestCaveats, guestCaveatLines, guestCaveats } from "./fleet/guest-caveats.ts";
+export { translate } from "./fleet/translation.ts";
+export type { ConnectionVerdict } from "./fleet/verdict.ts";
 export { checkFlows, checkFlowsSync, type FlowCheck } from "./flows/check-flows.ts";
 export {
   encodeBrokenFlow,

@@ -3,6 +3,8 @@ import {
   connectionChanges,
   FleetModel,
   FleetTooLargeError,
+  type GuestCaveats,
+  guestCaveats,
   type RouteMove,
   routeMoves,
   SetNames,
@@ -35,6 +37,8 @@ export interface ConnectionEffect extends ConnectionChanges {
   readonly alwaysSend?: readonly AlwaysAcceptPort[];
   /** Guests within `closes`, which their own hosts still reach; absent if there are none. */
   readonly guests?: readonly string[];
+  /** Guests on which the change does not have the listed effect; absent if there are none. */
+  readonly guestCaveats?: GuestCaveats;
 }
 
 /**
@@ -66,13 +70,39 @@ export function computeConnectionEffect(
   if (model === undefined) return effect;
   const closed = new Set(effect.closes.flatMap(({ called }) => called));
   const guests = [...closed].filter((id) => model.hosts.has(id)).sort();
+  const caveats = caveatsOf(after, model, effect);
   return {
     ...effect,
+    ...(caveats && { guestCaveats: caveats }),
     ...(guests.length > 0 && { guests }),
     // A NetworkPolicy closes a connection to a host at the pod, whatever the host accepts.
     alwaysAccept: edited === undefined ? unaffectedPorts(model.alwaysAccept, effect) : [],
     ...(effect.outbound && { alwaysSend: unaffectedSendPorts(model.alwaysSend, effect) }),
   };
+}
+
+/** A masqueraded guest also gains and loses whatever its host does as a source. */
+function caveatsOf(
+  after: Configuration,
+  model: FleetModel,
+  { opens, closes, outbound }: ConnectionChanges,
+): GuestCaveats | undefined {
+  if (model.hosts.size === 0) return undefined;
+  const changes = [...opens, ...closes];
+  const addresses = new Set(
+    changes.flatMap(({ connections }) => connections.flatMap(({ callers }) => callers.addresses)),
+  );
+  const callers = new Set([...addresses].flatMap((each) => model.find(each).map(({ id }) => id)));
+  const hidden = [...model.hosts].filter(
+    ([id, host]) => callers.has(host) && model.isMasqueraded(id),
+  );
+  const leaving = [...(outbound?.opens ?? []), ...(outbound?.closes ?? [])];
+  return guestCaveats(
+    after,
+    model,
+    [...callers, ...hidden.map(([id]) => id), ...leaving.flatMap((change) => change.callers)],
+    changes.flatMap(({ called }) => called),
+  );
 }
 
 /**

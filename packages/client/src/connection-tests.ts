@@ -40,7 +40,7 @@ export async function runTests(
 /** The outcome of tests that take always-accept ports into account. */
 export interface HostTestResult {
   readonly failed: readonly FindingLine[];
-  /** Failures that only always-accept ports cause, as the warnings that a commit would get. */
+  /** Failures that only agents' reports cause, as the warnings that a commit would get. */
   readonly warnings: readonly FindingLine[];
   /** Ids of workloads whose always-accept ports are unknown. */
   readonly unknown: readonly string[];
@@ -67,8 +67,8 @@ export async function runHostTests(
 }
 
 /**
- * Warns of tests that an accepted change's tree fails only because of always-accept ports. Agents report
- * these ports themselves, so a compromised host could block every commit if they were errors.
+ * Warns of tests that an accepted change's tree fails only because of always-accept ports or guests' gaps.
+ * Agents report these themselves, so a compromised host could block every commit if they were errors.
  */
 export async function commitWarnings(operator: Operator, change: Change): Promise<Finding[]> {
   const folder = `${folderOf("ConnectionTests")}/`;
@@ -101,7 +101,7 @@ function modelWarnings(tree: ParsedTree, model: FleetModel | undefined): Finding
 
 /**
  * Runs the connection tests of the tree after a change. A test that already failed before it, or
- * that fails only because of an always-accept port, is reported as a warning.
+ * that fails only because of what an agent reports, is reported as a warning.
  */
 export function testChange(
   { before, tree, workloads, model }: BeforeAfter,

@@ -123,12 +123,20 @@ export { apiFailure, type CallOptions, type Operator, unwrapResponse } from "./o
 export { isoTime, pendingCommitJson, pendingCommitText } from "./pending-commit.ts";
 export { type PolicyReading, readPolicy } from "./policy.ts";
 export { READ_ONLY_STREAMS, READ_ONLY_VERBS } from "./read-only-verbs.ts";
+export { readVerdict } from "./read-verdict.ts";
 export { listWorkloads, type Registry } from "./registry.ts";
 export { type RouteView, rankText, routeView } from "./route-view.ts";
 export { authoredRuleName, isClosingRule, ruleNames, withRuleNames } from "./rule-names.ts";
 export { sanitizeControlCharacters } from "./sanitize.ts";
 export { environmentFor, listServices } from "./services.ts";
-export { countStates, listStatus, modeName, stateName, tryListStatus } from "./status.ts";
+export {
+  countStates,
+  listStatus,
+  modeName,
+  NOT_SYNCED,
+  stateName,
+  tryListStatus,
+} from "./status.ts";
 export { clockText, timeText } from "./time.ts";
 export {
   effectiveFile,

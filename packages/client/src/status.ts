@@ -7,6 +7,16 @@ const PAGES_LIMIT = 10_000;
 /** The gateway's maximum page size. Large pages are cheaper, since each one scans all workloads. */
 const PAGE = 1_000;
 
+/** Every state except SYNCED, which is the state of nearly all agents. */
+export const NOT_SYNCED: readonly AgentState[] = [
+  AgentState.PENDING,
+  AgentState.DEGRADED,
+  AgentState.HELD,
+  AgentState.OFFLINE,
+  AgentState.UNKNOWN,
+  AgentState.REMOVED,
+];
+
 /** Fetches delivery statuses, filtered by workload ids and states. An empty filter matches all. */
 export async function listStatus(
   operator: Operator,
@@ -65,9 +75,10 @@ export function modeName(mode: EnforcementMode): string {
 export async function tryListStatus(
   operator: Operator,
   ids: readonly string[] = [],
+  states: readonly AgentState[] = [],
 ): Promise<WorkloadStatus[] | undefined> {
   try {
-    return await listStatus(operator, ids);
+    return await listStatus(operator, ids, states);
   } catch (error) {
     if (error instanceof OperatorError && error.code !== "interrupted") return undefined;
     throw error;

@@ -9,12 +9,8 @@ import { type Grant, intersectGrants } from "../connections/grants.ts";
 import type { RuleSide } from "../connections/rule-side.ts";
 import { Senders } from "../connections/senders.ts";
 import { type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
-import {
-  type Destination,
-  type ExpiredSource,
-  isAddressParty,
-  TestParties,
-} from "./test-parties.ts";
+import { type GuestCase, GuestCases, type GuestCause } from "./guest-cases.ts";
+import { type Destination, isAddressParty, type SourceGroup, TestParties } from "./test-parties.ts";
 import { type Check, type Violation, violations } from "./violations.ts";
 
 /** One failed assertion of a connection test. */
@@ -39,6 +35,8 @@ export interface FailedTest {
     /** For ICMP, an `icmpPort`. */
     readonly port: number;
   };
+  /** Present if the assertion fails only because of what happens to a guest's packets. */
+  readonly cause?: GuestCause;
   /** False if the assertion also failed before the change. */
   readonly isNew: boolean;
 }
@@ -48,11 +46,10 @@ interface ClassifiedViolation extends Violation {
 }
 
 /** A test's sources and the rules that they meet, on one side of a change. */
-interface TestSide {
+interface TestSide extends Partial<Pick<GuestCase, "concerns" | "causeOf">> {
   readonly rules: RuleSide;
   readonly callers: BitSet;
-  /** Present if `callers` stands only for these addresses in it. */
-  readonly expired?: ExpiredSource;
+  readonly group?: SourceGroup | undefined;
 }
 
 type Failure = Omit<FailedTest, "document" | "test">;
@@ -62,7 +59,7 @@ type Failure = Omit<FailedTest, "document" | "test">;
  * as if every workload were enforced. With `before`, `isNew` marks the failures that the change
  * causes. The model's always-accept ports count as allowed inbound, and its always-send ports as
  * allowed outbound where a test expects a denial. A guest accepts everything from its host, and a
- * host-network pod counts as its node.
+ * host-network pod counts as its node. An assertion must also hold for the `GuestCases`.
  */
 export function failedTests(
   configuration: Configuration,
@@ -83,6 +80,7 @@ export function failedTests(
 class TestEvaluator {
   readonly #fleet: ComparedFleet;
   readonly #parties: TestParties;
+  readonly #guests: GuestCases;
   /** The rules before the change, if there is one. */
   readonly #before: RuleSide | undefined;
   /** The tests that existed before the change, as JSON. */
@@ -121,6 +119,7 @@ class TestEvaluator {
       protocols: [...new Set(ranges.flat().map(({ protocol }) => protocol))],
     });
     this.#parties = new TestParties(this.#fleet, workloads, model);
+    this.#guests = new GuestCases(configuration, workloads, model, this.#fleet, this.#parties);
     this.#before = before && this.#fleet.before;
     this.#known = new Set(before && testsOf(before).map((test) => JSON.stringify(test)));
     this.#alwaysSend = this.#fleet.hasOutbound ? this.#parties.sendGrants() : [];
@@ -153,19 +152,30 @@ class TestEvaluator {
       isAddressParty(test.to) || profiles.has(profile) ? then : undefined;
     const sourcesBefore = new Set(then && parties.profiles(then.rules, test.from));
     const expiredRuns = parties.expiredSources(after, test.from).map((expired) => {
-      const side = { rules: after, callers: expired.callers, expired };
+      const side = { rules: after, callers: expired.callers, group: expired };
       const earlier = (destination: Destination) => {
         const rules = sideBefore(destination)?.rules;
         return rules && sourcesBefore.has(expired.profile) ? { ...side, rules } : undefined;
       };
       return (check: Check) => this.#run(check, destinationsOf(side), side, earlier);
     });
+    const guestFailures = (check: Check) =>
+      this.#guests.of(test, destinations, check.mustPass).flatMap((each) => {
+        const side = { ...each, rules: after, callers: each.group?.callers ?? now.callers };
+        return this.#run(
+          check,
+          each.destinations,
+          side,
+          () => then && { ...side, rules: then.rules },
+        );
+      });
     return this.#checksOf(test).flatMap((check) => {
       const failures = [
         ...this.#run(check, destinations, now, sideBefore),
         // An expired host needs no access, but it can still send.
         ...(check.mustPass ? [] : expiredRuns.flatMap((run) => run(check))),
       ];
+      if (failures.length === 0) failures.push(...guestFailures(check));
       return failures.find(({ isNew }) => isNew) ?? failures.slice(0, 1);
     });
   }
@@ -180,6 +190,9 @@ class TestEvaluator {
     const ids = new Set<string>();
     const outside: number[] = [];
     let worst: ClassifiedViolation | undefined;
+    let sample: WorkloadSpec | undefined;
+    const concerns = (each: Violation, called: WorkloadSpec) =>
+      (now.concerns?.(each.callers, called) ?? true) && !this.#isSelf(now, each, called);
     for (const destination of destinations) {
       const violating = this.#violations(now, destination, check);
       if (violating.length === 0) continue;
@@ -187,13 +200,16 @@ class TestEvaluator {
       const ranked = newFirst(violating, then ? this.#violations(then, destination, check) : []);
       const { profile, workloads, endpoint } = destination;
       const others = workloads.filter((workload) =>
-        ranked.some((each) => !this.#isSelf(now, each, workload)),
+        ranked.some((each) => concerns(each, workload)),
       );
       const found = ranked.find(
-        (each) => profile === undefined || others.some((other) => !this.#isSelf(now, each, other)),
+        (each) => profile === undefined || others.some((other) => concerns(each, other)),
       );
       if (found === undefined) continue;
-      if (worst === undefined || (found.isNew && !worst.isNew)) worst = found;
+      if (worst === undefined || (found.isNew && !worst.isNew)) {
+        worst = found;
+        sample = others.find((other) => concerns(found, other));
+      }
       for (const { id } of others) ids.add(id);
       if (profile === undefined && endpoint !== undefined) outside.push(endpoint.member);
     }
@@ -205,26 +221,33 @@ class TestEvaluator {
       protocol,
       port,
     };
-    if (outside.length === 0) return [{ path: check.path, connection, isNew }];
+    const cause = now.causeOf?.(worst.callers, sample);
+    const failure = { path: check.path, connection, ...(cause && { cause }), isNew };
+    if (outside.length === 0) return [failure];
     const { prefixes } = classes.callers(bitSet(outside, classes.size));
-    return [{ path: check.path, connection: { ...connection, destinations: prefixes }, isNew }];
+    return [{ ...failure, connection: { ...connection, destinations: prefixes } }];
   }
 
   #violations(
-    { rules, callers, expired }: TestSide,
+    { rules, callers: all, group }: TestSide,
     destination: Destination,
     check: Check,
   ): Violation[] {
-    const { profile, endpoint, open, fromHost } = destination;
+    const { profile, endpoint, open, fromHost, forwarded, ignored } = destination;
+    const callers = ignored === undefined ? all : all & ~ignored;
     const { classes, everything, hasOutbound } = this.#fleet;
     const byRules = profile === undefined ? everything : rules.into(profile);
-    const accepted = open.length === 0 ? byRules : [...byRules, ...open];
+    const atEnd = open.length === 0 ? byRules : [...byRules, ...open];
+    const accepted =
+      forwarded === undefined
+        ? atEnd
+        : atEnd.map((grant) => ({ ...grant, peers: grant.peers & forwarded }));
     if (endpoint === undefined) {
       return [...violations(classes, callers, [...accepted, ...fromHost], check)];
     }
-    const sent = hasOutbound ? this.#restrict(rules, accepted, endpoint.member, expired) : accepted;
+    const sent = hasOutbound ? this.#restrict(rules, accepted, endpoint.member, group) : accepted;
     // One class can mix workloads with and without the exemption, so it never proves `allowed`.
-    const exempt = check.mustPass ? [] : intersectGrants(accepted, this.#alwaysSend);
+    const exempt = check.mustPass || group ? [] : intersectGrants(accepted, this.#alwaysSend);
     return [
       ...violations(classes, callers & endpoint.callers, [...sent, ...exempt, ...fromHost], check),
     ];
@@ -235,19 +258,20 @@ class TestEvaluator {
     rules: RuleSide,
     accepted: readonly Grant[],
     member: number,
-    expired: ExpiredSource | undefined,
+    group: SourceGroup | undefined,
   ): readonly Grant[] {
-    if (expired === undefined) return this.#sendersOf(rules).restrict(accepted, member);
+    if (group === undefined) return this.#sendersOf(rules).restrict(accepted, member);
+    if (group.profile === undefined) return accepted;
     const sent = rules
-      .grants(expired.profile, RuleDirection.OUTBOUND)
+      .grants(group.profile, RuleDirection.OUTBOUND)
       .filter(({ peers }) => memberTest(peers)(member))
-      .map((grant) => ({ ...grant, peers: expired.callers }));
+      .map((grant) => ({ ...grant, peers: group.callers }));
     return intersectGrants(accepted, sent);
   }
 
-  #callersOf({ expired }: TestSide, { callers }: Violation): Callers {
-    if (expired === undefined) return this.#fleet.classes.callers(callers);
-    return { prefixes: [], whole: false, addresses: expired.addresses };
+  #callersOf({ group }: TestSide, { callers }: Violation): Callers {
+    if (group?.addresses === undefined) return this.#fleet.classes.callers(callers);
+    return { prefixes: [], whole: false, addresses: group.addresses };
   }
 
   #sendersOf(rules: RuleSide): Senders {

@@ -8,9 +8,13 @@ import type {
 } from "@ringwall/policy";
 import { type AssembledConfiguration, containsTraffic, locateFindings } from "@ringwall/policy";
 import { icmpTypesOfPorts, Protocol, protocolHasPorts, protocolName } from "@ringwall/wire";
-import type { Callers } from "../connections/address-classes.ts";
+import { type Callers, hostRoute } from "../connections/address-classes.ts";
 import { ExplainError, explainConnection } from "../explain/explain-connection.ts";
+import { ruleLabel } from "../explain/explanation.ts";
 import { type ExemptPorts, type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
+import { cutOffText } from "../fleet/quarantine-effects.ts";
+import { askRules } from "../fleet/question.ts";
+import { masqueradeText } from "../fleet/source-nat.ts";
 import { type FailedTest, failedTests } from "./failed-tests.ts";
 import { isAddressParty } from "./test-parties.ts";
 
@@ -33,6 +37,7 @@ export function testFindings(
   const findings = failures.map((failed, at): Finding => {
     const path = `connectionTests[${failed.document}].tests[${failed.test}].${failed.path}`;
     const why =
+      guestReason(configuration, model, failed) ??
       exemptionReason(model, failed) ??
       (at < MAX_EXPLAINED ? reasonOf(configuration, enforced, failed, model.alwaysSend) : "");
     const message = `${describeFailure(configuration, workloads, failed)}${why}`;
@@ -44,7 +49,7 @@ export function testFindings(
 function describeFailure(
   configuration: Configuration,
   workloads: readonly WorkloadSpec[],
-  { document, test, path, connection }: FailedTest,
+  { document, test, path, connection, cause }: FailedTest,
 ): string {
   const spec = configuration.connectionTests?.[document]?.tests[test];
   if (connection === undefined) {
@@ -57,13 +62,14 @@ function describeFailure(
   const names = new Map(
     workloads.flatMap(({ id, addresses }) => addresses.map((each) => [each, id] as const)),
   );
-  const from = [
+  const from = cause?.sources ?? [
     ...callers.addresses.map((each) => names.get(each) ?? each),
     ...callers.prefixes.map(({ prefix }) => prefix),
   ];
   const to = [...destinations.map(({ prefix }) => prefix), ...called];
   const target = targetText(protocol, port, assertionOf(spec, path));
-  const verb = path.startsWith("allowed[") ? "does not pass" : "passes";
+  const passes = cause?.kind === "not-filtered" ? "may pass" : "passes";
+  const verb = path.startsWith("allowed[") ? "does not pass" : passes;
   return `${target} ${verb} from ${summarizeNames(from)} to ${summarizeNames(to)}`;
 }
 
@@ -77,6 +83,29 @@ function targetText(protocol: Protocol, port: number, assertion: string): string
   if (protocol === Protocol.ANY) return "a protocol that no rule names";
   if (protocol === Protocol.ICMP && assertion.includes("/")) return assertion.trim();
   return protocolHasPorts(protocol) ? `${port}/${protocolName(protocol)}` : protocolName(protocol);
+}
+
+/** Says what happens to the packets of the first guest, if that is why a test fails. */
+function guestReason(
+  configuration: Configuration,
+  fleet: FleetModel,
+  { connection, cause, path }: FailedTest,
+): string | undefined {
+  if (connection === undefined || cause === undefined) return undefined;
+  const { callers, called, protocol, port } = connection;
+  const [to = ""] = called;
+  const guest = cause.sources?.[0] ?? to;
+  const host = fleet.hosts.get(guest) ?? "";
+  if (cause.kind === "not-filtered") return `: ${fleet.guests.get(guest)?.problem?.message}`;
+  if (cause.kind === "host-quarantined") return `: ${cutOffText(host, guest)}`;
+  const why = `: ${masqueradeText(host, guest, to)}`;
+  if (path.startsWith("allowed[")) return why;
+  const addresses = callers.addresses
+    .filter((each) => fleet.find(each).some(({ id }) => id === host))
+    .flatMap((each) => hostRoute(each) ?? []);
+  const query = { from: guest, to, protocol, port, source: { addresses } };
+  const [rule] = askRules({ configuration, fleet, ...query }).rules;
+  return rule === undefined ? why : `${why}, which ${ruleLabel(rule)} lets in`;
 }
 
 /** Names the cause if the first destination accepts the connection whatever its rules say. */

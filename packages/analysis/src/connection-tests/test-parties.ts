@@ -20,13 +20,24 @@ export interface Destination {
   readonly open: readonly Grant[];
   /** For guests, all traffic from their host. The rules of neither end apply to it. */
   readonly fromHost: readonly Grant[];
+  /** If a quarantined host is on the way, the only sources for which it forwards. */
+  readonly forwarded?: BitSet;
+  /** Sources that are not tested. */
+  readonly ignored?: BitSet;
+}
+
+/** Sources whose outbound rules are not those of the workloads in their address classes. */
+export interface SourceGroup {
+  /** The profile whose outbound rules apply. Undefined if none do. */
+  readonly profile: number | undefined;
+  readonly callers: BitSet;
+  /** Present if `callers` stands only for these addresses in it. */
+  readonly addresses?: readonly string[];
 }
 
 /** Last addresses of expired workloads that have the same labels and address class. */
-export interface ExpiredSource {
+interface ExpiredSource extends SourceGroup {
   readonly profile: number;
-  readonly callers: BitSet;
-  readonly addresses: readonly string[];
 }
 
 /** The sources and destinations that tests can name in one fleet. */
@@ -60,7 +71,7 @@ export class TestParties {
     if (cidr !== undefined) return peers.inPrefix(cidr);
     // A selector's peers lack the nodes that stand for its host-network pods.
     const isNamed = workload !== undefined;
-    return this.#members(side, party)
+    return this.members(side, party)
       .filter((at) => isNamed || this.#owners[at] !== at)
       .flatMap((at) => this.#workloads[this.#owners[at] ?? at] ?? [])
       .flatMap(routesOf)
@@ -100,7 +111,7 @@ export class TestParties {
    */
   destinations(side: RuleSide, to: PartySpec, byAddress: boolean): Destination[] {
     if (isAddressParty(to)) return this.#atAddresses(this.addresses(side, to));
-    const owners = new Set(this.#members(side, to).map((at) => this.#owners[at] ?? at));
+    const owners = new Set(this.members(side, to).map((at) => this.#owners[at] ?? at));
     const byProfile = groupBy(owners, (at) => this.#fleet.profileOf[at] ?? 0);
     return [...byProfile].flatMap(([profile, positions]) => {
       if (!byAddress) return this.#split(profile, positions, undefined);
@@ -129,7 +140,7 @@ export class TestParties {
   }
 
   /** Returns the indexes of the workloads that a selector or an id matches. */
-  #members(side: RuleSide, party: PartySpec): readonly number[] {
+  members(side: RuleSide, party: PartySpec): readonly number[] {
     const named = this.#positions.get(party.workload ?? "");
     if (named !== undefined) return [named];
     return this.profiles(side, party).flatMap((profile) => this.#byProfile.get(profile) ?? []);

@@ -30,6 +30,9 @@ export interface ExplainOptions {
   readonly icmpTypes?: IcmpTypes | undefined;
   /** Ends that let this traffic through whatever their rules say, as if they were not enforced. */
   readonly unfiltered?: readonly ("source" | "destination")[];
+  /** Replace the addresses by which the other end sees a workload. Its own rules stay. */
+  readonly source?: Partial<Omit<ResolvedEnd, "holders">> | undefined;
+  readonly destination?: Partial<Omit<ResolvedEnd, "holders">> | undefined;
 }
 
 interface Question {
@@ -63,11 +66,11 @@ export function explainConnection(
   to: string,
   port: number,
   protocol: Protocol,
-  { icmpTypes, unfiltered = [] }: ExplainOptions = {},
+  { icmpTypes, unfiltered = [], ...seen }: ExplainOptions = {},
 ): ConnectionExplanation {
   const everyone = effectiveWorkloads(configuration, withPeerAddresses(configuration, workloads));
-  const destination = resolveDestination(everyone, to);
-  const source = sourceFor(resolveSource(everyone, from), destination);
+  const destination = { ...resolveDestination(everyone, to), ...seen.destination };
+  const source = sourceFor({ ...resolveSource(everyone, from), ...seen.source }, destination);
   const traffic = { protocol, port, icmpTypes };
   const question = { configuration, everyone, source, destination, traffic, unfiltered };
   const senders = hasOutboundRules(configuration) ? source.holders : source.holders.slice(0, 1);

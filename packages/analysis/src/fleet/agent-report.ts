@@ -2,16 +2,16 @@
 import { ALL_PORTS, formatTargets, type PortRange } from "@ringwall/policy";
 import { decodeReason, icmpPorts, Protocol, protocolHasPorts, StatusReason } from "@ringwall/wire";
 import type { TrafficQuery } from "../explain/connection-paths.ts";
-import { hasNeverEnforced, isEnforcementUnknown, notEnforcedReason } from "./enforcement.ts";
-import { type FleetModel, unknownPortsText } from "./fleet-model.ts";
+import { hasNeverEnforced, isEnforcementUnknown } from "./enforcement.ts";
+import { unknownPortsText } from "./fleet-model.ts";
+import { bypassAt, type End, type Question } from "./question.ts";
+import type { Exemption, Gap, GapKind } from "./verdict.ts";
 
-export type End = "source" | "destination";
-
-/** The reason why one end lets a connection through whatever its rules say. */
-export interface Exemption {
-  readonly by: "always-accept" | "always-send" | "no-agent";
-  readonly why: string;
-}
+/** The destination ports of the DHCP and DHCPv6 messages that a client sends and receives. */
+const DHCP_PORTS: Readonly<Record<End, readonly number[]>> = {
+  source: [67, 547],
+  destination: [68, 546],
+};
 
 export interface AgentReport {
   readonly end: End;
@@ -19,31 +19,29 @@ export interface AgentReport {
   /** True if the end may not apply its current rules. */
   readonly isInDoubt?: boolean;
   /** These matter only if the rules deny the connection. */
-  readonly caveats: readonly string[];
+  readonly gaps: readonly Gap[];
 }
 
 /** Reports how the agent that enforces the workload `id` treats some traffic. */
-export function agentReport(
-  fleet: FleetModel,
-  end: End,
-  id: string,
-  traffic: TrafficQuery,
-): AgentReport {
+export function agentReport(question: Question, end: End, id: string): AgentReport {
+  const { fleet } = question;
   const [record, status] = [fleet.records.get(id), fleet.statuses.get(id)];
   const exempt = (by: Exemption["by"], why: string) => ({
     end,
     exemption: { by, why },
-    caveats: [],
+    gaps: [],
   });
-  if (hasNeverEnforced(record, status)) {
-    const reason = notEnforcedReason(status);
-    return exempt(
-      "no-agent",
-      reason ? `${id}: ${reason}` : `no agent has ever installed a policy on ${id}`,
-    );
-  }
+  const gap = (kind: GapKind, message: string): Gap => ({ kind, workload: id, message });
+  const bypass = bypassAt(question, end, id);
+  // The host cannot tell whether the packets really skip the rules, so this is a gap too.
+  if (bypass !== undefined) return { ...exempt("no-agent", bypass.message), gaps: [bypass] };
+  const { problem, hasOtherAddresses } = fleet.guests.get(id) ?? {};
+  const isByName = id === (end === "source" ? question.from : question.to);
+  if (problem && hasOtherAddresses && isByName) return { end, isInDoubt: true, gaps: [problem] };
+  if (problem === undefined && hasNeverEnforced(record, status))
+    return exempt("no-agent", `no agent has ever installed a policy on ${id}`);
   const ports = (end === "source" ? fleet.alwaysSend : fleet.alwaysAccept).get(id);
-  const open = exemptPart(ports, traffic);
+  const open = exemptPart(ports, question);
   if (open !== undefined) {
     return end === "source"
       ? exempt("always-send", `${open} is always let out: it is an always-send port of ${id}`)
@@ -54,24 +52,30 @@ export function agentReport(
   }
   if (isEnforcementUnknown(record, status)) {
     const caveat = `${record?.host}, the host of ${id}, is offline, so this may still pass`;
-    return { end, isInDoubt: true, caveats: [caveat] };
+    return { end, isInDoubt: true, gaps: [gap("host-offline", caveat)] };
   }
   const isInDoubt = decodeReason(status).reason === StatusReason.AGENT_TOO_OLD;
-  if (fleet.hosts.has(id)) return { end, isInDoubt, caveats: [] };
-  const caveats: string[] = [];
+  const gaps: Gap[] = [];
+  const add = (kind: GapKind, message: string) => gaps.push(gap(kind, message));
   if (isInDoubt) {
-    caveats.push(`the agent of ${id} is too old for these rules, so this may still pass`);
+    add("agent-too-old", `the agent of ${id} is too old for these rules, so this may still pass`);
   } else if (status?.facts.backend === "file") {
-    caveats.push(`the agent of ${id} only writes its rules to a file (--backend file)`);
+    add("file-backend", `the agent of ${id} only writes its rules to a file (--backend file)`);
   }
+  if (question.protocol === Protocol.UDP && DHCP_PORTS[end].includes(question.port))
+    add("dhcp", `the DHCP messages that keep the lease of ${id} pass whatever its rules say`);
+  if (fleet.hosts.has(id)) return { end, isInDoubt, gaps };
   if (end === "destination") {
-    if (ports === undefined) caveats.unshift(unknownPortsText([id]));
+    if (ports === undefined) gaps.unshift(gap("ports-unknown", unknownPortsText([id])));
   } else if (ports === undefined) {
-    caveats.push(`${id} has not reported always-send ports: its agent is offline or too old`);
-  } else if (exemptPart(fleet.agentSends.get(id), traffic) !== undefined) {
-    caveats.push(`processes of the agent's user on ${id} can always send to this port`);
+    add(
+      "ports-unknown",
+      `${id} has not reported always-send ports: its agent is offline or too old`,
+    );
+  } else if (exemptPart(fleet.agentSends.get(id), question) !== undefined) {
+    add("agent-traffic", `processes of the agent's user on ${id} can always send to this port`);
   }
-  return { end, isInDoubt, caveats };
+  return { end, isInDoubt, gaps };
 }
 
 /** True if one of the ranges has some traffic in common with `range`. */

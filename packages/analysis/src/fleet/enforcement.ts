@@ -52,6 +52,15 @@ export function isEnforcementUnknown(
   return hostOf(record) !== "" && (status?.state ?? AgentState.OFFLINE) === AgentState.OFFLINE;
 }
 
+/**
+ * True if a host's agent cuts open connections and forwarding under a quarantine. Undefined without
+ * a session, because the agent has then reported no facts.
+ */
+export function canIsolate(status: WorkloadStatus | undefined): boolean | undefined {
+  if (status?.facts.quarantine === "isolates") return true;
+  return (status?.session ?? 0n) > 0n ? false : undefined;
+}
+
 function absentDetail(record: WorkloadRecord | undefined): string {
   const node = record?.node ?? "";
   if (hostOf(record) !== "") return `its host ${hostOf(record)} is not connected`;

@@ -6,8 +6,9 @@ import {
   workloadSpec,
 } from "@ringwall/policy";
 import { parseProtocolPorts, type WorkloadRecord, type WorkloadStatus } from "@ringwall/wire";
-import { hostRoute, lastRoutesOf } from "../connections/address-classes.ts";
+import { bareAddress, hostRoute, isV6, lastRoutesOf } from "../connections/address-classes.ts";
 import { sharedNodeOf } from "./enforcement.ts";
+import { type GuestReport, guestReport } from "./guest-report.ts";
 
 /** The key under which an agent reports its `--always-accept` ports, as `tcp/22,vrrp`. */
 export const ALWAYS_ACCEPT_FACT = "always_accept";
@@ -31,6 +32,8 @@ export class FleetModel {
   readonly unknown: readonly string[];
   /** The host of each guest, which always reaches it. */
   readonly hosts: ReadonlyMap<string, string>;
+  /** The guests that may not be filtered, or are masqueraded. */
+  readonly guests: ReadonlyMap<string, GuestReport>;
   /** The ClusterIPs of Kubernetes Services without a selector, with the name of each Service. */
   readonly selectorlessServices: Readonly<Record<string, string>>;
   #workloads: readonly WorkloadSpec[] | undefined;
@@ -45,6 +48,16 @@ export class FleetModel {
     this.statuses = new Map(Array.from(statuses, (status) => [status.workload, status]));
     this.selectorlessServices = selectorlessServices;
     this.hosts = new Map(records.flatMap(({ id, host }) => (host === "" ? [] : [[id, host]])));
+    this.guests = new Map(
+      records.flatMap((record) => {
+        const report = guestReport(
+          record,
+          this.statuses.get(record.id),
+          this.records.get(record.host),
+        );
+        return report === undefined ? [] : [[record.id, report]];
+      }),
+    );
     // A guest has no exempt ports, and a host-network pod has its node's.
     const others = records.filter(({ host }) => host === "");
     const reported = (fact: string): ExemptPorts =>
@@ -65,6 +78,26 @@ export class FleetModel {
   get workloads(): readonly WorkloadSpec[] {
     this.#workloads ??= Array.from(this.records.values(), workloadSpec);
     return this.#workloads;
+  }
+
+  /** True for a guest whose rules may not be in force, by its host's report. */
+  isUnfiltered(id: string): boolean {
+    return this.guests.get(id)?.problem !== undefined;
+  }
+
+  /** True for a guest that other hosts see by its host's address, in some IP version. */
+  isMasqueraded(id: string): boolean {
+    return (this.guests.get(id)?.masquerades.length ?? 0) > 0;
+  }
+
+  /** Returns the addresses of a host that source NAT can put in place of a guest's `routes`. */
+  outerRoutes(host: string, routes: readonly string[]): string[] {
+    if (routes.length === 0) return [];
+    return this.find(host).flatMap((spec) =>
+      lastRoutesOf(spec)
+        .filter((outer) => !spec.bridgeAddresses?.includes(bareAddress(outer)))
+        .filter((outer) => routes.some((route) => isV6(route) === isV6(outer))),
+    );
   }
 
   /** Returns the workload whose addresses and rules apply: `id`, or a host-network pod's node. */

@@ -21,13 +21,7 @@ import { dataplaneOf } from "../connections/route-moves.ts";
 import type { ConnectionQuery } from "../explain/connection-paths.ts";
 import { ExplainError } from "../explain/resolve-ends.ts";
 import type { FleetModel } from "./fleet-model.ts";
-
-/** A workload, address and port to which a connection may be sent. */
-export interface ServiceTarget {
-  readonly workload: string;
-  readonly address: string;
-  readonly port: number;
-}
+import type { ServiceTarget } from "./verdict.ts";
 
 interface Translation {
   readonly service: string;

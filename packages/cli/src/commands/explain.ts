@@ -1,21 +1,12 @@
-import {
-  type ConnectionVerdict,
-  connectionVerdict,
-  ExplainError,
-  FleetModel,
-  ruleLabel,
-  sharedNodeOf,
-} from "@ringwall/analysis";
+import { type ConnectionVerdict, ruleLabel } from "@ringwall/analysis";
 import {
   checkConnectionEnds,
   OperatorError,
   parseConnectionTarget,
-  readClusterIndex,
   readFleet,
-  tryListStatus,
+  readVerdict,
 } from "@ringwall/client";
-import { isAddress, isCidr, isClusterRuleset, type RulesetSpec } from "@ringwall/policy";
-import type { WorkloadStatus } from "@ringwall/wire";
+import { isClusterRuleset, type RulesetSpec } from "@ringwall/policy";
 import { Command, Option } from "commander";
 import { ExitStatus } from "../errors.ts";
 import { readWorkloadName } from "../input/workload-name.ts";
@@ -39,16 +30,17 @@ export function explainCommand(context: CommandContext): Command {
       "Shows whether a connection is allowed, and which end and which rule decided, or else the " +
         "closest rule and why it does not match. PASSES means that the rules deny the connection " +
         "but nothing blocks it: the end that denies it is not enforced, has no agent, or always " +
-        "accepts or sends the port; or the source is the host of the guest that it calls.",
+        "accepts or sends the port; the source is the host of the guest that it calls; " +
+        "or the source is a masqueraded guest whose host is allowed. A line that starts with " +
+        '"gap" says why real packets may differ from the verdict.',
     )
     .argument("<from>", "source workload id, pod's namespace/name or address", readWorkloadName)
     .argument("<to>", "destination workload, pod, address or prefix", readWorkloadName)
     .argument("<target>", "for example 5432/tcp, 53/udp, icmp, icmp/echo-request, gre, ip-89")
     .addOption(
-      new Option("--expect <verdict>", "exit with 1 if the verdict differs").choices([
-        "allowed",
-        "denied",
-      ]),
+      new Option("--expect <verdict>", "exit with 1 if the verdict differs or is in doubt").choices(
+        ["allowed", "denied"],
+      ),
     )
     .hook("preSubcommand", (explain) => {
       if (explain.opts().expect !== undefined)
@@ -78,24 +70,8 @@ async function explain(
   const fleet = await readFleet(operator);
   checkConnectionEnds(fleet, from, to);
   warnIfClusterHeld(session.out, fleet.configuration);
-  const index = isCidr(to) || isAddress(to) ? await readClusterIndex(operator) : undefined;
-  const verdictWith = (statuses: readonly WorkloadStatus[]) => {
-    const model = new FleetModel(fleet.registry.workloads, statuses, index?.selectorlessServices);
-    try {
-      return connectionVerdict(fleet.configuration, model, query);
-    } catch (error) {
-      if (!(error instanceof ExplainError)) throw error;
-      throw new OperatorError("usage", error.message);
-    }
-  };
-  // The rules show whose agents matter: an end may be given by address or have no outbound rules.
-  const { destination = to, outbound, endpoints = [] } = verdictWith([]);
-  const serving = endpoints.map(
-    ({ workload }) => sharedNodeOf(fleet.records.get(workload)) || workload,
-  );
-  const ids = [destination, outbound?.workload, ...serving].flatMap((id) => id ?? []);
-  const statuses = ids.length === 0 ? [] : await tryListStatus(operator, [...new Set(ids)]);
-  const explanation = verdictWith(statuses ?? []);
+  const explanation = await readVerdict(operator, fleet, query);
+
   const descriptions = descriptionsOf(fleet.configuration.rulesets, explanation);
   const document = {
     from,
@@ -105,7 +81,7 @@ async function explain(
     ...(descriptions.size > 0 && { descriptions }),
   };
   session.out.result(document, () => [
-    ...formatExplanation(session.out.paint, document),
+    ...formatExplanation(session.out.paint, document, session.out.columns),
     ...(descriptions.size === 0 ? [] : ["", ...descriptionLines([...descriptions])]),
   ]);
   return explanation;

@@ -1,4 +1,6 @@
 import {
+  guestCaveatLines,
+  guestCaveats,
   hasOutboundRules,
   type MatrixCell,
   Reachability,
@@ -59,7 +61,9 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
   const view = matrixView(reach, estate.configuration, toFilterInput(estate), query);
   const idsOf = ({ members }: MatrixSide) => members.flatMap((at) => workloads[at]?.id ?? []);
   const enforced = (side: MatrixSide) =>
-    side.members.filter((at) => reach.modes[at] === "enforced").length;
+    side.members.filter(
+      (at) => reach.modes[at] === "enforced" && !model.isUnfiltered(workloads[at]?.id ?? ""),
+    ).length;
   const alwaysOpen = (side: MatrixSide) => alwaysAcceptPorts(model.alwaysAccept, idsOf(side));
   const hasOutbound = hasOutboundRules(estate.configuration);
   const alwaysSent = (side: MatrixSide) =>
@@ -67,6 +71,7 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
   const called = new Set(view.columns.flatMap(idsOf));
   const unknown = model.unknown.filter((id) => called.has(id));
   const hosts = [...model.hosts].filter(([guest]) => called.has(guest));
+  const caveats = guestCaveats(estate.configuration, model, view.rows.flatMap(idsOf), [...called]);
   const document = {
     by: query.by,
     callers: view.rows.map((side) => ({
@@ -89,9 +94,11 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
     }),
     alwaysAcceptUnknown: unknown,
     ...(hosts.length > 0 && { hosts: Object.fromEntries(hosts) }),
+    ...(caveats && { guestCaveats: caveats }),
   };
   session.out.result(document, () => [
     ...formatMatrix(session, view, query.by, { enforced, alwaysOpen, alwaysSent, hasOutbound }),
+    ...guestCaveatLines(caveats).map((line) => session.out.paint.yellow(line)),
     ...(hosts.length === 0 ? [] : [session.out.paint.yellow(OWN_HOST_TEXT)]),
     ...(unknown.length === 0 ? [] : [session.out.paint.yellow(unknownPortsText(unknown))]),
   ]);

@@ -32,7 +32,8 @@ export function testCommand(context: CommandContext): Command {
     .description(
       "Runs a tree's ConnectionTests documents against the current workloads, as if all of " +
         "them were enforced, and names the rule behind each failure. Always-accept and " +
-        "always-send ports count as open.\nExits with 1 if a test fails. A test that matches no workload " +
+        "always-send ports count as open, and a test must also hold for guests that are not filtered, " +
+        "masqueraded or on a quarantined host.\nExits with 1 if a test fails. A test that matches no workload " +
         "fails.",
     )
     .option("--repo <path>", "declared repo to test (default: the live configuration)")

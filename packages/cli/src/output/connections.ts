@@ -1,13 +1,14 @@
-import type {
-  Callers,
-  ConnectionChange,
-  ConnectionSet,
-  OutboundChange,
-  PrefixPart,
-  RouteMove,
-  RouteShare,
-  SetName,
-  SetNames,
+import {
+  type Callers,
+  type ConnectionChange,
+  type ConnectionSet,
+  guestCaveatLines,
+  type OutboundChange,
+  type PrefixPart,
+  type RouteMove,
+  type RouteShare,
+  type SetName,
+  type SetNames,
 } from "@ringwall/analysis";
 import {
   type AlwaysAcceptPort,
@@ -51,6 +52,7 @@ export function connectionLines(
     alwaysAccept = [],
     alwaysSend = [],
     guests,
+    guestCaveats,
   }: ConnectionEffect,
   paint: Paint,
   { all = false }: { readonly all?: boolean } = {},
@@ -84,6 +86,7 @@ export function connectionLines(
           ),
         ]),
     ...outside,
+    ...guestCaveatLines(guestCaveats).map((line) => paint.yellow(line)),
     ...(guests === undefined ? [] : [paint.yellow(OWN_HOST_TEXT)]),
     ...(alwaysAccept.length === 0
       ? []
@@ -139,6 +142,7 @@ export function connectionParts(
     alwaysAccept = [],
     alwaysSend = [],
     guests,
+    guestCaveats,
   }: ConnectionEffect,
   effect?: FlowImpact,
 ): MarkdownPart[] {
@@ -154,6 +158,7 @@ export function connectionParts(
     return changes.length === 0 ? [] : [{ title, lines }];
   };
   const lines = moves.map((move) => moveText(move, names));
+  const ofGuests = [...guestCaveatLines(guestCaveats), ...(guests ? [OWN_HOST_TEXT] : [])];
   const sent = alwaysSend.map((port) => openText(port, names));
   const open = alwaysAccept.map((port) => openText(port, names));
   return [
@@ -161,7 +166,7 @@ export function connectionParts(
     ...part(`Closes ${closes.length}`, closes, effect),
     ...leaving("Opens", outbound.opens),
     ...leaving("Closes", outbound.closes),
-    ...(guests === undefined ? [] : [{ title: "Guests", lines: [OWN_HOST_TEXT] }]),
+    ...(ofGuests.length === 0 ? [] : [{ title: "Guests", lines: ofGuests }]),
     ...(open.length === 0 ? [] : [{ title: "Open to everyone (always-accept)", lines: open }]),
     ...(sent.length === 0 ? [] : [{ title: "Always let out (always-send)", lines: sent }]),
     ...(moves.length === 0 ? [] : [{ title: `Moves ${moves.length}`, lines }]),
@@ -197,6 +202,7 @@ export function connectionsJson(effect: ConnectionEffect) {
     ...(alwaysAccept === undefined ? {} : { alwaysAccept }),
     ...(alwaysSend && { alwaysSend }),
     ...(guests && { guests }),
+    ...(effect.guestCaveats && { guestCaveats: effect.guestCaveats }),
   };
 }
 

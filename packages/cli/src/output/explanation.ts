@@ -12,6 +12,7 @@ import {
 import { containsCidr } from "@ringwall/policy";
 import type { Paint } from "./paint.ts";
 import { paintMode } from "./states.ts";
+import { wrap } from "./table.ts";
 
 interface ExplainedConnection extends ConnectionVerdict {
   readonly from: string;
@@ -27,13 +28,18 @@ interface EndRules {
 }
 
 /** Formats a verdict. If the source has outbound rules, each end gets a section. */
-export function formatExplanation(paint: Paint, document: ExplainedConnection): string[] {
+export function formatExplanation(
+  paint: Paint,
+  document: ExplainedConnection,
+  columns = Infinity,
+): string[] {
   const { allowed, by, mode, from, to, target, outbound, destination = to } = document;
   const passes = by === "rule" ? paint.green("ALLOWED") : paint.yellow("PASSES");
-  const verdict = allowed ? passes : paint.red("DENIED");
+  const denied = paint.red("DENIED") + (document.mayPass ? paint.yellow(", but may pass") : "");
+  const verdict = allowed ? passes : denied;
   const isPart = by === "rule" && outbound !== undefined && outbound.uncovered.length > 0;
   const title = `${verdict}  ${paint.bold(from)} → ${paint.bold(to)} ${target}${isPart ? "  (in part)" : ""}`;
-  const notes = document.notes.map((note) => paint.yellow(note));
+  const notes = noteLines(paint, document, columns);
   if (document.onlyTypes !== undefined) notes.unshift(paint.yellow(document.onlyTypes));
   if (destination === null && to.includes("/")) {
     notes.push(paint.dim("workloads in this prefix also apply their own inbound rules"));
@@ -77,6 +83,15 @@ export function formatExplanation(paint: Paint, document: ExplainedConnection): 
     );
   }
   return [title, ...indent([...lines, ...notes])];
+}
+
+/** Wraps the notes, and marks those that are gaps. */
+function noteLines(paint: Paint, { notes, gaps }: ConnectionVerdict, columns: number): string[] {
+  return notes.flatMap((note) => {
+    const text = gaps.some(({ message }) => message === note) ? `gap: ${note}` : note;
+    const [first = "", ...rest] = wrap(text, Math.max(columns - 4, 40));
+    return [first, ...indent(rest)].map((line) => paint.yellow(line));
+  });
 }
 
 /** Names the denied destinations. A prefix that contains an allowed one is denied only around it. */

@@ -64,7 +64,7 @@ function longestLength(texts: readonly string[]): number {
  * Wraps plain text to `width`, breaking at spaces and after `,` and `|`. Truncates after `most`
  * lines. Coloured text is not wrapped.
  */
-function wrap(text: string, width: number, most: number): string[] {
+export function wrap(text: string, width: number, most = Infinity): string[] {
   if (visibleLength(text) <= width || visibleLength(text) !== [...text].length) return [text];
   const lines: string[] = [];
   let line = "";

@@ -1,5 +1,5 @@
 import { ALWAYS_ACCEPT_FACT } from "@ringwall/analysis";
-import { listStatus, type Operator } from "@ringwall/client";
+import { listStatus, NOT_SYNCED, type Operator } from "@ringwall/client";
 import { AgentState, type WorkloadStatus } from "@ringwall/wire";
 import type { CachedValue } from "./cached-value.ts";
 
@@ -12,15 +12,6 @@ const BATCH_MS = 60;
 const POLL_INTERVAL_MS = 2_000;
 /** Polls between two full reads. An agent can restart with other settings between two polls. */
 const POLLS_PER_FULL_READ = 30;
-/** Every state except SYNCED, which is the state of nearly all agents. */
-const NOT_SYNCED = [
-  AgentState.PENDING,
-  AgentState.DEGRADED,
-  AgentState.HELD,
-  AgentState.OFFLINE,
-  AgentState.UNKNOWN,
-  AgentState.REMOVED,
-];
 
 /**
  * Keeps agent states current. A workload is re-read when it gets or acknowledges a version. Agents

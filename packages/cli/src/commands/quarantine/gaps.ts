@@ -1,5 +1,6 @@
 import {
   ALWAYS_ACCEPT_FACT,
+  canIsolate,
   hasNeverEnforced,
   hostOf,
   notEnforcedReason,
@@ -98,10 +99,8 @@ export function findGaps(
   );
   const agentOf = (id: string) => hostOf(records.get(id)) || id;
   const factsOf = (id: string) => byId.get(agentOf(id))?.facts ?? {};
-  const isolates = (id: string) => factsOf(id).quarantine === "isolates";
-  // An agent without a session has reported no facts, so its age is unknown.
-  const isOld = (id: string) =>
-    (byId.get(id)?.session ?? 0n) > 0n && factsOf(id).backend !== "file" && !isolates(id);
+  const isolates = (id: string) => canIsolate(byId.get(agentOf(id)));
+  const isOld = (id: string) => factsOf(id).backend !== "file" && isolates(id) === false;
   const keepConnections = [...hosts].filter(
     (id) => !enforcing.includes(id) || notReachable.includes(id) || !isolates(id),
   );

@@ -1,0 +1,234 @@
+/** The connections of a test that guests make differently from what the rules say. */
+import {
+  type Configuration,
+  type ConnectionTestSpec,
+  groupBy,
+  type Quarantine,
+  type WorkloadSpec,
+} from "@ringwall/policy";
+import { hostRoute, isV6, routesOf } from "../connections/address-classes.ts";
+import { type BitSet, bitSet, EMPTY, membersOf, memberTest } from "../connections/bit-set.ts";
+import type { ComparedFleet } from "../connections/compared-fleet.ts";
+import type { FleetModel } from "../fleet/fleet-model.ts";
+import { isBypassed, masqueradedRoutes } from "../fleet/guest-report.ts";
+import { hostQuarantineOf } from "../fleet/quarantine-effects.ts";
+import {
+  type Destination,
+  isAddressParty,
+  type SourceGroup,
+  type TestParties,
+} from "./test-parties.ts";
+
+/** Why a guest fails a test that the rules alone pass. */
+export interface GuestCause {
+  readonly kind: "not-filtered" | "masquerade" | "host-quarantined";
+  /** The guests, if they are the sources. Otherwise they are the destinations. */
+  readonly sources?: readonly string[];
+}
+
+/** Some more connections that an assertion must hold for. */
+export interface GuestCase {
+  /** Undefined for the test's ordinary sources. */
+  readonly group?: SourceGroup;
+  readonly destinations: readonly Destination[];
+  /** False if the guests' gaps do not concern the connections from `callers` to a workload. */
+  readonly concerns: (callers: BitSet, called: WorkloadSpec) => boolean;
+  /** Names the cause, given the connections for which the assertion fails. */
+  readonly causeOf: (callers: BitSet, called: WorkloadSpec | undefined) => GuestCause;
+}
+
+interface Guest {
+  readonly id: string;
+  readonly profile: number;
+  /** The source addresses that its destinations see. Empty if they are unknown. */
+  readonly routes: readonly string[];
+}
+
+/** Finds the cases of one fleet. Guests are grouped by profile, so they need no address classes. */
+export class GuestCases {
+  readonly #fleet: ComparedFleet;
+  readonly #parties: TestParties;
+  readonly #model: FleetModel;
+  readonly #workloads: readonly WorkloadSpec[];
+  readonly #unfiltered = new Map<string, Guest>();
+  readonly #masqueraded: Guest[] = [];
+  readonly #cutOff = new Map<string, Guest & { readonly quarantine: Quarantine }>();
+
+  constructor(
+    configuration: Configuration,
+    workloads: readonly WorkloadSpec[],
+    model: FleetModel,
+    fleet: ComparedFleet,
+    parties: TestParties,
+  ) {
+    this.#fleet = fleet;
+    this.#parties = parties;
+    this.#model = model;
+    this.#workloads = workloads;
+    for (const [at, workload] of workloads.entries()) {
+      const { id } = workload;
+      const host = model.hosts.get(id);
+      if (host === undefined) continue;
+      const report = model.guests.get(id);
+      const routes = [...routesOf(workload), ...(report?.lostRoutes ?? [])];
+      const guest = { id, profile: fleet.profileOf[at] ?? 0, routes };
+      const quarantine = hostQuarantineOf(configuration, model, id);
+      const outer = model.outerRoutes(host, masqueradedRoutes(report));
+      // A guest in another mode claims no protection, and is tested as if it had it.
+      if (model.isUnfiltered(id) && fleet.modes[at] === "enforced") this.#unfiltered.set(id, guest);
+      if (quarantine !== undefined) this.#cutOff.set(id, { ...guest, quarantine });
+      if (outer.length > 0) this.#masqueraded.push({ ...guest, routes: outer });
+    }
+  }
+
+  /** Returns the cases for a test's `allowed` (`mustPass`) or `denied` assertions. */
+  of(
+    test: ConnectionTestSpec,
+    destinations: readonly Destination[],
+    mustPass: boolean,
+  ): GuestCase[] {
+    if (this.#unfiltered.size + this.#masqueraded.length + this.#cutOff.size === 0) return [];
+    const isSource = this.#sourceTest(test);
+    const special = mustPass ? this.#closed(destinations) : this.#open(test, destinations);
+    const kind = mustPass ? "host-quarantined" : "not-filtered";
+    const unfiltered = [...this.#unfiltered.values()].filter(
+      // A guest without any known address may just be stopped, and then needs no access.
+      (guest) => isSource(guest) && (!mustPass || guest.routes.length > 0),
+    );
+    const cutOff = [...this.#cutOff.values()].filter(
+      (guest) => mustPass && isSource(guest) && guest.routes.length > 0,
+    );
+    return [
+      {
+        destinations: special,
+        concerns: (callers, { id }) => mustPass || this.#isOpenTo(id, this.#peersIn(callers)),
+        causeOf: () => ({ kind }),
+      },
+      ...this.#from(
+        "not-filtered",
+        unfiltered,
+        mustPass ? destinations : [...destinations, ...special],
+      ),
+      ...[...groupBy(cutOff, ({ quarantine }) => quarantine)].flatMap(([quarantine, guests]) =>
+        this.#from("host-quarantined", guests, this.#behind(quarantine, destinations)),
+      ),
+      ...this.#from("masquerade", this.#masqueraded.filter(isSource), elsewhere(destinations)),
+    ];
+  }
+
+  #sourceTest({ from }: ConnectionTestSpec): (guest: Guest) => boolean {
+    const { after, classes } = this.#fleet;
+    if (!isAddressParty(from)) {
+      const ids = new Set(this.#parties.members(after, from).map((at) => this.#workloads[at]?.id));
+      return ({ id }) => ids.has(id);
+    }
+    const isInside = memberTest(this.#parties.addresses(after, from));
+    return ({ id }) =>
+      this.#model
+        .find(id)
+        .flatMap(routesOf)
+        .some((route) => classes.ofAddress(route).some(isInside));
+  }
+
+  #from(
+    kind: GuestCause["kind"],
+    guests: readonly Guest[],
+    destinations: readonly Destination[],
+  ): GuestCase[] {
+    const byRules = groupBy(guests, ({ id, profile }) =>
+      this.#unfiltered.has(id) ? undefined : profile,
+    );
+    return Array.from(byRules, ([profile, some]) => ({
+      group: {
+        profile,
+        callers: this.#classesOf(some),
+      },
+      destinations,
+      concerns: (callers, called) => some.some(this.#callerTest(kind, callers, called)),
+      causeOf: (callers, called) => ({
+        kind,
+        sources: some.filter(this.#callerTest(kind, callers, called)).map(({ id }) => id),
+      }),
+    }));
+  }
+
+  /** Returns a test for the guests among `callers` whose gap concerns their calls to `called`. */
+  #callerTest(
+    kind: GuestCause["kind"],
+    callers: BitSet,
+    called: WorkloadSpec | undefined,
+  ): (guest: Guest) => boolean {
+    const { guests, hosts } = this.#model;
+    const isInside = memberTest(callers);
+    const peers = called === undefined ? [] : routesOf(called);
+    return ({ id, routes }) => {
+      const calling = routes.filter((each) => this.#fleet.classes.ofAddress(each).some(isInside));
+      if (id === called?.id || (routes.length > 0 && calling.length === 0)) return false;
+      if (kind === "not-filtered") return this.#isOpenTo(id, peers);
+      if (kind === "host-quarantined") return true;
+      const hidden = hosts.get(id) === called?.id ? [] : masqueradedRoutes(guests.get(id), peers);
+      return hidden.some((route) => calling.some((outer) => isV6(outer) === isV6(route)));
+    };
+  }
+
+  #isOpenTo(id: string, peers: readonly string[]): boolean {
+    const report = this.#model.guests.get(id);
+    return report?.hasOtherAddresses === true || isBypassed(report, peers);
+  }
+
+  #peersIn(callers: BitSet): string[] {
+    const { addresses, prefixes } = this.#fleet.classes.callers(callers);
+    return [
+      ...addresses.flatMap((each) => hostRoute(each) ?? []),
+      ...prefixes.map(({ prefix }) => prefix),
+    ];
+  }
+
+  /** A guest without a known address can have any address outside the fleet. */
+  #classesOf(guests: readonly Guest[]): BitSet {
+    const { classes } = this.#fleet;
+    const members = guests.flatMap(({ routes }) =>
+      routes.flatMap((each) => classes.ofAddress(each)),
+    );
+    const isUnknown = guests.some(({ routes }) => routes.length === 0);
+    return bitSet(members, classes.size) | (isUnknown ? classes.unheldIn(classes.all) : EMPTY);
+  }
+
+  /** Returns the destinations that accept everything, because they are not filtered. */
+  #open({ to }: ConnectionTestSpec, destinations: readonly Destination[]): Destination[] {
+    const { classes, everything } = this.#fleet;
+    return destinations.flatMap((destination) => {
+      const workloads = destination.workloads.filter(({ id }) => this.#unfiltered.has(id));
+      if (workloads.length === 0) return [];
+      const open = { ...destination, workloads, open: everything };
+      if (destination.endpoint === undefined || isAddressParty(to)) return [open];
+      const guests = workloads.flatMap(({ id }) => this.#unfiltered.get(id) ?? []);
+      return membersOf(this.#classesOf(guests)).map((member) => ({
+        ...open,
+        endpoint: { member, callers: classes.familyOf(member) },
+      }));
+    });
+  }
+
+  /** Returns the destinations on quarantined hosts. The workloads of one destination share a host. */
+  #closed(destinations: readonly Destination[]): Destination[] {
+    return destinations.flatMap((destination) => {
+      const workloads = destination.workloads.filter(({ id }) => this.#cutOff.has(id));
+      const guest = this.#cutOff.get(workloads[0]?.id ?? "");
+      return guest ? this.#behind(guest.quarantine, [{ ...destination, workloads }]) : [];
+    });
+  }
+
+  #behind({ allowedPrefixes }: Quarantine, destinations: readonly Destination[]): Destination[] {
+    const { peers } = this.#fleet.after;
+    const forwarded = allowedPrefixes.reduce((set, each) => set | peers.inPrefix(each), EMPTY);
+    return destinations.map((destination) => ({ ...destination, forwarded }));
+  }
+}
+
+/** Returns the destinations in the fleet, each without the callers that run on its own host. */
+function elsewhere(destinations: readonly Destination[]): Destination[] {
+  return destinations
+    .filter(({ profile }) => profile !== undefined)
+    .map((each) => ({ ...each, ignored: each.fromHost[0]?.peers ?? EMPTY }));
+}

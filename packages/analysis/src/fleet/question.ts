@@ -1,0 +1,101 @@
+/** A connection between two ends of a fleet, and the rules' answer to it. */
+import { packetCidr } from "@ringwall/addresses";
+import { type Configuration, isCidr } from "@ringwall/policy";
+import { bareAddress, hostRoute, lastRoutesOf } from "../connections/address-classes.ts";
+import type { ConnectionQuery } from "../explain/connection-paths.ts";
+import { type ExplainOptions, explainConnection } from "../explain/explain-connection.ts";
+import type { ConnectionExplanation } from "../explain/explanation.ts";
+import type { FleetModel } from "./fleet-model.ts";
+import { isBypassed } from "./guest-report.ts";
+import type { Gap } from "./verdict.ts";
+
+export type End = "source" | "destination";
+
+export interface Question extends ConnectionQuery, Pick<ExplainOptions, "source" | "destination"> {
+  readonly configuration: Configuration;
+  readonly fleet: FleetModel;
+}
+
+/** Resolves the ends that the registry alone would attribute to the wrong workload, or to none. */
+export function resolveQuestion(
+  configuration: Configuration,
+  fleet: FleetModel,
+  query: ConnectionQuery,
+): Question {
+  const [from, source] = resolveEnd(fleet, query.from, query.to);
+  const [to, destination] = resolveEnd(fleet, query.to, query.from);
+  return { ...query, configuration, fleet, from, to, source, destination };
+}
+
+function resolveEnd(fleet: FleetModel, name: string, other: string): [string, Question["source"]] {
+  const route = hostRoute(name);
+  if (route === undefined) {
+    const lost = fleet.guests.get(name)?.lostRoutes ?? [];
+    const addresses = [...fleet.find(name).flatMap(lastRoutesOf), ...lost];
+    return [fleet.networkOwnerOf(name), lost.length === 0 ? undefined : { addresses }];
+  }
+  const holder = holderOf(fleet, route, other);
+  if (holder === undefined) return [name, undefined];
+  return [holder, { name: route, kind: "address", addresses: [route] }];
+}
+
+function holderOf(fleet: FleetModel, route: string, other: string): string | undefined {
+  const holders = fleet.find(route).filter(({ presence }) => presence !== "expired");
+  const [first] = holders;
+  if (first === undefined)
+    return [...fleet.guests].find(([, { lostRoutes }]) => lostRoutes.includes(route))?.[0];
+  // Many hosts have the same bridge address. To a guest, it means its own host.
+  const host = fleet.recordOf(other)?.host;
+  if (holders.some(({ id }) => id === host)) return host;
+  // A quarantined host is no peer at such an address, but its own rules still apply there.
+  const isBridge = first.bridgeAddresses?.includes(bareAddress(route));
+  return holders.length === 1 && isBridge ? first.id : undefined;
+}
+
+/** Asks the rules, as if the `unfiltered` ends were not enforced. */
+export function askRules(
+  question: Question,
+  unfiltered: ExplainOptions["unfiltered"] = [],
+): ConnectionExplanation {
+  const { configuration, fleet, from, to, port, protocol } = question;
+  // Only the holders of the ends' addresses matter, which keeps a service with many endpoints cheap.
+  const ends = [from, to, ...(question.source?.addresses ?? [])].flatMap((name) =>
+    fleet.find(name),
+  );
+  const sharing = ends.flatMap(({ addresses }) => addresses.flatMap((each) => fleet.find(each)));
+  const isPrefix = isCidr(to) && hostRoute(to) === undefined;
+  const workloads = isPrefix ? fleet.workloads : [...new Set([...ends, ...sharing])];
+  const options = { ...question, unfiltered };
+  return explainConnection(configuration, workloads, from, to, port, protocol, options);
+}
+
+/** Returns the ids of the workloads at both ends. An end outside the fleet has the empty string. */
+export function endsOf(
+  { fleet, from, to }: Question,
+  { destination = to }: Pick<ConnectionExplanation, "destination">,
+): { readonly source: string; readonly destination: string } {
+  return { source: fleet.recordOf(from)?.id ?? "", destination: destination ?? "" };
+}
+
+/** Returns the addresses in question at one end, or its prefix. */
+export function routesAt(question: Question, end: End): readonly string[] {
+  const name = end === "source" ? question.from : question.to;
+  const { fleet } = question;
+  return (
+    question[end]?.addresses ??
+    (fleet.records.has(name) ? fleet.find(name).flatMap(lastRoutesOf) : [packetCidr(name)])
+  );
+}
+
+/** Returns the gap of the guest `id` at one end, if this connection may skip that guest's rules. */
+export function bypassAt(question: Question, end: End, id: string): Gap | undefined {
+  const report = question.fleet.guests.get(id);
+  if (report === undefined) return undefined;
+  const peers = routesAt(question, end === "source" ? "destination" : "source");
+  return isBypassed(report, peers, ownRoutesAt(question, end)) ? report.problem : undefined;
+}
+
+/** Like `routesAt`, but before any source NAT. */
+export function ownRoutesAt(question: Question, end: End): readonly string[] {
+  return routesAt({ ...question, source: undefined }, end);
+}

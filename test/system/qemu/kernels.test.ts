@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect } from "vitest";
 import type { Machines } from "../../support/kernel/guest-lab.ts";
 import { nodeLocalDnsCases } from "../../support/kernel/node-local-dns-cases.ts";
+import { bridgePortCases } from "./cases/bridge-ports.ts";
 import { ipvsCases } from "./cases/ipvs.ts";
 import { layoutCases } from "./cases/layouts.ts";
 import { openVirtualLab } from "./machine/virtual-lab.ts";
@@ -14,7 +15,7 @@ const KERNELS = [
 ] as const;
 
 /** Each of these gets a node with routed and bridged guests of its own. */
-const LAB_CASES = { IPVS: ipvsCases, NodeLocal: nodeLocalDnsCases };
+const LAB_CASES = { IPVS: ipvsCases, NodeLocal: nodeLocalDnsCases, Ports: bridgePortCases };
 
 describe.each(KERNELS)("Linux %s of %s", (version, release) => {
   let vm: VirtualMachine;

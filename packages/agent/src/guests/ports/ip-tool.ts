@@ -42,9 +42,14 @@ export async function solicit(
   const commands = targets
     .map(({ address, device }) => `${address} dev ${device}`)
     .filter((entry) => !fixed.has(entry))
-    .map((entry) => `neigh replace ${entry} nud none\nneigh replace ${entry} nud none use\n`);
+    .map(solicitCommands);
   // A device may be gone, or have IPv6 turned off. A guest that stays unknown is reported.
   await run(ip, "-force -batch -", commands.join("")).catch(() => undefined);
+}
+
+/** Returns the commands that reset the neighbour entry `ADDRESS dev DEVICE` and resolve it again. */
+export function solicitCommands(entry: string): string {
+  return `neigh replace ${entry} nud none\nneigh replace ${entry} nud none use\n`;
 }
 
 async function list(ip: readonly string[], command: string) {

@@ -71,6 +71,7 @@ export {
   unknownPortsText,
 } from "./fleet/fleet-model.ts";
 export { type GuestCaveats, guestCaveatLines, guestCaveats } from "./fleet/guest-caveats.ts";
+export { hostQuarantineOf } from "./fleet/quarantine-effects.ts";
 export { translate } from "./fleet/translation.ts";
 export type { ConnectionVerdict } from "./fleet/verdict.ts";
 export { checkFlows, checkFlowsSync, type FlowCheck } from "./flows/check-flows.ts";

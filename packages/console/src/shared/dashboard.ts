@@ -13,6 +13,8 @@ export interface LabelGroup {
 /** An application's workloads by mode. */
 export interface ApplicationProgress extends LabelGroup {
   readonly enforced: number;
+  /** Guests in enforced mode whose rules may not be in force. `enforced` leaves them out. */
+  readonly unfiltered: number;
   readonly simulation: number;
   readonly visibility: number;
 }

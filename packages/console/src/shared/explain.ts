@@ -27,7 +27,7 @@ export interface EndAnswer {
 
 /** The verdict for one connection, with its explanation. */
 export interface ConnectionAnswer {
-  readonly verdict: "allowed" | "passes" | "denied";
+  readonly verdict: "allowed" | "passes" | "masqueraded" | "uncertain" | "cut-off" | "denied";
   /** The end that a deny rule or outbound rules stop it at, or would if enforced. Else empty. */
   readonly deniedAt: string;
   readonly reason: string;

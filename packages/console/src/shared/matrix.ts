@@ -39,7 +39,7 @@ export interface MatrixAnswer {
   readonly columns: readonly MatrixGroup[];
   readonly cells: readonly (readonly Cell[])[];
   readonly workloads: number;
-  /** Notes on the destinations' always-accept ports, which the cells do not show. */
+  /** Notes on always-accept ports and guests, which the cells do not show. */
   readonly alwaysAccept: readonly string[];
   /** Parse errors of the two filters. Empty if valid. */
   readonly problems: { readonly callers: string; readonly called: string };
@@ -106,7 +106,7 @@ export interface CellAnswer extends Cell {
   readonly restrictions: readonly CellRestriction[];
   readonly callers: MatrixGroup;
   readonly called: MatrixGroup;
-  /** Notes on the destination group's always-accept ports. */
+  /** Notes on the groups' always-accept ports and guests. */
   readonly alwaysAccept: readonly string[];
   /** Filters for the flows that the destinations and the sources recorded. */
   readonly flows: { readonly inbound: FlowLink; readonly outbound: FlowLink };

@@ -4,6 +4,8 @@ export interface WorkloadRow {
   readonly labels: readonly (readonly [key: string, value: string])[];
   readonly addresses: readonly string[];
   readonly mode: string;
+  /** True for a guest whose rules may not be in force. */
+  readonly isUnfiltered: boolean;
   /** Undefined if unknown. */
   readonly state: string | undefined;
   readonly detail: string;
@@ -13,6 +15,14 @@ export interface WorkloadRow {
   readonly seenUnixMs: number;
   /** Empty if unknown. */
   readonly agentVersion: string;
+}
+
+/** Returns the mode to display. An enforced guest whose rules may not be in force is `unfiltered`. */
+export function shownMode({
+  mode,
+  isUnfiltered,
+}: Pick<WorkloadRow, "mode" | "isUnfiltered">): string {
+  return mode === "enforced" && isUnfiltered ? "unfiltered" : mode;
 }
 
 /** One page of the workload list. */
@@ -91,6 +101,8 @@ export interface WorkloadAnswer {
   /** Describes what the workload can send despite its outbound rules. */
   readonly sendNote: string;
   readonly isQuarantined: boolean;
+  /** Says that a guest's host is quarantined or masquerades it. Otherwise empty. */
+  readonly hostNote: string;
   readonly services: readonly { readonly service: string; readonly ports: string }[];
   readonly facts: readonly (readonly [name: string, value: string])[];
   /** Inbound rules, in evaluation order. */

@@ -1,5 +1,12 @@
 import { packetCidr } from "@ringwall/addresses";
-import { detailOf, FleetModel, Reachability, sharedNodeOf } from "@ringwall/analysis";
+import {
+  canIsolate,
+  detailOf,
+  FleetModel,
+  notEnforcedReason,
+  Reachability,
+  sharedNodeOf,
+} from "@ringwall/analysis";
 import {
   type FilterableWorkload,
   type FleetSnapshot,
@@ -35,6 +42,7 @@ const NO_CONFIGURATION: LiveConfiguration = {
 export interface FleetMember extends FilterableWorkload {
   /** Undefined if the workload is not in the registry. */
   readonly effective: EffectiveWorkload | undefined;
+  readonly isUnfiltered: boolean;
   readonly detail: string;
   readonly version: number;
   readonly acked: number;
@@ -47,7 +55,7 @@ export class FleetView {
   readonly #live: LiveFleet;
   /** True while disconnected. The page then shows the last known data with its timestamp. */
   isOld = false;
-  #alwaysAcceptChanges = 0;
+  #reportChanges = 0;
   readonly #cache = new Map<string, { readonly key: string; readonly value: unknown }>();
 
   constructor(live: LiveFleet) {
@@ -149,6 +157,7 @@ export class FleetView {
           labels: effective.labels,
           mode: isConfigured ? (modes.get(subject) ?? effective.mode) : "",
           state: !areKnown ? "" : status === undefined ? "OFFLINE" : stateName(status.state),
+          isUnfiltered: notEnforcedReason(status) !== undefined,
           detail: areKnown ? detailOf(record, status) : "",
           version: Number(status?.headVersion ?? 0n),
           acked: Number(status?.ackedVersion ?? 0n),
@@ -165,6 +174,7 @@ export class FleetView {
             labels: {},
             mode: modeName(status.mode),
             state: stateName(status.state),
+            isUnfiltered: false,
             detail: status.detail,
             version: Number(status.headVersion),
             acked: Number(status.ackedVersion),
@@ -190,13 +200,18 @@ export class FleetView {
     });
   }
 
-  /** Cache key that changes only when the always-accept ports or the number of guests do. */
-  get alwaysAcceptStamp(): number {
-    const { alwaysAccept, unknown, hosts } = this.model;
-    const key = this.cached("always-accept", this.stamp, () =>
-      JSON.stringify([[...alwaysAccept], unknown, hosts.size]),
+  /** Cache key that changes only with the agents' reports that affect verdicts. */
+  get reportsStamp(): number {
+    const { alwaysAccept, unknown, hosts, guests, statuses } = this.model;
+    const key = this.cached("reports", this.stamp, () =>
+      JSON.stringify([
+        [...alwaysAccept],
+        unknown,
+        [...guests],
+        Array.from(hosts.values(), (id) => canIsolate(statuses.get(id))),
+      ]),
     );
-    return this.cached("always-accept-stamp", key, () => ++this.#alwaysAcceptChanges);
+    return this.cached("reports-stamp", key, () => ++this.#reportChanges);
   }
 
   /** True if agent states are current, or are shown as timestamped old data. */
@@ -230,6 +245,7 @@ export function rowOf(member: FleetMember): WorkloadRow {
     acked,
     seenUnixMs,
     agentVersion,
+    isUnfiltered: member.isUnfiltered,
     labels: Object.entries(labels),
     addresses: effective?.workload.addresses ?? [],
     state: state === "" ? undefined : state,

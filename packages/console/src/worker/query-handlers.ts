@@ -58,7 +58,7 @@ export function createQueryHandlers({
   const reached = new Map<number, RolloutProgress>();
   const files = new Map<number, CommitFiles>();
   const ofRules = () => `${fleetView.rulesStamp} ${fleetView.isOld}`;
-  const ofHosts = () => `${ofRules()} ${fleetView.alwaysAcceptStamp}`;
+  const ofHosts = () => `${ofRules()} ${fleetView.reportsStamp}`;
   const ofHead = () =>
     `${live.head?.inputs?.configSequence} ${live.configuration.problem?.message}`;
   /** Coarser than single acknowledgements, because each refresh queries the control plane. */
@@ -71,7 +71,7 @@ export function createQueryHandlers({
       stamp: () => `${fleetView.stamp} ${live.stamp}`,
       answer: () => overviewAnswer(live, fleetView),
     },
-    progress: { stamp: ofRules, answer: ({ by }) => progressAnswer(fleetView, by) },
+    progress: { stamp: ofHosts, answer: ({ by }) => progressAnswer(fleetView, by) },
     summary: {
       stamp: () =>
         unlessLost(`${live.configuration.stamp} ${live.workloads.value?.isWhole} ${live.held}`),
@@ -96,11 +96,11 @@ export function createQueryHandlers({
       answer: ({ id }) => workloadAnswer(operator, live, fleetView, id),
     },
     matrix: {
-      stamp: (ask) => `${matrixCacheKey(fleetView, ask)} ${fleetView.alwaysAcceptStamp}`,
+      stamp: (ask) => `${matrixCacheKey(fleetView, ask)} ${fleetView.reportsStamp}`,
       answer: (ask) => matrixAnswer(fleetView, ask),
     },
     cell: {
-      stamp: (ask) => `${matrixCacheKey(fleetView, ask)} ${fleetView.alwaysAcceptStamp}`,
+      stamp: (ask) => `${matrixCacheKey(fleetView, ask)} ${fleetView.reportsStamp}`,
       answer: (ask) => cellAnswer(fleetView, ask),
     },
     seen: {

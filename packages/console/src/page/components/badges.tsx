@@ -2,7 +2,7 @@
 const STATES: Readonly<Record<string, { sign: string; tone: string; means: string }>> = {
   SYNCED: { sign: "●", tone: "good", means: "runs the latest policy" },
   PENDING: { sign: "◐", tone: "busy", means: "a newer policy is being delivered" },
-  DEGRADED: { sign: "▲", tone: "bad", means: "the host refused a policy" },
+  DEGRADED: { sign: "▲", tone: "bad", means: "its policy may not be in force" },
   HELD: { sign: "■", tone: "bad", means: "runs a commit unknown to the control plane" },
   UNKNOWN: { sign: "?", tone: "warn", means: "not in the registry" },
   REMOVED: { sign: "×", tone: "quiet", means: "removed; its agent keeps its last policy" },
@@ -11,6 +11,7 @@ const STATES: Readonly<Record<string, { sign: string; tone: string; means: strin
 
 const MODES: Readonly<Record<string, { sign: string; means: string }>> = {
   enforced: { sign: "■", means: "denies traffic that no rule allows" },
+  unfiltered: { sign: "▲", means: "set to enforced, but its rules may not be in force" },
   simulation: { sign: "◪", means: "counts traffic that would be denied, but allows it" },
   visibility: { sign: "□", means: "allows and counts all traffic" },
 };

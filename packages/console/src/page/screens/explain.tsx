@@ -110,6 +110,9 @@ function Names({ id, text, kind }: NamesProps) {
 const VERDICTS: Readonly<Record<ConnectionAnswer["verdict"], readonly [string, string, string]>> = {
   allowed: ["●", "good", "Yes, a rule allows it"],
   passes: ["◐", "warn", "It is not blocked, but no rule allows it"],
+  masqueraded: ["◐", "warn", "It is not blocked, because it comes from its host's address"],
+  uncertain: ["◐", "warn", "It should be denied, but it may pass"],
+  "cut-off": ["■", "bad", "No, a quarantined host does not forward it"],
   denied: ["■", "bad", "No, it is denied"],
 };
 
@@ -149,9 +152,10 @@ function headline({ verdict, deniedAt, ends }: ConnectionAnswer): string | undef
     return hasRule ? undefined : "Yes, no outbound rule denies it";
   }
   if (deniedAt === "") return undefined;
-  return verdict === "denied"
-    ? `No, it is denied at the ${deniedAt}`
-    : `It is not blocked, but the ${deniedAt}'s rules deny it`;
+  if (verdict === "denied") return `No, it is denied at the ${deniedAt}`;
+  return verdict === "passes"
+    ? `It is not blocked, but the ${deniedAt}'s rules deny it`
+    : undefined;
 }
 
 /** The rules that decided at one end of a connection. */

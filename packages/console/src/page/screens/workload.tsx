@@ -1,5 +1,11 @@
 import type { ComponentChildren } from "preact";
-import type { Loadable, RouteRow, VersionRow, WorkloadAnswer } from "../../shared/workloads.ts";
+import {
+  type Loadable,
+  type RouteRow,
+  shownMode,
+  type VersionRow,
+  type WorkloadAnswer,
+} from "../../shared/workloads.ts";
 import { useQuery } from "../client.ts";
 import { ModeBadge, StateBadge } from "../components/badges.tsx";
 import { Command } from "../components/command.tsx";
@@ -41,7 +47,10 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
           <StateBadge name={row.state} /> <span class="caption">{row.detail}</span>
         </Figure>
         <Figure name="Mode">
-          <ModeBadge name={row.mode} /> <span class="caption">from {modeSource}</span>
+          <ModeBadge name={shownMode(row)} />{" "}
+          <span class="caption">
+            {shownMode(row) === row.mode ? "" : "set to enforced "}from {modeSource}
+          </span>
         </Figure>
         {answer.host === "" ? null : (
           <Figure name="Host">
@@ -70,6 +79,7 @@ function Workload({ answer }: { readonly answer: WorkloadAnswer }) {
           This workload is quarantined. <Command command="quarantine --list" />
         </div>
       ) : null}
+      {answer.hostNote === "" ? null : <div class="note warn">{answer.hostNote}</div>}
       {keptThough === "" ? null : (
         <div class="note warn">
           This workload stays enforced, although {keptThough}. Set its mode with a command below.

@@ -1,5 +1,5 @@
 import { useRef } from "preact/hooks";
-import type { WorkloadRow, WorkloadsAnswer } from "../../shared/workloads.ts";
+import { shownMode, type WorkloadRow, type WorkloadsAnswer } from "../../shared/workloads.ts";
 import { useQuery } from "../client.ts";
 import { ModeBadge, StateBadge } from "../components/badges.tsx";
 import { Command, shellQuote } from "../components/command.tsx";
@@ -178,7 +178,7 @@ function Row({ index, row, isReading }: RowProps) {
       </tr>
     );
   }
-  const { id, labels, mode, version, acked, state, detail, addresses, agentVersion } = row;
+  const { id, labels, version, acked, state, detail, addresses, agentVersion } = row;
   return (
     <tr
       data-index={index}
@@ -196,7 +196,7 @@ function Row({ index, row, isReading }: RowProps) {
         <Labels of={labels} />
       </td>
       <td class="wide">
-        <ModeBadge name={mode} isReading={isReading} />
+        <ModeBadge name={shownMode(row)} isReading={isReading} />
       </td>
       <td class="wide number">{versionText(version, acked)}</td>
       <td>

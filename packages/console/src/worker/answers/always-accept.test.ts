@@ -62,11 +62,11 @@ describe("the console", () => {
 
   it("refreshes its answers only when an agent reports other ports", () => {
     const { fleetView, report, note } = fleet();
-    const stamp = fleetView.alwaysAcceptStamp;
+    const stamp = fleetView.reportsStamp;
     report("tcp/22,udp/68", 2n);
-    expect(fleetView.alwaysAcceptStamp).toBe(stamp);
+    expect(fleetView.reportsStamp).toBe(stamp);
     report("");
-    expect(fleetView.alwaysAcceptStamp).not.toBe(stamp);
+    expect(fleetView.reportsStamp).not.toBe(stamp);
     expect(note("db")).toBe("All other traffic is denied.");
   });
 

@@ -11,6 +11,7 @@ import {
   SUMMARY_DAYS,
   type SummaryAnswer,
 } from "../../shared/dashboard.ts";
+import { shownMode } from "../../shared/workloads.ts";
 import type { FleetView } from "../fleet-view.ts";
 
 const DAY_MS = 86_400_000;
@@ -24,8 +25,8 @@ export function progressAnswer(fleetView: FleetView, wanted: string): ProgressAn
   const { by, keys, applicationKeys } = groupingOf(fleetView, wanted);
   const rows = (fleetView.members ?? [])
     .filter(({ effective }) => effective !== undefined)
-    .map(({ labels, mode }) => ({
-      mode,
+    .map(({ labels, mode, isUnfiltered }) => ({
+      mode: shownMode({ mode, isUnfiltered }),
       values: applicationKeys.map((key) => (Object.hasOwn(labels, key) ? (labels[key] ?? "") : "")),
     }));
   const applications = [...groupBy(rows, ({ values }) => values.join(" ")).values()]
@@ -35,6 +36,7 @@ export function progressAnswer(fleetView: FleetView, wanted: string): ProgressAn
         ...describeGroup(applicationKeys, members[0]?.values ?? []),
         workloads: members.length,
         enforced: count("enforced"),
+        unfiltered: count("unfiltered"),
         simulation: count("simulation"),
         visibility: count("visibility"),
       };

@@ -48,7 +48,7 @@ function idOf({ registry }: FleetSnapshot, text: string): string {
 }
 
 function answerOf(verdict: ConnectionVerdict, to: string): ConnectionAnswer {
-  const { allowed, by, mode, reason, outbound, destination = to, onlyTypes, deniedBy } = verdict;
+  const { by, mode, reason, outbound, destination = to, onlyTypes, deniedBy } = verdict;
   const ends: EndAnswer[] = [];
   const notes = [...(onlyTypes === undefined ? [] : [onlyTypes]), ...verdict.notes];
   if (outbound !== undefined) ends.push(endOf("outbound", outbound));
@@ -59,12 +59,24 @@ function answerOf(verdict: ConnectionVerdict, to: string): ConnectionAnswer {
     notes.push("workloads in this prefix also apply their own inbound rules");
   }
   return {
-    verdict: by === "rule" ? "allowed" : allowed ? "passes" : "denied",
+    verdict: outcomeOf(verdict),
     deniedAt: by === "rule" ? "" : (deniedBy?.end ?? ""),
     reason,
     ends,
     notes,
   };
+}
+
+function outcomeOf({
+  allowed,
+  by,
+  mayPass,
+  quarantinedHost,
+}: ConnectionVerdict): ConnectionAnswer["verdict"] {
+  if (by === "rule") return "allowed";
+  if (allowed) return by === "masquerade" ? "masqueraded" : "passes";
+  if (mayPass) return "uncertain";
+  return quarantinedHost === undefined ? "denied" : "cut-off";
 }
 
 interface EndExplanation extends Pick<EndAnswer, "workload" | "mode" | "uncovered"> {

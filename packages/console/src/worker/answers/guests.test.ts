@@ -11,6 +11,7 @@ import {
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { createTestFleet } from "../testing/test-fleet.ts";
+import { progressAnswer } from "./dashboard.ts";
 import { connectionAnswer } from "./explain.ts";
 import { cellAnswer } from "./matrix.ts";
 import { reachNote } from "./workload.ts";
@@ -95,8 +96,28 @@ describe("a connection to an enforced pod", () => {
     expect(note()).toBe("All other traffic is allowed too: no address.");
   });
 
+  it("is not counted as enforced while the pod's rules are not in force", () => {
+    const { fleetView } = fleet({ detail: `${NOT_ENFORCED_DETAIL} no address` });
+    const cell = cellAnswer(fleetView, {
+      by: "id",
+      callers: "",
+      called: "",
+      from: "db",
+      to: "shop_web",
+    });
+    expect(cell?.called.open).toBe(1);
+    expect(cell?.alwaysAccept.join()).toMatch(/may not be filtered.*shop_web/);
+    expect(progressAnswer(fleetView, "role")?.applications[0]).toMatchObject({
+      workloads: 2,
+      enforced: 1,
+      unfiltered: 1,
+    });
+  });
+
   it.each([1n, 0n])("may pass while the host is offline (session %s)", (session) => {
-    const { verdict, note } = fleet({ state: AgentState.OFFLINE, session });
+    const { fleetView, verdict, note } = fleet({ state: AgentState.OFFLINE, session });
+    const ask = { from: "db", to: "shop_web", target: "80/tcp" };
+    expect(connectionAnswer(fleetView, ask)?.verdict).toBe("uncertain");
     expect(verdict("db", "shop_web", "80/tcp")).toMatchObject({ allowed: false, mayPass: true });
     expect(note()).toContain("may not be in force");
   });

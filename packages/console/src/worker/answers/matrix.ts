@@ -1,4 +1,6 @@
 import {
+  guestCaveatLines,
+  guestCaveats,
   type MatrixCell,
   type Reachability,
   unknownPortsText,
@@ -19,6 +21,7 @@ import {
 import { formatTargets } from "@ringwall/policy";
 import type { Cell, CellAnswer, CellRule, MatrixAnswer, MatrixGroup } from "../../shared/matrix.ts";
 import { matrixKey, type Queries } from "../../shared/queries.ts";
+import { shownMode } from "../../shared/workloads.ts";
 import type { FleetMember, FleetView } from "../fleet-view.ts";
 import { documentOf, peerText } from "../rules.ts";
 import { checkWorkloadLimit, filterMembers, readFilter } from "../typed-filter.ts";
@@ -52,7 +55,7 @@ export function matrixAnswer(fleetView: FleetView, query: MatrixQuery): MatrixAn
   const keys = keysOf(members);
   const by = query.by || defaultGroupKey(keys);
   const view = viewOf(fleetView, reach, { ...query, by });
-  const enforced = new Set(reach.modes.flatMap((mode, at) => (mode === "enforced" ? [at] : [])));
+  const enforced = enforcedAmong(members);
   const everywhere = view.cells.map((row) => row.every((cell) => verdictOf(cell) !== "none"));
   return {
     keys,
@@ -61,7 +64,7 @@ export function matrixAnswer(fleetView: FleetView, query: MatrixQuery): MatrixAn
     columns: view.columns.map((side) => groupOf(side, enforced, false)),
     cells: view.cells.map((row) => row.map(cellOf)),
     workloads: members.length,
-    alwaysAccept: alwaysAcceptNotes(fleetView, view.columns),
+    alwaysAccept: agentNotes(fleetView, view.rows, view.columns),
     problems: { callers: asked[0]?.problem ?? "", called: asked[1]?.problem ?? "" },
   };
 }
@@ -80,7 +83,7 @@ export function cellAnswer(
   if (callers === undefined || called === undefined || cell === undefined) {
     throw new OperatorError("refused", `group ${query.from} or ${query.to} no longer exists`);
   }
-  const enforced = new Set(reach.modes.flatMap((mode, at) => (mode === "enforced" ? [at] : [])));
+  const enforced = enforcedAmong(members);
   const addresses = callers.kind === "addresses" ? reach.outside(callers.cidrs) : undefined;
   const rules = reach.rulesInto(called.members).flatMap((allowing): CellRule[] => {
     const { ruleset, rule, position, passing } = allowing;
@@ -113,7 +116,7 @@ export function cellAnswer(
     restrictions: cellRestrictions(estate, endOf(callers), endOf(called)),
     callers: groupOf(callers, enforced, false),
     called: groupOf(called, enforced, false),
-    alwaysAccept: alwaysAcceptNotes(fleetView, [called]),
+    alwaysAccept: agentNotes(fleetView, [callers], [called]),
     flows: cellFlowLinks(query, callers, called),
     next: drillDownKey(members, query.by, [...callers.members, ...called.members]),
   };
@@ -124,11 +127,22 @@ export function registered({ members = [] }: FleetView): readonly FleetMember[] 
   return members.filter(({ effective }) => effective !== undefined);
 }
 
-/** Describes the always-accept ports of the workloads in some columns. */
-function alwaysAcceptNotes(fleetView: FleetView, columns: readonly MatrixSide[]): string[] {
+/** Returns the indexes of the workloads whose rules are in force. */
+function enforcedAmong(members: readonly FleetMember[]): Set<number> {
+  return new Set(members.flatMap((member, at) => (shownMode(member) === "enforced" ? [at] : [])));
+}
+
+/** Describes what the rules alone do not show about some rows and columns. */
+function agentNotes(
+  fleetView: FleetView,
+  rows: readonly MatrixSide[],
+  columns: readonly MatrixSide[],
+): string[] {
   const all = registered(fleetView);
-  const ids = columns.flatMap(({ members }) => members.flatMap((at) => all[at]?.id ?? []));
-  const { model } = fleetView;
+  const idsOf = ({ members }: MatrixSide) => members.flatMap((at) => all[at]?.id ?? []);
+  const ids = columns.flatMap(idsOf);
+  const { model, estate } = fleetView;
+  const caveats = estate && guestCaveats(estate.configuration, model, rows.flatMap(idsOf), ids);
   const open = alwaysAcceptPorts(model.alwaysAccept, ids).map(({ target, workloads }) => {
     const where = workloads.length === 1 ? workloads[0] : count(workloads.length, "workload");
     return `${target} on ${where}`;
@@ -136,6 +150,7 @@ function alwaysAcceptNotes(fleetView: FleetView, columns: readonly MatrixSide[])
   const called = new Set(ids);
   const unknown = model.unknown.filter((id) => called.has(id));
   return [
+    ...guestCaveatLines(caveats).map((line) => `${line.charAt(0).toUpperCase()}${line.slice(1)}.`),
     ...(open.length === 0 ? [] : [`Open to everyone (always-accept): ${open.join(", ")}.`]),
     ...(ids.some((id) => model.hosts.has(id)) ? [`Whatever the rules say, ${OWN_HOST_TEXT}.`] : []),
     ...(unknown.length === 0 ? [] : [`The ${unknownPortsText(unknown)}.`]),

@@ -1,6 +1,7 @@
 import {
   hasNeverEnforced,
   hostOf,
+  hostQuarantineOf,
   isEnforcementUnknown,
   notEnforcedReason,
   sharedNodeOf,
@@ -66,6 +67,7 @@ export async function workloadAnswer(
     modeSource: view?.modeSource ?? "",
     keptThough: view?.keptThough ?? "",
     reachNote: reachNote(fleetView, member),
+    hostNote: hostNote(fleetView, id),
     sendNote: sendNote(fleetView, member),
     isQuarantined: findQuarantines(estate.configuration).some(({ workload }) => workload === id),
     services: (record?.rows ?? []).map(({ service, port, ports }) => ({
@@ -133,6 +135,15 @@ export function sendNote(
   const listed = (title: string, ports = "") =>
     ports === "" ? [] : [`${title}: ${ports.replaceAll(",", ", ")}.`];
   return [...listed("Always sent", everyone), ...listed("From the agent's user", agent)].join(" ");
+}
+
+/** Describes what a guest's host does to its traffic besides applying its rules. */
+function hostNote({ estate, model }: FleetView, id: string): string {
+  const host = model.hosts.get(id);
+  if (estate && hostQuarantineOf(estate.configuration, model, id) && !model.isUnfiltered(id))
+    return `Its host ${host} is quarantined, which cuts this guest off too.`;
+  if (!model.isMasqueraded(id)) return "";
+  return `Its host masquerades it, so other hosts allow and deny its connections as those of ${host}.`;
 }
 
 function sharedNodeNote(record: WorkloadRecord | undefined): string {

@@ -11,7 +11,7 @@ import { ViewLink } from "../../components/view-link.tsx";
 import { updateViewState } from "../../view-state.ts";
 import { FlowLink, Panel, ShortList } from "./panel.tsx";
 
-const MODES = ["enforced", "simulation", "visibility"] as const;
+const MODES = ["enforced", "unfiltered", "simulation", "visibility"] as const;
 const VERDICTS = {
   safe: { sign: "●", tone: "good", text: "Safe" },
   unsafe: { sign: "▲", tone: "bad", text: "Not safe" },
@@ -21,6 +21,8 @@ const VERDICTS = {
 /** Each application's workloads by mode. */
 export function ProgressPanel({ answer }: { readonly answer: ProgressAnswer }) {
   const { by, keys, applications, count } = answer;
+  const hasUnfiltered = applications.some(({ unfiltered }) => unfiltered > 0);
+  const modes = MODES.filter((mode) => hasUnfiltered || mode !== "unfiltered");
   const control = (
     <label class="caption">
       by label{" "}
@@ -48,7 +50,7 @@ export function ProgressPanel({ answer }: { readonly answer: ProgressAnswer }) {
             <span
               class="stack"
               role="img"
-              aria-label={MODES.map((mode) => `${row[mode]} ${mode}`).join(", ")}
+              aria-label={modes.map((mode) => `${row[mode]} ${mode}`).join(", ")}
             >
               {MODES.filter((mode) => row[mode] > 0).map((mode) => (
                 <span
@@ -63,7 +65,7 @@ export function ProgressPanel({ answer }: { readonly answer: ProgressAnswer }) {
         )}
       </ShortList>
       <p class="key caption">
-        {MODES.map((mode) => (
+        {modes.map((mode) => (
           <span key={mode}>
             <span class={`fill ${mode}`} /> {mode}
           </span>
@@ -83,7 +85,7 @@ export function ReadinessPanel({ answer }: { readonly answer: SummaryAnswer }) {
     <Panel name="readiness" title="Ready to enforce">
       <p class="lead">
         {groupCount === 0
-          ? "Every workload is enforced."
+          ? "Every workload is in enforced mode."
           : `${formatNumber(safeCount)} of ${formatCount(groupCount, "remaining group")} can be enforced without denying a flow of the last ${SUMMARY_DAYS} days.`}
       </p>
       {safeCount === 0 ? null : (

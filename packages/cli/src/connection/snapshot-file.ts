@@ -1,6 +1,6 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { create, fromJsonString, toJsonString } from "@bufbuild/protobuf";
-import { ALWAYS_ACCEPT_FACT } from "@ringwall/analysis";
+import { ALWAYS_ACCEPT_FACT, FleetModel } from "@ringwall/analysis";
 import {
   getBlob,
   listWorkloads,
@@ -14,6 +14,7 @@ import {
   wireLayer,
 } from "@ringwall/client";
 import {
+  bridgeAttributes,
   CALLS,
   type CallName,
   type CallRequestInit,
@@ -22,6 +23,7 @@ import {
   type EstateFile,
   EstateFileSchema,
   type GetBlobRequest,
+  readBridgeAddresses,
   toHex,
   type WorkloadRecord,
   WorkloadRecordSchema,
@@ -43,6 +45,7 @@ export async function writeSnapshotFile(operator: Operator, file: string): Promi
     data: await getBlob(operator, digest),
   }));
   const hasLedger = tree.ledgerSha256.length > 0;
+  const { guests } = new FleetModel(workloads, statuses);
   const estate = create(EstateFileSchema, {
     timeUnixMs: BigInt(Date.now()),
     environment: tree.environment,
@@ -53,6 +56,9 @@ export async function writeSnapshotFile(operator: Operator, file: string): Promi
         const ports = facts[ALWAYS_ACCEPT_FACT];
         return ports === undefined ? [] : [[workload, ports]];
       }),
+    ),
+    guestStatuses: statuses.flatMap(({ workload, reason, cause, detail, guestGaps }) =>
+      guests.has(workload) ? { workload, reason, cause, detail, guestGaps } : [],
     ),
     files,
     ...(index && { clusterPolicies: { index, rulesets: [...rulesets.values()] } }),
@@ -74,6 +80,7 @@ function keepPolicyFields(record: WorkloadRecord): WorkloadRecord {
     presence,
     enforced,
     leased,
+    attributes: bridgeAttributes(readBridgeAddresses(record.attributes)),
     host: record.host,
     node: record.node,
     nodeRole: record.nodeRole,
@@ -167,9 +174,12 @@ export class SnapshotOperator implements Operator {
         return { workloads, more: false, clusterPolicies: this.#snapshot.clusterPolicies };
       case "status.list":
         return {
-          workloads: Object.entries(alwaysAccept).map(([workload, ports]) => {
-            return { workload, facts: { [ALWAYS_ACCEPT_FACT]: ports } };
-          }),
+          workloads: [
+            ...Object.entries(alwaysAccept).map(([workload, ports]) => {
+              return { workload, facts: { [ALWAYS_ACCEPT_FACT]: ports } };
+            }),
+            ...this.#snapshot.guestStatuses,
+          ],
           more: false,
         };
       default:

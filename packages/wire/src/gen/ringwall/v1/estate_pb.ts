@@ -11,13 +11,15 @@ import type { CommitSummary, Layer } from "./config_pb.ts";
 import { file_ringwall_v1_config } from "./config_pb.ts";
 import type { ClusterPolicyRecords, WorkloadRecord } from "./registry_pb.ts";
 import { file_ringwall_v1_registry } from "./registry_pb.ts";
+import type { WorkloadStatus } from "./status_pb.ts";
+import { file_ringwall_v1_status } from "./status_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file ringwall/v1/estate.proto.
  */
 export const file_ringwall_v1_estate: GenFile = /*@__PURE__*/
-  fileDesc("ChhyaW5nd2FsbC92MS9lc3RhdGUucHJvdG8SC3Jpbmd3YWxsLnYxIoEDCgpFc3RhdGVGaWxlEhQKDHRpbWVfdW5peF9tcxgBIAEoBBITCgtlbnZpcm9ubWVudBgCIAEoCRIoCgRoZWFkGAMgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIuCgl3b3JrbG9hZHMYBCADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFJlY29yZBIqCgVmaWxlcxgFIAMoCzIbLnJpbmd3YWxsLnYxLkVzdGF0ZVRyZWVGaWxlEg4KBmxlZGdlchgGIAEoDBJACg1hbHdheXNfYWNjZXB0GAcgAygLMikucmluZ3dhbGwudjEuRXN0YXRlRmlsZS5BbHdheXNBY2NlcHRFbnRyeRI7ChBjbHVzdGVyX3BvbGljaWVzGAggASgLMiEucmluZ3dhbGwudjEuQ2x1c3RlclBvbGljeVJlY29yZHMaMwoRQWx3YXlzQWNjZXB0RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJPCg5Fc3RhdGVUcmVlRmlsZRIhCgVsYXllchgBIAEoDjISLnJpbmd3YWxsLnYxLkxheWVyEgwKBHBhdGgYAiABKAkSDAoEZGF0YRgDIAEoDGIGcHJvdG8z", [file_ringwall_v1_config, file_ringwall_v1_registry]);
+  fileDesc("ChhyaW5nd2FsbC92MS9lc3RhdGUucHJvdG8SC3Jpbmd3YWxsLnYxIrYDCgpFc3RhdGVGaWxlEhQKDHRpbWVfdW5peF9tcxgBIAEoBBITCgtlbnZpcm9ubWVudBgCIAEoCRIoCgRoZWFkGAMgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIuCgl3b3JrbG9hZHMYBCADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFJlY29yZBIqCgVmaWxlcxgFIAMoCzIbLnJpbmd3YWxsLnYxLkVzdGF0ZVRyZWVGaWxlEg4KBmxlZGdlchgGIAEoDBJACg1hbHdheXNfYWNjZXB0GAcgAygLMikucmluZ3dhbGwudjEuRXN0YXRlRmlsZS5BbHdheXNBY2NlcHRFbnRyeRI7ChBjbHVzdGVyX3BvbGljaWVzGAggASgLMiEucmluZ3dhbGwudjEuQ2x1c3RlclBvbGljeVJlY29yZHMSMwoOZ3Vlc3Rfc3RhdHVzZXMYCSADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFN0YXR1cxozChFBbHdheXNBY2NlcHRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIk8KDkVzdGF0ZVRyZWVGaWxlEiEKBWxheWVyGAEgASgOMhIucmluZ3dhbGwudjEuTGF5ZXISDAoEcGF0aBgCIAEoCRIMCgRkYXRhGAMgASgMYgZwcm90bzM", [file_ringwall_v1_config, file_ringwall_v1_registry, file_ringwall_v1_status]);
 
 /**
  * Workloads and the live tree at one moment, written as JSON.
@@ -80,6 +82,13 @@ export type EstateFile = Message<"ringwall.v1.EstateFile"> & {
    * @generated from field: ringwall.v1.ClusterPolicyRecords cluster_policies = 8;
    */
   clusterPolicies?: ClusterPolicyRecords | undefined;
+
+  /**
+   * The guests that may not be filtered or are masqueraded, each with only its reason and gaps.
+   *
+   * @generated from field: repeated ringwall.v1.WorkloadStatus guest_statuses = 9;
+   */
+  guestStatuses: WorkloadStatus[];
 };
 
 /**

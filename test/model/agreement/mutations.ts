@@ -184,9 +184,9 @@ export const MUTATIONS: readonly RuleMutation[] = [
   mutation(
     "fleet-own-host",
     "rules apply between a host and its guests",
-    `${FLEET}connection-verdict.ts`,
-    "source === host || ",
-    "",
+    `${FLEET}end-verdict.ts`,
+    "source === host &&",
+    "false &&",
   ),
   mutation(
     "fleet-target-port",

@@ -18,6 +18,8 @@ export interface GuestReport {
   readonly problem: Gap | undefined;
   /** True if it may run somewhere other than on its registered host. */
   readonly isAbsent: boolean;
+  /** The host that lists it instead, or else its registered host. */
+  readonly likelyHost: string;
   /** True if it may be open at addresses that its host does not list, such as link-local ones. */
   readonly hasOtherAddresses: boolean;
   /** The addresses that another host lists for it, and that the registry lacks. */
@@ -75,6 +77,7 @@ export function guestReport(
         ? undefined
         : { kind: "not-filtered", workload, message: `${workload}: ${cause}` },
     isAbsent: ofKind(UNLISTED, LISTED_ELSEWHERE).length > 0,
+    likelyHost: ofKind(LISTED_ELSEWHERE)[0]?.host || record.host,
     hasOtherAddresses: ofKind(OTHER_ADDRESSES).length > 0,
     lostRoutes: ofKind(LISTED_ELSEWHERE)
       .flatMap(routesOf)

@@ -165,6 +165,8 @@ describe("a guest's connection", () => {
     ["moved", "10.1.0.2", "db", 3, "rule not-filtered"],
     ["moved", "vm", "db", 2, "none"],
     ["unlisted", "vm", "db", 3, "none? address-lost not-filtered"],
+    ["unlisted", "vm", "db", 1, "none? masquerade not-filtered"],
+    ["unlisted", "vm", "twin", 1, "none"],
     ["unlisted", "vm", "db", 2, "none"],
     ["quarantined", "vm", "db", 4, "none"],
     ["quarantined", "db", "vm", 4, "none"],

@@ -3,7 +3,7 @@ import { packetCidr } from "@ringwall/addresses";
 import { containsCidr } from "@ringwall/policy";
 import { hostRoute } from "../connections/address-classes.ts";
 import { prefixesOf } from "../connections/compared-fleet.ts";
-import { endsOf, type Question } from "./question.ts";
+import { endsOf, type Question, routesAt } from "./question.ts";
 import { type ConnectionVerdict, canPass, withGap, withNote } from "./verdict.ts";
 
 /** Returns the verdict of `decide`, with a gap for each such end that can reverse it. */
@@ -30,12 +30,30 @@ export function withUnknownAddresses(
       verdict = withGap(verdict, { kind: "address-lost", workload, message });
     else if (end === "source" || verdict.outbound) verdict = withNote(verdict, message);
   }
+  if (absent.includes("source") && !canPass(verdict))
+    verdict = withUnknownNat(anywhere, verdict, decide);
   // The host that runs the guest now may close it, as a guest without a policy.
   for (const end of canPass(verdict) ? absent : []) {
     const problem = fleet.guests.get(ends[end])?.problem;
     if (problem !== undefined) verdict = withGap(verdict, problem);
   }
   return withLinkLocal(question, verdict);
+}
+
+/** A host reports masquerading only for the guests that it binds. */
+function withUnknownNat(
+  question: Question,
+  verdict: ConnectionVerdict,
+  decide: (question: Question) => ConnectionVerdict,
+): ConnectionVerdict {
+  const { fleet } = question;
+  const { source, destination } = endsOf(question, verdict);
+  const host = fleet.guests.get(source)?.likelyHost ?? "";
+  const addresses = fleet.outerRoutes(host, routesAt(question, "source"));
+  const isLocal = (fleet.hosts.get(destination) ?? destination) === host;
+  if (isLocal || !canPass(decide({ ...question, source: { addresses } }))) return verdict;
+  const message = `if ${host} masquerades ${source}, then ${destination} lets it in as ${host}`;
+  return withGap(verdict, { kind: "masquerade", workload: source, message });
 }
 
 /** Returns one prefix for each range of addresses outside the fleet that rules can tell apart. */

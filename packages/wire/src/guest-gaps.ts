@@ -1,4 +1,4 @@
-import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import { create, equals, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { type GuestGap, GuestGapKind, GuestGapSchema } from "./gen/ringwall/v1/session_pb.ts";
 
 /** Limits of one GuestGap: the characters of its `detail`, and the entries of each list. */
@@ -25,4 +25,27 @@ export function masqueradesOf(
   status: { readonly guestGaps?: readonly GuestGap[] } | undefined,
 ): readonly GuestGap[] {
   return status?.guestGaps?.filter((gap) => !isFilterGap(gap)) ?? [];
+}
+
+/** True if a text from an agent has only the characters and the length of an address or prefix. */
+export function isAddressText(text: string): boolean {
+  return /^[\da-f.:/]{2,49}$/i.test(text);
+}
+
+/** True if both lists have the same gaps in the same order. */
+export function isSameGuestGaps(a: readonly GuestGap[] = [], b: readonly GuestGap[] = []): boolean {
+  const isSame = (gap: GuestGap, other: GuestGap | undefined) =>
+    other !== undefined && equals(GuestGapSchema, gap, other);
+  return a.length === b.length && a.every((gap, index) => isSame(gap, b[index]));
+}
+
+/** Returns the encoded size of some gaps, in bytes. */
+export function guestGapSize(gaps: readonly GuestGap[]): number {
+  return gaps.reduce((sum, gap) => sum + toBinary(GuestGapSchema, gap).length, 0);
+}
+
+/** Returns one gap for each guest and kind, without a detail and for all addresses. */
+export function shortenGuestGaps(gaps: readonly GuestGap[]): GuestGap[] {
+  const distinct = new Map(gaps.map((gap) => [`${gap.workload} ${gap.kind}`, gap]));
+  return [...distinct.values()].map(({ workload, kind, host }) => createGuestGap({ workload, kind, host }));
 }

@@ -3,11 +3,13 @@ import type { FlowPage } from "./gen/ringwall/v1/flow_pb.ts";
 import {
   type GuestAck,
   type GuestClaims,
+  type GuestGap,
   type Hello,
   type PolicyAck,
   type Up,
   UpSchema,
 } from "./gen/ringwall/v1/session_pb.ts";
+import { GUEST_GAP_LIMITS, isAddressText } from "./guest-gaps.ts";
 
 /** Limits on the fields of an `Up`. Each is above what a real agent sends. */
 const MOST = {
@@ -25,6 +27,7 @@ const MOST = {
   /** Claims, or exceptions, in one message. */
   guestsPerMessage: 500,
   guestsPerHost: 10_000,
+  guestGaps: 50_000,
   guestId: 253,
   guestInstance: 256,
   refusalsPerGuest: 8,
@@ -103,8 +106,19 @@ function areClaimsWithinLimits({ claims, total }: GuestClaims): boolean {
   );
 }
 
-function isGuestAckWithinLimits({ seq, exceptions, unbound, problem }: GuestAck): boolean {
+function isGapWithinLimits({ workload, detail, addresses, exempt }: GuestGap): boolean {
   return (
+    isIdWithinLimits(workload) &&
+    detail.length <= GUEST_GAP_LIMITS.detail &&
+    Math.max(addresses.length, exempt.length) <= GUEST_GAP_LIMITS.addresses &&
+    [...addresses, ...exempt].every(isAddressText)
+  );
+}
+
+function isGuestAckWithinLimits({ seq, exceptions, unbound, problem, gaps }: GuestAck): boolean {
+  return (
+    gaps.length <= MOST.guestGaps &&
+    gaps.every(isGapWithinLimits) &&
     seq <= MOST.number &&
     problem.length <= MOST.detail &&
     unbound.length <= MOST.guestsPerHost &&

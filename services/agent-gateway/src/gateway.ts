@@ -61,9 +61,7 @@ class Gateway implements ServiceReducer {
     });
     const heads = createHeadLookup(logs, content.bodies);
     const pages = new StatusPageWriter(context, heads);
-    const sessions = createSessions(context, logs, content, pages, (id) => others.sessionOf(id));
     const events = new VersionEvents(context, content);
-    const changes = new LogChanges({ context, logs, events, ...sessions });
     const watch = new GatewayFailureDetector(instance);
     const others: OtherGateways = new OtherGateways(context, logs, {
       onPage: (gateway, listed) => {
@@ -72,8 +70,11 @@ class Gateway implements ServiceReducer {
         const withPolicy = listed.find(({ status }) => status.ackedVersion > 0n);
         if (withPolicy !== undefined) logs.noteAgentPolicy(withPolicy.status.workload);
       },
+      onListing: (guest) => sessions.guests.reevaluate(guest),
       lost: () => pages.touchAll(),
     });
+    const sessions = createSessions(context, logs, content, pages, others);
+    const changes = new LogChanges({ context, logs, events, ...sessions });
     const authorizer = new AgentAuthorizer(context, logs.registry);
     const inbox = new AgentInbox({ context, logs, authorizer, others, events, ...sessions });
     const unanswered = new UnansweredHellos();

@@ -62,3 +62,12 @@ export const FACTS_LIMIT = 512;
 
 /** How long an offline agent stays listed in STATUS. */
 export const OFFLINE_RETENTION_MS = 24 * 3600 * 1000;
+
+/** Maximum number of guests that are remembered from a host's list, beyond the number of its own. */
+export const FOREIGN_GUESTS_PER_HOST = 1000;
+
+/** Maximum number of gaps that are kept of those that a host reports for one guest. */
+export const GAPS_PER_GUEST = 8;
+
+/** Approximate size of the gaps on one STATUS page or in one response, beyond which they are cut. */
+export const GAP_BYTES = 192 * 1024;

@@ -3,17 +3,23 @@ import { append, purgeHeaders, readStatusPage } from "@ringwall/streams";
 import {
   AgentState,
   decodeReason,
-  type StatusReason,
+  EnforcementMode,
+  StatusReason,
   toHex,
   type WorkloadStatus,
 } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
+import { ListingIndex } from "../guests/listing-index.ts";
+import { DEAD_INTERVALS } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
 
 const NO_DIGESTS: readonly string[] = [];
 
 /** A page that is not rewritten for this long belongs to a dead gateway and is purged. */
 const DEAD_PAGE_MS = 24 * 3600 * 1000;
+
+/** Added to the agents' silence timeout, because another gateway's page can be this stale. */
+const PAGE_SLACK_MS = 12_000;
 
 /** Interval at which decoded pages are dropped from memory. */
 const DECODED_PAGE_TTL_MS = 5000;
@@ -23,6 +29,8 @@ const CLEANUP_INTERVAL_MS = 10 * 60_000;
 interface OtherGatewaysEvents {
   /** Called when another gateway has written a page. */
   readonly onPage: (gateway: string, listed: readonly StatusUpdate[]) => void;
+  /** Called when a host on another gateway may have started or stopped listing a foreign guest. */
+  readonly onListing: (guest: string) => void;
   /** Called when STATUS was recreated or rolled back, which loses this gateway's pages. */
   readonly lost: () => void;
 }
@@ -39,6 +47,8 @@ export interface ListedAgent {
   /** Empty if synced. */
   readonly detail: string;
   readonly ackedVersion: number;
+  /** False if a guest's own host does not enforce it. */
+  readonly isEnforceable: boolean;
   /** How long the agent had been silent when the page was written. */
   readonly silentMs: number;
 }
@@ -63,6 +73,8 @@ interface CachedPage {
  * workload's state are indexed.
  */
 export class OtherGateways {
+  /** The foreign guests that the hosts in `entries` list. */
+  readonly listings = new ListingIndex();
   readonly #context: GatewayContext;
   readonly #logs: Logs;
   readonly #events: OtherGatewaysEvents;
@@ -91,6 +103,7 @@ export class OtherGateways {
       lost: () => {
         this.#pages.clear();
         this.#entries.clear();
+        this.listings.clear();
         this.#events.lost();
       },
     });
@@ -131,6 +144,7 @@ export class OtherGateways {
       const session = Number(status.session);
       if ((this.#entries.get(status.workload)?.session ?? -1) <= session) {
         this.#entries.set(status.workload, entryOf(key, status, read.seenUnixMs));
+        this.#setListings(status.workload, status.foreignGuests);
         ids.push(status.workload);
       }
     }
@@ -157,6 +171,17 @@ export class OtherGateways {
   silentMs(entry: ListedAgent): number {
     const writtenMs = this.#pages.get(entry.page)?.writtenMs ?? Number.NEGATIVE_INFINITY;
     return entry.silentMs + this.#context.moment().monotonicMs - writtenMs;
+  }
+
+  /** True if the entry's agent has been silent for so long that it counts as offline. */
+  isSilent(entry: ListedAgent): boolean {
+    return this.silentMs(entry) > this.#context.heartbeatMs * DEAD_INTERVALS + PAGE_SLACK_MS;
+  }
+
+  /** True if the workload's agent has a live session on another gateway. */
+  isConnected(workload: string): boolean {
+    const entry = this.#entries.get(workload);
+    return entry !== undefined && entry.state !== AgentState.OFFLINE && !this.isSilent(entry);
   }
 
   /**
@@ -189,22 +214,39 @@ export class OtherGateways {
     }
   }
 
+  #setListings(host: string, listings: WorkloadStatus["foreignGuests"]): void {
+    for (const guest of this.listings.ofHost(host).keys()) {
+      this.listings.delete(host, guest);
+      this.#events.onListing(guest);
+    }
+    for (const listing of listings) {
+      this.listings.add(listing);
+      this.#events.onListing(listing.workload);
+    }
+  }
+
   #drop(key: string): void {
     for (const id of this.#pages.get(key)?.ids ?? []) {
-      if (this.#entries.get(id)?.page === key) this.#entries.delete(id);
+      if (this.#entries.get(id)?.page !== key) continue;
+      this.#entries.delete(id);
+      this.#setListings(id, []);
     }
     this.#pages.delete(key);
   }
 }
 
 function entryOf(page: string, status: WorkloadStatus, seenUnixMs: bigint): ListedAgent {
+  const { reason } = decodeReason(status);
+  // A guest keeps its mode if the only doubt about it comes from another host.
+  const isOnlyListed = status.guestGaps.length > 0 && status.mode !== EnforcementMode.UNSPECIFIED;
   return {
     page,
     session: Number(status.session),
     host: status.host,
     parked: status.parkedDigests.length === 0 ? NO_DIGESTS : status.parkedDigests.map(toHex),
     state: status.state,
-    reason: decodeReason(status).reason,
+    reason,
+    isEnforceable: reason !== StatusReason.NOT_ENFORCED || isOnlyListed,
     detail: status.state === AgentState.SYNCED ? "" : status.detail,
     ackedVersion: Number(status.ackedVersion),
     silentMs: Number(seenUnixMs - status.seenUnixMs),

@@ -1,5 +1,6 @@
-import { AckStatus, type GuestAck, type PolicyAck } from "@ringwall/wire";
+import { AckStatus, type GuestAck, type GuestGap, GuestGapKind, isSameGuestGaps, shortenGuestGaps, type PolicyAck } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
+import { GAPS_PER_GUEST } from "../limits.ts";
 import type { DownSender } from "../session/down-sender.ts";
 import type { Reconciler } from "../session/reconciler.ts";
 import type { VersionEvents } from "../watch/version-events.ts";
@@ -29,6 +30,7 @@ export class GuestAcks {
   /** Handles a GuestAck. It affects only the guests of the push in flight and the host's members. */
   handleAck(hosted: HostedGuests, ack: GuestAck): void {
     this.#noteBindings(hosted, ack);
+    this.#noteGaps(hosted, ack);
     const flight = hosted.inFlight;
     if (flight?.seq !== Number(ack.seq)) return;
     hosted.inFlight = undefined;
@@ -96,9 +98,29 @@ export class GuestAcks {
     }
   }
 
-  #noteBindings(hosted: HostedGuests, { unbound: listed, problem }: GuestAck): void {
+  #noteGaps(hosted: HostedGuests, ack: GuestAck): void {
+    const { members, unassigned, gaps: before } = hosted;
+    const gaps = new Map<string, GuestGap[]>();
+    for (const gap of ack.gaps) {
+      const { workload, kind } = gap;
+      const known = gaps.get(workload) ?? [];
+      const isOwn = members.has(workload) || unassigned.has(workload);
+      // Only a gateway may say that another host lists a guest.
+      if (!isOwn || kind === GuestGapKind.LISTED_ELSEWHERE) continue;
+      const all = [...known, { ...gap, host: "" }];
+      gaps.set(workload, all.length > GAPS_PER_GUEST ? shortenGuestGaps(all).slice(0, GAPS_PER_GUEST) : all);
+    }
+    hosted.gaps = gaps;
+    for (const id of [...before.keys(), ...gaps.keys()]) {
+      const guest = members.get(id);
+      if (guest && !isSameGuestGaps(before.get(id), gaps.get(id))) hosted.dirty.add(guest);
+    }
+  }
+
+  #noteBindings(hosted: HostedGuests, ack: GuestAck): void {
+    const problem = ack.problemIsSummary ? "" : ack.problem;
     const { members, unassigned, unbound: before } = hosted;
-    const unbound = new Set(listed.filter((id) => members.has(id) || unassigned.has(id)));
+    const unbound = new Set(ack.unbound.filter((id) => members.has(id) || unassigned.has(id)));
     const changed =
       problem === hosted.problem
         ? [...before, ...unbound].filter((id) => before.has(id) !== unbound.has(id))

@@ -9,6 +9,8 @@ import type { DownSender } from "../session/down-sender.ts";
 import type { DuePush, Reconciler } from "../session/reconciler.ts";
 import type { Guest } from "../session/session.ts";
 import type { Gatherer } from "./gatherer.ts";
+import { coverageOf } from "./guest-coverage.ts";
+import type { GuestListings } from "./guest-listings.ts";
 import { hasDeparted, hasEarlierInstance } from "./guest-decision.ts";
 import type { HostedGuests, PushInFlight, ReadyHead, SentHead } from "./hosted-guests.ts";
 import { PushBuilder } from "./push-builder.ts";
@@ -22,6 +24,7 @@ interface GuestPusherDeps {
   readonly downs: DownSender;
   readonly reconciler: Reconciler;
   readonly gatherer: Gatherer;
+  readonly listings: GuestListings;
 }
 
 /**
@@ -61,11 +64,12 @@ export class GuestPusher {
   }
 
   #evaluate(hosted: HostedGuests, guest: Guest): void {
-    const { logs, reconciler } = this.#deps;
+    const { logs, reconciler, listings } = this.#deps;
     const { workload } = guest.agent;
     hosted.loading.delete(guest);
     if (hosted.members.get(workload) === guest) {
-      guest.status.setNotEnforced(this.#whyNotEnforced(hosted, guest));
+      const record = guest.placement.delivered ?? logs.registry.guests.get(workload);
+      guest.status.setCoverage(coverageOf(hosted, workload, record, listings.find(workload)));
       guest.status.setOutdatedInstance(hasEarlierInstance(guest, logs));
       const due = hosted.takesGuests ? reconciler.evaluate(guest) : undefined;
       const ready = due && this.#prepare(hosted, guest, due);
@@ -85,19 +89,6 @@ export class GuestPusher {
     if (content.bodies.pending === 0) return false;
     const digest = logs.partition(agent.partition).heads.get(agent.workload)?.digest ?? "";
     return digest !== sync.sent.digest && content.bodies.isLoading(digest);
-  }
-
-  #whyNotEnforced({ link, takesGuests, problem, unbound }: HostedGuests, guest: Guest): string {
-    const host = link.agent.workload;
-    if (!takesGuests) {
-      return `the agent of ${host} takes no guests; start a current agent with --pods or --guests`;
-    }
-    if (problem !== "") return `${host} cannot filter its guests' packets: ${problem}`;
-    const { workload } = guest.agent;
-    const record = guest.placement.delivered ?? this.#deps.logs.registry.guests.get(workload);
-    return unbound.has(workload) && record?.addresses !== ""
-      ? `${host} has this guest's policy, but knows no address of the guest`
-      : "";
   }
 
   /** Returns undefined while the body that the guest has claimed is being loaded. */

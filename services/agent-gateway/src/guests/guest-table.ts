@@ -119,6 +119,12 @@ export class GuestTable {
     for (const guest of this.#members.values()) this.#unassign(guest);
   }
 
+  /** Queues a workload for evaluation, if it is the guest of an open session. */
+  reevaluate(workload: string): void {
+    const guest = this.get(workload);
+    if (guest !== undefined) this.markDirty(guest);
+  }
+
   /** Queues a guest for evaluation. */
   markDirty(guest: Guest): void {
     const hosted = this.of(guest.link);

@@ -1,3 +1,4 @@
+import type { GuestGap } from "@ringwall/wire";
 import type { BodyObjects } from "../content/body-objects.ts";
 import type { GuestRecord } from "../logs/guest-index.ts";
 import type { Guest, Session } from "../session/session.ts";
@@ -59,6 +60,8 @@ export class HostedGuests {
   /** From the last GuestAck: guests without an address, and why no guest's packets are filtered. */
   unbound: ReadonlySet<string> = new Set();
   problem = "";
+  /** From the last GuestAck, by guest. */
+  gaps: ReadonlyMap<string, readonly GuestGap[]> = new Map();
   readonly #ready = new Map<Guest, ReadyHead>();
 
   constructor(link: Session, takesGuests: boolean) {

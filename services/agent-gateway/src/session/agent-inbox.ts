@@ -239,10 +239,11 @@ export class AgentInbox {
 
   /** Handles a message about a guest, if the registry assigns that guest to the sender. */
   #handleGuestUp(session: Session, { guest: workload, body }: Up): void {
-    const { context, logs, guests, flows } = this.#deps;
+    const { context, logs, guests, flows, listings } = this.#deps;
     const host = session.agent.workload;
     const hosted = guests.of(session);
     const guest = hosted?.members.get(workload);
+    if (body.case === "inventory" && hosted) listings.note(hosted, workload, body.value);
     if (body.case === "flows" && hosted !== undefined && logs.registry.has(host)) {
       flows.addForGuest(session, workload, body.value, logs.registry.isGuestOf(workload, host));
     } else if (guest !== undefined && logs.registry.isGuestOf(workload, host)) {

@@ -31,8 +31,9 @@ export class LogChanges {
 
   /** Handles a workload that was added to or removed from the registry, or whose headers changed. */
   onRegistryChange(workload: string): void {
-    const { logs, table, guests } = this.#deps;
+    const { logs, table, guests, listings } = this.#deps;
     this.#reviewSession(workload);
+    listings.review(workload);
     const session = table.get(workload);
     if (session !== undefined) guests.reviewHost(session);
     const host = logs.registry.guests.get(workload)?.host;

@@ -1,5 +1,7 @@
 import type { PolicyCaches } from "../content/policy-caches.ts";
 import type { GatewayContext } from "../context.ts";
+import type { OtherGateways } from "../gateways/other-gateways.ts";
+import { GuestListings } from "../guests/guest-listings.ts";
 import { Gatherer } from "../guests/gatherer.ts";
 import { GuestPusher } from "../guests/guest-pusher.ts";
 import { GuestTable } from "../guests/guest-table.ts";
@@ -27,31 +29,32 @@ const HOSTS_PER_STEP = 8;
 /** The components that store and serve sessions. */
 export type Sessions = ReturnType<typeof createSessions>;
 
-/**
- * Creates and wires up the components that store and serve sessions. `listedSession` returns the
- * highest session number under which another gateway lists a workload.
- */
+/** Creates and wires up the components that store and serve sessions. */
 export function createSessions(
   context: GatewayContext,
   logs: Logs,
   content: PolicyCaches,
   pages: StatusPageWriter,
-  listedSession: (workload: string) => number,
+  others: OtherGateways,
 ) {
-  const table = new SessionTable(pages, {
+  const table: SessionTable = new SessionTable(pages, {
     ended: (session) => {
       for (const member of [session, ...(guests.of(session)?.all ?? [])]) {
         reconciler.forget(member);
         reports.forget(member);
       }
     },
-    unlisted: (session) => guests.forget(session),
+    unlisted: (session) => {
+      guests.forget(session);
+      listings.forget(session.agent.workload);
+    },
   });
+  const listings = new GuestListings({ logs, table, others, changed: (id) => guests.reevaluate(id) });
   const guests: GuestTable = new GuestTable({
     context,
     logs,
     pages,
-    listedSession,
+    listedSession: (workload) => others.sessionOf(workload),
     changed: (hosted) => hostQueue.add(hosted),
     unassigned: (guest) => {
       reconciler.stopWaiting(guest);
@@ -102,7 +105,8 @@ export function createSessions(
     downs,
     reconciler,
     gatherer,
+    listings,
   });
   const flows = new FlowForwarder(context, downs);
-  return { table, guests, queue, reports, flows, traces, downs, reconciler, gatherer };
+  return { table, guests, listings, queue, reports, flows, traces, downs, reconciler, gatherer };
 }

@@ -14,6 +14,7 @@ import type { GatewayContext } from "../context.ts";
 import { DETAIL_LIMIT, PAGE_SIZE } from "../limits.ts";
 import { parkedOf } from "../session/refusals.ts";
 import type { Member } from "../session/session.ts";
+import { fitGaps } from "./fit-gaps.ts";
 import type { HeadLookup, HeadView } from "./head-view.ts";
 import type { Listing } from "./session-status.ts";
 
@@ -168,10 +169,11 @@ export class StatusPageWriter {
 
   #encodePage(members: readonly Member[], wallMs: number): Uint8Array {
     const { instance: gateway } = this.#context;
-    const workloads = members.map((member) => {
+    const rows = members.map((member) => {
       const { workload, partition } = member.agent;
       return statusOf(member, gateway, this.#heads(workload, partition));
     });
+    const workloads = fitGaps(rows);
     const seenUnixMs = BigInt(Math.trunc(wallMs));
     return toBinary(StatusPageSchema, create(StatusPageSchema, { gateway, seenUnixMs, workloads }));
   }
@@ -224,8 +226,8 @@ export function statusOf(member: Member, gateway: string, head: HeadView): Workl
     schemaLevel: agent.profile.schemaLevel,
     host: link?.agent.workload ?? "",
     inputs: sync.inputs,
-    guestGaps: [],
-    foreignGuests: [],
+    guestGaps: [...status.guestGaps],
+    foreignGuests: status.foreignGuests,
   };
 }
 

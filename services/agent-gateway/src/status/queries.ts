@@ -18,12 +18,12 @@ import {
 import type { GatewayContext } from "../context.ts";
 import type { ListedAgent, OtherGateways } from "../gateways/other-gateways.ts";
 import type { GuestTable } from "../guests/guest-table.ts";
-import { DEAD_INTERVALS } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
 import type { Member } from "../session/session.ts";
 import type { SessionTable } from "../session/session-table.ts";
 import { FirstIds } from "./first-ids.ts";
+import { fitGaps } from "./fit-gaps.ts";
 import type { HeadLookup, HeadView } from "./head-view.ts";
 import { ackedOf, offlineStatus, statusOf } from "./page-writer.ts";
 
@@ -36,9 +36,6 @@ const UNKNOWN_POLICY_STATES: ReadonlySet<AgentState> = new Set([
   AgentState.UNKNOWN,
   AgentState.HELD,
 ]);
-
-/** Added to the agents' silence timeout, because another gateway's page can be this stale. */
-const PAGE_SLACK_MS = 12_000;
 
 interface QueryDeps {
   readonly context: GatewayContext;
@@ -82,7 +79,7 @@ export class StatusQueries {
     }
     const ids = first.sorted();
     return create(ListStatusResponseSchema, {
-      workloads: ids.slice(0, limit).map((id) => this.#status(id)),
+      workloads: fitGaps(ids.slice(0, limit).map((id) => this.#status(id))),
       more: ids.length > limit,
       counts: [...counts].map(([state, workloads]) => ({ state, workloads })),
     });
@@ -177,9 +174,8 @@ export class StatusQueries {
     }
     const entry = this.#entry(workload);
     if (entry === undefined) return { ...OFFLINE, ackedVersion: 0 };
-    const { state, reason, detail } = this.#isSilent(entry) ? OFFLINE : entry;
-    const isEnforceable = entry.reason !== StatusReason.NOT_ENFORCED;
-    return { state, reason, detail, ackedVersion: isEnforceable ? entry.ackedVersion : 0 };
+    const { state, reason, detail } = this.#deps.others.isSilent(entry) ? OFFLINE : entry;
+    return { state, reason, detail, ackedVersion: entry.isEnforceable ? entry.ackedVersion : 0 };
   }
 
   #status(workload: string): WorkloadStatus {
@@ -198,7 +194,7 @@ export class StatusQueries {
     const status = { ...told, ...(told.detail !== "" && decodeReason(told)) };
     status.headVersion = BigInt(head.version);
     status.epoch = head.epoch;
-    return this.#isSilent(entry) ? { ...status, ...OFFLINE } : status;
+    return others.isSilent(entry) ? { ...status, ...OFFLINE } : status;
   }
 
   /** Returns our open or ended session of a workload, unless another gateway has a newer one. */
@@ -223,11 +219,6 @@ export class StatusQueries {
 
   #hostOf(workload: string): string {
     return this.#deps.logs.registry.guests.get(workload)?.host ?? "";
-  }
-
-  #isSilent(entry: ListedAgent): boolean {
-    const { context, others } = this.#deps;
-    return others.silentMs(entry) > context.heartbeatMs * DEAD_INTERVALS + PAGE_SLACK_MS;
   }
 
   /**

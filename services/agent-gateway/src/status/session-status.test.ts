@@ -8,7 +8,7 @@ describe("SessionStatus", () => {
     (state) => {
       const status = new SessionStatus();
       status.setState(state, "its own reason");
-      status.setNotEnforced("no address");
+      status.setCoverage({ cause: "no address", isEnforceable: false, gaps: [] });
       expect(status.state).toBe(state);
       expect(status.reasonFields).toMatchObject({
         reason: StatusReason.NOT_ENFORCED,

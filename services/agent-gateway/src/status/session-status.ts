@@ -1,7 +1,9 @@
 import {
   AgentState,
   encodeReason,
+  type GuestGap,
   type Heartbeat,
+  isSameGuestGaps,
   type ReasonFields,
   StatusReason,
 } from "@ringwall/wire";
@@ -12,6 +14,17 @@ const REPLACEABLE_STATES: ReadonlySet<AgentState> = new Set([
   AgentState.PENDING,
   AgentState.DEGRADED,
 ]);
+
+/** How far a guest's rules are in force. */
+export interface GuestCoverage {
+  /** Why they may not be in force; empty if they are. */
+  readonly cause: string;
+  /** False if the guest's own host gives a cause. Only that may hold up a rollout. */
+  readonly isEnforceable: boolean;
+  readonly gaps: readonly GuestGap[];
+}
+
+const COVERED: GuestCoverage = { cause: "", isEnforceable: true, gaps: [] };
 
 /** A page of STATUS that lists sessions. */
 export interface Listing {
@@ -26,8 +39,9 @@ export class SessionStatus {
   #text = "";
   /** Addresses of a second live agent with the same identity; undefined if there is none. */
   #duplicate: string | undefined;
-  /** Why a guest's rules are not in force on its host; empty if they are. */
-  #notEnforced = "";
+  #coverage = COVERED;
+  /** The guests of other hosts that a host lists, by id. */
+  #foreignGuests: Map<string, GuestGap> | undefined;
   /** True if the policy that the host has for a guest belongs to an earlier instance. */
   hasOutdatedInstance = false;
   driftCount = 0n;
@@ -48,11 +62,12 @@ export class SessionStatus {
   }
 
   get reasonFields(): ReasonFields {
-    if (this.#showsNotEnforced) return encodeReason(StatusReason.NOT_ENFORCED, this.#notEnforced);
+    const { cause } = this.#coverage;
+    if (this.#showsNotEnforced) return encodeReason(StatusReason.NOT_ENFORCED, cause);
     const own = encodeReason(this.#reason, this.#text);
     // Whatever the state, clients and other gateways must learn that a guest is not enforced.
-    if (!this.isEnforceable && this.#state !== AgentState.OFFLINE) {
-      return encodeReason(StatusReason.NOT_ENFORCED, `${this.#notEnforced}; ${own.detail}`);
+    if (cause !== "" && this.#state !== AgentState.OFFLINE) {
+      return encodeReason(StatusReason.NOT_ENFORCED, `${cause}; ${own.detail}`);
     }
     return this.#showsDuplicate ? encodeReason(StatusReason.DUPLICATE, this.#duplicate ?? "") : own;
   }
@@ -66,19 +81,37 @@ export class SessionStatus {
   }
 
   get isEnforceable(): boolean {
-    return this.#notEnforced === "";
+    return this.#coverage.isEnforceable;
   }
 
   get #showsNotEnforced(): boolean {
-    return !this.isEnforceable && REPLACEABLE_STATES.has(this.#state);
+    return this.#coverage.cause !== "" && REPLACEABLE_STATES.has(this.#state);
   }
 
-  /** Sets why a guest's rules are not in force on its host, or "". */
-  setNotEnforced(reason: string): void {
-    if (this.#notEnforced !== reason) {
-      this.#notEnforced = reason;
-      this.touch();
-    }
+  get guestGaps(): readonly GuestGap[] {
+    return this.#coverage.gaps;
+  }
+
+  get foreignGuests(): GuestGap[] {
+    return [...(this.#foreignGuests?.values() ?? [])];
+  }
+
+  setCoverage(next: GuestCoverage): void {
+    const { cause, isEnforceable, gaps } = this.#coverage;
+    const isSame = cause === next.cause && isEnforceable === next.isEnforceable;
+    if (isSame && isSameGuestGaps(gaps, next.gaps)) return;
+    this.#coverage = next;
+    this.touch();
+  }
+
+  /** Sets or clears a host's listing of another host's guest. Returns true if that is a change. */
+  setForeignGuest(guest: string, listing: GuestGap | undefined): boolean {
+    if (this.#foreignGuests?.get(guest) === listing) return false;
+    this.#foreignGuests ??= new Map();
+    if (listing === undefined) this.#foreignGuests.delete(guest);
+    else this.#foreignGuests.set(guest, listing);
+    this.touch();
+    return true;
   }
 
   setOutdatedInstance(isOutdated: boolean): void {

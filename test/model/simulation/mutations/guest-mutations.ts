@@ -57,8 +57,8 @@ export const GUEST: readonly Mutation[] = [
     firstSeed: FIRST_GUEST_SEED + 9,
     patches: [
       {
-        file: "agent-gateway/src/guests/guest-pusher.ts",
-        find: 'unbound.has(workload) && record?.addresses !== ""',
+        file: "agent-gateway/src/guests/guest-coverage.ts",
+        find: 'hosted.unbound.has(workload) && record?.addresses !== ""',
         replace: "false",
       },
     ],

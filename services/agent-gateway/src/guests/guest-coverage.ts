@@ -1,0 +1,67 @@
+import { createGuestGap, type GuestGap, GuestGapKind, isFilterGap } from "@ringwall/wire";
+import type { GuestRecord } from "../logs/guest-index.ts";
+import type { GuestCoverage } from "../status/session-status.ts";
+import type { HostedGuests } from "./hosted-guests.ts";
+
+/** The values of the fact `guests` for an agent that was started with `--pods`. */
+const POD_SOURCES: ReadonlySet<string | undefined> = new Set(["nri", "registry"]);
+
+/** Decides how far a guest's rules are in force. `listing` is another host's listing of the guest. */
+export function coverageOf(
+  hosted: HostedGuests,
+  workload: string,
+  record: GuestRecord | undefined,
+  listing: GuestGap | undefined,
+): GuestCoverage {
+  const host = hosted.link.agent.workload;
+  const gaps = ownGaps(hosted, workload, record).map((gap) => withDetail(gap, host));
+  const isUnbound = hosted.unbound.has(workload) && record?.addresses !== "";
+  const own =
+    hostProblem(hosted) ||
+    gaps.find(isFilterGap)?.detail ||
+    (isUnbound ? `${host} has this guest's policy, but knows no address of the guest` : "");
+  const isEnforceable = own === "";
+  if (listing === undefined) return { cause: own, isEnforceable, gaps };
+  const elsewhere = withDetail(listing, host);
+  return { cause: elsewhere.detail, isEnforceable, gaps: [elsewhere, ...gaps] };
+}
+
+function hostProblem({ link, takesGuests, problem }: HostedGuests): string {
+  const host = link.agent.workload;
+  if (!takesGuests) {
+    return `the agent of ${host} takes no guests; start a current agent with --pods or --guests`;
+  }
+  return problem === "" ? "" : `${host} cannot filter its guests' packets: ${problem}`;
+}
+
+function ownGaps(
+  { link: { agent }, gaps, unbound }: HostedGuests,
+  workload: string,
+  record: GuestRecord | undefined,
+): readonly GuestGap[] {
+  const takesOnlyPods = POD_SOURCES.has(agent.profile.facts.guests);
+  if (takesOnlyPods && record?.instance === "" && unbound.has(workload)) {
+    const detail = `${agent.workload} binds only pods; ${admit(workload, "HOST")} with a host that has --guests`;
+    return [createGuestGap({ workload, kind: GuestGapKind.UNLISTED, detail })];
+  }
+  return gaps.get(workload) ?? [];
+}
+
+function withDetail(gap: GuestGap, host: string): GuestGap {
+  return gap.detail === "" ? createGuestGap({ ...gap, detail: describe(gap, host) }) : gap;
+}
+
+function describe({ kind, workload, host: other }: GuestGap, host: string): string {
+  switch (kind) {
+    case GuestGapKind.LISTED_ELSEWHERE:
+      return `${other} lists this guest of ${host}; if it has moved, ${admit(workload, other)}, or else remove it from that guests file`;
+    case GuestGapKind.UNLISTED:
+      return `${host} does not list this guest; if it has moved, ${admit(workload, "HOST")}, or else add it to the guests file, as [] if it is not running`;
+    default:
+      return `see the log of the agent on ${host}`;
+  }
+}
+
+function admit(guest: string, host: string): string {
+  return `run \`ringwall workload admit ${guest} --host ${host}\``;
+}

@@ -34,7 +34,8 @@ export {
   type LocalGuest,
   NRI_SOCKET,
 } from "./guests/bindings.ts";
-export { type GuestProgress, TableEnforcer, type TableEnforcerOptions } from "./guests/enforcer.ts";
+export { type GuestProgress, TableEnforcer } from "./guests/enforcer.ts";
+export type { TableEnforcerOptions } from "./guests/enforcer-options.ts";
 export type { GuestState } from "./guests/guest-record.ts";
 export { parseGuestsFile } from "./guests/guests-file.ts";
 export { MemoryGuestBackend } from "./guests/table/memory-guest-backend.ts";

@@ -1,6 +1,13 @@
 import { detailOf, hostOf, sharedNodeOf } from "@ringwall/analysis";
 import { type EffectiveWorkload, presenceName } from "@ringwall/policy";
-import { Presence, type WorkloadRecord, WorkloadSource, type WorkloadStatus } from "@ringwall/wire";
+import {
+  type GuestGapView,
+  guestGapView,
+  Presence,
+  type WorkloadRecord,
+  WorkloadSource,
+  type WorkloadStatus,
+} from "@ringwall/wire";
 import type { FleetSnapshot } from "./fleet.ts";
 import { modeName, stateName } from "./status.ts";
 import { effectiveFile, inventoryPath } from "./tree.ts";
@@ -18,6 +25,8 @@ export interface WorkloadView {
   readonly acked: bigint;
   readonly state: string;
   readonly detail: string;
+  /** Why a guest's packets may not be treated as the policies say. Absent if there is no reason. */
+  readonly gaps?: readonly GuestGapView[];
   readonly addresses: readonly string[];
   readonly services: readonly string[];
   readonly outbounds: readonly string[];
@@ -132,6 +141,7 @@ export function workloadViews(
       detail: lacksKey(record)
         ? `${record?.presence === Presence.EXPIRED ? "revoked" : "has not joined"}; rejoin it with \`ringwall token create --id ${id}\``
         : detailOf(record, status),
+      ...(status?.guestGaps.length ? { gaps: status.guestGaps.map(guestGapView) } : {}),
       addresses: effective.workload.addresses,
       services: (record?.rows ?? []).map((row) => row.service),
       outbounds: effective.outbounds,

@@ -1,4 +1,4 @@
-import { create, equals, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
+import { create, equals, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { type GuestGap, GuestGapKind, GuestGapSchema } from "./gen/ringwall/v1/session_pb.ts";
 
 /** Limits of one GuestGap: the characters of its `detail`, and the entries of each list. */
@@ -47,5 +47,33 @@ export function guestGapSize(gaps: readonly GuestGap[]): number {
 /** Returns one gap for each guest and kind, without a detail and for all addresses. */
 export function shortenGuestGaps(gaps: readonly GuestGap[]): GuestGap[] {
   const distinct = new Map(gaps.map((gap) => [`${gap.workload} ${gap.kind}`, gap]));
-  return [...distinct.values()].map(({ workload, kind, host }) => createGuestGap({ workload, kind, host }));
+  return [...distinct.values()].map(({ workload, kind, host }) =>
+    createGuestGap({ workload, kind, host }),
+  );
+}
+
+/** A gap as `--json` and the agent's `/status` show it. */
+export interface GuestGapView
+  extends Pick<GuestGap, "workload" | "detail" | "addresses" | "host" | "exempt"> {
+  /** For example `listed-elsewhere`. */
+  readonly kind: string;
+}
+
+export function guestGapView({
+  kind,
+  workload,
+  detail,
+  addresses,
+  host,
+  exempt,
+}: GuestGap): GuestGapView {
+  const [name = "unknown"] = Object.entries(GuestGapKind).find(([, code]) => code === kind) ?? [];
+  return {
+    kind: name.toLowerCase().replaceAll("_", "-"),
+    workload,
+    detail,
+    addresses,
+    host,
+    exempt,
+  };
 }

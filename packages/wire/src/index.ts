@@ -26,7 +26,17 @@ export * from "./gen/ringwall/v1/registry_pb.ts";
 export * from "./gen/ringwall/v1/rendering_pb.ts";
 export * from "./gen/ringwall/v1/session_pb.ts";
 export * from "./gen/ringwall/v1/status_pb.ts";
-export { createGuestGap, isFilterGap, isAddressText, isSameGuestGaps, guestGapSize, shortenGuestGaps, masqueradesOf } from "./guest-gaps.ts";
+export {
+  createGuestGap,
+  type GuestGapView,
+  guestGapSize,
+  guestGapView,
+  isAddressText,
+  isFilterGap,
+  isSameGuestGaps,
+  masqueradesOf,
+  shortenGuestGaps,
+} from "./guest-gaps.ts";
 export { fromHex, toHex } from "./hex.ts";
 export {
   formatIcmpTypes,

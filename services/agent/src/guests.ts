@@ -6,6 +6,7 @@ import {
   TableEnforcer,
   type TableEnforcerOptions,
 } from "@ringwall/agent";
+import { type GuestGapView, guestGapView } from "@ringwall/wire";
 import type { GuestOptions } from "./guest-options.ts";
 import { watchGuestsFile } from "./guests-file-watcher.ts";
 import { NriPlugin } from "./nri/nri-plugin.ts";
@@ -29,6 +30,8 @@ export interface GuestsView {
   readonly openNamespaces: readonly string[];
   readonly unbound: readonly string[];
   readonly problem: string;
+  /** Absent if no guest has any. */
+  readonly gaps?: readonly GuestGapView[];
 }
 
 type AddressReporter = (guest: string, addresses: readonly string[], instance: string) => void;
@@ -62,6 +65,7 @@ export class Guests {
       source: source.kind === "registry" || lacksNri ? "registry" : "local",
       networks,
       alwaysCloses,
+      listsStopped: source.kind === "file",
       followsDecision: source.kind === "nri" && !alwaysCloses,
     });
     this.enforcer.watch(() => {
@@ -126,13 +130,16 @@ export class Guests {
     for (const { rules } of table?.bindings.values() ?? []) {
       addresses[typeof rules === "string" ? rules : "bound"] += 1;
     }
+    const { unbound, problem, gaps } = this.enforcer.status();
     const closedNetworks = table?.closesUnbound ? table.networks : [];
     return {
       source: this.source,
       addresses,
       closedNetworks,
       openNamespaces,
-      ...this.enforcer.status(),
+      unbound,
+      problem,
+      ...(gaps && { gaps: gaps.map(guestGapView) }),
     };
   }
 

@@ -227,16 +227,18 @@ kernelSuite("the table of guests", () => {
 
   it("reports a bridge that skips netfilter, and guests that are not attached", async () => {
     await install(everyGuest(ISOLATED));
-    expect(await backend.findBypass()).toBe("");
+    const gaps = async () =>
+      [...(await backend.findGaps()).values()].map(({ detail }) => detail).join();
+    expect(await gaps()).toBe("");
     const setFiltering = (value: number) =>
       lab.sh("node", `echo ${value} | tee /proc/sys/net/bridge/bridge-nf-call-ip*tables`);
     await setFiltering(0);
     try {
       await check([{ from: "bridged1", to: "bridged2" }]);
-      expect(await backend.findBypass()).toMatch(/bridge cni0 skip nftables.*br_netfilter/);
+      expect(await gaps()).toMatch(/bridge cni0 skip nftables.*br_netfilter/);
       const bindings = new Map([["10.1.0.77", { workload: "macvlan", rules: "closed" as const }]]);
       await backend.install({ ...tableOf({}), bindings });
-      expect(await backend.findBypass()).toMatch(/no guest is attached/);
+      expect(await gaps()).toMatch(/not found on a bridge/);
     } finally {
       await setFiltering(1);
     }

@@ -49,6 +49,8 @@ export interface Bindings {
   readonly bodies: ReadonlyMap<string, GuestBody>;
   /** Guests of the list whose policy does not apply to all of their addresses, or to none. Sorted. */
   readonly unbound: readonly string[];
+  /** Those of `unbound`, except pods, that a local source does not name at all. */
+  readonly unlisted: readonly string[];
   /** The entries of `BindingInputs.lost` that the list does not account for. */
   readonly lost: ReadonlyMap<string, string>;
 }
@@ -123,6 +125,8 @@ export function bindGuests(inputs: BindingInputs): Bindings {
   const loaded = new Map(all.map((body) => [body.digest, body]));
   const networks =
     inputs.networks.length > 0 ? inputs.networks : trustedNetworks(list, bindings.keys());
+  const unbound = [...list.guests.keys()].filter((workload) => !bound.has(workload)).sort();
+  const named = new Set(running.map(({ workload }) => workload));
   return {
     bound: { guests: running.filter(({ addresses }) => addresses.length > 0), networks },
     table: {
@@ -132,7 +136,8 @@ export function bindGuests(inputs: BindingInputs): Bindings {
       closesUnbound,
     },
     bodies,
-    unbound: [...list.guests.keys()].filter((workload) => !bound.has(workload)).sort(),
+    unbound,
+    unlisted: unbound.filter((id) => !named.has(id) && list.guests.get(id)?.instance === ""),
     lost,
   };
 }

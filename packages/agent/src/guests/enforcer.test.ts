@@ -8,7 +8,8 @@ import {
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import type { LocalGuest } from "./bindings.ts";
-import { TableEnforcer, type TableEnforcerOptions } from "./enforcer.ts";
+import { TableEnforcer } from "./enforcer.ts";
+import type { TableEnforcerOptions } from "./enforcer-options.ts";
 import type { Guest, GuestBody, GuestList } from "./guest.ts";
 import { holderOf } from "./guest-backend.ts";
 import { FaultyBackend } from "./testing/faulty-backend.ts";

@@ -1,8 +1,6 @@
-import type { Clock } from "@ringwall/actor";
 import type { BoundGuests } from "@ringwall/flow-recorder";
 import { AgentError } from "@ringwall/nftables";
 import type { BodyDigest } from "@ringwall/wire";
-import type { AgentLog } from "../runtime/agent-log.ts";
 import { Semaphore } from "../runtime/semaphore.ts";
 import {
   type Bindings,
@@ -12,7 +10,9 @@ import {
   listedBody,
   lostAddresses,
 } from "./bindings.ts";
+import type { TableEnforcerOptions } from "./enforcer-options.ts";
 import { ForeignNetworks } from "./foreign-networks.ts";
+import { GapMonitor } from "./gaps/gap-monitor.ts";
 import type {
   Guest,
   GuestCheck,
@@ -21,25 +21,8 @@ import type {
   GuestStatus,
   HostState,
 } from "./guest.ts";
-import type { FoundTable, GuestBackend } from "./guest-backend.ts";
+import { isSameStatus } from "./guest.ts";
 import { OpenPods } from "./open-pods.ts";
-
-export interface TableEnforcerOptions {
-  readonly backend: GuestBackend;
-  /** Where addresses come from at first: the registry, or calls of `replace`, `add` and `delete`. */
-  readonly source: "registry" | "local";
-  /** The table that an earlier process left in the kernel. Default: none. */
-  readonly found?: FoundTable | undefined;
-  /** The prefixes from which guests get their addresses. Default: those in the registry. */
-  readonly networks?: readonly string[];
-  /** Closes guests without a policy even if no guest is enforced. Default: false. */
-  readonly alwaysCloses?: boolean;
-  /** Applies the decision for new pods in the host's policy to the local source. Default: false. */
-  readonly followsDecision?: boolean;
-  /** Limits the waits for policies that the store has lost, and for those of new pods. */
-  readonly clock?: Pick<Clock, "after">;
-  readonly log?: AgentLog;
-}
 
 /** Where the addresses come from. `guests` is undefined until the local source has listed them. */
 type Source =
@@ -72,6 +55,7 @@ export class TableEnforcer implements GuestEnforcer {
   readonly #refused = new Set<BodyDigest>();
   readonly #restored = new WeakSet<Guest>();
   readonly #foreign: ForeignNetworks;
+  readonly #gaps: GapMonitor;
   readonly #openPods: OpenPods | undefined;
   #source: Source;
   #list: GuestList | undefined;
@@ -85,7 +69,7 @@ export class TableEnforcer implements GuestEnforcer {
   #awaitsLostPolicies: boolean;
   /** The addresses that an enforcing table filtered, and for whose holders the store had no policy. */
   #lost: ReadonlyMap<string, string> = new Map();
-  readonly #problems = { source: "", backend: "", bypass: "" };
+  readonly #problems = { source: "", backend: "" };
   #status: GuestStatus = { unbound: [], problem: "" };
   #needsCheck: ((error?: string) => void) | undefined;
   readonly #cancelTimer: (() => void) | undefined;
@@ -94,6 +78,7 @@ export class TableEnforcer implements GuestEnforcer {
   constructor(options: TableEnforcerOptions) {
     this.#options = options;
     this.#foreign = new ForeignNetworks(options.backend);
+    this.#gaps = new GapMonitor({ ...options, changed: () => this.#publishLater() });
     this.#source =
       options.source === "local" ? { kind: "local", guests: undefined } : { kind: "registry" };
     const { clock, found, followsDecision } = options;
@@ -203,7 +188,7 @@ export class TableEnforcer implements GuestEnforcer {
   /** Reports why the local source is out of date, or with an empty text, that it works. */
   setSourceProblem(problem: string): void {
     this.#problems.source = problem;
-    void this.#mutex.run(async () => this.#publish());
+    this.#publishLater();
   }
 
   /** Returns how far a running guest's rules are, or undefined for an unknown key. */
@@ -240,7 +225,7 @@ export class TableEnforcer implements GuestEnforcer {
       if (this.#installed !== undefined && !this.#isStopped) {
         try {
           drift = await backend.repairDrift();
-          this.#problems.bypass = await backend.findBypass();
+          await this.#gaps.search();
         } catch (thrown) {
           error = this.#fail(thrown).message;
         }
@@ -405,8 +390,6 @@ export class TableEnforcer implements GuestEnforcer {
   }
 
   async #commit(list: GuestList, next: Bindings & { readonly source: Source }): Promise<void> {
-    const before = this.#installed?.table.bindings;
-    const { bindings } = next.table;
     this.#list = list;
     this.#installed = next;
     this.#lost = next.lost;
@@ -421,13 +404,9 @@ export class TableEnforcer implements GuestEnforcer {
     for (const digest of this.#refused) if (!used.has(digest)) this.#refused.delete(digest);
     // A starting pod waits for this call. The status follows once the bypass check has run.
     this.#notify();
-    if (before?.size !== bindings.size || [...bindings.keys()].some((key) => !before.has(key))) {
-      this.#problems.bypass = await this.#options.backend.findBypass().catch((thrown: unknown) => {
-        const { message } = AgentError.from(thrown, "backend-unavailable");
-        this.#needsCheck?.(message);
-        return message;
-      });
-    }
+    await this.#gaps.follow(next.table).catch((thrown: unknown) => {
+      this.#needsCheck?.(AgentError.from(thrown, "backend-unavailable").message);
+    });
   }
 
   #fail(thrown: unknown): AgentError {
@@ -437,17 +416,18 @@ export class TableEnforcer implements GuestEnforcer {
     return error;
   }
 
+  #publishLater(): void {
+    void this.#mutex.run(async () => this.#publish());
+  }
+
   #publish(): void {
     if (this.#list === undefined) return;
     const unbound = this.#installed?.unbound ?? [...this.#list.guests.keys()].sort();
-    const problem = this.outdatedReason || this.#problems.bypass;
-    const before = this.#status;
-    if (problem === before.problem && unbound.join() === before.unbound.join()) return;
-    this.#status = { unbound, problem };
-    if (problem !== before.problem) {
-      if (problem === "") this.#options.log?.("info", "guest rules are up to date", {});
-      else this.#options.log?.("warn", "guest rules may not be in force", { reason: problem });
-    }
+    const isListed = this.#options.listsStopped && this.#waitingReason() === "";
+    const unlisted = isListed ? (this.#installed?.unlisted ?? []) : [];
+    const status = this.#gaps.report(unbound, unlisted, this.outdatedReason);
+    if (isSameStatus(status, this.#status)) return;
+    this.#status = status;
     this.#notify();
   }
 

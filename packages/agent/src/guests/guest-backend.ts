@@ -1,6 +1,7 @@
 import { toNftComment } from "@ringwall/nftables";
 import type { BodyDigest } from "@ringwall/wire";
 import type { DriftReport } from "../backend/backend.ts";
+import type { AddressGaps } from "./gaps/address-gap.ts";
 import type { GuestBody } from "./guest.ts";
 
 /** What applies to one address of a guest. */
@@ -54,8 +55,12 @@ export interface GuestBackend {
   validatorVersion?(): Promise<string>;
   /** Describes the rules in the kernel. Undefined if there are none. */
   current(): Promise<FoundTable | undefined>;
-  /** Says why packets of the bound guests skip the rules. Empty if none do. */
+  /** Says why packets of any guest may skip the rules. Empty if there is no such reason. */
   findBypass(): Promise<string>;
+  /** Returns the bound addresses whose links let packets skip the rules. */
+  findGaps?(): Promise<AddressGaps>;
+  /** Returns the bound addresses that the host masquerades. It may overlap other calls. */
+  findMasquerades?(): Promise<AddressGaps>;
   /** Returns those of `networks` of which the host routes a part to another machine. Never rejects. */
   findForeignNetworks?(networks: readonly string[]): Promise<readonly string[]>;
   /** Compares the live rules with the installed table and repairs any difference. */

@@ -1,5 +1,11 @@
 import type { Canonical } from "@ringwall/rendered";
-import type { BodyDigest, BodyManifest, WorkloadPolicy } from "@ringwall/wire";
+import {
+  type BodyDigest,
+  type BodyManifest,
+  type GuestGap,
+  isSameGuestGaps,
+  type WorkloadPolicy,
+} from "@ringwall/wire";
 import type { DriftReport } from "../backend/backend.ts";
 
 /** A policy body of one or more guests. Guests with the same digest share one object. */
@@ -41,6 +47,19 @@ export interface GuestStatus {
   readonly unbound: readonly string[];
   /** Why the host cannot filter its guests' packets. Empty if it can. */
   readonly problem: string;
+  /** True if `problem` only repeats one of `gaps`, so that other guests are not affected. */
+  readonly problemIsSummary?: boolean;
+  /** What affects single guests. Absent if nothing does. */
+  readonly gaps?: readonly GuestGap[];
+}
+
+/** True if both statuses say the same. */
+export function isSameStatus(a: GuestStatus, b: GuestStatus | undefined): boolean {
+  return (
+    a.problem === b?.problem &&
+    a.unbound.join() === b.unbound.join() &&
+    isSameGuestGaps(a.gaps, b.gaps)
+  );
 }
 
 /** The result of `GuestEnforcer.check`. */

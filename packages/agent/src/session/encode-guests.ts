@@ -4,7 +4,9 @@ import {
   GuestAckSchema,
   type GuestClaims,
   GuestClaimsSchema,
+  guestGapSize,
   HelloSchema,
+  shortenGuestGaps,
 } from "@ringwall/wire";
 import { digestBytes } from "../digest.ts";
 import type { GuestStatus } from "../guests/guest.ts";
@@ -19,6 +21,9 @@ const CLAIMS_PER_MESSAGE = 500;
 /** Only this many guests per message get a whole error message, which can take 1 KiB. */
 const MAX_FULL_DETAILS = 16;
 const SHORT_DETAIL_LENGTH = 64;
+
+/** Above this size, gaps are sent without their details and addresses. */
+const MAX_GAP_BYTES = 96 * 1024;
 
 /**
  * Builds the claims for a Hello, followed by any that do not fit in it. As for a host, a policy that
@@ -71,7 +76,7 @@ export function encodeGuestAck(
   session: bigint,
   seq: bigint,
   rejections: readonly GuestRejection[],
-  { unbound, problem }: GuestStatus,
+  { unbound, problem, problemIsSummary = false, gaps = [] }: GuestStatus,
 ): Uint8Array {
   const exceptions = rejections.map(({ head, status, detail: full }, index) => {
     const { workload, epoch, version, digest } = head;
@@ -84,6 +89,8 @@ export function encodeGuestAck(
     exceptions,
     unbound: [...unbound],
     problem: truncateDetail(problem),
+    problemIsSummary,
+    gaps: guestGapSize(gaps) > MAX_GAP_BYTES ? shortenGuestGaps(gaps) : [...gaps],
   });
   return encodeUp(session, "", { case: "guestsAck", value });
 }

@@ -6,7 +6,7 @@ import {
   type GuestPush,
   GuestPushSchema,
 } from "@ringwall/wire";
-import type { GuestStatus } from "../guests/guest.ts";
+import { type GuestStatus, isSameStatus } from "../guests/guest.ts";
 import { GuestInstaller, type InstallerStep } from "../guests/guest-installer.ts";
 import type { StoredGuests } from "../store/guest-store.ts";
 import { ApplyQueue, type ApplyTarget } from "./apply-queue.ts";
@@ -182,14 +182,16 @@ export class GuestMember implements ApplyTarget {
     const isHeld = ({ workload }: GuestHead) => guests.get(workload)?.isDeparted === false;
     this.#reports.resend(heads.filter((head) => !isHeld(head)).map(({ workload }) => workload));
     this.#reports.resendIfDifferent(heads.filter((head) => isHeld(head) || head.instance !== ""));
-    for (const workload of gone) this.#reports.forgetIfEmpty(workload);
+    for (const workload of gone) this.#reports.onGone(workload);
   }
 
   #checkReports(): void {
     const guests = [...this.installer.latest.guests.values()];
     const registered = guests.filter(({ isDeparted }) => !isDeparted);
     this.#reports.resendIfDifferent(registered);
-    this.#reports.forgetStoppedPods(new Set(registered.map(({ workload }) => workload)));
+    const ids = new Set(registered.map(({ workload }) => workload));
+    this.#reports.forgetStoppedPods(ids);
+    if (this.#link.session !== undefined) this.#reports.warnOfUnregistered(ids);
   }
 
   #advance(step: InstallerStep): void {
@@ -219,7 +221,7 @@ export class GuestMember implements ApplyTarget {
   get #hasNewStatus(): boolean {
     const [now, before] = [this.#status, this.#reportedStatus];
     if (this.#link.session === undefined || now === before) return false;
-    return now.problem !== before?.problem || now.unbound.join() !== before.unbound.join();
+    return !isSameStatus(now, before);
   }
 
   #scheduleStatus(): void {

@@ -21,6 +21,7 @@ export class GuestReports {
   readonly #link: Link;
   readonly #reports = new Map<string, InventoryReport>();
   readonly #unsent = new Set<string>();
+  #unregistered = new Set<string>();
   /** Reports sent since the timer was set. */
   #sent = 0;
 
@@ -54,15 +55,37 @@ export class GuestReports {
     this.#send(different.map(({ workload }) => workload));
   }
 
+  /** Handles a guest that the registry no longer assigns to this host. */
+  onGone(guest: string): void {
+    this.#forgetIfEmpty(guest);
+    if (this.#reports.get(guest)?.instance === "")
+      this.#link.setTimer(GUEST_TIMERS.reportCheck, CHECK_MS);
+  }
+
+  /** Logs each guest, once, that is listed with an address but is not among `registered`. */
+  warnOfUnregistered(registered: ReadonlySet<string>): void {
+    const before = this.#unregistered;
+    this.#unregistered = new Set();
+    for (const [guest, { instance, addresses }] of this.#reports) {
+      if (instance !== "" || addresses.length === 0 || registered.has(guest)) continue;
+      this.#unregistered.add(guest);
+      if (before.has(guest)) continue;
+      const fix = `if it runs here, run \`ringwall workload admit ${guest} --host HOST\` with this host`;
+      this.#link.log("warn", "this host gets no policy for a guest that it lists", { guest, fix });
+    }
+  }
+
   /** Forgets the report of a guest that has left both the host and the registry. */
-  forgetIfEmpty(guest: string): void {
+  #forgetIfEmpty(guest: string): void {
+    // The gateway counts the guest as listed here until it has this report.
+    if (this.#unsent.has(guest) && this.#reports.get(guest)?.instance === "") return;
     if (this.#reports.get(guest)?.addresses.length === 0) this.#reports.delete(guest);
   }
 
   /** Forgets the pods that have stopped after they left the registry, or without ever being in it. */
   forgetStoppedPods(registered: ReadonlySet<string>): void {
     for (const [guest, { instance }] of this.#reports) {
-      if (instance !== "" && !registered.has(guest)) this.forgetIfEmpty(guest);
+      if (instance !== "" && !registered.has(guest)) this.#forgetIfEmpty(guest);
     }
   }
 

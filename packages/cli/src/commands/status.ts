@@ -17,6 +17,7 @@ import {
   timeText,
   workloadViews,
 } from "@ringwall/client";
+import { groupBy } from "@ringwall/policy";
 import { AgentState, decodeReason, type ServiceStatusResponse, StatusReason } from "@ringwall/wire";
 import { Command } from "commander";
 import { type CopiedHost, copiedLines, listCopiedHosts } from "../copied-hosts.ts";
@@ -35,6 +36,8 @@ import {
 } from "../output/unconfirmed-peers.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { checkStatus } from "./status-check.ts";
+
+const MAX_CAUSES = 5;
 
 /** `ringwall status`. */
 export function statusCommand(context: CommandContext): Command {
@@ -60,13 +63,13 @@ async function status(session: Session): Promise<void> {
   }
   const tree = await readLiveTree(operator);
   const sequence = tree.head?.inputs?.configSequence ?? 0n;
-  const [agents, { kept, kubernetes }, convergence, copied, frozen, unconfirmed] =
+  const [agents, { kept, kubernetes }, convergence, copied, { frozen, unfiltered }, unconfirmed] =
     await Promise.all([
       countStates(operator),
       fleetStatus(operator),
       convergenceOf(operator),
       listCopiedHosts(operator),
-      listFrozenAgents(operator),
+      listDegraded(operator),
       readUnconfirmedPeers(operator, services),
     ]);
   const alerts = alertsJson(services, tree.files);
@@ -101,6 +104,7 @@ async function status(session: Session): Promise<void> {
     agents,
     copied,
     ...(frozen.length === 0 ? {} : { frozen }),
+    ...(unfiltered.length === 0 ? {} : { unfiltered }),
     kept,
     ...(kubernetes && { kubernetes }),
     ...(alerts && { alerts }),
@@ -128,12 +132,29 @@ async function fleetStatus(operator: Operator) {
   }
 }
 
-/** Returns the connected workloads whose agent is too old for its policy. */
-async function listFrozenAgents(operator: Operator): Promise<string[]> {
+/** Returns the workloads whose agent is too old for its policy, and the guests that may be unfiltered. */
+async function listDegraded(operator: Operator) {
   const degraded = await listStatus(operator, [], [AgentState.DEGRADED]);
-  return degraded
-    .filter((status) => decodeReason(status).reason === StatusReason.AGENT_TOO_OLD)
-    .map(({ workload }) => workload);
+  const having = (reason: StatusReason) =>
+    degraded.filter((status) => decodeReason(status).reason === reason);
+  return {
+    frozen: having(StatusReason.AGENT_TOO_OLD).map(({ workload }) => workload),
+    unfiltered: having(StatusReason.NOT_ENFORCED).map((status) => ({
+      id: status.workload,
+      cause: decodeReason(status).cause,
+    })),
+  };
+}
+
+/** Returns one line for each of the first few causes. */
+function unfilteredLines(guests: StatusDocument["unfiltered"] = []): string[] {
+  const groups = [...groupBy(guests, ({ cause }) => cause)];
+  const ids = (group: typeof guests) => formatIdList(group.map(({ id }) => id));
+  const rest = groups.splice(MAX_CAUSES).flatMap(([, group]) => group);
+  return [
+    ...groups.map(([cause, group]) => `${ids(group)}: ${cause}`),
+    ...(rest.length > 0 ? [`${ids(rest)}: see \`ringwall get workloads\``] : []),
+  ];
 }
 
 function serviceJson(service: ServiceStatusResponse) {
@@ -171,6 +192,8 @@ interface StatusDocument extends UnconfirmedPeers {
   readonly copied: readonly CopiedHost[];
   /** Workloads whose agent is too old for its policy. Absent if there are none. */
   readonly frozen?: readonly string[];
+  /** Guests whose rules may not be in force. Absent if there are none. */
+  readonly unfiltered?: readonly { readonly id: string; readonly cause: string }[];
   readonly kept: readonly { readonly id: string; readonly keptThough: string }[] | undefined;
   /** Absent without a KubernetesPolicies document. */
   readonly kubernetes?: ClusterStatus;
@@ -189,6 +212,7 @@ function formatStatus(
     agents,
     copied,
     frozen,
+    unfiltered,
     kept,
     kubernetes,
     alerts,
@@ -224,6 +248,7 @@ function formatStatus(
   const text = counts.map(([state, total]) => `${total} ${paintState(state, paint)}`).join(", ");
   lines.push(`${counted.padEnd(15)}${text || "none"}`);
   lines.push(...copiedLines(copied).map((line) => `copied         ${paint.red(line)}`));
+  lines.push(...unfilteredLines(unfiltered).map((line) => `unfiltered     ${paint.red(line)}`));
   if (frozen !== undefined) {
     lines.push(
       `frozen         ${paint.red("agent too old, gets no updates until you upgrade it:")}`,

@@ -2,7 +2,12 @@ import { readFileSync, statSync } from "node:fs";
 import { NRI_SOCKET, parseGuestsFile } from "@ringwall/agent";
 import { count, listStatus, listWorkloads, type Operator } from "@ringwall/client";
 import { groupBy } from "@ringwall/policy";
-import { AgentState, type WorkloadRecord, type WorkloadStatus } from "@ringwall/wire";
+import {
+  AgentState,
+  masqueradesOf,
+  type WorkloadRecord,
+  type WorkloadStatus,
+} from "@ringwall/wire";
 import { messageOf } from "../errors.ts";
 import { agentSetting, type Variables } from "./agent-settings.ts";
 import { type Check, fail, listed, MAX_LISTED, ok, warn } from "./check.ts";
@@ -78,7 +83,34 @@ export function guestChecks(
     const todo = "pods that start while the agent is down are open; set --guest-networks";
     checks.push(warn("unknown pod CIDRs", listedIds(lackNetworks), todo));
   }
-  return [...checks, ...degradedGuestChecks(statuses)];
+  return [
+    ...checks,
+    ...degradedGuestChecks(statuses),
+    ...strandedGuestChecks(statuses),
+    ...masqueradeChecks(statuses),
+  ];
+}
+
+/** A guest whose registered host is offline has no current status, so its new host's row names it. */
+function strandedGuestChecks(statuses: readonly WorkloadStatus[]): readonly Check[] {
+  const offline = new Set(
+    statuses.filter(({ state }) => state === AgentState.OFFLINE).map(({ workload }) => workload),
+  );
+  return statuses
+    .flatMap(({ workload: host, foreignGuests }) => {
+      const ids = foreignGuests.map(({ workload }) => workload).filter((id) => offline.has(id));
+      if (ids.length === 0 || offline.has(host)) return [];
+      const todo = `${host} lists them, and their own host is offline; for each that has moved, run \`ringwall workload admit ID --host ${host}\``;
+      return [warn("moved guests", listed(ids), todo)];
+    })
+    .slice(0, MAX_LISTED);
+}
+
+function masqueradeChecks(statuses: readonly WorkloadStatus[]): readonly Check[] {
+  const guests = statuses.filter((status) => masqueradesOf(status).length > 0);
+  const todo =
+    "other hosts see their host's address and apply its rules, even if a rule denies the guest; route the guests' network instead (docs/guests.md)";
+  return guests.length === 0 ? [] : [warn("masqueraded guests", listedIds(guests), todo)];
 }
 
 /** One warning for each reason why guests are degraded, most frequent first. */

@@ -1,4 +1,12 @@
-import { AckStatus, type GuestAck, type GuestGap, GuestGapKind, isSameGuestGaps, shortenGuestGaps, type PolicyAck } from "@ringwall/wire";
+import {
+  AckStatus,
+  type GuestAck,
+  type GuestGap,
+  GuestGapKind,
+  isSameGuestGaps,
+  type PolicyAck,
+  shortenGuestGaps,
+} from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import { GAPS_PER_GUEST } from "../limits.ts";
 import type { DownSender } from "../session/down-sender.ts";
@@ -108,7 +116,10 @@ export class GuestAcks {
       // Only a gateway may say that another host lists a guest.
       if (!isOwn || kind === GuestGapKind.LISTED_ELSEWHERE) continue;
       const all = [...known, { ...gap, host: "" }];
-      gaps.set(workload, all.length > GAPS_PER_GUEST ? shortenGuestGaps(all).slice(0, GAPS_PER_GUEST) : all);
+      gaps.set(
+        workload,
+        all.length > GAPS_PER_GUEST ? shortenGuestGaps(all).slice(0, GAPS_PER_GUEST) : all,
+      );
     }
     hosted.gaps = gaps;
     for (const id of [...before.keys(), ...gaps.keys()]) {

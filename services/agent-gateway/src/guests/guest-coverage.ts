@@ -16,14 +16,17 @@ export function coverageOf(
   const host = hosted.link.agent.workload;
   const gaps = ownGaps(hosted, workload, record).map((gap) => withDetail(gap, host));
   const isUnbound = hosted.unbound.has(workload) && record?.addresses !== "";
-  const own =
-    hostProblem(hosted) ||
-    gaps.find(isFilterGap)?.detail ||
-    (isUnbound ? `${host} has this guest's policy, but knows no address of the guest` : "");
-  const isEnforceable = own === "";
-  if (listing === undefined) return { cause: own, isEnforceable, gaps };
-  const elsewhere = withDetail(listing, host);
-  return { cause: elsewhere.detail, isEnforceable, gaps: [elsewhere, ...gaps] };
+  const isUnlisted = gaps.some(({ kind }) => kind === GuestGapKind.UNLISTED);
+  const lacksAddress = `${host} has this guest's policy, but knows no address of the guest`;
+  const detail = hostProblem(hosted) || (isUnbound && !isUnlisted ? lacksAddress : "");
+  const isEnforceable = detail === "" && !gaps.some(isFilterGap);
+  const elsewhere = listing === undefined ? [] : [withDetail(listing, host)];
+  const first = elsewhere[0] ?? gaps.find(isFilterGap);
+  if (first === undefined) return { cause: detail, isEnforceable, gaps };
+  // Readers trust the rules outside of the gaps, so a wider problem must be among them.
+  const wide = detail === "" ? [] : [createGuestGap({ workload, detail })];
+  const cause = elsewhere[0]?.detail ?? (detail || first.detail);
+  return { cause, isEnforceable, gaps: [...elsewhere, ...wide, ...gaps] };
 }
 
 function hostProblem({ link, takesGuests, problem }: HostedGuests): string {

@@ -10,8 +10,8 @@ import type { DuePush, Reconciler } from "../session/reconciler.ts";
 import type { Guest } from "../session/session.ts";
 import type { Gatherer } from "./gatherer.ts";
 import { coverageOf } from "./guest-coverage.ts";
-import type { GuestListings } from "./guest-listings.ts";
 import { hasDeparted, hasEarlierInstance } from "./guest-decision.ts";
+import type { GuestListings } from "./guest-listings.ts";
 import type { HostedGuests, PushInFlight, ReadyHead, SentHead } from "./hosted-guests.ts";
 import { PushBuilder } from "./push-builder.ts";
 

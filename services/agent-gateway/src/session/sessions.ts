@@ -1,8 +1,8 @@
 import type { PolicyCaches } from "../content/policy-caches.ts";
 import type { GatewayContext } from "../context.ts";
 import type { OtherGateways } from "../gateways/other-gateways.ts";
-import { GuestListings } from "../guests/guest-listings.ts";
 import { Gatherer } from "../guests/gatherer.ts";
+import { GuestListings } from "../guests/guest-listings.ts";
 import { GuestPusher } from "../guests/guest-pusher.ts";
 import { GuestTable } from "../guests/guest-table.ts";
 import type { HostedGuests } from "../guests/hosted-guests.ts";
@@ -49,7 +49,12 @@ export function createSessions(
       listings.forget(session.agent.workload);
     },
   });
-  const listings = new GuestListings({ logs, table, others, changed: (id) => guests.reevaluate(id) });
+  const listings = new GuestListings({
+    logs,
+    table,
+    others,
+    changed: (id) => guests.reevaluate(id),
+  });
   const guests: GuestTable = new GuestTable({
     context,
     logs,

@@ -13,17 +13,24 @@ export interface Link {
   readonly kind: string;
   /** The bridge of which it is a port. Undefined if there is none, or if it has no carrier. */
   readonly bridge: string | undefined;
+  readonly isPromiscuous: boolean;
 }
 
 /** Lists the host's interfaces. */
 export async function listLinks(ip: readonly string[]): Promise<Link[]> {
   return (await list(ip, "-details link show")).map(
-    ({ ifname, ifindex, linkinfo, master, flags }) => {
+    ({ ifname, ifindex, linkinfo, master, flags, promiscuity }) => {
       const { info_kind = "", info_slave_kind } = isJsonObject(linkinfo) ? linkinfo : {};
       const isPort =
         info_slave_kind === "bridge" && Array.isArray(flags) && flags.includes("LOWER_UP");
       const bridge = isPort ? String(master) : undefined;
-      return { name: String(ifname), index: Number(ifindex), kind: String(info_kind), bridge };
+      return {
+        name: String(ifname),
+        index: Number(ifindex),
+        kind: String(info_kind),
+        bridge,
+        isPromiscuous: Number(promiscuity) > 0,
+      };
     },
   );
 }

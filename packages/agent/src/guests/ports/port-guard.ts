@@ -4,15 +4,17 @@ import { Semaphore } from "../../runtime/semaphore.ts";
 import { type Bindings, isSameBindings } from "../table/bindings.ts";
 import { findDirectDevices, type ReadHostFile } from "../table/host-links.ts";
 import { type Link, listLinks, solicit } from "./ip-tool.ts";
-import { type Learned, learnedScript, readLearned } from "./learned.ts";
+import { type Learned, learnedPorts, learnedScript, readLearned } from "./learned.ts";
 import { type Locations, locateGuests } from "./locate.ts";
-import { compilePortTable, PORT_TABLE, type PortTable } from "./port-table.ts";
+import { compilePortTable, PORT_TABLE, type PortTable, portsOf } from "./port-table.ts";
 import { watchNewLinks } from "./watch-new-links.ts";
 
 export interface PortGuardOptions {
   readonly nft: readonly string[] | undefined;
   readonly ip: readonly string[];
   readonly read: ReadHostFile;
+  /** True while a new link may end a gap that the caller has reported. */
+  readonly awaitsLink: () => boolean;
 }
 
 /** How long a guest has to answer before it is reported. */
@@ -47,6 +49,13 @@ export class PortGuard {
   /** By address, why its guest may be open at addresses that are not listed. */
   get gaps(): ReadonlyMap<string, string> {
     return this.#gaps;
+  }
+
+  /** Returns the bridge on one of whose ports an address has announced itself. */
+  bridgeOf(address: string): string | undefined {
+    const listed = this.#table.listed.find((each) => each.address === address);
+    const ports = listed === undefined ? [] : learnedPorts(this.#learned, portsOf(listed));
+    return this.#links?.find(({ index, bridge }) => bridge && ports.includes(index))?.bridge;
   }
 
   /** Follows the bindings that the guests' table now has. */
@@ -176,6 +185,6 @@ export class PortGuard {
     const before = this.#gaps.size;
     await this.#locate();
     // A new gap waits for the periodic check, because every guest has one while it boots.
-    if (this.#gaps.size < before) this.#changed?.();
+    if (this.#gaps.size < before || this.#options.awaitsLink()) this.#changed?.();
   }
 }

@@ -35,7 +35,7 @@ const BITS = { ip: 32, ip6: 128 } as const;
 /** Interface names that are safe in an nft string and in a path. */
 const DEVICE_NAME = /^\w[\w.@+-]*$/;
 /** The names of the switches that pass a bridge's packets to netfilter end in these. */
-const BRIDGE_SWITCH = { ip: "iptables", ip6: "ip6tables" } as const;
+export const BRIDGE_SWITCH = { ip: "iptables", ip6: "ip6tables" } as const;
 
 /** Finds the uplinks, and the bridges that serve only `networks`. */
 export async function readLinks(
@@ -63,17 +63,45 @@ export async function readLinks(
   return { uplinks, guestBridges };
 }
 
+/** A snapshot of the host's routes. */
+export interface RouteTable {
+  /** The interfaces with a default route. */
+  readonly uplinks: readonly string[];
+  /** The interfaces with a subnet that is not link-local. */
+  readonly addressed: readonly string[];
+  /** Returns the most specific route to an address, unless that is a default route. */
+  lookUp(
+    address: string,
+  ): { device: string; hasGateway: boolean; isHostRoute: boolean } | undefined;
+}
+
+/** Reads the host's routes. For IPv4, only the main table is visible. */
+export async function readRouteTable(read: ReadHostFile): Promise<RouteTable> {
+  const routes = (await readRoutes(read)).sort((a, b) => b.length - a.length);
+  const linkScope = prefixOf("fe00::/7");
+  return {
+    uplinks: devicesOf(routes.filter(({ length }) => length === 0)),
+    addressed: devicesOf(routes.filter((route) => isDirect(route) && !contains(linkScope, route))),
+    lookUp(address) {
+      const host = prefixOf(address);
+      const route = routes.find((each) => each.length > 0 && contains(each, host));
+      if (route === undefined) return undefined;
+      const isHostRoute = route.length === BITS[route.family];
+      return { device: route.device, hasGateway: !isDirect(route), isHostRoute };
+    },
+  };
+}
+
 /** Returns the interface of each address to which the host has a route without a gateway. */
 export async function findDirectDevices(
   read: ReadHostFile,
   addresses: readonly string[],
 ): Promise<ReadonlyMap<string, string>> {
-  const routes = (await readRoutes(read)).sort((a, b) => b.length - a.length);
+  const routes = await readRouteTable(read);
   const devices = new Map<string, string>();
   for (const address of addresses) {
-    const host = prefixOf(address);
-    const route = routes.find((each) => contains(each, host));
-    if (route !== undefined && isDirect(route)) devices.set(address, route.device);
+    const route = routes.lookUp(address);
+    if (route?.hasGateway === false) devices.set(address, route.device);
   }
   return devices;
 }
@@ -98,65 +126,14 @@ export async function findForeignNetworks(
   });
 }
 
-/** Says why packets of these addresses skip netfilter. Empty if no reason is found. */
-export async function findLinkBypass(
-  read: ReadHostFile,
-  addresses: readonly string[],
-): Promise<string> {
-  if (addresses.length === 0) return "";
-  const routes = (await readRoutes(read)).sort((a, b) => b.length - a.length);
-  const uplinks = devicesOf(routes.filter(({ length }) => length === 0));
-  const used = new Set(
-    addresses.map(prefixOf).flatMap((host) => routes.find((route) => contains(route, host)) ?? []),
-  );
-  // Each guest can have a route of its own, so all devices are read at once, and each only once.
-  const links = new Map([...used].filter(isDirect).map((route) => [linkOf(route), route]));
-  const filtering = new Map(
-    await Promise.all(
-      [...links].map(
-        async ([link, { device, family }]) =>
-          [link, await bridgeFilters(read, device, family)] as const,
-      ),
-    ),
-  );
-  let isAnyAttached = false;
-  for (const route of used) {
-    const { device, family } = route;
-    if (device === "cilium_host") return "Cilium forwards the guests' packets past nftables";
-    if (!isDirect(route)) continue;
-    const filters = filtering.get(linkOf(route));
-    if (filters === false) {
-      return (
-        `packets between guests on bridge ${device} skip nftables: load the kernel module ` +
-        `br_netfilter and set net.bridge.bridge-nf-call-${BRIDGE_SWITCH[family]}=1`
-      );
-    }
-    isAnyAttached ||=
-      filters === true || route.length === BITS[family] || !uplinks.includes(device);
-  }
-  if (isAnyAttached || (await hasFilteringBridge(read, familyOf(addresses[0] ?? "")))) return "";
-  return (
-    "no guest is attached through a route or a bridge with br_netfilter, so their packets do " +
-    "not pass this host's nftables (as with macvlan, ipvlan or SR-IOV)"
-  );
-}
-
-/** A bridge needs no route to its guests: the host may have no address on it. */
-async function hasFilteringBridge(read: ReadHostFile, family: Family): Promise<boolean> {
-  for (const [, device = ""] of ((await read("/proc/net/dev")) ?? "").matchAll(/^ *(\S+):/gm)) {
-    if ((await bridgeFilters(read, device, family)) === true) return true;
-  }
-  return false;
-}
-
-/** True if a bridge passes its packets to netfilter. Undefined if the device is no bridge. */
-async function bridgeFilters(
+/** True if a bridge passes its packets to netfilter. */
+export async function bridgeFilters(
   read: ReadHostFile,
   device: string,
   family: Family,
-): Promise<boolean | undefined> {
+): Promise<boolean> {
   const own = await bridgeSwitch(read, device, family);
-  if (own === undefined) return undefined;
+  if (own === undefined) return false;
   // Without br_netfilter this file is missing, and the bridge's own switch has no effect.
   const all = await read(`/proc/sys/net/bridge/bridge-nf-call-${BRIDGE_SWITCH[family]}`);
   return all !== undefined && (all.trim() !== "0" || own.trim() !== "0");
@@ -217,23 +194,20 @@ function parseRoute6([
 type Prefix = AddressRange & { readonly family: Family };
 
 /** Parses a canonical address or prefix. */
-function prefixOf(text: string): Prefix {
+export function prefixOf(text: string): Prefix {
   const family = familyOf(text);
   const [address = "", length = BITS[family]] = text.split("/");
   const number = family === "ip" ? BigInt(parseV4(address)) : (parseV6(address) ?? 0n);
   return { family, ...rangeOf(number, Number(length), BITS[family]) };
 }
 
-function contains(outer: Prefix, inner: Prefix): boolean {
+/** True if `inner` lies within `outer`. */
+export function contains(outer: Prefix, inner: Prefix): boolean {
   return outer.family === inner.family && outer.first <= inner.first && inner.last <= outer.last;
 }
 
 function isDirect({ flags, length }: Route): boolean {
   return (flags & RTF_GATEWAY) === 0 && length > 0;
-}
-
-function linkOf({ device, family }: Route): string {
-  return `${device} ${family}`;
 }
 
 function devicesOf(routes: readonly Route[]): string[] {

@@ -7,12 +7,16 @@ import {
   RefusalClassifier,
   TableDriver,
 } from "@ringwall/nftables";
-import type { BodyDigest } from "@ringwall/wire";
+import { type BodyDigest, GuestGapKind } from "@ringwall/wire";
 import type { DriftReport } from "../../backend/backend.ts";
 import { interfaceAddresses } from "../../backend/interface-addresses.ts";
 import { endDeniedConnections, guestReleases } from "../../quarantine/released-connections.ts";
+import type { AddressGap, AddressGaps } from "../gaps/address-gap.ts";
+import { DETACHED, findLinkGaps } from "../gaps/link-gaps.ts";
+import { MasqueradeFinder } from "../gaps/masquerade-finder.ts";
 import type { GuestBody } from "../guest.ts";
 import type { FoundTable, GuestBackend, GuestTable } from "../guest-backend.ts";
+import { listLinks } from "../ports/ip-tool.ts";
 import { PortGuard } from "../ports/port-guard.ts";
 import { GUEST_SETS, mapName, readChain, readHolder } from "./bindings.ts";
 import { shapeOf } from "./body-chains.ts";
@@ -27,11 +31,12 @@ import {
 import { SOURCES_CHAIN, waitingChain } from "./fixed-chains.ts";
 import { FormerConnections } from "./former-connections.ts";
 import {
+  bridgeFilters,
   findForeignNetworks,
-  findLinkBypass,
   type ReadHostFile,
   readLinks,
   readLocalFile,
+  readRouteTable,
 } from "./host-links.ts";
 import { type ListInterfaces, readIpvsHost } from "./ipvs-host.ts";
 
@@ -42,7 +47,7 @@ export interface NftablesGuestBackendOptions {
   readonly nft?: readonly string[];
   /** Command that runs conntrack; default `["conntrack"]`. */
   readonly conntrack?: readonly string[];
-  /** Command that runs ip; default `["ip"]`. */
+  /** Command that runs ip. Default: `ip`, with the same wrapper as nft. */
   readonly ip?: readonly string[];
   /** Log rate limit for denied packets, per second. Default: 1. 0 disables logging. */
   readonly logPerSecond?: number;
@@ -64,6 +69,10 @@ interface RejectedBody {
   readonly detail: string;
 }
 
+const NO_IP: AddressGap = {
+  kind: GuestGapKind.UNKNOWN_LINK,
+  detail: "its host's agent cannot run `ip link`, so the guest's link is unknown: install iproute2",
+};
 const NO_LINKS = { uplinks: [], guestBridges: [] };
 const NONE_REFUSED: ReadonlyMap<BodyDigest, string> = new Map();
 
@@ -73,9 +82,13 @@ export class NftablesGuestBackend implements GuestBackend {
   readonly #read: ReadHostFile;
   readonly #driver: TableDriver<CompiledTable>;
   readonly #ports: PortGuard;
+  readonly #ip: readonly string[];
+  readonly #masquerades: MasqueradeFinder;
   readonly #classifier = new RefusalClassifier(() => this.#check([]));
   /** Undefined until the first install has read the table that an earlier agent left. */
   #connections: FormerConnections | undefined;
+  /** True while a guest may have been listed before its link exists. */
+  #awaitsLink = false;
   /** The table that was installed last. */
   #table: CompiledTable | undefined;
 
@@ -84,7 +97,12 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#read = options.readHostFile ?? readLocalFile;
     const directory = join(options.directory, "guest-table");
     this.#driver = new TableDriver({ table: GUEST_TABLE, nft: options.nft, directory });
-    this.#ports = new PortGuard({ nft: options.nft, ip: options.ip ?? ["ip"], read: this.#read });
+    const { nft = ["nft"], conntrack = ["conntrack"] } = options;
+    const commandOf = (program: string) => [...nft.slice(0, -1), program];
+    this.#ip = options.ip ?? commandOf("ip");
+    this.#masquerades = new MasqueradeFinder({ nft, conntrack, commandOf, read: this.#read });
+    const awaitsLink = () => this.#awaitsLink;
+    this.#ports = new PortGuard({ awaitsLink, nft: options.nft, ip: this.#ip, read: this.#read });
   }
 
   async install(source: GuestTable): Promise<ReadonlyMap<BodyDigest, string>> {
@@ -151,12 +169,33 @@ export class NftablesGuestBackend implements GuestBackend {
   }
 
   async findBypass(): Promise<string> {
-    const addresses = [...(this.#table?.bindings.keys() ?? [])];
-    return (
-      (await findLinkBypass(this.#read, addresses)) ||
-      [...this.#ports.gaps.values()][0] ||
-      (this.#connections?.problem() ?? "")
-    );
+    return this.#connections?.problem() ?? "";
+  }
+
+  async findGaps(): Promise<AddressGaps> {
+    const bindings = this.#table?.bindings;
+    if (!bindings?.size) return new Map();
+    // In this order, a link that is created in between has no route yet.
+    const routes = await readRouteTable(this.#read);
+    const links = await listLinks(this.#ip).catch(() => undefined);
+    if (links === undefined) return new Map([...bindings.keys()].map((each) => [each, NO_IP]));
+    const gaps = await findLinkGaps(bindings, {
+      routes,
+      links: new Map(links.map((link) => [link.name, link])),
+      bridgeOf: (address) => this.#ports.bridgeOf(address),
+      filters: (bridge, family) => bridgeFilters(this.#read, bridge, family),
+    });
+    this.#awaitsLink = [...gaps.values()].includes(DETACHED);
+    for (const [address, detail] of this.#ports.gaps) {
+      if (!gaps.has(address)) gaps.set(address, { kind: GuestGapKind.OTHER_ADDRESSES, detail });
+    }
+    return gaps;
+  }
+
+  /** Leaves out pods: Kubernetes forbids NAT between them, and nearly always has it towards the outside. */
+  findMasquerades(): Promise<AddressGaps> {
+    const others = [...(this.#table?.bindings ?? [])].filter(([, { isPod }]) => !isPod);
+    return this.#masquerades.find(others.map(([address]) => address));
   }
 
   findForeignNetworks(networks: readonly string[]): Promise<readonly string[]> {

@@ -100,6 +100,10 @@ function describeWorkload(out: Out, view: WorkloadView): string[] {
     ["mode", `${paintMode(view.mode, paint)} ${paint.dim(`from ${view.modeSource}`)}`],
     ...keptEnforcedLines([view]).map((line): [string, string] => ["", line]),
     ...(view.host === undefined ? [] : [["host", view.host] satisfies [string, string]]),
+    ...(view.gaps ?? []).map(({ kind, addresses, detail }): [string, string] => {
+      const where = addresses.join(" ") || "all addresses";
+      return [kind, view.detail.includes(detail) ? where : `${where}: ${detail}`];
+    }),
     ["version", versionText(view)],
     ["addresses", view.addresses.join(" ") || "none"],
     ["services", view.services.join(" ") || "none"],

@@ -1,0 +1,126 @@
+import { createGuestGap, type GuestGap, GuestGapKind, isFilterGap } from "@ringwall/wire";
+import type { AgentLog } from "../../runtime/agent-log.ts";
+import { isEnforced } from "../bindings.ts";
+import type { GuestStatus } from "../guest.ts";
+import type { GuestBackend, GuestBinding, GuestTable } from "../guest-backend.ts";
+import { type AddressGaps, toGuestGaps } from "./address-gap.ts";
+
+interface GapMonitorDeps {
+  readonly backend: GuestBackend;
+  readonly log?: AgentLog | undefined;
+  /** Called when a search in the background has ended. */
+  readonly changed: () => void;
+}
+
+/** The kinds of gaps in which the packets of a bound address skip the kernel's hooks. */
+const LINK_KINDS: ReadonlySet<GuestGapKind> = new Set([
+  GuestGapKind.BYPASS,
+  GuestGapKind.BRIDGE_BYPASS,
+  GuestGapKind.UNKNOWN_LINK,
+]);
+
+const UNLISTED = "it is registered on this host, but the guests file does not list it";
+
+/** Finds where an installed table falls short, builds the guests' status, and logs its changes. */
+export class GapMonitor {
+  readonly #deps: GapMonitorDeps;
+  #bindings: GuestTable["bindings"] | undefined;
+  #bypass = "";
+  #links: AddressGaps = new Map();
+  #masquerades: AddressGaps = new Map();
+  #natSearch: "idle" | "running" | "outdated" = "idle";
+  #natError = "";
+  #logged = { problem: "", gaps: new Map<string, GuestGap>() };
+
+  constructor(deps: GapMonitorDeps) {
+    this.#deps = deps;
+  }
+
+  /** Takes a newly installed table. A mere change of rules causes no search. */
+  async follow({ bindings }: GuestTable): Promise<void> {
+    const before = this.#bindings;
+    this.#bindings = bindings;
+    const isSame =
+      before?.size === bindings.size &&
+      [...bindings].every(([address, binding]) => isSameUse(binding, before.get(address)));
+    if (!isSame) await this.search();
+  }
+
+  /** Looks at the host again. If that fails, it rejects, and no guest counts as filtered. */
+  async search(): Promise<void> {
+    const { backend } = this.#deps;
+    void this.#searchNat();
+    try {
+      this.#bypass = await backend.findBypass();
+      if (backend.findGaps) this.#links = await backend.findGaps();
+    } catch (thrown) {
+      this.#bypass = thrown instanceof Error ? thrown.message : String(thrown);
+      throw thrown;
+    }
+  }
+
+  /** Returns the status. `outdated` says why the table is out of date, if it is. */
+  report(unbound: readonly string[], unlisted: readonly string[], outdated: string): GuestStatus {
+    const bindings = this.#bindings ?? new Map();
+    const problem = outdated || this.#bypass;
+    const gaps = [
+      ...unlisted.map((workload) => createGuestGap({ workload, kind: GuestGapKind.UNLISTED })),
+      ...toGuestGaps(this.#links, bindings),
+      ...toGuestGaps(this.#masquerades, bindings),
+    ];
+    this.#logChanges(problem, gaps);
+    if (gaps.length === 0) return { unbound, problem };
+    const first = problem === "" ? gaps.find(({ kind }) => LINK_KINDS.has(kind)) : undefined;
+    return first === undefined
+      ? { unbound, problem, gaps }
+      : { unbound, problem: `${first.workload}: ${first.detail}`, problemIsSummary: true, gaps };
+  }
+
+  /** Runs in the background, because another program's large ruleset must not delay a policy. */
+  async #searchNat(): Promise<void> {
+    const { backend, log, changed } = this.#deps;
+    if (backend.findMasquerades === undefined) return;
+    const isBusy = this.#natSearch !== "idle";
+    this.#natSearch = isBusy ? "outdated" : "running";
+    if (isBusy) return;
+    try {
+      this.#masquerades = await backend.findMasquerades();
+      this.#natError = "";
+    } catch (thrown) {
+      const reason = String(thrown);
+      if (reason !== this.#natError) log?.("warn", "cannot read the host's NAT rules", { reason });
+      this.#natError = reason;
+    }
+    const isOutdated = this.#natSearch === "outdated";
+    this.#natSearch = "idle";
+    changed();
+    if (isOutdated) void this.#searchNat();
+  }
+
+  #logChanges(problem: string, list: readonly GuestGap[]): void {
+    const { log } = this.#deps;
+    const before = this.#logged;
+    const gaps = new Map(list.map((gap) => [`${gap.workload} ${gap.kind}`, gap]));
+    this.#logged = { problem, gaps };
+    if (problem !== before.problem) {
+      if (problem === "") log?.("info", "guest rules are up to date", {});
+      else log?.("warn", "guest rules may not be in force", { reason: problem });
+    }
+    const fieldsOf = (gap: GuestGap) => ({ guest: gap.workload, reason: gap.detail || UNLISTED });
+    for (const [key, gap] of gaps) {
+      if (before.gaps.has(key)) continue;
+      if (isFilterGap(gap)) log?.("warn", "a guest may not be filtered", fieldsOf(gap));
+      else log?.("info", "a guest is masqueraded", fieldsOf(gap));
+    }
+    for (const [key, gap] of before.gaps) {
+      if (!gaps.has(key)) log?.("info", "a guest's problem has ended", fieldsOf(gap));
+    }
+  }
+}
+
+/** The port table closes only filtered guests, so a change of mode can change their gaps. */
+function isSameUse(now: GuestBinding, before: GuestBinding | undefined): boolean {
+  const filters = ({ rules }: GuestBinding) =>
+    typeof rules === "string" ? rules === "closed" : isEnforced(rules);
+  return now.workload === before?.workload && filters(now) === filters(before);
+}

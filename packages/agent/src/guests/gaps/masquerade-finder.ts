@@ -1,0 +1,88 @@
+import { type Family, listFlows, runNft } from "@ringwall/nftables";
+import { GuestGapKind } from "@ringwall/wire";
+import { familyOf } from "../table/bindings.ts";
+import { type ReadHostFile, readRouteTable } from "../table/host-links.ts";
+import type { AddressGap, AddressGaps } from "./address-gap.ts";
+import { parseLegacyHook } from "./legacy-nat.ts";
+import { findTranslation, type NatHook } from "./nat-rules.ts";
+import { readNftHooks } from "./nft-nat.ts";
+
+export interface MasqueradeFinderOptions {
+  readonly nft: readonly string[];
+  readonly conntrack: readonly string[];
+  /** Returns the command that runs another program on the host. */
+  readonly commandOf: (program: string) => readonly string[];
+  readonly read: ReadHostFile;
+}
+
+const LEGACY = {
+  ip: { names: "ip_tables_names", module: "iptable_nat", save: "iptables-legacy-save" },
+  ip6: { names: "ip6_tables_names", module: "ip6table_nat", save: "ip6tables-legacy-save" },
+} as const;
+
+const DETAIL = "its host masquerades it, so other hosts apply the rules for that host";
+/** Multicast and broadcast, which libvirt and CNI plugins exempt. */
+const NOT_UNICAST = /^(22[4-9]\.|23\d\.|255\.|ff[\da-f]{2}:)/;
+
+/** Finds the guests' addresses that the host rewrites in their outbound connections. */
+export class MasqueradeFinder {
+  readonly #options: MasqueradeFinderOptions;
+  /** Addresses that had a translated connection. A guest that is idle again stays masqueraded. */
+  #observed: ReadonlySet<string> = new Set();
+
+  constructor(options: MasqueradeFinderOptions) {
+    this.#options = options;
+  }
+
+  async find(addresses: readonly string[]): Promise<AddressGaps> {
+    const gaps = new Map<string, AddressGap>();
+    if (addresses.length === 0) return gaps;
+    const routes = await readRouteTable(this.#options.read);
+    const hooks = await readNftHooks(this.#options.nft);
+    let isComplete = true;
+    for (const family of new Set(addresses.map(familyOf))) {
+      const legacy = await this.#readLegacy(family);
+      if (legacy === "unreadable") isComplete = false;
+      else hooks.push(...legacy);
+    }
+    const add = (address: string, all: readonly string[]) => {
+      const exempt = all.filter((prefix) => !NOT_UNICAST.test(prefix));
+      gaps.set(address, { kind: GuestGapKind.MASQUERADED, detail: DETAIL, exempt });
+    };
+    for (const address of addresses.filter((each) => !each.startsWith("fe80:"))) {
+      const device = routes.lookUp(address)?.device;
+      const isOnUplink = routes.uplinks.includes(device ?? "");
+      const exempt = await findTranslation(hooks, { address, device, isOnUplink });
+      if (exempt !== undefined) add(address, exempt);
+    }
+    await this.#observe(isComplete ? [] : addresses.filter((address) => !gaps.has(address)));
+    for (const address of this.#observed) add(address, []);
+    return gaps;
+  }
+
+  /** Legacy rules need root and CAP_NET_RAW, which the agent's systemd unit does not grant. */
+  async #readLegacy(family: Family): Promise<readonly NatHook[] | "unreadable"> {
+    const { read, commandOf } = this.#options;
+    const { names, module, save } = LEGACY[family];
+    const tables = await read(`/proc/net/${names}`);
+    if (tables === undefined) {
+      return (await read(`/sys/module/${module}/initstate`)) === undefined ? [] : "unreadable";
+    }
+    // Listing a table that does not exist would create it.
+    if (!/^nat$/m.test(tables)) return [];
+    const saved = await runNft(commandOf(save), ["-t", "nat"]).catch(() => undefined);
+    return saved?.ok ? [parseLegacyHook(family, saved.output)] : "unreadable";
+  }
+
+  async #observe(addresses: readonly string[]): Promise<void> {
+    const seen = new Set(this.#observed);
+    if (addresses.some((address) => !seen.has(address))) {
+      const flows = await listFlows(this.#options.conntrack, ["--src-nat"]);
+      const tuples = flows.matchAll(/src=(\S+) dst=(\S+) .*src=(\S+) dst=(\S+)/g);
+      for (const [, source = "", dialled, reached, translated] of tuples) {
+        if (source !== translated && dialled === reached) seen.add(source);
+      }
+    }
+    this.#observed = new Set(addresses.filter((address) => seen.has(address)));
+  }
+}

@@ -1,0 +1,120 @@
+/** Reads source NAT rules from nftables, including those that iptables-nft has written. */
+import { isJsonObject, runNft } from "@ringwall/nftables";
+import {
+  addressMatch,
+  type NatAction,
+  type NatHook,
+  type NatMatch,
+  type NatRule,
+} from "./nat-rules.ts";
+
+type Json = Readonly<Record<string, unknown>>;
+
+const UNKNOWN: NatMatch = { field: "unknown" };
+
+/** The iptables targets that rewrite a source address. */
+export const NAT_TARGETS: ReadonlySet<unknown> = new Set(["MASQUERADE", "SNAT", "NETMAP"]);
+
+/** Lists the NAT chains at the postrouting hook. A chain's rules are read once a guest reaches it. */
+export async function readNftHooks(nft: readonly string[]): Promise<NatHook[]> {
+  const chains = await list(nft, "chain", ["chains"]);
+  return chains
+    .filter(({ type, hook }) => type === "nat" && hook === "postrouting")
+    .map(({ family, table, name }) => {
+      const cache = new Map<string, readonly NatRule[]>();
+      const rulesOf = async (chain: string) => {
+        if (!cache.has(chain)) {
+          const rules = await list(nft, "rule", ["chain", String(family), String(table), chain]);
+          cache.set(
+            chain,
+            rules.flatMap(({ expr }) => parseNftRule(expr)),
+          );
+        }
+        return cache.get(chain) ?? [];
+      };
+      return { family: String(family), chain: String(name), rulesOf };
+    });
+}
+
+async function list(nft: readonly string[], key: string, what: readonly string[]): Promise<Json[]> {
+  // nft parses its arguments as commands, and another program has chosen these names.
+  const odd = what.find((word) => !/^[\w./-]+$/.test(word));
+  if (odd !== undefined) throw new Error(`nft cannot list ${JSON.stringify(odd)}`);
+  const { ok, output, errorText } = await runNft(nft, ["--json", "--terse", "list", ...what]);
+  if (!ok) throw new Error(errorText);
+  return arrayOf(objectOf(JSON.parse(output)).nftables)
+    .map((item) => objectOf(item)[key])
+    .filter(isJsonObject);
+}
+
+/** Converts a rule's statements. A verdict map gives one rule for each entry. */
+export function parseNftRule(expr: unknown): NatRule[] {
+  const statements = arrayOf(expr).map(objectOf);
+  const last = statements.pop() ?? {};
+  const matches = statements.flatMap(parseCondition);
+  if ("vmap" in last) {
+    const { key, data } = objectOf(last.vmap);
+    return arrayOf(objectOf(data).set).flatMap((entry) => {
+      const [right, verdict] = arrayOf(entry);
+      return parseNftRule([...statements, { match: { op: "==", left: key, right } }, verdict]);
+    });
+  }
+  // nft hides the options of `addrtype`. Docker uses it for the host's own calls into a bridge.
+  const entersBridge = matches.some((match) => match.field === "output" && !match.isNegated);
+  if (entersBridge && statements.some(({ xt }) => objectOf(xt).name === "addrtype")) return [];
+  const action = parseAction(last);
+  return action === undefined ? [] : [{ matches, action }];
+}
+
+function parseAction(statement: Json): NatAction | undefined {
+  const [kind = "", value] = Object.entries(statement)[0] ?? [];
+  if (kind === "jump" || kind === "goto") return { kind, chain: String(objectOf(value).target) };
+  if (kind === "accept" || kind === "return") return { kind };
+  // Older versions of nft do not name an iptables target. At this hook, nearly all translate.
+  const isTarget = kind === "xt" && (value === null || NAT_TARGETS.has(objectOf(value).name));
+  return isTarget || kind === "masquerade" || kind === "snat" ? { kind: "translate" } : undefined;
+}
+
+function parseCondition(statement: Json): NatMatch[] {
+  if ("match" in statement) return [parseMatch(objectOf(statement.match))];
+  const { name } = objectOf(statement.xt);
+  if (name === "comment" || "counter" in statement || "log" in statement) return [];
+  return [UNKNOWN];
+}
+
+function parseMatch({ op, left, right }: Json): NatMatch {
+  if (op !== "==" && op !== "!=" && op !== "in") return UNKNOWN;
+  const isNegated = op === "!=";
+  const [masked] = arrayOf(objectOf(left)["&"]);
+  const { meta, payload, ct, fib } = objectOf(masked ?? left);
+  const { key } = objectOf(meta);
+  if (key === "mark") return { field: "special", isNegated: isNegated === (right !== 0) };
+  if (masked !== undefined) return UNKNOWN;
+  if ((ct && right === "dnat") || (fib && right === "local"))
+    return { field: "special", isNegated };
+  const values = valuesOf(right);
+  if (values.some((value) => value.startsWith("@"))) return UNKNOWN;
+  if (key === "iifname" || key === "iif") return { field: "input", values, isNegated };
+  if (key === "oifname" || key === "oif") return { field: "output", values, isNegated };
+  if (key === "nfproto" && values.length === 1) {
+    return addressMatch("source", [(right === "ipv4") === isNegated ? "::/0" : "0.0.0.0/0"], false);
+  }
+  const { field } = objectOf(payload);
+  if (field !== "saddr" && field !== "daddr") return UNKNOWN;
+  return addressMatch(field === "saddr" ? "source" : "destination", values, isNegated);
+}
+
+function valuesOf(value: unknown): string[] {
+  const { set, prefix, range } = objectOf(value);
+  if (set !== undefined) return [set].flat().flatMap(valuesOf);
+  if (isJsonObject(prefix)) return [`${prefix.addr}/${prefix.len}`];
+  return [Array.isArray(range) ? range.join("-") : String(value)];
+}
+
+function objectOf(value: unknown): Json {
+  return isJsonObject(value) ? value : {};
+}
+
+function arrayOf(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [];
+}

@@ -14,10 +14,11 @@ const TABLES = [
   ["guests", "inet ringwall_seen_guests", "inbound4", "inbound4_near", `10.30.0.2 . ${FLOW}`],
 ] as const;
 
-/** Runs nft, but refuses any script that matches a pattern in the file `$0`. */
-const FUSSY_NFT = `script=$(cat)
+/** Runs a command, but refuses any nft script that matches a pattern in the file `$0`. */
+const FUSSY_NFT = `[ "$1" = nft ] || exec "$@"
+  script=$(cat)
   if echo "$script" | grep -qsf "$0"; then echo "Error: not supported" >&2; exit 1; fi
-  echo "$script" | nft "$@"`;
+  echo "$script" | "$@"`;
 
 kernelSuite("the flow table", () => {
   let lab: Netlab;
@@ -29,7 +30,7 @@ kernelSuite("the flow table", () => {
   async function open(kind: (typeof TABLES)[number][0], hasGuests = false) {
     const options = {
       ...{ workload: "host", stateDir: host.directory, alwaysAccept: [], hasGuests },
-      nft: inNetns(host.host.netns, ["sh", "-c", FUSSY_NFT, refusals()]),
+      nft: inNetns(host.host.netns, ["sh", "-c", FUSSY_NFT, refusals(), "nft"]),
       localAddresses: () => addresses,
     };
     const inbound = await createFlowSource(options);

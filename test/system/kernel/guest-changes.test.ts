@@ -281,7 +281,7 @@ kernelSuite("changes to the table of guests", () => {
   it("finds the body that nft rejects, confirms that, and keeps the rules", async () => {
     // This nft has no interactive mode, and gets a syntax error in place of one port.
     const script = `case "$*" in *-i) exit 1;; -j*) exec nft "$@";; esac; sed 's/dport 666/dport ?/' | nft "$@"`;
-    const picky = lab.backend({ nft: inNetns(lab.netns("node"), ["sh", "-c", script, "nft"]) });
+    const picky = lab.backend({ nft: inNetns(lab.netns("node"), ["sh", "-c", script, "sh"]) });
     await picky.install(tableOf({ routed1: "closed" }));
     const [good, bad] = ["udp 80", "udp 666"].map((to) => enforced([{ to, from: EVERYBODY }]));
     if (good === undefined || bad === undefined) throw new Error("no policies");

@@ -2,7 +2,8 @@ import { mkdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { Netlab, runTool } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
-import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from "vitest";
+import { NftLister } from "../../../packages/nftables/src/driver/nftables-lister.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced } from "../../support/kernel/policies.ts";
 import { kernelSuite } from "./kernel-suite.ts";
@@ -65,14 +66,13 @@ function monitored(launcher: readonly string[]): void {
   /** Changes a rule and returns whether the backend listed the table because of it. */
   async function isChangeListed(): Promise<boolean> {
     await server.backend.repairDrift(policy);
-    await signal("-t", "SIGKILL");
-    await eventually("nobody lists", async () => (await running("-t")).length === 0);
+    using listStructure = vi.spyOn(NftLister.prototype, "listStructure");
     port += 1;
     expect(await allow(MOST)).toBe("changed rules");
     // A peer update waits for any listing in progress.
     await allow(CROWD.slice(0, MOST.length + 1));
     await allow(MOST);
-    return (await running("-t")).length > 0;
+    return listStructure.mock.calls.length > 0;
   }
 
   /**

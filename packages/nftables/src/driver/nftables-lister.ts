@@ -1,19 +1,24 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError } from "../errors.ts";
+import { withDumps } from "../netlink/dump.ts";
+import { TableDump } from "../netlink/table-dump.ts";
 import { matchesModel, type RulesetListing } from "../table/compare.ts";
 import { type LiveTable, readLiveTable, terseListCommand } from "../table/live-table.ts";
 import type { Table } from "../table/table.ts";
 import { NftSession } from "./nftables-session.ts";
-import { runNft } from "./run-nft.ts";
+import { detectHostError, runNft } from "./run-nft.ts";
 
 /**
- * Lists one of the agent's tables. `listTerse` and `listFull` return undefined if the table does not exist, and
+ * Lists one of the agent's tables over netlink, or with nft on a host where the relay cannot run.
+ * `listTerse` and `listFull` return undefined if the table does not exist, and
  * reject with `backend-unavailable` on any other failure.
  */
 export class NftLister {
   readonly #nft: readonly string[];
   readonly #table: string;
   readonly #session: NftSession;
+  /** The first listing decides this, because structures from the two sources cannot be compared. */
+  #source: "netlink" | "nft" | undefined;
 
   constructor(nft: readonly string[], table: string, keepsProcess: boolean) {
     this.#nft = nft;
@@ -24,17 +29,21 @@ export class NftLister {
   }
 
   /** Lists the table without set elements. */
-  listTerse(): Promise<LiveTable | undefined> {
-    return this.#list(`-t ${terseListCommand(this.#table)}`);
+  async listTerse(): Promise<LiveTable | undefined> {
+    const dumped = await this.#dump((table) => table.readTable("terse"));
+    return dumped ? dumped.result : this.#list(`-t ${terseListCommand(this.#table)}`);
   }
 
   /** Lists the table with set elements. */
-  listFull(): Promise<LiveTable | undefined> {
-    return this.#list(`list table ${this.#table}`);
+  async listFull(): Promise<LiveTable | undefined> {
+    const dumped = await this.#dump((table) => table.readTable("full"));
+    return dumped ? dumped.result : this.#list(`list table ${this.#table}`);
   }
 
   /** Lists the elements of one set. Empty if the set does not exist. */
   async listElements(set: string): Promise<readonly unknown[]> {
+    const dumped = await this.#dump((table) => table.readSet(set));
+    if (dumped) return dumped.result;
     return (await this.#list(`list set ${this.#table} ${set}`))?.members.get(set) ?? [];
   }
 
@@ -46,7 +55,10 @@ export class NftLister {
     // Yield first, so that the listing does not delay the caller waiting for the load.
     await nextTurn();
     try {
-      const json = await this.#session.list(terseListCommand(this.#table));
+      const json =
+        this.#source === "nft"
+          ? await this.#session.list(terseListCommand(this.#table))
+          : undefined;
       const live = json === undefined ? await this.listTerse() : readLiveTable(json);
       const asLoaded =
         live !== undefined && live.body === ruleset.body && matchesModel(ruleset, live);
@@ -62,10 +74,31 @@ export class NftLister {
     this.#session.close();
   }
 
+  /** Returns undefined if nft has to list the table. */
+  async #dump<Result>(
+    read: (table: TableDump) => Promise<Result>,
+  ): Promise<{ readonly result: Result } | undefined> {
+    if (this.#source === "nft") return undefined;
+    try {
+      const dumped = await withDumps(this.#nft, (dump) => read(new TableDump(dump, this.#table)));
+      if (dumped === undefined && this.#source === "netlink") throw new Error("perl did not start");
+      this.#source = dumped === undefined ? "nft" : "netlink";
+      return dumped;
+    } catch (thrown) {
+      const { message } = AgentError.from(thrown, "backend-unavailable");
+      const fault = detectHostError(this.#nft, message);
+      throw fault?.isPermissionDenied ? fault : listingError(message);
+    }
+  }
+
   async #list(command: string): Promise<LiveTable | undefined> {
     const { ok, output, errorText } = await runNft(this.#nft, ["-j", "-n", ...command.split(" ")]);
     if (ok) return readLiveTable(output);
     if (/No such file or directory/.test(errorText)) return undefined;
-    throw new AgentError("backend-unavailable", `the table can't be listed: ${errorText}`);
+    throw listingError(errorText);
   }
+}
+
+function listingError(reason: string): AgentError {
+  return new AgentError("backend-unavailable", `the table can't be listed: ${reason}`);
 }

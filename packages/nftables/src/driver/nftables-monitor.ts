@@ -1,7 +1,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { constants } from "node:os";
 import { createInterface } from "node:readline";
+import { followEvents } from "../netlink/events.ts";
 import { ExternalChangeTracker } from "./external-change-tracker.ts";
-import type { NftResponse } from "./nftables-session.ts";
+import { type NftResponse, setReferenced } from "./nftables-session.ts";
 import { Signatures } from "./signatures.ts";
 
 export interface NftMonitorOptions {
@@ -24,7 +26,8 @@ const NOTIFY_DELAY_MS = 100;
 type TransactionState = "other tables" | "the table" | "a signature";
 
 /**
- * Follows `nft monitor` and reports transactions that other processes make on the agent's table. If
+ * Follows netlink events, or `nft monitor` on a host where the relay cannot run.
+ * Reports transactions that other processes make on the agent's table. If
  * the monitor exits, it is restarted with exponential backoff from 1 s to 1 min. The periodic drift
  * check covers the gap.
  */
@@ -38,6 +41,7 @@ export class NftMonitor {
   /** Matches a line about the table, but not about a table whose name merely starts the same. */
   readonly #ownTable: RegExp;
   #paused = false;
+  #hasRelay = true;
   #tracker: ExternalChangeTracker | undefined;
 
   constructor(options: NftMonitorOptions) {
@@ -90,22 +94,29 @@ export class NftMonitor {
   }
 
   #start(): void {
-    const [binary = "nft", ...rest] = this.#options.command;
-    const child = spawn(binary, [...rest, "monitor"], {
-      stdio: ["ignore", "pipe", "ignore"],
-      detached: true,
-    });
-    this.#child = child;
+    const { command, table } = this.#options;
     let transaction: TransactionState = "other tables";
-    createInterface({ input: child.stdout }).on("line", (line) => {
+    const receive = (line: string) => {
       // Late output from a previous monitor process may end a `ExternalChangeTracker`, but must not start one.
       transaction = this.#handleLine(line, transaction, child === this.#child);
-    });
+    };
+    const relay = this.#hasRelay ? followEvents(command, table, receive) : undefined;
+    const child: ChildProcess = relay?.child ?? followNft(command, receive);
+    this.#child = child;
+    relay?.isSupported.then(
+      (isSupported) => {
+        this.#hasRelay = isSupported;
+      },
+      // The restart tries again.
+      () => undefined,
+    );
     child.once("error", () => this.#restart(child));
-    child.once("exit", () => this.#restart(child));
-    child.unref();
-    // A child's pipe is a socket, but its declared type lacks `unref`.
-    (child.stdout as unknown as { unref?: () => void }).unref?.();
+    child.once("exit", (code) => {
+      // The socket overflowed, so events were lost.
+      if (code === constants.errno.ENOBUFS && child === this.#child) this.#notify();
+      this.#restart(child);
+    });
+    setReferenced(child, false);
   }
 
   #restart(ended: ChildProcess): void {
@@ -152,4 +163,14 @@ export class NftMonitor {
       this.#options.changed();
     }, NOTIFY_DELAY_MS);
   }
+}
+
+function followNft(command: readonly string[], receive: (line: string) => void): ChildProcess {
+  const [binary = "nft", ...rest] = command;
+  const child = spawn(binary, [...rest, "monitor"], {
+    stdio: ["ignore", "pipe", "ignore"],
+    detached: true,
+  });
+  createInterface({ input: child.stdout }).on("line", receive);
+  return child;
 }

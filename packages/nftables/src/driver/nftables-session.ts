@@ -1,4 +1,4 @@
-import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -251,11 +251,11 @@ function throwHostError(thrown: unknown): never {
 /**
  * Refs or unrefs the child and its pipes, so that an idle session does not keep the agent alive.
  */
-function setReferenced(child: ChildProcessWithoutNullStreams, wanted: boolean): void {
+export function setReferenced(child: ChildProcess, wanted: boolean): void {
   for (const each of [child, child.stdin, child.stdout, child.stderr]) {
     // A child's pipes are sockets, but their declared types lack `ref` and `unref`.
-    const handle = each as unknown as { ref?: () => void; unref?: () => void };
-    if (wanted) handle.ref?.();
-    else handle.unref?.();
+    const handle = each as unknown as { ref?: () => void; unref?: () => void } | null;
+    if (wanted) handle?.ref?.();
+    else handle?.unref?.();
   }
 }

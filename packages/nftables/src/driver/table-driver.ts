@@ -10,6 +10,7 @@ import { NftMonitor } from "./nftables-monitor.ts";
 import { type NftResponse, NftSession } from "./nftables-session.ts";
 import { ReferenceListing } from "./reference-listing.ts";
 import { runNft } from "./run-nft.ts";
+import { adaptVerdictMaps } from "./verdict-maps.ts";
 
 export interface TableDriverOptions {
   /** Family and name. */
@@ -76,7 +77,8 @@ export class TableDriver<Model extends Table = Table> {
    * from parsed addresses, so nft's errors concern chains and declarations.
    */
   async check(table: Table): Promise<NftResponse> {
-    return shorten(await this.#checker.run(fullScript(table, CHECK_SAMPLE)));
+    const script = await adaptVerdictMaps(this.#nft, fullScript(table, CHECK_SAMPLE));
+    return shorten(await this.#checker.run(script));
   }
 
   /** Identifies the software that accepts or refuses tables. */
@@ -141,7 +143,8 @@ export class TableDriver<Model extends Table = Table> {
 
   /** Runs one transaction that the monitor does not report. The table must exist after it. */
   async run(script: string): Promise<NftResponse> {
-    return shorten(await this.#loader.run(script, this.#monitor?.sign()));
+    const adapted = await adaptVerdictMaps(this.#nft, script);
+    return shorten(await this.#loader.run(adapted, this.#monitor?.sign()));
   }
 
   /** Returns one message per difference between the installed table and a listing. Use `structure` for a terse one. */

@@ -2,12 +2,12 @@ import type { BodyDigest } from "@ringwall/wire";
 import { BODY_CHAIN, type Table } from "./table.ts";
 
 /**
- * A table's structure as nft lists it, without set elements, counter values and handles. Maps
+ * A table's listed structure, without set elements, counter values and handles. Maps
  * `chain NAME`, `set NAME` and so on to the serialized listing.
  */
 export type TableStructure = ReadonlyMap<string, string>;
 
-/** The parsed output of `nft -j list table`. */
+/** A table as the kernel holds it. */
 export interface LiveTable {
   readonly frame: TableStructure;
   /** Digest of the installed policy body. Undefined if the table has no digest chain. */
@@ -47,14 +47,23 @@ export function readLiveTable(printed: string): LiveTable {
   const isCutOff = json.trimEnd().endsWith('"flags":');
   const document: unknown = JSON.parse(isCutOff ? `${json} "dormant"}}]}` : json);
   const list = isJsonObject(document) && Array.isArray(document.nftables) ? document.nftables : [];
+  return buildLiveTable(
+    list.flatMap((entry) => (isJsonObject(entry) ? Object.entries(entry) : [])),
+  );
+}
+
+/** An entry of nft's JSON listing, such as `["chain", { name: "input" }]`. */
+export type ListedObject = readonly [kind: string, value: unknown];
+
+/** Collects the objects of one table. */
+export function buildLiveTable(list: readonly ListedObject[]): LiveTable {
   const frame = new Map<string, string>();
   const rules: LiveRule[] = [];
   const members = new Map<string, readonly unknown[]>();
   const chains = new Map<string, boolean>();
   let body: BodyDigest | undefined;
   let isDormant = false;
-  for (const entry of list) {
-    const [[kind, value] = ["", undefined]] = isJsonObject(entry) ? Object.entries(entry) : [];
+  for (const [kind, value] of list) {
     if (!isJsonObject(value) || kind === "metainfo") continue;
     const name = stringOrEmpty(value.name);
     if (kind === "chain" && name.startsWith(BODY_CHAIN)) {

@@ -1,0 +1,141 @@
+/**
+ * The framing of nftables' netlink messages. All numbers in this folder are from the kernel's
+ * linux/netlink.h and linux/netfilter/nf_tables.h. Headers are little-endian, and values big-endian.
+ */
+
+export const MESSAGE = {
+  error: 2,
+  done: 3,
+  getTables: 0xa01,
+  newChain: 0xa03,
+  getChains: 0xa04,
+  getRules: 0xa07,
+  getSets: 0xa0a,
+  getElements: 0xa0d,
+  newGeneration: 0xa0f,
+  getObjects: 0xa13,
+  getFlowtables: 0xa17,
+} as const;
+
+/** Every message about a table or its contents names the table in this attribute. */
+export const TABLE_ATTRIBUTE = 1;
+export const CHAIN = { name: 3, hook: 4, policy: 5, type: 7, flags: 10, userData: 12 } as const;
+
+const FAMILY_NUMBERS: Readonly<Record<string, number>> = { inet: 1, ip: 2, bridge: 7, ip6: 10 };
+export const HEADER_BYTES = 16;
+/** The attributes follow the header, the family, a version and the generation. */
+const ATTRIBUTES_OFFSET = 20;
+const DUMP_REQUEST = 0x301;
+const TYPE_MASK = 0x3fff;
+const EMPTY: Buffer = Buffer.alloc(0);
+
+/** Attribute values, indexed by type. */
+export type Attributes = readonly (Buffer | undefined)[];
+
+export interface TableId {
+  readonly family: number;
+  readonly name: string;
+}
+
+/** Parses a family and a name, such as `inet ringwall`. */
+export function parseTableId(table: string): TableId {
+  const [familyName = "", name = ""] = table.split(" ");
+  const family = FAMILY_NUMBERS[familyName];
+  if (family === undefined) throw new Error(`table ${table} has an unknown family`);
+  return { family, name };
+}
+
+/** Encodes a request for a dump. `names` become the attributes 1, 2 and so on. */
+export function encodeDump(type: number, family: number, names: readonly string[]): Buffer {
+  const attributes = names.map((name, index) => {
+    const length = 4 + Buffer.byteLength(name) + 1;
+    const attribute = Buffer.alloc(align(length));
+    attribute.writeUInt16LE(length, 0);
+    attribute.writeUInt16LE(index + 1, 2);
+    attribute.write(name, 4);
+    return attribute;
+  });
+  const message = Buffer.concat([Buffer.alloc(ATTRIBUTES_OFFSET), ...attributes]);
+  message.writeUInt32LE(message.length, 0);
+  message.writeUInt16LE(type, 4);
+  message.writeUInt16LE(DUMP_REQUEST, 6);
+  message.writeUInt8(family, HEADER_BYTES);
+  return message;
+}
+
+export function align(length: number): number {
+  return (length + 3) & ~3;
+}
+
+export function typeOf(message: Buffer): number {
+  return message.readUInt16LE(4);
+}
+
+/** Returns the low bits of the counter that every transaction in the network namespace increments. */
+export function generationOf(message: Buffer): number {
+  return message.readUInt16BE(HEADER_BYTES + 2);
+}
+
+export function attributesOf(message: Buffer): Attributes {
+  return readAttributes(message.subarray(ATTRIBUTES_OFFSET));
+}
+
+export function isAboutTable(message: Buffer, { family, name }: TableId): boolean {
+  return (
+    message[HEADER_BYTES] === family && readString(attributesOf(message)[TABLE_ATTRIBUTE]) === name
+  );
+}
+
+export function readAttributes(nested: Buffer = EMPTY): Attributes {
+  const values: Buffer[] = [];
+  forEachAttribute(nested, (value, type) => {
+    values[type] = value;
+  });
+  return values;
+}
+
+/** Returns the attributes of each item in a nested list. */
+export function readList(nested: Buffer = EMPTY): Attributes[] {
+  const items: Attributes[] = [];
+  forEachAttribute(nested, (value) => items.push(readAttributes(value)));
+  return items;
+}
+
+function forEachAttribute(bytes: Buffer, visit: (value: Buffer, type: number) => void): void {
+  for (let at = 0; at + 4 <= bytes.length; ) {
+    const length = Math.max(4, bytes.readUInt16LE(at));
+    visit(bytes.subarray(at + 4, at + length), bytes.readUInt16LE(at + 2) & TYPE_MASK);
+    at += align(length);
+  }
+}
+
+export function readString(value: Buffer = EMPTY): string {
+  const end = value.indexOf(0);
+  return value.toString("utf8", 0, end < 0 ? value.length : end);
+}
+
+/** Reads a value of 32 or 64 bits. A missing one is 0. */
+export function readNumber(value: Buffer | undefined): number {
+  if (value === undefined) return 0;
+  const first = value.readUInt32BE(0);
+  return value.length === 8 ? first * 2 ** 32 + value.readUInt32BE(4) : first;
+}
+
+/** Finds the comment in the user data of a rule or an element: records of type, length and value. */
+export function readComment(userData: Buffer = EMPTY): string | undefined {
+  for (let at = 0; at + 2 <= userData.length; at += 2 + userData.readUInt8(at + 1)) {
+    if (userData[at] === 0) return readString(userData.subarray(at + 2));
+  }
+  return undefined;
+}
+
+/** Returns the packets of the first counter among expressions, each of which has a name and data. */
+export function readPackets(expressions: readonly Attributes[]): number | undefined {
+  const counter = expressions.find(([, name]) => readString(name) === "counter");
+  return counter && readNumber(readAttributes(counter[2])[2]);
+}
+
+/** Serializes some attributes, for comparison. */
+export function serialize(attributes: Attributes, types: readonly number[]): string {
+  return types.map((type) => attributes[type]?.toString("base64")).join();
+}

@@ -61,6 +61,7 @@ Requires: glibc >= ${glibc}, libstdc++.so.6()(64bit)
 Requires: nftables
 Requires: iproute
 Recommends: conntrack-tools
+Recommends: perl-interpreter
 
 %description
 ${DESCRIPTION.join("\n")}

@@ -14,6 +14,7 @@ export * from "./driver/refusal-classifier.ts";
 export { runNft } from "./driver/run-nft.ts";
 export * from "./driver/table-driver.ts";
 export { AgentError, type AgentErrorCode } from "./errors.ts";
+export { canReadNetlink } from "./netlink/dump.ts";
 export * from "./planner/plan-update.ts";
 export {
   type AlwaysAccept,

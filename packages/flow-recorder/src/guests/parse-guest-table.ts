@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { LiveTable } from "@ringwall/nftables";
 import { DIRECTIONS, type Direction } from "@ringwall/nftables";
 import {
@@ -19,6 +20,8 @@ export const LOST_KEY: FlowKey = { source: "0.0.0.0", length: 0, protocol: 0, po
 const FAIR_SHARE = 1 / 8;
 /** Entries this close to expiry are not deleted, because deleting a missing one fails. */
 const EXPIRY_MARGIN_S = 600;
+/** Parsing yields after this many elements, so that a policy update need not wait for it. */
+const ELEMENTS_PER_TURN = 1024;
 
 /** The entries of one guest address and direction. */
 export interface AddressFlows {
@@ -57,11 +60,16 @@ export function addressKey(direction: Direction, address: string): string {
 }
 
 /** Parses a listing of the guests' flow table. */
-export function parseGuestTable(live: LiveTable): GuestReading {
+export async function parseGuestTable(live: LiveTable): Promise<GuestReading> {
   const { table, sets, lost, lostAnswers } = parseListing(live);
   const addresses = new Map<string, AddressFlows>();
   const excess: Excess[] = [];
-  const elementsOf = (name: string) => (sets.get(name) ?? []).map(parseElement);
+  async function* elementsOf(name: string): AsyncGenerator<ReturnType<typeof parseElement>> {
+    for (const [index, element] of (sets.get(name) ?? []).entries()) {
+      if (index % ELEMENTS_PER_TURN === 0) await nextTurn();
+      yield parseElement(element);
+    }
+  }
   for (const direction of DIRECTIONS) {
     const flowsOf = (address: string) => {
       const key = addressKey(direction, address);
@@ -73,13 +81,13 @@ export function parseGuestTable(live: LiveTable): GuestReading {
     };
     for (const family of FAMILIES) {
       const names = guestSets(direction, family);
-      const answers = new Map(
-        elementsOf(names.answered).map(([parts, { idleS }]) => [parts.join(" "), idleS]),
-      );
+      const answers = new Map<string, number>();
+      for await (const [parts, { idleS }] of elementsOf(names.answered))
+        answers.set(parts.join(" "), idleS);
       for (const set of names.flows) {
         const length = set.isMasked ? family.length : family.bits;
         const byAddress = new Map<string, FlowTableEntry[]>();
-        for (const [[guest, remote, protocol, port], counter] of elementsOf(set.name)) {
+        for await (const [[guest, remote, protocol, port], counter] of elementsOf(set.name)) {
           const [address, source] = [String(guest), String(remote)];
           const entry = {
             source,
@@ -101,7 +109,7 @@ export function parseGuestTable(live: LiveTable): GuestReading {
         }
         excess.push(...findExcess(direction, set, byAddress));
       }
-      for (const [[address], counter] of elementsOf(names.lost)) {
+      for await (const [[address], counter] of elementsOf(names.lost)) {
         addEntry(flowsOf(String(address)).entries, { ...LOST_KEY, ...counter });
       }
     }

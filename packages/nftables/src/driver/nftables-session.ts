@@ -3,7 +3,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError } from "../errors.ts";
-import { detectHostError, runNft } from "./run-nft.ts";
+import { detectHostError, runNft, TIMEOUT_MS } from "./run-nft.ts";
 
 /** nft's response to a script. */
 export interface NftResponse {
@@ -29,7 +29,6 @@ const FLAGS = { load: [], check: ["-c"], list: ["-j", "-t", "-n"] } as const;
  */
 const SENTINEL = "end_of_answer";
 const START_TIMEOUT_MS = 10_000;
-const RESPONSE_TIMEOUT_MS = 120_000;
 /** The nft process is restarted after this many responses, to bound its resource use. */
 const MAX_RESPONSES = 2000;
 /**
@@ -73,20 +72,21 @@ export class NftSession {
   /**
    * Runs a script, followed in the same transaction by a short `ending` that is not written to a
    * file. Rejects with `backend-unavailable` if nft is missing, lacks permission, or does not
-   * respond within two minutes. The script may then have taken effect or not.
+   * respond in time. The script may then have taken effect or not.
    */
-  async run(script: string, ending = ""): Promise<NftResponse> {
+  async run(script: string, ending = "", timeoutMs = TIMEOUT_MS): Promise<NftResponse> {
     const { directory } = this.#options;
     if (this.#state.kind === "idle") await this.#start();
     const state = this.#state;
     if (state.kind !== "running" || directory === undefined)
-      return this.#runOneShot(script + ending);
-    const tell = (text: string) => this.#send(state, (text + ending).replaceAll("\n", ";"));
+      return this.#runOneShot(script + ending, timeoutMs);
+    const tell = (text: string) =>
+      this.#send(state, (text + ending).replaceAll("\n", ";"), timeoutMs);
     if (SHORT_SCRIPT.test(script)) return tell(script);
     try {
       await writeFile(join(directory, this.#file), script, { mode: 0o600 });
     } catch {
-      return this.#runOneShot(script + ending);
+      return this.#runOneShot(script + ending, timeoutMs);
     }
     const answer = await tell(`include "./${this.#file}"\n`);
     if (script.length > LARGE_SCRIPT) this.close();
@@ -117,24 +117,31 @@ export class NftSession {
     return undefined;
   }
 
-  async #send(state: Extract<State, { kind: "running" }>, line: string): Promise<NftResponse> {
-    const answer = await this.#request(state.child, line, RESPONSE_TIMEOUT_MS).catch(
-      (thrown: unknown) => {
-        // Kill the process, or its late output would be mistaken for the next response.
-        state.child.kill("SIGKILL");
-        this.#onExit(state.child);
-        return throwHostError(thrown);
-      },
-    );
+  async #send(
+    state: Extract<State, { kind: "running" }>,
+    line: string,
+    timeoutMs = TIMEOUT_MS,
+  ): Promise<NftResponse> {
+    const answer = await this.#request(state.child, line, timeoutMs).catch((thrown: unknown) => {
+      // Kill the process, or its late output would be mistaken for the next response.
+      state.child.kill("SIGKILL");
+      this.#onExit(state.child);
+      return throwHostError(thrown);
+    });
     state.answers += 1;
     if (state.answers >= MAX_RESPONSES) this.close();
     return answer;
   }
 
   /** Runs a script in its own process through stdin, which also works when the disk is full. */
-  async #runOneShot(script: string): Promise<NftResponse> {
+  async #runOneShot(script: string, timeoutMs: number): Promise<NftResponse> {
     const { command, purpose } = this.#options;
-    const { ok, errorText } = await runNft(command, [...FLAGS[purpose], "-f", "-"], script);
+    const { ok, errorText } = await runNft(
+      command,
+      [...FLAGS[purpose], "-f", "-"],
+      script,
+      timeoutMs,
+    );
     return { ok, errorText };
   }
 

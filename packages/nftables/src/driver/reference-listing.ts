@@ -10,7 +10,7 @@ type PendingListing = Promise<RulesetListing | undefined>;
 type ListTable = () => PendingListing;
 
 /**
- * The reference for drift detection: nft's listing of the chains as they were loaded. Listing takes
+ * The reference for drift detection: the listing of the chains as they were loaded. Listing takes
  * three times as long as changing a rule. So while the monitor shows that no other process has
  * touched the table, the listing is deferred to the next drift check, which needs one anyway.
  */

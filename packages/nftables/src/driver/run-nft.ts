@@ -9,7 +9,7 @@ export interface NftRun {
   readonly errorText: string;
 }
 
-const TIMEOUT_MS = 120_000;
+export const TIMEOUT_MS = 120_000;
 const STDERR_LIMIT = 64 * 1024;
 
 /**
@@ -30,17 +30,18 @@ const HOST_ERROR_PATTERN = new RegExp(
 
 /**
  * Runs nft once. Rejects with `backend-unavailable` if nft is missing, lacks permission, or does
- * not exit within two minutes.
+ * not exit in time.
  */
 export function runNft(
   command: readonly string[],
   args: readonly string[],
   input = "",
+  timeoutMs = TIMEOUT_MS,
 ): Promise<NftRun> {
   const [binary = "nft", ...rest] = command;
   return new Promise((resolve, reject) => {
     const child = spawn(binary, [...rest, ...args]);
-    const timer = setTimeout(() => child.kill("SIGKILL"), TIMEOUT_MS);
+    const timer = setTimeout(() => child.kill("SIGKILL"), timeoutMs);
     const output: Buffer[] = [];
     let errorText = "";
     child.stdout.on("data", (part: Buffer) => output.push(part));

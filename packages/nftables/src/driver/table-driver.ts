@@ -6,6 +6,7 @@ import type { LiveTable } from "../table/live-table.ts";
 import { fullScript, removeScript } from "../table/script.ts";
 import type { Table } from "../table/table.ts";
 import { NftLister } from "./nftables-lister.ts";
+import { NftLoader } from "./nftables-loader.ts";
 import { NftMonitor } from "./nftables-monitor.ts";
 import { type NftResponse, NftSession } from "./nftables-session.ts";
 import { ReferenceListing } from "./reference-listing.ts";
@@ -54,7 +55,7 @@ export class TableDriver<Model extends Table = Table> {
   readonly #options: TableDriverOptions;
   readonly #nft: readonly string[];
   readonly #checker: NftSession;
-  readonly #loader: NftSession;
+  readonly #loader: NftLoader;
   #monitor: NftMonitor | undefined;
   #loaded: { readonly table: Model; readonly reference: ReferenceListing } | undefined;
 
@@ -63,7 +64,7 @@ export class TableDriver<Model extends Table = Table> {
     this.#options = options;
     this.#nft = command;
     this.#checker = new NftSession({ command, directory, purpose: "check" });
-    this.#loader = new NftSession({ command, directory, purpose: "load" });
+    this.#loader = new NftLoader(command, table, directory);
     this.lister = new NftLister(command, table, directory !== undefined);
   }
 
@@ -115,7 +116,11 @@ export class TableDriver<Model extends Table = Table> {
     paused?.pause();
     try {
       for (const [index, script] of transactions.entries()) {
-        const answer = await this.run(script + refill);
+        const answer = await this.#run(
+          script + refill,
+          scope === "table" ? table : before?.table,
+          table,
+        );
         if (answer.ok) continue;
         if (index === 0) this.#loaded = before;
         return { ...answer, scope };
@@ -142,9 +147,14 @@ export class TableDriver<Model extends Table = Table> {
   }
 
   /** Runs one transaction that the monitor does not report. The table must exist after it. */
-  async run(script: string): Promise<NftResponse> {
-    const adapted = await adaptVerdictMaps(this.#nft, script);
-    return shorten(await this.#loader.run(adapted, this.#monitor?.sign()));
+  run(script: string): Promise<NftResponse> {
+    return this.#run(script, this.installed, this.installed);
+  }
+
+  async #run(script: string, from: Table | undefined, to: Table | undefined): Promise<NftResponse> {
+    const findChain = () =>
+      from?.chains.find(({ name }) => to?.chains.some((chain) => chain.name === name))?.name;
+    return shorten(await this.#loader.run(script, this.#monitor?.sign(), findChain));
   }
 
   /** Returns one message per difference between the installed table and a listing. Use `structure` for a terse one. */

@@ -45,3 +45,8 @@ export async function withDumps<Result>(
     child.kill("SIGKILL");
   }
 }
+
+/** True if tables are read over netlink, and false if `nft` has to list them. */
+export async function canReadNetlink(nft: readonly string[]): Promise<boolean> {
+  return (await withDumps(nft, () => Promise.resolve()).catch(() => undefined)) !== undefined;
+}

@@ -4,7 +4,7 @@ import { type AddressSet, changedChains, setNames, type Table } from "./table.ts
 
 const MAX_EXAMPLES = 3;
 
-/** A ruleset together with nft's listing of its structure. */
+/** A ruleset together with the listing of its structure. */
 export interface RulesetListing {
   readonly ruleset: Table;
   readonly frame: TableStructure;
@@ -12,7 +12,7 @@ export interface RulesetListing {
 
 /**
  * Returns one message per difference between the expected ruleset and the live table. `frame` is
- * nft's listing of the chains as they were loaded, if known. It is the reference because nft does
+ * the listing of the chains as they were loaded, if known. It is the reference because nft does
  * not print rules as they were written, and the format varies by release. Set elements are compared
  * by the address ranges they cover.
  */

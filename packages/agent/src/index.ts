@@ -14,6 +14,7 @@ export {
   type AgentErrorCode,
   type AgentTraffic,
   agentExemptions,
+  canReadNetlink,
   formatAlwaysAccept,
   parseAlwaysAccept,
   parseAlwaysSend,

@@ -8,6 +8,7 @@ import {
   AgentError,
   AgentRuntime,
   type AgentRuntimeOptions,
+  canReadNetlink,
   createBackend,
   createFlowSource,
   createGuestFlowSource,
@@ -255,6 +256,14 @@ export class AgentProcess {
     }
   }
 
+  async #warnWithoutNetlink(): Promise<void> {
+    if (await canReadNetlink([this.#options.own.nft])) return;
+    this.#telemetry.log.warn(
+      { hint: "install perl, and leave --nft at its default" },
+      "listing tables with nft, which can stall while other programs change nftables",
+    );
+  }
+
   async #startGuests(options: GuestOptions): Promise<void> {
     const { stateDir, nft, logPerSecond } = this.#options.own;
     const backend = new NftablesGuestBackend({
@@ -310,6 +319,7 @@ export class AgentProcess {
       nft: [own.nft],
       exact: parsePrefixes(own.flowExact),
     };
+    if (own.backend === "nftables") void this.#warnWithoutNetlink();
     const pace = own.flowIntervalMs === 0 ? {} : { readMs: own.flowIntervalMs };
     await Promise.all(
       workloads.map(async ({ workload, stateDir, inventory, hasMemoryGuests, sampleFlows }) => {

@@ -96,6 +96,7 @@ kernelSuite("a host's addresses and connection tracking", () => {
     const doctor = [process.execPath, MAIN, "doctor", "--host"];
     const output = run(doctor, { RINGWALL_ADDRESSES: "" });
     expect(output).toMatch(/✓ nft statements/);
+    expect(output).toMatch(/✓ netlink/);
     expect(output).toMatch(/conntrack table +[1-9]\d* of \d+ entries \(\d+%\)/);
     expect(output).toMatch(/! addresses .*: 172\.17\.0\.1 \(docker0\), 10\.88\.0\.1 \(pods\)\n/);
     expect(run(doctor, { RINGWALL_ADDRESSES: "10.1.0.1/16" })).toMatch(/✓ addresses/);

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { platform, release } from "node:os";
-import { conntrackUsage, nftChecker } from "@ringwall/agent";
+import { canReadNetlink, conntrackUsage, nftChecker } from "@ringwall/agent";
 import type { Variables } from "./agent-settings.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 import { guestSourceChecks } from "./guest-checks.ts";
@@ -53,6 +53,7 @@ export async function hostChecks(environment: Variables): Promise<readonly Check
           ...checkSystemdVersion(),
           checkNftVersion(),
           await checkNftStatements(),
+          await checkNetlink(),
           conntrackCheck(conntrackUsage()),
           addressCheck(environment),
           ...guestSourceChecks(environment),
@@ -82,6 +83,16 @@ function checkNftVersion(): Check {
   return run.status === 0
     ? versionCheck("nft", run.stdout.trim())
     : warn("nft", "not installed", "install the package nftables on hosts that enforce policies");
+}
+
+async function checkNetlink(): Promise<Check> {
+  return (await canReadNetlink(["nft"]))
+    ? ok("netlink", "perl can open the socket through which an agent reads its tables")
+    : warn(
+        "netlink",
+        "an agent would list its tables with nft, which can stall while other programs change nftables",
+        "install perl on hosts that enforce policies",
+      );
 }
 
 async function checkNftStatements(): Promise<Check> {

@@ -76,11 +76,11 @@ kernelSuite("unicast to a DHCP server", () => {
   it("limits each guest's rate separately", async () => {
     await lab.nft(
       "far",
-      "table inet count { chain dhcp { type filter hook input priority 0; udp dport 67 counter; }; }",
+      "table inet tally { chain dhcp { type filter hook input priority 0; udp dport 67 counter; }; }",
     );
     const line = `0.0.0.0 68 10.1.0.2 67 udp ${REQUEST}`;
     await lab.send(Array(100).fill({ from: "bridged1", line }), ["far"]);
-    const [, packets] = /packets (\d+)/.exec(await lab.nft("far", "list table inet count")) ?? [];
+    const [, packets] = /packets (\d+)/.exec(await lab.nft("far", "list table inet tally")) ?? [];
     expect(Number(packets)).toBeGreaterThanOrEqual(10);
     expect(Number(packets)).toBeLessThan(30);
     expect(await lab.send([{ from: "routed2", line }], ["far"])).toHaveLength(1);

@@ -95,6 +95,7 @@ export function bindGuests(inputs: BindingInputs): Bindings {
   const rulesOf = (guest: LocalGuest): GuestBinding["rules"] => {
     const body = bodies.get(guest.key);
     const startsOpen = guest.isExempt || inputs.open?.has(guest);
+    if (body === undefined && list.closedForeign?.has(guest.workload)) return "closed";
     if (body === undefined) return closesUnbound && !startsOpen ? "closed" : "open";
     if (!refused.has(body.digest)) return body;
     return isEnforced(body) ? "closed" : "open";

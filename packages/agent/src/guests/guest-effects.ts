@@ -14,6 +14,7 @@ export interface InstallGuestsEffect {
   readonly isRestored: boolean;
   /** True while the stored guests are lost and no gateway has replaced them. */
   readonly isLost: boolean;
+  readonly closedForeign: ReadonlySet<string>;
 }
 
 /** Stores the installed guests. The result is a `guests-saved` message. */
@@ -37,7 +38,7 @@ export type GuestInstallOutcome =
 
 /** Returns the argument for `GuestEnforcer.apply`. */
 export function listToInstall(
-  { state, isRestored, isLost }: InstallGuestsEffect,
+  { state, isRestored, isLost, closedForeign }: InstallGuestsEffect,
   enforcer: Pick<GuestEnforcer, "isRunning">,
 ): GuestList & GuestState {
   const guests = new Map(state.guests);
@@ -45,7 +46,7 @@ export function listToInstall(
     if (isDeparted && !enforcer.isRunning(workload)) guests.delete(workload);
   }
   const hasEnforced = isLost || [...guests.values()].some(isEnforced);
-  return { guests, networks: state.networks, isRestored, hasEnforced };
+  return { guests, networks: state.networks, isRestored, hasEnforced, closedForeign };
 }
 
 /** Converts the result of `GuestEnforcer.apply`. */

@@ -69,6 +69,7 @@ export class GuestInstaller implements HeldGuests {
   #hasInstalled = false;
   /** The guests that were last both installed and stored by this process. */
   #settled = NO_GUESTS;
+  #closedForeign: ReadonlySet<string> = new Set();
   #isRestored = true;
   #isLost: boolean;
   #update: Update | undefined;
@@ -126,6 +127,10 @@ export class GuestInstaller implements HeldGuests {
       }
       for (const workload of push.gone) this.refusals.delete(workload);
       this.#latest = state;
+      const closed = [...this.#closedForeign, ...push.closeForeign];
+      const isOver = (id: string) =>
+        push.openForeign.includes(id) || state.guests.get(id)?.isDeparted === false;
+      this.#closedForeign = new Set(closed.filter((id) => !isOver(id)));
       // A gateway that withholds every policy sends no addresses either.
       this.#isRestored &&= push.heads.length === rejected.size && push.gone.length === 0;
       this.#isLost &&= state.guests.size === 0;
@@ -155,7 +160,7 @@ export class GuestInstaller implements HeldGuests {
 
   #install(): InstallGuestsEffect {
     const [isRestored, isLost] = [this.#isRestored, this.#isLost];
-    return { kind: "install-guests", state: this.#latest, isRestored, isLost };
+    return { kind: "install-guests", state: this.#latest, isRestored, isLost, closedForeign: this.#closedForeign };
   }
 
   #onRefused(bodies: ReadonlyMap<BodyDigest, string>): InstallerStep {

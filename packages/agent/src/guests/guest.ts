@@ -39,6 +39,8 @@ export interface GuestList {
   readonly isRestored?: boolean;
   /** True if a guest is enforced, or may be: the stored guests were lost. */
   readonly hasEnforced?: boolean;
+  /** Enforced guests of other hosts, which are closed here while they have no policy. */
+  readonly closedForeign?: ReadonlySet<string>;
 }
 
 /** How far the guests' policies are in force. */

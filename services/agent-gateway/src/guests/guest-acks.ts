@@ -94,6 +94,7 @@ export class GuestAcks {
     const { context, reconciler } = this.#deps;
     hosted.inFlight = undefined;
     hosted.networks = undefined;
+    hosted.closesForeign = new Map();
     for (const { guest } of heads) {
       reconciler.recordOutcome(guest, guest.sync.handleTimeout(context.moment()));
       hosted.setHeld(guest, undefined);

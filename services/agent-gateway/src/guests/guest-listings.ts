@@ -10,6 +10,7 @@ import {
 import type { OtherGateways } from "../gateways/other-gateways.ts";
 import { FOREIGN_GUESTS_PER_HOST } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
+import type { Session } from "../session/session.ts";
 import type { SessionTable } from "../session/session-table.ts";
 import type { HostedGuests } from "./hosted-guests.ts";
 import { ListingIndex } from "./listing-index.ts";
@@ -18,8 +19,8 @@ interface GuestListingsDeps {
   readonly logs: Logs;
   readonly table: SessionTable;
   readonly others: OtherGateways;
-  /** Called when a host starts or stops listing another host's guest. */
-  readonly changed: (guest: string) => void;
+  /** Called when a host's listing of another host's guest, or that guest's record, has changed. */
+  readonly changed: (host: Session, guest: string) => void;
 }
 
 /**
@@ -88,6 +89,8 @@ export class GuestListings {
   #publish(host: string, guest: string): void {
     const { table, changed } = this.#deps;
     const listing = this.#isForeign(host, guest) ? this.#index.ofHost(host).get(guest) : undefined;
-    if (table.last(host)?.status.setForeignGuest(guest, listing)) changed(guest);
+    const session = table.last(host);
+    if (session === undefined) return;
+    if (session.status.setForeignGuest(guest, listing) || listing) changed(session, guest);
   }
 }

@@ -8,6 +8,7 @@ import { ChunkedSender } from "../session/chunked-sender.ts";
 import type { DownSender } from "../session/down-sender.ts";
 import type { DuePush, Reconciler } from "../session/reconciler.ts";
 import type { Guest } from "../session/session.ts";
+import { takeForeignClosing } from "./foreign-closing.ts";
 import type { Gatherer } from "./gatherer.ts";
 import { coverageOf } from "./guest-coverage.ts";
 import { hasDeparted, hasEarlierInstance } from "./guest-decision.ts";
@@ -123,7 +124,9 @@ export class GuestPusher {
     const { context, logs, content } = this.#deps;
     const networks = logs.registry.guests.networksOf(hosted.link.agent.workload);
     const hasNewNetworks = networks !== hosted.networks;
-    if (hosted.ready.size + hosted.departed.size === 0 && !hasNewNetworks) return;
+    const closing = takeForeignClosing(hosted, logs, content.bodies);
+    const foreign = closing.closeForeign.length + closing.openForeign.length;
+    if (hosted.ready.size + hosted.departed.size + foreign === 0 && !hasNewNetworks) return;
     const gone = [...hosted.departed].slice(0, GUESTS_PER_PUSH);
     const builder = new PushBuilder(hosted.held, content.sets);
     const heads = this.#addHeads(hosted, builder);
@@ -134,7 +137,7 @@ export class GuestPusher {
     }
     hosted.networks = networks;
     const ids = gone.map(({ agent }) => agent.workload);
-    const bytes = builder.finish(ids, hasNewNetworks ? networks : undefined);
+    const bytes = builder.finish(ids, hasNewNetworks ? networks : undefined, closing);
     hosted.inFlight = { seq: Number.POSITIVE_INFINITY, sentMs: 0, heads, gone };
     context.outbox.count("ringwall_guest_pushes_total");
     context.outbox.count("ringwall_guest_push_bytes_total", undefined, bytes.length);

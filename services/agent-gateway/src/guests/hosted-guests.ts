@@ -57,6 +57,8 @@ export class HostedGuests {
   inFlight: PushInFlight | undefined;
   /** The networks that the agent was sent last; undefined if it may lack them. */
   networks: string | undefined;
+  /** Whether the agent was told to close each foreign guest that it lists. */
+  closesForeign: ReadonlyMap<string, boolean> = new Map();
   /** From the last GuestAck: guests without an address, and why no guest's packets are filtered. */
   unbound: ReadonlySet<string> = new Set();
   problem = "";

@@ -11,7 +11,7 @@ import {
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { claim } from "../testing/bench.ts";
-import { GuestScene, HOST, syncedGuests } from "../testing/guest-scene.ts";
+import { GuestScene, HOST, sharePages, syncedGuests } from "../testing/guest-scene.ts";
 import { accepted, GENERATION, inputsAt } from "../testing/records.ts";
 import { A, B } from "../testing/scenes.ts";
 
@@ -25,14 +25,6 @@ function twoHosts(): GuestScene {
   scene.settle(OTHER);
   scene.clear();
   return scene;
-}
-
-/** Lets `from` write its STATUS pages, and has `to` read them. */
-function sharePages(from: GuestScene, to: GuestScene): void {
-  from.bench.wait(2500);
-  for (const effect of from.bench.all("append")) {
-    if (effect.stream === "STATUS") to.bench.record("STATUS", { ...effect, headers: {} });
-  }
 }
 
 describe("a host that names another host's guest", () => {

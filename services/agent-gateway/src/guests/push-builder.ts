@@ -3,6 +3,7 @@ import { sameInputs } from "@ringwall/streams";
 import { type GuestHead, GuestPushSchema, type Inputs, varint } from "@ringwall/wire";
 import type { BodyObjects } from "../content/body-objects.ts";
 import type { SetChangeCache } from "../content/set-change-cache.ts";
+import type { ForeignClosing } from "./foreign-closing.ts";
 import type { HeldObjects } from "./held-objects.ts";
 import type { ReadyHead } from "./hosted-guests.ts";
 
@@ -64,11 +65,12 @@ export class PushBuilder {
   }
 
   /** Returns the encoded push. `networks` is separated by commas, or undefined if unchanged. */
-  finish(gone: string[], networks: string | undefined): Uint8Array {
+  finish(gone: string[], networks: string | undefined, closing: ForeignClosing): Uint8Array {
     const rest = create(GuestPushSchema, {
       heads: this.#heads,
       inputs: this.#inputs,
       gone,
+      ...closing,
       ...(networks !== undefined && { networks: { cidrs: splitList(networks) } }),
     });
     return Buffer.concat([...this.#fields, toBinary(GuestPushSchema, rest)]);

@@ -53,7 +53,11 @@ export function createSessions(
     logs,
     table,
     others,
-    changed: (id) => guests.reevaluate(id),
+    changed: (host, guest) => {
+      guests.reevaluate(guest);
+      const hosted = guests.of(host);
+      if (hosted !== undefined) hostQueue.add(hosted);
+    },
   });
   const guests: GuestTable = new GuestTable({
     context,

@@ -211,3 +211,11 @@ export function syncedGuests(
   scene.clear();
   return scene;
 }
+
+/** Lets `from` write its STATUS pages, and has `to` read them. */
+export function sharePages(from: GuestScene, to: GuestScene): void {
+  from.bench.wait(2500);
+  for (const effect of from.bench.all("append")) {
+    if (effect.stream === "STATUS") to.bench.record("STATUS", { ...effect, headers: {} });
+  }
+}

@@ -1,0 +1,162 @@
+import { NftablesGuestBackend } from "@ringwall/agent";
+import { inNetns, Netlab } from "@ringwall/devenv";
+import { GuestGapKind } from "@ringwall/wire";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { Machine } from "../../support/kernel/machine.ts";
+import { kernelSuite } from "./kernel-suite.ts";
+
+const SQL = { protocol: "tcp", port: 5432 } as const;
+const [GUEST, GUEST6, NEIGHBOUR] = ["10.30.0.2", "fd30::2", "10.31.0.2"];
+const { BYPASS, UNKNOWN_LINK } = GuestGapKind;
+
+/** Rules for iptables, and the destinations that they exempt if they masquerade the guest. */
+const IPTABLES: readonly [string, string[], string[] | undefined][] = [
+  ["Docker's default", ["-A POSTROUTING -s 10.30.0.0/16 ! -o v-a -j MASQUERADE"], []],
+  [
+    "libvirt's default",
+    [
+      "-A POSTROUTING -j OWN",
+      "-A OWN -s 10.30.0.0/24 -d 224.0.0.0/24 -j RETURN",
+      "-A OWN -s 10.30.0.0/24 ! -d 10.30.0.0/24 -p tcp -j MASQUERADE --to-ports 1024-65535",
+    ],
+    ["10.30.0.0/24"],
+  ],
+  [
+    "SNAT that exempts the fleet",
+    [
+      '-A POSTROUTING -m comment --comment "not -j RETURN" -j OWN',
+      "-A OWN -d 10.20.0.0/16 -j ACCEPT",
+      "-A POSTROUTING -s 10.30.0.0/20 -j SNAT --to-source 10.20.7.1",
+    ],
+    ["10.20.0.0/16"],
+  ],
+  [
+    "NAT for published ports and Services only",
+    [
+      `-A POSTROUTING -s ${GUEST} -d ${GUEST} -p tcp --dport 80 -j MASQUERADE`,
+      "-A POSTROUTING -o docker0 -m addrtype --src-type LOCAL -j MASQUERADE",
+      "-A POSTROUTING -j OWN",
+      "-A OWN -m mark ! --mark 0x4000/0x4000 -j RETURN",
+      "-A OWN -j MASQUERADE",
+    ],
+    undefined,
+  ],
+];
+
+kernelSuite("the gaps of guests", () => {
+  let lab: Netlab;
+  let host: Machine;
+  let far: Machine;
+  let a: Machine;
+  let b: Machine;
+
+  /** Returns a backend that has bound these addresses. `files` replaces some of the host's. */
+  async function bind(
+    addresses: readonly string[],
+    binding: { rules: "open" | "closed"; instance?: string },
+    files: Record<string, string | undefined> = {},
+  ): Promise<NftablesGuestBackend> {
+    const backend = new NftablesGuestBackend({
+      directory: host.directory,
+      nft: inNetns(host.host.netns, ["nft"]),
+      conntrack: inNetns(host.host.netns, ["conntrack"]),
+      readHostFile: async (path) =>
+        path in files ? files[path] : host.sh(`cat ${path}`).catch(() => undefined),
+    });
+    onTestFinished(async () => {
+      backend.close();
+      await host.sh("nft flush ruleset; iptables-legacy -t nat -F; iptables-legacy -t nat -X");
+    });
+    const bindings = new Map(
+      addresses.map((each, at) => [each, { ...binding, workload: `g${at}` }]),
+    );
+    await backend.install({ bindings, bodies: [], networks: [], closesUnbound: false });
+    return backend;
+  }
+
+  const masquerades = async (backend: NftablesGuestBackend) =>
+    Object.fromEntries(
+      [...(await backend.findMasquerades())].map(([address, { exempt }]) => [address, exempt]),
+    );
+
+  /** The far host resets a connection from the guest's own address. */
+  const passesAsHost = async () =>
+    (await a.peer.try({ ...SQL, address: far.address() }, 10_000)) === "open";
+
+  beforeAll(async () => {
+    lab = await Netlab.open("gg");
+    host = await Machine.add(lab, "hv", { addresses: ["10.20.7.1/24"] });
+    far = await Machine.add(lab, "far", { addresses: ["10.20.7.2/24"], ports: [SQL] });
+    a = await host.addGuest(lab, "a", GUEST, [SQL]);
+    b = await host.addGuest(lab, "b", NEIGHBOUR, [SQL]);
+    await far.sh(`ip route add ${GUEST} via ${host.address()}
+      iptables-nft -A INPUT -s ${GUEST} -p tcp -j REJECT --reject-with tcp-reset`);
+    await host.sh(`ip link add docker0 up type bridge; ip address add 172.17.0.1/16 dev docker0
+      ip link add busy up master docker0 type veth peer name busy2; ip link set busy2 up`);
+  });
+
+  afterAll(async () => {
+    for (const part of [host, far, a, b, lab]) await part?.[Symbol.asyncDispose]();
+  });
+
+  it.each([
+    ["an interface without an address", "true", BYPASS],
+    ["a second interface", "ip address add 10.71.0.1/24 dev lan", UNKNOWN_LINK],
+    [
+      "an interface that the host shares",
+      "ip link add shim link lan up type macvlan mode bridge; ip address add 10.71.0.1/24 dev shim",
+      BYPASS,
+    ],
+    [
+      "a bridge",
+      "ip link del lan; ip link add lan up type bridge; ip address add 10.71.0.1/24 dev lan",
+      UNKNOWN_LINK,
+    ],
+  ])("reports macvlan on %s, and not the routed guest beside it", async (_, setUp, kind) => {
+    await host.sh(`ip link add lan up type veth peer name wire; ip link set wire up; ${setUp}`);
+    onTestFinished(async () => void (await host.sh("ip link del lan")));
+    for (const [at, guest] of [a, b].entries()) {
+      await host.sh(`ip link add mv link lan netns ${guest.host.netns} type macvlan mode bridge`);
+      await guest.sh(`ip address add 10.71.0.1${at}/24 dev mv; ip link set mv up`);
+    }
+    const backend = await bind([GUEST, "10.71.0.11"], { rules: "closed" });
+    expect(await a.peer.try({ ...SQL, address: "10.71.0.11" }, 10_000)).toBe("open");
+    expect([...(await backend.findGaps())]).toMatchObject([["10.71.0.11", { kind }]]);
+  });
+
+  for (const program of ["iptables-nft", "iptables-legacy"]) {
+    it.each(IPTABLES)(`judges %s in ${program} before any packet`, async (_, rules, exempt) => {
+      const backend = await bind([GUEST, GUEST6, NEIGHBOUR], { rules: "open" });
+      await host.sh(["-N OWN", ...rules].map((rule) => `${program} -t nat ${rule}`).join("\n"));
+      expect(await masquerades(backend)).toEqual(exempt ? { [GUEST]: exempt } : {});
+      expect(await passesAsHost()).toBe(exempt?.includes("10.20.0.0/16") === false);
+    });
+  }
+
+  it("follows nftables rules for each family as they change, and leaves out pods", async () => {
+    const backend = await bind([GUEST, GUEST6], { rules: "open" });
+    await host.nft(`table inet zones {
+      chain public { ct status dnat masquerade; meta nfproto ipv4 oifname != "lo" masquerade; }
+      chain out { type nat hook postrouting priority 110; iifname vmap { "v-a" : goto public }; }
+    }`);
+    expect([await masquerades(backend), await passesAsHost()]).toEqual([{ [GUEST]: [] }, true]);
+    await host.nft(`flush chain inet zones public
+      add rule inet zones out ip6 saddr fd30::1-fd30::9 ip6 daddr != { fd00::/8, 2001:db8::1 } masquerade`);
+    expect(await masquerades(backend)).toEqual({ [GUEST6]: ["2001:db8::1/128", "fd00::/8"] });
+    expect(await passesAsHost()).toBe(false);
+    expect(await masquerades(await bind([GUEST6], { rules: "open", instance: "uid" }))).toEqual({});
+  });
+
+  it("learns from a connection if it may not read the legacy rules", async () => {
+    const files = {
+      "/proc/net/ip_tables_names": undefined,
+      "/sys/module/iptable_nat/initstate": "live",
+    };
+    const backend = await bind([GUEST, NEIGHBOUR], { rules: "open" }, files);
+    await host.sh(`iptables-legacy -t nat -A POSTROUTING -s ${GUEST} -j MASQUERADE; conntrack -F`);
+    expect(await passesAsHost()).toBe(true);
+    expect(await masquerades(backend)).toEqual({ [GUEST]: [] });
+    await host.forgetFlows();
+    expect(await masquerades(backend)).toEqual({ [GUEST]: [] });
+  });
+});

@@ -1,4 +1,5 @@
 // The suites that `.ci/run` runs, in order. Plain JavaScript that runs on Node 20.
+import { existsSync } from "node:fs";
 
 /**
  * @typedef {object} Suite
@@ -17,6 +18,8 @@
  *   pure computation without deadlines.
  */
 
+/** Debian's engine conflicts with Docker's own packages, so it is installed only if there is none. */
+const DOCKER_TOOLS = ["busybox", "iptables", ...(existsSync("/usr/bin/dockerd") ? [] : ["docker.io"])];
 const NETWORK_TOOLS = ["nftables", "iproute2", "conntrack", "iputils-ping"];
 
 const ON_CLUSTER = {
@@ -82,7 +85,7 @@ export const SUITES = [
     name: "kernel",
     description: "real nftables and packets in network namespaces (root)",
     command: "vitest run --config test/system/kernel/vitest.config.ts",
-    packages: [...NETWORK_TOOLS, "keepalived", "dnsmasq-base", "isc-dhcp-client"],
+    packages: [...NETWORK_TOOLS, ...DOCKER_TOOLS, "keepalived", "dnsmasq-base", "isc-dhcp-client"],
     timeoutMinutes: 40,
   },
   {

@@ -75,6 +75,16 @@ describe("readUp", () => {
       (n) => ({ case: "guestsAck", value: { exceptions: [{ ack: { detail: "x".repeat(n) } }] } }),
     ],
     ["unbound guests", 10_000, (n) => ({ case: "guestsAck", value: { unbound: many(n, "x") } })],
+    [
+      "a gap's detail",
+      256,
+      (n) => ({ case: "guestsAck", value: { gaps: [{ detail: "x".repeat(n) }] } }),
+    ],
+    [
+      "a gap's addresses",
+      16,
+      (n) => ({ case: "guestsAck", value: { gaps: [{ addresses: many(n, "::1") }] } }),
+    ],
     ["an unbound id", 253, (n) => ({ case: "guestsAck", value: { unbound: ["x".repeat(n)] } })],
     ["a host's problem", 1024, (n) => ({ case: "guestsAck", value: { problem: "x".repeat(n) } })],
   ])("accepts a value at its limit and refuses one above it: %s", (_, limit, body) => {

@@ -9,6 +9,7 @@ const COMPOSE = "test/release/containers runs these commands";
 const INSTALL = "test/system/e2e/server-init.test.ts runs these commands";
 const PACKAGES = "test/release/install runs these commands, as root";
 const CLUSTER = "test/release/kubernetes/cluster runs these commands on a cluster";
+const DOCKER = "test/system/kernel/guests-guide.test.ts runs it with a Docker engine";
 const RESTORE = "test/release/install/backup.test.ts runs it under systemd";
 
 /**
@@ -43,6 +44,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
     "needs an identity provider; test/system/console/sign-in.test.ts uses these options",
   "console=helm":
     "needs a cluster and an identity provider; `.ci/run kubernetes` renders the chart",
+  "docker=network": DOCKER,
+  "docker=route": DOCKER,
   "import=join": PACKAGES,
   "install=init": PACKAGES,
   "install=deb": PACKAGES,

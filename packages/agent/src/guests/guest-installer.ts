@@ -160,7 +160,13 @@ export class GuestInstaller implements HeldGuests {
 
   #install(): InstallGuestsEffect {
     const [isRestored, isLost] = [this.#isRestored, this.#isLost];
-    return { kind: "install-guests", state: this.#latest, isRestored, isLost, closedForeign: this.#closedForeign };
+    return {
+      kind: "install-guests",
+      state: this.#latest,
+      isRestored,
+      isLost,
+      closedForeign: this.#closedForeign,
+    };
   }
 
   #onRefused(bodies: ReadonlyMap<BodyDigest, string>): InstallerStep {

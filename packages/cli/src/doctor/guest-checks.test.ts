@@ -52,3 +52,18 @@ it("doctor names nodes without NRI or pod CIDRs, and degraded guests", () => {
   ]);
   expect(guestChecks([host("web", { backend: "nftables" })], [])).toEqual([]);
 });
+
+it("doctor names a guest that another host lists while its own is offline", () => {
+  const guest = create(WorkloadStatusSchema, {
+    workload: "vm",
+    host: "hv-1",
+    state: AgentState.OFFLINE,
+  });
+  const host = create(WorkloadStatusSchema, {
+    workload: "hv-2",
+    state: AgentState.SYNCED,
+    foreignGuests: [{ workload: "vm" }],
+  });
+  expect(lines(guestChecks([guest, host], []))).toEqual(["warn moved guests: vm"]);
+  expect(guestChecks([guest, { ...host, state: AgentState.OFFLINE }], [])).toEqual([]);
+});

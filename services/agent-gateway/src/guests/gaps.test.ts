@@ -13,7 +13,7 @@ function gateway(name: string, ...hosts: string[]): GuestScene {
   const scene = new GuestScene(name);
   scene.register(OTHER);
   scene.admit("vm", { addresses: ADDRESS });
-  scene.render(A, ["vm"]);
+  scene.render(A, ["vm", OTHER]);
   for (const host of hosts) {
     scene.hello({}, host);
     scene.settle(host);
@@ -65,6 +65,8 @@ describe("a guest that another host lists", () => {
     expect(restarted.bench.state("vm")).toBe(DEGRADED);
     // The agent restarts with a file that lacks the guest.
     away.hello({}, OTHER);
+    for (const { tag } of away.bench.all("append"))
+      away.bench.step({ kind: "appended", tag, sequence: 1 });
     sharePages(away, home);
     expect(home.bench.state("vm")).toBe(SYNCED);
   });

@@ -48,7 +48,7 @@ async function list(nft: readonly string[], key: string, what: readonly string[]
 }
 
 /** Converts a rule's statements. A verdict map gives one rule for each entry. */
-export function parseNftRule(expr: unknown): NatRule[] {
+function parseNftRule(expr: unknown): NatRule[] {
   const statements = arrayOf(expr).map(objectOf);
   const last = statements.pop() ?? {};
   const matches = statements.flatMap(parseCondition);

@@ -1,0 +1,189 @@
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { run } from "@ringwall/cli";
+import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
+import { AGENT_KEY, eventually } from "@ringwall/testkit";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { commandBlocks } from "../../support/docs/commands.ts";
+import { AgentProcess } from "../../support/kernel/agent-process.ts";
+import { DockerEngine } from "../../support/kernel/docker-engine.ts";
+import { Machine } from "../../support/kernel/machine.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { kernelSuite } from "./kernel-suite.ts";
+
+const DEADLINE_MS = 100_000;
+const SQL = { protocol: "tcp", port: 5432 } as const;
+const [WEB, PLAIN, VM] = ["10.88.1.10", "172.17.0.2", "10.30.0.2"];
+const RULES = `kind: Ruleset
+name: hosts
+scope: role=hv
+rules:
+  - peers: [{ workloads: role=hv }, { workloads: role=web }]
+    entries: [{ protocol: tcp, ports: [5432] }]
+---
+kind: Ruleset
+name: web
+scope: role=web
+rules:
+  - peers: [{ workloads: role=hv }]
+    entries: [{ protocol: tcp, ports: [8080] }]
+---
+kind: Ruleset
+name: keep-lab-out
+tier: admin
+scope: role=hv
+rules:
+  - action: deny
+    peers: [{ workloads: role=lab }]
+    entries: [{ protocol: any }]
+`;
+
+// Two real agents, a real control plane and a real Docker engine. Each test continues the one before.
+kernelSuite("the guests guide", () => {
+  let plane: ControlPlane;
+  let lab: Netlab;
+  let bus: BusRelay;
+  let one: Machine;
+  let two: Machine;
+  let vm: Machine;
+  let docker: DockerEngine;
+  const agents = new Map<Machine, AgentProcess>();
+
+  const fileOf = (host: Machine) => join(host.directory, "guests.json");
+  const list = (host: Machine, guests: object) => writeFile(fileOf(host), JSON.stringify(guests));
+  const block = (name: string) =>
+    commandBlocks().find((each) => each.name === name)?.text ?? "false";
+
+  function startAgent(host: Machine): void {
+    const args = [
+      "--guests",
+      fileOf(host),
+      "--addresses",
+      host.address(),
+      "--drift-interval-ms",
+      "3000",
+    ];
+    const stateDir = join(host.directory, "state");
+    agents.set(host, new AgentProcess(host.host, { stateDir, natsUrl: BUS_URLS.v4, args }));
+  }
+
+  /** Runs the CLI in this process. The output ends with the exit code. */
+  async function ringwall(line: string): Promise<string> {
+    let output = "";
+    const stream = { write: (text: string) => (output += text) };
+    const reach = ["--nats-url", plane.nats.url, "--context", plane.nats.keysOf("admin")];
+    const code = await run([...reach, ...line.split(" ")], {
+      stdout: stream,
+      stderr: stream,
+      environment: {},
+      interrupted: new AbortController().signal,
+      connect: connectOperator,
+    });
+    return `${output}exit ${code}`;
+  }
+
+  const succeed = async (line: string) => expect(await ringwall(line)).toMatch(/exit 0$/);
+  const until = (read: () => Promise<string>, pattern: RegExp) =>
+    eventually(String(pattern), read, (text) => pattern.test(text), DEADLINE_MS);
+  const shows = (id: string, pattern: RegExp) =>
+    until(() => ringwall(`get workloads ${id}`), pattern);
+
+  /** Opens a TCP connection from a host, or from a container of the first host. */
+  function dial(from: Machine | string, address: string, port: number): Promise<string> {
+    const call = `busybox nc -w 2 ${address} ${port} -e /bin/busybox true 2>&1 && echo open || true`;
+    return typeof from === "string" ? docker.sh(`docker exec ${from} ${call}`) : from.sh(call);
+  }
+
+  beforeAll(async () => {
+    plane = await ControlPlane.start();
+    lab = await Netlab.open("gd");
+    bus = await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port));
+    one = await Machine.add(lab, "hv-1", { addresses: ["10.20.8.11/24"] });
+    two = await Machine.add(lab, "hv-2", { addresses: ["10.20.8.12/24"], ports: [SQL] });
+    for (const host of [one, two]) {
+      await succeed(`workload admit ${host.host.name} --key ${AGENT_KEY} role=hv`);
+      await list(host, {});
+      startAgent(host);
+    }
+    docker = await DockerEngine.start(one);
+    await writeFile(join(plane.directory, "rules.yaml"), RULES);
+    await succeed(`apply -f ${join(plane.directory, "rules.yaml")}`);
+    await succeed("mode hv-2 enforced --wait=60");
+  });
+
+  afterAll(async () => {
+    for (const agent of agents.values()) await agent.stop();
+    for (const part of [docker, one, two, vm]) await part?.[Symbol.asyncDispose]();
+    bus?.[Symbol.dispose]();
+    for (const part of [lab, plane]) await part?.[Symbol.asyncDispose]();
+  });
+
+  it("names a container on Docker's default network, which passes an admin deny as its host", async () => {
+    await succeed("workload admit plain --host hv-1 role=lab");
+    await list(one, { plain: PLAIN });
+    await docker.sh("docker run -d --name plain busybox httpd -f");
+    await shows("plain", /SYNCED.*masqueraded +172\.17\.0\.2/s);
+    expect(await ringwall("doctor")).toMatch(/masqueraded guests.*plain/);
+    await until(() => dial("plain", two.address(), SQL.port), /open/);
+    expect(await ringwall("explain plain hv-2 5432/tcp --expect denied")).toMatch(
+      /masquerad.*exit [1-9]$/s,
+    );
+  });
+
+  it("filters containers by their own labels on the network that it describes", async () => {
+    await succeed("workload admit web-1 --host hv-1 role=web");
+    await list(one, { plain: "10.88.1.11", "web-1": WEB });
+    await docker.sh(block("docker=network"));
+    await two.sh(block("docker=route"));
+    await docker.sh(`docker network disconnect bridge plain
+      docker network connect --ip 10.88.1.11 guests plain`);
+    await succeed("mode web-1 enforced --wait=60");
+    await until(() => dial("web-1", two.address(), SQL.port), /open/);
+    await until(() => dial(two, WEB, 8080), /open/);
+    expect(await dial("plain", two.address(), SQL.port)).toMatch(/timed out/);
+    expect(await dial("plain", WEB, 8080)).toMatch(/timed out/);
+    await until(() => ringwall("explain plain hv-2 5432/tcp --expect denied"), /exit 0$/);
+    expect(await ringwall("doctor")).not.toMatch(/masqueraded|degraded/);
+  });
+
+  it("follows a bridge that stops passing packets to nftables", async () => {
+    const setFiltering = (value: number) =>
+      one.sh(`echo ${value} > /proc/sys/net/bridge/bridge-nf-call-iptables`);
+    await setFiltering(0);
+    await until(() => dial("plain", WEB, 8080), /open/);
+    await shows("web-1", /DEGRADED.*br_netfilter/);
+    await setFiltering(1);
+    await shows("web-1", /SYNCED/);
+  });
+
+  it("reports and closes a VM that has moved, until it is admitted on its new host", async () => {
+    const stopped = { plain: [], "web-1": [] };
+    await succeed("workload admit vm --host hv-1 role=hv");
+    await list(one, { ...stopped, vm: [] });
+    await shows("vm", /SYNCED/);
+    await succeed("mode vm enforced --wait=60");
+    await list(one, stopped);
+    await shows("vm", /DEGRADED.*hv-1 does not list this guest/);
+    expect(agents.get(one)?.log).toContain("the guests file does not list it");
+
+    vm = await two.addGuest(lab, "vm", VM, [SQL]);
+    await one.sh(`ip route add ${VM} via ${two.address()}`);
+    const call = () => dial(one, VM, SQL.port);
+    await until(call, /open/);
+    await list(two, { vm: VM });
+    const fix = "workload admit vm --host hv-2";
+    await shows("vm", new RegExp(`DEGRADED.*${fix}`));
+    for (const command of ["status", "doctor"]) expect(await ringwall(command)).toContain(fix);
+    await until(call, /timed out/);
+    await agents.get(two)?.stop();
+    startAgent(two);
+    await until(async () => String((await agents.get(two)?.status())?.phase), /open/);
+    await shows("vm", new RegExp(`DEGRADED.*${fix}`));
+    expect(await call()).toMatch(/timed out/);
+
+    await succeed(fix);
+    await shows("vm", /SYNCED/);
+    await until(call, /open/);
+  });
+});

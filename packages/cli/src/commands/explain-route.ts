@@ -1,10 +1,11 @@
 import { hostOf } from "@ringwall/analysis";
-import { count, formatIdList, rankText, readFleet, routeView } from "@ringwall/client";
+import { count, rankText, readFleet, routeView } from "@ringwall/client";
 import { type EndpointExclusion, groupBy } from "@ringwall/policy";
 import { type Route, type RouteVerdict, routeName, type SplitShare } from "@ringwall/routes";
 import { Command } from "commander";
 import { readWorkloadName } from "../input/workload-name.ts";
 import { descriptionLines } from "../output/descriptions.ts";
+import { titledList } from "../output/titled-list.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 
 const EXCLUSIONS: Readonly<Record<EndpointExclusion, string>> = {
@@ -60,8 +61,8 @@ async function explain(session: Session, id: string, service: string): Promise<v
       ...(selected === undefined ? [] : descriptionLines([[routeName(selected), description]])),
     ];
     for (const [reason, found] of groupBy(excluded, (each) => each.reason)) {
-      const names = formatIdList(found.map(({ workload, address }) => `${workload} ${address}`));
-      lines.push(`left out, ${EXCLUSIONS[reason]}: ${names}`);
+      const names = found.map(({ workload, address }) => `${workload} ${address}`);
+      lines.push(...titledList(`left out, ${EXCLUSIONS[reason]}`, names));
     }
     if (!isServed) lines.push(paint.yellow("the route has no endpoint, so calls fail"));
     if (host !== "") lines.push(paint.yellow(`${id} is a guest, and guests get no routes`));

@@ -9,7 +9,7 @@ import {
 import { count, type FleetSnapshot } from "@ringwall/client";
 import { containsCidr, groupBy, type Quarantine } from "@ringwall/policy";
 import { AgentState, readBridgeAddresses, type WorkloadStatus } from "@ringwall/wire";
-import { listed } from "./sections.ts";
+import { titledList } from "../../output/titled-list.ts";
 
 /** Traffic that some agents let through whatever the policy says. */
 export interface ExemptTraffic {
@@ -165,28 +165,37 @@ export function gapLines(gaps: QuarantineGaps): string[] {
   };
   return [
     "Not cut:",
-    ...listed("quarantined workloads that may keep their open connections", gaps.keepConnections),
-    ...listed("agents too old to cut open connections and forwarded traffic", gaps.oldAgents),
-    ...listed(
+    ...titledList(
+      "quarantined workloads that may keep their open connections",
+      gaps.keepConnections,
+    ),
+    ...titledList("agents too old to cut open connections and forwarded traffic", gaps.oldAgents),
+    ...titledList(
       "guests that their hosts may not filter; see `ringwall status`",
       gaps.unfilteredGuests,
     ),
-    ...listed(
+    ...titledList(
       "containers with an address that --allow covers, on these hosts",
       gaps.hostsWithAllowedGuests,
     ),
-    ...listed("peers that are not enforced, so only the host's rules apply", gaps.notEnforced),
-    ...listed("hosts that cannot take a new policy now", gaps.notReachable),
-    ...listed("hosts whose agent only writes its rules to a file", gaps.fileBackend),
-    ...listed("quarantined without an agent, so only peers' rules apply", withoutAgent),
-    ...listed("quarantined without a known address", gaps.withoutAddress),
-    ...listed("quarantined guests, which their own hosts still reach", gaps.guests ?? []),
-    ...listed("guests that a quarantined host can reach and impersonate", gaps.guestsOfHosts ?? []),
+    ...titledList("peers that are not enforced, so only the host's rules apply", gaps.notEnforced),
+    ...titledList("hosts that cannot take a new policy now", gaps.notReachable),
+    ...titledList("hosts whose agent only writes its rules to a file", gaps.fileBackend),
+    ...titledList("quarantined without an agent, so only peers' rules apply", withoutAgent),
+    ...titledList("quarantined without a known address", gaps.withoutAddress),
+    ...titledList("quarantined guests, which their own hosts still reach", gaps.guests ?? []),
+    ...titledList(
+      "guests that a quarantined host can reach and impersonate",
+      gaps.guestsOfHosts ?? [],
+    ),
     ...ports("always-accept", gaps.alwaysAccept),
     ...ports("always-send", gaps.alwaysSend),
     ...ports("the agent's user may send", gaps.alwaysSendAgent),
-    ...listed("hosts whose always-accept and always-send ports are unknown", gaps.unknownPorts),
-    ...listed("any macvlan, ipvlan, SR-IOV, Open vSwitch or eBPF containers on", gaps.hosts),
+    ...titledList("hosts whose always-accept and always-send ports are unknown", gaps.unknownPorts),
+    ...titledList(
+      "any macvlan, ipvlan, SR-IOV, Open vSwitch or eBPF guests of these hosts",
+      gaps.hosts,
+    ),
     "  connections that a flowtable has offloaded, and open connections to NATS",
   ];
 }

@@ -3,7 +3,7 @@ import type { FleetSnapshot } from "@ringwall/client";
 import { Isolation, type Quarantine, servingTags, standardQuarantines } from "@ringwall/policy";
 import { serviceOf } from "@ringwall/routes";
 import { readBridgeAddresses } from "@ringwall/wire";
-import { listed } from "./sections.ts";
+import { titledList } from "../../output/titled-list.ts";
 
 /** What quarantines cut off besides their own workloads. */
 export interface QuarantineImpact {
@@ -55,11 +55,14 @@ export function residentsOf(
 /** Formats the impact as an indented list, followed by an empty line. */
 export function impactLines(impact: QuarantineImpact): string[] {
   const lines = [
-    ...listed("all containers, VMs and routed networks that these hosts forward for", impact.hosts),
-    ...listed("their guests", impact.guests),
-    ...listed("their container bridges", impact.bridges),
-    ...listed("their guest networks", impact.networks),
-    ...listed("services that have no other endpoint", impact.services),
+    ...titledList(
+      "all containers, VMs and routed networks that these hosts forward for",
+      impact.hosts,
+    ),
+    ...titledList("their guests", impact.guests),
+    ...titledList("their container bridges", impact.bridges),
+    ...titledList("their guest networks", impact.networks),
+    ...titledList("services that have no other endpoint", impact.services),
   ];
   return lines.length === 0 ? [] : ["A quarantine also cuts off:", ...lines, ""];
 }

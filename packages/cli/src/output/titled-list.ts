@@ -3,7 +3,7 @@ import { formatIdList } from "@ringwall/client";
 const LINE_WIDTH = 80;
 
 /** Formats an indented title, and below it an abbreviated and wrapped list. Empty without items. */
-export function listed(title: string, items: readonly string[]): string[] {
+export function titledList(title: string, items: readonly string[]): string[] {
   if (items.length === 0) return [];
   const lines: string[] = [];
   for (const word of formatIdList(items).split(/(?<=,) /)) {

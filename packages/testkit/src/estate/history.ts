@@ -28,6 +28,9 @@ import {
 
 type Lists = { -readonly [List in keyof Configuration]: Configuration[List] };
 
+/** Each quarantine adds rules to every body, and the reference renderer encodes each body from scratch. */
+const MAX_QUARANTINES = 8;
+
 const PLAIN_FORMS = { ruleset: randomRuleset, service: randomService, unit: randomUnit };
 
 /** Generates a random change history for a small fleet: workload changes and document edits. */
@@ -94,7 +97,7 @@ export class HistoryGenerator {
   /** Releases a quarantined workload, or quarantines one with some of its addresses recorded. */
   #editQuarantine(): Configuration {
     const chance = this.#chance;
-    const workload = chance.pick(this.#pool.ids);
+    const workload = this.#pickHost();
     const name = `quarantine.${workload}`;
     const isOther = (unit: { name: string }) => unit.name !== name && unit.name !== `${name}.host`;
     const rulesets = this.#configuration.rulesets.filter(isOther);
@@ -111,12 +114,17 @@ export class HistoryGenerator {
     return { ...this.#configuration, rulesets, inventory };
   }
 
+  #pickHost(): string {
+    const [first, ...rest] = this.#pool.ids;
+    return this.#chance.pick([first, ...rest.slice(0, MAX_QUARANTINES - 1)]);
+  }
+
   /** Sometimes gives a workload another host, or other bridge addresses. */
   #place(spec: WorkloadSpec): WorkloadSpec {
     const chance = this.#chance;
     return {
       ...spec,
-      ...(chance.happens(0.4) && { host: chance.pick(this.#pool.ids) }),
+      ...(chance.happens(0.4) && { host: this.#pickHost() }),
       ...(chance.happens(0.4) && {
         bridgeAddresses: spec.addresses.filter(() => chance.happens(0.5)),
       }),

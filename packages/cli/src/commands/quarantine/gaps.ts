@@ -8,7 +8,12 @@ import {
 } from "@ringwall/analysis";
 import { count, type FleetSnapshot } from "@ringwall/client";
 import { containsCidr, groupBy, type Quarantine } from "@ringwall/policy";
-import { AgentState, readBridgeAddresses, type WorkloadStatus } from "@ringwall/wire";
+import {
+  AgentState,
+  masqueradesOf,
+  readBridgeAddresses,
+  type WorkloadStatus,
+} from "@ringwall/wire";
 import { titledList } from "../../output/titled-list.ts";
 
 /** Traffic that some agents let through whatever the policy says. */
@@ -42,6 +47,8 @@ export interface QuarantineGaps {
   readonly guestsOfHosts?: readonly string[];
   /** Guests that are quarantined, or on a quarantined host, and that their host may not filter. */
   readonly unfilteredGuests: readonly string[];
+  /** Quarantined guests that peers see under the address of a host that is not quarantined. */
+  readonly masqueradedGuests: readonly string[];
   /** Hosts whose agent is too old to cut their own or their guests' open or forwarded connections. */
   readonly oldAgents: readonly string[];
   /** Quarantined hosts. They cannot stop containers whose packets skip nftables. */
@@ -123,6 +130,9 @@ export function findGaps(
     unfilteredGuests: [...guests, ...guestsOfHosts].filter(
       (id) => notEnforcedReason(byId.get(id)) !== undefined,
     ),
+    masqueradedGuests: guests.filter(
+      (id) => !hosts.has(agentOf(id)) && masqueradesOf(byId.get(id)).length > 0,
+    ),
     // The quarantined workloads' agents go first, because a long list is abbreviated.
     oldAgents: [...new Set([...hosts, ...enforcing].map(agentOf))].filter(isOld),
     hosts: [...hosts].filter((id) => !isGuest(id) && !records.get(id)?.node),
@@ -188,6 +198,13 @@ export function gapLines(gaps: QuarantineGaps): string[] {
       "guests that a quarantined host can reach and impersonate",
       gaps.guestsOfHosts ?? [],
     ),
+    ...titledList(
+      "masqueraded guests, so only their hosts' rules stop their calls",
+      gaps.masqueradedGuests,
+    ),
+    ...(gaps.guests === undefined
+      ? []
+      : ["  a bridged guest's non-IP frames, and IPv4 that it forges or routes"]),
     ...ports("always-accept", gaps.alwaysAccept),
     ...ports("always-send", gaps.alwaysSend),
     ...ports("the agent's user may send", gaps.alwaysSendAgent),
@@ -196,6 +213,7 @@ export function gapLines(gaps: QuarantineGaps): string[] {
       "any macvlan, ipvlan, SR-IOV, Open vSwitch or eBPF guests of these hosts",
       gaps.hosts,
     ),
+    "  ARP, neighbour discovery and DHCP",
     "  connections that a flowtable has offloaded, and open connections to NATS",
   ];
 }

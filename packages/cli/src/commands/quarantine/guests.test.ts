@@ -4,7 +4,9 @@ import { NAMESPACE_LABEL, SERVICE_ACCOUNT_LABEL } from "@ringwall/kubernetes";
 import {
   AgentState,
   bridgeAttributes,
+  createGuestGap,
   EstateFileSchema,
+  GuestGapKind,
   readBridgeAddresses,
   StatusReason,
   type WorkloadStatus,
@@ -128,6 +130,12 @@ it("names an old agent, and says that its guest keeps open connections", () => {
 it("calls an agent without a session neither old nor isolating", () => {
   const hv = { session: 0n, state: AgentState.OFFLINE, facts: {} };
   expect(gapsOf("hv", { hv })).toMatchObject({ oldAgents: [], keepConnections: ["hv"] });
+});
+
+it("names a masqueraded guest, which its peers cannot deny", () => {
+  const vm = { guestGaps: [createGuestGap({ workload: "vm", kind: GuestGapKind.MASQUERADED })] };
+  expect(gapsOf("vm", { vm })).toMatchObject({ masqueradedGuests: ["vm"], unfilteredGuests: [] });
+  expect(gapsOf("vm").masqueradedGuests).toEqual([]);
 });
 
 it("says if --allow covers the host's own guests", () => {

@@ -108,13 +108,18 @@ export function findGaps(
   const factsOf = (id: string) => byId.get(agentOf(id))?.facts ?? {};
   const isolates = (id: string) => canIsolate(byId.get(agentOf(id)));
   const isOld = (id: string) => factsOf(id).backend !== "file" && isolates(id) === false;
+  const fileBackend = enforcing.filter((id) => factsOf(id).backend === "file");
   const keepConnections = [...hosts].filter(
-    (id) => !enforcing.includes(id) || notReachable.includes(id) || !isolates(id),
+    (id) =>
+      !enforcing.includes(id) ||
+      notReachable.includes(id) ||
+      fileBackend.includes(id) ||
+      !isolates(id),
   );
   return {
     notEnforced,
     notReachable,
-    fileBackend: enforcing.filter((id) => factsOf(id).backend === "file"),
+    fileBackend,
     withoutAgent,
     withoutAddress: quarantines.flatMap(({ workload, addresses }) =>
       addresses.length === 0 ? [workload] : [],

@@ -20,6 +20,12 @@ export function isFilterGap({ kind }: Pick<GuestGap, "kind">): boolean {
   return kind !== GuestGapKind.MASQUERADED;
 }
 
+/** True if the packets of a bound address may skip the kernel's hooks. */
+export function isLinkGap({ kind }: Pick<GuestGap, "kind">): boolean {
+  const { BYPASS, BRIDGE_BYPASS, UNKNOWN_LINK } = GuestGapKind;
+  return kind === BYPASS || kind === BRIDGE_BYPASS || kind === UNKNOWN_LINK;
+}
+
 /** Returns how a guest's host rewrites its source addresses. Empty if it is not known to. */
 export function masqueradesOf(
   status: { readonly guestGaps?: readonly GuestGap[] } | undefined,

@@ -33,6 +33,7 @@ export {
   guestGapView,
   isAddressText,
   isFilterGap,
+  isLinkGap,
   isSameGuestGaps,
   masqueradesOf,
   shortenGuestGaps,

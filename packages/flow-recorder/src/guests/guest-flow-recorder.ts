@@ -8,6 +8,7 @@ import { type RecorderEnv, RecordingLoop } from "../recording-loop.ts";
 import { SendSchedule } from "../send-schedule.ts";
 import { TableReader } from "../table-reader.ts";
 import type { BoundGuests } from "./bound-guests.ts";
+import { type BypassStatus, bypassOf } from "./bypass-status.ts";
 import { type GuestFlowSource, NO_KERNEL } from "./guest-flow-source.ts";
 import type { OpenConnection } from "./guest-flow-table.ts";
 import { GuestLedger, recordOpenConnections } from "./guest-ledger.ts";
@@ -40,8 +41,7 @@ export interface GuestFlowRecorderDeps extends RecorderEnv {
   readonly enforcer: {
     /** Undefined until it is known who has each address. */
     bound(): BoundGuests | undefined;
-    /** `problem` says why guests' packets may skip the kernel's hooks. */
-    status(): { readonly problem: string };
+    status(): BypassStatus;
     watch(changed: () => void): () => void;
   };
   readonly link: GuestMessenger;
@@ -65,7 +65,7 @@ export class GuestFlowRecorder {
   #tracker: RunTracker | undefined;
   readonly #reader: TableReader<GuestReading>;
   /** Why guests' packets may have skipped the kernel's hooks at the last reading. */
-  #bypass = "";
+  #bypass: BypassStatus = { problem: "" };
 
   constructor(deps: GuestFlowRecorderDeps) {
     const { clock, enforcer, source = NO_KERNEL } = deps;
@@ -192,11 +192,11 @@ export class GuestFlowRecorder {
 
   /** Reports a period in which the kernel could not see the guests' packets. */
   #addBlindGap(runs: readonly GuestRun[], fromS: number, toS: number): void {
-    const { problem } = this.#deps.enforcer.status();
-    const detail = problem || this.#bypass;
-    this.#bypass = problem;
-    if (this.#source !== NO_KERNEL && detail === "") return;
+    const [now, before] = [this.#deps.enforcer.status(), this.#bypass];
+    this.#bypass = now;
     for (const { journals, identity } of runs) {
+      const detail = bypassOf(now, identity.workload) || bypassOf(before, identity.workload);
+      if (this.#source !== NO_KERNEL && detail === "") continue;
       const gap = { kind: FlowGapKind.NO_KERNEL, fromS: Math.max(fromS, identity.sinceS), toS };
       for (const journal of Object.values(journals)) journal.addGap({ ...gap, detail });
     }

@@ -1,4 +1,10 @@
-import { createGuestGap, type GuestGap, GuestGapKind, isFilterGap } from "@ringwall/wire";
+import {
+  createGuestGap,
+  type GuestGap,
+  GuestGapKind,
+  isFilterGap,
+  isLinkGap,
+} from "@ringwall/wire";
 import type { AgentLog } from "../../runtime/agent-log.ts";
 import { isEnforced } from "../bindings.ts";
 import type { GuestStatus } from "../guest.ts";
@@ -11,13 +17,6 @@ interface GapMonitorDeps {
   /** Called when a search in the background has ended. */
   readonly changed: () => void;
 }
-
-/** The kinds of gaps in which the packets of a bound address skip the kernel's hooks. */
-const LINK_KINDS: ReadonlySet<GuestGapKind> = new Set([
-  GuestGapKind.BYPASS,
-  GuestGapKind.BRIDGE_BYPASS,
-  GuestGapKind.UNKNOWN_LINK,
-]);
 
 const UNLISTED = "it is registered on this host, but the guests file does not list it";
 
@@ -70,7 +69,7 @@ export class GapMonitor {
     ];
     this.#logChanges(problem, gaps);
     if (gaps.length === 0) return { unbound, problem };
-    const first = problem === "" ? gaps.find(({ kind }) => LINK_KINDS.has(kind)) : undefined;
+    const first = problem === "" ? gaps.find(isLinkGap) : undefined;
     return first === undefined
       ? { unbound, problem, gaps }
       : { unbound, problem: `${first.workload}: ${first.detail}`, problemIsSummary: true, gaps };

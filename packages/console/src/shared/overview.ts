@@ -58,6 +58,8 @@ export interface OverviewAnswer {
   readonly states: Counts | undefined;
   /** Undefined if the registry or the configuration is unknown. */
   readonly modes: Counts | undefined;
+  /** How many guests in enforced mode may not be filtered. */
+  readonly unfiltered: number;
   /** Undefined if there is no commit or it is unknown. `isEmpty` is true in the first case. */
   readonly arrival: LatestRollout | undefined;
   readonly isEmpty: boolean;

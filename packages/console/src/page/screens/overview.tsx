@@ -48,6 +48,11 @@ function Overview({ answer }: { readonly answer: OverviewAnswer }) {
           order={MODE_ORDER}
           filterKey="mode"
           sign={(name) => <ModeBadge name={name} />}
+          means={(name) =>
+            name === "enforced" && answer.unfiltered > 0
+              ? `${formatNumber(answer.unfiltered)} of them may not be filtered`
+              : ""
+          }
         />
         <RecentChanges answer={answer} />
       </div>
@@ -156,7 +161,7 @@ function CountList(props: CountListProps) {
               <span class={`share ${name}`} aria-hidden="true">
                 <span style={{ width: `${(100 * count) / Math.max(all, 1)}%` }} />
               </span>
-              {means === undefined || name === "SYNCED" ? null : (
+              {!means?.(name) || name === "SYNCED" ? null : (
                 <span class="caption">{means(name)}</span>
               )}
             </li>

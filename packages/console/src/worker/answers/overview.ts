@@ -15,6 +15,7 @@ import {
   type LatestRollout,
   type OverviewAnswer,
 } from "../../shared/overview.ts";
+import { shownMode } from "../../shared/workloads.ts";
 import type { FleetMember, FleetView } from "../fleet-view.ts";
 import type { LiveFleet } from "../live-fleet.ts";
 
@@ -55,6 +56,7 @@ export function overviewAnswer(live: LiveFleet, fleetView: FleetView): OverviewA
     states: fleetView.areStatesKnown ? countBy(agents, ({ state }) => state) : undefined,
     modes:
       live.configuration.value === undefined ? undefined : countBy(registered, ({ mode }) => mode),
+    unfiltered: registered?.filter((member) => shownMode(member) !== member.mode).length ?? 0,
     arrival: head === undefined ? undefined : latestRollout(live, fleetView),
     isEmpty: live.configuration.value !== undefined && head === undefined,
     needs: needs.slice(0, ISSUES_SHOWN),

@@ -2,6 +2,7 @@
 import {
   type Configuration,
   type ConnectionTestSpec,
+  containsCidr,
   groupBy,
   type Quarantine,
   type WorkloadSpec,
@@ -53,6 +54,8 @@ export class GuestCases {
   readonly #unfiltered = new Map<string, Guest>();
   readonly #masqueraded: Guest[] = [];
   readonly #cutOff = new Map<string, Guest & { readonly quarantine: Quarantine }>();
+  /** Cache of `#peersIn`. Most destinations fail a test for the same callers. */
+  readonly #peers = new Map<BitSet, readonly string[]>();
 
   constructor(
     configuration: Configuration,
@@ -98,6 +101,7 @@ export class GuestCases {
     const cutOff = [...this.#cutOff.values()].filter(
       (guest) => mustPass && isSource(guest) && guest.routes.length > 0,
     );
+    const masqueraded = this.#masqueraded.filter(isSource);
     return [
       {
         destinations: special,
@@ -112,7 +116,7 @@ export class GuestCases {
       ...[...groupBy(cutOff, ({ quarantine }) => quarantine)].flatMap(([quarantine, guests]) =>
         this.#from("host-quarantined", guests, this.#behind(quarantine, destinations)),
       ),
-      ...this.#from("masquerade", this.#masqueraded.filter(isSource), elsewhere(destinations)),
+      ...this.#from("masquerade", masqueraded, this.#beyondNat(masqueraded, destinations)),
     ];
   }
 
@@ -176,12 +180,16 @@ export class GuestCases {
     return report?.hasOtherAddresses === true || isBypassed(report, peers);
   }
 
-  #peersIn(callers: BitSet): string[] {
+  #peersIn(callers: BitSet): readonly string[] {
+    const known = this.#peers.get(callers);
+    if (known !== undefined) return known;
     const { addresses, prefixes } = this.#fleet.classes.callers(callers);
-    return [
+    const peers = [
       ...addresses.flatMap((each) => hostRoute(each) ?? []),
       ...prefixes.map(({ prefix }) => prefix),
     ];
+    this.#peers.set(callers, peers);
+    return peers;
   }
 
   /** A guest without a known address can have any address outside the fleet. */
@@ -224,11 +232,27 @@ export class GuestCases {
     const forwarded = allowedPrefixes.reduce((set, each) => set | peers.inPrefix(each), EMPTY);
     return destinations.map((destination) => ({ ...destination, forwarded }));
   }
-}
 
-/** Returns the destinations in the fleet, each without the callers that run on its own host. */
-function elsewhere(destinations: readonly Destination[]): Destination[] {
-  return destinations
-    .filter(({ profile }) => profile !== undefined)
-    .map((each) => ({ ...each, ignored: each.fromHost[0]?.peers ?? EMPTY }));
+  /**
+   * Returns the workloads that may see a host in place of one of the guests, and ignores callers on
+   * their own host. Prefixes that every guest exempts are removed here, to avoid trying each pair.
+   */
+  #beyondNat(guests: readonly Guest[], destinations: readonly Destination[]): Destination[] {
+    if (guests.length === 0) return [];
+    const all = guests.flatMap(({ id }) => this.#model.guests.get(id)?.masquerades ?? []);
+    const [v4, v6] = ["0.0.0.0/0", "::/0"].map((whole) => {
+      const some = all.filter(({ route }) => isV6(route) === isV6(whole));
+      return (some[0]?.exempt ?? [whole]).filter((prefix) =>
+        some.every(({ exempt }) => exempt.includes(prefix)),
+      );
+    });
+    const isExempt = (route: string) =>
+      (isV6(route) ? v6 : v4)?.some((prefix) => containsCidr(prefix, route));
+    return destinations.flatMap((each) => {
+      const workloads = each.workloads.filter((called) => !routesOf(called).every(isExempt));
+      return workloads.length === 0
+        ? []
+        : { ...each, workloads, ignored: each.fromHost[0]?.peers ?? EMPTY };
+    });
+  }
 }

@@ -75,6 +75,11 @@ export class GuestHost implements AsyncDisposable {
     await this.#bind([workload]);
   }
 
+  /** Reports the host's own address. */
+  setAddress(address: string): void {
+    this.#started.agent.report(inventoryReport({ addresses: [address] }));
+  }
+
   get guests(): MemoryGuests {
     return this.#started.guests;
   }

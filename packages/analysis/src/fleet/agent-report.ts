@@ -2,7 +2,7 @@
 import { ALL_PORTS, formatTargets, type PortRange } from "@ringwall/policy";
 import { decodeReason, icmpPorts, Protocol, protocolHasPorts, StatusReason } from "@ringwall/wire";
 import type { TrafficQuery } from "../explain/connection-paths.ts";
-import { hasNeverEnforced, isEnforcementUnknown } from "./enforcement.ts";
+import { hasNoPolicy, isEnforcementUnknown } from "./enforcement.ts";
 import { unknownPortsText } from "./fleet-model.ts";
 import { bypassAt, type End, type Question } from "./question.ts";
 import type { Exemption, Gap, GapKind } from "./verdict.ts";
@@ -38,7 +38,7 @@ export function agentReport(question: Question, end: End, id: string): AgentRepo
   const { problem, hasOtherAddresses } = fleet.guests.get(id) ?? {};
   const isByName = id === (end === "source" ? question.from : question.to);
   if (problem && hasOtherAddresses && isByName) return { end, isInDoubt: true, gaps: [problem] };
-  if (problem === undefined && hasNeverEnforced(record, status))
+  if (hasNoPolicy(record, status))
     return exempt("no-agent", `no agent has ever installed a policy on ${id}`);
   const ports = (end === "source" ? fleet.alwaysSend : fleet.alwaysAccept).get(id);
   const open = exemptPart(ports, question);

@@ -59,9 +59,11 @@ export function verdictOfEnds(question: Question): ConnectionVerdict {
   // The source's exemption comes first, and is present only if its rules deny the connection.
   const by = exemptions.find((each) => each.by !== "no-agent" || !explained.allowed)?.by;
   if (by === undefined) return { ...verdict, notes };
-  if (by === "no-agent") notes.unshift("the rules would deny it, but nothing enforces them");
+  const gaps = gapsAmong(exempt);
+  const but = gaps.length === 0 ? "nothing enforces them" : "they may not be in force";
+  if (by === "no-agent") notes.unshift(`the rules would deny it, but ${but}`);
   const reason = `passes: ${notes.join(by === "no-agent" ? ": " : "; ")}`;
-  return { ...verdict, allowed: true, by, uncovered: [], reason, gaps: gapsAmong(exempt), notes };
+  return { ...verdict, allowed: true, by, uncovered: [], reason, gaps, notes };
 }
 
 function alwaysPasses(explained: ConnectionExplanation, why: string): ConnectionVerdict {

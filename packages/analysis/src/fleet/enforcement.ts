@@ -26,7 +26,14 @@ export function hasNeverEnforced(
   record: WorkloadRecord | undefined,
   status: WorkloadStatus | undefined,
 ): boolean {
-  if (notEnforcedReason(status) !== undefined) return true;
+  return notEnforcedReason(status) !== undefined || hasNoPolicy(record, status);
+}
+
+/** True if no agent has ever installed a policy for the workload. */
+export function hasNoPolicy(
+  record: WorkloadRecord | undefined,
+  status: WorkloadStatus | undefined,
+): boolean {
   if (status === undefined || status.session === 0n) {
     return record?.leased !== true && hostOf(record) === "";
   }

@@ -75,7 +75,7 @@ export function guestReport(
     problem:
       cause === undefined
         ? undefined
-        : { kind: "not-filtered", workload, message: `${workload}: ${cause}` },
+        : { kind: "not-filtered", workload, message: `${workload} may not be filtered: ${cause}` },
     isAbsent: ofKind(UNLISTED, LISTED_ELSEWHERE).length > 0,
     likelyHost: ofKind(LISTED_ELSEWHERE)[0]?.host || record.host,
     hasOtherAddresses: ofKind(OTHER_ADDRESSES).length > 0,

@@ -85,11 +85,14 @@ export function formatExplanation(
   return [title, ...indent([...lines, ...notes])];
 }
 
+/** A command in backticks counts as one word, so that it can be copied. */
+const NOTE_WORDS = /`[^`]*`\S*|\S+|\s+/g;
+
 /** Wraps the notes, and marks those that are gaps. */
 function noteLines(paint: Paint, { notes, gaps }: ConnectionVerdict, columns: number): string[] {
   return notes.flatMap((note) => {
     const text = gaps.some(({ message }) => message === note) ? `gap: ${note}` : note;
-    const [first = "", ...rest] = wrap(text, Math.max(columns - 4, 40));
+    const [first = "", ...rest] = wrap(text, Math.max(columns - 4, 40), Infinity, NOTE_WORDS);
     return [first, ...indent(rest)].map((line) => paint.yellow(line));
   });
 }

@@ -60,15 +60,18 @@ function longestLength(texts: readonly string[]): number {
   return texts.reduce((longest, text) => Math.max(longest, visibleLength(text)), 0);
 }
 
+/** Splits text at spaces and after `,` and `|`. */
+const WORDS = /[^\s,|]*[,|]|[^\s,|]+|\s+/g;
+
 /**
- * Wraps plain text to `width`, breaking at spaces and after `,` and `|`. Truncates after `most`
- * lines. Coloured text is not wrapped.
+ * Wraps plain text to `width`, breaking between `words`. Truncates after `most` lines.
+ * Coloured text is not wrapped.
  */
-export function wrap(text: string, width: number, most = Infinity): string[] {
+export function wrap(text: string, width: number, most: number, words: RegExp = WORDS): string[] {
   if (visibleLength(text) <= width || visibleLength(text) !== [...text].length) return [text];
   const lines: string[] = [];
   let line = "";
-  for (const word of text.match(/[^\s,|]*[,|]|[^\s,|]+|\s+/g) ?? []) {
+  for (const word of text.match(words) ?? []) {
     if ([...line, ...word.trimEnd()].length <= width) {
       line += word;
       continue;

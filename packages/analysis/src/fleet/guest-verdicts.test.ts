@@ -192,6 +192,11 @@ describe("a guest's connection", () => {
     expect(gap?.message).toMatch(/all\/lan lets it in.*guard\/no-vm does not deny/);
   });
 
+  it("may pass from its registered host while another host lists it too", () => {
+    const gap = { kind: GuestGapKind.LISTED_ELSEWHERE, host: "db" };
+    expect(setUp({ gap, quarantine: {} }).outcome("hv", "vm", 5)).toBe("none? not-filtered");
+  });
+
   it("has a gap for DHCP only if no other end denies it", () => {
     const { outcome } = setUp({});
     expect(outcome("vm", "192.0.2.1", 67, Protocol.UDP)).toBe("none dhcp");

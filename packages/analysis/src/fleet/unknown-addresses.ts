@@ -32,8 +32,10 @@ export function withUnknownAddresses(
   }
   if (absent.includes("source") && !canPass(verdict))
     verdict = withUnknownNat(anywhere, verdict, decide);
+  // Its registered host may still run the guest, and then always reaches it.
+  const isFromHost = fleet.hosts.get(ends.destination) === ends.source;
   // The host that runs the guest now may close it, as a guest without a policy.
-  for (const end of canPass(verdict) ? absent : []) {
+  for (const end of canPass(verdict) || isFromHost ? absent : []) {
     const problem = fleet.guests.get(ends[end])?.problem;
     if (problem !== undefined) verdict = withGap(verdict, problem);
   }

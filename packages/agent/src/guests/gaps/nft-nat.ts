@@ -17,17 +17,22 @@ export const NAT_TARGETS: ReadonlySet<unknown> = new Set(["MASQUERADE", "SNAT", 
 
 /** Lists the NAT chains at the postrouting hook. A chain's rules are read once a guest reaches it. */
 export async function readNftHooks(nft: readonly string[]): Promise<NatHook[]> {
-  const chains = await list(nft, "chain", ["chains"]);
+  const { items: chains } = await list(nft, "chain", ["chains"]);
   return chains
     .filter(({ type, hook }) => type === "nat" && hook === "postrouting")
     .map(({ family, table, name }) => {
       const cache = new Map<string, readonly NatRule[]>();
       const rulesOf = async (chain: string) => {
         if (!cache.has(chain)) {
-          const rules = await list(nft, "rule", ["chain", String(family), String(table), chain]);
+          const { items, warnings } = await list(nft, "rule", [
+            "chain",
+            String(family),
+            String(table),
+            chain,
+          ]);
           cache.set(
             chain,
-            rules.flatMap(({ expr }) => parseNftRule(expr)),
+            items.flatMap(({ expr }) => parseNftRule(withLostTarget(expr, warnings))),
           );
         }
         return cache.get(chain) ?? [];
@@ -36,15 +41,24 @@ export async function readNftHooks(nft: readonly string[]): Promise<NatHook[]> {
     });
 }
 
-async function list(nft: readonly string[], key: string, what: readonly string[]): Promise<Json[]> {
+async function list(nft: readonly string[], key: string, what: readonly string[]) {
   // nft parses its arguments as commands, and another program has chosen these names.
   const odd = what.find((word) => !/^[\w./-]+$/.test(word));
   if (odd !== undefined) throw new Error(`nft cannot list ${JSON.stringify(odd)}`);
   const { ok, output, errorText } = await runNft(nft, ["--json", "--terse", "list", ...what]);
   if (!ok) throw new Error(errorText);
-  return arrayOf(objectOf(JSON.parse(output)).nftables)
+  const items = arrayOf(objectOf(JSON.parse(output)).nftables)
     .map((item) => objectOf(item)[key])
     .filter(isJsonObject);
+  return { items, warnings: errorText };
+}
+
+/** Older versions of nft leave out a target whose iptables extension they cannot load, and warn. */
+function withLostTarget(expr: unknown, warnings: string): unknown {
+  const statements = arrayOf(expr);
+  const isLost =
+    /XT target \S+ not found/.test(warnings) && "counter" in objectOf(statements.at(-1));
+  return isLost ? [...statements, { xt: null }] : statements;
 }
 
 /** Converts a rule's statements. A verdict map gives one rule for each entry. */

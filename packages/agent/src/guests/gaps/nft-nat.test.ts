@@ -1,0 +1,23 @@
+import { expect, it } from "vitest";
+import { findTranslation } from "./nat-rules.ts";
+import { readNftHooks } from "./nft-nat.ts";
+
+it.each([
+  ["a target without a name", [{ xt: null }], "", []],
+  ["a target that it cannot load", [], "XT target MASQUERADE not found", []],
+  ["a rule that only counts", [], "", undefined],
+])("reads how an old nft lists %s", async (_, target, warning, exempt) => {
+  const chain = {
+    family: "ip",
+    table: "nat",
+    name: "POSTROUTING",
+    type: "nat",
+    hook: "postrouting",
+  };
+  const listing = JSON.stringify({
+    nftables: [{ chain }, { rule: { expr: [{ counter: {} }, ...target] } }],
+  });
+  const hooks = await readNftHooks(["sh", "-c", 'echo "$0"; echo "$1" >&2', listing, warning]);
+  const source = { address: "172.17.0.2", device: "docker0", isOnUplink: false };
+  expect(await findTranslation(hooks, source)).toEqual(exempt);
+});

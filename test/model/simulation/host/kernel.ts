@@ -84,7 +84,9 @@ export class Kernel {
     if (this.trouble !== undefined) {
       return failed("cache initialization failed: Cannot allocate memory");
     }
-    if (this.#table === undefined) return failed("No such file or directory");
+    // A simulated host has no tables of the bridge family.
+    if (this.#table === undefined || args.includes("bridge"))
+      return failed("No such file or directory");
     const entries = args.includes("table") ? listing(this.#table, !args.includes("-t")) : [];
     return { ok: true, output: JSON.stringify({ nftables: entries }), words: "" };
   }

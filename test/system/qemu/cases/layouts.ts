@@ -2,12 +2,24 @@ import {
   findDifferences,
   fullScript,
   matchesModel,
+  planRewrite,
   planUpdate,
   readLiveTable,
 } from "@ringwall/nftables";
 import { expect, it } from "vitest";
+import type { Dump } from "../../../../packages/nftables/src/netlink/dump.ts";
+import { encodeDump } from "../../../../packages/nftables/src/netlink/messages.ts";
+import { TableDump } from "../../../../packages/nftables/src/netlink/table-dump.ts";
 import { LAYOUTS } from "../../../support/kernel/table-layouts.ts";
 import { nftCommand, type VirtualMachine } from "../machine/virtual-machine.ts";
+
+/** Sends one request, and prints each message of the dump in hexadecimal. The relay would need a stream. */
+const PRINT_DUMP = `socket(S, 16, 3, 12); send(S, pack("H*", shift), 0);
+  while (length $b or sysread(S, $b, 65536)) {
+    ($length, $type) = unpack("LS", $b);
+    exit -unpack("x16 l", $b) if $type < 4;
+    print unpack("H*", substr($b, 0, $length, "")), " ";
+  }`;
 
 /** Defines a test for each table layout. */
 export function layoutCases(vm: () => VirtualMachine): void {
@@ -20,4 +32,32 @@ export function layoutCases(vm: () => VirtualMachine): void {
     expect(live && matchesModel(next, live)).toBe(true);
     expect(findDifferences(next, live?.frame, live)).toEqual([]);
   });
+
+  const dump: Dump = async (...request) => {
+    const printed = await vm().sh(
+      `perl -e '${PRINT_DUMP}' ${encodeDump(...request).toString("hex")}`,
+    );
+    return (printed.match(/\w+/g) ?? []).map((hex) => Buffer.from(hex, "hex"));
+  };
+
+  it.each(LAYOUTS.filter(({ name }) => name === "guests" || name === "outbound flows"))(
+    "reads the table of $name over netlink",
+    async ({ build, dynamic }) => {
+      const table = build(["198.51.100.1/32", "2001:db8::/64"]);
+      const reader = new TableDump(dump, table.name);
+      await vm().sh(nftCommand(fullScript(table)));
+      const reference = await reader.readTable("terse");
+      await vm().sh(nftCommand(planRewrite(table).transactions.join("")));
+      if (dynamic)
+        await vm().sh(nftCommand(`add element ${table.name} ${dynamic[0]} { ${dynamic[1]} }`));
+      const live = await reader.readTable("full");
+      expect(findDifferences(table, reference?.frame, live)).toEqual([]);
+      const elem = {
+        val: { concat: ["10.0.0.1", 6, 81] },
+        expires: expect.any(Number),
+        counter: { packets: 0 },
+      };
+      if (dynamic) expect(live?.members.get(dynamic[0])).toEqual([{ elem }]);
+    },
+  );
 }

@@ -13,7 +13,13 @@ export function verdictOfEnds(question: Question): ConnectionVerdict {
   const host = fleet.hosts.get(destination);
   if (source !== "" && source === destination)
     return alwaysPasses(explained, "a workload always reaches itself");
-  if (source === host && !fleet.guests.get(destination)?.isAbsent)
+  const guest = fleet.guests.get(destination);
+  if (source !== host && source === guest?.likelyHost)
+    return alwaysPasses(
+      explained,
+      `${source} lists ${destination} as its guest, and always reaches it`,
+    );
+  if (source === host && !guest?.isAbsent)
     return alwaysPasses(explained, `${host} is the host of ${destination}, and always reaches it`);
   const receiver =
     destination === "" ? undefined : agentReport(question, "destination", destination);

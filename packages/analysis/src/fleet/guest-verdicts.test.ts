@@ -46,7 +46,7 @@ kind: Ruleset
 name: egress
 tier: admin
 priority: 6
-scope: is=vm
+scope: is=vm|db
 outbound: [{ action: deny, peers: [{ cidr: 0.0.0.0/0 }, { cidr: "::/0" }], entries: [tcp/6-7, udp/67] }]
 `;
 const BRIDGE = { attributes: bridgeAttributes(["10.1.0.1"]) };
@@ -127,6 +127,10 @@ const SCENES = {
   aliases: { gap: { kind: GuestGapKind.OTHER_ADDRESSES } },
   future: { gap: { kind: 99 as GuestGapKind, addresses } },
   moved: { gap: { kind: GuestGapKind.LISTED_ELSEWHERE, addresses }, addresses: { vm: [] } },
+  movedToDb: {
+    gap: { kind: GuestGapKind.LISTED_ELSEWHERE, addresses, host: "db" },
+    addresses: { vm: [] },
+  },
   unlisted: { gap: { kind: GuestGapKind.UNLISTED }, addresses: { vm: [] } },
   quarantined: { quarantine: {} },
   forensics: { quarantine: { allowedPrefixes: ["10.0.0.2/32"] } },
@@ -164,6 +168,8 @@ describe("a guest's connection", () => {
     ["moved", "10.0.0.1", "10.1.0.2", 5, "no-agent not-filtered"],
     ["moved", "10.1.0.2", "db", 3, "rule not-filtered"],
     ["moved", "vm", "db", 2, "none"],
+    ["moved", "db", "10.1.0.2", 7, "none"],
+    ["movedToDb", "db", "10.1.0.2", 7, "own-host not-filtered"],
     ["unlisted", "vm", "db", 3, "none? address-lost not-filtered"],
     ["unlisted", "vm", "db", 1, "none? masquerade not-filtered"],
     ["unlisted", "vm", "twin", 1, "none"],

@@ -9,8 +9,9 @@ import { drawSequence } from "./sequences/draw.ts";
 import { Fleet } from "./sequences/fleet.ts";
 import { Network } from "./sequences/network.ts";
 
+/** Set RINGWALL_SEED to run other seeds, separated by commas. */
 const SEEDS =
-  process.env.RINGWALL_TEST_SEED?.split(",").map(Number) ??
+  process.env.RINGWALL_SEED?.split(",").map(Number) ??
   Array.from({ length: IS_FULL_TIER ? 12 : 3 }, (_, index) => index + 1);
 
 kernelSuite("random sequences of changes on a real fleet", () => {
@@ -27,28 +28,12 @@ kernelSuite("random sequences of changes on a real fleet", () => {
       await fleet.start();
       const done = [];
       for (const step of drawSequence(seed)) {
-        done.push(
-          Object.values({ ...step, documents: "" })
-            .join(" ")
-            .trim(),
-        );
-        const t0 = Date.now(); //DEBUG
+        done.push(JSON.stringify({ ...step, documents: undefined }));
         const faults = await checker.check(await fleet.perform(step));
-        console.log(
-          seed,
-          done.at(-1),
-          Date.now() - t0,
-          faults.length,
-          faults
-            .filter((f) => !/5432|7000/.test(f) || faults.length < 5)
-            .slice(0, 6)
-            .join("\n"),
-        ); //DEBUG
-        if (faults.length > 0) continue; //DEBUG
-        expect(faults, [`after ${done.join(", ")}`, ...fleet.warnings()].join("\n")).toEqual([]);
+        expect(faults, ["after these steps:", ...done, ...fleet.warnings()].join("\n")).toEqual([]);
       }
       const { passed, dropped, kept, cut } = checker.counts;
-      console.log(`seed ${seed}: ${JSON.stringify(checker.counts)}`);
+      process.stdout.write(`seed ${seed}: ${JSON.stringify(checker.counts)}\n`);
       expect(Math.min(passed, dropped, kept, cut)).toBeGreaterThan(0);
     },
     900_000,

@@ -47,7 +47,7 @@ export class Checker {
    * @param isInForce If true, a denied packet must not pass even at the first attempt.
    */
   async check(isInForce: boolean): Promise<string[]> {
-    const deadline = performance.now() + DEADLINE_MS / 10;
+    const deadline = performance.now() + DEADLINE_MS;
     for (;;) {
       const view = await this.#settledView();
       const [results, linkLocal] = await Promise.all([
@@ -140,16 +140,19 @@ export class Checker {
     return from !== to.host && [from, to, from.host, to.host].some(isolates);
   }
 
-  /** No rule can name a link-local address that is not listed, so an enforced guest must be closed at it. */
+  /** A bridged guest is closed at its link-local address exactly if it is enforced or cut off. */
   async #linkLocalFaults({ snapshot }: View): Promise<string[]> {
     const { network, misplaced } = this.#fleet;
-    const probes = snapshot.workloads
-      .filter(({ mode }) => mode === "enforced")
-      .map(({ workload }) => network.get(workload.id))
-      .filter((member) => member.link === "bridged" && !misplaced.has(member))
-      .flatMap((guest) => linkLocalProbes(guest, network.get("office")));
-    const outcomes = await Promise.all(probes.map((probe) => passes(probe, false)));
-    return probes.filter((_, index) => outcomes[index]).map(({ name }) => `${name} passed`);
+    const faults = snapshot.workloads.flatMap(({ workload, mode }) => {
+      const guest = network.get(workload.id);
+      if (guest.link !== "bridged" || misplaced.has(guest)) return [];
+      return linkLocalProbes(guest, network.get("office")).map(async (probe) => {
+        const isOpen = mode !== "enforced" && !this.#isIsolated(probe);
+        const isRight = (await passes(probe, isOpen)) === isOpen;
+        return isRight ? [] : [`${probe.name} ${isOpen ? "was dropped" : "passed"}`];
+      });
+    });
+    return (await Promise.all(faults)).flat();
   }
 
   /** Checks that the command agrees with its library, on a connection with a gap if there is one. */

@@ -65,15 +65,16 @@ function drawDocuments(pick: <T>(list: readonly T[]) => T): Document[] {
     const { protocol, port } = pick(PORTS);
     return [{ protocol, ports: [port] }];
   };
-  const rule = () => ({
+  const rule = (name = "first") => ({
+    name,
     peers: pick([EVERYWHERE, LAN, [{ workloads: some(4) }], [{ workloads: some(8) }]]),
     entries: pick([ANY, port(), port()]),
   });
   const deny = () => ({ ...rule(), action: "deny", peers: [{ workloads: some(3) }] });
   const rulesets = [
-    { name: "common", scope: "name=*", rules: [rule(), rule()] },
+    { name: "common", scope: "name=*", rules: [rule(), rule("second")] },
     { name: "served", scope: some(6), rules: [rule()] },
-    { name: "limited", scope: some(4), outbound: [rule(), rule()] },
+    { name: "limited", scope: some(4), outbound: [rule(), rule("second")] },
     { name: "guard-in", tier: "admin", scope: some(5), rules: [deny()] },
     { name: "guard-out", tier: "admin", scope: some(2), outbound: [deny()] },
   ];

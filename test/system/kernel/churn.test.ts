@@ -95,7 +95,7 @@ kernelSuite("while another program keeps changing nftables", () => {
       hook: "",
       rules: [`ip saddr ${peer} accept`],
     }));
-    const table = { name: "inet chains", addressSets: [], dynamicSets: [], chains };
+    const table = { name: "inet large", addressSets: [], dynamicSets: [], chains };
     const driver = new TableDriver({ table: table.name, nft });
     await driver.install(table);
     {

@@ -62,7 +62,7 @@ export {
 export { type ConntrackUsage, conntrackUsage } from "./runtime/conntrack-usage.ts";
 export { createBridgeAddressFilter, isContainerBridge } from "./runtime/container-bridges.ts";
 export type { GuestLink, HostedGuests } from "./runtime/guest-driver.ts";
-export { createAddressReader } from "./runtime/local-addresses.ts";
+export { createAddressReader, hasSourceAddress } from "./runtime/local-addresses.ts";
 export { type AgentTransport, type CoreConnection, natsTransport } from "./runtime/transport.ts";
 export type {
   AgentEffect,

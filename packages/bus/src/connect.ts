@@ -12,7 +12,7 @@ import { Acknowledgements } from "./acknowledgements.ts";
 import { BusError } from "./errors.ts";
 import { inboxPrefixOf } from "./inbox.ts";
 import { tlsSettings } from "./tls.ts";
-import { connect } from "./transport.ts";
+import { connect, socketOf } from "./transport.ts";
 
 /** The oldest nats-server release that has all the stream features that Ringwall needs. */
 const MIN_SERVER_VERSION = "2.12";
@@ -163,6 +163,17 @@ export class Bus {
   /** False while the server can't be reached. */
   get connected(): boolean {
     return this.#connected && !this.nc.isClosed();
+  }
+
+  /** The local address of the current socket. Undefined while there is none. */
+  get sourceAddress(): string | undefined {
+    const socket = socketOf(this.nc);
+    return socket?.destroyed === false ? socket.localAddress : undefined;
+  }
+
+  /** Discards the socket and reconnects. The client's own `reconnect` would wait for unsent data. */
+  reconnect(): void {
+    socketOf(this.nc)?.destroy();
   }
 
   /** Signs a request with this user's key and the current time. Returns the `Rw-Auth` header. */

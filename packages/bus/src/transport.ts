@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import type { Socket } from "node:net";
 import {
   type ConnectionOptions,
@@ -7,6 +8,7 @@ import {
   setTransportFactory,
 } from "@nats-io/nats-core/internal";
 import { NodeTransport, nodeResolveHost } from "@nats-io/transport-node/lib/node_transport.js";
+import { dial } from "./dial.ts";
 import { decodeHeaders } from "./driver/headers.ts";
 
 /**
@@ -19,6 +21,13 @@ export function connect(options: ConnectionOptions): Promise<NatsConnection> {
   return NatsConnectionImpl.connect(options);
 }
 
+/** Returns the socket of a connection that `connect` made, or undefined while it has none. */
+export function socketOf(connection: NatsConnection): Socket | undefined {
+  const transport =
+    connection instanceof NatsConnectionImpl ? connection.protocol.transport : undefined;
+  return transport instanceof CoalescingTransport ? transport.socket : undefined;
+}
+
 /**
  * A transport that coalesces all data received in one event loop turn into one chunk. The server
  * writes small messages in small TLS records. Each record would otherwise wake the parser, which
@@ -26,20 +35,26 @@ export function connect(options: ConnectionOptions): Promise<NatsConnection> {
  */
 class CoalescingTransport extends NodeTransport {
   #records: Uint8Array[] = [];
-  #isAbandoned = false;
+  #dialling: Socket | undefined;
 
   /** Also ends an unfinished handshake, whose socket the library would leave open. */
   override close(error?: Error): Promise<void> {
     if (!this.connected) {
-      this.#isAbandoned = true;
+      this.#dialling?.destroy(new Error("the connection attempt was abandoned"));
       this.socket?.destroy();
     }
     return super.close(error);
   }
 
   override async dial(server: { hostname: string; port: number }): Promise<Socket> {
-    const socket = await super.dial(server);
-    return this.#isAbandoned ? socket.destroy() : socket;
+    const socket = dial(server.hostname, server.port);
+    this.#dialling = socket;
+    try {
+      await once(socket, "connect");
+      return socket;
+    } finally {
+      this.#dialling = undefined;
+    }
   }
 
   override setupHandlers(): void {

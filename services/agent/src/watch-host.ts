@@ -7,7 +7,7 @@ const CONNTRACK_INTERVAL_MS = 10_000;
 
 /**
  * Until `signal` aborts, calls `addressesChanged` on the kernel's address events and keeps the gauges of the
- * connection tracking table current. Addresses set by an option or an `--estate` file are not watched.
+ * connection tracking table current. An agent that neither reports nor filters real addresses ignores the events.
  */
 export function watchHost(
   options: AgentOptions,
@@ -16,7 +16,7 @@ export function watchHost(
   signal: AbortSignal,
 ): void {
   if (platform() !== "linux" || signal.aborted) return;
-  if (options.addresses === "" && options.estate === "") {
+  if (options.backend === "nftables" || (options.addresses === "" && options.estate === "")) {
     const monitor = new AddressMonitor({
       changed: addressesChanged,
       failed: (reason) =>

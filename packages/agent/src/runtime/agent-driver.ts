@@ -154,6 +154,11 @@ export class AgentDriver {
     this.#step({ kind: "reconnected" });
   }
 
+  /** Sends a pending Hello now, without its random delay. */
+  sendHello(): void {
+    this.#step({ kind: "timer", id: TIMERS.hello });
+  }
+
   /** Updates the host's inventory. */
   report(inventory: InventoryReport): void {
     this.#step({ kind: "inventory", report: inventory });

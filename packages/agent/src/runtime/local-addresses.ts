@@ -17,6 +17,13 @@ export function createAddressReader(): () => readonly string[] {
   };
 }
 
+/** True if this Linux host still has a socket's source address, even on an interface without a carrier. */
+export function hasSourceAddress(source: string): boolean {
+  const address = source.replace(/^::ffff:(?=\d+\.)|%.*$/g, "");
+  const listed = Object.values(networkInterfaces()).flat();
+  return listed.some((each) => each?.address === address) || isLocalAddress(address);
+}
+
 /** True if the kernel has this address as a local address. */
 function isLocalAddress(cidr: string): boolean {
   const [address = ""] = cidr.split("/");

@@ -1,0 +1,140 @@
+import { createHash } from "node:crypto";
+import { release } from "node:os";
+import { join, resolve } from "node:path";
+import {
+  type AgentRuntime,
+  canReadNetlink,
+  createBackend,
+  createFlowSource,
+  createGuestFlowSource,
+  FileStore,
+  formatAlwaysAccept,
+  GuestFileStore,
+  inventoryReport,
+  MemoryGuestBackend,
+  nftChecker,
+  parsePrefixes,
+  TableEnforcer,
+} from "@ringwall/agent";
+import type { Telemetry } from "@ringwall/telemetry";
+import { readBackendOptions } from "./backend-options.ts";
+import type { Guests } from "./guests.ts";
+import type { InventoryReporter } from "./inventory-reporter.ts";
+import type { NatsExemption } from "./nats-exemption.ts";
+import type { AgentOptions } from "./options.ts";
+import type { WorkloadConfig } from "./workloads.ts";
+
+/** What the agents of one process share. */
+export interface BootDeps {
+  readonly own: AgentOptions;
+  readonly runtime: AgentRuntime;
+  readonly guests: Guests | undefined;
+  readonly nats: NatsExemption;
+  readonly inventory: InventoryReporter;
+  readonly log: Telemetry["log"];
+  readonly runtimeDirectory: string;
+  /** True once the process has connected to NATS. */
+  readonly isConnected: () => boolean;
+}
+
+/** Adds an agent for each workload to the runtime, which installs the stored policies. */
+export async function bootAgents(
+  workloads: readonly WorkloadConfig[],
+  deps: BootDeps,
+): Promise<void> {
+  const { own, guests, nats, runtime, log } = deps;
+  const parts = {
+    ...(await readBackendOptions(own, workloads)),
+    checker: nftChecker(own.nft),
+    agent: nats.traffic,
+    warn: (message: string) => log.warn({}, message),
+    hasGuests: guests !== undefined,
+  };
+  const { alwaysAccept, alwaysSend } = parts;
+  const facts = {
+    kernel: release(),
+    quarantine: "isolates",
+    always_accept: formatAlwaysAccept(alwaysAccept),
+    always_send: formatAlwaysAccept(alwaysSend),
+    get always_send_agent() {
+      return nats.fact;
+    },
+  };
+  guests?.addFactsTo(facts, () => {
+    if (!deps.isConnected()) return;
+    for (const { workload } of workloads) runtime.get(workload)?.reconnected();
+  });
+  const flowOptions = {
+    alwaysAccept,
+    alwaysSend,
+    agent: parts.agent,
+    hasGuests: parts.hasGuests,
+    nft: [own.nft],
+    exact: parsePrefixes(own.flowExact),
+  };
+  if (own.backend === "nftables") void warnWithoutNetlink(deps);
+  const pace = own.flowIntervalMs === 0 ? {} : { readMs: own.flowIntervalMs };
+  await Promise.all(
+    workloads.map(async (config) => {
+      const { workload, stateDir, hasMemoryGuests, sampleFlows } = config;
+      const backend = createBackend(own.backend, { ...parts, stateDir });
+      const fallback = fallbackDirectoryOf(stateDir, deps.runtimeDirectory);
+      const store = new FileStore(workload, stateDir, fallback);
+      const flows =
+        own.backend === "nftables"
+          ? { ...(await createFlowSource({ ...flowOptions, workload, stateDir })), ...pace }
+          : sampleFlows === undefined
+            ? "no kernel"
+            : { sample: sampleFlows };
+      const enforcer = hasMemoryGuests
+        ? new TableEnforcer({ backend: new MemoryGuestBackend(), source: "registry" })
+        : guests?.enforcer;
+      const source =
+        enforcer === undefined || hasMemoryGuests
+          ? undefined
+          : { ...(await createGuestFlowSource({ ...flowOptions, workload, stateDir })), ...pace };
+      const hosted = enforcer && {
+        guests: {
+          enforcer,
+          store: new GuestFileStore(workload, stateDir, fallback),
+          flows: { enforcer, source },
+        },
+      };
+      const agent = await runtime.add({
+        workload,
+        store,
+        backend,
+        facts,
+        flows,
+        ...hosted,
+      });
+      guests?.reportAddressesTo((guest, addresses, instance) =>
+        agent.reportGuest(guest, { ...inventoryReport({ addresses }), instance }),
+      );
+      if (agent.status.version === 0n) {
+        // Without a stored policy, fail now if the backend is unusable, instead of at the first
+        // push. With one, the agent retries until it is installed.
+        await backend.current();
+      }
+      await nats.attach(backend);
+      await deps.inventory.add(config);
+    }),
+  );
+}
+
+async function warnWithoutNetlink({ own, log }: BootDeps): Promise<void> {
+  if (await canReadNetlink([own.nft])) return;
+  log.warn(
+    { hint: "install perl, and leave --nft at its default" },
+    "listing tables with nft, which can stall while other programs change nftables",
+  );
+}
+
+/**
+ * Returns the memory-backed fallback directory for policies that can't be written to `stateDir`.
+ * Each state directory has its own.
+ */
+function fallbackDirectoryOf(stateDir: string, runtimeDirectory: string): string {
+  const name = createHash("sha256").update(resolve(stateDir)).digest("hex").slice(0, 16);
+  return join(runtimeDirectory, name);
+}

@@ -1,0 +1,135 @@
+import { join } from "node:path";
+import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { AgentProcess } from "../../support/kernel/agent-process.ts";
+import { Machine } from "../../support/kernel/machine.ts";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { ADMITTED } from "../../support/plane/estate.ts";
+import { kernelSuite } from "./kernel-suite.ts";
+
+const PORT = 8080;
+const SILENT_MS = 300;
+const DEADLINE = { timeout: 60_000 };
+
+/** Turns off polling, the NATS client's pings and its connect timeout, so that no timeout can cause a reconnect. */
+const NO_TIMEOUTS = `data:text/javascript,${encodeURIComponent(`
+  for (const name of ["setInterval", "setTimeout"]) {
+    const original = globalThis[name];
+    globalThis[name] = (run, ms, ...args) => original(run, ms === 5000 || ms === 10000 ? 2 ** 30 : ms, ...args);
+  }
+`)}`;
+
+const DOCUMENTS = `kind: Ruleset
+name: server
+tier: admin
+priority: 10
+scope: role=server
+rules:
+  - action: deny
+    peers: [{ workloads: role=denied }]
+    entries: [{ protocol: any }]
+  - peers: [{ cidr: 0.0.0.0/0 }, { cidr: "::/0" }]
+    entries: [{ protocol: any }]
+---
+kind: Inventory
+name: enforced
+selector: role=server
+mode: enforced
+`;
+
+const FAMILIES = [
+  { family: 4, natsUrl: BUS_URLS.v4, network: "10.1.0.", length: 16, unrelated: "10.98.0.1" },
+  { family: 6, natsUrl: BUS_URLS.v6, network: "fd00:1::", length: 64, unrelated: "2001:db8::1" },
+] as const;
+
+kernelSuite("an agent whose addresses change", () => {
+  const resources = new AsyncDisposableStack();
+  let plane: ControlPlane;
+  let lab: Netlab;
+  let server: Machine;
+
+  async function addHost(name: string, role: string, addresses: string[], natsUrl: string) {
+    const ports = [{ protocol: "tcp", port: PORT }] as const;
+    const machine = resources.use(await Machine.add(lab, name, { addresses, ports }));
+    await plane.must(["workload", "admit", name, ...ADMITTED, `role=${role}`]);
+    const agent = new AgentProcess(machine.host, {
+      stateDir: join(machine.directory, "state"),
+      natsUrl,
+      environment: { NODE_OPTIONS: `--import=${NO_TIMEOUTS}` },
+    });
+    resources.defer(() => agent.crash());
+    return { machine, agent };
+  }
+
+  const serverTable = () =>
+    expect.poll(() => server.nft("list", "table", "inet", "ringwall"), DEADLINE);
+
+  beforeAll(async () => {
+    plane = resources.use(await ControlPlane.start());
+    lab = resources.use(await Netlab.open("sa"));
+    resources.use(await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port)));
+    await plane.must(["apply", "-f", "-"], DOCUMENTS);
+    server = (await addHost("server", "server", ["10.1.0.1/16", "fd00:1::1/64"], BUS_URLS.v4))
+      .machine;
+  }, 240_000);
+
+  afterAll(() => resources.disposeAsync());
+
+  describe.each(FAMILIES)("over IPv$family", ({ family, natsUrl, network, length, unrelated }) => {
+    let machine: Machine;
+    let agent: AgentProcess;
+    let number = 10;
+    const cidr = () => `${network}${number}/${length}`;
+    const route = `ip -${family} route replace default dev eth0`;
+    const removeAddress = () => `ip address del ${cidr()} dev eth0`;
+    const sockets = (state: string) =>
+      machine.sh(`ss -Htn state ${state} dport 4222 | awk '{ print $3 }'`);
+
+    function addNextAddress(): string {
+      number += 1;
+      return `ip address add ${cidr()} dev eth0`;
+    }
+
+    async function expectDenied(): Promise<void> {
+      await serverTable().toContain(`${network}${number}`);
+      const attempt = { protocol: "tcp", address: server.address(family), port: PORT } as const;
+      const [result] = await machine.peer.tryAll([attempt], SILENT_MS);
+      expect(result?.outcome).not.toBe("open");
+      await expect
+        .poll(async () => (await sockets("established")).trim().split("\n"), DEADLINE)
+        .toEqual([expect.stringContaining(`${network}${number}`)]);
+      expect(agent.log).not.toContain("another live agent");
+    }
+
+    beforeAll(async () => {
+      ({ machine, agent } = await addHost(`caller${family}`, "denied", [cidr()], natsUrl));
+    }, 240_000);
+
+    beforeEach(expectDenied, 240_000);
+
+    it("keeps its connection when another address goes", async () => {
+      const before = await sockets("established");
+      await machine.sh(`ip address add ${unrelated} dev lo`);
+      await serverTable().toContain(unrelated);
+      await machine.sh(`ip address flush dev lo to ${unrelated}`);
+      await serverTable().not.toContain(unrelated);
+      expect(await sockets("established")).toBe(before);
+    });
+
+    it("reconnects and is denied again when its only address is replaced", async () => {
+      await machine.sh(`${removeAddress()}; ${addNextAddress()}; ${route}`);
+      await expectDenied();
+    });
+
+    it("reconnects when the new address and its route come later", async () => {
+      // Until then, a route that leads nowhere leaves a connection attempt unanswered.
+      await machine.sh(`ip link add void up arp off type veth peer name void-end; ip link set void-end up
+        ip address add ${unrelated} dev void; ip -${family} route replace default dev void
+        ${removeAddress()}`);
+      await expect.poll(() => sockets("syn-sent"), DEADLINE).not.toBe("");
+      await machine.sh(addNextAddress());
+      await machine.sh(route);
+      await expectDenied();
+    });
+  });
+});

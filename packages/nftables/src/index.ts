@@ -46,6 +46,7 @@ export {
   EVALUATED_CONNECTION_RULES,
   GUEST_LABELS,
   REDIRECTED_HERE,
+  REPLY_LABELS,
   SET_EVALUATED_LABEL,
   SET_SENT_LABEL,
   TO_GUEST,
@@ -73,6 +74,16 @@ export {
   protocolMatch,
 } from "./rules/protocol-match.ts";
 export { DIALLED_PORT } from "./rules/published.ts";
+export {
+  FIRST_EPHEMERAL_PORT,
+  FROM_CLIENT_PORT,
+  isClientPort,
+  LABEL_HANDSHAKE,
+  MID_STREAM,
+  SKIP_KNOWN_DIRECTION,
+  serverMatches,
+  TO_CLIENT_PORT,
+} from "./rules/reversed.ts";
 export { UNTRACKED_DNS_ANSWERS, UNTRACKED_DNS_QUERY } from "./rules/untracked-dns.ts";
 export { findDifferences, matchesModel } from "./table/compare.ts";
 export {

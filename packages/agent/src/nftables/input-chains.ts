@@ -7,15 +7,22 @@ import {
   baselineRules,
   type Chain,
   DIALLED_PORT,
+  DNS,
   type DynamicSet,
   deferServiceCalls,
   dialledAlwaysAcceptRules,
   EVALUATED_CONNECTION_RULES,
   FAMILIES,
   L4,
+  LABEL_HANDSHAKE,
+  MID_STREAM,
   REDIRECTED_HERE,
   regularChain,
   SET_EVALUATED_LABEL,
+  SKIP_KNOWN_DIRECTION,
+  serverMatches,
+  TO_CLIENT_PORT,
+  trafficOf,
 } from "@ringwall/nftables";
 import type { EnforcementMode } from "@ringwall/wire";
 import type { CompileOptions } from "./compile-options.ts";
@@ -28,10 +35,20 @@ import {
   recordRules,
   WITH_PORTS,
 } from "./denial-rules.ts";
+import { REVERSED_OUTBOUND } from "./reversed-chains.ts";
 import { CUT_SETS, DENIED_SETS, INPUT_CHAIN, MODE_COMMENTS, PATHS } from "./ruleset.ts";
 
 /** Chain that accepts a locally redirected connection if its caller dialled an always-accept port. */
 const REDIRECTED_CHAIN = "redirected";
+
+/** Chain that accepts a reversed connection if this host may open it. */
+const OWN_CLIENT_CHAIN = "own_client";
+
+/**
+ * Matches a segment for a client on this host. A received segment has an owner only if early
+ * demultiplexing has found its established socket, so a scan with bare ACKs does not match.
+ */
+const TO_OWN_CLIENT = `${MID_STREAM} ${TO_CLIENT_PORT} ${ADDRESSED_HERE} meta skuid >= 0`;
 
 /** The sets of denied and cut inbound flows. */
 export const INBOUND_FLOW_SETS: readonly DynamicSet[] = [
@@ -72,6 +89,7 @@ export function inputChains(mode: EnforcementMode, options: CompileOptions): rea
       ),
       ...baseline,
       redirected,
+      `${TO_OWN_CLIENT} jump ${OWN_CLIENT_CHAIN} comment "reversed"`,
       jump(PATHS.input.rules),
       ...denial,
     ],
@@ -81,11 +99,21 @@ export function inputChains(mode: EnforcementMode, options: CompileOptions): rea
     regularChain(PATHS.published.denied, publishedDenial),
     // Tiers match the dialled port themselves, and always-accept ports must precede their denials.
     regularChain(REDIRECTED_CHAIN, dialledAlwaysAccept),
+    ownClientChain(options),
     ...(hasGuests ? deferServiceCalls(input, AFTER_IPVS) : [input]),
-    ADDRESSED_CHAIN,
+    { ...ADDRESSED_CHAIN, rules: [...ADDRESSED_CHAIN.rules, LABEL_HANDSHAKE] },
     regularChain("published", [...EVALUATED_CONNECTION_RULES, ...dialledRules, ...publishedDenial]),
     forwardChain(),
   ];
+}
+
+function ownClientChain({ alwaysSend = DNS }: CompileOptions): Chain {
+  const exempt = alwaysSend.flatMap((entry) => serverMatches(trafficOf(entry), "always send"));
+  return regularChain(OWN_CLIENT_CHAIN, [
+    SKIP_KNOWN_DIRECTION,
+    ...exempt.map((match) => `${match} accept comment "always send"`),
+    jump(REVERSED_OUTBOUND.name),
+  ]);
 }
 
 /** Builds the base chain for ports that the host publishes for containers or other machines. */

@@ -7,7 +7,6 @@
  */
 import type { AddressSet } from "@ringwall/nftables";
 import { SetElements } from "@ringwall/nftables";
-import type { PacketPath } from "./ruleset.ts";
 
 /** The names of the guard's sets, by family. */
 export const LOADED_SETS = { ip: "loaded4", ip6: "loaded6" } as const;
@@ -23,10 +22,10 @@ export const LOAD_GUARD_SETS: readonly AddressSet[] = [
   { name: LOADED_SETS.ip6, type: "ipv6_addr", interval: true, elements: SetElements.of(["::/0"]) },
 ];
 
-/** Returns the guard's rules, which must precede the tiers of a path. */
-export function loadGuardRules({ denied }: PacketPath): string[] {
+/** Returns the guard's rules, which must precede the tiers of a path. `verdict` is that of its deny rules. */
+export function loadGuardRules(verdict: string): string[] {
   return [
-    `ip saddr != @${LOADED_SETS.ip} goto ${denied} comment "loading"`,
-    `ip6 saddr != @${LOADED_SETS.ip6} goto ${denied} comment "loading"`,
+    `ip saddr != @${LOADED_SETS.ip} ${verdict} comment "loading"`,
+    `ip6 saddr != @${LOADED_SETS.ip6} ${verdict} comment "loading"`,
   ];
 }

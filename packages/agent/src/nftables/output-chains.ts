@@ -5,6 +5,7 @@ import {
   type Chain,
   DNS,
   type DynamicSet,
+  MID_STREAM,
   outboundBaselineRules,
   SET_SENT_LABEL,
 } from "@ringwall/nftables";
@@ -12,6 +13,7 @@ import type { EnforcementMode } from "@ringwall/wire";
 import type { CompileOptions } from "./compile-options.ts";
 import { declareDeniedSets, logRules, modeRule, recordRules } from "./denial-rules.ts";
 import { DNS_ANSWER_RULES, DNS_QUERY_CHAIN } from "./dns-clients.ts";
+import { REVERSED_INBOUND } from "./reversed-chains.ts";
 import { OUTBOUND_DENIED_SETS, OUTBOUND_MODE_COMMENTS, PATHS } from "./ruleset.ts";
 
 /** The sets of denied outbound flows. */
@@ -42,6 +44,7 @@ export function outputChains(mode: EnforcementMode, options: CompileOptions): re
       rules: [
         ...outboundBaselineRules(alwaysSend, alwaysAccept, hasGuests),
         ...(hasGuests ? DNS_ANSWER_RULES : []),
+        `${MID_STREAM} jump ${REVERSED_INBOUND.name} comment "reversed"`,
         `jump ${PATHS.output.rules} comment "rules"`,
       ],
     },

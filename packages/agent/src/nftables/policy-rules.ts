@@ -4,6 +4,7 @@ import {
   type Family,
   inexpressible,
   protocolMatch,
+  serverMatches,
   toNftComment,
 } from "@ringwall/nftables";
 import { type BodyRule, bodyRules } from "@ringwall/rendered";
@@ -26,6 +27,8 @@ export interface PolicyRule extends Pick<BodyRule, "direction" | "action" | "tie
   readonly matches: Readonly<Record<Family, readonly string[]>>;
   /** Alternative matches for a connection to a published port. */
   readonly published: Readonly<Record<Family, readonly string[]>>;
+  /** Alternative matches for the server's segments of a TCP connection. */
+  readonly reversed: readonly string[];
   /** True if the rule is limited to some TCP, UDP or SCTP ports. */
   readonly hasPorts: boolean;
 }
@@ -66,6 +69,7 @@ const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
     comment: toNftComment(id),
     matches: { ip: matches("ip"), ip6: matches("ip6") },
     published: { ip: published("ip"), ip6: published("ip6") },
+    reversed: serverMatches(traffic, id),
     hasPorts: withPorts !== undefined && ports.length > 0,
   };
 });

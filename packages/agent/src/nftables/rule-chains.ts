@@ -9,6 +9,7 @@ import { tierName } from "@ringwall/rendered";
 import { RuleAction, RuleDirection, type RuleTier } from "@ringwall/wire";
 import { LOAD_GUARD_SETS, loadGuardRules } from "./load-guard.ts";
 import type { PolicyRule } from "./policy-rules.ts";
+import { REVERSED_INBOUND, REVERSED_OUTBOUND, reversedChains } from "./reversed-chains.ts";
 import { type CompiledRule, PATHS, type PacketPath } from "./ruleset.ts";
 import { Sections } from "./sections.ts";
 
@@ -110,7 +111,8 @@ function buildChains(
   rules: readonly CompiledRule[],
   { hasOutbound, hasDenyOrPass }: Layout,
 ): Chain[] {
-  const tiered = (path: PacketPath) => tieredPath(path, hasDenyOrPass ? loadGuardRules(path) : []);
+  const tiered = (path: PacketPath) =>
+    tieredPath(path, hasDenyOrPass ? loadGuardRules(`goto ${path.denied}`) : []);
   const input = tiered(PATHS.input);
   const published = tiered(PATHS.published);
   const output = tiered(PATHS.output);
@@ -131,7 +133,11 @@ function buildChains(
     }
   }
   const paths = hasOutbound ? [input, published, output] : [input, published];
-  return paths.flatMap((path) => path.chains());
+  const reversed = hasOutbound ? [REVERSED_INBOUND, REVERSED_OUTBOUND] : [REVERSED_OUTBOUND];
+  return [
+    ...paths.flatMap((path) => path.chains()),
+    ...reversed.flatMap((path) => reversedChains(path, rules)),
+  ];
 }
 
 /** Collects the chains that evaluate rules on one packet path. */

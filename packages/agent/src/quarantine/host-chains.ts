@@ -9,9 +9,11 @@ import {
   ESSENTIAL_OUTBOUND,
   ESSENTIAL_TRAFFIC,
   FAMILIES,
+  FIRST_EPHEMERAL_PORT,
   FORWARDED_BY_IPVS,
   NEIGHBOUR_DISCOVERY,
   regularChain,
+  SKIP_KNOWN_DIRECTION,
   TO_GUEST,
   trafficOf,
 } from "@ringwall/nftables";
@@ -47,6 +49,7 @@ export function hostQuarantineChains(
   const { alwaysAccept = [], alwaysSend = DNS, agent, hasGuests } = options;
   const callers = deniedCallers(denials);
   const isQuarantined = callers.length > 0;
+  const rescue = alwaysAccept.filter((entry) => trafficOf(entry).protocol === Protocol.TCP);
   const essential = [...new Set([...ESSENTIAL_TRAFFIC, ...ESSENTIAL_OUTBOUND])];
   return [
     ...quarantineAgentChains(agent),
@@ -60,7 +63,13 @@ export function hostQuarantineChains(
       ...spare("always accept", ...trafficMatches(alwaysAccept, SERVED_PORT, DIALLED_PORT)),
       ...(isQuarantined ? [] : [`jump ${NATS_CHAIN} comment "NATS"`]),
     ]),
+    // A rescue session that is older than conntrack can look outbound.
+    regularChain("quarantine_reversed", [
+      SKIP_KNOWN_DIRECTION,
+      ...spare("always accept", ...trafficMatches(rescue, "ct original proto-src")),
+    ]),
     ...directionChains("outbound", denials, [
+      `meta l4proto 6 ${SERVED_PORT} >= ${FIRST_EPHEMERAL_PORT} ct state established jump quarantine_reversed comment "reversed"`,
       ...spare("always send", ...trafficMatches(alwaysSend, SERVED_PORT)),
       ...(hasGuests
         ? [`${TO_GUEST.match} ${DROP_PICKUP}`, ...spare("guests", TO_GUEST.match)]

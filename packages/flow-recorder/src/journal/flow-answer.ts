@@ -1,6 +1,5 @@
-import { L4 } from "@ringwall/nftables";
+import { FIRST_EPHEMERAL_PORT, L4 } from "@ringwall/nftables";
 import { FlowAnswer } from "@ringwall/wire";
-import { FIRST_EPHEMERAL_PORT } from "../tables/listening-ports.ts";
 import { type FlowTableReading, formatFlowKey, formatPortKey } from "../tables/parse-flow-table.ts";
 import { sinceOf } from "../tables/recording-layout.ts";
 import type { ObservedFlow } from "./day-page.ts";

@@ -1,8 +1,8 @@
 import type { LiveTable } from "@ringwall/nftables";
-import { L4, readFlows } from "@ringwall/nftables";
+import { FIRST_EPHEMERAL_PORT, L4, readFlows } from "@ringwall/nftables";
 import type { OpenFlow } from "../journal/flow-journal.ts";
 import { INBOUND_LAYOUT, INBOUND_LAYOUT_WITH_GUESTS } from "./inbound-layout.ts";
-import { balancedUdpPorts, FIRST_EPHEMERAL_PORT, listeningPorts } from "./listening-ports.ts";
+import { balancedUdpPorts, listeningPorts } from "./listening-ports.ts";
 import {
   type FlowKey,
   type FlowTableReading,

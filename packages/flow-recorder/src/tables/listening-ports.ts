@@ -8,9 +8,6 @@ type Transport = keyof typeof LISTENING;
 /** Reads a file under /proc. */
 export type ReadProc = (path: string) => Promise<string>;
 
-/** The lowest port that Linux assigns by default to a socket that asks for no particular one. */
-export const FIRST_EPHEMERAL_PORT = 32_768;
-
 const readProc: ReadProc = (path) => readFile(path, "utf8");
 
 /** Returns the listening TCP and UDP ports of this network namespace, for IPv4 and IPv6. */

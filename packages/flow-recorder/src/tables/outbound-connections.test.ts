@@ -30,10 +30,16 @@ it.each([
     line("tcp", `${HERE}:22`, "10.0.0.2:40000"),
     [],
   ],
+  [
+    "a reversed connection that only outbound rules can keep",
+    line("tcp", `${HERE}:50051`, "10.0.0.2:2000"),
+    ["10.0.0.2:2000"],
+  ],
+  ["a reversed UDP stream", line("udp", `${HERE}:22`, "10.0.0.2:40000"), ["10.0.0.2:40000"]],
   ["a container's connection", line("tcp", "172.17.0.2:40000", "10.0.0.2:443"), []],
   ["a local connection", line("tcp", `${HERE}:40000`, `${HERE}:80`), []],
   ["a DHCP renewal", line("udp", `${HERE}:68`, "10.0.0.2:67"), []],
 ])("parseOutboundConnections finds the destinations of %s", (_, text, expected) => {
-  const found = parseOutboundConnections(text, new Set([HERE]), new Set([22]));
+  const found = parseOutboundConnections(text, new Set([HERE]), new Set([22, 50_051]));
   expect(found.map(({ destination, port }) => `${destination}:${port}`)).toEqual(expected);
 });

@@ -1,5 +1,5 @@
+import { isClientPort } from "@ringwall/nftables";
 import type { SocketProtocolName } from "@ringwall/wire";
-import { FIRST_EPHEMERAL_PORT } from "./listening-ports.ts";
 
 /** An open connection that this host started. */
 export interface OutboundConnection {
@@ -20,7 +20,7 @@ const DHCP_PORTS = new Set(["68 67", "546 547"]);
 /**
  * Parses `conntrack -L` output into the connections that this host started from a `local` address.
  * For a TCP connection that predates tracking, conntrack takes the sender of the first tracked packet
- * for the client. The `listening` ports correct that.
+ * for the client. The `listening` ports correct that, unless the outbound rules decide the connection anyway.
  */
 export function parseOutboundConnections(
   text: string,
@@ -34,16 +34,17 @@ export function parseOutboundConnections(
     if (local.has(client) === local.has(server)) continue;
     if (local.has(client)) {
       const isSkipped =
-        protocol === "tcp" ? listening.has(clientPort) : DHCP_PORTS.has(`${from} ${to}`);
+        protocol === "tcp"
+          ? listening.has(clientPort) && !isClientPort(clientPort, serverPort)
+          : DHCP_PORTS.has(`${from} ${to}`);
       if (!isSkipped)
         found.push({ protocol, localPort: clientPort, destination: server, port: serverPort });
     } else if (
       protocol === "tcp" &&
-      serverPort >= FIRST_EPHEMERAL_PORT &&
+      // A client's port is ephemeral too if this is an inbound connection whose listener has closed.
+      isClientPort(serverPort, clientPort) &&
       !listening.has(serverPort)
     ) {
-      // A client's port is ephemeral too if this is an inbound connection whose listener has closed.
-      if (clientPort >= FIRST_EPHEMERAL_PORT) continue;
       found.push({ protocol, localPort: serverPort, destination: client, port: clientPort });
     }
   }

@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import type { PortProtocolName, SocketProtocolName } from "@ringwall/wire";
 import { AgentError } from "../errors.ts";
+import { isClientPort } from "../rules/reversed.ts";
 import { deleteArguments, type PortlessFlow } from "./portless-flows.ts";
 
 /** An established flow towards this host, as the input chain sees it. */
@@ -34,12 +35,13 @@ export function readFlows(
  * machine.
  *
  * A connection that predates tracking looks outbound if this host sent the first tracked packet. A
- * TCP flow from a `listening` port is therefore treated as inbound.
+ * TCP flow from a `listening` port is therefore treated as inbound, and one to a client's port that is
+ * not listening as outbound.
  */
 export function readPortFlows(
   text: string,
   local: ReadonlySet<string>,
-  listening: ReadonlySet<number> = new Set(),
+  listening?: ReadonlySet<number>,
 ): readonly Flow[] {
   const flows: Flow[] = [];
   for (const line of text.split("\n")) {
@@ -55,9 +57,12 @@ export function readPortFlows(
     if (!local.has(source)) {
       if (local.has(here) && local.has(called) && dialled !== port) {
         flows.push({ ...flow(source, sourcePort, port), dialledPort: Number(dialled) });
-      } else if (local.has(here)) flows.push(flow(source, sourcePort, port));
-      else if (local.has(called)) flows.push(flow(source, sourcePort, dialled));
-    } else if (protocol === "tcp" && !local.has(here) && listening.has(Number(sourcePort))) {
+      } else if (local.has(here)) {
+        const isUnserved = protocol === "tcp" && listening?.has(Number(port)) === false;
+        const isReversed = isUnserved && isClientPort(Number(port), Number(sourcePort));
+        if (!isReversed) flows.push(flow(source, sourcePort, port));
+      } else if (local.has(called)) flows.push(flow(source, sourcePort, dialled));
+    } else if (protocol === "tcp" && !local.has(here) && listening?.has(Number(sourcePort))) {
       flows.push(flow(here, port, sourcePort));
     }
   }

@@ -7,6 +7,9 @@
  * - `fromGuest`, `intoGuest`: a guest's outbound or inbound rules evaluated it when it began.
  * - `toOwnGuest`: this host opened the connection to one of its guests.
  * - `toService`: the connection dialled a local address that belongs to a Service (see ipvs.ts).
+ * - `handshake`: a table saw the connection's TCP handshake, so conntrack has its true direction.
+ * - `replyFromGuest`, `replyIntoGuest`: a guest's outbound or inbound rules evaluated one of its replies.
+ * - `replyDenied`: those rules denied that reply.
  */
 const LABELS = {
   evaluated: 127,
@@ -16,6 +19,10 @@ const LABELS = {
   intoGuest: 123,
   toOwnGuest: 122,
   toService: 121,
+  handshake: 120,
+  replyFromGuest: 119,
+  replyIntoGuest: 118,
+  replyDenied: 117,
 } as const;
 
 /** A conntrack label, as an nft match and as the statement that sets it. */
@@ -36,6 +43,16 @@ export const TO_GUEST = label(LABELS.toOwnGuest);
 
 /** The label of a call to a Service that IPVS serves. The guests' table sets it. */
 export const TO_SERVICE = label(LABELS.toService);
+
+/** The label of a TCP connection that conntrack did not pick up in mid-stream. */
+export const HANDSHAKE_SEEN = label(LABELS.handshake);
+
+/** The labels that record what a guest's rules say about the replies of a reversed connection. */
+export const REPLY_LABELS = {
+  outbound: label(LABELS.replyFromGuest),
+  inbound: label(LABELS.replyIntoGuest),
+  denied: label(LABELS.replyDenied),
+};
 
 /** Matches a connection whose destination before NAT was this host. */
 export const ADDRESSED_HERE = `ct label ${LABELS.addressed}`;

@@ -15,7 +15,7 @@ import {
  * agent does not send them, and simulated hosts do no NAT.
  */
 const NEVER =
-  /^([io]if "lo".*|fib daddr type local|meta skuid .*|ct status dnat .*|ct state established,related .*|ct state established ip6? saddr \. .*|(ip6 hoplimit 255 )?icmp(v6)? type .*|ip daddr 224\.0\.0\.0\/4 .*|.*\b((tcp|udp) sport|mld-listener)\b.*)$/;
+  /^([io]if "lo".*|fib daddr type local|meta skuid .*|ct status dnat .*|.* tcp flags & \(syn \| ack\) == ack.*|ct state established,related .*|ct state established ip6? saddr \. .*|(ip6 hoplimit 255 )?icmp(v6)? type .*|ip daddr 224\.0\.0\.0\/4 .*|.*\b((tcp|udp) sport|mld-listener)\b.*)$/;
 
 /** Statements that do not filter: counters, marks and conntrack labels. */
 const NO_MATCH = /^(counter|(meta mark|ct label) set \S+)\s*/;

@@ -68,7 +68,7 @@ function compileDirection(
   const entry = `rules_${direction}_${digest.slice(0, HASH_LENGTH)}`;
   const path = { rules: entry, denied };
   const hasDenyOrPass = rules.some(({ rule }) => rule.action !== RuleAction.ALLOW);
-  const guard = hasDenyOrPass ? loadGuardRules(path) : [];
+  const guard = hasDenyOrPass ? loadGuardRules(`goto ${denied}`) : [];
   const builder = tieredPath(path, [...bodyPrologue(direction), ...guard]);
   for (const { rule, target } of matched) {
     if (typeof target === "string") builder.jump(rule, target);

@@ -11,6 +11,7 @@ import {
   GUEST_LABELS,
   HOST_TRAFFIC,
   inexpressible,
+  LABEL_HANDSHAKE,
   regularChain,
   TO_GUEST,
   TO_SERVICE,
@@ -22,6 +23,14 @@ import { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "../../nftables/ruleset.ts
 import { boundMatch, familyOf, GUEST_SETS, mapName } from "./bindings.ts";
 import { FROM_DHCP_CLIENT, RENEWAL_CHAIN } from "./dhcp.ts";
 import { MARK_MAP, MARKED_GROUP_FRAME, TO_HOST_MARK } from "./marks.ts";
+import {
+  checkRepliesRule,
+  checkReplyChain,
+  PASS_DENIED_REPLY,
+  PASS_REPLY,
+  REVERSED_CHAIN,
+  reversedPrologue,
+} from "./reversed.ts";
 
 /** The settings that shape the fixed chains. */
 export interface Perimeter {
@@ -69,6 +78,7 @@ export function bodyPrologue(direction: Direction): string[] {
   return [
     ...(direction === "outbound" ? [`jump ${RENEWAL_CHAIN.name} comment "DHCP"`] : []),
     ...connectionRules(GUEST_LABELS[direction], "established"),
+    ...reversedPrologue(direction),
     jumpToExempt(direction),
   ];
 }
@@ -78,16 +88,19 @@ export function fixedChains(perimeter: Perimeter, logPerSecond: number | undefin
   return [
     regularChain("unfiltered", ['accept comment "no policy yet"']),
     RENEWAL_CHAIN,
+    REVERSED_CHAIN,
     ...DIRECTIONS.flatMap((direction) => [
       regularChain(`exempt_${direction}`, exemptRules(direction, perimeter)),
       ...deniedChains(direction, logPerSecond),
       regularChain(waitingChain(direction, "closed"), [
+        PASS_REPLY,
         jumpToExempt(direction),
         ...logRules(`guest ${direction} without a policy`, logPerSecond),
         'counter drop comment "no policy"',
       ]),
       regularChain(`unbound_${direction}`, unboundRules(direction, perimeter)),
       ...(direction === "outbound" ? [regularChain("dhcp_client", lookupRules(direction))] : []),
+      checkReplyChain(direction, lookupRules(direction)),
       baseChain(direction, dispatchRules(direction)),
     ]),
     ...(perimeter.ipvs ? [baseChain("services", serviceRules(perimeter.ipvs.ownAddresses))] : []),
@@ -114,6 +127,8 @@ function dispatchRules(direction: Direction): string[] {
   const neverReplies = direction === "outbound" ? FROM_DHCP_CLIENT : [];
   return [
     ...neverReplies.map((match) => `${match} goto dhcp_client comment "DHCP"`),
+    ...(direction === "outbound" ? [LABEL_HANDSHAKE] : []),
+    checkRepliesRule(direction),
     'ct state established,related ct direction reply accept comment "reply"',
     established,
     ...lookupRules(direction),
@@ -157,6 +172,7 @@ function deniedChains(direction: Direction, logPerSecond: number | undefined): C
   const comments = direction === "inbound" ? MODE_COMMENTS : OUTBOUND_MODE_COMMENTS;
   return [...MODE_NAMES.keys()].map((mode) =>
     regularChain(deniedChain(direction, mode), [
+      mode === EnforcementMode.ENFORCED ? PASS_DENIED_REPLY : PASS_REPLY,
       ...logRules(`guest ${direction} not allowed`, logPerSecond),
       modeRule(mode, comments, GUEST_LABELS[direction].set),
     ]),

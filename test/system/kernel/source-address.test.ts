@@ -3,6 +3,7 @@ import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Machine } from "../../support/kernel/machine.ts";
+import { runIn } from "../../support/kernel/packet-probes.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 import { kernelSuite } from "./kernel-suite.ts";
@@ -37,6 +38,10 @@ selector: role=server
 mode: enforced
 `;
 
+const NO_LINK_LOCAL = `table ip6 router {
+  chain input { type filter hook input priority 0; ip6 saddr fe80::/10 meta l4proto 6 drop; }
+}`;
+
 const FAMILIES = [
   { family: 4, natsUrl: BUS_URLS.v4, network: "10.1.0.", length: 16, unrelated: "10.98.0.1" },
   { family: 6, natsUrl: BUS_URLS.v6, network: "fd00:1::", length: 64, unrelated: "2001:db8::1" },
@@ -68,6 +73,8 @@ kernelSuite("an agent whose addresses change", () => {
     plane = resources.use(await ControlPlane.start());
     lab = resources.use(await Netlab.open("sa"));
     resources.use(await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port)));
+    // As behind a router, NATS cannot answer the link-local source that stands in for a tentative address.
+    await runIn(lab.switchNetns, ["nft", "-f", "-"], NO_LINK_LOCAL);
     await plane.must(["apply", "-f", "-"], DOCUMENTS);
     server = (await addHost("server", "server", ["10.1.0.1/16", "fd00:1::1/64"], BUS_URLS.v4))
       .machine;

@@ -110,6 +110,8 @@ const WITH_GUESTS: readonly Omit<CorpusEntry, "partitions">[] = [
   { seed: FIRST_GUEST_SEED + 51, steps: 200, singleServer: false },
   // After a restore, a host kept a guest that had moved and whose policy was from a lost commit.
   { seed: FIRST_GUEST_SEED + 112, steps: 300, singleServer: false },
+  // After a loss of the store, a running guest was withdrawn, admitted again and left enforcement.
+  { seed: FIRST_GUEST_SEED + 1, steps: 500, singleServer: false },
 ];
 
 /**

@@ -1,9 +1,12 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { fromBinary, toBinary } from "@bufbuild/protobuf";
+import { connectBus } from "@ringwall/bus";
 import { run } from "@ringwall/cli";
+import { partitionOf } from "@ringwall/streams";
 import { AGENT_KEY, eventually } from "@ringwall/testkit";
-import { EnforcementMode } from "@ringwall/wire";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { EnforcementMode, PartitionOwnerSchema } from "@ringwall/wire";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { rules } from "../../support/plane/estate.ts";
@@ -91,6 +94,23 @@ async function stateIs(state: string, ...ids: string[]): Promise<Listed | undefi
   return (await eventually(`${ids} being ${state}`, read, isReached, DEADLINE_MS))[0];
 }
 
+/** Makes the registry forget which removed workloads of this one's partition were enforced. */
+async function loseRemovedMarks(id: string): Promise<void> {
+  await plane.stop(["registrar"]);
+  const bus = await connectBus({ ...plane.nats.access, name: "loss", prefix: "rw" });
+  const subject = bus.names.registryOwner(partitionOf(id));
+  const stored = await bus.jsm.streams.getMessage(bus.names.stream("REGISTRY"), {
+    last_by_subj: subject,
+  });
+  const owner = fromBinary(PartitionOwnerSchema, stored?.data ?? new Uint8Array());
+  expect(owner.enforcedRemoved).toContain(id);
+  await bus.nc.request(subject, toBinary(PartitionOwnerSchema, { ...owner, enforcedRemoved: [] }), {
+    timeout: DEADLINE_MS,
+  });
+  await bus.close();
+  await plane.startAll();
+}
+
 const allSynced = () => stateIs("SYNCED", "host-1", "host-2", "web", "db");
 
 // Each test continues from the state that the one before it left.
@@ -146,6 +166,33 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
     await one.setGuest("web");
     await until(() => one.held, []);
     await allSynced();
+  });
+
+  it.each([
+    ["stay enforced if they kept running", "kept", EnforcementMode.ENFORCED],
+    ["start in visibility if they were replaced", "replaced", EnforcementMode.VISIBILITY],
+  ])("that are admitted again after the registry lost their mode %s", async (_, id, mode) => {
+    const address = "10.88.1.7";
+    await one.setGuest(id, address);
+    await admit(id, one);
+    await stateIs("SYNCED", id);
+    expect(one.rulesOf(address)).toMatchObject({ mode: EnforcementMode.ENFORCED });
+    using installs = vi.spyOn(one.guests.enforcer, "apply");
+    await ringwall(["workload", "deregister", id]);
+    await expect
+      .poll(() => installs.mock.lastCall?.[0].guests.get(id), { timeout: DEADLINE_MS })
+      .toMatchObject({ isDeparted: true });
+    await loseRemovedMarks(id);
+    if (id === "replaced") {
+      await one.setGuest(id);
+      await until(() => one.held, []);
+      await one.setGuest(id, address);
+    }
+    await ringwall(["workload", "admit", id, "app=other", "--host", one.id]);
+    await stateIs("SYNCED", id);
+    expect(one.rulesOf(address)).toMatchObject({ mode });
+    await one.setGuest(id);
+    await ringwall(["workload", "deregister", id]);
   });
 
   it("get no more policies once their host is revoked, and keep their rules", async () => {

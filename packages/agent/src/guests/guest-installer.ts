@@ -12,6 +12,7 @@ import {
   type GuestRecord,
   type GuestState,
   hasStandIn,
+  isEnforced,
   NO_GUESTS,
 } from "./guest-record.ts";
 
@@ -115,6 +116,25 @@ export class GuestInstaller implements HeldGuests {
       isSame(this.#settled.guests.get(record.workload)) &&
       isSame(this.previous(record.workload))
     );
+  }
+
+  /** True if an enforced body may be in force for the guest's latest instance. */
+  enforces(workload: string): boolean {
+    const [record, previous] = [this.#latest.guests.get(workload), this.previous(workload)];
+    return isEnforced(record) || (isEnforced(previous) && previous?.instance === record?.instance);
+  }
+
+  /** True if the push would take one of these guests out of enforcement. */
+  wouldWeaken(push: GuestPush, workloads: ReadonlySet<string>): boolean {
+    const heads = push.heads.filter(
+      ({ workload, instance }) =>
+        workloads.has(workload) &&
+        this.enforces(workload) &&
+        this.#latest.guests.get(workload)?.instance === instance,
+    );
+    if (heads.length === 0) return false;
+    const { state } = acceptPush(this.#latest, this.#installed, { ...push, heads });
+    return heads.some(({ workload }) => !isEnforced(state.guests.get(workload)));
   }
 
   /** Starts an update. Without a push, it installs and stores the latest guests again. */

@@ -151,6 +151,18 @@ describe("an agent with guests", () => {
     expect((await node.store.load()).latest.guests.size).toBe(0);
   });
 
+  it("claims a withdrawn guest again before it lets a gateway end its enforcement", async () => {
+    const visible = body(80, [], EnforcementMode.VISIBILITY);
+    const node = await GuestBench.with({ a: WIDE });
+    node.enforcer.running.add("a");
+    await node.push(gone("a"));
+    await node.send({ body: { case: "guests", value: wholePush(2n, { a: visible }) } });
+    expect([node.policies, node.agent?.status.phase]).toEqual([{ a: WIDE }, "dialling"]);
+    expect((await node.claims()).a).toMatchObject({ mode: EnforcementMode.ENFORCED });
+    await node.push(wholePush(2n, { a: visible }));
+    expect(node.policies).toEqual({ a: visible });
+  });
+
   it("restores guests without addresses, until a gateway sends a head", async () => {
     const node = await GuestBench.with({ a: WIDE });
     await node.restart();

@@ -11,7 +11,6 @@ import {
 import { digestBytes } from "../digest.ts";
 import type { GuestStatus } from "../guests/guest.ts";
 import type { GuestInstaller, GuestRejection } from "../guests/guest-installer.ts";
-import { isEnforced } from "../guests/guest-record.ts";
 import { encodeUp, truncateDetail } from "./encode-up.ts";
 
 /** Limits of session.proto: claims in all, and in one message. */
@@ -35,10 +34,7 @@ export function claimGuests(
   retriesRefused: boolean,
 ): readonly GuestClaims[] {
   const { latest, refusals } = installer;
-  const enforces = (workload: string) => {
-    const [record, previous] = [latest.guests.get(workload), installer.previous(workload)];
-    return isEnforced(record) || (isEnforced(previous) && previous?.instance === record?.instance);
-  };
+  const enforces = (workload: string) => installer.enforces(workload);
   // Enforced guests come first, because only its claim protects a guest from being weakened.
   const workloads = [...new Set([...latest.guests.keys(), ...refusals.keys()])]
     .sort((a, b) => Number(enforces(b)) - Number(enforces(a)))

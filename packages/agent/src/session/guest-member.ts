@@ -45,6 +45,8 @@ export class GuestMember implements ApplyTarget {
   #isStatusScheduled = false;
   /** The claims that did not fit in the last Hello. */
   #laterClaims: readonly GuestClaims[] = [];
+  /** The guests that were `gone` in this session, so that the gateway has forgotten their claims. */
+  #unclaimed: ReadonlySet<string> = new Set();
 
   constructor(workload: string, link: Link, stored: StoredGuests) {
     this.#link = link;
@@ -75,6 +77,7 @@ export class GuestMember implements ApplyTarget {
   }
 
   onOpened(): void {
+    this.#unclaimed = new Set();
     this.queue.retriesRefused = false;
     for (const value of this.#laterClaims) {
       this.#link.send((session) => encodeUp(session, "", { case: "guestClaims", value }));
@@ -154,6 +157,17 @@ export class GuestMember implements ApplyTarget {
 
   begin(down: Down | undefined): void {
     const push = down?.body.case === "guests" ? down.body.value : undefined;
+    if (push !== undefined && this.#lacksClaim(push)) {
+      this.#link.log(
+        "info",
+        "an enforced guest was admitted again; reconnecting to report its mode",
+        {},
+      );
+      this.#link.dial();
+      // The discarded push may have stood in for a requested update.
+      this.begin(undefined);
+      return;
+    }
     this.#push = down;
     this.#hasCheckFailed = false;
     if (push !== undefined) this.#updateReports(push);
@@ -174,6 +188,17 @@ export class GuestMember implements ApplyTarget {
   clearRefused(): void {
     this.installer.refusals.clear();
     if (this.#hasSetAside) this.#link.emit({ kind: "check-guests", retriesRefused: true });
+  }
+
+  /**
+   * Notes the guests that a push withdraws, and returns true if it weakens one that was withdrawn.
+   * Such a guest keeps its policy while it runs, and a registry that lost data may admit it as new.
+   * Only a claim lets the gateway check whether a commit has weakened its mode.
+   */
+  #lacksClaim(push: GuestPush): boolean {
+    const { guests } = this.installer.latest;
+    this.#unclaimed = new Set([...this.#unclaimed, ...push.gone].filter((id) => guests.has(id)));
+    return this.installer.wouldWeaken(push, this.#unclaimed);
   }
 
   /** A gateway ignores reports about workloads that are not yet guests, so resend those. */

@@ -11,7 +11,7 @@ export { type PortlessFlow, readPortlessFlows } from "./conntrack/portless-flows
 export type { NftLister } from "./driver/nftables-lister.ts";
 export type { NftResponse } from "./driver/nftables-session.ts";
 export * from "./driver/refusal-classifier.ts";
-export { runNft } from "./driver/run-nft.ts";
+export { type NftRun, runNft } from "./driver/run-nft.ts";
 export * from "./driver/table-driver.ts";
 export { AgentError, type AgentErrorCode } from "./errors.ts";
 export { canReadNetlink } from "./netlink/dump.ts";
@@ -90,8 +90,10 @@ export {
   isJsonObject,
   type LiveRule,
   type LiveTable,
+  lastListing,
   readLiveTable,
   ruleNames,
+  terseListCommand,
 } from "./table/live-table.ts";
 export { elementCommands, fullScript, tableScript, toScript } from "./table/script.ts";
 export { SetElements } from "./table/set-elements.ts";

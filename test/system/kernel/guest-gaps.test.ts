@@ -2,7 +2,9 @@ import { NftablesGuestBackend } from "@ringwall/agent";
 import { inNetns, Netlab } from "@ringwall/devenv";
 import { GuestGapKind } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { manyAddresses, startChurn } from "../../support/kernel/busy-tables.ts";
 import { Machine } from "../../support/kernel/machine.ts";
+import { runIn } from "../../support/kernel/packet-probes.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const SQL = { protocol: "tcp", port: 5432 } as const;
@@ -145,6 +147,17 @@ kernelSuite("the gaps of guests", () => {
     expect(await masquerades(backend)).toEqual({ [GUEST6]: ["2001:db8::1/128", "fd00::/8"] });
     expect(await passesAsHost()).toBe(false);
     expect(await masquerades(await bind([GUEST6], { rules: "open", instance: "uid" }))).toEqual({});
+  });
+
+  it("reads NAT rules beside a large set while another program keeps changing nftables", async () => {
+    const backend = await bind([GUEST, NEIGHBOUR], { rules: "open" });
+    const table = `table ip firewall {
+      set banned { type ipv4_addr; elements = { ${manyAddresses(60_000).join()} }; }
+      chain out { type nat hook postrouting priority 100; ip saddr ${GUEST} masquerade; }
+    }\n`;
+    await runIn(host.host.netns, ["nft", "-f", "-"], table);
+    using _churn = await startChurn(host.host.netns, 10);
+    expect([await masquerades(backend), await passesAsHost()]).toEqual([{ [GUEST]: [] }, true]);
   });
 
   it("learns from a connection if it may not read the legacy rules", async () => {

@@ -6,7 +6,7 @@ import {
   Protocol,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import type { LocalGuest } from "./bindings.ts";
 import { TableEnforcer } from "./enforcer.ts";
 import type { TableEnforcerOptions } from "./enforcer-options.ts";
@@ -62,6 +62,18 @@ function setUp(options: Partial<TableEnforcerOptions> = {}) {
 }
 
 describe("binding running guests", () => {
+  it("installs and checks policies while a search for masquerading hangs", async () => {
+    const { backend, enforcer, rules } = setUp();
+    const findMasquerades = vi.fn(() => new Promise<never>(() => undefined));
+    Object.assign(backend, { findMasquerades });
+    enforcer.replace([pod("a", 2)]);
+    await enforcer.apply(pushed(guest("a", "visible")));
+    await enforcer.check();
+    await enforcer.apply(pushed(guest("a", "web")));
+    expect(await rules()).toMatchObject({ 2: "web" });
+    expect(findMasquerades).toHaveBeenCalledOnce();
+  });
+
   it("closes guests without a policy once one is enforced, except the exempt", async () => {
     const { enforcer, rules } = setUp();
     enforcer.replace([pod("a", 2), pod("new", 3), pod("dns", 4, { isExempt: true })]);

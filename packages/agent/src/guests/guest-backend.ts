@@ -59,7 +59,7 @@ export interface GuestBackend {
   findBypass(): Promise<string>;
   /** Returns the bound addresses whose links let packets skip the rules. */
   findGaps?(): Promise<AddressGaps>;
-  /** Returns the bound addresses that the host masquerades. It may overlap other calls. */
+  /** Returns the bound addresses that the host may masquerade. It may overlap other calls, and never rejects. */
   findMasquerades?(): Promise<AddressGaps>;
   /** Returns those of `networks` of which the host routes a part to another machine. Never rejects. */
   findForeignNetworks?(networks: readonly string[]): Promise<readonly string[]>;

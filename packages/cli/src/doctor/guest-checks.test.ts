@@ -2,7 +2,12 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
-import { AgentState, WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
+import {
+  AgentState,
+  GuestGapKind,
+  WorkloadRecordSchema,
+  WorkloadStatusSchema,
+} from "@ringwall/wire";
 import { expect, it, onTestFinished } from "vitest";
 import type { Check } from "./check.ts";
 import { guestChecks, guestSourceChecks } from "./guest-checks.ts";
@@ -66,4 +71,18 @@ it("doctor names a guest that another host lists while its own is offline", () =
   });
   expect(lines(guestChecks([guest, host], []))).toEqual(["warn moved guests: vm"]);
   expect(guestChecks([guest, { ...host, state: AgentState.OFFLINE }], [])).toEqual([]);
+});
+
+it("doctor says why each guest counts as masqueraded", () => {
+  const statuses = Object.entries({ a: "a rule", b: "unreadable", c: "a rule" }).map(
+    ([workload, detail]) =>
+      create(WorkloadStatusSchema, {
+        workload,
+        host: "hv",
+        guestGaps: [{ kind: GuestGapKind.MASQUERADED, detail }],
+      }),
+  );
+  const checks = guestChecks(statuses, []);
+  expect(lines(checks)).toEqual(["warn masqueraded guests: a, c", "warn masqueraded guests: b"]);
+  expect(checks[1]?.todo).toContain("unreadable");
 });

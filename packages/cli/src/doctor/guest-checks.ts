@@ -108,9 +108,19 @@ function strandedGuestChecks(statuses: readonly WorkloadStatus[]): readonly Chec
 
 function masqueradeChecks(statuses: readonly WorkloadStatus[]): readonly Check[] {
   const guests = statuses.filter((status) => masqueradesOf(status).length > 0);
+  // An agent that cannot read its NAT rules gives another detail.
+  const byDetail = new Map<string, WorkloadStatus[]>();
+  for (const status of guests) {
+    const detail = masqueradesOf(status)[0]?.detail || "its host masquerades it";
+    const group = byDetail.get(detail) ?? [];
+    group.push(status);
+    byDetail.set(detail, group);
+  }
   const todo =
-    "other hosts see their host's address and apply its rules, even if a rule denies the guest; route the guests' network instead (docs/guests.md)";
-  return guests.length === 0 ? [] : [warn("masqueraded guests", listedIds(guests), todo)];
+    "a rule that allows the host admits the guest, even against a deny; route the guests' network instead (docs/guests.md)";
+  return [...byDetail]
+    .slice(0, MAX_LISTED)
+    .map(([detail, group]) => warn("masqueraded guests", listedIds(group), `${detail}; ${todo}`));
 }
 
 /** One warning for each reason why guests are degraded, most frequent first. */

@@ -30,19 +30,24 @@ export interface LiveRule {
 }
 
 /**
- * Returns the command that lists a table, for use with `-t` (omit set elements). nft 1.0 still fetches the
+ * Returns the command that lists a table or a chain, for use with `-t` (omit set elements). nft 1.0 still fetches the
  * elements (0.2 s for 60,000) unless the command also lists a ruleset. The `arp` ruleset serves
  * that purpose: it is empty on nearly every host, and its output is ignored.
  */
-export function terseListCommand(table: string): string {
-  return `list ruleset arp ; list table ${table}`;
+export function terseListCommand(name: string, kind: "table" | "chain" = "table"): string {
+  return `list ruleset arp ; list ${kind} ${name}`;
+}
+
+/** Returns the last JSON listing in nft's output. */
+export function lastListing(printed: string): string {
+  return printed.slice(printed.trimEnd().lastIndexOf("\n") + 1);
 }
 
 type JsonObject = Readonly<Record<string, unknown>>;
 
 /** Parses the last JSON listing in nft's output. Throws SyntaxError if it is not JSON. */
 export function readLiveTable(printed: string): LiveTable {
-  const json = printed.slice(printed.trimEnd().lastIndexOf("\n") + 1);
+  const json = lastListing(printed);
   // nft 1.0.6 can stop printing at the flag of a dormant table, and still exit with 0.
   const isCutOff = json.trimEnd().endsWith('"flags":');
   const document: unknown = JSON.parse(isCutOff ? `${json} "dormant"}}]}` : json);

@@ -28,7 +28,6 @@ export class GapMonitor {
   #links: AddressGaps = new Map();
   #masquerades: AddressGaps = new Map();
   #natSearch: "idle" | "running" | "outdated" = "idle";
-  #natError = "";
   #logged = { problem: "", gaps: new Map<string, GuestGap>() };
 
   constructor(deps: GapMonitorDeps) {
@@ -77,19 +76,12 @@ export class GapMonitor {
 
   /** Runs in the background, because another program's large ruleset must not delay a policy. */
   async #searchNat(): Promise<void> {
-    const { backend, log, changed } = this.#deps;
+    const { backend, changed } = this.#deps;
     if (backend.findMasquerades === undefined) return;
     const isBusy = this.#natSearch !== "idle";
     this.#natSearch = isBusy ? "outdated" : "running";
     if (isBusy) return;
-    try {
-      this.#masquerades = await backend.findMasquerades();
-      this.#natError = "";
-    } catch (thrown) {
-      const reason = String(thrown);
-      if (reason !== this.#natError) log?.("warn", "cannot read the host's NAT rules", { reason });
-      this.#natError = reason;
-    }
+    this.#masquerades = await backend.findMasquerades();
     const isOutdated = this.#natSearch === "outdated";
     this.#natSearch = "idle";
     changed();

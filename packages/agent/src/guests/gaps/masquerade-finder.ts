@@ -1,4 +1,4 @@
-import { type Family, listFlows, runNft } from "@ringwall/nftables";
+import { type Family, listFlows } from "@ringwall/nftables";
 import { GuestGapKind } from "@ringwall/wire";
 import { familyOf } from "../table/bindings.ts";
 import { type ReadHostFile, readRouteTable } from "../table/host-links.ts";
@@ -6,6 +6,7 @@ import type { AddressGap, AddressGaps } from "./address-gap.ts";
 import { parseLegacyHook } from "./legacy-nat.ts";
 import { findTranslation, type NatHook } from "./nat-rules.ts";
 import { readNftHooks } from "./nft-nat.ts";
+import { createTimedRunner, ListingTimeout, type RunListing } from "./timed-runner.ts";
 
 export interface MasqueradeFinderOptions {
   readonly nft: readonly string[];
@@ -13,6 +14,7 @@ export interface MasqueradeFinderOptions {
   /** Returns the command that runs another program on the host. */
   readonly commandOf: (program: string) => readonly string[];
   readonly read: ReadHostFile;
+  readonly warn?: ((message: string) => void) | undefined;
 }
 
 const LEGACY = {
@@ -21,6 +23,14 @@ const LEGACY = {
 } as const;
 
 const DETAIL = "its host masquerades it, so other hosts apply the rules for that host";
+const ASSUMED: AddressGap = {
+  kind: GuestGapKind.MASQUERADED,
+  detail:
+    "its host's agent cannot read the NAT rules and assumes masquerading: see that agent's log",
+  exempt: [],
+};
+/** After a search has timed out, none starts for this long, because each keeps a core busy. */
+const PAUSE_MS = 120_000;
 /** Multicast and broadcast, which libvirt and CNI plugins exempt. */
 const NOT_UNICAST = /^(22[4-9]\.|23\d\.|255\.|ff[\da-f]{2}:)/;
 
@@ -29,19 +39,48 @@ export class MasqueradeFinder {
   readonly #options: MasqueradeFinderOptions;
   /** Addresses that had a translated connection. A guest that is idle again stays masqueraded. */
   #observed: ReadonlySet<string> = new Set();
+  #pausedUntilMs = 0;
+  #lastError = "";
 
   constructor(options: MasqueradeFinderOptions) {
     this.#options = options;
   }
 
-  async find(addresses: readonly string[]): Promise<AddressGaps> {
+  /** Never rejects. If the rules cannot be read, every address counts as masqueraded. */
+  async find(bound: readonly string[]): Promise<AddressGaps> {
+    const addresses = bound.filter((each) => !each.startsWith("fe80:"));
+    if (addresses.length > 0 && performance.now() >= this.#pausedUntilMs) {
+      const run = createTimedRunner();
+      const search = () => this.#search(addresses, run);
+      try {
+        // Try twice, because another program may delete a chain between two listings.
+        const gaps = (await search().catch(rethrowTimeout)) ?? (await search());
+        this.#lastError = "";
+        return gaps;
+      } catch (thrown) {
+        this.#noteFailure(thrown);
+      }
+    }
+    return new Map(addresses.map((address) => [address, ASSUMED]));
+  }
+
+  #noteFailure(thrown: unknown): void {
+    if (thrown instanceof ListingTimeout) this.#pausedUntilMs = performance.now() + PAUSE_MS;
+    const reason = thrown instanceof Error ? thrown.message : String(thrown);
+    if (reason === this.#lastError) return;
+    this.#lastError = reason;
+    this.#options.warn?.(
+      `cannot read the host's NAT rules, so its guests count as masqueraded: ${reason}`,
+    );
+  }
+
+  async #search(addresses: readonly string[], run: RunListing): Promise<AddressGaps> {
     const gaps = new Map<string, AddressGap>();
-    if (addresses.length === 0) return gaps;
     const routes = await readRouteTable(this.#options.read);
-    const hooks = await readNftHooks(this.#options.nft);
+    const hooks = await readNftHooks(this.#options.nft, run);
     let isComplete = true;
     for (const family of new Set(addresses.map(familyOf))) {
-      const legacy = await this.#readLegacy(family);
+      const legacy = await this.#readLegacy(family, run);
       if (legacy === "unreadable") isComplete = false;
       else hooks.push(...legacy);
     }
@@ -49,7 +88,7 @@ export class MasqueradeFinder {
       const exempt = all.filter((prefix) => !NOT_UNICAST.test(prefix));
       gaps.set(address, { kind: GuestGapKind.MASQUERADED, detail: DETAIL, exempt });
     };
-    for (const address of addresses.filter((each) => !each.startsWith("fe80:"))) {
+    for (const address of addresses) {
       const device = routes.lookUp(address)?.device;
       const isOnUplink = routes.uplinks.includes(device ?? "");
       const exempt = await findTranslation(hooks, { address, device, isOnUplink });
@@ -61,7 +100,7 @@ export class MasqueradeFinder {
   }
 
   /** Legacy rules need root and CAP_NET_RAW, which the agent's systemd unit does not grant. */
-  async #readLegacy(family: Family): Promise<readonly NatHook[] | "unreadable"> {
+  async #readLegacy(family: Family, run: RunListing): Promise<readonly NatHook[] | "unreadable"> {
     const { read, commandOf } = this.#options;
     const { names, module, save } = LEGACY[family];
     const tables = await read(`/proc/net/${names}`);
@@ -70,7 +109,7 @@ export class MasqueradeFinder {
     }
     // Listing a table that does not exist would create it.
     if (!/^nat$/m.test(tables)) return [];
-    const saved = await runNft(commandOf(save), ["-t", "nat"]).catch(() => undefined);
+    const saved = await run(commandOf(save), ["-t", "nat"]).catch(rethrowTimeout);
     return saved?.ok ? [parseLegacyHook(family, saved.output)] : "unreadable";
   }
 
@@ -85,4 +124,9 @@ export class MasqueradeFinder {
     }
     this.#observed = new Set(addresses.filter((address) => seen.has(address)));
   }
+}
+
+function rethrowTimeout(thrown: unknown): undefined {
+  if (thrown instanceof ListingTimeout) throw thrown;
+  return undefined;
 }

@@ -1,3 +1,4 @@
+import { runNft } from "@ringwall/nftables";
 import { expect, it } from "vitest";
 import { findTranslation } from "./nat-rules.ts";
 import { readNftHooks } from "./nft-nat.ts";
@@ -17,7 +18,10 @@ it.each([
   const listing = JSON.stringify({
     nftables: [{ chain }, { rule: { expr: [{ counter: {} }, ...target] } }],
   });
-  const hooks = await readNftHooks(["sh", "-c", 'echo "$0"; echo "$1" >&2', listing, warning]);
+  const hooks = await readNftHooks(
+    ["sh", "-c", 'echo "$0"; echo "$1" >&2', listing, warning],
+    runNft,
+  );
   const source = { address: "172.17.0.2", device: "docker0", isOnUplink: false };
   expect(await findTranslation(hooks, source)).toEqual(exempt);
 });

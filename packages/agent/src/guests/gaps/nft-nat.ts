@@ -1,5 +1,5 @@
 /** Reads source NAT rules from nftables, including those that iptables-nft has written. */
-import { isJsonObject, runNft } from "@ringwall/nftables";
+import { isJsonObject, lastListing, terseListCommand } from "@ringwall/nftables";
 import {
   addressMatch,
   type NatAction,
@@ -7,6 +7,7 @@ import {
   type NatMatch,
   type NatRule,
 } from "./nat-rules.ts";
+import type { RunListing } from "./timed-runner.ts";
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -16,20 +17,16 @@ const UNKNOWN: NatMatch = { field: "unknown" };
 export const NAT_TARGETS: ReadonlySet<unknown> = new Set(["MASQUERADE", "SNAT", "NETMAP"]);
 
 /** Lists the NAT chains at the postrouting hook. A chain's rules are read once a guest reaches it. */
-export async function readNftHooks(nft: readonly string[]): Promise<NatHook[]> {
-  const { items: chains } = await list(nft, "chain", ["chains"]);
+export async function readNftHooks(nft: readonly string[], run: RunListing): Promise<NatHook[]> {
+  const { items: chains } = await list(nft, run, "chain", "list chains");
   return chains
     .filter(({ type, hook }) => type === "nat" && hook === "postrouting")
     .map(({ family, table, name }) => {
       const cache = new Map<string, readonly NatRule[]>();
       const rulesOf = async (chain: string) => {
         if (!cache.has(chain)) {
-          const { items, warnings } = await list(nft, "rule", [
-            "chain",
-            String(family),
-            String(table),
-            chain,
-          ]);
+          const command = listChainCommand([String(family), String(table), chain]);
+          const { items, warnings } = await list(nft, run, "rule", command);
           cache.set(
             chain,
             items.flatMap(({ expr }) => parseNftRule(withLostTarget(expr, warnings))),
@@ -41,13 +38,17 @@ export async function readNftHooks(nft: readonly string[]): Promise<NatHook[]> {
     });
 }
 
-async function list(nft: readonly string[], key: string, what: readonly string[]) {
+function listChainCommand(names: readonly string[]): string {
   // nft parses its arguments as commands, and another program has chosen these names.
-  const odd = what.find((word) => !/^[\w./-]+$/.test(word));
+  const odd = names.find((word) => !/^[\w./-]+$/.test(word));
   if (odd !== undefined) throw new Error(`nft cannot list ${JSON.stringify(odd)}`);
-  const { ok, output, errorText } = await runNft(nft, ["--json", "--terse", "list", ...what]);
+  return terseListCommand(names.join(" "), "chain");
+}
+
+async function list(nft: readonly string[], run: RunListing, key: string, command: string) {
+  const { ok, output, errorText } = await run(nft, ["--json", "--terse", command]);
   if (!ok) throw new Error(errorText);
-  const items = arrayOf(objectOf(JSON.parse(output)).nftables)
+  const items = arrayOf(objectOf(JSON.parse(lastListing(output))).nftables)
     .map((item) => objectOf(item)[key])
     .filter(isJsonObject);
   return { items, warnings: errorText };

@@ -97,10 +97,10 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#read = options.readHostFile ?? readLocalFile;
     const directory = join(options.directory, "guest-table");
     this.#driver = new TableDriver({ table: GUEST_TABLE, nft: options.nft, directory });
-    const { nft = ["nft"], conntrack = ["conntrack"] } = options;
+    const { nft = ["nft"], conntrack = ["conntrack"], warn } = options;
     const commandOf = (program: string) => [...nft.slice(0, -1), program];
     this.#ip = options.ip ?? commandOf("ip");
-    this.#masquerades = new MasqueradeFinder({ nft, conntrack, commandOf, read: this.#read });
+    this.#masquerades = new MasqueradeFinder({ nft, conntrack, commandOf, warn, read: this.#read });
     const awaitsLink = () => this.#awaitsLink;
     this.#ports = new PortGuard({ awaitsLink, nft: options.nft, ip: this.#ip, read: this.#read });
   }

@@ -1,0 +1,29 @@
+import { type NftRun, runNft } from "@ringwall/nftables";
+
+/** nft starts a listing again after any transaction, so on a busy host it may never end (ADR 21). */
+const LISTING_LIMIT_MS = 5000;
+const SEARCH_LIMIT_MS = 30_000;
+
+export type RunListing = (command: readonly string[], args: readonly string[]) => Promise<NftRun>;
+
+export class ListingTimeout extends Error {}
+
+/** Returns a function that runs the listings of one search. It limits the time of each, and of all. */
+export function createTimedRunner(): RunListing {
+  const endMs = performance.now() + SEARCH_LIMIT_MS;
+  return async (command, args) => {
+    if (performance.now() > endMs) {
+      throw new ListingTimeout(`the listings took over ${SEARCH_LIMIT_MS / 1000} s in all`);
+    }
+    // Timers of equal length fire in order, so this one fires before runNft kills the program.
+    const limit = AbortSignal.timeout(LISTING_LIMIT_MS);
+    try {
+      return await runNft(command, args, "", LISTING_LIMIT_MS);
+    } catch (cause) {
+      if (!limit.aborted) throw cause;
+      throw new ListingTimeout(`${command.at(-1)} took over ${LISTING_LIMIT_MS / 1000} s`, {
+        cause,
+      });
+    }
+  };
+}

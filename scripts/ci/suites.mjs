@@ -19,7 +19,11 @@ import { existsSync } from "node:fs";
  */
 
 /** Debian's engine conflicts with Docker's own packages, so it is installed only if there is none. */
-const DOCKER_TOOLS = ["busybox", "iptables", ...(existsSync("/usr/bin/dockerd") ? [] : ["docker.io"])];
+const DOCKER_TOOLS = [
+  "busybox",
+  "iptables",
+  ...(existsSync("/usr/bin/dockerd") ? [] : ["docker.io"]),
+];
 const NETWORK_TOOLS = ["nftables", "iproute2", "conntrack", "iputils-ping"];
 
 const ON_CLUSTER = {

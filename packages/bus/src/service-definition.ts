@@ -37,6 +37,7 @@ export interface ServiceReducer extends Reducer {
     readonly inputs?: Inputs | undefined;
     readonly alerts?: AlertStatus | undefined;
     readonly missingPods?: MissingPodsStatus | undefined;
+    readonly marksQuarantines?: boolean;
   };
 }
 

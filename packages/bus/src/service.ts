@@ -358,7 +358,7 @@ class Service<Own extends object> implements RunningService {
         }
         count?.countRequest();
         const [reason = ""] = this.problems();
-        const { slots = [], inputs, alerts, missingPods } = this.#reducer?.status?.() ?? {};
+        const { slots = [], ...own } = this.#reducer?.status?.() ?? {};
         const status = create(ServiceStatusResponseSchema, {
           instance: options.instance,
           service,
@@ -366,9 +366,7 @@ class Service<Own extends object> implements RunningService {
           reason,
           slots: [...slots],
           environment: options.environment,
-          inputs,
-          alerts,
-          missingPods,
+          ...own,
           store: this.#sync && {
             syncWarning: this.#sync.warnings[0] ?? "",
             usedRatio: this.#store?.usedShare ?? 0,

@@ -39,8 +39,16 @@ class Renderer implements ServiceReducer {
   }
 
   /** Returns this instance's data for `service.status`. */
-  status(): { readonly slots: readonly string[]; readonly inputs: Inputs | undefined } {
-    return { slots: [...this.#slots.owned].sort(), inputs: this.#run.inputs };
+  status(): {
+    readonly slots: readonly string[];
+    readonly inputs: Inputs | undefined;
+    readonly marksQuarantines: true;
+  } {
+    return {
+      slots: [...this.#slots.owned].sort(),
+      inputs: this.#run.inputs,
+      marksQuarantines: true,
+    };
   }
 
   step(message: Message, moment: StepClock): readonly Effect[] {

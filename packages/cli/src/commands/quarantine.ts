@@ -44,6 +44,7 @@ import { findGaps, gapLines } from "./quarantine/gaps.ts";
 import { findImpact, impactLines } from "./quarantine/impact.ts";
 import { findInfrastructure, infrastructureLines } from "./quarantine/infrastructure.ts";
 import { listQuarantines, quarantineJson, quarantineTable } from "./quarantine/list.ts";
+import { readRendererSupport } from "./quarantine/renderers.ts";
 import { planQuarantines, selectQuarantines, selectWorkloads } from "./quarantine/targets.ts";
 
 interface QuarantineOptions extends EditOptions {
@@ -123,8 +124,9 @@ export function quarantineCommand(context: CommandContext): Command {
 
 async function isolate(session: Session, target: string, options: QuarantineOptions) {
   const message = options.message ?? `quarantine ${target}`;
-  const [statuses = [], infrastructure] = await Promise.all([
+  const [statuses = [], renderers, infrastructure] = await Promise.all([
     tryListStatus(await session.operator()),
+    readRendererSupport(await session.operator()),
     findInfrastructure(session.globals),
   ]);
   let isAnnounced = session.out.json;
@@ -134,7 +136,10 @@ async function isolate(session: Session, target: string, options: QuarantineOpti
     const quarantines = planQuarantines(fleet, hosts, options.allow ?? []);
     confirmCount(target, quarantines, options);
     const alsoCut = findImpact(fleet, quarantines);
-    if (!isAnnounced) session.out.lines(impactLines(alsoCut));
+    if (!isAnnounced) {
+      const { keepConnections } = findGaps(fleet, statuses, quarantines, renderers);
+      session.out.lines(impactLines(alsoCut, keepConnections.length === 0));
+    }
     isAnnounced = true;
     const needed = infrastructureLines(fleet, hosts, infrastructure);
     if (needed.length > 0 && options.cutInfrastructure !== true) throw infrastructureError(needed);
@@ -142,7 +147,7 @@ async function isolate(session: Session, target: string, options: QuarantineOpti
     return { tree: fleet.tree, ...files, editsQuarantines: true, fleet, quarantines, alsoCut };
   });
   const { fleet, quarantines, alsoCut } = edited.edit;
-  const notCut = findGaps(fleet, statuses, quarantines, edited.modes.frozen);
+  const notCut = findGaps(fleet, statuses, quarantines, renderers, edited.modes.frozen);
   const sharedAddresses = findSharedAddresses(fleet, quarantines);
   const enforced = newlyEnforced(fleet, quarantines);
   await report(session, edited, options, {

@@ -18,6 +18,6 @@ it("reports a synced agent as not reachable if the quarantine freezes it", () =>
       state: AgentState.SYNCED,
     }),
   );
-  expect(findGaps(fleet, statuses, []).notReachable).toEqual([]);
-  expect(findGaps(fleet, statuses, [], ["old-1"]).notReachable).toEqual(["old-1"]);
+  expect(findGaps(fleet, statuses, [], "current").notReachable).toEqual([]);
+  expect(findGaps(fleet, statuses, [], "current", ["old-1"]).notReachable).toEqual(["old-1"]);
 });

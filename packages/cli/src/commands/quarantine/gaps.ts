@@ -15,6 +15,7 @@ import {
   type WorkloadStatus,
 } from "@ringwall/wire";
 import { titledList } from "../../output/titled-list.ts";
+import type { RendererSupport } from "./renderers.ts";
 
 /** Traffic that some agents let through whatever the policy says. */
 export interface ExemptTraffic {
@@ -51,6 +52,7 @@ export interface QuarantineGaps {
   readonly masqueradedGuests: readonly string[];
   /** Hosts whose agent is too old to cut their own or their guests' open or forwarded connections. */
   readonly oldAgents: readonly string[];
+  readonly renderers: RendererSupport;
   /** Quarantined hosts. They cannot stop containers whose packets skip nftables. */
   readonly hosts: readonly string[];
   /** Quarantined hosts whose allowed prefixes cover a guest, guest network or bridge of their own. */
@@ -62,6 +64,11 @@ export interface QuarantineGaps {
 }
 
 const UPDATING_STATES = [AgentState.SYNCED, AgentState.PENDING];
+const RENDERER_LINES = {
+  current: [],
+  old: ["  open connections and forwarded traffic, until you upgrade every renderer"],
+  unknown: ["  possibly any traffic, because no renderer answers; see `ringwall status`"],
+} as const;
 
 /**
  * Finds what some quarantines leave open. `statuses` is empty if no gateway answers.
@@ -72,6 +79,7 @@ export function findGaps(
   { workloads, records }: FleetSnapshot,
   statuses: readonly WorkloadStatus[],
   quarantines: readonly Quarantine[],
+  renderers: RendererSupport,
   frozen: readonly string[] = [],
 ): QuarantineGaps {
   const hosts = new Set(quarantines.map(({ workload }) => workload));
@@ -111,6 +119,7 @@ export function findGaps(
   const fileBackend = enforcing.filter((id) => factsOf(id).backend === "file");
   const keepConnections = [...hosts].filter(
     (id) =>
+      renderers !== "current" ||
       !enforcing.includes(id) ||
       notReachable.includes(id) ||
       fileBackend.includes(id) ||
@@ -140,6 +149,7 @@ export function findGaps(
     ),
     // The quarantined workloads' agents go first, because a long list is abbreviated.
     oldAgents: [...new Set([...hosts, ...enforcing].map(agentOf))].filter(isOld),
+    renderers,
     hosts: [...hosts].filter((id) => !isGuest(id) && !records.get(id)?.node),
     hostsWithAllowedGuests: quarantines
       .filter((each) => allowsOwnGuests(records, each))
@@ -180,6 +190,7 @@ export function gapLines(gaps: QuarantineGaps): string[] {
   };
   return [
     "Not cut:",
+    ...RENDERER_LINES[gaps.renderers],
     ...titledList(
       "quarantined workloads that may keep their open connections",
       gaps.keepConnections,

@@ -8,6 +8,7 @@ import {
   EstateFileSchema,
   GuestGapKind,
   readBridgeAddresses,
+  ServiceStatusResponseSchema,
   StatusReason,
   type WorkloadStatus,
   WorkloadStatusSchema,
@@ -17,6 +18,7 @@ import { SnapshotOperator } from "../../connection/snapshot-file.ts";
 import { findGaps, gapLines } from "./gaps.ts";
 import { findImpact, impactLines } from "./impact.ts";
 import { infrastructureLines } from "./infrastructure.ts";
+import { type RendererSupport, readRendererSupport } from "./renderers.ts";
 import { planQuarantines, selectWorkloads } from "./targets.ts";
 
 const DOCKER = "172.17.0.1";
@@ -56,7 +58,11 @@ const plan = (id: string, ...allow: readonly string[]) =>
   planQuarantines(fleet, selectWorkloads(fleet, id), allow);
 
 /** Returns the gaps of a quarantine in a synced fleet of current agents, apart from `changes`. */
-function gapsOf(id: string, changes: Record<string, Partial<WorkloadStatus>> = {}) {
+function gapsOf(
+  id: string,
+  changes: Record<string, Partial<WorkloadStatus>> = {},
+  renderers: RendererSupport = "current",
+) {
   const statuses = [...fleet.records.values()].map(({ id: workload, host }) => ({
     ...create(WorkloadStatusSchema, {
       workload,
@@ -67,7 +73,7 @@ function gapsOf(id: string, changes: Record<string, Partial<WorkloadStatus>> = {
     }),
     ...changes[workload],
   }));
-  return findGaps(fleet, statuses, plan(id));
+  return findGaps(fleet, statuses, plan(id), renderers);
 }
 
 it("lists what a host forwards for, and the services that only its guests serve", () => {
@@ -78,7 +84,7 @@ it("lists what a host forwards for, and the services that only its guests serve"
     networks: ["10.8.0.0/24"],
     services: ["infra/dns"],
   });
-  expect(impactLines(findImpact(fleet, plan("pictures")))).toEqual([]);
+  expect(impactLines(findImpact(fleet, plan("pictures")), true)).toEqual([]);
 });
 
 it.each([
@@ -127,6 +133,22 @@ it("names an old agent, and says that its guest keeps open connections", () => {
   });
 });
 
+it.each([
+  [[true, true], [], /^Not cut:\n {2}(?!.*renderer)/],
+  [[true, false], ["hv"], /until you upgrade every renderer/],
+  [[], ["hv"], /no renderer answers/],
+])("promises a cut only if all renderers mark quarantines: %j", async (marks, kept, line) => {
+  const answers = [
+    { service: "registrar" },
+    ...marks.map((marksQuarantines) => ({ service: "renderer", marksQuarantines })),
+  ].map((each) => create(ServiceStatusResponseSchema, each));
+  const operator = new SnapshotOperator(create(EstateFileSchema));
+  Object.assign(operator, { callAll: async () => answers });
+  const gaps = gapsOf("hv", {}, await readRendererSupport(operator));
+  expect(gaps.keepConnections).toEqual(kept);
+  expect(gapLines(gaps).join("\n")).toMatch(line);
+});
+
 it("calls an agent without a session neither old nor isolating", () => {
   const hv = { session: 0n, state: AgentState.OFFLINE, facts: {} };
   expect(gapsOf("hv", { hv })).toMatchObject({ oldAgents: [], keepConnections: ["hv"] });
@@ -139,14 +161,18 @@ it("names a masqueraded guest, which its peers cannot deny", () => {
 });
 
 it("says if --allow covers the host's own guests", () => {
-  expect(findGaps(fleet, [], plan("hv", "10.8.0.0/16")).hostsWithAllowedGuests).toEqual(["hv"]);
-  expect(findGaps(fleet, [], plan("hv", "10.9.0.0/16")).hostsWithAllowedGuests).toEqual([]);
+  expect(findGaps(fleet, [], plan("hv", "10.8.0.0/16"), "current").hostsWithAllowedGuests).toEqual([
+    "hv",
+  ]);
+  expect(findGaps(fleet, [], plan("hv", "10.9.0.0/16"), "current").hostsWithAllowedGuests).toEqual(
+    [],
+  );
 });
 
 it.each(["vm", "hv"])("names an unfiltered guest in the quarantine of %s, in 80 columns", (id) => {
   const vm = { state: AgentState.DEGRADED, reason: StatusReason.NOT_ENFORCED };
   const lines = [
-    ...impactLines(findImpact(fleet, plan(id))),
+    ...impactLines(findImpact(fleet, plan(id)), true),
     ...gapLines(gapsOf(id, { vm, hv: { facts: {} } })),
   ];
   expect(lines.join("\n")).toMatch(/may not filter.*\n +vm\n/);

@@ -53,7 +53,7 @@ export function residentsOf(
 }
 
 /** Formats the impact as an indented list, followed by an empty line. */
-export function impactLines(impact: QuarantineImpact): string[] {
+export function impactLines(impact: QuarantineImpact, isCertain: boolean): string[] {
   const lines = [
     ...titledList(
       "all containers, VMs and routed networks that these hosts forward for",
@@ -64,5 +64,6 @@ export function impactLines(impact: QuarantineImpact): string[] {
     ...titledList("their guest networks", impact.networks),
     ...titledList("services that have no other endpoint", impact.services),
   ];
-  return lines.length === 0 ? [] : ["A quarantine also cuts off:", ...lines, ""];
+  const title = isCertain ? "A quarantine also cuts off:" : "A quarantine may also cut off:";
+  return lines.length === 0 ? [] : [title, ...lines, ""];
 }

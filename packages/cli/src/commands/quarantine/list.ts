@@ -4,6 +4,7 @@ import { normalizeCidr } from "@ringwall/rendered";
 import type { Session } from "../../session.ts";
 import { findSharedAddresses, sharedAddressLines } from "./addresses.ts";
 import { findGaps, gapLines } from "./gaps.ts";
+import { readRendererSupport } from "./renderers.ts";
 import { findUnenforced } from "./unenforced.ts";
 
 /** Converts a quarantine to its `--json` form. */
@@ -54,7 +55,7 @@ export async function listQuarantines(session: Session): Promise<void> {
     return;
   }
   const statuses = (await tryListStatus(operator)) ?? [];
-  const notCut = findGaps(fleet, statuses, quarantines);
+  const notCut = findGaps(fleet, statuses, quarantines, await readRendererSupport(operator));
   const unenforced = findUnenforced(fleet, statuses, quarantines);
   const sharedAddresses = findSharedAddresses(fleet, quarantines);
   const data = { unenforced, sharedAddresses, notCut };

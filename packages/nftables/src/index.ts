@@ -12,6 +12,7 @@ export type { NftLister } from "./driver/nftables-lister.ts";
 export type { NftResponse } from "./driver/nftables-session.ts";
 export * from "./driver/refusal-classifier.ts";
 export { type NftRun, runNft } from "./driver/run-nft.ts";
+export { runProgram } from "./driver/run-program.ts";
 export * from "./driver/table-driver.ts";
 export { AgentError, type AgentErrorCode } from "./errors.ts";
 export { canReadNetlink } from "./netlink/dump.ts";

@@ -4,6 +4,7 @@ import {
   FAMILIES,
   fullScript,
   NEIGHBOUR_DISCOVERY,
+  NO_DRIFT,
   setNames,
   type Table,
   TableDriver,
@@ -14,7 +15,6 @@ import { allowedMatch, deniedCallers, deniedPeers } from "./denied-peers.ts";
 import { DROP, spare } from "./exemptions.ts";
 
 const BRIDGE_TABLE = "bridge ringwall_quarantine";
-const NO_DRIFT: DriftReport = { repaired: 0, detail: "" };
 
 /**
  * Returns the table for a host's policy, or undefined if the host is not quarantined. Many kernels
@@ -90,9 +90,7 @@ export class BridgeQuarantine {
 
   /** Deletes the table if it exists. */
   async remove(): Promise<void> {
-    const { installed, lister } = this.#driver;
-    // A kernel without the bridge family refuses even the deletion.
-    if (installed ?? (await lister.listTerse())) await this.#driver.remove();
+    await this.#driver.removeIfPresent();
     this.#mayBeInherited = false;
   }
 }

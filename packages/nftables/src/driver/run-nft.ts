@@ -1,16 +1,10 @@
-import { spawn } from "node:child_process";
 import { AgentError } from "../errors.ts";
+import { type ProgramRun, runProgram } from "./run-program.ts";
 
 /** The result of running nft once. */
-export interface NftRun {
-  readonly ok: boolean;
-  readonly output: string;
-  /** nft's error output. Empty if there was none. */
-  readonly errorText: string;
-}
+export type NftRun = Omit<ProgramRun, "signal">;
 
 export const TIMEOUT_MS = 120_000;
-const STDERR_LIMIT = 64 * 1024;
 
 /**
  * Kernel and libc error messages that indicate a host problem, transient or not, rather than a bad
@@ -32,46 +26,21 @@ const HOST_ERROR_PATTERN = new RegExp(
  * Runs nft once. Rejects with `backend-unavailable` if nft is missing, lacks permission, or does
  * not exit in time.
  */
-export function runNft(
+export async function runNft(
   command: readonly string[],
   args: readonly string[],
   input = "",
   timeoutMs = TIMEOUT_MS,
 ): Promise<NftRun> {
   const [binary = "nft", ...rest] = command;
-  return new Promise((resolve, reject) => {
-    const child = spawn(binary, [...rest, ...args]);
-    const timer = setTimeout(() => child.kill("SIGKILL"), timeoutMs);
-    const output: Buffer[] = [];
-    let errorText = "";
-    child.stdout.on("data", (part: Buffer) => output.push(part));
-    child.stderr.setEncoding("utf8").on("data", (part: string) => {
-      errorText = errorText.length < STDERR_LIMIT ? errorText + part : errorText;
-    });
-    child.once("error", (error) => {
-      clearTimeout(timer);
-      reject(
-        detectHostError(command, error.message) ?? AgentError.from(error, "backend-unavailable"),
-      );
-    });
-    child.once("close", (code, signal) => {
-      clearTimeout(timer);
-      const fault = code === 0 ? undefined : detectHostError(command, errorText);
-      if (fault !== undefined) reject(fault);
-      else if (signal !== null) {
-        reject(new AgentError("backend-unavailable", `${binary} was killed by ${signal}`));
-      } else {
-        resolve({
-          ok: code === 0,
-          output: Buffer.concat(output).toString("utf8"),
-          errorText: errorText.trim(),
-        });
-      }
-    });
-    // Ignore write errors: a child that exits early reports the failure through its exit code.
-    child.stdin.on("error", () => undefined);
-    child.stdin.end(input);
+  const running = runProgram(binary, [...rest, ...args], input, timeoutMs);
+  const { signal, ...run } = await running.catch((error: Error) => {
+    throw detectHostError(command, error.message) ?? AgentError.from(error, "backend-unavailable");
   });
+  const fault = run.ok ? undefined : detectHostError(command, run.errorText);
+  if (fault !== undefined) throw fault;
+  if (signal === null) return run;
+  throw new AgentError("backend-unavailable", `${binary} was killed by ${signal}`);
 }
 
 /**

@@ -38,6 +38,9 @@ export interface DriftReport {
   readonly detail: string;
 }
 
+/** The report of a check that found no differences. */
+export const NO_DRIFT: DriftReport = { repaired: 0, detail: "" };
+
 /** The monitor is paused for loads with more set elements and rules than this. */
 const MONITORED_LOAD = 1000;
 /** Maximum elements per set in a script that is only checked. */
@@ -198,6 +201,11 @@ export class TableDriver<Model extends Table = Table> {
     const script = removeScript(this.#options.table);
     const { ok, errorText } = await runNft(this.#nft, ["-f", "-"], script);
     if (!ok) throw new AgentError("backend-unavailable", errorText);
+  }
+
+  /** Like `remove`, for a family that the kernel may lack. Such a kernel refuses even the deletion. */
+  async removeIfPresent(): Promise<void> {
+    if (this.installed ?? (await this.lister.listTerse())) await this.remove();
   }
 
   /** Stops the driver's nft processes. The table stays. */

@@ -83,8 +83,3 @@ function end(child: Child, { ok, output, words }: NftAnswer): void {
   child.emit("exit", ok ? 0 : 1, null);
   child.emit("close", ok ? 0 : 1, null);
 }
-
-/** The nftables backend for guests imports this to run `ip`. Simulated guests do not use that backend. */
-export function execFile(program: string): never {
-  throw new RangeError(`a simulated host has no ${program}`);
-}

@@ -1,9 +1,7 @@
 /** Lists bridge ports and asks for neighbours with the `ip` program. */
-import { execFile } from "node:child_process";
-import { isJsonObject } from "@ringwall/nftables";
+import { isJsonObject, runProgram } from "@ringwall/nftables";
 
 const TIMEOUT_MS = 10_000;
-const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 
 /** A network interface. */
 export interface Link {
@@ -64,19 +62,13 @@ async function list(ip: readonly string[], command: string) {
   return Array.isArray(listed) ? listed.filter(isJsonObject) : [];
 }
 
-function run(
+async function run(
   [binary = "ip", ...rest]: readonly string[],
   command: string,
   input = "",
 ): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const options = { timeout: TIMEOUT_MS, maxBuffer: MAX_OUTPUT_BYTES };
-    const { stdin } = execFile(
-      binary,
-      [...rest, ...command.split(" ")],
-      options,
-      (error, output) => (error ? reject(error) : resolve(output)),
-    );
-    stdin?.on("error", () => undefined).end(input);
-  });
+  const args = [...rest, ...command.split(" ")];
+  const { ok, output, errorText, signal } = await runProgram(binary, args, input, TIMEOUT_MS);
+  if (!ok) throw new Error(`ip ${command} failed: ${signal ?? errorText}`);
+  return output;
 }

@@ -1,4 +1,5 @@
 /** Decides which guests still have to be found, and which ones the port table cannot close. */
+import type { RouteTable } from "../table/host-links.ts";
 import type { ListedAddress } from "../table/marks.ts";
 import type { Link } from "./ip-tool.ts";
 import { type Learned, learnedPorts } from "./learned.ts";
@@ -11,12 +12,11 @@ export interface Locations {
   readonly gaps: ReadonlyMap<string, string>;
 }
 
-/** `devices` has the interface of each address to which the host has a direct route. */
 export function locateGuests(
   closed: readonly ListedAddress[],
   learned: Learned,
   links: readonly Link[],
-  devices: ReadonlyMap<string, string>,
+  routes: RouteTable,
 ): Locations {
   const guestPorts = links.filter(({ kind, bridge }) => bridge && PORT_KINDS.includes(kind));
   const kinds = new Map(links.map(({ name, kind }) => [name, kind]));
@@ -29,7 +29,8 @@ export function locateGuests(
     const announced = new Set(learnedPorts(learned, portsOf(guest)));
     const own = guestPorts.filter(({ index }) => announced.has(index));
     // Every interface has a route to the link-local prefix.
-    const device = address.startsWith("fe80:") ? "" : (devices.get(address) ?? "");
+    const route = address.startsWith("fe80:") ? undefined : routes.lookUp(address);
+    const device = route?.hasGateway === false ? route.device : "";
     const kind = kinds.get(device) ?? "";
     const isRouted = PORT_KINDS.includes(kind);
     if (isRouted || own.some(({ index }) => !shared.has(index))) continue;

@@ -1,8 +1,14 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { AgentError, type DriftReport, planUpdate, TableDriver } from "@ringwall/nftables";
+import {
+  AgentError,
+  type DriftReport,
+  NO_DRIFT,
+  planUpdate,
+  TableDriver,
+} from "@ringwall/nftables";
 import { Semaphore } from "../../runtime/semaphore.ts";
 import { type Bindings, isSameBindings } from "../table/bindings.ts";
-import { findDirectDevices, type ReadHostFile } from "../table/host-links.ts";
+import { type ReadHostFile, readRouteTable } from "../table/host-links.ts";
 import { type Link, listLinks, solicit } from "./ip-tool.ts";
 import { type Learned, learnedPorts, learnedScript, readLearned } from "./learned.ts";
 import { type Locations, locateGuests } from "./locate.ts";
@@ -19,7 +25,6 @@ export interface PortGuardOptions {
 
 /** How long a guest has to answer before it is reported. */
 const ANSWER_MS = 100;
-const NO_DRIFT: DriftReport = { repaired: 0, detail: "" };
 
 /**
  * Keeps the port table in the kernel while the host has guests other than pods, and asks silent guests
@@ -124,8 +129,7 @@ export class PortGuard {
       this.#gaps = new Map();
       this.#learned = new Map();
       if (!this.#mayExist) return false;
-      if (this.#driver.installed ?? (await this.#driver.lister.listTerse()))
-        await this.#driver.remove();
+      await this.#driver.removeIfPresent();
       this.#mayExist = false;
       return false;
     }
@@ -149,13 +153,10 @@ export class PortGuard {
 
   async #locate(): Promise<void> {
     const closed = this.#closed();
-    const devices = await findDirectDevices(
-      this.#options.read,
-      closed.map(({ address }) => address),
-    );
+    const routes = await readRouteTable(this.#options.read);
     const survey = async (): Promise<Locations> => {
       if (closed.length > 0) await this.#read();
-      return locateGuests(closed, this.#learned, this.#links ?? [], devices);
+      return locateGuests(closed, this.#learned, this.#links ?? [], routes);
     };
     let found = await survey();
     await solicit(this.#options.ip, found.targets);

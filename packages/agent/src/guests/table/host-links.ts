@@ -92,20 +92,6 @@ export async function readRouteTable(read: ReadHostFile): Promise<RouteTable> {
   };
 }
 
-/** Returns the interface of each address to which the host has a route without a gateway. */
-export async function findDirectDevices(
-  read: ReadHostFile,
-  addresses: readonly string[],
-): Promise<ReadonlyMap<string, string>> {
-  const routes = await readRouteTable(read);
-  const devices = new Map<string, string>();
-  for (const address of addresses) {
-    const route = routes.lookUp(address);
-    if (route?.hasGateway === false) devices.set(address, route.device);
-  }
-  return devices;
-}
-
 /** Returns those of `networks` that contain a smaller prefix with a route through a gateway. */
 export async function findForeignNetworks(
   read: ReadHostFile,

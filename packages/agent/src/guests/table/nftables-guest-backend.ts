@@ -3,6 +3,7 @@ import {
   FAMILIES,
   GUEST_TABLE,
   type NftResponse,
+  NO_DRIFT,
   planUpdate,
   RefusalClassifier,
   TableDriver,
@@ -204,7 +205,7 @@ export class NftablesGuestBackend implements GuestBackend {
 
   async repairDrift(): Promise<DriftReport> {
     const table = this.#table;
-    if (table === undefined) return { repaired: 0, detail: "" };
+    if (table === undefined) return NO_DRIFT;
     const report = await this.#driver.repair(table);
     // Follow new uplinks, bridges and addresses. If there are none, this changes nothing.
     await this.#install(table.source, await this.#tableOptions(table.source));

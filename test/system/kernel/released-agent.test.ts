@@ -6,6 +6,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { unpackRelease } from "../../release/compatibility/released-agent/unpack-release.ts";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Machine } from "../../support/kernel/machine.ts";
+import { awaitRecording, expectFlows, flowTables } from "../../support/kernel/recorded-flows.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 import { kernelSuite } from "./kernel-suite.ts";
@@ -121,16 +122,7 @@ kernelSuite("an agent of release 0ebe184 with guests", () => {
       let agent = new AgentProcess(host.host, { ...options, main });
       await using _agent = { [Symbol.asyncDispose]: () => agent.crash() };
       await plane.synced(3);
-      // A flow table that is recreated gets a new name, and the flow data gets a gap.
-      const flowTables = async () => (await host.nft("list", "chains")).match(/since_\w+/g)?.sort();
-      const isRecording = (names: string[] | undefined) =>
-        names?.filter((name) => Number(name.split("_")[2]) + 1 < Date.now() / 1000).length === 3;
-      const before = await eventually(
-        "all flows are recorded",
-        flowTables,
-        isRecording,
-        DEADLINE_MS,
-      );
+      const before = await awaitRecording(host);
       for (const { from, address } of paths) {
         await from.peer.hold(address, { protocol: "tcp", address, port: ALLOWED }, 30_000);
         expect(await from.peer.try({ protocol: "tcp", address, port: ONCE }, 30_000)).toBe("open");
@@ -152,24 +144,9 @@ kernelSuite("an agent of release 0ebe184 with guests", () => {
         expect(await machine.nft("list", "table", "inet", "leaks")).toContain("packets 0 ");
       }
 
-      const expectFlows = (flags: string[], wanted: string[]) => {
-        const list = async () => {
-          const { flows }: { flows: Record<string, unknown>[] } = JSON.parse(
-            await plane.must(["flows", "app=a", "--json", ...flags]),
-          );
-          const rows = flows.filter(({ target }) => target === `${ONCE}/tcp`);
-          return rows.map(({ to, connections }) => `${to} ${connections}`).sort();
-        };
-        return eventually(
-          `flows to ${wanted}`,
-          list,
-          (got) => `${got}` === `${wanted}`,
-          DEADLINE_MS,
-        );
-      };
-      await expectFlows([], ["db 1", "hv 1", "web 1"]);
-      await expectFlows(["--outbound"], [`${ADDRESSES.outside} 1`, "db 1"]);
-      expect(await flowTables()).toEqual(before);
+      await expectFlows(plane, ["app=a"], ONCE, ["db 1", "hv 1", "web 1"]);
+      await expectFlows(plane, ["app=a", "--outbound"], ONCE, [`${ADDRESSES.outside} 1`, "db 1"]);
+      expect(await flowTables(host)).toEqual(before);
       expect(await agent.status()).toMatchObject({
         driftCount: 0,
         flows: { driftCount: 0, problems: [] },

@@ -28,6 +28,7 @@ import {
   readClusterStatus,
 } from "../output/cluster-policies.ts";
 import { countedNoun } from "../output/counted-noun.ts";
+import { foldLine } from "../output/fold-line.ts";
 import { paintState } from "../output/states.ts";
 import {
   readUnconfirmedPeers,
@@ -37,6 +38,7 @@ import {
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { checkStatus } from "./status-check.ts";
 
+const TITLE_WIDTH = 15;
 const MAX_CAUSES = 5;
 
 /** `ringwall status`. */
@@ -223,7 +225,7 @@ function formatStatus(
 ): string[] {
   const { out } = session;
   const { paint } = out;
-  const lines = out.table(
+  const table = out.table(
     [
       { title: "SERVICE", cell: (row: ServiceStatusResponse) => row.service },
       { title: "INSTANCE", cell: (row) => row.instance },
@@ -234,7 +236,7 @@ function formatStatus(
     ],
     services,
   );
-  lines.push("");
+  const lines: string[] = [];
   lines.push(
     head === null
       ? `configuration  ${heldReason === "" ? "no commit yet" : paint.red(`held: ${heldReason}`)}`
@@ -246,7 +248,7 @@ function formatStatus(
     lines.push(`convergence    ${convergenceText(session, convergence, counted)}`);
   const counts = Object.entries(agents).sort(([a], [b]) => (a < b ? -1 : 1));
   const text = counts.map(([state, total]) => `${total} ${paintState(state, paint)}`).join(", ");
-  lines.push(`${counted.padEnd(15)}${text || "none"}`);
+  lines.push(`${counted.padEnd(TITLE_WIDTH)}${text || "none"}`);
   lines.push(...copiedLines(copied).map((line) => `copied         ${paint.red(line)}`));
   lines.push(...unfilteredLines(unfiltered).map((line) => `unfiltered     ${paint.red(line)}`));
   if (frozen !== undefined) {
@@ -267,8 +269,12 @@ function formatStatus(
       ? ["unknown: the workloads or the configuration can't be read"]
       : keptEnforcedLines(kept);
   lines.push(...modes.map((line) => `modes          ${line}`));
-  if (head === null) lines.push("", ...nextSteps(heldReason !== "", counts.length > 0));
-  return lines;
+  return [
+    ...table,
+    "",
+    ...lines.flatMap((line) => foldLine(line, out.columns, line.startsWith(" ") ? 0 : TITLE_WIDTH)),
+    ...(head === null ? ["", ...nextSteps(heldReason !== "", counts.length > 0)] : []),
+  ];
 }
 
 /** Suggests next steps for a control plane that has no commit. */

@@ -1,7 +1,15 @@
 import { stripVTControlCharacters } from "node:util";
 
-/** Where a line may break, best first: between its fields, before an arrow, between words. */
-const BREAKS = [/(?<=\S)(?= {2})/, /(?= →)/, /(?<=[^\s→])(?= )/];
+/**
+ * Where a line may break, best first: between its fields, before an arrow, between words outside a
+ * quoted command, between any words.
+ */
+const BREAKS = [
+  /(?<=\S)(?= {2})/,
+  /(?= →)/,
+  /(?= )(?<=[^\s→])(?<!`ringwall[^`]{0,200})/,
+  /(?<=[^\s→])(?= )/,
+];
 
 /** Breaks a line that is wider than `columns`, between words, and indents the rest by `hang` more. */
 export function foldLine(line: string, columns: number, hang = 4): string[] {

@@ -30,6 +30,16 @@ it.each([60, 80, 120, 160])("pods fit %i columns, with whole ids and reasons", (
   expect(lines.join(" ").replace(/ +/g, " ")).toContain(`DEGRADED ${detail}`);
 });
 
+it("moves a long reason below a table of hosts, and keeps its command on one line", () => {
+  const command = "`ringwall workload admit vm --host hv2`";
+  const detail = `not enforced: hv2 lists this guest of hv1; if it has moved, run ${command}`;
+  const vm = { ...POD, id: "vm", host: "hv1", labels: [], state: "DEGRADED", detail };
+  const lines = table([vm], 80);
+  expect(lines.filter((line) => line.length > 80)).toEqual([]);
+  expect(lines).toContain(`  ${command}`);
+  expect(table([vm], 300)[1]).toContain(detail);
+});
+
 it("shows labels with --wide, and for a list of hosts", () => {
   expect(table([POD], 300, true)[1]).toMatch(/namespace=monitoring .* fd00:244:1::2/);
   const host = { ...POD, id: "db-1", host: undefined, labels: [{ key: "role", value: "db" }] };

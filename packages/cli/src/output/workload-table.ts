@@ -44,7 +44,13 @@ function isFromKubernetes({ labels }: WorkloadView): boolean {
 function wideTable(out: Out, views: readonly WorkloadView[]): string[] {
   const { id, host, labels, addresses, mode, version, state } = columns(out.paint);
   const hosts = views.some((view) => view.host !== undefined) ? [host] : [];
-  return out.table([id, ...hosts, labels, addresses, mode, version, state, REASON], views);
+  const shown = [id, ...hosts, labels, addresses, mode, version, state];
+  const lines = out.table([...shown, REASON], views);
+  if (lines.every((line) => visibleLength(line) <= out.columns)) return lines;
+  const reasons = views
+    .filter(reasonOf)
+    .map((view) => `${view.id}: ${view.detail.replace(/\s+/g, " ")}`);
+  return [...out.table(shown, views), ...reasons.flatMap((line) => foldLine(line, out.columns, 2))];
 }
 
 /** Ids are never broken, so that they can be copied. Columns that do not fit are left out. */

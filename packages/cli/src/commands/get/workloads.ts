@@ -12,6 +12,7 @@ import {
 import { Command } from "commander";
 import { writeSnapshotFile } from "../../connection/snapshot-file.ts";
 import { readWorkloadNames } from "../../input/workload-name.ts";
+import { foldLine } from "../../output/fold-line.ts";
 import type { Out } from "../../output/out.ts";
 import { paintMode, paintState } from "../../output/states.ts";
 import { labelsOf, versionText, workloadTable } from "../../output/workload-table.ts";
@@ -95,12 +96,15 @@ async function exportSnapshot(session: Session, file: string, isPart: boolean): 
 
 function describeWorkload(out: Out, view: WorkloadView): string[] {
   const { paint } = out;
+  // The advice for an unlisted guest would contradict that for a guest that another host lists.
+  const hasMoved = view.gaps?.some(({ kind }) => kind === "listed-elsewhere");
+  const gaps = (view.gaps ?? []).filter(({ kind }) => !(hasMoved && kind === "unlisted"));
   const fields: readonly [string, string][] = [
     ["state", `${paintState(view.state, paint)}${view.detail === "" ? "" : ` ${view.detail}`}`],
     ["mode", `${paintMode(view.mode, paint)} ${paint.dim(`from ${view.modeSource}`)}`],
     ...keptEnforcedLines([view]).map((line): [string, string] => ["", line]),
     ...(view.host === undefined ? [] : [["host", view.host] satisfies [string, string]]),
-    ...(view.gaps ?? []).map(({ kind, addresses, detail }): [string, string] => {
+    ...gaps.map(({ kind, addresses, detail }): [string, string] => {
       const where = addresses.join(" ") || "all addresses";
       return [kind, view.detail.includes(detail) ? where : `${where}: ${detail}`];
     }),
@@ -115,7 +119,13 @@ function describeWorkload(out: Out, view: WorkloadView): string[] {
   const width = Math.max(...fields.map(([name]) => name.length));
   return [
     paint.bold(view.id),
-    ...fields.map(([name, value]) => `  ${paint.dim(name.padEnd(width))}  ${value}`),
+    ...fields.flatMap(([name, value]) =>
+      foldLine(
+        `  ${paint.dim(name.padEnd(width))}  ${value}`,
+        out.columns,
+        name === "" ? 0 : width + 2,
+      ),
+    ),
     "",
     ...out.table(
       [

@@ -204,7 +204,10 @@ export function gapLines(gaps: QuarantineGaps): string[] {
       "containers with an address that --allow covers, on these hosts",
       gaps.hostsWithAllowedGuests,
     ),
-    ...titledList("peers that are not enforced, so only the host's rules apply", gaps.notEnforced),
+    ...titledList(
+      "peers that are not enforced, so only the quarantined end blocks",
+      gaps.notEnforced,
+    ),
     ...titledList("hosts that cannot take a new policy now", gaps.notReachable),
     ...titledList("hosts whose agent only writes its rules to a file", gaps.fileBackend),
     ...titledList("quarantined without an agent, so only peers' rules apply", withoutAgent),

@@ -55,10 +55,7 @@ export function residentsOf(
 /** Formats the impact as an indented list, followed by an empty line. */
 export function impactLines(impact: QuarantineImpact, isCertain: boolean): string[] {
   const lines = [
-    ...titledList(
-      "all containers, VMs and routed networks that these hosts forward for",
-      impact.hosts,
-    ),
+    ...titledList("all containers, VMs and routed networks behind these hosts", impact.hosts),
     ...titledList("their guests", impact.guests),
     ...titledList("their container bridges", impact.bridges),
     ...titledList("their guest networks", impact.networks),

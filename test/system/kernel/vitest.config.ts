@@ -5,7 +5,7 @@ import { omitFromCore } from "../../support/tier.ts";
 const WAITING = [
   "test/system/kernel/{admitted,agent-command,agent-process,boot-faults,enforced-stays}.test.ts",
   "test/system/kernel/{guests-file,host-faults,late-network,locked-out,lost-carrier}.test.ts",
-  "test/system/kernel/{guests-guide,outbound-flows,released-agent,sequences,suggested}.test.ts",
+  "test/system/kernel/{guests-guide,outbound-flows,released-*,sequences,suggested}.test.ts",
 ];
 
 /** Tests that only `.ci/run --full` runs. */

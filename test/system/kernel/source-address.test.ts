@@ -98,13 +98,13 @@ kernelSuite("an agent whose addresses change", () => {
     }
 
     async function expectDenied(): Promise<void> {
+      await expect
+        .poll(async () => (await sockets("established")).trim().split("\n"), DEADLINE)
+        .toEqual([expect.stringContaining(`${network}${number}`)]);
       await serverTable().toContain(`${network}${number}`);
       const attempt = { protocol: "tcp", address: server.address(family), port: PORT } as const;
       const [result] = await machine.peer.tryAll([attempt], SILENT_MS);
       expect(result?.outcome).not.toBe("open");
-      await expect
-        .poll(async () => (await sockets("established")).trim().split("\n"), DEADLINE)
-        .toEqual([expect.stringContaining(`${network}${number}`)]);
       expect(agent.log).not.toContain("another live agent");
     }
 

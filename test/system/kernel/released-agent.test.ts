@@ -147,7 +147,7 @@ kernelSuite("an agent of release 0ebe184 with guests", () => {
       await expectFlows(plane, ["app=a"], ONCE, ["db 1", "hv 1", "web 1"]);
       await expectFlows(plane, ["app=a", "--outbound"], ONCE, [`${ADDRESSES.outside} 1`, "db 1"]);
       expect(await flowTables(host)).toEqual(before);
-      expect(await agent.status()).toMatchObject({
+      expect(await agent.status(), agent.log).toMatchObject({
         driftCount: 0,
         flows: { driftCount: 0, problems: [] },
       });

@@ -1,6 +1,7 @@
 /** Lists and deletes the kernel's tracked connections. */
-import { spawn } from "node:child_process";
+
 import type { PortProtocolName, SocketProtocolName } from "@ringwall/wire";
+import { runProgram } from "../driver/run-program.ts";
 import { AgentError } from "../errors.ts";
 import { isClientPort } from "../rules/reversed.ts";
 import { deleteArguments, type PortlessFlow } from "./portless-flows.ts";
@@ -99,37 +100,20 @@ export async function forgetAddress(command: readonly string[], address: string)
 }
 
 /** Runs conntrack and returns its output. `action` completes the error message. */
-export function runConntrack(
+export async function runConntrack(
   command: readonly string[],
   args: readonly string[],
   action = "listed",
 ): Promise<string> {
   const [binary = "conntrack", ...rest] = command;
-  return new Promise((resolve, reject) => {
-    const child = spawn(binary, [...rest, ...args], {
-      stdio: ["ignore", "pipe", "pipe"],
-    });
-    const timer = setTimeout(() => child.kill("SIGKILL"), TIMEOUT_MS);
-    let output = "";
-    let errorText = "";
-    child.stdout.setEncoding("utf8").on("data", (part: string) => {
-      output += part;
-    });
-    child.stderr.setEncoding("utf8").on("data", (part: string) => {
-      errorText += part;
-    });
-    const fail = (why: string) => {
-      clearTimeout(timer);
-      const message = `established flows can't be ${action} (${why}): install conntrack`;
-      reject(new AgentError("backend-unavailable", message));
-    };
-    child.once("error", (error) => fail(error.message));
-    child.once("close", (code) => {
-      clearTimeout(timer);
-      // conntrack fails if the entry that it is asked to delete has expired in the meantime.
-      if (code === 0 || / 0 flow entries have been (?:deleted|updated)/.test(errorText))
-        resolve(output);
-      else fail(errorText.trim());
-    });
-  });
+  const fail = (why: string): never => {
+    const message = `established flows can't be ${action} (${why}): install conntrack`;
+    throw new AgentError("backend-unavailable", message);
+  };
+  const running = runProgram(binary, [...rest, ...args], "", TIMEOUT_MS);
+  const { ok, output, errorText } = await running.catch((error: Error) => fail(error.message));
+  // conntrack fails if the entry that it is asked to delete has expired in the meantime.
+  return ok || / 0 flow entries have been (?:deleted|updated)/.test(errorText)
+    ? output
+    : fail(errorText);
 }

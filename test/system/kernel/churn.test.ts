@@ -69,6 +69,21 @@ kernelSuite("while another program keeps changing nftables", () => {
     expect((await read).reading.members).toHaveLength(flowTable.size);
   });
 
+  it("chains that another program has not committed are no drift", async () => {
+    const policy = enforced([{ to: "tcp 80", from: ["10.0.0.1/32"] }]);
+    await host.enforce(policy);
+    const chains = Array.from({ length: 2000 }, (_, n) => `add chain inet other pending${n}\n`);
+    // A check builds the transaction in the kernel, and then aborts it.
+    for (let round = 0; round < 60; round += 1) {
+      let isPending = true;
+      const checking = runIn(netns, ["nft", "-c", "-f", "-"], chains.join("")).finally(() => {
+        isPending = false;
+      });
+      while (isPending) expect(await host.backend.repairDrift(policy)).toEqual(NO_DRIFT);
+      await checking;
+    }
+  });
+
   it("a large policy is checked, counted and monitored", async () => {
     using _churn = await startChurn(netns, PER_SECOND);
     const peers = manyAddresses(30_000);

@@ -16,6 +16,7 @@ import {
   readPackets,
   readString,
   serialize,
+  TABLE_ATTRIBUTE,
   type TableId,
 } from "./messages.ts";
 
@@ -133,20 +134,29 @@ export class TableDump {
 
   /**
    * Dumps objects whose position counts all tables of the family, so that another table's change can
-   * shift it. The result stands if no transaction interrupted the dump, or if two dumps agree.
+   * shift it. The result stands if no transaction interrupted the dump, or if two dumps agree. A
+   * transaction that is not yet committed leaves the generation alone, but makes the kernel repeat objects.
    */
   async #dumpFamily(type: number): Promise<Attributes[]> {
     let previous: string | undefined;
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
       const all = await this.#dumpTable(type);
-      const own = all.filter((message) => isAboutTable(message, this.#table)).map(attributesOf);
-      if (new Set(all.map(generationOf)).size <= 1) return own;
-      const text = own.map((each) => serialize(each, [NAME, CHAIN.name])).join();
+      const distinct = new Map(all.map((message) => [identify(message, type), message]));
+      const entries = [...distinct].filter(([, message]) => isAboutTable(message, this.#table));
+      const own = entries.map(([, message]) => attributesOf(message));
+      if (distinct.size === all.length && new Set(all.map(generationOf)).size <= 1) return own;
+      const text = entries.map(([name]) => name).join();
       if (text === previous) return own;
       previous = text;
     }
     throw new Error("another process keeps changing it");
   }
+}
+
+/** Returns a key that is unique among the objects of one dump. */
+function identify(message: Buffer, type: number): string {
+  const name = type === MESSAGE.getChains ? CHAIN.name : NAME;
+  return serialize(attributesOf(message), [TABLE_ATTRIBUTE, name]);
 }
 
 /** The kernel numbers anonymous sets differently in each load, so their elements replace their names. */

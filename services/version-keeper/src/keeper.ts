@@ -129,9 +129,14 @@ class Keeper implements ServiceReducer {
           touch();
         },
         caughtUp: touch,
-        lost: (detail) => {
-          outbox.log("error", `VERSIONS was recreated or rolled back: ${detail}`);
-          for (const partition of versions.partitions) partition.replaced(detail);
+        lost: (detail, isTrimmed) => {
+          if (isTrimmed) {
+            outbox.log("warn", `re-reading VERSIONS: ${detail}`);
+            for (const partition of versions.partitions) partition.reset();
+          } else {
+            outbox.log("error", `VERSIONS was recreated or rolled back: ${detail}`);
+            for (const partition of versions.partitions) partition.replaced(detail);
+          }
           for (const partition of ALL_PARTITIONS) tasks.signal(versionSignal(partition));
         },
       },

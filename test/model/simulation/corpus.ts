@@ -147,6 +147,8 @@ export function corpus(): readonly CorpusEntry[] {
     // A renderer stopped waiting for a lagging replica of REGISTRY.
     { seed: 12_261_243, steps: 500, partitions: 4, singleServer: false },
     ...WITH_GUESTS.map((entry) => ({ ...entry, partitions: 4 })),
+    // A version-keeper was cut off while VERSIONS was trimmed, and then wrote from outdated heads.
+    { seed: FIRST_MARKER_SEED + 1, steps: 300, partitions: 4, singleServer: true },
     ...Array.from({ length: 4 }, (_, index) => ({
       seed: FIRST_MARKER_SEED + index,
       steps: 150,

@@ -17,6 +17,8 @@ import type { AppliedVersionRecord, VersionLog } from "./version-log.ts";
 /** Delay before re-reading a lost stream or retrying a failed request. */
 const RETRY_DELAY_MS = 500;
 
+const TRIMMED = "records were trimmed before this instance had read them";
+
 /** Dependencies and options of a `VersionReader`. */
 interface VersionReaderDeps<Log extends PartitionLog> {
   readonly context: LogContext;
@@ -35,8 +37,11 @@ export interface VersionEvents<Log extends PartitionLog> {
   readonly checkpoint?: (isReadable: boolean) => void;
   /** Called once both streams have been read up to where they ended at the start. */
   readonly caughtUp: () => void;
-  /** Called when VERSIONS was recreated or rolled back. Discard what was read; it is read again. */
-  readonly lost: (detail: string) => void;
+  /**
+   * Called when VERSIONS was recreated or rolled back, or `isTrimmed` of records that were not read
+   * yet. Discard what was read; it is read again.
+   */
+  readonly lost: (detail: string, isTrimmed: boolean) => void;
   /** Called when CHECKPOINTS was recreated or rolled back after the partitions were restored. */
   readonly checkpointsLost?: (detail: string) => void;
 }
@@ -79,7 +84,7 @@ export class VersionReader<Log extends PartitionLog> {
     yield* this.#read(from === "all");
     for (;;) {
       this.#isCaughtUp = false;
-      on.lost(this.#lost ?? "");
+      on.lost(this.#lost ?? "", this.#lost === TRIMMED);
       yield* pause(RETRY_DELAY_MS);
       // Re-read from the start: the new stream may already have grown past the old position.
       yield* this.#read(true);
@@ -97,10 +102,16 @@ export class VersionReader<Log extends PartitionLog> {
     if (this.#lost !== undefined) return;
     yield* this.#restore(before);
     const from = isWhole ? "all" : firstUncovered(versions.partitions, before);
+    let { lastSequence } = before;
     const end = context.tasks.follow(
       { stream: "VERSIONS", from },
       {
-        record: (record) => on.version(record, versions.fold(record)),
+        record: (record) => {
+          // New records have consecutive sequences. Only the checkpoints know what a gap held.
+          if (record.sequence > lastSequence + 1) return this.reload(TRIMMED);
+          lastSequence = Math.max(lastSequence, record.sequence);
+          on.version(record, versions.fold(record));
+        },
         caughtUp: () => {
           this.#isCaughtUp = true;
           context.tasks.signal(this.#signal);

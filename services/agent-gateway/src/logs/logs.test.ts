@@ -114,6 +114,20 @@ describe("a gateway whose log is lost while it runs", () => {
     expect(again.map(({ stream }) => stream)).toContain("CHECKPOINTS");
   });
 
+  it("takes the versions that were trimmed before it read them from a checkpoint", () => {
+    const bench = Bench.ready();
+    for (const entry of [...stored("rw", A), ...stored("rw", B)]) bench.feed(entry);
+    bench.feed(advance("rw", "web-1", undefined, { version: 1, policy: B }));
+    const later = epoch("rw", "db-1", 1n, { inputs: inputsAt(1) });
+    bench.record("VERSIONS", { ...later, sequence: 41 });
+    bench.wait(500);
+    checkpoint(bench, "a", { epoch: 1n });
+    bench.readVersions({ lastSequence: 41 });
+    bench.caughtUp("VERSIONS", 41);
+    bench.hello();
+    expect(bench.push()).toMatchObject({ headVersion: 9n });
+  });
+
   it("does not re-read an unchanged VERSIONS stream", () => {
     const bench = new Bench();
     bench.step({ kind: "start" });

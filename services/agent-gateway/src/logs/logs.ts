@@ -301,9 +301,13 @@ export class Logs {
   }
 
   #versionsLost(detail: string): void {
-    this.#context.outbox.log("warn", "VERSIONS was recreated or rolled back; re-reading it", {
-      detail,
-    });
+    this.#context.outbox.log(
+      "warn",
+      "VERSIONS was recreated, rolled back or trimmed; re-reading it",
+      {
+        detail,
+      },
+    );
     this.#unread.add("VERSIONS");
     for (const partition of this.partitions) partition.reset();
   }

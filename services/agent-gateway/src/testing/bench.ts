@@ -107,6 +107,7 @@ export class Bench {
 
   /** Sends `reader-lost` to every reader of a stream. */
   lost(stream: string, detail: string): void {
+    if (detail === "recreated") this.#sequences.delete(stream);
     for (const { reader } of this.#following(stream)) {
       this.#readers.delete(reader);
       this.step({ kind: "reader-lost", reader, detail });

@@ -62,6 +62,12 @@ export class KeeperPartition extends PartitionLog {
     }
   }
 
+  override reset(): void {
+    this.history.clear();
+    this.#seen = 0;
+    super.reset();
+  }
+
   override restore(snapshot: PartitionSnapshot): void {
     this.#isConfirmed = false;
     super.restore(snapshot);

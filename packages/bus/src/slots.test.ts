@@ -58,6 +58,14 @@ const owns = (writer: Writer, count: number) =>
     (owned) => owned === count,
   );
 
+/** Looks at both writers at once, because each can briefly own four slots while they rebalance. */
+const shareEvenly = (one: Writer, two: Writer) =>
+  eventually(
+    "four different slots for each writer",
+    () => [one.owned, two.owned],
+    (both) => both.every(({ length }) => length === 4) && new Set(both.flat()).size === 8,
+  );
+
 /** Reads all counters of the log and checks that each follows the one before it. */
 async function checkCounters(): Promise<Map<string, string[]>> {
   const counters = new Map<string, bigint>();
@@ -84,9 +92,7 @@ describe("slots", () => {
     const one = startWriter("one");
     await owns(one, 8);
     const two = startWriter("two");
-    await Promise.all([owns(one, 4), owns(two, 4)]);
-    expect([...one.owned, ...two.owned].sort()).toHaveLength(8);
-    expect(new Set([...one.owned, ...two.owned]).size).toBe(8);
+    await shareEvenly(one, two);
     one.child.kill("SIGKILL");
     const killedMs = performance.now();
     await owns(two, 8);
@@ -97,7 +103,7 @@ describe("slots", () => {
 
   it("are handed over when an instance is told to stop", async () => {
     const [one, two] = [startWriter("one"), startWriter("two")];
-    await Promise.all([owns(one, 4), owns(two, 4)]);
+    await shareEvenly(one, two);
     one.child.kill("SIGTERM");
     expect(await one.ended).toBe(0);
     await owns(two, 8);
@@ -106,7 +112,7 @@ describe("slots", () => {
 
   it("are taken from a frozen instance, which corrupts nothing when it resumes", async () => {
     const [one, two] = [startWriter("one"), startWriter("two")];
-    await Promise.all([owns(one, 4), owns(two, 4)]);
+    await shareEvenly(one, two);
     one.child.kill("SIGSTOP");
     await owns(two, 8);
     one.child.kill("SIGCONT");
@@ -118,13 +124,12 @@ describe("slots", () => {
 
   it("are reassigned after a server restart loses the leases", async () => {
     const [one, two] = [startWriter("one"), startWriter("two")];
-    await Promise.all([owns(one, 4), owns(two, 4)]);
+    await shareEvenly(one, two);
     await nats.kill();
     await eventually("both giving up", () => one.owned.length + two.owned.length === 0);
     await nats.restart();
     await bus.whenConnected(60_000);
-    await Promise.all([owns(one, 4), owns(two, 4)]);
-    expect(new Set([...one.owned, ...two.owned]).size).toBe(8);
+    await shareEvenly(one, two);
     await checkCounters();
   });
 });

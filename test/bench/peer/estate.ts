@@ -5,12 +5,24 @@ import type { Document, Operator, Reported } from "../../support/plane/operator.
 const APP = 20;
 /** Maximum number of workloads that allow the monitors. */
 const MONITORED = 1000;
+/** The distance between the workloads that join a set in turn. It is coprime to round sizes. */
+const STRIDE = 7;
 
-/** A repeatable change: each round undoes the previous one. */
+/** What one round changes: a workload's labels, or the port of a rule for all workloads or none. */
+export type Edit =
+  | { readonly kind: "relabel"; readonly before: Reported; readonly after: Reported }
+  | { readonly kind: "port"; readonly scope: "all" | "none"; readonly port: number };
+
+/** A repeatable change. No round restores an earlier state, whose content would be stored already. */
 export interface Change {
   /** Number of workloads whose policy changes. */
   readonly affected: number;
   readonly make: (operator: Operator, round: number) => Promise<void>;
+}
+
+/** A change that other systems can make too. Call either `edit` or `make` for each round, in order. */
+export interface RingChange extends Change {
+  readonly edit: (round: number) => Edit;
 }
 
 /**
@@ -21,17 +33,21 @@ export class Ring {
   readonly #size: number;
   readonly #hosts: number;
   readonly #apps: number;
-  /**
-   * Index of the workload that `peer20` toggles as a client of the first application. The next two
-   * are permanent clients.
-   */
-  readonly #client: number;
+  /** The workloads whose labels have changed, by index. */
+  readonly #relabelled = new Map<number, Reported>();
+  readonly #nextClient = this.#rotate(7 * APP + 3, "client", "app-0");
+  readonly #nextMonitor = this.#rotate(2 * APP + 1, "role", "monitor");
+  #lastMoved = -1;
 
   constructor(size: number, hosts: number) {
     this.#size = size;
     this.#hosts = hosts;
     this.#apps = Math.max(3, Math.floor(size / APP));
-    this.#client = (7 * APP + 3) % size;
+    // Each set starts with two members.
+    for (const round of [-4, -2]) {
+      this.#nextClient(round);
+      this.#nextMonitor(round);
+    }
   }
 
   /** The hosts, which no ruleset selects. Register them before their guests. */
@@ -56,39 +72,59 @@ export class Ring {
   }
 
   /** The changes by name. */
-  changes(): ReadonlyMap<string, Change> {
-    const relabel = (affected: number, index: number, labels: Reported["labels"]): Change => ({
+  changes(): ReadonlyMap<string, RingChange> {
+    const change = (affected: number, edit: RingChange["edit"]): RingChange => ({
       affected,
-      make: (operator, round) =>
-        operator.report(this.#workload(index, round % 2 === 0 ? labels : {})),
+      edit,
+      make: (operator, round) => makeEdit(operator, edit(round)),
     });
-    const monitored = Math.min(this.#size, MONITORED);
-    const all: Change = {
-      affected: this.#size,
-      make: (operator, round) => operator.commit([forEverybody(portOf(round))], `round ${round}`),
-    };
-    const noop: Change = {
-      affected: 0,
-      make: (operator, round) => operator.commit([forNobody(portOf(round))], `no-op ${round}`),
-    };
     return new Map([
-      ["noop", noop],
-      ["peer20", relabel(APP, this.#client, { client: "app-0" })],
-      ["peer1000", relabel(monitored, this.#size - 1, { role: "monitor" })],
-      ["move", relabel(4 * APP + 1, 4 * APP + 3, { app: "app-9" })],
-      ["all", all],
+      ["noop", change(0, (round) => ({ kind: "port", scope: "none", port: portOf(round) }))],
+      ["peer20", change(APP, this.#nextClient)],
+      ["peer1000", change(Math.min(this.#size, MONITORED), this.#nextMonitor)],
+      ["move", change(4 * APP + 1, (round) => this.#move(round))],
+      ["all", change(this.#size, (round) => ({ kind: "port", scope: "all", port: portOf(round) }))],
     ]);
   }
 
-  #workload(index: number, more: Reported["labels"] = {}): Reported {
-    const isBehind = (other: number) => index === other + 1 || index === other + 2;
+  /** In even rounds a third workload gets the label. In odd ones, the oldest of the three loses it. */
+  #rotate(first: number, key: string, value: string): RingChange["edit"] {
+    return (round) => {
+      const isJoining = round % 2 === 0;
+      const turn = Math.floor(round / 2) + (isJoining ? 2 : 0);
+      return this.#relabel(
+        (first + turn * STRIDE) % this.#size,
+        key,
+        isJoining ? value : undefined,
+      );
+    };
+  }
+
+  /** Moves a workload between two applications, in alternating directions. */
+  #move(round: number): Edit {
+    const [from, to] = round % 2 === 0 ? ["app-4", "app-9"] : ["app-9", "app-4"];
+    const members = this.workloads().flatMap(({ labels }, index) =>
+      labels.app === from && index !== this.#lastMoved ? [index] : [],
+    );
+    this.#lastMoved = members[(3 + round * STRIDE) % members.length] ?? 0;
+    return this.#relabel(this.#lastMoved, "app", to);
+  }
+
+  #relabel(index: number, key: string, value: string | undefined): Edit {
+    const before = this.#workload(index);
+    const { [key]: _replaced, ...others } = before.labels;
+    const after = { ...before, labels: value === undefined ? others : { ...others, [key]: value } };
+    this.#relabelled.set(index, after);
+    return { kind: "relabel", before, after };
+  }
+
+  #workload(index: number): Reported {
+    const relabelled = this.#relabelled.get(index);
+    if (relabelled !== undefined) return relabelled;
     const labels = {
       fleet: "all",
       app: `app-${Math.floor(index / APP) % this.#apps}`,
       ...(index < MONITORED && { shared: "yes" }),
-      ...(isBehind(this.#size - 4) && { role: "monitor" }),
-      ...(isBehind(this.#client) && { client: "app-0" }),
-      ...more,
     };
     const host = hostId(index % this.#hosts);
     return { id: `w-${index}`, labels, addresses: [addressOf(index)], host };
@@ -104,6 +140,13 @@ export class Ring {
       rule("last", [ahead(this.#apps - 1)], 8443),
     ]);
   }
+}
+
+/** Makes an edit in Ringwall. */
+export function makeEdit(operator: Operator, edit: Edit): Promise<void> {
+  if (edit.kind === "relabel") return operator.report(edit.after);
+  const ruleset = edit.scope === "all" ? forEverybody(edit.port) : forNobody(edit.port);
+  return operator.commit([ruleset], `port ${edit.port}`);
 }
 
 /** The port that a round of `all` opens. */

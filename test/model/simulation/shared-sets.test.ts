@@ -2,15 +2,12 @@
 // that the guests share reaches the gateway in pieces. The host must not load a copy for each piece.
 import { restoreGuests } from "@ringwall/agent";
 import { createAgentActor } from "@ringwall/agent/testing";
-import { planUpdate } from "@ringwall/nftables";
 import { AGENT_KEY, SimBus } from "@ringwall/testkit";
 import { expect, it } from "vitest";
 import { bindGuests } from "../../../packages/agent/src/guests/bindings.ts";
 import type { GuestList } from "../../../packages/agent/src/guests/guest.ts";
-import {
-  type CompiledTable,
-  compileTable,
-} from "../../../packages/agent/src/guests/table/compile-table.ts";
+import type { CompiledTable } from "../../../packages/agent/src/guests/table/compile-table.ts";
+import { planTable } from "../../../packages/agent/src/guests/table/plan-table.ts";
 import type { EstateFile } from "./schedule/estate.ts";
 import { Operator, type Wish } from "./world/operator.ts";
 import { createService } from "./world/services.ts";
@@ -52,13 +49,12 @@ class CompilingHost {
       restored: new WeakSet(),
     });
     const before = this.#table;
-    const compiled = compileTable(table, { uplinks: [], guestBridges: [] }, before);
+    const compiled = planTable(table, { uplinks: [], guestBridges: [] }, before);
     if (!compiled.ok) throw new Error([...compiled.refused.values()].join("; "));
     this.#table = compiled.table;
     const sets = [...compiled.table.sets.byKey.values()];
     const copies = sets.filter(({ peers }) => peers.length >= PEERS).length;
-    if (before)
-      this.updates.push({ copies, size: planUpdate(before, compiled.table)?.size ?? Infinity });
+    if (before) this.updates.push({ copies, size: compiled.update?.size ?? Infinity });
     return new Map<never, string>();
   }
 }

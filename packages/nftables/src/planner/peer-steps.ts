@@ -1,4 +1,4 @@
-/** Orders the changes to the peers of allow and deny rules. */
+/** Orders the changes to the peers of allow, deny and pass rules. */
 import { RuleAction } from "@ringwall/wire";
 import type { ListDifference } from "../table/list-difference.ts";
 import { elementCommands } from "../table/script.ts";
@@ -12,6 +12,8 @@ export interface SetChange extends ListDifference {
 /** Commands for the transaction before the rules switch, and for the transactions after that. */
 export interface PeerSteps {
   readonly tighten: readonly string[];
+  /** Changes the peers of pass rules. That can both open and close, so it counts as the switch. */
+  readonly pass: readonly string[];
   readonly loosen: readonly (readonly string[])[];
 }
 
@@ -27,8 +29,9 @@ export function planPeerSteps(
 ): PeerSteps | undefined {
   const of = (action: RuleAction) => changes.filter(({ set }) => set.action === action);
   const [allowing, denying] = [of(RuleAction.ALLOW), of(RuleAction.DENY)];
-  // A change to a pass rule can both open and close.
-  if (of(RuleAction.PASS).length > 0) return undefined;
+  const passing = of(RuleAction.PASS);
+  if (passing.length > 0 && (switchesRules || !isAtomic(passing))) return undefined;
+  const pass = replacements(to, passing);
   const movesAhead = mayMiss(allowing);
   const changesSet = movesAhead || mayMiss(allowing.toReversed());
   const addsFirst = to.hasOrderedSets === true ? movesAhead : changesSet;
@@ -39,15 +42,16 @@ export function planPeerSteps(
   const isLocal = (peer: string) => from.isLocalPeer?.(peer) || to.isLocalPeer?.(peer) || false;
   // Without either, one transaction can both remove and add.
   const needsOrder = denying.length > 0 || allowing.some(({ removed }) => removed.some(isLocal));
-  const allLeaveFirst = switchesRules || (needsOrder && !changesSet && !exchanges);
+  const allLeaveFirst =
+    switchesRules || pass.length > 0 || (needsOrder && !changesSet && !exchanges);
   const leavesFirst = (peer: string) => allLeaveFirst || isLocal(peer);
   const tighten = [...additions(to, denying), ...removals(to, allowing, leavesFirst)];
   const joining = additions(to, allowing);
   const leaving = removals(to, allowing, (peer) => !leavesFirst(peer));
   const undenied = removals(to, denying);
-  if (leaving.length === 0) return { tighten, loosen: [[...joining, ...undenied]] };
+  if (leaving.length === 0) return { tighten, pass, loosen: [[...joining, ...undenied]] };
   const moves = addsFirst ? [joining, leaving] : [[...leaving, ...joining]];
-  return { tighten, loosen: [...moves, undenied] };
+  return { tighten, pass, loosen: [...moves, undenied] };
 }
 
 /** Returns the commands for changes that need no order. A prefix can replace one that it overlaps. */
@@ -86,6 +90,20 @@ function mayMiss(changes: readonly SetChange[]): boolean {
     for (const text of added) hosts.add(text);
   }
   return false;
+}
+
+/**
+ * True if a packet gets its old or its new verdict while one transaction changes these pass sets. All
+ * pass rules of a tier lead to the same place, so it only matters whether the packet matches any.
+ */
+function isAtomic(passing: readonly SetChange[]): boolean {
+  const tier = passing[0]?.set.tier;
+  return (
+    tier !== undefined &&
+    passing.every(({ set }) => set.tier === tier && !set.interval) &&
+    !mayMiss(passing) &&
+    !mayMiss(passing.toReversed())
+  );
 }
 
 function isExchange({ set, removed, added }: SetChange): boolean {

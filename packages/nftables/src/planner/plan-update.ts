@@ -69,6 +69,7 @@ export function planUpdate(from: Table, to: Table): TableUpdate | undefined {
   const steps = [
     [...prepare, ...replacements(to, unreachable)],
     peers.tighten,
+    peers.pass,
     // An address falls back on the fixed chains only while it is unbound in the table that they are from.
     ...(rewrite.length > 0 ? [bind, rewrite, unbind] : [[...bind, ...unbind]]),
     ...peers.loosen,
@@ -95,7 +96,8 @@ export function planUpdate(from: Table, to: Table): TableUpdate | undefined {
 
 /** Returns the changes to the address sets that both tables have, in the order of the sets. */
 function setChanges(from: Table, to: Table): Record<"reachable" | "unreachable", SetChange[]> {
-  const before = new Map(from.addressSets.map(({ name, elements }) => [name, elements]));
+  const replaced = from.addressSets.filter((set, at) => set !== to.addressSets[at]);
+  const before = new Map(replaced.map(({ name, elements }) => [name, elements]));
   const [reachable, unreachable]: [SetChange[], SetChange[]] = [[], []];
   let names: ReadonlySet<string> | undefined;
   for (const set of to.addressSets) {
@@ -138,7 +140,27 @@ interface StructureSteps {
   readonly written: readonly Chain[];
 }
 
+const NO_STEPS: StructureSteps = {
+  prepare: [],
+  rewrite: [],
+  cleanUp: [],
+  created: [],
+  written: [],
+};
+
+/** True if `to` was derived from `from` by changing only the elements of address sets. */
+function sharesStructure(from: Table, to: Table): boolean {
+  return (
+    from.chains === to.chains &&
+    from.dynamicSets === to.dynamicSets &&
+    from.bindingSets === to.bindingSets &&
+    from.addressSets.length === to.addressSets.length &&
+    from.addressSets.every(({ name }, at) => name === to.addressSets[at]?.name)
+  );
+}
+
 function structureSteps(from: Table, to: Table, rebinds: boolean): StructureSteps {
+  if (sharesStructure(from, to)) return NO_STEPS;
   const { name } = to;
   const chainNames = ({ chains }: Table) => new Set(chains.map((chain) => chain.name));
   const [oldChains, newChains] = [chainNames(from), chainNames(to)];

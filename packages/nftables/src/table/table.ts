@@ -1,5 +1,5 @@
 /** The model of an nftables table. A layout builds one, and `TableDriver` keeps it in the kernel. */
-import type { BodyDigest, RuleAction } from "@ringwall/wire";
+import type { BodyDigest, RuleAction, RuleTier } from "@ringwall/wire";
 import type { SetElements } from "./set-elements.ts";
 
 /** Name prefix of an empty chain whose suffix is the digest of the installed policy body. */
@@ -15,6 +15,8 @@ export interface AddressSet {
   readonly elements: SetElements;
   /** The action of the policy rules whose peers it holds. Absent if no such rule uses it. */
   readonly action?: RuleAction;
+  /** The tier of all the pass rules that use the set. Without it, their set never changes in place. */
+  readonly tier?: RuleTier;
 }
 
 /** A set that is filled after loading. Its elements survive updates and are never drift. */

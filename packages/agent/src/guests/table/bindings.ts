@@ -26,6 +26,7 @@ export type Bindings = ReadonlyMap<string, CompiledBinding>;
 
 /** True if both have the same addresses, each with the same holder and chains. */
 export function isSameBindings(from: Bindings | undefined, to: Bindings): boolean {
+  if (from === to) return true;
   if (from?.size !== to.size) return false;
   for (const [address, { holder, outbound, inbound }] of to) {
     const former = from.get(address);

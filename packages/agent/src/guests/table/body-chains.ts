@@ -24,9 +24,8 @@ const HASH_LENGTH = 24;
 
 /** Hashes all that a body's chains depend on, except its peers. */
 export const shapeOf = memoize((body: GuestBody): string => {
-  const rules = [...guestRules(body).values()];
-  const shape = rules.map(({ identity, rule }) => [identity, rule.tier, rule.action, rule.matches]);
-  return hash("sha256", JSON.stringify([body.policy.mode, shape]));
+  const shapes = Array.from(guestRules(body).values(), ({ rule }) => rule.shape);
+  return hash("sha256", `${body.policy.mode} ${shapes.join()}`);
 });
 
 /**

@@ -118,7 +118,7 @@ export function compileTable(
         ...bindingSets(bindings),
         markMap(bindings),
       ],
-      ...packetPaths(source, sets, bindings, quarantine.addressSets),
+      ...packetPaths(bindings, reachableSets(source, sets, quarantine.addressSets)),
       chains: [
         ...fixedChains(perimeter, options.logPerSecond),
         ...[...sharedRules.byKey.values()].map(({ chain }) => chain),
@@ -133,23 +133,37 @@ export function compileTable(
 
 /** Tells the planner which sets and peers bound guests have. Its closures keep no earlier table alive. */
 function packetPaths(
+  bindings: Bindings,
+  reachable: ReadonlySet<string>,
+): Pick<Table, "reachableSets" | "isLocalPeer"> {
+  return { isLocalPeer: (address) => bindings.has(address), reachableSets: () => reachable };
+}
+
+function reachableSets(
   source: GuestTable,
   sets: SharedSets,
-  bindings: Bindings,
   quarantineSets: readonly AddressSet[],
-): Pick<Table, "reachableSets" | "isLocalPeer"> {
-  return {
-    isLocalPeer: (address) => bindings.has(address),
-    reachableSets: () => {
-      const names = new Set(quarantineSets.map(({ name }) => name));
-      for (const body of bodiesOf({ ...source, bodies: [] })) {
-        for (const { setKey } of guestRules(body).values()) {
-          for (const { name } of sets.byKey.get(setKey)?.parts ?? []) names.add(name);
-        }
-      }
-      return names;
-    },
-  };
+): ReadonlySet<string> {
+  const names = new Set(quarantineSets.map(({ name }) => name));
+  for (const body of bodiesOf({ ...source, bodies: [] })) {
+    for (const { setKey } of guestRules(body).values()) {
+      for (const { name } of sets.byKey.get(setKey)?.parts ?? []) names.add(name);
+    }
+  }
+  return names;
+}
+
+/** True if both tables have the same guests at the same addresses, and close the same networks. */
+export function isSameNetwork(from: GuestTable, to: GuestTable): boolean {
+  if (from.bindings.size !== to.bindings.size) return false;
+  for (const [address, { workload, instance }] of to.bindings) {
+    const former = from.bindings.get(address);
+    if (former?.workload !== workload || former.instance !== instance) return false;
+  }
+  return (
+    isEnforcing(from) === isEnforcing(to) &&
+    closedNetworks(from).join() === closedNetworks(to).join()
+  );
 }
 
 /** True if the table denies traffic of any guest. */

@@ -4,7 +4,6 @@ import {
   GUEST_TABLE,
   type NftResponse,
   NO_DRIFT,
-  planUpdate,
   RefusalClassifier,
   TableDriver,
 } from "@ringwall/nftables";
@@ -27,6 +26,7 @@ import {
   closedNetworks,
   compileTable,
   isEnforcing,
+  isSameNetwork,
   type TableOptions,
 } from "./compile-table.ts";
 import { SOURCES_CHAIN, waitingChain } from "./fixed-chains.ts";
@@ -40,6 +40,7 @@ import {
   readRouteTable,
 } from "./host-links.ts";
 import { type ListInterfaces, readIpvsHost } from "./ipvs-host.ts";
+import { planTable } from "./plan-table.ts";
 
 export interface NftablesGuestBackendOptions {
   /** The agent's state directory. Temporary scripts go into a directory below it. */
@@ -119,16 +120,16 @@ export class NftablesGuestBackend implements GuestBackend {
   ): Promise<ReadonlyMap<BodyDigest, string>> {
     const before = this.#table;
     const natsPorts = this.#options.natsPorts?.();
-    const compiled = compileTable(source, { ...options, natsPorts }, before);
-    if (!compiled.ok) return compiled.refused;
-    const { table } = compiled;
+    const plan = planTable(source, { ...options, natsPorts }, before);
+    if (!plan.ok) return plan.refused;
+    const { table, isCompiled } = plan;
     this.#connections ??= await this.#inheritConnections();
-    await endDeniedConnections(guestReleases(before?.source, source, natsPorts), {
+    const releases = isCompiled ? guestReleases(before?.source, source, natsPorts) : [];
+    await endDeniedConnections(releases, {
       ...this.#options,
       localAddresses: () => interfaceAddresses(this.#options.listInterfaces),
     });
-    const { installed } = this.#driver;
-    const update = installed && planUpdate(installed, table);
+    const update = this.#driver.installed === before ? plan.update : undefined;
     const { ok, errorText } = await this.#driver.install(table, update);
     if (!ok) {
       const refused = await this.#classifier.confirm(errorText, () => this.#findRejected(source));
@@ -138,7 +139,7 @@ export class NftablesGuestBackend implements GuestBackend {
     for (const body of this.#newBodies(source)) this.#classifier.recordAccepted(shapeOf(body));
     this.#table = table;
     await this.#ports.update(table.bindings);
-    await this.#connections.update(table.bindings);
+    if (isCompiled) await this.#connections.update(table.bindings);
     return NONE_REFUSED;
   }
 
@@ -252,6 +253,7 @@ export class NftablesGuestBackend implements GuestBackend {
 
   /** Returns the bodies that the installed table lacks. */
   #newBodies(source: GuestTable): GuestBody[] {
+    if (source === this.#table?.source) return [];
     const accepted = new Set(
       this.#table && bodiesOf(this.#table.source).map(({ digest }) => digest),
     );
@@ -275,17 +277,4 @@ export class NftablesGuestBackend implements GuestBackend {
     if (compiled.ok) return this.#driver.check(compiled.table);
     return { ok: false, errorText: [...compiled.refused.values()].join("; ") };
   }
-}
-
-/** True if both tables have the same guests at the same addresses, and close the same networks. */
-function isSameNetwork(from: GuestTable, to: GuestTable): boolean {
-  return (
-    isEnforcing(from) === isEnforcing(to) &&
-    closedNetworks(from).join() === closedNetworks(to).join() &&
-    from.bindings.size === to.bindings.size &&
-    [...to.bindings].every(([address, { workload, instance }]) => {
-      const former = from.bindings.get(address);
-      return former?.workload === workload && former.instance === instance;
-    })
-  );
 }

@@ -2,7 +2,7 @@
 
 import type { Chain } from "@ringwall/nftables";
 import { RuleAction } from "@ringwall/wire";
-import type { GuestRule } from "./body-rules.ts";
+import type { GuestRule, RuleChange } from "./body-rules.ts";
 import { ruleMatches, type SharedSets } from "./shared-sets.ts";
 
 /** The chain of one rule. Bodies jump to it. */
@@ -72,6 +72,13 @@ export function assignSharedRules(
     byKey.set(key, { identity, chain: { name, hook: "", rules: lines } });
   }
   return { byKey, nextNumber, rewritesChains };
+}
+
+/** Returns the same chains under the keys that their rules have after sets changed in place. */
+export function rekeySharedRules(before: SharedRules, changes: readonly RuleChange[]): SharedRules {
+  const keys = new Map(changes.map(({ from, to }) => [from.key, to.key]));
+  const byKey = new Map([...before.byKey].map(([key, shared]) => [keys.get(key) ?? key, shared]));
+  return { ...before, byKey, rewritesChains: false };
 }
 
 /** Returns each allow rule that enough bodies have, or of which a version was shared before. */

@@ -12,7 +12,7 @@ import {
 import { RuleAction } from "@ringwall/wire";
 import type { PolicyRule } from "../../nftables/policy-rules.ts";
 import { SET_KINDS } from "../../nftables/rule-chains.ts";
-import type { GuestRule } from "./body-rules.ts";
+import type { GuestRule, RuleChange } from "./body-rules.ts";
 
 /** The nftables sets of all rules that have the same action and peers. */
 export interface SharedSet {
@@ -23,6 +23,8 @@ export interface SharedSet {
   readonly cover: PeerCover;
   /** The ids of the rules that use the set, or that used it last. */
   readonly ruleIds: ReadonlySet<string>;
+  /** The number of those rules, counted once in each body. */
+  readonly uses: number;
   readonly parts: readonly (AddressSet & { readonly family: Family })[];
 }
 
@@ -64,19 +66,20 @@ export function assignSets(
   moves: SetMoves,
   refuse: (setKey: string, error: unknown) => void,
 ): SharedSets {
-  const needed = new Map<string, { rule: PolicyRule; ruleIds: Set<string> }>();
+  const needed = new Map<string, { rule: PolicyRule; ruleIds: Set<string>; uses: number }>();
   for (const { rule, setKey } of rules) {
-    const entry = needed.get(setKey) ?? { rule, ruleIds: new Set<string>() };
+    const entry = needed.get(setKey) ?? { rule, ruleIds: new Set<string>(), uses: 0 };
     needed.set(setKey, entry);
     entry.ruleIds.add(rule.id);
+    entry.uses += 1;
   }
   const free = new Map([...before.byKey].filter(([key]) => !needed.has(key)));
   const byKey = new Map<string, SharedSet>();
   let { nextNumber } = before;
-  for (const [key, { rule, ruleIds }] of needed) {
+  for (const [key, { rule, ruleIds, uses }] of needed) {
     const same = before.byKey.get(key);
     if (same !== undefined) {
-      byKey.set(key, { ...same, ruleIds });
+      byKey.set(key, { ...same, ruleIds, uses });
       continue;
     }
     try {
@@ -90,6 +93,7 @@ export function assignSets(
         peers,
         cover,
         ruleIds,
+        uses,
         parts: partsOf(number, rule, cover),
       });
     } catch (thrown) {
@@ -110,6 +114,41 @@ export function assignSets(
     byKey.set(key, set);
   }
   return { byKey, nextNumber };
+}
+
+/**
+ * Gives the sets of the changed rules their new peers, and also returns their nftables sets by name.
+ * Returns undefined if a set would split, merge with another, or need a copy. Throws AgentError
+ * `policy-not-expressible`.
+ */
+export function changeSetsInPlace(
+  before: SharedSets,
+  changes: readonly RuleChange[],
+): { readonly sets: SharedSets; readonly parts: ReadonlyMap<string, AddressSet> } | undefined {
+  const moves = new Map<string, { readonly to: GuestRule; uses: number }>();
+  for (const { from, to } of changes) {
+    const move = moves.get(from.setKey) ?? { to, uses: 0 };
+    if (move.to.setKey !== to.setKey) return undefined;
+    move.uses += 1;
+    moves.set(from.setKey, move);
+  }
+  const byKey = new Map<string, SharedSet>();
+  const parts = new Map<string, AddressSet>();
+  for (const [key, set] of before.byKey) {
+    const move = moves.get(key);
+    if (move === undefined) {
+      byKey.set(key, set);
+      continue;
+    }
+    if (move.uses !== set.uses) return undefined;
+    const { rule, setKey } = move.to;
+    const cover = peerCover(rule.peers, rule.id, set.peers);
+    if (!isSmallChange(set.cover, cover)) return undefined;
+    const changed = { ...set, peers: rule.peers, cover, parts: partsOf(set.number, rule, cover) };
+    byKey.set(setKey, changed);
+    for (const part of changed.parts) parts.set(part.name, part);
+  }
+  return byKey.size === before.byKey.size ? { sets: { ...before, byKey }, parts } : undefined;
 }
 
 /** Returns the alternative nft matches for the packets that a rule covers. */
@@ -136,7 +175,7 @@ function takeReusable(
     if (targets === undefined) {
       if (overlaps(set.ruleIds, ruleIds)) unused.push([formerKey, set]);
     } else if (targets.size === 1 && targets.has(key) && rule.action !== RuleAction.PASS) {
-      // A change to a pass rule can both open and close, so no order of in-place changes is safe.
+      // A change to a pass rule can both open and close, so it must switch together with the chains.
       inUse.push([formerKey, set]);
     }
   }
@@ -159,12 +198,17 @@ function isSmallChange(from: PeerCover, to: PeerCover): boolean {
 }
 
 /** Sets of hosts exist even when empty, so that the first peer of a family changes no chain. */
-function partsOf(number: number, { action }: PolicyRule, cover: PeerCover): SharedSet["parts"] {
+function partsOf(
+  number: number,
+  { action, tier }: PolicyRule,
+  cover: PeerCover,
+): SharedSet["parts"] {
+  const usage = action === RuleAction.PASS ? { action, tier } : { action };
   return SET_KINDS.flatMap(({ key, family, type, interval }) => {
     const [firstNet] = family === "ip" ? cover.nets4 : cover.nets6;
     const isNeeded = interval ? firstNet !== undefined : firstNet?.endsWith("/0") !== true;
     const name = `s${number}_${key}`;
-    return isNeeded ? [{ name, family, type, interval, elements: cover[key], action }] : [];
+    return isNeeded ? [{ name, family, type, interval, elements: cover[key], ...usage }] : [];
   });
 }
 

@@ -1,70 +1,13 @@
-import { create, fromBinary } from "@bufbuild/protobuf";
 import { planFullLoad, planUpdate } from "@ringwall/nftables";
-import { bodyDigest, canonical, content } from "@ringwall/rendered";
-import {
-  BodyManifestSchema,
-  EnforcementMode,
-  Protocol,
-  RuleAction,
-  RuleDirection,
-  RuleTier,
-  WorkloadPolicySchema,
-} from "@ringwall/wire";
+import { EnforcementMode, RuleAction } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import type { GuestBody } from "../guest.ts";
 import type { GuestBinding, GuestTable } from "../guest-backend.ts";
+import { body, compile, guests, hosts, LINKS, type Rule } from "../testing/tables.ts";
 import { type CompiledTable, compileTable } from "./compile-table.ts";
 
 const { ALLOW, DENY, PASS } = RuleAction;
 const TABLE = "inet ringwall_guests";
-const LINKS = { uplinks: ["eth0"], guestBridges: ["cni0"] };
-
-/** A rule for one TCP port, or for ten ports from each of several. Its id is its position. */
-type Rule = readonly [
-  action: RuleAction,
-  port: number | readonly number[],
-  peers: readonly string[],
-  to?: "out",
-];
-
-function body(rules: readonly Rule[], mode: EnforcementMode = EnforcementMode.ENFORCED): GuestBody {
-  const orderedRules = rules.map(([action, port, peers, to], at) => ({
-    match: {
-      ruleId: `rule-${at}/tcp`,
-      protocol: Protocol.TCP,
-      ports:
-        typeof port === "number"
-          ? [{ start: port, end: port }]
-          : port.map((start) => ({ start, end: start + 9 })),
-      peerCidrs: [...peers],
-    },
-    direction: to === "out" ? RuleDirection.OUTBOUND : RuleDirection.INBOUND,
-    tier: RuleTier.ADMIN,
-    order: at + 1,
-    action,
-  }));
-  const policy = canonical(create(WorkloadPolicySchema, { version: 1n, mode, orderedRules }));
-  const { digest, objects } = content(policy);
-  const manifest = fromBinary(BodyManifestSchema, objects.get(digest) ?? new Uint8Array());
-  return { digest: bodyDigest(policy), manifest, policy };
-}
-
-/** Binds 10.244.0.1, 10.244.0.2 and so on. */
-function guests(
-  rules: readonly GuestBinding["rules"][],
-  more: Partial<GuestTable> = {},
-): GuestTable {
-  const bindings = new Map(
-    rules.map((each, at) => [`10.244.0.${at + 1}`, { workload: `pod-${at + 1}`, rules: each }]),
-  );
-  return { bindings, bodies: [], networks: ["10.244.0.0/24"], closesUnbound: true, ...more };
-}
-
-function compile(source: GuestTable, before?: CompiledTable): CompiledTable {
-  const compiled = compileTable(source, LINKS, before);
-  if (!compiled.ok) throw new Error([...compiled.refused.values()].join());
-  return compiled.table;
-}
 
 /** Returns the transactions of an update, without the table's name. */
 function transactions(from: GuestTable, to: GuestTable): string[] {
@@ -74,8 +17,6 @@ function transactions(from: GuestTable, to: GuestTable): string[] {
   return update.transactions.map((script) => script.replaceAll(` ${TABLE}`, "").trim());
 }
 
-const hosts = (count: number) =>
-  Array.from({ length: count }, (_, at) => `10.0.${at >> 8}.${at & 255}/32`);
 const [A, B, C] = ["10.9.0.1/32", "10.9.0.2/32", "10.9.0.3/32"];
 
 describe("a full load of the table of guests", () => {

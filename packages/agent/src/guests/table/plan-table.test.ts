@@ -1,0 +1,204 @@
+import { planUpdate, type Table } from "@ringwall/nftables";
+import { EnforcementMode, RuleAction, RuleTier } from "@ringwall/wire";
+import fc from "fast-check";
+import { describe, expect, it } from "vitest";
+import type { GuestTable } from "../guest-backend.ts";
+import { body, compile, guests, hosts, LINKS, type Rule } from "../testing/tables.ts";
+import type { CompiledTable } from "./compile-table.ts";
+import { planTable, type TablePlan } from "./plan-table.ts";
+
+const { ALLOW, DENY, PASS } = RuleAction;
+const [A, B, C] = ["10.9.0.1/32", "10.9.0.2/32", "10.9.0.3/32"];
+
+function plan(source: GuestTable, before?: CompiledTable): TablePlan {
+  const planned = planTable(source, LINKS, before);
+  if (!planned.ok) throw new Error([...planned.refused.values()].join());
+  return planned;
+}
+
+/** Returns the transactions without the table's name, or "compiled". */
+function steps(from: GuestTable, to: GuestTable): string[] | "compiled" {
+  const { isCompiled, update, table } = plan(to, compile(from));
+  if (isCompiled || update === undefined) return "compiled";
+  return update.transactions.map((script) => script.replaceAll(` ${table.name}`, "").trim());
+}
+
+const one = (...rules: Rule[]) => guests([body(rules)]);
+
+describe("a change of peers", () => {
+  describe.each([100, 400])("for 2 of %i guests", (count) => {
+    it.each(["ALLOW", "DENY", "PASS"] as const)("adds one element to a set of %s rules", (name) => {
+      const others = hosts(count - 2).map((peer) => body([[ALLOW, 80, [peer]]]));
+      const table = (peers: string[]) => {
+        const two = [80, 81].map((port) => body([[RuleAction[name], port, peers]]));
+        return guests([...two, ...others]);
+      };
+      expect(steps(table([A]), table([A, B]))).toEqual(["add element s0_hosts4 { 10.9.0.2 }"]);
+    });
+  });
+
+  it("covers a body that is loaded for a pod that has not started", () => {
+    const table = (peers: string[]) =>
+      guests([body([[ALLOW, 80, peers]])], { bodies: [body([[ALLOW, 81, peers]])] });
+    expect(steps(table([A]), table([A, B]))).toHaveLength(1);
+  });
+
+  it("changes pass sets after other sets get stricter, and before they get looser", () => {
+    const table = (peer: string) =>
+      one([PASS, 80, [peer]], [DENY, 80, [peer]], [ALLOW, 80, [peer]]);
+    expect(steps(table(A), table(B))).toEqual([
+      "add element s1_hosts4 { 10.9.0.2 }\ndelete element s2_hosts4 { 10.9.0.1 }",
+      "delete element s0_hosts4 { 10.9.0.1 }\nadd element s0_hosts4 { 10.9.0.2 }",
+      "add element s2_hosts4 { 10.9.0.2 }\ndelete element s1_hosts4 { 10.9.0.1 }",
+    ]);
+  });
+
+  it("is compiled if a packet could see a mix of old and new pass sets", () => {
+    const two = (first: string[], second: string[], tier: RuleTier = RuleTier.ADMIN) =>
+      one([PASS, 80, first], [PASS, 80, second, "in", { tier }]);
+    expect(steps(two([A], [B, C]), two([A, C], [B]))).toBe("compiled");
+    expect(steps(two([A, C], [B]), two([A], [B, C]))).toBe("compiled");
+    const tiers = (peers: string[]) => two(peers, peers, RuleTier.ORDINARY);
+    expect(steps(tiers([A, B]), tiers([A]))).toBe("compiled");
+  });
+
+  it("is compiled during a quarantine only if the quarantine's own peers change", () => {
+    const table = (isolated: string, allowed: string) =>
+      one([DENY, 80, [isolated], "in", { prefix: "quarantine-peer:" }], [ALLOW, 80, [allowed]]);
+    expect(steps(table(A, B), table(A, C))).toHaveLength(1);
+    expect(steps(table(A, B), table(C, B))).toBe("compiled");
+  });
+
+  it("is compiled if the host's links change too", () => {
+    const before = compile(one([ALLOW, 80, [A]]));
+    const planned = planTable(one([ALLOW, 80, [B]]), { ...LINKS, uplinks: ["eth1"] }, before);
+    expect(planned).toMatchObject({ isCompiled: true });
+  });
+
+  it("is refused if a new peer cannot be expressed", () => {
+    const bad = body([[ALLOW, 80, [A, "::ffff:10.0.0.1/128"]]]);
+    expect(planTable(guests([bad]), LINKS, compile(one([ALLOW, 80, [A]])))).toEqual({
+      ok: false,
+      refused: new Map([[bad.digest, expect.stringContaining("IPv4-mapped")]]),
+    });
+  });
+});
+
+/** The elements of each address set. */
+type Elements = Map<string, Set<string>>;
+
+const elementsOf = ({ addressSets }: Table): Elements =>
+  new Map(addressSets.map(({ name, elements }) => [name, new Set(elements)]));
+
+/** Runs a transaction that may only add missing elements and delete present ones. */
+function run(script: string, sets: Elements): void {
+  for (const line of script.trim().split("\n")) {
+    const [, verb, name = "", list = ""] =
+      /^(add|delete) element \S+ \S+ (\S+) \{ (.*) \}$/.exec(line) ?? [];
+    for (const element of list.split(", ")) {
+      expect(sets.get(name)?.has(element), line).toBe(verb === "delete");
+      sets.get(name)?.[verb === "add" ? "add" : "delete"](element);
+    }
+  }
+}
+
+/** Returns all rules that packets can meet, with contents in place of the names that depend on history. */
+function meaningOf(table: CompiledTable): unknown {
+  const sets = elementsOf(table);
+  const chains = new Map(table.chains.map(({ name, rules }) => [name, rules]));
+  const expand = (chain: string): unknown[] =>
+    (chains.get(chain) ?? []).flatMap((rule) => {
+      const target = /^jump (rules_\w+)/.exec(rule)?.[1];
+      if (target) return target.startsWith("rules_shared") ? expand(target) : [expand(target)];
+      return rule.replace(/@(\w+)/g, (_, name) => [...(sets.get(name) ?? [name])].sort().join());
+    });
+  return [
+    [...chains.keys()].filter((name) => !name.startsWith("rules_")).map(expand),
+    [...table.bindings].map(([address, { inbound, outbound, ...rest }]) => [
+      address,
+      rest,
+      expand(inbound),
+      expand(outbound),
+    ]),
+  ];
+}
+
+const GROUPS = 4;
+const group = fc.nat(GROUPS - 1);
+const drawnRule = fc.record({
+  action: fc.constantFrom(ALLOW, ALLOW, DENY, PASS),
+  direction: fc.constantFrom("in", "out"),
+  tier: fc.constantFrom(RuleTier.ADMIN, RuleTier.ADMIN, RuleTier.ORDINARY),
+  isQuarantine: fc.boolean(),
+  group,
+});
+const drawnPeer = fc.constantFrom(A, B, C, A, B, "10.244.0.1/32", "fd00::1/128", "10.9.0.0/31");
+const drawnStep = fc.record({
+  toggles: fc.array(fc.tuple(group, drawnPeer), { minLength: 1, maxLength: 3 }),
+  guest: fc.nat(5),
+  event: fc.oneof(
+    { weight: 5, arbitrary: fc.constant("none") },
+    {
+      weight: 1,
+      arbitrary: fc.constantFrom("late", "unbound", "closed", "replaced", "simulated", "network"),
+    },
+  ),
+});
+
+it("leads to the same rules as a compilation from scratch, over any series of changes", () => {
+  const seen = { compiled: 0, inPlace: 0 };
+  const rules = fc.array(drawnRule, { maxLength: 2 });
+  const fleet = fc.array(rules, { minLength: 1, maxLength: 6 });
+  const property = fc.property(
+    rules,
+    fleet,
+    fc.array(drawnStep, { minLength: 6 }),
+    (common, own, changes) => {
+      const groups = Array.from({ length: GROUPS }, () => new Set([A]));
+      let before = compile(guests([]));
+      for (const { toggles, guest, event } of changes) {
+        for (const [at, peer] of toggles) if (!groups[at]?.delete(peer)) groups[at]?.add(peer);
+        const bodies = own.map((more, at) => {
+          const former = before.source.bodies[at];
+          if (former && at === guest && event === "late") return former;
+          const all = [...common, ...more].map(
+            ({ action, direction, tier, isQuarantine, group }): Rule => {
+              const prefix = isQuarantine && action === DENY ? "quarantine-peer:" : "";
+              return [action, 80, [...(groups[group] ?? [])], direction, { tier, prefix }];
+            },
+          );
+          return body(
+            all,
+            at === guest && event === "simulated" ? EnforcementMode.SIMULATION : undefined,
+          );
+        });
+        // The last two of six bodies are only loaded.
+        const bindings = new Map(guests(bodies.slice(0, 4)).bindings);
+        for (const [address, binding] of [...bindings].slice(guest, guest + 1)) {
+          if (event === "unbound") bindings.delete(address);
+          if (event === "closed") bindings.set(address, { ...binding, rules: "closed" });
+          if (event === "replaced") bindings.set(address, { ...binding, instance: "next" });
+        }
+        const source = guests([], { bindings, bodies, closesUnbound: event !== "network" });
+        const { table, update, isCompiled } = plan(source, before);
+        expect(meaningOf(table)).toEqual(meaningOf(compile(source)));
+        if (isCompiled) seen.compiled += 1;
+        else {
+          const kernel = elementsOf(before);
+          for (const script of update?.transactions ?? []) run(script, kernel);
+          expect(kernel).toEqual(elementsOf(table));
+          // The compiler finds nothing left to do, and the same bookkeeping.
+          const again = compile(source, table);
+          expect(planUpdate(table, again)?.transactions).toEqual([]);
+          expect(again.sets).toEqual(table.sets);
+          expect(again.sharedRules).toEqual(table.sharedRules);
+          expect(again.reachableSets?.()).toEqual(table.reachableSets?.());
+          if (update?.elements) seen.inPlace += 1;
+        }
+        before = table;
+      }
+    },
+  );
+  fc.assert(property, { numRuns: 100 });
+  expect(Math.min(seen.compiled, seen.inPlace)).toBeGreaterThan(20);
+}, 120_000);
